@@ -51,7 +51,7 @@ static bool arrival_end(struct gossip *g, uint64_t id, enum arrival_state state,
  * floor is for the store to say: it has the entries. */
 static bool may_cosign(const struct gossip *g, const struct author *a, const struct arrival *j)
 {
-    const struct gossip_head *head = &j->head;
+    const struct tree_head *head = &j->head;
     if (!j->has_request || j->peer != a->node || g->stage != STAGE_READY || a->frozen || !is_mirror_of(g, a->node))
         return false;
     if (head->size < a->floor.size || (head->size == a->floor.size && !head_equal(head, &a->floor)))
@@ -102,7 +102,7 @@ void arrival_cosigned(struct gossip *g, uint64_t id, bool ok)
 
 /* ---- what is held */
 
-void author_grew(struct gossip *g, struct author *a, const struct gossip_head *newest, uint64_t held)
+void author_grew(struct gossip *g, struct author *a, const struct tree_head *newest, uint64_t held)
 {
     bool is_whole = newest->size == held;
     if (newest->size > a->newest.size)
@@ -111,7 +111,7 @@ void author_grew(struct gossip *g, struct author *a, const struct gossip_head *n
         return;
     if (held > a->held.size)
         a->previous = a->held.size;
-    a->held = (struct gossip_head){.size = held};
+    a->held = (struct tree_head){.size = held};
     a->whole = is_whole;
     if (is_whole) {
         a->held = *newest;
@@ -202,7 +202,7 @@ void arrival_pushed(struct gossip *g, const struct arrival *j)
 }
 
 void arrival_pulled(struct gossip *g, struct peer *p, const struct gossip_call *c, uint64_t from, uint64_t to,
-                    const struct gossip_head *head)
+                    const struct tree_head *head)
 {
     struct author *a = author_find(g, c->author);
     if (a == NULL)
@@ -261,7 +261,7 @@ static void stored_from(struct gossip *g, struct author *a, const struct arrival
 }
 
 void arrival_stored(struct gossip *g, uint64_t id, enum gossip_result result, uint64_t held,
-                    const struct gossip_head *head)
+                    const struct tree_head *head)
 {
     struct arrival j;
     if (!arrival_end(g, id, ARRIVAL_STORES, &j))

@@ -91,7 +91,7 @@ void boot_tick(struct gossip *g)
     wake_at(g, g->recover_at);
 }
 
-static void own_item(struct gossip *g, struct peer *p, const struct gossip_head *head)
+static void own_item(struct gossip *g, struct peer *p, const struct tree_head *head)
 {
     struct author *me = author_get(g, ME);
     if (me == NULL)

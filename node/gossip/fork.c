@@ -124,13 +124,13 @@ static void add(struct gossip *g, struct author *a, const struct doubt *new)
     doubts_check(g, a);
 }
 
-void doubt_add(struct gossip *g, struct author *a, uint32_t peer, const struct gossip_head *head)
+void doubt_add(struct gossip *g, struct author *a, uint32_t peer, const struct tree_head *head)
 {
     add(g, a, &(const struct doubt){.head = *head, .peer = peer, .is_signed = true});
 }
 
 /* A root costs nothing to invent: one of each peer at a time. */
-void doubt_claim(struct gossip *g, struct author *a, const struct peer *p, const struct gossip_head *head)
+void doubt_claim(struct gossip *g, struct author *a, const struct peer *p, const struct tree_head *head)
 {
     for (unsigned i = 0; i < a->doubt_count; i++)
         if (a->doubts[i].peer == p->node && !a->doubts[i].is_signed)
@@ -139,12 +139,12 @@ void doubt_claim(struct gossip *g, struct author *a, const struct peer *p, const
 }
 
 /* Also a head beyond what is held: it will never be reached. */
-void doubt_conflict(struct gossip *g, struct author *a, uint32_t peer, const struct gossip_head *head)
+void doubt_conflict(struct gossip *g, struct author *a, uint32_t peer, const struct tree_head *head)
 {
     add(g, a, &(const struct doubt){.head = *head, .peer = peer, .is_signed = true, .conflicts = true});
 }
 
-bool gossip_doubts(const struct gossip *g, uint32_t author, const struct gossip_head *head)
+bool gossip_doubts(const struct gossip *g, uint32_t author, const struct tree_head *head)
 {
     const struct author *a = author_find(g, author);
     for (unsigned i = 0; a != NULL && i < a->doubt_count; i++)

@@ -154,8 +154,8 @@ int gossip_roster(struct gossip *g, const struct gossip_member *members, size_t 
 
 /* ---- start, and the own log */
 
-void gossip_restore(struct gossip *g, uint32_t author, const struct gossip_head *held,
-                    const struct gossip_head *cosigned, bool forked)
+void gossip_restore(struct gossip *g, uint32_t author, const struct tree_head *held, const struct tree_head *cosigned,
+                    bool forked)
 {
     struct author *a = author < book_count(g->book) ? author_get(g, author) : NULL;
     if (a == NULL)
@@ -189,7 +189,7 @@ void gossip_start(struct gossip *g, uint64_t now_ms)
     peers_serve(g);
 }
 
-void gossip_own(struct gossip *g, const struct gossip_head *head, uint64_t now_ms)
+void gossip_own(struct gossip *g, const struct tree_head *head, uint64_t now_ms)
 {
     enter(g, now_ms);
     struct author *me = author_get(g, ME);
@@ -221,7 +221,7 @@ void gossip_connected(struct gossip *g, uint32_t node, uint64_t now_ms)
         peer_serve(g, p);
 }
 
-void gossip_shown(struct gossip *g, uint32_t author, const struct gossip_head *head, uint64_t now_ms)
+void gossip_shown(struct gossip *g, uint32_t author, const struct tree_head *head, uint64_t now_ms)
 {
     enter(g, now_ms);
     struct author *a = (roles_of(g, author) & ROLE_AUTHOR) != 0 || author == ME ? author_get(g, author) : NULL;
@@ -239,7 +239,7 @@ void gossip_shown(struct gossip *g, uint32_t author, const struct gossip_head *h
 /* ---- requests */
 
 void gossip_on_segment(struct gossip *g, uint32_t peer, uint64_t request, uint32_t author, uint64_t from, uint64_t to,
-                       const struct gossip_head *head, uint64_t now_ms)
+                       const struct tree_head *head, uint64_t now_ms)
 {
     enter(g, now_ms);
     arrival_pushed(g, &(const struct arrival){.request = request,
@@ -336,7 +336,7 @@ void gossip_answered(struct gossip *g, uint64_t number, enum gossip_result resul
     peer_serve(g, p);
 }
 
-void gossip_got(struct gossip *g, uint64_t number, uint64_t from, uint64_t to, const struct gossip_head *head,
+void gossip_got(struct gossip *g, uint64_t number, uint64_t from, uint64_t to, const struct tree_head *head,
                 uint64_t now_ms)
 {
     enter(g, now_ms);
@@ -382,7 +382,7 @@ void gossip_failed(struct gossip *g, uint64_t number, uint64_t now_ms)
 /* ---- jobs */
 
 void gossip_stored(struct gossip *g, uint64_t job, enum gossip_result result, uint64_t held,
-                   const struct gossip_head *head, uint64_t now_ms)
+                   const struct tree_head *head, uint64_t now_ms)
 {
     enter(g, now_ms);
     arrival_stored(g, job, result, held, head);
@@ -454,7 +454,7 @@ unsigned gossip_ready_count(const struct gossip *g, unsigned *ret_needed)
     return boot_count(g, ret_needed);
 }
 
-const struct gossip_head *gossip_confirmed(const struct gossip *g)
+const struct tree_head *gossip_confirmed(const struct gossip *g)
 {
     return &g->confirmed;
 }

@@ -25,6 +25,7 @@
 
 #include "common/base/rng.h"
 #include "common/ledger/cosign.h"
+#include "common/ledger/head.h"
 
 #define GOSSIP_NODES_MAX 5120u
 #define GOSSIP_DIRECT_MAX 17u
@@ -40,22 +41,6 @@
 #define GOSSIP_RECOVER_MS 10000u
 #define GOSSIP_STORES_MAX 256u /* segments at the store at once; then peers are answered BUSY */
 #define GOSSIP_NONE UINT32_MAX
-
-enum gossip_result {                    /* on the wire: SegmentAnswer.result */
-                     GOSSIP_STORED = 1, /* was new; `size` is what is held now */
-                     GOSSIP_KNOWN,      /* was there already */
-                     GOSSIP_GAP,        /* begins after what is held: send from `size` */
-                     GOSSIP_BAD,        /* does not verify */
-                     GOSSIP_CONFLICT,   /* verifies, but is not a continuation of what is held */
-                     GOSSIP_FROZEN,     /* the author is frozen */
-                     GOSSIP_BUSY,       /* again after retry_after_ms */
-                     GOSSIP_UNKNOWN,    /* no such author in the roster */
-};
-
-struct gossip_head {
-    uint64_t size;
-    uint8_t root[HASH_LEN];
-};
 
 enum gossip_action_type {
     GOSSIP_SEND_SEGMENT, /* to peer: author's log from `from` on, towards head; as much as fits into one message. `call`
@@ -82,7 +67,7 @@ enum gossip_action_type {
 };
 struct gossip_item { /* of a frontier */
     uint32_t node;
-    struct gossip_head head;
+    struct tree_head head;
 };
 struct gossip_action {
     enum gossip_action_type type;
@@ -91,8 +76,8 @@ struct gossip_action {
     uint64_t request; /* the owner's number for what a peer sent */
     uint64_t job;     /* a number of the core's for STORE and COSIGN */
     uint64_t from, size, retry_after_ms;
-    struct gossip_head head;
-    struct gossip_head floor; /* what this node may have cosigned before its disk was set back; size 0: nothing */
+    struct tree_head head;
+    struct tree_head floor; /* what this node may have cosigned before its disk was set back; size 0: nothing */
     enum gossip_result result;
     bool cosigned, with_notes;
     const struct gossip_item *items;
@@ -131,22 +116,22 @@ size_t gossip_mirrors(const struct gossip *g, uint32_t author, uint32_t ret[COSI
 
 /* What the disk held at start: per author what is stored, and what was cosigned; forked: the proof of a fork is there,
  * and SEND_FORK can be served. Before start. */
-void gossip_restore(struct gossip *g, uint32_t author, const struct gossip_head *held,
-                    const struct gossip_head *cosigned, bool forked);
+void gossip_restore(struct gossip *g, uint32_t author, const struct tree_head *held, const struct tree_head *cosigned,
+                    bool forked);
 /* What is held of author does not hold any more: it is frozen here, and nobody is accused with it. */
 void gossip_damaged(struct gossip *g, uint32_t author);
 /* Begins the questions; with no other mirror in the roster: READY at once. Without a roster: never. */
 void gossip_start(struct gossip *g, uint64_t now_ms);
-void gossip_tick(struct gossip *g, uint64_t now_ms);                                /* about every 20 ms */
-void gossip_own(struct gossip *g, const struct gossip_head *head, uint64_t now_ms); /* the own log has signed this */
+void gossip_tick(struct gossip *g, uint64_t now_ms);                              /* about every 20 ms */
+void gossip_own(struct gossip *g, const struct tree_head *head, uint64_t now_ms); /* the own log has signed this */
 void gossip_connected(struct gossip *g, uint32_t peer, uint64_t now_ms); /* a session with peer begins (again) */
 /* A checkpoint of author was shown somewhere (a receipt at the door) and verified. */
-void gossip_shown(struct gossip *g, uint32_t author, const struct gossip_head *head, uint64_t now_ms);
+void gossip_shown(struct gossip *g, uint32_t author, const struct tree_head *head, uint64_t now_ms);
 
 /* A peer pushed [from, to) of author's log, under head (to <= head.size). Answered by GOSSIP_ANSWER: with a cosignature
  * only to the author itself. */
 void gossip_on_segment(struct gossip *g, uint32_t peer, uint64_t request, uint32_t author, uint64_t from, uint64_t to,
-                       const struct gossip_head *head, uint64_t now_ms);
+                       const struct tree_head *head, uint64_t now_ms);
 void gossip_on_get(struct gossip *g, uint32_t peer, uint64_t request, uint32_t author, uint64_t from, uint64_t now_ms);
 void gossip_on_frontier(struct gossip *g, uint32_t peer, uint64_t request, const struct gossip_item *items,
                         size_t count, uint32_t after, bool with_notes, uint64_t now_ms);
@@ -157,7 +142,7 @@ void gossip_on_frontier(struct gossip *g, uint32_t peer, uint64_t request, const
  * knows as the next of a frontier has failed. With notes, an item is the head of its note. */
 void gossip_answered(struct gossip *g, uint64_t call, enum gossip_result result, uint64_t size, bool cosigned,
                      uint64_t retry_after_ms, uint64_t now_ms); /* cosigned: the cosignature was verified and kept */
-void gossip_got(struct gossip *g, uint64_t call, uint64_t from, uint64_t to, const struct gossip_head *head,
+void gossip_got(struct gossip *g, uint64_t call, uint64_t from, uint64_t to, const struct tree_head *head,
                 uint64_t now_ms); /* SEND_GET brought a segment */
 /* SEND_FRONTIER brought items. verified: every one of them came with a note that holds (with_notes). next: as the peer
  * said. */
@@ -167,16 +152,16 @@ void gossip_failed(struct gossip *g, uint64_t call, uint64_t now_ms); /* no answ
 
 /* Jobs. held: what is stored of the author now (its newest note's head in `head` may be larger). */
 void gossip_stored(struct gossip *g, uint64_t job, enum gossip_result result, uint64_t held,
-                   const struct gossip_head *head, uint64_t now_ms);
+                   const struct tree_head *head, uint64_t now_ms);
 void gossip_cosigned(struct gossip *g, uint64_t job, bool ok, uint64_t now_ms);
 void gossip_fork(struct gossip *g, uint32_t author, uint64_t now_ms); /* a fork is proven and stored: freeze, flood */
 void gossip_searched(struct gossip *g, uint32_t author, uint64_t now_ms); /* SEARCH found nothing */
 /* Does this head still wait for its search, or for what is held to get there? */
-bool gossip_doubts(const struct gossip *g, uint32_t author, const struct gossip_head *head);
+bool gossip_doubts(const struct gossip *g, uint32_t author, const struct tree_head *head);
 
 /* ---- what it knows */
 struct gossip_author {
-    struct gossip_head held, cosigned; /* the last head that is stored here whole; cosigned by this node */
+    struct tree_head held, cosigned; /* the last head that is stored here whole; cosigned by this node */
     bool active, frozen, mirror;
     uint64_t claimed; /* largest size that any peer says it holds */
 };
@@ -189,7 +174,7 @@ struct gossip_peer {
 void gossip_peer(const struct gossip *g, uint32_t peer, struct gossip_peer *ret);
 bool gossip_is_ready(const struct gossip *g);
 unsigned gossip_ready_count(const struct gossip *g, unsigned *ret_needed); /* mirrors that answered at start */
-const struct gossip_head *gossip_confirmed(const struct gossip *g);        /* size 0: none yet */
+const struct tree_head *gossip_confirmed(const struct gossip *g);          /* size 0: none yet */
 
 /* The overlay above GOSSIP_DIRECT_MAX nodes: GOSSIP_DEGREE/2 cycles through all nodes, each in an order of its own that
  * follows from hashes of the names; a node's neighbours are those beside it. Same for everybody. */

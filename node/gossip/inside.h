@@ -78,7 +78,7 @@ struct edge {
 };
 
 struct doubt { /* a head that may not go with what is held */
-    struct gossip_head head;
+    struct tree_head head;
     uint32_t peer;  /* GOSSIP_NONE: it was shown */
     bool is_signed; /* its author signed it; else a peer says so, one at a time */
     bool conflicts; /* the store says that its entries do not continue what is held */
@@ -94,12 +94,12 @@ struct author {
     uint8_t doubt_count, recent_at;
     uint16_t edge_count;
     uint64_t previous; /* held before it last grew */
-    struct gossip_head held, newest, cosigned, floor;
-    struct gossip_head recent[RECENT_MAX]; /* heads that were held, the present one too */
-    struct doubt *doubts;                  /* DOUBTS_MAX, when there was one */
-    struct edge *edges;                    /* by slot */
-    uint64_t storing;                      /* job at the store */
-    uint64_t pulling[2];                   /* calls: the second when the first is silent */
+    struct tree_head held, newest, cosigned, floor;
+    struct tree_head recent[RECENT_MAX]; /* heads that were held, the present one too */
+    struct doubt *doubts;                /* DOUBTS_MAX, when there was one */
+    struct edge *edges;                  /* by slot */
+    uint64_t storing;                    /* job at the store */
+    uint64_t pulling[2];                 /* calls: the second when the first is silent */
     uint64_t second_at;
     uint64_t pull_at;
 };
@@ -111,7 +111,7 @@ struct gossip_call {
     enum call_type type;
     uint32_t author;
     uint64_t from;
-    struct gossip_head head;
+    struct tree_head head;
 };
 struct peer {
     uint32_t node;
@@ -129,7 +129,7 @@ struct peer {
 };
 
 struct round {
-    struct gossip_head head;
+    struct tree_head head;
     uint64_t began_ms, signed_by; /* bits of slots */
     bool confirmed;
     uint8_t former_count;
@@ -143,7 +143,7 @@ struct arrival {
     bool has_request;
     uint32_t author, peer;
     uint64_t from, to, size;
-    struct gossip_head head;
+    struct tree_head head;
     enum gossip_result result;
 };
 
@@ -162,8 +162,8 @@ struct gossip {
     struct round rounds[ROUNDS_MAX]; /* oldest first */
     unsigned round_count;
     uint64_t round_ms;
-    struct gossip_head confirmed;
-    struct gossip_head best; /* of the own log, by the answers at start */
+    struct tree_head confirmed;
+    struct tree_head best; /* of the own log, by the answers at start */
     uint32_t best_peer;
     uint64_t recover_at;
     struct arrival *arrivals; /* by age */
@@ -179,9 +179,8 @@ struct author *author_find(const struct gossip *g, uint32_t node);
 struct author *author_get(struct gossip *g, uint32_t node); /* NULL: no memory */
 struct edge *edge_find(const struct author *a, const struct peer *p);
 struct edge *edge_get(struct author *a, const struct peer *p); /* NULL: no memory */
-bool head_equal(const struct gossip_head *x, const struct gossip_head *y);
 /* Known to be wrong or right without asking: -1 it differs from what was held, 1 the same, 0 cannot be told. */
-int head_compare(const struct author *a, const struct gossip_head *head);
+int head_compare(const struct author *a, const struct tree_head *head);
 void wake_at(struct gossip *g, uint64_t ms);
 uint64_t jittered(struct gossip *g, uint64_t ms); /* [ms/2, ms] */
 
@@ -200,9 +199,9 @@ void edge_failed(struct gossip *g, struct peer *p, struct edge *e);
 void edge_later(struct gossip *g, struct peer *p, struct edge *e, uint64_t ms);
 
 /* ---- fork.c */
-void doubt_add(struct gossip *g, struct author *a, uint32_t peer, const struct gossip_head *head); /* it is signed */
-void doubt_claim(struct gossip *g, struct author *a, const struct peer *p, const struct gossip_head *head);
-void doubt_conflict(struct gossip *g, struct author *a, uint32_t peer, const struct gossip_head *head);
+void doubt_add(struct gossip *g, struct author *a, uint32_t peer, const struct tree_head *head); /* it is signed */
+void doubt_claim(struct gossip *g, struct author *a, const struct peer *p, const struct tree_head *head);
+void doubt_conflict(struct gossip *g, struct author *a, uint32_t peer, const struct tree_head *head);
 void doubts_check(struct gossip *g, struct author *a);
 bool doubts_wait(struct gossip *g, const struct author *a); /* a signed one is being searched, or is to be next */
 void search_over(struct gossip *g, struct author *a);
@@ -229,7 +228,7 @@ void frontier_request(struct gossip *g, uint32_t peer, uint64_t request, const s
                       uint32_t after, bool with_notes);
 void peer_forget(struct gossip *g, struct peer *p); /* what it said it holds */
 /* is_signed: it came with a note that holds. */
-void claim(struct gossip *g, struct peer *p, uint32_t node, const struct gossip_head *head, bool is_signed);
+void claim(struct gossip *g, struct peer *p, uint32_t node, const struct tree_head *head, bool is_signed);
 void pull_soon(struct gossip *g, struct author *a, uint64_t ms);
 void pull_try(struct gossip *g, struct author *a);
 void pull_over(struct author *a, const struct gossip_call *c);
@@ -239,12 +238,12 @@ void pull_failed(struct gossip *g, struct peer *p, const struct gossip_call *c);
 
 /* ---- arrival.c */
 /* What is held of an author grew, or got its root; or nothing changed. */
-void author_grew(struct gossip *g, struct author *a, const struct gossip_head *newest, uint64_t held);
+void author_grew(struct gossip *g, struct author *a, const struct tree_head *newest, uint64_t held);
 void arrival_pushed(struct gossip *g, const struct arrival *j);
 void arrival_pulled(struct gossip *g, struct peer *p, const struct gossip_call *c, uint64_t from, uint64_t to,
-                    const struct gossip_head *head);
+                    const struct tree_head *head);
 void arrival_stored(struct gossip *g, uint64_t id, enum gossip_result result, uint64_t held,
-                    const struct gossip_head *head);
+                    const struct tree_head *head);
 void arrival_cosigned(struct gossip *g, uint64_t id, bool ok);
 
 /* ---- boot.c */

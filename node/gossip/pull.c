@@ -18,7 +18,7 @@ void peer_forget(struct gossip *g, struct peer *p)
     }
 }
 
-void claim(struct gossip *g, struct peer *p, uint32_t node, const struct gossip_head *head, bool is_signed)
+void claim(struct gossip *g, struct peer *p, uint32_t node, const struct tree_head *head, bool is_signed)
 {
     bool is_ours = node == ME && (p->flags & PEER_MIRROR) != 0;
     if (!is_author(g, node) || ((p->flags & PEER_NEIGHBOUR) == 0 && !is_ours))
@@ -301,7 +301,7 @@ void frontier_request(struct gossip *g, uint32_t peer, uint64_t request, const s
         (void)author_get(g, peer);
     for (uint32_t i = 0; i < g->author_count; i++) {
         const struct author *a = g->authors[i];
-        const struct gossip_head *head = with_notes && a->newest.size > a->held.size ? &a->newest : &a->held;
+        const struct tree_head *head = with_notes && a->newest.size > a->held.size ? &a->newest : &a->held;
         bool is_asked = head->size > 0 || (with_notes && a->node == peer);
         if ((after != GOSSIP_NONE && a->node <= after) || !is_asked || (!with_notes && !a->whole) ||
             (!with_notes && (a->frozen || !is_author(g, a->node) || !is_news(a, p))))

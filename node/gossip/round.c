@@ -32,7 +32,7 @@ static struct round *newest(struct gossip *g)
     return g->round_count > 0 ? &g->rounds[g->round_count - 1] : NULL;
 }
 
-static void round_begin(struct gossip *g, const struct gossip_head *head)
+static void round_begin(struct gossip *g, const struct tree_head *head)
 {
     if (g->round_count == ROUNDS_MAX)
         rounds_drop(g, 1);
@@ -73,7 +73,7 @@ static void confirm(struct gossip *g, unsigned at)
     for (unsigned i = 0; i < r->former_count; i++)
         sheet_unref(r->former[i]);
     r->former_count = 0;
-    struct gossip_head head = r->head;
+    struct tree_head head = r->head;
     rounds_drop(g, at);
     if (head.size < g->confirmed.size)
         return;
@@ -124,7 +124,7 @@ void round_roster(struct gossip *g, struct sheet *former)
 
 /* What peer p is to get of author a now, if anything. */
 static bool is_due(const struct gossip *g, const struct peer *p, const struct author *a, const struct edge *e,
-                   struct gossip_head *ret)
+                   struct tree_head *ret)
 {
     if (a->frozen || (e->flags & EDGE_SENDING) != 0 || g->now < e->retry_at)
         return false;
@@ -145,7 +145,7 @@ static bool is_due(const struct gossip *g, const struct peer *p, const struct au
 
 void push_peer(struct gossip *g, struct peer *p, struct author *a)
 {
-    struct gossip_head head;
+    struct tree_head head;
     bool is_relay = a->node != ME; /* no edge is made where none is needed */
     if ((is_relay && (!sheet_is_overlay(g->sheet) || (p->flags & PEER_NEIGHBOUR) == 0)) || !peer_can_call(g, p))
         return;
@@ -170,7 +170,7 @@ void push_author(struct gossip *g, struct author *a)
             push_peer(g, g->peers[i], a);
 }
 
-static void count_cosignature(struct gossip *g, const struct peer *p, const struct gossip_head *head)
+static void count_cosignature(struct gossip *g, const struct peer *p, const struct tree_head *head)
 {
     for (unsigned i = 0; i < g->round_count; i++)
         if (head_equal(&g->rounds[i].head, head))

@@ -134,12 +134,7 @@ struct edge *edge_get(struct author *a, const struct peer *p)
     return &a->edges[p->slot];
 }
 
-bool head_equal(const struct gossip_head *x, const struct gossip_head *y)
-{
-    return x->size == y->size && memcmp(x->root, y->root, HASH_LEN) == 0;
-}
-
-int head_compare(const struct author *a, const struct gossip_head *head)
+int head_compare(const struct author *a, const struct tree_head *head)
 {
     if (head->size == 0)
         return 1;

@@ -171,7 +171,7 @@ bool range_is(const struct merkle_range *a, const struct merkle_range *b)
 }
 
 bool range_leads_to(const struct merkle_range *range, const struct msg_hash *proof, size_t count,
-                    const struct gossip_head *head)
+                    const struct tree_head *head)
 {
     uint8_t root[HASH_LEN], hashes[MERKLE_PROOF_MAX][HASH_LEN];
     if (count > MERKLE_PROOF_MAX)

@@ -37,7 +37,7 @@ MUST_CHECK int held_put_range(const struct held_log *l, const struct merkle_rang
 
 /* Is a tree that begins with `range` the head's, by this consistency proof? The same size needs none. */
 bool range_leads_to(const struct merkle_range *range, const struct msg_hash *proof, size_t count,
-                    const struct gossip_head *head);
+                    const struct tree_head *head);
 bool range_is(const struct merkle_range *a, const struct merkle_range *b);
 
 #endif

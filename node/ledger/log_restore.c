@@ -46,7 +46,7 @@ static int restore_one(struct node_log *l, struct store_txn *txn, uint64_t index
 static int check_note(struct node_log *l, struct store_txn *txn, uint64_t end, struct err *err)
 {
     const struct msg_segment *s = l->restore.segment;
-    struct gossip_head head = {.size = l->restore.note.size};
+    struct tree_head head = {.size = l->restore.note.size};
     struct held_log own = {txn, OWN_LOG};
     struct merkle_range range = l->tree.range;
     memcpy(head.root, l->restore.note.root, HASH_LEN);

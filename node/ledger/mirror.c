@@ -120,7 +120,7 @@ static int conflict(struct work *w)
 /* The note says nothing about what is not held: its root can be recomputed. */
 static int judge_known(struct work *w)
 {
-    const struct gossip_head *head = &w->noted.head;
+    const struct tree_head *head = &w->noted.head;
     uint8_t root[HASH_LEN];
     w->result = GOSSIP_KNOWN;
     if (head->size < w->record.low.size)
@@ -193,7 +193,7 @@ static int judge_new(struct work *w)
     const struct mirror_record *r = &w->record;
     struct merkle_range range = r->held;
     bool same = true;
-    const struct gossip_head *head = &w->noted.head;
+    const struct tree_head *head = &w->noted.head;
     if (r->newest.head.size == head->size && !head_is(&r->newest.head, head->size, head->root))
         return conflict(w);
     TRY(compare_overlap(w, &same));
@@ -263,7 +263,7 @@ static int take_confirmed(struct work *w)
 /* Is what is held, up to its newest head, a continuation of what may have been cosigned here before? Its size alone
  * says nothing: another branch may be longer. What is recorded as cosigned on this disk was compared then, and of what
  * was pruned there is nothing to compare. */
-static int continues(struct work *w, const struct gossip_head *floor, bool *ret)
+static int continues(struct work *w, const struct tree_head *floor, bool *ret)
 {
     const struct mirror_record *r = &w->record;
     uint8_t root[HASH_LEN];
@@ -278,10 +278,10 @@ static int continues(struct work *w, const struct gossip_head *floor, bool *ret)
 }
 
 /* Compare and persist. *ret: the newest head is recorded as cosigned after this. */
-static int record_cosigned(struct work *w, const struct gossip_head *floor, bool *ret)
+static int record_cosigned(struct work *w, const struct tree_head *floor, bool *ret)
 {
     struct mirror_record *r = &w->record;
-    const struct gossip_head *head = &r->newest.head;
+    const struct tree_head *head = &r->newest.head;
     bool good = false;
     *ret = false;
     if (r->forks > 0 || head->size == 0 || !head_is(&r->covered.head, head->size, head->root))
@@ -342,7 +342,7 @@ static int finish(struct work *w, bool write, struct mirror_state *ret_state)
 }
 
 int mirror_store(struct store *s, const struct mirror_segment *segment, const struct note_key *log_key,
-                 const struct mirrors *mirrors, bool cosign, const struct gossip_head *floor,
+                 const struct mirrors *mirrors, bool cosign, const struct tree_head *floor,
                  enum gossip_result *ret_result, struct mirror_state *ret_state, bool *ret_cosign, struct err *err)
 {
     struct work w = {.s = segment, .key = log_key, .mirrors = mirrors, .err = err, .log.author = segment->author};
@@ -370,7 +370,7 @@ int mirror_store(struct store *s, const struct mirror_segment *segment, const st
     return 0;
 }
 
-int mirror_cosign(struct store *s, struct bytes author, const struct gossip_head *floor, struct mirror_state *ret_state,
+int mirror_cosign(struct store *s, struct bytes author, const struct tree_head *floor, struct mirror_state *ret_state,
                   bool *ret_cosign, struct err *err)
 {
     struct work w = {.err = err, .log.author = author};

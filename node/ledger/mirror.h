@@ -17,9 +17,10 @@
 #ifndef ENFILADE_NODE_LEDGER_MIRROR_H
 #define ENFILADE_NODE_LEDGER_MIRROR_H
 
+#include "common/ledger/cosign.h"
 #include "common/ledger/fork.h"
+#include "common/ledger/head.h"
 #include "common/ledger/pruned.h"
-#include "node/gossip/gossip.h"
 #include "node/store/store.h"
 
 #define SEGMENT_BYTES_MAX (256u * 1024u) /* of entries in one segment */
@@ -28,12 +29,12 @@
 #define FORKS_MAX 1024u      /* in all; then only an author's first is added */
 
 struct mirror_state {
-    struct gossip_head held;     /* entries that are here */
-    struct gossip_head head;     /* of the newest note; size >= held.size */
-    struct gossip_head cosigned; /* largest that was recorded as cosigned; size 0: none */
-    uint64_t minimum;            /* first index that is kept */
-    uint64_t last_ms;            /* time of the last entry */
-    bool frozen;                 /* a fork of this author is stored */
+    struct tree_head held;     /* entries that are here */
+    struct tree_head head;     /* of the newest note; size >= held.size */
+    struct tree_head cosigned; /* largest that was recorded as cosigned; size 0: none */
+    uint64_t minimum;          /* first index that is kept */
+    uint64_t last_ms;          /* time of the last entry */
+    bool frozen;               /* a fork of this author is stored */
 };
 
 /* Everything about author, recomputed from its entries up (from `minimum` on): ERR_INTEGRITY names author, index and
@@ -68,12 +69,12 @@ struct mirror_segment {
  * *ret_cosign: it was recorded; ask the token now. Non-zero only for ERR_STORAGE, ERR_NOMEM, and ERR_INTEGRITY (what
  * is held here was altered): nothing changed. */
 MUST_CHECK int mirror_store(struct store *s, const struct mirror_segment *segment, const struct note_key *log_key,
-                            const struct mirrors *mirrors, bool cosign, const struct gossip_head *floor,
+                            const struct mirrors *mirrors, bool cosign, const struct tree_head *floor,
                             enum gossip_result *ret_result, struct mirror_state *ret_state, bool *ret_cosign,
                             struct err *err);
 /* Records that what is held up to its newest note is cosigned (again): the same rules. For a head whose cosignature
  * was lost on its way, or that was stored before READY. */
-MUST_CHECK int mirror_cosign(struct store *s, struct bytes author, const struct gossip_head *floor,
+MUST_CHECK int mirror_cosign(struct store *s, struct bytes author, const struct tree_head *floor,
                              struct mirror_state *ret_state, bool *ret_cosign, struct err *err);
 
 /* [from, …) of a log towards the newest note of at least size `to` (0: the newest), as MESSAGE_SEGMENT without session
@@ -102,7 +103,7 @@ MUST_CHECK int segment_read(struct store *s, struct bytes author, uint64_t from,
 /* The same of the own log towards one very head, whatever was signed since: so that all mirrors sign the same bytes.
  * from == its size gives a segment without entries. ERR_NOT_FOUND: below the minimum and not 0; ERR_PROOF: no such
  * checkpoint is kept, or it does not go that far. */
-MUST_CHECK int segment_read_at(struct store *s, uint64_t from, const struct gossip_head *head, struct segment_out *ret,
+MUST_CHECK int segment_read_at(struct store *s, uint64_t from, const struct tree_head *head, struct segment_out *ret,
                                struct err *err);
 void segment_done(struct segment_out *o);
 /* A leaf with its inclusion path in the tree of `size`, and the note of that size if one is kept (then checked against

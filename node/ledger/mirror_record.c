@@ -18,7 +18,7 @@ static struct bytes record_key(struct bytes author)
     return author.len == 0 ? BYTES_OF(own_key) : author;
 }
 
-bool head_is(const struct gossip_head *a, uint64_t size, const uint8_t root[HASH_LEN])
+bool head_is(const struct tree_head *a, uint64_t size, const uint8_t root[HASH_LEN])
 {
     return a->size == size && memcmp(a->root, root, HASH_LEN) == 0;
 }

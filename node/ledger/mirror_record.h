@@ -13,7 +13,8 @@
 #define ENFILADE_NODE_LEDGER_MIRROR_RECORD_H
 
 #include "common/crypto/merkle.h"
-#include "node/gossip/gossip.h"
+#include "common/ledger/cosign.h"
+#include "common/ledger/head.h"
 #include "node/store/store.h"
 
 #define MIRROR_NODE_LEVEL                                                                                              \
@@ -22,7 +23,7 @@
 
 struct noted {
     struct bytes note; /* empty: none, and head is zero */
-    struct gossip_head head;
+    struct tree_head head;
 };
 
 struct mirror_record {
@@ -48,6 +49,6 @@ MUST_CHECK int record_put(struct store_txn *t, struct bytes author, const struct
 void record_done(struct mirror_record *r);
 /* note without its signatures' check. ERR_FORMAT. */
 MUST_CHECK int noted_make(struct bytes note, struct noted *ret, struct err *err);
-bool head_is(const struct gossip_head *a, uint64_t size, const uint8_t root[HASH_LEN]);
+bool head_is(const struct tree_head *a, uint64_t size, const uint8_t root[HASH_LEN]);
 
 #endif

@@ -36,7 +36,7 @@ enum retention_step {
 struct retention_next {
     enum retention_step step;
     uint64_t minimum;
-    struct gossip_head head; /* the newest confirmed one */
+    struct tree_head head; /* the newest confirmed one */
 };
 /* What is to be done about author's log (empty: own). A PRUNE entry counts when its root is that of the tree here at
  * its size. ERR_INTEGRITY, ERR_STORAGE, ERR_NOMEM. */

@@ -11,7 +11,7 @@ struct source {
     struct mirror_record record;
     uint64_t size;     /* entries that are here */
     struct bytes note; /* the newest whose entries are here; empty: none */
-    struct gossip_head head;
+    struct tree_head head;
 };
 
 static int say(struct err *err, int code, struct bytes author, const char *words, uint64_t number)
@@ -174,7 +174,7 @@ int segment_read(struct store *store, struct bytes author, uint64_t from, uint64
 }
 
 /* The checkpoint of just this head, as it was signed: what is confirmed has others' lines too. */
-static int take_head(struct source *s, const struct gossip_head *head, struct err *err)
+static int take_head(struct source *s, const struct tree_head *head, struct err *err)
 {
     uint8_t key[8];
     struct noted noted = {.note = BYTES_NONE};
@@ -192,7 +192,7 @@ static int take_head(struct source *s, const struct gossip_head *head, struct er
     return 0;
 }
 
-int segment_read_at(struct store *store, uint64_t from, const struct gossip_head *head, struct segment_out *ret,
+int segment_read_at(struct store *store, uint64_t from, const struct tree_head *head, struct segment_out *ret,
                     struct err *err)
 {
     struct source s;

@@ -135,7 +135,7 @@ struct load {
     struct tree *tree;
     struct store_txn *txn;
     const struct note_key *key;
-    struct gossip_head confirmed; /* of the newest confirmed checkpoint; size 0: none */
+    struct tree_head confirmed; /* of the newest confirmed checkpoint; size 0: none */
     struct err *err;
     int rc;
 };

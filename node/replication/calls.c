@@ -191,7 +191,7 @@ void calls_segment(struct mesh *m, const struct gossip_action *a)
 static void on_get_answer(struct call *c, struct message *answer)
 {
     struct mesh *m = c->mesh;
-    struct gossip_head head;
+    struct tree_head head;
     if (answer != NULL && answer->type == MESSAGE_SEGMENT_ANSWER) { /* why there is none */
         on_segment_answer(c, answer);
         return;
@@ -244,8 +244,8 @@ static struct gossip_item *known_items(struct mesh *m, const struct msg_frontier
     *ret_verified = with_notes && items != NULL;
     for (size_t i = 0; items != NULL && i < count; i++) {
         uint32_t number = gossip_number(m->gossip, at[i].node);
-        struct gossip_head head = {.size = at[i].size};
-        struct gossip_head noted;
+        struct tree_head head = {.size = at[i].size};
+        struct tree_head noted;
         if (number == GOSSIP_NONE || at[i].root.len != HASH_LEN || at[i].size == 0)
             continue;
         memcpy(head.root, at[i].root.p, HASH_LEN);

@@ -5,17 +5,17 @@
 
 #define NO_MIRRORS "the policy asks for confirmed entries and the roster has no other node with the role mirror"
 
-static struct round *find_round(struct mesh *m, const struct gossip_head *head)
+static struct round *find_round(struct mesh *m, const struct tree_head *head)
 {
     for (size_t i = 0; i < MESH_ROUNDS; i++) {
         struct round *r = &m->rounds[i];
-        if (head->size > 0 && mesh_same(&r->head, head))
+        if (head->size > 0 && head_equal(&r->head, head))
             return r;
     }
     return NULL;
 }
 
-void confirm_round(struct mesh *m, const struct gossip_head *head, struct bytes note)
+void confirm_round(struct mesh *m, const struct tree_head *head, struct bytes note)
 {
     if (find_round(m, head) != NULL)
         return;

@@ -13,7 +13,7 @@ struct frontier_entry {
     struct log_append append;
     struct mesh *mesh;
     uint32_t node[MESH_FRONTIER_ITEMS];
-    struct gossip_head head[MESH_FRONTIER_ITEMS];
+    struct tree_head head[MESH_FRONTIER_ITEMS];
     struct msg_frontier_item items[MESH_FRONTIER_ITEMS];
     size_t count;
     uint8_t root[HASH_LEN];
@@ -46,7 +46,7 @@ void frontier_news(struct mesh *m, uint32_t author, const struct message *segmen
 struct by_name {
     const struct mesh *mesh;
     uint32_t node;
-    struct gossip_head held;
+    struct tree_head held;
     bool is_chosen;
 };
 
@@ -69,7 +69,7 @@ static void choose(struct mesh *m, struct by_name *order, size_t count)
         struct gossip_author a;
         gossip_author(m->gossip, at->node, &a);
         at->held = a.held;
-        bool is_changed = !mesh_same(&a.held, &o->listed) && a.held.size > 0;
+        bool is_changed = !head_equal(&a.held, &o->listed) && a.held.size > 0;
         at->is_chosen = is_changed && chosen < MESH_FRONTIER_ITEMS;
         if (is_changed && !at->is_chosen)
             continue;
@@ -90,7 +90,7 @@ static void collect(struct mesh *m, struct by_name *order, size_t count)
     choose(m, order, count);
     for (size_t i = 0; i < count; i++) {
         const struct member *o = m->members[order[i].node];
-        struct gossip_head now = o->listed;
+        struct tree_head now = o->listed;
         uint8_t inner[HASH_LEN], leaf[HASH_LEN];
         if (order[i].is_chosen) {
             f->node[f->count] = order[i].node;

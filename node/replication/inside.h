@@ -49,7 +49,7 @@
 #define MESH_ANSWER_BYTES (RECORD_PEER_MAX - 4096u) /* of items in one frontier */
 
 struct note_seen {
-    struct gossip_head head;
+    struct tree_head head;
     struct buf note;   /* empty: none */
     uint64_t again_ms; /* shown: it contradicts what is held, and nobody has proven it yet: the next search */
 };
@@ -72,23 +72,23 @@ struct member { /* by the core's number; numbers and names stay */
     struct note_seen seen[MESH_NOTES_SEEN];
     unsigned seen_next;
     struct note_seen shown[MESH_NOTES_SHOWN];
-    struct gossip_head contradicted; /* the last of these that the operator was told of */
-    uint8_t checked_hash[HASH_LEN];  /* the last note that was verified, and what it says */
-    struct gossip_head checked;
+    struct tree_head contradicted;  /* the last of these that the operator was told of */
+    uint8_t checked_hash[HASH_LEN]; /* the last note that was verified, and what it says */
+    struct tree_head checked;
     bool checked_ok;
-    struct buf fork;             /* the first that is known, as bytes of Fork */
-    bool fork_told;              /* the node itself was, since it or we connected last */
-    bool damaged;                /* what is stored of it does not hold: neither stored nor cosigned */
-    char words[257];             /* about that; as long as AuditPeer.text may be */
-    struct gossip_head recorded; /* last head that was recorded as cosigned */
-    bool news;                   /* an entry that is no FRONTIER came since the last FRONTIER entry */
-    struct retention_said said;  /* by PRUNE entries of its log */
-    uint64_t grown, grown_ms;    /* bytes of its log beyond what it may grow by, at the time of its entry grown_ms */
-    uint64_t grown_at_ms;        /* when that was counted, by mesh_now */
-    bool grown_said;             /* that it grows too fast */
-    bool ahead_said;             /* that its entries are dated in the future */
-    struct gossip_head listed;   /* in FRONTIER entries since the start; size 0: not yet */
-    uint64_t told, told_ms;      /* size of the own confirmed head that this session was sent, and when */
+    struct buf fork;            /* the first that is known, as bytes of Fork */
+    bool fork_told;             /* the node itself was, since it or we connected last */
+    bool damaged;               /* what is stored of it does not hold: neither stored nor cosigned */
+    char words[257];            /* about that; as long as AuditPeer.text may be */
+    struct tree_head recorded;  /* last head that was recorded as cosigned */
+    bool news;                  /* an entry that is no FRONTIER came since the last FRONTIER entry */
+    struct retention_said said; /* by PRUNE entries of its log */
+    uint64_t grown, grown_ms;   /* bytes of its log beyond what it may grow by, at the time of its entry grown_ms */
+    uint64_t grown_at_ms;       /* when that was counted, by mesh_now */
+    bool grown_said;            /* that it grows too fast */
+    bool ahead_said;            /* that its entries are dated in the future */
+    struct tree_head listed;    /* in FRONTIER entries since the start; size 0: not yet */
+    uint64_t told, told_ms;     /* size of the own confirmed head that this session was sent, and when */
 };
 
 struct incoming { /* a request that is not answered yet */
@@ -109,7 +109,7 @@ struct call { /* to a peer; mesh_call takes it over */
     struct mesh *mesh;
     uint64_t number; /* the core's */
     uint32_t peer, author;
-    struct gossip_head head;
+    struct tree_head head;
     bool with_notes;
     bool taken; /* done has kept the answer */
     struct search *search;
@@ -134,8 +134,8 @@ struct job { /* on a pool's thread; job_submit takes it over */
     struct call *call;
     struct search *search;
     uint64_t from, to, index;
-    struct gossip_head floor;
-    struct gossip_head head;
+    struct tree_head floor;
+    struct tree_head head;
     bool cosign, flag;
     bool pruned; /* in: begins where its author pruned the log; out: the peer lacks what is not kept any more */
     struct buf note, confirmed, bytes;
@@ -153,7 +153,7 @@ struct got { /* a segment that a peer gave, until the core has decided what beco
 };
 
 struct round { /* one own head on its way to the mirrors; size 0: none */
-    struct gossip_head head;
+    struct tree_head head;
     struct buf note;
     uint32_t from[COSIGN_MIRRORS_MAX]; /* whose cosignature */
     uint8_t cosignature[COSIGN_MIRRORS_MAX][COSIGN_LEN];
@@ -201,7 +201,7 @@ struct mesh {
 
     struct round rounds[MESH_ROUNDS];
     unsigned rounds_next;
-    struct gossip_head confirmed;
+    struct tree_head confirmed;
     struct buf confirmed_note;
     struct mesh_wait *waits, *waits_last;
     size_t wait_count;
@@ -225,8 +225,7 @@ struct mesh {
 
 /* ---- mesh.c */
 uint64_t mesh_now(const struct mesh *m); /* monotonic, ms */
-bool mesh_same(const struct gossip_head *a, const struct gossip_head *b);
-void mesh_leave(struct mesh *m); /* one of `busy` is over */
+void mesh_leave(struct mesh *m);         /* one of `busy` is over */
 /* The one in force as of the last mesh_roster_changed. While the shelf has none (a new root gave the role to others,
  * and their first roster is not here yet) it stays the one before. */
 const struct document *mesh_roster(const struct mesh *m);
@@ -247,12 +246,12 @@ void peers_session_lost(struct mesh *m, uint32_t peer);
 void peers_done(struct mesh *m);
 void peers_mirrors(const struct mesh *m, uint32_t author, struct mirrors *ret);
 /* The head of a note that author's log key signed. ERR_SIGNATURE, ERR_FORMAT, ERR_NOT_FOUND (has no log). */
-MUST_CHECK int peers_note(struct mesh *m, uint32_t author, struct bytes note, struct gossip_head *ret);
-void peers_saw(struct mesh *m, uint32_t author, const struct gossip_head *head, struct bytes note);
+MUST_CHECK int peers_note(struct mesh *m, uint32_t author, struct bytes note, struct tree_head *ret);
+void peers_saw(struct mesh *m, uint32_t author, const struct tree_head *head, struct bytes note);
 /* The note of that head that peers or workloads showed; empty: none. A view until the next of these. */
-struct bytes peers_note_of(const struct mesh *m, uint32_t author, const struct gossip_head *head);
+struct bytes peers_note_of(const struct mesh *m, uint32_t author, const struct tree_head *head);
 /* The search for that head is over. again: it contradicts what is held and could not be proven: search again later. */
-void peers_searched(struct mesh *m, uint32_t author, const struct gossip_head *head, bool again);
+void peers_searched(struct mesh *m, uint32_t author, const struct tree_head *head, bool again);
 
 /* ---- calls.c */
 struct call *call_new(struct mesh *m, uint32_t peer, void (*done)(struct call *c, struct message *answer)); /* NULL */
@@ -285,7 +284,7 @@ void store_drop_offers(struct mesh *m); /* the core has decided */
 void store_read_run(struct job *j);     /* j->from, own: towards j->head, j->note; fills j->segment */
 
 /* ---- confirm.c */
-void confirm_round(struct mesh *m, const struct gossip_head *head, struct bytes note); /* this head is on its way now */
+void confirm_round(struct mesh *m, const struct tree_head *head, struct bytes note); /* this head is on its way now */
 /* The cosignature that came back for c->head: does it hold? It is kept when it belongs to the round. */
 bool confirm_take(struct mesh *m, const struct call *c, struct bytes cosignature);
 /* A mirror has answered: up to where do all that are connected hold the own log now? */

@@ -14,11 +14,6 @@ uint64_t mesh_now(const struct mesh *m)
     return m->node->clock.monotonic_ms(m->node->clock.arg);
 }
 
-bool mesh_same(const struct gossip_head *a, const struct gossip_head *b)
-{
-    return a->size == b->size && memcmp(a->root, b->root, HASH_LEN) == 0;
-}
-
 const struct document *mesh_roster(const struct mesh *m)
 {
     return m->roster;
@@ -280,8 +275,8 @@ static void restore_one(struct mesh *m, struct loaded *a)
 
 static void restore_own(struct mesh *m, struct loading *l)
 {
-    static const struct gossip_head none;
-    struct gossip_head head = {.size = 0};
+    static const struct tree_head none;
+    struct tree_head head = {.size = 0};
     node_log_head(m->node->log, &head.size, head.root);
     bool forked = l->at[MESH_ME].fork.len > 0;
     buf_put(&m->members[MESH_ME]->fork, buf_view(&l->at[MESH_ME].fork));
@@ -458,7 +453,7 @@ void mesh_tick(struct mesh *m)
 
 void mesh_own_head(struct mesh *m, uint64_t size, const uint8_t root[HASH_LEN])
 {
-    struct gossip_head head = {.size = size};
+    struct tree_head head = {.size = size};
     if (m->stopping || m->phase == MESH_LOADING || size == 0)
         return; /* it is asked for when everything is loaded */
     memcpy(head.root, root, HASH_LEN);

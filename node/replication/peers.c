@@ -404,7 +404,7 @@ static void say_hello(struct mesh *m, uint32_t peer)
 
 /* ---- notes */
 
-int peers_note(struct mesh *m, uint32_t author, struct bytes note, struct gossip_head *ret)
+int peers_note(struct mesh *m, uint32_t author, struct bytes note, struct tree_head *ret)
 {
     struct member *o = m->members[author];
     struct checkpoint c;
@@ -427,45 +427,45 @@ static void forget_note(struct note_seen *s)
 {
     buf_done(&s->note);
     buf_init(&s->note, CHECKPOINT_MAX);
-    s->head = (struct gossip_head){.size = 0};
+    s->head = (struct tree_head){.size = 0};
     s->again_ms = 0;
 }
 
-static void set_note(struct note_seen *s, const struct gossip_head *head, struct bytes note)
+static void set_note(struct note_seen *s, const struct tree_head *head, struct bytes note)
 {
     forget_note(s);
     buf_put(&s->note, note);
     s->head = *head;
 }
 
-void peers_saw(struct mesh *m, uint32_t author, const struct gossip_head *head, struct bytes note)
+void peers_saw(struct mesh *m, uint32_t author, const struct tree_head *head, struct bytes note)
 {
     struct member *o = m->members[author];
     for (size_t i = 0; i < MESH_NOTES_SEEN; i++)
-        if (o->seen[i].note.len > 0 && mesh_same(&o->seen[i].head, head))
+        if (o->seen[i].note.len > 0 && head_equal(&o->seen[i].head, head))
             return;
     set_note(&o->seen[o->seen_next++ % MESH_NOTES_SEEN], head, note);
 }
 
-struct bytes peers_note_of(const struct mesh *m, uint32_t author, const struct gossip_head *head)
+struct bytes peers_note_of(const struct mesh *m, uint32_t author, const struct tree_head *head)
 {
     const struct member *o = m->members[author];
     for (size_t i = 0; i < MESH_NOTES_SHOWN; i++)
-        if (o->shown[i].note.len > 0 && mesh_same(&o->shown[i].head, head))
+        if (o->shown[i].note.len > 0 && head_equal(&o->shown[i].head, head))
             return buf_view(&o->shown[i].note);
     for (size_t i = 0; i < MESH_NOTES_SEEN; i++)
-        if (o->seen[i].note.len > 0 && mesh_same(&o->seen[i].head, head))
+        if (o->seen[i].note.len > 0 && head_equal(&o->seen[i].head, head))
             return buf_view(&o->seen[i].note);
     return BYTES_NONE;
 }
 
 /* In a free place, or in that of the largest head if it is larger than this one: the smaller ones are soon judged. */
-static void keep_shown(struct member *o, const struct gossip_head *head, struct bytes note)
+static void keep_shown(struct member *o, const struct tree_head *head, struct bytes note)
 {
     struct note_seen *at = &o->shown[0];
     for (size_t i = 0; i < MESH_NOTES_SHOWN; i++) {
         struct note_seen *s = &o->shown[i];
-        if (s->note.len > 0 && mesh_same(&s->head, head))
+        if (s->note.len > 0 && head_equal(&s->head, head))
             return;
         if (at->note.len > 0 && (s->note.len == 0 || s->head.size > at->head.size))
             at = s;
@@ -474,12 +474,12 @@ static void keep_shown(struct member *o, const struct gossip_head *head, struct 
         set_note(at, head, note);
 }
 
-void peers_searched(struct mesh *m, uint32_t author, const struct gossip_head *head, bool again)
+void peers_searched(struct mesh *m, uint32_t author, const struct tree_head *head, bool again)
 {
     struct member *o = m->members[author];
     for (size_t i = 0; i < MESH_NOTES_SHOWN; i++) {
         struct note_seen *s = &o->shown[i];
-        if (s->note.len == 0 || !mesh_same(&s->head, head))
+        if (s->note.len == 0 || !head_equal(&s->head, head))
             continue;
         if (again)
             s->again_ms = mesh_now(m) + SEARCH_AGAIN_MS;
@@ -505,7 +505,7 @@ static void check_shown(struct mesh *m, uint32_t author)
 
 void mesh_shown(struct mesh *m, struct bytes author, struct bytes note)
 {
-    struct gossip_head head;
+    struct tree_head head;
     uint32_t number = gossip_number(m->gossip, author);
     if (m->stopping || m->phase == MESH_LOADING || number == GOSSIP_NONE || peers_note(m, number, note, &head) != 0)
         return;

@@ -26,7 +26,7 @@ struct search {
     bool contradicts;               /* their checkpoint and what is held here cannot both be true */
     uint64_t index, size, again_ms; /* what was asked for last; again_ms: the peer was busy, it is asked again then */
     uint64_t began_ms;
-    struct gossip_head theirs, ours;
+    struct tree_head theirs, ours;
     struct buf their_note, our_note;
     uint64_t same, differs, at; /* sizes at which the roots are the same, and are not */
     uint8_t our_root[HASH_LEN], our_leaf[HASH_LEN], our_path[MERKLE_PROOF_MAX][HASH_LEN];
@@ -164,7 +164,7 @@ static void end(struct search *s, const char *why)
     struct mesh *m = s->mesh;
     struct member *o = m->members[s->author];
     s->over = true;
-    if (s->contradicts && !m->stopping && !mesh_same(&o->contradicted, &s->theirs)) {
+    if (s->contradicts && !m->stopping && !head_equal(&o->contradicted, &s->theirs)) {
         o->contradicted = s->theirs; /* said once */
         log_error("a checkpoint of %s's log of size %llu that was shown here contradicts what is held of that log, and "
                   "nobody shows the proof: %s",
@@ -347,8 +347,8 @@ static void compare_notes(struct search *s)
 
 static bool take_their_note(struct search *s, struct bytes note)
 {
-    struct gossip_head head;
-    if (peers_note(s->mesh, s->author, note, &head) != 0 || !mesh_same(&head, &s->theirs))
+    struct tree_head head;
+    if (peers_note(s->mesh, s->author, note, &head) != 0 || !head_equal(&head, &s->theirs))
         return false;
     buf_put(&s->their_note, note);
     return buf_ok(&s->their_note);
@@ -422,7 +422,7 @@ static void on_looked(struct job *j)
     s->ours = j->head;
     s->same = j->state.minimum; /* what was pruned cannot be compared; fork_make judges what comes out */
     buf_put(&s->our_note, buf_view(&j->note));
-    if (mesh_same(&s->ours, &s->theirs)) {
+    if (head_equal(&s->ours, &s->theirs)) {
         end(s, "it is the same checkpoint");
         return;
     }

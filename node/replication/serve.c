@@ -136,7 +136,7 @@ struct noted { /* an item with its note, made on the store thread */
     struct msg_frontier_item item;
     char name[NAME_MAX_LEN + 1];
     struct note_key log;
-    struct gossip_head head;
+    struct tree_head head;
     struct buf note;
     bool is_askers; /* its own log */
     bool is_active; /* in the roster */
@@ -319,7 +319,7 @@ static bool hears_of_its_fork(struct mesh *m, struct incoming *in)
 static void on_segment(struct mesh *m, struct incoming *in)
 {
     const struct msg_segment *s = &in->message->segment;
-    struct gossip_head head;
+    struct tree_head head;
     uint32_t author = gossip_number(m->gossip, s->author);
     uint64_t to = s->from + s->entries.count;
     if (author == GOSSIP_NONE) {

@@ -127,7 +127,7 @@ static void say_ahead(const struct mesh *m, struct member *o, uint64_t last_ms)
 
 static void not_stored(struct mesh *m, uint64_t job)
 {
-    static const struct gossip_head none;
+    static const struct tree_head none;
     gossip_stored(m->gossip, job, GOSSIP_BUSY, 0, &none, mesh_now(m));
 }
 
@@ -252,7 +252,7 @@ static int ask_for_signature(struct asking *q)
 
 /* job, request and head are of a GOSSIP_COSIGN whose head stands in the record. */
 static void ask_mirror_key(struct mesh *m, uint32_t author, uint64_t job, uint64_t request,
-                           const struct gossip_head *head)
+                           const struct tree_head *head)
 {
     struct asking *q = calloc(1, sizeof(*q));
     uint64_t now_ms = 0;
@@ -283,7 +283,7 @@ static void on_recorded(struct job *j)
         return;
     say_storage(m, &j->err);
     say_damage(m, j);
-    if (j->err.code != 0 || !j->flag || !mesh_same(&j->state.cosigned, &j->head)) {
+    if (j->err.code != 0 || !j->flag || !head_equal(&j->state.cosigned, &j->head)) {
         gossip_cosigned(m->gossip, j->number, false, mesh_now(m));
         return;
     }
@@ -293,7 +293,7 @@ static void on_recorded(struct job *j)
 
 void store_cosign(struct mesh *m, const struct gossip_action *a)
 {
-    if (mesh_same(&m->members[a->author]->recorded, &a->head)) {
+    if (head_equal(&m->members[a->author]->recorded, &a->head)) {
         ask_mirror_key(m, a->author, a->job, a->request, &a->head);
         return;
     }

@@ -22,9 +22,9 @@ void record(void *arg, const struct gossip_action *a)
     to->a.items = to->items;
 }
 
-struct gossip_head head_of(unsigned author, uint64_t size, unsigned fork)
+struct tree_head head_of(unsigned author, uint64_t size, unsigned fork)
 {
-    struct gossip_head h = {.size = size};
+    struct tree_head h = {.size = size};
     char text[64]; /* as long as three numbers may be; 32 bytes of it are a root */
     memset(text, 0, sizeof(text));
     if (size > 0)
@@ -130,12 +130,12 @@ void make_ready(struct one *o, unsigned count)
 
 void own(struct one *o, uint64_t size)
 {
-    struct gossip_head h = head_of(0, size, 0);
+    struct tree_head h = head_of(0, size, 0);
     gossip_own(o->g, &h, o->now);
 }
 
 struct gossip_action push(struct one *o, uint32_t peer, uint64_t request, uint32_t author, uint64_t from, uint64_t to,
-                          struct gossip_head head, enum gossip_action_type type)
+                          struct tree_head head, enum gossip_action_type type)
 {
     gossip_on_segment(o->g, peer, request, author, from, to, &head, o->now);
     struct gossip_action a = expect(o, type, GOSSIP_NONE);
@@ -145,7 +145,7 @@ struct gossip_action push(struct one *o, uint32_t peer, uint64_t request, uint32
 
 void push_whole(struct one *o, uint32_t author, uint64_t from, uint64_t size)
 {
-    struct gossip_head h = head_of(author, size, 0);
+    struct tree_head h = head_of(author, size, 0);
     struct gossip_action s = push(o, author, 1, author, from, size, h, GOSSIP_STORE);
     gossip_stored(o->g, s.job, GOSSIP_STORED, size, &h, o->now);
     gossip_cosigned(o->g, expect(o, GOSSIP_COSIGN, GOSSIP_NONE).job, true, o->now);
@@ -154,7 +154,7 @@ void push_whole(struct one *o, uint32_t author, uint64_t from, uint64_t size)
     assert_true(a.cosigned);
 }
 
-void claims(struct one *o, uint32_t peer, uint32_t author, struct gossip_head head)
+void claims(struct one *o, uint32_t peer, uint32_t author, struct tree_head head)
 {
     struct gossip_item item = {author, head};
     gossip_on_frontier(o->g, peer, 1000, &item, 1, GOSSIP_NONE, false, o->now);

@@ -21,7 +21,7 @@ struct one {
 void record(void *arg, const struct gossip_action *a); /* gossip_settings.act; arg: a struct one */
 
 /* The head of author's log at that size; on the branch `fork` the root is another one. */
-struct gossip_head head_of(unsigned author, uint64_t size, unsigned fork);
+struct tree_head head_of(unsigned author, uint64_t size, unsigned fork);
 void name_of(unsigned i, char out[16]);
 void set_roster(struct one *o, unsigned first, unsigned count); /* of n<first> ... n<first+count-1> */
 void make(struct one *o, unsigned count);                       /* n0 in a roster of n0 ... n<count-1>; not started */
@@ -41,10 +41,10 @@ void boot_empty(struct one *o, uint32_t peer); /* peer answers the question at s
 void own(struct one *o, uint64_t size);        /* the own log has signed this */
 /* peer pushes; the action of that type that follows. */
 struct gossip_action push(struct one *o, uint32_t peer, uint64_t request, uint32_t author, uint64_t from, uint64_t to,
-                          struct gossip_head head, enum gossip_action_type type);
+                          struct tree_head head, enum gossip_action_type type);
 /* Author `author` pushes all up to `size`; stored, cosigned, answered. */
 void push_whole(struct one *o, uint32_t author, uint64_t from, uint64_t size);
 /* peer says in a frontier that it holds this. */
-void claims(struct one *o, uint32_t peer, uint32_t author, struct gossip_head head);
+void claims(struct one *o, uint32_t peer, uint32_t author, struct tree_head head);
 
 #endif

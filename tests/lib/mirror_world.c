@@ -100,7 +100,7 @@ int logs_teardown(void **state)
 }
 
 static enum gossip_result store(struct shelf_of_logs *s, const struct mirror_segment *m, const struct note_key *key,
-                                const struct mirrors *mirrors, bool cosign, const struct gossip_head *floor)
+                                const struct mirrors *mirrors, bool cosign, const struct tree_head *floor)
 {
     s->err = (struct err){.code = 0};
     int rc = mirror_store(s->store, m, key, mirrors, cosign, floor, &s->result, &s->state, &s->cosign, &s->err);
@@ -120,7 +120,7 @@ enum gossip_result logs_store(struct shelf_of_logs *s, const struct made_log *l,
 }
 
 enum gossip_result logs_cosign(struct shelf_of_logs *s, const struct made_log *l, uint64_t from, uint64_t to,
-                               uint64_t note_size, const struct gossip_head *floor)
+                               uint64_t note_size, const struct tree_head *floor)
 {
     struct made_segment m;
     made_segment(l, from, to, note_size, &m);

@@ -42,7 +42,7 @@ enum gossip_result logs_store(struct shelf_of_logs *s, const struct made_log *l,
                               uint64_t note_size);
 /* The same, and cosign. */
 enum gossip_result logs_cosign(struct shelf_of_logs *s, const struct made_log *l, uint64_t from, uint64_t to,
-                               uint64_t note_size, const struct gossip_head *floor);
+                               uint64_t note_size, const struct tree_head *floor);
 enum gossip_result logs_take(struct shelf_of_logs *s, const struct mirror_segment *m, const struct note_key *key,
                              const struct mirrors *mirrors);
 /* Loads and compares with l: size, root. */

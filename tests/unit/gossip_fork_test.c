@@ -34,7 +34,7 @@ static void other_roots_are_searched(void **state)
     gossip_searched(o.g, 1, o.now);
     expect_none(&o, GOSSIP_SEARCH);
     /* the store finds that a segment does not continue what is there */
-    struct gossip_head fork = head_of(1, 12, 1);
+    struct tree_head fork = head_of(1, 12, 1);
     struct gossip_action st = push(&o, 1, 7, 1, 9, 12, fork, GOSSIP_STORE);
     gossip_stored(o.g, st.job, GOSSIP_CONFLICT, 9, &fork, o.now);
     assert_int_equal(expect(&o, GOSSIP_ANSWER, 1).result, GOSSIP_CONFLICT);
@@ -87,7 +87,7 @@ static void signed_heads_come_before_what_peers_say(void **state)
     for (uint32_t author = 1; author <= 2;
          author++) { /* of the first few wait, of the second more than there is room */
         push_whole(&o, author, 0, 7);
-        struct gossip_head h = head_of(author, 9, 1);
+        struct tree_head h = head_of(author, 9, 1);
         for (uint32_t p = 3; p <= (author == 1 ? 6u : 16u); p++) {
             claims(&o, p, author, head_of(author, 7, p));
             if (p == 5)
@@ -115,7 +115,7 @@ static void who_brings_most_pushes_out_its_own(void **state)
     for (unsigned i = 1; i <= 4; i++)
         push_whole(&o, 1, 100 * i - 100, 100 * i);
     for (unsigned i = 1; i < 60; i++) {
-        struct gossip_head h = head_of(1, i, 0);
+        struct tree_head h = head_of(1, i, 0);
         gossip_on_segment(o.g, 1, i, 1, i, i, &h, o.now);
         if (i == 4) {
             h = head_of(1, 90, 1);
@@ -146,12 +146,12 @@ static void who_is_not_the_author_is_asked_rather(void **state)
     for (unsigned i = 1; i <= 4; i++)
         push_whole(&o, 1, 100 * i - 100, 100 * i);
     for (uint64_t size = 90; size <= 91; size++) {
-        struct gossip_head h = head_of(1, size, 1);
+        struct tree_head h = head_of(1, size, 1);
         gossip_on_segment(o.g, 1, size, 1, size, size, &h, o.now);
     }
     expect(&o, GOSSIP_SEARCH, 1);
     for (uint64_t size = 90; size <= 91; size++) { /* the one is under way, the other waits */
-        struct gossip_head h = head_of(1, size, 1);
+        struct tree_head h = head_of(1, size, 1);
         gossip_on_segment(o.g, 2, size, 1, size, size, &h, o.now);
     }
     gossip_searched(o.g, 1, o.now);
@@ -169,7 +169,7 @@ static void shown_heads_are_compared(void **state)
     struct one o;
     make_ready(&o, 4);
     push_whole(&o, 1, 0, 7);
-    struct gossip_head h = head_of(1, 7, 0);
+    struct tree_head h = head_of(1, 7, 0);
     gossip_shown(o.g, 1, &h, o.now);
     expect_none(&o, GOSSIP_SEARCH);
     h = head_of(1, 5, 0); /* a size in between: only the store can tell */
@@ -208,7 +208,7 @@ static void a_fork_freezes_and_floods_first(void **state)
     make_ready(&o, 4);
     push_whole(&o, 1, 0, 7);
     claims(&o, 3, 1, head_of(1, 9, 0));
-    struct gossip_head h = head_of(1, 8, 0);
+    struct tree_head h = head_of(1, 8, 0);
     struct gossip_action st = push(&o, 1, 21, 1, 7, 8, h, GOSSIP_STORE); /* under way */
     gossip_on_segment(o.g, 2, 22, 1, 7, 8, &h, o.now);                   /* and one that waits */
     o.count = 0;
@@ -257,7 +257,7 @@ static void a_restored_fork_is_told_again(void **state)
     (void)state;
     struct one o;
     make(&o, 4);
-    struct gossip_head h = head_of(1, 8, 0);
+    struct tree_head h = head_of(1, 8, 0);
     gossip_restore(o.g, 1, &h, &h, true);
     gossip_start(o.g, o.now);
     assert_int_equal(o.got[0].a.type, GOSSIP_SEND_FORK);
@@ -273,7 +273,7 @@ static void a_damaged_copy_accuses_nobody(void **state)
     struct one o;
     struct gossip_author a;
     make(&o, 4);
-    struct gossip_head h = head_of(1, 8, 0);
+    struct tree_head h = head_of(1, 8, 0);
     gossip_restore(o.g, 1, &h, &h, false);
     gossip_damaged(o.g, 1);
     gossip_start(o.g, o.now);
@@ -301,9 +301,9 @@ static void a_fork_that_the_store_knew_first_is_flooded(void **state)
     (void)state;
     struct one o;
     make_ready(&o, 4);
-    struct gossip_head h = head_of(1, 8, 0);
+    struct tree_head h = head_of(1, 8, 0);
     struct gossip_action s = push(&o, 1, 1, 1, 0, 8, h, GOSSIP_STORE);
-    gossip_stored(o.g, s.job, GOSSIP_FROZEN, 0, &(struct gossip_head){0}, o.now);
+    gossip_stored(o.g, s.job, GOSSIP_FROZEN, 0, &(struct tree_head){0}, o.now);
     assert_int_equal(expect(&o, GOSSIP_ANSWER, 1).result, GOSSIP_FROZEN);
     expect_none(&o, GOSSIP_SEND_FORK);
     gossip_fork(o.g, 1, o.now);

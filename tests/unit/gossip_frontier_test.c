@@ -19,7 +19,7 @@ static void what_is_lacking_is_pulled(void **state)
     struct got f;
     struct gossip_author a;
     make_ready(&o, 4);
-    struct gossip_head h = head_of(1, 20, 0);
+    struct tree_head h = head_of(1, 20, 0);
     claims(&o, 2, 1, h);
     expect_none(&o, GOSSIP_SEND_GET); /* it may be on its way */
     gossip_author(o.g, 1, &a);
@@ -55,7 +55,7 @@ static void a_silent_pull_gets_a_second_one(void **state)
     (void)state;
     struct one o;
     make_ready(&o, 7);
-    struct gossip_head h = head_of(1, 20, 0);
+    struct tree_head h = head_of(1, 20, 0);
     claims(&o, 2, 1, h);
     tick(&o, 120);
     struct gossip_action get = expect(&o, GOSSIP_SEND_GET, 2);
@@ -83,7 +83,7 @@ static void another_is_asked_when_a_pull_fails(void **state)
     for (unsigned how = 0; how < 5; how++) {
         struct one o;
         make_ready(&o, 4);
-        struct gossip_head h = head_of(1, 20, 0);
+        struct tree_head h = head_of(1, 20, 0);
         claims(&o, 2, 1, head_of(1, 25, 0)); /* the largest is asked first */
         claims(&o, 3, 1, h);
         tick(&o, 120);
@@ -99,7 +99,7 @@ static void another_is_asked_when_a_pull_fails(void **state)
         if (how == 4) {
             gossip_got(o.g, get.call, 0, 20, &h, o.now);
             struct gossip_action s = expect(&o, GOSSIP_STORE, GOSSIP_NONE);
-            gossip_stored(o.g, s.job, GOSSIP_BAD, 0, &(struct gossip_head){0}, o.now);
+            gossip_stored(o.g, s.job, GOSSIP_BAD, 0, &(struct tree_head){0}, o.now);
             tick(&o, 1020);
         }
         expect_none(&o, GOSSIP_STORE);
@@ -243,7 +243,7 @@ static void a_newer_note_than_entries_is_told_at_a_start_only(void **state)
     (void)state;
     struct one o;
     make_ready(&o, 4);
-    struct gossip_head h = head_of(1, 100, 0);
+    struct tree_head h = head_of(1, 100, 0);
     struct gossip_action s = push(&o, 1, 1, 1, 0, 40, h, GOSSIP_STORE);
     gossip_stored(o.g, s.job, GOSSIP_STORED, 40, &h, o.now);
     gossip_on_frontier(o.g, 3, 42, NULL, 0, GOSSIP_NONE, true, o.now);
@@ -278,7 +278,7 @@ static void make_large(struct one *o)
     assert_int_equal(gossip_new(&set, &o->g), 0);
     large_roster(o, 300, 300);
     for (unsigned i = 1; i < 300; i++) {
-        struct gossip_head h = head_of(i, i, 0);
+        struct tree_head h = head_of(i, i, 0);
         gossip_restore(o->g, i, &h, NULL, false);
     }
 }
@@ -439,7 +439,7 @@ static void heads_are_passed_on_and_edges_become_lazy(void **state)
         for (size_t i = 0; i < count; i++)
             author = n[i] == a ? GOSSIP_NONE : author;
     }
-    struct gossip_head h = head_of(author, 7, 0);
+    struct tree_head h = head_of(author, 7, 0);
     struct gossip_action st = push(&o, n[0], 1, author, 0, 7, h, GOSSIP_STORE);
     gossip_stored(o.g, st.job, GOSSIP_STORED, 7, &h, o.now);
     assert_false(find(&o, GOSSIP_SEND_SEGMENT, n[0], &f)); /* not back */

@@ -19,7 +19,7 @@ static void a_segment_is_stored_then_cosigned_then_answered(void **state)
     struct one o;
     struct gossip_author a;
     make_ready(&o, 4);
-    struct gossip_head h = head_of(1, 7, 0);
+    struct tree_head h = head_of(1, 7, 0);
     struct gossip_action s = push(&o, 1, 9, 1, 0, 7, h, GOSSIP_STORE);
     assert_int_equal(s.author, 1);
     assert_int_equal(s.call, 0);
@@ -61,7 +61,7 @@ static void half_a_log_is_not_cosigned(void **state)
     (void)state;
     struct one o;
     make_ready(&o, 4);
-    struct gossip_head h = head_of(1, 100, 0);
+    struct tree_head h = head_of(1, 100, 0);
     struct gossip_action s = push(&o, 1, 1, 1, 0, 40, h, GOSSIP_STORE);
     assert_false(s.cosigned);
     gossip_stored(o.g, s.job, GOSSIP_STORED, 40, &h, o.now);
@@ -88,7 +88,7 @@ static void segments_that_are_refused_without_the_store(void **state)
     const struct {
         uint32_t author;
         uint64_t from, to;
-        struct gossip_head head;
+        struct tree_head head;
         enum gossip_result result;
     } row[] = {
         {1, 8, 9, head_of(1, 9, 0), GOSSIP_GAP},          {1, 9, 8, head_of(1, 9, 0), GOSSIP_BAD},
@@ -115,7 +115,7 @@ static void one_store_per_author_in_order(void **state)
     struct one o;
     struct got f;
     make_ready(&o, 4);
-    struct gossip_head h1 = head_of(1, 5, 0), h2 = head_of(1, 9, 0), h3 = head_of(2, 4, 0);
+    struct tree_head h1 = head_of(1, 5, 0), h2 = head_of(1, 9, 0), h3 = head_of(2, 4, 0);
     struct gossip_action s = push(&o, 1, 1, 1, 0, 5, h1, GOSSIP_STORE);
     gossip_on_segment(o.g, 2, 2, 1, 0, 5, &h1, o.now); /* the same, by another */
     gossip_on_segment(o.g, 1, 3, 1, 5, 9, &h2, o.now); /* the next */
@@ -128,7 +128,7 @@ static void one_store_per_author_in_order(void **state)
     assert_int_equal(next.request, 3);
     gossip_cosigned(o.g, c1.job, true, o.now);
     gossip_stored(o.g, other.job, GOSSIP_BAD, 0, &h3, o.now);
-    gossip_stored(o.g, next.job, GOSSIP_BUSY, 0, &(struct gossip_head){0}, o.now); /* a failed disk changes nothing */
+    gossip_stored(o.g, next.job, GOSSIP_BUSY, 0, &(struct tree_head){0}, o.now); /* a failed disk changes nothing */
     static const enum gossip_result want[5] = {0, GOSSIP_STORED, GOSSIP_KNOWN, GOSSIP_BUSY, GOSSIP_BAD};
     unsigned seen = 0;
     while (find(&o, GOSSIP_ANSWER, GOSSIP_NONE, &f)) { /* each once */
@@ -149,7 +149,7 @@ static void too_many_segments_are_answered_busy(void **state)
     (void)state;
     struct one o;
     make_ready(&o, 4);
-    struct gossip_head h = head_of(1, 5, 0);
+    struct tree_head h = head_of(1, 5, 0);
     struct gossip_action s = push(&o, 1, 0, 1, 0, 5, h, GOSSIP_STORE);
     for (unsigned i = 1; i < GOSSIP_STORES_MAX; i++)
         gossip_on_segment(o.g, 1, i, 1, 0, 5, &h, o.now);
@@ -175,7 +175,7 @@ static void only_the_author_gets_a_cosignature(void **state)
     (void)state;
     struct one o;
     make_ready(&o, 4);
-    struct gossip_head h = head_of(1, 7, 0);
+    struct tree_head h = head_of(1, 7, 0);
     struct gossip_action s = push(&o, 2, 1, 1, 0, 7, h, GOSSIP_STORE);
     assert_false(s.cosigned);
     gossip_stored(o.g, s.job, GOSSIP_STORED, 7, &h, o.now);
@@ -198,7 +198,7 @@ static void one_cosignature_per_author_at_a_time(void **state)
     (void)state;
     struct one o;
     make_ready(&o, 4);
-    struct gossip_head h = head_of(1, 7, 0), next = head_of(1, 8, 0), other = head_of(2, 7, 0);
+    struct tree_head h = head_of(1, 7, 0), next = head_of(1, 8, 0), other = head_of(2, 7, 0);
     push_whole(&o, 1, 0, 7);
     push_whole(&o, 2, 0, 7);
     struct gossip_action c = push(&o, 1, 1, 1, 7, 7, h, GOSSIP_COSIGN);
@@ -224,7 +224,7 @@ static void not_cosigned_before_ready_nor_below_a_floor(void **state)
     struct one o;
     make(&o, 4);
     gossip_start(o.g, o.now);
-    struct gossip_head h5 = head_of(1, 5, 0), h9 = head_of(1, 9, 0);
+    struct tree_head h5 = head_of(1, 5, 0), h9 = head_of(1, 9, 0);
     struct gossip_action s = push(&o, 1, 1, 1, 0, 5, h5, GOSSIP_STORE);
     assert_false(s.cosigned);
     gossip_stored(o.g, s.job, GOSSIP_STORED, 5, &h5, o.now);
@@ -255,7 +255,7 @@ static void another_root_than_the_floor_is_not_cosigned(void **state)
     gossip_frontier(o.g, expect_boot(&o, 3).call, &item, 1, true, GOSSIP_NONE, o.now);
     boot_empty(&o, 2);
     expect(&o, GOSSIP_READY, GOSSIP_NONE);
-    struct gossip_head fork = head_of(1, 9, 1);
+    struct tree_head fork = head_of(1, 9, 1);
     struct gossip_action s = push(&o, 1, 3, 1, 0, 9, fork, GOSSIP_STORE);
     assert_false(s.cosigned);
     gossip_stored(o.g, s.job, GOSSIP_STORED, 9, &fork, o.now);
@@ -278,7 +278,7 @@ static void a_floor_is_a_head_not_a_number(void **state)
     gossip_frontier(o.g, expect_boot(&o, 3).call, &item, 1, true, GOSSIP_NONE, o.now);
     boot_empty(&o, 2);
     expect(&o, GOSSIP_READY, GOSSIP_NONE);
-    struct gossip_head beyond = head_of(1, 12, 1);
+    struct tree_head beyond = head_of(1, 12, 1);
     struct gossip_action s = push(&o, 1, 3, 1, 0, 12, beyond, GOSSIP_STORE);
     assert_true(s.cosigned);
     assert_memory_equal(&s.floor, &item.head, sizeof(s.floor));
@@ -304,7 +304,7 @@ static void restored_cosignatures_bind(void **state)
     (void)state;
     struct one o;
     make(&o, 4);
-    struct gossip_head h5 = head_of(1, 5, 0), h9 = head_of(1, 9, 0), held = head_of(2, 6, 1), other = head_of(2, 6, 0);
+    struct tree_head h5 = head_of(1, 5, 0), h9 = head_of(1, 9, 0), held = head_of(2, 6, 1), other = head_of(2, 6, 0);
     gossip_restore(o.g, 1, &h5, &h9, false); /* signed more than is there */
     gossip_restore(o.g, 2, &held, &other, false);
     gossip_start(o.g, o.now);

@@ -39,7 +39,7 @@ struct event {
 };
 struct disk {
     uint64_t held;
-    struct gossip_head head, cosigned;
+    struct tree_head head, cosigned;
 };
 struct node {
     struct net *net;
@@ -47,8 +47,8 @@ struct node {
     unsigned index;
     bool up, halted, ready;
     struct disk disk[NET_MAX];
-    struct gossip_head ever[NET_MAX]; /* cosigned, whatever the disk says */
-    struct gossip_head confirmed;
+    struct tree_head ever[NET_MAX]; /* cosigned, whatever the disk says */
+    struct tree_head confirmed;
     unsigned sent_segments, generation;
 };
 struct net {
@@ -207,7 +207,7 @@ static void net_store(struct node *x, const struct gossip_action *a)
     unsigned author = global(x, a->author);
     struct disk *d = &x->disk[author];
     uint64_t to = a->head.size < a->from + NET_SEGMENT ? a->head.size : a->from + NET_SEGMENT;
-    struct gossip_head truth = head_of(author, a->head.size, 0);
+    struct tree_head truth = head_of(author, a->head.size, 0);
     enum gossip_result r = GOSSIP_KNOWN;
     if (memcmp(truth.root, a->head.root, HASH_LEN) != 0)
         r = GOSSIP_CONFLICT;
@@ -240,7 +240,7 @@ static void net_got(struct node *x, struct event *e)
 {
     struct net *n = x->net;
     uint64_t held = n->node[e->from].disk[e->a.author].held, from = e->a.from;
-    struct gossip_head head = n->node[e->from].disk[e->a.author].head;
+    struct tree_head head = n->node[e->from].disk[e->a.author].head;
     uint64_t to = held < from + NET_SEGMENT ? held : from + NET_SEGMENT;
     gossip_got(x->g, e->a.call, from, to, &head, n->now);
 }
@@ -350,7 +350,7 @@ static void net_up(struct net *n, unsigned i)
     }
     assert_int_equal(gossip_roster(x->g, m, n->count, n->now), 0);
     for (unsigned k = 0; k < n->count; k++) {
-        struct gossip_head held = head_of(k, x->disk[k].held, 0);
+        struct tree_head held = head_of(k, x->disk[k].held, 0);
         gossip_restore(x->g, local(x, k), &held, &x->disk[k].cosigned, false);
     }
     gossip_start(x->g, n->now);

@@ -319,7 +319,7 @@ static void a_node_that_left_is_not_called(void **state)
         assert_false(find(&o, GOSSIP_SEND_SEGMENT, p, &f) || find(&o, GOSSIP_SEND_FRONTIER, p, &f));
     assert_int_equal(gossip_count(o.g), 7);
     assert_string_equal(gossip_name(o.g, 5), "n5");
-    struct gossip_head h = head_of(5, 2, 0); /* and its log is nobody's here any more */
+    struct tree_head h = head_of(5, 2, 0); /* and its log is nobody's here any more */
     gossip_on_segment(o.g, 5, 77, 5, 0, 2, &h, o.now);
     assert_int_equal(expect(&o, GOSSIP_ANSWER, 5).result, GOSSIP_UNKNOWN);
     done(&o);

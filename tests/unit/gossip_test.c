@@ -117,7 +117,7 @@ static void a_log_that_was_set_back_is_recovered_first(void **state)
     (void)state;
     struct one o;
     make(&o, 4);
-    struct gossip_head mine = head_of(0, 5, 0), theirs = head_of(0, 8, 0);
+    struct tree_head mine = head_of(0, 5, 0), theirs = head_of(0, 8, 0);
     gossip_restore(o.g, 0, &mine, NULL, false);
     gossip_start(o.g, o.now);
     struct gossip_item item = {0, theirs};
@@ -147,7 +147,7 @@ static void a_fork_of_the_own_log_at_start_halts(void **state)
     (void)state;
     struct one o;
     make(&o, 4);
-    struct gossip_head mine = head_of(0, 5, 0);
+    struct tree_head mine = head_of(0, 5, 0);
     gossip_restore(o.g, 0, &mine, NULL, false);
     gossip_start(o.g, o.now);
     struct gossip_item item = {0, head_of(0, 5, 1)};
@@ -166,7 +166,7 @@ static void a_fork_of_the_own_log_at_start_halts(void **state)
     expect_none(&o, GOSSIP_READY);
     expect_none(&o, GOSSIP_SEND_SEGMENT);
     assert_false(gossip_is_ready(o.g));
-    struct gossip_head h = head_of(1, 5, 0); /* others are still mirrored */
+    struct tree_head h = head_of(1, 5, 0); /* others are still mirrored */
     struct gossip_action st = push(&o, 1, 3, 1, 0, 5, h, GOSSIP_STORE);
     assert_true(st.cosigned);
     done(&o);
@@ -178,7 +178,7 @@ static void a_shorter_own_log_elsewhere_is_looked_into(void **state)
     (void)state;
     struct one o;
     make(&o, 4);
-    struct gossip_head mine = head_of(0, 5, 0);
+    struct tree_head mine = head_of(0, 5, 0);
     gossip_restore(o.g, 0, &mine, NULL, false);
     gossip_start(o.g, o.now);
     struct gossip_item item = {0, head_of(0, 3, 0)};
@@ -198,7 +198,7 @@ static void a_liar_keeps_nobody_from_ready(void **state)
     (void)state;
     struct one o;
     make(&o, 4);
-    struct gossip_head mine = head_of(0, 5, 0);
+    struct tree_head mine = head_of(0, 5, 0);
     gossip_restore(o.g, 0, &mine, NULL, false);
     gossip_start(o.g, o.now);
     for (unsigned i = 1; i <= 10; i++)

@@ -21,7 +21,7 @@ struct wild {
     size_t calls, jobs;
     uint8_t is_answered[200000];
     bool is_cosign[512];
-    struct gossip_head job_head[512], signed_[WILD_NODES];
+    struct tree_head job_head[512], signed_[WILD_NODES];
     unsigned job_author[512], to_peer[16];
     bool frozen[16], halted;
 };
@@ -48,7 +48,7 @@ static void wild_act(void *arg, const struct gossip_action *a)
         w->job_author[w->jobs] = a->author;
         w->job[w->jobs++] = a->job;
         if (a->type == GOSSIP_COSIGN) {
-            struct gossip_head *s = &w->signed_[a->author];
+            struct tree_head *s = &w->signed_[a->author];
             assert_true(a->head.size > s->size || memcmp(s, &a->head, sizeof(*s)) == 0);
             *s = a->head;
         }
@@ -62,7 +62,7 @@ static void wild_act(void *arg, const struct gossip_action *a)
     }
 }
 
-static struct gossip_head wild_head(struct wild *w, unsigned author)
+static struct tree_head wild_head(struct wild *w, unsigned author)
 {
     return head_of(author, wild(w, 30), wild(w, 20) == 0);
 }
@@ -70,7 +70,7 @@ static struct gossip_head wild_head(struct wild *w, unsigned author)
 static void wild_answer(struct wild *w)
 {
     struct gossip_item items[3];
-    struct gossip_head h = wild_head(w, wild(w, WILD_NODES));
+    struct tree_head h = wild_head(w, wild(w, WILD_NODES));
     size_t at = wild(w, (uint32_t)w->calls);
     uint64_t call = w->call[at];
     w->to_peer[w->call_peer[at]]--;
@@ -101,7 +101,7 @@ static void wild_job(struct wild *w)
 {
     size_t at = wild(w, (uint32_t)w->jobs);
     uint64_t job = w->job[at];
-    struct gossip_head head = w->job_head[at];
+    struct tree_head head = w->job_head[at];
     bool cosign = w->is_cosign[at];
     w->jobs--;
     w->job[at] = w->job[w->jobs];
@@ -138,7 +138,7 @@ static void wild_request(struct wild *w)
 static void wild_other(struct wild *w)
 {
     uint32_t node = wild(w, WILD_NODES + 2);
-    struct gossip_head h = wild_head(w, node);
+    struct tree_head h = wild_head(w, node);
     static const char *const names[] = {"n0", "n1", "n2", "n3", "n4", "n5"};
     struct gossip_member m[6];
     size_t count = 0;

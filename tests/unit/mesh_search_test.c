@@ -142,7 +142,7 @@ static bool slow_and_busy(struct mesh_world *x, uint32_t peer, const struct mess
 static void a_busy_author_is_asked_for_half_a_minute(void **state)
 {
     uint8_t session[HELLO_SESSION_LEN];
-    struct gossip_head old = {.size = 30};
+    struct tree_head old = {.size = 30};
     (void)state;
     made_log_new(&other, "n2", 2, MESH_WORLD_ENTRIES, 10);
     w.reply = slow_and_busy;

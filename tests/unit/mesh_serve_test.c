@@ -318,7 +318,7 @@ static void the_own_log_goes_out_under_its_heads(void **state)
 {
     struct segment_out o;
     struct err err = {.code = 0};
-    struct gossip_head head, before;
+    struct tree_head head, before;
     struct checkpoint c;
     (void)state;
     for (size_t i = 0; i < 4; i++)

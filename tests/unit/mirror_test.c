@@ -309,7 +309,7 @@ static void test_promise_broken(void **state)
 
 /* ---- cosigning: compare and persist */
 
-static struct gossip_head cosigned_on_disk(void)
+static struct tree_head cosigned_on_disk(void)
 {
     struct store_txn *t = NULL;
     struct mirror_state state;
@@ -320,14 +320,14 @@ static struct gossip_head cosigned_on_disk(void)
     return state.cosigned;
 }
 
-static struct gossip_head floor_of(const struct made_log *l, uint64_t size)
+static struct tree_head floor_of(const struct made_log *l, uint64_t size)
 {
-    struct gossip_head h = {.size = size};
+    struct tree_head h = {.size = size};
     made_root(l, size, h.root);
     return h;
 }
 
-static bool again(const struct gossip_head *floor)
+static bool again(const struct tree_head *floor)
 {
     struct mirror_state state;
     bool cosign = false;
@@ -340,7 +340,7 @@ static void test_cosign(void **state)
 {
     (void)state;
     uint8_t root[HASH_LEN];
-    const struct gossip_head none = {.size = 0}, f20 = floor_of(&a, 20), f21 = floor_of(&a, 21), f31 = floor_of(&a, 31);
+    const struct tree_head none = {.size = 0}, f20 = floor_of(&a, 20), f21 = floor_of(&a, 21), f31 = floor_of(&a, 31);
     assert_int_equal(logs_cosign(&s, &a, 0, 20, 20, &f21), GOSSIP_STORED);
     assert_false(s.cosign); /* below the floor */
     assert_int_equal(cosigned_on_disk().size, 0);
@@ -368,8 +368,8 @@ static void test_cosign(void **state)
 static void test_another_branch_than_the_floor(void **state)
 {
     (void)state;
-    const struct gossip_head lost = floor_of(&a, 100), same = floor_of(&b, 100), early = floor_of(&a, 39);
-    const struct gossip_head told = floor_of(&z, 39);
+    const struct tree_head lost = floor_of(&a, 100), same = floor_of(&b, 100), early = floor_of(&a, 39);
+    const struct tree_head told = floor_of(&z, 39);
     assert_int_equal(logs_store(&s, &a, 0, 40, 40), GOSSIP_STORED);
     assert_false(again(&told)); /* nothing is recorded here yet that it could be compared with */
     assert_true(again(&early));
@@ -391,7 +391,7 @@ static void test_another_branch_than_the_floor(void **state)
 static void test_floor_below_what_is_kept(void **state)
 {
     (void)state;
-    const struct gossip_head gone = floor_of(&a, 100), kept = floor_of(&b, 300);
+    const struct tree_head gone = floor_of(&a, 100), kept = floor_of(&b, 300);
     assert_int_equal(logs_store(&s, &a, 0, 600, 600), GOSSIP_STORED);
     assert_int_equal(mirror_prune(s.store, bytes_str("n3"), 256, &s.err), 0);
     assert_false(again(&kept));

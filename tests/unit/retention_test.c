@@ -109,14 +109,14 @@ static void append_many(size_t count)
     world_tick(&w, 0);
 }
 
-static void head_of_own(struct gossip_head *ret)
+static void head_of_own(struct tree_head *ret)
 {
     node_log_head(w.log, &ret->size, ret->root);
 }
 
-static void append_prune(const struct gossip_head *head, uint64_t minimum, bool false_root)
+static void append_prune(const struct tree_head *head, uint64_t minimum, bool false_root)
 {
-    struct gossip_head h = *head;
+    struct tree_head h = *head;
     h.root[3] ^= false_root;
     const struct msg_entry e = {.type = ENTRY_PRUNE, .root = BYTES_OF(h.root), .size = h.size, .minimum = minimum};
     struct visit_entry v;
@@ -147,7 +147,7 @@ static bool read_newest(uint64_t size, struct buf *ret_note)
 
 static void until_stored(struct buf *ret_note)
 {
-    struct gossip_head head;
+    struct tree_head head;
     node_log_head(w.log, &head.size, head.root);
     buf_init(ret_note, CHECKPOINT_MAX);
     while (!read_newest(head.size, ret_note)) {
@@ -179,7 +179,7 @@ static void copy_over(struct store *to)
     assert_int_equal(store_begin(to, false, &t, &err), 0);
     (void)!mirror_state(t, n1, &held, &err);
     store_abort(t);
-    struct gossip_head head;
+    struct tree_head head;
     head_of_own(&head);
     while (held.held.size < head.size) {
         struct segment_out o;
@@ -219,7 +219,7 @@ static uint64_t stepped(struct store *s, struct bytes author, uint64_t keep, uin
 static void test_own(void **state)
 {
     (void)state;
-    struct gossip_head head;
+    struct tree_head head;
     append_many(600); /* day 1 */
     w.now_ms = 11 * DAY;
     append_many(600);
@@ -253,7 +253,7 @@ static void test_own(void **state)
 static void test_mirror(void **state)
 {
     (void)state;
-    struct gossip_head head;
+    struct tree_head head;
     append_many(1000);
     w.now_ms = LATER;
     confirm(w.store, own);
@@ -295,7 +295,7 @@ static void prove_all(struct store *s, struct bytes author, uint64_t minimum, ui
 static void test_all_agree(void **state)
 {
     (void)state;
-    struct gossip_head head;
+    struct tree_head head;
     struct mirror_state held, late;
     append_many(1000);
     w.now_ms = LATER;
@@ -358,7 +358,7 @@ static void put_fork(struct store *s)
 static void test_forked(void **state)
 {
     (void)state;
-    struct gossip_head head;
+    struct tree_head head;
     append_many(600);
     w.now_ms = LATER;
     confirm(w.store, own);
@@ -379,7 +379,7 @@ static void test_forked(void **state)
 static void test_in_steps(void **state)
 {
     (void)state;
-    struct gossip_head head;
+    struct tree_head head;
     append_many(10000);
     w.now_ms = LATER;
     confirm(w.store, own);

@@ -60,9 +60,9 @@ uint64_t cosign_tag(const struct world *w, uint32_t roster, uint32_t mirror, uin
 }
 
 /* Root: u32 author + 1, u32 branch, u64 size, u64 of a hash; the core only compares. */
-struct gossip_head to_core(const struct world *w, uint32_t author, struct head h)
+struct tree_head to_core(const struct world *w, uint32_t author, struct head h)
 {
-    struct gossip_head out = {.size = h.size};
+    struct tree_head out = {.size = h.size};
     if (h.size == 0)
         return out;
     bool is_known = author < w->s.authors && h.branch < w->logs[author].count;
@@ -75,7 +75,7 @@ struct gossip_head to_core(const struct world *w, uint32_t author, struct head h
     return out;
 }
 
-struct head from_core(const struct gossip_head *h)
+struct head from_core(const struct tree_head *h)
 {
     uint32_t words[2];
     uint64_t size, check;

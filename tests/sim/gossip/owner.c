@@ -216,7 +216,7 @@ static void on_store(struct world *w, struct node *n, const struct msg *m)
         h->newest = tree_canonical(t, m->head);
     if (m->cosigned && (result == GOSSIP_STORED || result == GOSSIP_KNOWN))
         (void)record(w, n, m->author, m->head, m->other);
-    struct gossip_head newest = to_core(w, m->author, h->newest);
+    struct tree_head newest = to_core(w, m->author, h->newest);
     gossip_stored(n->g, m->call, result, h->held.size, &newest, clock_of(w, n));
 }
 
@@ -369,7 +369,7 @@ static void on_sign(struct world *w, struct node *n)
     if (n->disk.own.size == 0)
         return;
     oracle_signed(w, n, n->id, n->disk.own);
-    struct gossip_head h = to_core(w, n->id, n->disk.own);
+    struct tree_head h = to_core(w, n->id, n->disk.own);
     gossip_own(n->g, &h, clock_of(w, n));
 }
 
@@ -551,7 +551,7 @@ static void on_request(struct world *w, struct node *n, struct msg *m)
     n->requests = r;
     uint64_t now = clock_of(w, n);
     uint32_t peer = to_number(n, m->from), author = to_number(n, m->author);
-    struct gossip_head head = {0};
+    struct tree_head head = {0};
     struct msg bad = {.result = GOSSIP_BAD};
     if (m->type == MSG_SEGMENT && m->tag != note_tag(w, m->author, m->head)) {
         answer(w, n, r->id, &bad);
@@ -599,7 +599,7 @@ static void on_answer(struct world *w, struct node *n, struct msg *m)
     } else if (m->type == MSG_FRONTIER) {
         on_frontier_answer(w, n, m);
     } else if (m->type == MSG_GET && m->is_segment) {
-        struct gossip_head head = to_core(w, m->author, m->head);
+        struct tree_head head = to_core(w, m->author, m->head);
         w->copies += m->end - m->begin;
         if (m->tag != note_tag(w, m->author, m->head)) {
             gossip_failed(n->g, m->call, now);
@@ -719,7 +719,7 @@ static void restore(struct world *w, struct node *n)
     for (uint32_t i = 0; i < w->s.authors; i++) {
         const struct hold *h = &n->disk.holds[i];
         struct head mine = i == n->id ? n->disk.own : h->held;
-        struct gossip_head held = to_core(w, i, mine), cosigned = to_core(w, i, h->cosigned);
+        struct tree_head held = to_core(w, i, mine), cosigned = to_core(w, i, h->cosigned);
         if (mine.size > 0 || h->frozen)
             gossip_restore(n->g, to_number(n, i), &held, &cosigned, h->frozen);
     }

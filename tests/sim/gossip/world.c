@@ -343,7 +343,7 @@ void world_show(struct world *w)
         w->nodes[author].kind == FORKER || (h.branch == 0 && h.size < t->signed_cap && t->signed_ms[h.size] != 0);
     if (!n->up || n->g == NULL || id == author || h.size == 0 || !is_signed)
         return;
-    struct gossip_head head = to_core(w, author, h);
+    struct tree_head head = to_core(w, author, h);
     uint32_t number = gossip_number(n->g, bytes_str(w->members[author].name));
     gossip_shown(n->g, number, &head, w->now + n->clock_ms);
 }

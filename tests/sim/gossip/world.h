@@ -283,8 +283,8 @@ void reply(struct world *w, const struct msg *request, struct msg *answer);
 uint64_t note_tag(const struct world *w, uint32_t author, struct head h);
 /* With the key that the mirror has in this roster. */
 uint64_t cosign_tag(const struct world *w, uint32_t roster, uint32_t mirror, uint32_t author, struct head h);
-struct gossip_head to_core(const struct world *w, uint32_t author, struct head h);
-struct head from_core(const struct gossip_head *h);       /* (NOBODY, size) when it is no head of ours */
+struct tree_head to_core(const struct world *w, uint32_t author, struct head h);
+struct head from_core(const struct tree_head *h);         /* (NOBODY, size) when it is no head of ours */
 uint32_t author_of(const struct world *w, uint32_t node); /* index of its log, or NOBODY */
 /* An author's mirrors, by the roster that it goes by; how many of them are in the set. */
 size_t mirrors_of(const struct world *w, uint32_t author, uint32_t ret[COSIGN_MIRRORS_MAX]);
