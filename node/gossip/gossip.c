@@ -44,6 +44,7 @@ void gossip_free(struct gossip *g)
         free(g->peers[i]);
     rounds_free(g);
     free(g->arrivals);
+    gossip_batch_done(&g->batch);
     sheet_unref(g->sheet);
     book_unref(g->book);
     free(g);

@@ -1,8 +1,10 @@
 /* gossip: what one node does about everybody's logs: decisions only.
  *
- * Pure: events in, actions out, time passed in; no I/O, no clock, bounded memory. Author, mirror and cosigner in one.
- * The owner (node/replication, or a simulator) carries the actions out and reports back. It verifies signatures before
- * an event; the core believes a head that it is given, and never that a peer tells the truth about what it holds.
+ * Pure: events in, a batch of actions out, time passed in; no I/O, no clock, bounded memory.
+ * Author, mirror and cosigner in one. The core never calls its owner (node/replication, or a
+ * simulator): the owner tells it events, takes the batch, carries it out and reports back.
+ * The owner verifies signatures before an event.
+ * The core believes a head that it is given, and never that a peer tells the truth about what it holds.
  *
  * A log is known by its size and root. Nodes are numbered by the core (gossip_roster) in a table that only grows.
  *
@@ -39,23 +41,24 @@
 #define GOSSIP_RETRY_MIN_MS 100u
 #define GOSSIP_RETRY_MAX_MS 10000u
 #define GOSSIP_RECOVER_MS 10000u
-#define GOSSIP_STORES_MAX 256u /* segments at the store at once; then peers are answered BUSY */
+#define GOSSIP_STORES_MAX 256u  /* segments at the store at once; then peers are answered BUSY */
+#define GOSSIP_BATCH_MAX 65536u /* actions: more than ten for each of GOSSIP_NODES_MAX */
 #define GOSSIP_NONE UINT32_MAX
 
 enum gossip_action_type {
     GOSSIP_SEND_SEGMENT, /* to peer: author's log from `from` on, towards head; as much as fits into one message. `call`
                           */
     GOSSIP_SEND_GET,     /* to peer: author's log from `from` on. `call` */
-    GOSSIP_SEND_FRONTIER, /* to peer: items (valid during the call), after, with_notes. `call` */
+    GOSSIP_SEND_FRONTIER, /* to peer: items, after, with_notes. `call` */
     GOSSIP_SEND_FORK,     /* to peer: the fork of author. `call` */
     GOSSIP_STORE,  /* the segment that came with `request` (perhaps a while ago: keep it until its ANSWER) or as the
-                      answer to `call` (from inside gossip_got, or never): verify and store; then gossip_stored(job).
+                      answer to `call` (in the batch of gossip_got, or never): verify and store; then gossip_stored(job).
                       cosigned: also record its head as cosigned if all of it is held then, and it goes with `floor` */
     GOSSIP_COSIGN, /* author, head: record it as cosigned unless that STORE did, if it goes with `floor`; then sign it;
                       then gossip_cosigned(job) */
     GOSSIP_ANSWER, /* `request`: SegmentAnswer{result, size, cosignature of `job` when it has one, retry_after_ms} */
     GOSSIP_ANSWER_GET,      /* `request`: a Segment of author from `from` on, as this node holds it */
-    GOSSIP_ANSWER_FRONTIER, /* `request`: items (valid during the call), next. with_notes: the newest note of each that
+    GOSSIP_ANSWER_FRONTIER, /* `request`: items, next. with_notes: the newest note of each that
                                the store has; of the asker's own log too where size is 0 */
     GOSSIP_CONFIRMED,       /* the own head has its quorum */
     GOSSIP_READY,           /* the own log may append, and others' heads may be cosigned */
@@ -85,13 +88,15 @@ struct gossip_action {
     uint32_t after, next; /* pages of a frontier are by number of node; GOSSIP_NONE: from the first, that was all */
 };
 
+struct gossip_batch { /* owns its actions and their items */
+    struct gossip_action *at;
+    size_t count, cap;
+};
+
 struct gossip;
 struct gossip_settings {
-    const char *name; /* of this node; it comes first in the table and may be in no roster */
-    struct rng rng;   /* jitter only */
-    void (*act)(void *arg,
-                const struct gossip_action *a); /* called from inside events; must not call back into the core */
-    void *arg;
+    const char *name;          /* of this node; it comes first in the table and may be in no roster */
+    struct rng rng;            /* jitter only */
     const struct gossip *like; /* NULL, or a core whose table of names and rosters is shared: many in one process */
 };
 struct gossip_member {
@@ -111,6 +116,16 @@ const char *gossip_name(const struct gossip *g, uint32_t node);
 uint32_t gossip_count(const struct gossip *g);
 /* The mirrors of author's log: at most COSIGN_MIRRORS_MAX, the same for everybody (see roster_mirrors). */
 size_t gossip_mirrors(const struct gossip *g, uint32_t author, uint32_t ret[COSIGN_MIRRORS_MAX]);
+
+/* ---- actions */
+
+/* What the core has decided since the last call, oldest first. Events may be told while the batch
+ * is carried out; what they lead to is in the next one. *ret is always set, for gossip_batch_done.
+ *
+ * ERR_NOMEM, ERR_FULL (GOSSIP_BATCH_MAX): an action was lost. The core would wait for its result
+ * for ever, so it decides nothing any more: this batch and all later ones are empty and fail. */
+MUST_CHECK int gossip_take(struct gossip *g, struct gossip_batch *ret);
+void gossip_batch_done(struct gossip_batch *b);
 
 /* ---- events. Times are monotonic milliseconds and never fall. */
 

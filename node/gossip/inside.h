@@ -3,6 +3,7 @@
  * Each file may call those above it in this list, never one below:
  *
  *   table.c    names, rosters, committees, the overlay; shared between cores of one process
+ *   batch.c    what was decided, until the owner takes it
  *   state.c    finds authors, edges, roles; when to look again
  *   call.c     peers and what is under way to them; back-off
  *   fork.c     heads that do not fit: SEARCH, frozen authors, the flood
@@ -168,6 +169,8 @@ struct gossip {
     uint64_t recover_at;
     struct arrival *arrivals; /* by age */
     size_t arrival_count, arrival_cap;
+    struct gossip_batch batch;
+    int batch_error; /* why an action was lost; it stays */
 };
 
 /* ---- state.c */
@@ -184,7 +187,9 @@ int head_compare(const struct author *a, const struct tree_head *head);
 void wake_at(struct gossip *g, uint64_t ms);
 uint64_t jittered(struct gossip *g, uint64_t ms); /* [ms/2, ms] */
 
-#define ACT(g, ...) (g)->s.act((g)->s.arg, &(const struct gossip_action){__VA_ARGS__})
+/* ---- batch.c */
+void batch_add(struct gossip *g, const struct gossip_action *a); /* copies it, with its items */
+#define ACT(g, ...) batch_add(g, &(const struct gossip_action){__VA_ARGS__})
 
 /* ---- call.c */
 struct peer *peer_find(const struct gossip *g, uint32_t node);

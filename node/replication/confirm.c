@@ -221,7 +221,7 @@ void mesh_confirm(struct mesh *m, struct mesh_wait *w, uint64_t entry_index)
     if (m->stopping)
         push(m, w, ERR_CLOSED);
     else if (m->phase == MESH_HALTED)
-        push(m, w, ERR_EQUIVOCATION);
+        push(m, w, m->halted.code);
     else if (mirrors.count == 0 || m->wait_count >= MESH_WAITS_MAX)
         push(m, w, ERR_QUORUM);
     else if (entry_index < m->confirmed.size && is_confirmed_still(m, &mirrors))

@@ -194,8 +194,6 @@ struct mesh {
     struct incoming *incoming;
     struct call *late_calls;
     struct job *late_jobs;
-    struct gossip_action *decided; /* by the core, in this turn of the loop */
-    size_t decided_count, decided_cap;
     struct got *got;
     struct stranger strangers[MESH_STRANGERS_MAX];
 

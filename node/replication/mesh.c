@@ -139,25 +139,11 @@ static void on_ready(struct mesh *m, const struct gossip_action *a)
         m->phase = MESH_OPEN; /* the owner is told with the next tick */
 }
 
-/* ---- the core's actions: gathered while events are told to it, carried out once a turn */
-
-static void keep_action(void *arg, const struct gossip_action *a)
+static void on_action_lost(struct mesh *m, int code)
 {
-    struct mesh *m = arg;
-    if (m->decided_count == m->decided_cap) {
-        m->decided_cap = m->decided_cap * 2 + 16;
-        m->decided = realloc(m->decided, m->decided_cap * sizeof(*m->decided));
-        assert(m->decided != NULL);
-    }
-    struct gossip_action *kept = &m->decided[m->decided_count++];
-    *kept = *a;
-    kept->items = NULL;
-    if (a->item_count == 0)
-        return;
-    struct gossip_item *items = calloc(a->item_count, sizeof(*items));
-    assert(items != NULL);
-    memcpy(items, a->items, a->item_count * sizeof(*items));
-    kept->items = items;
+    struct err why = {.code = 0};
+    (void)err_set(&why, code, "gossip has run out of memory and stopped: restart this node");
+    halt(m, &why);
 }
 
 /* What fails at once is told to the core at once; what that leads to is for the next turn. */
@@ -179,16 +165,13 @@ void mesh_act(struct mesh *m)
         [GOSSIP_SEARCH] = search_start,
         [GOSSIP_HALT] = on_halt,
     };
-    struct gossip_action *decided = m->decided;
-    size_t count = m->decided_count;
-    m->decided = NULL;
-    m->decided_count = m->decided_cap = 0;
-    for (size_t i = 0; i < count; i++) {
-        if (!m->stopping)
-            table[decided[i].type](m, &decided[i]);
-        free((void *)(uintptr_t)decided[i].items);
-    }
-    free(decided);
+    struct gossip_batch batch;
+    int rc = gossip_take(m->gossip, &batch);
+    if (rc != 0)
+        on_action_lost(m, rc);
+    for (size_t i = 0; i < batch.count && !m->stopping; i++)
+        table[batch.at[i].type](m, &batch.at[i]);
+    gossip_batch_done(&batch);
     store_drop_offers(m);
 }
 
@@ -349,8 +332,7 @@ static int start_loading(struct mesh *m, struct err *err)
 
 static void free_mesh(struct mesh *m)
 {
-    m->stopping = true;
-    mesh_act(m); /* frees what was decided */
+    store_drop_offers(m);
     serve_done(m);
     search_done(m);
     recover_done(m);
@@ -381,7 +363,7 @@ int mesh_start(struct node *n, const struct leaf *leaf, uv_loop_t *loop,
     for (size_t i = 0; i < MESH_ROUNDS; i++)
         buf_init(&m->rounds[i].note, CHECKPOINT_MAX);
     buf_init(&m->confirmed_note, CHECKPOINT_MAX);
-    struct gossip_settings s = {.name = n->config->name, .rng = n->rng, .act = keep_action, .arg = m};
+    struct gossip_settings s = {.name = n->config->name, .rng = n->rng};
     int rc = gossip_new(&s, &m->gossip);
     if (rc == 0)
         rc = hello_new(n->config->network, n->config->name, n->rng, &m->hello);

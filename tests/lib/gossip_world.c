@@ -10,9 +10,8 @@
 /* after the above */
 #include <cmocka.h>
 
-void record(void *arg, const struct gossip_action *a)
+static void record(struct one *o, const struct gossip_action *a)
 {
-    struct one *o = arg;
     assert_true(o->count < GOT_MAX);
     struct got *to = &o->got[o->count++];
     to->a = *a;
@@ -20,6 +19,22 @@ void record(void *arg, const struct gossip_action *a)
     if (a->item_count > 0)
         memcpy(to->items, a->items, a->item_count * sizeof(*a->items));
     to->a.items = to->items;
+}
+
+size_t decided(struct one *o)
+{
+    struct gossip_batch batch;
+    assert_int_equal(gossip_take(o->g, &batch), 0);
+    for (size_t i = 0; i < batch.count; i++)
+        record(o, &batch.at[i]);
+    gossip_batch_done(&batch);
+    return o->count;
+}
+
+void forget_decided(struct one *o)
+{
+    (void)decided(o);
+    o->count = 0;
 }
 
 struct tree_head head_of(unsigned author, uint64_t size, unsigned fork)
@@ -53,7 +68,7 @@ void set_roster(struct one *o, unsigned first, unsigned count)
 void make(struct one *o, unsigned count)
 {
     *o = (struct one){.got = calloc(GOT_MAX, sizeof(struct got)), .now = 1000};
-    struct gossip_settings s = {.name = "n0", .act = record, .arg = o};
+    struct gossip_settings s = {.name = "n0"};
     assert_int_equal(gossip_new(&s, &o->g), 0);
     set_roster(o, 0, count);
 }
@@ -66,7 +81,7 @@ void done(struct one *o)
 
 bool find(struct one *o, enum gossip_action_type type, uint32_t peer, struct got *ret)
 {
-    for (size_t i = 0; i < o->count; i++) {
+    for (size_t i = 0; i < decided(o); i++) {
         if (o->got[i].a.type != type || (peer != GOSSIP_NONE && o->got[i].a.peer != peer))
             continue;
         *ret = o->got[i];
@@ -96,7 +111,7 @@ struct gossip_action expect_boot(struct one *o, uint32_t peer)
 
 void expect_none(struct one *o, enum gossip_action_type type)
 {
-    for (size_t i = 0; i < o->count; i++)
+    for (size_t i = 0; i < decided(o); i++)
         if (o->got[i].a.type == type)
             fail_msg("an action %d to %u", (int)type, o->got[i].a.peer);
 }
@@ -125,7 +140,7 @@ void make_ready(struct one *o, unsigned count)
     if (count > 1)
         expect(o, GOSSIP_READY, GOSSIP_NONE);
     assert_true(gossip_is_ready(o->g));
-    assert_int_equal(o->count, 0);
+    assert_int_equal(decided(o), 0);
 }
 
 void own(struct one *o, uint64_t size)

@@ -18,7 +18,8 @@ struct one {
     size_t count;
     uint64_t now;
 };
-void record(void *arg, const struct gossip_action *a); /* gossip_settings.act; arg: a struct one */
+size_t decided(struct one *o); /* puts the core's batch onto the list; how long that is then */
+void forget_decided(struct one *o);
 
 /* The head of author's log at that size; on the branch `fork` the root is another one. */
 struct tree_head head_of(unsigned author, uint64_t size, unsigned fork);

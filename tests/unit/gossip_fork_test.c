@@ -70,7 +70,7 @@ static void an_invented_root_is_searched_once_in_a_while(void **state)
             gossip_searched(o.g, 1, o.now);
             expect_none(&o, GOSSIP_SEARCH);
         }
-        o.count = 0;
+        forget_decided(&o);
     }
     assert_in_range(searches, 5, 13);   /* every 5 to 10 s */
     claims(&o, 3, 1, head_of(1, 7, 1)); /* others are believed */
@@ -211,9 +211,9 @@ static void a_fork_freezes_and_floods_first(void **state)
     struct tree_head h = head_of(1, 8, 0);
     struct gossip_action st = push(&o, 1, 21, 1, 7, 8, h, GOSSIP_STORE); /* under way */
     gossip_on_segment(o.g, 2, 22, 1, 7, 8, &h, o.now);                   /* and one that waits */
-    o.count = 0;
+    forget_decided(&o);
     gossip_fork(o.g, 1, o.now);
-    for (size_t i = 0; i < o.count; i++)
+    for (size_t i = 0; i < decided(&o); i++)
         assert_int_equal(o.got[i].a.type, GOSSIP_SEND_FORK);
     struct gossip_action s1 = expect(&o, GOSSIP_SEND_FORK, 1), s2 = expect(&o, GOSSIP_SEND_FORK, 2),
                          s3 = expect(&o, GOSSIP_SEND_FORK, 3);
@@ -260,6 +260,7 @@ static void a_restored_fork_is_told_again(void **state)
     struct tree_head h = head_of(1, 8, 0);
     gossip_restore(o.g, 1, &h, &h, true);
     gossip_start(o.g, o.now);
+    assert_true(decided(&o) > 0);
     assert_int_equal(o.got[0].a.type, GOSSIP_SEND_FORK);
     for (uint32_t p = 1; p <= 3; p++)
         expect(&o, GOSSIP_SEND_FORK, p);
@@ -334,7 +335,7 @@ static void a_fork_that_is_not_taken_holds_nothing_else_up(void **state)
         }
         for (; find(&o, GOSSIP_SEND_SEGMENT, GOSSIP_NONE, &f); segments[f.a.peer]++)
             gossip_answered(o.g, f.a.call, GOSSIP_STORED, f.a.head.size, true, 0, o.now);
-        o.count = 0;
+        forget_decided(&o);
     }
     assert_int_equal(forks[1], 1);
     for (uint32_t p = 2; p <= 3; p++) { /* 100 ms, then twice as long each time, up to 10 s */

@@ -129,7 +129,7 @@ static void gets_are_served(void **state)
         struct gossip_action r = expect(&o, row[i].type, 3);
         assert_int_equal(r.request, 60 + i);
         assert_int_equal(r.result, row[i].result);
-        assert_int_equal(o.count, 0);
+        assert_int_equal(decided(&o), 0);
     }
     done(&o);
 }
@@ -143,7 +143,7 @@ static void a_frontier_is_told_whole_at_a_connection_and_every_30_s(void **state
     push_whole(&o, 1, 0, 7);
     own(&o, 3);
     tick(&o, 200);
-    o.count = 0;
+    forget_decided(&o);
     gossip_connected(o.g, 2, o.now);
     struct gossip_action s = expect(&o, GOSSIP_SEND_FRONTIER, 2);
     assert_false(s.with_notes);
@@ -274,7 +274,7 @@ static void large_roster(struct one *o, unsigned left, unsigned until)
 static void make_large(struct one *o)
 {
     *o = (struct one){.got = calloc(GOT_MAX, sizeof(struct got)), .now = 1000};
-    struct gossip_settings set = {.name = "n0", .act = record, .arg = o};
+    struct gossip_settings set = {.name = "n0"};
     assert_int_equal(gossip_new(&set, &o->g), 0);
     large_roster(o, 300, 300);
     for (unsigned i = 1; i < 300; i++) {
@@ -382,7 +382,7 @@ static void the_overlay_is_the_same_for_everybody(void **state)
     }
     for (unsigned k = 0; k < 3; k++) { /* the last shares the table of the first */
         o[k] = (struct one){.got = calloc(GOT_MAX, sizeof(struct got)), .now = 1000};
-        struct gossip_settings s = {.name = names[k * 20], .act = record, .arg = &o[k], .like = k == 2 ? o[0].g : NULL};
+        struct gossip_settings s = {.name = names[k * 20], .like = k == 2 ? o[0].g : NULL};
         assert_int_equal(gossip_new(&s, &o[k].g), 0);
         assert_int_equal(gossip_roster(o[k].g, m, 60, 1000), 0);
         assert_string_equal(gossip_name(o[k].g, 0), names[k * 20]);
@@ -433,7 +433,7 @@ static void heads_are_passed_on_and_edges_become_lazy(void **state)
     while (find(&o, GOSSIP_SEND_FRONTIER, GOSSIP_NONE, &f))
         gossip_frontier(o.g, f.a.call, NULL, 0, true, GOSSIP_NONE, o.now);
     assert_true(gossip_is_ready(o.g));
-    o.count = 0;
+    forget_decided(&o);
     for (uint32_t a = 1; a < 24 && author == GOSSIP_NONE; a++) { /* an author that is no neighbour */
         author = a;
         for (size_t i = 0; i < count; i++)

@@ -24,7 +24,7 @@ static void a_segment_is_stored_then_cosigned_then_answered(void **state)
     assert_int_equal(s.author, 1);
     assert_int_equal(s.call, 0);
     assert_true(s.cosigned); /* recorded with it */
-    assert_int_equal(o.count, 0);
+    assert_int_equal(decided(&o), 0);
     gossip_stored(o.g, s.job, GOSSIP_STORED, 7, &h, o.now);
     struct gossip_action c = expect(&o, GOSSIP_COSIGN, GOSSIP_NONE);
     assert_memory_equal(&c.head, &h, sizeof(h));
@@ -40,7 +40,7 @@ static void a_segment_is_stored_then_cosigned_then_answered(void **state)
     assert_int_equal(a.held.size, 7);
     assert_int_equal(a.cosigned.size, 7);
     assert_true(a.active && a.mirror && !a.frozen);
-    assert_int_equal(o.count, 0);
+    assert_int_equal(decided(&o), 0);
     /* again, because the answer was lost: known, and cosigned again */
     c = push(&o, 1, 10, 1, 0, 7, h, GOSSIP_COSIGN);
     gossip_cosigned(o.g, c.job, true, o.now);
@@ -119,7 +119,7 @@ static void one_store_per_author_in_order(void **state)
     struct gossip_action s = push(&o, 1, 1, 1, 0, 5, h1, GOSSIP_STORE);
     gossip_on_segment(o.g, 2, 2, 1, 0, 5, &h1, o.now); /* the same, by another */
     gossip_on_segment(o.g, 1, 3, 1, 5, 9, &h2, o.now); /* the next */
-    assert_int_equal(o.count, 0);
+    assert_int_equal(decided(&o), 0);
     struct gossip_action other = push(&o, 2, 4, 2, 0, 4, h3, GOSSIP_STORE); /* another author need not wait */
     gossip_stored(o.g, s.job, GOSSIP_STORED, 5, &h1, o.now);
     struct gossip_action c1 = expect(&o, GOSSIP_COSIGN, 1);
@@ -153,7 +153,7 @@ static void too_many_segments_are_answered_busy(void **state)
     struct gossip_action s = push(&o, 1, 0, 1, 0, 5, h, GOSSIP_STORE);
     for (unsigned i = 1; i < GOSSIP_STORES_MAX; i++)
         gossip_on_segment(o.g, 1, i, 1, 0, 5, &h, o.now);
-    assert_int_equal(o.count, 0);
+    assert_int_equal(decided(&o), 0);
     struct gossip_action r = push(&o, 1, GOSSIP_STORES_MAX, 1, 0, 5, h, GOSSIP_ANSWER);
     assert_int_equal(r.result, GOSSIP_BUSY);
     assert_true(r.retry_after_ms > 0);

@@ -145,9 +145,8 @@ static void net_answer(struct node *x, const struct gossip_action *a, enum what 
     e->a.author = global(x, a->author);
 }
 
-static void net_act(void *arg, const struct gossip_action *a)
+static void net_act(struct node *x, const struct gossip_action *a)
 {
-    struct node *x = arg;
     struct net *n = x->net;
     struct event *e = NULL;
     switch (a->type) {
@@ -300,6 +299,15 @@ static void deliver(struct net *n, struct event *e)
     }
 }
 
+static void net_take(struct node *x)
+{
+    struct gossip_batch batch;
+    assert_int_equal(gossip_take(x->g, &batch), 0);
+    for (size_t i = 0; i < batch.count; i++)
+        net_act(x, &batch.at[i]);
+    gossip_batch_done(&batch);
+}
+
 static void net_run(struct net *n, uint64_t ms)
 {
     for (uint64_t end = n->now + ms; n->now < end; n->now++) {
@@ -315,11 +323,17 @@ static void net_run(struct net *n, uint64_t ms)
             struct event *e = n->heap[first];
             n->heap[first] = n->heap[--n->events];
             deliver(n, e);
+            if (n->node[e->to].up)
+                net_take(&n->node[e->to]);
             free(e);
         }
-        for (unsigned i = 0; i < n->count; i++)
-            if (n->node[i].up && (n->now + i) % 20 == 0)
+        for (unsigned i = 0; i < n->count; i++) {
+            if (!n->node[i].up)
+                continue;
+            if ((n->now + i) % 20 == 0)
                 gossip_tick(n->node[i].g, n->now);
+            net_take(&n->node[i]);
+        }
     }
 }
 
@@ -340,7 +354,7 @@ static void net_up(struct net *n, unsigned i)
     x->index = i;
     x->up = true;
     x->ready = false;
-    struct gossip_settings s = {.name = name, .act = net_act, .arg = x, .rng = {rng_fill, n}};
+    struct gossip_settings s = {.name = name, .rng = {rng_fill, n}};
     for (unsigned k = 0; k < n->count && s.like == NULL; k++)
         s.like = k != i ? n->node[k].g : NULL;
     assert_int_equal(gossip_new(&s, &x->g), 0);

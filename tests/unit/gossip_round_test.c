@@ -215,7 +215,7 @@ static void never_more_than_four_calls_to_a_peer(void **state)
     }
     tick(&o, 60000);
     unsigned calls = 0;
-    for (size_t i = 0; i < o.count; i++)
+    for (size_t i = 0; i < decided(&o); i++)
         calls += o.got[i].a.peer == 1 && o.got[i].a.call != 0;
     assert_int_equal(calls, GOSSIP_CALLS_PER_PEER);
     done(&o);
@@ -356,7 +356,7 @@ static void a_roster_that_does_not_fit_comes_again(void **state)
     assert_int_equal(gossip_roster(o.g, m, 17, o.now), ERR_FULL);
     while (find(&o, GOSSIP_SEND_FRONTIER, GOSSIP_NONE, &f))
         gossip_failed(o.g, f.a.call, o.now);
-    o.count = 0;
+    forget_decided(&o);
     assert_int_equal(gossip_roster(o.g, m, 17, o.now), 0); /* who leaves makes room for who comes */
     for (unsigned i = 64; i < 80; i++)
         expect(&o, GOSSIP_SEND_FRONTIER, gossip_number(o.g, bytes_str(names[i])));

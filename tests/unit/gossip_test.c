@@ -23,7 +23,7 @@ static void alone_it_is_ready_at_once(void **state)
     assert_true(gossip_is_ready(o.g));
     own(&o, 5);
     tick(&o, 500);
-    assert_int_equal(o.count, 0); /* nothing can be confirmed */
+    assert_int_equal(decided(&o), 0); /* nothing can be confirmed */
     done(&o);
 }
 
@@ -31,11 +31,11 @@ static void without_a_roster_it_is_never_ready(void **state)
 {
     (void)state;
     struct one o = {.got = calloc(GOT_MAX, sizeof(struct got)), .now = 1000};
-    struct gossip_settings s = {.name = "n0", .act = record, .arg = &o};
+    struct gossip_settings s = {.name = "n0"};
     assert_int_equal(gossip_new(&s, &o.g), 0);
     gossip_start(o.g, o.now);
     tick(&o, 1000);
-    assert_int_equal(o.count, 0);
+    assert_int_equal(decided(&o), 0);
     assert_false(gossip_is_ready(o.g));
     set_roster(&o, 0, 4); /* it comes later */
     boot_empty(&o, 1);
@@ -247,9 +247,32 @@ static void a_larger_own_head_after_ready_is_searched_after_a_second(void **stat
     done(&o);
 }
 
+static void a_core_that_lost_an_action_decides_no_more(void **state)
+{
+    (void)state;
+    struct one o;
+    struct gossip_batch batch;
+    make_ready(&o, 3);
+    for (uint64_t request = 0; request < GOSSIP_BATCH_MAX; request++)
+        gossip_on_get(o.g, 1, request, 2, 0, o.now);
+    assert_int_equal(gossip_take(o.g, &batch), 0);
+    assert_int_equal(batch.count, GOSSIP_BATCH_MAX);
+    assert_int_equal(batch.at[GOSSIP_BATCH_MAX - 1].request, GOSSIP_BATCH_MAX - 1);
+    gossip_batch_done(&batch);
+    for (uint64_t request = 0; request <= GOSSIP_BATCH_MAX; request++)
+        gossip_on_get(o.g, 1, request, 2, 0, o.now);
+    assert_int_equal(gossip_take(o.g, &batch), ERR_FULL);
+    assert_int_equal(batch.count, 0);
+    own(&o, 1);
+    assert_int_equal(gossip_take(o.g, &batch), ERR_FULL);
+    assert_int_equal(batch.count, 0);
+    done(&o);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_core_that_lost_an_action_decides_no_more),
         cmocka_unit_test(alone_it_is_ready_at_once),
         cmocka_unit_test(without_a_roster_it_is_never_ready),
         cmocka_unit_test(ready_after_q_whole_answers),

@@ -32,9 +32,8 @@ static uint32_t wild(struct wild *w, uint32_t below)
     return (uint32_t)(w->random >> 33) % below;
 }
 
-static void wild_act(void *arg, const struct gossip_action *a)
+static void wild_act(struct wild *w, const struct gossip_action *a)
 {
-    struct wild *w = arg;
     if (a->type <= GOSSIP_SEND_FORK) {
         assert_true(w->calls < WILD_CALLS && a->call != 0);
         w->call[w->calls] = a->call;
@@ -60,6 +59,15 @@ static void wild_act(void *arg, const struct gossip_action *a)
         assert_false(w->halted);
         w->halted = true;
     }
+}
+
+static void wild_take(struct wild *w)
+{
+    struct gossip_batch batch;
+    assert_int_equal(gossip_take(w->g, &batch), 0);
+    for (size_t i = 0; i < batch.count; i++)
+        wild_act(w, &batch.at[i]);
+    gossip_batch_done(&batch);
 }
 
 static struct tree_head wild_head(struct wild *w, unsigned author)
@@ -180,13 +188,14 @@ static void anything_in_any_order(void **state)
     for (uint64_t seed = 1; seed <= 20; seed++) {
         struct wild *w = calloc(1, sizeof(*w));
         *w = (struct wild){.random = seed, .now = 1000};
-        struct gossip_settings s = {.name = "n0", .act = wild_act, .arg = w};
+        struct gossip_settings s = {.name = "n0"};
         assert_int_equal(gossip_new(&s, &w->g), 0);
         struct gossip_member m[] = {{"n0", "op", true, true}, {"n1", "op", true, true}, {"n2", "op", true, true},
                                     {"n3", "op", true, true}, {"n4", "op", true, true}, {"n5", "op", true, true}};
         assert_int_equal(gossip_roster(w->g, m, 6, w->now), 0);
         gossip_start(w->g, w->now);
         for (unsigned i = 0; i < 30000; i++) {
+            wild_take(w);
             unsigned what = wild(w, 8);
             if (what < 3 && w->calls > 0)
                 wild_answer(w);
@@ -197,7 +206,7 @@ static void anything_in_any_order(void **state)
             else
                 wild_other(w);
         }
-        while (w->jobs > 0)
+        for (wild_take(w); w->jobs > 0; wild_take(w))
             wild_job(w);
         assert_int_equal(w->answered, w->requests);
         gossip_free(w->g);

@@ -27,7 +27,7 @@ uint32_t world_roster(struct world *w, const struct set *in, uint32_t rekeyed)
 {
     assert(w->roster_count < ROSTERS_MAX);
     struct roster *r = &w->rosters[w->roster_count];
-    struct gossip_settings s = {.name = w->members[0].name, .act = owner_act, .like = w->names};
+    struct gossip_settings s = {.name = w->members[0].name, .like = w->names};
     *r = (struct roster){.in = *in, .rekeyed = rekeyed, .members = calloc(w->s.nodes, sizeof(*r->members))};
     assert(r->members != NULL);
     for (uint32_t i = 0; i < w->s.nodes; i++)

@@ -447,6 +447,7 @@ static void on_fork_kept(struct world *w, struct node *n, const struct msg *m, u
         oracle_frozen(w, n, m->author);
     }
     gossip_fork(n->g, to_number(n, m->author), clock_of(w, n));
+    owner_act(w, n);
     struct msg ok = {.result = GOSSIP_STORED};
     if (request != 0)
         answer(w, n, request, &ok);
@@ -606,6 +607,7 @@ static void on_answer(struct world *w, struct node *n, struct msg *m)
         } else {
             n->got = m;
             gossip_got(n->g, m->call, m->begin, m->end, &head, now);
+            owner_act(w, n);
             n->got = NULL;
         }
     } else {
@@ -630,6 +632,7 @@ void owner_message(struct world *w, struct node *n, struct msg *m)
     } else {
         on_request(w, n, m);
     }
+    owner_act(w, n);
     if (!is_kept)
         msg_free(m);
 }
@@ -674,14 +677,12 @@ void owner_event(struct world *w, struct event *e)
         search_over(w, n, (uint32_t)(e->a >> 32), e->a);
         break;
     }
+    owner_act(w, n);
     msg_free(m);
 }
 
-void owner_act(void *arg, const struct gossip_action *a)
+static void carry_out(struct world *w, struct node *n, const struct gossip_action *a)
 {
-    const struct act_arg *at = arg;
-    struct world *w = at->w;
-    struct node *n = &w->nodes[at->node];
     static void (*const table[])(struct world *, struct node *, const struct gossip_action *) = {
         [GOSSIP_SEND_SEGMENT] = send_segment, [GOSSIP_SEND_FRONTIER] = send_frontier,
         [GOSSIP_SEND_FORK] = send_fork,       [GOSSIP_STORE] = act_store,
@@ -701,6 +702,16 @@ void owner_act(void *arg, const struct gossip_action *a)
     } else {
         table[a->type](w, n, a);
     }
+}
+
+void owner_act(struct world *w, struct node *n)
+{
+    struct gossip_batch batch;
+    int rc = gossip_take(n->g, &batch);
+    assert(rc == 0);
+    for (size_t i = 0; i < batch.count; i++)
+        carry_out(w, n, &batch.at[i]);
+    gossip_batch_done(&batch);
 }
 
 /* ---- its life */
@@ -748,17 +759,16 @@ void owner_roster(struct world *w, struct node *n)
     const struct roster *r = &w->rosters[n->roster];
     int rc = gossip_roster(n->g, r->members, r->count, clock_of(w, n));
     assert(rc == 0);
+    owner_act(w, n);
     choose_sessions(w, n);
 }
 
 void owner_start(struct world *w, struct node *n)
 {
-    n->arg = (struct act_arg){w, n->id};
     n->jitter = mix(w->s.seed) ^ (uint64_t)n->life << 32 ^ n->id;
     n->searching = calloc(w->s.authors + 1, sizeof(*n->searching));
     assert(n->searching != NULL);
-    struct gossip_settings s = {
-        .name = w->members[n->id].name, .rng = {fill, &n->jitter}, .act = owner_act, .arg = &n->arg, .like = w->names};
+    struct gossip_settings s = {.name = w->members[n->id].name, .rng = {fill, &n->jitter}, .like = w->names};
     int rc = gossip_new(&s, &n->g);
     assert(rc == 0);
     owner_roster(w, n);
@@ -766,6 +776,7 @@ void owner_start(struct world *w, struct node *n)
     n->halted = false;
     restore(w, n);
     gossip_start(n->g, clock_of(w, n));
+    owner_act(w, n);
     if (n->writes)
         later(w, 1 + chance(w, w->write_every_ms + 1), EV_WRITE, n->id, NOBODY, NULL, 0);
 }

@@ -224,8 +224,10 @@ static void deliver(struct world *w, struct msg *m)
 static void tick(struct world *w)
 {
     for (uint32_t i = 0; i < w->s.nodes; i++)
-        if (w->nodes[i].up && w->nodes[i].g != NULL)
+        if (w->nodes[i].up && w->nodes[i].g != NULL) {
             gossip_tick(w->nodes[i].g, w->now + w->nodes[i].clock_ms);
+            owner_act(w, &w->nodes[i]);
+        }
     later(w, TICK_MS, EV_TICK, NOBODY, NOBODY, NULL, 0);
 }
 
@@ -346,11 +348,12 @@ void world_show(struct world *w)
     struct tree_head head = to_core(w, author, h);
     uint32_t number = gossip_number(n->g, bytes_str(w->members[author].name));
     gossip_shown(n->g, number, &head, w->now + n->clock_ms);
+    owner_act(w, n);
 }
 
 static void make_names(struct world *w)
 {
-    struct gossip_settings s = {.name = "n0", .act = owner_act, .arg = NULL};
+    struct gossip_settings s = {.name = "n0"};
     w->members = calloc(w->s.nodes, sizeof(*w->members));
     assert(w->members != NULL);
     for (uint32_t i = 0; i < w->s.nodes; i++) {

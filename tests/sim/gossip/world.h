@@ -118,10 +118,6 @@ struct request { /* came and is not answered yet */
 struct job { /* a COSIGN whose signature is there */
     uint64_t id, tag;
 };
-struct act_arg {
-    struct world *w;
-    uint32_t node;
-};
 struct own_round { /* who cosigned this own head */
     struct head head;
     struct set signed_by;
@@ -147,7 +143,6 @@ struct node {
     struct own_round rounds[8];
     unsigned round_next;
     uint64_t *searching; /* by author: the number of the search */
-    struct act_arg arg;
     uint64_t jitter;     /* the core's chance */
     uint64_t recovering; /* size wanted */
     uint32_t recover_peer;
@@ -299,7 +294,7 @@ void owner_message(struct world *w, struct node *n, struct msg *m);
 void owner_start(struct world *w, struct node *n);
 void owner_roster(struct world *w, struct node *n);
 void owner_stop(struct node *n);
-void owner_act(void *arg, const struct gossip_action *a);
+void owner_act(struct world *w, struct node *n); /* carries out what its core has decided */
 
 void actor_open(struct world *w, struct node *n);
 void actor_close(struct node *n);
