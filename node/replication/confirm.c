@@ -5,10 +5,10 @@
 
 #define NO_MIRRORS "the policy asks for confirmed entries and the roster has no other node with the role mirror"
 
-static struct round *find_round(struct mesh *m, const struct tree_head *head)
+static struct cosigning *find_round(struct mesh *m, const struct tree_head *head)
 {
     for (size_t i = 0; i < MESH_ROUNDS; i++) {
-        struct round *r = &m->rounds[i];
+        struct cosigning *r = &m->rounds[i];
         if (head->size > 0 && head_equal(&r->head, head))
             return r;
     }
@@ -19,9 +19,9 @@ void confirm_round(struct mesh *m, const struct tree_head *head, struct bytes no
 {
     if (find_round(m, head) != NULL)
         return;
-    struct round *r = &m->rounds[m->rounds_next++ % MESH_ROUNDS];
+    struct cosigning *r = &m->rounds[m->rounds_next++ % MESH_ROUNDS];
     buf_done(&r->note);
-    *r = (struct round){.head = *head};
+    *r = (struct cosigning){.head = *head};
     buf_init(&r->note, CHECKPOINT_MAX);
     buf_put(&r->note, note);
 }
@@ -36,9 +36,9 @@ static bool is_own_mirror(const struct mesh *m, uint32_t peer)
     return false;
 }
 
-bool confirm_take(struct mesh *m, const struct call *c, struct bytes cosignature)
+bool confirm_take(struct mesh *m, const struct mesh_call *c, struct bytes cosignature)
 {
-    struct round *r = find_round(m, &c->head);
+    struct cosigning *r = find_round(m, &c->head);
     struct checkpoint head = {.size = c->head.size};
     if (r == NULL || cosignature.len != COSIGN_LEN)
         return false;
@@ -93,7 +93,7 @@ bool mesh_is_held(const struct mesh *m)
 
 /* ---- the confirmed note */
 
-static int make_note(const struct mesh *m, const struct round *r, struct buf *ret, struct err *err)
+static int make_note(const struct mesh *m, const struct cosigning *r, struct buf *ret, struct err *err)
 {
     struct mirrors mirrors;
     struct checkpoint c;
@@ -111,16 +111,16 @@ static int make_note(const struct mesh *m, const struct round *r, struct buf *re
         *ret = next;
         TRY(rc);
     }
-    peers_mirrors(m, MESH_ME, &mirrors);
+    members_mirrors(m, MESH_ME, &mirrors);
     return checkpoint_confirmed(buf_view(ret), &m->members[MESH_ME]->log, &mirrors, &c, err);
 }
 
-static void keep_run(struct job *j)
+static void keep_run(struct mesh_job *j)
 {
     (void)!mirror_put_confirmed(j->mesh->node->store, BYTES_NONE, buf_view(&j->confirmed), &j->err);
 }
 
-static void on_kept(struct job *j)
+static void on_kept(struct mesh_job *j)
 {
     if (j->err.code != 0 && j->err.code != ERR_CLOSED)
         log_warn("a confirmed checkpoint is not kept: %s", j->err.text);
@@ -128,7 +128,7 @@ static void on_kept(struct job *j)
 
 static void keep(struct mesh *m)
 {
-    struct job *j = job_new(m, MESH_ME, keep_run, on_kept);
+    struct mesh_job *j = job_new(m, MESH_ME, keep_run, on_kept);
     if (j == NULL)
         return; /* the next one will be */
     buf_put(&j->confirmed, buf_view(&m->confirmed_note));
@@ -184,7 +184,7 @@ static void give_all(struct mesh *m)
 
 void confirm_reached(struct mesh *m, const struct gossip_action *a)
 {
-    const struct round *r = find_round(m, &a->head);
+    const struct cosigning *r = find_round(m, &a->head);
     struct buf note;
     struct err err = {.code = 0};
     if (r == NULL || r->head.size < m->confirmed.size)
@@ -217,11 +217,11 @@ void mesh_confirm(struct mesh *m, struct mesh_wait *w, uint64_t entry_index)
     struct mirrors mirrors;
     w->index = entry_index;
     w->until_ms = mesh_now(m) + MESH_CONFIRM_MS;
-    peers_mirrors(m, MESH_ME, &mirrors);
+    members_mirrors(m, MESH_ME, &mirrors);
     if (m->stopping)
         push(m, w, ERR_CLOSED);
     else if (m->phase == MESH_HALTED)
-        push(m, w, m->halted.code);
+        push(m, w, ERR_EQUIVOCATION);
     else if (mirrors.count == 0 || m->wait_count >= MESH_WAITS_MAX)
         push(m, w, ERR_QUORUM);
     else if (entry_index < m->confirmed.size && is_confirmed_still(m, &mirrors))
@@ -239,7 +239,7 @@ int mesh_may_confirm(const struct mesh *m, struct err *err)
         return err_set(err, ERR_QUORUM, "this node takes no part in gossip: nothing can be confirmed");
     if (m->phase == MESH_HALTED)
         return err_set(err, m->halted.code, "%s", m->halted.text);
-    peers_mirrors(m, MESH_ME, &mirrors);
+    members_mirrors(m, MESH_ME, &mirrors);
     if (mirrors.count == 0)
         return err_set(err, ERR_QUORUM, NO_MIRRORS);
     size_t count = gossip_mirrors(m->gossip, MESH_ME, numbers);
@@ -266,7 +266,7 @@ static void give_up(struct mesh *m, struct mesh_wait *w)
 {
     struct err err = {.code = 0};
     struct mirrors mirrors;
-    peers_mirrors(m, MESH_ME, &mirrors);
+    members_mirrors(m, MESH_ME, &mirrors);
     if (w->code == ERR_EQUIVOCATION)
         err = m->halted;
     else if (w->code != 0 && w->code != ERR_QUORUM)

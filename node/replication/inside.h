@@ -1,19 +1,8 @@
-/* mesh_inside: what the files of the mesh share. Private to them.
+/* inside: what the files of this folder share. Private to them.
  *
- *   mesh.c           start, stop, time; which file carries out which action of the core
- *   peers.c     the roster's nodes, the sessions with them, what the operator sees of them
- *   calls.c     what goes out and what comes back
- *   serve.c     what comes in
- *   store.c     jobs of the store thread: store, cosign, read
- *   confirm.c   the own log's rounds, cosignatures and those who wait for them
- *   search.c    looking for a fork; what happens when there is one
- *   recover.c   the own log's missing tail
- *   frontier.c  FRONTIER entries
- *   prune.c     what the retention lets go
- *   read.c      logs and forks as they are held, for the operator
- *
- * Everything is the loop's, but what `run` of a job does. Events are told to the core where they happen; what it
- * decides is carried out at the end of the loop's turn, by mesh_act alone. */
+ * The declarations stand in the order of the files: each calls only those before it, and mesh.c
+ * comes last. Everything is the loop's, but what `run` of a job does. Events are told to the core
+ * where they happen; what it decides is carried out at the end of the loop's turn, by mesh_act. */
 #ifndef ENFILADE_NODE_MESH_INSIDE_H
 #define ENFILADE_NODE_MESH_INSIDE_H
 
@@ -25,6 +14,7 @@
 #include "node/replication/carrier/nng.h"
 #include "node/replication/mesh.h"
 #include "proto/frame.h"
+#include <assert.h>
 
 #define MESH_ME 0u          /* this node's number: the core puts it first */
 #define MESH_NOTES_SEEN 4u  /* notes of one author that peers showed */
@@ -63,6 +53,7 @@ struct member { /* by the core's number; numbers and names stay */
     uint8_t identity[HASH_LEN]; /* SHA-256 of the certificate that the carrier has; zero: none */
     bool unset;                 /* the carrier did not take it; that was said */
     bool up;                    /* the carrier's connection */
+    bool greeted;               /* it has opened a session with this node since the last tick */
     enum session_state session_state;
     uint8_t session[HELLO_SESSION_LEN];
     uint64_t hello_at_ms, hello_wait_ms, called_ms;
@@ -105,7 +96,7 @@ struct stranger {             /* a connection that asked for something without a
     unsigned count;           /* in the second that began then */
 };
 
-struct call { /* to a peer; mesh_call takes it over */
+struct mesh_call { /* to a peer; call_send takes it over */
     struct mesh *mesh;
     uint64_t number; /* the core's */
     uint32_t peer, author;
@@ -113,25 +104,25 @@ struct call { /* to a peer; mesh_call takes it over */
     bool with_notes;
     bool taken; /* done has kept the answer */
     struct search *search;
-    /* Once, never from inside mesh_call. answer NULL: none came, or one of no sense. */
-    void (*done)(struct call *c, struct message *answer);
-    struct call *next; /* late */
+    /* Once, never from inside call_send. answer NULL: none came, or one of no sense. */
+    void (*done)(struct mesh_call *c, struct message *answer);
+    struct mesh_call *next; /* late */
 };
 
-struct job { /* on a pool's thread; job_submit takes it over */
+struct mesh_job { /* on a pool's thread; job_submit takes it over */
     struct worker_job worker;
     struct mesh *mesh;
-    void (*run)(struct job *j);
-    void (*done)(struct job *j); /* on the loop, once, never from inside job_submit; j is freed afterwards */
-    struct err err;              /* ERR_CLOSED: was not run */
-    uint64_t number, request;    /* the core's job or call; the carrier's request */
+    void (*run)(struct mesh_job *j);
+    void (*done)(struct mesh_job *j); /* on the loop, once, never from inside job_submit; j is freed afterwards */
+    struct err err;                   /* ERR_CLOSED: was not run */
+    uint64_t number, request;         /* the core's job or call; the carrier's request */
     uint32_t peer, author;
     char name[NAME_MAX_LEN + 1];
     bool own; /* the own log */
     struct note_key log;
     struct mirrors mirrors;
     struct message *message;
-    struct call *call;
+    struct mesh_call *call;
     struct search *search;
     uint64_t from, to, index;
     struct tree_head floor;
@@ -143,7 +134,7 @@ struct job { /* on a pool's thread; job_submit takes it over */
     struct proof_out proof;
     enum gossip_result result;
     struct mirror_state state;
-    struct job *next; /* late */
+    struct mesh_job *next; /* late */
 };
 
 struct got { /* a segment that a peer gave, until the core has decided what becomes of it */
@@ -152,7 +143,7 @@ struct got { /* a segment that a peer gave, until the core has decided what beco
     struct got *next;
 };
 
-struct round { /* one own head on its way to the mirrors; size 0: none */
+struct cosigning { /* one own head on its way to the mirrors; size 0: none */
     struct tree_head head;
     struct buf note;
     uint32_t from[COSIGN_MIRRORS_MAX]; /* whose cosignature */
@@ -168,7 +159,9 @@ struct mesh {
     uv_loop_t *loop;
     struct gossip *gossip;
     struct hello *hello;
-    struct document *roster;       /* the last that was in force */
+    /* As of the last mesh_roster_changed. While the shelf has none (a new root gave the role to
+     * others, and their first roster is not here yet) gossip goes on with the one before. */
+    struct document *roster;
     struct carrier *carrier;       /* NULL: not started, or stopping */
     uint8_t carrier_has[HASH_LEN]; /* SHA-256 of certificate and anchors */
     enum mesh_phase phase;
@@ -192,12 +185,12 @@ struct mesh {
     struct member *members[GOSSIP_NODES_MAX];
     uint32_t member_count;
     struct incoming *incoming;
-    struct call *late_calls;
-    struct job *late_jobs;
+    struct mesh_call *late_calls;
+    struct mesh_job *late_jobs;
     struct got *got;
     struct stranger strangers[MESH_STRANGERS_MAX];
 
-    struct round rounds[MESH_ROUNDS];
+    struct cosigning rounds[MESH_ROUNDS];
     unsigned rounds_next;
     struct tree_head confirmed;
     struct buf confirmed_note;
@@ -221,70 +214,66 @@ struct mesh {
     uint64_t prune_at;
 };
 
-/* ---- mesh.c */
-uint64_t mesh_now(const struct mesh *m); /* monotonic, ms */
-void mesh_leave(struct mesh *m);         /* one of `busy` is over */
-/* The one in force as of the last mesh_roster_changed. While the shelf has none (a new root gave the role to others,
- * and their first roster is not here yet) it stays the one before. */
-const struct document *mesh_roster(const struct mesh *m);
-struct job *job_new(struct mesh *m, uint32_t author, void (*run)(struct job *j),
-                    void (*done)(struct job *j)); /* NULL */
-void job_submit(struct job *j, struct worker_pool *pool);
+/* Monotonic, ms. */
+static inline uint64_t mesh_now(const struct mesh *m)
+{
+    return m->node->clock.monotonic_ms(m->node->clock.arg);
+}
 
-/* ---- peers.c */
-MUST_CHECK int peers_roster(struct mesh *m, struct err *err);
-/* Starts or renews the carrier, and sets its peers. An error is that of the carrier itself; a peer that cannot be set
- * keeps nobody else from it. What failed is tried again with a tick. */
-MUST_CHECK int peers_connect(struct mesh *m, struct err *err);
-void peers_connect_failed(struct mesh *m, const struct err *err); /* code 0: it did not; says it once */
-void peers_tick(struct mesh *m);
-void peers_connected(void *mesh, uint32_t peer, bool up);
-void peers_greeted(struct mesh *m, uint32_t peer);
-void peers_session_lost(struct mesh *m, uint32_t peer);
-void peers_done(struct mesh *m);
-void peers_mirrors(const struct mesh *m, uint32_t author, struct mirrors *ret);
-/* The head of a note that author's log key signed. ERR_SIGNATURE, ERR_FORMAT, ERR_NOT_FOUND (has no log). */
-MUST_CHECK int peers_note(struct mesh *m, uint32_t author, struct bytes note, struct tree_head *ret);
-void peers_saw(struct mesh *m, uint32_t author, const struct tree_head *head, struct bytes note);
-/* The note of that head that peers or workloads showed; empty: none. A view until the next of these. */
-struct bytes peers_note_of(const struct mesh *m, uint32_t author, const struct tree_head *head);
-/* The search for that head is over. again: it contradicts what is held and could not be proven: search again later. */
-void peers_searched(struct mesh *m, uint32_t author, const struct tree_head *head, bool again);
+/* One of `busy` is over. */
+static inline void mesh_leave(struct mesh *m)
+{
+    assert(m->busy > 0);
+    m->busy--;
+}
 
-/* ---- calls.c */
-struct call *call_new(struct mesh *m, uint32_t peer, void (*done)(struct call *c, struct message *answer)); /* NULL */
-void mesh_call(struct call *c, struct message *request);
-struct bytes *session_of(struct message *m);   /* NULL: this type has none */
-bool calls_busy(const struct message *answer); /* "later": the peer lives, and is over what it takes of us now */
-void calls_segment(struct mesh *m, const struct gossip_action *a);
-void calls_get(struct mesh *m, const struct gossip_action *a);
-void calls_frontier(struct mesh *m, const struct gossip_action *a);
-void calls_fork(struct mesh *m, const struct gossip_action *a);
+/* ---- members.c */
+MUST_CHECK int members_roster(struct mesh *m, struct err *err); /* takes over the shelf's */
+void members_mirrors(const struct mesh *m, uint32_t author, struct mirrors *ret);
+void members_done(struct mesh *m);
 
-/* ---- serve.c */
-void serve_request(void *mesh, uint64_t guest, uint64_t request, struct bytes record); /* see carrier_handlers */
-struct incoming *serve_find(struct mesh *m, uint64_t request);
-void serve_answer(struct mesh *m, uint64_t request, const struct message *answer); /* ends it */
-void serve_error(struct mesh *m, uint64_t request, int code);
-void serve_segment_answer(struct mesh *m, const struct gossip_action *a);
-void serve_get(struct mesh *m, const struct gossip_action *a);
-void serve_frontier(struct mesh *m, const struct gossip_action *a);
-void serve_done(struct mesh *m);
+/* ---- seen.c */
+/* The head of a note that author's log key signed.
+ * ERR_SIGNATURE, ERR_FORMAT, ERR_NOT_FOUND (has no log). */
+MUST_CHECK int seen_open(struct mesh *m, uint32_t author, struct bytes note, struct tree_head *ret);
+void seen_keep(struct mesh *m, uint32_t author, const struct tree_head *head, struct bytes note);
+/* The note of that head; empty: none. A view until the next one is kept. */
+struct bytes seen_find(const struct mesh *m, uint32_t author, const struct tree_head *head);
+/* The search for that head is over. again: it contradicts what is held, but nothing proves it. */
+void seen_searched(struct mesh *m, uint32_t author, const struct tree_head *head, bool again);
+void seen_tick(struct mesh *m);
 
-/* ---- store.c */
-void store_segment(struct mesh *m, const struct gossip_action *a);
-/* Where a segment begins, for the core: 0 for a snapshot that may be taken. */
-uint64_t store_from(const struct mesh *m, uint32_t author, const struct msg_segment *s);
-void store_cosign(struct mesh *m, const struct gossip_action *a);
-/* The segment that `call` brought, for the STORE that may follow; owned from here on. False: no memory, not taken. */
-MUST_CHECK bool store_offer(struct mesh *m, uint64_t call, struct message *segment);
-void store_drop_offers(struct mesh *m); /* the core has decided */
-void store_read_run(struct job *j);     /* j->from, own: towards j->head, j->note; fills j->segment */
+/* ---- rate.c: true counts it */
+bool rate_stranger_may(struct mesh *m, uint64_t guest);
+bool rate_peer_may(struct mesh *m, struct member *o, size_t len, unsigned cost);
+
+/* ---- job.c */
+struct mesh_job *job_new(struct mesh *m, uint32_t author, void (*run)(struct mesh_job *j),
+                         void (*done)(struct mesh_job *j)); /* NULL */
+void job_submit(struct mesh_job *j, struct worker_pool *pool);
+void job_end_late(struct mesh *m); /* those that no pool took */
+
+/* ---- call.c */
+struct mesh_call *call_new(struct mesh *m, uint32_t peer,
+                           void (*done)(struct mesh_call *c, struct message *answer)); /* NULL */
+void call_send(struct mesh_call *c, struct message *request);
+void call_fail_later(struct mesh_call *c); /* it is done without an answer, by call_end_late */
+void call_end_late(struct mesh *m);
+struct bytes *call_session(struct message *m);   /* NULL: this type has none */
+bool call_is_busy(const struct message *answer); /* "later": the peer lives */
+
+/* ---- answer.c */
+struct incoming *answer_find(struct mesh *m, uint64_t request);
+/* These three take the request off the list, if it is there. */
+void answer_with(struct mesh *m, uint64_t request, const struct message *answer);
+void answer_error(struct mesh *m, uint64_t request, int code);
+void answer_segment(struct mesh *m, uint64_t request, enum gossip_result result);
+void answer_drop_all(struct mesh *m);
 
 /* ---- confirm.c */
 void confirm_round(struct mesh *m, const struct tree_head *head, struct bytes note); /* this head is on its way now */
 /* The cosignature that came back for c->head: does it hold? It is kept when it belongs to the round. */
-bool confirm_take(struct mesh *m, const struct call *c, struct bytes cosignature);
+bool confirm_take(struct mesh *m, const struct mesh_call *c, struct bytes cosignature);
 /* A mirror has answered: up to where do all that are connected hold the own log now? */
 void confirm_held(struct mesh *m);
 void confirm_figures(const struct mesh *m, struct msg_audit *ret); /* views live until the next call */
@@ -315,5 +304,36 @@ void frontier_done(struct mesh *m);
 /* ---- prune.c */
 void prune_tick(struct mesh *m);
 void prune_done(struct mesh *m);
+
+/* ---- copies.c */
+void copies_store(struct mesh *m, const struct gossip_action *a);
+/* Where a segment begins, for the core: 0 for a snapshot that may be taken. */
+uint64_t copies_from(const struct mesh *m, uint32_t author, const struct msg_segment *s);
+void copies_cosign(struct mesh *m, const struct gossip_action *a);
+/* The segment that `call` brought, for the STORE that may follow; owned from here on. False: no memory, not taken. */
+MUST_CHECK bool copies_offer(struct mesh *m, uint64_t call, struct message *segment);
+void copies_drop_offers(struct mesh *m);  /* the core has decided */
+void copies_read_run(struct mesh_job *j); /* j->from, own: towards j->head, j->note; fills j->segment */
+
+/* ---- send.c */
+void send_segment(struct mesh *m, const struct gossip_action *a);
+void send_get(struct mesh *m, const struct gossip_action *a);
+void send_frontier(struct mesh *m, const struct gossip_action *a);
+void send_fork(struct mesh *m, const struct gossip_action *a);
+
+/* ---- reply.c */
+void reply_segment(struct mesh *m, const struct gossip_action *a);
+void reply_get(struct mesh *m, const struct gossip_action *a);
+void reply_frontier(struct mesh *m, const struct gossip_action *a);
+
+/* ---- serve.c: see carrier_handlers */
+void serve_request(void *mesh, uint64_t guest, uint64_t request, struct bytes record);
+
+/* ---- peers.c */
+/* Starts or renews the carrier, and sets its peers. An error is that of the carrier itself; a peer
+ * that cannot be set keeps nobody else from it. What failed is tried again with a tick. */
+MUST_CHECK int peers_connect(struct mesh *m, struct err *err);
+void peers_connect_failed(struct mesh *m, const struct err *err); /* said once; code 0: it did not */
+void peers_tick(struct mesh *m);
 
 #endif

@@ -2,111 +2,11 @@
 #include "node/replication/mesh.h"
 #include "common/base/log.h"
 #include "node/replication/inside.h"
-#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define SAY_AFTER_MS 1500u /* a start that takes longer says what it waits for */
-
-uint64_t mesh_now(const struct mesh *m)
-{
-    return m->node->clock.monotonic_ms(m->node->clock.arg);
-}
-
-const struct document *mesh_roster(const struct mesh *m)
-{
-    return m->roster;
-}
-
-void mesh_leave(struct mesh *m)
-{
-    assert(m->busy > 0);
-    m->busy--;
-}
-
-/* ---- what fails at once is done later, never from inside */
-
-static void end_job(struct job *j)
-{
-    struct mesh *m = j->mesh;
-    j->done(j);
-    message_free(j->message);
-    segment_done(&j->segment);
-    proof_done(&j->proof);
-    buf_done(&j->note);
-    buf_done(&j->confirmed);
-    buf_done(&j->bytes);
-    free(j);
-    mesh_leave(m);
-}
-
-static void end_late(struct mesh *m)
-{
-    struct call *calls = m->late_calls;
-    struct job *jobs = m->late_jobs;
-    m->late_calls = NULL;
-    m->late_jobs = NULL;
-    for (struct call *c; (c = calls) != NULL;) {
-        calls = c->next;
-        c->done(c, NULL);
-        free(c);
-        mesh_leave(m);
-    }
-    for (struct job *j; (j = jobs) != NULL;) {
-        jobs = j->next;
-        end_job(j);
-    }
-}
-
-/* ---- jobs */
-
-static void on_job_run(struct worker_job *worker)
-{
-    struct job *j = (struct job *)worker;
-    j->run(j);
-}
-
-static void on_job_done(struct worker_job *worker, bool cancelled)
-{
-    struct job *j = (struct job *)worker;
-    if (cancelled)
-        (void)err_set(&j->err, ERR_CLOSED, "the node is stopping");
-    end_job(j);
-}
-
-struct job *job_new(struct mesh *m, uint32_t author, void (*run)(struct job *j), void (*done)(struct job *j))
-{
-    struct job *j = calloc(1, sizeof(*j));
-    if (j == NULL)
-        return NULL;
-    *j = (struct job){.worker = {.run = on_job_run, .done = on_job_done},
-                      .mesh = m,
-                      .run = run,
-                      .done = done,
-                      .author = author,
-                      .own = author == MESH_ME};
-    buf_init(&j->note, CHECKPOINT_MAX);
-    buf_init(&j->confirmed, CHECKPOINT_MAX);
-    buf_init(&j->bytes, FORK_MAX);
-    if (author < m->member_count) {
-        memcpy(j->name, m->members[author]->name, sizeof(j->name));
-        j->log = m->members[author]->log;
-        peers_mirrors(m, author, &j->mirrors);
-    }
-    m->busy++;
-    return j;
-}
-
-void job_submit(struct job *j, struct worker_pool *pool)
-{
-    int rc = worker_submit(pool, &j->worker);
-    if (rc == 0)
-        return;
-    (void)err_set(&j->err, rc, "%s", err_advice_text(rc));
-    j->next = j->mesh->late_jobs;
-    j->mesh->late_jobs = j;
-}
 
 /* ---- the core's decisions */
 
@@ -150,15 +50,15 @@ static void on_action_lost(struct mesh *m, int code)
 void mesh_act(struct mesh *m)
 {
     static void (*const table[])(struct mesh *, const struct gossip_action *) = {
-        [GOSSIP_SEND_SEGMENT] = calls_segment,
-        [GOSSIP_SEND_GET] = calls_get,
-        [GOSSIP_SEND_FRONTIER] = calls_frontier,
-        [GOSSIP_SEND_FORK] = calls_fork,
-        [GOSSIP_STORE] = store_segment,
-        [GOSSIP_COSIGN] = store_cosign,
-        [GOSSIP_ANSWER] = serve_segment_answer,
-        [GOSSIP_ANSWER_GET] = serve_get,
-        [GOSSIP_ANSWER_FRONTIER] = serve_frontier,
+        [GOSSIP_SEND_SEGMENT] = send_segment,
+        [GOSSIP_SEND_GET] = send_get,
+        [GOSSIP_SEND_FRONTIER] = send_frontier,
+        [GOSSIP_SEND_FORK] = send_fork,
+        [GOSSIP_STORE] = copies_store,
+        [GOSSIP_COSIGN] = copies_cosign,
+        [GOSSIP_ANSWER] = reply_segment,
+        [GOSSIP_ANSWER_GET] = reply_get,
+        [GOSSIP_ANSWER_FRONTIER] = reply_frontier,
         [GOSSIP_CONFIRMED] = confirm_reached,
         [GOSSIP_READY] = on_ready,
         [GOSSIP_RECOVER] = recover_start,
@@ -172,7 +72,7 @@ void mesh_act(struct mesh *m)
     for (size_t i = 0; i < batch.count && !m->stopping; i++)
         table[batch.at[i].type](m, &batch.at[i]);
     gossip_batch_done(&batch);
-    store_drop_offers(m);
+    copies_drop_offers(m);
 }
 
 /* ---- start: what the disk holds, then the others */
@@ -264,7 +164,7 @@ static void restore_own(struct mesh *m, struct loading *l)
     bool forked = l->at[MESH_ME].fork.len > 0;
     buf_put(&m->members[MESH_ME]->fork, buf_view(&l->at[MESH_ME].fork));
     gossip_restore(m->gossip, MESH_ME, &head, &none, forked);
-    if (l->confirmed.len > 0 && peers_note(m, MESH_ME, buf_view(&l->confirmed), &m->confirmed) == 0)
+    if (l->confirmed.len > 0 && seen_open(m, MESH_ME, buf_view(&l->confirmed), &m->confirmed) == 0)
         buf_put(&m->confirmed_note, buf_view(&l->confirmed));
     if (forked) {
         struct gossip_action a = {.type = GOSSIP_HALT};
@@ -332,13 +232,13 @@ static int start_loading(struct mesh *m, struct err *err)
 
 static void free_mesh(struct mesh *m)
 {
-    store_drop_offers(m);
-    serve_done(m);
+    copies_drop_offers(m);
+    answer_drop_all(m);
     search_done(m);
     recover_done(m);
     frontier_done(m);
     prune_done(m);
-    peers_done(m);
+    members_done(m);
     hello_free(m->hello);
     gossip_free(m->gossip);
     document_unref(m->roster);
@@ -368,7 +268,7 @@ int mesh_start(struct node *n, const struct leaf *leaf, uv_loop_t *loop,
     if (rc == 0)
         rc = hello_new(n->config->network, n->config->name, n->rng, &m->hello);
     if (rc == 0)
-        rc = peers_roster(m, err);
+        rc = members_roster(m, err);
     if (rc == 0)
         rc = start_loading(m, err);
     if (rc != 0) {
@@ -412,7 +312,8 @@ static void finish_stop(struct mesh *m)
 
 void mesh_tick(struct mesh *m)
 {
-    end_late(m);
+    call_end_late(m);
+    job_end_late(m);
     if (m->stopping) {
         const struct err closed = {ERR_CLOSED, "the node is stopping"};
         confirm_done(m, &closed);
@@ -424,6 +325,7 @@ void mesh_tick(struct mesh *m)
         return;
     gossip_tick(m->gossip, mesh_now(m));
     peers_tick(m);
+    seen_tick(m);
     confirm_tick(m);
     search_tick(m);
     recover_tick(m);

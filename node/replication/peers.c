@@ -1,4 +1,4 @@
-/* mesh_peers: the nodes of the roster, the sessions with them, and what the operator sees of them. */
+/* peers: keeps a connection with a session to each member that the core calls. */
 #include "common/base/log.h"
 #include "common/base/secret.h"
 #include "common/net/address.h"
@@ -11,101 +11,15 @@
 #define HELLO_WAIT_MIN_MS 100u
 #define HELLO_WAIT_MAX_MS 10000u
 #define CALL_AGAIN_MS 1000u
-#define SEARCH_AGAIN_MS 10000u
-#define LOOK_MS 1000u
 #define CONNECT_AGAIN_MS 2000u
 #define ROSTER_AGAIN_MS 1000u
 #define PEM_MAX (4u * 1024u * 1024u) /* of 1000 identities */
-
-/* ---- the table */
-
-static int add_member(struct mesh *m, const char *name)
-{
-    struct member *o = calloc(1, sizeof(*o));
-    if (o == NULL)
-        return ERR_NOMEM;
-    memcpy(o->name, name, strlen(name) + 1);
-    for (size_t i = 0; i < MESH_NOTES_SEEN; i++)
-        buf_init(&o->seen[i].note, CHECKPOINT_MAX);
-    for (size_t i = 0; i < MESH_NOTES_SHOWN; i++)
-        buf_init(&o->shown[i].note, CHECKPOINT_MAX);
-    buf_init(&o->fork, FORK_MAX);
-    m->members[m->member_count++] = o;
-    return 0;
-}
-
-void peers_done(struct mesh *m)
-{
-    for (uint32_t i = 0; i < m->member_count; i++) {
-        struct member *o = m->members[i];
-        for (size_t k = 0; k < MESH_NOTES_SEEN; k++)
-            buf_done(&o->seen[k].note);
-        for (size_t k = 0; k < MESH_NOTES_SHOWN; k++)
-            buf_done(&o->shown[k].note);
-        buf_done(&o->fork);
-        free(o);
-    }
-    m->member_count = 0;
-}
-
-/* Room for whom the core does not know yet, before it hears of them: it calls new peers at once, from inside. */
-static int make_room(struct mesh *m, const struct gossip_member *at, size_t count)
-{
-    size_t needed = gossip_count(m->gossip);
-    for (size_t i = 0; i < count; i++)
-        needed += gossip_number(m->gossip, bytes_str(at[i].name)) == GOSSIP_NONE;
-    while (m->member_count < needed && m->member_count < GOSSIP_NODES_MAX)
-        TRY(add_member(m, ""));
-    return 0;
-}
-
-/* The same for all: the core's numbers, the names it knows, and what the roster in force says of them. */
-static int take_roster(struct mesh *m, const struct document *roster)
-{
-    struct gossip_member *at = calloc(roster->roster.count + 1, sizeof(*at));
-    size_t count = 0;
-    if (at == NULL)
-        return ERR_NOMEM;
-    for (size_t i = 0; i < roster->roster.count; i++) {
-        const struct roster_node *n = &roster->roster.nodes[i];
-        if ((n->roles & NODE_HSM) != 0)
-            at[count++] = (struct gossip_member){n->name, n->operator_, true, (n->roles & NODE_MIRROR) != 0};
-    }
-    int rc = make_room(m, at, count);
-    if (rc == 0)
-        rc = gossip_roster(m->gossip, at, count, mesh_now(m));
-    free(at);
-    TRY(rc);
-    for (uint32_t i = 0; i < m->member_count; i++) {
-        struct member *o = m->members[i];
-        if (o->name[0] == '\0' && i < gossip_count(m->gossip))
-            memcpy(o->name, gossip_name(m->gossip, i), strlen(gossip_name(m->gossip, i)) + 1);
-        const struct roster_node *n = roster_find(roster, bytes_str(o->name));
-        o->active = n != NULL && (n->roles & NODE_HSM) != 0;
-        o->is_mirror = o->active && (n->roles & NODE_MIRROR) != 0;
-        o->address[0] = '\0';
-        if (!o->active)
-            continue;
-        if (o->has_log && memcmp(o->log.public, n->log.public, sizeof(o->log.public)) != 0)
-            o->checked_ok = false; /* that note was judged by another key */
-        o->has_log = true;         /* whoever is gone keeps its key: its log can still be verified */
-        o->log = n->log;
-        o->mirror = n->mirror;
-        memcpy(o->address, n->gossip, sizeof(n->gossip));
-    }
-    return 0;
-}
-
-void peers_mirrors(const struct mesh *m, uint32_t author, struct mirrors *ret)
-{
-    ret->count = roster_mirrors(mesh_roster(m), bytes_str(m->members[author]->name), ret->key);
-}
 
 /* ---- the carrier */
 
 static int put_anchors(const struct mesh *m, struct buf *ret_pem)
 {
-    const struct document *roster = mesh_roster(m);
+    const struct document *roster = m->roster;
     for (size_t i = 0; i < roster->roster.count; i++) {
         const struct certificate *c = &roster->roster.nodes[i].identity;
         struct buf pem;
@@ -138,7 +52,7 @@ static bool is_called(const struct mesh *m, uint32_t peer)
 static int set_peer(struct mesh *m, uint32_t peer, struct err *err)
 {
     struct member *o = m->members[peer];
-    const struct roster_node *n = roster_find(mesh_roster(m), bytes_str(o->name));
+    const struct roster_node *n = roster_find(m->roster, bytes_str(o->name));
     struct buf pem;
     if (peer >= CARRIER_PEERS_MAX)
         return 0; /* it calls us */
@@ -177,6 +91,19 @@ static bool has_mirrors(const struct mesh *m)
     return false;
 }
 
+static void on_connected(void *mesh, uint32_t peer, bool up)
+{
+    struct mesh *m = mesh;
+    if (m->stopping || peer >= m->member_count)
+        return;
+    struct member *o = m->members[peer];
+    o->up = up;
+    o->fork_told = false;
+    o->hello_at_ms = o->hello_wait_ms = 0;
+    if (o->session_state == SESSION_OPEN)
+        o->session_state = SESSION_NONE;
+}
+
 static int start_carrier(struct mesh *m, const struct carrier_identity *me, struct bytes anchors, struct err *err)
 {
     const struct node_config *c = m->node->config;
@@ -185,7 +112,7 @@ static int start_carrier(struct mesh *m, const struct carrier_identity *me, stru
     const char *listen = c->gossip_listen != NULL                                               ? c->gossip_listen
                          : address[0] != '\0' && address_listen(address, c->listen[0], at) == 0 ? at
                                                                                                 : NULL;
-    struct carrier_handlers h = {.request = serve_request, .connected = peers_connected, .arg = m};
+    struct carrier_handlers h = {.request = serve_request, .connected = on_connected, .arg = m};
     int rc = carrier_start(m->loop, listen, me, anchors, &h, &m->carrier, err);
     if (rc == ERR_UNAVAILABLE)
         return err_set(err, rc,
@@ -257,31 +184,12 @@ void peers_connect_failed(struct mesh *m, const struct err *err)
         memcpy(m->said, err->text, sizeof(m->said)); /* mesh_words */
 }
 
-int peers_roster(struct mesh *m, struct err *err)
-{
-    struct document *roster = shelf_find(m->node->shelf, DOCUMENT_ROSTER, BYTES_NONE);
-    if (roster == NULL && m->roster == NULL)
-        return err_set(err, ERR_DOCUMENTS, "no roster: put the network's roster into the documents folder");
-    if (roster == NULL)
-        return 0; /* until the next one comes, gossip goes on with the last */
-    struct document *former = m->roster;
-    m->roster = document_ref(roster); /* the core asks for it from inside */
-    int rc = take_roster(m, roster);
-    document_unref(rc == 0 ? former : roster);
-    if (rc != 0) {
-        m->roster = former;
-        return err_set(err, rc, "the roster cannot be taken over: %s", err_advice_text(rc));
-    }
-    hello_roster(m->hello, roster);
-    return 0;
-}
-
 /* What does not go now goes soon: who has left may have calls open for as long as calls last. */
 static void change_roster(struct mesh *m)
 {
     struct err err = {.code = 0};
     bool was_said = m->roster_ms != 0;
-    int rc = peers_roster(m, &err);
+    int rc = members_roster(m, &err);
     m->roster_ms = rc != 0 ? mesh_now(m) + ROSTER_AGAIN_MS : 0;
     if (rc == 0)
         m->connect_ms = mesh_now(m);
@@ -303,26 +211,13 @@ void mesh_leaf_changed(struct mesh *m)
 
 /* ---- sessions: proven once for each connection, and again when a peer has forgotten it */
 
-void peers_connected(void *mesh, uint32_t peer, bool up)
-{
-    struct mesh *m = mesh;
-    if (m->stopping || peer >= m->member_count)
-        return;
-    struct member *o = m->members[peer];
-    o->up = up;
-    o->fork_told = false;
-    o->hello_at_ms = o->hello_wait_ms = 0;
-    if (o->session_state == SESSION_OPEN)
-        o->session_state = SESSION_NONE;
-}
-
 /* It lives, as it has just greeted us: the carrier, whose pauses between attempts have grown, calls it at once. */
-void peers_greeted(struct mesh *m, uint32_t peer)
+static void call_again(struct mesh *m, uint32_t peer)
 {
     struct member *o = m->members[peer];
     struct err err = {.code = 0};
     uint64_t now = mesh_now(m);
-    o->fork_told = false;
+    o->greeted = false;
     if (o->up || bytes_is_zero(BYTES_OF(o->identity)) || now - o->called_ms < CALL_AGAIN_MS)
         return;
     o->called_ms = now;
@@ -330,12 +225,6 @@ void peers_greeted(struct mesh *m, uint32_t peer)
         log_warn("%s cannot be called: %s", o->name, err.text);
     else
         try_peer(m, peer);
-}
-
-void peers_session_lost(struct mesh *m, uint32_t peer)
-{
-    if (m->members[peer]->session_state == SESSION_OPEN)
-        m->members[peer]->session_state = SESSION_NONE;
 }
 
 static void hello_failed(struct mesh *m, struct member *o)
@@ -349,7 +238,7 @@ static void hello_failed(struct mesh *m, struct member *o)
     o->hello_at_ms = mesh_now(m) + o->hello_wait_ms / 2 + o->hello_wait_ms * random / 255;
 }
 
-static void on_session(struct call *c, struct message *answer)
+static void on_session(struct mesh_call *c, struct message *answer)
 {
     struct mesh *m = c->mesh;
     struct member *o = m->members[c->peer];
@@ -365,11 +254,11 @@ static void on_session(struct call *c, struct message *answer)
     gossip_connected(m->gossip, c->peer, mesh_now(m));
 }
 
-static void on_nonce(struct call *c, struct message *answer)
+static void on_nonce(struct mesh_call *c, struct message *answer)
 {
     struct mesh *m = c->mesh;
     struct member *o = m->members[c->peer];
-    struct call *next = NULL;
+    struct mesh_call *next = NULL;
     struct buf signature;
     struct err err = {.code = 0};
     buf_init(&signature, 128);
@@ -382,7 +271,7 @@ static void on_nonce(struct call *c, struct message *answer)
                                 .gossip_proof = {.nonce = answer->gossip_nonce.nonce,
                                                  .leaf = leaf_der(m->leaf),
                                                  .signature = buf_view(&signature)}};
-        mesh_call(next, &proof);
+        call_send(next, &proof);
     } else
         hello_failed(m, o);
     buf_done(&signature);
@@ -391,7 +280,7 @@ static void on_nonce(struct call *c, struct message *answer)
 static void say_hello(struct mesh *m, uint32_t peer)
 {
     struct member *o = m->members[peer];
-    struct call *c = call_new(m, peer, on_nonce);
+    struct mesh_call *c = call_new(m, peer, on_nonce);
     if (c == NULL)
         return;
     struct message hello = {.type = MESSAGE_GOSSIP_HELLO,
@@ -399,121 +288,7 @@ static void say_hello(struct mesh *m, uint32_t peer)
                                              .node = bytes_str(m->node->config->name),
                                              .to = bytes_str(o->name)}};
     o->session_state = SESSION_ASKING;
-    mesh_call(c, &hello);
-}
-
-/* ---- notes */
-
-int peers_note(struct mesh *m, uint32_t author, struct bytes note, struct tree_head *ret)
-{
-    struct member *o = m->members[author];
-    struct checkpoint c;
-    uint8_t hash[HASH_LEN];
-    if (!o->has_log)
-        return ERR_NOT_FOUND;
-    sha256(note, hash);
-    if (!o->checked_ok || memcmp(hash, o->checked_hash, HASH_LEN) != 0) {
-        TRY(checkpoint_open(note, &o->log, &c, NULL));
-        memcpy(o->checked_hash, hash, HASH_LEN);
-        o->checked.size = c.size;
-        memcpy(o->checked.root, c.root, HASH_LEN);
-        o->checked_ok = true;
-    }
-    *ret = o->checked;
-    return 0;
-}
-
-static void forget_note(struct note_seen *s)
-{
-    buf_done(&s->note);
-    buf_init(&s->note, CHECKPOINT_MAX);
-    s->head = (struct tree_head){.size = 0};
-    s->again_ms = 0;
-}
-
-static void set_note(struct note_seen *s, const struct tree_head *head, struct bytes note)
-{
-    forget_note(s);
-    buf_put(&s->note, note);
-    s->head = *head;
-}
-
-void peers_saw(struct mesh *m, uint32_t author, const struct tree_head *head, struct bytes note)
-{
-    struct member *o = m->members[author];
-    for (size_t i = 0; i < MESH_NOTES_SEEN; i++)
-        if (o->seen[i].note.len > 0 && head_equal(&o->seen[i].head, head))
-            return;
-    set_note(&o->seen[o->seen_next++ % MESH_NOTES_SEEN], head, note);
-}
-
-struct bytes peers_note_of(const struct mesh *m, uint32_t author, const struct tree_head *head)
-{
-    const struct member *o = m->members[author];
-    for (size_t i = 0; i < MESH_NOTES_SHOWN; i++)
-        if (o->shown[i].note.len > 0 && head_equal(&o->shown[i].head, head))
-            return buf_view(&o->shown[i].note);
-    for (size_t i = 0; i < MESH_NOTES_SEEN; i++)
-        if (o->seen[i].note.len > 0 && head_equal(&o->seen[i].head, head))
-            return buf_view(&o->seen[i].note);
-    return BYTES_NONE;
-}
-
-/* In a free place, or in that of the largest head if it is larger than this one: the smaller ones are soon judged. */
-static void keep_shown(struct member *o, const struct tree_head *head, struct bytes note)
-{
-    struct note_seen *at = &o->shown[0];
-    for (size_t i = 0; i < MESH_NOTES_SHOWN; i++) {
-        struct note_seen *s = &o->shown[i];
-        if (s->note.len > 0 && head_equal(&s->head, head))
-            return;
-        if (at->note.len > 0 && (s->note.len == 0 || s->head.size > at->head.size))
-            at = s;
-    }
-    if (at->note.len == 0 || at->head.size > head->size)
-        set_note(at, head, note);
-}
-
-void peers_searched(struct mesh *m, uint32_t author, const struct tree_head *head, bool again)
-{
-    struct member *o = m->members[author];
-    for (size_t i = 0; i < MESH_NOTES_SHOWN; i++) {
-        struct note_seen *s = &o->shown[i];
-        if (s->note.len == 0 || !head_equal(&s->head, head))
-            continue;
-        if (again)
-            s->again_ms = mesh_now(m) + SEARCH_AGAIN_MS;
-        else
-            forget_note(s);
-    }
-}
-
-/* What the core has given up for others is mentioned again; what it does not doubt any more is over. */
-static void check_shown(struct mesh *m, uint32_t author)
-{
-    struct member *o = m->members[author];
-    uint64_t now = mesh_now(m);
-    for (size_t i = 0; i < MESH_NOTES_SHOWN; i++) {
-        struct note_seen *s = &o->shown[i];
-        if (s->note.len == 0 || now < s->again_ms || gossip_doubts(m->gossip, author, &s->head))
-            continue;
-        gossip_shown(m->gossip, author, &s->head, now);
-        if (!gossip_doubts(m->gossip, author, &s->head))
-            forget_note(s);
-    }
-}
-
-void mesh_shown(struct mesh *m, struct bytes author, struct bytes note)
-{
-    struct tree_head head;
-    uint32_t number = gossip_number(m->gossip, author);
-    if (m->stopping || m->phase == MESH_LOADING || number == GOSSIP_NONE || peers_note(m, number, note, &head) != 0)
-        return;
-    gossip_shown(m->gossip, number, &head, mesh_now(m));
-    if (!gossip_doubts(m->gossip, number, &head))
-        return;
-    check_shown(m, number);
-    keep_shown(m->members[number], &head, note);
+    call_send(c, &hello);
 }
 
 /* ---- time */
@@ -530,109 +305,9 @@ void peers_tick(struct mesh *m)
     }
     for (uint32_t i = 1; i < m->member_count && m->carrier != NULL; i++) {
         const struct member *o = m->members[i];
+        if (o->greeted)
+            call_again(m, i);
         if (o->active && o->up && o->session_state == SESSION_NONE && now >= o->hello_at_ms)
             say_hello(m, i);
     }
-    if (now - m->looked_ms < LOOK_MS)
-        return;
-    m->looked_ms = now;
-    for (uint32_t i = 0; i < m->member_count; i++)
-        check_shown(m, i);
-}
-
-/* ---- for the operator */
-
-const char *mesh_state(const struct mesh *m)
-{
-    static const char *const words[] = {[MESH_LOADING] = "starting",
-                                        [MESH_STARTING] = "starting",
-                                        [MESH_RECOVERING] = "recovering",
-                                        [MESH_OPEN] = "ready",
-                                        [MESH_HALTED] = "halted"};
-    return words[m->phase];
-}
-
-void mesh_words(const struct mesh *m, char ret[ERR_TEXT_MAX])
-{
-    struct buf b;
-    unsigned needed = 0, have = gossip_ready_count(m->gossip, &needed);
-    uint32_t mirrors[COSIGN_MIRRORS_MAX];
-    ret[0] = '\0';
-    if (m->phase == MESH_HALTED)
-        (void)snprintf(ret, ERR_TEXT_MAX, "%s", m->halted.text);
-    if (m->phase == MESH_STARTING && m->carrier == NULL) /* nobody can answer before it can call */
-        (void)snprintf(ret, ERR_TEXT_MAX, "%s", m->connect_said);
-    if (m->phase != MESH_STARTING || ret[0] != '\0')
-        return;
-    buf_init(&b, ERR_TEXT_MAX - 8);
-    size_t count = gossip_mirrors(m->gossip, MESH_ME, mirrors);
-    buf_printf(&b, "waiting for %u of %u mirrors", needed > have ? needed - have : 0, needed);
-    size_t unnamed = b.len;
-    for (size_t i = 0; i < count; i++) {
-        struct gossip_peer p;
-        gossip_peer(m->gossip, mirrors[i], &p);
-        if (p.seen_ms == 0)
-            buf_printf(&b, "%s %s", b.len == unnamed ? ":" : "", m->members[mirrors[i]]->name);
-    }
-    /* nng does not say why TLS failed; a clock that is wrong here looks like mirrors that are away */
-    if (b.len > unnamed)
-        buf_printf(&b, "; do they run, and do their clocks agree with this one?");
-    (void)snprintf(ret, ERR_TEXT_MAX, "%.*s", (int)b.len, b.len > 0 ? (const char *)b.p : "");
-    buf_done(&b);
-}
-
-struct audit_view { /* what an answer's views point to */
-    struct msg_audit_peer at[GOSSIP_NODES_MAX];
-};
-
-static const char *peer_state(const struct member *o, const struct gossip_author *a, const struct gossip_peer *p)
-{
-    return a->frozen && !o->damaged           ? "frozen"
-           : o->damaged                       ? "damaged"
-           : !o->active                       ? "gone"
-           : o->session_state == SESSION_OPEN ? "connected"
-           : p->seen_ms != 0 || p->connected  ? "lost"
-                                              : "unseen";
-}
-
-/* Monotonic times are turned into times of the clock. */
-static uint64_t seen_at(const struct mesh *m, uint64_t seen_ms)
-{
-    uint64_t now = m->node->clock.now_ms(m->node->clock.arg), ago = mesh_now(m) - seen_ms;
-    return seen_ms == 0 || ago > now ? 0 : now - ago;
-}
-
-void mesh_audit(const struct mesh *m, struct msg_audit *ret)
-{
-    static struct audit_view view;
-    struct mirrors mirrors;
-    uint8_t root[HASH_LEN];
-    size_t count = 0;
-    peers_mirrors(m, MESH_ME, &mirrors);
-    *ret = (struct msg_audit){.confirmed_size = m->confirmed.size,
-                              .mirrors = mirrors.count,
-                              .quorum = mirrors_quorum(mirrors.count),
-                              .state = bytes_str(mesh_state(m))};
-    node_log_head(m->node->log, &ret->signed_size, root);
-    ret->size = ret->signed_size;
-    for (uint32_t i = 1; i < m->member_count && count < 1000; i++) {
-        const struct member *o = m->members[i];
-        struct gossip_author a;
-        struct gossip_peer p;
-        gossip_author(m->gossip, i, &a);
-        gossip_peer(m->gossip, i, &p);
-        if (!o->active && a.held.size == 0)
-            continue;
-        view.at[count++] = (struct msg_audit_peer){.node = bytes_str(o->name),
-                                                   .state = bytes_str(peer_state(o, &a, &p)),
-                                                   .size = a.claimed > a.held.size ? a.claimed : a.held.size,
-                                                   .held = a.held.size,
-                                                   .cosigned = a.cosigned.size,
-                                                   .seen_ms = seen_at(m, p.seen_ms),
-                                                   .text = bytes_str(o->words),
-                                                   .acked = p.acked};
-    }
-    ret->peers.at = view.at;
-    ret->peers.count = count;
-    confirm_figures(m, ret);
 }

@@ -53,11 +53,11 @@ static void on_restored(void *arg, const struct err *err)
 
 static bool is_busy(const struct message *answer)
 {
-    return calls_busy(answer) ||
+    return call_is_busy(answer) ||
            (answer != NULL && answer->type == MESSAGE_SEGMENT_ANSWER && answer->segment_answer.result == GOSSIP_BUSY);
 }
 
-static void on_segment(struct call *c, struct message *answer)
+static void on_segment(struct mesh_call *c, struct message *answer)
 {
     struct mesh *m = c->mesh;
     struct recovery *r = m->recovery;
@@ -94,14 +94,14 @@ static void ask_next(struct mesh *m)
         recover_done(m);
         return;
     }
-    struct call *c = call_new(m, r->peer, on_segment);
+    struct mesh_call *c = call_new(m, r->peer, on_segment);
     if (c == NULL) {
         give_up(m, "out of memory");
         return;
     }
     struct message get = {.type = MESSAGE_SEGMENT_GET,
                           .segment_get = {.author = bytes_str(m->node->config->name), .from = r->next}};
-    mesh_call(c, &get);
+    call_send(c, &get);
 }
 
 void recover_tick(struct mesh *m)

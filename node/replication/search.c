@@ -36,7 +36,7 @@ struct search {
 
 /* ---- a fork is proven */
 
-static void keep_run(struct job *j)
+static void keep_run(struct mesh_job *j)
 {
     int rc = forks_put(j->mesh->node->store, buf_view(&j->bytes), &j->flag, &j->err);
     if (rc != 0 && j->err.code == 0)
@@ -49,14 +49,14 @@ static void write_down(struct mesh *m, struct bytes fork)
         sha256(fork, m->evidence[m->evidence_count++]);
 }
 
-static void on_kept(struct job *j)
+static void on_kept(struct mesh_job *j)
 {
     struct mesh *m = j->mesh;
     struct member *o = m->members[j->author];
     if (m->stopping)
         return;
     if (j->request != 0)
-        serve_error(m, j->request, j->err.code);
+        answer_error(m, j->request, j->err.code);
     if (j->err.code != 0) {
         log_error("the proof that %s's log has forked could not be stored: %s", o->name, j->err.text);
         gossip_searched(m->gossip, j->author, mesh_now(m)); /* the next peer brings it again */
@@ -90,10 +90,10 @@ int search_judge(const struct mesh *m, struct bytes fork, uint32_t *ret_author)
 
 void search_found(struct mesh *m, uint32_t author, struct bytes fork, uint64_t request)
 {
-    struct job *j = job_new(m, author, keep_run, on_kept);
+    struct mesh_job *j = job_new(m, author, keep_run, on_kept);
     if (j == NULL) {
         if (request != 0)
-            serve_error(m, request, ERR_BUSY);
+            answer_error(m, request, ERR_BUSY);
         else
             gossip_searched(m->gossip, author, mesh_now(m)); /* it is found again */
         return;
@@ -173,7 +173,7 @@ static void end(struct search *s, const char *why)
     log_debug("no fork of %s's log was proven: %s", o->name, why);
     if (m->stopping)
         return;
-    peers_searched(m, s->author, &s->theirs, s->contradicts);
+    seen_searched(m, s->author, &s->theirs, s->contradicts);
     gossip_searched(m->gossip, s->author, mesh_now(m));
 }
 
@@ -186,7 +186,7 @@ static void conclude(struct search *s, uint64_t index, const struct fork_side *a
     int rc = fork_make(bytes_str(m->members[s->author]->name), &m->members[s->author]->log, index, a, b, &fork, &err);
     if (rc == 0) {
         s->over = true;
-        peers_searched(m, s->author, &s->theirs, false);
+        seen_searched(m, s->author, &s->theirs, false);
         search_found(m, s->author, buf_view(&fork), 0);
     } else
         end(s, err.text);
@@ -204,7 +204,7 @@ static void root_of(const uint8_t leaf[HASH_LEN], const uint8_t (*path)[HASH_LEN
 
 /* ---- our side: on the store thread */
 
-static int prove(struct job *j, uint64_t index, uint64_t size)
+static int prove(struct mesh_job *j, uint64_t index, uint64_t size)
 {
     proof_done(&j->proof);
     memset(&j->proof, 0, sizeof(j->proof));
@@ -212,7 +212,7 @@ static int prove(struct job *j, uint64_t index, uint64_t size)
                         &j->err);
 }
 
-static void take_note(struct job *j, const struct buf *note, uint64_t held)
+static void take_note(struct mesh_job *j, const struct buf *note, uint64_t held)
 {
     struct checkpoint c;
     if (note->len == 0 || checkpoint_open(buf_view(note), &j->log, &c, NULL) != 0 || c.size > held ||
@@ -227,7 +227,7 @@ static void take_note(struct job *j, const struct buf *note, uint64_t held)
 
 /* The note of their very size, if there is one; else the largest whose entries are all here. j->to: their size;
  * j->from: how much the own log holds. Fills j->head and j->note. */
-static void look_run(struct job *j)
+static void look_run(struct mesh_job *j)
 {
     struct buf notes[3];
     uint64_t held = j->from;
@@ -261,7 +261,7 @@ static void look_run(struct job *j)
         (void)err_set(&j->err, rc, "no checkpoint of ours to compare with");
 }
 
-static void prove_run(struct job *j)
+static void prove_run(struct mesh_job *j)
 {
     int rc = prove(j, j->index, j->to);
     if (rc != 0 && j->err.code == 0)
@@ -270,13 +270,13 @@ static void prove_run(struct job *j)
 
 /* ---- their side */
 
-static void on_theirs(struct call *c, struct message *answer);
+static void on_theirs(struct mesh_call *c, struct message *answer);
 static void compared(struct search *s, const uint8_t their_root[HASH_LEN]);
 
 static void ask_theirs(struct search *s, uint64_t index, uint64_t size)
 {
     struct mesh *m = s->mesh;
-    struct call *c = s->peer != GOSSIP_NONE ? call_new(m, s->peer, on_theirs) : NULL;
+    struct mesh_call *c = s->peer != GOSSIP_NONE ? call_new(m, s->peer, on_theirs) : NULL;
     if (c == NULL) {
         end(s, "nobody to ask");
         return;
@@ -288,10 +288,10 @@ static void ask_theirs(struct search *s, uint64_t index, uint64_t size)
     struct message get = {
         .type = MESSAGE_PROOF_GET,
         .proof_get = {.author = bytes_str(m->members[s->author]->name), .index = index, .size = size}};
-    mesh_call(c, &get);
+    call_send(c, &get);
 }
 
-static void on_ours(struct job *j)
+static void on_ours(struct mesh_job *j)
 {
     struct search *s = j->search;
     if (j->err.code != 0 || j->mesh->stopping) {
@@ -310,7 +310,7 @@ static void on_ours(struct job *j)
 
 static void prove_ours(struct search *s, uint64_t index, uint64_t size)
 {
-    struct job *j = job_new(s->mesh, s->author, prove_run, on_ours);
+    struct mesh_job *j = job_new(s->mesh, s->author, prove_run, on_ours);
     if (j == NULL) {
         end(s, "out of memory");
         return;
@@ -348,7 +348,7 @@ static void compare_notes(struct search *s)
 static bool take_their_note(struct search *s, struct bytes note)
 {
     struct tree_head head;
-    if (peers_note(s->mesh, s->author, note, &head) != 0 || !head_equal(&head, &s->theirs))
+    if (seen_open(s->mesh, s->author, note, &head) != 0 || !head_equal(&head, &s->theirs))
         return false;
     buf_put(&s->their_note, note);
     return buf_ok(&s->their_note);
@@ -371,10 +371,10 @@ static void compared(struct search *s, const uint8_t their_root[HASH_LEN])
 
 static bool is_busy(const struct search *s, const struct message *answer)
 {
-    return calls_busy(answer) && mesh_now(s->mesh) - s->began_ms < SEARCH_BUSY_MS;
+    return call_is_busy(answer) && mesh_now(s->mesh) - s->began_ms < SEARCH_BUSY_MS;
 }
 
-static void on_theirs(struct call *c, struct message *answer)
+static void on_theirs(struct mesh_call *c, struct message *answer)
 {
     struct search *s = c->search;
     uint8_t path[MERKLE_PROOF_MAX][HASH_LEN], root[HASH_LEN];
@@ -412,7 +412,7 @@ static void on_theirs(struct call *c, struct message *answer)
     }
 }
 
-static void on_looked(struct job *j)
+static void on_looked(struct mesh_job *j)
 {
     struct search *s = j->search;
     if (j->err.code != 0 || j->mesh->stopping) {
@@ -427,7 +427,7 @@ static void on_looked(struct job *j)
         return;
     }
     s->step = NOTING;
-    if (take_their_note(s, peers_note_of(s->mesh, s->author, &s->theirs)))
+    if (take_their_note(s, seen_find(s->mesh, s->author, &s->theirs)))
         compare_notes(s);
     else
         ask_theirs(s, s->theirs.size - 1, s->theirs.size);
@@ -436,7 +436,7 @@ static void on_looked(struct job *j)
 void search_start(struct mesh *m, const struct gossip_action *a)
 {
     struct search *s = calloc(1, sizeof(*s));
-    struct job *j = s != NULL ? job_new(m, a->author, look_run, on_looked) : NULL;
+    struct mesh_job *j = s != NULL ? job_new(m, a->author, look_run, on_looked) : NULL;
     if (j == NULL) {
         free(s);
         gossip_searched(m->gossip, a->author, mesh_now(m));

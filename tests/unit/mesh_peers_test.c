@@ -206,7 +206,7 @@ static void gossip_goes_on_with_the_last_roster(void **state)
     mesh_world_pass(&w, 2100);
     assert_true(w.is_set[1] && w.is_set[2] && w.is_set[3]);
     mesh_world_session(&w, 1, session);
-    peers_mirrors(w.mesh, MESH_ME, &mirrors);
+    members_mirrors(w.mesh, MESH_ME, &mirrors);
     assert_int_equal(mirrors.count, 3);
     const char *last = strstr(roster, "  - name: n4\n");
     char *without = strndup(roster, (size_t)(last - roster));
@@ -232,11 +232,11 @@ static void a_roster_that_cannot_be_taken_yet_is_taken_later(void **state)
     offer(without, KEY_BIT(KEY_ROSTER));
     mesh_world_pass(&w, 2100);
     assert_true(w.is_set[3]);
-    assert_int_equal(mesh_roster(w.mesh)->version, 1); /* all of it is the former one's */
+    assert_int_equal(w.mesh->roster->version, 1); /* all of it is the former one's */
     roster_fails = 0;
     mesh_world_pass(&w, 2100);
     assert_false(w.is_set[3]);
-    assert_int_equal(mesh_roster(w.mesh)->version, 2);
+    assert_int_equal(w.mesh->roster->version, 2);
     free(without);
 }
 
@@ -320,7 +320,7 @@ static void on_confirmed(struct mesh_wait *wait, struct bytes receipt, const str
     mirrors.err = err != NULL ? *err : (struct err){.code = 0};
     if (err != NULL)
         return;
-    peers_mirrors(w.mesh, MESH_ME, &now);
+    members_mirrors(w.mesh, MESH_ME, &now);
     if (receipt_note(receipt, &note, &mirrors.err) == 0)
         (void)!checkpoint_confirmed(note, &w.author[0].key, &now, &c, &mirrors.err);
 }

@@ -78,7 +78,7 @@ static void frontiers_with_notes_count_for_more(void **state)
         mesh_world_settle(&w);
         const struct message *a = w.answer[request];
         answered += a->type == MESSAGE_FRONTIER_ANSWER;
-        busy += calls_busy(a);
+        busy += call_is_busy(a);
     }
     assert_int_equal(answered, 10);
     assert_int_equal(busy, 20);

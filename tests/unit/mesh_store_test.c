@@ -367,7 +367,7 @@ static void who_comes_back_hears_what_it_once_signed(void **state)
     assert_int_equal(a->type, MESSAGE_SEGMENT);
     assert_int_equal(a->segment.entries.count, 40);
     put(STORE_MIRRORS, bytes_str("n2"), "torn");
-    assert_true(calls_busy(n2_asks(begins))); /* not: there is nothing */
+    assert_true(call_is_busy(n2_asks(begins))); /* not: there is nothing */
     a = n2_asks(get);
     assert_int_equal(a->type, MESSAGE_SEGMENT_ANSWER);
     assert_int_equal(a->segment_answer.result, GOSSIP_FROZEN); /* it is to ask others */

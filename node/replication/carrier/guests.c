@@ -81,12 +81,6 @@ void guest_check(struct guest *g, uint64_t now)
         guest_end(g, ERR_DEADLINE, "it did not say who it is");
 }
 
-uint64_t guest_due(const struct guest *g)
-{
-    uint64_t due = link_until_ms(g->link);
-    return !g->left && g->name_until != 0 && g->name_until < due ? g->name_until : due;
-}
-
 /* ---- guests: their requests. Who finds no room waits in one queue, whatever it waits for. */
 
 static void guest_queue(struct guest *g)

@@ -148,7 +148,13 @@ static inline void count_received(struct carrier *c, struct bytes record)
     c->counts.received_bytes += record.len + LINK_HEADER_LEN;
 }
 
-/* ---- nng.c */
+/* It is to be called, and nothing is on its way. */
+static inline bool peer_is_idle(const struct peer *p)
+{
+    return p->link == NULL && p->dialer == NULL && p->resolve == NULL && p->address[0] != '\0' && !p->carrier->stopping;
+}
+
+/* ---- timer.c */
 
 void carrier_plan(struct carrier *c); /* the timer, after anything that has a time has changed */
 
@@ -172,8 +178,7 @@ MUST_CHECK int carrier_identity_change(struct carrier *c, const struct carrier_i
 /* ---- peers.c */
 
 void peer_hang_up(struct peer *p);
-void peer_check(struct peer *p, uint64_t now); /* what has a time */
-uint64_t peer_due(const struct peer *p);
+void peer_check(struct peer *p, uint64_t now);                  /* what has a time */
 void peer_calls_end(struct peer *p, int code, const char *why); /* all that are under way */
 
 /* ---- guests.c */
@@ -181,7 +186,6 @@ void peer_calls_end(struct peer *p, int code, const char *why); /* all that are 
 void guest_new(struct carrier *c, nng_stream *s); /* takes the stream */
 void guest_end(struct guest *g, int code, const char *why);
 void guest_check(struct guest *g, uint64_t now);
-uint64_t guest_due(const struct guest *g);
 void guests_on_room(void *carrier); /* there may be room again: whoever waits for it tries */
 
 #endif

@@ -68,27 +68,7 @@ int carrier_renew(struct carrier *c, const struct carrier_identity *me, struct b
     return 0;
 }
 
-/* ---- the loop: one timer for everything that has a time */
-
-void carrier_plan(struct carrier *c)
-{
-    uint64_t due = c->accept_ms != 0 ? c->accept_ms : UINT64_MAX;
-    if (c->over)
-        return;
-    if (c->stopping && c->stop_ms < due)
-        due = c->stop_ms;
-    for (size_t i = 0; i < c->peer_top; i++)
-        if (c->peers[i] != NULL && peer_due(c->peers[i]) < due)
-            due = peer_due(c->peers[i]);
-    for (const struct guest *g = c->guests; g != NULL; g = g->next)
-        if (guest_due(g) < due)
-            due = guest_due(g);
-    uint64_t now = carrier_now(c);
-    if (due == UINT64_MAX)
-        (void)uv_timer_stop(&c->timer);
-    else
-        (void)uv_timer_start(&c->timer, c->timer.timer_cb, due > now ? due - now : 0, 0);
-}
+/* ---- the loop */
 
 static void stop_when_quiet(struct carrier *c);
 

@@ -321,12 +321,6 @@ int carrier_peer(struct carrier *c, uint32_t peer, const char *address, struct b
     return rc;
 }
 
-/* It is to be called, and nothing is on its way. */
-static bool is_idle(const struct peer *p)
-{
-    return p->link == NULL && p->dialer == NULL && p->resolve == NULL && p->address[0] != '\0' && !p->carrier->stopping;
-}
-
 /* A connection on which nothing comes back any more is ended, so that another is tried. */
 void peer_check(struct peer *p, uint64_t now)
 {
@@ -341,19 +335,6 @@ void peer_check(struct peer *p, uint64_t now)
     }
     if (p->link != NULL)
         link_watch(p->link);
-    if (is_idle(p) && p->try_ms <= now)
+    if (peer_is_idle(p) && p->try_ms <= now)
         peer_dial(p);
-}
-
-uint64_t peer_due(const struct peer *p)
-{
-    uint64_t due = UINT64_MAX;
-    for (size_t i = 0; i < CALL_PLACES; i++)
-        if (p->calls[i].state == CALL_ACTIVE && p->calls[i].until_ms < due)
-            due = p->calls[i].until_ms;
-    if (p->link != NULL && link_until_ms(p->link) < due)
-        due = link_until_ms(p->link);
-    if (is_idle(p) && p->try_ms < due)
-        due = p->try_ms;
-    return due;
 }

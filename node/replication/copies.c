@@ -1,4 +1,4 @@
-/* mesh_store: the store thread's part: segments into the store, cosignatures, segments out of it. */
+/* copies: this node's copies of logs: segments in, cosignatures, segments out. */
 #include "common/base/log.h"
 #include "common/ledger/entry.h"
 #include "node/replication/inside.h"
@@ -40,7 +40,7 @@ static bool may_grow(const struct mesh *m, struct member *o, const struct msg_se
 }
 
 /* Before the core hears of it: what it holds until then is not new. */
-static void count_growth(const struct mesh *m, const struct job *j)
+static void count_growth(const struct mesh *m, const struct mesh_job *j)
 {
     const struct msg_segment *s = &j->message->segment;
     struct member *o = m->members[j->author];
@@ -57,9 +57,9 @@ static void count_growth(const struct mesh *m, const struct job *j)
 /* ---- a peer's segment */
 
 /* Only where the roster lets logs be pruned, and nothing is held: then it is as good as one from 0 on. */
-uint64_t store_from(const struct mesh *m, uint32_t author, const struct msg_segment *s)
+uint64_t copies_from(const struct mesh *m, uint32_t author, const struct msg_segment *s)
 {
-    const struct document *roster = mesh_roster(m);
+    const struct document *roster = m->roster;
     struct gossip_author a;
     if (s->range.count == 0 || roster->roster.retention_days == 0)
         return s->from;
@@ -67,7 +67,7 @@ uint64_t store_from(const struct mesh *m, uint32_t author, const struct msg_segm
     return a.held.size == 0 ? 0 : s->from;
 }
 
-static void store_run(struct job *j)
+static void store_run(struct mesh_job *j)
 {
     const struct msg_segment *s = &j->message->segment;
     struct mirror_segment in = {.author = bytes_str(j->name),
@@ -102,7 +102,7 @@ static void say_storage(struct mesh *m, const struct err *err)
 }
 
 /* What is held was altered: the core leaves it alone from now on, as after a start. */
-static void say_damage(struct mesh *m, const struct job *j)
+static void say_damage(struct mesh *m, const struct mesh_job *j)
 {
     struct member *o = m->members[j->author];
     if (j->err.code != ERR_INTEGRITY || o->damaged)
@@ -131,7 +131,7 @@ static void not_stored(struct mesh *m, uint64_t job)
     gossip_stored(m->gossip, job, GOSSIP_BUSY, 0, &none, mesh_now(m));
 }
 
-static void on_stored(struct job *j)
+static void on_stored(struct mesh_job *j)
 {
     struct mesh *m = j->mesh;
     struct member *o = m->members[j->author];
@@ -153,7 +153,7 @@ static void on_stored(struct job *j)
     gossip_stored(m->gossip, j->number, j->result, j->state.held.size, &j->state.head, mesh_now(m));
 }
 
-bool store_offer(struct mesh *m, uint64_t call, struct message *segment)
+bool copies_offer(struct mesh *m, uint64_t call, struct message *segment)
 {
     struct got *g = calloc(1, sizeof(*g));
     if (g == NULL)
@@ -163,7 +163,7 @@ bool store_offer(struct mesh *m, uint64_t call, struct message *segment)
     return true;
 }
 
-void store_drop_offers(struct mesh *m)
+void copies_drop_offers(struct mesh *m)
 {
     for (struct got *g; (g = m->got) != NULL;) {
         m->got = g->next;
@@ -175,17 +175,17 @@ void store_drop_offers(struct mesh *m)
 /* Where the segment of a STORE is until a job has it; NULL: nowhere. */
 static struct message **offered(struct mesh *m, const struct gossip_action *a)
 {
-    struct incoming *in = a->call == 0 ? serve_find(m, a->request) : NULL;
+    struct incoming *in = a->call == 0 ? answer_find(m, a->request) : NULL;
     struct got *g = m->got;
     while (g != NULL && (a->call == 0 || g->call != a->call))
         g = g->next;
     return in != NULL ? &in->message : g != NULL ? &g->message : NULL;
 }
 
-void store_segment(struct mesh *m, const struct gossip_action *a)
+void copies_store(struct mesh *m, const struct gossip_action *a)
 {
     struct message **at = offered(m, a), *segment = at != NULL ? *at : NULL;
-    struct job *j = NULL;
+    struct mesh_job *j = NULL;
     if (segment != NULL && a->author != MESH_ME && may_grow(m, m->members[a->author], &segment->segment))
         j = job_new(m, a->author, store_run, on_stored);
     if (j == NULL) {
@@ -196,7 +196,7 @@ void store_segment(struct mesh *m, const struct gossip_action *a)
     j->cosign = a->cosigned;
     j->floor = a->floor;
     j->message = segment;
-    j->pruned = store_from(m, a->author, &segment->segment) < segment->segment.from;
+    j->pruned = copies_from(m, a->author, &segment->segment) < segment->segment.from;
     *at = NULL;
     job_submit(j, m->node->store_thread);
 }
@@ -212,7 +212,7 @@ struct asking { /* of the token */
 static bool keep_cosignature(struct asking *q, struct bytes signature)
 {
     struct mesh *m = q->mesh;
-    struct incoming *in = serve_find(m, q->request);
+    struct incoming *in = answer_find(m, q->request);
     uint8_t bytes[COSIGN_LEN];
     if (in == NULL || signature.len != ED25519_SIGNATURE_LEN)
         return false;
@@ -269,14 +269,14 @@ static void ask_mirror_key(struct mesh *m, uint32_t author, uint64_t job, uint64
     gossip_cosigned(m->gossip, job, false, mesh_now(m));
 }
 
-static void record_run(struct job *j)
+static void record_run(struct mesh_job *j)
 {
     int rc = mirror_cosign(j->mesh->node->store, bytes_str(j->name), &j->floor, &j->state, &j->flag, &j->err);
     if (rc != 0 && j->err.code == 0)
         (void)err_set(&j->err, rc, "%s", err_advice_text(rc));
 }
 
-static void on_recorded(struct job *j)
+static void on_recorded(struct mesh_job *j)
 {
     struct mesh *m = j->mesh;
     if (m->stopping)
@@ -291,13 +291,13 @@ static void on_recorded(struct job *j)
     ask_mirror_key(m, j->author, j->number, j->request, &j->head);
 }
 
-void store_cosign(struct mesh *m, const struct gossip_action *a)
+void copies_cosign(struct mesh *m, const struct gossip_action *a)
 {
     if (head_equal(&m->members[a->author]->recorded, &a->head)) {
         ask_mirror_key(m, a->author, a->job, a->request, &a->head);
         return;
     }
-    struct job *j = job_new(m, a->author, record_run, on_recorded);
+    struct mesh_job *j = job_new(m, a->author, record_run, on_recorded);
     if (j == NULL) {
         gossip_cosigned(m->gossip, a->job, false, mesh_now(m));
         return;
@@ -313,7 +313,7 @@ void store_cosign(struct mesh *m, const struct gossip_action *a)
 
 /* The own log towards one very head: all mirrors are to cosign the same. What is confirmed by now goes with it, stored
  * or not. */
-static int read_own(struct job *j)
+static int read_own(struct mesh_job *j)
 {
     struct checkpoint c;
     int rc = segment_read_at(j->mesh->node->store, j->from, &j->head, &j->segment, &j->err);
@@ -323,7 +323,7 @@ static int read_own(struct job *j)
     return checkpoint_open(j->segment.message.segment.note, &j->log, &c, &j->err);
 }
 
-void store_read_run(struct job *j)
+void copies_read_run(struct mesh_job *j)
 {
     int rc = j->own && j->head.size > 0 ? read_own(j)
                                         : segment_read(j->mesh->node->store, j->own ? BYTES_NONE : bytes_str(j->name),

@@ -1,90 +1,13 @@
-/* mesh_calls: what goes out to peers, and what comes back. */
+/* send: what the core wants sent becomes a call; the answer becomes the core's next event. */
 #include "node/replication/inside.h"
 #include <stdlib.h>
 #include <string.h>
 
-struct call *call_new(struct mesh *m, uint32_t peer, void (*done)(struct call *c, struct message *answer))
-{
-    struct call *c = calloc(1, sizeof(*c));
-    if (c == NULL)
-        return NULL;
-    *c = (struct call){.mesh = m, .peer = peer, .done = done};
-    m->busy++;
-    return c;
-}
-
-static void end_later(struct call *c)
-{
-    c->next = c->mesh->late_calls;
-    c->mesh->late_calls = c;
-}
-
-struct bytes *session_of(struct message *m)
-{
-    switch (m->type) {
-    case MESSAGE_SEGMENT:
-        return &m->segment.session;
-    case MESSAGE_SEGMENT_GET:
-        return &m->segment_get.session;
-    case MESSAGE_FRONTIER:
-        return &m->frontier.session;
-    case MESSAGE_PROOF_GET:
-        return &m->proof_get.session;
-    case MESSAGE_FORK_PUSH:
-        return &m->fork_push.session;
-    default:
-        return NULL;
-    }
-}
-
-bool calls_busy(const struct message *answer)
-{
-    return answer != NULL && answer->type == MESSAGE_GOSSIP_OK &&
-           answer->gossip_ok.result == (uint64_t)err_wire(ERR_BUSY);
-}
-
-static void on_answer(void *arg, struct bytes record, const struct err *err)
-{
-    struct call *c = arg;
-    struct mesh *m = c->mesh;
-    struct message *answer = NULL;
-    if (err == NULL && record_unpack(record, &answer, NULL) != 0)
-        answer = NULL;
-    if (answer != NULL && answer->type == MESSAGE_GOSSIP_OK &&
-        answer->gossip_ok.result == (uint64_t)err_wire(ERR_IDENTITY))
-        peers_session_lost(m, c->peer);
-    c->done(c, m->stopping ? NULL : answer);
-    if (!c->taken)
-        message_free(answer);
-    free(c);
-    mesh_leave(m);
-}
-
-void mesh_call(struct call *c, struct message *request)
-{
-    struct mesh *m = c->mesh;
-    const struct member *o = m->members[c->peer];
-    struct bytes *session = session_of(request);
-    struct buf record;
-    struct err err = {.code = 0};
-    bool sent = false;
-    buf_init(&record, RECORD_PEER_MAX);
-    if (session != NULL)
-        *session = BYTES_OF(o->session);
-    if (m->carrier != NULL && c->peer < CARRIER_PEERS_MAX && (session == NULL || o->session_state == SESSION_OPEN) &&
-        record_pack(request, &record, &err) == 0)
-        sent = carrier_call(m->carrier, c->peer, buf_view(&record), GOSSIP_CALL_MS, on_answer, c) == 0;
-    buf_done(&record);
-    if (sent)
-        return;
-    end_later(c);
-}
-
 /* The core's call; NULL: it was reported as failed. */
-static struct call *core_call(struct mesh *m, const struct gossip_action *a,
-                              void (*done)(struct call *c, struct message *answer))
+static struct mesh_call *core_call(struct mesh *m, const struct gossip_action *a,
+                                   void (*done)(struct mesh_call *c, struct message *answer))
 {
-    struct call *c = call_new(m, a->peer, done);
+    struct mesh_call *c = call_new(m, a->peer, done);
     if (c == NULL) {
         gossip_failed(m->gossip, a->call, mesh_now(m));
         return NULL;
@@ -97,17 +20,17 @@ static struct call *core_call(struct mesh *m, const struct gossip_action *a,
 }
 
 /* The answer is none, or one of no sense; or it says "later", and then nothing is wrong with the peer. */
-static void call_failed(struct call *c, const struct message *answer)
+static void call_failed(struct mesh_call *c, const struct message *answer)
 {
     struct gossip *g = c->mesh->gossip;
-    if (calls_busy(answer))
+    if (call_is_busy(answer))
         gossip_answered(g, c->number, GOSSIP_BUSY, 0, false, MESH_RETRY_MS, mesh_now(c->mesh));
     else
         gossip_failed(g, c->number, mesh_now(c->mesh));
 }
 
 /* Instead of an answer a proof that the own log has forked. The same is asked again, by then halted. */
-static bool is_fork(struct call *c, const struct message *answer)
+static bool is_fork(struct mesh_call *c, const struct message *answer)
 {
     struct mesh *m = c->mesh;
     uint32_t author;
@@ -121,7 +44,7 @@ static bool is_fork(struct call *c, const struct message *answer)
 
 /* ---- segments */
 
-static void on_segment_answer(struct call *c, struct message *answer)
+static void on_segment_answer(struct mesh_call *c, struct message *answer)
 {
     struct mesh *m = c->mesh;
     if (is_fork(c, answer))
@@ -140,10 +63,10 @@ static void on_segment_answer(struct call *c, struct message *answer)
 }
 
 /* Read; now it goes out. The head that it carries may be a newer one than the core asked for, but for the own log. */
-static void on_segment_read(struct job *j)
+static void on_segment_read(struct mesh_job *j)
 {
     struct mesh *m = j->mesh;
-    struct call *c = j->call;
+    struct mesh_call *c = j->call;
     if (j->err.code != 0 && j->pruned && !m->stopping) { /* nothing is wrong with the connection */
         gossip_answered(m->gossip, c->number, GOSSIP_UNKNOWN, 0, false, 0, mesh_now(m));
         free(c);
@@ -151,13 +74,13 @@ static void on_segment_read(struct job *j)
         return;
     }
     if (j->err.code != 0 || m->stopping) {
-        end_later(c);
+        call_fail_later(c);
         return;
     }
     if (j->own)
         confirm_round(m, &j->head, buf_view(&j->segment.note));
     j->segment.message.segment.author = bytes_str(j->name);
-    mesh_call(c, &j->segment.message);
+    call_send(c, &j->segment.message);
 }
 
 /* A mirror wants it for its retention only, and judges it before it cosigns: a quorum of signatures, more than all the
@@ -171,13 +94,13 @@ static void add_confirmed(const struct mesh *m, struct member *o, struct buf *re
     buf_put(ret, buf_view(&m->confirmed_note));
 }
 
-void calls_segment(struct mesh *m, const struct gossip_action *a)
+void send_segment(struct mesh *m, const struct gossip_action *a)
 {
-    struct call *c = core_call(m, a, on_segment_answer);
-    struct job *j = c != NULL ? job_new(m, a->author, store_read_run, on_segment_read) : NULL;
+    struct mesh_call *c = core_call(m, a, on_segment_answer);
+    struct mesh_job *j = c != NULL ? job_new(m, a->author, copies_read_run, on_segment_read) : NULL;
     if (j == NULL) {
         if (c != NULL)
-            end_later(c);
+            call_fail_later(c);
         return;
     }
     j->call = c;
@@ -188,7 +111,7 @@ void calls_segment(struct mesh *m, const struct gossip_action *a)
     job_submit(j, m->node->store_thread);
 }
 
-static void on_get_answer(struct call *c, struct message *answer)
+static void on_get_answer(struct mesh_call *c, struct message *answer)
 {
     struct mesh *m = c->mesh;
     struct tree_head head;
@@ -199,33 +122,33 @@ static void on_get_answer(struct call *c, struct message *answer)
     if (answer == NULL || answer->type != MESSAGE_SEGMENT ||
         !bytes_is(answer->segment.author, m->members[c->author]->name) ||
         answer->segment.from > UINT64_MAX - answer->segment.entries.count ||
-        peers_note(m, c->author, answer->segment.note, &head) != 0) {
+        seen_open(m, c->author, answer->segment.note, &head) != 0) {
         call_failed(c, answer);
         return;
     }
     const struct msg_segment *s = &answer->segment;
-    peers_saw(m, c->author, &head, s->note);
-    c->taken = store_offer(m, c->number, answer);
+    seen_keep(m, c->author, &head, s->note);
+    c->taken = copies_offer(m, c->number, answer);
     if (c->taken)
-        gossip_got(m->gossip, c->number, store_from(m, c->author, s), s->from + s->entries.count, &head, mesh_now(m));
+        gossip_got(m->gossip, c->number, copies_from(m, c->author, s), s->from + s->entries.count, &head, mesh_now(m));
     else
         call_failed(c, NULL);
 }
 
-void calls_get(struct mesh *m, const struct gossip_action *a)
+void send_get(struct mesh *m, const struct gossip_action *a)
 {
-    struct call *c = core_call(m, a, on_get_answer);
+    struct mesh_call *c = core_call(m, a, on_get_answer);
     if (c == NULL)
         return;
     struct message get = {.type = MESSAGE_SEGMENT_GET,
                           .segment_get = {.author = bytes_str(m->members[a->author]->name), .from = a->from}};
-    mesh_call(c, &get);
+    call_send(c, &get);
 }
 
 /* ---- frontiers */
 
-static void tell_frontier(struct call *c, const struct message *answer, const struct gossip_item *items, size_t count,
-                          bool verified)
+static void tell_frontier(struct mesh_call *c, const struct message *answer, const struct gossip_item *items,
+                          size_t count, bool verified)
 {
     struct mesh *m = c->mesh;
     const struct msg_frontier_answer *f = &answer->frontier_answer;
@@ -250,19 +173,19 @@ static struct gossip_item *known_items(struct mesh *m, const struct msg_frontier
             continue;
         memcpy(head.root, at[i].root.p, HASH_LEN);
         if (with_notes) {
-            bool holds = peers_note(m, number, at[i].note, &noted) == 0 && noted.size == head.size &&
+            bool holds = seen_open(m, number, at[i].note, &noted) == 0 && noted.size == head.size &&
                          memcmp(noted.root, head.root, HASH_LEN) == 0;
             *ret_verified = *ret_verified && holds;
             if (!holds)
                 continue;
-            peers_saw(m, number, &head, at[i].note);
+            seen_keep(m, number, &head, at[i].note);
         }
         items[(*ret_count)++] = (struct gossip_item){number, head};
     }
     return items;
 }
 
-static void on_frontier_answer(struct call *c, struct message *answer)
+static void on_frontier_answer(struct mesh_call *c, struct message *answer)
 {
     bool verified = false;
     size_t count = 0;
@@ -282,14 +205,14 @@ static void on_frontier_answer(struct call *c, struct message *answer)
     free(items);
 }
 
-void calls_frontier(struct mesh *m, const struct gossip_action *a)
+void send_frontier(struct mesh *m, const struct gossip_action *a)
 {
-    struct call *c = core_call(m, a, on_frontier_answer);
+    struct mesh_call *c = core_call(m, a, on_frontier_answer);
     struct msg_frontier_item *at = calloc(a->item_count + 1, sizeof(*at));
     if (c == NULL || at == NULL) {
         free(at);
         if (c != NULL)
-            end_later(c);
+            call_fail_later(c);
         return;
     }
     for (size_t i = 0; i < a->item_count; i++)
@@ -301,13 +224,13 @@ void calls_frontier(struct mesh *m, const struct gossip_action *a)
     f.frontier.items.count = a->item_count;
     if (a->after != GOSSIP_NONE)
         f.frontier.after = bytes_str(m->members[a->after]->name);
-    mesh_call(c, &f);
+    call_send(c, &f);
     free(at);
 }
 
 /* ---- forks */
 
-static void on_fork_answer(struct call *c, struct message *answer)
+static void on_fork_answer(struct mesh_call *c, struct message *answer)
 {
     struct mesh *m = c->mesh;
     bool sent = m->members[c->author]->fork.len > 0;
@@ -321,14 +244,14 @@ static void on_fork_answer(struct call *c, struct message *answer)
     gossip_answered(m->gossip, c->number, taken ? GOSSIP_STORED : GOSSIP_BAD, 0, false, 0, mesh_now(m));
 }
 
-void calls_fork(struct mesh *m, const struct gossip_action *a)
+void send_fork(struct mesh *m, const struct gossip_action *a)
 {
-    struct call *c = core_call(m, a, on_fork_answer);
+    struct mesh_call *c = core_call(m, a, on_fork_answer);
     if (c == NULL)
         return;
     struct message push = {.type = MESSAGE_FORK_PUSH, .fork_push = {.fork = buf_view(&m->members[a->author]->fork)}};
     if (push.fork_push.fork.len > 0)
-        mesh_call(c, &push);
+        call_send(c, &push);
     else
-        end_later(c); /* there was no memory for it */
+        call_fail_later(c); /* there was no memory for it */
 }

@@ -1,0 +1,217 @@
+/* reply: the core's answers to requests become messages, with what the store holds. */
+#include "node/replication/inside.h"
+#include <stdlib.h>
+#include <string.h>
+
+void reply_segment(struct mesh *m, const struct gossip_action *a)
+{
+    struct message answer = {
+        .type = MESSAGE_SEGMENT_ANSWER,
+        .segment_answer = {.result = a->result, .size = a->size, .retry_after_ms = a->retry_after_ms}};
+    const struct incoming *in = answer_find(m, a->request);
+    if (a->cosigned && in != NULL && in->cosigned)
+        answer.segment_answer.cosignature = BYTES_OF(in->cosignature);
+    answer_with(m, a->request, &answer);
+}
+
+/* Who hears BUSY asks here again; what is not held, or does not hold any more, is asked of others at once. */
+static enum gossip_result why_no_segment(int code)
+{
+    return code == ERR_NOT_FOUND ? GOSSIP_UNKNOWN : code == ERR_INTEGRITY ? GOSSIP_FROZEN : GOSSIP_BUSY;
+}
+
+static void on_get_read(struct mesh_job *j)
+{
+    struct mesh *m = j->mesh;
+    if (m->stopping)
+        return;
+    if (j->err.code != 0) {
+        answer_segment(m, j->request, why_no_segment(j->err.code));
+        return;
+    }
+    j->segment.message.segment.author = bytes_str(j->name);
+    answer_with(m, j->request, &j->segment.message);
+}
+
+void reply_get(struct mesh *m, const struct gossip_action *a)
+{
+    struct mesh_job *j = job_new(m, a->author, copies_read_run, on_get_read);
+    if (j == NULL) {
+        answer_segment(m, a->request, GOSSIP_BUSY);
+        return;
+    }
+    j->request = a->request;
+    j->from = a->from;
+    job_submit(j, m->node->store_thread);
+}
+
+/* ---- frontiers */
+
+struct noted { /* an item with its note, made on the store thread */
+    struct msg_frontier_item item;
+    char name[NAME_MAX_LEN + 1];
+    struct note_key log;
+    struct tree_head head;
+    struct buf note;
+    bool is_askers; /* its own log */
+    bool is_active; /* in the roster */
+};
+
+struct noting {
+    struct worker_job worker;
+    struct mesh *mesh;
+    uint64_t request;
+    struct noted *at;
+    size_t count, used;
+    char next[NAME_MAX_LEN + 1];
+    bool unsure; /* what is held of the asker's log cannot be read: no answer, or it would take it for nothing */
+};
+
+/* The newest note, whose entries need not all be here: a node that was set back must hear of its largest. size 0:
+ * nothing is held. */
+static int note_of(struct noting *n, struct noted *o, bool own)
+{
+    struct buf confirmed, cosigned;
+    struct checkpoint c;
+    struct err err = {.code = 0};
+    buf_init(&confirmed, CHECKPOINT_MAX);
+    buf_init(&cosigned, CHECKPOINT_MAX);
+    int rc = mirror_notes(n->mesh->node->store, own ? BYTES_NONE : bytes_str(o->name), &o->note, &confirmed, &cosigned,
+                          &err);
+    buf_done(&confirmed);
+    buf_done(&cosigned);
+    if (rc != 0 || o->note.len == 0)
+        return rc;
+    TRY(checkpoint_open(buf_view(&o->note), &o->log, &c, &err));
+    o->head.size = c.size;
+    memcpy(o->head.root, c.root, HASH_LEN);
+    return 0;
+}
+
+/* The answer is full with those before `at`. It ends with a node of the roster, as a page of the core's does. False:
+ * all of them have left the roster, and are left out. */
+static bool end_noting(struct noting *n, size_t at)
+{
+    while (at > 0 && !n->at[at - 1].is_active)
+        n->at[--at].item.size = 0;
+    if (at == 0)
+        return false;
+    memcpy(n->next, n->at[at - 1].name, sizeof(n->next));
+    n->count = at;
+    return true;
+}
+
+static void noting_run(struct worker_job *worker)
+{
+    struct noting *n = (struct noting *)worker;
+    size_t bytes = 0;
+    for (size_t i = 0; i < n->count; i++) {
+        struct noted *o = &n->at[i];
+        int rc = note_of(n, o, strcmp(o->name, n->mesh->node->config->name) == 0);
+        n->unsure = n->unsure || (rc != 0 && o->is_askers);
+        if (rc != 0 || o->head.size == 0)
+            continue;
+        size_t len = o->note.len + 256;
+        if (bytes + len > MESH_ANSWER_BYTES) { /* the rest another time */
+            if (end_noting(n, i))
+                return;
+            bytes = 0;
+        }
+        bytes += len;
+        o->item = (struct msg_frontier_item){.node = bytes_str(o->name),
+                                             .size = o->head.size,
+                                             .root = BYTES(o->head.root, HASH_LEN),
+                                             .note = buf_view(&o->note)};
+    }
+}
+
+static void free_noting(struct noting *n, size_t made)
+{
+    for (size_t i = 0; i < made; i++)
+        buf_done(&n->at[i].note);
+    free(n->at);
+    free(n);
+}
+
+static void noting_done(struct worker_job *worker, bool cancelled)
+{
+    struct noting *n = (struct noting *)worker;
+    struct mesh *m = n->mesh;
+    struct msg_frontier_item *at = calloc(n->count + 1, sizeof(*at));
+    struct message answer = {.type = MESSAGE_FRONTIER_ANSWER, .frontier_answer = {.next = bytes_str(n->next)}};
+    size_t count = 0;
+    for (size_t i = 0; at != NULL && i < n->count; i++)
+        if (n->at[i].item.size > 0)
+            at[count++] = n->at[i].item;
+    answer.frontier_answer.items.at = at;
+    answer.frontier_answer.items.count = count;
+    if (!cancelled && at != NULL && !n->unsure && !m->stopping)
+        answer_with(m, n->request, &answer);
+    else if (!m->stopping)
+        answer_error(m, n->request, ERR_BUSY);
+    free(at);
+    free_noting(n, n->used);
+    mesh_leave(m);
+}
+
+static bool start_noting(struct mesh *m, const struct gossip_action *a)
+{
+    struct noting *n = calloc(1, sizeof(*n));
+    struct noted *at = calloc(a->item_count + 1, sizeof(*at));
+    if (n == NULL || at == NULL) {
+        free(n);
+        free(at);
+        return false;
+    }
+    *n =
+        (struct noting){.worker = {.run = noting_run, .done = noting_done}, .mesh = m, .request = a->request, .at = at};
+    for (size_t i = 0; i < a->item_count; i++) {
+        const struct member *o = m->members[a->items[i].node];
+        if (!o->has_log)
+            continue;
+        memcpy(at[n->count].name, o->name, sizeof(o->name));
+        at[n->count].log = o->log;
+        at[n->count].is_askers = a->items[i].node == a->peer;
+        at[n->count].is_active = o->active;
+        buf_init(&at[n->count++].note, CHECKPOINT_MAX);
+    }
+    n->used = n->count;
+    if (a->next != GOSSIP_NONE)
+        memcpy(n->next, m->members[a->next]->name, sizeof(n->next));
+    if (worker_submit(m->node->store_thread, &n->worker) != 0) {
+        free_noting(n, n->used);
+        return false;
+    }
+    m->busy++;
+    return true;
+}
+
+static void plain_frontier(struct mesh *m, const struct gossip_action *a)
+{
+    struct msg_frontier_item *at = calloc(a->item_count + 1, sizeof(*at));
+    struct message answer = {.type = MESSAGE_FRONTIER_ANSWER};
+    if (at == NULL) {
+        answer_error(m, a->request, ERR_BUSY);
+        return;
+    }
+    for (size_t i = 0; i < a->item_count; i++)
+        at[i] = (struct msg_frontier_item){.node = bytes_str(m->members[a->items[i].node]->name),
+                                           .size = a->items[i].head.size,
+                                           .root = BYTES(a->items[i].head.root, HASH_LEN)};
+    answer.frontier_answer.items.at = at;
+    answer.frontier_answer.items.count = a->item_count;
+    if (a->next != GOSSIP_NONE)
+        answer.frontier_answer.next = bytes_str(m->members[a->next]->name);
+    answer_with(m, a->request, &answer);
+    free(at);
+}
+
+void reply_frontier(struct mesh *m, const struct gossip_action *a)
+{
+    const struct incoming *in = answer_find(m, a->request);
+    bool with_notes = in != NULL && in->with_notes;
+    if (!with_notes)
+        plain_frontier(m, a);
+    else if (!start_noting(m, a))
+        answer_error(m, a->request, ERR_BUSY);
+}
