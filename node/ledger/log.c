@@ -15,47 +15,36 @@
 #include "common/ledger/entry.h"
 #include "node/ledger/log_inside.h"
 #include <assert.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
+#define ASK_DEADLINE_MS 2000u
 #define PREPARE_AHEAD_MAX 256u /* items to prepare for while the token is busy */
 
-uint64_t log_monotonic(const struct node_log *l)
+/* ---- on the loop: the signer */
+
+static void on_signature(void *arg, const struct message *reply, const struct err *err)
 {
-    return l->clock.monotonic_ms(l->clock.arg);
+    sign_take(arg, reply, err);
+    log_step(arg);
+}
+
+static void sign_ask(struct node_log *l)
+{
+    if (l->ask_size == l->head.size) { /* only receipts were waiting */
+        sign_finish(l);
+        return;
+    }
+    struct message m = {.type = MESSAGE_TOKEN_SIGN, .token_sign = {.size = l->ask_size, .root = BYTES_OF(l->ask_root)}};
+    int rc = l->token->ask(l->token, &m, ASK_DEADLINE_MS, on_signature, l);
+    if (rc != 0) {
+        struct err err = {.code = 0};
+        (void)err_set(&err, rc, "%s", err_advice_text(rc));
+        sign_failed(l, &err);
+    }
 }
 
 /* ---- on the loop: the writer */
-
-void log_ready(struct node_log *l, const struct err *err)
-{
-    l->state = err == NULL ? LOG_OPEN : LOG_FAILED;
-    l->ready(l->ready_arg, err);
-}
-
-/* This checkpoint is on the disk. */
-void log_tell_head(struct node_log *l, uint64_t size, const uint8_t root[HASH_LEN])
-{
-    if (l->on_head == NULL || size <= l->told_size)
-        return;
-    l->told_size = size;
-    l->on_head(l->head_arg, size, root);
-}
-
-void log_break(struct node_log *l, const struct err *err)
-{
-    if (!l->halted)
-        l->broken = *err;
-}
-
-void log_drop_all(struct node_log *l)
-{
-    items_drop_all(l);
-    restore_drop(l, &l->broken);
-    if (l->state == LOG_STARTING && !l->job.in_flight)
-        log_ready(l, &l->broken);
-}
 
 static void job_failed(struct node_log *l, const struct err *err)
 {
@@ -70,8 +59,8 @@ static void job_failed(struct node_log *l, const struct err *err)
 
 static void job_done(struct worker_job *worker, bool cancelled)
 {
-    struct node_log *l = (struct node_log *)((char *)worker - offsetof(struct node_log, job.worker));
-    struct job j = l->job; /* a copy: what is done may lead to the next job */
+    struct node_log *l = log_of(worker);
+    struct log_job j = l->job; /* a copy: what is done may lead to the next job */
     struct list rest = j.covered;
     l->job.in_flight = false;
     l->committed = l->tree.range.size;
@@ -102,13 +91,13 @@ static void job_done(struct worker_job *worker, bool cancelled)
 /* A job that changes or reads something, with what is in the lists now. False: the store thread's queue is full. */
 static bool submit(struct node_log *l, bool prepares, bool saves)
 {
-    struct job *j = &l->job;
-    *j = (struct job){.worker = {.run = group_run, .done = job_done},
-                      .in_flight = true,
-                      .prepare = prepares,
-                      .save = saves,
-                      .group = l->queue,
-                      .head = l->head};
+    struct log_job *j = &l->job;
+    *j = (struct log_job){.worker = {.run = group_run, .done = job_done},
+                          .in_flight = true,
+                          .prepare = prepares,
+                          .save = saves,
+                          .group = l->queue,
+                          .head = l->head};
     if (l->stamp == NULL)
         j->now_ms = l->clock.now_ms(l->clock.arg);
     else if (l->stamp(l->stamp_arg, &j->now_ms, &j->no_clock) == 0)
@@ -129,6 +118,26 @@ static bool submit(struct node_log *l, bool prepares, bool saves)
     list_move_front(&l->queue, &j->group);
     list_move_front(&l->waiting, &j->covered);
     return false;
+}
+
+static void restore_done(struct worker_job *worker, bool cancelled)
+{
+    struct node_log *l = log_of(worker);
+    restore_finish(l, cancelled);
+    log_step(l);
+}
+
+/* False: no restore is wanted, or not now. */
+static bool restore_begin(struct node_log *l)
+{
+    if (l->restore.done == NULL || l->state != LOG_OPEN)
+        return false;
+    l->restore.running = true;
+    l->job = (struct log_job){.worker = {.run = restore_run, .done = restore_done}, .in_flight = true};
+    if (worker_submit(l->store_thread, &l->job.worker) == 0)
+        return true;
+    l->job.in_flight = l->restore.running = false; /* node_log_tick tries again */
+    return true;
 }
 
 static void close_log(struct node_log *l);
@@ -176,13 +185,6 @@ void node_log_tick(struct node_log *l)
 
 /* ---- the owner's side */
 
-int log_refusal(const struct node_log *l)
-{
-    if (l->broken.code != 0)
-        return l->halted ? l->broken.code : ERR_INTEGRITY;
-    return l->state == LOG_OPEN ? 0 : ERR_BUSY;
-}
-
 static int add_item(struct node_log *l, struct log_append *a, bool receipt_only, uint64_t index, struct bytes under)
 {
     TRY(log_refusal(l));
@@ -219,6 +221,17 @@ int node_log_receipt(struct node_log *l, struct log_append *a, uint64_t entry_in
 int node_log_receipt_under(struct node_log *l, struct log_append *a, uint64_t entry_index, struct bytes note)
 {
     return note.len == 0 || note.len > CHECKPOINT_MAX ? ERR_FORMAT : add_item(l, a, true, entry_index, note);
+}
+
+int node_log_restore(struct node_log *l, const struct msg_segment *segment,
+                     void (*done)(void *arg, const struct err *err), void *arg)
+{
+    TRY(log_refusal(l));
+    if (!l->closed || l->restore.done != NULL)
+        return ERR_BUSY;
+    l->restore = (struct restore){.segment = segment, .done = done, .arg = arg};
+    log_step(l);
+    return 0;
 }
 
 void node_log_open(struct node_log *l)
@@ -260,14 +273,14 @@ const struct err *node_log_broken(const struct node_log *l)
 
 static void start_run(struct worker_job *worker)
 {
-    struct node_log *l = (struct node_log *)((char *)worker - offsetof(struct node_log, job.worker));
-    struct job *j = &l->job; /* the loop reads the log's own head meanwhile */
+    struct node_log *l = log_of(worker);
+    struct log_job *j = &l->job; /* the loop reads the log's own head meanwhile */
     (void)!tree_load(&l->tree, l->store, &l->key, &j->head, &j->note, &j->err);
 }
 
 static void start_done(struct worker_job *worker, bool cancelled)
 {
-    struct node_log *l = (struct node_log *)((char *)worker - offsetof(struct node_log, job.worker));
+    struct node_log *l = log_of(worker);
     struct err err = l->job.err;
     l->job.in_flight = false;
     l->head = l->job.head;
@@ -330,7 +343,7 @@ int node_log_start(const struct node_log_settings *s, void (*ready)(void *arg, c
 
 static void close_run(struct worker_job *worker)
 {
-    struct node_log *l = (struct node_log *)((char *)worker - offsetof(struct node_log, job.worker));
+    struct node_log *l = log_of(worker);
     struct store_txn *txn = NULL;
     struct err err;
     if (!l->head_unsaved || l->broken.code != 0 || store_begin(l->store, true, &txn, &err) != 0)
@@ -343,7 +356,7 @@ static void close_run(struct worker_job *worker)
 
 static void close_done(struct worker_job *worker, bool cancelled)
 {
-    struct node_log *l = (struct node_log *)((char *)worker - offsetof(struct node_log, job.worker));
+    struct node_log *l = log_of(worker);
     void (*stopped)(void *arg) = l->stopped;
     void *arg = l->stopped_arg;
     (void)cancelled;
@@ -370,6 +383,6 @@ void node_log_stop(struct node_log *l, void (*stopped)(void *arg), void *arg)
     l->stopped = stopped;
     l->stopped_arg = arg;
     l->state = LOG_STOPPING;
-    restore_drop(l, &(const struct err){ERR_CLOSED, "the log is stopping"});
+    log_drop_restore(l, &(const struct err){ERR_CLOSED, "the log is stopping"});
     log_step(l);
 }

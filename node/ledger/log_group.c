@@ -4,7 +4,6 @@
 #include "node/ledger/log_inside.h"
 #include "node/ledger/tree_rows.h"
 #include <inttypes.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -50,7 +49,7 @@ static int write_item(struct node_log *l, struct item *item, struct store_txn *g
 
 static int write_all(struct node_log *l, struct store_txn *txn, uint64_t time_ms, size_t *ret_written, struct err *err)
 {
-    struct job *j = &l->job;
+    struct log_job *j = &l->job;
     if (j->save)
         TRY(tree_put_checkpoint(txn, j->head.size, buf_view(&j->note), err));
     for (struct item *item = j->group.first; item != NULL; item = item->next) {
@@ -68,7 +67,7 @@ static int write_all(struct node_log *l, struct store_txn *txn, uint64_t time_ms
 /* One transaction for the whole group. On failure nothing counts as written and the disk is asked what it holds. */
 static int write_group(struct node_log *l, struct err *err)
 {
-    struct job *j = &l->job;
+    struct log_job *j = &l->job;
     struct store_txn *txn = NULL;
     struct merkle_range before = l->tree.range;
     uint64_t time_ms = j->now_ms > l->tree.last_ms ? j->now_ms : l->tree.last_ms;
@@ -172,7 +171,7 @@ static void look_up(struct node_log *l, struct store_txn *txn, struct item *item
 
 static int prepare(struct node_log *l, struct store_txn *txn, struct err *err)
 {
-    struct job *j = &l->job;
+    struct log_job *j = &l->job;
     TRY(tree_verify(&l->tree, txn, err));
     j->size = l->tree.range.size;
     merkle_range_root(&l->tree.range, j->root);
@@ -189,7 +188,7 @@ static int prepare(struct node_log *l, struct store_txn *txn, struct err *err)
 
 static int read_back(struct node_log *l, struct err *err)
 {
-    struct job *j = &l->job;
+    struct log_job *j = &l->job;
     struct store_txn *txn = NULL;
     int rc = store_begin(l->store, false, &txn, err);
     for (struct item *item = j->group.first; item != NULL; item = item->next)
@@ -215,8 +214,8 @@ bool group_has_writes(const struct list *list)
 
 void group_run(struct worker_job *worker)
 {
-    struct node_log *l = (struct node_log *)((char *)worker - offsetof(struct node_log, job.worker));
-    struct job *j = &l->job;
+    struct node_log *l = log_of(worker);
+    struct log_job *j = &l->job;
     int rc = l->reload ? tree_reload(&l->tree, &j->err) : 0;
     if (rc == 0) {
         l->reload = false;

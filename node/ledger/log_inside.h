@@ -4,6 +4,7 @@
 
 #include "node/ledger/log.h"
 #include "node/ledger/tree.h"
+#include <stddef.h>
 
 enum item_state { ITEM_NEW, ITEM_WRITTEN, ITEM_PROVEN, ITEM_FAILED };
 
@@ -27,7 +28,7 @@ struct list {
 
 enum log_state { LOG_STARTING, LOG_OPEN, LOG_FAILED, LOG_STOPPING, LOG_CLOSING };
 
-struct job {
+struct log_job {
     struct worker_job worker;
     bool in_flight, prepare, save, prepared, refused; /* refused: only the group's own writing failed */
     struct list group, covered;
@@ -67,7 +68,7 @@ struct node_log {
         struct buf note;
         struct checkpoint checkpoint;
     } under;
-    struct job job;
+    struct log_job job;
     struct restore restore; /* done NULL: none */
     bool holds_back;        /* a restored piece is not signed: the rest is to come */
 
@@ -96,13 +97,21 @@ struct node_log {
     void *stopped_arg;
 };
 
-/* log.c: the writer */
+static inline struct node_log *log_of(struct worker_job *worker)
+{
+    return (struct node_log *)((char *)worker - offsetof(struct node_log, job.worker));
+}
+
+/* log.c alone starts jobs and questions; the files below never step. */
 void log_step(struct node_log *l);
+
+/* log_state.c */
 uint64_t log_monotonic(const struct node_log *l);
 void log_ready(struct node_log *l, const struct err *err);
 int log_refusal(const struct node_log *l); /* why nothing is taken now, or 0 */
 void log_tell_head(struct node_log *l, uint64_t size, const uint8_t root[HASH_LEN]);
-void log_break(struct node_log *l, const struct err *err); /* a log that was halted stays so, with its own err */
+void log_break(struct node_log *l, const struct err *err);        /* a log that was halted stays so, with its own err */
+void log_drop_restore(struct node_log *l, const struct err *err); /* one that has not begun */
 void log_drop_all(struct node_log *l); /* it is broken: appends, a restore and who waits for ready hear of it now */
 
 /* log_items.c: appends on their way from list to list */
@@ -125,11 +134,13 @@ bool group_has_writes(const struct list *list);
 
 /* log_sign.c: the signer */
 bool sign_may_ask(const struct node_log *l);
-void sign_ask(struct node_log *l);
+void sign_take(struct node_log *l, const struct message *reply, const struct err *err);
+void sign_failed(struct node_log *l, const struct err *err);
+void sign_finish(struct node_log *l); /* the head covers all that is in `signing` */
 const char *sign_why_not(const struct node_log *l);
 
 /* log_restore.c */
-bool restore_begin(struct node_log *l); /* starts the job that is wanted; false: none is, or not now */
-void restore_drop(struct node_log *l, const struct err *err); /* one that has not begun */
+void restore_run(struct worker_job *worker); /* on the store thread */
+void restore_finish(struct node_log *l, bool cancelled);
 
 #endif

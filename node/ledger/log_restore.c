@@ -6,7 +6,6 @@
 #include "node/ledger/mirror.h"
 #include "node/ledger/tree_rows.h"
 #include <inttypes.h>
-#include <stddef.h>
 #include <string.h>
 
 /* What is here already must be what comes. */
@@ -149,9 +148,9 @@ static int write_back(struct node_log *l, struct err *err)
     return rc;
 }
 
-static void restore_run(struct worker_job *worker)
+void restore_run(struct worker_job *worker)
 {
-    struct node_log *l = (struct node_log *)((char *)worker - offsetof(struct node_log, job.worker));
+    struct node_log *l = log_of(worker);
     struct err *err = &l->job.err;
     int rc = l->reload ? tree_reload(&l->tree, err) : 0;
     l->restore.breaks = rc == ERR_INTEGRITY;
@@ -181,9 +180,8 @@ static void take_head(struct node_log *l, const struct restore *r)
     l->holds_back = !r->whole && r->note.size > l->committed;
 }
 
-static void restore_done(struct worker_job *worker, bool cancelled)
+void restore_finish(struct node_log *l, bool cancelled)
 {
-    struct node_log *l = (struct node_log *)((char *)worker - offsetof(struct node_log, job.worker));
     struct err err = l->job.err;
     struct restore r = l->restore;
     l->restore = (struct restore){.done = NULL};
@@ -203,37 +201,4 @@ static void restore_done(struct worker_job *worker, bool cancelled)
     r.done(r.arg, err.code != 0 ? &err : NULL);
     if (l->broken.code != 0)
         log_drop_all(l);
-    log_step(l);
-}
-
-bool restore_begin(struct node_log *l)
-{
-    if (l->restore.done == NULL || l->state != LOG_OPEN)
-        return false;
-    l->restore.running = true;
-    l->job = (struct job){.worker = {.run = restore_run, .done = restore_done}, .in_flight = true};
-    if (worker_submit(l->store_thread, &l->job.worker) == 0)
-        return true;
-    l->job.in_flight = l->restore.running = false; /* node_log_tick tries again */
-    return true;
-}
-
-void restore_drop(struct node_log *l, const struct err *err)
-{
-    if (l->restore.done == NULL || l->restore.running)
-        return; /* a running one is the store thread's */
-    struct restore r = l->restore;
-    l->restore = (struct restore){.done = NULL};
-    r.done(r.arg, err);
-}
-
-int node_log_restore(struct node_log *l, const struct msg_segment *segment,
-                     void (*done)(void *arg, const struct err *err), void *arg)
-{
-    TRY(log_refusal(l));
-    if (!l->closed || l->restore.done != NULL)
-        return ERR_BUSY;
-    l->restore = (struct restore){.segment = segment, .done = done, .arg = arg};
-    log_step(l);
-    return 0;
 }

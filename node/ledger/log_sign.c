@@ -1,15 +1,13 @@
-/* log_sign: asks the token for the signature over what was prepared, one question at a time. */
+/* log_sign: judges the token's signature over what was prepared, and hands out receipts. */
 #include "node/ledger/log_inside.h"
 #include <string.h>
-
-#define ASK_DEADLINE_MS 2000u
 
 bool sign_may_ask(const struct node_log *l)
 {
     return !l->asking && l->broken.code == 0 && log_monotonic(l) >= l->retry_at_ms;
 }
 
-static void sign_failed(struct node_log *l, const struct err *err)
+void sign_failed(struct node_log *l, const struct err *err)
 {
     l->asking = false;
     l->sign_err = *err;
@@ -17,7 +15,7 @@ static void sign_failed(struct node_log *l, const struct err *err)
     list_move_front(&l->waiting, &l->signing);
 }
 
-static void signed_now(struct node_log *l)
+void sign_finish(struct node_log *l)
 {
     l->asking = false;
     items_finish_all_signed(l, &l->signing);
@@ -46,9 +44,8 @@ static int check_signature(struct node_log *l, const struct message *reply, stru
     return 0;
 }
 
-static void on_signature(void *arg, const struct message *reply, const struct err *err)
+void sign_take(struct node_log *l, const struct message *reply, const struct err *err)
 {
-    struct node_log *l = arg;
     struct buf note;
     struct err why = {0};
     buf_init(&note, CHECKPOINT_MAX);
@@ -69,23 +66,7 @@ static void on_signature(void *arg, const struct message *reply, const struct er
         memcpy(l->head.root, l->ask_root, HASH_LEN);
         l->head_unsaved = true;
         l->sign_err = (struct err){.code = 0};
-        signed_now(l);
-    }
-    log_step(l);
-}
-
-void sign_ask(struct node_log *l)
-{
-    if (l->ask_size == l->head.size) { /* only receipts were waiting */
-        signed_now(l);
-        return;
-    }
-    struct message m = {.type = MESSAGE_TOKEN_SIGN, .token_sign = {.size = l->ask_size, .root = BYTES_OF(l->ask_root)}};
-    int rc = l->token->ask(l->token, &m, ASK_DEADLINE_MS, on_signature, l);
-    if (rc != 0) {
-        struct err err = {.code = 0};
-        (void)err_set(&err, rc, "%s", err_advice_text(rc));
-        sign_failed(l, &err);
+        sign_finish(l);
     }
 }
 
