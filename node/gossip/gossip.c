@@ -15,17 +15,17 @@ int gossip_new(const struct gossip_settings *s, struct gossip **ret)
     g->round_ms = GOSSIP_ROUND_MS;
     int rc = 0;
     if (s->like != NULL)
-        g->book = book_ref(s->like->book);
+        g->registry = registry_ref(s->like->registry);
     else
-        rc = book_new(&g->book);
+        rc = registry_new(&g->registry);
     if (rc == 0)
-        rc = book_put(g->book, bytes_str(s->name), &g->me);
+        rc = registry_put(g->registry, bytes_str(s->name), &g->me);
     if (rc != 0) {
         gossip_free(g);
         return rc;
     }
     g->s.like = NULL;
-    g->s.name = book_name(g->book, g->me);
+    g->s.name = registry_name(g->registry, g->me);
     *ret = g;
     return 0;
 }
@@ -46,7 +46,7 @@ void gossip_free(struct gossip *g)
     free(g->arrivals);
     gossip_batch_done(&g->batch);
     sheet_unref(g->sheet);
-    book_unref(g->book);
+    registry_unref(g->registry);
     free(g);
 }
 
@@ -131,7 +131,7 @@ int gossip_roster(struct gossip *g, const struct gossip_member *members, size_t 
 {
     enter(g, now_ms);
     struct sheet *sheet, *former = g->sheet;
-    TRY(sheet_make(g->book, members, count, &sheet));
+    TRY(sheet_make(g->registry, members, count, &sheet));
     if (sheet == former) {
         sheet_unref(sheet);
         return 0;
@@ -158,7 +158,7 @@ int gossip_roster(struct gossip *g, const struct gossip_member *members, size_t 
 void gossip_restore(struct gossip *g, uint32_t author, const struct tree_head *held, const struct tree_head *cosigned,
                     bool forked)
 {
-    struct author *a = author < book_count(g->book) ? author_get(g, author) : NULL;
+    struct author *a = author < registry_count(g->registry) ? author_get(g, author) : NULL;
     if (a == NULL)
         return;
     if (held != NULL)
@@ -173,7 +173,7 @@ void gossip_restore(struct gossip *g, uint32_t author, const struct tree_head *h
 
 void gossip_damaged(struct gossip *g, uint32_t author)
 {
-    struct author *a = author != ME && author < book_count(g->book) ? author_get(g, author) : NULL;
+    struct author *a = author != ME && author < registry_count(g->registry) ? author_get(g, author) : NULL;
     if (a != NULL)
         author_freeze(a);
 }
@@ -398,7 +398,7 @@ void gossip_cosigned(struct gossip *g, uint64_t job, bool ok, uint64_t now_ms)
 void gossip_fork(struct gossip *g, uint32_t author, uint64_t now_ms)
 {
     enter(g, now_ms);
-    struct author *a = author < book_count(g->book) ? author_get(g, author) : NULL;
+    struct author *a = author < registry_count(g->registry) ? author_get(g, author) : NULL;
     if (a != NULL && fork_found(g, a))
         start_check(g);
 }
@@ -419,7 +419,7 @@ void gossip_searched(struct gossip *g, uint32_t author, uint64_t now_ms)
 void gossip_author(const struct gossip *g, uint32_t author, struct gossip_author *ret)
 {
     *ret = (struct gossip_author){.active = (roles_of(g, author) & ROLE_AUTHOR) != 0};
-    if (author >= book_count(g->book))
+    if (author >= registry_count(g->registry))
         return;
     ret->mirror = is_mirror_of(g, author);
     const struct author *a = author_find(g, author);

@@ -35,27 +35,27 @@
 
 /* ---- table.c */
 enum { ROLE_IN = 1, ROLE_AUTHOR = 2, ROLE_MIRROR = 4 };
-struct book;  /* names, numbered; only grows; shared */
-struct sheet; /* one roster, immutable; shared, counted */
+struct registry; /* names, numbered; only grows; shared */
+struct sheet;    /* one roster, immutable; shared, counted */
 
 struct gossip_committee {
     size_t count;
     uint32_t node[COSIGN_MIRRORS_MAX];
 };
-int book_new(struct book **ret);
-struct book *book_ref(struct book *b);
-void book_unref(struct book *b);
-int book_put(struct book *b, struct bytes name, uint32_t *ret_index);
-uint32_t book_find(const struct book *b, struct bytes name); /* GOSSIP_NONE */
-const char *book_name(const struct book *b, uint32_t index);
-uint32_t book_count(const struct book *b);
-/* The same object again for the same roster. Indexes are the book's. */
-int sheet_make(struct book *b, const struct gossip_member *members, size_t count, struct sheet **ret);
+int registry_new(struct registry **ret);
+struct registry *registry_ref(struct registry *b);
+void registry_unref(struct registry *b);
+int registry_put(struct registry *b, struct bytes name, uint32_t *ret_index);
+uint32_t registry_find(const struct registry *b, struct bytes name); /* GOSSIP_NONE */
+const char *registry_name(const struct registry *b, uint32_t index);
+uint32_t registry_count(const struct registry *b);
+/* The same object again for the same roster. Indexes are the registry's. */
+int sheet_make(struct registry *b, const struct gossip_member *members, size_t count, struct sheet **ret);
 struct sheet *sheet_ref(struct sheet *s);
 void sheet_unref(struct sheet *s); /* NULL is fine */
 unsigned sheet_roles(const struct sheet *s, uint32_t index);
 bool sheet_is_overlay(const struct sheet *s);
-void sheet_committee(const struct sheet *s, const struct book *b, uint32_t author, struct gossip_committee *ret);
+void sheet_committee(const struct sheet *s, const struct registry *b, uint32_t author, struct gossip_committee *ret);
 size_t sheet_neighbours(const struct sheet *s, uint32_t node, uint32_t ret[GOSSIP_DEGREE]);
 size_t sheet_mirrors(const struct sheet *s, uint32_t *ret, size_t max); /* nodes with the role mirror, up to max */
 
@@ -151,9 +151,9 @@ struct arrival {
 enum stage { STAGE_IDLE, STAGE_ASKING, STAGE_RECOVERING, STAGE_READY };
 struct gossip {
     struct gossip_settings s;
-    struct book *book;
+    struct registry *registry;
     struct sheet *sheet; /* NULL before the first roster */
-    uint32_t me;         /* index in the book */
+    uint32_t me;         /* index in the registry */
     enum stage stage;
     bool halted, recover_failed;
     uint64_t now, wake_at, last_id;
@@ -174,7 +174,7 @@ struct gossip {
 };
 
 /* ---- state.c */
-uint32_t to_node(const struct gossip *g, uint32_t index); /* the core's number of what has this index in the book */
+uint32_t to_node(const struct gossip *g, uint32_t index); /* the core's number of what has this index in the registry */
 unsigned roles_of(const struct gossip *g, uint32_t node);
 bool is_author(const struct gossip *g, uint32_t node);      /* by the roster; or this node */
 bool is_mirror_of(const struct gossip *g, uint32_t author); /* this node is */

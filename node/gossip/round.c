@@ -47,7 +47,7 @@ static bool has_quorum(const struct gossip *g, const struct sheet *s, uint64_t s
 {
     struct gossip_committee c;
     unsigned count = 0;
-    sheet_committee(s, g->book, g->me, &c);
+    sheet_committee(s, g->registry, g->me, &c);
     for (size_t i = 0; i < c.count; i++) {
         const struct peer *p = peer_find(g, to_node(g, c.node[i]));
         count += p != NULL && (signed_by >> p->slot & 1) != 0;

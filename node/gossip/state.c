@@ -5,7 +5,7 @@
 
 /* ---- numbers and roles */
 
-/* Numbers: this node is 0, the others as in the book, which other cores may share. */
+/* Numbers: this node is 0, the others as in the registry, which other cores may share. */
 static uint32_t to_index(const struct gossip *g, uint32_t node)
 {
     return node == ME ? g->me : node <= g->me ? node - 1 : node;
@@ -18,18 +18,18 @@ uint32_t to_node(const struct gossip *g, uint32_t index)
 
 uint32_t gossip_number(const struct gossip *g, struct bytes name)
 {
-    uint32_t index = book_find(g->book, name);
+    uint32_t index = registry_find(g->registry, name);
     return index == GOSSIP_NONE ? GOSSIP_NONE : to_node(g, index);
 }
 
 const char *gossip_name(const struct gossip *g, uint32_t node)
 {
-    return node < book_count(g->book) ? book_name(g->book, to_index(g, node)) : NULL;
+    return node < registry_count(g->registry) ? registry_name(g->registry, to_index(g, node)) : NULL;
 }
 
 uint32_t gossip_count(const struct gossip *g)
 {
-    return book_count(g->book);
+    return registry_count(g->registry);
 }
 
 unsigned roles_of(const struct gossip *g, uint32_t node)
@@ -44,10 +44,10 @@ bool is_author(const struct gossip *g, uint32_t node)
 
 size_t gossip_mirrors(const struct gossip *g, uint32_t author, uint32_t ret[COSIGN_MIRRORS_MAX])
 {
-    if (author >= book_count(g->book))
+    if (author >= registry_count(g->registry))
         return 0;
     struct gossip_committee c;
-    sheet_committee(g->sheet, g->book, to_index(g, author), &c);
+    sheet_committee(g->sheet, g->registry, to_index(g, author), &c);
     for (size_t i = 0; i < c.count; i++)
         ret[i] = to_node(g, c.node[i]);
     return c.count;
@@ -55,7 +55,7 @@ size_t gossip_mirrors(const struct gossip *g, uint32_t author, uint32_t ret[COSI
 
 size_t gossip_neighbours(const struct gossip *g, uint32_t node, uint32_t ret[GOSSIP_DEGREE])
 {
-    size_t count = node < book_count(g->book) ? sheet_neighbours(g->sheet, to_index(g, node), ret) : 0;
+    size_t count = node < registry_count(g->registry) ? sheet_neighbours(g->sheet, to_index(g, node), ret) : 0;
     for (size_t i = 0; i < count; i++)
         ret[i] = to_node(g, ret[i]);
     return count;
@@ -64,7 +64,7 @@ size_t gossip_neighbours(const struct gossip *g, uint32_t node, uint32_t ret[GOS
 bool is_mirror_of(const struct gossip *g, uint32_t author)
 {
     struct gossip_committee c;
-    sheet_committee(g->sheet, g->book, to_index(g, author), &c);
+    sheet_committee(g->sheet, g->registry, to_index(g, author), &c);
     for (size_t i = 0; i < c.count; i++)
         if (c.node[i] == g->me)
             return author != ME;

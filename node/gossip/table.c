@@ -1,6 +1,7 @@
 /* gossip_table: names and numbers, rosters, committees and the overlay of the gossip core.
  *
- * A book and its sheets may be shared by many cores of one process (one thread): a simulator of 5,000 nodes keeps one.
+ * A registry and its sheets may be shared by many cores of one process (one thread): a simulator of 5,000 nodes keeps
+ * one.
  */
 #include "common/walk/committee.h"
 #include "node/gossip/inside.h"
@@ -11,7 +12,7 @@
 #define NO_PLACE UINT16_MAX
 #define CYCLES (GOSSIP_DEGREE / 2)
 
-struct book {
+struct registry {
     unsigned refs;
     uint32_t count, cap, slot_count;
     char **names;
@@ -40,9 +41,9 @@ static uint32_t name_hash(struct bytes name)
     return h;
 }
 
-int book_new(struct book **ret)
+int registry_new(struct registry **ret)
 {
-    struct book *b = calloc(1, sizeof(*b));
+    struct registry *b = calloc(1, sizeof(*b));
     if (b == NULL)
         return ERR_NOMEM;
     b->refs = 1;
@@ -50,13 +51,13 @@ int book_new(struct book **ret)
     return 0;
 }
 
-struct book *book_ref(struct book *b)
+struct registry *registry_ref(struct registry *b)
 {
     b->refs++;
     return b;
 }
 
-void book_unref(struct book *b)
+void registry_unref(struct registry *b)
 {
     if (b == NULL || --b->refs > 0)
         return;
@@ -68,7 +69,7 @@ void book_unref(struct book *b)
     free(b);
 }
 
-uint32_t book_find(const struct book *b, struct bytes name)
+uint32_t registry_find(const struct registry *b, struct bytes name)
 {
     if (b->slot_count == 0)
         return GOSSIP_NONE;
@@ -78,12 +79,12 @@ uint32_t book_find(const struct book *b, struct bytes name)
     return GOSSIP_NONE;
 }
 
-const char *book_name(const struct book *b, uint32_t index)
+const char *registry_name(const struct registry *b, uint32_t index)
 {
     return index < b->count ? b->names[index] : NULL;
 }
 
-uint32_t book_count(const struct book *b)
+uint32_t registry_count(const struct registry *b)
 {
     return b->count;
 }
@@ -96,7 +97,7 @@ static void slot_put(uint32_t *slots, uint32_t slot_count, const char *name, uin
     slots[at] = index + 1;
 }
 
-static int book_grow(struct book *b)
+static int registry_grow(struct registry *b)
 {
     uint32_t cap = b->cap == 0 ? 16 : b->cap * 2;
     char **names = realloc(b->names, cap * sizeof(*names));
@@ -115,15 +116,15 @@ static int book_grow(struct book *b)
     return 0;
 }
 
-int book_put(struct book *b, struct bytes name, uint32_t *ret_index)
+int registry_put(struct registry *b, struct bytes name, uint32_t *ret_index)
 {
-    *ret_index = book_find(b, name);
+    *ret_index = registry_find(b, name);
     if (*ret_index != GOSSIP_NONE)
         return 0;
     if (b->count >= GOSSIP_NODES_MAX)
         return ERR_FULL;
     if (b->count == b->cap)
-        TRY(book_grow(b));
+        TRY(registry_grow(b));
     char *copy = strndup((const char *)name.p, name.len);
     if (copy == NULL)
         return ERR_NOMEM;
@@ -165,7 +166,7 @@ static unsigned member_roles(const struct gossip_member *m)
     return ROLE_IN | (m->author ? ROLE_AUTHOR : 0u) | (m->mirror ? ROLE_MIRROR : 0u);
 }
 
-static bool is_same(const struct sheet *s, const struct book *b, const struct gossip_member *members, size_t count)
+static bool is_same(const struct sheet *s, const struct registry *b, const struct gossip_member *members, size_t count)
 {
     if (s == NULL || s->count != count)
         return false;
@@ -187,7 +188,7 @@ static int by_rank(const void *a, const void *b)
     return memcmp(((const struct ranked *)a)->rank, ((const struct ranked *)b)->rank, HASH_LEN);
 }
 
-static int make_cycle(struct sheet *s, const struct book *b, unsigned cycle, struct ranked *order)
+static int make_cycle(struct sheet *s, const struct registry *b, unsigned cycle, struct ranked *order)
 {
     s->cycles[cycle] = calloc(s->mirrors + 1u, sizeof(uint16_t));
     s->places[cycle] = malloc((s->known + 1u) * sizeof(uint16_t));
@@ -209,14 +210,14 @@ static int make_cycle(struct sheet *s, const struct book *b, unsigned cycle, str
     return 0;
 }
 
-static int sheet_fill(struct sheet *s, struct book *b, const struct gossip_member *members, size_t count)
+static int sheet_fill(struct sheet *s, struct registry *b, const struct gossip_member *members, size_t count)
 {
     s->members = calloc(count + 1, sizeof(*s->members));
     if (s->members == NULL)
         return ERR_NOMEM;
     for (size_t i = 0; i < count; i++) {
         uint32_t index;
-        TRY(book_put(b, bytes_str(members[i].name), &index));
+        TRY(registry_put(b, bytes_str(members[i].name), &index));
         s->members[i] = (uint16_t)index;
     }
     s->count = (uint32_t)count;
@@ -243,7 +244,7 @@ static int sheet_fill(struct sheet *s, struct book *b, const struct gossip_membe
     return rc;
 }
 
-int sheet_make(struct book *b, const struct gossip_member *members, size_t count, struct sheet **ret)
+int sheet_make(struct registry *b, const struct gossip_member *members, size_t count, struct sheet **ret)
 {
     if (count > GOSSIP_NODES_MAX)
         return ERR_FULL;
@@ -276,7 +277,8 @@ bool sheet_is_overlay(const struct sheet *s)
     return s != NULL && s->nodes > GOSSIP_DIRECT_MAX;
 }
 
-static void rank_committee(const struct sheet *s, const struct book *b, uint32_t author, struct gossip_committee *ret)
+static void rank_committee(const struct sheet *s, const struct registry *b, uint32_t author,
+                           struct gossip_committee *ret)
 {
     struct committee c = {.author = bytes_str(b->names[author])};
     for (uint32_t i = 0; i < s->known; i++)
@@ -287,7 +289,7 @@ static void rank_committee(const struct sheet *s, const struct book *b, uint32_t
         ret->node[i] = c.seat[i].member;
 }
 
-void sheet_committee(const struct sheet *s, const struct book *b, uint32_t author, struct gossip_committee *ret)
+void sheet_committee(const struct sheet *s, const struct registry *b, uint32_t author, struct gossip_committee *ret)
 {
     *ret = (struct gossip_committee){0};
     if (s == NULL || author >= b->count)
