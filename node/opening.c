@@ -72,7 +72,7 @@ static void say_late(struct server *s, const struct buf *late, size_t count)
         (void)snprintf(text, sizeof(text), "waiting for%.*s (field listen): no interface has this address yet",
                        (int)late->len, (const char *)late->p);
         log_warn("%s", text);
-        server_tell(s, text);
+        saying_state(s, text);
     }
     s->late_said = count;
 }
@@ -94,7 +94,7 @@ void opening_listen(struct server *s)
         }
     }
     if (err.code != 0)
-        server_fail(s, &err);
+        stopping_fail(s, &err);
     else
         say_late(s, &late, count);
     buf_done(&late);
@@ -112,7 +112,7 @@ static void on_start_entry(struct log_append *a, const struct err *err)
 {
     struct server *s = a->arg;
     if (err != NULL && err->code != ERR_TOKEN)
-        server_fail(s, err);
+        stopping_fail(s, err);
 }
 
 /* A log that has forked keeps the node from working, and the proof stays to be seen: it goes on answering gossip and
@@ -123,7 +123,7 @@ static void on_mesh_ready(void *arg, const struct err *err)
     if (s->stopping || (err != NULL && err->code == ERR_EQUIVOCATION))
         return;
     if (err != NULL) {
-        server_fail(s, err);
+        stopping_fail(s, err);
         return;
     }
     node_log_open(s->node.log);
@@ -134,7 +134,7 @@ static void on_mesh_ready(void *arg, const struct err *err)
     if (rc != 0) {
         struct err mine = {.code = 0};
         (void)err_set(&mine, rc, "the ledger does not take this start: %s", err_advice_text(rc));
-        server_fail(s, &mine);
+        stopping_fail(s, &mine);
         return;
     }
     papers_flush(&s->papers);
@@ -145,14 +145,14 @@ static void start_mesh(struct server *s)
 {
     struct err err = {.code = 0};
     if (mesh_start(&s->node, s->leaf, &s->loop, on_mesh_ready, s, &s->visits.mesh, &err) != 0)
-        server_fail(s, &err);
+        stopping_fail(s, &err);
 }
 
 static void on_leaf_changed(void *arg, const struct err *err)
 {
     struct server *s = arg;
     if (err != NULL)
-        server_say_once(s, err->text);
+        saying_warn(s, err->text);
     else if (s->stopping)
         return;
     else if (s->visits.mesh != NULL)
@@ -167,7 +167,7 @@ void opening_leaf(struct server *s)
 {
     struct err err = {.code = 0};
     if (leaf_new(&s->node, on_leaf_changed, s, &s->leaf, &err) != 0) {
-        server_fail(s, &err);
+        stopping_fail(s, &err);
         return;
     }
     leaf_tick(s->leaf);
@@ -188,13 +188,13 @@ static void on_log_ready(void *arg, const struct err *err)
     if (s->stopping)
         return;
     if (err != NULL && err->code == ERR_TOKEN) { /* tokend went away meanwhile: that is no reason to give up */
-        server_say_once(s, err->text);
+        saying_warn(s, err->text);
         s->log_restarting = true;
         node_log_stop(s->node.log, on_log_gone, s);
         return;
     }
     if (err != NULL) {
-        server_fail(s, err);
+        stopping_fail(s, err);
         return;
     }
     opening_leaf(s);
@@ -239,7 +239,7 @@ static void start_log(struct server *s)
                                          .closed = true};
     struct err err = {.code = 0};
     if (node_log_start(&settings, on_log_ready, s, &n->log, &err) != 0)
-        server_fail(s, &err);
+        stopping_fail(s, &err);
 }
 
 /* ---- token */
@@ -297,12 +297,12 @@ static void on_keys(void *arg, const struct message *reply, const struct err *er
     if (reply == NULL) {
         char text[ERR_TEXT_MAX];
         (void)snprintf(text, sizeof(text), "waiting for tokend at %s: %.300s", s->node.config->socket, err->text);
-        server_say_once(s, text);
+        saying_warn(s, text);
         return; /* the next tick asks again */
     }
     struct err mine = {.code = 0};
     if (opening_check_me(&s->node, &mine) != 0 || check_keys(s, &reply->token_public, &mine) != 0) {
-        server_fail(s, &mine);
+        stopping_fail(s, &mine);
         return;
     }
     s->log_started = true;
@@ -321,5 +321,5 @@ void opening_keys(struct server *s)
     (void)snprintf(text, sizeof(text),
                    "waiting for tokend at %s: no connection; does enfilade-tokend run, under uid %u?", c->socket,
                    c->token_uid);
-    server_say_once(s, text);
+    saying_warn(s, text);
 }

@@ -28,33 +28,6 @@
 #define TICKS_PER_MINUTE 60u
 #define TICKS_PER_TRIM 10u
 #define LOG_TICK_MS 100u
-#define DRAIN_MS 5000u
-
-static void begin_stop(struct server *s);
-
-void server_fail(struct server *s, const struct err *err)
-{
-    if (s->err.code == 0)
-        s->err = *err;
-    begin_stop(s);
-}
-
-void server_tell(struct server *s, const char *text)
-{
-    if (strcmp(s->told, text) == 0)
-        return;
-    (void)snprintf(s->told, sizeof(s->told), "%s", text);
-    notify_status(text);
-}
-
-void server_say_once(struct server *s, const char *text)
-{
-    if (strcmp(s->last_wait, text) == 0)
-        return;
-    (void)snprintf(s->last_wait, sizeof(s->last_wait), "%s", text);
-    log_warn("%s", text);
-    server_tell(s, text);
-}
 
 /* ---- documents of the folder */
 
@@ -136,7 +109,7 @@ static void watch_clock(struct server *s)
         log_info("the system clock is believed again");
     s->clock_said = is_wrong;
     if (is_wrong)
-        server_tell(s, why.text);
+        saying_state(s, why.text);
 }
 
 /* For the service manager: the log says each of it once, when it begins. */
@@ -149,7 +122,7 @@ static void tell_state(struct server *s)
     if (!s->listening && s->visits.mesh != NULL)
         mesh_words(s->visits.mesh, words);
     if (s->listening || words[0] != '\0')
-        server_tell(s, s->listening ? s->serving : words);
+        saying_state(s, s->listening ? s->serving : words);
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -177,7 +150,7 @@ static void on_tick(uv_timer_t *timer)
         return;
     const struct err *broken = node_log_broken(s->node.log);
     if (broken != NULL)
-        server_say_once(s, broken->text);
+        saying_warn(s, broken->text);
     sweep_tick(&s->sweep);
     if (s->ticks % TICKS_PER_MINUTE == 0)
         denials_tick(s->visits.denials);
@@ -206,113 +179,10 @@ static void on_turn(uv_prepare_t *turn)
         mesh_act(s->visits.mesh);
 }
 
-/* ---- stopping: listeners, sessions, control, gossip, ledger, token, threads, in this order */
-
-static void close_rest(void *arg)
-{
-    struct server *s = arg;
-    uv_close((uv_handle_t *)&s->tick, NULL);
-    uv_close((uv_handle_t *)&s->drain, NULL);
-    uv_close((uv_handle_t *)&s->log_tick, NULL);
-    uv_close((uv_handle_t *)&s->mesh_tick, NULL);
-    uv_close((uv_handle_t *)&s->turn, NULL);
-    uv_close((uv_handle_t *)&s->on_term, NULL);
-    uv_close((uv_handle_t *)&s->on_int, NULL);
-    uv_close((uv_handle_t *)&s->on_hup, NULL);
-}
-
-static void stop_store_thread(void *arg)
-{
-    struct server *s = arg;
-    worker_stop(s->node.store_thread, close_rest, s);
-}
-
-static void stop_workers(void *arg)
-{
-    struct server *s = arg;
-    worker_stop(s->node.workers, stop_store_thread, s);
-}
-
-static void stop_ask(void *arg)
-{
-    struct server *s = arg;
-    s->node.log = NULL; /* it freed itself */
-    if (s->ask != NULL)
-        ask_stop(s->ask, stop_workers, s);
-    else
-        stop_workers(s);
-}
-
-static void stop_log(void *arg)
-{
-    struct server *s = arg;
-    if (s->node.log != NULL)
-        node_log_stop(s->node.log, stop_ask, s);
-    else
-        stop_ask(s);
-}
-
-static void on_mesh_stopped(void *arg)
-{
-    struct server *s = arg;
-    s->visits.mesh = NULL;
-    stop_log(s);
-}
-
-static void stop_mesh(void *arg)
-{
-    struct server *s = arg;
-    if (s->visits.mesh != NULL)
-        mesh_stop(s->visits.mesh, on_mesh_stopped, s);
-    else
-        stop_log(s);
-}
-
-static void stop_control(struct server *s)
-{
-    if (s->control != NULL)
-        control_stop(s->control, stop_mesh, s);
-    else
-        stop_mesh(s);
-}
-
-/* Sessions end by themselves, and the mirrors get what was written last, so that nothing is lost with the disk of a
- * node that was stopped. After DRAIN_MS the rest is cut off. */
-static void on_drain(uv_timer_t *timer)
-{
-    struct server *s = timer->data;
-    uint64_t waited = uv_now(&s->loop) - s->drain_from_ms;
-    session_drain(&s->host, waited > DRAIN_MS);
-    if (s->host.sessions != NULL || s->visits.first != NULL || s->papers.intakes != NULL)
-        return;
-    bool is_held = s->visits.mesh == NULL || mesh_is_held(s->visits.mesh);
-    if (((s->papers.writing > 0 || !is_held) && waited < DRAIN_MS) || s->log_restarting)
-        return;
-    (void)uv_timer_stop(timer);
-    stop_control(s);
-}
-
-static void begin_stop(struct server *s)
-{
-    if (s->stopping)
-        return;
-    s->stopping = true;
-    s->node.draining = true;
-    log_info("stopping: %s", s->err.code != 0 ? s->err.text : "asked to");
-    notify_stopping();
-    papers_flush(&s->papers);
-    for (size_t i = 0; i < s->listener_count; i++)
-        uv_close((uv_handle_t *)&s->listener[i], NULL);
-    (void)uv_timer_stop(&s->tick);
-    supply_stop(s->supply);
-    s->drain_from_ms = uv_now(&s->loop);
-    (void)uv_timer_start(&s->drain, on_drain, 0, 10);
-}
-
 static void on_signal(uv_signal_t *handle, int number)
 {
     (void)number;
-    begin_stop(handle->data);
+    stopping_begin(handle->data);
 }
 
 /* ---- starting */
@@ -445,7 +315,7 @@ static void start_service(struct server *s)
         opening_leaf(s);
     }
     if (rc != 0)
-        server_fail(s, &err);
+        stopping_fail(s, &err);
 }
 
 static void clean_up(struct server *s)
@@ -476,7 +346,7 @@ static bool wait_for_late(struct server *s)
 {
     struct err what = {.code = 0};
     while (late_find(s->node.config, s->node.clock.now_ms(s->node.clock.arg), &what)) {
-        server_say_once(s, what.text);
+        saying_warn(s, what.text);
         if (signals_end_within(TICK_MS))
             return false;
     }

@@ -1,6 +1,7 @@
-/* server_inside: what the two files of the server share. Private to them.
+/* server_inside: what the files of the server share. Private to them.
  *
- * server.c starts and stops everything and lets time pass; opening.c goes from the token to open doors. */
+ * server.c starts everything and lets time pass; opening.c goes from the token to the listeners;
+ * stopping.c ends it all. */
 #ifndef ENFILADE_NODE_SERVER_INSIDE_H
 #define ENFILADE_NODE_SERVER_INSIDE_H
 
@@ -42,9 +43,10 @@ struct server {
     struct log_append start_entry;
 };
 
-void server_fail(struct server *s, const struct err *err); /* the node ends with this error */
-void server_say_once(struct server *s, const char *text);  /* a warning, unless it was the last one */
-void server_tell(struct server *s, const char *text);      /* its state, to the service manager, when it is another */
+void stopping_begin(struct server *s);
+void stopping_fail(struct server *s, const struct err *err); /* the node ends with this error */
+void saying_warn(struct server *s, const char *text);        /* a warning, unless it was the last one */
+void saying_state(struct server *s, const char *text);       /* its state, to the service manager, when it is another */
 
 /* Asks tokend for its public keys and goes on by itself. Role hsm; again after tokend was away. */
 void opening_keys(struct server *s);

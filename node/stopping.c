@@ -1,0 +1,115 @@
+/* stopping: listeners, sessions, control, gossip, ledger, token, threads, in this order. */
+#include "common/base/log.h"
+#include "common/base/notify.h"
+#include "node/operator/control.h"
+#include "node/server_inside.h"
+
+#define DRAIN_MS 5000u
+
+static void close_rest(void *arg)
+{
+    struct server *s = arg;
+    uv_close((uv_handle_t *)&s->tick, NULL);
+    uv_close((uv_handle_t *)&s->drain, NULL);
+    uv_close((uv_handle_t *)&s->log_tick, NULL);
+    uv_close((uv_handle_t *)&s->mesh_tick, NULL);
+    uv_close((uv_handle_t *)&s->turn, NULL);
+    uv_close((uv_handle_t *)&s->on_term, NULL);
+    uv_close((uv_handle_t *)&s->on_int, NULL);
+    uv_close((uv_handle_t *)&s->on_hup, NULL);
+}
+
+static void stop_store_thread(void *arg)
+{
+    struct server *s = arg;
+    worker_stop(s->node.store_thread, close_rest, s);
+}
+
+static void stop_workers(void *arg)
+{
+    struct server *s = arg;
+    worker_stop(s->node.workers, stop_store_thread, s);
+}
+
+static void stop_ask(void *arg)
+{
+    struct server *s = arg;
+    s->node.log = NULL; /* it freed itself */
+    if (s->ask != NULL)
+        ask_stop(s->ask, stop_workers, s);
+    else
+        stop_workers(s);
+}
+
+static void stop_log(void *arg)
+{
+    struct server *s = arg;
+    if (s->node.log != NULL)
+        node_log_stop(s->node.log, stop_ask, s);
+    else
+        stop_ask(s);
+}
+
+static void on_mesh_stopped(void *arg)
+{
+    struct server *s = arg;
+    s->visits.mesh = NULL;
+    stop_log(s);
+}
+
+static void stop_mesh(void *arg)
+{
+    struct server *s = arg;
+    if (s->visits.mesh != NULL)
+        mesh_stop(s->visits.mesh, on_mesh_stopped, s);
+    else
+        stop_log(s);
+}
+
+static void stop_control(struct server *s)
+{
+    if (s->control != NULL)
+        control_stop(s->control, stop_mesh, s);
+    else
+        stop_mesh(s);
+}
+
+/* Sessions end by themselves, and the mirrors get what was written last, so that nothing is lost with the disk of a
+ * node that was stopped. After DRAIN_MS the rest is cut off. */
+static void on_drain(uv_timer_t *timer)
+{
+    struct server *s = timer->data;
+    uint64_t waited = uv_now(&s->loop) - s->drain_from_ms;
+    session_drain(&s->host, waited > DRAIN_MS);
+    if (s->host.sessions != NULL || s->visits.first != NULL || s->papers.intakes != NULL)
+        return;
+    bool is_held = s->visits.mesh == NULL || mesh_is_held(s->visits.mesh);
+    if (((s->papers.writing > 0 || !is_held) && waited < DRAIN_MS) || s->log_restarting)
+        return;
+    (void)uv_timer_stop(timer);
+    stop_control(s);
+}
+
+void stopping_begin(struct server *s)
+{
+    if (s->stopping)
+        return;
+    s->stopping = true;
+    s->node.draining = true;
+    log_info("stopping: %s", s->err.code != 0 ? s->err.text : "asked to");
+    notify_stopping();
+    papers_flush(&s->papers);
+    for (size_t i = 0; i < s->listener_count; i++)
+        uv_close((uv_handle_t *)&s->listener[i], NULL);
+    (void)uv_timer_stop(&s->tick);
+    supply_stop(s->supply);
+    s->drain_from_ms = uv_now(&s->loop);
+    (void)uv_timer_start(&s->drain, on_drain, 0, 10);
+}
+
+void stopping_fail(struct server *s, const struct err *err)
+{
+    if (s->err.code == 0)
+        s->err = *err;
+    stopping_begin(s);
+}
