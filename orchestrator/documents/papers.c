@@ -310,8 +310,8 @@ static int explain(const struct papers_search *s, const struct answers *a, int r
     return err_wrap(err, rc, "%s; with the documents at hand", why->text);
 }
 
-int papers_find(const struct papers_search *s, const char *operation, const char *chain_path, struct papers *ret,
-                struct err *err)
+int papers_gather(const struct papers_search *s, const char *operation, const char *chain_path, struct papers *ret,
+                  struct err *err)
 {
     const struct client_operation *op = config_operation(s->config, operation);
     if (op == NULL)

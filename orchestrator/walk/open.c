@@ -229,7 +229,7 @@ static int find_papers(struct enf *e, const char *operation, const char *chain_p
 {
     struct papers_search s = {
         .config = e->config, .depot = e->depot, .loop = e->loop, .notices = &e->notices, .until_ms = e->until_ms};
-    int rc = papers_find(&s, operation, chain_path, ret, err);
+    int rc = papers_gather(&s, operation, chain_path, ret, err);
     tell_state(e);
     if (rc == 0)
         tell_endings(e, ret);

@@ -48,7 +48,7 @@ static int fail_stage(struct walk *w, int code)
 
 /* ---- ends */
 
-void attempt_stop(struct attempt *a)
+static void attempt_stop(struct attempt *a)
 {
     client_free(a->client);
     a->client = NULL;
@@ -66,7 +66,7 @@ static void stop_all(struct walk *w, const char *why)
     }
 }
 
-void walk_finish(struct walk *w, int rc)
+static void walk_finish(struct walk *w, int rc)
 {
     if (w->over)
         return;
@@ -90,7 +90,7 @@ static void attempt_failed(struct attempt *a, const struct err *why, bool denied
     plan_failed(&w->plan, a->member, why->code, denied, uv_now(w->in.loop));
 }
 
-void attempt_failed_with(struct attempt *a, int code, const char *text)
+static void attempt_failed_with(struct attempt *a, int code, const char *text)
 {
     struct err err = {0};
     err_set(&err, code, "%s", text);
@@ -98,44 +98,6 @@ void attempt_failed_with(struct attempt *a, int code, const char *text)
 }
 
 /* ---- Begin */
-
-static void add_version(struct attempt *a, const struct document *d)
-{
-    size_t i = a->begin.begin.versions.count;
-    assert(i < VERSIONS_MAX);
-    if (d == NULL)
-        return;
-    memcpy(a->version_hash[i], d->hash, HASH_LEN);
-    a->versions[i] = (struct msg_document_version){
-        .type = bytes_str(document_type_name(d->type)), .version = d->version, .hash = BYTES_OF(a->version_hash[i])};
-    if (d == a->walk->in.policy || d == a->walk->in.envelope) /* those we hold for the whole walk */
-        a->versions[i].name = bytes_str(d->name);
-    a->begin.begin.versions.count++;
-}
-
-static void make_begin(struct attempt *a)
-{
-    struct walk *w = a->walk;
-    struct shelf *shelf = depot_shelf(w->in.depot);
-    a->begin = (struct message){.type = MESSAGE_BEGIN};
-    struct msg_begin *b = &a->begin.begin;
-    b->network = bytes_str(w->in.network);
-    b->node = bytes_str(member_of(a)->node);
-    b->chain = w->in.chain->text;
-    b->stage = w->stage;
-    b->slot = member_of(a)->slot;
-    b->session_key = BYTES_OF(w->point);
-    b->client_nonce = BYTES_OF(w->session.client_nonce);
-    b->links.at = w->links;
-    b->links.count = w->link_count;
-    b->versions.at = a->versions;
-    add_version(a, shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE));
-    add_version(a, w->roster);
-    add_version(a, shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE));
-    add_version(a, shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE));
-    add_version(a, w->in.policy);
-    add_version(a, w->in.envelope);
-}
 
 static const struct client_events client_events;
 
@@ -147,7 +109,7 @@ static int start_client(struct attempt *a, struct err *err)
     const struct roster_node *node = roster_find(w->roster, bytes_str(member_of(a)->node));
     if (node == NULL)
         return err_set(err, ERR_NOT_FOUND, "it is not in the roster");
-    make_begin(a);
+    walk_begin_fill(a);
     struct client_order order = {.loop = w->in.loop,
                                  .quoter = w->in.quoter,
                                  .tls = tls,
@@ -161,7 +123,7 @@ static int start_client(struct attempt *a, struct err *err)
     return client_start(&order, &client_events, a, &a->client, err);
 }
 
-void attempt_start(struct attempt *a)
+static void attempt_start(struct attempt *a)
 {
     struct err err = {0};
     int rc = start_client(a, &err);
@@ -170,6 +132,68 @@ void attempt_start(struct attempt *a)
     if (err.code == 0)
         err_set(&err, rc, "%s", err_advice_text(rc));
     attempt_failed(a, &err, false, BYTES_NONE);
+}
+
+/* ---- documents that change on the way */
+
+static void walk_step(struct walk *w);
+
+static void on_refreshed(void *arg, const struct err *failed)
+{
+    struct walk *w = arg;
+    w->refreshing = false;
+    if (failed == NULL && documents_judge(w, &w->err) != 0) {
+        err_wrap(&w->err, w->err.code, "under the newer documents that a node named");
+        walk_finish(w, w->err.code);
+        return;
+    }
+    for (unsigned i = 0; i < w->plan.count; i++) {
+        struct attempt *a = &w->attempts[i];
+        if (!a->behind)
+            continue;
+        a->behind = false;
+        if (failed != NULL && a->asked)
+            attempt_failed_with(a, ERR_STALE, a->why);
+        else
+            attempt_start(a);
+    }
+    walk_step(w);
+}
+
+/* From the node that named them: it has them, while a configuration server may lag behind. */
+static int start_refresh(struct attempt *a, struct err *err)
+{
+    struct walk *w = a->walk;
+    struct fetch_want wants[VERSIONS_MAX] = {{.type = DOCUMENT_ROOT},      {.type = DOCUMENT_ROSTER},
+                                             {.type = DOCUMENT_INVENTORY}, {.type = DOCUMENT_STATUS},
+                                             {.type = DOCUMENT_POLICY},    {.type = DOCUMENT_ENVELOPE}};
+    memcpy(wants[4].name, w->in.policy->name, sizeof(wants[4].name));
+    memcpy(wants[5].name, w->in.envelope->name, sizeof(wants[5].name));
+    struct client_server at = {.address = ""};
+    memcpy(at.node, member_of(a)->node, sizeof(at.node));
+    TRY(depot_fetch(w->in.depot, wants, VERSIONS_MAX, &at, on_refreshed, w, err));
+    w->refreshes++;
+    w->refreshing = a->asked = true;
+    return 0;
+}
+
+static void on_behind(void *arg, const char *what)
+{
+    struct attempt *a = arg;
+    struct walk *w = a->walk;
+    struct err err = {0};
+    attempt_stop(a);
+    const struct err *refused = depot_refusal(w->in.depot);
+    if (refused->code != 0)
+        snprintf(a->why, sizeof(a->why), "it has %.60s; %.180s", what, refused->text);
+    else
+        snprintf(a->why, sizeof(a->why), "it has %s, newer than any that we could fetch", what);
+    if (a->asked || (!w->refreshing && (w->refreshes == WALK_REFRESHES_MAX || start_refresh(a, &err) != 0))) {
+        attempt_failed_with(a, ERR_STALE, a->why);
+        walk_step(w);
+        return;
+    }
+    a->behind = true;
 }
 
 /* ---- what clients report */
@@ -259,7 +283,7 @@ static void on_release(void *arg, const struct msg_release *release)
     int rc = take_release(a, release, g, &err);
     if (rc == 0 && names_newer(a, g, what, sizeof(what))) {
         harvest_done(g);
-        documents_behind(a, what);
+        on_behind(a, what);
         return;
     }
     if (rc != 0) {
@@ -277,7 +301,7 @@ static void on_release(void *arg, const struct msg_release *release)
 static const struct client_events client_events = {.on_alive = on_alive,
                                                    .on_release = on_release,
                                                    .on_busy = on_busy,
-                                                   .on_behind = documents_behind,
+                                                   .on_behind = on_behind,
                                                    .on_failed = on_failed,
                                                    .find = documents_find,
                                                    .is_newer = documents_newer};
@@ -371,7 +395,7 @@ static void do_stop(struct walk *w, unsigned member, int code)
     tell(a, code, a->why, BYTES_NONE, NULL);
 }
 
-void walk_step(struct walk *w)
+static void walk_step(struct walk *w)
 {
     while (!w->over) {
         uint64_t now = uv_now(w->in.loop);

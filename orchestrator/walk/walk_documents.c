@@ -1,11 +1,9 @@
-/* walk_documents: documents that change on the way: named by a node, fetched, judged, and handed to nodes that lack
- * them. */
+/* walk_documents: a walk's documents against those that a node names or lacks. */
 #include "orchestrator/walk/walk_inside.h"
-#include <stdio.h>
 #include <string.h>
 
 /* The same judgement as before the walk, under the documents in force now. */
-static int judge_world(struct walk *w, struct err *err)
+int documents_judge(struct walk *w, struct err *err)
 {
     struct shelf *shelf = depot_shelf(w->in.depot);
     uint64_t now = now_ms();
@@ -27,64 +25,6 @@ static int judge_world(struct walk *w, struct err *err)
                                 .roster = w->roster,
                                 .status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)};
     return chain_check(&world, w->in.chain, now, err);
-}
-
-static void on_refreshed(void *arg, const struct err *failed)
-{
-    struct walk *w = arg;
-    w->refreshing = false;
-    if (failed == NULL && judge_world(w, &w->err) != 0) {
-        err_wrap(&w->err, w->err.code, "under the newer documents that a node named");
-        walk_finish(w, w->err.code);
-        return;
-    }
-    for (unsigned i = 0; i < w->plan.count; i++) {
-        struct attempt *a = &w->attempts[i];
-        if (!a->behind)
-            continue;
-        a->behind = false;
-        if (failed != NULL && a->asked)
-            attempt_failed_with(a, ERR_STALE, a->why);
-        else
-            attempt_start(a);
-    }
-    walk_step(w);
-}
-
-/* From the node that named them: it has them, while a configuration server may lag behind. */
-static int start_refresh(struct attempt *a, struct err *err)
-{
-    struct walk *w = a->walk;
-    struct fetch_want wants[VERSIONS_MAX] = {{.type = DOCUMENT_ROOT},      {.type = DOCUMENT_ROSTER},
-                                             {.type = DOCUMENT_INVENTORY}, {.type = DOCUMENT_STATUS},
-                                             {.type = DOCUMENT_POLICY},    {.type = DOCUMENT_ENVELOPE}};
-    memcpy(wants[4].name, w->in.policy->name, sizeof(wants[4].name));
-    memcpy(wants[5].name, w->in.envelope->name, sizeof(wants[5].name));
-    struct client_server at = {.address = ""};
-    memcpy(at.node, member_of(a)->node, sizeof(at.node));
-    TRY(depot_fetch(w->in.depot, wants, VERSIONS_MAX, &at, on_refreshed, w, err));
-    w->refreshes++;
-    w->refreshing = a->asked = true;
-    return 0;
-}
-
-void documents_behind(void *arg, const char *what)
-{
-    struct attempt *a = arg;
-    struct walk *w = a->walk;
-    struct err err = {0};
-    attempt_stop(a);
-    const struct err *refused = depot_refusal(w->in.depot);
-    if (refused->code != 0)
-        snprintf(a->why, sizeof(a->why), "it has %.60s; %.180s", what, refused->text);
-    else
-        snprintf(a->why, sizeof(a->why), "it has %s, newer than any that we could fetch", what);
-    if (a->asked || (!w->refreshing && (w->refreshes == WALK_REFRESHES_MAX || start_refresh(a, &err) != 0))) {
-        attempt_failed_with(a, ERR_STALE, a->why);
-        walk_step(w);
-        return;
-    }
-    a->behind = true;
 }
 
 bool documents_newer(void *arg, const struct msg_document_version *v)

@@ -1,4 +1,4 @@
-/* walk_inside: one walk, shared by walk.c (stages, attempts) and walk_documents.c; private. */
+/* walk_inside: one walk, shared by walk.c (stages, attempts) and the files below it; private. */
 #ifndef ENFILADE_ORCHESTRATOR_WALK_INSIDE_H
 #define ENFILADE_ORCHESTRATOR_WALK_INSIDE_H
 
@@ -59,15 +59,12 @@ static inline const struct chain_member *member_of(const struct attempt *a)
     return &stage_of(a->walk)->members[a->member];
 }
 
-/* walk.c */
-void walk_step(struct walk *w);
-void walk_finish(struct walk *w, int rc);
-void attempt_start(struct attempt *a);
-void attempt_stop(struct attempt *a);
-void attempt_failed_with(struct attempt *a, int code, const char *text);
+/* walk_begin.c */
+void walk_begin_fill(struct attempt *a);
 
-/* walk_documents.c: what struct client_events asks for; arg is the attempt. */
-void documents_behind(void *arg, const char *what);
+/* walk_documents.c */
+MUST_CHECK int documents_judge(struct walk *w, struct err *err);
+/* What struct client_events asks for; arg is the attempt. */
 bool documents_newer(void *arg, const struct msg_document_version *v);
 size_t documents_find(void *arg, const struct msg_document_want *want, struct msg_note *ret, size_t max);
 

@@ -1,0 +1,42 @@
+/* walk_begin: the Begin for one member. */
+#include "orchestrator/walk/walk_inside.h"
+#include <assert.h>
+#include <string.h>
+
+static void add_version(struct attempt *a, const struct document *d)
+{
+    size_t i = a->begin.begin.versions.count;
+    assert(i < VERSIONS_MAX);
+    if (d == NULL)
+        return;
+    memcpy(a->version_hash[i], d->hash, HASH_LEN);
+    a->versions[i] = (struct msg_document_version){
+        .type = bytes_str(document_type_name(d->type)), .version = d->version, .hash = BYTES_OF(a->version_hash[i])};
+    if (d == a->walk->in.policy || d == a->walk->in.envelope) /* those we hold for the whole walk */
+        a->versions[i].name = bytes_str(d->name);
+    a->begin.begin.versions.count++;
+}
+
+void walk_begin_fill(struct attempt *a)
+{
+    struct walk *w = a->walk;
+    struct shelf *shelf = depot_shelf(w->in.depot);
+    a->begin = (struct message){.type = MESSAGE_BEGIN};
+    struct msg_begin *b = &a->begin.begin;
+    b->network = bytes_str(w->in.network);
+    b->node = bytes_str(member_of(a)->node);
+    b->chain = w->in.chain->text;
+    b->stage = w->stage;
+    b->slot = member_of(a)->slot;
+    b->session_key = BYTES_OF(w->point);
+    b->client_nonce = BYTES_OF(w->session.client_nonce);
+    b->links.at = w->links;
+    b->links.count = w->link_count;
+    b->versions.at = a->versions;
+    add_version(a, shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE));
+    add_version(a, w->roster);
+    add_version(a, shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE));
+    add_version(a, shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE));
+    add_version(a, w->in.policy);
+    add_version(a, w->in.envelope);
+}
