@@ -68,7 +68,10 @@ static bool is_cosigning(const struct gossip *g, uint32_t author)
 }
 
 /* Answers the request of j: with a cosignature when its head is what is held and may have one, and none is under way
- * for that author: who repeats itself waits for its own signature, not others for theirs. */
+ * for that author: who repeats itself waits for its own signature, not others for theirs.
+ *
+ * Cosignatures are not kept to be given out again: a new entry each time costs an author as
+ * little, and the token as much. */
 static void finish(struct gossip *g, struct author *a, const struct arrival *j, enum gossip_result result)
 {
     bool is_held = a->whole && head_equal(&a->held, &j->head);

@@ -104,6 +104,10 @@ static void own_item(struct gossip *g, struct peer *p, const struct tree_head *h
     doubt_add(g, me, p->node, head);
 }
 
+/* Below a floor, or with another root at it, nothing is cosigned. The newest note counts, also
+ * where its entries have not all arrived. A floor is a head: behind a mere number another branch
+ * would pass. The store compares its root before it records a larger head; only what was pruned
+ * meanwhile cannot be compared. */
 static void raise_floor(struct gossip *g, const struct peer *p, const struct gossip_item *item)
 {
     struct author *a = author_get(g, item->node);

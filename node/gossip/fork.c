@@ -1,4 +1,8 @@
-/* gossip_fork: heads that may not go with what is held, the search for the proof, and the flood once there is one. */
+/* gossip_fork: heads that may not go with what is held, the search for the proof, and the flood once there is one.
+ *
+ * One search per author at a time and DOUBTS_MAX doubts: a liar can keep the search busy, but
+ * neither fill the memory nor keep others out. A peer whose unsigned root came to nothing is not
+ * heard about that author for 5 to 10 s. */
 #include "node/gossip/inside.h"
 #include <stdlib.h>
 #include <string.h>

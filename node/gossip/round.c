@@ -81,6 +81,9 @@ static void confirm(struct gossip *g, unsigned at)
     ACT(g, .type = GOSSIP_CONFIRMED, .author = ME, .head = head);
 }
 
+/* Rounds grow where quorums are slow: with a fixed 100 ms, mirrors 150 ms away would sign
+ * different heads for ever. A round that failed is followed by one twice as long, and late
+ * cosignatures of the last ROUNDS_MAX still count. */
 void round_check(struct gossip *g)
 {
     if (g->stage != STAGE_READY || g->halted)
@@ -143,6 +146,9 @@ static bool is_due(const struct gossip *g, const struct peer *p, const struct au
     return passes_on && e->acked < r->head.size;
 }
 
+/* In the overlay only news is passed on, or a restart or one new node would have all neighbours
+ * push the same history. A lazy edge is told by frontier, and is eager again when its peer has
+ * to ask. */
 void push_peer(struct gossip *g, struct peer *p, struct author *a)
 {
     struct tree_head head;
@@ -206,6 +212,9 @@ static void answered_fork(struct gossip *g, struct peer *p, struct edge *e, enum
         edge_failed(g, p, e);
 }
 
+/* A mirror that has fetched more than the round's head cosigns nothing smaller, and is sent the
+ * next round at once. That is no failure: by the end of each longer pause it would have fetched
+ * more again, and a quorum that needs it would not come about. */
 void push_answered(struct gossip *g, struct peer *p, const struct gossip_call *c, enum gossip_result result,
                    uint64_t size, bool cosigned, uint64_t retry_after_ms)
 {

@@ -11,7 +11,10 @@
  *
  * A job that prepares reads back what was committed, compares the root and makes the proofs for everything that the
  * signature will cover. When the token is still busy with the last question by then, this was in vain and is done again
- * later. The checkpoint is written with the next group, or, when somebody wants to hear of it, at once. */
+ * later. The checkpoint is written with the next group, or, when somebody wants to hear of it, at once.
+ *
+ * Writing and signing overlap, or the log would be as slow as both together. A checkpoint gets
+ * no transaction of its own before the answer: that would double the syncs of every release. */
 #include "common/ledger/entry.h"
 #include "node/ledger/log_inside.h"
 #include <assert.h>

@@ -29,7 +29,11 @@
  * here.
  *
  * The owner calls node_log_tick about every LOG_RETRY_MS from before node_log_start until `stopped`; without it nothing
- * is retried. The log writes no START entry by itself. */
+ * is retried. The log writes no START entry by itself.
+ *
+ * A closed log cannot fork by signing what is committed: an older state of the disk, or a partly
+ * restored one, is a prefix of everything that this log signed later. Only a new entry at an
+ * index that was used before makes a fork. */
 #ifndef ENFILADE_NODE_LEDGER_LOG_H
 #define ENFILADE_NODE_LEDGER_LOG_H
 

@@ -230,6 +230,8 @@ void mesh_confirm(struct mesh *m, struct mesh_wait *w, uint64_t entry_index)
         push(m, w, 0);
 }
 
+/* Asked before a grant is made or a reissue is spent. Where the wait fails later, the grant
+ * stays for the workload's return. */
 int mesh_may_confirm(const struct mesh *m, struct err *err)
 {
     struct mirrors mirrors;

@@ -20,6 +20,10 @@ static uint64_t grown_at(const struct mesh *m, const struct member *o, uint64_t 
     return o->grown > earned ? o->grown - earned : 0;
 }
 
+/* 500 entries a second of 300 bytes are 180 KB with their keys, below MESH_GROWTH_PER_MS. The
+ * entries' times count, not their arrival, so a node that catches up is not slowed down. A
+ * member that was taken over needs more than a day to fill 64 GiB; the remedy is a roster
+ * without it. */
 static bool may_grow(const struct mesh *m, struct member *o, const struct msg_segment *s)
 {
     struct message *last = NULL;
@@ -101,7 +105,10 @@ static void say_storage(struct mesh *m, const struct err *err)
     log_error("other nodes' logs cannot be stored: %s", err->text);
 }
 
-/* What is held was altered: the core leaves it alone from now on, as after a start. */
+/* What is held was altered: the core leaves it alone from now on, as after a start.
+ *
+ * It accuses nobody, and it is not fetched anew, which would hide what happened: `audit verify`
+ * names the entry by comparison with the other copies. */
 static void say_damage(struct mesh *m, const struct mesh_job *j)
 {
     struct member *o = m->members[j->author];

@@ -1,4 +1,7 @@
-/* rate: how much a peer, or a connection without a session, may ask. */
+/* rate: how much a peer, or a connection without a session, may ask.
+ *
+ * Each is counted for itself: one count for all could be used up by one peer. Above its rate a
+ * peer hears BUSY, which is no failure: it asks again. */
 #include "node/replication/inside.h"
 
 #define EARN_MS_MAX 60000u /* so that nothing overflows */

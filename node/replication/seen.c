@@ -1,4 +1,7 @@
-/* seen: checkpoints that peers or workloads showed, kept while a search may need them. */
+/* seen: checkpoints that peers or workloads showed, kept while a search may need them.
+ *
+ * Those of workloads have places of their own, so that a peer cannot push them out. A
+ * contradiction without its proof is told to the operator and searched again. */
 #include "node/replication/inside.h"
 #include <string.h>
 
