@@ -54,6 +54,14 @@ pkg_check_modules(TSS REQUIRED IMPORTED_TARGET tss2-esys tss2-mu tss2-tctildr ts
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 option(TOOLS "Build what quickstart shows beyond the product: tests/tools/flip-entry and walk_bench" OFF)
 
+# enf_rows(TARGET MACRO name...): in TARGET's sources MACRO is ROW(name) for each name. A table is
+# made of it, so that a new factor, format or attester is listed in one place.
+function(enf_rows target macro)
+  list(TRANSFORM ARGN REPLACE "(.+)" "ROW(\\1)" OUTPUT_VARIABLE rows)
+  string(JOIN "" rows ${rows})
+  target_compile_definitions(${target} PRIVATE "${macro}=${rows}")
+endfunction()
+
 enable_testing()
 add_subdirectory(common)
 add_subdirectory(proto)
@@ -74,7 +82,3 @@ endif()
 if(TESTS)
   add_subdirectory(tests)
 endif()
-# Files and tests of work under way, a file for each piece: they move into the folders' lists when it is done.
-foreach(part platform)
-  include(${CMAKE_SOURCE_DIR}/tests/parts/${part}.cmake OPTIONAL)
-endforeach()

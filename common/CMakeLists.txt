@@ -1,10 +1,11 @@
-# One target per folder. Direction: base <- {proto, crypto} <- walk <- {documents, evidence, ledger}; net on base, proto, crypto.
+# One target per folder. Who may use whom: tests/check_structure --rules.
 add_subdirectory(base)
 add_subdirectory(crypto)
 add_subdirectory(walk)
 add_subdirectory(reader)
-add_subdirectory(documents)
 add_subdirectory(evidence)
+add_subdirectory(factors)
+add_subdirectory(documents)
 add_subdirectory(admission)
 add_subdirectory(ledger)
 add_subdirectory(net)

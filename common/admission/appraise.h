@@ -12,28 +12,11 @@
 #define APPRAISE_NAME_MAX 80
 #define APPRAISE_EVIDENCE_MAX 8
 
-/* One piece of evidence after verification. */
-struct appraise_evidence {
-    const struct evidence_format *format;
-    int code;      /* 0: claims are verified and bound to this session; else why not (ERR_EVIDENCE, ERR_BIND, …) */
-    char why[256]; /* words for code != 0 */
-    struct claims claims;
-};
-
-struct appraise_facts {
-    const struct device *device; /* enrolled and unrevoked; NULL: not */
-    const uint8_t *device_key;   /* [32] SHA-256 of its key, for words */
-    uint8_t address[16];         /* IPv4 as ::ffff:a.b.c.d */
-    uint64_t now_ms;
-    const struct appraise_evidence *evidence;
-    size_t evidence_count;
-};
-
 struct appraise_leaf {
     char name[APPRAISE_NAME_MAX]; /* "evidence:tpm2", "device", "network", "time", "quota" */
     bool met;
-    int code;                        /* 0 when met */
-    char expected[256], actual[256]; /* words for the operator */
+    int code;                                        /* 0 when met */
+    char expected[FINDING_MAX], actual[FINDING_MAX]; /* words for the operator */
 };
 
 struct appraise_verdict {

@@ -1,6 +1,6 @@
 /* blame: what stands there instead of a document's first line. */
 #include "common/documents/blame.h"
-#include "common/documents/document.h"
+#include "common/documents/types.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>

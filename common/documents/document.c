@@ -3,6 +3,7 @@
 #include "common/base/mutant.h"
 #include "common/documents/blame.h"
 #include "common/documents/schema.h"
+#include "common/factors/tree.h"
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +19,7 @@ const struct schema *schema_find(enum document_type type)
         [DOCUMENT_ENVELOPE] = &envelope_schema,   [DOCUMENT_STATUS] = &status_schema,
         [DOCUMENT_CHAIN] = &chain_schema,
     };
+    factors_fields_init(); /* part of policy_schema */
     return (size_t)type < DOCUMENT_TYPE_COUNT ? schemas[type] : NULL;
 }
 

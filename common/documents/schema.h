@@ -5,7 +5,7 @@
 #ifndef ENFILADE_DOCUMENTS_SCHEMA_H
 #define ENFILADE_DOCUMENTS_SCHEMA_H
 
-#include "common/documents/document.h"
+#include "common/documents/types.h"
 
 #define CERTIFICATE_MAX 8192u /* bytes of DER */
 #define BASE64_MAX(len) (((len) + 2u) / 3u * 4u)

@@ -1,5 +1,5 @@
 /* types: the names of the types of documents. */
-#include "common/documents/document.h"
+#include "common/documents/types.h"
 
 static const char *const type_names[] = {[DOCUMENT_NONE] = "none",
 #define TYPE_NAME(upper, lower) [DOCUMENT_##upper] = #lower,

@@ -1,3 +1,5 @@
-# enf_evidence: evidence in, verified claims out; one file per format.
-add_library(enf_evidence STATIC evidence.c tpm2.c tpm2_wire.c)
-target_link_libraries(enf_evidence PUBLIC enf_crypto enf_proto)
+# enf_evidence: evidence in, verified claims out; one folder per format.
+add_library(enf_evidence STATIC evidence.c finding.c reference.c
+    tpm2/tpm2.c tpm2/tpm2_policy.c tpm2/tpm2_wire.c)
+enf_rows(enf_evidence EVIDENCE_FORMATS tpm2) # tpm2 stays the first: see reference.h
+target_link_libraries(enf_evidence PUBLIC enf_reader enf_proto)

@@ -25,13 +25,14 @@ static struct quota_facts quota_facts(const struct visit *v)
 /* For the operator: which of the verdict's quotas it was. They stand in the order of the policy. */
 static void explain_quota(struct visit *v)
 {
-    const struct factor *top = &v->stage->factors, *at = v->quota_used.factor;
+    const struct factor *top = &v->stage->factors;
+    const struct quota_terms *at = v->quota_used.factor;
     size_t nth = 0;
     char end[CLOCK_TEXT_LEN + 1];
     if (v->err.code != ERR_QUOTA || at == NULL)
         return;
-    for (size_t i = 0; i < top->child_count && &top->children[i] != at; i++)
-        nth += top->children[i].kind == FACTOR_QUOTA;
+    for (size_t i = 0; i < top->child_count && quota_of(&top->children[i]) != at; i++)
+        nth += quota_of(&top->children[i]) != NULL;
     for (size_t i = 0; i < v->verdict->count; i++) {
         struct appraise_leaf *leaf = &v->verdict->leaf[i];
         if (strcmp(leaf->name, "quota") != 0 || nth-- > 0)

@@ -25,14 +25,14 @@ static void add_subject(struct th *t, enum quota_per per, const struct quota_fac
     }
 }
 
-static void make_key(const struct factor *q, const struct quota_facts *f, uint8_t ret[HASH_LEN])
+static void make_key(const struct quota_terms *q, const struct quota_facts *f, uint8_t ret[HASH_LEN])
 {
     struct th *t = th_begin("quota");
     th_add_str(t, f->policy->name);
     th_add_u64(t, f->stage);
-    th_add_u64(t, q->quota_per);
-    th_add_u64(t, q->quota_window_ms);
-    add_subject(t, q->quota_per, f);
+    th_add_u64(t, q->per);
+    th_add_u64(t, q->window_ms);
+    add_subject(t, q->per, f);
     th_finish(t, ret);
 }
 
@@ -45,7 +45,7 @@ static int decode(struct bytes record, struct counter *ret)
 }
 
 /* The counter of the window that now_ms is in. One that the clock has left behind, being set back, goes on. */
-static int find(struct store_txn *t, const uint8_t key[HASH_LEN], const struct factor *q, uint64_t now_ms,
+static int find(struct store_txn *t, const uint8_t key[HASH_LEN], const struct quota_terms *q, uint64_t now_ms,
                 struct counter *ret, bool *ret_is_new, struct err *err)
 {
     struct bytes record;
@@ -56,7 +56,7 @@ static int find(struct store_txn *t, const uint8_t key[HASH_LEN], const struct f
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return err_set(err, rc, "the table of quotas cannot be read");
     if (rc == ERR_NOT_FOUND || now_ms >= ret->end_ms)
-        *ret = (struct counter){.end_ms = (now_ms / q->quota_window_ms + 1) * q->quota_window_ms};
+        *ret = (struct counter){.end_ms = (now_ms / q->window_ms + 1) * q->window_ms};
     return 0;
 }
 
@@ -81,8 +81,8 @@ static int check_room(struct store_txn *t, struct err *err)
     return rc == 0 ? 0 : err_set(err, rc, "%u quotas are counted; they go with their windows", QUOTA_MAX);
 }
 
-static int one(struct store_txn *t, const struct quota_facts *f, const struct factor *q, uint64_t now_ms, bool take,
-               struct quota_used *ret_used, struct err *err)
+static int one(struct store_txn *t, const struct quota_facts *f, const struct quota_terms *q, uint64_t now_ms,
+               bool take, struct quota_used *ret_used, struct err *err)
 {
     uint8_t key[HASH_LEN];
     struct counter c;
@@ -90,16 +90,16 @@ static int one(struct store_txn *t, const struct quota_facts *f, const struct fa
     uint64_t lost = 0;
     make_key(q, f, key);
     TRY(find(t, key, q, now_ms, &c, &is_new, err));
-    uint64_t from_ms = c.end_ms > q->quota_window_ms ? c.end_ms - q->quota_window_ms : 0;
-    TRY(lost_count(t, from_ms, c.count < q->quota_count ? q->quota_count - c.count : 0, &lost, err));
-    if (lost > 0 && c.count + lost >= q->quota_count) {
+    uint64_t from_ms = c.end_ms > q->window_ms ? c.end_ms - q->window_ms : 0;
+    TRY(lost_count(t, from_ms, c.count < q->count ? q->count - c.count : 0, &lost, err));
+    if (lost > 0 && c.count + lost >= q->count) {
         *ret_used = (struct quota_used){q, c.end_ms};
         return err_set(err, ERR_QUOTA,
                        "%" PRIu64 " grants in this window already, and at least %" PRIu64
                        " whose records this node's disk lost; each of those counts against every quota",
                        c.count, lost);
     }
-    if (c.count >= q->quota_count && !(take && mutant("QUOTA_RACE"))) {
+    if (c.count >= q->count && !(take && mutant("QUOTA_RACE"))) {
         *ret_used = (struct quota_used){q, c.end_ms};
         return err_set(err, ERR_QUOTA, "%" PRIu64 " grants in this window already", c.count);
     }
@@ -114,11 +114,11 @@ static int each(struct store_txn *t, const struct quota_facts *f, uint64_t now_m
                 struct quota_used *ret_used, struct err *err)
 {
     const struct factor *top = &f->policy->policy.stages[f->stage - 1].factors;
-    if (top->kind == FACTOR_QUOTA)
-        return one(t, f, top, now_ms, take, ret_used, err);
+    if (quota_of(top) != NULL)
+        return one(t, f, quota_of(top), now_ms, take, ret_used, err);
     for (size_t i = 0; i < top->child_count; i++)
-        if (top->children[i].kind == FACTOR_QUOTA)
-            TRY(one(t, f, &top->children[i], now_ms, take, ret_used, err));
+        if (quota_of(&top->children[i]) != NULL)
+            TRY(one(t, f, quota_of(&top->children[i]), now_ms, take, ret_used, err));
     return 0;
 }
 

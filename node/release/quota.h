@@ -9,6 +9,7 @@
 #define ENFILADE_NODE_QUOTA_H
 
 #include "common/documents/document.h"
+#include "common/factors/quota.h"
 #include "node/store/store.h"
 
 #define QUOTA_MAX 65536u /* counters; then ERR_FULL: a live one is never evicted */
@@ -22,7 +23,7 @@ struct quota_facts {
 };
 
 struct quota_used { /* why it was refused, for words */
-    const struct factor *factor;
+    const struct quota_terms *factor;
     uint64_t end_ms; /* of the window */
 };
 

@@ -214,7 +214,7 @@ static int send_challenge(struct visit *v)
 {
     struct node *n = v->node;
     struct msg_factor factors[APPRAISE_LEAVES_MAX];
-    char names[APPRAISE_LEAVES_MAX][80];
+    char names[APPRAISE_LEAVES_MAX][APPRAISE_NAME_MAX];
     struct message m = {.type = MESSAGE_CHALLENGE, .challenge = {.ttl_ms = NODE_CHALLENGE_TTL_MS}};
     size_t count = 0;
     if (n->rng.fill(n->rng.arg, v->nonce, NONCE_LEN) != 0 || v->io->exporter(v->arg, v->nonce, v->exporter) != 0 ||

@@ -1,9 +1,13 @@
 /* attest: the table of attesters. */
 #include "orchestrator/attest/attest.h"
-#include "orchestrator/attest/tpm2.h"
 #include <string.h>
 
-static const struct attester_kind *const kinds[] = {&tpm2_attester};
+/* ATTESTERS is ROW(name) for each name in CMakeLists.txt. */
+#define ROW(name) extern const struct attester_kind name##_attester;
+ATTESTERS
+#undef ROW
+#define ROW(name) &name##_attester,
+static const struct attester_kind *const kinds[] = {ATTESTERS};
 
 const struct attester_kind *attester_find(const char *name)
 {

@@ -1,7 +1,7 @@
 /* enrol: makes and opens the credential that ties an attestation key to an endorsement key. */
 #include "orchestrator/attest/enrol.h"
 #include "common/crypto/ec.h"
-#include "common/evidence/tpm2_wire.h"
+#include "common/evidence/tpm2/tpm2_wire.h"
 #include "orchestrator/attest/tpm2.h"
 #include <openssl/evp.h>
 #include <openssl/hmac.h>

@@ -1,6 +1,6 @@
 /* tpm2: quotes and credential activation through the TPM Software Stack (ESAPI). */
 #include "orchestrator/attest/tpm2.h"
-#include "common/evidence/tpm2_wire.h"
+#include "common/evidence/tpm2/tpm2_wire.h"
 #include "proto/message.h"
 #include <errno.h>
 #include <pthread.h>

@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/documents/typed.h"
 #include "common/evidence/evidence.h"
+#include "common/factors/evidence.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/json.h"
 #include <ctype.h>
@@ -251,7 +252,7 @@ int cli_read_typed(const char *path, struct buf *ret_file, struct document **ret
 static const struct factor *find_unknown_evidence(const struct factor *f)
 {
     const struct factor *found = NULL;
-    if (f->kind == FACTOR_EVIDENCE && evidence_find(bytes_str(f->format)) == NULL)
+    if (evidence_asked(f) != NULL && evidence_find(bytes_str(evidence_asked(f))) == NULL)
         return f;
     for (size_t i = 0; found == NULL && i < f->child_count; i++)
         found = find_unknown_evidence(&f->children[i]);
@@ -269,7 +270,7 @@ int cli_check_policy(const struct document *d, struct err *err)
         evidence_names(&names);
         err_set(err, ERR_CONFIG,
                 "policy %s: stage %s: no node can verify evidence of format '%s'; the known ones: %.*s", d->name,
-                d->policy.stages[i].name, f->format, (int)names.len, (const char *)names.p);
+                d->policy.stages[i].name, evidence_asked(f), (int)names.len, (const char *)names.p);
         buf_done(&names);
         return ERR_CONFIG;
     }

@@ -1,6 +1,7 @@
 /* open: papers found, their chain walked, payload opened. */
 #include "orchestrator/walk/open.h"
 #include "common/base/mutant.h"
+#include "common/factors/evidence.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/seal/payload_file.h"
 #include "orchestrator/walk/endings.h"
@@ -90,8 +91,8 @@ static void tell_device(struct enf *e)
 
 static bool asks_evidence(const struct factor *f, const char *format)
 {
-    if (f->kind == FACTOR_EVIDENCE)
-        return strcmp(f->format, format) == 0;
+    if (evidence_asked(f) != NULL)
+        return strcmp(evidence_asked(f), format) == 0;
     for (size_t i = 0; i < f->child_count; i++) {
         if (asks_evidence(&f->children[i], format))
             return true;

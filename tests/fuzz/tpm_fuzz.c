@@ -1,6 +1,7 @@
 /* tpm: can bytes of a stranger hurt the verifier of TPM quotes, or make its parsers accept what they must not? */
 #include "common/evidence/evidence.h"
-#include "common/evidence/tpm2_wire.h"
+#include "common/evidence/tpm2/tpm2.h"
+#include "common/evidence/tpm2/tpm2_wire.h"
 #include <assert.h>
 #include <string.h>
 
@@ -46,7 +47,7 @@ static void whole(struct bytes in)
     struct claims c;
     struct err err;
     if (evidence_find(bytes_str("tpm2"))->verify(in, 0, &c, &err) == 0)
-        assert(c.report_data_len == HASH_LEN && c.pcr_mask != 0);
+        assert(c.report_data_len == HASH_LEN && TPM2_CLAIMS(&c)->pcr_mask != 0);
 }
 
 /* The first byte says which: 0x0a begins a TpmEvidence message, so recorded evidence is a seed as it is. */

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/evidence/evidence.h"
+#include "common/evidence/tpm2/tpm2.h"
 #include "orchestrator/attest/enrol.h"
 #include <pthread.h>
 #include <stdio.h>
@@ -112,20 +113,20 @@ static void test_evidence(void **state)
     struct attester *a = open_tpm(tcti);
     struct claims c, d, o;
     claims_of(a, &c);
-    assert_int_equal(c.pcr_mask, 0xffffff);
+    assert_int_equal(TPM2_CLAIMS(&c)->pcr_mask, 0xffffff);
     close_tpm(a);
     extend(tcti, 7);
     a = open_tpm(tcti);
     claims_of(a, &d);
     close_tpm(a);
     assert_memory_equal(d.key_hash, c.key_hash, HASH_LEN); /* the same key, made anew */
-    for (unsigned i = 0; i < EVIDENCE_PCR_COUNT; i++)
-        assert_int_equal(memcmp(c.pcr[i], d.pcr[i], HASH_LEN) != 0, i == 7);
+    for (unsigned i = 0; i < TPM_PCR_COUNT; i++)
+        assert_int_equal(memcmp(TPM2_CLAIMS(&c)->pcr[i], TPM2_CLAIMS(&d)->pcr[i], HASH_LEN) != 0, i == 7);
     uint8_t joined[64], want[HASH_LEN];
-    memcpy(joined, c.pcr[7], 32);
+    memcpy(joined, TPM2_CLAIMS(&c)->pcr[7], 32);
     memset(joined + 32, 0x11, 32);
     sha256(BYTES_OF(joined), want);
-    assert_memory_equal(d.pcr[7], want, HASH_LEN);
+    assert_memory_equal(TPM2_CLAIMS(&d)->pcr[7], want, HASH_LEN);
     a = open_tpm(other_tcti);
     claims_of(a, &o);
     close_tpm(a);
@@ -144,7 +145,7 @@ static void test_reset(void **state)
     assert_int_equal(system(reset_command), 0);
     claims_of(a, &d);
     assert_memory_equal(d.key_hash, c.key_hash, HASH_LEN);
-    assert_true(d.reset_count > c.reset_count);
+    assert_true(TPM2_CLAIMS(&d)->reset_count > TPM2_CLAIMS(&c)->reset_count);
     close_tpm(a);
 }
 

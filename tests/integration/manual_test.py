@@ -65,8 +65,12 @@ def schema(folder, word):
     sources = [text for text in (file.read_text() for file in (TOP / folder).rglob("*.c")) if word in text and "cyaml_schema_field_t" in text]
     assert len(sources) == 1, f"{len(sources)} sources in {folder} read {word}"
     text = sources[0]
-    tables = re.findall(r"(?s)cyaml_schema_field_t \w+\[\] = \{(.*?)\};", text)
+    if "factors_fields" in text:  # put together from each factor's and each format's own
+        files = [*TOP.glob("common/factors/*.c"), *TOP.glob("common/evidence/**/*.c")]
+        text += "".join(file.read_text() for file in files)
+    tables = re.findall(r"(?s)cyaml_schema_field_t \w+\[[^]]*\] = \{(.*?)\};", text)
     keys = {key for table in tables for key in re.findall(r"[A-Z]\(\s*\"?([a-z_]+)\"?\s*[,)]", table)}
+    keys |= set(re.findall(r"(?m)^const struct factor_type (\w+)_factor =", text))
     enums = re.findall(r"(?s)cyaml_strval_t \w+\[\] = \{(.*?)\};", text)
     return keys, {word for enum in enums for word in re.findall(r"\{\"(\w+)\"", enum)}
 

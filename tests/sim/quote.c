@@ -1,6 +1,6 @@
 /* quote: TPM quotes made in software. Source: TCG TPM 2.0 Library, Part 2: TPMS_ATTEST, TPMT_SIGNATURE, TPMT_PUBLIC. */
 #include "tests/sim/quote.h"
-#include "common/evidence/tpm2_wire.h"
+#include "common/evidence/tpm2/tpm2_wire.h"
 #include "proto/message.h"
 #include <assert.h>
 #include <openssl/ecdsa.h>

@@ -7,21 +7,32 @@
 #include <cmocka.h>
 
 #include "common/admission/appraise.h"
+#include "common/evidence/tpm2/tpm2.h"
+#include "common/factors/evidence.h"
+#include "common/factors/network.h"
+#include "common/factors/time.h"
 #include <string.h>
 
 #define MONDAY_MS 1764547200000u /* 2025-12-01T00:00:00Z, a Monday */
 #define MINUTE_MS 60000u
 
-static const struct evidence_format tpm = {.name = "tpm2"};
+#define LEAF(name, ...)                                                                                                \
+    {                                                                                                                  \
+        .kind = FACTOR_LEAF, .type = &name##_factor, .terms = __VA_ARGS__                                              \
+    }
+
+extern const struct factor_type device_factor;
 static uint8_t good[1][HASH_LEN] = {{1, 2, 3}};
 static struct pcr_reference pcr14 = {.index = 14, .values = good, .count = 1};
 static struct cidr net10 = {.address = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 10}, .prefix = 104};
 static struct device device = {.id = "web-1", .ak_hash = {9}};
 static const uint8_t key[HASH_LEN] = {7};
 
-static struct factor evidence_factor(void)
+static struct factor asks_pcr14(void)
 {
-    return (struct factor){.kind = FACTOR_EVIDENCE, .format = "tpm2", .pcrs = &pcr14, .pcr_count = 1};
+    static const struct tpm2_reference pcrs = {&pcr14, 1};
+    static const struct reference want = {"tpm2", &pcrs};
+    return (struct factor)LEAF(evidence, &want);
 }
 
 static struct appraise_facts facts(const struct appraise_evidence *e, size_t count)
@@ -35,8 +46,9 @@ static struct appraise_facts facts(const struct appraise_evidence *e, size_t cou
 
 static struct appraise_evidence good_evidence(void)
 {
-    struct appraise_evidence e = {.format = &tpm, .claims = {.format = "tpm2", .key_hash = {9}, .pcr_mask = 1u << 14}};
-    memcpy(e.claims.pcr[14], good[0], HASH_LEN);
+    struct appraise_evidence e = {.format = &tpm2_format, .claims = {.format = "tpm2", .key_hash = {9}}};
+    TPM2_CLAIMS(&e.claims)->pcr_mask = 1u << 14;
+    memcpy(TPM2_CLAIMS(&e.claims)->pcr[14], good[0], HASH_LEN);
     return e;
 }
 
@@ -50,14 +62,14 @@ static int judge(const struct factor *f, const struct appraise_facts *x)
 static void evidence_must_match(void **state)
 {
     (void)state;
-    struct factor f = evidence_factor();
+    struct factor f = asks_pcr14();
     struct appraise_evidence e = good_evidence();
     struct appraise_facts x = facts(&e, 1);
     assert_int_equal(judge(&f, &x), 0);
-    e.claims.pcr[14][31] ^= 1;
+    TPM2_CLAIMS(&e.claims)->pcr[14][31] ^= 1;
     assert_int_equal(judge(&f, &x), ERR_EVIDENCE);
     e = good_evidence();
-    e.claims.pcr_mask = 0; /* not covered by the quote */
+    TPM2_CLAIMS(&e.claims)->pcr_mask = 0; /* not covered by the quote */
     assert_int_equal(judge(&f, &x), ERR_EVIDENCE);
     e = good_evidence();
     e.claims.key_hash[0] ^= 1; /* another machine's attestation key */
@@ -79,7 +91,7 @@ static void evidence_must_match(void **state)
 static void device_must_be_enrolled(void **state)
 {
     (void)state;
-    struct factor f = {.kind = FACTOR_DEVICE};
+    struct factor f = LEAF(device, NULL);
     struct appraise_facts x = facts(NULL, 0);
     assert_int_equal(judge(&f, &x), 0);
     x.device = NULL;
@@ -89,7 +101,7 @@ static void device_must_be_enrolled(void **state)
 static void network_must_contain(void **state)
 {
     (void)state;
-    struct factor f = {.kind = FACTOR_NETWORK, .cidrs = &net10, .cidr_count = 1};
+    struct factor f = LEAF(network, &(struct network_terms){.cidrs = &net10, .cidr_count = 1});
     struct appraise_facts x = facts(NULL, 0);
     assert_int_equal(judge(&f, &x), 0);
     x.address[12] = 11;
@@ -97,7 +109,7 @@ static void network_must_contain(void **state)
     struct cidr odd = net10; /* 10.128.0.0/9 */
     odd.address[13] = 128;
     odd.prefix = 105;
-    f.cidrs = &odd;
+    f.terms = &(struct network_terms){&odd, 1};
     x = facts(NULL, 0);
     assert_int_equal(judge(&f, &x), ERR_NETWORK);
     x.address[13] = 129;
@@ -108,7 +120,7 @@ static void networks_are_named_with_their_prefix(void **state)
 {
     (void)state;
     struct cidr both[] = {{.address = {0x20, 1, 0xd, 0xb8, [15] = 5}, .prefix = 128}, net10};
-    struct factor f = {.kind = FACTOR_NETWORK, .cidrs = both, .cidr_count = 2};
+    struct factor f = LEAF(network, &(struct network_terms){.cidrs = both, .cidr_count = 2});
     struct appraise_facts x = facts(NULL, 0);
     struct appraise_verdict v;
     assert_int_equal(appraise(&f, &x, &v), 0);
@@ -126,27 +138,27 @@ static int at(const struct factor *f, unsigned day, unsigned minute)
 static void time_must_be_inside(void **state)
 {
     (void)state;
-    struct factor day = {.kind = FACTOR_TIME, .days = 0x1f, .from_minute = 480, .to_minute = 1080};
+    struct factor day = LEAF(time, &(struct time_terms){.days = 0x1f, .from_minute = 480, .to_minute = 1080});
     assert_int_equal(at(&day, 0, 479), ERR_TIME);
     assert_int_equal(at(&day, 0, 480), 0);
     assert_int_equal(at(&day, 4, 1079), 0);
     assert_int_equal(at(&day, 4, 1080), ERR_TIME);
     assert_int_equal(at(&day, 5, 600), ERR_TIME); /* Saturday */
-    struct factor night = {.kind = FACTOR_TIME, .days = 1, .from_minute = 1320, .to_minute = 120};
+    struct factor night = LEAF(time, &(struct time_terms){.days = 1, .from_minute = 1320, .to_minute = 120});
     assert_int_equal(at(&night, 0, 1320), 0);
     assert_int_equal(at(&night, 1, 119), 0); /* Monday's night ends on Tuesday */
     assert_int_equal(at(&night, 1, 120), ERR_TIME);
     assert_int_equal(at(&night, 1, 1320), ERR_TIME);
     assert_int_equal(at(&night, 0, 60), ERR_TIME); /* Sunday's night */
-    struct factor never = {.kind = FACTOR_TIME, .days = 0, .from_minute = 0, .to_minute = 1440};
+    struct factor never = LEAF(time, &(struct time_terms){.days = 0, .from_minute = 0, .to_minute = 1440});
     assert_int_equal(at(&never, 0, 0), ERR_TIME);
 }
 
 static void trees_combine(void **state)
 {
     (void)state;
-    struct factor leaf[3] = {
-        {.kind = FACTOR_DEVICE}, {.kind = FACTOR_NETWORK, .cidrs = &net10, .cidr_count = 1}, evidence_factor()};
+    struct factor leaf[3] = {LEAF(device, NULL),
+                             LEAF(network, &(struct network_terms){.cidrs = &net10, .cidr_count = 1}), asks_pcr14()};
     struct factor all = {.kind = FACTOR_ALL, .children = leaf, .child_count = 3};
     struct appraise_facts x = facts(NULL, 0);
     struct appraise_verdict v;

@@ -6,6 +6,10 @@
 
 #include <cmocka.h>
 
+#include "common/evidence/tpm2/tpm2.h"
+#include "common/factors/evidence.h"
+#include "common/factors/network.h"
+#include "common/factors/time.h"
 #include "tests/lib/network.h"
 #include <openssl/crypto.h>
 #include <stdio.h>
@@ -66,24 +70,29 @@ static void policies_arrive(void **state)
     const struct factor *all = &p->stages[0].factors;
     assert_int_equal(all->kind, FACTOR_ALL);
     assert_int_equal(all->child_count, 3);
-    assert_int_equal(all->children[0].kind, FACTOR_DEVICE);
-    assert_string_equal(all->children[1].format, "tpm2");
-    assert_int_equal(all->children[1].pcrs[1].index, 14);
-    assert_int_equal(all->children[1].pcrs[1].count, 2);
-    assert_int_equal(all->children[1].pcrs[1].values[1][31], 7);
+    assert_string_equal(all->children[0].type->name, "device");
+    const struct reference *evidence = all->children[1].terms;
+    const struct tpm2_reference *tpm = evidence->values;
+    const struct network_terms *from = all->children[2].terms;
+    assert_string_equal(evidence->format, "tpm2");
+    assert_int_equal(tpm->pcrs[1].index, 14);
+    assert_int_equal(tpm->pcrs[1].count, 2);
+    assert_int_equal(tpm->pcrs[1].values[1][31], 7);
     static const uint8_t ten_one[16] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 10, 1, 0, 0};
-    assert_memory_equal(all->children[2].cidrs[1].address, ten_one, 16);
-    assert_int_equal(all->children[2].cidrs[1].prefix, 112);
-    assert_int_equal(all->children[2].cidrs[2].prefix, 8);
-    assert_int_equal(all->children[2].cidrs[2].address[0], 0xfd);
+    assert_memory_equal(from->cidrs[1].address, ten_one, 16);
+    assert_int_equal(from->cidrs[1].prefix, 112);
+    assert_int_equal(from->cidrs[2].prefix, 8);
+    assert_int_equal(from->cidrs[2].address[0], 0xfd);
     const struct factor *least = &p->stages[1].factors;
     assert_int_equal(least->kind, FACTOR_AT_LEAST);
     assert_int_equal(least->at_least, 2);
-    assert_int_equal(least->children[1].days, 1u | 1u << 4);
-    assert_int_equal(least->children[1].to_minute, 1440);
-    assert_int_equal(least->children[2].children[0].days, 0x7f);
-    assert_int_equal(least->children[2].children[0].from_minute, 1320);
-    assert_int_equal(least->children[2].children[0].to_minute, 390);
+    const struct time_terms *day = least->children[1].terms;
+    const struct time_terms *night = least->children[2].children[0].terms;
+    assert_int_equal(day->days, 1u | 1u << 4);
+    assert_int_equal(day->to_minute, 1440);
+    assert_int_equal(night->days, 0x7f);
+    assert_int_equal(night->from_minute, 1320);
+    assert_int_equal(night->to_minute, 390);
     assert_int_equal(p->stages[1].audit, AUDIT_CONFIRMED);
     assert_int_equal(p->stages[1].min_operators, 2);
     assert_int_equal(p->stages[0].min_operators, 0);

@@ -7,7 +7,8 @@
 #include <cmocka.h>
 
 #include "common/evidence/evidence.h"
-#include "common/evidence/tpm2_wire.h"
+#include "common/evidence/tpm2/tpm2.h"
+#include "common/evidence/tpm2/tpm2_wire.h"
 #include "proto/message.h"
 #include <openssl/ecdsa.h>
 #include <openssl/evp.h>
@@ -139,11 +140,11 @@ static void test_recorded(void **state)
     sha256(BYTES(recorded_bind, 64), hash);
     assert_int_equal(c.report_data_len, HASH_LEN);
     assert_memory_equal(c.report_data, hash, HASH_LEN);
-    assert_int_equal(c.pcr_mask, 0xffffff);
+    assert_int_equal(TPM2_CLAIMS(&c)->pcr_mask, 0xffffff);
     for (size_t i = 0; i < 24; i++)
-        assert_memory_equal(c.pcr[i], p.value[i], HASH_LEN);
-    assert_false(bytes_is_zero(BYTES_OF(c.pcr[7]))); /* was extended before recording */
-    assert_true(c.clock > 0 && c.firmware > 0);
+        assert_memory_equal(TPM2_CLAIMS(&c)->pcr[i], p.value[i], HASH_LEN);
+    assert_false(bytes_is_zero(BYTES_OF(TPM2_CLAIMS(&c)->pcr[7]))); /* was extended before recording */
+    assert_true(TPM2_CLAIMS(&c)->clock > 0 && TPM2_CLAIMS(&c)->firmware > 0);
     assert_int_equal(evidence_check_bind(evidence_find(bytes_str("tpm2")), &c, recorded_bind), 0);
 }
 
@@ -190,7 +191,7 @@ static void expect_zero(const uint8_t bind[64], uint8_t ret[64], size_t *ret_len
 static void test_bind_zero(void **state)
 {
     (void)state;
-    const struct evidence_format f = {"zero", NULL, expect_zero};
+    const struct evidence_format f = {.name = "zero", .expected_report_data = expect_zero};
     struct claims c = {.report_data_len = 64};
     assert_int_equal(evidence_check_bind(&f, &c, recorded_bind), ERR_BIND);
 }
@@ -447,14 +448,14 @@ static void test_own_key(void **state)
     maker_init(&k);
     make(&k, &p);
     accepted(&p, &c);
-    assert_int_equal(c.pcr_mask, 0x800081);
-    assert_int_equal(c.pcr[23][0], 24);
-    assert_int_equal(c.pcr[7][31], 8);
-    assert_true(bytes_is_zero(BYTES_OF(c.pcr[1])));
-    assert_int_equal(c.clock, 77);
-    assert_int_equal(c.reset_count, 5);
-    assert_int_equal(c.restart_count, 6);
-    assert_int_equal(c.firmware, 0x1122334455667788);
+    assert_int_equal(TPM2_CLAIMS(&c)->pcr_mask, 0x800081);
+    assert_int_equal(TPM2_CLAIMS(&c)->pcr[23][0], 24);
+    assert_int_equal(TPM2_CLAIMS(&c)->pcr[7][31], 8);
+    assert_true(bytes_is_zero(BYTES_OF(TPM2_CLAIMS(&c)->pcr[1])));
+    assert_int_equal(TPM2_CLAIMS(&c)->clock, 77);
+    assert_int_equal(TPM2_CLAIMS(&c)->reset_count, 5);
+    assert_int_equal(TPM2_CLAIMS(&c)->restart_count, 6);
+    assert_int_equal(TPM2_CLAIMS(&c)->firmware, 0x1122334455667788);
     set_pcr(&p, p.pcr_count++, 23, p.value[2], 32);
     refused(&p, ERR_EVIDENCE, "1 more than the quote selects");
     make(&k, &p);

@@ -17,8 +17,8 @@
 
 static char folder[64];
 static struct store *store;
-static struct factor quota = {
-    .kind = FACTOR_QUOTA, .quota_count = 2, .quota_window_ms = MINUTE, .quota_per = QUOTA_PER_DEVICE};
+static const struct quota_terms quota = {.count = 2, .window_ms = MINUTE, .per = QUOTA_PER_DEVICE};
+static struct quota_terms terms[2]; /* of the stages */
 static struct policy_stage stages[2];
 static struct document policy = {.name = "db"}, envelope;
 static struct device device = {.id = "web-1"};
@@ -30,7 +30,10 @@ static int setup(void **state)
     (void)state;
     (void)strcpy(folder, "/tmp/enfilade-quota-XXXXXX");
     struct err err = {.code = 0};
-    stages[0].factors = stages[1].factors = quota;
+    for (size_t i = 0; i < 2; i++) {
+        terms[i] = quota;
+        stages[i].factors = (struct factor){FACTOR_LEAF, .type = &quota_factor, .terms = &terms[i]};
+    }
     policy.policy.stages = stages;
     policy.policy.stage_count = 2;
     facts = (struct quota_facts){&policy, &envelope, 1, &device, key};
@@ -61,7 +64,7 @@ static struct store_txn *begin(void)
 static int end(void **state)
 {
     (void)state;
-    stages[0].factors = quota;
+    terms[0] = quota;
     store_abort(open_txn);
     open_txn = NULL;
     return 0;
@@ -117,7 +120,7 @@ static void what_counts_as_the_same(void **state)
     f = facts;
     f.policy = &other_policy;
     assert_int_equal(take(t, &f, 1), 0);
-    stages[0].factors.quota_per = QUOTA_PER_SECRET;
+    terms[0].per = QUOTA_PER_SECRET;
     f = facts;
     assert_int_equal(take(t, &f, 1), 0);
     f.device = &other;
@@ -125,11 +128,11 @@ static void what_counts_as_the_same(void **state)
     assert_int_equal(take(t, &f, 1), ERR_QUOTA);
     f.envelope = &other_envelope;
     assert_int_equal(take(t, &f, 1), 0);
-    stages[0].factors.quota_per = QUOTA_PER_POLICY;
+    terms[0].per = QUOTA_PER_POLICY;
     assert_int_equal(take(t, &f, 1), 0);
     assert_int_equal(take(t, &facts, 1), 0);
     assert_int_equal(take(t, &facts, 1), ERR_QUOTA);
-    stages[0].factors.quota_count = 3; /* a new version of the policy goes on counting */
+    terms[0].count = 3; /* a new version of the policy goes on counting */
     assert_int_equal(take(t, &facts, 1), 0);
     assert_int_equal(take(t, &facts, 1), ERR_QUOTA);
 }

@@ -1,12 +1,13 @@
 /* tpm2_wire: the three TPM structures of a quote, read strictly and judged by their own rules.
  *
- * Big endian, walked with a cursor, nothing may follow. Only what we accept anywhere has a place in these structs: ECC
- * NIST P-256, SHA-256, ECDSA; every other algorithm is a named refusal. Both ends use it: nodes on evidence, operators
- * on enrolment requests.
+ * Big endian, walked with a cursor, nothing may follow. Only what we accept anywhere has a place in
+ * these structs: ECC NIST P-256, SHA-256, ECDSA; every other algorithm is a named refusal. Both
+ * ends use it: nodes on evidence, operators on enrolment requests.
  *
- * Errors of all: ERR_FORMAT (malformed, truncated, trailing bytes), ERR_EVIDENCE (well formed, not acceptable; the text
- * says why), ERR_SIGNATURE. Views in the results borrow from the input.
- * Source: TCG TPM 2.0 Library, Part 2: TPMS_ATTEST §10.12, TPMT_SIGNATURE §11.3, TPMT_PUBLIC §12.2; Part 1 §16 (names).
+ * Errors of all: ERR_FORMAT (malformed, truncated, trailing bytes), ERR_EVIDENCE (well formed, not
+ * acceptable; the text says why), ERR_SIGNATURE. Views in the results borrow from the input.
+ * Source: TCG TPM 2.0 Library, Part 2: TPMS_ATTEST §10.12, TPMT_SIGNATURE §11.3, TPMT_PUBLIC §12.2;
+ * Part 1 §16 (names).
  */
 #ifndef ENFILADE_EVIDENCE_TPM2_WIRE_H
 #define ENFILADE_EVIDENCE_TPM2_WIRE_H
@@ -38,13 +39,15 @@
 #define TPM_DECRYPT (1u << 17)
 #define TPM_SIGN (1u << 18)
 
-/* An EK as TCG template L-2 makes it, and an AK as ours: attributes, and the EK's policy (PolicySecret(endorsement)).
+/* An EK as TCG template L-2 makes it, and an AK as ours: attributes, and the EK's policy
+ * (PolicySecret(endorsement)).
  */
-#define TPM_EK_ATTRIBUTES                                                                                              \
-    (TPM_FIXED_TPM | TPM_FIXED_PARENT | TPM_SENSITIVE_ORIGIN | TPM_ADMIN_WITH_POLICY | TPM_RESTRICTED | TPM_DECRYPT)
-#define TPM_AK_ATTRIBUTES                                                                                              \
-    (TPM_FIXED_TPM | TPM_FIXED_PARENT | TPM_SENSITIVE_ORIGIN | TPM_USER_WITH_AUTH | TPM_NO_DA | TPM_RESTRICTED |       \
-     TPM_SIGN)
+#define TPM_EK_ATTRIBUTES                                                                          \
+    (TPM_FIXED_TPM | TPM_FIXED_PARENT | TPM_SENSITIVE_ORIGIN | TPM_ADMIN_WITH_POLICY |             \
+     TPM_RESTRICTED | TPM_DECRYPT)
+#define TPM_AK_ATTRIBUTES                                                                          \
+    (TPM_FIXED_TPM | TPM_FIXED_PARENT | TPM_SENSITIVE_ORIGIN | TPM_USER_WITH_AUTH | TPM_NO_DA |    \
+     TPM_RESTRICTED | TPM_SIGN)
 extern const uint8_t tpm2_ek_policy[HASH_LEN];
 
 struct tpm2_public { /* an ECC P-256 TPMT_PUBLIC with nameAlg SHA-256 */
@@ -54,21 +57,25 @@ struct tpm2_public { /* an ECC P-256 TPMT_PUBLIC with nameAlg SHA-256 */
     uint16_t scheme, scheme_hash;   /* hash 0 when scheme is TPM_NULL */
     uint8_t point[EC_POINT_LEN];    /* checked: on the curve */
 };
-MUST_CHECK int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret, struct err *err);
-/* Restricted signing key that cannot leave its TPM: fixedTPM, fixedParent, sensitiveDataOrigin, restricted, sign; not
- * decrypt; no symmetric; scheme ECDSA with SHA-256. ERR_EVIDENCE names the first thing that differs. */
+MUST_CHECK int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret,
+                                 struct err *err);
+/* Restricted signing key that cannot leave its TPM: fixedTPM, fixedParent, sensitiveDataOrigin,
+ * restricted, sign; not decrypt; no symmetric; scheme ECDSA with SHA-256. ERR_EVIDENCE names the
+ * first thing that differs. */
 MUST_CHECK int tpm2_public_check_ak(const struct tpm2_public *p, struct err *err);
 /* Exactly TCG template L-2 (P-256, AES-128-CFB, policy A). ERR_EVIDENCE. */
 MUST_CHECK int tpm2_public_check_ek(const struct tpm2_public *p, struct err *err);
-void tpm2_name(struct bytes tpmt_public, uint8_t ret_name[TPM_NAME_LEN]); /* u16 SHA-256 ‖ SHA-256(tpmt_public) */
+void tpm2_name(struct bytes tpmt_public,
+               uint8_t ret_name[TPM_NAME_LEN]); /* u16 SHA-256 ‖ SHA-256(tpmt_public) */
 
 struct tpm2_signature {
     struct bytes r, s; /* 1..32 bytes; TPMs may strip leading zeros */
 };
-MUST_CHECK int tpm2_signature_parse(struct bytes tpmt_signature, struct tpm2_signature *ret, struct err *err);
+MUST_CHECK int tpm2_signature_parse(struct bytes tpmt_signature, struct tpm2_signature *ret,
+                                    struct err *err);
 
-struct tpm2_attest {         /* a TPMS_ATTEST of type quote over one selection of the SHA-256 bank */
-    struct bytes signer;     /* qualifiedSigner, informative, 0..66 bytes */
+struct tpm2_attest {     /* a TPMS_ATTEST of type quote over one selection of the SHA-256 bank */
+    struct bytes signer; /* qualifiedSigner, informative, 0..66 bytes */
     struct bytes extra_data; /* qualifyingData, 0..66 bytes: the caller demands its length */
     uint64_t clock, firmware;
     uint32_t reset_count, restart_count;

@@ -1,5 +1,5 @@
 /* tpm2_wire: cursors over TPM structures, the rules for keys, ECDSA verification. */
-#include "common/evidence/tpm2_wire.h"
+#include "common/evidence/tpm2/tpm2_wire.h"
 #include "common/base/mutant.h"
 #include <openssl/core_names.h>
 #include <openssl/ecdsa.h>
@@ -10,10 +10,11 @@
 #define ATTRIBUTES_DEFINED 0x000f0cf6u /* the others are reserved: zero */
 #define TPM2B_MAX 66                   /* TPM2B_DATA and TPM2B_NAME: a TPMT_HA with SHA-512 */
 
-/* PolicySecret(TPM_RH_ENDORSEMENT) with SHA-256. Source: TCG EK Credential Profile 2.1, B.6.2 (PolicyA). */
-const uint8_t tpm2_ek_policy[HASH_LEN] = {0x83, 0x71, 0x97, 0x67, 0x44, 0x84, 0xb3, 0xf8, 0x1a, 0x90, 0xcc,
-                                          0x8d, 0x46, 0xa5, 0xd7, 0x24, 0xfd, 0x52, 0xd7, 0x6e, 0x06, 0x52,
-                                          0x0b, 0x64, 0xf2, 0xa1, 0xda, 0x1b, 0x33, 0x14, 0x69, 0xaa};
+/* PolicySecret(TPM_RH_ENDORSEMENT) with SHA-256. Source: TCG EK Credential Profile 2.1, B.6.2
+ * (PolicyA). */
+const uint8_t tpm2_ek_policy[HASH_LEN] = {
+    0x83, 0x71, 0x97, 0x67, 0x44, 0x84, 0xb3, 0xf8, 0x1a, 0x90, 0xcc, 0x8d, 0x46, 0xa5, 0xd7, 0x24,
+    0xfd, 0x52, 0xd7, 0x6e, 0x06, 0x52, 0x0b, 0x64, 0xf2, 0xa1, 0xda, 0x1b, 0x33, 0x14, 0x69, 0xaa};
 
 static int take_2b(struct cursor *c, size_t max, struct bytes *ret)
 {
@@ -29,7 +30,9 @@ static int short_or_long(struct err *err, const char *what)
 
 static int end_of(const struct cursor *c, struct err *err, const char *what)
 {
-    return c->left.len == 0 ? 0 : err_set(err, ERR_FORMAT, "%s: %zu bytes after its end", what, c->left.len);
+    return c->left.len == 0
+               ? 0
+               : err_set(err, ERR_FORMAT, "%s: %zu bytes after its end", what, c->left.len);
 }
 
 /* ---- TPMT_PUBLIC */
@@ -46,7 +49,8 @@ static int take_coordinate(struct cursor *c, uint8_t ret[32])
     return 0;
 }
 
-static int take_ecc_parms(struct cursor *c, struct tpm2_public *p, uint16_t *ret_curve, uint16_t *ret_kdf)
+static int take_ecc_parms(struct cursor *c, struct tpm2_public *p, uint16_t *ret_curve,
+                          uint16_t *ret_kdf)
 {
     TRY(cursor_u16be(c, &p->symmetric));
     if (p->symmetric != TPM_NULL) {
@@ -73,16 +77,17 @@ int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret, struct 
     struct cursor c = {tpmt_public};
     struct tpm2_public p = {0};
     uint16_t type, name_alg, curve, kdf;
-    if (cursor_u16be(&c, &type) != 0 || cursor_u16be(&c, &name_alg) != 0 || cursor_u32be(&c, &p.attributes) != 0 ||
-        take_2b(&c, HASH_LEN, &p.policy) != 0)
+    if (cursor_u16be(&c, &type) != 0 || cursor_u16be(&c, &name_alg) != 0 ||
+        cursor_u32be(&c, &p.attributes) != 0 || take_2b(&c, HASH_LEN, &p.policy) != 0)
         return short_or_long(err, what);
     if (type != TPM_ECC)
-        return err_set(err, ERR_EVIDENCE, "%s: key type 0x%04x%s, only ECC P-256 is accepted", what, type,
-                       type == TPM_RSA ? " (RSA)" : "");
+        return err_set(err, ERR_EVIDENCE, "%s: key type 0x%04x%s, only ECC P-256 is accepted", what,
+                       type, type == TPM_RSA ? " (RSA)" : "");
     if (name_alg != TPM_SHA256)
         return err_set(err, ERR_EVIDENCE, "%s: nameAlg 0x%04x is not SHA-256", what, name_alg);
     if ((p.attributes & ~ATTRIBUTES_DEFINED) != 0)
-        return err_set(err, ERR_FORMAT, "%s: reserved attributes are set (0x%08x)", what, p.attributes);
+        return err_set(err, ERR_FORMAT, "%s: reserved attributes are set (0x%08x)", what,
+                       p.attributes);
     if (p.policy.len != 0 && p.policy.len != HASH_LEN)
         return err_set(err, ERR_FORMAT, "%s: authPolicy of %zu bytes", what, p.policy.len);
     if (take_ecc_parms(&c, &p, &curve, &kdf) != 0)
@@ -103,7 +108,8 @@ int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret, struct 
 static const struct {
     uint32_t bit;
     const char *name;
-    bool ak, ek; /* must be set in an AK, in an EK; clear: no rule for an AK, must be clear in an EK */
+    bool ak,
+        ek; /* must be set in an AK, in an EK; clear: no rule for an AK, must be clear in an EK */
 } attributes[] = {
     {TPM_FIXED_TPM, "fixedTPM", true, true},
     {TPM_FIXED_PARENT, "fixedParent", true, true},
@@ -117,10 +123,11 @@ static const struct {
 static int need_attributes(const struct tpm2_public *p, bool ek, struct err *err)
 {
     for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++)
-        if ((ek ? attributes[i].ek : attributes[i].ak) && (p->attributes & attributes[i].bit) == 0 &&
-            !mutant("ATTRIBUTES"))
+        if ((ek ? attributes[i].ek : attributes[i].ak) &&
+            (p->attributes & attributes[i].bit) == 0 && !mutant("ATTRIBUTES"))
             return err_set(err, ERR_EVIDENCE, "%s: attribute %s is not set (0x%08x)",
-                           ek ? "endorsement key" : "attestation key", attributes[i].name, p->attributes);
+                           ek ? "endorsement key" : "attestation key", attributes[i].name,
+                           p->attributes);
     return 0;
 }
 
@@ -128,11 +135,14 @@ int tpm2_public_check_ak(const struct tpm2_public *p, struct err *err)
 {
     TRY(need_attributes(p, false, err));
     if ((p->attributes & TPM_DECRYPT) != 0)
-        return err_set(err, ERR_EVIDENCE, "attestation key: it may decrypt (0x%08x)", p->attributes);
+        return err_set(err, ERR_EVIDENCE, "attestation key: it may decrypt (0x%08x)",
+                       p->attributes);
     if (p->symmetric != TPM_NULL)
-        return err_set(err, ERR_EVIDENCE, "attestation key: a symmetric algorithm (0x%04x) is set", p->symmetric);
+        return err_set(err, ERR_EVIDENCE, "attestation key: a symmetric algorithm (0x%04x) is set",
+                       p->symmetric);
     if (p->scheme != TPM_ECDSA || p->scheme_hash != TPM_SHA256)
-        return err_set(err, ERR_EVIDENCE, "attestation key: scheme 0x%04x with hash 0x%04x is not ECDSA with SHA-256",
+        return err_set(err, ERR_EVIDENCE,
+                       "attestation key: scheme 0x%04x with hash 0x%04x is not ECDSA with SHA-256",
                        p->scheme, p->scheme_hash);
     return 0;
 }
@@ -141,12 +151,15 @@ int tpm2_public_check_ek(const struct tpm2_public *p, struct err *err)
 {
     TRY(need_attributes(p, true, err));
     if (p->attributes != TPM_EK_ATTRIBUTES)
-        return err_set(err, ERR_EVIDENCE, "endorsement key: attributes 0x%08x are not template L-2's 0x%08x",
+        return err_set(err, ERR_EVIDENCE,
+                       "endorsement key: attributes 0x%08x are not template L-2's 0x%08x",
                        p->attributes, TPM_EK_ATTRIBUTES);
     if (!bytes_equal(p->policy, BYTES_OF(tpm2_ek_policy)))
-        return err_set(err, ERR_EVIDENCE, "endorsement key: its policy is not PolicySecret(endorsement)");
+        return err_set(err, ERR_EVIDENCE,
+                       "endorsement key: its policy is not PolicySecret(endorsement)");
     if (p->symmetric != TPM_AES || p->bits != 128 || p->mode != TPM_CFB)
-        return err_set(err, ERR_EVIDENCE, "endorsement key: its symmetric algorithm is not AES-128-CFB");
+        return err_set(err, ERR_EVIDENCE,
+                       "endorsement key: its symmetric algorithm is not AES-128-CFB");
     if (p->scheme != TPM_NULL)
         return err_set(err, ERR_EVIDENCE, "endorsement key: a scheme (0x%04x) is set", p->scheme);
     return 0;
@@ -190,9 +203,10 @@ static EVP_PKEY *public_key(const uint8_t point[EC_POINT_LEN])
     char group[] = "prime256v1";
     uint8_t copy[EC_POINT_LEN];
     memcpy(copy, point, sizeof(copy));
-    OSSL_PARAM params[] = {OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, group, 0),
-                           OSSL_PARAM_construct_octet_string(OSSL_PKEY_PARAM_PUB_KEY, copy, sizeof(copy)),
-                           OSSL_PARAM_construct_end()};
+    OSSL_PARAM params[] = {
+        OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, group, 0),
+        OSSL_PARAM_construct_octet_string(OSSL_PKEY_PARAM_PUB_KEY, copy, sizeof(copy)),
+        OSSL_PARAM_construct_end()};
     EVP_PKEY *key = NULL;
     EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, "EC", NULL);
     if (ctx != NULL && EVP_PKEY_fromdata_init(ctx) == 1 &&
@@ -207,7 +221,8 @@ static size_t signature_der(const struct tpm2_signature *sig, uint8_t **ret_der)
 {
     size_t len = 0;
     ECDSA_SIG *both = ECDSA_SIG_new();
-    BIGNUM *r = BN_bin2bn(sig->r.p, (int)sig->r.len, NULL), *s = BN_bin2bn(sig->s.p, (int)sig->s.len, NULL);
+    BIGNUM *r = BN_bin2bn(sig->r.p, (int)sig->r.len, NULL),
+           *s = BN_bin2bn(sig->s.p, (int)sig->s.len, NULL);
     if (both != NULL && r != NULL && s != NULL && ECDSA_SIG_set0(both, r, s) == 1) {
         r = s = NULL; /* both owns them */
         *ret_der = NULL;
@@ -220,25 +235,28 @@ static size_t signature_der(const struct tpm2_signature *sig, uint8_t **ret_der)
     return len;
 }
 
-int tpm2_signature_verify(const struct tpm2_public *key, struct bytes attest, const struct tpm2_signature *sig,
-                          struct err *err)
+int tpm2_signature_verify(const struct tpm2_public *key, struct bytes attest,
+                          const struct tpm2_signature *sig, struct err *err)
 {
     int rc = ERR_NOMEM;
     uint8_t *der = NULL;
     size_t der_len = signature_der(sig, &der);
     EVP_PKEY *pkey = public_key(key->point);
     EVP_MD_CTX *ctx = EVP_MD_CTX_new();
-    if (der_len == 0 || pkey == NULL || ctx == NULL || EVP_DigestVerifyInit(ctx, NULL, EVP_sha256(), NULL, pkey) != 1)
+    if (der_len == 0 || pkey == NULL || ctx == NULL ||
+        EVP_DigestVerifyInit(ctx, NULL, EVP_sha256(), NULL, pkey) != 1)
         goto out;
-    rc =
-        EVP_DigestVerify(ctx, der, der_len, attest.p, attest.len) == 1 || mutant("QUOTE_SIGNATURE") ? 0 : ERR_SIGNATURE;
+    rc = EVP_DigestVerify(ctx, der, der_len, attest.p, attest.len) == 1 || mutant("QUOTE_SIGNATURE")
+             ? 0
+             : ERR_SIGNATURE;
 out:
     EVP_MD_CTX_free(ctx);
     EVP_PKEY_free(pkey);
     OPENSSL_free(der);
     if (rc != 0)
         return err_set(err, rc, "quote: %s",
-                       rc == ERR_NOMEM ? "no memory to verify it" : "the signature does not verify");
+                       rc == ERR_NOMEM ? "no memory to verify it"
+                                       : "the signature does not verify");
     return 0;
 }
 
@@ -300,7 +318,8 @@ int tpm2_attest_parse(struct bytes data, struct tpm2_attest *ret, struct err *er
     if (take_2b(&c, TPM2B_MAX, &a.signer) != 0 || take_2b(&c, TPM2B_MAX, &a.extra_data) != 0)
         return short_or_long(err, what);
     if (take_clock_info(&c, &a) != 0)
-        return err_set(err, ERR_FORMAT, "%s: clock info truncated, or its flag is neither 0 nor 1", what);
+        return err_set(err, ERR_FORMAT, "%s: clock info truncated, or its flag is neither 0 nor 1",
+                       what);
     TRY(take_selection(&c, &a.pcr_mask, err));
     if (take_2b(&c, HASH_LEN, &digest) != 0 || digest.len != HASH_LEN)
         return err_set(err, ERR_FORMAT, "%s: the PCR digest is not 32 bytes", what);

@@ -1,0 +1,18 @@
+/* device: what the inventory says of one machine; evidence is compared with it. */
+#ifndef ENFILADE_EVIDENCE_DEVICE_H
+#define ENFILADE_EVIDENCE_DEVICE_H
+
+#include "common/crypto/hash.h"
+#include "common/reader/reader.h"
+
+/* Each hash is SHA-256, zero when the device has no such thing. */
+struct device {
+    name_text id;
+    uint8_t key_hash[HASH_LEN]; /* SPKI of the device certificate's key */
+    uint8_t ak_hash[HASH_LEN];  /* TPMT_PUBLIC of the attestation key */
+    uint8_t ek_hash[HASH_LEN];  /* TPMT_PUBLIC of the endorsement key, or its certificate (DER) */
+    uint8_t chip_id[64];
+    size_t chip_id_len;
+};
+
+#endif

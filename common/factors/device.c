@@ -1,0 +1,29 @@
+/* device: the key of the workload's TLS certificate is that of an enrolled device. */
+#include "common/factors/factor.h"
+#include <string.h>
+
+static int read_device(struct reader *r, const void *raw, void *ret_terms)
+{
+    (void)ret_terms;
+    if (strcmp(raw, "enrolled") != 0)
+        return read_fail(r, ERR_FORMAT, "device", "must be the word enrolled");
+    return 0;
+}
+
+static int judge_device(const void *terms, const struct appraise_facts *facts, struct finding *ret)
+{
+    static const char unknown[] = "a key that the inventory does not list, or that is revoked";
+    char key[2 * HASH_LEN + 1];
+    (void)terms;
+    hex_encode(BYTES(facts->device_key, HASH_LEN), key);
+    finding_expected(ret, "a device of the inventory");
+    finding_actual(ret, "%s (key %s)", facts->device != NULL ? facts->device->id : unknown, key);
+    return facts->device != NULL ? 0 : ERR_DEVICE;
+}
+
+const struct factor_type device_factor = {
+    .name = "device",
+    .raw = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 1, SCALAR_MAX)},
+    .read = read_device,
+    .judge = judge_device,
+};

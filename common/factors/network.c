@@ -1,0 +1,115 @@
+/* network: the workload's address lies in one of the listed networks. */
+#include "common/factors/network.h"
+#include "common/base/mutant.h"
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <string.h>
+
+static const uint8_t mapped[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
+
+struct raw_network {
+    char **cidrs;
+    unsigned cidrs_count;
+};
+static const cyaml_schema_field_t network_fields[] = {
+    FIELD_TEXTS("cidrs", CYAML_FLAG_DEFAULT, struct raw_network, cidrs, 1, CIDRS_MAX),
+    CYAML_FIELD_END,
+};
+
+static bool is_v4(const uint8_t a[16])
+{
+    return memcmp(a, mapped, sizeof(mapped)) == 0;
+}
+
+/* One spelling: no bits beyond the prefix, IPv6 as inet_ntop writes it, IPv4 never inside IPv6. */
+static bool cidr_parse(const char *text, struct cidr *ret)
+{
+    const char *slash = strchr(text, '/');
+    char host[INET6_ADDRSTRLEN], again[INET6_ADDRSTRLEN];
+    if (slash == NULL || (size_t)(slash - text) >= sizeof(host))
+        return false;
+    memcpy(host, text, (size_t)(slash - text));
+    host[slash - text] = '\0';
+    bool four = strchr(host, ':') == NULL;
+    uint8_t *at = four ? ret->address + 12 : ret->address;
+    uint64_t prefix;
+    if (inet_pton(four ? AF_INET : AF_INET6, host, at) != 1 ||
+        inet_ntop(four ? AF_INET : AF_INET6, at, again, sizeof(again)) == NULL ||
+        strcmp(host, again) != 0 ||
+        text_u64(slash + 1, "prefix", 0, four ? 32 : 128, &prefix, NULL) != 0)
+        return false;
+    if (!four && is_v4(ret->address))
+        return false;
+    if (four)
+        memcpy(ret->address, mapped, sizeof(mapped));
+    ret->prefix = (unsigned)prefix + (four ? 96 : 0);
+    for (unsigned bit = ret->prefix; bit < 128; bit++)
+        if ((ret->address[bit / 8] >> (7 - bit % 8) & 1) != 0)
+            return false;
+    return true;
+}
+
+static int read_network(struct reader *r, const void *raw, void *ret_terms)
+{
+    const struct raw_network *n = raw;
+    struct network_terms *f = ret_terms;
+    TRY(read_array(r, n->cidrs_count, sizeof(*f->cidrs), &f->cidrs));
+    f->cidr_count = n->cidrs_count;
+    for (size_t i = 0; i < n->cidrs_count; i++) {
+        char key[64];
+        (void)snprintf(key, sizeof(key), "network.cidrs[%zu]", i);
+        if (!cidr_parse(n->cidrs[i], &f->cidrs[i]))
+            return read_fail(
+                r, ERR_FORMAT, key,
+                "'%.50s' is not a network like 10.1.0.0/16 or fd00::/8 (no bits beyond the prefix)",
+                n->cidrs[i]);
+    }
+    return 0;
+}
+
+static bool in_cidr(const struct cidr *c, const uint8_t address[16])
+{
+    unsigned whole = c->prefix / 8, rest = c->prefix % 8;
+    if (memcmp(c->address, address, whole) != 0)
+        return false;
+    if (rest == 0)
+        return true;
+    uint8_t mask = (uint8_t)(0xff << (8 - rest));
+    return (c->address[whole] & mask) == (address[whole] & mask);
+}
+
+static void address_words(const uint8_t a[16], char out[64])
+{
+    if (is_v4(a))
+        (void)snprintf(out, 64, "%u.%u.%u.%u", a[12], a[13], a[14], a[15]);
+    else
+        (void)snprintf(out, 64,
+                       "%02x%02x:%02x%02x:%02x%02x:%02x%02x:%02x%02x:%02x%02x:%02x%02x:%02x%02x",
+                       a[0], a[1], a[2], a[3], a[4], a[5], a[6], a[7], a[8], a[9], a[10], a[11],
+                       a[12], a[13], a[14], a[15]);
+}
+
+static int judge_network(const void *terms, const struct appraise_facts *facts, struct finding *ret)
+{
+    const struct network_terms *f = terms;
+    bool met = mutant("CLIENT_ADDRESS");
+    char text[64];
+    for (size_t i = 0; i < f->cidr_count; i++) {
+        const struct cidr *c = &f->cidrs[i];
+        unsigned prefix = is_v4(c->address) ? c->prefix - 96 : c->prefix;
+        address_words(c->address, text);
+        finding_expected(ret, "%s%s/%u", i > 0 ? ", " : "", text, prefix);
+        met = met || in_cidr(c, facts->address);
+    }
+    address_words(facts->address, text);
+    finding_actual(ret, "%s", text);
+    return met ? 0 : ERR_NETWORK;
+}
+
+const struct factor_type network_factor = {
+    .name = "network",
+    .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_network, network_fields)},
+    .read = read_network,
+    .terms_len = sizeof(struct network_terms),
+    .judge = judge_network,
+};

@@ -1,0 +1,80 @@
+/* quota: at most so many grants in a window. */
+#include "common/factors/quota.h"
+#include <inttypes.h>
+
+struct raw_quota {
+    char *count, *window_s;
+    enum quota_per per;
+};
+static const cyaml_strval_t per_words[] = {
+    {"device", QUOTA_PER_DEVICE}, {"secret", QUOTA_PER_SECRET}, {"policy", QUOTA_PER_POLICY}};
+static const cyaml_schema_field_t quota_fields[] = {
+    FIELD_TEXT("count", struct raw_quota, count),
+    FIELD_TEXT("window_s", struct raw_quota, window_s),
+    CYAML_FIELD_ENUM("per", CYAML_FLAG_STRICT, struct raw_quota, per, per_words, 3),
+    CYAML_FIELD_END,
+};
+
+static int read_quota(struct reader *r, const void *raw, void *ret_terms)
+{
+    const struct raw_quota *given = raw;
+    struct quota_terms *q = ret_terms;
+    uint64_t window_s;
+    TRY(read_u64(r, "quota.count", given->count, 1, QUOTA_COUNT_MAX, &q->count));
+    TRY(read_u64(r, "quota.window_s", given->window_s, 1, QUOTA_WINDOW_MAX_S, &window_s));
+    q->window_ms = window_s * 1000;
+    q->per = given->per;
+    return 0;
+}
+
+/* Met as far as facts go: the node counts when everything else holds. */
+static int judge_quota(const void *terms, const struct appraise_facts *facts, struct finding *ret)
+{
+    const struct quota_terms *q = terms;
+    (void)facts;
+    finding_expected(ret, "at most %" PRIu64 " in %" PRIu64 " s", q->count, q->window_ms / 1000);
+    finding_expected(ret, " per %s", per_words[q->per].str);
+    finding_actual(ret, "counted when all else holds");
+    return 0;
+}
+
+const struct factor_type quota_factor = {
+    .name = "quota",
+    .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_quota, quota_fields)},
+    .read = read_quota,
+    .terms_len = sizeof(struct quota_terms),
+    .judge = judge_quota,
+};
+
+const struct quota_terms *quota_of(const struct factor *f)
+{
+    return f->type == &quota_factor ? f->terms : NULL;
+}
+
+static bool has_quota(const struct factor *f)
+{
+    bool has = quota_of(f) != NULL;
+    for (size_t i = 0; i < f->child_count && !has; i++)
+        has = has_quota(&f->children[i]);
+    return has;
+}
+
+static bool is_same_counter(const struct quota_terms *a, const struct quota_terms *b)
+{
+    return a != NULL && b != NULL && a->per == b->per && a->window_ms == b->window_ms;
+}
+
+int quota_check_places(struct reader *r, const struct factor *top)
+{
+    for (size_t i = 0; i < top->child_count; i++) {
+        const struct factor *f = &top->children[i];
+        if (has_quota(f) && (top->kind != FACTOR_ALL || quota_of(f) == NULL))
+            return read_fail(r, ERR_FORMAT, NULL,
+                             "a quota stands alone or directly under the topmost all");
+        for (size_t j = 0; j < i; j++)
+            if (is_same_counter(quota_of(f), quota_of(&top->children[j])))
+                return read_fail(r, ERR_FORMAT, NULL,
+                                 "two quotas with the same window_s and per; keep one");
+    }
+    return 0;
+}

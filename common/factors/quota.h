@@ -1,0 +1,23 @@
+/* quota: the terms of the factor that bounds grants; node/release/quota.c counts them. */
+#ifndef ENFILADE_FACTORS_QUOTA_H
+#define ENFILADE_FACTORS_QUOTA_H
+
+#include "common/factors/factor.h"
+
+#define QUOTA_COUNT_MAX 1000000u
+#define QUOTA_WINDOW_MAX_S (UINT64_C(366) * 86400)
+
+enum quota_per { QUOTA_PER_DEVICE, QUOTA_PER_SECRET, QUOTA_PER_POLICY }; /* in the store's keys */
+struct quota_terms {
+    uint64_t count;     /* 1..QUOTA_COUNT_MAX grants */
+    uint64_t window_ms; /* 1 s..QUOTA_WINDOW_MAX_S */
+    enum quota_per per;
+};
+extern const struct factor_type quota_factor;
+
+const struct quota_terms *quota_of(const struct factor *f); /* NULL: f is another factor */
+/* A quota stands alone or directly under the topmost all: under any or at_least it would be open
+ * whether a unit is to be taken. No two share a counter. ERR_FORMAT. */
+MUST_CHECK int quota_check_places(struct reader *r, const struct factor *top);
+
+#endif
