@@ -1,4 +1,9 @@
-/* envelope: the schema of the document that holds one sealed secret. */
+/* envelope: the schema of the document that holds one sealed secret.
+ *
+ * Exactly one owner signs an envelope, since the owner enters every derivation, and the text
+ * names that owner. Otherwise another owner could sign the same text first, and the true note,
+ * which has the same hash, would be taken as already known. Any held policy of the right name
+ * admits it to the shelf; chain_check decides whether the policy in force opens it. */
 #include "common/base/mutant.h"
 #include "common/documents/schema.h"
 #include "common/walk/derive.h"

@@ -1,4 +1,13 @@
-/* shelf_offer: the rules by which a newer document takes an older one's place. */
+/* shelf_offer: the rules by which a newer document takes an older one's place.
+ *
+ * Root versions may have gaps: the next root needs the threshold of the one held, so skipping
+ * gains nothing. All roots are kept and handed on in order, since a newcomer starts from the
+ * pinned one. An expired root is accepted as a step on that way; shelf_fresh refuses it.
+ *
+ * Under a new root every document in force is verified again. What the role's new holders did
+ * not sign is dropped with its version floor, so that a stolen key cannot put versions out of
+ * reach for ever. The next status must still list all revocations, halts and withdrawals, or
+ * carry the root threshold. */
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
 #include "common/documents/merge.h"

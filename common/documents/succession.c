@@ -1,4 +1,16 @@
-/* succession: compares two versions of a document, list by list. */
+/* succession: compares two versions of a document, list by list.
+ *
+ * Status: it names a policy by version and hash. Only versions are compared with the previous
+ * status, so with a hash alone the online key could bring an older policy back. Likewise, a
+ * lower least_generation would bring a withdrawn secret back.
+ *
+ * Roster: the rule guards honest signers against mistakes, so only consecutive versions are
+ * compared; a node that missed several has to take the newest.
+ *
+ * Inventory: a revocation names an id, and only the inventory maps that to a certificate.
+ * Dropping or re-keying a revoked device would undo the revocation, so it takes the root
+ * threshold, also from new holders of the role. Rejected: refusing every unlisted certificate,
+ * which breaks stages that ask for no device; remembering every key that was ever listed. */
 #include "common/documents/succession.h"
 #include <string.h>
 

@@ -1,4 +1,13 @@
-/* links: the rules by which the links of earlier doors count at the next one. */
+/* links: the rules by which the links of earlier doors count at the next one.
+ *
+ * - Only GRANT counts: a release has one entry, and a reissued link carries the same one.
+ * - No more than `need` links a stage, or a workload could choose which the next prevhash
+ *   covers.
+ * - No node counts twice, although the chain was checked: the comparison costs nothing.
+ * - A wrong signature or proof keeps its own error code, since it accuses a node.
+ *
+ * The mutant LINK_QUORUM accepts links without cosignatures. LINKS accepts every link that
+ * parses, to show that the protocol's other two locks hold without this one. */
 #include "common/ledger/links.h"
 #include "common/base/mutant.h"
 #include "common/ledger/entry.h"

@@ -10,7 +10,11 @@
  * (ready, resuming).
  *
  * Data: socket -> tls -> plaintext -> frame reader -> owner. When the owner pauses in the middle of a chunk, the rest
- * waits in `held`, reading stops, and nothing else is buffered by us. */
+ * waits in `held`, reading stops, and nothing else is buffered by us.
+ *
+ * The shared bound counts received bytes only, or headers alone could use it up; a connection's
+ * own bytes let a Begin in beside peers that fill it. The connection that exceeds it is closed,
+ * not the largest: an honest newcomer with a whole roster is the largest. */
 #include "common/net/conn.h"
 #include "common/base/mutant.h"
 #include <arpa/inet.h>

@@ -1,6 +1,9 @@
 /* resolve: one detached thread for a question; the loop's part and the thread's part end in any order.
  *
- * `lock` guards `deaf`: from then on the thread touches no handle. Whoever ends last, loop or thread, frees. */
+ * `lock` guards `deaf`: from then on the thread touches no handle. Whoever ends last, loop or thread, frees.
+ *
+ * libuv's pool is not used because it is joined at exit: with a silent name server, `enfilade
+ * open` would outlive its deadline by half a minute. */
 #include "common/net/resolve.h"
 #include "common/net/address.h"
 #include <netdb.h>

@@ -1,4 +1,11 @@
-/* tls: one SSL object between two memory BIOs, with our one set of parameters. */
+/* tls: one SSL object between two memory BIOs, with our one set of parameters.
+ *
+ * OpenSSL builds the chain: a verify callback of our own is no faster and loses the checks of
+ * key usage and EKU. An anchor ends the chain even if it is not self-signed, so a device CA may
+ * be a company's intermediate without the company's root being trusted.
+ *
+ * Handshakes run on the caller's loop (about 1 ms of CPU at each end). Nothing here depends on
+ * the loop, so a worker could do them. */
 #include "common/net/tls.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
