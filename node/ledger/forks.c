@@ -1,4 +1,6 @@
-/* forks: proofs that a log forked, kept for ever, and the mark on their author. */
+/* forks: proofs that a log forked, kept for ever, and the mark on their author.
+ *
+ * The author's record counts its forks, so removing only the mark is detected at the next start. */
 #include "node/ledger/mirror.h"
 #include "node/ledger/mirror_record.h"
 #include <string.h>

@@ -1,6 +1,10 @@
 /* held: leaves and nodes of any log that this node holds, its own and others', as the store has them; private.
  *
- * Of others' logs no node below MIRROR_NODE_LEVEL is stored: it is recomputed from its at most 256 entries. */
+ * Of others' logs no node below MIRROR_NODE_LEVEL is stored: it is recomputed from its at most 256 entries.
+ *
+ * That stores 32 bytes per 256 entries instead of 64 per entry. A proof hashes up to 510 more
+ * entries (a third of a millisecond), and an altered entry is located only to within 256 until
+ * two copies are compared. The own log stores all levels: every release waits for its proofs. */
 #ifndef ENFILADE_NODE_LEDGER_HELD_H
 #define ENFILADE_NODE_LEDGER_HELD_H
 

@@ -8,7 +8,10 @@
  *   else the tree of what is held and the new entries, at the note or by its proof ──► STORED or CONFLICT
  *
  * Nothing is remembered between calls: each reads the record. Before anybody is accused (CONFLICT), what is held is
- * recomputed and compared with its own signed note. */
+ * recomputed and compared with its own signed note.
+ *
+ * The newest note may reach beyond what is held (a segment that was cut). A newer one does not
+ * replace it until it has been compared, so an author cannot show one branch and then another. */
 #include "node/ledger/mirror.h"
 #include "common/ledger/entry.h"
 #include "node/ledger/held.h"

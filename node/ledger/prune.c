@@ -1,4 +1,6 @@
-/* prune: entries below an index leave; the record says so first, then they go. */
+/* prune: entries below an index leave; the record says so first, then they go.
+ *
+ * They go in batches: the dirty pages of a million entries would not fit in one transaction. */
 #include "node/ledger/held.h"
 #include "node/ledger/mirror.h"
 #include "node/ledger/tree_rows.h"

@@ -3,7 +3,12 @@
  * An author says in a PRUNE entry below which index its log is not kept any more, and removes nothing before that entry
  * is confirmed. A mirror removes no more of a log than its author has said so, and than its own clock and roster allow:
  * one clock that is wrong costs one copy. Of a log that has forked nothing leaves, and nothing without a retention
- * (keep_ms 0). Store thread only; reads only: mirror_prune removes. */
+ * (keep_ms 0). Store thread only; reads only: mirror_prune removes.
+ *
+ * Nothing is pruned while the documents in force have expired by this node's clock: a clock that
+ * runs ahead would destroy salts that no other node has. A salt is removed before its entry.
+ * After a crash the PRUNE entry (root, size, minimum) is found again; there is no other state. A
+ * mirror learns that it is confirmed with the author's next entry, at most four times a second. */
 #ifndef ENFILADE_NODE_LEDGER_RETENTION_H
 #define ENFILADE_NODE_LEDGER_RETENTION_H
 

@@ -1,4 +1,7 @@
-/* segment: what is given to others of a log that is held here, the own one or another's: pieces of it, and proofs. */
+/* segment: what is given to others of a log that is held here, the own one or another's: pieces of it, and proofs.
+ *
+ * For the gossip core a snapshot is a segment from 0 on. A peer could begin one later than the
+ * author pruned; then only the newcomer holds less, and only where the roster allows pruning. */
 #include "node/ledger/held.h"
 #include "node/ledger/mirror.h"
 #include "node/ledger/tree_rows.h"

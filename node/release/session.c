@@ -1,4 +1,13 @@
-/* session: one connection: message order, document exchange, visits. */
+/* session: one connection: message order, document exchange, visits.
+ *
+ * All connections together are bounded by HELD_MAX. Documents that wait to be verified have a
+ * bound of their own (node/documents/intake.h), since they outlive their connection. A peer that
+ * exceeds either is closed as busy.
+ *
+ * When all places are taken, a newcomer gets that of the oldest unfinished handshake, else of
+ * the oldest device that is idle, still reads an answer, or has not answered its Challenge. A
+ * visit that the node is working on is never cut short. Refusing the newcomer instead would let
+ * sixteen silent addresses keep everybody out. */
 #include "node/release/session.h"
 #include "common/base/log.h"
 #include "common/base/mutant.h"

@@ -1,4 +1,7 @@
-/* keys: the table of a node's keys, creation, read-back, session copies. */
+/* keys: the table of a node's keys, creation, read-back, session copies.
+ *
+ * Session copies save a quarter of a release's time. The read-back detects what a holder of the
+ * PIN has changed in the modifiable originals. */
 #include "node/token/keys.h"
 #include "common/base/mutant.h"
 #include <assert.h>

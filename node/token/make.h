@@ -2,7 +2,10 @@
  *
  * pin_file appears last, when the keys are whole and on the disk: before that nobody can have used them. Until then the
  * PIN stands beside it, in a file named ".making", together with the security officer's: that one proves that a token
- * with our label is of the interrupted try, and only such a token is made anew. */
+ * with our label is of the interrupted try, and only such a token is made anew.
+ *
+ * The security officer's PIN is forgotten once the keys are whole: nobody can reset the user
+ * PIN. */
 #ifndef ENFILADE_NODE_TOKEN_MAKE_H
 #define ENFILADE_NODE_TOKEN_MAKE_H
 

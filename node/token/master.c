@@ -1,4 +1,7 @@
-/* master: tokend's parent process. */
+/* master: tokend's parent process.
+ *
+ * Workers are processes: SoftHSM does not scale over threads, and a crash in it must not take
+ * the others along. A request that hangs ends its worker after SERVE_REQUEST_SECONDS. */
 #include "node/token/master.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"

@@ -4,7 +4,9 @@
  * its lock was given up. A process that initialises in that moment finds no token, and a crash or power cut in that
  * moment loses the token with all its keys. So every process that logs in works on a copy (as unreadable without the
  * PIN as the real one), made beside the socket, which is meant to be a tmpfs, and dropped as soon as its keys are
- * session objects. */
+ * session objects.
+ *
+ * A lock around logins would cure the race, but not the power cut. */
 #ifndef ENFILADE_NODE_TOKEN_SOFTHSM_H
 #define ENFILADE_NODE_TOKEN_SOFTHSM_H
 

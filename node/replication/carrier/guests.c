@@ -1,4 +1,16 @@
-/* nng_guests: who connects to the carrier, what they ask, and the answers to them. */
+/* nng_guests: who connects to the carrier, what they ask, and the answers to them.
+ *
+ * A guest has 10 s to prove its identity. Of 256 unproven ones a newcomer replaces the oldest,
+ * first one without TLS: an outsider must outrun a handshake to keep a node out. Of a member the
+ * two newest connections stay, so stale ones never shut out a node that restarted.
+ *
+ * A member may be silent for ever: above 17 nodes, a mirror that is no neighbour has nothing to
+ * say while no log grows, and an idle limit would cause handshakes all day. A record that has
+ * begun has 10 s to arrive, an answer 10 s to be read.
+ *
+ * Arriving records share 64 MiB; a guest that finds no room is paused. Unread answers share
+ * another 64 MiB; the guest with the most is dropped. A context is free once it has its answer,
+ * so a guest that does not read holds none, but it is paused at 8 unsent answers. */
 #include "node/replication/carrier/inside.h"
 #include "proto/frame.h"
 #include <assert.h>

@@ -1,4 +1,23 @@
-/* nng: the carrier on nng's TLS streams: its listener, its times, its start and stop. */
+/* nng: the carrier on nng's TLS streams: its listener, its times, its start and stop.
+ *
+ * Why not nng 1.5.2's sockets: REQ/REP over tls+tcp hangs for ever in about one of ten
+ * connections that end within a message. tlstran_pipe_send_cb and _recv_cb ask for the rest on
+ * an aio that the closing pipe has closed, nni_aio_begin refuses without a callback, and the one
+ * thread that reaps pipes waits for that message (req0_pipe_stop, nni_task_wait). Then no pipe
+ * ends, nothing is redialled and nng_close does not return. A dying peer is enough, so neither
+ * an order of closing nor shutdown(2) avoids it. Streams have no pipes.
+ *
+ * Its other faults, and how they are avoided:
+ * - Use after free when sockets and their dialers and listeners close (nng issues 1610, 1657,
+ *   1658): a stream's dialer lives for one attempt and is freed when that has completed; the
+ *   listener is freed once, after its last accept has completed.
+ * - A stream forgets what is asked of it after its end: see link.c.
+ * - A dialer's TLS configuration is read without a lock: it is set and read on the loop, and
+ *   made for one attempt. A new leaf or anchor restarts the pending accept.
+ * - A dialer gives up silently after some errors: peers.c retries by itself. Deadlines are the
+ *   loop's, except DIAL_MS for TCP.
+ *
+ * Rejected: a vendored nng, a separate process for it, our own TLS under it. */
 #include "node/replication/carrier/nng.h"
 #include "node/replication/carrier/inside.h"
 #include <assert.h>

@@ -10,7 +10,7 @@
  * RECORD_PEER_MAX bytes, those of who has not said yet who it is STRANGER_RECORD_MAX. Two connections of one member are
  * taken, the newest; of strangers as many as the limits say, then the oldest leaves. A record that has begun has a time
  * to end, and one that is sent a time to be read. Who breaks off loses the connection, and so does a peer that answers
- * what it was not asked. Why not nng's sockets: README.md. */
+ * what it was not asked. Why not nng's sockets: nng.c. */
 #ifndef ENFILADE_NODE_CARRIER_NNG_H
 #define ENFILADE_NODE_CARRIER_NNG_H
 

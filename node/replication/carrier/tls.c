@@ -1,4 +1,13 @@
-/* nng_tls: the carrier's addresses, TLS settings and identity, and nng's errors in our words. */
+/* nng_tls: the carrier's addresses, TLS settings and identity, and nng's errors in our words.
+ *
+ * Mutual TLS 1.2 (mbedTLS 2.28 has no 1.3); leaf and identity are sent. An identity is a CA with
+ * pathlen 0, so any leaf under it is that peer's. The server name is the identity's CN, which
+ * every leaf has as a DNS name: mbedTLS requires a name from 2.28.10 and 3.6.3 on, and 2.28
+ * compares DNS names only, so the address's host would not do.
+ *
+ * nng wants the leaf's key as PEM. Our copy is a struct secret, wiped with the next leaf and at
+ * the end. mbedTLS keeps the parsed key in ordinary heap while a connection uses it, and wipes
+ * it then. It is the key of a day, never the identity's, and the process is not dumpable. */
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
 #include "node/replication/carrier/inside.h"
