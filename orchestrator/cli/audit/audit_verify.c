@@ -1,5 +1,8 @@
 /* audit_verify: enfilade audit verify: exported ledgers recomputed, and every copy of a log compared with every other.
- */
+ *
+ * A copy is whole, altered (exit 5, which no later error hides) or incomplete. A mirror's note
+ * may briefly run ahead of its entries, so a missing end is read again before it is reported. An
+ * incomplete copy accuses nobody and is not compared; if no copy is whole, that is exit 4. */
 #include "common/ledger/entry.h"
 #include "common/ledger/pruned.h"
 #include "common/ledger/tiles.h"
