@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 # audit_test: what an auditor does with a network's ledgers: status, tail, receipts and evidence offline, copies, the page.
+"""Negative controls: flipped bits in receipts and entries, receipts one cosignature short or of
+another entry, an altered log, a log with its end withheld, a mirror that lags."""
 import contextlib
 import hashlib
 import json

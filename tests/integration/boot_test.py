@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # boot: a host that boots, and its clock: what a node needs comes late and one after another; it waits, says for what, and serves.
-"""In a network namespace of its own (root, or a user who may make one), where addresses come when the test adds them."""
+"""In a network namespace of its own (root, or a user who may make one), where addresses come when the test adds them.
+
+It fails for a log that accepts any clock's time."""
 import os
 import pathlib
 import re

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # cli_test: the command line where no node runs: wrong names and values, outputs that cannot be written, enrolment, two hands at once.
+"""Negative control of enrolment: a request with another attestation key."""
 import base64
 import json
 import os

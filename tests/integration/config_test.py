@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # config_test: every mistake in a configuration or a document stops the start with exit 2 and says where it is and what to do.
+"""Control: the unchanged files start."""
 import os
 import pathlib
 import re

@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 # durable_test: what a node answers is on the disk before the answer leaves, as seen by strace on the running node.
+"""Pages, fdatasync and meta page must have returned before a release or denial is sent.
+Negative controls: a reordered, failed, late or missing sync; a node with nosync.c preloaded."""
 import os
 import pathlib
 import re

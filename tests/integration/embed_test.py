@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # embed_test: libenfilade inside a long-lived workload: connections stay warm, and a node that closed one costs nothing.
+"""Control: a new workload for each walk makes four connections each time."""
 import ctypes
 import errno
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # keep_test: deploy/quickstart from end to end, and every command that --keep prints, run exactly as printed.
+"""Runs twice, in a folder with a space in its name. Negative control: altered transcripts."""
 import json
 import os
 import pathlib

@@ -6,7 +6,11 @@
 search must find in the same place.
 
 The PIN: tokend wipes it as soon as it has logged in, so that here it must be in no process at all; secrets_test sees it in tokend
-while it logs in."""
+while it logs in.
+
+The C client may hold secrets only in locked, undumped memory, and wipes them before its
+command runs. To see the test fail, leave a secret unwiped (heap, PIN, E, KEK, tags, tokend's
+locks), put it in the environment or on stderr, or remove a guard against core dumps."""
 import os
 import pathlib
 import resource

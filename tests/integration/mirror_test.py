@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # mirror: seven nodes that hold one another's logs: confirmed receipts, dead nodes, lost quorums, disks set back, flipped bytes.
-"""A walk under `audit: confirmed`; what each node holds is judged by the other implementation (enfilade_ref)."""
+"""A walk under `audit: confirmed`; what each node holds is judged by the other implementation (enfilade_ref).
+
+Negative controls: a flipped byte and a second log are named; without a quorum nothing leaves."""
 import hashlib
 import itertools
 import os

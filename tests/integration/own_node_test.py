@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # own_node_test: the commands of deploy/manual/setup.md, given as they stand there. It has file systems of its own
 # over /etc, /run, /usr/local and /var/lib; systemctl is played: it starts what the units say, as their users.
+"""To see it fail, leave a folder's owner, a signature or a uid out of the page."""
 import os
 import pathlib
 import re

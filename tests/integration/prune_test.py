@@ -2,7 +2,10 @@
 # prune: a network whose roster keeps entries for a day, two days later: old entries leave, everything that is kept still holds.
 """The nodes write some hundred entries, then all start again with their clocks two days ahead (tests/integration/shift.c): each prunes
 its own log once the entry that says so is confirmed, and the others' logs no further. A node that lost its disk starts from snapshots,
-also of its own log. What is kept is judged by the other implementation (enfilade_ref)."""
+also of its own log. What is kept is judged by the other implementation (enfilade_ref).
+
+Negative controls: nothing is pruned before a day has passed; the searches find the salts
+before their erasure, a planted identity and piece of a quote, and the policy's hash."""
 import hashlib
 import os
 import pathlib

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # python_walk_test: the Python program, which shares no code with ours, walks a whole chain against running nodes, and gets the secret.
+"""Negative control: both the program and the nodes refuse a link with one flipped bit."""
 import pathlib
 import sys
 import unittest

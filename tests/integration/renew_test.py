@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # renew: enfilade renew, as a timer or a container runs it: with some keys, with all, with none.
+"""It fails for a node that hands on no step, and for a round that ends at the first refusal."""
 import pathlib
 import re
 import shutil

@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 # roster_test: nodes join, leave and change their mirror keys while workloads walk: every answer has a receipt that holds.
+"""Negative controls: a receipt with three cosignatures; receipts that only the roster of their
+time confirms."""
 import base64
 import os
 import pathlib

@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 # secrets_test: who holds what: PIN and PKCS#11 module in tokend alone, shares and keys in no node's memory, state or log.
+"""Negative controls: a canary; the sealed shares, which the search finds in every node and
+store."""
 import base64
 import os
 import pathlib

@@ -6,7 +6,9 @@ stopped for three seconds. The others live through it, and theirs are the figure
 descriptors, of node and tokend. The time has twelve parts, and the median of each counts: what is under way for a moment depends on the
 machine. At the end: drift from the first two parts to the last two below 5 %, all copies whole and clean. The first part that counts is
 the one that begins when the tables that have a bound are full: when a node has written as many entries as the largest of them follows. A
-time that is too short for that is a failure."""
+time that is too short for that is a failure.
+
+To see it fail, leak 256 bytes for each record received: +14 % in 90 seconds."""
 import os
 import pathlib
 import random

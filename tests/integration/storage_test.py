@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 # storage_test: every write and sync of a real node's store fails in turn: no grant leaves, no invalid tree, clean after a restart.
+"""Faults (failio.c): EIO, ENOSPC, short write, failed sync, kill. Negative controls, here and in
+storage_mirror_test: runs in which no call failed; a disk that loses what it acknowledged."""
 import pathlib
 import sys
 import time

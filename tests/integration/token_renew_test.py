@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # token_renew_test: tokend's workers leave, crash, meet another PIN and a token that is away: what does a workload notice?
+"""Negative control: with the mutant RESEND, clients are refused when a worker dies."""
 import os
 import pathlib
 import random

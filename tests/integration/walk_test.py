@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 # walk_test: the job, its refusals and its failures, as a newcomer and an operator see them, with the real processes.
+"""Negative controls: a changed link, entry, receipt, tile or secret; the secret planted in a
+file, an argument and an environment variable."""
 import json
 import os
 import pathlib

@@ -2,7 +2,7 @@
  *
  * Everything is about one key (sid, stage, slot). DOORS visits may be under way at a time, each door starts a new visit
  * whenever it likes and for ever: that is any number of twins and retries by anybody who passes the appraisal. The node
- * may crash between any two steps, any number of times. What the model leaves out, and why, is in README.md.
+ * may crash between any two steps, any number of times. What the model leaves out, and why, is below.
  *
  *   node/release/visit.c    judge, twin, look, token, write, sign, hand-over     proctype door
  *   node/release/grant.c    grant_create, grant_reissue, grant_sweep             the d_steps on d_…
@@ -10,7 +10,52 @@
  *   node/documents/papers.c   accepting and keeping a revocation                   proctype papers
  *
  * -DHONEST puts a workload in front of two doors (and bounds faults), for what must happen in the end. The other switches
- * are mutants and variants: ./run says which property each must break. */
+ * are mutants and variants: ./run says which property each must break.
+ *
+ * Properties:
+ *   once        at most one GRANT entry for a key
+ *   counted     as many quota units as GRANT entries
+ *   durable     no answer before its entry is committed and under a signed checkpoint
+ *   revocation  no answer while a revocation is in force
+ *   closed      no answer from a process that has accepted a revocation
+ *   kept        no answer once a revocation is on the disk, whatever crashes
+ *   links       no answer to other links of earlier stages than those of the grant
+ *   same        all answers for one key are the same bytes
+ *   bounded     at most 3 reissues, so at most 4 answers
+ *   spared      no "too often" before the grant and each reissue was answered, or lost to a
+ *               fault after its entry
+ *   ends        a workload that keeps asking gets an answer or a final refusal (bounded faults,
+ *               fair scheduling)
+ *   signs       a committed entry gets its signature, also after a crash
+ *   reached     must break: it shows that all four answers can be given
+ *
+ * Two visits at a time take 1.5 million states, three (run --deep) 21 million. Mutants run with
+ * one reissue. Three break more than their target: an answer before the entry escapes links,
+ * same and bounded, since only the log binds; a second GRANT brings more answers (bounded) and
+ * lets one twin use up the reissue of the other (spared); checking too early breaks closed and
+ * kept along with revocation.
+ *
+ * Left out: documents but for one bit "revoked", entries of denials, evidence, groups of several
+ * appends (they commit together: fewer cases), the bytes of proofs. Assumed: a commit is atomic
+ * and durable; no visit lasts as long as the skew (120 s); the clock does not run past the end
+ * of a chain plus skew and come back. `once` needs the last two, and two rules of the code: no
+ * grant is written at or after the end of its chain (with_grant), and the sweep goes by the time
+ * of the newest entry. By the raw clock, one that ran ahead would allow a second grant.
+ *
+ * Two wishes cannot be had; they must break, and so must what their cures cost:
+ * - remembered: no answer ever after a revocation was in force. A document is in force at once
+ *   (papers_shelve) and on the disk a commit or a second later (papers_flush); a crash in
+ *   between forgets it. VAR_WRITE_FIRST keeps the promise in name only: it also answers between
+ *   acceptance and commit, without end on a full disk, and breaks closed. Others may rely on the
+ *   DOCUMENT entry, which is written with the document: from there on kept holds. Before it
+ *   nothing was acknowledged, and a workload that names the newer status is asked for it.
+ * - lucky: no reissue is used up by a dying connection. A reissue counts with its entry, so four
+ *   faults before the hand-over (connection lost, crash, late signature, revocation) end in a
+ *   final refusal; the workload tries another member or a new walk. VAR_COUNT_LATE breaks
+ *   bounded: a crash after the send leaves an answer uncounted. Refunding on a dead connection
+ *   leaves entries unbounded and gains nothing, since an attacker can as well cut it after the
+ *   hand-over. What is promised is spared: a Busy, a visit that ends before its entry and an
+ *   absent token cost nothing. */
 
 #ifndef DOORS
 #define DOORS 2
@@ -447,7 +492,7 @@ ltl signs { [] (owed -> <> !owed) }
 #define P_SAME (!differs)
 #define P_BOUNDED (reissues <= REISSUES && answers <= 1 + REISSUES)
 #define P_SPARED (!burnt)
-/* These three must break: all answers that may be given can be given; and two wishes that README.md says no to. */
+/* These three must break: all answers that may be given can be given; and two wishes that cannot be had (see the top). */
 ltl reached { [] (answers <= REISSUES) }
 ltl remembered { [] !forgotten }
 ltl lucky { [] !unlucky }

@@ -3,7 +3,12 @@
  * The code itself is explored, not a copy: pan is linked with plan.c. Time goes where the plan wants to be woken, or stays
  * while something happens; with GRAIN (ms) it also stops in between. MEMBERS members, NEED needed. Signs of life,
  * requests to come again (PATIENT each) and times without any network (CUTS) are bounded, as the walk's deadline bounds
- * them. Without a network the stage begins anew: all limits count from there. */
+ * them. Without a network the stage begins anew: all limits count from there.
+ *
+ * Asserted: the plan ends; a member that shows no life costs five seconds at most; one
+ * conversation per member, none after its share; no start after two refusals that hold
+ * everywhere; tries are bounded; a wake-up lies in the future. Cases: one of three, two of two,
+ * one of two with patience. Mutants are edits to a copy of plan.c, each aimed at one assertion. */
 #ifndef MEMBERS
 #define MEMBERS 3
 #endif

@@ -9,7 +9,42 @@
  *   node/gossip          nothing is cosigned or appended before the boot question has its answers          heard, NEED
  *   node/replication            confirmed: Q of W                                                                 confirmed_now
  *
- * The other switches are mutants and variants: ./run says which property each must break. */
+ * The other switches are mutants and variants: ./run says which property each must break.
+ *
+ * Four mirrors of which one lies (quorum 3) have the same states as three honest ones (quorum
+ * 2). Up to four sizes, any number of crashes, one disk set back once. Properties:
+ *   two        no two confirmed heads contradict each other
+ *   persist    no cosignature leaves before its head is recorded on the disk
+ *   witness    the cosignatures of a mirror never shrink or diverge while its disk stays
+ *   remembers  the same across its own rollback
+ *   kept       what was confirmed when a mirror was set back is not contradicted afterwards
+ *   append     after a start an author appends nothing before q mirrors answered
+ *   resumes    it resumes at or above all that was confirmed, also with an old disk
+ *   single     an honest author signs no diverging heads while its disk stays
+ *
+ *     case                                            states   breaks
+ *     four sizes, one liar                            91,125
+ *     a disk set back, no liar, one size a branch    107,580   remembers
+ *     the same beside a liar, two sizes a branch     449,896   two, remembers
+ *     with a size before they part (--deep)        1,005,147   two, remembers
+ *     two liars of four                                  441   two
+ *     the author set back, two sizes                 285,839   single
+ *
+ * Findings:
+ * - A mirror whose disk was set back counts among the f liars. It may have cosigned a head that
+ *   only the lying author had, and nobody can remind it. Only a counter that does not go back
+ *   with the disk could change that.
+ * - Asking peers at start buys kept, given three things, each with a mutant: answers from
+ *   W-q+f+1 of the other mirrors of that author, so that one honest holder of every confirmed
+ *   head is among them; a floor under what is cosigned; and a floor that is a head, not a size.
+ *   A real node asks only q of its own mirrors, perhaps including the author, so with both a
+ *   liar and a rollback kept is not promised. Asking more would keep a restarted node from
+ *   cosigning while another is away.
+ * - An honest author needs q answers to get back all that was confirmed. What was signed but
+ *   unconfirmed may be with no mirror that answers: single breaks, and the author is frozen.
+ *
+ * Also left out: roster changes, and the question of a mirror whose disk is intact (going on at
+ * once only adds runs). tests/sim/gossip/check_trace applies these rules to simulated nodes. */
 #ifndef W
 #define W 4
 #endif

@@ -9,6 +9,20 @@ that the attacker can compute. The last clause denies that he makes the secret. 
 found an attack; one that saturates the clauses without it has proved that there is none. The algebra is that of
 common/walk/context.h: fields in order, TH as a free function, ECDH as dh(x, y) = dh(y, x) under derive. Every model is
 the worst case: evidence is forged at will, so only device keys, links and locks are left.
+
+The attacker owns the network, two stolen devices and a roster node outside the chain.
+- walk: links or locks alone keep the secret; without locks, accepting any link or any type of
+  entry is an attack. Without links, locks hold only as built: there is an attack without the
+  sid in the tag, with the lock of the node that the link names, with as many locks as links,
+  or (three stages) with tags under an unlocked key. E may be a key of the network, and kem
+  and peer one key: labels keep them apart.
+- bind: node, exporter or server key each prevents diversion; nonce or exporter prevents
+  replay.
+- sealed: the owner (as the key that signed, not a mere field) or the policy in ctx_share
+  stops a copied share. A stolen policy role opens nothing without the owner's consent.
+
+Limits: terms, not bits; no probabilities; freshness only by numbered sessions; no Shamir.
+Agreement is "no evidence for a connection that is not the client's own", not injective.
 """
 import sys
 

@@ -1,4 +1,8 @@
-/* story_race: several sessions, of one device and of several, want the last units of a quota on one node. */
+/* story_race: several sessions, of one device and of several, want the last units of a quota on one node.
+ *
+ * The policy allows two grants per device and three in all, per member and window of 17 s. The
+ * node crashes at every point of the race; random seeds also send six sessions of three devices
+ * at n1. The oracle counts GRANT entries by their own times; the workloads say whose they are. */
 #include "tests/sim/story.h"
 
 #define TAKEN_MS 2000u /* long enough for every contender to be served or refused many times */
