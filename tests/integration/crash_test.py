@@ -2,7 +2,11 @@
 # crash_test: kill -9 of random nodes and tokends under load: each answer confirmed and kept by a quorum, one grant, one log.
 """1,000 kills, 10,000 with ENFILADE_LONG=1; ENFILADE_KILLS and ENFILADE_SEED choose another run; both are printed. What takes time is
 that the node comes back, and that a client comes by: so two killers are at it, and each aims at all of its nodes. Of three killers most
-of the work would be that there is no quorum: a third of the walks."""
+of the work would be that there is no quorum: a third of the walks.
+
+Also checked: identical answers, one unit of quota, no gap, and no size signed twice, by every
+note in receipts, copies and the pages of all stores.
+Negative controls: altered logs, copies, notes and receipts; a log cut short."""
 import copy
 import os
 import pathlib

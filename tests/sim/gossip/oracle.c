@@ -3,7 +3,7 @@
  *   two       no two confirmed heads of one author that do not go together
  *   confirm   a confirmed head has the cosignatures of a quorum
  *   persist   no cosignature leaves before its head is recorded on the disk
- *   cosign    no mirror cosigns two roots at one size (over a disk of before: counted, models/README.md says why)
+ *   cosign    no mirror cosigns two roots at one size (over a disk of before: counted, models/quorum.pml says why)
  *   append    nothing is appended after a start before q mirrors answered
  *   resumes   nor below what was confirmed, whatever the disk says
  *   caught    nor below what a mirror that answered held, confirmed or not
