@@ -124,16 +124,6 @@ static int put_der(struct buf *b, int len, const uint8_t *der)
     return buf_ok(b) ? 0 : ERR_TOO_LONG;
 }
 
-int identity_key_pem(const void *pkey, struct secret **ret_pem)
-{
-    BIO_OWNED *bio = BIO_new(BIO_s_secmem()); /* wiped when it is freed */
-    char *text = NULL;
-    if (bio == NULL || PEM_write_bio_PKCS8PrivateKey(bio, pkey, NULL, NULL, 0, NULL, NULL) != 1)
-        return ERR_NOMEM;
-    long len = BIO_get_mem_data(bio, &text);
-    return len > 0 ? secret_copy(BYTES(text, (size_t)len), ret_pem) : ERR_NOMEM;
-}
-
 int identity_spki(const void *pkey, struct buf *ret_der)
 {
     uint8_t *der = NULL;

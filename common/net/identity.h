@@ -22,7 +22,6 @@ void identity_key_free(void *pkey);
 MUST_CHECK int identity_key_load(const char *path, void **ret_pkey,
                                  struct err *err); /* P-256 (key_file.h); refuses a file others may read */
 MUST_CHECK int identity_key_save(const void *pkey, const char *path, struct err *err); /* 0600, never over */
-MUST_CHECK int identity_key_pem(const void *pkey, struct secret **ret_pem); /* for a library that takes no other */
 MUST_CHECK int identity_spki(const void *pkey, struct buf *ret_der);
 void identity_spki_hash(const void *pkey, uint8_t ret[HASH_LEN]);
 

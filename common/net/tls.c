@@ -26,7 +26,7 @@
 
 struct tls_context {
     SSL_CTX *ssl;
-    bool server;
+    bool server, also_1_2;
     atomic_uint references;
     uint8_t key_hash[HASH_LEN], leaf_hash[HASH_LEN];
 };
@@ -192,6 +192,16 @@ static bool set_parameters(SSL_CTX *c, bool server)
                                          server ? X509_PURPOSE_SSL_CLIENT : X509_PURPOSE_SSL_SERVER) == 1;
 }
 
+/* With forward secrecy and AEAD only. Two ends that both speak 1.3 notice a downgrade (RFC 8446
+ * §4.1.3). mbedTLS names all its anchors when it asks for a certificate, in one record at most. */
+static bool allow_1_2(SSL_CTX *c)
+{
+    SSL_CTX_set_max_cert_list(c, SSL3_RT_MAX_PLAIN_LENGTH);
+    if (SSL_CTX_set_min_proto_version(c, TLS1_2_VERSION) != 1)
+        return false;
+    return SSL_CTX_set_cipher_list(c, "ECDHE+ECDSA+AESGCM:ECDHE+ECDSA+CHACHA20") == 1;
+}
+
 static int use_leaf(struct tls_context *c, const struct tls_settings *s, struct err *err)
 {
     X509 *leaf = identity_cert(s->leaf_der);
@@ -229,9 +239,10 @@ int tls_context_new(const struct tls_settings *s, struct tls_context **ret, stru
         return err_set(err, ERR_NOMEM, "TLS context");
     atomic_init(&c->references, 1);
     c->server = s->server;
+    c->also_1_2 = s->also_1_2;
     c->ssl = SSL_CTX_new(s->server ? TLS_server_method() : TLS_client_method());
     int rc = 0;
-    if (c->ssl == NULL || !set_parameters(c->ssl, s->server))
+    if (c->ssl == NULL || !set_parameters(c->ssl, s->server) || (s->also_1_2 && !allow_1_2(c->ssl)))
         rc = err_set(err, ERR_TLS, "OpenSSL refuses our TLS parameters");
     ERR_clear_error();
     if (rc == 0)
@@ -244,6 +255,24 @@ int tls_context_new(const struct tls_settings *s, struct tls_context **ret, stru
     }
     *ret = c;
     return 0;
+}
+
+int tls_context_toward(const struct tls_context *c, struct bytes anchor, struct tls_context **ret, struct err *err)
+{
+    uint8_t *leaf = NULL;
+    int len = i2d_X509(SSL_CTX_get0_certificate(c->ssl), &leaf);
+    if (len <= 0)
+        return err_set(err, ERR_NOMEM, "TLS context");
+    const struct tls_settings s = {
+        .also_1_2 = c->also_1_2,
+        .leaf_der = BYTES(leaf, (size_t)len),
+        .leaf_key = SSL_CTX_get0_privatekey(c->ssl),
+        .anchors = &anchor,
+        .anchor_count = 1,
+    };
+    int rc = tls_context_new(&s, ret, err);
+    OPENSSL_free(leaf);
+    return rc;
 }
 
 struct tls_context *tls_context_ref(struct tls_context *c)

@@ -18,12 +18,16 @@ struct tls_context; /* immutable, reference-counted: shared by connections, repl
 
 struct tls_settings {
     bool server;
+    bool also_1_2;               /* for gossip alone: release 0.1 speaks nothing newer there */
     struct bytes leaf_der;       /* own certificate */
     void *leaf_key;              /* EVP_PKEY *; a reference is taken */
     const struct bytes *anchors; /* DER certificates: identities and device CAs */
     size_t anchor_count;
 };
 MUST_CHECK int tls_context_new(const struct tls_settings *s, struct tls_context **ret, struct err *err);
+/* A client's context with c's leaf and versions, which trusts this one anchor (DER). */
+MUST_CHECK int tls_context_toward(const struct tls_context *c, struct bytes anchor, struct tls_context **ret,
+                                  struct err *err);
 struct tls_context *tls_context_ref(struct tls_context *c);
 void tls_context_unref(struct tls_context *c);
 

@@ -94,19 +94,6 @@ void *leaf_key(const struct leaf *l)
     return l->key;
 }
 
-int leaf_pem(const struct leaf *l, struct buf *ret_certificate, struct secret **ret_key, struct err *err)
-{
-    struct buf pem;
-    if (l->key == NULL)
-        return err_set(err, ERR_TLS, "there is no TLS certificate yet");
-    int rc = identity_cert_to_pem(buf_view(&l->certificate), &pem);
-    buf_put(ret_certificate, buf_view(&pem));
-    buf_done(&pem);
-    if (rc == 0)
-        rc = buf_ok(ret_certificate) ? identity_key_pem(l->key, ret_key) : ERR_NOMEM;
-    return rc == 0 ? 0 : err_set(err, rc, "the TLS certificate cannot be written down for gossip");
-}
-
 /* Every identity of the roster and every device CA of the root. */
 static size_t collect_anchors(const struct node *n, struct bytes *anchors)
 {

@@ -19,11 +19,9 @@ MUST_CHECK int leaf_new(struct node *n, void (*changed)(void *arg, const struct 
 void leaf_tick(struct leaf *l);                         /* once a second: renews when it is time */
 void leaf_trust_changed(struct leaf *l);                /* new anchors */
 struct tls_context *leaf_context(const struct leaf *l); /* NULL before the first */
-/* The leaf in force, for gossip: its certificate as DER (borrowed) and PEM, its key (EVP_PKEY *, borrowed) and that as
- * PEM. ERR_TLS before the first. */
+/* The leaf in force, for gossip: certificate and key (EVP_PKEY *, NULL before the first), borrowed. */
 struct bytes leaf_der(const struct leaf *l);
 void *leaf_key(const struct leaf *l);
-MUST_CHECK int leaf_pem(const struct leaf *l, struct buf *ret_certificate, struct secret **ret_key, struct err *err);
 void leaf_free(struct leaf *l); /* only when no request to the token is under way (after ask_stop) */
 
 #endif

@@ -1,8 +1,6 @@
 /* peers: keeps a connection with a session to each member that the core calls. */
 #include "common/base/log.h"
-#include "common/base/secret.h"
 #include "common/net/address.h"
-#include "common/net/identity.h"
 #include "node/replication/inside.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,23 +11,8 @@
 #define CALL_AGAIN_MS 1000u
 #define CONNECT_AGAIN_MS 2000u
 #define ROSTER_AGAIN_MS 1000u
-#define PEM_MAX (4u * 1024u * 1024u) /* of 1000 identities */
 
 /* ---- the carrier */
-
-static int put_anchors(const struct mesh *m, struct buf *ret_pem)
-{
-    const struct document *roster = m->roster;
-    for (size_t i = 0; i < roster->roster.count; i++) {
-        const struct certificate *c = &roster->roster.nodes[i].identity;
-        struct buf pem;
-        int rc = identity_cert_to_pem(BYTES(c->der, c->len), &pem);
-        buf_put(ret_pem, buf_view(&pem));
-        buf_done(&pem);
-        TRY(rc);
-    }
-    return buf_ok(ret_pem) ? 0 : ERR_NOMEM;
-}
 
 /* Above GOSSIP_DIRECT_MAX nodes only with those that the core calls. */
 static bool is_called(const struct mesh *m, uint32_t peer)
@@ -53,7 +36,6 @@ static int set_peer(struct mesh *m, uint32_t peer, struct err *err)
 {
     struct member *o = m->members[peer];
     const struct roster_node *n = roster_find(m->roster, bytes_str(o->name));
-    struct buf pem;
     if (peer >= CARRIER_PEERS_MAX)
         return 0; /* it calls us */
     if (n == NULL || o->address[0] == '\0' || !is_called(m, peer)) {
@@ -61,13 +43,10 @@ static int set_peer(struct mesh *m, uint32_t peer, struct err *err)
         memset(o->identity, 0, HASH_LEN);
         return was ? carrier_peer(m->carrier, peer, NULL, BYTES_NONE, err) : 0;
     }
-    int rc = identity_cert_to_pem(BYTES(n->identity.der, n->identity.len), &pem);
-    if (rc == 0)
-        rc = carrier_peer(m->carrier, peer, o->address, buf_view(&pem), err);
-    if (rc == 0)
-        sha256(BYTES(n->identity.der, n->identity.len), o->identity);
-    buf_done(&pem);
-    return rc;
+    struct bytes identity = BYTES(n->identity.der, n->identity.len);
+    TRY(carrier_peer(m->carrier, peer, o->address, identity, err));
+    sha256(identity, o->identity);
+    return 0;
 }
 
 /* Whom the carrier does not take now is not called until it does. */
@@ -104,7 +83,8 @@ static void on_connected(void *mesh, uint32_t peer, bool up)
         o->session_state = SESSION_NONE;
 }
 
-static int start_carrier(struct mesh *m, const struct carrier_identity *me, struct bytes anchors, struct err *err)
+static int start_carrier(struct mesh *m, const struct carrier_identity *me, struct carrier_anchors anchors,
+                         struct err *err)
 {
     const struct node_config *c = m->node->config;
     const char *address = m->members[MESH_ME]->address;
@@ -128,12 +108,15 @@ static int start_carrier(struct mesh *m, const struct carrier_identity *me, stru
 }
 
 /* Only when something of it is new: connections are made anew. */
-static int use_identity(struct mesh *m, const struct carrier_identity *me, struct bytes anchors, struct err *err)
+static int use_identity(struct mesh *m, const struct carrier_identity *me, struct carrier_anchors anchors,
+                        struct err *err)
 {
     uint8_t hash[2][HASH_LEN];
-    sha256(me->certificates, hash[0]);
-    sha256(anchors, hash[1]);
-    sha256(BYTES(hash, sizeof(hash)), hash[0]);
+    sha256(me->der, hash[0]);
+    for (size_t i = 0; i < anchors.count; i++) {
+        sha256(anchors.der[i], hash[1]);
+        sha256(BYTES(hash, sizeof(hash)), hash[0]);
+    }
     if (m->carrier == NULL)
         TRY(start_carrier(m, me, anchors, err));
     else if (memcmp(hash[0], m->carrier_has, HASH_LEN) != 0)
@@ -144,20 +127,17 @@ static int use_identity(struct mesh *m, const struct carrier_identity *me, struc
 
 static int set_identity(struct mesh *m, struct err *err)
 {
-    struct buf anchors, certificate;
-    struct secret *key = NULL;
-    buf_init(&anchors, PEM_MAX);
-    buf_init(&certificate, IDENTITY_CERT_MAX * 2);
-    int rc = leaf_pem(m->leaf, &certificate, &key, err);
-    if (rc == 0)
-        rc = put_anchors(m, &anchors);
-    if (rc == 0) {
-        const struct carrier_identity me = {buf_view(&certificate), secret_borrow(key)};
-        rc = use_identity(m, &me, buf_view(&anchors), err);
-    }
-    secret_free(key);
-    buf_done(&anchors);
-    buf_done(&certificate);
+    const struct roster *r = &m->roster->roster;
+    const struct carrier_identity me = {leaf_der(m->leaf), leaf_key(m->leaf)};
+    if (me.key == NULL)
+        return err_set(err, ERR_TLS, "there is no TLS certificate yet");
+    struct bytes *der = calloc(r->count, sizeof(*der));
+    if (der == NULL)
+        return ERR_NOMEM;
+    for (size_t i = 0; i < r->count; i++)
+        der[i] = BYTES(r->nodes[i].identity.der, r->nodes[i].identity.len);
+    int rc = use_identity(m, &me, (struct carrier_anchors){der, r->count}, err);
+    free(der);
     return rc;
 }
 

@@ -34,7 +34,7 @@ void mesh_words(const struct mesh *m, char ret[ERR_TEXT_MAX])
         if (p.seen_ms == 0)
             buf_printf(&b, "%s %s", b.len == unnamed ? ":" : "", m->members[mirrors[i]]->name);
     }
-    /* nng does not say why TLS failed; a clock that is wrong here looks like mirrors that are away */
+    /* the carrier does not say why TLS failed; a clock that is wrong here looks like mirrors that are away */
     if (b.len > unnamed)
         buf_printf(&b, "; do they run, and do their clocks agree with this one?");
     (void)snprintf(ret, ERR_TEXT_MAX, "%.*s", (int)b.len, b.len > 0 ? (const char *)b.p : "");

@@ -33,7 +33,7 @@ static uint64_t now_ms(void)
     return c.now_ms(c.arg);
 }
 
-static void make_leaf(struct party *p, uint64_t from, uint64_t to, struct buf *ret_chain, struct buf *ret_key)
+static void make_leaf(struct party *p, uint64_t from, uint64_t to, struct party_leaf *ret)
 {
     struct err err = {.code = 0};
     struct buf spki, der, pem;
@@ -43,20 +43,28 @@ static void make_leaf(struct party *p, uint64_t from, uint64_t to, struct buf *r
     if (identity_leaf(p->key, buf_view(&p->der), buf_view(&spki), p->name, AT[1], false, from, to, &der, &err) != 0)
         fail_msg("%s", err.text);
     assert_int_equal(identity_cert_to_pem(buf_view(&der), &pem), 0);
-    buf_init(ret_chain, 65536);
-    buf_put(ret_chain, buf_view(&pem));
-    buf_put(ret_chain, buf_view(&p->pem));
+    buf_init(&ret->chain_pem, 65536);
+    buf_put(&ret->chain_pem, buf_view(&pem));
+    buf_put(&ret->chain_pem, buf_view(&p->pem));
     BIO *bio = BIO_new(BIO_s_mem());
     char *text = NULL;
     assert_int_equal(PEM_write_bio_PKCS8PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL), 1);
     long len = BIO_get_mem_data(bio, &text);
-    buf_init(ret_key, 65536);
-    buf_put(ret_key, BYTES(text, (size_t)len));
+    buf_init(&ret->key_pem, 65536);
+    buf_put(&ret->key_pem, BYTES(text, (size_t)len));
     BIO_free(bio);
     buf_done(&spki);
-    buf_done(&der);
     buf_done(&pem);
-    identity_key_free(key);
+    ret->der = der;
+    ret->key = key;
+}
+
+static void drop_leaf(struct party_leaf *l)
+{
+    buf_done(&l->der);
+    buf_done(&l->chain_pem);
+    buf_done(&l->key_pem);
+    identity_key_free(l->key);
 }
 
 struct party parties[NODES];
@@ -70,11 +78,13 @@ static void make_party(struct party *p, const char *name)
     if (identity_self_signed(p->key, name, now - 48 * HOUR_MS, now + 48 * HOUR_MS, &p->der, &err) != 0)
         fail_msg("%s", err.text);
     assert_int_equal(identity_cert_to_pem(buf_view(&p->der), &p->pem), 0);
-    make_leaf(p, now - HOUR_MS, now + HOUR_MS, &p->chain, &p->leaf_key);
-    make_leaf(p, now - 24 * HOUR_MS, now - HOUR_MS, &p->old_chain, &p->old_key);
+    make_leaf(p, now - HOUR_MS, now + HOUR_MS, &p->valid);
+    make_leaf(p, now - 24 * HOUR_MS, now - HOUR_MS, &p->expired);
 }
 
-struct buf all_pem, none_pem;
+static struct buf all_pem;
+static struct bytes identities[NODES];
+struct carrier_anchors members = {identities, OUTSIDER}, only_f = {&identities[F], 1};
 
 int make_parties(void **state)
 {
@@ -85,13 +95,12 @@ int make_parties(void **state)
     if (secret_setup(&err) != 0)
         fail_msg("%s", err.text);
     buf_init(&all_pem, 65536);
-    buf_init(&none_pem, 65536);
     for (int i = 0; i < NODES; i++) {
         make_party(&parties[i], names[i]);
+        identities[i] = buf_view(&parties[i].der);
         if (i != OUTSIDER)
             buf_put(&all_pem, buf_view(&parties[i].pem));
     }
-    buf_put(&none_pem, buf_view(&parties[F].pem));
     return 0;
 }
 
@@ -101,23 +110,23 @@ int drop_parties(void **state)
     for (int i = 0; i < NODES; i++) {
         struct party *p = &parties[i];
         identity_key_free(p->key);
-        struct buf *all[] = {&p->der, &p->pem, &p->chain, &p->leaf_key, &p->old_chain, &p->old_key};
-        for (size_t k = 0; k < sizeof(all) / sizeof(*all); k++)
-            buf_done(all[k]);
+        buf_done(&p->der);
+        buf_done(&p->pem);
+        drop_leaf(&p->valid);
+        drop_leaf(&p->expired);
     }
     buf_done(&all_pem);
-    buf_done(&none_pem);
     return 0;
 }
 
 struct carrier_identity fresh(int who)
 {
-    return (struct carrier_identity){buf_view(&parties[who].chain), buf_view(&parties[who].leaf_key)};
+    return (struct carrier_identity){buf_view(&parties[who].valid.der), parties[who].valid.key};
 }
 
 struct carrier_identity expired(int who)
 {
-    return (struct carrier_identity){buf_view(&parties[who].old_chain), buf_view(&parties[who].old_key)};
+    return (struct carrier_identity){buf_view(&parties[who].expired.der), parties[who].expired.key};
 }
 
 /* ---- nodes on one loop */
@@ -192,7 +201,7 @@ void on_connected(void *arg, uint32_t peer, bool up)
 const struct carrier_limits patient = {10 * GUARD_MS, 10 * GUARD_MS, 10 * GUARD_MS, 10 * GUARD_MS,
                                        256,           64u << 20,     64u << 20};
 
-void start_as(struct node *n, int who, const char *listen, struct carrier_identity id, struct bytes anchors)
+void start_as(struct node *n, int who, const char *listen, struct carrier_identity id, struct carrier_anchors anchors)
 {
     struct err err = {.code = 0};
     struct carrier_handlers h = {.request = on_request, .connected = on_connected, .arg = n};
@@ -204,7 +213,7 @@ void start_as(struct node *n, int who, const char *listen, struct carrier_identi
 
 void start(struct node *n, int who, const char *listen)
 {
-    start_as(n, who, listen, fresh(who), buf_view(&all_pem));
+    start_as(n, who, listen, fresh(who), members);
 }
 
 void on_stopped(void *arg)
@@ -221,7 +230,7 @@ void stop(struct node *n)
 void peer(struct node *n, uint32_t number, const char *address, int who)
 {
     struct err err = {.code = 0};
-    if (carrier_peer(n->c, number, address, address == NULL ? BYTES_NONE : buf_view(&parties[who].pem), &err) != 0)
+    if (carrier_peer(n->c, number, address, address == NULL ? BYTES_NONE : buf_view(&parties[who].der), &err) != 0)
         fail_msg("%s", err.text);
 }
 
@@ -329,7 +338,7 @@ static nng_tls_config *raw_config(int who, nng_tls_mode mode, struct bytes ancho
 {
     nng_tls_config *t = NULL;
     struct buf copies[3];
-    struct bytes from[] = {buf_view(&parties[who].chain), buf_view(&parties[who].leaf_key), anchors};
+    struct bytes from[] = {buf_view(&parties[who].valid.chain_pem), buf_view(&parties[who].valid.key_pem), anchors};
     for (size_t i = 0; i < 3; i++) {
         buf_init(&copies[i], 65536);
         buf_put(&copies[i], from[i]);

@@ -24,13 +24,16 @@ extern char AT[4][32];
 struct party {
     char name[8];
     void *key;
-    struct buf der, pem;           /* the identity */
-    struct buf chain, leaf_key;    /* PEM; valid now */
-    struct buf old_chain, old_key; /* PEM; expired */
+    struct buf der, pem; /* the identity */
+    struct party_leaf {
+        struct buf der;
+        void *key;
+        struct buf chain_pem, key_pem; /* for nng's own TLS */
+    } valid, expired;
 };
 extern struct party parties[NODES];
 enum { A, B, C, D, E, F, OUTSIDER };
-extern struct buf all_pem, none_pem; /* identities of everybody but the outsider; of F alone */
+extern struct carrier_anchors members, only_f; /* everybody but the outsider; F alone */
 
 int make_parties(void **state);
 int drop_parties(void **state);
@@ -82,7 +85,7 @@ void on_request(void *arg, uint64_t guest, uint64_t request, struct bytes record
 void on_connected(void *arg, uint32_t peer, bool up);
 
 /* listen NULL: it only calls. start: with its valid leaf and the identities of all. */
-void start_as(struct node *n, int who, const char *listen, struct carrier_identity id, struct bytes anchors);
+void start_as(struct node *n, int who, const char *listen, struct carrier_identity id, struct carrier_anchors anchors);
 void start(struct node *n, int who, const char *listen);
 void on_stopped(void *arg); /* carrier_stop's done; arg: a struct node */
 void stop(struct node *n);  /* and waits until it has */

@@ -37,8 +37,9 @@ static struct message *unpacked(struct bytes record)
 
 /* ---- the carrier */
 
-int carrier_start(uv_loop_t *loop, const char *listen, const struct carrier_identity *me, struct bytes anchors,
-                  const struct carrier_handlers *h, struct carrier **ret, struct err *err)
+int carrier_start(uv_loop_t *loop, const char *listen, const struct carrier_identity *me,
+                  struct carrier_anchors anchors, const struct carrier_handlers *h, struct carrier **ret,
+                  struct err *err)
 {
     (void)loop, (void)listen, (void)me, (void)anchors;
     here->starts++;
@@ -49,7 +50,7 @@ int carrier_start(uv_loop_t *loop, const char *listen, const struct carrier_iden
     return 0;
 }
 
-int carrier_renew(struct carrier *c, const struct carrier_identity *me, struct bytes anchors, struct err *err)
+int carrier_renew(struct carrier *c, const struct carrier_identity *me, struct carrier_anchors anchors, struct err *err)
 {
     (void)c, (void)me, (void)anchors, (void)err;
     here->renewals++;
@@ -120,13 +121,6 @@ void *leaf_key(const struct leaf *l)
 {
     (void)l;
     return here->leaf_key[0];
-}
-
-int leaf_pem(const struct leaf *l, struct buf *ret_certificate, struct secret **ret_key, struct err *err)
-{
-    (void)l, (void)err;
-    buf_put(ret_certificate, buf_view(&here->leaf[0]));
-    return identity_key_pem(here->leaf_key[0], ret_key);
 }
 
 /* ---- what peers answer */

@@ -12,14 +12,15 @@
         return result;                                                                                                 \
     }
 
-int carrier_start(uv_loop_t *loop, const char *listen, const struct carrier_identity *me, struct bytes anchors,
-                  const struct carrier_handlers *h, struct carrier **ret, struct err *err)
+int carrier_start(uv_loop_t *loop, const char *listen, const struct carrier_identity *me,
+                  struct carrier_anchors anchors, const struct carrier_handlers *h, struct carrier **ret,
+                  struct err *err)
 {
     (void)loop, (void)listen, (void)me, (void)anchors, (void)h, (void)ret, (void)err;
     NEVER(ERR_INTERNAL)
 }
 
-int carrier_renew(struct carrier *c, const struct carrier_identity *me, struct bytes anchors, struct err *err)
+int carrier_renew(struct carrier *c, const struct carrier_identity *me, struct carrier_anchors anchors, struct err *err)
 {
     (void)c, (void)me, (void)anchors, (void)err;
     NEVER(ERR_INTERNAL)
@@ -72,10 +73,4 @@ void *leaf_key(const struct leaf *l)
 {
     (void)l;
     NEVER(NULL)
-}
-
-int leaf_pem(const struct leaf *l, struct buf *ret_certificate, struct secret **ret_key, struct err *err)
-{
-    (void)l, (void)ret_certificate, (void)ret_key, (void)err;
-    NEVER(ERR_INTERNAL)
 }

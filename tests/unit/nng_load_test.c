@@ -147,8 +147,8 @@ static void leaves_are_renewed_under_load(void **state)
     for (unsigned i = 1; i <= 20; i++) {
         WAIT(l.done >= i * 15);
         struct carrier_identity id_a = fresh(A), id_b = fresh(B);
-        assert_int_equal(carrier_renew(a.c, &id_a, buf_view(&all_pem), &err), 0);
-        assert_int_equal(carrier_renew(b.c, &id_b, buf_view(&all_pem), &err), 0);
+        assert_int_equal(carrier_renew(a.c, &id_a, members, &err), 0);
+        assert_int_equal(carrier_renew(b.c, &id_b, members, &err), 0);
     }
     WAIT(l.done == 400);
     assert_int_equal(l.failed, 0);

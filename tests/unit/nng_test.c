@@ -11,6 +11,9 @@
 /* after the above */
 #include <cmocka.h>
 
+static const struct bytes no_certificate = {(const uint8_t *)"none", 4};
+static const struct carrier_anchors nonsense = {&no_certificate, 1}, nobody = {NULL, 0};
+
 static void a_call_is_answered(void **state)
 {
     struct node a, b;
@@ -220,10 +223,9 @@ static void on_caller(uv_stream_t *s, int status)
     assert_int_equal(uv_read_start((uv_stream_t *)&x->caller, on_room, on_heard), 0);
 }
 
-/* mbedTLS from 2.28.10 and 3.6.3 on begins no handshake that would verify a certificate without a name. */
-static void who_is_called_is_named(void **state)
+static void tls_1_3_and_1_2_are_offered(void **state)
 {
-    static const uint8_t name[] = {0, 0, 0, 6, 0, 4, 0, 0, 1, 'a'}; /* RFC 6066 §3 */
+    static const uint8_t versions[] = {0, 43, 0, 5, 4, 3, 4, 3, 3}; /* RFC 8446 §4.2.1 */
     struct hearer x = {.len = 0};
     struct sockaddr_storage at;
     struct node b;
@@ -237,7 +239,7 @@ static void who_is_called_is_named(void **state)
     start(&b, B, NULL);
     peer(&b, 0, AT[1], A);
     WAIT(x.len > 5 && x.len >= 5 + (size_t)(uint8_t)x.heard[3] * 256 + (uint8_t)x.heard[4]); /* a TLS record */
-    assert_non_null(memmem(x.heard, x.len, name, sizeof(name)));
+    assert_non_null(memmem(x.heard, x.len, versions, sizeof(versions)));
     uv_close((uv_handle_t *)&x.caller, NULL);
     uv_close((uv_handle_t *)&x.listener, NULL);
     stop(&b);
@@ -250,7 +252,7 @@ static void an_outsider_is_refused(void **state)
     (void)state;
     setup_loop();
     start(&a, A, AT[1]);
-    start_as(&x, OUTSIDER, NULL, fresh(OUTSIDER), buf_view(&all_pem));
+    start_as(&x, OUTSIDER, NULL, fresh(OUTSIDER), members);
     peer(&x, 0, AT[1], A);
     wait_refusals(&a, &x, 3);
     assert_int_equal(x.ups, 0);
@@ -273,14 +275,14 @@ static void an_expired_leaf_is_refused_until_it_is_renewed(void **state)
     struct carrier_identity good_a = fresh(A), good_b = fresh(B);
     (void)state;
     setup_loop();
-    start_as(&a, A, AT[1], expired(A), buf_view(&all_pem));
-    start_as(&b, B, NULL, expired(B), buf_view(&all_pem));
+    start_as(&a, A, AT[1], expired(A), members);
+    start_as(&b, B, NULL, expired(B), members);
     peer(&b, 0, AT[1], A);
     wait_refusals(&a, &b, 2);
-    assert_int_equal(carrier_renew(a.c, &good_a, buf_view(&all_pem), &err), 0);
+    assert_int_equal(carrier_renew(a.c, &good_a, members, &err), 0);
     wait_refusals(&a, &b, 3); /* now it is B's that is refused */
     assert_int_equal(b.ups, 0);
-    assert_int_equal(carrier_renew(b.c, &good_b, buf_view(&all_pem), &err), 0);
+    assert_int_equal(carrier_renew(b.c, &good_b, members, &err), 0);
     WAIT(b.up[0]);
     expect_echo(&b, 0, "renewed");
     stop(&b);
@@ -295,12 +297,12 @@ static void new_anchors_let_a_new_node_in(void **state)
     struct carrier_identity id = fresh(A);
     (void)state;
     setup_loop();
-    start_as(&a, A, AT[1], fresh(A), buf_view(&none_pem));
+    start_as(&a, A, AT[1], fresh(A), only_f);
     start(&b, B, NULL);
     peer(&b, 0, AT[1], A);
     wait_refusals(&a, &b, 2);
     assert_int_equal(b.ups, 0);
-    assert_int_equal(carrier_renew(a.c, &id, buf_view(&all_pem), &err), 0);
+    assert_int_equal(carrier_renew(a.c, &id, members, &err), 0);
     WAIT(b.up[0]);
     expect_echo(&b, 0, "welcome");
     stop(&b);
@@ -313,16 +315,16 @@ static void what_cannot_be_renewed_changes_nothing(void **state)
 {
     struct node a, b;
     struct err err = {.code = 0};
-    struct carrier_identity good = fresh(A), swapped = {good.key, good.certificates};
+    struct carrier_identity good = fresh(A), swapped = {good.der, fresh(B).key};
     size_t secrets = CRYPTO_secure_used();
     (void)state;
     setup_loop();
     start(&a, A, AT[1]);
     start(&b, B, AT[2]);
     size_t used = CRYPTO_secure_used();
-    assert_int_equal(carrier_renew(a.c, &good, bytes_str("no certificate"), &err), ERR_TLS);
-    assert_int_equal(carrier_renew(a.c, &good, BYTES_NONE, &err), ERR_TLS);
-    assert_int_equal(carrier_renew(a.c, &swapped, buf_view(&all_pem), &err), ERR_TLS);
+    assert_int_equal(carrier_renew(a.c, &good, nonsense, &err), ERR_TLS);
+    assert_int_equal(carrier_renew(a.c, &good, nobody, &err), ERR_TLS);
+    assert_int_equal(carrier_renew(a.c, &swapped, members, &err), ERR_TLS);
     assert_int_equal(CRYPTO_secure_used(), used);
     peer(&a, 0, AT[2], B);
     peer(&b, 0, AT[1], A);
@@ -342,8 +344,8 @@ static void new_anchors_are_for_the_next_connection(void **state)
     struct carrier_identity id = fresh(A);
     (void)state;
     setup_loop();
-    start_as(&a, A, AT[1], fresh(A), buf_view(&none_pem));
-    assert_int_equal(carrier_renew(a.c, &id, buf_view(&all_pem), &err), 0);
+    start_as(&a, A, AT[1], fresh(A), only_f);
+    assert_int_equal(carrier_renew(a.c, &id, members, &err), 0);
     start(&b, B, NULL);
     peer(&b, 0, AT[1], A);
     WAIT(b.up[0]);
@@ -464,22 +466,21 @@ static void wrong_settings_are_refused(void **state)
     struct carrier *c = NULL;
     struct node a, b;
     struct carrier_handlers h = {.request = on_request, .connected = on_connected};
-    struct carrier_identity good = fresh(A), swapped = {good.key, good.certificates},
-                            none = {good.certificates, BYTES_NONE};
+    struct carrier_identity good = fresh(A), swapped = {good.der, fresh(B).key}, none = {good.der, NULL};
     struct {
         const char *listen;
         const struct carrier_identity *id;
-        struct bytes anchors;
+        struct carrier_anchors anchors;
         int code;
     } wrong[] = {
-        {"127.41.12.1", &good, buf_view(&all_pem), ERR_CONFIG},
-        {"127.41.12.1:99999", &good, buf_view(&all_pem), ERR_CONFIG},
-        {"192.0.2.1:7700", &good, buf_view(&all_pem), ERR_UNAVAILABLE},
-        {"", &good, buf_view(&all_pem), ERR_CONFIG},
-        {NULL, &swapped, buf_view(&all_pem), ERR_TLS},
-        {NULL, &none, buf_view(&all_pem), ERR_TLS},
-        {NULL, &good, bytes_str("not a certificate"), ERR_TLS},
-        {NULL, &good, BYTES_NONE, ERR_TLS},
+        {"127.41.12.1", &good, members, ERR_CONFIG},
+        {"127.41.12.1:99999", &good, members, ERR_CONFIG},
+        {"192.0.2.1:7700", &good, members, ERR_UNAVAILABLE},
+        {"", &good, members, ERR_CONFIG},
+        {NULL, &swapped, members, ERR_TLS},
+        {NULL, &none, members, ERR_TLS},
+        {NULL, &good, nonsense, ERR_TLS},
+        {NULL, &good, nobody, ERR_TLS},
     };
     (void)state;
     setup_loop();
@@ -493,11 +494,11 @@ static void wrong_settings_are_refused(void **state)
     assert_null(c);
     start(&a, A, AT[1]);
     struct err err = {.code = 0};
-    assert_int_equal(carrier_start(&loop, AT[1], &good, buf_view(&all_pem), &h, &c, &err), ERR_CONFIG);
+    assert_int_equal(carrier_start(&loop, AT[1], &good, members, &h, &c, &err), ERR_CONFIG);
     start(&b, B, NULL);
-    assert_int_equal(carrier_peer(b.c, CARRIER_PEERS_MAX, AT[1], buf_view(&parties[A].pem), &err), ERR_FULL);
-    assert_int_equal(carrier_peer(b.c, 0, "", buf_view(&parties[A].pem), &err), ERR_CONFIG);
-    assert_int_equal(carrier_peer(b.c, 0, "127.41.12.1", buf_view(&parties[A].pem), &err), ERR_CONFIG);
+    assert_int_equal(carrier_peer(b.c, CARRIER_PEERS_MAX, AT[1], buf_view(&parties[A].der), &err), ERR_FULL);
+    assert_int_equal(carrier_peer(b.c, 0, "", buf_view(&parties[A].der), &err), ERR_CONFIG);
+    assert_int_equal(carrier_peer(b.c, 0, "127.41.12.1", buf_view(&parties[A].der), &err), ERR_CONFIG);
     assert_int_equal(carrier_peer(b.c, 0, AT[1], bytes_str("nonsense"), &err), ERR_TLS);
     assert_int_equal(carrier_peer(b.c, 0, AT[1], BYTES_NONE, &err), ERR_TLS);
     peer(&b, 0, AT[1], A);
@@ -517,7 +518,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_dead_connection_is_made_anew),
         cmocka_unit_test(a_peer_goes_and_comes),
         cmocka_unit_test(only_its_own_identity_is_called),
-        cmocka_unit_test(who_is_called_is_named),
+        cmocka_unit_test(tls_1_3_and_1_2_are_offered),
         cmocka_unit_test(an_outsider_is_refused),
         cmocka_unit_test(an_expired_leaf_is_refused_until_it_is_renewed),
         cmocka_unit_test(new_anchors_let_a_new_node_in),

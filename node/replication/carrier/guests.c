@@ -311,7 +311,7 @@ void guest_new(struct carrier *c, nng_stream *s)
         end_a_stranger(c);
     g->carrier = c;
     g->number = ++c->guest_numbers;
-    if (link_new(&c->box, s, &c->times, &guest_handlers, g, &g->link) != 0) {
+    if (link_new(&c->box, s, c->tls, &c->times, &guest_handlers, g, &g->link) != 0) {
         free(g);
         return;
     }

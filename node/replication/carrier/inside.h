@@ -3,21 +3,18 @@
 #define ENFILADE_NODE_CARRIER_INSIDE_H
 
 #include "common/base/rng.h"
-#include "common/base/secret.h"
 #include "common/net/address.h"
 #include "common/net/resolve.h"
 #include "node/replication/carrier/link.h"
 #include "node/replication/carrier/nng.h"
 #include <nng/nng.h>
-#include <nng/supplemental/tls/tls.h>
 #include <sys/socket.h>
 
 #define CALL_PLACES (CARRIER_CALLS_PER_PEER + 1u) /* one more: see call */
 #define ADDRESS_MAX 64u
-#define SCHEME "tls+tcp://"
+#define SCHEME "tcp://"
 #define URL_MAX                                                                                                        \
     (sizeof(SCHEME) + ADDRESS_MAX) /* a name has at most ADDRESS_MAX characters, and a numeric address fewer */
-#define PEM_MAX (4u * 1024u * 1024u)
 
 /* A call's life:
  *
@@ -45,7 +42,7 @@ struct peer {
     struct carrier *carrier;
     uint32_t number;
     char address[ADDRESS_MAX]; /* "": gone */
-    struct buf identity;       /* PEM, with a NUL */
+    struct buf identity;       /* DER */
     struct resolve *resolve;   /* while a name is asked for */
     struct sockaddr_storage found[RESOLVE_FOUND_MAX];
     size_t found_count, found_next;
@@ -96,17 +93,12 @@ struct slot {
     struct guest *guest; /* NULL: gone */
 };
 
-struct identity {                     /* what connections are made with from now on */
-    struct buf certificates, anchors; /* PEM, with a NUL */
-    struct secret *key;
-};
-
 struct carrier {
     struct mailbox box;
     uv_timer_t timer;
     struct carrier_handlers h;
     struct rng rng;
-    struct identity me;
+    struct tls_context *tls; /* a server's: leaf and anchors of connections from now on */
     nng_stream_listener *listener;
     nng_aio *accept;
     struct mail on_accepted, on_room;
@@ -158,22 +150,11 @@ static inline bool peer_is_idle(const struct peer *p)
 
 void carrier_plan(struct carrier *c); /* the timer, after anything that has a time has changed */
 
-/* ---- tls.c */
+/* ---- words.c */
 
 /* An error of nng in the words and codes of this program. */
 int carrier_failed(struct err *err, int nng, const char *what);
 MUST_CHECK int carrier_address(const char *address, struct address *ret, struct err *err);
-/* anchors: NUL-terminated PEM. The caller frees *ret; a stream keeps a reference of its own. */
-MUST_CHECK int carrier_tls(const struct identity *me, nng_tls_mode mode, const char *anchors, nng_tls_config **ret,
-                           struct err *err);
-/* To dial the node with this identity (NUL-terminated PEM). Its name goes along: newer mbedTLS shake no hands without.
- */
-MUST_CHECK int carrier_tls_to(const struct identity *me, const char *identity, nng_tls_config **ret, struct err *err);
-MUST_CHECK int carrier_text(struct bytes from, const char *what, struct buf *ret, struct err *err); /* with a NUL */
-void carrier_identity_done(struct identity *i);
-/* Everything is tried with the new values before they take the place of the old ones. */
-MUST_CHECK int carrier_identity_change(struct carrier *c, const struct carrier_identity *from, struct bytes anchors,
-                                       struct err *err);
 
 /* ---- peers.c */
 

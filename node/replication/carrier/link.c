@@ -7,7 +7,9 @@
 
 #define PREFACE "enfgsp1\n"
 #define PREFACE_LEN 8u
-#define CHUNK 16384u /* a TLS record */
+#define CHUNK 16384u            /* a TLS record */
+#define UNSENT_MAX (2u * CHUNK) /* of what TLS itself has to say: handshake, alerts */
+#define WIRE_MAX (UNSENT_MAX + 2u * CHUNK)
 
 /* ---- mailbox */
 
@@ -87,6 +89,7 @@ struct link {
     const struct link_times *times;
     void *arg;
     nng_stream *stream;
+    struct tls *tls;
     nng_aio *receive, *send;
     struct mail on_receive, on_send, on_end;
     bool receiving, sending, opened, over, end_seen;
@@ -96,7 +99,7 @@ struct link {
     const char *why;
     uint64_t open_until, record_until, send_until; /* 0: none */
     uint64_t look_ms;                              /* next look at the connection */
-    uint8_t in[CHUNK];
+    uint8_t in[CHUNK];                             /* nng's while it receives; then what TLS has decrypted */
     size_t in_at, in_len;
     uint8_t head[LINK_HEADER_LEN];
     size_t head_len;
@@ -105,6 +108,8 @@ struct link {
     struct buf record;
     struct link_out *first, **last;
     size_t sent, piece; /* of first; of it under way */
+    struct buf wire;    /* what nng is sending: that piece encrypted, and what TLS had to say */
+    size_t wire_at;
     struct link_out preface;
 };
 
@@ -121,7 +126,9 @@ static void free_parts(struct link *l)
         nng_aio_free(l->send);
     nng_stream_free(l->stream);
     buf_done(&l->record);
+    buf_done(&l->wire);
     buf_done(&l->preface.bytes);
+    tls_free(l->tls);
     free(l);
 }
 
@@ -159,6 +166,62 @@ static void on_end(void *arg)
     finish_when_idle(l);
 }
 
+static void send_wire(struct link *l)
+{
+    nng_iov iov = {.iov_buf = l->wire.p + l->wire_at, .iov_len = l->wire.len - l->wire_at};
+    l->sending = true;
+    (void)nng_aio_set_iov(l->send, 1, &iov);
+    nng_stream_send(l->stream, l->send);
+}
+
+/* A copy goes to nng's threads: TLS moves its own bytes when it has more to say. */
+static void send_outgoing(struct link *l)
+{
+    struct bytes outgoing = tls_outgoing(l->tls);
+    if (outgoing.len == 0 || l->sending)
+        return;
+    buf_init(&l->wire, WIRE_MAX);
+    buf_put(&l->wire, outgoing);
+    tls_sent(l->tls, outgoing.len);
+    l->wire_at = 0;
+    if (buf_ok(&l->wire))
+        send_wire(l);
+    else
+        link_end(l, ERR_NOMEM, "out of memory");
+}
+
+/* nng writes at once what the socket takes, so the alert that says why usually leaves. */
+static void tls_ended(struct link *l, int code)
+{
+    send_outgoing(l);
+    if (code == ERR_CLOSED)
+        link_end(l, ERR_CLOSED, "the other side closed the connection");
+    else
+        link_end(l, ERR_TLS, "TLS failed");
+}
+
+/* A piece of CHUNK bytes at a time. The time is for all of a record. */
+static void start_send(struct link *l)
+{
+    struct link_out *o = l->first;
+    if (tls_outgoing(l->tls).len > UNSENT_MAX)
+        link_end(l, ERR_CLOSED, "the other side does not read");
+    if (l->over)
+        return;
+    if (o != NULL && l->send_until == 0)
+        l->send_until = now_of(l) + l->times->send_ms;
+    if (o != NULL && !l->sending && tls_ready(l->tls)) {
+        size_t left = o->bytes.len - l->sent;
+        l->piece = left < CHUNK ? left : CHUNK;
+        int rc = tls_write(l->tls, BYTES(o->bytes.p + l->sent, l->piece), NULL);
+        if (rc != 0) {
+            tls_ended(l, rc);
+            return;
+        }
+    }
+    send_outgoing(l);
+}
+
 static void start_receive(struct link *l)
 {
     nng_iov iov = {.iov_buf = l->in, .iov_len = sizeof(l->in)};
@@ -169,7 +232,7 @@ static void start_receive(struct link *l)
     nng_stream_recv(l->stream, l->receive);
 }
 
-static struct bytes take(struct link *l, size_t want)
+static struct bytes take_bytes(struct link *l, size_t want)
 {
     size_t left = l->in_len - l->in_at, n = left < want ? left : want;
     struct bytes view = BYTES(l->in + l->in_at, n);
@@ -181,7 +244,7 @@ static struct bytes take(struct link *l, size_t want)
 static void take_head(struct link *l)
 {
     size_t len = l->opened ? LINK_HEADER_LEN : PREFACE_LEN;
-    struct bytes part = take(l, len - l->head_len);
+    struct bytes part = take_bytes(l, len - l->head_len);
     memcpy(l->head + l->head_len, part.p, part.len);
     l->head_len += part.len;
     if (l->head_len < len)
@@ -216,7 +279,7 @@ static void take_record(struct link *l)
         l->record_until = now_of(l) + l->times->record_ms;
     }
     if (l->record.len < l->want) {
-        buf_put(&l->record, take(l, l->want - l->record.len));
+        buf_put(&l->record, take_bytes(l, l->want - l->record.len));
         if (!buf_ok(&l->record)) {
             link_end(l, ERR_NOMEM, "out of memory");
             return;
@@ -235,17 +298,38 @@ static void take_record(struct link *l)
     buf_init(&l->record, RECORD_PEER_MAX);
 }
 
+/* Is there something to go on with? Decrypts more when all of `in` is taken. */
+static bool has_input(struct link *l)
+{
+    if (l->in_at < l->in_len || (l->want > 0 && (!l->begun || l->record.len == l->want)))
+        return true;
+    l->in_at = 0;
+    int rc = tls_read(l->tls, l->in, sizeof(l->in), &l->in_len, NULL);
+    if (rc != 0)
+        tls_ended(l, rc);
+    return rc == 0 && l->in_len > 0;
+}
+
 static void read_on(struct link *l)
 {
-    while (!l->over && !l->paused &&
-           (l->in_at < l->in_len || (l->want > 0 && (!l->begun || l->record.len == l->want)))) {
+    while (!l->over && !l->paused && has_input(l)) {
         if (l->want == 0)
             take_head(l);
         else
             take_record(l);
     }
+    start_send(l);
     if (!l->over && !l->paused)
         start_receive(l);
+}
+
+static void feed(struct link *l, struct bytes received)
+{
+    int rc = tls_feed(l->tls, received, NULL);
+    if (rc != 0)
+        tls_ended(l, rc);
+    else
+        read_on(l);
 }
 
 static void on_receive(void *arg)
@@ -258,12 +342,10 @@ static void on_receive(void *arg)
         return;
     }
     if (rc != 0) {
-        link_end(l, rc == NNG_ECRYPTO || rc == NNG_EPEERAUTH ? ERR_TLS : ERR_CLOSED, nng_strerror(rc));
+        link_end(l, ERR_CLOSED, nng_strerror(rc));
         return;
     }
-    l->in_at = 0;
-    l->in_len = nng_aio_count(l->receive);
-    read_on(l);
+    feed(l, BYTES(l->in, nng_aio_count(l->receive)));
 }
 
 void link_resume(struct link *l)
@@ -272,22 +354,6 @@ void link_resume(struct link *l)
         return;
     l->paused = false;
     read_on(l);
-}
-
-/* At most CHUNK at once, which is what nng's TLS takes. The time is for all of a record. */
-static void start_send(struct link *l)
-{
-    struct link_out *o = l->first;
-    if (o == NULL || l->sending || l->over)
-        return;
-    size_t left = o->bytes.len - l->sent;
-    l->piece = left < CHUNK ? left : CHUNK;
-    nng_iov iov = {.iov_buf = o->bytes.p + l->sent, .iov_len = l->piece};
-    l->sending = true;
-    if (l->sent == 0)
-        l->send_until = now_of(l) + l->times->send_ms;
-    (void)nng_aio_set_iov(l->send, 1, &iov);
-    nng_stream_send(l->stream, l->send);
 }
 
 static void on_send(void *arg)
@@ -301,11 +367,18 @@ static void on_send(void *arg)
         return;
     }
     if (rc != 0) {
-        link_end(l, rc == NNG_ECRYPTO || rc == NNG_EPEERAUTH ? ERR_TLS : ERR_CLOSED, nng_strerror(rc));
+        link_end(l, ERR_CLOSED, nng_strerror(rc));
         return;
     }
-    l->sent += nng_aio_count(l->send);
-    if (l->sent >= o->bytes.len) {
+    l->wire_at += nng_aio_count(l->send);
+    if (l->wire_at < l->wire.len) {
+        send_wire(l);
+        return;
+    }
+    buf_done(&l->wire);
+    l->sent += l->piece;
+    l->piece = 0;
+    if (o != NULL && l->sent >= o->bytes.len) {
         l->sent = 0;
         l->send_until = 0;
         l->first = o->next;
@@ -346,8 +419,8 @@ int link_frame(struct link_out *out, uint64_t number, struct bytes record)
     return ERR_NOMEM;
 }
 
-int link_new(struct mailbox *box, void *stream, const struct link_times *times, const struct link_handlers *h,
-             void *arg, struct link **ret)
+int link_new(struct mailbox *box, void *stream, struct tls_context *tls, const struct link_times *times,
+             const struct link_handlers *h, void *arg, struct link **ret)
 {
     struct link *l = calloc(1, sizeof(*l));
     if (l == NULL) {
@@ -367,7 +440,8 @@ int link_new(struct mailbox *box, void *stream, const struct link_times *times, 
     buf_init(&l->record, RECORD_PEER_MAX);
     buf_init(&l->preface.bytes, PREFACE_LEN);
     buf_str(&l->preface.bytes, PREFACE);
-    if (!buf_ok(&l->preface.bytes) || nng_aio_alloc(&l->receive, mail_callback, &l->on_receive) != 0 ||
+    if (!buf_ok(&l->preface.bytes) || tls_new(tls, &l->tls) != 0 ||
+        nng_aio_alloc(&l->receive, mail_callback, &l->on_receive) != 0 ||
         nng_aio_alloc(&l->send, mail_callback, &l->on_send) != 0) {
         nng_stream_close(stream);
         free_parts(l);
@@ -378,7 +452,7 @@ int link_new(struct mailbox *box, void *stream, const struct link_times *times, 
     l->open_until = now_of(l) + times->open_ms;
     l->look_ms = now_of(l) + LINK_LOOK_MS;
     link_send(l, &l->preface);
-    start_receive(l);
+    feed(l, BYTES_NONE); /* a client begins its handshake */
     *ret = l;
     return 0;
 }

@@ -1,4 +1,4 @@
-/* nng_link: one TLS stream of nng's as numbered records on the loop, and the mailbox that brings them there.
+/* nng_link: TLS over one stream of nng's, as numbered records on the loop, and the mailbox that brings them there.
  *
  *   preface of 8 bytes, then   u32be length of the record ‖ u64be number ‖ record      in both directions
  *
@@ -7,7 +7,7 @@
 #ifndef ENFILADE_NODE_CARRIER_LINK_H
 #define ENFILADE_NODE_CARRIER_LINK_H
 
-#include "common/base/bytes.h"
+#include "common/net/tls.h"
 #include <pthread.h>
 #include <uv.h>
 
@@ -62,7 +62,7 @@ struct link_times {
 };
 
 /* stream: nng_stream *, the link's from now on, also after an error. ERR_NOMEM. */
-MUST_CHECK int link_new(struct mailbox *box, void *stream, const struct link_times *times,
+MUST_CHECK int link_new(struct mailbox *box, void *stream, struct tls_context *tls, const struct link_times *times,
                         const struct link_handlers *h, void *arg, struct link **ret);  /* times must outlive it */
 MUST_CHECK int link_frame(struct link_out *out, uint64_t number, struct bytes record); /* ERR_NOMEM */
 void link_send(struct link *l, struct link_out *out);

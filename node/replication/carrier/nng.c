@@ -1,4 +1,4 @@
-/* nng: the carrier on nng's TLS streams: its listener, its times, its start and stop.
+/* nng: the carrier: its listener, its times, its start and stop.
  *
  * Why not nng 1.5.2's sockets: REQ/REP over tls+tcp hangs for ever in about one of ten
  * connections that end within a message. tlstran_pipe_send_cb and _recv_cb ask for the rest on
@@ -12,12 +12,11 @@
  *   1658): a stream's dialer lives for one attempt and is freed when that has completed; the
  *   listener is freed once, after its last accept has completed.
  * - A stream forgets what is asked of it after its end: see link.c.
- * - A dialer's TLS configuration is read without a lock: it is set and read on the loop, and
- *   made for one attempt. A new leaf or anchor restarts the pending accept.
  * - A dialer gives up silently after some errors: peers.c retries by itself. Deadlines are the
  *   loop's, except DIAL_MS for TCP.
  *
- * Rejected: a vendored nng, a separate process for it, our own TLS under it. */
+ * TLS is ours, not nng's: that would be a second stack (mbedTLS), without TLS 1.3 on Debian 12,
+ * with far slower handshakes, and with a copy of the leaf's key outside locked memory. */
 #include "node/replication/carrier/nng.h"
 #include "node/replication/carrier/inside.h"
 #include <assert.h>
@@ -46,7 +45,7 @@ static void on_accepted(void *arg)
         guest_new(c, nng_aio_get_output(c->accept, 0));
     if (c->stopping)
         return;
-    if (rc == 0 || rc == NNG_ECANCELED) /* cancelled: the next takes the new leaf */
+    if (rc == 0)
         accept_start(c);
     else
         c->accept_ms = carrier_now(c) + ACCEPT_AGAIN_MS;
@@ -56,14 +55,9 @@ static int listener_start(struct carrier *c, const char *address, struct err *er
 {
     char url[URL_MAX];
     struct address checked;
-    nng_tls_config *t = NULL;
     TRY(carrier_address(address, &checked, err));
     (void)snprintf(url, sizeof(url), SCHEME "%s", address);
-    TRY(carrier_tls(&c->me, NNG_TLS_MODE_SERVER, (const char *)c->me.anchors.p, &t, err));
     int rc = nng_stream_listener_alloc(&c->listener, url);
-    if (rc == 0)
-        rc = nng_stream_listener_set_ptr(c->listener, NNG_OPT_TLS_CONFIG, t);
-    nng_tls_config_free(t);
     if (rc != 0 || (rc = nng_stream_listener_set_bool(c->listener, NNG_OPT_TCP_NODELAY, true)) != 0 ||
         (rc = nng_stream_listener_set_bool(c->listener, NNG_OPT_TCP_KEEPALIVE, true)) != 0)
         return carrier_failed(err, rc, address);
@@ -77,13 +71,24 @@ static int listener_start(struct carrier *c, const char *address, struct err *er
     return 0;
 }
 
-int carrier_renew(struct carrier *c, const struct carrier_identity *me, struct bytes anchors, struct err *err)
+int carrier_renew(struct carrier *c, const struct carrier_identity *me, struct carrier_anchors anchors, struct err *err)
 {
     if (c->stopping)
         return err_set(err, ERR_CLOSED, "stopping");
-    TRY(carrier_identity_change(c, me, anchors, err));
-    if (c->accepting)
-        nng_aio_cancel(c->accept); /* it was begun with the old one */
+    if (anchors.count == 0)
+        return err_set(err, ERR_TLS, "there is no identity to trust");
+    const struct tls_settings s = {
+        .server = true,
+        .also_1_2 = true,
+        .leaf_der = me->der,
+        .leaf_key = me->key,
+        .anchors = anchors.der,
+        .anchor_count = anchors.count,
+    };
+    struct tls_context *next = NULL;
+    TRY(tls_context_new(&s, &next, err));
+    tls_context_unref(c->tls);
+    c->tls = next;
     return 0;
 }
 
@@ -130,7 +135,7 @@ static void carrier_free(struct carrier *c)
         nng_aio_free(c->accept);
     if (c->listener != NULL)
         nng_stream_listener_free(c->listener);
-    carrier_identity_done(&c->me);
+    tls_context_unref(c->tls);
     free(c);
 }
 
@@ -163,8 +168,9 @@ void carrier_limit(struct carrier *c, const struct carrier_limits *l)
     c->times = (struct link_times){.open_ms = l->open_ms, .record_ms = l->record_ms, .send_ms = l->send_ms};
 }
 
-int carrier_start(uv_loop_t *loop, const char *listen, const struct carrier_identity *me, struct bytes anchors,
-                  const struct carrier_handlers *h, struct carrier **ret, struct err *err)
+int carrier_start(uv_loop_t *loop, const char *listen, const struct carrier_identity *me,
+                  struct carrier_anchors anchors, const struct carrier_handlers *h, struct carrier **ret,
+                  struct err *err)
 {
     struct carrier *c = calloc(1, sizeof(*c));
     if (c == NULL)
@@ -173,7 +179,7 @@ int carrier_start(uv_loop_t *loop, const char *listen, const struct carrier_iden
     c->rng = rng_system();
     c->queue_last = &c->queue;
     carrier_limit(c, &CARRIER_LIMITS);
-    int rc = carrier_identity_change(c, me, anchors, err);
+    int rc = carrier_renew(c, me, anchors, err);
     if (rc == 0 && mailbox_init(&c->box, loop, after_mail, c) != 0)
         rc = err_set(err, ERR_NOMEM, "the loop takes no more");
     if (rc != 0) {

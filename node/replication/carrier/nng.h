@@ -1,4 +1,4 @@
-/* nng: gossip's carrier: one request, one answer, between nodes, over nng's TLS streams. Nothing of it is believed.
+/* nng: gossip's carrier: one request, one answer, between nodes, over TLS on nng's streams. Nothing of it is believed.
  *
  * nng's threads only hand over that something has completed; everything else happens on the loop. A dialer trusts
  * exactly its peer's identity certificate; a listener takes whoever shows a leaf under any identity of the roster, and
@@ -37,14 +37,19 @@ struct carrier_handlers {
     void (*connected)(void *arg, uint32_t peer, bool up);
     void *arg;
 };
-struct carrier_identity { /* PEM; the key is this node's leaf key, in memory only */
-    struct bytes certificates, key;
+struct carrier_identity { /* this node's leaf */
+    struct bytes der;
+    void *key; /* EVP_PKEY *; a reference is taken */
 };
-/* listen: "127.0.0.1:7700", "[::1]:7700"; NULL: does not listen. anchors: PEM of all identities of the roster.
+struct carrier_anchors { /* all identities of the roster */
+    const struct bytes *der;
+    size_t count;
+};
+/* listen: "127.0.0.1:7700", "[::1]:7700"; NULL: does not listen.
  * ERR_CONFIG (address), ERR_UNAVAILABLE (no interface has it yet), ERR_TLS, ERR_NOMEM. After an error the loop must
  * turn once more: it frees what had begun. */
 MUST_CHECK int carrier_start(uv_loop_t *loop, const char *listen, const struct carrier_identity *me,
-                             struct bytes anchors, const struct carrier_handlers *h, struct carrier **ret,
+                             struct carrier_anchors anchors, const struct carrier_handlers *h, struct carrier **ret,
                              struct err *err);
 struct carrier_limits {
     unsigned open_ms, record_ms, send_ms; /* link_times of link.h */
@@ -58,10 +63,10 @@ struct carrier_limits {
 void carrier_limit(struct carrier *c, const struct carrier_limits *l);               /* for what begins from now on */
 /* New leaf or new anchors, for connections from now on; those that stand stay. ERR_CLOSED (stopping), ERR_TLS,
  * ERR_NOMEM; what was before stays then. */
-MUST_CHECK int carrier_renew(struct carrier *c, const struct carrier_identity *me, struct bytes anchors,
+MUST_CHECK int carrier_renew(struct carrier *c, const struct carrier_identity *me, struct carrier_anchors anchors,
                              struct err *err);
 /* peer: a number of the caller's, below CARRIER_PEERS_MAX. address: as in the roster; a name is resolved for every new
- * connection, and each IPv6 and IPv4 address that it has is tried. identity: PEM of its identity certificate. Again
+ * connection, and each IPv6 and IPv4 address that it has is tried. identity: DER of its identity certificate. Again
  * with other values: hangs up and calls the new one. address NULL: gone. ERR_CONFIG (address), ERR_TLS (identity),
  * ERR_FULL, ERR_NOMEM; what was before stays then. */
 MUST_CHECK int carrier_peer(struct carrier *c, uint32_t peer, const char *address, struct bytes identity,

@@ -1,4 +1,5 @@
 /* nng_peers: whom the carrier connects to, and the calls to them. */
+#include "common/net/identity.h"
 #include "node/replication/carrier/inside.h"
 #include "proto/frame.h"
 #include <stdlib.h>
@@ -162,6 +163,22 @@ static const struct link_handlers peer_handlers = {on_peer_opened, on_peer_begin
 
 /* ---- peers: dialing */
 
+/* Takes the stream. */
+static int link_up(struct peer *p, nng_stream *s)
+{
+    struct carrier *c = p->carrier;
+    struct tls_context *tls = NULL;
+    int rc = tls_context_toward(c->tls, buf_view(&p->identity), &tls, NULL);
+    if (rc != 0) {
+        nng_stream_close(s);
+        nng_stream_free(s);
+        return rc;
+    }
+    rc = link_new(&c->box, s, tls, &c->times, &peer_handlers, p, &p->link);
+    tls_context_unref(tls);
+    return rc;
+}
+
 static void on_dialled(void *arg)
 {
     struct peer *p = arg;
@@ -174,7 +191,7 @@ static void on_dialled(void *arg)
         nng_stream_close(s);
         nng_stream_free(s);
         s = NULL;
-    } else if (s == NULL || link_new(&c->box, s, &c->times, &peer_handlers, p, &p->link) != 0)
+    } else if (s == NULL || link_up(p, s) != 0)
         peer_again(p);
     p->calls_before = p->calls_made;
     p->answers = 0;
@@ -186,12 +203,9 @@ static void on_dialled(void *arg)
 static int dial_start(struct peer *p, const struct sockaddr_storage *to, struct err *err)
 {
     char url[URL_MAX] = SCHEME;
-    nng_tls_config *t = NULL;
     address_text(to, url + strlen(url));
-    TRY(carrier_tls_to(&p->carrier->me, (const char *)p->identity.p, &t, err));
     int rc = nng_stream_dialer_alloc(&p->dialer, url);
-    if (rc == 0 && ((rc = nng_stream_dialer_set_ptr(p->dialer, NNG_OPT_TLS_CONFIG, t)) != 0 ||
-                    (rc = nng_stream_dialer_set_bool(p->dialer, NNG_OPT_TCP_NODELAY, true)) != 0)) {
+    if (rc == 0 && (rc = nng_stream_dialer_set_bool(p->dialer, NNG_OPT_TCP_NODELAY, true)) != 0) {
         nng_stream_dialer_free(p->dialer);
         p->dialer = NULL;
     }
@@ -199,7 +213,6 @@ static int dial_start(struct peer *p, const struct sockaddr_storage *to, struct 
         nng_aio_set_timeout(p->aio, DIAL_MS);
         nng_stream_dialer_dial(p->dialer, p->aio);
     }
-    nng_tls_config_free(t);
     return rc != 0 ? carrier_failed(err, rc, p->address) : 0;
 }
 
@@ -269,7 +282,7 @@ static int peer_new(struct carrier *c, uint32_t number, struct err *err)
     p->carrier = c;
     p->number = number;
     p->on_dialled = (struct mail){.on = on_dialled, .arg = p, .box = &c->box};
-    buf_init(&p->identity, PEM_MAX);
+    buf_init(&p->identity, IDENTITY_CERT_MAX);
     if (nng_aio_alloc(&p->aio, mail_callback, &p->on_dialled) != 0) {
         free(p);
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -279,18 +292,15 @@ static int peer_new(struct carrier *c, uint32_t number, struct err *err)
     return 0;
 }
 
-static int peer_set(struct carrier *c, uint32_t number, const char *address, struct buf *pem, struct err *err)
+static int peer_set(struct carrier *c, uint32_t number, const char *address, struct buf *der, struct err *err)
 {
-    nng_tls_config *t = NULL;
-    TRY(carrier_tls_to(&c->me, (const char *)pem->p, &t, err));
-    nng_tls_config_free(t);
     if (c->peers[number] == NULL)
         TRY(peer_new(c, number, err));
     struct peer *p = c->peers[number];
     peer_hang_up(p);
     strcpy(p->address, address);
     buf_done(&p->identity);
-    p->identity = *pem;
+    p->identity = *der;
     p->pause_ms = RECONNECT_MIN_MS;
     p->try_ms = carrier_now(c);
     carrier_plan(c);
@@ -300,7 +310,8 @@ static int peer_set(struct carrier *c, uint32_t number, const char *address, str
 int carrier_peer(struct carrier *c, uint32_t peer, const char *address, struct bytes identity, struct err *err)
 {
     struct address checked;
-    struct buf pem;
+    struct buf der;
+    uint8_t key_hash[HASH_LEN];
     if (c->stopping || peer >= CARRIER_PEERS_MAX)
         return err_set(err, ERR_FULL, "peer %u: at most %u", peer, CARRIER_PEERS_MAX);
     struct peer *p = c->peers[peer];
@@ -314,10 +325,13 @@ int carrier_peer(struct carrier *c, uint32_t peer, const char *address, struct b
     TRY(carrier_address(address, &checked, err));
     if (p != NULL && strcmp(p->address, address) == 0 && bytes_equal(buf_view(&p->identity), identity))
         return 0;
-    TRY(carrier_text(identity, address, &pem, err));
-    int rc = peer_set(c, peer, address, &pem, err);
+    if (identity_cert_key_hash(identity, key_hash) != 0)
+        return err_set(err, ERR_TLS, "%s: its identity is no certificate", address);
+    buf_init(&der, IDENTITY_CERT_MAX);
+    buf_put(&der, identity);
+    int rc = buf_ok(&der) ? peer_set(c, peer, address, &der, err) : err_set(err, ERR_NOMEM, "out of memory");
     if (rc != 0)
-        buf_done(&pem);
+        buf_done(&der);
     return rc;
 }
 
