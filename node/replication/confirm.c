@@ -57,6 +57,13 @@ bool confirm_take(struct mesh *m, const struct mesh_call *c, struct bytes cosign
     return true;
 }
 
+void confirm_enough(struct mesh *m)
+{
+    struct cosigning *r = find_round(m, gossip_confirmed(m->gossip));
+    if (r != NULL)
+        r->enough = r->count;
+}
+
 void confirm_held(struct mesh *m)
 {
     uint32_t mirrors[COSIGN_MIRRORS_MAX];
@@ -99,7 +106,8 @@ static int make_note(const struct mesh *m, const struct cosigning *r, struct buf
     struct checkpoint c;
     buf_init(ret, CHECKPOINT_MAX);
     buf_put(ret, buf_view(&r->note));
-    for (size_t i = 0; i < r->count; i++) {
+    size_t count = r->enough > 0 ? r->enough : r->count;
+    for (size_t i = 0; i < count; i++) {
         struct buf next;
         buf_init(&next, CHECKPOINT_MAX);
         int rc = cosign_add(buf_view(ret), &m->members[r->from[i]]->mirror, r->cosignature[i], &next, err);
@@ -184,12 +192,14 @@ static void give_all(struct mesh *m)
 
 void confirm_reached(struct mesh *m, const struct gossip_action *a)
 {
-    const struct cosigning *r = find_round(m, &a->head);
+    struct cosigning *r = find_round(m, &a->head);
     struct buf note;
     struct err err = {.code = 0};
     if (r == NULL || r->head.size < m->confirmed.size)
         return;
-    if (make_note(m, r, &note, &err) != 0) {
+    int rc = make_note(m, r, &note, &err);
+    r->enough = 0; /* under another roster the others may be needed */
+    if (rc != 0) {
         log_warn("size %llu has its quorum, but not under the roster in force: %s", (unsigned long long)r->head.size,
                  err.text);
         buf_done(&note);

@@ -149,6 +149,7 @@ struct cosigning { /* one own head on its way to the mirrors; size 0: none */
     uint32_t from[COSIGN_MIRRORS_MAX]; /* whose cosignature */
     uint8_t cosignature[COSIGN_MIRRORS_MAX][COSIGN_LEN];
     size_t count;
+    size_t enough; /* so many made its quorum, and its note is not made yet; else 0 */
 };
 
 enum mesh_phase { MESH_LOADING, MESH_STARTING, MESH_RECOVERING, MESH_OPEN, MESH_HALTED };
@@ -274,6 +275,8 @@ void answer_drop_all(struct mesh *m);
 void confirm_round(struct mesh *m, const struct tree_head *head, struct bytes note); /* this head is on its way now */
 /* The cosignature that came back for c->head: does it hold? It is kept when it belongs to the round. */
 bool confirm_take(struct mesh *m, const struct mesh_call *c, struct bytes cosignature);
+/* The core has just seen a quorum. What else comes in this turn stays out of the receipts. */
+void confirm_enough(struct mesh *m);
 /* A mirror has answered: up to where do all that are connected hold the own log now? */
 void confirm_held(struct mesh *m);
 void confirm_figures(const struct mesh *m, struct msg_audit *ret); /* views live until the next call */

@@ -56,8 +56,11 @@ static void on_segment_answer(struct mesh_call *c, struct message *answer)
     }
     const struct msg_segment_answer *s = &answer->segment_answer;
     bool cosigned = s->cosignature.len > 0 && c->author == MESH_ME && confirm_take(m, c, s->cosignature);
+    uint64_t confirmed = gossip_confirmed(m->gossip)->size;
     gossip_answered(m->gossip, c->number, (enum gossip_result)s->result, s->size, cosigned, s->retry_after_ms,
                     mesh_now(m));
+    if (gossip_confirmed(m->gossip)->size > confirmed)
+        confirm_enough(m);
     if (c->author == MESH_ME)
         confirm_held(m);
 }

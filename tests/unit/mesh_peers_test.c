@@ -375,6 +375,21 @@ static void a_replaced_key_costs_its_own_cosignature_only(void **state)
     assert_true(is_confirmed());
 }
 
+/* Every later stage would verify the others too. */
+static void cosignatures_beyond_the_quorum_stay_out_of_receipts(void **state)
+{
+    (void)state;
+    start_mirrors();
+    size_t with_three = w.mesh->confirmed_note.len;
+    give_key(2, 2, 5);
+    mesh_world_pass(&w, 2000);
+    world_append(&w.log, 1, 1, 1); /* all four answer in one turn of the loop */
+    mesh_world_pass(&w, 500);
+    assert_int_equal(w.mesh->confirmed.size, 2);
+    assert_int_equal(w.mesh->rounds[1].count, 4);
+    assert_int_equal(w.mesh->confirmed_note.len, with_three);
+}
+
 /* To judge one costs a mirror a quorum of signatures. */
 static void a_mirror_is_told_now_and_then_what_is_confirmed(void **state)
 {
@@ -406,6 +421,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(gossip_goes_on_with_the_last_roster, setup, teardown),
         cmocka_unit_test_setup_teardown(a_roster_that_cannot_be_taken_yet_is_taken_later, setup, teardown),
         cmocka_unit_test_setup_teardown(a_receipt_waits_for_mirrors_of_now, setup_mirrors, teardown_mirrors),
+        cmocka_unit_test_setup_teardown(cosignatures_beyond_the_quorum_stay_out_of_receipts, setup_mirrors,
+                                        teardown_mirrors),
         cmocka_unit_test_setup_teardown(a_mirror_is_told_now_and_then_what_is_confirmed, setup_mirrors,
                                         teardown_mirrors),
         cmocka_unit_test_setup_teardown(a_replaced_key_costs_its_own_cosignature_only, setup_mirrors, teardown_mirrors),
