@@ -659,7 +659,7 @@ def short_status(a, s):
             a.begin_only(s, "n1")
             return time.monotonic() + lasts_s
         except (Denied, Missed) as error:
-            if lasts_s == 20 or getattr(error, "code", "status") != "status":
+            if lasts_s == 20 or getattr(error, "code", "status") not in ("status", "expired"):
                 raise
     raise AssertionError
 

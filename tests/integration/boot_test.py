@@ -45,7 +45,7 @@ class Host:
 
     def start(self):
         env = {**self.w.env, "ENFILADE_SHIFT_FILE": str(self.clock), "NOTIFY_SOCKET": str(self.w.dir / "notify"), "WATCHDOG_USEC": "60000000"}
-        self.heard.clear()
+        self.hear().clear()  # also what the last process said at its end
         with open(self.w.dir / "n1.log", "ab") as log:
             self.node = subprocess.Popen([BIN / "enfilade-node", "run", "--config", self.w.net / "nodes/n1/node.yaml"], stderr=log, env=env)
 

@@ -117,6 +117,16 @@ class Prune(unittest.TestCase):
         attacker.honest(session, "n2")
         type(self).session, type(self).evidence = session, [piece["data"] for piece in shown[-1]["evidence"]]
 
+    def pruned_after_an_entry(self, author):
+        """Mirrors hear what is confirmed with the next entry that its author pushes to them. One
+        that has fetched this entry from another mirror needs one more."""
+        self.w.localnet("stop", author)
+        self.w.localnet("start", author, env=LATER)
+        try:
+            return world.within(lambda: all(self.minimum(n, author) == 256 for n in world.HSM), 15, "")
+        except world.Late:
+            return False
+
     def test_2_two_days_later(self):
         w = self.w
         w.localnet("stop")
@@ -125,11 +135,8 @@ class Prune(unittest.TestCase):
         for author in AUTHORS:
             until(lambda a=author: self.minimum(a, a) == 256, 60, f"{author} prunes its log")
             self.assertRegex(w.log(author), f"(?m){author}: entries below 256 are older than the roster's retention and gone$")
-        w.localnet("stop", *AUTHORS)  # mirrors hear that an entry is confirmed with the next one
-        w.localnet("start", *AUTHORS, env=LATER)
         for author in AUTHORS:
-            until(lambda a=author: all(self.minimum(n, a) == 256 for n in world.HSM), 60,
-                  f"{author}'s log is pruned by all: {[self.minimum(n, author) for n in world.HSM]}")
+            until(lambda a=author: self.pruned_after_an_entry(a), 20, f"all prune {author}'s log")
             for node in world.HSM:
                 self.assertEqual(self.holds(node, author), 256)
         for other in world.HSM[2:]:

@@ -2,6 +2,7 @@
 # secrets_test: who holds what: PIN and PKCS#11 module in tokend alone, shares and keys in no node's memory, state or log.
 """Negative controls: a canary; the sealed shares, which the search finds in every node and
 store."""
+import contextlib
 import base64
 import os
 import pathlib
@@ -71,7 +72,8 @@ class SecretsTest(unittest.TestCase):
         finally:
             masters = world.children(tracer.pid)
             for pid in [*masters, *(worker for master in masters for worker in world.children(master))]:
-                os.kill(pid, signal.SIGKILL)  # a worker that is held back would end only when its time is over
+                with contextlib.suppress(ProcessLookupError):  # it went with its master
+                    os.kill(pid, signal.SIGKILL)  # a worker that is held back would end only when its time is over
             tracer.wait(60)
             self.w.localnet("token-start", node)
         world.until(lambda: self.w.token_is_well(node), 10, "the token is back")
