@@ -1,4 +1,7 @@
 # One target per folder. Who may use whom: tests/check_structure --rules.
+if(FUZZ)
+  add_compile_options(-fsanitize=fuzzer-no-link)
+endif()
 add_subdirectory(base)
 add_subdirectory(crypto)
 add_subdirectory(walk)

@@ -90,7 +90,7 @@ build_in() {
     fi
     # shellcheck disable=SC2016 # expanded by the inner shell
     as_user sh -c 'd=$1; t=$2; n=$3; shift 3
-        { cmake -G Ninja -S "$t" -B "$d" "$@" && ninja -C "$d" $n; } >"$d/build.log" 2>&1' \
+        { cmake -G Ninja -S "$t" -B "$d" "$@" && nice ninja -C "$d" $n; } >"$d/build.log" 2>&1' \
         sh "$dir" "$top" "${TARGETS:-all}" "$@" || {
         tail -n 40 "$log" >&2
         die "the build in $dir failed; the whole log is $log" 1

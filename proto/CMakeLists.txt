@@ -1,4 +1,7 @@
 # enf_proto: messages, frames and records; the C code of the schema is generated into the build tree.
+if(FUZZ)
+  add_compile_options(-fsanitize=fuzzer-no-link)
+endif()
 find_program(PROTOC_C protoc-c REQUIRED)
 set(generated ${CMAKE_BINARY_DIR}/proto/enfilade.pb-c.c ${CMAKE_BINARY_DIR}/proto/enfilade.pb-c.h)
 add_custom_command(

@@ -43,7 +43,7 @@ set_tests_properties(units PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 # What other programs say of younger files.
 if(NOT SANITIZE)
   add_test(NAME lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint ${CMAKE_BINARY_DIR})
-  set_tests_properties(lint PROPERTIES LABELS lint TIMEOUT 900)
+  set_tests_properties(lint PROPERTIES LABELS lint TIMEOUT 1800)
 endif()
 
 # What tests/run has clang build: the same tests under ASan and UBSan, and the fuzz harnesses. Without -DBUILDS they are not there;
@@ -53,22 +53,30 @@ if(BUILDS)
     add_test(NAME asan.${label} COMMAND ${CMAKE_CTEST_COMMAND} --test-dir ${BUILDS}/asan -L "^${label}$" -E "${without}"
                                         --output-on-failure)
     set_tests_properties(asan.${label} PROPERTIES LABELS builds TIMEOUT 2700 COST ${cost})
+    if(NOT LONG) # to note 30 callers of each of OpenSSL's allocations takes a third of the time
+      set_tests_properties(asan.${label} PROPERTIES ENVIRONMENT ASAN_OPTIONS=malloc_context_size=2)
+    endif()
   endfunction()
   # A sample, but with --long: of the networks the one that uses most of the code, and attacks on what reads bytes of strangers; of the
-  # simulations those of whole nodes, since gossip's core has its unit tests here.
+  # simulations the seeded ones of whole nodes, since gossip's core has its unit tests here.
   set(left_networks "|^integration[.](audit|cli|config|documents|mirror|roster)$|^attack[.]documents$")
-  set(left_simulations "|^sim[.]gossip")
+  set(left_simulations "|^sim[.](gossip|stories)")
   if(LONG)
     set(left_networks)
     set(left_simulations)
   endif()
-  enf_asan(unit "^(structure|format|units|vectors[.]python)" 600)
+  enf_asan(unit "^(structure|format|units|ledger[.]sizes|vectors[.]python)" 600)
   enf_asan(integration "^strangers${left_networks}" 500)
   enf_asan(sim "^sim[.]same${left_simulations}" 300)
-  set_tests_properties(asan.integration PROPERTIES PROCESSORS 2) # whole networks, and slow ones: what they wait for comes late enough
   add_test(NAME debian13 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/debian13 ${BUILDS}/debian13)
-  set_tests_properties(debian13 PROPERTIES LABELS machine TIMEOUT 2700 PROCESSORS 2
-                       COST 2000) # begins first: it downloads
+  set_tests_properties(debian13 PROPERTIES LABELS machine TIMEOUT 2700 COST 2000) # begins first: it downloads
+  # What earlier releases stored still opens; where their data is at hand.
+  if(EXISTS ${CMAKE_SOURCE_DIR}/../shared/released/open)
+    add_test(NAME released COMMAND ${CMAKE_SOURCE_DIR}/../shared/released/open
+             WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+    set_tests_properties(released PROPERTIES LABELS integration
+                         ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;LOCALNET_SECONDS=120")
+  endif()
   foreach(harness tpm frame prescan link receipt note cosign fork segment documents)
     add_test(NAME fuzz.${harness} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/run ${harness} ${BUILDS}/asan/tests/fuzz)
     set_tests_properties(fuzz.${harness} PROPERTIES LABELS fuzz)

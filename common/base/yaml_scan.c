@@ -1,6 +1,7 @@
 /* yaml_scan: one walk over libyaml's events; a check, the line of a field and claims are what is asked on the way. */
 #include "common/base/yaml_scan.h"
 #include "common/base/plain.h"
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -191,6 +192,7 @@ static int walk_event(struct walk *w, const yaml_event_t *e, bool *ret_value, st
         break;
     case YAML_SEQUENCE_END_EVENT:
     case YAML_MAPPING_END_EVENT:
+        assert(w->depth > 0); /* libyaml ends only what it has begun */
         w->depth--;
         return 0;
     default:

@@ -1,4 +1,5 @@
 # enf_fuzz(name libs...): tests/fuzz/<name>_fuzz.c becomes the libFuzzer harness <name>_fuzz (clang, -DFUZZ=ON).
+add_compile_options(-fsanitize=fuzzer-no-link) # as common and proto, where the parsers are
 add_custom_target(fuzzers)
 function(enf_fuzz name)
   add_executable(${name}_fuzz ${name}_fuzz.c)

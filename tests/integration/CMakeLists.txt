@@ -101,6 +101,7 @@ if(BUILDS) # against the mutants that tests/run builds
   enf_world(fork 300 "ENFILADE_BUILDS=${BUILDS}")
   enf_attack(skip 120 attack)
   enf_attack(mutants 300 attack)
+  set_tests_properties(attack.mutants PROPERTIES COST 400) # it waits long for what must not come
 endif()
 
 # The manual: its keys, errors and links; its commands in a small network; those of setup.md on a host, after `cmake --install`.
@@ -144,9 +145,9 @@ if(NOT SANITIZE)
     set_tests_properties(integration.soak PROPERTIES RUN_SERIAL ON) # it measures, so it runs alone, and as the first
     set_tests_properties(integration.crash PROPERTIES DEPENDS integration.soak)
   else()
-    enf_world(crash 600)
+    enf_world(crash 900)
   endif()
-  set_tests_properties(integration.crash PROPERTIES COST 900 PROCESSORS 2)
+  set_tests_properties(integration.crash PROPERTIES COST 3000)
   set_tests_properties(integration.year PROPERTIES COST 700)
   if(BUILDS)
     enf_world(token_renew 180 "ENFILADE_BUILDS=${BUILDS}")

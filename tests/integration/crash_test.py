@@ -31,6 +31,7 @@ KILLERS = 2
 SEED = int(os.environ.get("ENFILADE_SEED") or int.from_bytes(os.urandom(4), "big"))
 WORKERS = 4
 PAUSE_S = 0.15
+REST_S = 0 if LONG else 1  # of a client between two walks; without, they take every processor
 ROUND = 500  # kills between two looks at the books
 KINDS = ("node", "tokend", "worker", "both", "aimed node", "aimed node", "aimed tokend", "aimed worker")
 AIMED_MAX_S = 0.006  # an answer takes about half of that
@@ -121,11 +122,11 @@ class CrashTest(unittest.TestCase):
         cls.roster = cls.w.document("roster")
         cls.heads = copies.Heads(cls.roster)
 
-    def kill_round(self, number, kills, nodes=world.HSM, kind=load.Worker):
+    def kill_round(self, number, kills, nodes=world.HSM, kind=load.Worker, rest_s=0):
         """Killers with nodes of their own, so that nobody is brought back by the one and killed by the other."""
         count = min(KILLERS, len(nodes))
         killers = [Killer(self.w, nodes[i::count], (kills + i) // count, f"{SEED}/{number}/{i}") for i in range(count)]
-        with load.Load(self.w, WORKERS, f"{SEED}/{number}", kind) as running:
+        with load.Load(self.w, WORKERS, f"{SEED}/{number}", kind, rest_s=rest_s) as running:
             for killer in killers:
                 killer.start()
             while any(killer.is_alive() for killer in killers):
@@ -168,7 +169,7 @@ class CrashTest(unittest.TestCase):
     def test_1_killed_under_load(self):
         number, begin = 0, time.monotonic()
         while sum(self.killed.values()) < KILLS:
-            counts = self.kill_round(number, min(KILLS - sum(self.killed.values()), ROUND))
+            counts = self.kill_round(number, min(KILLS - sum(self.killed.values()), ROUND), rest_s=REST_S)
             number += 1
             audit = self.w.enfilade("audit", "verify", seconds=300)
             self.assertEqual(audit.code, 0, audit.out + audit.err)

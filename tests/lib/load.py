@@ -116,7 +116,8 @@ class Worker:
 
     operation = OPERATION
 
-    def __init__(self, world, number, seed, out, lose=0.05, repeat=0.1):
+    def __init__(self, world, number, seed, out, lose=0.05, repeat=0.1, rest_s=0):
+        self.rest_s = rest_s
         self.random, self.done = random.Random(f"{seed}/{number}"), False
         self.source = f"{world.subnet}.{100 + number}"
         self.stop, self.aims, self.out, self.lose, self.repeat = world.tmp / "stop", world.tmp / "aim", out, lose, repeat
@@ -140,6 +141,7 @@ class Worker:
                 self.walk()
             except GivenUp:
                 self.counts["given_up"] += 1
+            time.sleep(self.random.uniform(0, 2 * self.rest_s))
         with open(self.out, "wb") as file:
             pickle.dump((self.visits, self.counts), file)
 

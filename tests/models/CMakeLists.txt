@@ -1,5 +1,8 @@
 # Models of the protocol: Spin explores them at every run; what a prover said stays with the hash of the model's text.
-add_test(NAME models.spin COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run spin)
+if(NOT LONG)
+  set(sample --sample)
+endif()
+add_test(NAME models.spin COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run spin ${sample})
 add_test(NAME models.results COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run results)
 set_tests_properties(models.spin models.results PROPERTIES LABELS model TIMEOUT 900)
 set_tests_properties(models.spin PROPERTIES PROCESSORS 2)

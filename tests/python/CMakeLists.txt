@@ -11,3 +11,4 @@ add_test(NAME vectors.python.cross COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}
 add_test(NAME vectors.python.selftest COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/selftest.py)
 set_tests_properties(vectors.python.check_c vectors.python.check_own vectors.python.cross vectors.python.selftest
                      PROPERTIES LABELS "unit;vectors")
+set_property(TEST vectors.python.selftest APPEND PROPERTY LABELS slow)

@@ -2,6 +2,7 @@
 function(enf_unit name)
   add_executable(${name}_test ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/${name}_test.c)
   target_link_libraries(${name}_test PRIVATE ${ARGN} PkgConfig::CMOCKA)
+  target_compile_options(${name}_test PRIVATE -O0 -U_FORTIFY_SOURCE) # the product stays optimised
   add_test(NAME unit.${name} COMMAND ${name}_test WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(unit.${name} PROPERTIES LABELS unit)
 endfunction()
@@ -156,5 +157,5 @@ target_link_options(nng_guests_test PRIVATE -Wl,--wrap=nng_aio_alloc -Wl,--wrap=
 if(NOT SANITIZE)
   add_test(NAME unit.nng.valgrind COMMAND valgrind -q --leak-check=full --show-leak-kinds=definite,indirect
            --errors-for-leak-kinds=definite,indirect --error-exitcode=3 $<TARGET_FILE:nng_load_test> 50 6 1)
-  set_tests_properties(unit.nng.valgrind PROPERTIES LABELS unit)
+  set_tests_properties(unit.nng.valgrind PROPERTIES LABELS "unit;slow")
 endif()
