@@ -63,6 +63,7 @@ if(NOT SANITIZE) # these preload into nodes, read the memory of all of them, or 
   enf_world(replace 60 ${shift})
   enf_world(boot 60 ${shift})
   set_tests_properties(integration.boot PROPERTIES LABELS "integration;quick" SKIP_RETURN_CODE 77) # no network namespace can be made
+  enf_world(upgrade 300)
   enf_world(secrets 300)
   enf_world(keep 600)
   set_tests_properties(integration.keep PROPERTIES RESOURCE_LOCK quickstart) # 127.0.0.11 … 18 and build/release
