@@ -103,7 +103,7 @@ static int decide(struct look *l, uint64_t keep_ms, uint64_t now_ms, struct rete
     TRY(retention_minimum(low, confirmed, keep_ms, now_ms, read_time, l, &may));
     uint64_t to = io->minimum < may ? io->minimum : may;
     ret->head = r->confirmed.head;
-    if (to > low && io->index >= confirmed)
+    if (io->minimum > low && io->index >= confirmed)
         ret->step = RETENTION_WAIT;
     else if (to > low) {
         ret->step = RETENTION_REMOVE;

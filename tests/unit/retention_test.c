@@ -277,6 +277,21 @@ static void test_mirror(void **state)
     MIRROR(LATER, RETENTION_NOTHING);
 }
 
+/* It fetched the log from other mirrors. "Nothing" would have it look again in an hour. */
+static void test_mirror_that_heard_of_no_confirmation(void **state)
+{
+    (void)state;
+    struct tree_head head;
+    append_many(300);
+    w.now_ms = LATER;
+    head_of_own(&head);
+    append_prune(&head, 256, false);
+    copy_over(mirror);
+    MIRROR(LATER, RETENTION_WAIT);
+    confirm(mirror, n1);
+    assert_int_equal(MIRROR(LATER, RETENTION_REMOVE), 256);
+}
+
 static void prove_all(struct store *s, struct bytes author, uint64_t minimum, uint64_t size,
                       const uint8_t root[HASH_LEN])
 {
@@ -403,6 +418,7 @@ int main(void)
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_minimum),
                                        T(test_own),
                                        T(test_mirror),
+                                       T(test_mirror_that_heard_of_no_confirmation),
                                        T(test_all_agree),
                                        T(test_forked),
                                        T(test_in_steps)};
