@@ -13,6 +13,7 @@ struct raw_token {
 
 struct raw_limits {
     char *connections, *connections_per_address, *begins_per_minute, *denial_days, *workers, *leaf_hours, *store_gib;
+    char *frontier_s;
 };
 
 struct raw {
@@ -39,7 +40,8 @@ static const cyaml_schema_field_t limit_fields[] = {
     LIMIT(connections),       LIMIT(connections_per_address),
     LIMIT(begins_per_minute), LIMIT(denial_days),
     LIMIT(workers),           LIMIT(leaf_hours),
-    LIMIT(store_gib),         CYAML_FIELD_END,
+    LIMIT(frontier_s),        LIMIT(store_gib),
+    CYAML_FIELD_END,
 };
 
 static const cyaml_schema_field_t fields[] = {
@@ -104,6 +106,7 @@ static int read_limits(const struct raw_limits *raw, struct node_config *c, stru
     TRY(read_limit(l->begins_per_minute, "limits.begins_per_minute", 1, 1000000, 600, &c->begins_per_minute, err));
     TRY(read_limit(l->denial_days, "limits.denial_days", 1, 3650, 30, &c->denial_days, err));
     TRY(read_limit(l->workers, "limits.workers", 1, 64, 2, &c->workers, err));
+    TRY(read_limit(l->frontier_s, "limits.frontier_s", 1, 3600, 60, &c->frontier_s, err));
     TRY(read_limit(l->leaf_hours, "limits.leaf_hours", 1, 168, 24, &c->leaf_hours, err));
     return read_limit(l->store_gib, "limits.store_gib", 1, 4096, 64, &c->store_gib, err);
 }

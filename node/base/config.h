@@ -18,7 +18,7 @@ struct node_config {
     char *gossip_listen; /* NULL: the address that the roster has for this node */
     unsigned token_uid;
     unsigned connections, connections_per_address, begins_per_minute, denial_days, workers;
-    unsigned leaf_hours, store_gib;
+    unsigned leaf_hours, store_gib, frontier_s;
 };
 
 /* Errors name file, line, field and remedy (ERR_CONFIG, ERR_FORMAT, ERR_NOT_FOUND). */

@@ -1,6 +1,9 @@
 /* mesh_frontier: FRONTIER entries: what this node holds of the others, written into its own log.
  *
- * At most one a second, and only when another's log has gained an entry that is no FRONTIER itself. An entry names what
+ * Each costs a round of cosignatures, and every node answers another's entry with one. So there is
+ * at most one in limits.frontier_s; only what did not fit or was not written follows sooner.
+ *
+ * One is written only when another's log has gained an entry that is no FRONTIER itself. An entry names what
  * has changed since the last one, by name, and as much as fits: the next goes on after the last name of this one; its
  * root is that of an RFC 6962 tree over the newest of everything that has been named since the last START entry, in
  * order of names (context_frontier). */
@@ -113,6 +116,7 @@ static void not_written(struct mesh *m, const struct frontier_entry *f)
 {
     for (size_t i = 0; i < f->count; i++)
         m->members[f->node[i]]->news = true;
+    m->frontier_ms = mesh_now(m) + MESH_FRONTIER_MS;
 }
 
 static void on_written(struct log_append *a, const struct err *err)
@@ -144,6 +148,8 @@ static void write_entry(struct mesh *m)
     f->append.entry = (struct msg_entry){.type = ENTRY_FRONTIER, .root = BYTES_OF(f->root)};
     f->append.entry.items.at = f->items;
     f->append.entry.items.count = f->count;
+    if (f->count < MESH_FRONTIER_ITEMS)
+        m->frontier_ms = mesh_now(m) + UINT64_C(1000) * m->node->config->frontier_s;
     m->frontier_writing = node_log_append(m->node->log, &f->append) == 0;
     m->busy += m->frontier_writing;
     if (!m->frontier_writing)
@@ -153,15 +159,14 @@ static void write_entry(struct mesh *m)
 void frontier_tick(struct mesh *m)
 {
     uint64_t now = mesh_now(m);
-    if (m->phase != MESH_OPEN || !m->told || m->node->draining || m->frontier_writing ||
-        now - m->frontier_ms < MESH_FRONTIER_MS)
+    if (m->phase != MESH_OPEN || !m->told || m->node->draining || m->frontier_writing || now < m->frontier_ms)
         return;
     if (!has_news(m))
         return;
     struct by_name *order = calloc(m->member_count + 1, sizeof(*order));
     if (m->frontier == NULL)
         m->frontier = calloc(1, sizeof(*m->frontier));
-    m->frontier_ms = now;
+    m->frontier_ms = now + MESH_FRONTIER_MS;
     size_t count = 0;
     for (uint32_t i = 1; order != NULL && i < m->member_count; i++)
         order[count++] = (struct by_name){.mesh = m, .node = i};

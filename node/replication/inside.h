@@ -34,7 +34,7 @@
 #define MESH_CONFIRMED_MS 250u                      /* between two confirmed notes for one mirror */
 #define MESH_SAID_MS 60000u                         /* before the operator is told the same of the store again */
 #define MESH_EVIDENCE_MAX 64u                       /* EVIDENCE entries that wait to be written */
-#define MESH_FRONTIER_MS 1000u                      /* between two FRONTIER entries */
+#define MESH_FRONTIER_MS 1000u                      /* before what a FRONTIER entry left over */
 #define MESH_FRONTIER_ITEMS 64u                     /* in one */
 #define MESH_ANSWER_BYTES (RECORD_PEER_MAX - 4096u) /* of items in one frontier */
 
@@ -207,7 +207,7 @@ struct mesh {
     struct recovery *recovery;
     struct frontier_entry *frontier;
     bool frontier_writing;
-    uint64_t frontier_ms;
+    uint64_t frontier_ms;                 /* no FRONTIER entry before */
     char frontier_last[NAME_MAX_LEN + 1]; /* the last that was named in a FRONTIER entry */
     struct pruning *pruning;
     bool prune_busy, prune_said; /* said: in this round, so that the next one comes soon */

@@ -17,6 +17,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import world  # noqa: E402  (the path must be set first)
 import copies  # noqa: E402
+import load  # noqa: E402
 from attacker import People, versioned  # noqa: E402
 from copies import ask, audit, checkpoint, read_log  # noqa: E402
 from enfilade_ref import client, cosign, documents, proto, th, tree  # noqa: E402
@@ -42,8 +43,10 @@ def holds(w, node, author):
 class Mirrors(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = world.World("mirror")
+        cls.w = world.World("mirror", start=False)
         cls.addClassCleanup(cls.w.close)
+        load.raise_limits(cls.w, frontier_s=1)
+        cls.w.localnet("start")
 
     def opens(self):
         done, report = self.w.walk()

@@ -39,7 +39,7 @@ class Mesh(world.World):
             done = world.execute([world.BIN / "enfilade", "network", "init", self.net, "--from", spec], self.env, 120)
             assert done.code == 0, done.err
             for file in self.net.glob("nodes/*/node.yaml"):
-                file.write_text(file.read_text() + f"limits:\n  begins_per_minute: {begins_per_minute}\n  connections: 4096\n")
+                file.write_text(file.read_text() + f"limits:\n  begins_per_minute: {begins_per_minute}\n  connections: 4096\n  frontier_s: 1\n")
             if wire:
                 file = self.net / "nodes" / self.nodes[-1] / "node.yaml"
                 file.write_text(f"gossip_listen: \"{last}:{GOSSIP_PORT}\"\n" + re.sub(r"(?m)^gossip_listen:.*\n", "", file.read_text()))

@@ -64,6 +64,17 @@ static void what_the_log_refuses_is_written_later(void **state)
     assert_int_equal(listed(2), 5);
 }
 
+static void news_waits_for_the_configured_time(void **state)
+{
+    w.config.frontier_s = 10;
+    what_the_log_refuses_is_written_later(state); /* after a second, all the same */
+    assert_int_equal(mesh_world_push(&w, session, &w.author[2], 5, 7, 7), GOSSIP_STORED);
+    mesh_world_pass(&w, 8000);
+    assert_int_equal(listed(2), 5);
+    mesh_world_pass(&w, 2200);
+    assert_int_equal(listed(2), 7);
+}
+
 static void push_all(uint64_t from, uint64_t to)
 {
     for (size_t i = 1; i < w.count; i++) {
@@ -76,6 +87,7 @@ static void push_all(uint64_t from, uint64_t to)
 static void who_does_not_fit_has_its_turn(void **state)
 {
     (void)state;
+    w.config.frontier_s = 60; /* the rest does not wait for that */
     mesh_world_start(&w);
     mesh_world_ready(&w);
     mesh_world_session(&w, 1, session);
@@ -99,6 +111,7 @@ static void who_does_not_fit_has_its_turn(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(news_waits_for_the_configured_time, setup, teardown),
         cmocka_unit_test_setup_teardown(what_the_log_refuses_is_written_later, setup, teardown),
         cmocka_unit_test_setup_teardown(who_does_not_fit_has_its_turn, setup_many, teardown),
     };
