@@ -56,6 +56,8 @@ static void on_segment_answer(struct mesh_call *c, struct message *answer)
     }
     const struct msg_segment_answer *s = &answer->segment_answer;
     bool cosigned = s->cosignature.len > 0 && c->author == MESH_ME && confirm_take(m, c, s->cosignature);
+    if (c->author == MESH_ME && s->result != GOSSIP_STORED) /* it has not read what is confirmed */
+        m->members[c->peer]->told = m->members[c->peer]->told_ms = 0;
     uint64_t confirmed = gossip_confirmed(m->gossip)->size;
     gossip_answered(m->gossip, c->number, (enum gossip_result)s->result, s->size, cosigned, s->retry_after_ms,
                     mesh_now(m));

@@ -247,6 +247,7 @@ static struct {
     struct mesh_wait wait;
     bool done;
     struct err err;
+    bool knew;               /* they answer that a segment brought nothing new */
     unsigned segments, told; /* to n2; those with a confirmed note */
 } mirrors;
 
@@ -302,9 +303,10 @@ static bool cosigns(struct mesh_world *x, uint32_t peer, const struct message *a
     assert_int_equal(cosign_message(&c, UINT64_C(0x60000000), &text), 0);
     assert_int_equal(ed25519_sign(mirrors.key[peer], buf_view(&text), cosignature + 8), 0);
     buf_done(&text);
-    const struct message m = {
-        .type = MESSAGE_SEGMENT_ANSWER,
-        .segment_answer = {.result = GOSSIP_STORED, .size = c.size, .cosignature = BYTES_OF(cosignature)}};
+    const struct message m = {.type = MESSAGE_SEGMENT_ANSWER,
+                              .segment_answer = {.result = mirrors.knew ? GOSSIP_KNOWN : GOSSIP_STORED,
+                                                 .size = c.size,
+                                                 .cosignature = BYTES_OF(cosignature)}};
     mesh_world_pack(&m, ret);
     return true;
 }
@@ -409,9 +411,25 @@ static void a_mirror_is_told_now_and_then_what_is_confirmed(void **state)
     assert_int_equal(mirrors.told, 2);
 }
 
+/* Of a segment that it knows, a mirror reads nothing. */
+static void a_mirror_that_stored_nothing_is_told_again(void **state)
+{
+    (void)state;
+    start_mirrors();
+    mesh_world_pass(&w, MESH_CONFIRMED_MS);
+    mirrors.told = 0;
+    for (uint64_t i = 1; i <= 3; i++) {
+        mirrors.knew = i == 1;
+        world_append(&w.log, i, 1, 1);
+        mesh_world_pass(&w, MESH_TICK_MS);
+    }
+    assert_int_equal(mirrors.told, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_mirror_that_stored_nothing_is_told_again, setup_mirrors, teardown_mirrors),
         cmocka_unit_test_setup_teardown(one_peer_keeps_nobody_else_out, setup, teardown),
         cmocka_unit_test_setup_teardown(a_listener_that_does_not_start_ends_the_start, setup, teardown),
         cmocka_unit_test_setup_teardown(an_address_that_does_not_exist_yet_is_waited_for, setup, teardown),
