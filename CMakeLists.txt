@@ -10,6 +10,8 @@ endif()
 # Programming errors end the process in every build: assert stays.
 string(REPLACE "-DNDEBUG" "" CMAKE_C_FLAGS_RELEASE "${CMAKE_C_FLAGS_RELEASE}")
 string(REPLACE "-DNDEBUG" "" CMAKE_C_FLAGS_RELWITHDEBINFO "${CMAKE_C_FLAGS_RELWITHDEBINFO}")
+# As distributions build: the time goes into OpenSSL and the token, not into this code.
+string(REPLACE "-O3" "-O2" CMAKE_C_FLAGS_RELEASE "${CMAKE_C_FLAGS_RELEASE}")
 
 option(WERROR "Warnings are errors" OFF)
 option(TESTS "Build the tests" ON)

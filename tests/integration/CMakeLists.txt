@@ -66,6 +66,7 @@ if(NOT SANITIZE) # these preload into nodes, read the memory of all of them, or 
   enf_world(upgrade 300)
   enf_world(secrets 300)
   enf_world(keep 600)
+  set_tests_properties(integration.keep integration.storage PROPERTIES COST 300)
   set_tests_properties(integration.keep PROPERTIES RESOURCE_LOCK quickstart) # 127.0.0.11 … 18 and build/release
 endif()
 if(NOT SANITIZE) # a sanitizer's library must be loaded before the interpreter that loads ours

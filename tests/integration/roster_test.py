@@ -188,7 +188,7 @@ class RosterTest(unittest.TestCase):
 
     def test_1_changes_under_load(self):
         w, started = self.w, time.monotonic()
-        with load.Load(w, WORKERS, "roster", Follower, lose=0.02, repeat=0.05) as running:
+        with load.Load(w, WORKERS, "roster", Follower, lose=0.02, repeat=0.05, rest_s=0.3) as running:
             self.walked(running)
             grown = self.publish(self.full)
             w.localnet("start", "n7")

@@ -176,7 +176,7 @@ class Worker:
                 self.note(session, node, stage, slot, seen, release)
                 continue
             assert time.monotonic() < until, f"{node} did not answer within {PATIENCE_S} s"
-            time.sleep(self.random.uniform(0.01, 0.1))
+            time.sleep(self.random.uniform(0.01, 0.1 + self.rest_s / 2))
 
     def ask(self, session, node, stage, slot, seen):
         try:

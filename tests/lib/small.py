@@ -88,7 +88,7 @@ class Small(world.World):
         wanted = int(re.search(rb"\nversion: (\d+)\n", (self.net / "config/status.note").read_bytes())[1])
 
         def all_have_it():
-            self.jump(20)
+            self.jump(90)  # nodes ask about once a minute
             rows = self.status().values()
             return len(rows) == len(NODES) + 1 and all(
                 any(d["type"] == "status" and d["version"] >= wanted for d in row.get("documents", [])) for row in rows)

@@ -44,12 +44,13 @@ def within(condition, seconds, what):
     """Polls until condition() is true; returns what it returned. For what is `promised`, and for what must not happen."""
     end = time.monotonic() + seconds
     while True:
+        began = time.monotonic()
         value = condition()
         if value:
             return value
         if time.monotonic() > end:
             raise Late(f"not within {seconds} s: {what}")
-        time.sleep(0.02)
+        time.sleep(min(0.02 + time.monotonic() - began, 0.25))  # costly questions more rarely
 
 
 def until(condition, seconds, what):

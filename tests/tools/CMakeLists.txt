@@ -17,4 +17,4 @@ target_link_libraries(append_bench PRIVATE enf_node_log enf_token enf_walk PkgCo
 add_executable(receipts receipts.c)
 target_link_libraries(receipts PRIVATE enf_ledger)
 add_test(NAME ledger.sizes COMMAND receipts sizes)
-set_tests_properties(ledger.sizes PROPERTIES LABELS unit)
+set_tests_properties(ledger.sizes PROPERTIES LABELS "unit;slow")

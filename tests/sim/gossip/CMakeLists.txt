@@ -43,5 +43,5 @@ set_tests_properties(${GOSSIP_TESTS} PROPERTIES LABELS sim)
 if(LONG) # hours, where ctest's default is a quarter of one
   set_tests_properties(${GOSSIP_TESTS} PROPERTIES TIMEOUT 7200)
 endif()
-list(FILTER GOSSIP_TESTS INCLUDE REGEX "500?$")
+list(FILTER GOSSIP_TESTS INCLUDE REGEX "(500?|rollbacks|liars|trace)$")
 set_property(TEST ${GOSSIP_TESTS} APPEND PROPERTY LABELS slow)
