@@ -3,8 +3,8 @@
  * Pure: events in, a batch of actions out, time passed in; no I/O, no clock, bounded memory.
  * Author, mirror and cosigner in one. The core never calls its owner (node/replication, or a
  * simulator): the owner tells it events, takes the batch, carries it out and reports back.
- * The owner verifies signatures before an event.
- * The core believes a head that it is given, and never that a peer tells the truth about what it holds.
+ * The owner verifies signatures before an event; the core believes a head that it is given, and
+ * never that a peer tells the truth about what it holds.
  *
  * A log is known by its size and root. Nodes are numbered by the core (gossip_roster) in a table that only grows.
  *

@@ -3,10 +3,10 @@
  * Each costs a round of cosignatures, and every node answers another's entry with one. So there is
  * at most one in limits.frontier_s; only what did not fit or was not written follows sooner.
  *
- * One is written only when another's log has gained an entry that is no FRONTIER itself. An entry names what
- * has changed since the last one, by name, and as much as fits: the next goes on after the last name of this one; its
- * root is that of an RFC 6962 tree over the newest of everything that has been named since the last START entry, in
- * order of names (context_frontier). */
+ * One is written only when another's log has gained an entry that is no FRONTIER itself. It names
+ * what has changed since the last one, by name, and as much as fits: the next goes on after its
+ * last name. Its root is that of an RFC 6962 tree over the newest of everything that has been named
+ * since the last START entry, in order of names (context_frontier). */
 #include "common/walk/context.h"
 #include "node/replication/inside.h"
 #include <stdlib.h>
