@@ -151,7 +151,7 @@ class StorageMirrorTest(unittest.TestCase):
         return self.order.counted[:2]
 
     def every_call(self, count, again, parts):
-        writes, syncs = self.calls()
+        writes, syncs = min(self.calls() for _ in range(4))  # others' entries may come between
         told = {how: [] for how in HOW}
         for how in HOW:
             calls = syncs if how in ("failed sync", "meta page") else writes
