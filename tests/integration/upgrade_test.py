@@ -2,9 +2,7 @@
 # upgrade: a network of the last release gets today's programs node by node, and goes back.
 """The old programs are built from their commit. Clients walk all the while: each refusal must be
 one that says "not now", and each answer must have its entry in a quorum of copies. After each node
-its log reaches all mirrors, and the commands of both releases open the secret.
-
-It fails for a carrier that speaks TLS 1.3 alone."""
+its log reaches all mirrors, and the commands of both releases open the secret."""
 import os
 import pathlib
 import subprocess
