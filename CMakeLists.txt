@@ -1,5 +1,12 @@
 cmake_minimum_required(VERSION 3.20)
-project(enfilade VERSION 0.2.0 LANGUAGES C DESCRIPTION "Secrets released by a chain of attesting HSM nodes")
+# The public header has the release's numbers.
+foreach(name VERSION_MAJOR VERSION_MINOR VERSION_PATCH ABI)
+  file(STRINGS orchestrator/enfilade.h line REGEX "^#define ENF_${name} ")
+  string(REGEX MATCH "[0-9]+$" ENF_${name} "${line}")
+endforeach()
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS orchestrator/enfilade.h)
+project(enfilade VERSION ${ENF_VERSION_MAJOR}.${ENF_VERSION_MINOR}.${ENF_VERSION_PATCH} LANGUAGES C
+        DESCRIPTION "Secrets released by a chain of attesting HSM nodes")
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_EXTENSIONS ON)
@@ -67,7 +74,8 @@ add_subdirectory(proto)
 add_subdirectory(node)
 add_subdirectory(orchestrator)
 # Only these are compiled anew when the version changes.
-set_property(SOURCE node/operator/control.c node/main.c node/token/tokend.c orchestrator/cli/main.c
+set_property(SOURCE node/operator/control.c node/main.c node/opening.c node/replication/serve.c
+             node/token/tokend.c orchestrator/cli/main.c
              TARGET_DIRECTORY enf_node enf_tokend enfilade
              APPEND PROPERTY COMPILE_DEFINITIONS ENFILADE_VERSION="${PROJECT_VERSION}")
 # The programs find one another beside themselves, here as after installation.

@@ -10,7 +10,7 @@ target_link_libraries(enf_orchestrator PUBLIC enf_attest enf_admission enf_dial 
                       enf_base PkgConfig::UV PkgConfig::OPENSSL)
 
 add_library(libenfilade SHARED api.c)
-set_target_properties(libenfilade PROPERTIES OUTPUT_NAME enfilade EXPORT_NAME enfilade VERSION ${PROJECT_VERSION} SOVERSION 0
+set_target_properties(libenfilade PROPERTIES OUTPUT_NAME enfilade EXPORT_NAME enfilade VERSION ${PROJECT_VERSION} SOVERSION ${ENF_ABI}
                       LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/libenfilade.map)
 target_link_libraries(libenfilade PRIVATE enf_orchestrator)
 target_link_options(libenfilade PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/libenfilade.map)

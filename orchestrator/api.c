@@ -167,3 +167,8 @@ int enf_exit_code(int code)
 {
     return code == 0 ? EXIT_DONE : (int)err_exit(code);
 }
+
+int enf_version(void)
+{
+    return ENF_VERSION;
+}

@@ -36,6 +36,22 @@ extern "C" {
 
 #define ENF_API __attribute__((visibility("default")))
 
+/* The release that this header belongs to. Release 0.1 had none of these, so `#if ENF_VERSION >= 200`
+ * is false there.
+ *
+ * A program runs with the library of its header's release and of every later one: functions are
+ * only added, codes keep their numbers, and structs, which only the library makes, grow at their
+ * ends. So the soname stays libenfilade.so.ENF_ABI whatever the release is called. It would change
+ * only with a break of that rule, and then both libraries can be installed. */
+#define ENF_VERSION_MAJOR 0
+#define ENF_VERSION_MINOR 2
+#define ENF_VERSION_PATCH 0
+#define ENF_VERSION (ENF_VERSION_MAJOR * 10000 + ENF_VERSION_MINOR * 100 + ENF_VERSION_PATCH)
+#define ENF_ABI 0
+
+/* ENF_VERSION of the library that was loaded. Since 0.2. */
+ENF_API int enf_version(void);
+
 struct enf;
 struct enf_secret;
 

@@ -17,6 +17,7 @@ struct arena {
     ProtobufCAllocator allocator; /* allocator_data points back here */
     struct block *first;
     size_t used, max;
+    unsigned level; /* of the fields that are packed, at most */
 };
 
 static void *arena_alloc(void *arena, size_t size)
@@ -279,7 +280,8 @@ static int make(const struct shape *s, const void *from, struct arena *a, Protob
         return err_set(err, ERR_NOMEM, "%s", s->descriptor->short_name);
     s->descriptor->message_init(to);
     for (unsigned i = 0; i < s->field_count; i++)
-        TRY(make_field(&s->fields[i], &s->descriptor->fields[i], field_of(from, s->fields[i].offset), a, to, err));
+        if (s->fields[i].level <= a->level)
+            TRY(make_field(&s->fields[i], &s->descriptor->fields[i], field_of(from, s->fields[i].offset), a, to, err));
     *ret = to;
     return 0;
 }
@@ -319,6 +321,7 @@ int message_pack(const struct message *m, struct buf *out, struct err *err)
     struct bytes wire;
     arena_init(&a, m->type);
     a.allocator.allocator_data = &a;
+    a.level = m->level != 0 ? m->level : LEVEL_NEWEST;
     int rc = encode(m, &a, &wire, err);
     if (rc != 0)
         rc = err_wrap(err, rc, "%s", message_name(m->type));

@@ -15,7 +15,8 @@ struct message {
         MESSAGE_TABLE(MESSAGE_FIELD)
 #undef MESSAGE_FIELD
     };
-    void *owned; /* the codec's */
+    unsigned level; /* the reader's: packing leaves out fields of higher levels. 0: none is left out */
+    void *owned;    /* the codec's */
 };
 
 /* ERR_FORMAT (text names the field), ERR_TOO_LONG, ERR_NOMEM. wire may be freed afterwards. */

@@ -4,6 +4,7 @@
 #define ENFILADE_PROTO_MESSAGE_TABLE_H
 
 #include "common/base/bytes.h"
+#include "proto/level.h"
 
 struct msg_document_version {
     struct bytes type, name;
@@ -77,6 +78,7 @@ struct msg_need_documents {
         struct msg_document_want *at;
         size_t count;
     } wants;
+    uint64_t refused;
 };
 struct msg_busy {
     uint64_t retry_after_ms;
@@ -140,6 +142,7 @@ struct msg_entry {
         size_t count;
     } items;
     uint64_t minimum, size;
+    struct bytes release;
 };
 struct msg_grant_record {
     struct bytes prevhash;
@@ -294,7 +297,7 @@ struct msg_gossip_proof {
     struct bytes nonce, leaf, signature;
 };
 struct msg_gossip_session {
-    struct bytes session;
+    struct bytes session, release;
 };
 struct msg_segment {
     struct bytes session, author;
@@ -431,6 +434,31 @@ struct msg_endings {
         size_t count;
     } endings;
 };
+struct msg_health_get {
+    char unused;
+};
+struct msg_health_peer {
+    struct bytes node;
+    uint64_t level;
+    struct bytes release;
+};
+struct msg_health_line {
+    struct bytes text;
+};
+struct msg_health {
+    uint64_t level, network_level;
+    struct {
+        struct msg_health_peer *at;
+        size_t count;
+    } peers;
+    uint64_t bears;
+    struct bytes bears_why, unconfirmed;
+    uint64_t left_out_count;
+    struct {
+        struct msg_health_line *at;
+        size_t count;
+    } left_out;
+};
 
 /* X(enum name, frame type, struct and field name, largest encoding in bytes). Frame types are never reused; those from
  * 0x80 on are never framed: they are hashed or carried as bytes. */
@@ -457,6 +485,8 @@ struct msg_endings {
     X(FORKS, 0x2a, forks, 4 * 1024 * 1024)                                                                             \
     X(ENDINGS_GET, 0x2b, endings_get, 16)                                                                              \
     X(ENDINGS, 0x2c, endings, 512 * 1024)                                                                              \
+    X(HEALTH_GET, 0x2d, health_get, 16)                                                                                \
+    X(HEALTH, 0x2e, health, 512 * 1024)                                                                                \
     X(TOKEN_RELEASE, 0x40, token_release, 128 * 1024)                                                                  \
     X(TOKEN_ANSWER, 0x41, token_answer, 8 * 1024)                                                                      \
     X(TOKEN_SIGN, 0x42, token_sign, 256)                                                                               \

@@ -8,6 +8,7 @@
 #define HASH_MAX 32
 #define NONCE_MAX 32
 #define WORD_MAX 64 /* names, types, roles */
+#define RELEASE_MAX 32
 #define FACTOR_MAX 80
 #define POINT_MAX 65 /* uncompressed P-256 */
 #define ID_MAX 32    /* envelope, walk and denial ids */
@@ -29,10 +30,11 @@
 #define DETAIL_MAX 256 /* addresses, expected and actual values */
 #define TEXT_MAX 1024  /* sentences */
 
-#define FIELD(s, m, kind, max, sub)                                                                                    \
+#define SINCE(level, s, m, kind, max, sub)                                                                             \
     {                                                                                                                  \
-#m, SHAPE_##kind, offsetof(struct msg_##s, m), (max), (sub)                                                    \
+#m, SHAPE_##kind, offsetof(struct msg_##s, m), (max), (sub), (level)                                           \
     }
+#define FIELD(s, m, kind, max, sub) SINCE(LEVEL_FIRST, s, m, kind, max, sub)
 #define B(s, m, max) FIELD(s, m, BYTES, max, NULL)
 #define S(s, m, max) FIELD(s, m, STRING, max, NULL)
 #define T(s, m) FIELD(s, m, TEXT, TEXT_MAX, NULL)
@@ -63,7 +65,7 @@ DEFINE(get_documents, L(get_documents, wants, document_want, 64))
 DEFINE(documents, L(documents, notes, note, 2048))
 DEFINE(challenge, B(challenge, nonce, NONCE_MAX), U(challenge, ttl_ms), L(challenge, factors, factor, 64),
        L(challenge, versions, document_version, 64))
-DEFINE(need_documents, L(need_documents, wants, document_want, 64))
+DEFINE(need_documents, L(need_documents, wants, document_want, 64), SINCE(2, need_documents, refused, U64, 0, NULL))
 DEFINE(busy, U(busy, retry_after_ms))
 DEFINE(release, M(release, link, link), B(release, answer, ANSWER_MAX))
 DEFINE(deny, U(deny, code), B(deny, denial_id, ID_MAX), U(deny, retry_after_ms))
@@ -80,7 +82,7 @@ DEFINE(entry, E(entry, type), U(entry, index), U(entry, time_ms), B(entry, walk_
        B(entry, policy_hash, HASH_MAX), B(entry, evidence, HASH_MAX), B(entry, subject, HASH_MAX),
        B(entry, secret, HASH_MAX), B(entry, link_hash, HASH_MAX), B(entry, response_hash, HASH_MAX), U(entry, count),
        B(entry, document_hash, HASH_MAX), B(entry, root, HASH_MAX), L(entry, items, frontier_item, 64), U(entry, minimum),
-       U(entry, size))
+       U(entry, size), SINCE(LEVEL_ENTRY_RELEASE, entry, release, STRING, RELEASE_MAX, NULL))
 DEFINE(tpm_pcr, U(tpm_pcr, index), B(tpm_pcr, value, HASH_MAX))
 DEFINE(tpm_evidence, B(tpm_evidence, attest, TPM_MAX), B(tpm_evidence, signature, TPM_MAX), B(tpm_evidence, ak, TPM_MAX),
        L(tpm_evidence, pcrs, tpm_pcr, 24))
@@ -129,7 +131,7 @@ DEFINE(gossip_hello, S(gossip_hello, network, WORD_MAX), S(gossip_hello, node, W
 DEFINE(gossip_nonce, B(gossip_nonce, nonce, NONCE_MAX))
 DEFINE(gossip_proof, B(gossip_proof, nonce, NONCE_MAX), B(gossip_proof, leaf, CERTIFICATE_MAX),
        B(gossip_proof, signature, KEY_MAX))
-DEFINE(gossip_session, B(gossip_session, session, SESSION_MAX))
+DEFINE(gossip_session, B(gossip_session, session, SESSION_MAX), SINCE(2, gossip_session, release, STRING, RELEASE_MAX, NULL))
 DEFINE(segment, B(segment, session, SESSION_MAX), S(segment, author, WORD_MAX), U(segment, from),
        L(segment, entries, entry_bytes, 4096), L(segment, proof, hash, 63), B(segment, note, CHECKPOINT_MAX),
        B(segment, confirmed, CHECKPOINT_MAX), L(segment, range, hash, 63))
@@ -162,6 +164,11 @@ DEFINE(forks, L(forks, forks, fork_bytes, 128))
 static const struct shape shape_endings_get = {&enfilade__endings_get__descriptor, sizeof(struct msg_endings_get), NULL, 0};
 DEFINE(ending, S(ending, type, WORD_MAX), S(ending, name, WORD_MAX), U(ending, version), U(ending, expires_ms))
 DEFINE(endings, L(endings, endings, ending, 2048))
+static const struct shape shape_health_get = {&enfilade__health_get__descriptor, sizeof(struct msg_health_get), NULL, 0};
+DEFINE(health_peer, S(health_peer, node, WORD_MAX), U(health_peer, level), S(health_peer, release, RELEASE_MAX))
+DEFINE(health_line, T(health_line, text))
+DEFINE(health, U(health, level), U(health, network_level), L(health, peers, health_peer, 1000), U(health, bears),
+       T(health, bears_why), T(health, unconfirmed), U(health, left_out_count), L(health, left_out, health_line, 64))
 /* clang-format on */
 
 static const struct {

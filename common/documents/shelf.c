@@ -1,6 +1,7 @@
 /* shelf: which documents are in force, and how they are found. */
 #include "common/documents/shelf_inside.h"
 #include "common/documents/succession.h"
+#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -192,6 +193,12 @@ const struct root *shelf_root_of(const struct shelf *s, const struct document *s
 const struct document *shelf_last_status(const struct shelf *s)
 {
     return s->last[IN_FORCE_STATUS];
+}
+
+unsigned shelf_level(const struct shelf *s)
+{
+    const struct document *status = shelf_last_status(s);
+    return status != NULL ? status->status.level : LEVEL_FIRST;
 }
 
 bool shelf_binds(const struct shelf *s, enum document_type type)

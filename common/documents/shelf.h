@@ -66,6 +66,8 @@ struct document *shelf_find_envelope(const struct shelf *s, const uint8_t owner[
 /* The newest status ever accepted, even if its signers have lost their role since, or NULL: the next one may not take
  * back what it says. */
 const struct document *shelf_last_status(const struct shelf *s);
+/* The network's level, by that status. Ask it before writing what a lower level cannot read. */
+unsigned shelf_level(const struct shelf *s);
 /* Must the next status name at least the version that the last one names, of documents of this type? */
 bool shelf_binds(const struct shelf *s, enum document_type type);
 /* The newest status or inventory here that the root threshold signed too, expired or not, or NULL. It may take back

@@ -1,8 +1,12 @@
 /* status: the schema of the document that says what is in force now. */
 #include "common/documents/schema.h"
+#include "proto/level.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#define LEVEL_LINE "# network-level: "
+#define LEVEL_MAX 9999
 #define ENTRIES_MAX 512
 #define REVOCATIONS_MAX 4096
 #define HALTS_MAX 1024
@@ -213,11 +217,31 @@ static int read_withdrawn(struct reader *r, const struct raw_status *raw, struct
     return check_withdrawn(r, s);
 }
 
+/* To YAML the level is a comment: every workload reads the status, and those of release 0.1 refuse
+ * keys that they do not know. It is signed like the rest. */
+static int read_level(struct reader *r, struct status *s)
+{
+    const size_t head = strlen(LEVEL_LINE);
+    struct cursor c = {r->text};
+    struct bytes line;
+    uint64_t level = LEVEL_FIRST;
+    while (cursor_line(&c, &line) == 0) {
+        char number[24];
+        if (line.len < head || memcmp(line.p, LEVEL_LINE, head) != 0)
+            continue;
+        (void)snprintf(number, sizeof(number), "%.*s", (int)(line.len - head), (const char *)line.p + head);
+        TRY(read_u64(r, "network-level", number, LEVEL_FIRST, LEVEL_MAX, &level));
+    }
+    s->level = (unsigned)level;
+    return 0;
+}
+
 static int read_status(struct reader *r, const void *raw_, struct document *d)
 {
     const struct raw_status *raw = raw_;
     struct status *s = &d->status;
     TRY(read_head(r, &raw->head, d));
+    TRY(read_level(r, s));
     TRY(read_entries(r, raw, s));
     TRY(read_revocations(r, raw, s));
     TRY(read_halts(r, raw, s));
@@ -267,6 +291,8 @@ static void write_status(const struct document *d, struct buf *out)
     write_head(d, true, out);
     write_time(out, "issued: ", d->issued_ms);
     write_time(out, "expires: ", d->expires_ms);
+    if (d->status.level > LEVEL_FIRST)
+        buf_printf(out, LEVEL_LINE "%u\n", d->status.level);
     buf_str(out, "documents:\n");
     for (size_t i = 0; i < d->status.document_count; i++) {
         const struct status_entry *e = &d->status.documents[i];

@@ -142,6 +142,7 @@ struct withdrawal {
     uint64_t least_generation;
 };
 struct status {
+    unsigned level; /* the network's (proto/level.h); may be above this release's */
     struct status_entry *documents;
     size_t document_count;
     struct revocation *revocations;

@@ -113,6 +113,8 @@ static int entry_check(const struct msg_entry *e, struct err *err)
         return err_set(err, ERR_FORMAT, "entry of type %s: no time", entry_type_name(e->type));
     for (size_t i = 0; i < FIELD_COUNT; i++)
         TRY(field_check(e, i, err));
+    if (e->type != ENTRY_START && e->release.len > 0)
+        return err_set(err, ERR_FORMAT, "entry of type %s: release does not belong there", entry_type_name(e->type));
     TRY(numbers_check(e, err));
     if (e->type == ENTRY_PRUNE && e->minimum > e->size)
         return err_set(err, ERR_FORMAT, "entry of type prune: it keeps from a later index on than its size");

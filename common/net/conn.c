@@ -347,7 +347,9 @@ int conn_send(struct conn *c, const struct message *m, struct err *err)
         return err_set(err, ERR_CLOSED, "the connection is not open");
     struct buf frame;
     buf_init(&frame, FRAME_HEADER + message_max(m->type));
-    int rc = frame_pack(m, &frame, err);
+    struct message tailored = *m;
+    tailored.level = c->tls != NULL ? tls_level(c->tls) : 0;
+    int rc = frame_pack(&tailored, &frame, err);
     if (rc == 0)
         rc = send_frame(c, buf_view(&frame), err);
     buf_done(&frame);

@@ -41,6 +41,7 @@ MUST_CHECK int conn_dial(uv_loop_t *loop, const struct sockaddr *to, const struc
                          struct conn **ret);
 MUST_CHECK int conn_dial_unix(uv_loop_t *loop, const char *path, const struct conn_events *events, void *arg,
                               struct conn **ret);
+/* Without the fields that the peer's level lacks. */
 MUST_CHECK int conn_send(struct conn *c, const struct message *m,
                          struct err *err); /* one write per call; ERR_FULL, ERR_BUSY, ERR_TOO_LONG, ERR_CLOSED */
 void conn_pause(struct conn *c, bool paused);

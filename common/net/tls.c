@@ -9,6 +9,7 @@
 #include "common/net/tls.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
+#include "common/net/alpn.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
 #include "common/walk/context.h"
@@ -173,6 +174,28 @@ static int any_certificate(int ok, X509_STORE_CTX *store)
     return 1;
 }
 
+static int on_offer(SSL *ssl, const unsigned char **ret, unsigned char *ret_len, const unsigned char *offer,
+                    unsigned len, void *arg)
+{
+    struct bytes name = alpn_choose(BYTES(offer, len));
+    (void)ssl;
+    (void)arg;
+    *ret = name.p;
+    *ret_len = (unsigned char)name.len;
+    return name.len > 0 ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
+}
+
+static bool negotiate_levels(SSL_CTX *c)
+{
+    struct buf offer;
+    buf_init(&offer, ALPN_OFFER_MAX);
+    alpn_offer(&offer);
+    SSL_CTX_set_alpn_select_cb(c, on_offer, NULL);
+    bool ok = buf_ok(&offer) && SSL_CTX_set_alpn_protos(c, offer.p, (unsigned)offer.len) == 0;
+    buf_done(&offer);
+    return ok;
+}
+
 static bool set_parameters(SSL_CTX *c, bool server)
 {
     SSL_CTX_set_options(c, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
@@ -242,10 +265,11 @@ int tls_context_new(const struct tls_settings *s, struct tls_context **ret, stru
     c->also_1_2 = s->also_1_2;
     c->ssl = SSL_CTX_new(s->server ? TLS_server_method() : TLS_client_method());
     int rc = 0;
-    if (c->ssl == NULL || !set_parameters(c->ssl, s->server) || (s->also_1_2 && !allow_1_2(c->ssl)))
+    if (c->ssl == NULL || !set_parameters(c->ssl, s->server) || !negotiate_levels(c->ssl) ||
+        (s->also_1_2 && !allow_1_2(c->ssl)))
         rc = err_set(err, ERR_TLS, "OpenSSL refuses our TLS parameters");
     ERR_clear_error();
-    if (rc == 0)
+    if (rc == 0 && !s->anonymous)
         rc = use_leaf(c, s, err);
     if (rc == 0)
         rc = add_anchors(c, s, err);
@@ -442,6 +466,14 @@ void tls_close(struct tls *t)
 }
 
 /* ---- who is it */
+
+unsigned tls_level(const struct tls *t)
+{
+    const unsigned char *name = NULL;
+    unsigned len = 0;
+    SSL_get0_alpn_selected(t->ssl, &name, &len);
+    return alpn_level(BYTES(name, len));
+}
 
 int tls_exporter(struct tls *t, const uint8_t nonce[32], uint8_t ret[32])
 {

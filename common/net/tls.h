@@ -19,6 +19,7 @@ struct tls_context; /* immutable, reference-counted: shared by connections, repl
 struct tls_settings {
     bool server;
     bool also_1_2;               /* for gossip alone: release 0.1 speaks nothing newer there */
+    bool anonymous;              /* a client without a certificate: it learns identity and level, and is refused */
     struct bytes leaf_der;       /* own certificate */
     void *leaf_key;              /* EVP_PKEY *; a reference is taken */
     const struct bytes *anchors; /* DER certificates: identities and device CAs */
@@ -47,6 +48,8 @@ tls_outgoing(struct tls *t); /* pending ciphertext, borrowed until the next call
 void tls_sent(struct tls *t, size_t n);
 void tls_close(struct tls *t); /* queues close_notify */
 
+/* After tls_ready: the highest level that both ends read (proto/level.h). */
+unsigned tls_level(const struct tls *t);
 /* After tls_ready: who is it, and what binds evidence to this very connection. */
 MUST_CHECK int tls_exporter(struct tls *t, const uint8_t nonce[32],
                             uint8_t ret[32]); /* label EXPORTER_LABEL, context nonce */

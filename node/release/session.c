@@ -64,6 +64,7 @@ static void send_message(struct session *s, const struct message *m)
 static void become_idle(struct session *s)
 {
     s->visit = NULL;
+    s->peer.refused = 0;
     if (s->host->visits->node->draining) {
         s->closing = true;
         conn_close(s->conn);
@@ -149,6 +150,7 @@ static void on_taken_in(void *arg, unsigned accepted, const struct err *err)
 {
     struct session *s = arg;
     s->intake = NULL;
+    s->peer.refused = err != NULL ? err->code : 0;
     if (err != NULL)
         log_warn("%s offered a document that is not accepted: %s", s->peer.address_text, err->text);
     if (accepted > 0)

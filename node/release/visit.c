@@ -116,7 +116,7 @@ static void refuse(struct visit *v, int code)
 
 static int need_documents(struct visit *v, const struct wants *w)
 {
-    struct message m = {.type = MESSAGE_NEED_DOCUMENTS};
+    struct message m = {.type = MESSAGE_NEED_DOCUMENTS, .need_documents.refused = err_wire(v->peer.refused)};
     m.need_documents.wants.at = (struct msg_document_want *)w->at;
     m.need_documents.wants.count = w->count;
     answer(v, &m);

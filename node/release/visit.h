@@ -33,6 +33,7 @@ struct visit_peer {                                  /* what TLS and TCP say abo
     uint64_t not_after_ms;
     uint8_t address[16];
     char address_text[64];
+    int refused; /* why the documents that it sent just before were not all taken; else 0 */
 };
 
 struct visit_io {

@@ -31,7 +31,9 @@ static size_t send_answer(struct mesh *m, uint64_t request, const struct message
     struct err err = {.code = 0};
     buf_init(&record, RECORD_PEER_MAX);
     if (m->carrier != NULL) {
-        int rc = record_pack(answer, &record, &err);
+        struct message tailored = *answer;
+        tailored.level = carrier_request_level(m->carrier, request);
+        int rc = record_pack(&tailored, &record, &err);
         carrier_answer(m->carrier, request, rc == 0 ? buf_view(&record) : BYTES_NONE);
     }
     size_t len = record.len;

@@ -76,6 +76,7 @@ void call_send(struct mesh_call *c, struct message *request)
     buf_init(&record, RECORD_PEER_MAX);
     if (session != NULL)
         *session = BYTES_OF(o->session);
+    request->level = m->carrier != NULL ? carrier_peer_level(m->carrier, c->peer) : 0;
     if (m->carrier != NULL && c->peer < CARRIER_PEERS_MAX && (session == NULL || o->session_state == SESSION_OPEN) &&
         record_pack(request, &record, &err) == 0)
         sent = carrier_call(m->carrier, c->peer, buf_view(&record), GOSSIP_CALL_MS, on_answer, c) == 0;

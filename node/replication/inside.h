@@ -56,6 +56,7 @@ struct member { /* by the core's number; numbers and names stay */
     bool greeted;               /* it has opened a session with this node since the last tick */
     enum session_state session_state;
     uint8_t session[HELLO_SESSION_LEN];
+    char release[33]; /* as it said with the session; empty: it did not */
     uint64_t hello_at_ms, hello_wait_ms, called_ms;
     unsigned serving;
     int64_t bytes_left, requests_left; /* in thousandths; below zero: answers were larger than what was left */

@@ -228,6 +228,9 @@ static void on_session(struct mesh_call *c, struct message *answer)
         return;
     }
     memcpy(o->session, answer->gossip_session.session.p, HELLO_SESSION_LEN);
+    const struct bytes release = answer->gossip_session.release;
+    (void)snprintf(o->release, sizeof(o->release), "%.*s", (int)release.len,
+                   release.len > 0 ? (const char *)release.p : "");
     o->session_state = SESSION_OPEN;
     o->told = 0;
     o->hello_wait_ms = 0;

@@ -159,6 +159,8 @@ static void greet(struct mesh *m, uint64_t guest, uint64_t request, const struct
     struct message answer;
     struct err err = {.code = 0};
     int rc = hello_answer(m->hello, m->roster, message, clock_ms(m), &answer, &err);
+    if (rc == 0 && answer.type == MESSAGE_GOSSIP_SESSION)
+        answer.gossip_session.release = bytes_str(ENFILADE_VERSION);
     if (rc == 0)
         answer_with(m, request, &answer);
     else

@@ -123,12 +123,21 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
     send_begin(c);
 }
 
+static void fail_documents(struct client *c, uint64_t refused)
+{
+    struct err err = {0};
+    int why = refused <= UINT32_MAX ? err_from_wire((unsigned)refused) : ERR_INTERNAL;
+    err_set(&err, ERR_DOCUMENTS, "it keeps asking for documents%s%s", refused != 0 ? ", and refuses ours: " : "",
+            refused != 0 ? err_advice_text(why) : "");
+    fail(c, &err);
+}
+
 static void on_need_documents(struct client *c, const struct msg_need_documents *m)
 {
     struct msg_note notes[DOCUMENTS_SENT_MAX];
     struct message out = {.type = MESSAGE_DOCUMENTS, .documents = {.notes = {notes, 0}}};
     if (c->rounds++ == CLIENT_DOCUMENT_ROUNDS) {
-        fail_with(c, ERR_DOCUMENTS, "it keeps asking for documents");
+        fail_documents(c, m->refused);
         return;
     }
     size_t *count = &out.documents.notes.count;

@@ -88,6 +88,18 @@ void carrier_answer(struct carrier *c, uint64_t request, struct bytes record)
     here->answer[request] = unpacked(record);
 }
 
+unsigned carrier_peer_level(const struct carrier *c, uint32_t peer)
+{
+    (void)c, (void)peer;
+    return LEVEL_NEWEST;
+}
+
+unsigned carrier_request_level(const struct carrier *c, uint64_t request)
+{
+    (void)c, (void)request;
+    return LEVEL_NEWEST;
+}
+
 void carrier_guest_is(struct carrier *c, uint64_t guest, uint32_t member)
 {
     (void)c;

@@ -45,6 +45,18 @@ void carrier_answer(struct carrier *c, uint64_t request, struct bytes record)
     NEVER()
 }
 
+unsigned carrier_peer_level(const struct carrier *c, uint32_t peer)
+{
+    (void)c, (void)peer;
+    NEVER(0)
+}
+
+unsigned carrier_request_level(const struct carrier *c, uint64_t request)
+{
+    (void)c, (void)request;
+    NEVER(0)
+}
+
 void carrier_guest_is(struct carrier *c, uint64_t guest, uint32_t member)
 {
     (void)c, (void)guest, (void)member;

@@ -261,6 +261,12 @@ static bool answer_send(struct guest *g, uint64_t number, struct bytes record)
     return true;
 }
 
+unsigned carrier_request_level(const struct carrier *c, uint64_t request)
+{
+    const struct guest *g = c->slots[request % CARRIER_CONTEXTS].guest;
+    return g != NULL ? link_level(g->link) : 0;
+}
+
 void carrier_answer(struct carrier *c, uint64_t request, struct bytes record)
 {
     struct slot *s = &c->slots[request % CARRIER_CONTEXTS];

@@ -348,6 +348,11 @@ static void on_receive(void *arg)
     feed(l, BYTES(l->in, nng_aio_count(l->receive)));
 }
 
+unsigned link_level(const struct link *l)
+{
+    return tls_level(l->tls);
+}
+
 void link_resume(struct link *l)
 {
     if (l->over || !l->paused)

@@ -77,6 +77,9 @@ MUST_CHECK int carrier_call(struct carrier *c, uint32_t peer, struct bytes recor
                             void (*done)(void *arg, struct bytes record, const struct err *err), void *arg);
 void carrier_answer(struct carrier *c, uint64_t request,
                     struct bytes record); /* empty: no answer, the peer times out */
+/* The level (proto/level.h) of the connection that a call would take, or an answer; 0: there is none. */
+unsigned carrier_peer_level(const struct carrier *c, uint32_t peer);
+unsigned carrier_request_level(const struct carrier *c, uint64_t request);
 /* guest has proven which member it is (a number of the caller's). When it has gone nothing happens. */
 void carrier_guest_is(struct carrier *c, uint64_t guest, uint32_t member);
 struct carrier_counts {

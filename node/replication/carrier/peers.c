@@ -43,6 +43,12 @@ static struct call *call_place(struct peer *p)
     return active < CARRIER_CALLS_PER_PEER ? idle : NULL;
 }
 
+unsigned carrier_peer_level(const struct carrier *c, uint32_t peer)
+{
+    const struct peer *p = peer < c->peer_top ? c->peers[peer] : NULL;
+    return p != NULL && p->up && p->link != NULL ? link_level(p->link) : 0;
+}
+
 int carrier_call(struct carrier *c, uint32_t peer, struct bytes record, unsigned deadline_ms,
                  void (*done)(void *arg, struct bytes record, const struct err *err), void *arg)
 {

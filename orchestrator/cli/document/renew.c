@@ -254,6 +254,7 @@ int renew_status(const struct shelf *s, const struct renew_changes *changes, uin
     }
     if (rc == 0) {
         apply(&d.status, changes);
+        d.status.level = changes->level != 0 ? changes->level : shelf_level(s);
         rc = last != NULL ? keep_named(&f, last, &d, err) : 0;
     }
     if (rc == 0)

@@ -14,6 +14,7 @@ struct renew_changes {
     const char *halt_nodes[RENEW_CHANGES_MAX], *halt_policies[RENEW_CHANGES_MAX];
     size_t halt_node_count, halt_policy_count;
     bool lift_halts, lift_revocations; /* drop all; such a status needs the root threshold */
+    unsigned level;                    /* the network's from now on; 0: as before */
     bool first;                        /* begins anew: version 1, whatever was before */
 };
 

@@ -1,7 +1,9 @@
 /* status_document: enfilade document status: the next status document, signed. */
 #include "orchestrator/cli/document/ceremony.h"
 #include "orchestrator/cli/document/desk.h"
+#include "orchestrator/cli/document/raise.h"
 #include "orchestrator/cli/document/signing.h"
+#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -25,6 +27,7 @@ static const char help[] =
     "  --lift-halts, --lift-revocations    drop all of them; the root threshold must sign too: give --root-key, or "
     "add\n"
     "                                      the signatures with `document sign`. With --network it always signs\n"
+    "  --level N                raise the network's level, for good; refused unless every node answers and reads it\n"
     "  --first                  begin anew: version 1, without what was revoked and halted before\n"
     "\n"
     "It follows the newest status, expired or not, in the documents and state folders of client.yaml, in FILE itself\n"
@@ -35,7 +38,7 @@ static const char help[] =
     "Running nodes take it by themselves, from their own folder or a configuration server.\n";
 
 struct given {
-    const char *network, *config, *key, *name, *out, *expires;
+    const char *network, *config, *key, *name, *out, *expires, *level;
     struct cli_list root_keys, root_names;
     struct renew_changes changes;
 };
@@ -136,6 +139,7 @@ static int sign_status(const struct given *g, struct shelf *s, const char *docum
 {
     struct buf note;
     const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
+    TRY(raise_check(s, g->changes.level, err));
     TRY(renew_status(s, &g->changes, now_ms(), span_ms, &note, err));
     const struct role_keys *role = &root->root.role[ROLE_ROOT];
     const struct next_signers who = {.keys = role->keys, .count = role->count};
@@ -170,7 +174,9 @@ static int by_network(const struct given *g, uint64_t span_ms, struct err *err)
 {
     struct ceremony c;
     TRY(ceremony_open(g->network, &c, err));
-    int rc = ceremony_status(&c, &g->changes, span_ms, err);
+    int rc = raise_check(c.shelf, g->changes.level, err);
+    if (rc == 0)
+        rc = ceremony_status(&c, &g->changes, span_ms, err);
     ceremony_close(&c);
     return rc;
 }
@@ -186,6 +192,7 @@ int document_status(int argc, char **argv)
                                          {"name", &g.name, NULL, NULL},
                                          {"out", &g.out, NULL, NULL},
                                          {"expires", &g.expires, NULL, NULL},
+                                         {"level", &g.level, NULL, NULL},
                                          {"root-key", NULL, NULL, &g.root_keys},
                                          {"root-name", NULL, NULL, &g.root_names},
                                          {"revoke-node", NULL, NULL, &nodes},
@@ -206,8 +213,11 @@ int document_status(int argc, char **argv)
     c->halt_node_count = copy_list(c->halt_nodes, &halt_nodes);
     c->halt_policy_count = copy_list(c->halt_policies, &halt_policies);
     struct err err = {0};
-    uint64_t span_ms;
+    uint64_t span_ms, level = 0;
     int rc = secret_setup(&err);
+    if (rc == 0 && g.level != NULL)
+        rc = cli_value(text_u64(g.level, "--level", LEVEL_FIRST, LEVEL_NEWEST, &level, &err), &err);
+    c->level = (unsigned)level;
     if (rc == 0)
         rc = cli_span(g.expires, "expires", &span_ms, &err);
     if (rc == 0)

@@ -1,0 +1,54 @@
+/* alpn: lists of names, each behind one byte of length. */
+#include "common/net/alpn.h"
+#include "proto/level.h"
+#include <stdio.h>
+
+#define ALPN_NAME_MAX 24u
+
+static struct bytes name_of(unsigned level, char text[ALPN_NAME_MAX])
+{
+    (void)snprintf(text, ALPN_NAME_MAX, "enfilade/%u", level);
+    return bytes_str(text);
+}
+
+void alpn_offer(struct buf *out)
+{
+    char text[ALPN_NAME_MAX];
+    for (unsigned level = LEVEL_NEWEST; level >= LEVEL_FIRST; level--) {
+        struct bytes name = name_of(level, text);
+        buf_u8(out, (uint8_t)name.len);
+        buf_put(out, name);
+    }
+}
+
+/* 0: none. */
+static unsigned find(struct bytes name)
+{
+    char text[ALPN_NAME_MAX];
+    unsigned level = LEVEL_NEWEST;
+    while (level > 0 && !bytes_equal(name, name_of(level, text)))
+        level--;
+    return level;
+}
+
+struct bytes alpn_choose(struct bytes offer)
+{
+    struct cursor c = {offer};
+    struct bytes name, best = BYTES_NONE;
+    unsigned best_level = 0;
+    uint8_t len;
+    while (cursor_u8(&c, &len) == 0 && cursor_take(&c, len, &name) == 0) {
+        unsigned level = find(name);
+        if (level > best_level) {
+            best = name;
+            best_level = level;
+        }
+    }
+    return best;
+}
+
+unsigned alpn_level(struct bytes name)
+{
+    unsigned level = find(name);
+    return level > 0 ? level : LEVEL_FIRST;
+}

@@ -1,0 +1,19 @@
+/* level: numbers for what releases can read, so that formats can grow.
+ *
+ * Each release reads everything up to its LEVEL_NEWEST. A connection has the highest level that
+ * both ends read, and carries no field of a higher one. What is stored and handed on cannot be
+ * tailored to its reader: it follows the network's level, which the operator raises in the status.
+ *
+ *   1   release 0.1
+ *   2   release 0.2: NeedDocuments.refused, GossipSession.release, Entry.release
+ *
+ * A level is frozen with its release. proto/README.md says how to add to the next. */
+#ifndef ENFILADE_PROTO_LEVEL_H
+#define ENFILADE_PROTO_LEVEL_H
+
+#define LEVEL_FIRST 1u /* of whoever does not say */
+#define LEVEL_NEWEST 2u
+
+#define LEVEL_ENTRY_RELEASE 2u /* the network's, from which on a START entry names its release */
+
+#endif
