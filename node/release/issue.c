@@ -72,6 +72,8 @@ int issue_look(struct visit *v)
 {
     struct store_txn *t = NULL;
     struct err err = {.code = 0};
+    if (mutant("LIE_REISSUE"))
+        return ERR_REISSUE;
     TRY(store_begin(v->node->store, false, &t, &v->err));
     int rc = look(v, t, &err);
     store_abort(t);
@@ -105,6 +107,8 @@ static int make_link(struct visit *v)
                                  .status_version = v->status->version,
                                  .issued_ms = v->now_ms,
                                  .not_after_ms = v->chain->expires_ms};
+    if (mutant("LIE_DATE"))
+        body.issued_ms += CLOCK_SKEW_MS;
     size_t count = 0;
     for (size_t i = 0; i < v->verdict->count; i++)
         if (v->verdict->leaf[i].met)
@@ -172,6 +176,8 @@ int issue_question(struct visit *v, struct issue_question *ret)
                                     .prevhash = h(v->seen->prevhash),
                                     .link_hash = h(v->link_hash),
                                     .tag_profile = v->root->root.tag_profile};
+    if (mutant("LIE_TAGS"))
+        r->link_hash = h(v->sid);
     r->previous.at = ret->previous;
     r->next.at = ret->next;
     TRY(previous_peers(v, ret->previous, &r->previous.count));

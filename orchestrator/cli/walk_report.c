@@ -194,8 +194,8 @@ int walk_report_write(const struct walk_report *r, const struct enf *e, const ch
         json_open(&j, "walk", '{');
         put_session(&j, walk_session(e->walk));
         json_open(&j, "visits", '[');
-        /* those before were another session's: documents changed under it */
-        for (size_t i = e->before != NULL ? walk_visit_count(e->before) : 0; i < r->count; i++)
+        /* those before were other sessions': documents changed, or somebody lied */
+        for (size_t i = walk_earlier_visits(e->walk); i < r->count; i++)
             put_visit(&j, &r->visits[i]);
         json_close(&j, ']');
         json_close(&j, '}');

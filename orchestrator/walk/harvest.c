@@ -89,6 +89,7 @@ static int open_share(const struct harvest_order *o, const struct secret *kek, c
     memcpy(f.owner, e->owner, sizeof(f.owner));
     memcpy(f.envelope_id, e->id, sizeof(f.envelope_id));
     int rc = share_open(kek, a->share, &f, m->commitment, &g->share);
+    g->is_shut = rc == ERR_SIGNATURE;
     if (rc == ERR_COMMITMENT)
         return err_set(err, rc, "its share is not the one that was sealed for it");
     return rc != 0 ? err_set(err, rc, "its wrapped share does not open under this session's key") : 0;
@@ -135,12 +136,13 @@ static int open_answer(const struct harvest_order *o, struct bytes answer, struc
 
 /* ---- the link */
 
-static int read_body(struct bytes body, struct harvested *g, struct err *err)
+static int read_body(const struct harvest_order *o, struct bytes body, struct harvested *g, struct err *err)
 {
     struct message *m = NULL;
     TRY(link_parse(body, &m, err));
     g->roster_version = m->link_body.roster_version;
     g->status_version = m->link_body.status_version;
+    g->is_oddly_dated = m->link_body.issued_ms > o->expect->now_ms || m->link_body.not_after_ms != o->chain->expires_ms;
     size_t used = 0;
     for (size_t i = 0; i < m->link_body.factors.count; i++) {
         struct bytes name = m->link_body.factors.at[i].name;
@@ -154,14 +156,14 @@ static int read_body(struct bytes body, struct harvested *g, struct err *err)
     return 0;
 }
 
-static int keep_link(const struct msg_link *link, struct harvested *g, struct err *err)
+static int keep_link(const struct harvest_order *o, const struct msg_link *link, struct harvested *g, struct err *err)
 {
     buf_put(&g->body, link->body);
     buf_put(&g->entry, link->entry);
     buf_put(&g->receipt, link->receipt);
     if (!buf_ok(&g->body) || !buf_ok(&g->entry) || !buf_ok(&g->receipt))
         return err_set(err, ERR_TOO_LONG, "its link is longer than the limit");
-    return read_body(link->body, g, err);
+    return read_body(o, link->body, g, err);
 }
 
 /* A link's own time is now, by its node's clock. */
@@ -202,7 +204,7 @@ int harvest(const struct harvest_order *o, const struct msg_link *link, struct b
     struct link_seen seen;
     int rc = check_link(o, link, answer, &seen, err);
     if (rc == 0)
-        rc = keep_link(link, g, err);
+        rc = keep_link(o, link, g, err);
     if (rc == 0)
         rc = open_answer(o, answer, g, err);
     if (rc != 0) {

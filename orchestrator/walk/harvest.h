@@ -20,6 +20,8 @@ struct harvested {
     uint64_t entry_index;
     char factors[512];                       /* met, comma separated */
     uint64_t roster_version, status_version; /* of the documents by which the node judged, as its link says */
+    bool is_oddly_dated;                     /* its link holds now and by this clock, but perhaps not at a later node */
+    bool is_shut; /* after an error: the share did not unwrap, for which a wrong tag before it is enough */
     struct secret *share;
     struct secret
         *tag[SLOT_MAX + 1]; /* for the next stage's member in this slot; NULL for others and in the last stage */

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define ATTEMPTS_MAX 2        /* documents may change under a walk; struct enf keeps two */
+#define ATTEMPTS_MAX 2        /* documents may change under a walk */
 #define ATTESTER_RETRY_MS 250 /* pause before a TPM that is not there is looked for again */
 
 /* ---- life */
@@ -42,7 +42,6 @@ void open_free(struct enf *e)
     if (e == NULL)
         return;
     walk_free(e->walk);
-    walk_free(e->before);
     document_unref(e->chain);
     depot_close(e->depot);
     dial_pool_free(e->pool);
@@ -173,13 +172,9 @@ static int open_attester(struct enf *e, const struct document *policy, struct er
 
 /* ---- walk and payload */
 
-static int walk_papers(struct enf *e, const struct papers *p, struct secret **ret_secrets, struct err *err)
+static int walk_once(struct enf *e, const struct papers *p, struct route *route, struct secret **ret_secrets,
+                     bool *ret_again, struct err *err)
 {
-    e->before = e->walk;
-    e->walk = NULL;
-    document_unref(e->chain);
-    e->chain = document_ref(p->chain);
-    TRY(open_attester(e, p->policy, err));
     struct walk_inputs in = {.depot = e->depot,
                              .loop = e->loop,
                              .quoter = e->quoter,
@@ -191,10 +186,39 @@ static int walk_papers(struct enf *e, const struct papers *p, struct secret **re
                              .envelope = p->envelope,
                              .until_ms = e->until_ms,
                              .deadline_ms = e->config->deadline_ms,
+                             .route = route,
+                             .earlier = e->walk,
                              .observer = e->observer,
                              .observer_arg = e->observer_arg};
+    *ret_again = false;
     TRY(walk_new(&in, &e->walk, err));
-    return walk_run(e->walk, ret_secrets, err);
+    int rc = walk_run(e->walk, ret_secrets, err);
+    *ret_again = walk_has_other_route(e->walk);
+    return rc;
+}
+
+static int walk_papers(struct enf *e, const struct papers *p, struct secret **ret_secrets, struct err *err)
+{
+    const struct chain *c = &p->chain->chain;
+    struct route route = {.stage_count = 0};
+    struct err first = {0};
+    bool again;
+    document_unref(e->chain);
+    e->chain = document_ref(p->chain);
+    TRY(open_attester(e, p->policy, err));
+    for (size_t i = 0; i < c->stage_count; i++)
+        route_add(&route, c->stages[i].need, (unsigned)c->stages[i].count);
+    int rc = walk_once(e, p, &route, ret_secrets, &again, &first);
+    if (!again)
+        return rc != 0 ? err_set(err, rc, "%s", first.text) : 0;
+    struct err last = {0};
+    while (again)
+        rc = walk_once(e, p, &route, ret_secrets, &again, &last);
+    if (rc == 0)
+        return 0;
+    /* That the way around was closed too says less than what closed the first. */
+    return err_set(err, err_exit(rc) == EXIT_UNAVAILABLE ? first.code : rc, "%.450s; with other members: %s",
+                   first.text, last.text);
 }
 
 static int open_dek(const struct document *envelope, struct secret *const *secrets, struct secret **ret_key,
@@ -281,8 +305,7 @@ int open_unseal(struct enf *e, const char *operation, const char *chain_path, op
 {
     int rc = ERR_STALE;
     walk_free(e->walk);
-    walk_free(e->before);
-    e->walk = e->before = NULL;
+    e->walk = NULL;
     e->until_ms = loop_now_ms(e->loop) + e->config->deadline_ms;
     for (int i = 0; rc == ERR_STALE && i < ATTEMPTS_MAX; i++) {
         if (err != NULL)

@@ -20,7 +20,6 @@ struct enf {
     struct quoter *quoter;  /* once a policy asked for evidence */
     struct loop_bell *quoted;
     struct walk *walk;      /* the last one: its visits are still on show */
-    struct walk *before;    /* the one before it in the same call, when documents changed under it */
     struct document *chain; /* its chain */
     enf_observer observer;
     void *observer_arg;

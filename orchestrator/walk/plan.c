@@ -69,7 +69,8 @@ static bool is_cut_off(const struct plan *p)
 {
     for (unsigned i = 0; i < p->count; i++) {
         const struct plan_member *m = &p->members[i];
-        if (m->state == PLAN_GOT || m->connected || (m->state != PLAN_IDLE && !is_out_of_reach(m)))
+        if (m->state == PLAN_GOT || m->connected ||
+            (m->state != PLAN_IDLE && m->state != PLAN_LEFT_OUT && !is_out_of_reach(m)))
             return false;
     }
     return true;
@@ -132,18 +133,6 @@ static bool is_final(const struct plan_member *m)
     return m->state == PLAN_FAILED && m->denied && err_advice(m->code) == ADVICE_NEVER;
 }
 
-/* One member may lie or be ill: two that say so are believed. Or one whose grant for this walk is spent: an alternate's
- * would cost quota again. */
-static bool is_refused(const struct plan *p)
-{
-    unsigned n = 0;
-    for (unsigned i = 0; i < p->count; i++) {
-        const struct plan_member *m = &p->members[i];
-        n += !is_final(m) ? 0 : m->code == ERR_REISSUE ? PLAN_REFUSALS : 1;
-    }
-    return n >= PLAN_REFUSALS;
-}
-
 /* What the failure of the whole stage is called: the gravest of its members' failures. */
 static int stage_code(const struct plan *p)
 {
@@ -178,21 +167,31 @@ static struct plan_action start(struct plan *p, unsigned i, uint64_t now_ms)
     return (struct plan_action){.verb = PLAN_START, .member = i};
 }
 
+static int first_idle(const struct plan *p)
+{
+    int first = -1;
+    for (unsigned i = 0; i < p->count; i++)
+        if (p->members[i].state == PLAN_IDLE && (first < 0 || p->members[i].rank < p->members[first].rank))
+            first = (int)i;
+    return first;
+}
+
 /* The member to start now, or -1. */
 static int choose(const struct plan *p, uint64_t now_ms)
 {
-    unsigned on_time = 0, late = 0;
+    unsigned on_time = 0, late = 0, ours = 0;
     for (unsigned i = 0; i < p->count; i++) {
         bool l = is_late(p, &p->members[i], now_ms);
         late += l;
+        ours += p->members[i].state == PLAN_RUNNING && p->members[i].since_ms > now_ms; /* our attester works */
         on_time += (p->members[i].state == PLAN_RUNNING && !l) || is_busy(p, &p->members[i], now_ms);
     }
     bool lacking = count_in(p, PLAN_GOT) + on_time < p->need;
-    bool all = late > 0 && now_ms >= p->started_ms + 2 * p->hedge_ms;
-    for (unsigned i = 0; (lacking || all) && i < p->count; i++) {
-        if (p->members[i].state == PLAN_IDLE)
-            return (int)i;
-    }
+    bool all = (late > 0 && now_ms >= p->started_ms + 2 * p->hedge_ms) ||
+               (ours == 0 && now_ms >= p->started_ms + PLAN_LIMIT_MS);
+    int idle = lacking || all ? first_idle(p) : -1;
+    if (idle >= 0)
+        return idle;
     for (unsigned i = 0; i < p->count; i++) {
         const struct plan_member *m = &p->members[i];
         if (m->state == PLAN_WAITING && now_ms >= m->since_ms && (lacking || m->busy))
@@ -227,15 +226,14 @@ static uint64_t next_wake(const struct plan *p, uint64_t now_ms)
     return wake_ms;
 }
 
-/* Members that wait for another try after the limit, or after a final refusal, have failed; busy ones only after the
- * latter. */
-static void end_waiting(struct plan *p, bool refused, bool late)
+/* Members that still wait for another try have failed. */
+static void end_waiting(struct plan *p)
 {
     bool cut_off = is_cut_off(p);
     for (unsigned i = 0; i < p->count; i++) {
-        const struct plan_member *m = &p->members[i];
-        if (m->state == PLAN_WAITING && (refused || (late && !m->busy && !cut_off)))
-            p->members[i].state = PLAN_FAILED;
+        struct plan_member *m = &p->members[i];
+        if (m->state == PLAN_WAITING && (!m->busy || p->is_impatient) && !cut_off)
+            m->state = PLAN_FAILED;
     }
 }
 
@@ -251,17 +249,12 @@ struct plan_action plan_next(struct plan *p, uint64_t now_ms)
             return (struct plan_action){.verb = PLAN_STOP, .member = i, .code = ERR_DEADLINE};
         }
     }
-    bool refused = is_refused(p);
-    end_waiting(p, refused, now_ms >= p->started_ms + PLAN_LAST_RETRY_MS);
-    if (!refused) {
-        int i = choose(p, now_ms);
-        if (i >= 0)
-            return start(p, (unsigned)i, now_ms);
-    }
-    unsigned hope = count_in(p, PLAN_GOT) + count_in(p, PLAN_RUNNING);
-    if (!refused)
-        hope += count_in(p, PLAN_IDLE) + count_in(p, PLAN_WAITING);
-    if (hope < p->need)
+    if (now_ms >= p->started_ms + PLAN_LAST_RETRY_MS)
+        end_waiting(p);
+    if (p->count - count_in(p, PLAN_FAILED) - count_in(p, PLAN_LEFT_OUT) < p->need)
         return (struct plan_action){.verb = PLAN_OVER, .code = stage_code(p)};
+    int i = choose(p, now_ms);
+    if (i >= 0)
+        return start(p, (unsigned)i, now_ms);
     return (struct plan_action){.verb = PLAN_WAIT, .wake_ms = next_wake(p, now_ms)};
 }

@@ -1,12 +1,12 @@
 /* plan: which members of one stage to ask, and when: events in, actions out; pure, time is passed in.
  *
  * The first `need` members are asked at once. An alternate starts as soon as a member fails, or is silent for
- * PLAN_HEDGE_MS; after twice that time all the rest start. Refusals that would be the same everywhere (advice "never")
- * stop further starts once PLAN_REFUSALS members gave one: a single member may lie or be ill. (A spent grant does so at
- * once: alternates would burn quota.) Members already asked may still answer. A member that could not be reached, or
- * whose mirrors were late, is tried again a little later, when nobody else is left. From PLAN_LIMIT_MS on whoever is
- * silent is given up, so a stage that lacks members ends within five seconds. While this host has no way to any of them
- * (ERR_UNAVAILABLE from all: no network yet) the stage begins anew each time: only the walk's deadline ends that.
+ * PLAN_HEDGE_MS; after twice that time all the rest start, and at PLAN_LIMIT_MS also if the others are only slow. No
+ * refusal is believed beyond the member that gave it, since any may lie: the stage is over when too few are left. A
+ * member that could not be reached, or whose mirrors were late, is tried again a little later, when nobody else is
+ * left. From PLAN_LIMIT_MS on whoever is silent is given up, so a stage that lacks members ends within five seconds.
+ * While this host has no way to any of them (ERR_UNAVAILABLE from all: no network yet) the stage begins anew each time:
+ * only the walk's deadline ends that.
  *
  *         start            alive*           got
  *   IDLE ------> RUNNING ---------> RUNNING -----> GOT
@@ -28,14 +28,14 @@
 #define PLAN_LAST_RETRY_MS (PLAN_LIMIT_MS - PLAN_HEDGE_MS) /* nobody is tried again after that age of the stage */
 #define PLAN_RETRY_MS 400 /* pause before the same member is tried again, times the number of tries */
 #define PLAN_TRIES_MAX 3
-#define PLAN_REFUSALS 2     /* members whose final refusal ends the stage */
 #define PLAN_BUSY_MIN_MS 50 /* bounds on how long a busy node makes us wait */
 #define PLAN_BUSY_MAX_MS 3000
 
-enum plan_state { PLAN_IDLE, PLAN_RUNNING, PLAN_WAITING, PLAN_GOT, PLAN_FAILED };
+enum plan_state { PLAN_IDLE, PLAN_RUNNING, PLAN_WAITING, PLAN_GOT, PLAN_FAILED, PLAN_LEFT_OUT };
 
 struct plan_member {
     enum plan_state state;
+    unsigned rank;     /* the least is asked first, of equal ones the first */
     uint64_t since_ms; /* RUNNING: last sign of life; WAITING: when it may start again */
     unsigned tries;
     bool connected;
@@ -48,6 +48,7 @@ struct plan_member {
 struct plan {
     unsigned need, count;
     uint64_t started_ms, hedge_ms;
+    bool is_impatient; /* another walk may do better: Busy is waited for no longer than other failures */
     struct plan_member members[SLOT_MAX]; /* in order of preference */
 };
 

@@ -7,8 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LONG_WHY 40 /* characters; the same reason is not written out again for the next member */
-
 /* ---- reporting */
 
 static void tell(struct attempt *a, int result, const char *detail, struct bytes denial_id, const struct harvested *g)
@@ -22,28 +20,6 @@ static void tell(struct attempt *a, int result, const char *detail, struct bytes
                           .detail = detail,
                           .milliseconds = (double)(uv_hrtime() / 1000 - a->started_us) / 1000.0};
     report_add(&w->report, &v, denial_id, g);
-}
-
-/* Why the stage is not complete, member by member. */
-static int fail_stage(struct walk *w, int code)
-{
-    char list[ERR_TEXT_MAX - 128] = "", late[64] = "";
-    const char *before = "";
-    size_t used = 0, got = w->grant_count[w->stage - 1];
-    if (code == ERR_DEADLINE)
-        snprintf(late, sizeof(late), " within %llu s", (unsigned long long)(w->in.deadline_ms / 1000));
-    for (unsigned i = 0; i < w->plan.count && used < sizeof(list) - 1; i++) {
-        const struct attempt *a = &w->attempts[i];
-        const char *why = a->client != NULL ? client_awaits(a->client) : a->why[0] != '\0' ? a->why : "not asked";
-        if (w->plan.members[i].state == PLAN_GOT)
-            continue;
-        int n = snprintf(list + used, sizeof(list) - used, "%s%s: %s", used > 0 ? "; " : "", member_of(a)->node,
-                         strlen(why) > LONG_WHY && strcmp(why, before) == 0 ? "the same" : why);
-        before = why;
-        used += n > 0 ? (size_t)n : 0;
-    }
-    return err_set(&w->err, code, "stage %s: %zu of %u members gave their share%s: %s", stage_of(w)->name, got,
-                   w->plan.need, late, list);
 }
 
 /* ---- ends */
@@ -88,6 +64,15 @@ static void attempt_failed(struct attempt *a, const struct err *why, bool denied
     if (why->code != ERR_UNAVAILABLE || denied || strcmp(before, a->why) != 0) /* no network yet: that is said once */
         tell(a, why->code, why->text, denial_id, NULL);
     plan_failed(&w->plan, a->member, why->code, denied, uv_now(w->in.loop));
+}
+
+/* Is somebody before it to blame, perhaps? Then *why names them too. */
+static void dispute(struct attempt *a, enum route_matter matter, struct err *why)
+{
+    struct walk *w = a->walk;
+    const struct route_set *suspects = route_dispute(w->in.route, w->stage - 1, &w->plan, a->member, matter);
+    if (suspects != NULL)
+        walk_words_suspects(w, suspects, matter, why);
 }
 
 static void attempt_failed_with(struct attempt *a, int code, const char *text)
@@ -209,6 +194,8 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
     struct attempt *a = arg;
     struct walk *w = a->walk;
     struct err copy = *why; /* it may live in the client that is about to go */
+    if (denied && copy.code == ERR_LINK)
+        dispute(a, ROUTE_LINKS, &copy);
     attempt_failed(a, &copy, denied, denial_id);
     walk_step(w);
 }
@@ -287,11 +274,15 @@ static void on_release(void *arg, const struct msg_release *release)
         return;
     }
     if (rc != 0) {
+        if (g->is_shut)
+            dispute(a, ROUTE_TAGS, &err);
         harvest_done(g);
         attempt_failed(a, &err, false, BYTES_NONE);
     } else {
         attempt_stop(a);
         w->grant_count[w->stage - 1]++;
+        if (g->is_oddly_dated)
+            route_oddly_dated(w->in.route, w->stage - 1, a->member);
         plan_got(&w->plan, a->member);
         tell(a, 0, g->factors, BYTES_NONE, g);
     }
@@ -319,7 +310,7 @@ static void stage_begin(struct walk *w)
     const struct chain_stage *s = stage_of(w);
     uv_update_time(w->in.loop);
     uint64_t now = uv_now(w->in.loop);
-    plan_init(&w->plan, s->need, (unsigned)s->count, now);
+    route_plan(w->in.route, w->stage - 1, now, &w->plan);
     plan_hasten(&w->plan, w->in.until_ms > now ? w->in.until_ms - now : 0);
     for (unsigned i = 0; i < s->count; i++)
         w->attempts[i] = (struct attempt){.walk = w, .member = i};
@@ -365,6 +356,7 @@ static int stage_end(struct walk *w)
 
 static void stage_done(struct walk *w)
 {
+    route_passed(w->in.route, w->stage - 1, &w->plan);
     stop_all(w, "no longer needed");
     int rc = stage_end(w);
     if (rc != 0 || w->stage == w->in.chain->chain.stage_count) {
@@ -414,7 +406,8 @@ static void walk_step(struct walk *w)
             stage_done(w);
             break;
         case PLAN_OVER:
-            walk_finish(w, fail_stage(w, act.code));
+            w->has_other_route = route_again(w->in.route, w->stage - 1, &w->plan);
+            walk_finish(w, walk_words_stage(w, act.code));
             break;
         }
     }
@@ -423,7 +416,7 @@ static void walk_step(struct walk *w)
 static void on_deadline(uv_timer_t *t)
 {
     struct walk *w = t->data;
-    walk_finish(w, fail_stage(w, ERR_DEADLINE));
+    walk_finish(w, walk_words_stage(w, ERR_DEADLINE));
 }
 
 /* ---- life */
@@ -467,6 +460,7 @@ int walk_new(const struct walk_inputs *in, struct walk **ret, struct err *err)
     report_init(&w->report, in->observer, in->observer_arg);
     int rc = make_session(w, err);
     if (rc != 0) {
+        w->in.earlier = NULL;
         walk_free(w);
         return rc;
     }
@@ -495,6 +489,7 @@ void walk_free(struct walk *w)
         for (size_t i = 0; i < w->grant_count[s]; i++)
             harvest_done(&w->grants[s][i]);
     report_done(&w->report);
+    walk_free(w->in.earlier);
     document_unref(w->in.chain);
     document_unref(w->in.policy);
     document_unref(w->in.envelope);
@@ -548,7 +543,15 @@ const struct walk_session *walk_session(const struct walk *w)
     return &w->session;
 }
 
-size_t walk_visit_count(const struct walk *w)
+bool walk_has_other_route(const struct walk *w)
 {
-    return w->report.count;
+    return w->has_other_route;
+}
+
+size_t walk_earlier_visits(const struct walk *w)
+{
+    size_t count = 0;
+    while ((w = w->in.earlier) != NULL)
+        count += w->report.count;
+    return count;
 }

@@ -9,6 +9,7 @@
 #include "orchestrator/enfilade.h"
 #include "orchestrator/walk/client.h"
 #include "orchestrator/walk/harvest.h"
+#include "orchestrator/walk/route.h"
 
 #define WALK_REFRESHES_MAX 3
 
@@ -20,6 +21,8 @@ struct walk_inputs { /* borrowed until walk_free */
     const char *network, *source;
     struct document *chain, *policy, *envelope; /* chain_check has passed; references are taken */
     uint64_t until_ms, deadline_ms; /* when it must be over (loop.h); how long that was at first, for words */
+    struct route *route;            /* of this chain; borrowed until walk_run returns */
+    struct walk *earlier; /* of the same call, or NULL: freed with the new one, so that its visits stay on show */
     enf_observer observer;
     void *observer_arg;
 };
@@ -38,6 +41,7 @@ void walk_free(struct walk *w); /* the strings of visits go with it */
  * policy or envelope are no longer the newest (a new walk may succeed), ERR_REVOKED, ERR_HALTED, … */
 MUST_CHECK int walk_run(struct walk *w, struct secret **ret_secrets, struct err *err);
 const struct walk_session *walk_session(const struct walk *w);
-size_t walk_visit_count(const struct walk *w); /* that the observer was told of */
+bool walk_has_other_route(const struct walk *w);  /* it failed, and a new walk on the same route may not */
+size_t walk_earlier_visits(const struct walk *w); /* that the observer was told of before it */
 
 #endif

@@ -42,7 +42,7 @@ struct walk {
     struct secret *secrets[STAGE_MAX];
 
     unsigned refreshes;
-    bool refreshing, over;
+    bool refreshing, over, has_other_route;
     uv_timer_t deadline, wake;
     unsigned open_timers;
     int rc;
@@ -58,6 +58,11 @@ static inline const struct chain_member *member_of(const struct attempt *a)
 {
     return &stage_of(a->walk)->members[a->member];
 }
+
+/* walk_words.c */
+int walk_words_stage(struct walk *w, int code); /* why the stage is not complete, into w->err; returns code */
+void walk_words_suspects(const struct walk *w, const struct route_set *suspects, enum route_matter matter,
+                         struct err *why); /* appends */
 
 /* walk_begin.c */
 void walk_begin_fill(struct attempt *a);

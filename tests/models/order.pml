@@ -6,8 +6,8 @@
  * them. Without a network the stage begins anew: all limits count from there.
  *
  * Asserted: the plan ends; a member that shows no life costs five seconds at most; one
- * conversation per member, none after its share; no start after two refusals that hold
- * everywhere; tries are bounded; a wake-up lies in the future. Cases: one of three, two of two,
+ * conversation per member, none after its share; no start once too many have refused for good;
+ * no end while enough are left; tries are bounded; a wake-up lies in the future. Cases: one of three, two of two,
  * one of two with patience. Mutants are edits to a copy of plan.c, each aimed at one assertion. */
 #ifndef MEMBERS
 #define MEMBERS 3
@@ -114,7 +114,7 @@ active proctype stage()
            if
            :: verb == START ->
                assert(!asked[member] && !has[member]); /* one conversation a member, none after its share */
-               assert(refusals < 2);                   /* two are believed, and burn no more quota */
+               assert(MEMBERS - refusals >= NEED);     /* a lost stage burns no more quota */
                assert(got < NEED);
                asked[member] = true;
                starts[member]++;
@@ -132,7 +132,7 @@ active proctype stage()
                ended = true; break
            :: verb == OVER ->
                assert(got < NEED);
-               assert(refusals >= 2 || MEMBERS - LOST < NEED || TOO_LATE);
+               assert(MEMBERS - LOST < NEED || TOO_LATE);
                assert(stirred || c_expr { now.at_ms <= now.from_ms + LATEST }); /* who never shows life costs that much at most */
                assert(c_expr { now.at_ms <= now.from_ms + PLAN_LIMIT_MS + PLAN_PATIENCE_MS + PLAN_BUSY_MAX_MS * PATIENT * MEMBERS });
                ended = true; break

@@ -21,6 +21,16 @@ if(LONG)
   set_tests_properties(sim.seeds PROPERTIES TIMEOUT 7200)
 endif()
 
+# The plan and the route of a walk among liars.
+add_executable(route_sim route_sim.c)
+target_link_libraries(route_sim PRIVATE enf_orchestrator)
+add_test(NAME sim.route COMMAND route_sim 20000)
+set_tests_properties(sim.route PROPERTIES LABELS sim)
+if(NOT SANITIZE)
+  add_test(NAME sim.route.long COMMAND route_sim 500000 20001)
+  set_tests_properties(sim.route.long PROPERTIES LABELS "sim;slow")
+endif()
+
 # One code path: read with nm out of the archives, the node's program and the simulations.
 set(SIM_ARCHIVES enf_node enf_carrier enf_node_log enf_gossip enf_store enf_tokend enf_token enf_admission enf_factors enf_evidence enf_documents enf_ledger enf_net enf_walk enf_crypto
                  enf_proto enf_base)

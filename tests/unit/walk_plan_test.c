@@ -225,14 +225,15 @@ static void test_late_mirrors_get_a_second_chance(void **state)
     assert_string_equal(story, "0 start 1\n10 start 2\n410 start 1\n430 done\n");
 }
 
-static void test_a_second_final_denial_ends_the_stage(void **state)
+static void test_two_final_denials_may_be_lies(void **state)
 {
     (void)state;
     begin(1, 3);
     at(0);
     failed(15, 1, ERR_EVIDENCE, true);
     failed(30, 2, ERR_DEVICE, true);
-    assert_string_equal(story, "0 start 1\n15 start 2\n30 over evidence\n");
+    failed(45, 3, ERR_DEVICE, true);
+    assert_string_equal(story, "0 start 1\n15 start 2\n30 start 3\n45 over evidence\n");
 }
 
 static void test_one_final_denial_may_be_a_lie(void **state)
@@ -246,13 +247,13 @@ static void test_one_final_denial_may_be_a_lie(void **state)
     assert_string_equal(story, "0 start 1\n15 start 2\n20 start 3\n40 done\n");
 }
 
-static void test_a_spent_grant_burns_no_quota_elsewhere(void **state)
+static void test_a_spent_grant_may_be_a_lie(void **state)
 {
     (void)state;
     begin(1, 3);
     at(0);
     failed(15, 1, ERR_REISSUE, true);
-    assert_string_equal(story, "0 start 1\n15 over reissue\n");
+    assert_string_equal(story, "0 start 1\n15 start 2\n");
 }
 
 /* Nobody is left who could say otherwise. */
@@ -343,9 +344,9 @@ int main(void)
         cmocka_unit_test(test_time_without_a_network_does_not_count),
         cmocka_unit_test(test_one_member_out_of_reach_holds_no_stage_up),
         cmocka_unit_test(test_late_mirrors_get_a_second_chance),
-        cmocka_unit_test(test_a_second_final_denial_ends_the_stage),
+        cmocka_unit_test(test_two_final_denials_may_be_lies),
         cmocka_unit_test(test_one_final_denial_may_be_a_lie),
-        cmocka_unit_test(test_a_spent_grant_burns_no_quota_elsewhere),
+        cmocka_unit_test(test_a_spent_grant_may_be_a_lie),
         cmocka_unit_test(test_the_only_members_denial_ends_the_stage),
         cmocka_unit_test(test_expiry_is_a_matter_of_clocks),
         cmocka_unit_test(test_those_already_asked_may_still_answer),
