@@ -7,9 +7,11 @@
 #include "node/operator/erase.h"
 #include "node/operator/export.h"
 #include "node/server.h"
+#include "node/store/store_guard.h"
 #include <ctype.h>
 #include <errno.h>
 #include <getopt.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -47,8 +49,17 @@ static int finish(const struct err *err)
 {
     if (err->code == 0)
         return EXIT_DONE;
-    (void)fprintf(stderr, "enfilade-node: %s\n", err->text);
+    (void)fprintf(stderr, "%senfilade-node: %s\n", log_priority(LOG_LEVEL_ERROR), err->text);
     return (int)err_exit(err->code);
+}
+
+static int load_config(const struct arguments *a, struct node_config **ret, struct err *err)
+{
+    char store[PATH_MAX];
+    TRY(node_config_load(a->config, ret, err));
+    (void)snprintf(store, sizeof(store), "%s/store", (*ret)->state);
+    store_guard_install(store);
+    return 0;
 }
 
 static int do_run(const struct arguments *a, struct err *err)
@@ -61,7 +72,7 @@ static int do_run(const struct arguments *a, struct err *err)
     heap_setup();
     int rc = secret_setup(err);
     if (rc == 0)
-        rc = node_config_load(a->config, &config, err);
+        rc = load_config(a, &config, err);
     if (rc == 0 && (rc = server_run(config, err)) != 0)
         node_config_place(a->config, err);
     node_config_free(config);
@@ -71,7 +82,7 @@ static int do_run(const struct arguments *a, struct err *err)
 static int do_check(const struct arguments *a, struct err *err)
 {
     struct node_config *config = NULL;
-    int rc = node_config_load(a->config, &config, err);
+    int rc = load_config(a, &config, err);
     if (rc == 0 && (rc = server_check(config, err)) != 0)
         node_config_place(a->config, err);
     if (rc == 0)
@@ -98,7 +109,7 @@ static int do_init(const struct arguments *a, struct err *err)
 static int do_export(const struct arguments *a, struct err *err)
 {
     struct node_config *config = NULL;
-    int rc = node_config_load(a->config, &config, err);
+    int rc = load_config(a, &config, err);
     if (rc == 0)
         rc = export_run(config, a->out, err);
     node_config_free(config);
@@ -108,7 +119,7 @@ static int do_export(const struct arguments *a, struct err *err)
 static int do_export_salts(const struct arguments *a, struct err *err)
 {
     struct node_config *config = NULL;
-    int rc = node_config_load(a->config, &config, err);
+    int rc = load_config(a, &config, err);
     if (rc == 0)
         rc = export_salts(config, err);
     node_config_free(config);
@@ -123,7 +134,7 @@ static int do_erase(const struct arguments *a, struct err *err)
     uint64_t below = a->below != NULL && isdigit((unsigned char)a->below[0]) ? strtoull(a->below, &end, 10) : 0;
     if (end == NULL || *end != '\0' || errno != 0)
         return err_set(err, ERR_USAGE, "erase-salts needs --below N, the first entry whose salt stays");
-    int rc = node_config_load(a->config, &config, err);
+    int rc = load_config(a, &config, err);
     if (rc == 0)
         rc = erase_run(config, below, err);
     node_config_free(config);

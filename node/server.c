@@ -14,6 +14,7 @@
 #include "node/release/sweep.h"
 #include "node/replication/mesh.h"
 #include "node/server_inside.h"
+#include "node/store/store_migrate.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -198,6 +199,9 @@ static int make_state(const char *state, struct err *err)
     return 0;
 }
 
+static const store_batch migrations[] = {grant_shorten};
+_Static_assert(sizeof(migrations) / sizeof(migrations[0]) == STORE_VERSION - 1, "one for each older version");
+
 static int open_store(struct node *n, struct err *err)
 {
     struct buf path;
@@ -206,7 +210,7 @@ static int open_store(struct node *n, struct err *err)
     char *text = buf_cstr(&path);
     int rc = text != NULL ? store_open(text, (size_t)n->config->store_gib << 30, false, &n->store, err) : ERR_NOMEM;
     buf_done(&path);
-    return rc;
+    return rc != 0 ? rc : store_migrate(n->store, migrations, err);
 }
 
 /* A document that is refused at the start is a mistake in a file, as the rest of the configuration is. */

@@ -3,21 +3,42 @@
 #include "common/base/clock.h"
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static struct {
     const char *program;
-    bool json;
+    bool json, is_journal;
     enum log_level least;
 } setup = {.program = "enfilade", .json = false, .least = LOG_LEVEL_INFO};
 
 static const char *const level_names[] = {"debug", "info", "warn", "error"};
 
+/* systemd.exec(5): the variable is inherited, so it is compared with what stderr is now. */
+static bool is_journal(void)
+{
+    const char *stream = getenv("JOURNAL_STREAM");
+    struct stat st;
+    char ours[48];
+    if (stream == NULL || fstat(STDERR_FILENO, &st) != 0)
+        return false;
+    (void)snprintf(ours, sizeof(ours), "%ju:%ju", (uintmax_t)st.st_dev, (uintmax_t)st.st_ino);
+    return strcmp(stream, ours) == 0;
+}
+
+const char *log_priority(enum log_level level)
+{
+    static const char *const priorities[] = {"<7>", "<6>", "<4>", "<3>"}; /* sd-daemon(3) */
+    return setup.is_journal ? priorities[level] : "";
+}
+
 void log_setup(const char *program, bool json, enum log_level least)
 {
     setup.program = program;
     setup.json = json;
+    setup.is_journal = is_journal();
     setup.least = least;
 }
 
@@ -68,7 +89,7 @@ void log_line(enum log_level level, const char *format, ...)
 {
     if (level < setup.least)
         return;
-    char text[LOG_LINE_MAX], line[LOG_LINE_MAX];
+    char text[LOG_LINE_MAX], line[sizeof("<3>") + LOG_LINE_MAX];
     va_list ap;
     va_start(ap, format);
     int n = vsnprintf(text, sizeof(text), format, ap);
@@ -76,7 +97,8 @@ void log_line(enum log_level level, const char *format, ...)
     if (n < 0)
         return;
     struct clock clock = clock_system();
-    size_t len = log_format(level, clock.now_ms(clock.arg), text, line);
+    size_t len = (size_t)snprintf(line, sizeof(line), "%s", log_priority(level));
+    len += log_format(level, clock.now_ms(clock.arg), text, line + len);
     /* One write a line, so that lines of several threads do not mix. A log that cannot be written has nowhere to say
      * so. */
     ssize_t written = write(STDERR_FILENO, line, len);

@@ -14,6 +14,8 @@ enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_INFO, LOG_LEVEL_WARN, LOG_LEVEL_ERRO
 
 /* Once, before there are threads. program: a literal, printable, without quotes. Before it: "enfilade", text, info. */
 void log_setup(const char *program, bool json, enum log_level least);
+/* What a line begins with where stderr is the journal, which takes it off again: "<3>". Else "". */
+const char *log_priority(enum log_level level);
 void log_line(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* The line that log_line would write at now_ms (pure). Text: "2026-11-24T19:00:00.123Z info  program: text". Bytes

@@ -133,11 +133,14 @@ static void on_async(uv_async_t *async)
     uv_close((uv_handle_t *)&p->async, on_closed);
 }
 
-/* Threads take no signals: those belong to the loop. */
+/* Threads take no signals: those belong to the loop. But for their own faults, which would kill without a handler. */
 static int start_threads(struct worker_pool *p, unsigned threads)
 {
     sigset_t all, before;
     (void)sigfillset(&all);
+    (void)sigdelset(&all, SIGBUS);
+    (void)sigdelset(&all, SIGFPE);
+    (void)sigdelset(&all, SIGSEGV);
     must(pthread_sigmask(SIG_SETMASK, &all, &before));
     int rc = 0;
     while (rc == 0 && p->thread_count < threads) {

@@ -4,6 +4,11 @@
 #include "proto/message.h"
 #include <string.h>
 
+uint64_t grant_end(uint64_t granted_ms, uint64_t chain_end_ms)
+{
+    return granted_ms + GRANT_KEEP_MS < chain_end_ms ? granted_ms + GRANT_KEEP_MS : chain_end_ms;
+}
+
 void grant_key(const uint8_t sid[HASH_LEN], uint64_t stage, uint64_t slot, uint8_t ret[GRANT_KEY_LEN])
 {
     memcpy(ret, sid, HASH_LEN);
@@ -70,7 +75,7 @@ int grant_create(struct store_txn *t, const uint8_t key[GRANT_KEY_LEN], const st
     uint64_t count = 0;
     TRY(store_count(t, STORE_GRANTS, &count));
     if (count >= GRANT_MAX)
-        return err_set(err, ERR_FULL, "%u grants are live; they go with their chains' not_after", GRANT_MAX);
+        return err_set(err, ERR_FULL, "%u grants are live; they go within minutes", GRANT_MAX);
     return write_record(t, key, g, !mutant("ONCE"), err);
 }
 
@@ -79,25 +84,24 @@ static bool is_over(const struct grant *g, uint64_t now_ms, uint64_t skew_ms)
     return now_ms > skew_ms && now_ms - skew_ms > g->not_after_ms;
 }
 
-int grant_may_reissue(const struct grant *g, const uint8_t prevhash[HASH_LEN], uint64_t now_ms, uint64_t skew_ms,
-                      struct err *err)
+int grant_may_reissue(const struct grant *g, const uint8_t prevhash[HASH_LEN], struct err *err)
 {
     if (!bytes_equal(BYTES(g->prevhash, HASH_LEN), BYTES(prevhash, HASH_LEN)) && !mutant("PREVHASH"))
         return err_set(err, ERR_REISSUE, "granted before with other links of the earlier stages");
     if (g->reissues >= GRANT_REISSUES_MAX && !mutant("REISSUES"))
         return err_set(err, ERR_REISSUE, "issued again %u times already", GRANT_REISSUES_MAX);
-    if (is_over(g, now_ms, skew_ms))
-        return err_set(err, ERR_REISSUE, "the chain's time is over");
     return 0;
 }
 
 int grant_reissue(struct store_txn *t, const uint8_t key[GRANT_KEY_LEN], const uint8_t prevhash[HASH_LEN],
-                  uint64_t now_ms, uint64_t skew_ms, struct err *err)
+                  struct err *err)
 {
     struct grant g = {.reissues = 0};
     struct message *owner = NULL;
-    TRY(grant_find(t, key, &owner, &g, err));
-    int rc = grant_may_reissue(&g, prevhash, now_ms, skew_ms, err);
+    int rc = grant_find(t, key, &owner, &g, err);
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? err_set(err, ERR_BUSY, "its grant has just ended") : rc;
+    rc = grant_may_reissue(&g, prevhash, err);
     g.reissues++;
     if (rc == 0)
         rc = write_record(t, key, &g, false, err);
@@ -140,5 +144,31 @@ int grant_sweep(struct store_txn *t, uint64_t now_ms, uint64_t skew_ms, struct g
         TRY(store_delete(t, STORE_GRANTS, BYTES(s.key[i], GRANT_KEY_LEN)));
     *cursor = s.next;
     *ret_deleted = s.found;
+    return 0;
+}
+
+static int shorten(struct store_txn *t, const uint8_t key[GRANT_KEY_LEN], struct err *err)
+{
+    struct grant g = {.reissues = 0};
+    struct message *owner = NULL, *link = NULL;
+    int rc = grant_find(t, key, &owner, &g, err);
+    if (rc == 0 && message_unpack(MESSAGE_LINK_BODY, g.link_body, &link, NULL) == 0) {
+        g.not_after_ms = grant_end(link->link_body.issued_ms, g.not_after_ms);
+        rc = write_record(t, key, &g, false, err);
+    }
+    message_free(link);
+    message_free(owner);
+    return rc;
+}
+
+int grant_shorten(struct store_txn *t, struct bytes from, struct buf *ret_next, struct err *err)
+{
+    struct sweep s = {.now_ms = UINT64_MAX}; /* finds all that are well formed */
+    if (store_scan(t, STORE_GRANTS, from, find_over, &s) != 0)
+        return err_set(err, ERR_STORAGE, "the table of grants cannot be read");
+    for (unsigned i = 0; i < s.found; i++)
+        TRY(shorten(t, s.key[i], err));
+    if (s.next.is_set)
+        buf_put(ret_next, BYTES_OF(s.next.key));
     return 0;
 }

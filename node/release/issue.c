@@ -1,6 +1,7 @@
 /* issue: what is given, and what is written of it: the grant that is there, or a new one. */
 #include "common/base/mutant.h"
 #include "node/ledger/lost.h"
+#include "node/release/holders.h"
 #include "node/release/visit_inside.h"
 #include "node/store/salts.h"
 #include <stdio.h>
@@ -65,6 +66,7 @@ static int look(struct visit *v, struct store_txn *t, struct err *err)
         return rc;
     *err = (struct err){.code = 0};
     TRY(lost_walk(t, BYTES_OF(v->walk_id), &lost, err));
+    TRY(holders_check(t, v->peer.key_hash, v->now_ms, err));
     return quota_check(t, &quota, v->now_ms, &v->quota_used, err);
 }
 
@@ -83,7 +85,7 @@ int issue_look(struct visit *v)
         issue_failed(v, &err);
         return v->err.code;
     }
-    return v->grant_found ? grant_may_reissue(&v->grant, v->seen->prevhash, v->now_ms, CLOCK_SKEW_MS, &v->err) : 0;
+    return v->grant_found ? grant_may_reissue(&v->grant, v->seen->prevhash, &v->err) : 0;
 }
 
 /* ---- the token's work */
@@ -240,10 +242,11 @@ static int with_grant(struct log_append *a, struct store_txn *t, uint64_t entry_
 {
     struct visit *v = a->arg;
     struct quota_facts quota = quota_facts(v);
-    /* A grant whose time is over may have been swept: only while it runs can "none yet" be believed. */
-    if (time_ms >= v->grant.not_after_ms)
+    if (time_ms >= v->chain->expires_ms)
         return err_set(err, ERR_EXPIRED, "the chain's not_after has passed");
     v->grant.entry_index = entry_index;
+    v->grant.not_after_ms = grant_end(time_ms, v->chain->expires_ms);
+    TRY(holders_take(t, v->peer.key_hash, time_ms, err));
     TRY(grant_create(t, v->grant_key, &v->grant, err));
     TRY(quota_take(t, &quota, time_ms, &v->quota_used, err));
     return salts_put(t, entry_index, v->salt, err);
@@ -251,8 +254,7 @@ static int with_grant(struct log_append *a, struct store_txn *t, uint64_t entry_
 
 int issue_grant(struct visit *v)
 {
-    v->grant = (struct grant){
-        .not_after_ms = v->chain->expires_ms, .link_body = buf_view(&v->link_body), .answer = buf_view(&v->answer)};
+    v->grant = (struct grant){.link_body = buf_view(&v->link_body), .answer = buf_view(&v->answer)};
     memcpy(v->grant.prevhash, v->seen->prevhash, HASH_LEN);
     TRY(fill_entry(v, ENTRY_GRANT));
     v->append.with = with_grant;
@@ -264,7 +266,7 @@ static int with_reissue(struct log_append *a, struct store_txn *t, uint64_t entr
 {
     struct visit *v = a->arg;
     (void)time_ms;
-    TRY(grant_reissue(t, v->grant_key, v->seen->prevhash, v->now_ms, CLOCK_SKEW_MS, err));
+    TRY(grant_reissue(t, v->grant_key, v->seen->prevhash, err));
     return salts_put(t, entry_index, v->salt, err);
 }
 

@@ -1,5 +1,6 @@
 /* sweep: one job on the store thread at a time. */
 #include "node/release/sweep.h"
+#include "node/release/holders.h"
 #include <stddef.h>
 
 static struct sweep *sweep_of(struct worker_job *job)
@@ -13,14 +14,16 @@ static void sweep_run(struct worker_job *job)
     struct store_txn *t = NULL;
     struct grant_cursor grants = s->grants;
     struct quota_cursor quotas = s->quotas;
-    unsigned grants_deleted = 0, quotas_deleted = 0;
+    unsigned grants_deleted = 0, quotas_deleted = 0, holders_deleted = 0;
     struct err err;
     if (store_begin(s->node->store, true, &t, &err) != 0)
         return;
     int rc = grant_sweep(t, s->now_ms, CLOCK_SKEW_MS, &grants, &grants_deleted);
     if (rc == 0)
         rc = quota_sweep(t, s->now_ms, &quotas, &quotas_deleted);
-    if (rc != 0 || grants_deleted + quotas_deleted == 0)
+    if (rc == 0)
+        rc = holders_sweep(t, s->now_ms, &holders_deleted);
+    if (rc != 0 || grants_deleted + quotas_deleted + holders_deleted == 0)
         store_abort(t);
     else
         rc = store_commit(t, &err);
@@ -41,8 +44,7 @@ void sweep_tick(struct sweep *s)
     if (s->is_running || s->node->log == NULL)
         return;
     s->job = (struct worker_job){.run = sweep_run, .done = sweep_done};
-    /* The ledger's time, not the clock's: a clock that runs ahead and is set back must not cost a live grant. No grant
-     * is written with an older time than this, and none behind its end, so what is swept cannot come back. */
+    /* The ledger's time, not the clock's: a clock that runs ahead and is set back must not cost a live grant. */
     s->now_ms = node_log_last_time(s->node->log);
     s->is_running = worker_submit(s->node->store_thread, &s->job) == 0;
 }

@@ -1,6 +1,7 @@
 /* store: LMDB behind the tables of the node. */
 #include "node/store/store.h"
 #include "node/store/store_folder.h"
+#include "node/store/store_guard.h"
 #include "node/store/store_room.h"
 #include <errno.h>
 #include <lmdb.h>
@@ -33,6 +34,7 @@ static const char *const names[STORE_TABLE_COUNT] = {
     [STORE_MIRROR_NODES] = "mirror-nodes",
     [STORE_FORKS] = "forks",
     [STORE_LOST] = "lost",
+    [STORE_HOLDERS] = "holders",
 };
 
 struct store {
@@ -40,6 +42,7 @@ struct store {
     MDB_dbi database[DATABASES]; /* one for each table; the last table has the rest */
     int folder;                  /* open and locked for the one writer, else -1 */
     size_t map_bytes;
+    uint64_t version;
     atomic_bool stuck;
     atomic_int damage; /* why LMDB could not make sense of what it read; 0: it could */
     char path[];
@@ -52,20 +55,17 @@ struct store_txn {
     bool write, dead; /* dead: something failed in it; it can only be given up */
 };
 
-#define DAMAGED                                                                                                        \
-    "%s: what is stored is damaged (%s). Move this folder away and start again: the ledgers come back from the nodes " \
-    "that mirror them; grants, salts and explanations of denials do not"
-
 static void note_damage(struct store *s, int mdb_rc)
 {
-    if (mdb_rc == MDB_CORRUPTED || mdb_rc == MDB_PAGE_NOTFOUND || mdb_rc == MDB_INVALID)
+    if (mdb_rc == MDB_CORRUPTED || mdb_rc == MDB_PAGE_NOTFOUND || mdb_rc == MDB_INVALID || mdb_rc == MDB_INCOMPATIBLE ||
+        mdb_rc == MDB_CURSOR_FULL || mdb_rc == MDB_PAGE_FULL || mdb_rc == MDB_VERSION_MISMATCH)
         atomic_store(&s->damage, mdb_rc);
 }
 
 int store_damage(const struct store *s, struct err *err)
 {
     int mdb_rc = atomic_load(&s->damage);
-    return mdb_rc == 0 ? 0 : err_set(err, ERR_INTEGRITY, DAMAGED, s->path, mdb_strerror(mdb_rc));
+    return mdb_rc == 0 ? 0 : err_set(err, ERR_INTEGRITY, STORE_DAMAGED, s->path, mdb_strerror(mdb_rc));
 }
 
 static int storage_error(struct store *s, int mdb_rc, const char *what, struct err *err)
@@ -76,7 +76,7 @@ static int storage_error(struct store *s, int mdb_rc, const char *what, struct e
         (void)err_set(err, ERR_STORAGE,
                       "%s: %s: %zu MiB are full; raise store_gib in the limits of node.yaml and restart", s->path, what,
                       s->map_bytes / MIB);
-        if (store_room_look(s->env, UINT64_MAX, &room) == 0)
+        if (GUARDED(store_room_look(s->env, UINT64_MAX, &room)) == 0)
             store_room_say(&room, err);
         return ERR_STORAGE;
     }
@@ -99,9 +99,41 @@ static int open_env(struct store *s, bool read_only, struct err *err)
         rc = mdb_env_set_mapsize(s->env, s->map_bytes);
     /* No MDB_NOSYNC, MDB_NOMETASYNC, MDB_WRITEMAP: a commit returns when the disk has it. */
     if (rc == 0)
-        rc = mdb_env_open(s->env, s->path, MDB_NOTLS | (read_only ? MDB_RDONLY : 0u), 0600);
+        rc = GUARDED(mdb_env_open(s->env, s->path, MDB_NOTLS | (read_only ? MDB_RDONLY : 0u), 0600));
     if (rc != 0)
         return storage_error(s, rc, "cannot be opened", err);
+    return 0;
+}
+
+static MDB_val to_val(struct bytes b)
+{
+    return (MDB_val){.mv_size = b.len, .mv_data = (void *)(uintptr_t)b.p};
+}
+
+static struct bytes to_bytes(MDB_val v)
+{
+    return BYTES(v.mv_data, v.mv_size);
+}
+
+/* Before any other table is touched: a later release may keep them otherwise. */
+static int read_version(struct store *s, MDB_txn *txn, struct err *err)
+{
+    MDB_val key = to_val(bytes_str(STORE_VERSION_KEY)), value;
+    MDB_dbi meta;
+    int rc = GUARDED(mdb_dbi_open(txn, names[STORE_META], 0, &meta));
+    if (rc == 0)
+        rc = GUARDED(mdb_get(txn, meta, &key, &value));
+    s->version = 1;
+    if (rc != 0)
+        return rc == MDB_NOTFOUND ? 0 : storage_error(s, rc, "its version", err);
+    struct cursor c = {to_bytes(value)};
+    if (cursor_u64be(&c, &s->version) != 0 || s->version == 0)
+        return storage_error(s, MDB_CORRUPTED, "its version", err);
+    if (s->version > STORE_VERSION)
+        return err_set(
+            err, ERR_CONFIG,
+            "%s: written by a later release (store version %llu; this one reads up to %u): install that release again",
+            s->path, (unsigned long long)s->version, STORE_VERSION);
     return 0;
 }
 
@@ -109,18 +141,25 @@ static int open_tables(struct store *s, bool read_only, struct err *err)
 {
     MDB_txn *txn = NULL;
     int rc = mdb_txn_begin(s->env, NULL, read_only ? MDB_RDONLY : 0u, &txn);
+    int refused = rc == 0 ? read_version(s, txn, err) : 0;
+    if (refused != 0) {
+        mdb_txn_abort(txn);
+        return refused;
+    }
     for (unsigned i = 0; i < DATABASES && rc == 0; i++) {
         char name[32];
         unsigned table = i < STORE_MIRROR_ENTRIES ? i : STORE_MIRROR_ENTRIES;
         (void)snprintf(name, sizeof(name), "%s%.0u", names[table], i - table); /* no digit for 0 */
-        rc = mdb_dbi_open(txn, name, read_only ? 0u : MDB_CREATE, &s->database[i]);
+        rc = GUARDED(mdb_dbi_open(txn, name, read_only ? 0u : MDB_CREATE, &s->database[i]));
+        if (rc == MDB_NOTFOUND && table == STORE_HOLDERS)
+            rc = 0; /* an older store that is only read: LMDB refuses the handle 0 */
         if (rc != 0) {
             mdb_txn_abort(txn);
             return storage_error(s, rc, name, err);
         }
     }
     if (rc == 0)
-        rc = mdb_txn_commit(txn);
+        rc = GUARDED(mdb_txn_commit(txn));
     return rc == 0 ? 0 : storage_error(s, rc, "its tables cannot be opened", err);
 }
 
@@ -156,6 +195,11 @@ void store_close(struct store *s)
     if (s->folder >= 0)
         close(s->folder); /* and its lock goes */
     free(s);
+}
+
+uint64_t store_version(const struct store *s)
+{
+    return s->version;
 }
 
 bool store_is_stuck(const struct store *s)
@@ -227,7 +271,7 @@ int store_commit(struct store_txn *t, struct err *err)
         store_abort(t);
         return rc;
     }
-    int rc = mdb_txn_commit(t->txn);
+    int rc = GUARDED(mdb_txn_commit(t->txn));
     struct store *s = t->store;
     if (rc != 0 && t->parent != NULL)
         t->parent->dead = true;
@@ -248,16 +292,6 @@ void store_abort(struct store_txn *t)
 bool store_is_dead(const struct store_txn *t)
 {
     return t->dead;
-}
-
-static MDB_val to_val(struct bytes b)
-{
-    return (MDB_val){.mv_size = b.len, .mv_data = (void *)(uintptr_t)b.p};
-}
-
-static struct bytes to_bytes(MDB_val v)
-{
-    return BYTES(v.mv_data, v.mv_size);
 }
 
 /* Where rows with this key are; without a key, the first of the table's databases. */
@@ -293,7 +327,7 @@ int store_get(struct store_txn *t, enum store_table table, struct bytes key, str
         return ERR_STORAGE;
     if (key.len == 0 || key.len > KEY_MAX)
         return ERR_NOT_FOUND; /* no such key can have been put */
-    TRY(outcome(t, mdb_get(t->txn, *database_of(t, table, key), &k, &v)));
+    TRY(outcome(t, GUARDED(mdb_get(t->txn, *database_of(t, table, key), &k, &v))));
     *ret_value = to_bytes(v);
     return 0;
 }
@@ -304,7 +338,7 @@ int store_put(struct store_txn *t, enum store_table table, struct bytes key, str
     MDB_val k = to_val(key), v = to_val(value);
     if (t->dead)
         return err_set(err, ERR_STORAGE, "%s: an earlier write of this transaction failed", t->store->path);
-    int rc = mdb_put(t->txn, *database_of(t, table, key), &k, &v, only_new ? MDB_NOOVERWRITE : 0u);
+    int rc = GUARDED(mdb_put(t->txn, *database_of(t, table, key), &k, &v, only_new ? MDB_NOOVERWRITE : 0u));
     if (rc == MDB_KEYEXIST)
         return err_set(err, ERR_INTEGRITY, "%s: table %s has this key already", t->store->path, names[table]);
     if (rc != 0) {
@@ -319,7 +353,7 @@ int store_delete(struct store_txn *t, enum store_table table, struct bytes key)
     MDB_val k = to_val(key);
     if (t->dead)
         return ERR_STORAGE;
-    return outcome(t, mdb_del(t->txn, *database_of(t, table, key), &k, NULL));
+    return outcome(t, GUARDED(mdb_del(t->txn, *database_of(t, table, key), &k, NULL)));
 }
 
 static int scan(struct store_txn *t, MDB_dbi database, struct bytes from,
@@ -327,10 +361,10 @@ static int scan(struct store_txn *t, MDB_dbi database, struct bytes from,
 {
     MDB_cursor *cursor = NULL;
     MDB_val k = to_val(from), v;
-    TRY(outcome(t, mdb_cursor_open(t->txn, database, &cursor)));
-    int rc = mdb_cursor_get(cursor, &k, &v, from.len > 0 ? MDB_SET_RANGE : MDB_FIRST);
+    TRY(outcome(t, GUARDED(mdb_cursor_open(t->txn, database, &cursor))));
+    int rc = GUARDED(mdb_cursor_get(cursor, &k, &v, from.len > 0 ? MDB_SET_RANGE : MDB_FIRST));
     while (rc == 0 && (*more = visit(arg, to_bytes(k), to_bytes(v))))
-        rc = mdb_cursor_get(cursor, &k, &v, MDB_NEXT);
+        rc = GUARDED(mdb_cursor_get(cursor, &k, &v, MDB_NEXT));
     mdb_cursor_close(cursor);
     rc = outcome(t, rc);
     return rc == ERR_NOT_FOUND ? 0 : rc;
@@ -353,7 +387,7 @@ int store_check_reserve(struct store_txn *t, struct err *err)
     const size_t map = t->store->map_bytes;
     struct store_room room;
     TRY(check_space(t->store, 2 * STORE_FREE_MIN, err));
-    if (t->dead || outcome(t, store_room_look(t->store->env, map / STORE_RESERVE, &room)) != 0)
+    if (t->dead || outcome(t, GUARDED(store_room_look(t->store->env, map / STORE_RESERVE, &room))) != 0)
         return err_set(err, ERR_STORAGE, "%s: its free pages cannot be read", t->store->path);
     if (room.free >= map / STORE_RESERVE)
         return 0;
@@ -371,8 +405,8 @@ int store_last(struct store_txn *t, enum store_table table, struct bytes *ret_ke
     MDB_val k, v;
     if (t->dead)
         return ERR_STORAGE;
-    TRY(outcome(t, mdb_cursor_open(t->txn, t->store->database[table], &cursor)));
-    int rc = mdb_cursor_get(cursor, &k, &v, MDB_LAST);
+    TRY(outcome(t, GUARDED(mdb_cursor_open(t->txn, t->store->database[table], &cursor))));
+    int rc = GUARDED(mdb_cursor_get(cursor, &k, &v, MDB_LAST));
     mdb_cursor_close(cursor);
     TRY(outcome(t, rc));
     *ret_key = to_bytes(k);
@@ -387,7 +421,7 @@ int store_count(struct store_txn *t, enum store_table table, uint64_t *ret)
         return ERR_STORAGE;
     for (size_t i = 0; i < database_count(table); i++) {
         MDB_stat st;
-        TRY(outcome(t, mdb_stat(t->txn, t->store->database[table + i], &st)));
+        TRY(outcome(t, GUARDED(mdb_stat(t->txn, t->store->database[table + i], &st))));
         count += st.ms_entries;
     }
     *ret = count;

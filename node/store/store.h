@@ -11,12 +11,15 @@
  *   entries       u64be index                      entry bytes
  *   nodes         u8 level, u64be index            32 bytes, full subtrees only; level 0 = leaves
  *   checkpoints   u64be size                       signed note, the newest STORE_CHECKPOINTS_MAX
+ *   meta          "version"                        u64be; absent: 1 (store_migrate.h)
  *   the others    see the module that owns them */
 #ifndef ENFILADE_NODE_STORE_H
 #define ENFILADE_NODE_STORE_H
 
 #include "common/base/bytes.h"
 
+#define STORE_VERSION 2u /* the newest that this release reads */
+#define STORE_VERSION_KEY "version"
 #define STORE_FREE_MIN (64u * 1024u * 1024u)
 #define STORE_CHECKPOINTS_MAX 1024u
 #define STORE_RESERVE 8u /* one part in so many of the map is not for others' logs */
@@ -35,6 +38,7 @@ enum store_table {
     STORE_MIRROR_NODES,
     STORE_FORKS,
     STORE_LOST,
+    STORE_HOLDERS,        /* since version 2 */
     STORE_MIRROR_ENTRIES, /* keys: u8 length ‖ name ‖ …; in order among those of one name only */
     STORE_TABLE_COUNT
 };
@@ -43,8 +47,10 @@ struct store;
 struct store_txn;
 
 /* The folder belongs to the caller's uid with mode 0700, or is made so; one process at a time opens it for writing.
- * ERR_STORAGE, ERR_INTEGRITY (store_damage), ERR_NOMEM. */
+ * ERR_STORAGE, ERR_INTEGRITY (store_damage), ERR_NOMEM; ERR_CONFIG: a later release wrote it, and it is left as it is.
+ */
 MUST_CHECK int store_open(const char *folder, size_t map_bytes, bool read_only, struct store **ret, struct err *err);
+uint64_t store_version(const struct store *s); /* that it had when it was opened */
 void store_close(struct store *s);
 /* LMDB has given up: the write of a meta page failed, and it does not know what the disk holds. Everything is
  * ERR_STORAGE until the process starts again. Any thread. */

@@ -108,11 +108,10 @@ static void reissues_are_counted(void **state)
     key_of(3, key);
     struct store_txn *t = begin();
     assert_int_equal(grant_create(t, key, &g, &err), 0);
-    assert_int_equal(grant_reissue(t, key, other, 500, SKEW, &err), ERR_REISSUE);       /* other links */
-    assert_int_equal(grant_reissue(t, key, g.prevhash, 1101, SKEW, &err), ERR_REISSUE); /* over */
+    assert_int_equal(grant_reissue(t, key, other, &err), ERR_REISSUE); /* other links */
     for (unsigned i = 0; i < GRANT_REISSUES_MAX; i++)
-        assert_int_equal(grant_reissue(t, key, g.prevhash, 1100, SKEW, &err), 0);
-    assert_int_equal(grant_reissue(t, key, g.prevhash, 500, SKEW, &err), ERR_REISSUE); /* too often */
+        assert_int_equal(grant_reissue(t, key, g.prevhash, &err), 0);
+    assert_int_equal(grant_reissue(t, key, g.prevhash, &err), ERR_REISSUE); /* too often */
     assert_int_equal(store_commit(t, &err), 0);
 }
 

@@ -1,0 +1,61 @@
+/* store_migrate: batch after batch, each with its bookmark. */
+#include "node/store/store_migrate.h"
+#include "common/base/log.h"
+#include <inttypes.h>
+
+#define BOOKMARK_KEY bytes_str("migrating")
+#define BOOKMARK_MAX 1024u
+
+static int finish(struct store_txn *t, uint64_t version, struct err *err)
+{
+    uint8_t value[8];
+    u64be_put(version, value);
+    (void)!store_delete(t, STORE_META, BOOKMARK_KEY); /* there may be none; a failure ends the put */
+    return store_put(t, STORE_META, bytes_str(STORE_VERSION_KEY), BYTES_OF(value), false, err);
+}
+
+static int convert(struct store_txn *t, store_batch batch, uint64_t to, bool *ret_done, struct err *err)
+{
+    struct buf from, next;
+    struct bytes stored = BYTES_NONE;
+    int rc = store_get(t, STORE_META, BOOKMARK_KEY, &stored);
+    if (rc != 0 && rc != ERR_NOT_FOUND)
+        return err_set(err, rc, "where it stopped cannot be read");
+    buf_init(&from, BOOKMARK_MAX);
+    buf_init(&next, BOOKMARK_MAX);
+    buf_put(&from, stored); /* a view ends with the first write */
+    rc = batch(t, buf_view(&from), &next, err);
+    if (rc == 0 && !(buf_ok(&from) && buf_ok(&next)))
+        rc = err_set(err, ERR_NOMEM, "out of memory");
+    *ret_done = next.len == 0;
+    if (rc == 0)
+        rc = *ret_done ? finish(t, to, err) : store_put(t, STORE_META, BOOKMARK_KEY, buf_view(&next), false, err);
+    buf_done(&from);
+    buf_done(&next);
+    return rc;
+}
+
+static int migrate(struct store *s, store_batch batch, uint64_t to, struct err *err)
+{
+    bool is_done = false;
+    for (uint64_t count = 0; !is_done; count++) {
+        struct store_txn *t = NULL;
+        if (count % 64 == 1)
+            log_info("migrating the store to version %" PRIu64 ": batch %" PRIu64, to, count + 1);
+        TRY(store_begin(s, true, &t, err));
+        int rc = convert(t, batch, to, &is_done, err);
+        if (rc != 0) {
+            store_abort(t);
+            return err_wrap(err, rc, "migrating the store to version %" PRIu64, to);
+        }
+        TRY(store_commit(t, err));
+    }
+    return 0;
+}
+
+int store_migrate(struct store *s, const store_batch migrations[STORE_VERSION - 1], struct err *err)
+{
+    for (uint64_t version = store_version(s); version < STORE_VERSION; version++)
+        TRY(migrate(s, migrations[version - 1], version + 1, err));
+    return 0;
+}
