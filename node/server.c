@@ -147,6 +147,8 @@ static void on_tick(uv_timer_t *timer)
     on_papers_changed(s);
     calendar_tick(&s->calendar, &s->node);
     supply_tick(s->supply, s->leaf);
+    if (s->ticks % TICKS_PER_MINUTE == 0)
+        session_say_strangers(&s->host);
     if (s->node.log == NULL)
         return;
     const struct err *broken = node_log_broken(s->node.log);

@@ -1,5 +1,6 @@
 /* denial: refusals as entries for everyone and as explanations for this node's operator. */
 #include "node/release/denial.h"
+#include "common/net/limits.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -171,7 +172,9 @@ static struct source *find_source(struct denials *d, const uint8_t address[16], 
 /* True when this refusal gets an entry of its own. */
 static bool own_entry(struct denials *d, const struct denial_facts *f, uint64_t now_ms)
 {
-    struct source *s = find_source(d, f->address, now_ms / 60000u);
+    uint8_t source[16];
+    limits_source(f->address, source);
+    struct source *s = find_source(d, source, now_ms / 60000u);
     if (s == NULL)
         return false; /* a thousand busy sources: nothing is written for new ones, the counter shows it */
     if (s->minute != now_ms / 60000u) {

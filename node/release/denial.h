@@ -1,9 +1,9 @@
 /* denial: every refusal gets an id, an entry in the ledger and, on this node only, a record that explains it.
  *
  * The workload learns a coarse code and the id. Expected and actual per factor stay in STORE_DENIALS for denial_days.
- * Above DENIALS_PER_SOURCE a minute the refusals of one address are counted together: one entry with a count, no
- * record, no id. Records are bounded too: the oldest goes when there are DENIALS_MAX. An id begins with the time (48
- * bits of ms), so that the oldest come first in the table. */
+ * Above DENIALS_PER_SOURCE a minute the refusals of one address (IPv6: one /64) are counted together: one entry with a
+ * count, no record, no id. Records are bounded too: the oldest goes when there are DENIALS_MAX. An id begins with the
+ * time (48 bits of ms), so that the oldest come first in the table. */
 #ifndef ENFILADE_NODE_DENIAL_H
 #define ENFILADE_NODE_DENIAL_H
 

@@ -31,10 +31,18 @@ struct session {
     struct session *next, *previous;
 };
 
+static uint64_t monotonic_ms(const struct session *s)
+{
+    const struct clock *c = &s->host->visits->node->clock;
+    return c->monotonic_ms(c->arg);
+}
+
 /* ---- list */
 
 static void uncount(struct session *s)
 {
+    if (s->counted && !s->ready)
+        limits_failed(s->host->limits, s->peer.address, monotonic_ms(s));
     if (s->counted)
         limits_disconnect(s->host->limits, s->peer.address);
     s->counted = false;
@@ -117,7 +125,7 @@ static void on_begin(struct session *s, struct message *m)
 {
     struct node *n = s->host->visits->node;
     struct message busy = {.type = MESSAGE_BUSY};
-    uint64_t now_ms = n->clock.monotonic_ms(n->clock.arg);
+    uint64_t now_ms = monotonic_ms(s);
     bool within = limits_begin(s->host->limits, s->peer.address, now_ms, &busy.busy.retry_after_ms);
     if (within && n->log != NULL && !n->draining) {
         conn_pause(s->conn, true);
@@ -184,8 +192,7 @@ static void on_get_documents(struct session *s, struct message *m)
 
 static bool may_exchange(struct session *s)
 {
-    struct node *n = s->host->visits->node;
-    return limits_documents(s->host->limits, s->peer.address, n->clock.monotonic_ms(n->clock.arg));
+    return limits_documents(s->host->limits, s->peer.address, monotonic_ms(s));
 }
 
 static void on_message(struct conn *c, void *arg, struct message *m)
@@ -241,12 +248,27 @@ static void detach_intake(struct session *s)
     s->intake = NULL;
 }
 
+static void say_closed(struct session *s, const struct err *why)
+{
+    if (s->ready || limits_line(s->host->limits, s->peer.address, monotonic_ms(s)))
+        log_info("connection from %s closed: %s", s->peer.address_text, why->text);
+    else
+        s->host->unsaid++;
+}
+
+void session_say_strangers(struct session_host *host)
+{
+    if (host->unsaid > 0)
+        log_info("%zu more connections of strangers were closed", host->unsaid);
+    host->unsaid = 0;
+}
+
 static void on_close(struct conn *c, void *arg, const struct err *why)
 {
     (void)c;
     struct session *s = arg;
     if (why->code != 0 && why->code != ERR_CLOSED)
-        log_info("connection from %s closed: %s", s->peer.address_text, why->text);
+        say_closed(s, why);
     if (s->visit != NULL)
         visit_detach(s->visit);
     if (s->intake != NULL)
@@ -304,9 +326,9 @@ void session_accept(struct session_host *host, uv_stream_t *listener, struct tls
     host->sessions = s;
     n->counters.connections++;
     conn_address(s->conn, s->peer.address, s->peer.address_text);
-    if (limits_lack_room(host->limits, s->peer.address))
+    if (limits_lack_room(host->limits, s->peer.address, monotonic_ms(s)))
         make_room(host);
-    s->counted = limits_connect(host->limits, s->peer.address, n->clock.monotonic_ms(n->clock.arg));
+    s->counted = limits_connect(host->limits, s->peer.address, monotonic_ms(s));
     if (!s->counted) {
         n->counters.refused++;
         conn_abort(s->conn, ERR_RATE, "too many connections");

@@ -3,9 +3,9 @@
 #define ENFILADE_NODE_SESSION_H
 
 #include "common/net/conn.h"
+#include "common/net/limits.h"
 #include "node/documents/calendar.h"
 #include "node/documents/papers.h"
-#include "node/release/limits.h"
 #include "node/release/visits.h"
 
 struct session;
@@ -24,10 +24,12 @@ struct session_host {
     size_t held;                        /* what they assemble and have not sent yet, together; session.c's */
     uv_stream_t *deaf[NODE_LISTEN_MAX]; /* listeners whose next connection found no memory; session.c's */
     size_t deaf_count;
+    size_t unsaid; /* strangers that got no line in the log; session.c's */
 };
 void session_accept(struct session_host *host, uv_stream_t *listener, struct tls_context *tls);
 /* Those that found no memory; until then their listener hears nobody. Call it now and then. */
 void session_accept_again(struct session_host *host, struct tls_context *tls);
+void session_say_strangers(struct session_host *host); /* about once a minute */
 /* Idle connections close at once, others when their visit is over, or, with `cut`, now. */
 void session_drain(struct session_host *host, bool cut);
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/release/limits.h"
+#include "common/net/limits.h"
 #include <string.h>
 
 static void v4(uint8_t out[16], uint8_t last)
@@ -42,10 +42,10 @@ static void who_may_have_more_lacks_room(void **state)
     v4(b, 2);
     v4(c, 3);
     assert_true(limits_connect(l, a, 0));
-    assert_false(limits_lack_room(l, b));
+    assert_false(limits_lack_room(l, b, 0));
     assert_true(limits_connect(l, b, 0));
-    assert_true(limits_lack_room(l, c));
-    assert_false(limits_lack_room(l, a)); /* it would be refused whoever left */
+    assert_true(limits_lack_room(l, c, 0));
+    assert_false(limits_lack_room(l, a, 0)); /* it would be refused whoever left */
     limits_free(l);
 }
 

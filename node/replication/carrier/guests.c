@@ -2,7 +2,8 @@
  *
  * A guest has 10 s to prove its identity. Of 256 unproven ones a newcomer replaces the oldest,
  * first one without TLS: an outsider must outrun a handshake to keep a node out. Of a member the
- * two newest connections stay, so stale ones never shut out a node that restarted.
+ * two newest connections stay, so stale ones never shut out a node that restarted. An address
+ * whose handshakes keep failing is turned away before TLS (common/net/limits.h).
  *
  * A member may be silent for ever: above 17 nodes, a mirror that is no neighbour has nothing to
  * say while no log grows, and an idle limit would cause handshakes all day. A record that has
@@ -15,6 +16,7 @@
 #include "proto/frame.h"
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* ---- guests: who they are, and who may stay */
 
@@ -25,6 +27,9 @@ static void guest_leaves(struct guest *g)
     if (g->left)
         return;
     g->left = true;
+    limits_disconnect(c->sources, g->address);
+    if (!g->is_member && g->name_until == 0)
+        limits_failed(c->sources, g->address, carrier_now(c));
     *(g->is_member ? &c->members : &c->strangers) -= 1;
     c->arriving -= g->arriving;
     c->leaving -= g->leaving;
@@ -305,10 +310,27 @@ static const struct link_handlers guest_handlers = {on_guest_opened, on_guest_be
 
 /* ---- connections that come */
 
+/* IPv4 as ::ffff:a.b.c.d. Who is gone already keeps zeros. */
+static void find_address(nng_stream *s, uint8_t ret[16])
+{
+    nng_sockaddr from;
+    if (nng_stream_get_addr(s, NNG_OPT_REMADDR, &from) != 0)
+        return;
+    if (from.s_family == NNG_AF_INET6) {
+        memcpy(ret, from.s_in6.sa_addr, 16);
+        return;
+    }
+    ret[10] = ret[11] = 0xff;
+    memcpy(ret + 12, &from.s_in.sa_addr, 4);
+}
+
 void guest_new(struct carrier *c, nng_stream *s)
 {
     struct guest *g = c->stopping ? NULL : calloc(1, sizeof(*g));
-    if (g == NULL) {
+    if (g != NULL)
+        find_address(s, g->address);
+    if (g == NULL || !limits_connect(c->sources, g->address, carrier_now(c))) {
+        free(g);
         nng_stream_close(s);
         nng_stream_free(s);
         return;
@@ -318,6 +340,7 @@ void guest_new(struct carrier *c, nng_stream *s)
     g->carrier = c;
     g->number = ++c->guest_numbers;
     if (link_new(&c->box, s, c->tls, &c->times, &guest_handlers, g, &g->link) != 0) {
+        limits_disconnect(c->sources, g->address);
         free(g);
         return;
     }

@@ -4,6 +4,7 @@
 
 #include "common/base/rng.h"
 #include "common/net/address.h"
+#include "common/net/limits.h"
 #include "common/net/resolve.h"
 #include "node/replication/carrier/link.h"
 #include "node/replication/carrier/nng.h"
@@ -76,6 +77,7 @@ struct guest {
     bool queued;
     struct link *link;
     uint64_t number;
+    uint8_t address[16];
     bool is_member, left;
     uint32_t member;
     uint64_t name_until; /* 0: is opening, or a member */
@@ -108,6 +110,7 @@ struct carrier {
     struct link_times times;
     struct guest *guests; /* the newest first */
     uint64_t guest_numbers;
+    struct limits *sources;    /* failed handshakes by address */
     size_t members, strangers; /* of guests; who has left is neither */
     size_t arriving, leaving;
     struct guest *queue, **queue_last;

@@ -20,6 +20,7 @@
 #include "node/replication/carrier/nng.h"
 #include "node/replication/carrier/inside.h"
 #include <assert.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -57,6 +58,9 @@ static int listener_start(struct carrier *c, const char *address, struct err *er
     struct address checked;
     TRY(carrier_address(address, &checked, err));
     (void)snprintf(url, sizeof(url), SCHEME "%s", address);
+    c->sources = limits_new(UINT_MAX, UINT_MAX, 1); /* guests.c bounds their number */
+    if (c->sources == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
     int rc = nng_stream_listener_alloc(&c->listener, url);
     if (rc != 0 || (rc = nng_stream_listener_set_bool(c->listener, NNG_OPT_TCP_NODELAY, true)) != 0 ||
         (rc = nng_stream_listener_set_bool(c->listener, NNG_OPT_TCP_KEEPALIVE, true)) != 0)
@@ -136,6 +140,7 @@ static void carrier_free(struct carrier *c)
     if (c->listener != NULL)
         nng_stream_listener_free(c->listener);
     tls_context_unref(c->tls);
+    limits_free(c->sources);
     free(c);
 }
 

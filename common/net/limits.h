@@ -1,14 +1,17 @@
-/* limits: how much one address may ask of a node: connections at a time, Begins and document messages a minute. Pure:
- * time is passed in.
+/* limits: how much one address may ask of a node: connections at a time, Begins, document messages and failed
+ * handshakes a minute. Pure: time is passed in.
  *
  * IPv6 addresses count by /64. The table is bounded; when it is full of busy addresses, new ones are refused. */
-#ifndef ENFILADE_NODE_LIMITS_H
-#define ENFILADE_NODE_LIMITS_H
+#ifndef ENFILADE_NET_LIMITS_H
+#define ENFILADE_NET_LIMITS_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #define LIMITS_ADDRESSES_MAX 4096u
+#define LIMITS_HANDSHAKES 600u /* that fail, a minute */
+#define LIMITS_LINES_PER_ADDRESS 10u
+#define LIMITS_LINES 100u
 
 struct limits;
 struct limits *limits_new(unsigned connections, unsigned per_address,
@@ -16,11 +19,19 @@ struct limits *limits_new(unsigned connections, unsigned per_address,
 void limits_free(struct limits *l);
 bool limits_connect(struct limits *l, const uint8_t address[16], uint64_t now_ms); /* false: refuse */
 /* Would it be let in if another connection ended? */
-bool limits_lack_room(struct limits *l, const uint8_t address[16]);
+bool limits_lack_room(struct limits *l, const uint8_t address[16], uint64_t now_ms);
 void limits_disconnect(struct limits *l, const uint8_t address[16]);
 /* A token bucket of one minute's size. false: *ret_retry_ms says when the next token comes. */
 bool limits_begin(struct limits *l, const uint8_t address[16], uint64_t now_ms, uint64_t *ret_retry_ms);
 /* Likewise for documents, asked for or offered: a bucket of its own, of the same size. */
 bool limits_documents(struct limits *l, const uint8_t address[16], uint64_t now_ms);
+
+/* A connection ended before its peer had shown who it is. That has a bucket of its own too: while it is empty,
+ * limits_connect refuses the address, before any cryptography. */
+void limits_failed(struct limits *l, const uint8_t address[16], uint64_t now_ms);
+/* May the log have a line about this stranger? LIMITS_LINES_PER_ADDRESS a minute, and LIMITS_LINES of all. */
+bool limits_line(struct limits *l, const uint8_t address[16], uint64_t now_ms);
+/* What an address counts as: IPv4 itself, IPv6 its /64. */
+void limits_source(const uint8_t address[16], uint8_t ret[16]);
 
 #endif

@@ -1,0 +1,164 @@
+/* limits: token buckets per address. */
+#include "common/net/limits.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define MINUTE_MS 60000u
+
+enum use { BEGINS, DOCUMENTS, HANDSHAKES, LINES, USES };
+
+struct bucket {               /* of one minute's size; zero: full */
+    uint64_t spent, since_ms; /* spent: in requests × MINUTE_MS */
+};
+
+struct source {
+    uint8_t prefix[16];
+    unsigned connections;
+    struct bucket buckets[USES];
+};
+
+struct limits {
+    unsigned connections_max, per_address, per_minute[USES];
+    unsigned connections;
+    struct bucket lines;
+    unsigned count;
+    struct source at[LIMITS_ADDRESSES_MAX];
+};
+
+struct limits *limits_new(unsigned connections, unsigned per_address, unsigned begins_per_minute)
+{
+    struct limits *l = calloc(1, sizeof(*l));
+    if (l != NULL) {
+        l->connections_max = connections;
+        l->per_address = per_address;
+        l->per_minute[BEGINS] = l->per_minute[DOCUMENTS] = begins_per_minute;
+        l->per_minute[HANDSHAKES] = LIMITS_HANDSHAKES;
+        l->per_minute[LINES] = LIMITS_LINES_PER_ADDRESS;
+    }
+    return l;
+}
+
+void limits_free(struct limits *l)
+{
+    free(l);
+}
+
+void limits_source(const uint8_t address[16], uint8_t ret[16])
+{
+    static const uint8_t mapped[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
+    memcpy(ret, address, 16);
+    if (memcmp(address, mapped, sizeof(mapped)) != 0)
+        memset(ret + 8, 0, 8);
+}
+
+/* Whole requests that are left. */
+static uint64_t refill(struct bucket *b, unsigned per_minute, uint64_t now_ms)
+{
+    uint64_t passed = now_ms > b->since_ms ? now_ms - b->since_ms : 0;
+    uint64_t earned = (passed < UINT32_MAX ? passed : UINT32_MAX) * per_minute;
+    b->spent = b->spent > earned ? b->spent - earned : 0;
+    b->since_ms = now_ms;
+    uint64_t size = (uint64_t)per_minute * MINUTE_MS;
+    return b->spent < size ? (size - b->spent) / MINUTE_MS : 0;
+}
+
+static bool take(struct bucket *b, unsigned per_minute, uint64_t now_ms)
+{
+    if (refill(b, per_minute, now_ms) == 0)
+        return false;
+    b->spent += MINUTE_MS;
+    return true;
+}
+
+/* What strangers can spend keeps no place: they could fill the table. */
+static bool is_idle(const struct limits *l, struct source *a, uint64_t now_ms)
+{
+    unsigned full = l->per_minute[BEGINS];
+    return a->connections == 0 && refill(&a->buckets[BEGINS], full, now_ms) == full &&
+           refill(&a->buckets[DOCUMENTS], full, now_ms) == full;
+}
+
+static struct source *find(struct limits *l, const uint8_t address[16], bool make, uint64_t now_ms)
+{
+    uint8_t prefix[16];
+    struct source *place = NULL;
+    limits_source(address, prefix);
+    for (unsigned i = 0; i < l->count; i++)
+        if (memcmp(l->at[i].prefix, prefix, sizeof(prefix)) == 0)
+            return &l->at[i];
+    if (!make)
+        return NULL;
+    bool is_full = l->count == LIMITS_ADDRESSES_MAX;
+    for (struct source *a = l->at; is_full && a < l->at + l->count; a++) /* who connected longest ago */
+        if ((place == NULL || a->buckets[HANDSHAKES].since_ms < place->buckets[HANDSHAKES].since_ms) &&
+            is_idle(l, a, now_ms))
+            place = a;
+    if (!is_full)
+        place = &l->at[l->count++];
+    if (place != NULL) {
+        *place = (struct source){.connections = 0};
+        memcpy(place->prefix, prefix, sizeof(prefix));
+    }
+    return place;
+}
+
+static bool is_welcome(const struct limits *l, struct source *a, uint64_t now_ms)
+{
+    return a->connections < l->per_address && refill(&a->buckets[HANDSHAKES], LIMITS_HANDSHAKES, now_ms) > 0;
+}
+
+bool limits_connect(struct limits *l, const uint8_t address[16], uint64_t now_ms)
+{
+    struct source *a = l->connections < l->connections_max ? find(l, address, true, now_ms) : NULL;
+    if (a == NULL || !is_welcome(l, a, now_ms))
+        return false;
+    a->connections++;
+    l->connections++;
+    return true;
+}
+
+bool limits_lack_room(struct limits *l, const uint8_t address[16], uint64_t now_ms)
+{
+    struct source *a = find(l, address, false, 0);
+    return l->connections >= l->connections_max && (a == NULL || is_welcome(l, a, now_ms));
+}
+
+void limits_disconnect(struct limits *l, const uint8_t address[16])
+{
+    struct source *a = find(l, address, false, 0);
+    if (a != NULL && a->connections > 0) {
+        a->connections--;
+        l->connections--;
+    }
+}
+
+static bool spend(struct limits *l, const uint8_t address[16], enum use use, uint64_t now_ms)
+{
+    struct source *a = find(l, address, true, now_ms);
+    return a != NULL && take(&a->buckets[use], l->per_minute[use], now_ms);
+}
+
+bool limits_begin(struct limits *l, const uint8_t address[16], uint64_t now_ms, uint64_t *ret_retry_ms)
+{
+    *ret_retry_ms = MINUTE_MS / l->per_minute[BEGINS] + 1;
+    return spend(l, address, BEGINS, now_ms);
+}
+
+bool limits_documents(struct limits *l, const uint8_t address[16], uint64_t now_ms)
+{
+    return spend(l, address, DOCUMENTS, now_ms);
+}
+
+void limits_failed(struct limits *l, const uint8_t address[16], uint64_t now_ms)
+{
+    struct source *a = find(l, address, true, now_ms);
+    if (a == NULL)
+        return;
+    (void)refill(&a->buckets[HANDSHAKES], LIMITS_HANDSHAKES, now_ms);
+    a->buckets[HANDSHAKES].spent += MINUTE_MS; /* also into debt: many may have come in on the last token */
+}
+
+bool limits_line(struct limits *l, const uint8_t address[16], uint64_t now_ms)
+{
+    return spend(l, address, LINES, now_ms) && take(&l->lines, LIMITS_LINES, now_ms);
+}
