@@ -308,15 +308,13 @@ static int check_pruned(struct check *c, struct merkle_range *range)
 {
     uint64_t tiles = 0;
     char path[PATH_MAX], name[TILES_PATH_MAX];
-    for (; (tiles + 1) * TILE_HASHES < c->size; tiles++) {
+    for (; (tiles + 1) * TILE_HASHES < c->size && c->rc == 0; tiles++) {
         tiles_path(ENTRIES, tiles, TILE_HASHES, name);
         TRY(join(c->folder, name, path, c->err));
         if (access(path, F_OK) == 0)
             break;
-    }
-    for (uint64_t i = 0; i < tiles && c->rc == 0; i++) {
-        TRY(open_tile(c, 1, i / TILE_HASHES));
-        merkle_range_append(range, c->tile[1].hashes.p + (i % TILE_HASHES) * HASH_LEN, compare_upper, c);
+        TRY(open_tile(c, 1, tiles / TILE_HASHES)); /* so the work is bounded by the files, not by the size claimed */
+        merkle_range_append(range, c->tile[1].hashes.p + (tiles % TILE_HASHES) * HASH_LEN, compare_upper, c);
     }
     range->size *= TILE_HASHES; /* the same hashes, of so many leaves */
     c->report->minimum = range->size;

@@ -171,6 +171,16 @@ void gossip_restore(struct gossip *g, uint32_t author, const struct tree_head *h
     g->halted = g->halted || (author == ME && forked);
 }
 
+void gossip_forget(struct gossip *g, uint32_t author)
+{
+    struct author *a = author != ME ? author_find(g, author) : NULL;
+    if (a == NULL)
+        return;
+    a->held = a->newest = a->cosigned = a->floor = (struct tree_head){.size = 0};
+    a->previous = 0;
+    memset(a->recent, 0, sizeof(a->recent));
+}
+
 void gossip_damaged(struct gossip *g, uint32_t author)
 {
     struct author *a = author != ME && author < registry_count(g->registry) ? author_get(g, author) : NULL;

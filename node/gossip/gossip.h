@@ -135,6 +135,8 @@ void gossip_restore(struct gossip *g, uint32_t author, const struct tree_head *h
                     bool forked);
 /* What is held of author does not hold any more: it is frozen here, and nobody is accused with it. */
 void gossip_damaged(struct gossip *g, uint32_t author);
+/* Nothing is held of this author any more: it left the roster long ago. */
+void gossip_forget(struct gossip *g, uint32_t author);
 /* Begins the questions; with no other mirror in the roster: READY at once. Without a roster: never. */
 void gossip_start(struct gossip *g, uint64_t now_ms);
 void gossip_tick(struct gossip *g, uint64_t now_ms);                              /* about every 20 ms */

@@ -9,14 +9,23 @@
 
 /* ---- how fast a log may grow here: else one member fills everybody's store */
 
-/* What is left of `grown` when the log's newest entry is of time_ms. What a log says of the time to come counts when it
- * is there. Waiting counts as well: the next segment is the same as long as it is refused. */
-static uint64_t grown_at(const struct mesh *m, const struct member *o, uint64_t *time_ms)
+/* How much more time the log's entries claim, up to the one of time_ms, than has passed here. Dates are the author's
+ * word: they count for no more than this node has missed, and the future only when it is there. */
+static uint64_t caught_up_ms(const struct mesh *m, const struct member *o, uint64_t *time_ms)
 {
     uint64_t now = m->node->clock.now_ms(m->node->clock.arg);
     *time_ms = *time_ms < now ? *time_ms : now;
     uint64_t written = *time_ms > o->grown_ms ? *time_ms - o->grown_ms : 0, waited = mesh_now(m) - o->grown_at_ms;
-    uint64_t earned = (written > waited ? written : waited) * MESH_GROWTH_PER_MS;
+    uint64_t claimed = written > waited ? written - waited : 0,
+             needed = (o->grown + MESH_GROWTH_PER_MS - 1) / MESH_GROWTH_PER_MS;
+    claimed = claimed < needed ? claimed : needed;
+    return claimed < o->missed_ms ? claimed : o->missed_ms;
+}
+
+/* What is left of `grown`. Waiting counts: the next segment is the same as long as it is refused. */
+static uint64_t grown_after(const struct mesh *m, const struct member *o, uint64_t caught_up)
+{
+    uint64_t earned = (mesh_now(m) - o->grown_at_ms + caught_up) * MESH_GROWTH_PER_MS;
     return o->grown > earned ? o->grown - earned : 0;
 }
 
@@ -29,7 +38,7 @@ static bool may_grow(const struct mesh *m, struct member *o, const struct msg_se
     struct message *last = NULL;
     if (s->entries.count == 0 || entry_parse(s->entries.at[s->entries.count - 1].entry, &last, NULL) != 0)
         return true; /* nothing comes; or the store will refuse it */
-    uint64_t time_ms = last->entry.time_ms, grown = grown_at(m, o, &time_ms);
+    uint64_t time_ms = last->entry.time_ms, grown = grown_after(m, o, caught_up_ms(m, o, &time_ms));
     message_free(last);
     if (grown < MESH_GROWTH_MAX) {
         o->grown_said = o->grown_said && grown > 0;
@@ -51,7 +60,9 @@ static void count_growth(const struct mesh *m, const struct mesh_job *j)
     struct gossip_author before;
     uint64_t time_ms = j->state.last_ms;
     gossip_author(m->gossip, j->author, &before);
-    o->grown = grown_at(m, o, &time_ms);
+    uint64_t caught_up = caught_up_ms(m, o, &time_ms);
+    o->grown = grown_after(m, o, caught_up);
+    o->missed_ms -= caught_up;
     o->grown_ms = time_ms > o->grown_ms ? time_ms : o->grown_ms;
     o->grown_at_ms = mesh_now(m);
     for (uint64_t i = before.held.size > s->from ? before.held.size - s->from : 0; i < s->entries.count; i++)

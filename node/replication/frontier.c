@@ -2,6 +2,9 @@
  *
  * Each costs a round of cosignatures, and every node answers another's entry with one. So there is
  * at most one in limits.frontier_s; only what did not fit or was not written follows sooner.
+ * In a large network even that is an entry a node for a single walk. There it also waits for twice
+ * as many entries of others as there are nodes, so that all FRONTIER entries together are half of
+ * the rest at most; or until the oldest news has waited for LONE_INTERVALS.
  *
  * One is written only when another's log has gained an entry that is no FRONTIER itself. It names
  * what has changed since the last one, by name, and as much as fits: the next goes on after its
@@ -11,6 +14,8 @@
 #include "node/replication/inside.h"
 #include <stdlib.h>
 #include <string.h>
+
+#define LONE_INTERVALS 60u /* of limits.frontier_s */
 
 struct frontier_entry {
     struct log_append append;
@@ -37,8 +42,11 @@ void frontier_news(struct mesh *m, uint32_t author, const struct message *segmen
 {
     for (size_t i = 0; i < segment->segment.entries.count; i++) {
         struct bytes entry = segment->segment.entries.at[i].entry;
-        if (!is_frontier(entry))
+        if (!is_frontier(entry)) {
             m->members[author]->news = true;
+            if (m->news_count++ == 0)
+                m->news_ms = mesh_now(m);
+        }
         if (pruned_is_said(entry) && m->prune_at != 0) {
             m->prune_at = mesh_now(m);
             m->prune_said = true;
@@ -129,6 +137,10 @@ static void on_written(struct log_append *a, const struct err *err)
     else
         for (size_t i = 0; i < f->count; i++)
             m->members[f->node[i]]->listed = f->head[i];
+    if ((err == NULL || err->code == ERR_TOKEN) && f->count < MESH_FRONTIER_ITEMS) {
+        m->news_count = 0;
+        m->news_ms = mesh_now(m);
+    }
     mesh_leave(m);
 }
 
@@ -138,6 +150,12 @@ static bool has_news(const struct mesh *m)
         if (m->members[i]->news)
             return true;
     return false;
+}
+
+static bool is_worth_it(const struct mesh *m)
+{
+    return m->member_count <= GOSSIP_DIRECT_MAX || m->news_count >= 2 * m->member_count ||
+           mesh_now(m) - m->news_ms >= UINT64_C(1000) * LONE_INTERVALS * m->node->config->frontier_s;
 }
 
 static void write_entry(struct mesh *m)
@@ -161,7 +179,7 @@ void frontier_tick(struct mesh *m)
     uint64_t now = mesh_now(m);
     if (m->phase != MESH_OPEN || !m->told || m->node->draining || m->frontier_writing || now < m->frontier_ms)
         return;
-    if (!has_news(m))
+    if (!has_news(m) || !is_worth_it(m))
         return;
     struct by_name *order = calloc(m->member_count + 1, sizeof(*order));
     if (m->frontier == NULL)

@@ -7,6 +7,7 @@
 #define ENFILADE_NODE_MESH_INSIDE_H
 
 #include "node/base/leaf.h"
+#include "node/ledger/departed.h"
 #include "node/ledger/figures.h"
 #include "node/ledger/mirror.h"
 #include "node/ledger/retention.h"
@@ -77,10 +78,11 @@ struct member { /* by the core's number; numbers and names stay */
     struct retention_said said; /* by PRUNE entries of its log */
     uint64_t grown, grown_ms;   /* bytes of its log beyond what it may grow by, at the time of its entry grown_ms */
     uint64_t grown_at_ms;       /* when that was counted, by mesh_now */
-    bool grown_said;            /* that it grows too fast */
-    bool ahead_said;            /* that its entries are dated in the future */
-    struct tree_head listed;    /* in FRONTIER entries since the start; size 0: not yet */
-    uint64_t told, told_ms;     /* size of the own confirmed head that this session was sent, and when */
+    uint64_t missed_ms; /* of the time before this node started, what its log has not used up; 0 for who joined since */
+    bool grown_said;    /* that it grows too fast */
+    bool ahead_said;    /* that its entries are dated in the future */
+    struct tree_head listed; /* in FRONTIER entries since the start; size 0: not yet */
+    uint64_t told, told_ms;  /* size of the own confirmed head that this session was sent, and when */
 };
 
 struct incoming { /* a request that is not answered yet */
@@ -153,6 +155,12 @@ struct cosigning { /* one own head on its way to the mirrors; size 0: none */
     size_t enough; /* so many made its quorum, and its note is not made yet; else 0 */
 };
 
+struct forgetting { /* while it has a roster, a job owns it */
+    struct document *roster;
+    struct departed_round round;
+    uint64_t now_ms, at_ms; /* at_ms: of the next round */
+};
+
 enum mesh_phase { MESH_LOADING, MESH_STARTING, MESH_RECOVERING, MESH_OPEN, MESH_HALTED };
 
 struct mesh {
@@ -209,11 +217,13 @@ struct mesh {
     struct frontier_entry *frontier;
     bool frontier_writing;
     uint64_t frontier_ms;                 /* no FRONTIER entry before */
+    uint64_t news_count, news_ms;         /* entries of others since the last one, and when the first came */
     char frontier_last[NAME_MAX_LEN + 1]; /* the last that was named in a FRONTIER entry */
     struct pruning *pruning;
     bool prune_busy, prune_said; /* said: in this round, so that the next one comes soon */
     uint32_t prune_author;
     uint64_t prune_at;
+    struct forgetting forgetting;
 };
 
 /* Monotonic, ms. */
@@ -308,6 +318,9 @@ void frontier_done(struct mesh *m);
 /* ---- prune.c */
 void prune_tick(struct mesh *m);
 void prune_done(struct mesh *m);
+
+/* ---- forget.c */
+void forget_tick(struct mesh *m);
 
 /* ---- copies.c */
 void copies_store(struct mesh *m, const struct gossip_action *a);

@@ -138,6 +138,21 @@ static void free_loading(struct loading *l)
     free(l);
 }
 
+static void find_birth(void *arg, struct document *d)
+{
+    if (d->type == DOCUMENT_ROOT && d->version == 1)
+        *(uint64_t *)arg = d->issued_ms;
+}
+
+/* How long this node was away: since its last entry, or since the network began. */
+static uint64_t missed_ms(const struct node *n)
+{
+    uint64_t since = node_log_last_time(n->log), now = n->clock.now_ms(n->clock.arg);
+    if (since == 0)
+        shelf_each(n->shelf, find_birth, &since);
+    return now > since ? now - since : 0;
+}
+
 /* What does not hold stays as it is, for the operator; nothing is built on it. */
 static void restore_one(struct mesh *m, struct loaded *a)
 {
@@ -152,6 +167,7 @@ static void restore_one(struct mesh *m, struct loaded *a)
     gossip_restore(m->gossip, a->author, &a->state.held, &a->state.cosigned, a->fork.len > 0);
     if (damaged)
         gossip_damaged(m->gossip, a->author);
+    o->missed_ms = missed_ms(m->node);
     o->recorded = a->state.cosigned;
     o->news = a->state.held.size > 0;
 }
@@ -259,7 +275,7 @@ int mesh_start(struct node *n, const struct leaf *leaf, uv_loop_t *loop,
     m->loop = loop;
     m->ready = ready;
     m->ready_arg = arg;
-    m->started_ms = mesh_now(m);
+    m->started_ms = m->news_ms = mesh_now(m);
     for (size_t i = 0; i < MESH_ROUNDS; i++)
         buf_init(&m->rounds[i].note, CHECKPOINT_MAX);
     buf_init(&m->confirmed_note, CHECKPOINT_MAX);
@@ -331,6 +347,7 @@ void mesh_tick(struct mesh *m)
     recover_tick(m);
     frontier_tick(m);
     prune_tick(m);
+    forget_tick(m);
     say_waiting(m);
     tell_ready(m);
 }

@@ -135,6 +135,7 @@ static const struct {
     {MESSAGE_SEGMENT, on_segment, 1},     {MESSAGE_SEGMENT_GET, on_segment_get, 1}, {MESSAGE_FRONTIER, on_frontier, 1},
     {MESSAGE_PROOF_GET, on_proof_get, 1}, {MESSAGE_FORK_PUSH, on_fork_push, 2},
 };
+#define HANDLER_COUNT (sizeof(handlers) / sizeof(handlers[0]))
 #define NOTES_COST 100u /* a frontier with notes: a transaction for each of up to GOSSIP_PAGE_MAX */
 
 /* ---- who asks */
@@ -179,8 +180,13 @@ static void serve_known(struct mesh *m, uint64_t request, uint32_t peer, struct 
 {
     struct member *o = m->members[peer];
     size_t kind = 0;
-    while (handlers[kind].type != message->type)
-        kind++; /* it has a session, so it is one of them */
+    while (kind < HANDLER_COUNT && handlers[kind].type != message->type)
+        kind++;
+    if (kind == HANDLER_COUNT) {
+        answer_error(m, request, ERR_ORDER);
+        message_free(message);
+        return;
+    }
     bool with_notes = message->type == MESSAGE_FRONTIER && message->frontier.with_notes != 0;
     bool may = rate_peer_may(m, o, len, with_notes ? NOTES_COST : handlers[kind].cost);
     struct incoming *in = may ? calloc(1, sizeof(*in)) : NULL;
