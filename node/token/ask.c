@@ -31,7 +31,7 @@ struct pending {
     enum message_type reply;
     struct buf record;
     unsigned resends;
-    bool writing; /* a copy of record is in libuv's hands */
+    bool is_sent;
     struct link *leaf;
     token_done done;
     void *arg;
@@ -47,8 +47,10 @@ struct ask {
     unsigned handles, reconnect_ms;
     uint64_t counter;
     struct pending *pending[ASK_PENDING_MAX]; /* by id % ASK_PENDING_MAX */
-    unsigned writing;                         /* records in libuv's hands, also of requests that are over */
-    int last_code;                            /* of the newest answer */
+    uint64_t
+        window[ASK_WINDOW]; /* ids that tokend may not have taken yet, oldest first; also of requests that are over */
+    size_t window_count;
+    int last_code; /* of the newest answer */
     bool stopping;
     void (*stopped)(void *arg);
     void *stopped_arg;
@@ -57,8 +59,6 @@ struct ask {
 
 struct write {
     uv_write_t request;
-    struct ask *ask;
-    uint64_t id;
     size_t len;
     char data[];
 };
@@ -143,31 +143,54 @@ static void complete(struct ask *a, struct pending *p, const struct message *rep
 
 static void on_written(uv_write_t *request, int status)
 {
-    struct write *w = request->data;
-    struct pending *p = find(w->ask, w->id);
     (void)status; /* a broken connection shows in the read callback */
-    if (p != NULL)
-        p->writing = false;
-    w->ask->writing--;
-    free(w);
+    free(request->data);
 }
 
-/* libuv gets a copy: the request may be over before the record is written. */
-static void send_record(struct ask *a, struct link *l, struct pending *p)
+/* libuv gets a copy: the request may be over before the record is written. After a failure the deadline tells. */
+static bool send_record(struct link *l, struct pending *p)
 {
-    struct write *w = p->writing ? NULL : malloc(sizeof(*w) + p->record.len);
+    struct write *w = malloc(sizeof(*w) + p->record.len);
+    p->is_sent = true;
     if (w == NULL)
-        return; /* being written already; or no memory: the deadline will tell */
-    *w = (struct write){.ask = a, .id = p->id, .len = p->record.len};
+        return false;
+    *w = (struct write){.len = p->record.len};
     memcpy(w->data, p->record.p, p->record.len);
     w->request.data = w;
     uv_buf_t b = uv_buf_init(w->data, (unsigned)w->len);
-    if (uv_write(&w->request, (uv_stream_t *)&l->pipe, &b, 1, on_written) != 0) {
-        free(w);
+    if (uv_write(&w->request, (uv_stream_t *)&l->pipe, &b, 1, on_written) == 0)
+        return true;
+    free(w);
+    return false;
+}
+
+static void fill_window(struct ask *a)
+{
+    while (a->link != NULL && a->window_count < ASK_WINDOW) {
+        struct pending *oldest = NULL;
+        for (size_t i = 0; i < ASK_PENDING_MAX; i++) {
+            struct pending *p = a->pending[i];
+            if (p != NULL && !p->is_sent && (oldest == NULL || p->id < oldest->id))
+                oldest = p;
+        }
+        if (oldest == NULL)
+            return;
+        if (send_record(a->link, oldest))
+            a->window[a->window_count++] = oldest->id;
+    }
+}
+
+/* Workers take requests in order: an answer shows that all before it were taken, too. A record without an id is of a
+ * worker that died or could not read, and stands for one. */
+static void open_window(struct ask *a, uint64_t id)
+{
+    for (size_t i = 0; i < a->window_count; i++) {
+        if (id != 0 && a->window[i] != id)
+            continue;
+        a->window_count -= i + 1;
+        memmove(a->window, a->window + i + 1, a->window_count * sizeof(a->window[0]));
         return;
     }
-    p->writing = true;
-    a->writing++;
 }
 
 /* A request over which workers die again and again is given up, before it takes all others along. */
@@ -177,10 +200,10 @@ static void send_again(struct ask *a)
     (void)err_set(&err, ERR_TOKEN, "token: workers died %d times over this request", ASK_RESEND_MAX);
     for (size_t i = 0; i < ASK_PENDING_MAX && a->link != NULL; i++) {
         struct pending *p = a->pending[i];
-        if (p == NULL || p->leaf != NULL)
+        if (p == NULL || p->leaf != NULL || !p->is_sent)
             continue;
         if (p->resends++ < ASK_RESEND_MAX && !mutant("RESEND"))
-            send_record(a, a->link, p);
+            p->is_sent = false;
         else
             complete(a, p, NULL, &err);
     }
@@ -249,11 +272,14 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
     if (!l->proven && l->leaf_id == 0)
         a->reconnect_ms = 0;
     l->proven = true;
+    if (l == a->link)
+        open_window(a, *ids_of(m));
     if (m->type == MESSAGE_TOKEN_DIED)
         send_again(a);
     else
         on_reply(a, m);
     message_free(m);
+    fill_window(a);
 }
 
 /* ---- connecting */
@@ -324,10 +350,12 @@ static void connect_main(struct ask *a)
     struct err err = {0};
     if (a->stopping || a->link != NULL)
         return;
+    a->window_count = 0;
     if (link_open(a, a->path, 0, &a->link, &err) != 0)
         retry_later(a);
     else
         send_again(a);
+    fill_window(a);
 }
 
 /* ---- deadlines */
@@ -394,7 +422,9 @@ static int submit(struct ask *a, struct pending *p)
     if (p->reply == MESSAGE_TOKEN_CERTIFICATE)
         TRY(link_open(a, a->leaf_path, p->id, &p->leaf, NULL));
     a->pending[p->id % ASK_PENDING_MAX] = p;
-    send_record(a, p->leaf != NULL ? p->leaf : a->link, p);
+    if (p->leaf != NULL)
+        (void)send_record(p->leaf, p);
+    fill_window(a);
     set_deadline(a);
     return 0;
 }
@@ -408,8 +438,7 @@ static int on_ask(struct token *t, struct message *m, unsigned deadline_ms, toke
         return ERR_CLOSED;
     if (a->link == NULL && reply != MESSAGE_TOKEN_CERTIFICATE)
         return ERR_TOKEN;
-    /* What tokend does not read stays with libuv beyond its deadline, and is worked off once tokend reads again. */
-    if (!next_id(a, &id) || (a->writing >= ASK_PENDING_MAX && reply != MESSAGE_TOKEN_CERTIFICATE))
+    if (!next_id(a, &id))
         return ERR_BUSY;
     struct pending *p = calloc(1, sizeof(*p));
     if (p == NULL)

@@ -2,8 +2,9 @@
  *
  * Requests are idempotent; what a dead worker left unanswered is sent again, and so is what was unanswered when the
  * connection was lost, until its deadline. When tokend is away, new requests are refused with ERR_TOKEN at once and ask
- * reconnects by itself (100 ms … 2 s, jitter). At most ASK_PENDING_MAX are in flight, and as many records wait for a
- * tokend that does not read, also of requests that are over; then ERR_BUSY. When ask returns 0, done fires exactly
+ * reconnects by itself (100 ms … 2 s, jitter). At most ASK_PENDING_MAX are under way; then ERR_BUSY. Of these only
+ * ASK_WINDOW are handed to tokend, from where nothing can be taken back: the others wait here, and end at their
+ * deadline without having cost the token anything. When ask returns 0, done fires exactly
  * once, on the loop, never from inside the call; when it returns an error, done never fires. A leaf request has a
  * connection of its own and is not sent again. Behind `struct token` so that a simulator can stand in. */
 #ifndef ENFILADE_NODE_TOKEN_ASK_H
@@ -13,6 +14,7 @@
 #include "proto/message.h"
 
 #define ASK_PENDING_MAX 256
+#define ASK_WINDOW 16     /* as many as tokend can have workers */
 #define ASK_RESEND_MAX 10 /* then a request fails with ERR_TOKEN */
 
 typedef struct uv_loop_s uv_loop_t;

@@ -287,7 +287,7 @@ static unsigned flood(struct flood *f)
     return taken;
 }
 
-/* What is over still waits in libuv's hands: it does not grow for ever, and once tokend reads, requests are taken. */
+/* After an outage tokend finds a window of requests, however many have ended; one answer opens it again. */
 static void test_deaf_tokend(void **state)
 {
     (void)state;
@@ -304,13 +304,21 @@ static void test_deaf_tokend(void **state)
     assert_int_equal(ask_start(&f.loop, at.sun_path, (unsigned)geteuid(), &f.ask, &err), 0);
     int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     assert_true(fd >= 0);
-    for (unsigned rounds = 0; flood(&f) > 0; rounds++)
-        assert_true(rounds < 200);
+    for (unsigned rounds = 0; rounds < 3; rounds++)
+        assert_int_equal(flood(&f), ASK_PENDING_MAX);
     struct token *t = ask_token(f.ask);
     assert_int_equal(t->ask(t, &leaf, 1, on_flood, &f), ERR_TOKEN); /* has a connection of its own, here to nobody */
-    while (recv(fd, record, sizeof(record), 0) > 0)
+    unsigned found = 0;
+    for (; recv(fd, record, sizeof(record), 0) > 0; found++)
         (void)uv_run(&f.loop, UV_RUN_NOWAIT);
+    assert_int_equal(found, ASK_WINDOW);
+    static const uint8_t last_answer[] = {MESSAGE_TOKEN_PUBLIC, 0x08, ASK_WINDOW};
+    assert_int_equal(send(fd, last_answer, sizeof(last_answer), MSG_NOSIGNAL), sizeof(last_answer));
+    (void)uv_run(&f.loop, UV_RUN_NOWAIT);
     assert_int_equal(flood(&f), ASK_PENDING_MAX);
+    while (recv(fd, record, sizeof(record), 0) > 0)
+        found++;
+    assert_int_equal(found, 2 * ASK_WINDOW);
     ask_stop(f.ask, NULL, NULL);
     (void)uv_run(&f.loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&f.loop), 0);
