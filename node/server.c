@@ -215,13 +215,17 @@ static int open_store(struct node *n, struct err *err)
     return rc != 0 ? rc : store_migrate(n->store, migrations, err);
 }
 
-/* A document that is refused at the start is a mistake in a file, as the rest of the configuration is. */
-static int load_papers(struct papers *p, struct err *err)
+/* A mistake in the folder ends a check, and a start that is left without a roster: like one in the configuration. */
+static int load_papers(struct papers *p, bool is_check, struct err *err)
 {
     struct node *n = p->node;
     if (shelf_new(n->config->network, n->config->root_hash, &n->shelf) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     int rc = papers_load(p, err);
+    if (rc == 0 && p->mistake.code != 0 && (is_check || opening_check_me(n, NULL) != 0))
+        rc = err_set(err, p->mistake.code, "%s", p->mistake.text);
+    else if (p->mistake.code != 0)
+        log_warn("%s", p->mistake.text);
     enum exit_code exit = err_exit(rc);
     if (rc != ERR_INTEGRITY && (exit == EXIT_DENIED || exit == EXIT_INTEGRITY))
         err->code = rc = ERR_CONFIG;
@@ -259,7 +263,7 @@ static int prepare(struct server *s, struct err *err)
     TRY(check_files(c, err));
     TRY(make_state(c->state, err));
     TRY(open_store(n, err));
-    TRY(load_papers(&s->papers, err));
+    TRY(load_papers(&s->papers, false, err));
     if (denials_new(n, &s->visits.denials) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     s->host = (struct session_host){.visits = &s->visits,
@@ -341,7 +345,7 @@ int server_check(const struct node_config *config, struct err *err)
     struct papers papers = {.node = &n};
     int rc = check_files(config, err);
     if (rc == 0)
-        rc = load_papers(&papers, err);
+        rc = load_papers(&papers, true, err);
     papers_forget(&papers);
     shelf_free(n.shelf);
     return rc;

@@ -102,7 +102,8 @@ static int row_add(struct offer *o, struct row *r, struct document *d)
             break;
         }
     if (r->count == r->max)
-        return err_set(o->err, ERR_FULL, "%s: %zu documents of type %s are held, no more fit", o->source, r->max,
+        return err_set(o->err, ERR_FULL, "%s: %s %s, version %llu: %zu documents of type %s are held, no more fit",
+                       o->source, document_type_name(d->type), d->name, (unsigned long long)d->version, r->max,
                        document_type_name(d->type));
     r->at[r->count++] = d;
     o->taken = d;

@@ -12,7 +12,8 @@ struct intake {
     struct worker_job job;
     struct papers *papers;
     const struct node *node;
-    const char *folder; /* of the configuration, or NULL */
+    const char *folder;        /* of the configuration, or NULL */
+    struct left_out *left_out; /* with a folder */
     struct notes notes;
     size_t next_note, offered_bytes;
     struct shelf_judges judges; /* of the note that is being opened */
@@ -31,6 +32,7 @@ static int start(struct intake *i);
 static void intake_free(struct intake *i)
 {
     notes_done(&i->notes);
+    free(i->left_out);
     free(i);
 }
 
@@ -38,6 +40,8 @@ static void intake_free(struct intake *i)
 static void finish(struct intake *i)
 {
     struct papers *p = i->papers;
+    if (i->left_out != NULL)
+        p->of_folder = *i->left_out;
     if (i->done != NULL)
         i->done(i->arg, i->accepted, i->first.code != 0 ? &i->first : NULL);
     p->intakes = i->next;
@@ -48,6 +52,8 @@ static void finish(struct intake *i)
 
 static void note_error(struct intake *i, const struct err *err)
 {
+    if (i->left_out != NULL)
+        left_out_add(i->left_out, DOCUMENT_NONE, err->text);
     if (i->refused != NULL)
         i->refused(i->arg, err);
     if (i->first.code == 0)
@@ -75,6 +81,8 @@ static void open_done(struct worker_job *job, bool cancelled)
         i->accepted += papers_shelve(i->papers, i->opened, &i->judges, i->opened_by, item->source, &i->open_err);
     if (i->open_err.code != 0)
         note_error(i, &i->open_err);
+    if (i->open_err.code == ERR_FULL && i->folder == NULL)
+        left_out_add(&i->papers->of_peers, item->claim.type, i->open_err.text);
     shelf_judges_done(&i->judges);
     document_unref(i->opened);
     i->opened = NULL;
@@ -217,6 +225,11 @@ int intake_folder_each(struct papers *p, void (*refused)(void *arg, const struct
     struct intake *i = intake_new(p, done, arg);
     if (i == NULL)
         return ERR_NOMEM;
+    i->left_out = calloc(1, sizeof(*i->left_out));
+    if (i->left_out == NULL) {
+        intake_free(i);
+        return ERR_NOMEM;
+    }
     i->folder = p->node->config->documents;
     i->refused = refused;
     TRY(enqueue(i));

@@ -7,10 +7,10 @@
 static int grow(struct notes *n)
 {
     size_t size = n->size == 0 ? 16 : n->size * 2;
+    if (n->count == NOTES_MAX)
+        return ERR_FULL;
     if (n->count < n->size)
         return 0;
-    if (size > NOTES_MAX)
-        return ERR_FULL;
     struct note_item *at = realloc(n->at, size * sizeof(*at));
     if (at == NULL)
         return ERR_NOMEM;
@@ -64,39 +64,41 @@ static void note_wrong(struct notes *n, const struct err *why, struct err *first
 
 /* ---- a folder */
 
-struct reading {
-    struct notes *notes;
-    const char *folder;
-    struct err first;
-};
+/* However many envelopes, policies and chains there are, a roster or a status finds a place. */
+static bool has_room(const struct notes *n, struct bytes text)
+{
+    struct document_claim c;
+    if (n->count < NOTES_MAX - NOTES_RESERVED)
+        return true;
+    return document_peek(text, &c, NULL) == 0 && c.type != DOCUMENT_ENVELOPE && c.type != DOCUMENT_POLICY &&
+           c.type != DOCUMENT_CHAIN;
+}
 
 /* What cannot be read keeps no other document out. */
 static int take_file(void *arg, const char *path, struct bytes text, const struct err *unread)
 {
-    struct reading *r = arg;
+    struct notes *n = arg;
     struct err why = {.code = 0};
-    int rc = unread == NULL ? notes_add(r->notes, text, path) : 0;
+    int rc = unread != NULL ? 0 : has_room(n, text) ? notes_add(n, text, path) : ERR_FULL;
     if (rc != 0)
-        (void)err_set(&why, rc, "%s: more than %u documents, or no memory for them", r->folder, NOTES_MAX);
+        (void)err_set(&why, rc, "%s: not read: more than %u documents in its folder, or no memory for them", path,
+                      FOLDER_FILES_MAX);
     if (unread != NULL || rc != 0)
-        note_wrong(r->notes, unread != NULL ? unread : &why, &r->first);
-    return rc == ERR_FULL ? rc : 0;
+        note_wrong(n, unread != NULL ? unread : &why, &why);
+    return 0;
 }
 
 int notes_read_folder(struct notes *n, const char *folder, struct err *err)
 {
-    struct reading r = {.notes = n, .folder = folder};
     struct err why = {.code = 0};
-    int rc = folder_each(folder, take_file, &r, &why);
+    int rc = folder_each(folder, take_file, n, &why);
     if (rc != 0 && why.code != 0) {
         struct err named = {.code = 0};
         (void)err_set(&named, ERR_CONFIG, "field documents: %s", why.text);
         note_wrong(n, &named, err);
         return ERR_CONFIG;
     }
-    if (r.first.code != 0)
-        *err = r.first;
-    return r.first.code;
+    return 0;
 }
 
 /* ---- order */

@@ -7,8 +7,9 @@
 
 #include "common/documents/folder.h"
 
-#define NOTES_MAX FOLDER_FILES_MAX
-#define NOTES_WRONG_MAX 16u
+#define NOTES_RESERVED 256u /* in a folder, for what the whole network depends on */
+#define NOTES_MAX (FOLDER_FILES_MAX + NOTES_RESERVED)
+#define NOTES_WRONG_MAX 256u
 
 struct note_item {
     struct bytes text; /* owned */
@@ -26,8 +27,8 @@ struct notes {
 
 /* Copies both. ERR_FULL (more than NOTES_MAX), ERR_NOMEM. */
 MUST_CHECK int notes_add(struct notes *n, struct bytes text, const char *source);
-/* Every document of the folder (folder.h) that can be read; then the first error of those that cannot. ERR_CONFIG (no
- * such folder), ERR_NOT_FOUND, ERR_TOO_LONG, ERR_IO, ERR_FULL, ERR_NOMEM. */
+/* Every document of the folder (folder.h) that can be read; the others are in `wrong`. ERR_CONFIG: the folder itself
+ * cannot be read. */
 MUST_CHECK int notes_read_folder(struct notes *n, const char *folder, struct err *err);
 /* Puts them into an order in which each finds what judges it: by type, then by version. What is no document is dropped;
  * the first such error is in *err. */

@@ -2,6 +2,7 @@
 #include "node/documents/papers.h"
 #include "common/base/log.h"
 #include "node/documents/notes.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -184,6 +185,9 @@ static void took(struct papers *p, const struct document *d, enum origin origin)
 {
     struct document *mine = shelf_find_hash(p->node->shelf, d->type, d->hash);
     p->node->counters.documents++;
+    left_out_mended(&p->of_peers, d->type);
+    if (origin == OFFERED && !is_kept_by_hash(d->type)) /* it takes the place of the damaged one */
+        left_out_mended(&p->of_store, d->type);
     p->trust_changed = p->trust_changed || is_trust(d->type);
     if (origin == OFFERED && mine != NULL && d->type != DOCUMENT_CHAIN)
         add_unwritten(p, mine); /* chains come from the folder, again with each start */
@@ -286,16 +290,27 @@ static bool on_stored(void *arg, struct bytes key, struct bytes value)
     return s->rc == 0;
 }
 
+/* With a status its revocations are lost until another one comes: whoever runs this node has to know. */
+static void say_unread(struct papers *p, enum document_type type, int code, const char *why)
+{
+    char words[ERR_TEXT_MAX];
+    (void)snprintf(words, sizeof(words),
+                   "a stored %s is %s and left out; what it said is not known here before the next one comes: %.600s",
+                   document_type_name(type), code == ERR_FULL ? "one too many" : "damaged", why);
+    log_line(code == ERR_FULL ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, "%s", words);
+    left_out_add(&p->of_store, type, words);
+}
+
 /* Too many are no reason to stay away: what is not read now is offered again by those who need it. */
-static int read_stored(struct node *n, enum document_type type, struct notes *notes, struct err *err)
+static int read_stored(struct papers *p, enum document_type type, struct notes *notes, struct err *err)
 {
     struct store_txn *t = NULL;
     struct stored s = {.type = document_type_name(type), .notes = notes};
-    TRY(store_begin(n->store, false, &t, err));
+    TRY(store_begin(p->node->store, false, &t, err));
     int rc = store_scan(t, STORE_DOCUMENTS, bytes_str(s.type), on_stored, &s);
     store_abort(t);
     if (s.rc == ERR_FULL)
-        log_warn("more than %u documents of type %s are stored: the others are not read", NOTES_MAX, s.type);
+        say_unread(p, type, ERR_FULL, "so are all that follow it");
     else if (rc == 0)
         rc = s.rc;
     return rc == 0 ? 0 : err_set(err, rc, "the stored documents cannot be read: %s", err_advice_text(rc));
@@ -327,11 +342,14 @@ static bool is_outlived(const struct node *n, const struct note_item *item, int 
            (item->claim.type == DOCUMENT_ENVELOPE && (rc == ERR_SIGNATURE || rc == ERR_DOCUMENTS));
 }
 
-/* With a status its revocations are lost until another one comes: whoever runs this node has to know. */
-static void say_damaged(const char *type, const char *why)
+/* Restoring asks no clock. But where the shelf is full, what has expired makes room, as it did while the node ran. */
+static int restore_one(struct papers *p, struct bytes note, struct err *err)
 {
-    log_warn("a stored %s is damaged and left out; what it said is not known here before the next one comes: %s", type,
-             why);
+    int rc = offer_one(p, note, "store", STORED, err);
+    if (rc != ERR_FULL)
+        return rc;
+    rc = offer_one(p, note, "store", PINNED, err);
+    return rc == ERR_EXPIRED ? ERR_STALE : rc;
 }
 
 /* What cannot be restored is offered again by others. Withdrawn envelopes, which would gather for ever, and chains,
@@ -341,13 +359,13 @@ static void restore_all(struct papers *p, enum document_type type, struct notes 
     struct err ignored = {.code = 0};
     notes_sort(notes, &ignored);
     for (size_t i = 0; i < notes->wrong_count; i++)
-        say_damaged(document_type_name(type), notes->wrong[i].text);
+        say_unread(p, type, ERR_FORMAT, notes->wrong[i].text);
     for (size_t i = 0; i < notes->count; i++) {
         struct note_item *item = &notes->at[i];
         struct err why = {.code = 0};
-        int rc = item->claim.type == DOCUMENT_CHAIN ? ERR_STALE : offer_one(p, item->text, "store", STORED, &why);
+        int rc = item->claim.type == DOCUMENT_CHAIN ? ERR_STALE : restore_one(p, item->text, &why);
         if (rc != 0 && !is_outlived(p->node, item, rc))
-            say_damaged(document_type_name(type), why.text);
+            say_unread(p, type, rc, why.text);
         if (!is_kept_by_hash(item->claim.type) || rc != ERR_STALE)
             item->claim.type = DOCUMENT_NONE; /* stays on the disk */
     }
@@ -380,7 +398,7 @@ static int load_stored(struct papers *p, struct err *err)
     int rc = 0;
     for (size_t i = 0; i < sizeof(order) / sizeof(order[0]) && rc == 0; i++) {
         struct notes notes = {.count = 0};
-        rc = read_stored(p->node, order[i], &notes, err);
+        rc = read_stored(p, order[i], &notes, err);
         if (rc == 0) {
             restore_all(p, order[i], &notes);
             rc = delete_dead(p->node, &notes, err);
@@ -397,26 +415,31 @@ static bool has_missed_one(const struct node *n, enum document_type type)
            (type == DOCUMENT_INVENTORY && shelf_find(n->shelf, type, BYTES_NONE) != NULL);
 }
 
-/* A mistake in a document stops the start. Age is none: what has expired in the folder waits for its successor. */
+static void leave_out(struct papers *p, const struct err *why, bool is_mistake)
+{
+    left_out_add(&p->of_folder, DOCUMENT_NONE, why->text);
+    if (is_mistake && p->mistake.code == 0)
+        p->mistake = *why; /* the caller says it */
+    else
+        log_warn("%s", why->text);
+}
+
+/* Age is no mistake: what has expired in the folder waits for its successor. */
 static int load_folder(struct papers *p, struct err *err)
 {
     const struct node *n = p->node;
     struct notes notes = {.count = 0};
+    struct err first = {.code = 0};
     int rc = notes_read_folder(&notes, n->config->documents, err);
-    if (rc == 0) {
-        notes_sort(&notes, err);
-        rc = err->code;
-    }
-    for (size_t i = 0; i < notes.count && rc == 0; i++) {
+    notes_sort(&notes, &first);
+    for (size_t i = 0; i < notes.wrong_count && rc == 0; i++)
+        leave_out(p, &notes.wrong[i], true);
+    for (size_t i = 0; i < notes.count; i++) {
         struct err why = {.code = 0};
-        rc = offer_one(p, notes.at[i].text, notes.at[i].source, OFFERED, &why);
-        bool waits = rc == ERR_EXPIRED || (rc == ERR_THRESHOLD && has_missed_one(n, notes.at[i].claim.type));
-        if (waits)
-            log_warn("%s", why.text);
-        if (waits || rc == ERR_STALE)
-            rc = 0;
-        else if (rc != 0)
-            *err = why;
+        int code = offer_one(p, notes.at[i].text, notes.at[i].source, OFFERED, &why);
+        bool waits = code == ERR_EXPIRED || (code == ERR_THRESHOLD && has_missed_one(n, notes.at[i].claim.type));
+        if (code != 0 && code != ERR_STALE)
+            leave_out(p, &why, !waits);
     }
     notes_done(&notes);
     return rc;
@@ -426,6 +449,7 @@ int papers_load(struct papers *p, struct err *err)
 {
     const struct node *n = p->node;
     struct buf root;
+    p->mistake = (struct err){.code = 0};
     buf_init(&root, NOTE_MAX);
     int rc = file_read(n->config->root, NOTE_MAX, &root, err);
     if (rc == 0) {

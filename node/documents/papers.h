@@ -7,6 +7,7 @@
 #define ENFILADE_NODE_PAPERS_H
 
 #include "node/base/node.h"
+#include "node/documents/left_out.h"
 
 struct intake;
 
@@ -16,11 +17,15 @@ struct papers {
     struct document *unwritten[PAPERS_UNWRITTEN_MAX]; /* accepted, not yet on the disk nor on its way there */
     size_t unwritten_count, writing;                  /* writing: on its way */
     bool trust_changed;
+    /* What was not taken: of the store at the start, of the folder at its last reading, of peers for want of room. */
+    struct left_out of_store, of_folder, of_peers;
+    struct err mistake;     /* the folder's first at the start, for the caller to say; code 0: none */
     struct intake *intakes; /* intake.c's: the first one works, the others wait */
 };
 
 /* The pinned root, then everything stored (without a store nothing), then the folder of the configuration. Before the
- * loop runs. ERR_CONFIG and document errors name the file and what to do. */
+ * loop runs. Only the root, or a store or folder that cannot be read at all, is an error: any other
+ * document that cannot be taken is logged and left out, as while the node runs. */
 MUST_CHECK int papers_load(struct papers *p, struct err *err);
 /* Puts a document that was opened in a worker on the shelf. How many were new: 0 or 1; an error, where it is the first,
  * is in *err (an older version is none). One that has expired counts as new where nothing better is in force: its

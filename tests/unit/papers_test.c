@@ -477,7 +477,10 @@ static void a_damaged_status_is_not_lost_silently(void **state)
         (void)load_and_read_log(log, sizeof(log));
         assert_non_null(strstr(log, "a stored status is damaged and left out"));
         assert_int_equal(status_version(), 0);
+        assert_non_null(strstr(world.papers.of_store.words[i], "a stored status is damaged"));
     }
+    offer(world.status_text, KEY_BIT(KEY_STATUS));
+    assert_int_equal(world.papers.of_store.count, 0);
     free(note);
 }
 
@@ -518,6 +521,14 @@ static void nor_does_an_inventory(void **state)
     free(without);
 }
 
+/* It stops no start. */
+static int load_mistake(struct err *err)
+{
+    assert_int_equal(load(err), 0);
+    *err = world.papers.mistake;
+    return err->code;
+}
+
 static void a_mistake_names_its_file(void **state)
 {
     (void)state;
@@ -525,15 +536,15 @@ static void a_mistake_names_its_file(void **state)
     write_signed("roster.note", net->roster_text, KEY_BIT(KEY_STATUS));
     world.config.documents = folder;
     visit_world_start(&world);
-    assert_int_equal(load(&err), ERR_THRESHOLD);
+    assert_int_equal(load_mistake(&err), ERR_THRESHOLD);
     assert_non_null(strstr(err.text, "/roster.note: "));
     char *text = network_replace(net->roster_text, "issued: ", "isued: ");
     write_signed("roster.note", text, KEY_BIT(KEY_ROSTER));
     free(text);
-    assert_int_not_equal(load(&err), 0);
+    assert_int_not_equal(load_mistake(&err), 0);
     assert_non_null(strstr(err.text, "/roster.note: line "));
     write_file("roster.note", "no document\n");
-    assert_int_not_equal(load(&err), 0);
+    assert_int_not_equal(load_mistake(&err), 0);
     assert_non_null(strstr(err.text, "/roster.note: line 1"));
 }
 
