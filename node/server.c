@@ -118,7 +118,7 @@ static void tell_state(struct server *s)
 {
     char words[ERR_TEXT_MAX] = "";
     notify_alive();
-    if (s->clock_said)
+    if (s->clock_said || s->refusal.code != 0)
         return;
     if (!s->listening && s->visits.mesh != NULL)
         mesh_words(s->visits.mesh, words);
@@ -151,10 +151,10 @@ static void on_tick(uv_timer_t *timer)
         session_say_strangers(&s->host);
     if (s->node.log == NULL)
         return;
-    const struct err *broken = node_log_broken(s->node.log);
-    if (broken != NULL)
-        saying_warn(s, broken->text);
-    sweep_tick(&s->sweep);
+    if (s->opened) /* before that the store thread may be loading for long */
+        sweep_tick(&s->sweep);
+    session_disk(&s->host, sweep_is_hung(&s->sweep));
+    saying_refusal(s);
     if (s->ticks % TICKS_PER_MINUTE == 0)
         denials_tick(s->visits.denials);
 }
@@ -312,7 +312,7 @@ static void start_service(struct server *s)
 {
     struct node *n = &s->node;
     struct err err = {.code = 0};
-    const struct control_parts parts = {n, &s->visits, &s->calendar};
+    const struct control_parts parts = {n, &s->visits, &s->calendar, &s->papers, &s->sweep};
     int rc = control_start(&s->loop, &parts, &s->control, &err);
     if (rc == 0 && n->config->hsm) {
         rc = ask_start(&s->loop, n->config->socket, n->config->token_uid, &s->ask, &err);

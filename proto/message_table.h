@@ -451,7 +451,7 @@ struct msg_health {
         struct msg_health_peer *at;
         size_t count;
     } peers;
-    uint64_t bears;
+    uint64_t bears, lacks;
     struct bytes bears_why, unconfirmed;
     uint64_t left_out_count;
     struct {

@@ -167,7 +167,7 @@ DEFINE(endings, L(endings, endings, ending, 2048))
 static const struct shape shape_health_get = {&enfilade__health_get__descriptor, sizeof(struct msg_health_get), NULL, 0};
 DEFINE(health_peer, S(health_peer, node, WORD_MAX), U(health_peer, level), S(health_peer, release, RELEASE_MAX))
 DEFINE(health_line, T(health_line, text))
-DEFINE(health, U(health, level), U(health, network_level), L(health, peers, health_peer, 1000), U(health, bears),
+DEFINE(health, U(health, level), U(health, network_level), L(health, peers, health_peer, 1000), U(health, bears), U(health, lacks),
        T(health, bears_why), T(health, unconfirmed), U(health, left_out_count), L(health, left_out, health_line, 64))
 /* clang-format on */
 

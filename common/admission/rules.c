@@ -48,7 +48,7 @@ static bool allowed(name_text *names, size_t count, const char *name)
     return count == 0;
 }
 
-static int check_filters(const struct policy_stage *p, const struct roster_node *n, struct err *err)
+int rules_filters(const struct policy_stage *p, const struct roster_node *n, struct err *err)
 {
     const struct {
         const char *word;
@@ -78,7 +78,7 @@ int rules_node(const struct policy_stage *p, const struct envelope_member *m, co
             err, ERR_CHAIN,
             "stage %s: node %s has another seal key or profile than when the envelope was sealed; seal again", p->name,
             n->name);
-    TRY(check_filters(p, n, err));
+    TRY(rules_filters(p, n, err));
     *ret_node = n;
     return 0;
 }

@@ -3,6 +3,7 @@
 #include "common/base/log.h"
 #include "common/net/conn.h"
 #include "node/documents/calendar.h"
+#include "node/operator/health.h"
 #include "node/release/denial.h"
 #include "node/replication/mesh.h"
 #include <errno.h>
@@ -99,24 +100,6 @@ static const char *ledger_words(const struct mesh *m, char ret[ERR_TEXT_MAX + 16
     return ret;
 }
 
-/* Why no workload gets anything here now, whoever it is. What token and gossip say of themselves is not repeated. */
-static int may_release(const struct node *n, const struct err *room, struct err *err)
-{
-    uint64_t now_ms;
-    TRY(node_now(n, &now_ms, err));
-    TRY(shelf_fresh(n->shelf, now_ms, err));
-    const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
-    if (status_halts(status, BYTES_NONE, BYTES_NONE))
-        return err_set(err, ERR_HALTED, "the network is halted by the status document");
-    if (status_halts(status, bytes_str(n->config->name), BYTES_NONE))
-        return err_set(err, ERR_HALTED, "this node is halted by the status document");
-    if (status_revokes(status, REVOKED_NODE, bytes_str(n->config->name)))
-        return err_set(err, ERR_REVOKED, "this node is revoked by the status document");
-    const struct err *broken = n->log != NULL ? node_log_broken(n->log) : NULL;
-    broken = broken != NULL ? broken : room;
-    return broken->code != 0 ? err_set(err, broken->code, "%s", broken->text) : 0;
-}
-
 static void send_status(struct client *c)
 {
     struct node *n = c->control->parts.node;
@@ -150,7 +133,7 @@ static void send_status(struct client *c)
     char words[ERR_TEXT_MAX + 16];
     m.status.ledger = bytes_str(ledger_words(mesh_of(c), words));
     struct err err = {.code = 0};
-    if (n->config->hsm && may_release(n, &c->room, &err) != 0)
+    if (n->config->hsm && health_refusal(n, mesh_of(c), &c->room, &err) != 0)
         m.status.refuses = bytes_str(err.text);
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
     m.status.status_expires_ms = status != NULL ? status->expires_ms : 0;
@@ -195,10 +178,29 @@ static void status_done(struct worker_job *job, bool cancelled)
 
 static void on_status(struct client *c, const struct message *in)
 {
+    const struct sweep *sweep = c->control->parts.sweep;
     (void)in;
+    if (sweep->late_ticks > 0) { /* the question would wait behind it */
+        c->room = sweep->disk;
+        send_status(c);
+        return;
+    }
     c->job = (struct worker_job){.run = status_run, .done = status_done};
     if (worker_submit(c->control->parts.node->store_thread, &c->job) != 0)
         reply_error(c, ERR_BUSY);
+}
+
+static void on_health(struct client *c, const struct message *in)
+{
+    struct health *h = calloc(1, sizeof(*h));
+    (void)in;
+    if (h == NULL) {
+        reply_error(c, ERR_NOMEM);
+        return;
+    }
+    health_fill(c->control->parts.papers, mesh_of(c), h);
+    reply(c, &h->message);
+    free(h);
 }
 
 static void explain_run(struct worker_job *job)
@@ -339,7 +341,7 @@ static const struct {
 } handlers[] = {
     {MESSAGE_STATUS_GET, on_status},   {MESSAGE_EXPLAIN_GET, on_explain}, {MESSAGE_ENTRIES_GET, on_entries},
     {MESSAGE_AUDIT_GET, on_audit},     {MESSAGE_LOG_GET, on_log_get},     {MESSAGE_FORKS_GET, on_forks},
-    {MESSAGE_ENDINGS_GET, on_endings},
+    {MESSAGE_ENDINGS_GET, on_endings}, {MESSAGE_HEALTH_GET, on_health},
 };
 #define HANDLER_COUNT (sizeof(handlers) / sizeof(handlers[0]))
 

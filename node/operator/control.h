@@ -5,6 +5,8 @@
 #define ENFILADE_NODE_CONTROL_H
 
 #include "node/documents/calendar.h"
+#include "node/documents/papers.h"
+#include "node/release/sweep.h"
 #include "node/release/visits.h"
 
 typedef struct uv_loop_s uv_loop_t;
@@ -14,6 +16,8 @@ struct control_parts { /* what the operator may see */
     struct node *node;
     const struct visits *visits;
     const struct calendar *calendar;
+    const struct papers *papers;
+    const struct sweep *sweep;
 };
 /* Listens on <state>/control, mode 0600. ERR_CONFIG when the path is in use or too long. */
 MUST_CHECK int control_start(uv_loop_t *loop, const struct control_parts *parts, struct control **ret, struct err *err);

@@ -68,6 +68,12 @@ static void send_message(struct session *s, const struct message *m)
         conn_abort(s->conn, rc, err.code != 0 ? err.text : "the answer could not be sent");
 }
 
+static void deny(struct session *s, int code)
+{
+    const struct message m = {.type = MESSAGE_DENY, .deny = {.code = err_wire(code)}};
+    send_message(s, &m);
+}
+
 /* Between requests: what comes next must come within the idle time. */
 static void become_idle(struct session *s)
 {
@@ -127,7 +133,7 @@ static void on_begin(struct session *s, struct message *m)
     struct message busy = {.type = MESSAGE_BUSY};
     uint64_t now_ms = monotonic_ms(s);
     bool within = limits_begin(s->host->limits, s->peer.address, now_ms, &busy.busy.retry_after_ms);
-    if (within && n->log != NULL && !n->draining) {
+    if (within && n->log != NULL && !n->draining && !s->host->is_disk_hung) {
         conn_pause(s->conn, true);
         conn_deadline(s->conn, 0, "");
         if (visit_start(s->host->visits, &s->peer, &visit_io, s, m, &s->visit) == 0) {
@@ -138,9 +144,8 @@ static void on_begin(struct session *s, struct message *m)
         return;
     }
     message_free(m);
-    if (n->log == NULL) { /* a configuration server has no door */
-        struct message deny = {.type = MESSAGE_DENY, .deny = {.code = err_wire(ERR_STAGE)}};
-        send_message(s, &deny);
+    if (n->log == NULL || s->host->is_disk_hung) {
+        deny(s, n->log == NULL ? ERR_STAGE : ERR_STORAGE); /* a configuration server has no door */
         return;
     }
     n->counters.busy++;
@@ -341,6 +346,18 @@ void session_accept_again(struct session_host *host, struct tls_context *tls)
     host->deaf_count = 0;
     for (size_t i = 0; i < count; i++)
         session_accept(host, host->deaf[i], tls); /* who stays deaf moves to a place that was read already */
+}
+
+void session_disk(struct session_host *host, bool is_hung)
+{
+    host->is_disk_hung = is_hung;
+    for (struct session *s = host->sessions; is_hung && s != NULL; s = s->next) {
+        if (s->visit == NULL || visit_is_challenged(s->visit))
+            continue;
+        visit_detach(s->visit);
+        deny(s, ERR_STORAGE);
+        become_idle(s);
+    }
 }
 
 void session_drain(struct session_host *host, bool cut)

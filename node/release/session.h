@@ -18,6 +18,7 @@ struct session_host {
     struct calendar *calendar; /* what ends soon, or NULL */
     struct limits *limits;
     uv_loop_t *loop;
+    bool is_disk_hung; /* session_disk's */
     void (*papers_changed)(void *arg);
     void *arg;
     struct session *sessions;           /* all open ones, session.c's list */
@@ -29,6 +30,9 @@ struct session_host {
 void session_accept(struct session_host *host, uv_stream_t *listener, struct tls_context *tls);
 /* Those that found no memory; until then their listener hears nobody. Call it now and then. */
 void session_accept_again(struct session_host *host, struct tls_context *tls);
+/* While the disk hangs every visit is refused with `storage`, without an entry: those that wait now, new ones at once.
+ */
+void session_disk(struct session_host *host, bool is_hung);
 void session_say_strangers(struct session_host *host); /* about once a minute */
 /* Idle connections close at once, others when their visit is over, or, with `cut`, now. */
 void session_drain(struct session_host *host, bool cut);

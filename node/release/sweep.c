@@ -16,7 +16,8 @@ static void sweep_run(struct worker_job *job)
     struct quota_cursor quotas = s->quotas;
     unsigned grants_deleted = 0, quotas_deleted = 0, holders_deleted = 0;
     struct err err;
-    if (store_begin(s->node->store, true, &t, &err) != 0)
+    s->found = (struct err){.code = 0};
+    if (store_begin(s->node->store, true, &t, &s->found) != 0)
         return;
     int rc = grant_sweep(t, s->now_ms, CLOCK_SKEW_MS, &grants, &grants_deleted);
     if (rc == 0)
@@ -35,12 +36,25 @@ static void sweep_run(struct worker_job *job)
 
 static void sweep_done(struct worker_job *job, bool cancelled)
 {
+    struct sweep *s = sweep_of(job);
     (void)cancelled;
-    sweep_of(job)->is_running = false;
+    s->is_running = false;
+    s->late_ticks = 0;
+    s->disk = s->found;
+}
+
+bool sweep_is_hung(const struct sweep *s)
+{
+    return s->late_ticks >= SWEEP_HUNG_TICKS;
 }
 
 void sweep_tick(struct sweep *s)
 {
+    s->late_ticks += s->is_running;
+    if (sweep_is_hung(s))
+        (void)err_set(&s->disk, ERR_STORAGE,
+                      "%s/store: the disk has not answered for %u s: check it; the node goes on when it does",
+                      s->node->config->state, s->late_ticks);
     if (s->is_running || s->node->log == NULL)
         return;
     s->job = (struct worker_job){.run = sweep_run, .done = sweep_done};

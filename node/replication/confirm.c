@@ -240,27 +240,30 @@ void mesh_confirm(struct mesh *m, struct mesh_wait *w, uint64_t entry_index)
         push(m, w, 0);
 }
 
-/* Asked before a grant is made or a reissue is spent. Where the wait fails later, the grant
- * stays for the workload's return. */
+size_t mesh_mirrors(const struct mesh *m, size_t *ret_connected)
+{
+    uint32_t numbers[COSIGN_MIRRORS_MAX];
+    size_t count = gossip_mirrors(m->gossip, MESH_ME, numbers);
+    *ret_connected = 0;
+    for (size_t i = 0; i < count; i++)
+        *ret_connected += m->members[numbers[i]]->session_state == SESSION_OPEN;
+    return count;
+}
+
 int mesh_may_confirm(const struct mesh *m, struct err *err)
 {
-    struct mirrors mirrors;
-    uint32_t numbers[COSIGN_MIRRORS_MAX];
-    unsigned connected = 0;
+    size_t connected = 0;
     if (m == NULL)
         return err_set(err, ERR_QUORUM, "this node takes no part in gossip: nothing can be confirmed");
     if (m->phase == MESH_HALTED)
         return err_set(err, m->halted.code, "%s", m->halted.text);
-    members_mirrors(m, MESH_ME, &mirrors);
-    if (mirrors.count == 0)
+    size_t count = mesh_mirrors(m, &connected);
+    if (count == 0)
         return err_set(err, ERR_QUORUM, NO_MIRRORS);
-    size_t count = gossip_mirrors(m->gossip, MESH_ME, numbers);
-    for (size_t i = 0; i < count; i++)
-        connected += m->members[numbers[i]]->session_state == SESSION_OPEN;
-    if (connected < mirrors_quorum(mirrors.count))
+    if (connected < mirrors_quorum(count))
         return err_set(err, ERR_QUORUM,
-                       "the policy asks for confirmed entries, and %u of the %u mirrors that it takes are connected",
-                       connected, mirrors_quorum(mirrors.count));
+                       "the policy asks for confirmed entries, and %zu of the %u mirrors that it takes are connected",
+                       connected, mirrors_quorum(count));
     return 0;
 }
 

@@ -48,12 +48,17 @@ void mesh_confirm(struct mesh *m, struct mesh_wait *w, uint64_t entry_index);
 /* Could an entry be confirmed now: are as many mirrors connected as it takes? So that nothing is begun in vain. m may
  * be NULL. ERR_QUORUM with words, ERR_EQUIVOCATION. */
 MUST_CHECK int mesh_may_confirm(const struct mesh *m, struct err *err);
+/* How many mirrors the own log has; *ret_connected of them are. */
+size_t mesh_mirrors(const struct mesh *m, size_t *ret_connected);
 /* Checkpoints that a workload's links showed. Copied. */
 void mesh_shown(struct mesh *m, struct bytes author, struct bytes note);
 
 /* For the control socket. *ret views live until the next call. */
 void mesh_audit(const struct mesh *m, struct msg_audit *ret);
-const char *mesh_state(const struct mesh *m); /* "starting", "recovering", "ready", "halted" */
+/* The peers that are connected, at most max; how many. Views live until the loop goes on. */
+size_t mesh_levels(const struct mesh *m, struct msg_health_peer *ret, size_t max);
+bool mesh_misses(const struct mesh *m, const char *node); /* this node calls it, and is not connected */
+const char *mesh_state(const struct mesh *m);             /* "starting", "recovering", "ready", "halted" */
 /* What it waits for: "waiting for 2 of 4 mirrors: n2 n5; …" (all that have not answered), an address of its own; why it
  * is halted; or "". */
 void mesh_words(const struct mesh *m, char ret[ERR_TEXT_MAX]);

@@ -47,7 +47,7 @@ void reply_get(struct mesh *m, const struct gossip_action *a)
 
 /* ---- frontiers */
 
-struct noted { /* an item with its note, made on the store thread */
+struct shown_item { /* an item with its note, made on the store thread */
     struct msg_frontier_item item;
     char name[NAME_MAX_LEN + 1];
     struct note_key log;
@@ -61,7 +61,7 @@ struct noting {
     struct worker_job worker;
     struct mesh *mesh;
     uint64_t request;
-    struct noted *at;
+    struct shown_item *at;
     size_t count, used;
     char next[NAME_MAX_LEN + 1];
     bool unsure; /* what is held of the asker's log cannot be read: no answer, or it would take it for nothing */
@@ -69,7 +69,7 @@ struct noting {
 
 /* The newest note, whose entries need not all be here: a node that was set back must hear of its largest. size 0:
  * nothing is held. */
-static int note_of(struct noting *n, struct noted *o, bool own)
+static int note_of(struct noting *n, struct shown_item *o, bool own)
 {
     struct buf confirmed, cosigned;
     struct checkpoint c;
@@ -106,7 +106,7 @@ static void noting_run(struct worker_job *worker)
     struct noting *n = (struct noting *)worker;
     size_t bytes = 0;
     for (size_t i = 0; i < n->count; i++) {
-        struct noted *o = &n->at[i];
+        struct shown_item *o = &n->at[i];
         int rc = note_of(n, o, strcmp(o->name, n->mesh->node->config->name) == 0);
         n->unsure = n->unsure || (rc != 0 && o->is_askers);
         if (rc != 0 || o->head.size == 0)
@@ -157,7 +157,7 @@ static void noting_done(struct worker_job *worker, bool cancelled)
 static bool start_noting(struct mesh *m, const struct gossip_action *a)
 {
     struct noting *n = calloc(1, sizeof(*n));
-    struct noted *at = calloc(a->item_count + 1, sizeof(*at));
+    struct shown_item *at = calloc(a->item_count + 1, sizeof(*at));
     if (n == NULL || at == NULL) {
         free(n);
         free(at);

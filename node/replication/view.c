@@ -96,3 +96,22 @@ void mesh_audit(const struct mesh *m, struct msg_audit *ret)
     ret->peers.count = count;
     confirm_figures(m, ret);
 }
+
+size_t mesh_levels(const struct mesh *m, struct msg_health_peer *ret, size_t max)
+{
+    size_t count = 0;
+    for (uint32_t i = 1; m->carrier != NULL && i < m->member_count && count < max; i++) {
+        const struct member *o = m->members[i];
+        unsigned level = carrier_peer_level(m->carrier, i);
+        if (o->active && o->session_state == SESSION_OPEN && level > 0)
+            ret[count++] = (struct msg_health_peer){bytes_str(o->name), level, bytes_str(o->release)};
+    }
+    return count;
+}
+
+bool mesh_misses(const struct mesh *m, const char *node)
+{
+    uint32_t number = gossip_number(m->gossip, bytes_str(node));
+    const struct member *o = number != GOSSIP_NONE && number != MESH_ME ? m->members[number] : NULL;
+    return o != NULL && !bytes_is_zero(BYTES_OF(o->identity)) && o->session_state != SESSION_OPEN;
+}

@@ -2,6 +2,7 @@
 #include "common/documents/document.h"
 #include "common/base/clock.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/document/bears.h"
 #include "orchestrator/cli/json.h"
 #include <inttypes.h>
 #include <string.h>
@@ -12,7 +13,8 @@ int document_renew(int argc, char **argv);  /* renew_document.c */
 static const char help[] =
     "enfilade document show FILE [--json]     what a document says of itself (unverified), its hash, its signers\n"
     "enfilade document sign --key FILE --name KEYNAME IN OUT\n"
-    "                                         signs a text, or adds a signature to a note; OUT may be IN\n"
+    "                                         signs a text, or adds a signature to a note; OUT may be IN. Of a policy\n"
+    "                                         it says how many lost nodes it bears, by the roster of --config\n"
     "enfilade document key --name KEYNAME OUT makes an Ed25519 key in OUT (0600), prints its vkey\n"
     "enfilade document vkey --key FILE --name KEYNAME\n"
     "enfilade document verify FILE...         each under the documents before it: root first; with --config under "
@@ -194,7 +196,21 @@ static int show_vkey(int argc, char **argv)
     return done ? print_vkey(&vkey) : cli_fail(&err, false);
 }
 
-static int sign_file(const char *in, const char *out, const char *key_path, const char *name, struct err *err)
+/* Signers work offline too: without client.yaml less is said. */
+static void say_losses(const struct document *policy, const char *config)
+{
+    struct cli_shelf s;
+    struct err why = {0};
+    bool is_open = cli_shelf_open(cli_config(config), NULL, &s, &why) == 0;
+    if (!is_open && config != NULL)
+        fprintf(stderr, "enfilade: warning: %s\n", why.text);
+    bears_say(policy, is_open && strcmp(s.config->network, policy->network) == 0 ? s.shelf : NULL);
+    if (is_open)
+        cli_shelf_close(&s);
+}
+
+static int sign_file(const char *in, const char *out, const char *key_path, const char *name, const char *config,
+                     struct err *err)
 {
     struct buf file, note;
     struct document *d = NULL;
@@ -214,6 +230,8 @@ static int sign_file(const char *in, const char *out, const char *key_path, cons
         rc = note_sign(buf_view(&file), name, key, &note, err);
     if (rc == 0)
         rc = file_write(out, buf_view(&note), 0644, err);
+    if (rc == 0 && d->type == DOCUMENT_POLICY)
+        say_losses(d, config);
     ed25519_key_free(key);
     document_unref(d);
     buf_done(&file);
@@ -223,16 +241,17 @@ static int sign_file(const char *in, const char *out, const char *key_path, cons
 
 static int sign(int argc, char **argv)
 {
-    const char *key = NULL, *name = NULL;
+    const char *key = NULL, *name = NULL, *config = NULL;
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"key", &key, NULL, NULL}, {"name", &name, NULL, NULL}};
+    const struct cli_option options[] = {
+        {"key", &key, NULL, NULL}, {"name", &name, NULL, NULL}, {"config", &config, NULL, NULL}};
     struct err err = {0};
-    int exit_code = cli_parse(argc, argv, options, 2, help, &words);
+    int exit_code = cli_parse(argc, argv, options, 3, help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != 2 || key == NULL || name == NULL)
         return cli_usage("document sign: --key, --name, IN and OUT");
-    bool done = secret_setup(&err) == 0 && sign_file(words.at[0], words.at[1], key, name, &err) == 0;
+    bool done = secret_setup(&err) == 0 && sign_file(words.at[0], words.at[1], key, name, config, &err) == 0;
     return done ? EXIT_DONE : cli_fail(&err, false);
 }
 

@@ -8,6 +8,7 @@
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/device/enroll.h"
+#include "orchestrator/cli/document/bears.h"
 #include "orchestrator/cli/network/network_files.h"
 #include "orchestrator/cli/network/template.h"
 #include <dirent.h>
@@ -355,6 +356,8 @@ static int fill_folder(struct init *in, struct err *err)
         rc = network_node_config(&in->c, &in->spec.nodes[i], &in->options, in->root_hash, err);
     if (rc == 0)
         rc = write_client(in, policy, err);
+    if (rc == 0)
+        bears_say(policy, in->c.shelf);
     document_unref(policy);
     return rc;
 }

@@ -4,6 +4,7 @@
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/control.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/network/health.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -13,16 +14,17 @@ static const char help[] =
     "  --config FILE    client.yaml; its list `nodes` names the control sockets\n"
     "  --json           as JSON\n"
     "\n"
-    "Exit code 4 when a node does not answer, has no token, waits for mirrors, or refuses every\n"
-    "workload: the line below it says why. What ends within 14 days (or soon, for its own time)\n"
-    "is listed below each node, with the command that renews it.\n";
+    "Exit code 4 when a node does not answer, has no token, lacks mirrors, refuses every workload or\n"
+    "is older than the network's level: a line says why. Below each node stand the documents that it\n"
+    "left out, and what ends within 14 days (or soon, for its own time) with the command that renews\n"
+    "it. The last lines say how many more lost nodes the network bears, and its level.\n";
 
-/* What ends soon there; NULL: an older node, which does not know the question. message_free it. */
-static struct message *ask_endings(const char *socket)
+/* NULL: an older node, which does not know the question. message_free it. */
+static struct message *ask_more(const char *socket, enum message_type type, enum message_type expected)
 {
-    struct message question = {.type = MESSAGE_ENDINGS_GET}, *answer = NULL;
+    struct message question = {.type = type}, *answer = NULL;
     struct err err = {0};
-    return control_ask(socket, &question, MESSAGE_ENDINGS, &answer, &err) == 0 ? answer : NULL;
+    return control_ask(socket, &question, expected, &answer, &err) == 0 ? answer : NULL;
 }
 
 /* The strings of the message have no NUL: they move into these. */
@@ -88,8 +90,9 @@ static void print_row(const struct msg_status *s)
         printf("%-14s refuses every workload: %.*s\n", "", (int)s->refuses.len, (const char *)s->refuses.p);
 }
 
-/* endings may be NULL. */
-static void put_status(struct json *j, const struct msg_status *s, const struct msg_endings *endings)
+/* endings and health may be NULL. */
+static void put_status(struct json *j, const struct msg_status *s, const struct msg_endings *endings,
+                       const struct msg_health *health)
 {
     json_open(j, NULL, '{');
     json_bytes(j, "node", s->node);
@@ -122,6 +125,7 @@ static void put_status(struct json *j, const struct msg_status *s, const struct 
     json_close(j, '}');
     if (endings != NULL)
         put_endings(j, endings);
+    health_put(j, health);
     json_close(j, '}');
 }
 
@@ -135,7 +139,7 @@ static void put_failure(struct json *j, const char *node, const struct err *err)
 }
 
 /* Returns the exit code. */
-static int ask_node(const struct client_node *n, struct json *j)
+static int ask_node(const struct client_node *n, struct json *j, struct health_sum *sum)
 {
     struct message question = {.type = MESSAGE_STATUS_GET}, *answer = NULL;
     struct err err = {0};
@@ -149,16 +153,22 @@ static int ask_node(const struct client_node *n, struct json *j)
         return EXIT_UNAVAILABLE;
     }
     const struct msg_status *s = &answer->status;
-    struct message *endings = ask_endings(n->control);
-    bool well =
-        (bytes_is(s->token, "ok") && (s->ledger.len == 0 || bytes_is(s->ledger, "ready")) && s->refuses.len == 0) ||
-        bytes_is(s->role, "config");
+    struct message *endings = ask_more(n->control, MESSAGE_ENDINGS_GET, MESSAGE_ENDINGS);
+    struct message *more = ask_more(n->control, MESSAGE_HEALTH_GET, MESSAGE_HEALTH);
+    const struct msg_health *health = more != NULL ? &more->health : NULL;
+    health_sum_add(sum, s->node, health);
+    bool well = (bytes_is(s->token, "ok") && (s->ledger.len == 0 || bytes_is(s->ledger, "ready")) &&
+                 s->refuses.len == 0 && (health == NULL || health->unconfirmed.len == 0)) ||
+                bytes_is(s->role, "config");
     if (j != NULL)
-        put_status(j, s, endings != NULL ? &endings->endings : NULL);
+        put_status(j, s, endings != NULL ? &endings->endings : NULL, health);
     else
         print_row(s);
+    if (j == NULL)
+        health_print(s, health);
     if (j == NULL && endings != NULL)
         print_endings(&endings->endings);
+    message_free(more);
     message_free(endings);
     message_free(answer);
     return well ? EXIT_DONE : EXIT_UNAVAILABLE;
@@ -179,6 +189,8 @@ int network_status(int argc, char **argv)
         return cli_fail(&err, json);
     struct buf b;
     struct json j;
+    struct health_sum sum;
+    health_sum_init(&sum);
     buf_init(&b, 16u * 1024 * 1024);
     json_start(&j, &b);
     json_open(&j, NULL, '[');
@@ -186,9 +198,13 @@ int network_status(int argc, char **argv)
         printf("%-14s %-7s %-8s %10s %10s  %s\n", "node", "role", "token", "uptime", "entries", "documents");
     exit_code = EXIT_DONE;
     for (size_t i = 0; i < c->node_count; i++) {
-        int rc = ask_node(&c->nodes[i], json ? &j : NULL);
+        int rc = ask_node(&c->nodes[i], json ? &j : NULL, &sum);
         exit_code = rc != EXIT_DONE ? rc : exit_code;
     }
+    if (!json)
+        health_sum_print(&sum);
+    exit_code = health_sum_is_well(&sum) ? exit_code : EXIT_UNAVAILABLE;
+    health_sum_done(&sum);
     json_close(&j, ']');
     buf_str(&b, "\n");
     config_free(c);

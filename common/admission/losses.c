@@ -1,0 +1,71 @@
+/* losses: members beyond a stage's need, and mirrors beyond a quorum. */
+#include "common/admission/losses.h"
+#include "common/admission/rules.h"
+#include "common/walk/committee.h"
+#include <stdarg.h>
+#include <stdio.h>
+
+__attribute__((format(printf, 3, 4))) static void limit(struct losses *l, int bears, const char *format, ...)
+{
+    va_list ap;
+    if (l->why[0] != '\0' && l->bears <= bears)
+        return;
+    l->bears = bears;
+    va_start(ap, format);
+    (void)vsnprintf(l->why, sizeof(l->why), format, ap);
+    va_end(ap);
+}
+
+bool losses_asks_mirrors(const struct document *policy)
+{
+    for (size_t i = 0; i < policy->policy.stage_count; i++)
+        if (policy->policy.stages[i].audit == AUDIT_CONFIRMED)
+            return true;
+    return false;
+}
+
+void losses_mirrors(struct losses *l, size_t mirrors, size_t there)
+{
+    unsigned quorum = mirrors > 0 ? committee_quorum(mirrors) : 1;
+    limit(l, (int)there - (int)quorum, "a confirmed entry needs %u of its node's mirrors and has %zu", quorum, there);
+}
+
+void losses_policy(struct losses *l, const struct document *policy, const struct document *roster)
+{
+    const struct policy *p = &policy->policy;
+    const struct roster *r = &roster->roster;
+    size_t mirrors = 0;
+    int nodes = 0, needed = 0;
+    for (size_t i = 0; i < r->count; i++) {
+        nodes += (r->nodes[i].roles & NODE_HSM) != 0;
+        mirrors += (r->nodes[i].roles & NODE_MIRROR) != 0;
+    }
+    mirrors = mirrors > COMMITTEE_MAX ? COMMITTEE_MAX : mirrors - (mirrors > 0); /* nobody mirrors itself */
+    if (losses_asks_mirrors(policy))
+        losses_mirrors(l, mirrors, mirrors);
+    for (const struct policy_stage *s = p->stages; s < p->stages + p->stage_count; s++) {
+        int admitted = 0;
+        for (size_t i = 0; i < r->count && admitted < SLOT_MAX; i++)
+            admitted += (r->nodes[i].roles & NODE_HSM) != 0 && rules_filters(s, &r->nodes[i], NULL) == 0;
+        limit(l, admitted - (int)s->need, "stage %s needs %u of the %d nodes that it admits", s->name, s->need,
+              admitted);
+        needed += (int)s->need;
+    }
+    /* A node serves one stage, and all losses may hit the same. */
+    int spare = nodes - needed;
+    limit(l, spare > 0 && p->stage_count > 0 ? spare / (int)p->stage_count : spare,
+          "its stages need %d of %d nodes, and each has spares of its own", needed, nodes);
+}
+
+void losses_envelope(struct losses *l, const struct document *envelope,
+                     bool (*is_there)(const void *arg, const char *node), const void *arg)
+{
+    const struct envelope *e = &envelope->envelope;
+    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++) {
+        int there = 0;
+        for (size_t i = 0; i < s->count; i++)
+            there += is_there(arg, s->members[i].node);
+        limit(l, there - (int)s->need, "stage %s of %s needs %u of its members and has %d", s->name, e->operation,
+              s->need, there);
+    }
+}

@@ -1,0 +1,107 @@
+/* health: judged by the documents in force and by who is connected. */
+#include "node/operator/health.h"
+#include "common/admission/rules.h"
+
+struct demand { /* of the policies in force */
+    size_t stages, confirmed;
+};
+
+static struct demand demand_of(const struct shelf *s)
+{
+    const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
+    struct demand d = {0, 0};
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+        const struct document *policy = shelf_find_hash(s, DOCUMENT_POLICY, status->status.documents[i].hash);
+        for (size_t k = 0; policy != NULL && k < policy->policy.stage_count; k++) {
+            d.stages++;
+            d.confirmed += policy->policy.stages[k].audit == AUDIT_CONFIRMED;
+        }
+    }
+    return d;
+}
+
+int health_refusal(const struct node *n, const struct mesh *mesh, const struct err *disk, struct err *err)
+{
+    uint64_t now_ms;
+    TRY(node_now(n, &now_ms, err));
+    TRY(shelf_fresh(n->shelf, now_ms, err));
+    const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    if (status_halts(status, BYTES_NONE, BYTES_NONE))
+        return err_set(err, ERR_HALTED, "the network is halted by the status document");
+    if (status_halts(status, bytes_str(n->config->name), BYTES_NONE))
+        return err_set(err, ERR_HALTED, "this node is halted by the status document");
+    if (status_revokes(status, REVOKED_NODE, bytes_str(n->config->name)))
+        return err_set(err, ERR_REVOKED, "this node is revoked by the status document");
+    TRY(store_damage(n->store, err));
+    const struct err *broken = n->log != NULL ? node_log_broken(n->log) : NULL;
+    broken = broken != NULL ? broken : disk;
+    if (broken->code != 0)
+        return err_set(err, broken->code, "%s", broken->text);
+    struct demand d = demand_of(n->shelf);
+    return mesh != NULL && d.confirmed > 0 && d.confirmed == d.stages ? mesh_may_confirm(mesh, err) : 0;
+}
+
+struct outlook {
+    const struct node *node;
+    const struct mesh *mesh;
+    const struct document *roster, *status;
+    struct losses *losses;
+};
+
+/* As far as this node knows: of who takes no part in gossip, nothing bad. */
+static bool is_there(const void *arg, const char *node)
+{
+    const struct outlook *o = arg;
+    return roster_find(o->roster, bytes_str(node)) != NULL && rules_in_service(o->status, "", node, NULL) == 0 &&
+           !mesh_misses(o->mesh, node);
+}
+
+static void judge_envelope(void *arg, struct document *d)
+{
+    const struct outlook *o = arg;
+    const struct node *n = o->node;
+    if (d->type == DOCUMENT_ENVELOPE && d->expires_ms > n->clock.now_ms(n->clock.arg) &&
+        d == shelf_find_envelope(n->shelf, d->envelope.owner, d->envelope.id))
+        losses_envelope(o->losses, d, is_there, o);
+}
+
+static void fill_losses(const struct node *n, const struct mesh *mesh, struct health *h)
+{
+    struct outlook o = {n, mesh, shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE),
+                        shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE), &h->losses};
+    size_t connected = 0, mirrors = mesh_mirrors(mesh, &connected);
+    if (demand_of(n->shelf).confirmed > 0) {
+        losses_mirrors(&h->losses, mirrors, connected);
+        (void)!mesh_may_confirm(mesh, &h->unconfirmed);
+    }
+    if (o.roster != NULL && o.status != NULL)
+        shelf_each(n->shelf, judge_envelope, &o);
+    h->message.health.bears = h->losses.bears > 0 ? (uint64_t)h->losses.bears : 0;
+    h->message.health.lacks = h->losses.bears < 0 ? (uint64_t)-h->losses.bears : 0;
+    h->message.health.bears_why = bytes_str(h->losses.why);
+    h->message.health.unconfirmed = bytes_str(h->unconfirmed.text);
+}
+
+static void add_left_out(const struct left_out *l, struct msg_health *m)
+{
+    m->left_out_count += l->count;
+    for (size_t i = 0; i < l->count && i < LEFT_OUT_NAMED; i++)
+        m->left_out.at[m->left_out.count++].text = bytes_str(l->words[i]);
+}
+
+void health_fill(const struct papers *p, const struct mesh *mesh, struct health *ret)
+{
+    struct msg_health *m = &ret->message.health;
+    ret->message.type = MESSAGE_HEALTH;
+    *m = (struct msg_health){.level = LEVEL_NEWEST,
+                             .network_level = shelf_level(p->node->shelf),
+                             .peers.at = ret->peers,
+                             .left_out.at = ret->left_out};
+    add_left_out(&p->of_store, m);
+    add_left_out(&p->of_folder, m);
+    add_left_out(&p->of_peers, m);
+    if (mesh == NULL)
+        return;
+    m->peers.count = mesh_levels(mesh, ret->peers, HEALTH_PEERS_MAX);
+    fill_losses(p->node, mesh, ret);
+}
