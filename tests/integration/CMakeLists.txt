@@ -64,6 +64,8 @@ if(NOT SANITIZE) # these preload into nodes, read the memory of all of them, or 
   enf_world(boot 60 ${shift})
   set_tests_properties(integration.boot PROPERTIES LABELS "integration;quick" SKIP_RETURN_CODE 77) # no network namespace can be made
   enf_world(upgrade 300)
+  enf_world(page 60)
+  enf_world(crowds 200 ${shift} "ENFILADE_FAILIO_LIBRARY=$<TARGET_FILE:failio>")
   enf_world(secrets 300)
   enf_world(keep 600)
   set_tests_properties(integration.keep integration.storage PROPERTIES COST 300)
@@ -101,6 +103,7 @@ foreach(part input begin evidence documents)
 endforeach()
 if(BUILDS) # against the mutants that tests/run builds
   enf_world(fork 300 "ENFILADE_BUILDS=${BUILDS}")
+  enf_world(liars 120 "ENFILADE_BUILDS=${BUILDS}" ${shift})
   enf_attack(skip 120 attack)
   enf_attack(mutants 300 attack)
   set_tests_properties(attack.mutants PROPERTIES COST 400) # it waits long for what must not come

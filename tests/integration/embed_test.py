@@ -76,6 +76,13 @@ class EmbedTest(unittest.TestCase):
     def tearDown(self):
         self.workload.close()
 
+    def test_header_library_and_programs_name_one_release(self):
+        header = dict(re.findall(r"#define ENF_(\w+) (\d+)\n", (world.TOP / "orchestrator/enfilade.h").read_text()))
+        major, minor, patch = (int(header[f"VERSION_{part}"]) for part in ("MAJOR", "MINOR", "PATCH"))
+        self.assertEqual(ctypes.CDLL(LIBRARY).enf_version(), major * 10000 + minor * 100 + patch)
+        self.assertIn(f" {major}.{minor}.{patch}", world.execute([world.BIN / "enfilade", "--version"]).out)
+        self.assertIn("[libenfilade.so.0]", world.execute(["readelf", "-d", LIBRARY]).out)  # what programs of release 0.1 ask for
+
     def test_1_later_walks_make_no_new_connections(self):
         first = self.workload.unseal()
         self.assertEqual(first[0], "ok")

@@ -16,7 +16,7 @@
 
 #define META_END 8192 /* LMDB's two meta pages come first */
 
-enum { OFF, FAIL_EIO, FAIL_ENOSPC, FAIL_SHORT, FAIL_SYNC, FAIL_META, NO_ROOM };
+enum { OFF, FAIL_EIO, FAIL_ENOSPC, FAIL_SHORT, FAIL_SYNC, FAIL_META, NO_ROOM, HANG };
 
 struct order { /* little endian, read and written by the test while the node runs */
     _Atomic uint32_t
@@ -54,7 +54,9 @@ static uint32_t judge(int fd, bool is_sync, off_t at)
     if (!is_store(fd))
         return OFF;
     atomic_fetch_add(is_sync ? &order->syncs : &order->writes, 1);
-    uint32_t how = atomic_load(&order->how);
+    uint32_t how;
+    while ((how = atomic_load(&order->how)) == HANG)
+        (void)usleep(10000);
     if (how == OFF || how == NO_ROOM || (how == FAIL_SYNC) != is_sync || (how == FAIL_META && at >= META_END))
         return OFF;
     if (atomic_load(&order->skip) > 0) {

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# upgrade: a network of the last release gets today's programs node by node, and goes back.
+# upgrade: a network of the last release gets today's programs node by node, goes back, and at last raises its level.
 """The old programs are built from their commit. Clients walk all the while: each refusal must be
 one that says "not now", and each answer must have its entry in a quorum of copies. After each node
 its log reaches all mirrors, and the commands of both releases open the secret."""
@@ -15,6 +15,7 @@ import books
 import copies
 import load
 import world
+from enfilade_ref import proto
 
 RELEASE = "9ff00ff"
 BUILD = """set -eo pipefail
@@ -51,7 +52,48 @@ class Upgrade(unittest.TestCase):
             done, _ = self.w.walk()
             self.assertEqual(done.code, 0, f"{world.BIN}, after {node}: {done.err}")
 
-    def test_there_and_back(self):
+    def raise_level(self, level=2):
+        return self.w.enfilade("document", "status", "--network", self.w.net, "--level", level, config=None)
+
+    def releases_in_log(self, node):
+        return [proto.unpack("Entry", entry)["release"] for entry in copies.read_log(self.w, node, node).entries]
+
+    def the_level_waits_for_all(self):
+        self.w.localnet("stop")
+        self.w.localnet("start", *world.HSM[:-1], env={"ENFILADE_BIN": str(self.new)})
+        self.w.localnet("start", "c1", "n7")
+        peers = world.until(lambda: {p["node"]: p for p in self.w.status()["n1"]["peers"] if p["level"] == 1}, 10, "n1 has met n7")
+        self.assertEqual(peers, {"n7": {"node": "n7", "level": 1, "release": ""}})
+        self.assertRegex(self.w.enfilade("network", "status").out, "an older release runs on n7, c1, so the level cannot be raised")
+        done = self.raise_level()
+        self.assertEqual(done.code, 3)
+        self.assertIn("an older release runs on n7 c1", done.err)
+        self.replace("n7", self.new)
+        self.w.localnet("stop", "c1")
+        self.assertIn("no answer from c1", self.raise_level().err)
+        self.w.localnet("start", "c1", env={"ENFILADE_BIN": str(self.new)})
+        self.assertFalse(any(self.releases_in_log("n7")))
+
+    def the_level_stays_and_old_workloads_go_on(self):
+        self.assertEqual(self.raise_level().code, 0)
+        self.assertEqual(self.raise_level(1).code, 2)
+        self.assertEqual(self.w.enfilade("document", "status", "--network", self.w.net, config=None).code, 0)
+        self.replace("n7", self.new)
+        row = self.w.status()["n7"]
+        self.assertEqual((row["network_level"], row["peers"][0]["release"]), (2, row["version"]))
+        self.assertIn(row["version"], self.releases_in_log("n7"))
+        self.assertEqual(self.w.enfilade("audit", "verify").code, 0)
+        self.replace("c1", self.old)
+        done = self.w.enfilade("network", "status")
+        self.assertEqual(done.code, 4)
+        self.assertIn("c1, below the network's level", done.out)
+
+    def test_there_and_back_and_on(self):
+        self.there_and_back()
+        self.the_level_waits_for_all()
+        self.the_level_stays_and_old_workloads_go_on()
+
+    def there_and_back(self):
         with load.Load(self.w, 2, "upgrade", rest_s=1) as running:
             for programs in (self.new, self.old):
                 for node in ("c1", *world.HSM):

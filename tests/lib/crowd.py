@@ -48,6 +48,9 @@ class Mesh(world.World):
             self.close()
             raise
 
+    def address(self, node):
+        return f"{self.subnet}.10" if node == "c1" else super().address(node)
+
     def close(self):
         if self.wire is not None:
             self.wire.close()

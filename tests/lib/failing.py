@@ -10,6 +10,7 @@ import world as worlds
 LIBRARY = os.environ.get("ENFILADE_FAILIO_LIBRARY")
 HOW = {"EIO": 1, "ENOSPC": 2, "short write": 3, "failed sync": 4, "meta page": 5}
 NO_ROOM = 6  # no call fails, but the disk says that it is full
+HANG = 7  # no call returns until another order comes
 EVER = 1 << 31
 
 

@@ -58,7 +58,7 @@ class Small(world.World):
         return done
 
     def make(self):
-        self.run("network", "init", self.net, "--from", self.dir / "spec.yaml")
+        self.made = self.run("network", "init", self.net, "--from", self.dir / "spec.yaml")
         for node in (*NODES, "c1"):  # a jump of a day must not end what is renewed twice a day
             with open(self.net / f"nodes/{node}/node.yaml", "a", encoding="utf-8") as file:
                 file.write("limits: {leaf_hours: 96}\n")

@@ -113,12 +113,37 @@ static void the_table_is_bounded(void **state)
     limits_free(l);
 }
 
+static void failed_handshakes_shut_out_their_address_alone(void **state)
+{
+    struct limits *l = limits_new(10, 10, 60);
+    uint8_t a[16], b[16];
+    unsigned lines = 0;
+    (void)state;
+    v4(a, 1);
+    v4(b, 2);
+    for (unsigned i = 0; i < LIMITS_HANDSHAKES + 1; i++) {
+        limits_failed(l, a, 0);
+        lines += limits_line(l, a, 0);
+    }
+    assert_int_equal(lines, LIMITS_LINES_PER_ADDRESS);
+    assert_true(limits_connect(l, b, 0));
+    assert_false(limits_connect(l, a, 199)); /* one is owed */
+    assert_true(limits_connect(l, a, 200));
+    for (uint8_t i = 3; i < 250; i++) {
+        v4(b, i);
+        lines += limits_line(l, b, 0);
+    }
+    assert_int_equal(lines, LIMITS_LINES);
+    limits_free(l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(connections_are_counted),      cmocka_unit_test(begins_are_counted),
-        cmocka_unit_test(who_may_have_more_lacks_room), cmocka_unit_test(documents_are_counted_apart),
-        cmocka_unit_test(a_v6_network_is_one_address),  cmocka_unit_test(the_table_is_bounded),
+        cmocka_unit_test(connections_are_counted),     cmocka_unit_test(failed_handshakes_shut_out_their_address_alone),
+        cmocka_unit_test(begins_are_counted),          cmocka_unit_test(who_may_have_more_lacks_room),
+        cmocka_unit_test(documents_are_counted_apart), cmocka_unit_test(a_v6_network_is_one_address),
+        cmocka_unit_test(the_table_is_bounded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

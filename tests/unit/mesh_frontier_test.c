@@ -92,20 +92,35 @@ static void who_does_not_fit_has_its_turn(void **state)
     mesh_world_ready(&w);
     mesh_world_session(&w, 1, session);
     w.mesh->frontier_writing = true; /* not while they come */
-    push_all(0, 1);
+    push_all(0, 3);
     w.mesh->frontier_writing = false;
     w.mesh->frontier_ms = 0;
     mesh_world_pass(&w, MESH_TICK_MS);
     mesh_world_pass(&w, 200);
-    assert_int_equal(count_listed(1), MESH_FRONTIER_ITEMS);
+    assert_int_equal(count_listed(3), MESH_FRONTIER_ITEMS);
     w.mesh->frontier_writing = true;
-    push_all(1, 2);
+    push_all(3, 4);
     w.mesh->frontier_writing = false;
     w.mesh->frontier_ms = 0;
     mesh_world_pass(&w, 200);
     assert_int_equal(count_listed(0), 0); /* the rest came first */
     mesh_world_pass(&w, 1000);
-    assert_int_equal(count_listed(2), w.count - 1);
+    assert_int_equal(count_listed(4), w.count - 1);
+}
+
+static void a_large_network_does_not_answer_a_single_walk(void **state)
+{
+    (void)state;
+    w.config.frontier_s = 1;
+    mesh_world_start(&w);
+    mesh_world_ready(&w);
+    mesh_world_session(&w, 1, session);
+    assert_int_equal(mesh_world_push(&w, session, &w.author[2], 0, 4, 4), GOSSIP_STORED);
+    mesh_world_pass(&w, 2000);
+    assert_int_equal(listed(2), 0);
+    w.log.monotonic_ms += 58000; /* but nothing waits for ever */
+    mesh_world_pass(&w, 200);
+    assert_int_equal(listed(2), 4);
 }
 
 int main(void)
@@ -114,6 +129,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(news_waits_for_the_configured_time, setup, teardown),
         cmocka_unit_test_setup_teardown(what_the_log_refuses_is_written_later, setup, teardown),
         cmocka_unit_test_setup_teardown(who_does_not_fit_has_its_turn, setup_many, teardown),
+        cmocka_unit_test_setup_teardown(a_large_network_does_not_answer_a_single_walk, setup_many, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -354,10 +354,27 @@ static void the_own_log_goes_out_under_its_heads(void **state)
     assert_int_equal(segment_read_at(w.log.store, 256, &head, &o, &err), ERR_PROOF);
 }
 
+/* As if a new request had been given a session, and no handler yet. */
+struct bytes *__real_call_session(struct message *m);
+struct bytes *__wrap_call_session(struct message *m);
+struct bytes *__wrap_call_session(struct message *m)
+{
+    return m->type == MESSAGE_GOSSIP_SESSION ? &m->gossip_session.session : __real_call_session(m);
+}
+
+static void a_message_with_a_session_but_no_handler_is_refused(void **state)
+{
+    const struct message m = {.type = MESSAGE_GOSSIP_SESSION, .gossip_session.session = BYTES_OF(session)};
+    (void)state;
+    start();
+    assert_int_equal(asked(&m)->gossip_ok.result, err_wire(ERR_ORDER));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(each_note_that_is_judged_counts, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_message_with_a_session_but_no_handler_is_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(frontiers_with_notes_count_for_more, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_sent_counts_as_what_comes, setup, teardown),
         cmocka_unit_test_setup_teardown(a_frontier_has_one_page, setup, teardown),

@@ -452,6 +452,23 @@ static void an_author_that_mirrors_nobody_hears_of_its_fork(void **state)
     assert_int_equal(mesh_world_push(&w, session, &w.author[1], 40, 46, 46), MESH_WORLD_FORK);
 }
 
+/* The made logs are dated 1970, three entries to the millisecond. */
+static void dates_earn_no_more_than_this_node_has_missed(void **state)
+{
+    uint8_t session[HELLO_SESSION_LEN];
+    (void)state;
+    start_and_greet_n2(session);
+    struct member *o = w.mesh->members[mesh_world_number(&w, 1)];
+    assert_in_range(o->missed_ms, 1, w.log.now_ms - w.net.root->issued_ms);
+    assert_int_equal(mesh_world_push(&w, session, &w.author[1], 0, 3, 3), GOSSIP_STORED);
+    o->missed_ms = 1;
+    o->grown = MESH_GROWTH_MAX;
+    assert_int_equal(mesh_world_push(&w, session, &w.author[1], 3, 9, 9), GOSSIP_STORED);
+    assert_int_equal(o->missed_ms, 0); /* as for a member that has just joined */
+    o->grown = MESH_GROWTH_MAX;
+    assert_int_equal(mesh_world_push(&w, session, &w.author[1], 9, 46, 46), GOSSIP_BUSY);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -464,6 +481,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_log_grows_no_faster_than_its_entries_times_allow, setup, teardown),
         cmocka_unit_test_setup_teardown(a_log_from_the_future_is_told_to_the_operator, setup, teardown),
         cmocka_unit_test_setup_teardown(who_grew_too_fast_is_stored_later, setup, teardown),
+        cmocka_unit_test_setup_teardown(dates_earn_no_more_than_this_node_has_missed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_full_store_is_said_once_a_minute, setup, teardown),
         cmocka_unit_test_setup_teardown(who_comes_back_hears_what_it_once_signed, setup, teardown),
         cmocka_unit_test_setup_teardown(an_author_that_mirrors_nobody_hears_of_its_fork, setup, teardown),

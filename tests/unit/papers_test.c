@@ -477,7 +477,7 @@ static void a_damaged_status_is_not_lost_silently(void **state)
         (void)load_and_read_log(log, sizeof(log));
         assert_non_null(strstr(log, "a stored status is damaged and left out"));
         assert_int_equal(status_version(), 0);
-        assert_non_null(strstr(world.papers.of_store.words[i], "a stored status is damaged"));
+        assert_non_null(strstr(world.papers.of_store.words[0], "a stored status is damaged"));
     }
     offer(world.status_text, KEY_BIT(KEY_STATUS));
     assert_int_equal(world.papers.of_store.count, 0);
@@ -603,7 +603,7 @@ static void a_file_that_cannot_be_read_keeps_no_other_out(void **state)
     assert_int_equal(told.accepted, 5);
     assert_int_equal(told.code, ERR_NOT_FOUND);
     assert_non_null(strstr(told.text, ".note: no such file"));
-    assert_int_equal(load(&err), ERR_NOT_FOUND); /* a start stops at it */
+    assert_int_equal(load_mistake(&err), ERR_NOT_FOUND);
     assert_non_null(strstr(err.text, ".note: no such file"));
 }
 
@@ -804,6 +804,24 @@ static void what_is_asked_for_twice_is_sent_once(void **state)
 
 #define STORY(f) cmocka_unit_test_setup_teardown(f, open_world, close_world)
 
+static void a_status_finds_a_place_among_any_number_of_files(void **state)
+{
+    struct err err;
+    char name[32];
+    (void)state;
+    for (unsigned i = 0; i < 3 * NOTES_MAX; i++) {
+        (void)snprintf(name, sizeof(name), "%u.note", i);
+        write_file(name, "");
+    }
+    write_signed("roster.note", net->roster_text, KEY_BIT(KEY_ROSTER));
+    write_signed("status.note", world.status_text, KEY_BIT(KEY_STATUS));
+    world.config.documents = folder;
+    visit_world_start(&world);
+    assert_int_equal(load_mistake(&err), ERR_FULL);
+    assert_non_null(shelf_find(world.node.shelf, DOCUMENT_ROSTER, BYTES_NONE));
+    assert_int_equal(status_version(), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -823,6 +841,7 @@ int main(void)
         STORY(a_status_that_takes_something_back_does_not_stop_the_start),
         STORY(nor_does_an_inventory),
         STORY(a_mistake_names_its_file),
+        STORY(a_status_finds_a_place_among_any_number_of_files),
         STORY(a_folder_in_any_order),
         STORY(a_file_that_cannot_be_read_keeps_no_other_out),
         STORY(a_message_in_any_order),

@@ -250,7 +250,7 @@ static void test_damage(void **state)
     (void)state;
     struct bytes v;
     struct store_txn *t = begin(true);
-    put(t, "a", "needle");
+    assert_int_equal(store_put(t, STORE_SALTS, K("a"), K("needle"), true, &err), 0);
     assert_int_equal(store_commit(t, &err), 0);
     store_close(s);
     damage("needle");
@@ -258,7 +258,7 @@ static void test_damage(void **state)
     t = begin(false);
     assert_int_equal(store_get(t, STORE_GRANTS, K("a"), &v), ERR_NOT_FOUND);
     assert_int_equal(store_damage(s, &err), 0);
-    assert_int_equal(store_get(t, STORE_META, K("a"), &v), ERR_STORAGE);
+    assert_int_equal(store_get(t, STORE_SALTS, K("a"), &v), ERR_STORAGE);
     store_abort(t);
     assert_int_equal(store_damage(s, &err), ERR_INTEGRITY);
     assert_non_null(strstr(err.text, inside));

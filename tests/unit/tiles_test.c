@@ -388,13 +388,41 @@ static void test_source_fails(void **state)
     damaged(ERR_INTEGRITY, false, 0, 0, false, "checkpoint is missing"); /* half an export does not look whole */
 }
 
+static void test_a_huge_size_is_no_long_work(void **state)
+{
+    struct checkpoint c = {.size = UINT64_C(1) << 62};
+    struct tiles_source nothing = {.minimum = 0};
+    struct buf text, note;
+    struct err err = {.code = 0};
+    (void)state;
+    memcpy(c.origin, key.name, sizeof(c.origin));
+    buf_init(&text, CHECKPOINT_MAX);
+    buf_init(&note, CHECKPOINT_MAX);
+    checkpoint_text(&c, &text);
+    assert_int_equal(note_sign(buf_view(&text), key.name, secret_key, &note, &err), 0);
+    assert_int_equal(tiles_write(folder, &nothing, 0, buf_view(&note), &err), 0);
+    alarm(20);
+    damaged(ERR_INTEGRITY, false, 0, 0, false, "tile/1/000 is missing");
+    alarm(0);
+    buf_done(&text);
+    buf_done(&note);
+}
+
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_paths), T(test_sizes),          T(test_layout),       T(test_flipped),
-        T(test_whole_tree_forged),    T(test_missing),        T(test_source_fails), T(test_pruned),
-        T(test_pruned_damaged),       T(test_pruned_too_far),
+        cmocka_unit_test(test_paths),
+        T(test_sizes),
+        T(test_layout),
+        T(test_flipped),
+        T(test_whole_tree_forged),
+        T(test_missing),
+        T(test_source_fails),
+        T(test_pruned),
+        T(test_pruned_damaged),
+        T(test_pruned_too_far),
+        T(test_a_huge_size_is_no_long_work),
     };
     return cmocka_run_group_tests(tests, setup_all, teardown_all);
 }

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/ledger/entry.h"
+#include "node/release/holders.h"
 #include "node/store/salts.h"
 #include "tests/lib/visit_world.h"
 #include <signal.h>
@@ -935,6 +936,65 @@ static void nothing_is_dated_beyond_the_newest_status(void **state)
     assert_int_equal(node_log_last_time(world.log.log), last_ms);
 }
 
+static void a_grant_is_kept_for_minutes(void **state)
+{
+    struct store_txn *t = NULL;
+    struct err err = {.code = 0};
+    struct grant_cursor cursor = {.is_set = false};
+    const uint64_t end_ms = world.log.now_ms + GRANT_KEEP_MS;
+    unsigned deleted = 0;
+    (void)state;
+    assert_int_equal(guest_walk(&w1), MESSAGE_RELEASE);
+    assert_int_equal(store_begin(world.log.store, true, &t, &err), 0);
+    assert_int_equal(grant_sweep(t, end_ms, 0, &cursor, &deleted), 0);
+    assert_int_equal(deleted, 0);
+    assert_int_equal(grant_sweep(t, end_ms + 1000, 0, &cursor, &deleted), 0);
+    assert_int_equal(deleted, 1);
+    assert_int_equal(store_commit(t, &err), 0);
+    assert_int_equal(guest_walk(&w1), MESSAGE_RELEASE); /* who comes back then is granted anew */
+    assert_int_equal(world.releases_asked, 2);
+}
+
+static void the_last_places_are_for_devices_that_have_none(void **state)
+{
+    struct store_txn *t = NULL;
+    struct err err = {.code = 0};
+    const uint8_t other[HASH_LEN] = {1};
+    (void)state;
+    assert_int_equal(store_begin(world.log.store, true, &t, &err), 0);
+    for (uint32_t i = 0; i < GRANT_MAX - 2; i++)
+        assert_int_equal(store_put(t, STORE_GRANTS, BYTES(&i, sizeof(i)), bytes_str("?"), true, &err), 0);
+    assert_int_equal(store_commit(t, &err), 0);
+    assert_int_equal(guest_walk(&w1), MESSAGE_RELEASE);
+    w1.nonce[0] ^= 1;
+    assert_int_equal(guest_walk(&w1), MESSAGE_DENY);
+    assert_int_equal(w1.code, ERR_FULL);
+    assert_int_equal(world.releases_asked, 1);
+    assert_int_equal(store_begin(world.log.store, false, &t, &err), 0);
+    assert_int_equal(holders_check(t, other, world.log.now_ms, &err), 0);
+    store_abort(t);
+}
+
+static void on_denied(void *arg, struct bytes id)
+{
+    size_t *counts = arg;
+    counts[0]++;
+    counts[1] += id.len > 0;
+}
+
+static void an_ipv6_network_has_the_denials_of_one_address(void **state)
+{
+    const struct err why = {ERR_DEVICE, "no"};
+    uint8_t address[16] = {0xfd};
+    const struct denial_facts f = {.why = &why, .address = address, .address_text = "fd00::", .device = ""};
+    size_t counts[2] = {0, 0};
+    (void)state;
+    for (; address[15] < 2 * DENIALS_PER_SOURCE; address[15]++)
+        denial_write(world.visits.denials, &f, on_denied, counts);
+    world_until_count(&world.log, &counts[0], 2 * DENIALS_PER_SOURCE);
+    assert_int_equal(counts[1], DENIALS_PER_SOURCE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -962,6 +1022,9 @@ int main(void)
         STORY(a_salt_opens_its_entry),
         STORY(rubbish_in_the_store_is_this_nodes_trouble),
         STORY(other_links_before_are_denied),
+        STORY(an_ipv6_network_has_the_denials_of_one_address),
+        STORY(the_last_places_are_for_devices_that_have_none),
+        STORY(a_grant_is_kept_for_minutes),
         STORY(revoked_device_at_hand_over),
         STORY(halted_at_hand_over),
         STORY(superseded_policy_at_hand_over),

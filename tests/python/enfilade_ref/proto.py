@@ -157,6 +157,7 @@ def entry_read(data):
     lengths_check("Entry", entry, {"walk_id": (0, 16), **{field: (0, 32) for field in (
         "policy_hash", "evidence", "subject", "secret", "link_hash", "response_hash", "document_hash", "root")}})
     frontier_check(entry)
+    need(len(entry["release"]) <= (32 if ENTRY_TYPES[entry["type"]] == "START" else 0), "format", "Entry.release: too long, or not in this type")
     numbers = [entry[field] for field in ("index", "time_ms", "code", "count", "minimum", "size")] + [i["size"] for i in entry["items"]]
     need(max(numbers) < 1 << 63, "format", "Entry: a number that JSON has not")
     need(ENTRY_TYPES[entry["type"]] != "PRUNE" or entry["minimum"] <= entry["size"], "format", "Entry.minimum: above size")

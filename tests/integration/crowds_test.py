@@ -1,0 +1,188 @@
+#!/usr/bin/python3
+# crowds: too many documents, strangers and losses, and a disk that hangs: what three nodes do, and what they say.
+import base64
+import contextlib
+import hashlib
+import pathlib
+import re
+import socket
+import subprocess
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+
+from cryptography.hazmat.primitives import serialization
+
+import failing
+import small
+import world
+from enfilade_ref import wire
+
+ENVELOPES_MAX, HANDSHAKES, LINES = 1024, 600, 10
+
+
+def signer(key_file, name):
+    """-> what makes a note of a text; a thousand calls of `enfilade document sign` would take too long"""
+    key = serialization.load_pem_private_key(key_file.read_bytes(), None)
+    public = key.public_key().public_bytes(serialization.Encoding.Raw, serialization.PublicFormat.Raw)
+    key_id = hashlib.sha256(f"{name}\n\x01".encode() + public).digest()[:4]
+    return lambda text: f"{text}\n— {name} {base64.b64encode(key_id + key.sign(text.encode())).decode()}\n"
+
+
+class Crowds(unittest.TestCase):
+    def setUp(self):
+        self.w = small.Small("crowds")
+        self.addCleanup(self.w.close)
+        self.folder = self.w.net / "nodes/n3/documents"  # every walk needs n3
+        self.envelope = next(self.w.net.glob("config/envelope-*.note")).read_text().partition("\n\n")[0] + "\n"
+        self.sign = signer(self.w.net / "keys/owner-dba.pem", "year.example/owner/dba")
+
+    def opens(self):
+        world.until(lambda: self.w.enfilade("open", "unlock").out == "open sesame", 10, "the secret opens")
+
+    def status_says(self, words, code):
+        def says():
+            done = self.w.enfilade("network", "status")
+            return words in done.out and done.code == code
+        world.until(says, 15, f"network status says '{words}' and ends with {code}")
+
+    def logs(self, node, words):
+        world.until(lambda: re.search(words, self.w.log(node)), 10, f"{node} logs '{words}'")
+
+    def test_files_that_cannot_be_taken_stop_no_start(self):
+        files = {"empty.note": "", "half.note": self.sign(self.envelope)[:400],
+                 "early.note": self.sign(self.envelope.replace("policy: plain", "policy: later"))}
+        for name, text in files.items():
+            (self.folder / name).write_text(text)
+        self.w.localnet("start")
+        self.opens()
+        for name in files:
+            self.assertIn(name, self.w.log("n3").partition("ready: ")[0])
+            self.status_says(f"left out: {self.folder / name}", 0)
+        checked = world.execute([world.BIN / "enfilade-node", "check", "--config", self.folder.parent / "node.yaml"], self.w.env)
+        self.assertEqual(checked.code, 2)
+        for name in files:
+            (self.folder / name).unlink()
+        world.until(lambda: self.w.status()["n3"]["left_out"] == [], 10, "nothing is left out any more")
+
+    def test_a_full_table_refuses_the_newcomer_and_keeps_the_rest(self):
+        def held():
+            return {d["hash"] for d in self.w.status()["n3"]["documents"] if d["type"] == "envelope"}
+        self.w.localnet("start")
+        self.opens()
+        for i in range(ENVELOPES_MAX):
+            (self.folder / f"e{i}.note").write_text(self.sign(re.sub(r"\nid: \w+", f"\nid: a{i:031x}", self.envelope)))
+        self.logs("n3", "no more fit")
+        before = held()
+        self.assertEqual(len(before), ENVELOPES_MAX)
+        self.w.localnet("stop", "n3")
+        self.w.localnet("start", "n3")
+        self.assertEqual(held(), before)
+        self.assertRegex("".join(self.w.status()["n3"]["left_out"]), r"/e\d+.note: envelope a\w+, version 1: 1024 documents")
+        self.opens()
+        self.w.seal(2, "gate:1:n1,n2", "final:1:n3")
+        world.until(lambda: "refuses ours: a bounded table is full" in self.w.enfilade("open", "unlock").err, 10, "the workload hears why")
+        self.assertRegex("".join(self.w.status()["n3"]["left_out"]), r"version 2: 1024 documents")
+
+    def test_losses_are_told_beforehand(self):
+        bears_none = "policy plain bears no lost node: a confirmed entry needs 2 of its node's mirrors and has 2"
+        self.assertIn(bears_none, self.w.made.err)
+        sign = ["document", "sign", "--key", self.w.net / "keys/status.pem", "--name", "other", self.w.net / "config/policy-plain.note",
+                self.w.tmp / "signed"]
+        self.assertIn(bears_none, self.w.run(*sign, "--config", self.w.config()).err)
+        self.assertIn("bears a lost node from 4 nodes on", self.w.run(*sign).err)
+
+    def test_a_node_that_refuses_everybody_says_why(self):
+        self.w.localnet("start")
+        self.status_says("the network bears 0 more lost nodes", 0)
+        self.w.localnet("stop", "n1")
+        self.w.localnet("token-start", "n1")
+        journal = self.w.tmp / "journal"
+        with open(journal, "wb") as file:
+            env = {**self.w.env, "JOURNAL_STREAM": f"{journal.stat().st_dev}:{journal.stat().st_ino}"}
+            node = subprocess.Popen([world.BIN / "enfilade-node", "run", "--config", self.w.net / "nodes/n1/node.yaml"], stderr=file, env=env)
+        self.addCleanup(node.wait)
+        self.addCleanup(node.kill)
+
+        def hears(line):
+            world.until(lambda: re.search(line, journal.read_text(), re.M), 10, f"the journal has '{line}'")
+        hears("^<6>.* ready: ")
+        self.w.localnet("stop", "n2")
+        hears("^<3>.* refuses every workload: the policy asks for confirmed entries")
+        self.assertIn("1 of the 2 mirrors", self.w.status()["n1"]["refuses"])
+        self.status_says("the network has lost 1 more than it bears", 4)
+        self.w.localnet("start", "n2")
+        hears("^<6>.* serves workloads again")
+        self.w.run("document", "status", "--network", self.w.net, "--halt-node", "n1")
+        hears("^<4>.* refuses every workload: this node is halted")
+        self.assertEqual(journal.read_text().count("refuses every workload: the policy"), 1)
+
+    def test_a_disk_that_hangs_keeps_nobody_waiting(self):
+        order = failing.Order(self.w)
+        self.w.localnet("start", env=failing.environment(self.w, "n3"))
+        self.opens()
+        line = world.Line(self.w, "n3")
+        self.addCleanup(line.close)
+
+        def begin():
+            line.socket.sendall(wire.frame("Begin", {"network": "another"}))  # its denial waits for the disk
+            return line.read(int.from_bytes(line.read(4), "big"))
+        storage = wire.frame("Deny", {"code": 43})[4:]
+        order.set(failing.HANG)
+        self.assertEqual(begin(), storage)  # one that waits
+        self.assertEqual(begin(), storage)  # and one that comes later
+        self.status_says("the disk has not answered", 4)
+        self.logs("n3", "error .* refuses every workload: .* the disk has not answered")
+        order.set()
+        self.opens()
+
+    def test_strangers_are_limited_by_address(self):
+        def is_heard(port, source):
+            """A malformed hello gets an alert; who is turned away gets nothing."""
+            with socket.create_connection((self.w.address("n3"), port), world.LONG_S, (f"{self.w.subnet}.{source}", 0)) as stranger:
+                with contextlib.suppress(ConnectionError):
+                    stranger.sendall(bytes.fromhex("16030100050100000100"))
+                    return stranger.recv(1) != b""
+            return False
+        self.w.localnet("start")
+        for port in (7600, 7700):
+            turned_away = next((i for i in range(4 * HANDSHAKES) if not is_heard(port, 200) and i >= HANDSHAKES), None)
+            self.assertIsNotNone(turned_away, port)
+            self.assertTrue(is_heard(port, 201), port)
+        self.assertLess(self.w.log("n3").count(f"{self.w.subnet}.200"), 3 * LINES)
+        self.opens()
+
+    def test_the_copy_of_a_departed_member_goes(self):
+        roster = (self.w.net / "config/roster.note").read_text().partition("\n\n")[0] + "\n"
+
+        def publish(version, text):
+            note = self.w.tmp / "roster.note"
+            note.write_text(text.replace("\nversion: 1\n", f"\nversion: {version}\nretention_days: 1\n"))
+            for key in ("roster", "root-a", "root-b"):
+                self.w.run("document", "sign", "--key", self.w.net / f"keys/{key}.pem", "--name", f"year.example/{key.replace('-', '/')}", note, note)
+            self.w.run("network", "publish", self.w.net, note)
+            self.w.run("document", "status", "--network", self.w.net)
+
+        def held():
+            with wire.Control(self.w.state("n1") / "control") as control:
+                return {peer["node"]: (peer["state"], peer["held"] > 0) for peer in control.ask("AuditGet", {}, "Audit")["peers"]}.get("n2")
+        self.w.localnet("start")
+        world.until(lambda: held() == ("connected", True), 10, "n1 holds n2's log")
+        self.w.localnet("stop", "n2")
+        publish(2, re.sub(r"  - name: n2\n(    .*\n)*", "", roster))
+        world.until(lambda: held() == ("gone", True), 10, "n2 has left")
+        for _ in range(45):  # hours
+            self.w.jump(3600)
+            with contextlib.suppress(world.Late):
+                world.within(lambda: held() is None, 0.1, "its copy is gone")
+        self.logs("n1", "n2 left the roster .* is gone")
+        self.assertIsNone(held())
+        publish(3, roster)
+        self.w.localnet("start", "n2")
+        world.until(lambda: held() == ("connected", True), 20, "n1 holds n2's log again")
+        world.until(lambda: self.w.enfilade("audit", "verify").code == 0, 10, "all copies agree")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

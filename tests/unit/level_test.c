@@ -1,0 +1,90 @@
+/* level_test: what two releases agree on, and what the older one is sent. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/crypto/hash.h"
+#include "common/net/alpn.h"
+#include "proto/message.h"
+#include "proto/shape.h"
+
+static unsigned agreed(const char *offer)
+{
+    return alpn_level(alpn_choose(bytes_str(offer)));
+}
+
+static void the_highest_common_level_is_chosen(void **state)
+{
+    struct buf ours;
+    (void)state;
+    buf_init(&ours, ALPN_OFFER_MAX);
+    alpn_offer(&ours);
+    assert_int_equal(agreed(buf_cstr(&ours)), LEVEL_NEWEST);
+    assert_int_equal(agreed("\012enfilade/1\013enfilade/99\012enfilade/2"), 2);
+    assert_int_equal(agreed("\002h2\013enfilade/02"), LEVEL_FIRST);
+    assert_int_equal(agreed("\077enfilade/2"), LEVEL_FIRST); /* cut off */
+    assert_int_equal(agreed(""), LEVEL_FIRST);
+    buf_done(&ours);
+}
+
+static void a_reader_gets_no_field_of_a_higher_level(void **state)
+{
+    static const char *const wanted[] = {"\012\001s\022\001r", "\012\001s", "\012\001s\022\001r"};
+    struct message m = {.type = MESSAGE_GOSSIP_SESSION, .gossip_session = {bytes_str("s"), bytes_str("r")}};
+    (void)state;
+    for (m.level = 0; m.level <= 2; m.level++) {
+        struct buf wire;
+        struct err err = {.code = 0};
+        buf_init(&wire, 64);
+        assert_int_equal(message_pack(&m, &wire, &err), 0);
+        assert_string_equal(buf_cstr(&wire), wanted[m.level]);
+        buf_done(&wire);
+    }
+}
+
+static void describe(const struct shape *s, struct buf *out)
+{
+    for (unsigned i = 0; i < s->field_count; i++) {
+        const struct shape_field *f = &s->fields[i];
+        if (f->level > LEVEL_FIRST)
+            continue;
+        buf_printf(out, "%u %d %zu (", i + 1, (int)s->descriptor->fields[i].type, f->max);
+        if (f->sub != NULL)
+            describe(f->sub, out);
+        buf_str(out, ")");
+    }
+}
+
+/* Number, type and limit of each field of each message that release 0.1 has. If this fails, a new
+ * field lacks its SINCE in shape.c: the hash stays. */
+static void the_first_level_is_frozen(void **state)
+{
+    static const enum message_type ranges[][2] = {{MESSAGE_BEGIN, MESSAGE_GET_DOCUMENTS},
+                                                  {MESSAGE_STATUS_GET, MESSAGE_FORKS},
+                                                  {MESSAGE_TOKEN_RELEASE, MESSAGE_TOKEN_COSIGN},
+                                                  {MESSAGE_GOSSIP_HELLO, MESSAGE_GOSSIP_OK},
+                                                  {MESSAGE_ANSWER, MESSAGE_FORK}};
+    struct buf all;
+    uint8_t hash[HASH_LEN];
+    char hex[2 * HASH_LEN + 1];
+    (void)state;
+    buf_init(&all, 65536);
+    for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]); i++)
+        for (enum message_type type = ranges[i][0]; type <= ranges[i][1]; type++)
+            describe(shape_find(type), &all);
+    sha256(buf_view(&all), hash);
+    hex_encode(BYTES(hash, 8), hex);
+    buf_done(&all);
+    assert_string_equal(hex, "e0c9473bdeb2f19f");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(the_highest_common_level_is_chosen),
+                                       cmocka_unit_test(a_reader_gets_no_field_of_a_higher_level),
+                                       cmocka_unit_test(the_first_level_is_frozen)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
