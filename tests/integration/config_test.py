@@ -232,8 +232,18 @@ class ConfigTest(unittest.TestCase):
                 if what == "duplicate key":
                     line += 1
                 target.write_bytes(self.sign(case.encode(), signer) if signer else case.encode())
-                for verb in ("check", "run"):
-                    self.refused(self.node(file, verb), words, target, line if has_line else None)
+                self.refused(self.node(file, "check"), words, target, line if has_line else None)
+                self.assertRegex(self.first_words(file), f"{re.escape(str(target))}.*{words}")
+                if name == "roster":  # without any other document a node runs
+                    self.refused_after_start(self.node(file), words)
+
+    def first_words(self, file):
+        node = subprocess.Popen([str(word) for word in self.node(file)], env=self.w.env, stderr=subprocess.PIPE, text=True)
+        try:
+            return world.read_line(node, errors=True)
+        finally:
+            node.terminate()
+            node.communicate(timeout=world.LONG_S)
 
     def test_4_evidence_that_no_node_can_verify(self):
         """Such a policy would never be met: whoever signs or checks it hears so; a node takes it, and refuses at the door."""
@@ -260,12 +270,7 @@ class ConfigTest(unittest.TestCase):
                 text = note.parse(target.read_bytes())[0].decode()
                 text, _ = self.changed(text, "^issued: .*\nexpires: .*", f"issued: {issued}\nexpires: {expires}")
                 target.write_bytes(self.sign(text.encode(), STATUS))
-                node = subprocess.Popen([str(word) for word in self.node(file)], env=self.w.env, stderr=subprocess.PIPE, text=True)
-                try:
-                    self.assertRegex(world.read_line(node, errors=True), f"{re.escape(str(target))}: {words}")
-                finally:
-                    node.terminate()
-                    node.communicate(timeout=world.LONG_S)
+                self.assertRegex(self.first_words(file), f"{re.escape(str(target))}: {words}")
 
     def test_5_state_that_others_may_enter(self):
         (self.n1 / "state").mkdir(exist_ok=True)

@@ -13,7 +13,7 @@
  * are mutants and variants: ./run says which property each must break.
  *
  * Properties:
- *   once        at most one GRANT entry for a key
+ *   once        at most one GRANT entry for a key, while its record is kept (grant_end; here: to the chain's end)
  *   counted     as many quota units as GRANT entries
  *   durable     no answer before its entry is committed and under a signed checkpoint
  *   revocation  no answer while a revocation is in force
