@@ -7,6 +7,8 @@
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <pthread.h>
+#include <sodium/core.h>
+#include <sodium/crypto_sign_ed25519.h>
 #include <string.h>
 
 #define SEED_LEN 32
@@ -121,7 +123,7 @@ static void remember(const uint8_t hash[HASH_LEN])
     (void)pthread_mutex_unlock(&seen_lock);
 }
 
-static bool is_good(const uint8_t public[ED25519_PUBLIC_LEN], struct bytes data, struct bytes sig)
+static bool openssl_accepts(const uint8_t public[ED25519_PUBLIC_LEN], struct bytes data, struct bytes sig)
 {
     EVP_PKEY *pkey = EVP_PKEY_new_raw_public_key_ex(NULL, "ED25519", NULL, public, ED25519_PUBLIC_LEN);
     EVP_MD_CTX *ctx = EVP_MD_CTX_new();
@@ -130,6 +132,24 @@ static bool is_good(const uint8_t public[ED25519_PUBLIC_LEN], struct bytes data,
     EVP_MD_CTX_free(ctx);
     EVP_PKEY_free(pkey);
     return good;
+}
+
+static bool has_sodium;
+
+static void sodium_start(void)
+{
+    has_sodium = sodium_init() >= 0;
+}
+
+/* libsodium is the faster, and the stricter: it refuses points of small order, which RFC 8032 allows.
+ * All releases must agree on each signature, or one member could split the network. So a refusal
+ * is OpenSSL's to give. */
+static bool is_good(const uint8_t public[ED25519_PUBLIC_LEN], struct bytes data, struct bytes sig)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    (void)pthread_once(&once, sodium_start);
+    return (has_sodium && crypto_sign_ed25519_verify_detached(sig.p, data.p, data.len, public) == 0) ||
+           openssl_accepts(public, data, sig);
 }
 
 int ed25519_verify(const uint8_t public[ED25519_PUBLIC_LEN], struct bytes data, struct bytes sig)

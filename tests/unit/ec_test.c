@@ -216,15 +216,27 @@ static void test_rfc8032(void **state)
 
 static unsigned curve_operations;
 
-int __real_EVP_DigestVerify(EVP_MD_CTX *ctx, const unsigned char *sig, size_t sig_len, const unsigned char *data,
-                            size_t len);
-int __wrap_EVP_DigestVerify(EVP_MD_CTX *ctx, const unsigned char *sig, size_t sig_len, const unsigned char *data,
-                            size_t len);
-int __wrap_EVP_DigestVerify(EVP_MD_CTX *ctx, const unsigned char *sig, size_t sig_len, const unsigned char *data,
-                            size_t len)
+int __real_crypto_sign_ed25519_verify_detached(const uint8_t *sig, const uint8_t *data, unsigned long long len,
+                                               const uint8_t *public);
+int __wrap_crypto_sign_ed25519_verify_detached(const uint8_t *sig, const uint8_t *data, unsigned long long len,
+                                               const uint8_t *public);
+int __wrap_crypto_sign_ed25519_verify_detached(const uint8_t *sig, const uint8_t *data, unsigned long long len,
+                                               const uint8_t *public)
 {
     curve_operations++;
-    return __real_EVP_DigestVerify(ctx, sig, sig_len, data, len);
+    return __real_crypto_sign_ed25519_verify_detached(sig, data, len, public);
+}
+
+/* Made with the seed 0 and the nonce 0. Release 0.1 takes it and may have stored its like; libsodium alone refuses. */
+static void test_signature_with_the_neutral_point(void **state)
+{
+    (void)state;
+    struct secret *public = secret_hex("3b6a27bcceb6a42d62a3a8d02a6f0d73653215771de243a63ac048a18b59da29");
+    struct secret *sig = secret_hex("0100000000000000000000000000000000000000000000000000000000000000"
+                                    "c5b888c651c57f50514c907ac51e8fec10afb8cc165c3e2c4aae4f9af57bd10f");
+    assert_int_equal(ed25519_verify(secret_borrow(public).p, bytes_str("message"), secret_borrow(sig)), 0);
+    secret_free(public);
+    secret_free(sig);
 }
 
 /* A good signature is remembered, with everything that makes it good; a bad one never. */
@@ -403,6 +415,7 @@ int main(void)
         cmocka_unit_test(test_spki),
         cmocka_unit_test(test_rfc8032),
         cmocka_unit_test(test_seen_signatures),
+        cmocka_unit_test(test_signature_with_the_neutral_point),
         cmocka_unit_test(test_secure_heap),
         cmocka_unit_test(test_key_file),
         cmocka_unit_test(test_other_files),
