@@ -43,7 +43,7 @@ set_tests_properties(units PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 # What other programs say of younger files.
 if(NOT SANITIZE)
   add_test(NAME lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint ${CMAKE_BINARY_DIR})
-  set_tests_properties(lint PROPERTIES LABELS lint TIMEOUT 1800)
+  set_tests_properties(lint PROPERTIES LABELS lint TIMEOUT 1800 ENVIRONMENT ENFILADE_LONG=${LONG})
 endif()
 
 # What tests/run has clang build: the same tests under ASan and UBSan, and the fuzz harnesses. Without -DBUILDS they are not there;

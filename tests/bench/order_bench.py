@@ -10,7 +10,6 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
 import crowd
-import world
 
 
 def run(mesh: crowd.Mesh, *arguments: object) -> None:

@@ -4,7 +4,6 @@ import base64
 import re
 
 from cryptography.exceptions import InvalidSignature
-from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
 from enfilade_ref import note as notes
 from enfilade_ref import tree, walk
@@ -31,7 +30,7 @@ def verify(text, key, cosignature):
     time_s = int.from_bytes(cosignature[:8], "big")
     need(time_s <= TIME_MAX, "signature", f"{key.name}: time of a cosignature")
     try:
-        Ed25519PublicKey.from_public_bytes(key.public).verify(cosignature[8:], message(text, time_s))
+        notes.check_signature(key.public, bytes(cosignature[8:]), message(text, time_s))
     except InvalidSignature as error:
         raise Refused("signature", f"{key.name}: wrong cosignature") from error
 

@@ -4,6 +4,7 @@ keyid = SHA-256(name ‖ 0x0A ‖ type ‖ public)[:4]; vkey = name "+" hex(keyi
 import base64
 import binascii
 import collections
+import functools
 import hashlib
 
 from cryptography.exceptions import InvalidSignature
@@ -93,6 +94,11 @@ def signature_line(line):
     return name, raw[:4], raw[4:]
 
 
+@functools.lru_cache(maxsize=1 << 16)  # tests judge the same books many times; an exception is never remembered
+def check_signature(public, signature, text):
+    Ed25519PublicKey.from_public_bytes(public).verify(signature, text)
+
+
 def verify(note, keys):
     """-> (text, the keys of `keys` that signed). A wrong signature of a known key refuses the note."""
     text, signatures = parse(note)
@@ -102,7 +108,7 @@ def verify(note, keys):
             if key.name != name or key_id(key) != identity:
                 continue
             try:
-                Ed25519PublicKey.from_public_bytes(key.public).verify(signature, text)
+                check_signature(key.public, bytes(signature), bytes(text))
             except InvalidSignature as error:
                 raise Refused("signature", f"{name}: wrong signature") from error
             if key not in signed:

@@ -121,6 +121,12 @@ def address_parse(text):
     return host.strip("[]"), int(port)
 
 
+# OpenSSL 3.0 takes milliseconds to decode or encode a key, and a client under load meets the same few again and again.
+tls_certificate = functools.lru_cache(maxsize=64)(crypto.X509.from_cryptography)
+tls_key = functools.lru_cache(maxsize=64)(crypto.PKey.from_cryptography_key)
+
+
+@functools.lru_cache(maxsize=64)
 def spki_hash(certificate):
     return sha256(certificate.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo))
 
@@ -157,13 +163,13 @@ class Connection(Stream):
         context.set_min_proto_version(least)
         context.set_max_proto_version(most)
         if certificate is not None:
-            context.use_certificate(crypto.X509.from_cryptography(certificate))
-            context.use_privatekey(crypto.PKey.from_cryptography_key(key))
+            context.use_certificate(tls_certificate(certificate))
+            context.use_privatekey(tls_key(key))
         if identity is None:
             context.set_verify(SSL.VERIFY_NONE)
         else:
             # The one anchor is the identity itself: whoever verifies is this node, whatever names its leaf has.
-            anchor = crypto.X509.from_cryptography(x509.load_der_x509_certificate(identity))
+            anchor = tls_certificate(x509.load_der_x509_certificate(identity))
             context.get_cert_store().add_cert(anchor)
             context.set_verify(SSL.VERIFY_PEER | SSL.VERIFY_FAIL_IF_NO_PEER_CERT, lambda *args: args[-1])
         if tune is not None:

@@ -1,5 +1,6 @@
 # wrap: P-256, derive by profile, AES key wrap, HKDF and the payload's chunks.
 """Only primitives of python3-cryptography (OpenSSL) are used: ECDH, AES block modes, HMAC, GCM, Ed25519 elsewhere."""
+import functools
 import hashlib
 import hmac
 
@@ -39,6 +40,11 @@ def key_point(key):
 
 
 def point_spki(point):
+    return spki_of(bytes(point))
+
+
+@functools.lru_cache(maxsize=64)  # OpenSSL 3.0 takes a millisecond to encode a key
+def spki_of(point):
     return point_load(point).public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
 
 
@@ -91,19 +97,14 @@ def derive(profile, key, point, ctx):
     return DERIVE[profile](ecdh(key, point), ctx)
 
 
-def ecb(key, block, decrypt):
-    cipher = Cipher(algorithms.AES(key), modes.ECB())
-    worker = cipher.decryptor() if decrypt else cipher.encryptor()
-    return worker.update(block) + worker.finalize()
-
-
 def keywrap(kek, plain):
     """RFC 3394, written out from the RFC."""
     need(len(kek) == 32 and len(plain) % 8 == 0 and 16 <= len(plain) <= 1024, "format", "key wrap length")
     a, r = KW_IV, [plain[i:i + 8] for i in range(0, len(plain), 8)]
+    aes = Cipher(algorithms.AES(kek), modes.ECB()).encryptor()
     for j in range(6):
         for i, block in enumerate(r):
-            b = ecb(kek, a + block, False)
+            b = aes.update(a + block)
             a = (int.from_bytes(b[:8], "big") ^ (len(r) * j + i + 1)).to_bytes(8, "big")
             r[i] = b[8:]
     return a + b"".join(r)
@@ -112,10 +113,11 @@ def keywrap(kek, plain):
 def keyunwrap(kek, wrapped):
     need(len(kek) == 32 and len(wrapped) % 8 == 0 and 24 <= len(wrapped) <= 1032, "format", "key wrap length")
     a, r = wrapped[:8], [wrapped[i:i + 8] for i in range(8, len(wrapped), 8)]
+    aes = Cipher(algorithms.AES(kek), modes.ECB()).decryptor()
     for j in reversed(range(6)):
         for i in reversed(range(len(r))):
             t = (int.from_bytes(a, "big") ^ (len(r) * j + i + 1)).to_bytes(8, "big")
-            b = ecb(kek, t + r[i], True)
+            b = aes.update(t + r[i])
             a, r[i] = b[:8], b[8:]
     need(hmac.compare_digest(a, KW_IV), "signature", "key wrap integrity")
     return b"".join(r)
