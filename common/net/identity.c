@@ -44,19 +44,6 @@ static int refuse(struct err *err, int code, const char *what)
     return err_set(err, code, "%s", what);
 }
 
-void *identity_cert(struct bytes der)
-{
-    const uint8_t *p = der.p;
-    if (der.len == 0 || der.len > IDENTITY_CERT_MAX)
-        return NULL;
-    X509 *x = d2i_X509(NULL, &p, (long)der.len);
-    if (x != NULL && p == der.p + der.len)
-        return x;
-    X509_free(x);
-    ERR_clear_error();
-    return NULL;
-}
-
 static bool is_p256(const EVP_PKEY *k)
 {
     char group[32] = "";

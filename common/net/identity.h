@@ -25,7 +25,8 @@ MUST_CHECK int identity_key_save(const void *pkey, const char *path, struct err 
 MUST_CHECK int identity_spki(const void *pkey, struct buf *ret_der);
 void identity_spki_hash(const void *pkey, uint8_t ret[HASH_LEN]);
 
-/* One DER certificate and nothing behind it, at most IDENTITY_CERT_MAX bytes: an X509 * for X509_free, or NULL. */
+/* One DER certificate and nothing behind it, at most IDENTITY_CERT_MAX bytes: an X509 * for X509_free, or NULL.
+ * Others share it, so it must not be changed. */
 void *identity_cert(struct bytes der);
 
 /* Self-signed CA with pathlen 0: a node identity or a device CA. */

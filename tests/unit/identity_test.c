@@ -197,6 +197,28 @@ static void pem_and_hashes_agree(void **state)
     drop(&ca);
 }
 
+/* More than are kept, which differ in their last bytes only. The first outlives its place. */
+static void a_certificate_is_parsed_once_and_taken_for_no_other(void **state)
+{
+    (void)state;
+    struct party ca = make_ca("node-a");
+    X509 *first = identity_cert(buf_view(&ca.cert));
+    for (unsigned i = 0; i < 256; i++) {
+        uint8_t *der = NULL;
+        ca.cert.p[ca.cert.len - 1] = (uint8_t)i;
+        X509 *x = identity_cert(buf_view(&ca.cert)), *again = identity_cert(buf_view(&ca.cert));
+        assert_ptr_equal(x, again);
+        assert_int_equal(i2d_X509(x, &der), ca.cert.len);
+        assert_memory_equal(der, ca.cert.p, ca.cert.len);
+        OPENSSL_free(der);
+        X509_free(x);
+        X509_free(again);
+    }
+    assert_int_equal(X509_verify(first, ca.key), 1);
+    X509_free(first);
+    drop(&ca);
+}
+
 static void keys_are_kept_from_others(void **state)
 {
     (void)state;
@@ -239,9 +261,13 @@ static void keys_are_kept_from_others(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_identity_has_its_extensions), cmocka_unit_test(leaves_have_their_extensions),
-        cmocka_unit_test(addresses_become_names),         cmocka_unit_test(issued_is_a_signature_not_a_name),
-        cmocka_unit_test(bad_input_is_refused),           cmocka_unit_test(pem_and_hashes_agree),
+        cmocka_unit_test(an_identity_has_its_extensions),
+        cmocka_unit_test(leaves_have_their_extensions),
+        cmocka_unit_test(addresses_become_names),
+        cmocka_unit_test(issued_is_a_signature_not_a_name),
+        cmocka_unit_test(bad_input_is_refused),
+        cmocka_unit_test(pem_and_hashes_agree),
+        cmocka_unit_test(a_certificate_is_parsed_once_and_taken_for_no_other),
         cmocka_unit_test(keys_are_kept_from_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
