@@ -68,6 +68,7 @@ if(NOT SANITIZE) # these preload into nodes, read the memory of all of them, or 
   enf_world(crowds 200 ${shift} "ENFILADE_FAILIO_LIBRARY=$<TARGET_FILE:failio>")
   enf_world(secrets 300)
   enf_world(keep 600)
+  set_property(TEST integration.durable integration.storage_mirror integration.upgrade APPEND PROPERTY ENVIRONMENT TMPDIR=/tmp) # a real disk
   set_tests_properties(integration.keep integration.storage PROPERTIES COST 300)
   set_tests_properties(integration.keep PROPERTIES RESOURCE_LOCK quickstart) # 127.0.0.11 … 18 and build/release
 endif()
@@ -135,7 +136,8 @@ if(BUILDS)
   add_test(NAME docker.walk COMMAND ${CMAKE_SOURCE_DIR}/docker/engine ${BUILDS}/engine ${CMAKE_SOURCE_DIR}/docker/test --no-build)
   set_tests_properties(docker.images PROPERTIES FIXTURES_SETUP docker_images TIMEOUT 2400 COST 1000)
   set_tests_properties(docker.walk PROPERTIES FIXTURES_REQUIRED docker_images TIMEOUT 1200 COST 500)
-  set_tests_properties(docker.images docker.walk PROPERTIES LABELS docker SKIP_RETURN_CODE 77 RESOURCE_LOCK engine)
+  set_tests_properties(docker.images docker.walk PROPERTIES LABELS docker SKIP_RETURN_CODE 77 RESOURCE_LOCK engine
+                       ENVIRONMENT "TMPDIR=/tmp;ENFILADE_HEALTH_INTERVAL=10s")
   if(LONG)
     set_tests_properties(docker.images PROPERTIES DEPENDS integration.soak)
   endif()
@@ -154,6 +156,9 @@ if(NOT SANITIZE)
   endif()
   set_tests_properties(integration.crash PROPERTIES COST 3000)
   set_tests_properties(integration.year PROPERTIES COST 700)
+  # These judge no memory, so malloc may have its caches.
+  set_property(TEST integration.crash integration.year integration.storage integration.roster integration.prune APPEND PROPERTY
+               ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.tcache_count=7)
   if(BUILDS)
     enf_world(token_renew 180 "ENFILADE_BUILDS=${BUILDS}")
   else()

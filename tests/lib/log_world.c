@@ -1,6 +1,7 @@
 /* log_world: the log's surroundings for tests. */
 #include "tests/lib/log_world.h"
 #include "common/ledger/entry.h"
+#include "tests/lib/scratch.h"
 #include <assert.h>
 #include <dirent.h>
 #include <errno.h>
@@ -173,7 +174,7 @@ void world_folder(struct world *w)
     struct secret *seed = NULL;
     uint8_t public[ED25519_PUBLIC_LEN];
     *w = (struct world){.now_ms = 1000, .monotonic_ms = 1000};
-    strcpy(w->folder, "/tmp/enfilade-log-XXXXXX");
+    scratch_pattern("log", w->folder, sizeof(w->folder));
     assert(mkdtemp(w->folder) != NULL);
     uint8_t bytes[32] = {7};
     assert(secret_copy(BYTES_OF(bytes), &seed) == 0 && ed25519_key_from_seed(seed, &w->secret) == 0);

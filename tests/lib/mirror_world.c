@@ -1,5 +1,6 @@
 /* mirror_world: a store in a temporary folder with mirrored logs in it. */
 #include "tests/lib/mirror_world.h"
+#include "tests/lib/scratch.h"
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -44,7 +45,8 @@ ssize_t writev(int fd, const struct iovec *parts, int count)
 
 void logs_open(struct shelf_of_logs *s)
 {
-    *s = (struct shelf_of_logs){.folder = "/tmp/enfilade-mirror-XXXXXX"};
+    *s = (struct shelf_of_logs){0};
+    scratch_pattern("mirror", s->folder, sizeof(s->folder));
     assert_non_null(mkdtemp(s->folder));
     assert_int_equal(store_open(s->folder, MAP, false, &s->store, &s->err), 0);
 }

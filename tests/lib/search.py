@@ -48,7 +48,7 @@ def touched(memory, start, end):
             piece = b""
         for offset in range(0, len(piece), PAGE):
             page = piece[offset:offset + PAGE]
-            if page.count(0) < len(page):
+            if page != bytes(len(page)):
                 run.append(page)
             elif run:
                 yield at + offset - sum(map(len, run)), b"".join(run)

@@ -182,7 +182,7 @@ def region_find(memory, at, end, needles, overlap):
             continue
         if not piece:
             break
-        if not piece.strip(b"\0"):  # never touched
+        if piece == bytes(len(piece)):  # never touched
             at, tail = at + len(piece), b""
             continue
         data = tail + piece
@@ -275,7 +275,7 @@ class World:
         self.tmp.mkdir()
         self.env = {"PATH": f"{BIN}:{os.environ['PATH']}", "ENFILADE_BIN": str(BIN), "HOME": str(self.tmp), "LC_ALL": "C.UTF-8",
                     "TMPDIR": str(self.tmp), "LOCALNET_SECONDS": str(START_S * PATIENCE)}
-        for variable in ("ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS"):
+        for variable in ("ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", "GLIBC_TUNABLES"):
             if variable in os.environ:
                 self.env[variable] = os.environ[variable]
 

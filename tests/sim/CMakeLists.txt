@@ -45,4 +45,4 @@ add_test(NAME sim.same_code
 add_test(NAME sim.same_code.self-test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/same_code --self-test)
 set_tests_properties(sim.same_code sim.same_code.self-test PROPERTIES LABELS sim)
 add_subdirectory(gossip)
-set_property(TEST sim.seeds APPEND PROPERTY LABELS slow)
+set_property(TEST sim.seeds sim.stories APPEND PROPERTY LABELS slow)

@@ -5,6 +5,7 @@
 #include "node/operator/export.h"
 #include "node/store/salts.h"
 #include "tests/lib/log_world.h"
+#include "tests/lib/scratch.h"
 #include <ftw.h>
 #include <poll.h>
 #include <setjmp.h>
@@ -39,7 +40,7 @@ static int remove_one(const char *path, const struct stat *st, int flag, struct 
 static int setup(void **unused)
 {
     (void)unused;
-    strcpy(state, "/tmp/enfilade-export-XXXXXX");
+    scratch_pattern("export", state, sizeof(state));
     assert_non_null(mkdtemp(state));
     (void)snprintf(folder, sizeof(folder), "%s/out", state);
     world_folder(&w);

@@ -9,6 +9,7 @@
 #include "node/documents/intake.h"
 #include "node/documents/notes.h"
 #include "node/documents/papers.h"
+#include "tests/lib/scratch.h"
 #include "tests/lib/visit_world.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,7 +64,7 @@ static int open_world(void **state)
     (void)state;
     visit_world_prepare(&world, NULL);
     net = &world.net;
-    (void)strcpy(folder, "/tmp/enfilade-papers-XXXXXX");
+    scratch_pattern("papers", folder, sizeof(folder));
     assert_non_null(mkdtemp(folder));
     (void)snprintf(root_file, sizeof(root_file), "%s/first-root", folder);
     write_signed("first-root", net->root_text, KEYS_ROOT);

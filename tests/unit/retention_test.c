@@ -1,6 +1,7 @@
 /* retention_test: what leaves a log, and when: old enough, confirmed, said by its author; then all copies agree. */
 #include "node/ledger/retention.h"
 #include "tests/lib/log_world.h"
+#include "tests/lib/scratch.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -78,7 +79,7 @@ static int setup(void **state)
     world_folder(&w);
     w.now_ms = DAY;
     assert_int_equal(world_open(&w, MAP), 0);
-    strcpy(mirror_folder, "/tmp/enfilade-kept-XXXXXX");
+    scratch_pattern("kept", mirror_folder, sizeof(mirror_folder));
     assert_non_null(mkdtemp(mirror_folder));
     return store_open(mirror_folder, MAP, false, &mirror, &err);
 }
@@ -332,7 +333,7 @@ static void test_all_agree(void **state)
     prove_all(w.store, own, 768, 1101, head.root);
     prove_all(mirror, n1, 768, 1101, head.root);
     close_mirror(); /* another one, that holds nothing */
-    strcpy(mirror_folder, "/tmp/enfilade-late-XXXXXX");
+    scratch_pattern("late", mirror_folder, sizeof(mirror_folder));
     assert_non_null(mkdtemp(mirror_folder));
     assert_int_equal(store_open(mirror_folder, MAP, false, &mirror, &err), 0);
     copy_over(mirror);

@@ -1,6 +1,7 @@
 /* tiles_test: export and check of logs of many sizes, and every kind of damage. */
 #include "common/ledger/entry.h"
 #include "common/ledger/tiles.h"
+#include "tests/lib/scratch.h"
 #include <fcntl.h>
 #include <ftw.h>
 #include <inttypes.h>
@@ -106,7 +107,7 @@ static int teardown_all(void **state)
 static int setup(void **state)
 {
     (void)state;
-    strcpy(folder, "/tmp/enfilade-tiles-XXXXXX");
+    scratch_pattern("tiles", folder, sizeof(folder));
     return mkdtemp(folder) != NULL ? 0 : -1;
 }
 
