@@ -78,6 +78,19 @@ is_moved() {
         [ "$(cached CMAKE_GENERATOR)" = Ninja ]; }
 }
 
+# launcher CMAKE-ARGUMENTS…: where there is ccache, quickstart and the tests compile the product once for both. Only builds in which
+# warnings are errors write to the cache, so that it hides none.
+launcher() {
+    local writes=CCACHE_READONLY=1
+    command -v ccache >/dev/null || return 0
+    case "$* ${CFLAGS:-}" in
+    *-DSANITIZE=* | *-DMUTANTS=*) return 0 ;;
+    *-DWERROR=ON* | *-Werror*) writes=CCACHE_DEPEND=1 ;;
+    esac
+    printf '%s;' env "CCACHE_DIR=$top/build/ccache" "CCACHE_BASEDIR=$top" CCACHE_MAXSIZE=200M CCACHE_IGNOREOPTIONS=-Werror $writes
+    printf ccache
+}
+
 # build_in DIR CMAKE-ARGUMENTS…: configure and build ($TARGETS, default: all), quiet unless it fails; anew in a checkout that was moved
 build_in() {
     local dir=$1 log=$1/build.log
@@ -91,7 +104,7 @@ build_in() {
     # shellcheck disable=SC2016 # expanded by the inner shell
     as_user sh -c 'd=$1; t=$2; n=$3; shift 3
         { cmake -G Ninja -S "$t" -B "$d" "$@" && nice ninja -C "$d" $n; } >"$d/build.log" 2>&1' \
-        sh "$dir" "$top" "${TARGETS:-all}" "$@" || {
+        sh "$dir" "$top" "${TARGETS:-all}" "$@" -DCMAKE_C_COMPILER_LAUNCHER="$(launcher "$@")" || {
         tail -n 40 "$log" >&2
         die "the build in $dir failed; the whole log is $log" 1
     }
