@@ -36,6 +36,8 @@ struct evidence_format { /* <name>_format, in the folder <name> */
     /* 0, or the code of the refusal; words in both cases. d is NULL when nobody enrolled it. */
     int (*match)(const void *reference, const struct claims *c, const struct device *d,
                  struct finding *ret);
+    /* NULL, or where an attester can choose: the registers that `match` reads, a bit each. */
+    uint32_t (*registers)(const void *reference);
 };
 extern const struct evidence_format *const evidence_formats[];  /* ends with NULL */
 const struct evidence_format *evidence_find(struct bytes name); /* NULL when unknown */

@@ -47,3 +47,17 @@ const char *evidence_asked(const struct factor *f)
     const struct reference *want = f->terms;
     return f->type == &evidence_factor ? want->format : NULL;
 }
+
+uint32_t evidence_registers(const struct factor *tree, const char *format)
+{
+    const struct evidence_format *f = evidence_find(bytes_str(format));
+    const struct reference *want = tree->terms;
+    if (f == NULL || f->registers == NULL)
+        return 0;
+    if (tree->type == &evidence_factor)
+        return strcmp(want->format, format) == 0 ? f->registers(want->values) : 0;
+    uint32_t mask = 0;
+    for (size_t i = 0; i < tree->child_count; i++)
+        mask |= evidence_registers(&tree->children[i], format);
+    return mask;
+}

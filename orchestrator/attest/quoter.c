@@ -15,6 +15,7 @@ struct quote {
     struct quoter *quoter;
     bool bound; /* false: only opens the attester */
     uint8_t bind[QUOTE_BIND_LEN];
+    uint32_t registers;
     quote_done done; /* NULL: cancelled */
     void *arg;
     struct buf evidence;
@@ -96,7 +97,8 @@ static int make(struct quoter *q, struct quote *quote)
 {
     if (q->attester == NULL)
         TRY(q->kind->open(q->device, &q->attester, &quote->err));
-    return quote->bound ? q->kind->evidence(q->attester, quote->bind, &quote->evidence, &quote->err) : 0;
+    return quote->bound ? q->kind->evidence(q->attester, quote->bind, quote->registers, &quote->evidence, &quote->err)
+                        : 0;
 }
 
 /* NULL: it is time to end. */
@@ -207,7 +209,8 @@ const char *quoter_format(const struct quoter *q)
     return q != NULL ? q->kind->name : "";
 }
 
-int quoter_ask(struct quoter *q, const uint8_t *bind, quote_done done, void *arg, struct quote **ret, struct err *err)
+int quoter_ask(struct quoter *q, const uint8_t *bind, uint32_t registers, quote_done done, void *arg,
+               struct quote **ret, struct err *err)
 {
     if (q->count == QUOTES_MAX)
         return err_set(err, ERR_FULL, "too much evidence is being made at once");
@@ -217,6 +220,7 @@ int quoter_ask(struct quoter *q, const uint8_t *bind, quote_done done, void *arg
     quote->quoter = q;
     quote->done = done;
     quote->arg = arg;
+    quote->registers = registers;
     quote->bound = bind != NULL;
     if (bind != NULL)
         memcpy(quote->bind, bind, sizeof(quote->bind));

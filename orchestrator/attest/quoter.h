@@ -24,8 +24,8 @@ const char *quoter_format(const struct quoter *q); /* of the evidence; "" for NU
 /* Opens the attester if need be and makes evidence; bind NULL: only opens it. `done` comes once, from quoter_collect;
  * evidence is borrowed, why is NULL when it succeeded. ERR_FULL, ERR_NOMEM. */
 typedef void (*quote_done)(void *arg, struct bytes evidence, const struct err *why);
-MUST_CHECK int quoter_ask(struct quoter *q, const uint8_t *bind, quote_done done, void *arg, struct quote **ret,
-                          struct err *err);
+MUST_CHECK int quoter_ask(struct quoter *q, const uint8_t *bind, uint32_t registers, quote_done done, void *arg,
+                          struct quote **ret, struct err *err);
 void quote_cancel(struct quote *quote); /* done does not come. NULL is fine; not after done */
 void quoter_collect(struct quoter *q);
 /* Nothing is asked any more: the thread lets go of the TPM. NULL is fine. */

@@ -285,14 +285,20 @@ static int tpm2_open(const char *device, struct attester **ret, struct err *err)
 
 struct quote {
     const uint8_t *bind;
-    TPMS_PCR_SELECTION all; /* PCR 0..23 of the SHA-256 bank */
-    uint8_t pcr[TPM_PCR_COUNT][HASH_LEN];
+    TPMS_PCR_SELECTION wanted;            /* of the SHA-256 bank */
+    uint32_t mask;                        /* the same */
+    uint8_t pcr[TPM_PCR_COUNT][HASH_LEN]; /* their values, without gaps */
     uint8_t attest[sizeof(TPMS_ATTEST)];
     size_t attest_len;
     uint8_t signature[sizeof(TPMT_SIGNATURE)];
     size_t signature_len;
     struct buf *ret_data;
 };
+
+static size_t wanted_below(const struct quote *q, unsigned index)
+{
+    return (size_t)__builtin_popcount(q->mask & ((1u << index) - 1));
+}
 
 /* Stores what one TPM2_PCR_Read returned and clears it in the selection; ERR_EVIDENCE when that was nothing. */
 static int store_pcrs(const TPML_PCR_SELECTION *sel, const TPML_DIGEST *values, struct quote *q,
@@ -304,17 +310,17 @@ static int store_pcrs(const TPML_PCR_SELECTION *sel, const TPML_DIGEST *values, 
             continue;
         if (n == values->count || values->digests[n].size != HASH_LEN)
             break;
-        memcpy(q->pcr[i], values->digests[n].buffer, HASH_LEN);
+        memcpy(q->pcr[wanted_below(q, i)], values->digests[n].buffer, HASH_LEN);
         left->pcrSelect[i / 8] = (BYTE)(left->pcrSelect[i / 8] & ~(1u << (i % 8)));
         n++;
     }
-    return n > 0 ? 0 : err_set(err, ERR_EVIDENCE, "TPM: it has no SHA-256 PCR bank, or not all of PCR 0 to 23 in it");
+    return n > 0 ? 0 : err_set(err, ERR_EVIDENCE, "TPM: it has no SHA-256 PCR bank, or not the policy's PCRs in it");
 }
 
 /* The TPM returns at most 8 values a call. */
 static int read_pcrs(struct attester *a, struct quote *q, struct err *err)
 {
-    TPMS_PCR_SELECTION left = q->all;
+    TPMS_PCR_SELECTION left = q->wanted;
     while (left.pcrSelect[0] != 0 || left.pcrSelect[1] != 0 || left.pcrSelect[2] != 0) {
         TPML_PCR_SELECTION in = {.count = 1, .pcrSelections = {left}}, *out = NULL;
         TPML_DIGEST *values = NULL;
@@ -335,7 +341,7 @@ static int take_quote(struct attester *a, struct quote *q, struct err *err)
     TPM2B_DATA data = {.size = HASH_LEN};
     sha256(BYTES(q->bind, 64), data.buffer);
     TPMT_SIG_SCHEME scheme = {.scheme = TPM2_ALG_NULL}; /* the key's own */
-    TPML_PCR_SELECTION sel = {.count = 1, .pcrSelections = {q->all}};
+    TPML_PCR_SELECTION sel = {.count = 1, .pcrSelections = {q->wanted}};
     TPM2B_ATTEST *attest = NULL;
     TPMT_SIGNATURE *signature = NULL;
     TSS2_RC rc = Esys_Quote(a->esys, a->ak, ESYS_TR_PASSWORD, ESYS_TR_NONE, ESYS_TR_NONE, &data, &scheme, &sel, &attest,
@@ -354,14 +360,16 @@ static int take_quote(struct attester *a, struct quote *q, struct err *err)
 static int pack(struct attester *a, struct quote *q, struct err *err)
 {
     struct msg_tpm_pcr pcrs[TPM_PCR_COUNT];
+    size_t count = 0;
     for (unsigned i = 0; i < TPM_PCR_COUNT; i++)
-        pcrs[i] = (struct msg_tpm_pcr){i, BYTES(q->pcr[i], HASH_LEN)};
+        if ((q->mask >> i & 1) != 0)
+            pcrs[count++] = (struct msg_tpm_pcr){i, BYTES(q->pcr[wanted_below(q, i)], HASH_LEN)};
     struct message m = {.type = MESSAGE_TPM_EVIDENCE};
     m.tpm_evidence.attest = BYTES(q->attest, q->attest_len);
     m.tpm_evidence.signature = BYTES(q->signature, q->signature_len);
     m.tpm_evidence.ak = buf_view(&a->ak_public);
     m.tpm_evidence.pcrs.at = pcrs;
-    m.tpm_evidence.pcrs.count = TPM_PCR_COUNT;
+    m.tpm_evidence.pcrs.count = count;
     return message_pack(&m, q->ret_data, err);
 }
 
@@ -378,17 +386,21 @@ static int op_evidence(struct attester *a, void *arg, struct err *err)
         int rc = tpm2_attest_parse(BYTES(q->attest, q->attest_len), &attest, err);
         if (rc != 0)
             return err_wrap(err, rc, "TPM: its own quote");
-        sha256(BYTES(q->pcr, sizeof(q->pcr)), digest);
+        sha256(BYTES(q->pcr, wanted_below(q, TPM_PCR_COUNT) * HASH_LEN), digest);
         if (bytes_equal(BYTES_OF(digest), BYTES_OF(attest.pcr_digest)))
             return pack(a, q, err);
     }
     return err_set(err, ERR_EVIDENCE, "TPM: PCRs changed during each of %d quotes", PCR_TRIES);
 }
 
-static int tpm2_evidence(struct attester *a, const uint8_t bind[64], struct buf *ret_data, struct err *err)
+static int tpm2_evidence(struct attester *a, const uint8_t bind[64], uint32_t registers, struct buf *ret_data,
+                         struct err *err)
 {
     struct quote q = {.bind = bind,
-                      .all = {.hash = TPM2_ALG_SHA256, .sizeofSelect = 3, .pcrSelect = {0xff, 0xff, 0xff}},
+                      .wanted = {.hash = TPM2_ALG_SHA256,
+                                 .sizeofSelect = 3,
+                                 .pcrSelect = {(BYTE)registers, (BYTE)(registers >> 8), (BYTE)(registers >> 16)}},
+                      .mask = registers,
                       .ret_data = ret_data};
     return with_tpm(a, op_evidence, &q, err);
 }

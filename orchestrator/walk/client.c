@@ -2,7 +2,7 @@
 #include "orchestrator/walk/client.h"
 #include "common/admission/appraise.h"
 #include "common/documents/shelf.h"
-#include "common/evidence/evidence.h"
+#include "common/factors/evidence.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -228,7 +228,8 @@ static void on_challenge(struct client *c, const struct msg_challenge *m)
         send_attest(c, BYTES_NONE);
         return;
     }
-    rc = quoter_ask(c->order.quoter, bind, on_quote, c, &c->quote, &err);
+    uint32_t registers = evidence_registers(c->order.factors, quoter_format(c->order.quoter));
+    rc = quoter_ask(c->order.quoter, bind, registers, on_quote, c, &c->quote, &err);
     wipe(bind, sizeof(bind));
     if (rc != 0) {
         fail(c, &err);

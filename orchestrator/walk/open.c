@@ -131,7 +131,7 @@ static int open_once(struct enf *e, struct err *err)
 {
     struct opening o = {.busy = true};
     struct quote *quote = NULL;
-    TRY(quoter_ask(e->quoter, NULL, on_opened, &o, &quote, err));
+    TRY(quoter_ask(e->quoter, NULL, 0, on_opened, &o, &quote, err));
     uint64_t now = loop_now_ms(e->loop), until_ms = now + CLIENT_EVIDENCE_MS;
     if (until_ms > e->until_ms)
         until_ms = e->until_ms;

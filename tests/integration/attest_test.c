@@ -21,6 +21,7 @@
 /* Set by attest.sh: TCTI strings of two TPMs; a command that resets the first. */
 static const char *tcti, *other_tcti, *reset_command;
 static uint8_t bind_[64];
+static uint32_t wanted = 0xffffff;
 
 static int setup(void **state)
 {
@@ -52,7 +53,7 @@ static void evidence(struct attester *a, struct buf *ret)
 {
     struct err err;
     buf_init(ret, EVIDENCE_MAX);
-    if (attester_find("tpm2")->evidence(a, bind_, ret, &err) != 0)
+    if (attester_find("tpm2")->evidence(a, bind_, wanted, ret, &err) != 0)
         fail_msg("%s", err.text);
 }
 
@@ -133,6 +134,24 @@ static void test_evidence(void **state)
     assert_memory_not_equal(o.key_hash, c.key_hash, HASH_LEN);
     uint8_t other_bind[64] = {1};
     assert_int_equal(evidence_check_bind(evidence_find(bytes_str("tpm2")), &d, other_bind), ERR_BIND);
+}
+
+/* More than the TPM gives in one call, and with gaps. */
+static void test_some_pcrs(void **state)
+{
+    (void)state;
+    struct claims all, some;
+    extend(tcti, 14);
+    struct attester *a = open_tpm(tcti);
+    claims_of(a, &all);
+    wanted = 0x8652d3;
+    claims_of(a, &some);
+    close_tpm(a);
+    assert_int_equal(TPM2_CLAIMS(&some)->pcr_mask, wanted);
+    for (unsigned i = 0; i < TPM_PCR_COUNT; i++)
+        if ((wanted >> i & 1) != 0)
+            assert_memory_equal(TPM2_CLAIMS(&some)->pcr[i], TPM2_CLAIMS(&all)->pcr[i], HASH_LEN);
+    wanted = 0xffffff;
 }
 
 /* The TPM is reset below an open attester: one reopen, the same key, and the reset shows. */
@@ -425,6 +444,7 @@ int main(void)
         cmocka_unit_test(test_threads),     cmocka_unit_test(test_errors),
         cmocka_unit_test(test_enrol),       cmocka_unit_test(test_enrol_altered),
         cmocka_unit_test(test_enrol_mixed), cmocka_unit_test(test_killed_before_close),
+        cmocka_unit_test(test_some_pcrs),
     };
     return cmocka_run_group_tests(tests, setup, NULL);
 }

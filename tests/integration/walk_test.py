@@ -18,6 +18,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
 import world  # noqa: E402  (the path must be set first)
 import copies  # noqa: E402
+import restless  # noqa: E402
 from enfilade_ref import note, th, transcript, tree  # noqa: E402
 
 ROWS = "1|Ada|0-\n2|Grace|A+\n3|Edsger|B+\n"
@@ -109,6 +110,13 @@ class WalkTest(unittest.TestCase):
         self.assertEqual((entry["type"], entry["code"]), ("deny", code))
         plain = self.w.enfilade("run", operation, "--json", "--", "cat", config=config)
         self.assertEqual((plain.code, json.loads(plain.err)["error"]), (3, code))
+
+    def test_03_a_pcr_that_no_policy_names_may_change_all_the_time(self):
+        real, path = self.w.dir / "tpm/tpm", self.w.tmp / "ima"
+        self.w.config("ima").write_text(self.w.config().read_text().replace(str(real), str(path)))
+        with restless.tpm(real, path) as codes:
+            self.opens(config="ima")
+        self.assertEqual(set(codes), {0})
 
     def test_03_refused_changed_pcr(self):
         self.w.measure("ab" * 32)

@@ -59,6 +59,19 @@ static int judge(const struct factor *f, const struct appraise_facts *x)
     return v.code;
 }
 
+static void registers_of_every_branch_are_asked_for(void **state)
+{
+    (void)state;
+    struct pcr_reference pcr7 = {.index = 7}, pcr9 = {.index = 9};
+    struct reference seven = {"tpm2", &(struct tpm2_reference){&pcr7, 1}};
+    struct reference other = {"other", &(struct tpm2_reference){&pcr9, 1}};
+    struct factor inner[] = {LEAF(evidence, &seven), LEAF(evidence, &other), LEAF(device, NULL)};
+    struct factor outer[] = {asks_pcr14(), {.kind = FACTOR_ALL, .children = inner, .child_count = 3}};
+    struct factor tree = {.kind = FACTOR_ANY, .children = outer, .child_count = 2};
+    assert_int_equal(evidence_registers(&tree, "tpm2"), 1u << 7 | 1u << 14);
+    assert_int_equal(evidence_registers(&tree, "other"), 0);
+}
+
 static void evidence_must_match(void **state)
 {
     (void)state;
@@ -195,13 +208,10 @@ static void empty_trees_are_never_met(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(evidence_must_match),
-        cmocka_unit_test(device_must_be_enrolled),
-        cmocka_unit_test(network_must_contain),
-        cmocka_unit_test(time_must_be_inside),
-        cmocka_unit_test(trees_combine),
-        cmocka_unit_test(empty_trees_are_never_met),
-        cmocka_unit_test(networks_are_named_with_their_prefix),
+        cmocka_unit_test(evidence_must_match),       cmocka_unit_test(registers_of_every_branch_are_asked_for),
+        cmocka_unit_test(device_must_be_enrolled),   cmocka_unit_test(network_must_contain),
+        cmocka_unit_test(time_must_be_inside),       cmocka_unit_test(trees_combine),
+        cmocka_unit_test(empty_trees_are_never_met), cmocka_unit_test(networks_are_named_with_their_prefix),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -39,9 +39,10 @@ static int fake_open(const char *device, struct attester **ret, struct err *err)
     return *ret != NULL ? 0 : ERR_NOMEM;
 }
 
-static int fake_evidence(struct attester *a, const uint8_t bind[64], struct buf *ret_data, struct err *err)
+static int fake_evidence(struct attester *a, const uint8_t bind[64], uint32_t registers, struct buf *ret_data,
+                         struct err *err)
 {
-    (void)a, (void)err;
+    (void)a, (void)registers, (void)err;
     if (shut)
         sem_wait(&gate);
     buf_put(ret_data, BYTES(bind, 64));
@@ -94,7 +95,7 @@ static struct quote *ask(struct quoter *q, uint8_t first, struct answer *a)
     uint8_t bind[QUOTE_BIND_LEN] = {first};
     struct quote *quote = NULL;
     *a = (struct answer){0};
-    assert_int_equal(quoter_ask(q, first != 0 ? bind : NULL, on_quote, a, &quote, NULL), 0);
+    assert_int_equal(quoter_ask(q, first != 0 ? bind : NULL, 0, on_quote, a, &quote, NULL), 0);
     return quote;
 }
 
@@ -201,7 +202,7 @@ static void more_than_the_limit_is_refused(void **state)
     shut = true;
     for (size_t i = 0; i < QUOTES_MAX; i++)
         quotes[i] = ask(q, 1, i + 1 < QUOTES_MAX ? &a : &last);
-    assert_int_equal(quoter_ask(q, NULL, on_quote, &a, &more, NULL), ERR_FULL);
+    assert_int_equal(quoter_ask(q, NULL, 0, on_quote, &a, &more, NULL), ERR_FULL);
     quote_cancel(quotes[QUOTES_MAX - 1]);
     (void)ask(q, 2, &last);
     shut = false;

@@ -98,6 +98,15 @@ static int match(const void *reference, const struct claims *c, const struct dev
     return 0;
 }
 
+static uint32_t registers(const void *reference)
+{
+    const struct tpm2_reference *want = reference;
+    uint32_t mask = 0;
+    for (size_t i = 0; i < want->count; i++)
+        mask |= 1u << want->pcrs[i].index;
+    return mask;
+}
+
 const struct evidence_format tpm2_format = {
     .name = "tpm2",
     .verify = tpm2_verify,
@@ -107,4 +116,5 @@ const struct evidence_format tpm2_format = {
     .read = read_pcrs,
     .reference_len = sizeof(struct tpm2_reference),
     .match = match,
+    .registers = registers,
 };
