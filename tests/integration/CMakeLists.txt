@@ -156,9 +156,10 @@ if(NOT SANITIZE)
   endif()
   set_tests_properties(integration.crash PROPERTIES COST 3000)
   set_tests_properties(integration.year PROPERTIES COST 700)
-  # These judge no memory, so malloc may have its caches.
-  set_property(TEST integration.crash integration.year integration.storage integration.roster integration.prune APPEND PROPERTY
-               ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.tcache_count=7)
+  foreach(name crash year storage storage_mirror roster prune mirror audit upgrade crowds documents supply config)
+    # These judge no memory, so malloc may have its caches.
+    set_property(TEST integration.${name} APPEND PROPERTY ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.tcache_count=7)
+  endforeach()
   if(BUILDS)
     enf_world(token_renew 180 "ENFILADE_BUILDS=${BUILDS}")
   else()

@@ -2,6 +2,7 @@
 """Needles are {label: bytes}. Each is looked for raw and in hex, in texts in base64 too; `labels` are what was found."""
 import base64
 import collections
+import functools
 import hashlib
 import os
 import pathlib
@@ -111,6 +112,7 @@ def key_find(regions, eid):
     return None
 
 
+@functools.lru_cache(maxsize=None)  # most numbers in a process are the same at the next look
 def key_eid(scalar):
     key = ec.derive_private_key(int.from_bytes(scalar, "big"), ec.SECP256R1())
     point = key.public_key().public_numbers()

@@ -8,6 +8,10 @@ target_link_libraries(sim_stories PRIVATE enf_sim enf_node enf_tokend enf_orches
 add_executable(sim_seeds seeds.c)
 target_link_libraries(sim_seeds PRIVATE enf_sim enf_node enf_tokend enf_orchestrator)
 
+foreach(target enf_sim sim_stories sim_seeds) # their time goes into the product, which stays optimised
+  target_compile_options(${target} PRIVATE -O0 -U_FORTIFY_SOURCE)
+endforeach()
+
 set(SIM_SEEDS 20)
 if(LONG)
   set(SIM_SEEDS 1000)
