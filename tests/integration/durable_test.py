@@ -131,8 +131,12 @@ def syncing_descriptors(pid):
     """Descriptors of data.mdb that were opened with O_DSYNC."""
     found = set()
     for info in pathlib.Path(f"/proc/{pid}/fdinfo").iterdir():
-        flags = int(re.search(r"flags:\s*(\d+)", info.read_text())[1], 8)
-        if flags & os.O_DSYNC and os.readlink(f"/proc/{pid}/fd/{info.name}").endswith("/data.mdb"):
+        try:
+            flags = int(re.search(r"flags:\s*(\d+)", info.read_text())[1], 8)
+            target = os.readlink(f"/proc/{pid}/fd/{info.name}")
+        except FileNotFoundError:  # a connection that the node closed meanwhile; the store's stay open
+            continue
+        if flags & os.O_DSYNC and target.endswith("/data.mdb"):
             found.add(int(info.name))
     return found
 
