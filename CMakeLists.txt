@@ -59,6 +59,7 @@ pkg_check_modules(P11KIT REQUIRED IMPORTED_TARGET p11-kit-1)
 pkg_check_modules(TSS REQUIRED IMPORTED_TARGET tss2-esys tss2-mu tss2-tctildr tss2-rc)
 
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
+pkg_check_modules(CBOR REQUIRED IMPORTED_TARGET libcbor>=0.8)
 option(TOOLS "Build what quickstart shows beyond the product: tests/tools/flip-entry and walk_bench" OFF)
 
 # enf_rows(TARGET MACRO name...): in TARGET's sources MACRO is ROW(name) for each name. A table is

@@ -5,7 +5,8 @@
  * tailored to its reader: it follows the network's level, which the operator raises in the status.
  *
  *   1   release 0.1
- *   2   release 0.2: NeedDocuments.refused, GossipSession.release, Entry.release
+ *   2   release 0.2: NeedDocuments.refused, GossipSession.release, Entry.release;
+ *       Pieces; every key of `evidence` in a policy but tpm2's `pcrs`
  *
  * A level is frozen with its release. proto/README.md says how to add to the next. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -15,5 +16,6 @@
 #define LEVEL_NEWEST 2u
 
 #define LEVEL_ENTRY_RELEASE 2u /* the network's, from which on a START entry names its release */
+#define LEVEL_EVIDENCE 2u      /* the network's, from which on policies may ask for any evidence */
 
 #endif

@@ -160,6 +160,22 @@ struct msg_tpm_evidence {
         size_t count;
     } pcrs;
 };
+struct msg_part {
+    struct bytes name, data;
+};
+struct msg_piece {
+    struct bytes format;
+    struct {
+        struct msg_part *at;
+        size_t count;
+    } parts;
+};
+struct msg_pieces {
+    struct {
+        struct msg_piece *at;
+        size_t count;
+    } pieces;
+};
 struct msg_status_get {
     char unused;
 };
@@ -516,7 +532,8 @@ struct msg_health {
     X(ENTRY, 0x82, entry, 8192)                                                                                        \
     X(TPM_EVIDENCE, 0x83, tpm_evidence, 16 * 1024)                                                                     \
     X(GRANT_RECORD, 0x84, grant_record, 8 * 1024)                                                                      \
-    X(FORK, 0x85, fork, 24 * 1024)
+    X(FORK, 0x85, fork, 24 * 1024)                                                                                     \
+    X(PIECES, 0x86, pieces, 8 * 1024 * 1024)
 
 enum message_type {
 #define MESSAGE_ENUM(name, type, field, max) MESSAGE_##name = (type),

@@ -86,6 +86,9 @@ DEFINE(entry, E(entry, type), U(entry, index), U(entry, time_ms), B(entry, walk_
 DEFINE(tpm_pcr, U(tpm_pcr, index), B(tpm_pcr, value, HASH_MAX))
 DEFINE(tpm_evidence, B(tpm_evidence, attest, TPM_MAX), B(tpm_evidence, signature, TPM_MAX), B(tpm_evidence, ak, TPM_MAX),
        L(tpm_evidence, pcrs, tpm_pcr, 24))
+DEFINE(part, S(part, name, WORD_MAX), B(part, data, 128 * 1024))
+DEFINE(piece, S(piece, format, WORD_MAX), L(piece, parts, part, 16))
+DEFINE(pieces, L(pieces, pieces, piece, 1024))
 static const struct shape shape_status_get = {&enfilade__status_get__descriptor, sizeof(struct msg_status_get), NULL, 0};
 DEFINE(counter, S(counter, name, WORD_MAX), U(counter, value))
 DEFINE(status, S(status, network, WORD_MAX), S(status, node, WORD_MAX), S(status, role, WORD_MAX),

@@ -12,6 +12,11 @@
 #define EVIDENCE_MAX (64u * 1024u)
 #define CLAIMS_OWN_MAX 896u /* bytes; each format asserts that its claims fit */
 
+enum { BANK_SHA256, BANK_SHA384, BANK_SHA512, BANK_COUNT };
+struct registers { /* which ones a policy reads, where an attester can choose: a bit each */
+    uint32_t bank[BANK_COUNT];
+};
+
 struct claims {
     const char *format;         /* the table's name, static */
     uint8_t key_hash[HASH_LEN]; /* SHA-256 of the attesting key, as the inventory lists it */
@@ -36,7 +41,6 @@ struct evidence_format { /* <name>_format, in the folder <name> */
     /* 0, or the code of the refusal; words in both cases. d is NULL when nobody enrolled it. */
     int (*match)(const void *reference, const struct claims *c, const struct device *d,
                  struct finding *ret);
-    /* NULL, or where an attester can choose: the registers that `match` reads, a bit each. */
     uint32_t (*registers)(const void *reference);
 };
 extern const struct evidence_format *const evidence_formats[];  /* ends with NULL */

@@ -48,16 +48,18 @@ const char *evidence_asked(const struct factor *f)
     return f->type == &evidence_factor ? want->format : NULL;
 }
 
-uint32_t evidence_registers(const struct factor *tree, const char *format)
+struct registers evidence_registers(const struct factor *tree, const char *format)
 {
     const struct evidence_format *f = evidence_find(bytes_str(format));
     const struct reference *want = tree->terms;
-    if (f == NULL || f->registers == NULL)
-        return 0;
-    if (tree->type == &evidence_factor)
-        return strcmp(want->format, format) == 0 ? f->registers(want->values) : 0;
-    uint32_t mask = 0;
-    for (size_t i = 0; i < tree->child_count; i++)
-        mask |= evidence_registers(&tree->children[i], format);
-    return mask;
+    struct registers all = {{0}};
+    if (f != NULL && f->registers != NULL && tree->type == &evidence_factor &&
+        strcmp(want->format, format) == 0)
+        all.bank[BANK_SHA256] = f->registers(want->values);
+    for (size_t i = 0; i < tree->child_count; i++) {
+        struct registers some = evidence_registers(&tree->children[i], format);
+        for (size_t bank = 0; bank < BANK_COUNT; bank++)
+            all.bank[bank] |= some.bank[bank];
+    }
+    return all;
 }

@@ -8,6 +8,6 @@
 extern const struct factor_type evidence_factor;
 const char *evidence_asked(const struct factor *f); /* the format; NULL: f is another factor */
 /* Those that any leaf of the tree reads in evidence of this format, a bit each. */
-uint32_t evidence_registers(const struct factor *tree, const char *format);
+struct registers evidence_registers(const struct factor *tree, const char *format);
 
 #endif

@@ -4,6 +4,7 @@
 #ifndef ENFILADE_FACTORS_FACTOR_H
 #define ENFILADE_FACTORS_FACTOR_H
 
+#include "common/evidence/collateral.h"
 #include "common/evidence/evidence.h"
 
 #define FACTOR_DEPTH_MAX 4

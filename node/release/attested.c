@@ -40,12 +40,12 @@ static void verify_one(const struct visit *v, const struct msg_evidence *in, con
     }
 }
 
-static int judge_factors(struct visit *v, size_t evidence_count)
+static int judge_factors(struct visit *v, const struct appraise_evidence *evidence, size_t evidence_count)
 {
     struct appraise_facts f = {.device = v->device,
                                .device_key = v->peer.key_hash,
                                .now_ms = v->now_ms,
-                               .evidence = v->evidence,
+                               .evidence = evidence,
                                .evidence_count = evidence_count};
     memcpy(f.address, v->peer.address, sizeof(f.address));
     if (appraise(&v->stage->factors, &f, v->verdict) != 0)
@@ -59,6 +59,7 @@ int attested_judge(struct visit *v)
 {
     const struct msg_attest *a = &v->attest->attest;
     uint8_t bind[BIND_LEN];
+    struct appraise_evidence evidence[APPRAISE_EVIDENCE_MAX] = {0};
     make_bind(v, bind);
     if (v->changed)
         TRY(judge_walk(v));
@@ -66,6 +67,6 @@ int attested_judge(struct visit *v)
     if (a->evidence.count > APPRAISE_EVIDENCE_MAX)
         return err_set(&v->err, ERR_EVIDENCE, "more than %d pieces of evidence", APPRAISE_EVIDENCE_MAX);
     for (size_t i = 0; i < a->evidence.count; i++)
-        verify_one(v, &a->evidence.at[i], bind, &v->evidence[i]);
-    return judge_factors(v, a->evidence.count);
+        verify_one(v, &a->evidence.at[i], bind, &evidence[i]);
+    return judge_factors(v, evidence, a->evidence.count);
 }

@@ -50,7 +50,7 @@ struct visit {
     uint8_t nonce[NONCE_LEN], exporter[32];
     struct links_seen *seen;
     struct appraise_verdict *verdict;
-    struct appraise_evidence evidence[APPRAISE_EVIDENCE_MAX];
+    struct collateral collateral; /* as it was when the Attest came: a worker reads it */
 
     struct worker_job job;
     int (*work)(struct visit *v); /* of job */

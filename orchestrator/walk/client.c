@@ -228,7 +228,7 @@ static void on_challenge(struct client *c, const struct msg_challenge *m)
         send_attest(c, BYTES_NONE);
         return;
     }
-    uint32_t registers = evidence_registers(c->order.factors, quoter_format(c->order.quoter));
+    uint32_t registers = evidence_registers(c->order.factors, quoter_format(c->order.quoter)).bank[BANK_SHA256];
     rc = quoter_ask(c->order.quoter, bind, registers, on_quote, c, &c->quote, &err);
     wipe(bind, sizeof(bind));
     if (rc != 0) {

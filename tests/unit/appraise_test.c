@@ -68,8 +68,8 @@ static void registers_of_every_branch_are_asked_for(void **state)
     struct factor inner[] = {LEAF(evidence, &seven), LEAF(evidence, &other), LEAF(device, NULL)};
     struct factor outer[] = {asks_pcr14(), {.kind = FACTOR_ALL, .children = inner, .child_count = 3}};
     struct factor tree = {.kind = FACTOR_ANY, .children = outer, .child_count = 2};
-    assert_int_equal(evidence_registers(&tree, "tpm2"), 1u << 7 | 1u << 14);
-    assert_int_equal(evidence_registers(&tree, "other"), 0);
+    assert_int_equal(evidence_registers(&tree, "tpm2").bank[BANK_SHA256], 1u << 7 | 1u << 14);
+    assert_int_equal(evidence_registers(&tree, "other").bank[BANK_SHA256], 0);
 }
 
 static void evidence_must_match(void **state)

@@ -1,0 +1,1 @@
+# Attesters against stand-ins of the interfaces that they use; enrolment of TPMs.
