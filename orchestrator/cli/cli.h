@@ -19,6 +19,9 @@ int verb_device(int argc, char **argv);
 int verb_network(int argc, char **argv);
 int verb_renew(int argc, char **argv);
 int verb_audit(int argc, char **argv);
+int verb_evidence(int argc, char **argv);
+int verb_policy(int argc, char **argv);
+int verb_collateral(int argc, char **argv);
 int network_init(int argc, char **argv); /* subverbs that have files of their own */
 int network_status(int argc, char **argv);
 
