@@ -7,12 +7,12 @@
 ATTESTERS
 #undef ROW
 #define ROW(name) &name##_attester,
-static const struct attester_kind *const kinds[] = {ATTESTERS};
+const struct attester_kind *const attester_kinds[] = {ATTESTERS NULL};
 
 const struct attester_kind *attester_find(const char *name)
 {
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
-        if (name != NULL && strcmp(kinds[i]->name, name) == 0)
-            return kinds[i];
+    for (size_t i = 0; attester_kinds[i] != NULL; i++)
+        if (name != NULL && strcmp(attester_kinds[i]->name, name) == 0)
+            return attester_kinds[i];
     return NULL;
 }

@@ -1,20 +1,39 @@
-/* attest: the workload's side of evidence: one file per attester behind one table. */
+/* attest: the workload's side of evidence: one file per kind of attester behind one table. */
 #ifndef ENFILADE_ORCHESTRATOR_ATTEST_H
 #define ENFILADE_ORCHESTRATOR_ATTEST_H
 
 #include "common/base/secret.h"
+#include "common/evidence/evidence.h"
+#include "common/evidence/piece.h"
+#include "orchestrator/attest/settings.h"
+#include <stdatomic.h>
 
-struct attester; /* opened once per process */
-struct attester_kind {
-    const char *name; /* "tpm2": also the evidence format it makes */
-    MUST_CHECK int (*open)(const char *device /* TCTI "swtpm:path=…", "device:/dev/tpmrm0" */, struct attester **ret,
-                           struct err *err);
-    /* Evidence bound to bind[64], of these registers (evidence_registers); blocking, milliseconds; called off the loop.
-     */
-    MUST_CHECK int (*evidence)(struct attester *a, const uint8_t bind[64], uint32_t registers, struct buf *ret_data,
-                               struct err *err);
-    void (*close)(struct attester *a);
+#define ATTEST_BIND_LEN 64
+#define ATTEST_PIECES_MAX 24 /* of one visit */
+
+struct attest_job {
+    const char *format;
+    const uint8_t *bind; /* [ATTEST_BIND_LEN] */
+    struct registers registers;
+    bool as_pieces;          /* never a format's older encoding */
+    const atomic_bool *stop; /* NULL, or: set when nobody waits for the result any more */
 };
+
+/* Calls block, so a walk makes them off its loop. */
+struct attester_kind { /* <name>_attester */
+    const char *name;
+    const char *source;  /* for people: "the TPM" */
+    const char *keys;    /* of its settings, beside kind and formats: "device, key" */
+    const char *formats; /* that it may make, spelled alike; NULL: any, and `auto` leaves it out */
+    /* The settings outlive *ret. ERR_UNAVAILABLE: its device is not there, but may come;
+     * ERR_NOT_FOUND: this is another sort of machine; ERR_CONFIG. */
+    MUST_CHECK int (*open)(const char *const *settings, void **ret, struct err *err);
+    /* Appends the data of one Evidence; nothing when it cannot make that format. */
+    MUST_CHECK int (*make)(void *attester, const struct attest_job *job, struct buf *out,
+                           struct err *err);
+    void (*close)(void *attester);
+};
+extern const struct attester_kind *const attester_kinds[]; /* ends with NULL */
 const struct attester_kind *attester_find(const char *name);
 
 #endif

@@ -8,8 +8,9 @@
 #include <string.h>
 
 /* blob = TPM2B_ID_OBJECT ‖ TPM2B_ENCRYPTED_SECRET:
- *   u16 len ‖ (u16 32 ‖ HMAC ‖ AES-128-CFB(u16 32 ‖ secret))   u16 len ‖ (u16 32 ‖ x ‖ u16 32 ‖ y)   x, y: ephemeral
- * Source: TPM 2.0 Library Part 1 §24 (credential protection), §11.4.10 (KDFa, KDFe), annex C.6 (ECC secret sharing). */
+ *   u16 len ‖ (u16 32 ‖ HMAC ‖ AES-128-CFB(u16 32 ‖ secret))   u16 len ‖ (u16 32 ‖ x ‖ u16 32 ‖ y)
+ * x, y: ephemeral Source: TPM 2.0 Library Part 1 §24 (credential protection), §11.4.10 (KDFa,
+ * KDFe), annex C.6 (ECC secret sharing). */
 #define SECRET_LEN 32
 #define IDENTITY_LEN (2 + SECRET_LEN)
 #define ID_OBJECT_LEN (2 + HASH_LEN + IDENTITY_LEN)
@@ -17,7 +18,8 @@
 #define SEED_LEN HASH_LEN
 #define AES_KEY_LEN 16
 
-int enrol_request(struct attester *tpm, struct buf *ret_ek_public, struct buf *ret_ak_public, struct err *err)
+int enrol_request(struct attester *tpm, struct buf *ret_ek_public, struct buf *ret_ak_public,
+                  struct err *err)
 {
     return tpm2_attester_keys(tpm, ret_ek_public, ret_ak_public, err);
 }
@@ -25,8 +27,8 @@ int enrol_request(struct attester *tpm, struct buf *ret_ek_public, struct buf *r
 /* ---- MakeCredential in software */
 
 /* KDFe: seed = SHA-256(u32be 1 ‖ Z ‖ "IDENTITY" NUL ‖ x of the ephemeral ‖ x of the EK). */
-static int seed_of(const uint8_t ephemeral[EC_POINT_LEN], const struct ec_key *key, const struct tpm2_public *ek,
-                   struct secret **ret_seed)
+static int seed_of(const uint8_t ephemeral[EC_POINT_LEN], const struct ec_key *key,
+                   const struct tpm2_public *ek, struct secret **ret_seed)
 {
     static const char label[] = "IDENTITY"; /* its NUL is hashed */
     struct secret *z = NULL, *all = NULL, *seed = NULL;
@@ -54,12 +56,15 @@ static int hmac(const struct secret *key, struct bytes data, uint8_t ret[HASH_LE
 {
     struct bytes k = secret_borrow(key);
     unsigned len = 0;
-    return HMAC(EVP_sha256(), k.p, (int)k.len, data.p, data.len, ret, &len) != NULL && len == HASH_LEN ? 0
-                                                                                                       : ERR_INTERNAL;
+    return HMAC(EVP_sha256(), k.p, (int)k.len, data.p, data.len, ret, &len) != NULL &&
+                   len == HASH_LEN
+               ? 0
+               : ERR_INTERNAL;
 }
 
 /* KDFa, one block: HMAC(seed, u32be 1 ‖ label NUL ‖ context ‖ u32be bits), cut to the bits. */
-static int kdfa(const struct secret *seed, const char *label, struct bytes context, size_t len, struct secret **ret_key)
+static int kdfa(const struct secret *seed, const char *label, struct bytes context, size_t len,
+                struct secret **ret_key)
 {
     struct buf in;
     struct secret *block = NULL;
@@ -78,7 +83,8 @@ static int kdfa(const struct secret *seed, const char *label, struct bytes conte
     return rc;
 }
 
-static int encrypt_identity(const struct secret *key, const struct secret *secret, uint8_t ret[IDENTITY_LEN])
+static int encrypt_identity(const struct secret *key, const struct secret *secret,
+                            uint8_t ret[IDENTITY_LEN])
 {
     static const uint8_t iv[16] = {0}; /* as the specification says: the key is used once */
     struct secret *plain = NULL;
@@ -87,8 +93,11 @@ static int encrypt_identity(const struct secret *key, const struct secret *secre
     if (rc == 0) {
         secret_write(plain)[1] = SECRET_LEN;
         memcpy(secret_write(plain) + 2, secret_borrow(secret).p, SECRET_LEN);
-        bool ok = ctx != NULL && EVP_EncryptInit_ex(ctx, EVP_aes_128_cfb128(), NULL, secret_borrow(key).p, iv) == 1 &&
-                  EVP_EncryptUpdate(ctx, ret, &n, secret_borrow(plain).p, IDENTITY_LEN) == 1 && n == IDENTITY_LEN;
+        bool ok =
+            ctx != NULL &&
+            EVP_EncryptInit_ex(ctx, EVP_aes_128_cfb128(), NULL, secret_borrow(key).p, iv) == 1 &&
+            EVP_EncryptUpdate(ctx, ret, &n, secret_borrow(plain).p, IDENTITY_LEN) == 1 &&
+            n == IDENTITY_LEN;
         rc = ok ? 0 : ERR_INTERNAL;
     }
     EVP_CIPHER_CTX_free(ctx);
@@ -97,8 +106,8 @@ static int encrypt_identity(const struct secret *key, const struct secret *secre
 }
 
 /* TPMS_ID_OBJECT for a key of this name. */
-static int id_object(const struct secret *seed, const uint8_t name[TPM_NAME_LEN], const struct secret *secret,
-                     uint8_t ret[ID_OBJECT_LEN])
+static int id_object(const struct secret *seed, const uint8_t name[TPM_NAME_LEN],
+                     const struct secret *secret, uint8_t ret[ID_OBJECT_LEN])
 {
     struct secret *storage = NULL, *integrity = NULL;
     uint8_t signed_[IDENTITY_LEN + TPM_NAME_LEN], *identity = ret + 2 + HASH_LEN;
@@ -119,8 +128,8 @@ static int id_object(const struct secret *seed, const uint8_t name[TPM_NAME_LEN]
     return rc;
 }
 
-static int make_credential(const struct tpm2_public *ek, struct bytes ak_public, const struct secret *secret,
-                           struct buf *ret_blob)
+static int make_credential(const struct tpm2_public *ek, struct bytes ak_public,
+                           const struct secret *secret, struct buf *ret_blob)
 {
     uint8_t name[TPM_NAME_LEN], point[EC_POINT_LEN], object[ID_OBJECT_LEN];
     struct ec_key *key = NULL;
@@ -148,8 +157,8 @@ static int make_credential(const struct tpm2_public *ek, struct bytes ak_public,
     return rc;
 }
 
-int enrol_challenge(struct bytes ek_public, struct bytes ak_public, struct secret **ret_secret, struct buf *ret_blob,
-                    struct err *err)
+int enrol_challenge(struct bytes ek_public, struct bytes ak_public, struct secret **ret_secret,
+                    struct buf *ret_blob, struct err *err)
 {
     struct tpm2_public ek, ak;
     int rc = tpm2_public_parse(ek_public, &ek, err);
@@ -183,7 +192,8 @@ static int take_2b(struct cursor *c, struct bytes *ret)
     return cursor_take(c, len, ret);
 }
 
-int enrol_answer(struct attester *tpm, struct bytes blob, struct secret **ret_secret, struct err *err)
+int enrol_answer(struct attester *tpm, struct bytes blob, struct secret **ret_secret,
+                 struct err *err)
 {
     struct cursor c = {blob};
     struct bytes object, point;

@@ -2,7 +2,6 @@
  *
  * A quote is waiting, under way (held by the thread) or made; the lists are under `lock`. */
 #include "orchestrator/attest/quoter.h"
-#include "common/evidence/evidence.h"
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -13,12 +12,10 @@
 struct quote {
     struct quote *next;
     struct quoter *quoter;
-    bool bound; /* false: only opens the attester */
-    uint8_t bind[QUOTE_BIND_LEN];
-    uint32_t registers;
+    struct attest_order order;
     quote_done done; /* NULL: cancelled */
     void *arg;
-    struct buf evidence;
+    struct attest_result result;
     int rc;
     struct err err;
 };
@@ -28,9 +25,7 @@ struct list {
 };
 
 struct quoter {
-    const struct attester_kind *kind;
-    char *device;
-    struct attester *attester; /* the thread's; NULL: not open */
+    struct attesters *attesters; /* the thread frees them */
     pthread_t thread;
     pthread_mutex_t lock;
     pthread_cond_t changed;
@@ -80,8 +75,8 @@ static struct quote *pop(struct list *l)
 
 static void quote_free(struct quote *quote)
 {
-    buf_done(&quote->evidence);
-    wipe(quote->bind, sizeof(quote->bind));
+    attest_result_done(&quote->result);
+    wipe(&quote->order, sizeof(quote->order));
     free(quote);
 }
 
@@ -92,14 +87,6 @@ static void free_all(struct list *l)
 }
 
 /* ---- the thread */
-
-static int make(struct quoter *q, struct quote *quote)
-{
-    if (q->attester == NULL)
-        TRY(q->kind->open(q->device, &q->attester, &quote->err));
-    return quote->bound ? q->kind->evidence(q->attester, quote->bind, quote->registers, &quote->evidence, &quote->err)
-                        : 0;
-}
 
 /* NULL: it is time to end. */
 static struct quote *take(struct quoter *q)
@@ -127,7 +114,6 @@ static void release(struct quoter *q)
     free_all(&q->made);
     pthread_cond_destroy(&q->changed);
     pthread_mutex_destroy(&q->lock);
-    free(q->device);
     free(q);
 }
 
@@ -135,13 +121,10 @@ static void *thread_main(void *arg)
 {
     struct quoter *q = arg;
     for (struct quote *quote; (quote = take(q)) != NULL;) {
-        quote->rc = make(q, quote);
-        if (quote->rc != 0 && quote->err.code == 0)
-            err_set(&quote->err, quote->rc, "%s", err_advice_text(quote->rc));
+        quote->rc = attesters_make(q->attesters, &quote->order, &quote->result, &quote->err);
         hand_back(q, quote);
     }
-    if (q->attester != NULL)
-        q->kind->close(q->attester);
+    attesters_free(q->attesters);
     pthread_mutex_lock(&q->lock);
     q->ended = true;
     bool left = q->left;
@@ -161,7 +144,8 @@ static bool init_sync(struct quoter *q)
     pthread_condattr_t monotonic;
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    bool ok = pthread_mutex_init(&q->lock, NULL) == 0 && pthread_cond_init(&q->changed, &monotonic) == 0;
+    bool ok =
+        pthread_mutex_init(&q->lock, NULL) == 0 && pthread_cond_init(&q->changed, &monotonic) == 0;
     pthread_condattr_destroy(&monotonic);
     return ok;
 }
@@ -177,14 +161,14 @@ static bool start_thread(struct quoter *q)
     return ok;
 }
 
-int quoter_new(const struct attester_kind *kind, const char *device, void (*ring)(void *arg), void *arg,
-               struct quoter **ret, struct err *err)
+static int start(struct attesters *attesters, void (*ring)(void *arg), void *arg,
+                 struct quoter **ret, struct err *err)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     (void)pthread_once(&once, watch_forks);
     if (atomic_load(&left_behind) >= QUOTERS_LEFT_MAX)
-        return err_set(err, ERR_UNAVAILABLE, "attester %s: %d earlier calls to a TPM have not come back yet", device,
-                       QUOTERS_LEFT_MAX);
+        return err_set(err, ERR_UNAVAILABLE, "attester %s: %d earlier calls have not come back yet",
+                       attesters_latest(attesters).label, QUOTERS_LEFT_MAX);
     struct quoter *q = calloc(1, sizeof(*q));
     if (q == NULL || !init_sync(q)) {
         free(q);
@@ -192,11 +176,10 @@ int quoter_new(const struct attester_kind *kind, const char *device, void (*ring
     }
     list_init(&q->waiting);
     list_init(&q->made);
-    q->kind = kind;
+    q->attesters = attesters;
     q->ring = ring;
     q->arg = arg;
-    q->device = strdup(device);
-    if (q->device == NULL || !start_thread(q)) {
+    if (!start_thread(q)) {
         release(q);
         return err_set(err, ERR_NOMEM, "no thread for the attester");
     }
@@ -204,12 +187,21 @@ int quoter_new(const struct attester_kind *kind, const char *device, void (*ring
     return 0;
 }
 
-const char *quoter_format(const struct quoter *q)
+int quoter_new(struct attesters *attesters, void (*ring)(void *arg), void *arg, struct quoter **ret,
+               struct err *err)
 {
-    return q != NULL ? q->kind->name : "";
+    int rc = start(attesters, ring, arg, ret, err);
+    if (rc != 0)
+        attesters_free(attesters);
+    return rc;
 }
 
-int quoter_ask(struct quoter *q, const uint8_t *bind, uint32_t registers, quote_done done, void *arg,
+const struct attesters *quoter_attesters(const struct quoter *q)
+{
+    return q->attesters;
+}
+
+int quoter_ask(struct quoter *q, const struct attest_order *order, quote_done done, void *arg,
                struct quote **ret, struct err *err)
 {
     if (q->count == QUOTES_MAX)
@@ -220,11 +212,7 @@ int quoter_ask(struct quoter *q, const uint8_t *bind, uint32_t registers, quote_
     quote->quoter = q;
     quote->done = done;
     quote->arg = arg;
-    quote->registers = registers;
-    quote->bound = bind != NULL;
-    if (bind != NULL)
-        memcpy(quote->bind, bind, sizeof(quote->bind));
-    buf_init(&quote->evidence, EVIDENCE_MAX);
+    quote->order = *order;
     q->count++;
     pthread_mutex_lock(&q->lock);
     push(&q->waiting, quote);
@@ -268,7 +256,7 @@ void quoter_collect(struct quoter *q)
             return;
         q->count--;
         if (quote->done != NULL)
-            quote->done(quote->arg, buf_view(&quote->evidence), quote->rc != 0 ? &quote->err : NULL);
+            quote->done(quote->arg, &quote->result, quote->rc != 0 ? &quote->err : NULL);
         quote_free(quote);
     }
 }
@@ -278,6 +266,8 @@ void quoter_stop(struct quoter *q)
     if (q == NULL)
         return;
     pthread_mutex_lock(&q->lock);
+    if (!q->stopping)
+        attesters_stop(q->attesters);
     q->stopping = true;
     pthread_cond_broadcast(&q->changed);
     pthread_mutex_unlock(&q->lock);

@@ -37,7 +37,8 @@ static int tpm_error(TSS2_RC rc, const char *what, struct err *err)
 
 /* ---- keys */
 
-/* TCG template L-2 (EK Credential Profile 2.1, B.4.4): restricted decryption, P-256, AES-128-CFB. */
+/* TCG template L-2 (EK Credential Profile 2.1, B.4.4): restricted decryption, P-256, AES-128-CFB.
+ */
 static void ek_template(TPM2B_PUBLIC *t)
 {
     *t = (TPM2B_PUBLIC){.publicArea = {.type = TPM2_ALG_ECC,
@@ -58,8 +59,9 @@ static void ek_template(TPM2B_PUBLIC *t)
 /* Restricted signing: the TPM signs with it only what the TPM itself made. */
 static void ak_template(TPM2B_PUBLIC *t)
 {
-    *t = (TPM2B_PUBLIC){
-        .publicArea = {.type = TPM2_ALG_ECC, .nameAlg = TPM2_ALG_SHA256, .objectAttributes = TPM_AK_ATTRIBUTES}};
+    *t = (TPM2B_PUBLIC){.publicArea = {.type = TPM2_ALG_ECC,
+                                       .nameAlg = TPM2_ALG_SHA256,
+                                       .objectAttributes = TPM_AK_ATTRIBUTES}};
     TPMS_ECC_PARMS *ecc = &t->publicArea.parameters.eccDetail;
     ecc->symmetric.algorithm = TPM2_ALG_NULL;
     ecc->scheme.scheme = TPM2_ALG_ECDSA;
@@ -68,16 +70,17 @@ static void ak_template(TPM2B_PUBLIC *t)
     ecc->kdf.scheme = TPM2_ALG_NULL;
 }
 
-static int load_primary(struct attester *a, void (*template)(TPM2B_PUBLIC *), const char *what, ESYS_TR *ret_handle,
-                        struct buf *ret_public, struct err *err)
+static int load_primary(struct attester *a, void (*template)(TPM2B_PUBLIC *), const char *what,
+                        ESYS_TR *ret_handle, struct buf *ret_public, struct err *err)
 {
     TPM2B_PUBLIC in, *out = NULL;
     template(&in);
     TPM2B_SENSITIVE_CREATE no_auth = {0};
     TPM2B_DATA no_data = {0};
     TPML_PCR_SELECTION no_pcrs = {0};
-    TSS2_RC rc = Esys_CreatePrimary(a->esys, ESYS_TR_RH_ENDORSEMENT, ESYS_TR_PASSWORD, ESYS_TR_NONE, ESYS_TR_NONE,
-                                    &no_auth, &in, &no_data, &no_pcrs, ret_handle, &out, NULL, NULL, NULL);
+    TSS2_RC rc = Esys_CreatePrimary(a->esys, ESYS_TR_RH_ENDORSEMENT, ESYS_TR_PASSWORD, ESYS_TR_NONE,
+                                    ESYS_TR_NONE, &no_auth, &in, &no_data, &no_pcrs, ret_handle,
+                                    &out, NULL, NULL, NULL);
     if (rc != TSS2_RC_SUCCESS) {
         *ret_handle = ESYS_TR_NONE;
         return tpm_error(rc, what, err);
@@ -96,16 +99,16 @@ static int load_primary(struct attester *a, void (*template)(TPM2B_PUBLIC *), co
 
 static int need_ak(struct attester *a, struct err *err)
 {
-    return a->ak != ESYS_TR_NONE
-               ? 0
-               : load_primary(a, ak_template, "making the attestation key", &a->ak, &a->ak_public, err);
+    return a->ak != ESYS_TR_NONE ? 0
+                                 : load_primary(a, ak_template, "making the attestation key",
+                                                &a->ak, &a->ak_public, err);
 }
 
 static int need_ek(struct attester *a, struct err *err)
 {
-    return a->ek != ESYS_TR_NONE
-               ? 0
-               : load_primary(a, ek_template, "making the endorsement key", &a->ek, &a->ek_public, err);
+    return a->ek != ESYS_TR_NONE ? 0
+                                 : load_primary(a, ek_template, "making the endorsement key",
+                                                &a->ek, &a->ek_public, err);
 }
 
 static void flush(struct attester *a, ESYS_TR *handle)
@@ -140,27 +143,32 @@ static void find_path(const char *device, char ret[DEVICE_MAX])
                            device + strlen(heads[i]));
 }
 
-/* What the stack would say in six lines on stderr. Names in /dev come with their driver, sockets with their server. */
+/* What the stack would say in six lines on stderr. Names in /dev come with their driver, sockets
+ * with their server. */
 static int check_there(const char *device, struct err *err)
 {
     char path[DEVICE_MAX];
     struct stat st;
     find_path(device, path);
     if (path[0] != '\0' && stat(path, &st) == 0 && (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
-        return err_set(err, ERR_CONFIG,
-                       "%s: a plain file or folder is no TPM: name another (client.yaml, attester: device)", path);
+        return err_set(
+            err, ERR_CONFIG,
+            "%s: a plain file or folder is no TPM: name another (client.yaml, attester: device)",
+            path);
     if (path[0] == '\0' || access(path, R_OK | W_OK) == 0)
         return 0;
     if (errno == EACCES)
-        return err_set(err, ERR_CONFIG, "%s: this user may not use the TPM: join the group that may (tss)", path);
+        return err_set(err, ERR_CONFIG,
+                       "%s: this user may not use the TPM: join the group that may (tss)", path);
     if (errno != ENOENT)
         return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
     if (strncmp(device, "device:", 7) == 0 && strncmp(path, "/dev/", 5) != 0)
-        return err_set(err, ERR_CONFIG, "%s: no such device: name another (client.yaml, attester: device)", path);
-    return err_set(
-        err, ERR_UNAVAILABLE,
-        "%s is not there yet: is there a TPM, and its driver loaded? Else name another (client.yaml, attester: device)",
-        path);
+        return err_set(err, ERR_CONFIG,
+                       "%s: no such device: name another (client.yaml, attester: device)", path);
+    return err_set(err, ERR_UNAVAILABLE,
+                   "%s is not there yet: is there a TPM, and its driver loaded? Else name another "
+                   "(client.yaml, attester: device)",
+                   path);
 }
 
 static int connect_tpm(struct attester *a, struct err *err)
@@ -172,10 +180,13 @@ static int connect_tpm(struct attester *a, struct err *err)
     if (rc != TSS2_RC_SUCCESS) {
         a->tcti = NULL;
         if ((rc & ~TSS2_RC_LAYER_MASK) == TSS2_BASE_RC_NOT_SUPPORTED)
-            return err_set(err, ERR_CONFIG,
-                           "TPM: \"%s\" is no device that can be opened: \"device:/dev/tpmrm0\" is one", a->device);
-        return err_set(err, ERR_IO, "TPM: cannot open \"%s\": %s: is it a TPM, and does nobody else use it?", a->device,
-                       Tss2_RC_Decode(rc));
+            return err_set(
+                err, ERR_CONFIG,
+                "TPM: \"%s\" is no device that can be opened: \"device:/dev/tpmrm0\" is one",
+                a->device);
+        return err_set(err, ERR_IO,
+                       "TPM: cannot open \"%s\": %s: is it a TPM, and does nobody else use it?",
+                       a->device, Tss2_RC_Decode(rc));
     }
     rc = Esys_Initialize(&a->esys, a->tcti, NULL);
     if (rc != TSS2_RC_SUCCESS) {
@@ -198,31 +209,36 @@ static bool is_made_from(void (*template)(TPM2B_PUBLIC *), const TPMT_PUBLIC *ke
            bytes_equal(BYTES(a, a_len), BYTES(b, b_len));
 }
 
-/* Whoever was killed left its keys in a TPM that has no resource manager, until that is full. Such a TPM serves one
- * process at a time: over a new connection none of them is in use. A resource manager shows nobody else's. */
+/* Whoever was killed left its keys in a TPM that has no resource manager, until that is full. Such
+ * a TPM serves one process at a time: over a new connection none of them is in use. A resource
+ * manager shows nobody else's. */
 static void flush_left_behind(struct attester *a)
 {
     TPMS_CAPABILITY_DATA *found = NULL;
     TPMI_YES_NO more;
     if (Esys_GetCapability(a->esys, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE, TPM2_CAP_HANDLES,
-                           (UINT32)TPM2_HT_TRANSIENT << 24, TPM2_MAX_CAP_HANDLES, &more, &found) != TSS2_RC_SUCCESS)
+                           (UINT32)TPM2_HT_TRANSIENT << 24, TPM2_MAX_CAP_HANDLES, &more,
+                           &found) != TSS2_RC_SUCCESS)
         return;
     for (UINT32 i = 0; i < found->data.handles.count; i++) {
         ESYS_TR key = ESYS_TR_NONE;
         TPM2B_PUBLIC *public = NULL;
-        if (Esys_TR_FromTPMPublic(a->esys, found->data.handles.handle[i], ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE,
-                                  &key) == TSS2_RC_SUCCESS &&
-            Esys_ReadPublic(a->esys, key, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE, &public, NULL, NULL) ==
-                TSS2_RC_SUCCESS &&
-            (is_made_from(ak_template, &public->publicArea) || is_made_from(ek_template, &public->publicArea)))
+        if (Esys_TR_FromTPMPublic(a->esys, found->data.handles.handle[i], ESYS_TR_NONE,
+                                  ESYS_TR_NONE, ESYS_TR_NONE, &key) == TSS2_RC_SUCCESS &&
+            Esys_ReadPublic(a->esys, key, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE, &public, NULL,
+                            NULL) == TSS2_RC_SUCCESS &&
+            (is_made_from(ak_template, &public->publicArea) ||
+             is_made_from(ek_template, &public->publicArea)))
             flush(a, &key);
         Esys_Free(public);
     }
     Esys_Free(found);
 }
 
-/* Runs one operation under the lock; after a failure of the TPM once more over a new connection with new keys. */
-static int with_tpm(struct attester *a, int (*operation)(struct attester *a, void *arg, struct err *err), void *arg,
+/* Runs one operation under the lock; after a failure of the TPM once more over a new connection
+ * with new keys. */
+static int with_tpm(struct attester *a,
+                    int (*operation)(struct attester *a, void *arg, struct err *err), void *arg,
                     struct err *err)
 {
     int rc = ERR_INTERNAL;
@@ -247,7 +263,7 @@ static int op_ak(struct attester *a, void *arg, struct err *err)
     return need_ak(a, err);
 }
 
-static void tpm2_close(struct attester *a)
+void tpm2_close(struct attester *a)
 {
     if (a == NULL)
         return;
@@ -258,11 +274,12 @@ static void tpm2_close(struct attester *a)
     free(a);
 }
 
-static int tpm2_open(const char *device, struct attester **ret, struct err *err)
+int tpm2_open(const char *device, struct attester **ret, struct err *err)
 {
     const char *kind = device != NULL && device[0] == '/' ? "device:" : ""; /* a path alone */
     if (device == NULL || device[0] == '\0' || strlen(kind) + strlen(device) >= DEVICE_MAX)
-        return err_set(err, ERR_CONFIG, "TPM: the device must be a TCTI string like \"device:/dev/tpmrm0\"");
+        return err_set(err, ERR_CONFIG,
+                       "TPM: the device must be a TCTI string like \"device:/dev/tpmrm0\"");
     struct attester *a = calloc(1, sizeof(*a));
     if (a == NULL)
         return err_set(err, ERR_NOMEM, "TPM: no memory");
@@ -300,13 +317,15 @@ static size_t wanted_below(const struct quote *q, unsigned index)
     return (size_t)__builtin_popcount(q->mask & ((1u << index) - 1));
 }
 
-/* Stores what one TPM2_PCR_Read returned and clears it in the selection; ERR_EVIDENCE when that was nothing. */
+/* Stores what one TPM2_PCR_Read returned and clears it in the selection; ERR_EVIDENCE when that was
+ * nothing. */
 static int store_pcrs(const TPML_PCR_SELECTION *sel, const TPML_DIGEST *values, struct quote *q,
                       TPMS_PCR_SELECTION *left, struct err *err)
 {
     unsigned n = 0;
     for (unsigned i = 0; sel->count == 1 && i < TPM_PCR_COUNT; i++) {
-        if (i / 8 >= sel->pcrSelections[0].sizeofSelect || (sel->pcrSelections[0].pcrSelect[i / 8] >> (i % 8) & 1) == 0)
+        if (i / 8 >= sel->pcrSelections[0].sizeofSelect ||
+            (sel->pcrSelections[0].pcrSelect[i / 8] >> (i % 8) & 1) == 0)
             continue;
         if (n == values->count || values->digests[n].size != HASH_LEN)
             break;
@@ -314,7 +333,9 @@ static int store_pcrs(const TPML_PCR_SELECTION *sel, const TPML_DIGEST *values, 
         left->pcrSelect[i / 8] = (BYTE)(left->pcrSelect[i / 8] & ~(1u << (i % 8)));
         n++;
     }
-    return n > 0 ? 0 : err_set(err, ERR_EVIDENCE, "TPM: it has no SHA-256 PCR bank, or not the policy's PCRs in it");
+    return n > 0 ? 0
+                 : err_set(err, ERR_EVIDENCE,
+                           "TPM: it has no SHA-256 PCR bank, or not the policy's PCRs in it");
 }
 
 /* The TPM returns at most 8 values a call. */
@@ -325,7 +346,8 @@ static int read_pcrs(struct attester *a, struct quote *q, struct err *err)
         TPML_PCR_SELECTION in = {.count = 1, .pcrSelections = {left}}, *out = NULL;
         TPML_DIGEST *values = NULL;
         UINT32 counter;
-        TSS2_RC rc = Esys_PCR_Read(a->esys, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE, &in, &counter, &out, &values);
+        TSS2_RC rc = Esys_PCR_Read(a->esys, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE, &in, &counter,
+                                   &out, &values);
         if (rc != TSS2_RC_SUCCESS)
             return tpm_error(rc, "reading PCRs", err);
         int stored = store_pcrs(out, values, q, &left, err);
@@ -344,14 +366,15 @@ static int take_quote(struct attester *a, struct quote *q, struct err *err)
     TPML_PCR_SELECTION sel = {.count = 1, .pcrSelections = {q->wanted}};
     TPM2B_ATTEST *attest = NULL;
     TPMT_SIGNATURE *signature = NULL;
-    TSS2_RC rc = Esys_Quote(a->esys, a->ak, ESYS_TR_PASSWORD, ESYS_TR_NONE, ESYS_TR_NONE, &data, &scheme, &sel, &attest,
-                            &signature);
+    TSS2_RC rc = Esys_Quote(a->esys, a->ak, ESYS_TR_PASSWORD, ESYS_TR_NONE, ESYS_TR_NONE, &data,
+                            &scheme, &sel, &attest, &signature);
     if (rc != TSS2_RC_SUCCESS)
         return tpm_error(rc, "quoting", err);
     q->attest_len = attest->size <= sizeof(q->attest) ? attest->size : 0;
     memcpy(q->attest, attest->attestationData, q->attest_len);
     q->signature_len = 0;
-    rc = Tss2_MU_TPMT_SIGNATURE_Marshal(signature, q->signature, sizeof(q->signature), &q->signature_len);
+    rc = Tss2_MU_TPMT_SIGNATURE_Marshal(signature, q->signature, sizeof(q->signature),
+                                        &q->signature_len);
     Esys_Free(attest);
     Esys_Free(signature);
     return rc == TSS2_RC_SUCCESS ? 0 : tpm_error(rc, "marshalling the signature", err);
@@ -393,19 +416,34 @@ static int op_evidence(struct attester *a, void *arg, struct err *err)
     return err_set(err, ERR_EVIDENCE, "TPM: PCRs changed during each of %d quotes", PCR_TRIES);
 }
 
-static int tpm2_evidence(struct attester *a, const uint8_t bind[64], uint32_t registers, struct buf *ret_data,
-                         struct err *err)
+static int tpm2_make(void *a, const struct attest_job *job, struct buf *ret_data, struct err *err)
 {
-    struct quote q = {.bind = bind,
-                      .wanted = {.hash = TPM2_ALG_SHA256,
-                                 .sizeofSelect = 3,
-                                 .pcrSelect = {(BYTE)registers, (BYTE)(registers >> 8), (BYTE)(registers >> 16)}},
-                      .mask = registers,
-                      .ret_data = ret_data};
+    uint32_t registers = job->registers.bank[BANK_SHA256];
+    struct quote q = {
+        .bind = job->bind,
+        .wanted = {.hash = TPM2_ALG_SHA256,
+                   .sizeofSelect = 3,
+                   .pcrSelect = {(BYTE)registers, (BYTE)(registers >> 8), (BYTE)(registers >> 16)}},
+        .mask = registers,
+        .ret_data = ret_data};
     return with_tpm(a, op_evidence, &q, err);
 }
 
-const struct attester_kind tpm2_attester = {"tpm2", tpm2_open, tpm2_evidence, tpm2_close};
+static int open_kind(const char *const *settings, void **ret, struct err *err)
+{
+    struct attester *a = NULL;
+    TRY(tpm2_open(settings_text(settings, "device", "device:/dev/tpmrm0"), &a, err));
+    *ret = a;
+    return 0;
+}
+
+static void close_kind(void *a)
+{
+    tpm2_close(a);
+}
+
+const struct attester_kind tpm2_attester = {"tpm2",    "the TPM", "device",  "tpm2",
+                                            open_kind, tpm2_make, close_kind};
 
 /* ---- enrolment */
 
@@ -420,10 +458,13 @@ static int op_keys(struct attester *a, void *arg, struct err *err)
     TRY(need_ak(a, err));
     buf_put(k->ek, buf_view(&a->ek_public));
     buf_put(k->ak, buf_view(&a->ak_public));
-    return buf_ok(k->ek) && buf_ok(k->ak) ? 0 : err_set(err, ERR_NOMEM, "TPM: no memory for the public areas");
+    return buf_ok(k->ek) && buf_ok(k->ak)
+               ? 0
+               : err_set(err, ERR_NOMEM, "TPM: no memory for the public areas");
 }
 
-int tpm2_attester_keys(struct attester *a, struct buf *ret_ek_public, struct buf *ret_ak_public, struct err *err)
+int tpm2_attester_keys(struct attester *a, struct buf *ret_ek_public, struct buf *ret_ak_public,
+                       struct err *err)
 {
     struct keys k = {ret_ek_public, ret_ak_public};
     return with_tpm(a, op_keys, &k, err);
@@ -439,8 +480,9 @@ struct activation {
 static int policy_session(struct attester *a, ESYS_TR *ret_session, struct err *err)
 {
     TPMT_SYM_DEF symmetric = {.algorithm = TPM2_ALG_NULL};
-    TSS2_RC rc = Esys_StartAuthSession(a->esys, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE,
-                                       NULL, TPM2_SE_POLICY, &symmetric, TPM2_ALG_SHA256, ret_session);
+    TSS2_RC rc = Esys_StartAuthSession(a->esys, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE,
+                                       ESYS_TR_NONE, ESYS_TR_NONE, NULL, TPM2_SE_POLICY, &symmetric,
+                                       TPM2_ALG_SHA256, ret_session);
     if (rc != TSS2_RC_SUCCESS) {
         *ret_session = ESYS_TR_NONE;
         return tpm_error(rc, "starting a session", err);
@@ -448,8 +490,8 @@ static int policy_session(struct attester *a, ESYS_TR *ret_session, struct err *
     /* Without this the TPM ends the session by itself, but only when its use succeeds. */
     rc = Esys_TRSess_SetAttributes(a->esys, *ret_session, TPMA_SESSION_CONTINUESESSION, 0xff);
     if (rc == TSS2_RC_SUCCESS)
-        rc = Esys_PolicySecret(a->esys, ESYS_TR_RH_ENDORSEMENT, *ret_session, ESYS_TR_PASSWORD, ESYS_TR_NONE,
-                               ESYS_TR_NONE, NULL, NULL, NULL, 0, NULL, NULL);
+        rc = Esys_PolicySecret(a->esys, ESYS_TR_RH_ENDORSEMENT, *ret_session, ESYS_TR_PASSWORD,
+                               ESYS_TR_NONE, ESYS_TR_NONE, NULL, NULL, NULL, 0, NULL, NULL);
     if (rc != TSS2_RC_SUCCESS) {
         flush(a, ret_session);
         return tpm_error(rc, "policy of the endorsement key", err);
@@ -457,7 +499,8 @@ static int policy_session(struct attester *a, ESYS_TR *ret_session, struct err *
     return 0;
 }
 
-/* A response code of the TPM itself about a handle, session or parameter: it judged the credential. */
+/* A response code of the TPM itself about a handle, session or parameter: it judged the credential.
+ */
 static bool is_refusal(TSS2_RC rc)
 {
     return (rc & TSS2_RC_LAYER_MASK) == TSS2_TPM_RC_LAYER && (rc & TPM2_RC_FMT1) != 0;
@@ -471,11 +514,12 @@ static int op_activate(struct attester *a, void *arg, struct err *err)
     TRY(need_ek(a, err));
     TRY(need_ak(a, err));
     TRY(policy_session(a, &session, err));
-    TSS2_RC rc = Esys_ActivateCredential(a->esys, a->ak, a->ek, ESYS_TR_PASSWORD, session, ESYS_TR_NONE, &v->id_object,
-                                         &v->secret, &opened);
+    TSS2_RC rc = Esys_ActivateCredential(a->esys, a->ak, a->ek, ESYS_TR_PASSWORD, session,
+                                         ESYS_TR_NONE, &v->id_object, &v->secret, &opened);
     flush(a, &session);
     if (rc != TSS2_RC_SUCCESS && is_refusal(rc))
-        return err_set(err, ERR_EVIDENCE, "TPM: the credential is not for these keys, or was altered: %s (0x%08x)",
+        return err_set(err, ERR_EVIDENCE,
+                       "TPM: the credential is not for these keys, or was altered: %s (0x%08x)",
                        Tss2_RC_Decode(rc), rc);
     if (rc != TSS2_RC_SUCCESS)
         return tpm_error(rc, "activating the credential", err);
@@ -485,8 +529,8 @@ static int op_activate(struct attester *a, void *arg, struct err *err)
     return copied == 0 ? 0 : err_set(err, copied, "TPM: no locked memory for the secret");
 }
 
-int tpm2_attester_activate(struct attester *a, struct bytes id_object, struct bytes secret, struct secret **ret_secret,
-                           struct err *err)
+int tpm2_attester_activate(struct attester *a, struct bytes id_object, struct bytes secret,
+                           struct secret **ret_secret, struct err *err)
 {
     struct activation v = {.ret_secret = ret_secret};
     if (id_object.len > sizeof(v.id_object.credential) || secret.len > sizeof(v.secret.secret))

@@ -21,8 +21,18 @@ struct raw_node {
 struct raw_device {
     char *certificate, *key;
 };
+/* X(key, is it a path?): the keys of all kinds of attester that have one value. Each kind judges its own. */
+#define ATTESTER_KEYS(X)                                                                                               \
+    X(device, false)                                                                                                   \
+    X(key, false)                                                                                                      \
+    X(certificate, true) X(chain, true) X(tsm, true) X(privlevel, false) X(nsm, true) X(service, false)                \
+        X(timeout_ms, false)
+#define ATTESTER_LIST_MAX 32
+#define ATTESTER_MEMBER(key, is_path) char *key;
 struct raw_attester {
-    char *kind, *device;
+    char *kind, **command, **formats;
+    unsigned command_count, formats_count;
+    ATTESTER_KEYS(ATTESTER_MEMBER)
 };
 struct raw {
     char *enfilade, *network, *root, *root_hash, *documents, *state, *payload, *source, *deadline_s;
@@ -33,7 +43,8 @@ struct raw {
     struct raw_node *nodes;
     unsigned nodes_count;
     struct raw_device *device;
-    struct raw_attester *attester;
+    struct raw_attester *attester, *attesters;
+    unsigned attesters_count;
 };
 
 #define NEEDED(key, type) CYAML_FIELD_STRING_PTR(#key, CYAML_FLAG_POINTER, struct type, key, 1, PATH_MAX)
@@ -56,8 +67,17 @@ static const cyaml_schema_value_t node_schema = {CYAML_VALUE_MAPPING(CYAML_FLAG_
 
 static const cyaml_schema_field_t device_fields[] = {NEEDED(certificate, raw_device), NEEDED(key, raw_device),
                                                      CYAML_FIELD_END};
-static const cyaml_schema_field_t attester_fields[] = {NEEDED(kind, raw_attester), NEEDED(device, raw_attester),
-                                                       CYAML_FIELD_END};
+
+static const cyaml_schema_value_t word_schema = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 0, PATH_MAX)};
+#define ATTESTER_LIST(key)                                                                                             \
+    CYAML_FIELD_SEQUENCE(#key, CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_attester, key, &word_schema, 1,    \
+                         ATTESTER_LIST_MAX)
+#define ATTESTER_FIELD(key, is_path) OPTIONAL(key, raw_attester),
+static const cyaml_schema_field_t attester_fields[] = {NEEDED(kind, raw_attester), ATTESTER_LIST(command),
+                                                       ATTESTER_LIST(formats),
+                                                       ATTESTER_KEYS(ATTESTER_FIELD) CYAML_FIELD_END};
+static const cyaml_schema_value_t attester_schema = {
+    CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_attester, attester_fields)};
 
 static const cyaml_schema_field_t fields[] = {
     NEEDED(enfilade, raw),
@@ -78,6 +98,8 @@ static const cyaml_schema_field_t fields[] = {
     CYAML_FIELD_MAPPING_PTR("device", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, device, device_fields),
     CYAML_FIELD_MAPPING_PTR("attester", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, attester,
                             attester_fields),
+    CYAML_FIELD_SEQUENCE("attesters", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, attesters, &attester_schema,
+                         0, CONFIG_ATTESTERS_MAX),
     CYAML_FIELD_END};
 static const cyaml_schema_value_t schema = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw, fields)};
 
@@ -174,6 +196,44 @@ static int convert_source(const char *source, struct client_config *c, struct er
     return 0;
 }
 
+/* base is "" for a value that is no path. */
+static int add_setting(char **settings, const char *key, const char *value, const char *base)
+{
+    if (value == NULL)
+        return 0;
+    while (settings[0] != NULL)
+        settings += 2;
+    settings[0] = strdup(key);
+    return settings[0] != NULL ? path_beside(base, value, &settings[1]) : ERR_NOMEM;
+}
+
+static int convert_attester(const char *path, const struct raw_attester *raw, struct client_config *c, struct err *err)
+{
+    size_t pairs = sizeof(attester_fields) / sizeof(attester_fields[0]) + raw->command_count + raw->formats_count;
+    TRY(text_name(raw->kind, "attester: kind", err));
+    char **s = calloc(2 * pairs, sizeof(*s));
+    if (s == NULL)
+        return ERR_NOMEM;
+    c->attesters[c->attester_count++] = s;
+    TRY(add_setting(s, "kind", raw->kind, ""));
+#define ATTESTER_SETTING(key, is_path) TRY(add_setting(s, #key, raw->key, (is_path) ? path : ""));
+    ATTESTER_KEYS(ATTESTER_SETTING)
+    for (unsigned i = 0; i < raw->command_count; i++) /* a program's bare name is looked for in PATH */
+        TRY(add_setting(s, "command", raw->command[i], i == 0 && strchr(raw->command[0], '/') != NULL ? path : ""));
+    for (unsigned i = 0; i < raw->formats_count; i++)
+        TRY(add_setting(s, "formats", raw->formats[i], ""));
+    return 0;
+}
+
+static int convert_attesters(const char *path, const struct raw *raw, struct client_config *c, struct err *err)
+{
+    if (raw->attester != NULL && raw->attesters_count > 0)
+        return err_set(err, ERR_CONFIG, "attesters: `attester` stands here too: move it into this list");
+    for (unsigned i = 0; i < raw->attesters_count; i++)
+        TRY(convert_attester(path, &raw->attesters[i], c, err));
+    return raw->attester != NULL ? convert_attester(path, raw->attester, c, err) : 0;
+}
+
 static int convert(const char *path, const struct raw *raw, struct client_config *c, struct err *err)
 {
     if (strcmp(raw->enfilade, "client/v1") != 0)
@@ -194,13 +254,7 @@ static int convert(const char *path, const struct raw *raw, struct client_config
         TRY(path_beside(path, raw->device->certificate, &c->device_certificate));
         TRY(path_beside(path, raw->device->key, &c->device_key));
     }
-    if (raw->attester != NULL) {
-        TRY(text_name(raw->attester->kind, "attester: kind", err));
-        snprintf(c->attester_kind, sizeof(c->attester_kind), "%s", raw->attester->kind);
-        c->attester_device = strdup(raw->attester->device);
-        if (c->attester_device == NULL)
-            return err_set(err, ERR_NOMEM, "out of memory");
-    }
+    TRY(convert_attesters(path, raw, c, err));
     TRY(convert_operations(raw, c, err));
     TRY(convert_servers(raw, c, err));
     return convert_nodes(path, raw, c, err);
@@ -252,7 +306,11 @@ void config_free(struct client_config *c)
     free(c->payload);
     free(c->device_certificate);
     free(c->device_key);
-    free(c->attester_device);
+    for (size_t i = 0; i < c->attester_count; i++) {
+        for (char **s = c->attesters[i]; *s != NULL; s++)
+            free(*s);
+        free(c->attesters[i]);
+    }
     free(c);
 }
 

@@ -10,6 +10,7 @@
 #define CONFIG_FILE_MAX (64u * 1024u)
 #define CONFIG_OPERATIONS_MAX 256
 #define CONFIG_SERVERS_MAX 16
+#define CONFIG_ATTESTERS_MAX 8
 #define CONFIG_NODES_MAX 64
 #define CONFIG_DEADLINE_S_DEFAULT 30
 #define CONFIG_DEADLINE_S_MAX 3600
@@ -36,10 +37,10 @@ struct client_config {
     size_t operation_count;
     struct client_server *servers;
     size_t server_count;
-    char *documents, *state, *payload;     /* folders; NULL when not given */
-    char *device_certificate, *device_key; /* PEM files; NULL when not given: cannot dial */
-    name_text attester_kind;               /* "": none */
-    char *attester_device;
+    char *documents, *state, *payload;      /* folders; NULL when not given */
+    char *device_certificate, *device_key;  /* PEM files; NULL when not given: a guest */
+    char **attesters[CONFIG_ATTESTERS_MAX]; /* each as orchestrator/attest/settings.h wants it */
+    size_t attester_count;
     char source[64]; /* numeric source address, "" for any */
     uint64_t deadline_ms;
     struct client_node *nodes;

@@ -2,7 +2,7 @@
 #include "orchestrator/walk/client.h"
 #include "common/admission/appraise.h"
 #include "common/documents/shelf.h"
-#include "common/factors/evidence.h"
+#include "orchestrator/walk/wants.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,14 +24,14 @@ struct client {
     uint8_t kem_hash[HASH_LEN];
     struct tls_context *tls;
     uint8_t own_leaf_hash[HASH_LEN], server_key_hash[HASH_LEN];
-    bool sent_evidence;
+    name_text unmet;     /* formats that were asked for and not sent */
     struct quote *quote; /* being made */
 };
 
 /* ---- factors */
 
 /* The node must ask what the policy says, no more (it would learn too much) and no less. */
-static int check_factors(const struct client *c, const struct msg_challenge *m, bool *ret_evidence, struct err *err)
+static int check_factors(const struct client *c, const struct msg_challenge *m, struct err *err)
 {
     char name[APPRAISE_LEAVES_MAX][APPRAISE_NAME_MAX];
     size_t count = 0;
@@ -42,11 +42,6 @@ static int check_factors(const struct client *c, const struct msg_challenge *m, 
         same = bytes_is(m->factors.at[i].name, name[i]);
     if (!same)
         return err_set(err, ERR_POLICY, "it asks for other factors than the policy: not answered");
-    *ret_evidence = false;
-    for (size_t i = 0; i < count; i++) {
-        if (strncmp(name[i], "evidence:", 9) == 0 && strcmp(name[i] + 9, quoter_format(c->order.quoter)) == 0)
-            *ret_evidence = true;
-    }
     return 0;
 }
 
@@ -153,21 +148,18 @@ static void on_need_documents(struct client *c, const struct msg_need_documents 
 
 /* ---- Challenge and evidence */
 
-static void send_attest(struct client *c, struct bytes evidence)
+static void send_attest(struct client *c, const struct attest_result *result)
 {
-    struct message m = {.type = MESSAGE_ATTEST};
-    struct msg_evidence one = {.data = evidence};
-    c->sent_evidence = evidence.len > 0;
-    if (c->sent_evidence) {
-        one.format = bytes_str(quoter_format(c->order.quoter));
-        m.attest.evidence.at = &one;
-        m.attest.evidence.count = 1;
-    }
+    struct msg_evidence all[ATTEST_EVIDENCE_MAX];
+    struct message m = {.type = MESSAGE_ATTEST, .attest = {.evidence = {all, result->count}}};
+    for (size_t i = 0; i < result->count; i++)
+        all[i] = (struct msg_evidence){bytes_str(result->at[i].format), buf_view(&result->at[i].data)};
+    wants_unmet(c->order.factors, result, c->unmet);
     c->state = ATTESTED;
     (void)send_or_fail(c, &m, "waiting for Release");
 }
 
-static void on_quote(void *arg, struct bytes evidence, const struct err *why)
+static void on_quote(void *arg, const struct attest_result *result, const struct err *why)
 {
     struct client *c = arg;
     c->quote = NULL;
@@ -178,7 +170,7 @@ static void on_quote(void *arg, struct bytes evidence, const struct err *why)
         return;
     }
     alive(c, 0);
-    send_attest(c, evidence);
+    send_attest(c, result);
 }
 
 static int make_bind(struct client *c, const struct msg_challenge *m, uint8_t ret_bind[BIND_LEN], struct err *err)
@@ -202,8 +194,7 @@ static int make_bind(struct client *c, const struct msg_challenge *m, uint8_t re
 static void on_challenge(struct client *c, const struct msg_challenge *m)
 {
     struct err err = {0};
-    uint8_t bind[BIND_LEN];
-    bool wants_evidence = false;
+    struct attest_order order = {.bound = true};
     for (size_t i = 0; i < m->versions.count; i++) {
         const struct msg_document_version *v = &m->versions.at[i];
         if (c->events->is_newer(c->arg, v)) {
@@ -215,22 +206,22 @@ static void on_challenge(struct client *c, const struct msg_challenge *m)
             return;
         }
     }
-    int rc = check_factors(c, m, &wants_evidence, &err);
+    int rc = check_factors(c, m, &err);
     if (rc == 0)
-        rc = make_bind(c, m, bind, &err);
+        rc = make_bind(c, m, order.bind, &err);
     if (rc != 0) {
         if (err.code == 0)
             err_set(&err, rc, "%s", err_advice_text(rc));
         fail(c, &err);
         return;
     }
-    if (!wants_evidence) {
-        send_attest(c, BYTES_NONE);
+    wants_add(c->order.factors, &order);
+    if (c->order.quoter == NULL || !attesters_may_make(quoter_attesters(c->order.quoter), &order)) {
+        send_attest(c, &(struct attest_result){.count = 0});
         return;
     }
-    uint32_t registers = evidence_registers(c->order.factors, quoter_format(c->order.quoter)).bank[BANK_SHA256];
-    rc = quoter_ask(c->order.quoter, bind, registers, on_quote, c, &c->quote, &err);
-    wipe(bind, sizeof(bind));
+    rc = quoter_ask(c->order.quoter, &order, on_quote, c, &c->quote, &err);
+    wipe(&order, sizeof(order));
     if (rc != 0) {
         fail(c, &err);
         return;
@@ -246,9 +237,11 @@ static void on_deny(struct client *c, const struct msg_deny *m)
 {
     struct err err = {0};
     int code = m->code <= UINT32_MAX ? err_from_wire((unsigned)m->code) : ERR_INTERNAL;
-    bool no_attester = code == ERR_EVIDENCE && !c->sent_evidence;
-    err_set(&err, code, "refused: %s%s", err_advice_text(code),
-            no_attester ? " (we sent none: no attester of that format is configured)" : "");
+    if (code == ERR_EVIDENCE && c->unmet[0] != '\0')
+        err_set(&err, code, "refused: %s (we sent none of format %s: no attester here makes it)", err_advice_text(code),
+                c->unmet);
+    else
+        err_set(&err, code, "refused: %s", err_advice_text(code));
     end_warm(c);
     c->events->on_failed(c->arg, &err, true, m->denial_id);
 }
@@ -389,7 +382,7 @@ const char *client_awaits(const struct client *c)
 {
     static const char *const words[] = {[DIALING] = "no connection yet",
                                         [BEGUN] = "connected, but has not answered",
-                                        [QUOTING] = "waits for our own TPM, which has not answered",
+                                        [QUOTING] = "waits for our own TPM or other attester, which has not answered",
                                         [ATTESTED] = "got our evidence, but has not answered",
                                         [OVER] = "over"};
     return words[c->state];

@@ -1,10 +1,10 @@
 /* open: papers found, their chain walked, payload opened. */
 #include "orchestrator/walk/open.h"
 #include "common/base/mutant.h"
-#include "common/factors/evidence.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/seal/payload_file.h"
 #include "orchestrator/walk/endings.h"
+#include "orchestrator/walk/wants.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -88,26 +88,15 @@ static void tell_device(struct enf *e)
 
 /* ---- attester */
 
-static bool asks_evidence(const struct factor *f, const char *format)
-{
-    if (evidence_asked(f) != NULL)
-        return strcmp(evidence_asked(f), format) == 0;
-    for (size_t i = 0; i < f->child_count; i++) {
-        if (asks_evidence(&f->children[i], format))
-            return true;
-    }
-    return false;
-}
-
 struct opening { /* of the attester */
     bool busy;
     struct err err;
 };
 
-static void on_opened(void *arg, struct bytes evidence, const struct err *why)
+static void on_opened(void *arg, const struct attest_result *result, const struct err *why)
 {
     struct opening *o = arg;
-    (void)evidence;
+    (void)result;
     o->busy = false;
     if (why != NULL)
         o->err = *why;
@@ -118,26 +107,37 @@ static void on_quoted(void *arg)
     quoter_collect(((struct enf *)arg)->quoter);
 }
 
-static int need_quoter(struct enf *e, const struct attester_kind *kind, struct err *err)
+/* No thread is started for attesters that the policy has no use for. */
+static int need_quoter(struct enf *e, const struct attest_order *order, struct err *err)
 {
+    struct attesters *all = NULL;
     if (e->quoter != NULL)
         return 0;
-    if (e->quoted == NULL && bell_new(e->loop, on_quoted, e, &e->quoted) != 0)
-        return err_set(err, ERR_NOMEM, "out of memory");
-    return quoter_new(kind, e->config->attester_device, bell_ring, e->quoted, &e->quoter, err);
+    int rc = attesters_new(&all, err);
+    for (size_t i = 0; rc == 0 && i < e->config->attester_count; i++)
+        rc = attesters_add(all, (const char *const *)e->config->attesters[i], err);
+    if (rc == 0 && attesters_may_make(all, order)) {
+        if (e->quoted != NULL || bell_new(e->loop, on_quoted, e, &e->quoted) == 0)
+            return quoter_new(all, bell_ring, e->quoted, &e->quoter, err);
+        rc = err_set(err, ERR_NOMEM, "out of memory");
+    }
+    attesters_free(all);
+    return rc;
 }
 
-static int open_once(struct enf *e, struct err *err)
+static int open_once(struct enf *e, const struct attest_order *order, struct err *err)
 {
     struct opening o = {.busy = true};
     struct quote *quote = NULL;
-    TRY(quoter_ask(e->quoter, NULL, 0, on_opened, &o, &quote, err));
+    TRY(quoter_ask(e->quoter, order, on_opened, &o, &quote, err));
     uint64_t now = loop_now_ms(e->loop), until_ms = now + CLIENT_EVIDENCE_MS;
     if (until_ms > e->until_ms)
         until_ms = e->until_ms;
     if (!loop_run_while(e->loop, &o.busy, until_ms)) {
         quote_cancel(quote);
-        return err_set(err, ERR_DEADLINE, "the TPM gave no answer in %.0f s", (double)(until_ms - now) / 1000);
+        struct attester_name who = attesters_latest(quoter_attesters(e->quoter));
+        return err_set(err, ERR_DEADLINE, "attester %s: %s gave no answer in %.0f s", who.label, who.source,
+                       (double)(until_ms - now) / 1000);
     }
     if (o.err.code != 0 && err != NULL)
         *err = o.err;
@@ -147,27 +147,23 @@ static int open_once(struct enf *e, struct err *err)
 /* Before any node is asked for anything. At boot a TPM may come later than we. */
 static int open_attester(struct enf *e, const struct document *policy, struct err *err)
 {
-    const struct client_config *c = e->config;
-    const struct attester_kind *kind = attester_find(c->attester_kind);
-    bool asked = false;
-    if (c->attester_kind[0] != '\0' && kind == NULL)
-        return err_set(err, ERR_CONFIG, "attester: kind: no '%s' in this build", c->attester_kind);
-    for (size_t i = 0; c->attester_kind[0] != '\0' && i < policy->policy.stage_count; i++)
-        asked = asked || asks_evidence(&policy->policy.stages[i].factors, c->attester_kind);
-    if (!asked)
+    struct attest_order order = {.bound = false};
+    for (size_t i = 0; i < policy->policy.stage_count; i++)
+        wants_add(&policy->policy.stages[i].factors, &order);
+    TRY(need_quoter(e, &order, err));
+    if (e->quoter == NULL || !attesters_may_make(quoter_attesters(e->quoter), &order))
         return 0;
-    TRY(need_quoter(e, kind, err));
     struct err why = {0};
     int rc;
-    while ((rc = open_once(e, &why)) == ERR_UNAVAILABLE && loop_now_ms(e->loop) < e->until_ms) {
+    while ((rc = open_once(e, &order, &why)) == ERR_UNAVAILABLE && loop_now_ms(e->loop) < e->until_ms) {
+        const char *name = attesters_latest(quoter_attesters(e->quoter)).label;
         char text[ERR_TEXT_MAX + 64];
         snprintf(text, sizeof(text), "%s; waiting for it until the deadline", why.text);
-        notices_add(
-            &e->notices,
-            &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = c->attester_device, .text = text});
+        notices_add(&e->notices,
+                    &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = name, .text = text});
         loop_pause(e->loop, ATTESTER_RETRY_MS);
     }
-    return rc != 0 ? err_set(err, rc, "attester %s: %s", c->attester_device, why.text) : 0;
+    return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
 }
 
 /* ---- walk and payload */

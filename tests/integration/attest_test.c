@@ -39,21 +39,21 @@ static struct attester *open_tpm(const char *device)
 {
     struct err err;
     struct attester *a = NULL;
-    if (attester_find("tpm2")->open(device, &a, &err) != 0)
+    if (tpm2_open(device, &a, &err) != 0)
         fail_msg("%s", err.text);
     return a;
 }
 
 static void close_tpm(struct attester *a)
 {
-    attester_find("tpm2")->close(a);
+    tpm2_close(a);
 }
 
 static void evidence(struct attester *a, struct buf *ret)
 {
     struct err err;
     buf_init(ret, EVIDENCE_MAX);
-    if (attester_find("tpm2")->evidence(a, bind_, wanted, ret, &err) != 0)
+    if (tpm2_attester.make(a, &(struct attest_job){.bind = bind_, .registers = {{wanted}}}, ret, &err) != 0)
         fail_msg("%s", err.text);
 }
 
@@ -192,22 +192,21 @@ static void test_threads(void **state)
 static void test_errors(void **state)
 {
     (void)state;
-    const struct attester_kind *k = attester_find("tpm2");
     struct attester *a = NULL;
     struct err err;
     assert_null(attester_find("snp"));
     assert_null(attester_find(NULL));
-    assert_int_equal(k->open("", &a, &err), ERR_CONFIG);
-    assert_int_equal(k->open(NULL, &a, &err), ERR_CONFIG);
+    assert_int_equal(tpm2_open("", &a, &err), ERR_CONFIG);
+    assert_int_equal(tpm2_open(NULL, &a, &err), ERR_CONFIG);
     const char *coming[] = {"swtpm:path=/nonexistent/tpm", "device:/dev/tpm-nonexistent", "/dev/tpm-nonexistent"};
     for (size_t i = 0; i < 3; i++) {
-        assert_int_equal(k->open(coming[i], &a, &err), ERR_UNAVAILABLE);
+        assert_int_equal(tpm2_open(coming[i], &a, &err), ERR_UNAVAILABLE);
         assert_non_null(strstr(err.text, "nonexistent"));
     }
-    assert_int_equal(k->open("device:/dve/tpmrm0", &a, &err), ERR_CONFIG);
-    assert_int_equal(k->open("nosuchtcti:x", &a, &err), ERR_CONFIG);
+    assert_int_equal(tpm2_open("device:/dve/tpmrm0", &a, &err), ERR_CONFIG);
+    assert_int_equal(tpm2_open("nosuchtcti:x", &a, &err), ERR_CONFIG);
     assert_null(a);
-    k->close(NULL);
+    tpm2_close(NULL);
 }
 
 /* ---- enrolment */
@@ -390,7 +389,7 @@ static void test_killed_before_close(void **state)
         pid_t child = fork();
         if (child == 0) {
             struct attester *a = NULL;
-            _exit(attester_find("tpm2")->open(tcti, &a, NULL) == 0 ? 0 : 1);
+            _exit(tpm2_open(tcti, &a, NULL) == 0 ? 0 : 1);
         }
         assert_int_equal(waitpid(child, &status, 0), child);
         assert_int_equal(status, 0);

@@ -82,7 +82,7 @@ static void test_everything(void **state)
     assert_int_equal(c->server_count, 3);
     assert_string_equal(c->servers[1].address, "");
     assert_string_equal(c->servers[2].address, "Config.Example:7600");
-    assert_string_equal(c->attester_device, "swtpm:path=/x");
+    assert_string_equal(c->attesters[0][3], "swtpm:path=/x");
     assert_null(c->nodes[0].config);
     config_free(c);
 }

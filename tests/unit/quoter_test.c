@@ -21,41 +21,44 @@
 
 /* ---- an attester that hangs while the gate is shut */
 
-struct attester {
-    int unused;
-};
-
 static sem_t gate, rung;
 static atomic_bool shut;
 static atomic_int opened, closed, open_code;
 
-static int fake_open(const char *device, struct attester **ret, struct err *err)
+static int fake_open(const char *const *settings, void **ret, struct err *err)
 {
-    assert_string_equal(device, "fake:");
+    assert_string_equal(settings_text(settings, "device", ""), "fake:");
     if (open_code != 0)
         return err_set(err, open_code, "not there");
-    *ret = calloc(1, sizeof(**ret));
+    *ret = calloc(1, 1);
     opened++;
     return *ret != NULL ? 0 : ERR_NOMEM;
 }
 
-static int fake_evidence(struct attester *a, const uint8_t bind[64], uint32_t registers, struct buf *ret_data,
-                         struct err *err)
+static int fake_evidence(void *a, const struct attest_job *job, struct buf *ret_data, struct err *err)
 {
-    (void)a, (void)registers, (void)err;
+    (void)a, (void)err;
     if (shut)
         sem_wait(&gate);
-    buf_put(ret_data, BYTES(bind, 64));
+    buf_put(ret_data, BYTES(job->bind, 64));
     return 0;
 }
 
-static void fake_close(struct attester *a)
+static void fake_close(void *a)
 {
     free(a);
     closed++;
 }
 
-static const struct attester_kind fake = {"fake", fake_open, fake_evidence, fake_close};
+static const struct attester_kind fake = {"fake", "a fake", "device", NULL, fake_open, fake_evidence, fake_close};
+
+static struct attesters *fakes(void)
+{
+    struct attesters *all = NULL;
+    assert_int_equal(attesters_new(&all, NULL), 0);
+    assert_int_equal(attesters_add_kind(all, &fake, SETTINGS("device", "fake:"), NULL), 0);
+    return all;
+}
 
 /* ---- an asker */
 
@@ -72,8 +75,9 @@ struct answer {
     size_t len;
 };
 
-static void on_quote(void *arg, struct bytes evidence, const struct err *why)
+static void on_quote(void *arg, const struct attest_result *result, const struct err *why)
 {
+    struct bytes evidence = buf_view(&result->at[0].data);
     struct answer *a = arg;
     a->count++;
     a->code = why != NULL ? why->code : 0;
@@ -85,17 +89,17 @@ static struct quoter *start(void)
 {
     struct quoter *q = NULL;
     struct err err = {0};
-    if (quoter_new(&fake, "fake:", ring, NULL, &q, &err) != 0)
+    if (quoter_new(fakes(), ring, NULL, &q, &err) != 0)
         fail_msg("%s", err.text);
     return q;
 }
 
 static struct quote *ask(struct quoter *q, uint8_t first, struct answer *a)
 {
-    uint8_t bind[QUOTE_BIND_LEN] = {first};
+    struct attest_order order = {.wants = {{.format = "fake"}}, .count = 1, .bound = first != 0, .bind = {first}};
     struct quote *quote = NULL;
     *a = (struct answer){0};
-    assert_int_equal(quoter_ask(q, first != 0 ? bind : NULL, 0, on_quote, a, &quote, NULL), 0);
+    assert_int_equal(quoter_ask(q, &order, on_quote, a, &quote, NULL), 0);
     return quote;
 }
 
@@ -202,7 +206,7 @@ static void more_than_the_limit_is_refused(void **state)
     shut = true;
     for (size_t i = 0; i < QUOTES_MAX; i++)
         quotes[i] = ask(q, 1, i + 1 < QUOTES_MAX ? &a : &last);
-    assert_int_equal(quoter_ask(q, NULL, 0, on_quote, &a, &more, NULL), ERR_FULL);
+    assert_int_equal(quoter_ask(q, &(struct attest_order){.count = 0}, on_quote, &a, &more, NULL), ERR_FULL);
     quote_cancel(quotes[QUOTES_MAX - 1]);
     (void)ask(q, 2, &last);
     shut = false;
@@ -228,11 +232,11 @@ static void a_call_that_hangs_is_left_behind(void **state)
         quoter_free(q, PATIENCE_MS);
     }
     assert_true(now_ms() - begin_ms < LONG_MS);
-    assert_int_equal(quoter_new(&fake, "fake:", ring, NULL, &none, &err), ERR_UNAVAILABLE);
+    assert_int_equal(quoter_new(fakes(), ring, NULL, &none, &err), ERR_UNAVAILABLE);
     assert_non_null(strstr(err.text, "have not come back"));
     pid_t child = fork(); /* it has none of these threads */
     if (child == 0)
-        _exit(quoter_new(&fake, "fake:", ring, NULL, &none, &err) == 0 ? 0 : 1);
+        _exit(quoter_new(fakes(), ring, NULL, &none, &err) == 0 ? 0 : 1);
     int status;
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_int_equal(status, 0);
@@ -241,7 +245,7 @@ static void a_call_that_hangs_is_left_behind(void **state)
         sem_post(&gate);
     until(&closed, QUOTERS_LEFT_MAX);
     assert_int_equal(a.count, 0);
-    for (uint64_t end_ms = now_ms() + LONG_MS; quoter_new(&fake, "fake:", ring, NULL, &none, &err) != 0; usleep(1000))
+    for (uint64_t end_ms = now_ms() + LONG_MS; quoter_new(fakes(), ring, NULL, &none, &err) != 0; usleep(1000))
         assert_true(now_ms() < end_ms);
     end(none);
 }

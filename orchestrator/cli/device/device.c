@@ -168,7 +168,6 @@ static int enroll_local(int argc, char **argv)
 
 static int make_request(const struct given *g, struct err *err)
 {
-    const struct attester_kind *kind = attester_find("tpm2");
     struct enroll_file f;
     struct attester *tpm = NULL;
     void *key = NULL;
@@ -176,7 +175,7 @@ static int make_request(const struct given *g, struct err *err)
     words_copy(f.id, sizeof(f.id), g->id);
     int rc = cli_value(text_name(g->id, "--id", err), err);
     if (rc == 0)
-        rc = kind != NULL ? kind->open(g->tcti, &tpm, err) : err_set(err, ERR_CONFIG, "no TPM attester in this build");
+        rc = tpm2_open(g->tcti, &tpm, err);
     if (rc == 0)
         rc = enrol_request(tpm, &f.ek, &f.ak, err);
     if (rc == 0)
@@ -190,7 +189,7 @@ static int make_request(const struct given *g, struct err *err)
     if (rc != 0 && err->code == 0)
         err_set(err, rc, "%s", err_advice_text(rc));
     if (tpm != NULL)
-        kind->close(tpm);
+        tpm2_close(tpm);
     identity_key_free(key);
     enroll_file_done(&f);
     return rc;
@@ -254,7 +253,6 @@ static int enroll_challenge(int argc, char **argv)
 
 static int make_answer(const struct given *g, struct err *err)
 {
-    const struct attester_kind *kind = attester_find("tpm2");
     struct enroll_file challenge, out;
     struct attester *tpm = NULL;
     struct secret *secret = NULL;
@@ -262,7 +260,7 @@ static int make_answer(const struct given *g, struct err *err)
     enroll_file_init(&out);
     int rc = enroll_file_read(g->words.at[0], "challenge", &challenge, err);
     if (rc == 0)
-        rc = kind != NULL ? kind->open(g->tcti, &tpm, err) : err_set(err, ERR_CONFIG, "no TPM attester in this build");
+        rc = tpm2_open(g->tcti, &tpm, err);
     if (rc == 0)
         rc = enrol_answer(tpm, buf_view(&challenge.blob), &secret, err);
     if (rc == 0) {
@@ -271,7 +269,7 @@ static int make_answer(const struct given *g, struct err *err)
         rc = enroll_file_write(&out, "answer", g->out, 0600, err);
     }
     if (tpm != NULL)
-        kind->close(tpm);
+        tpm2_close(tpm);
     secret_free(secret);
     enroll_file_done(&challenge);
     enroll_file_done(&out);

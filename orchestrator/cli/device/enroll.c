@@ -32,13 +32,10 @@ static int prove(struct attester *tpm, struct buf *ek, struct buf *ak, struct er
 
 int enroll_tpm_local(const char *tcti, uint8_t ret_ak_hash[HASH_LEN], uint8_t ret_ek_hash[HASH_LEN], struct err *err)
 {
-    const struct attester_kind *kind = attester_find("tpm2");
     struct attester *tpm = NULL;
     struct buf ek, ak;
-    if (kind == NULL)
-        return err_set(err, ERR_CONFIG, "this build has no TPM attester");
     TRY(secret_setup(err));
-    int rc = kind->open(tcti, &tpm, err);
+    int rc = tpm2_open(tcti, &tpm, err);
     if (rc != 0)
         return err_wrap(err, rc, "%s", tcti);
     buf_init(&ek, ENROLL_PUBLIC_MAX);
@@ -48,7 +45,7 @@ int enroll_tpm_local(const char *tcti, uint8_t ret_ak_hash[HASH_LEN], uint8_t re
         sha256(buf_view(&ak), ret_ak_hash);
         sha256(buf_view(&ek), ret_ek_hash);
     }
-    kind->close(tpm);
+    tpm2_close(tpm);
     buf_done(&ek);
     buf_done(&ak);
     return rc;

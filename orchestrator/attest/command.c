@@ -1,0 +1,122 @@
+/* command: the attester that runs `PROGRAM ARG... FORMAT DIR` with the bind on stdin. */
+#include "orchestrator/attest/child.h"
+#include "orchestrator/attest/limit.h"
+#include "orchestrator/attest/parts.h"
+#include <errno.h>
+#include <ftw.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+
+#define WORDS_MAX 32
+#define MEASURE_MS 100 /* how often the folder of a running program is measured */
+
+struct command {
+    const char *argv[WORDS_MAX + 3];
+    size_t count;
+    uint64_t timeout_ms;
+};
+
+static int command_open(const char *const *settings, void **ret, struct err *err)
+{
+    struct command c = {.timeout_ms = LIMIT_MS_DEFAULT};
+    TRY(settings_number(settings, "timeout_ms", 1, LIMIT_MS_MAX, &c.timeout_ms, err));
+    while (c.count <= WORDS_MAX && settings_at(settings, "command", c.count) != NULL) {
+        c.argv[c.count] = settings_at(settings, "command", c.count);
+        c.count++;
+    }
+    if (c.count == 0 || c.count > WORDS_MAX)
+        return err_set(err, ERR_CONFIG, "needs `command: [PROGRAM, ARG...]`, at most %d words",
+                       WORDS_MAX);
+    struct command *copy = malloc(sizeof(*copy));
+    if (copy == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    *copy = c;
+    *ret = copy;
+    return 0;
+}
+
+static int collect(const char *folder, const char *format, struct buf *out, struct err *err)
+{
+    struct err why = {0};
+    if (parts_read(folder, format, out, &why) != 0)
+        return err_set(err, ERR_CONFIG, "what it wrote: %s", why.text);
+    return 0;
+}
+
+/* So that a program cannot fill the disk for as long as it may run. */
+static int check_size(const char *folder, const char *format, struct err *err)
+{
+    struct err why = {0};
+    struct buf so_far;
+    buf_init(&so_far, EVIDENCE_MAX);
+    int rc = parts_read(folder, format, &so_far, &why);
+    buf_done(&so_far);
+    return rc == ERR_TOO_LONG ? err_set(err, ERR_CONFIG, "what it wrote: %s", why.text) : 0;
+}
+
+static int await(struct child *child, const struct limit *limit, const char *folder,
+                 const char *format, struct err *err)
+{
+    for (uint64_t measured_ms = 0; !child_has_ended(child, LIMIT_TICK_MS);) {
+        TRY(limit_check(limit, err));
+        if (limit_used_ms(limit) < measured_ms + MEASURE_MS)
+            continue;
+        TRY(check_size(folder, format, err));
+        measured_ms = limit_used_ms(limit);
+    }
+    return 0;
+}
+
+static int run(struct command c, const struct attest_job *job, const char *folder, struct err *err)
+{
+    struct limit limit = limit_start(c.timeout_ms, job->stop);
+    struct child child;
+    c.argv[c.count] = job->format;
+    c.argv[c.count + 1] = folder;
+    TRY(child_start(&child, c.argv, BYTES(job->bind, ATTEST_BIND_LEN), err));
+    int rc = await(&child, &limit, folder, job->format, err);
+    int status = child_stop(&child);
+    if (rc != 0 || status == 0)
+        return rc;
+    return err_set(err, ERR_UNAVAILABLE, "%s %d%s%s", WIFEXITED(status) ? "exit code" : "signal",
+                   WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status),
+                   child.words[0] != '\0' ? ": " : "", child.words);
+}
+
+static int remove_one(const char *path, const struct stat *st, int type, struct FTW *place)
+{
+    (void)st, (void)type, (void)place;
+    (void)remove(path);
+    return 0;
+}
+
+static int command_make(void *attester, const struct attest_job *job, struct buf *out,
+                        struct err *err)
+{
+    const struct command *c = attester;
+    const char *tmp = secure_getenv("TMPDIR");
+    char folder[PATH_MAX];
+    if (tmp == NULL || tmp[0] != '/')
+        tmp = "/tmp";
+    (void)snprintf(folder, sizeof(folder), "%s/enfilade-evidence-XXXXXX", tmp);
+    if (mkdtemp(folder) == NULL)
+        return err_set(err, ERR_CONFIG, "no folder can be made in %s: %s: set TMPDIR", tmp,
+                       strerror(errno));
+    int rc = run(*c, job, folder, err);
+    if (rc == 0)
+        rc = collect(folder, job->format, out, err);
+    (void)nftw(folder, remove_one, 8, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+    return rc != 0 ? err_wrap(err, rc, "format %s", job->format) : 0;
+}
+
+const struct attester_kind command_attester = {
+    .name = "command",
+    .source = "the program",
+    .keys = "command, timeout_ms",
+    .open = command_open,
+    .make = command_make,
+    .close = free,
+};

@@ -1,0 +1,26 @@
+/* limit: a span on the monotonic clock. */
+#include "orchestrator/attest/limit.h"
+#include "common/base/clock.h"
+
+static uint64_t monotonic_ms(void)
+{
+    struct clock clock = clock_system();
+    return clock.monotonic_ms(clock.arg);
+}
+
+struct limit limit_start(uint64_t span_ms, const atomic_bool *stop)
+{
+    return (struct limit){monotonic_ms(), span_ms, stop};
+}
+
+uint64_t limit_used_ms(const struct limit *l)
+{
+    return monotonic_ms() - l->from_ms;
+}
+
+int limit_check(const struct limit *l, struct err *err)
+{
+    if (limit_used_ms(l) < l->span_ms && (l->stop == NULL || !*l->stop))
+        return 0;
+    return err_set(err, ERR_DEADLINE, "not finished within %u ms", (unsigned)l->span_ms);
+}

@@ -1,0 +1,18 @@
+/* settings: what a user says of one attester: key, value, key, value, ..., NULL.
+ *
+ * The key of a list stands once for each of its values. deploy/manual/attesters.md has the keys. */
+#ifndef ENFILADE_ATTEST_SETTINGS_H
+#define ENFILADE_ATTEST_SETTINGS_H
+
+#include "common/base/bytes.h"
+
+#define SETTINGS(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+const char *settings_at(const char *const *s, const char *key, size_t index); /* NULL: no more */
+const char *settings_text(const char *const *s, const char *key, const char *otherwise);
+/* *value stays when the key is absent. ERR_CONFIG. */
+MUST_CHECK int settings_number(const char *const *s, const char *key, uint64_t min, uint64_t max,
+                               uint64_t *value, struct err *err);
+const char **settings_copy(const char *const *s); /* one block, for free(); NULL: no memory */
+
+#endif
