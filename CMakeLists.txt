@@ -60,7 +60,9 @@ pkg_check_modules(TSS REQUIRED IMPORTED_TARGET tss2-esys tss2-mu tss2-tctildr ts
 
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 pkg_check_modules(CBOR REQUIRED IMPORTED_TARGET libcbor>=0.8)
-option(TOOLS "Build what quickstart shows beyond the product: tests/tools/flip-entry and walk_bench" OFF)
+pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.85)
+pkg_check_modules(XMLSEC REQUIRED IMPORTED_TARGET xmlsec1-openssl)
+option(TOOLS "Build what quickstart shows beyond the product: flip-entry, walk_bench and test-bin" OFF)
 
 # enf_rows(TARGET MACRO name...): in TARGET's sources MACRO is ROW(name) for each name. A table is
 # made of it, so that a new factor, format or attester is listed in one place.
@@ -75,6 +77,8 @@ add_subdirectory(common)
 add_subdirectory(proto)
 add_subdirectory(node)
 add_subdirectory(orchestrator)
+add_subdirectory(orchestrator/evidence)
+add_subdirectory(orchestrator/cli/evidence)
 # Only these are compiled anew when the version changes.
 set_property(SOURCE node/operator/control.c node/main.c node/opening.c node/replication/serve.c
              node/token/tokend.c orchestrator/cli/main.c
@@ -87,6 +91,7 @@ if(TOOLS OR TESTS)
   target_link_libraries(flip-entry PRIVATE enf_node_log)
   add_executable(walk_bench tests/tools/walk_bench.c)
   target_link_libraries(walk_bench PRIVATE libenfilade)
+  include(tests/evidence/programs.cmake)
 endif()
 if(TESTS)
   add_subdirectory(tests)

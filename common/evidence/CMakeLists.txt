@@ -1,5 +1,20 @@
 # enf_evidence: evidence in, verified claims out; one folder per format.
-add_library(enf_evidence STATIC evidence.c finding.c piece.c reference.c
-    tpm2/tpm2.c tpm2/tpm2_policy.c tpm2/tpm2_wire.c)
-enf_rows(enf_evidence EVIDENCE_FORMATS tpm2) # tpm2 stays the first: see reference.h
-target_link_libraries(enf_evidence PUBLIC enf_reader enf_proto)
+add_library(enf_evidence STATIC
+    claims.c evidence.c finding.c inquiry.c match.c piece.c reference.c reference_read.c
+    suggest.c
+    kit/cose.c kit/field.c kit/item.c kit/jose.c kit/key.c kit/memo.c kit/test_roots.c
+    kit/x509.c kit/x509_read.c
+    azure/azure.c
+    cca/cca.c
+    dcap/dcap.c dcap/dcap_collateral.c dcap/dcap_pck.c dcap/dcap_quote.c dcap/dcap_tcb.c
+    ear/ear.c
+    nitro/nitro.c
+    nvidia/nvidia.c nvidia/nvidia_ocsp.c
+    psa/psa.c
+    sgx/sgx.c
+    snp/snp.c snp/snp_keys.c snp/snp_report.c
+    tdx/tdx.c
+    tpm2/tpm2.c tpm2/tpm2_pcrs.c tpm2/tpm2_wire.c)
+# tpm2 stays the first: see reference.h
+enf_rows(enf_evidence EVIDENCE_FORMATS tpm2 snp tdx sgx nitro cca psa ear azure nvidia)
+target_link_libraries(enf_evidence PUBLIC enf_reader enf_proto PkgConfig::JANSSON PkgConfig::CBOR)

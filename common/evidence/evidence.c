@@ -1,6 +1,6 @@
-/* evidence: the table of formats; the check that evidence is bound to this session. */
+/* evidence: the table of formats, and the frame around each of their functions. */
 #include "common/evidence/evidence.h"
-#include <openssl/crypto.h>
+#include "common/base/clock.h"
 
 /* EVIDENCE_FORMATS is ROW(name) for each name in CMakeLists.txt. */
 #define ROW(name) extern const struct evidence_format name##_format;
@@ -23,20 +23,38 @@ void evidence_names(struct buf *out)
         buf_printf(out, "%s%s", i > 0 ? ", " : "", evidence_formats[i]->name);
 }
 
+int evidence_verify(const struct evidence_format *f, struct inquiry *q)
+{
+    inquiry_begin(q);
+    int rc = inquiry_end(q, f->verify(q));
+    return rc == 0 ? 0 : err_wrap(q->err, rc, "%s", f->name);
+}
+
 int evidence_check_bind(const struct evidence_format *f, const struct claims *c,
                         const uint8_t bind[64])
 {
-    /* Both sides in whole fields, zero behind their length, so that one comparison covers every
-     * byte. */
-    uint8_t want[64] = {0}, is[64] = {0};
-    size_t want_len = 0;
-    f->expected_report_data(bind, want, &want_len);
-    if (c->report_data_len == 0 || c->report_data_len > sizeof(is) ||
-        c->report_data_len != want_len)
-        return ERR_BIND;
-    for (size_t i = 0; i < c->report_data_len; i++)
-        is[i] = c->report_data[i];
-    if (bytes_is_zero(BYTES_OF(is)))
-        return ERR_BIND;
-    return CRYPTO_memcmp(want, is, sizeof(is)) == 0 ? 0 : ERR_BIND;
+    uint8_t hash[HASH_LEN];
+    sha256(BYTES(bind, 64), hash);
+    return claims_check_nonce(c, f->binding == BY_SHA256 ? BYTES_OF(hash) : BYTES(bind, 64));
+}
+
+int evidence_endorse(const struct piece *item, uint64_t now_ms, struct collateral_label *ret,
+                     struct err *err)
+{
+    const struct evidence_format *f = evidence_find(item->format);
+    struct collateral_label label = {.expires_ms = UINT64_MAX};
+    struct inquiry q = {.piece = item, .now_ms = now_ms, .err = err};
+    if (f == NULL || f->endorse == NULL)
+        return err_set(err, ERR_FORMAT, "collateral of an unknown format");
+    inquiry_begin(&q);
+    int rc = inquiry_end(&q, f->endorse(&q, &label));
+    claims_done(&q.claims);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", f->name);
+    *ret = label;
+    if (now_ms > label.expires_ms)
+        return err_set(err, ERR_EXPIRED, "%s has expired: fetch it again", label.name);
+    if (now_ms + CLOCK_SKEW_MS < label.issued_ms)
+        return err_set(err, ERR_EXPIRED, "%s is not valid yet: is the clock right?", label.name);
+    return 0;
 }

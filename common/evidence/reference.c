@@ -1,90 +1,74 @@
-/* reference: one schema for the keys of all formats, and from it the keys of one. */
+/* reference: what a reference asks of attesters, verifiers and the network. */
 #include "common/evidence/reference.h"
-#include <assert.h>
-#include <stdio.h>
+#include "proto/level.h"
 #include <string.h>
 
-/* `format`, a field for each of raw_reference.key that is in use, the end. */
-cyaml_schema_field_t reference_fields[1 + REFERENCE_KEYS_MAX + 1] = {
-    FIELD_TEXT("format", struct raw_reference, format),
-};
-static cyaml_schema_field_t *const all_keys = reference_fields + 1;
-
-/* The index of that key, or of the list's end. */
-static size_t index_of(const cyaml_schema_field_t *fields, const char *key)
+/* The next given term of that kind from *at on, which moves behind it; NULL: there is none. */
+static const struct term *next(const struct reference *want, enum rule_kind kind, size_t *at)
 {
-    size_t i = 0;
-    while (fields[i].key != NULL && strcmp(fields[i].key, key) != 0)
-        i++;
-    return i;
+    while (want->known != NULL && want->known->rules[*at].key != NULL) {
+        size_t i = (*at)++;
+        if (want->known->rules[i].kind == kind && want->terms[i].is_given)
+            return &want->terms[i];
+    }
+    return NULL;
 }
 
-static bool is_same_schema(const cyaml_schema_value_t *a, const cyaml_schema_value_t *b)
+static int add_all(const struct term *t, struct bytes to[ANCHORS_MAX], size_t *count)
 {
-    if (a->type != b->type || a->data_size != b->data_size)
-        return false;
-    if (a->type == CYAML_STRING)
-        return a->string.min == b->string.min && a->string.max == b->string.max;
-    if (a->type == CYAML_MAPPING)
-        return a->mapping.fields == b->mapping.fields;
-    return a->type == CYAML_SEQUENCE && a->sequence.entry == b->sequence.entry &&
-           a->sequence.min == b->sequence.min && a->sequence.max == b->sequence.max;
-}
-
-static void add_key(const cyaml_schema_field_t *own)
-{
-    size_t i = index_of(all_keys, own->key);
-    assert(i < REFERENCE_KEYS_MAX);
-    assert((own->value.flags & CYAML_FLAG_POINTER) != 0);
-    assert(own->count_size == 0 || own->count_size == sizeof(unsigned));
-    assert(all_keys[i].key == NULL || is_same_schema(&all_keys[i].value, &own->value));
-    size_t at = offsetof(struct raw_reference, key) + i * sizeof(struct raw_key);
-    all_keys[i] = *own;
-    all_keys[i].value.flags |= CYAML_FLAG_OPTIONAL;
-    all_keys[i].data_offset = (uint32_t)(at + offsetof(struct raw_key, value));
-    all_keys[i].count_offset = (uint32_t)(at + offsetof(struct raw_key, count));
-}
-
-void reference_fields_init(void)
-{
-    for (size_t i = 0; evidence_formats[i] != NULL; i++)
-        for (const cyaml_schema_field_t *k = evidence_formats[i]->keys; k->key != NULL; k++)
-            add_key(k);
-}
-
-/* Into the format's own struct, as if libcyaml had read the text with its keys alone. */
-static int sort_keys(struct reader *r, const struct raw_reference *raw,
-                     const struct evidence_format *f, uint8_t *ret_own)
-{
-    for (size_t i = 0; all_keys[i].key != NULL; i++) {
-        const cyaml_schema_field_t *own = &f->keys[index_of(f->keys, all_keys[i].key)];
-        const struct raw_key *given = &raw->key[i];
-        char place[64];
-        (void)snprintf(place, sizeof(place), "evidence.%s", all_keys[i].key);
-        if (own->key == NULL && given->value != NULL)
-            return read_fail(r, ERR_FORMAT, place, "format %s has no such key", raw->format);
-        if (own->key == NULL)
-            continue;
-        if (given->value == NULL && (own->value.flags & CYAML_FLAG_OPTIONAL) == 0)
-            return read_fail(r, ERR_FORMAT, place, "missing; add this key");
-        memcpy(ret_own + own->data_offset, &given->value, sizeof(given->value));
-        memcpy(ret_own + own->count_offset, &given->count, own->count_size);
+    for (size_t i = 0; t != NULL && i < t->lists->count; i++) {
+        size_t at = 0;
+        while (at < *count && !bytes_equal(to[at], t->lists->decoded[i]))
+            at++;
+        if (at == ANCHORS_MAX)
+            return ERR_FULL;
+        if (at == *count)
+            to[(*count)++] = t->lists->decoded[i];
     }
     return 0;
 }
 
-int reference_read(struct reader *r, const struct raw_reference *raw, struct reference *ret)
+int reference_anchors(const struct reference *want, struct anchors *to)
 {
-    uint8_t *own = NULL;
-    void *values = NULL;
-    TRY(read_name(r, "evidence.format", raw->format, ret->format));
-    const struct evidence_format *f = evidence_find(bytes_str(ret->format));
-    if (f == NULL)
-        f = evidence_formats[0];
-    TRY(read_array(r, 1, f->raw_len, &own));
-    TRY(read_array(r, 1, f->reference_len, &values));
-    TRY(sort_keys(r, raw, f, own));
-    TRY(f->read(r, own, values));
-    ret->values = values;
-    return 0;
+    TRY(add_all(next(want, RULE_KEYS, &(size_t){0}), to->keys, &to->key_count));
+    return add_all(next(want, RULE_ROOTS, &(size_t){0}), to->roots, &to->root_count);
+}
+
+void reference_registers(const struct reference *want, struct registers *to)
+{
+    size_t at = 0;
+    for (const struct term *t; (t = next(want, RULE_REGISTERS, &at)) != NULL;) {
+        size_t len = t->lists->decoded->len;
+        size_t bank = len == 32 ? BANK_SHA256 : len == 48 ? BANK_SHA384 : BANK_SHA512;
+        for (size_t i = 0; i < t->count && t->lists[i].index < 32; i++)
+            to->bank[bank] |= 1u << t->lists[i].index;
+    }
+}
+
+bool reference_needs_enrolment(const struct reference *want)
+{
+    return want->known == NULL ||
+           (want->known->is_enrolled && next(want, RULE_ROOTS, &(size_t){0}) == NULL);
+}
+
+bool reference_allows(const struct reference *want, const struct caveat *caveat)
+{
+    for (size_t i = 0; want->allow.is_given && i < want->allow.lists->count; i++)
+        if (strcmp(want->allow.lists->texts[i], caveat->name) == 0)
+            return true;
+    return false;
+}
+
+uint64_t reference_devices(const struct reference *want)
+{
+    const struct term *t = next(want, RULE_COUNT, &(size_t){0});
+    return t != NULL ? t->number : 1;
+}
+
+unsigned reference_level(const struct reference *want)
+{
+    for (size_t i = 0; want->known != NULL && want->known->rules[i].key != NULL; i++)
+        if (want->terms[i].is_given && (want->known->rules[i].flags & RULE_FIRST_LEVEL) == 0)
+            return LEVEL_EVIDENCE;
+    return LEVEL_FIRST;
 }

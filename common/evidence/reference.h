@@ -1,13 +1,13 @@
-/* reference: reads `evidence: {format: NAME, ...}` of a policy with the keys of that format.
+/* reference: reads `evidence: {format: NAME, ...}` of a policy by the rules of that format.
  *
  * libcyaml cannot choose a schema by a value. So it reads the keys of all formats, each as
- * optional, and reference_read sees to it that exactly those of the named format are there. */
+ * optional, and reference_read sees to it that only those of the named format are there. */
 #ifndef ENFILADE_EVIDENCE_REFERENCE_H
 #define ENFILADE_EVIDENCE_REFERENCE_H
 
 #include "common/evidence/evidence.h"
 
-#define REFERENCE_KEYS_MAX 64 /* distinct ones of all formats */
+#define REFERENCE_KEYS_MAX 96 /* distinct ones of all formats */
 
 struct raw_reference {
     char *format;
@@ -19,14 +19,17 @@ struct raw_reference {
 extern cyaml_schema_field_t reference_fields[]; /* of a raw_reference */
 void reference_fields_init(void);               /* once, before they are used */
 
-struct reference {
-    name_text format;
-    const void *values; /* the format's; the reader's memory owns them */
-};
-
-/* A format that nobody knows is read with the keys of the first one, so that a policy which was
- * signed with such a name stays readable; no evidence meets it. Errors: the reader's. */
+/* Release 0.1 read any name of a format with its one format's keys. What was signed so stays
+ * readable, and no evidence meets it. Errors: the reader's. */
 MUST_CHECK int reference_read(struct reader *r, const struct raw_reference *raw,
                               struct reference *ret);
+
+/* Adds its keys and roots, each once. ERR_FULL. */
+MUST_CHECK int reference_anchors(const struct reference *want, struct anchors *to);
+void reference_registers(const struct reference *want, struct registers *to); /* adds them */
+bool reference_needs_enrolment(const struct reference *want);
+bool reference_allows(const struct reference *want, const struct caveat *caveat);
+uint64_t reference_devices(const struct reference *want); /* so many must meet it */
+unsigned reference_level(const struct reference *want);   /* the least that reads it */
 
 #endif

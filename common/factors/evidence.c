@@ -1,5 +1,8 @@
 /* evidence: one of the workload's pieces is of the format, and has the reference values. */
 #include "common/factors/evidence.h"
+#include "common/base/mutant.h"
+#include "common/evidence/match.h"
+#include <inttypes.h>
 #include <string.h>
 
 static int read_evidence(struct reader *r, const void *raw, void *ret_terms)
@@ -14,22 +17,60 @@ static int none_holds(const struct reference *want, int code, const char *why, s
     return code;
 }
 
-/* The first piece that meets it; else code and words are those of the last one of the format. */
+static bool is_enrolled_key(const struct claims *c, const struct device *d)
+{
+    if (d == NULL || bytes_is_zero(BYTES_OF(d->ak_hash)))
+        return false;
+    return memcmp(d->ak_hash, c->key_hash, HASH_LEN) == 0 || mutant("TUPLE");
+}
+
+static int judge_piece(const struct reference *want, const struct appraise_evidence *e,
+                       const struct device *d, struct finding *ret)
+{
+    struct leeway leeway = {.enrolled = reference_needs_enrolment(want)};
+    if (e->code != 0)
+        return none_holds(want, e->code, e->why, ret);
+    if (leeway.enrolled && !is_enrolled_key(&e->claims, d)) {
+        finding_expected(ret, "the attestation key that the inventory lists for this device");
+        finding_actual(ret, "another attestation key, or the device is not enrolled with one");
+        return ERR_DEVICE;
+    }
+    return match_claims(e->format, want, &e->claims, &leeway, ret) == CHECK_NONE ? 0 : ERR_EVIDENCE;
+}
+
+/* met: a bit for each piece before the last one that counts already. */
+static bool is_new_device(const struct appraise_evidence *all, size_t last, uint64_t met)
+{
+    for (size_t i = 0; i < last; i++)
+        if ((met >> i & 1) != 0 &&
+            memcmp(all[i].claims.key_hash, all[last].claims.key_hash, HASH_LEN) == 0)
+            return false;
+    return true;
+}
+
+/* Where too few pieces meet it, code and words are those of the last one that does not. */
 static int judge_evidence(const void *terms, const struct appraise_facts *facts,
                           struct finding *ret)
 {
     const struct reference *want = terms;
-    int code = none_holds(want, ERR_EVIDENCE, "none", ret);
-    for (size_t i = 0; i < facts->evidence_count && code != 0; i++) {
-        const struct appraise_evidence *e = &facts->evidence[i];
-        if (e->format == NULL || strcmp(e->format->name, want->format) != 0)
+    uint64_t met = 0, count = 0, need = reference_devices(want);
+    int code = none_holds(want, ERR_EVIDENCE, need > 1 ? "no more" : "none", ret);
+    for (size_t i = 0; want->known != NULL && i < facts->evidence_count && code != 0; i++) {
+        struct finding found = {"", ""};
+        if (facts->evidence[i].format != want->known)
             continue;
-        *ret = (struct finding){"", ""};
-        if (e->code != 0)
-            code = none_holds(want, e->code, e->why, ret);
-        else
-            code = e->format->match(want->values, &e->claims, facts->device, ret);
+        int rc = judge_piece(want, &facts->evidence[i], facts->device, &found);
+        if (rc == 0 && is_new_device(facts->evidence, i, met)) {
+            met |= UINT64_C(1) << i;
+            count++;
+        }
+        if (rc != 0 || count == need) {
+            code = rc;
+            *ret = found;
+        }
     }
+    if (need > 1)
+        finding_actual(ret, " (%" PRIu64 " of %" PRIu64 " devices meet it)", count, need);
     return code;
 }
 
@@ -48,18 +89,29 @@ const char *evidence_asked(const struct factor *f)
     return f->type == &evidence_factor ? want->format : NULL;
 }
 
-struct registers evidence_registers(const struct factor *tree, const char *format)
+const struct evidence_format *evidence_of(const struct factor *f)
 {
-    const struct evidence_format *f = evidence_find(bytes_str(format));
-    const struct reference *want = tree->terms;
-    struct registers all = {{0}};
-    if (f != NULL && f->registers != NULL && tree->type == &evidence_factor &&
-        strcmp(want->format, format) == 0)
-        all.bank[BANK_SHA256] = f->registers(want->values);
-    for (size_t i = 0; i < tree->child_count; i++) {
-        struct registers some = evidence_registers(&tree->children[i], format);
-        for (size_t bank = 0; bank < BANK_COUNT; bank++)
-            all.bank[bank] |= some.bank[bank];
-    }
-    return all;
+    const struct reference *want = f->terms;
+    return f->type == &evidence_factor ? want->known : NULL;
+}
+
+bool evidence_suits_guests(const struct factor *leaf)
+{
+    return evidence_of(leaf) != NULL && !reference_needs_enrolment(leaf->terms);
+}
+
+bool evidence_needs_collateral(const struct factor *leaf)
+{
+    const struct evidence_format *f = evidence_of(leaf);
+    return f != NULL && f->items != NULL && !reference_allows(leaf->terms, &caveat_no_collateral) &&
+           !reference_allows(leaf->terms, &caveat_no_revocation);
+}
+
+bool evidence_uses_item(const struct factor *leaf, const char *item_name)
+{
+    const struct evidence_format *f = evidence_of(leaf);
+    for (size_t i = 0; f != NULL && f->items != NULL && f->items[i] != NULL; i++)
+        if (strncmp(item_name, f->items[i], strlen(f->items[i])) == 0)
+            return true;
+    return false;
 }

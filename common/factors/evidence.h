@@ -7,7 +7,23 @@
 
 extern const struct factor_type evidence_factor;
 const char *evidence_asked(const struct factor *f); /* the format; NULL: f is another factor */
-/* Those that any leaf of the tree reads in evidence of this format, a bit each. */
+const struct evidence_format *
+evidence_of(const struct factor *f); /* NULL too when nothing meets it */
+bool evidence_suits_guests(
+    const struct factor *leaf); /* a workload that nobody enrolled can meet it */
+bool evidence_needs_collateral(const struct factor *leaf);
+bool evidence_uses_item(const struct factor *leaf, const char *item_name);
+
+/* ---- evidence_tree.c: of all leaves of a tree */
+
+bool evidence_is_asked(const struct factor *tree, const struct evidence_format *f);
+MUST_CHECK int evidence_anchors(const struct factor *tree, const struct evidence_format *f,
+                                struct anchors *to); /* adds them; ERR_FULL */
 struct registers evidence_registers(const struct factor *tree, const char *format);
+unsigned evidence_level(const struct factor *tree); /* the least that reads it */
+/* An accessory stands only where a TEE is needed too; the anchors fit. ERR_FORMAT. */
+MUST_CHECK int evidence_check_places(struct reader *r, const struct factor *top);
+/* Before it is signed: every format is known, every key is one and no test key. ERR_CONFIG. */
+MUST_CHECK int evidence_check_usable(const struct factor *tree, struct err *err);
 
 #endif

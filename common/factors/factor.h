@@ -4,7 +4,6 @@
 #ifndef ENFILADE_FACTORS_FACTOR_H
 #define ENFILADE_FACTORS_FACTOR_H
 
-#include "common/evidence/collateral.h"
 #include "common/evidence/evidence.h"
 
 #define FACTOR_DEPTH_MAX 4

@@ -1,5 +1,6 @@
 /* tree: the schema of a tree of factors, made from the table of their types; its reader. */
 #include "common/factors/tree.h"
+#include "common/factors/evidence.h"
 #include "common/factors/quota.h"
 #include <pthread.h>
 #include <stdio.h>
@@ -142,5 +143,6 @@ int factors_read(struct reader *r, const struct raw_factor *raw, struct factor *
     if (leaves > FACTOR_LEAVES_MAX)
         return read_fail(r, ERR_FORMAT, NULL, "%zu factors, a stage has at most %d", leaves,
                          FACTOR_LEAVES_MAX);
+    TRY(evidence_check_places(r, ret));
     return quota_check_places(r, ret);
 }

@@ -249,30 +249,12 @@ int cli_read_typed(const char *path, struct buf *ret_file, struct document **ret
     return rc;
 }
 
-static const struct factor *find_unknown_evidence(const struct factor *f)
-{
-    const struct factor *found = NULL;
-    if (evidence_asked(f) != NULL && evidence_find(bytes_str(evidence_asked(f))) == NULL)
-        return f;
-    for (size_t i = 0; found == NULL && i < f->child_count; i++)
-        found = find_unknown_evidence(&f->children[i]);
-    return found;
-}
-
 int cli_check_policy(const struct document *d, struct err *err)
 {
     for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.stage_count; i++) {
-        const struct factor *f = find_unknown_evidence(&d->policy.stages[i].factors);
-        struct buf names;
-        if (f == NULL)
-            continue;
-        buf_init(&names, 1024);
-        evidence_names(&names);
-        err_set(err, ERR_CONFIG,
-                "policy %s: stage %s: no node can verify evidence of format '%s'; the known ones: %.*s", d->name,
-                d->policy.stages[i].name, evidence_asked(f), (int)names.len, (const char *)names.p);
-        buf_done(&names);
-        return ERR_CONFIG;
+        const struct policy_stage *s = &d->policy.stages[i];
+        if (evidence_check_usable(&s->factors, err) != 0)
+            return err_wrap(err, ERR_CONFIG, "policy %s: stage %s", d->name, s->name);
     }
     return 0;
 }

@@ -35,12 +35,17 @@ static struct appraise_leaf judge(const char *factors)
     struct appraise_facts facts = {.device = &device, .evidence = &e, .evidence_count = 1};
     struct appraise_verdict verdict;
     struct document *d = NULL;
-    assert_int_equal(e.format->verify(BYTES_OF(data), 0, &e.claims, NULL), 0);
+    struct piece piece = {.count = 0};
+    struct inquiry q = {.piece = &piece};
+    piece_add(&piece, "toy.bin", BYTES_OF(data));
+    assert_int_equal(evidence_verify(e.format, &q), 0);
+    e.claims = q.claims;
     assert_int_equal(evidence_check_bind(e.format, &e.claims, data), 0);
     assert_int_equal(parse(factors, &d, NULL), 0);
     assert_int_equal(appraise(&d->policy.stages[0].factors, &facts, &verdict), 0);
     assert_int_equal(verdict.code, verdict.leaf[0].code);
     document_unref(d);
+    claims_done(&e.claims);
     return verdict.leaf[0];
 }
 
@@ -70,8 +75,8 @@ static void a_new_format_is_read_and_matched(void **state)
     struct appraise_leaf leaf = judge("evidence: {format: toy, least: 4}");
     assert_int_equal(leaf.code, ERR_EVIDENCE);
     assert_string_equal(leaf.name, "evidence:toy");
-    assert_string_equal(leaf.expected, "version 4 or later");
-    assert_string_equal(leaf.actual, "version 3");
+    assert_string_equal(leaf.expected, "least = 4");
+    assert_string_equal(leaf.actual, "version = 3");
     assert_true(judge("evidence: {least: 3, format: toy}").met);
     assert_false(judge("evidence: {format: tpm2, " PCRS "}").met);
 }
@@ -89,6 +94,8 @@ static void an_unknown_format_is_read_and_never_met(void **state)
 {
     (void)state;
     assert_int_equal(judge("evidence: {format: other, " PCRS "}").code, ERR_EVIDENCE);
+    assert_int_equal(judge("evidence: {format: toy, " PCRS "}").code,
+                     ERR_EVIDENCE); /* once unknown */
     refused("evidence: {format: other}", "evidence.pcrs: missing");
 }
 

@@ -1,7 +1,7 @@
 /* tpm: can bytes of a stranger hurt the verifier of TPM quotes, or make its parsers accept what they must not? */
 #include "common/evidence/evidence.h"
-#include "common/evidence/tpm2/tpm2.h"
 #include "common/evidence/tpm2/tpm2_wire.h"
+#include "tests/evidence/quoted.h"
 #include <assert.h>
 #include <string.h>
 
@@ -18,7 +18,8 @@ static void attest(struct bytes in)
     struct err err;
     if (tpm2_attest_parse(in, &a, &err) != 0)
         return;
-    assert(a.pcr_mask != 0 && a.pcr_mask >> TPM_PCR_COUNT == 0);
+    uint32_t mask = a.banks[0].mask | a.banks[1].mask | a.banks[2].mask;
+    assert(mask != 0 && mask >> TPM_PCR_COUNT == 0);
     assert(inside(a.signer, in) && inside(a.extra_data, in));
     assert(memcmp(in.p, "\xff\x54\x43\x47\x80\x18", 6) == 0);
 }
@@ -29,7 +30,7 @@ static void public(struct bytes in)
     struct err err;
     if (tpm2_public_parse(in, &p, &err) != 0)
         return;
-    assert(ec_point_check(BYTES_OF(p.point)) == 0 && inside(p.policy, in));
+    assert((p.curve != TPM_P256 || ec_point_check(BYTES_OF(p.point)) == 0) && inside(p.policy, in));
     bool ak = tpm2_public_check_ak(&p, &err) == 0, ek = tpm2_public_check_ek(&p, &err) == 0;
     assert(!(ak && ek));
 }
@@ -38,16 +39,16 @@ static void signature(struct bytes in)
 {
     struct tpm2_signature s;
     struct err err;
-    if (tpm2_signature_parse(in, &s, &err) == 0)
-        assert(s.r.len > 0 && s.r.len <= 32 && s.s.len > 0 && s.s.len <= 32 && inside(s.r, in) && inside(s.s, in));
+    if (tpm2_signature_parse(in, &s, &err) == 0 && s.scheme == TPM_ECDSA)
+        assert(s.r.len > 0 && s.r.len <= 48 && s.s.len > 0 && s.s.len <= 48 && inside(s.r, in) && inside(s.s, in));
 }
 
 static void whole(struct bytes in)
 {
-    struct claims c;
+    struct quoted c;
     struct err err;
-    if (evidence_find(bytes_str("tpm2"))->verify(in, 0, &c, &err) == 0)
-        assert(c.report_data_len == HASH_LEN && TPM2_CLAIMS(&c)->pcr_mask != 0);
+    if (quoted_verify(in, &c, &err) == 0)
+        assert(c.claims.report_data_len == HASH_LEN && c.pcr_mask != 0);
 }
 
 /* The first byte says which: 0x0a begins a TpmEvidence message, so recorded evidence is a seed as it is. */

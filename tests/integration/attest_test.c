@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "common/evidence/evidence.h"
-#include "common/evidence/tpm2/tpm2.h"
 #include "orchestrator/attest/enrol.h"
+#include "tests/evidence/quoted.h"
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -57,15 +57,15 @@ static void evidence(struct attester *a, struct buf *ret)
         fail_msg("%s", err.text);
 }
 
-static void claims_of(struct attester *a, struct claims *c)
+static void claims_of(struct attester *a, struct quoted *c)
 {
     struct buf data;
     struct err err;
     evidence(a, &data);
     const struct evidence_format *f = evidence_find(bytes_str("tpm2"));
-    if (f->verify(buf_view(&data), 0, c, &err) != 0)
+    if (quoted_verify(buf_view(&data), c, &err) != 0)
         fail_msg("%s", err.text);
-    assert_int_equal(evidence_check_bind(f, c, bind_), 0);
+    assert_int_equal(evidence_check_bind(f, &c->claims, bind_), 0);
     buf_done(&data);
 }
 
@@ -112,45 +112,45 @@ static void test_evidence(void **state)
 {
     (void)state;
     struct attester *a = open_tpm(tcti);
-    struct claims c, d, o;
+    struct quoted c, d, o;
     claims_of(a, &c);
-    assert_int_equal(TPM2_CLAIMS(&c)->pcr_mask, 0xffffff);
+    assert_int_equal(c.pcr_mask, 0xffffff);
     close_tpm(a);
     extend(tcti, 7);
     a = open_tpm(tcti);
     claims_of(a, &d);
     close_tpm(a);
-    assert_memory_equal(d.key_hash, c.key_hash, HASH_LEN); /* the same key, made anew */
+    assert_memory_equal(d.claims.key_hash, c.claims.key_hash, HASH_LEN); /* the same key, made anew */
     for (unsigned i = 0; i < TPM_PCR_COUNT; i++)
-        assert_int_equal(memcmp(TPM2_CLAIMS(&c)->pcr[i], TPM2_CLAIMS(&d)->pcr[i], HASH_LEN) != 0, i == 7);
+        assert_int_equal(memcmp(c.pcr[i], d.pcr[i], HASH_LEN) != 0, i == 7);
     uint8_t joined[64], want[HASH_LEN];
-    memcpy(joined, TPM2_CLAIMS(&c)->pcr[7], 32);
+    memcpy(joined, c.pcr[7], 32);
     memset(joined + 32, 0x11, 32);
     sha256(BYTES_OF(joined), want);
-    assert_memory_equal(TPM2_CLAIMS(&d)->pcr[7], want, HASH_LEN);
+    assert_memory_equal(d.pcr[7], want, HASH_LEN);
     a = open_tpm(other_tcti);
     claims_of(a, &o);
     close_tpm(a);
-    assert_memory_not_equal(o.key_hash, c.key_hash, HASH_LEN);
+    assert_memory_not_equal(o.claims.key_hash, c.claims.key_hash, HASH_LEN);
     uint8_t other_bind[64] = {1};
-    assert_int_equal(evidence_check_bind(evidence_find(bytes_str("tpm2")), &d, other_bind), ERR_BIND);
+    assert_int_equal(evidence_check_bind(evidence_find(bytes_str("tpm2")), &d.claims, other_bind), ERR_BIND);
 }
 
 /* More than the TPM gives in one call, and with gaps. */
 static void test_some_pcrs(void **state)
 {
     (void)state;
-    struct claims all, some;
+    struct quoted all, some;
     extend(tcti, 14);
     struct attester *a = open_tpm(tcti);
     claims_of(a, &all);
     wanted = 0x8652d3;
     claims_of(a, &some);
     close_tpm(a);
-    assert_int_equal(TPM2_CLAIMS(&some)->pcr_mask, wanted);
+    assert_int_equal(some.pcr_mask, wanted);
     for (unsigned i = 0; i < TPM_PCR_COUNT; i++)
         if ((wanted >> i & 1) != 0)
-            assert_memory_equal(TPM2_CLAIMS(&some)->pcr[i], TPM2_CLAIMS(&all)->pcr[i], HASH_LEN);
+            assert_memory_equal(some.pcr[i], all.pcr[i], HASH_LEN);
     wanted = 0xffffff;
 }
 
@@ -159,18 +159,18 @@ static void test_reset(void **state)
 {
     (void)state;
     struct attester *a = open_tpm(tcti);
-    struct claims c, d;
+    struct quoted c, d;
     claims_of(a, &c);
     assert_int_equal(system(reset_command), 0);
     claims_of(a, &d);
-    assert_memory_equal(d.key_hash, c.key_hash, HASH_LEN);
-    assert_true(TPM2_CLAIMS(&d)->reset_count > TPM2_CLAIMS(&c)->reset_count);
+    assert_memory_equal(d.claims.key_hash, c.claims.key_hash, HASH_LEN);
+    assert_true(d.reset_count > c.reset_count);
     close_tpm(a);
 }
 
 static void *many_quotes(void *arg)
 {
-    struct claims c;
+    struct quoted c;
     for (unsigned i = 0; i < 20; i++)
         claims_of(arg, &c);
     return NULL;
@@ -263,11 +263,11 @@ static void test_enrol(void **state)
         if (answer(a, buf_view(&e.blob), e.secret, &err) != 0)
             fail_msg("%s", err.text);
     }
-    struct claims c;
+    struct quoted c;
     uint8_t hash[HASH_LEN];
     claims_of(a, &c); /* the enrolled AK is the key of the evidence */
     sha256(buf_view(&e.ak), hash);
-    assert_memory_equal(hash, c.key_hash, HASH_LEN);
+    assert_memory_equal(hash, c.claims.key_hash, HASH_LEN);
     done(&e);
     close_tpm(a);
     assert_int_equal(transient_count(tcti), 0);

@@ -64,13 +64,16 @@ static int judge_entry(char **w, struct err *err)
 static int judge_evidence(char **w, struct err *err)
 {
     struct buf data, bind;
-    struct claims claims;
+    struct piece piece = {.count = 0};
+    struct inquiry q = {.piece = &piece, .err = err};
     const struct evidence_format *f = evidence_find(bytes_str("tpm2"));
     TRY(load(w[1], &data, err));
     TRY(load(w[2], &bind, err));
-    int rc = f->verify(buf_view(&data), 0, &claims, err);
+    piece_add(&piece, f->bare_part, buf_view(&data));
+    int rc = evidence_verify(f, &q);
+    claims_done(&q.claims);
     if (rc == 0)
-        rc = bind.len == 64 ? evidence_check_bind(f, &claims, bind.p) : ERR_FORMAT;
+        rc = bind.len == 64 ? evidence_check_bind(f, &q.claims, bind.p) : ERR_FORMAT;
     buf_done(&data);
     buf_done(&bind);
     return rc;

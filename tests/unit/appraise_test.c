@@ -11,6 +11,7 @@
 #include "common/factors/evidence.h"
 #include "common/factors/network.h"
 #include "common/factors/time.h"
+#include "common/factors/tree.h"
 #include <string.h>
 
 #define MONDAY_MS 1764547200000u /* 2025-12-01T00:00:00Z, a Monday */
@@ -22,17 +23,31 @@
     }
 
 extern const struct factor_type device_factor;
-static uint8_t good[1][HASH_LEN] = {{1, 2, 3}};
-static struct pcr_reference pcr14 = {.index = 14, .values = good, .count = 1};
+#define GOOD "0102030000000000000000000000000000000000000000000000000000000000"
+#define PCR(index) "pcrs: [{index: " #index ", values: [" GOOD "]}]"
+static struct arena memory;
+static json_t *fields;
 static struct cidr net10 = {.address = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 10}, .prefix = 104};
 static struct device device = {.id = "web-1", .ak_hash = {9}};
 static const uint8_t key[HASH_LEN] = {7};
 
+static struct factor factor_of(const char *text)
+{
+    static const cyaml_schema_value_t schema = {
+        CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_factor, factors_fields)};
+    struct reader r = {.text = bytes_str(text), .source = "t", .memory = &memory};
+    struct factor f;
+    void *raw;
+    factors_fields_init();
+    assert_int_equal(yaml_load(r.text, "t", &schema, &raw, &(struct err){0}), 0);
+    assert_int_equal(factors_read(&r, raw, &f), 0);
+    yaml_free(&schema, raw);
+    return f;
+}
+
 static struct factor asks_pcr14(void)
 {
-    static const struct tpm2_reference pcrs = {&pcr14, 1};
-    static const struct reference want = {"tpm2", &pcrs};
-    return (struct factor)LEAF(evidence, &want);
+    return factor_of("evidence: {format: tpm2, " PCR(14) "}");
 }
 
 static struct appraise_facts facts(const struct appraise_evidence *e, size_t count)
@@ -46,10 +61,9 @@ static struct appraise_facts facts(const struct appraise_evidence *e, size_t cou
 
 static struct appraise_evidence good_evidence(void)
 {
-    struct appraise_evidence e = {.format = &tpm2_format, .claims = {.format = "tpm2", .key_hash = {9}}};
-    TPM2_CLAIMS(&e.claims)->pcr_mask = 1u << 14;
-    memcpy(TPM2_CLAIMS(&e.claims)->pcr[14], good[0], HASH_LEN);
-    return e;
+    json_decref(fields);
+    fields = json_pack("{s{s{ss}}}", "pcrs", "sha256", "14", GOOD);
+    return (struct appraise_evidence){.format = &tpm2_format, .claims = {.fields = fields, .key_hash = {9}}};
 }
 
 static int judge(const struct factor *f, const struct appraise_facts *x)
@@ -62,10 +76,8 @@ static int judge(const struct factor *f, const struct appraise_facts *x)
 static void registers_of_every_branch_are_asked_for(void **state)
 {
     (void)state;
-    struct pcr_reference pcr7 = {.index = 7}, pcr9 = {.index = 9};
-    struct reference seven = {"tpm2", &(struct tpm2_reference){&pcr7, 1}};
-    struct reference other = {"other", &(struct tpm2_reference){&pcr9, 1}};
-    struct factor inner[] = {LEAF(evidence, &seven), LEAF(evidence, &other), LEAF(device, NULL)};
+    struct factor inner[] = {factor_of("evidence: {format: tpm2, " PCR(7) "}"),
+                             factor_of("evidence: {format: other, " PCR(9) "}"), LEAF(device, NULL)};
     struct factor outer[] = {asks_pcr14(), {.kind = FACTOR_ALL, .children = inner, .child_count = 3}};
     struct factor tree = {.kind = FACTOR_ANY, .children = outer, .child_count = 2};
     assert_int_equal(evidence_registers(&tree, "tpm2").bank[BANK_SHA256], 1u << 7 | 1u << 14);
@@ -79,10 +91,10 @@ static void evidence_must_match(void **state)
     struct appraise_evidence e = good_evidence();
     struct appraise_facts x = facts(&e, 1);
     assert_int_equal(judge(&f, &x), 0);
-    TPM2_CLAIMS(&e.claims)->pcr[14][31] ^= 1;
+    json_string_set(claims_at(&e.claims, "pcrs.sha256.14"), GOOD "00");
     assert_int_equal(judge(&f, &x), ERR_EVIDENCE);
     e = good_evidence();
-    TPM2_CLAIMS(&e.claims)->pcr_mask = 0; /* not covered by the quote */
+    json_object_clear(claims_at(&e.claims, "pcrs.sha256")); /* not covered by the quote */
     assert_int_equal(judge(&f, &x), ERR_EVIDENCE);
     e = good_evidence();
     e.claims.key_hash[0] ^= 1; /* another machine's attestation key */

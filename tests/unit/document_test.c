@@ -72,12 +72,14 @@ static void policies_arrive(void **state)
     assert_int_equal(all->child_count, 3);
     assert_string_equal(all->children[0].type->name, "device");
     const struct reference *evidence = all->children[1].terms;
-    const struct tpm2_reference *tpm = evidence->values;
+    const struct term *tpm = evidence->terms;
+    while (!tpm->is_given)
+        tpm++;
     const struct network_terms *from = all->children[2].terms;
     assert_string_equal(evidence->format, "tpm2");
-    assert_int_equal(tpm->pcrs[1].index, 14);
-    assert_int_equal(tpm->pcrs[1].count, 2);
-    assert_int_equal(tpm->pcrs[1].values[1][31], 7);
+    assert_int_equal(tpm->lists[1].index, 14);
+    assert_int_equal(tpm->lists[1].count, 2);
+    assert_int_equal(tpm->lists[1].decoded[1].p[31], 7);
     static const uint8_t ten_one[16] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 10, 1, 0, 0};
     assert_memory_equal(from->cidrs[1].address, ten_one, 16);
     assert_int_equal(from->cidrs[1].prefix, 112);

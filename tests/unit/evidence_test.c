@@ -7,9 +7,9 @@
 #include <cmocka.h>
 
 #include "common/evidence/evidence.h"
-#include "common/evidence/tpm2/tpm2.h"
 #include "common/evidence/tpm2/tpm2_wire.h"
 #include "proto/message.h"
+#include "tests/evidence/quoted.h"
 #include <openssl/ecdsa.h>
 #include <openssl/evp.h>
 #include <stdio.h>
@@ -41,14 +41,7 @@ static size_t read_file(const char *path, uint8_t *ret, size_t max)
     return n;
 }
 
-static int verify_data(struct bytes data, struct claims *c, struct err *err)
-{
-    const struct evidence_format *f = evidence_find(bytes_str("tpm2"));
-    assert_non_null(f);
-    return f->verify(data, 1, c, err);
-}
-
-static int verify(const struct parts *p, struct claims *c, struct err *err)
+static int verify(const struct parts *p, struct quoted *c, struct err *err)
 {
     struct message m = {.type = MESSAGE_TPM_EVIDENCE};
     struct buf out;
@@ -61,7 +54,7 @@ static int verify(const struct parts *p, struct claims *c, struct err *err)
     *err = (struct err){0};
     int rc = message_pack(&m, &out, err);
     assert_int_equal(rc, 0);
-    rc = verify_data(buf_view(&out), c, err);
+    rc = quoted_verify(buf_view(&out), c, err);
     buf_done(&out);
     return rc;
 }
@@ -69,7 +62,7 @@ static int verify(const struct parts *p, struct claims *c, struct err *err)
 /* Refused, with these words and this code (0: any) in the text. */
 static void refused(const struct parts *p, int code, const char *words)
 {
-    struct claims c;
+    struct quoted c;
     struct err err;
     memset(&c, 0xa5, sizeof(c));
     int rc = verify(p, &c, &err);
@@ -79,7 +72,7 @@ static void refused(const struct parts *p, int code, const char *words)
         assert_int_equal(((uint8_t *)&c)[i], 0xa5); /* results are written on success only */
 }
 
-static void accepted(const struct parts *p, struct claims *c)
+static void accepted(const struct parts *p, struct quoted *c)
 {
     struct err err;
     int rc = verify(p, c, &err);
@@ -130,22 +123,21 @@ static void test_recorded(void **state)
 {
     (void)state;
     struct parts p;
-    struct claims c;
+    struct quoted c;
     uint8_t hash[HASH_LEN];
     recorded(&p);
     accepted(&p, &c);
-    assert_string_equal(c.format, "tpm2");
     sha256(BYTES(p.ak, p.ak_len), hash);
-    assert_memory_equal(c.key_hash, hash, HASH_LEN);
+    assert_memory_equal(c.claims.key_hash, hash, HASH_LEN);
     sha256(BYTES(recorded_bind, 64), hash);
-    assert_int_equal(c.report_data_len, HASH_LEN);
-    assert_memory_equal(c.report_data, hash, HASH_LEN);
-    assert_int_equal(TPM2_CLAIMS(&c)->pcr_mask, 0xffffff);
+    assert_int_equal(c.claims.report_data_len, HASH_LEN);
+    assert_memory_equal(c.claims.report_data, hash, HASH_LEN);
+    assert_int_equal(c.pcr_mask, 0xffffff);
     for (size_t i = 0; i < 24; i++)
-        assert_memory_equal(TPM2_CLAIMS(&c)->pcr[i], p.value[i], HASH_LEN);
-    assert_false(bytes_is_zero(BYTES_OF(TPM2_CLAIMS(&c)->pcr[7]))); /* was extended before recording */
-    assert_true(TPM2_CLAIMS(&c)->clock > 0 && TPM2_CLAIMS(&c)->firmware > 0);
-    assert_int_equal(evidence_check_bind(evidence_find(bytes_str("tpm2")), &c, recorded_bind), 0);
+        assert_memory_equal(c.pcr[i], p.value[i], HASH_LEN);
+    assert_false(bytes_is_zero(BYTES_OF(c.pcr[7]))); /* was extended before recording */
+    assert_true(c.clock > 0 && c.firmware > 0);
+    assert_int_equal(evidence_check_bind(evidence_find(bytes_str("tpm2")), &c.claims, recorded_bind), 0);
 }
 
 static void test_bind(void **state)
@@ -153,47 +145,39 @@ static void test_bind(void **state)
     (void)state;
     const struct evidence_format *f = evidence_find(bytes_str("tpm2"));
     struct parts p;
-    struct claims c, d;
+    struct quoted c, d;
     uint8_t bind[64];
     recorded(&p);
     accepted(&p, &c);
     for (size_t i = 0; i < sizeof(bind) * 8; i++) {
         memcpy(bind, recorded_bind, sizeof(bind));
         bind[i / 8] ^= (uint8_t)(1 << i % 8);
-        assert_int_equal(evidence_check_bind(f, &c, bind), ERR_BIND);
+        assert_int_equal(evidence_check_bind(f, &c.claims, bind), ERR_BIND);
     }
-    for (size_t i = 0; i < sizeof(c.report_data) * 8; i++) { /* bytes behind the length do not count */
+    for (size_t i = 0; i < sizeof(c.claims.report_data) * 8; i++) { /* bytes behind the length do not count */
         d = c;
-        d.report_data[i / 8] ^= (uint8_t)(1 << i % 8);
-        assert_int_equal(evidence_check_bind(f, &d, recorded_bind), i < 8 * HASH_LEN ? ERR_BIND : 0);
+        d.claims.report_data[i / 8] ^= (uint8_t)(1 << i % 8);
+        assert_int_equal(evidence_check_bind(f, &d.claims, recorded_bind), i < 8 * HASH_LEN ? ERR_BIND : 0);
     }
     for (size_t len = 0; len < 70; len++) {
         d = c;
-        d.report_data_len = len;
-        assert_int_equal(evidence_check_bind(f, &d, recorded_bind), len == HASH_LEN ? 0 : ERR_BIND);
+        d.claims.report_data_len = len;
+        assert_int_equal(evidence_check_bind(f, &d.claims, recorded_bind), len == HASH_LEN ? 0 : ERR_BIND);
     }
     d = c;
-    memset(d.report_data, 0, sizeof(d.report_data));
-    assert_int_equal(evidence_check_bind(f, &d, recorded_bind), ERR_BIND);
+    memset(d.claims.report_data, 0, sizeof(d.claims.report_data));
+    assert_int_equal(evidence_check_bind(f, &d.claims, recorded_bind), ERR_BIND);
     assert_null(evidence_find(bytes_str("tpm")));
     assert_null(evidence_find(bytes_str("tpm22")));
     assert_null(evidence_find(BYTES_NONE));
 }
 
-/* A format of which expected report data is zero: zero evidence is refused even then. */
-static void expect_zero(const uint8_t bind[64], uint8_t ret[64], size_t *ret_len)
-{
-    (void)bind;
-    memset(ret, 0, 64);
-    *ret_len = 64;
-}
-
 static void test_bind_zero(void **state)
 {
     (void)state;
-    const struct evidence_format f = {.name = "zero", .expected_report_data = expect_zero};
+    static const uint8_t zero[64]; /* is refused even where it is expected */
     struct claims c = {.report_data_len = 64};
-    assert_int_equal(evidence_check_bind(&f, &c, recorded_bind), ERR_BIND);
+    assert_int_equal(claims_check_nonce(&c, BYTES_OF(zero)), ERR_BIND);
 }
 
 static void flip(uint8_t *bytes, size_t bit)
@@ -205,7 +189,7 @@ static void test_bit_flips(void **state)
 {
     (void)state;
     struct parts p, q;
-    struct claims c, d;
+    struct quoted c, d;
     struct err err;
     unsigned other_keys = 0;
     recorded(&p);
@@ -220,7 +204,7 @@ static void test_bit_flips(void **state)
     for (size_t i = 0; i < 8 * p.ak_len; i++, flip(q.ak, i - 1)) {
         flip(q.ak, i);
         if (verify(&q, &d, &err) == 0) { /* an attribute without a rule: it is another key for the inventory */
-            assert_memory_not_equal(d.key_hash, c.key_hash, HASH_LEN);
+            assert_memory_not_equal(d.claims.key_hash, c.claims.key_hash, HASH_LEN);
             other_keys++;
         }
     }
@@ -232,11 +216,11 @@ static void test_lengths(void **state)
 {
     (void)state;
     struct parts p, q;
-    struct claims c;
+    struct quoted c;
     struct err err;
     recorded(&p);
     for (size_t n = 0; n < recorded_len; n++)
-        assert_int_not_equal(verify_data(BYTES(recorded_data, n), &c, &err), 0);
+        assert_int_not_equal(quoted_verify(BYTES(recorded_data, n), &c, &err), 0);
     copy(&q, &p);
     for (q.attest_len = 0; q.attest_len < p.attest_len; q.attest_len++)
         refused(&q, 0, "quote");
@@ -255,10 +239,10 @@ static void test_lengths(void **state)
     uint8_t longer[sizeof(recorded_data) + 1];
     memcpy(longer, recorded_data, recorded_len);
     longer[recorded_len] = 0;
-    assert_int_equal(verify_data(BYTES(longer, recorded_len + 1), &c, &err), ERR_FORMAT);
+    assert_int_equal(quoted_verify(BYTES(longer, recorded_len + 1), &c, &err), ERR_FORMAT);
     uint8_t *large = calloc(1, 20000);
     assert_non_null(large);
-    assert_int_equal(verify_data(BYTES(large, 20000), &c, &err), ERR_TOO_LONG);
+    assert_int_equal(quoted_verify(BYTES(large, 20000), &c, &err), ERR_TOO_LONG);
     free(large);
 }
 
@@ -444,18 +428,18 @@ static void test_own_key(void **state)
     (void)state;
     struct maker k = {0};
     struct parts p;
-    struct claims c;
+    struct quoted c;
     maker_init(&k);
     make(&k, &p);
     accepted(&p, &c);
-    assert_int_equal(TPM2_CLAIMS(&c)->pcr_mask, 0x800081);
-    assert_int_equal(TPM2_CLAIMS(&c)->pcr[23][0], 24);
-    assert_int_equal(TPM2_CLAIMS(&c)->pcr[7][31], 8);
-    assert_true(bytes_is_zero(BYTES_OF(TPM2_CLAIMS(&c)->pcr[1])));
-    assert_int_equal(TPM2_CLAIMS(&c)->clock, 77);
-    assert_int_equal(TPM2_CLAIMS(&c)->reset_count, 5);
-    assert_int_equal(TPM2_CLAIMS(&c)->restart_count, 6);
-    assert_int_equal(TPM2_CLAIMS(&c)->firmware, 0x1122334455667788);
+    assert_int_equal(c.pcr_mask, 0x800081);
+    assert_int_equal(c.pcr[23][0], 24);
+    assert_int_equal(c.pcr[7][31], 8);
+    assert_true(bytes_is_zero(BYTES_OF(c.pcr[1])));
+    assert_int_equal(c.clock, 77);
+    assert_int_equal(c.reset_count, 5);
+    assert_int_equal(c.restart_count, 6);
+    assert_int_equal(c.firmware, 0x1122334455667788);
     set_pcr(&p, p.pcr_count++, 23, p.value[2], 32);
     refused(&p, ERR_EVIDENCE, "1 more than the quote selects");
     make(&k, &p);
@@ -503,8 +487,8 @@ CHANGE(c_select_none, k->select_len = 0)
 CHANGE(c_select_5, k->select_len = 5)
 CHANGE(c_digest_20, k->digest_len = 20)
 CHANGE(c_digest_none, k->digest_len = 0)
-CHANGE(c_rsa, k->ak_type = 0x0001)
-CHANGE(c_name_alg, k->name_alg = 0x000c)
+CHANGE(c_hmac, k->ak_type = 0x0008)
+CHANGE(c_name_alg, k->name_alg = 0x0004)
 CHANGE(c_policy, k->policy_len = 20)
 CHANGE(c_reserved, k->attributes |= 1u << 31)
 CHANGE(c_fixed_tpm, k->attributes &= ~TPM_FIXED_TPM)
@@ -517,11 +501,11 @@ CHANGE(c_symmetric, k->symmetric = 0x0006)
 CHANGE(c_scheme_none, k->scheme = 0x0010)
 CHANGE(c_scheme_schnorr, k->scheme = 0x001c)
 CHANGE(c_scheme_sha1, k->scheme_hash = 0x0004)
-CHANGE(c_curve, k->curve = 0x0004)
+CHANGE(c_curve, k->curve = 0x0010)
 CHANGE(c_kdf, k->kdf = 0x0020)
 CHANGE(c_off_curve, k->point[64] ^= 1)
 CHANGE(c_sig_rsassa, k->sig_alg = 0x0014)
-CHANGE(c_sig_rsapss, k->sig_alg = 0x0016)
+CHANGE(c_sig_schnorr, k->sig_alg = 0x001c)
 CHANGE(c_sig_sha1, k->sig_hash = 0x0004)
 CHANGE(c_sig_sha384, k->sig_hash = 0x000c)
 
@@ -537,18 +521,18 @@ static const struct rule rules[] = {
     {c_extra_67, ERR_FORMAT, "longer than its limit"},
     {c_safe, ERR_FORMAT, "neither 0 nor 1"},
     {c_no_selection, ERR_EVIDENCE, "0 banks"},
-    {c_two_selections, ERR_EVIDENCE, "2 banks"},
+    {c_two_selections, ERR_EVIDENCE, "bank 0x000b stands twice"},
     {c_many_selections, ERR_EVIDENCE, "17 banks"},
     {c_sha1_bank, ERR_EVIDENCE, "bank 0x0004 is not SHA-256"},
-    {c_sha384_bank, ERR_EVIDENCE, "bank 0x000c is not SHA-256"},
+    {c_sha384_bank, ERR_FORMAT, "PCR 0 has 32 bytes, not 48"},
     {c_no_pcr, ERR_EVIDENCE, "no PCR is selected"},
     {c_pcr_24, ERR_EVIDENCE, "a PCR above 23"},
     {c_select_none, ERR_FORMAT, "PCR selection"},
     {c_select_5, ERR_FORMAT, "PCR selection"},
     {c_digest_20, ERR_FORMAT, "PCR digest is not 32 bytes"},
     {c_digest_none, ERR_FORMAT, "PCR digest is not 32 bytes"},
-    {c_rsa, ERR_EVIDENCE, "key type 0x0001 (RSA)"},
-    {c_name_alg, ERR_EVIDENCE, "nameAlg 0x000c"},
+    {c_hmac, ERR_EVIDENCE, "key type 0x0008"},
+    {c_name_alg, ERR_EVIDENCE, "nameAlg 0x0004"},
     {c_policy, ERR_FORMAT, "authPolicy of 20 bytes"},
     {c_reserved, ERR_FORMAT, "reserved attributes"},
     {c_fixed_tpm, ERR_EVIDENCE, "attribute fixedTPM is not set"},
@@ -560,14 +544,14 @@ static const struct rule rules[] = {
     {c_symmetric, ERR_EVIDENCE, "a symmetric algorithm (0x0006)"},
     {c_scheme_none, ERR_EVIDENCE, "scheme 0x0010"},
     {c_scheme_schnorr, ERR_EVIDENCE, "scheme 0x001c"},
-    {c_scheme_sha1, ERR_EVIDENCE, "hash 0x0004 is not ECDSA with SHA-256"},
-    {c_curve, ERR_EVIDENCE, "curve 0x0004 is not NIST P-256"},
+    {c_scheme_sha1, ERR_EVIDENCE, "hash 0x0004 is not ECDSA or RSA with SHA-2"},
+    {c_curve, ERR_EVIDENCE, "curve 0x0010 is not NIST P-256"},
     {c_kdf, ERR_EVIDENCE, "a KDF (0x0020)"},
     {c_off_curve, ERR_FORMAT, "not on the curve"},
-    {c_sig_rsassa, ERR_EVIDENCE, "algorithm 0x0014 (RSASSA) is not ECDSA"},
-    {c_sig_rsapss, ERR_EVIDENCE, "algorithm 0x0016 (RSAPSS) is not ECDSA"},
+    {c_sig_rsassa, ERR_FORMAT, "bytes after its end"},
+    {c_sig_schnorr, ERR_EVIDENCE, "algorithm 0x001c is not ECDSA"},
     {c_sig_sha1, ERR_EVIDENCE, "hash 0x0004 is not SHA-256"},
-    {c_sig_sha384, ERR_EVIDENCE, "hash 0x000c is not SHA-256"},
+    {c_sig_sha384, ERR_EVIDENCE, "not of the key's scheme and hash"},
 };
 
 static void test_rules(void **state)
@@ -610,9 +594,9 @@ static void test_signatures(void **state)
     struct maker zero = k;
     zero.zero_extra = true;
     make(&zero, &p);
-    struct claims c;
+    struct quoted c;
     accepted(&p, &c); /* well formed; the check of the binding refuses it */
-    assert_int_equal(evidence_check_bind(evidence_find(bytes_str("tpm2")), &c, recorded_bind), ERR_BIND);
+    assert_int_equal(evidence_check_bind(evidence_find(bytes_str("tpm2")), &c.claims, recorded_bind), ERR_BIND);
     EVP_PKEY_free(k.key);
     EVP_PKEY_free(other.key);
 }
@@ -654,144 +638,13 @@ static void test_endorsement_key(void **state)
         }
 }
 
-/* ---- published samples, where they are (environment variable ENFILADE_VECTORS) */
-
-struct sample {
-    const char *name, *ak, *words; /* ak: file of a TPM2B_PUBLIC or TPMT_PUBLIC; words: of the refusal, NULL = accept */
-    bool attest_ok;                /* the quote alone is what our parser accepts: its fields are compared */
-};
-
-static const struct sample samples[] = {
-    {"swtpm_ecdsa_p256", "ak_tpm2b_public.bin", NULL, true},
-    {"neg_swtpm_no_pcr", "ak_tpm2b_public.bin", "no PCR is selected", false},
-    {"neg_swtpm_certify_not_quote", "ak_tpm2b_public.bin", "type 0x8017 is not a quote", false},
-    {"swtpm_rsassa", "ak_tpm2b_public.bin", "(RSA), only ECC P-256", true},
-    {"swtpm_rsapss", "ak_tpm2b_public.bin", "(RSA), only ECC P-256", true},
-    {"keylime_files", "ak_tpm2b_public.bin", "(RSA), only ECC P-256", true},
-    {"gce_cos_85_nonce9009", "ak_tpmt_public.bin", "(RSA), only ECC P-256", true},
-    {"keylime_unit", NULL, NULL, true},
-    {"cmc_rsa_akcert", NULL, NULL, true},
-};
-#define SAMPLE_COUNT (sizeof(samples) / sizeof(samples[0]))
-
-/* The text after "key": in a JSON file, spaces and quotes skipped. */
-static const char *json_at(const char *json, const char *key)
-{
-    char quoted[80];
-    (void)snprintf(quoted, sizeof(quoted), "\"%s\":", key);
-    const char *at = strstr(json, quoted);
-    assert_non_null(at);
-    at += strlen(quoted);
-    return at + strspn(at, " \"");
-}
-
-static void json_is_hex(const char *json, const char *key, struct bytes is)
-{
-    char hex[256];
-    assert_true(is.len < 128);
-    hex_encode(is, hex);
-    if (strncmp(json_at(json, key), hex, strlen(hex)) != 0)
-        fail_msg("%s is %s", key, hex);
-}
-
-static size_t sample_file(const struct sample *s, const char *file, uint8_t *ret, size_t max)
-{
-    char path[512];
-    (void)snprintf(path, sizeof(path), "%s/tpm/%s/%s", getenv("ENFILADE_VECTORS"), s->name, file);
-    size_t len = read_file(path, ret, max - 1);
-    ret[len] = 0;
-    if (len == 0)
-        fail_msg("cannot read %s", path);
-    return len;
-}
-
-static void compare_fields(const char *json, struct bytes attest)
-{
-    struct tpm2_attest a;
-    struct err err;
-    uint8_t mask[3];
-    assert_int_equal(tpm2_attest_parse(attest, &a, &err), 0);
-    for (unsigned i = 0; i < 3; i++)
-        mask[i] = (uint8_t)(a.pcr_mask >> 8 * i);
-    json_is_hex(json, "qualified_signer", a.signer);
-    json_is_hex(json, "extra_data", a.extra_data);
-    json_is_hex(json, "mask", BYTES_OF(mask));
-    json_is_hex(json, "pcr_digest", BYTES_OF(a.pcr_digest));
-    assert_true(strtoull(json_at(json, "clock"), NULL, 10) == a.clock);
-    assert_true(strtoull(json_at(json, "reset_count"), NULL, 10) == a.reset_count);
-    assert_true(strtoull(json_at(json, "restart_count"), NULL, 10) == a.restart_count);
-    assert_true(strtoull(json_at(json, "firmware_version"), NULL, 16) == a.firmware);
-    assert_int_equal(strtoul(json_at(json, "safe"), NULL, 10), a.safe);
-}
-
-/* The selected values out of expected.json, as an attester would send them. */
-static void sample_pcrs(const char *json, struct parts *p)
-{
-    struct tpm2_attest a;
-    struct err err;
-    char key[16];
-    if (tpm2_attest_parse(BYTES(p->attest, p->attest_len), &a, &err) != 0 || strstr(json, "\"pcrs\": {") == NULL)
-        return;
-    const char *bank = strstr(strstr(json, "\"pcrs\": {"), "\"sha256\": {");
-    assert_non_null(bank);
-    for (unsigned i = 0; i < 24; i++) {
-        if ((a.pcr_mask >> i & 1) == 0)
-            continue;
-        uint8_t value[HASH_LEN];
-        (void)snprintf(key, sizeof(key), "%u", i);
-        assert_int_equal(hex_decode(BYTES(json_at(bank, key), 64), value, HASH_LEN), 0);
-        set_pcr(p, p->pcr_count++, i, value, HASH_LEN);
-    }
-}
-
-static void check_sample(const struct sample *s)
-{
-    static uint8_t json[16384];
-    struct parts p;
-    struct claims c;
-    memset(&p, 0, sizeof(p));
-    (void)sample_file(s, "expected.json", json, sizeof(json));
-    p.attest_len = sample_file(s, "quote.bin", p.attest, PART_MAX);
-    p.sig_len = sample_file(s, "sig.bin", p.sig, PART_MAX);
-    if (s->attest_ok)
-        compare_fields((char *)json, BYTES(p.attest, p.attest_len));
-    if (s->ak == NULL)
-        return;
-    uint8_t ak[PART_MAX];
-    size_t skip = strcmp(s->ak, "ak_tpm2b_public.bin") == 0 ? 2 : 0;
-    p.ak_len = sample_file(s, s->ak, ak, sizeof(ak)) - skip;
-    memcpy(p.ak, ak + skip, p.ak_len);
-    uint8_t name[TPM_NAME_LEN];
-    tpm2_name(BYTES(p.ak, p.ak_len), name);
-    json_is_hex((char *)json, "name", BYTES_OF(name));
-    sample_pcrs((char *)json, &p);
-    if (s->words != NULL) {
-        refused(&p, ERR_EVIDENCE, s->words);
-        return;
-    }
-    accepted(&p, &c);
-    json_is_hex((char *)json, "extra_data", BYTES(c.report_data, c.report_data_len));
-}
-
-static void test_samples(void **state)
-{
-    (void)state;
-    if (getenv("ENFILADE_VECTORS") == NULL) {
-        print_message("ENFILADE_VECTORS is not set: %zu published samples skipped\n", SAMPLE_COUNT);
-        return;
-    }
-    for (size_t i = 0; i < SAMPLE_COUNT; i++)
-        check_sample(&samples[i]);
-    print_message("%zu published samples agree\n", SAMPLE_COUNT);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_recorded),        cmocka_unit_test(test_bind),    cmocka_unit_test(test_bind_zero),
         cmocka_unit_test(test_bit_flips),       cmocka_unit_test(test_lengths), cmocka_unit_test(test_pcr_lists),
         cmocka_unit_test(test_own_key),         cmocka_unit_test(test_rules),   cmocka_unit_test(test_signatures),
-        cmocka_unit_test(test_endorsement_key), cmocka_unit_test(test_samples),
+        cmocka_unit_test(test_endorsement_key),
     };
     return cmocka_run_group_tests(tests, setup, NULL);
 }

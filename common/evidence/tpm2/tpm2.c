@@ -1,83 +1,210 @@
-/* tpm2: from a TpmEvidence message to claims: key, signature, report data, PCR values, in this
- * order. */
+/* tpm2: the format "tpm2": quote, key, signature, PCR values, and who vouches for the key. */
 #include "common/evidence/tpm2/tpm2.h"
-#include "common/base/mutant.h"
-#include "common/evidence/tpm2/tpm2_wire.h"
-#include "proto/message.h"
-#include <string.h>
+#include "common/evidence/kit/x509.h"
+#include <inttypes.h>
 
-void tpm2_expected_report_data(const uint8_t bind[64], uint8_t ret[64], size_t *ret_len)
+#define GOOGLE_INSTANCE_OID "1.3.6.1.4.1.11129.2.1.21"
+
+static const char *const pins[] = {
+    "594759594b9b61524f6c8ef668f7177f7b9066bc0674f2f49fe9e052be78beb2", /* Google: EK/AK CA Root */
+    "9bd5285f8fb18502a7947e621ffd470266f49fcd3b73e19a190f690ad32a7caf", /* and the one before it */
+    NULL,
+};
+
+struct quote {
+    struct bytes attest, signature, public, certificate;
+    const struct msg_tpm_evidence *message; /* NULL: it came in parts */
+};
+
+static void describe_selection(struct inquiry *q, json_t *to, const struct tpm2_attest *a)
 {
-    memset(ret, 0, 64);
-    sha256(BYTES(bind, 64), ret);
-    *ret_len = HASH_LEN;
+    json_t *banks = field_set(q, to, "pcr_select", json_array());
+    for (size_t b = 0; b < a->bank_count; b++) {
+        json_t *bank = field_set(q, banks, NULL, json_object());
+        field_set(q, bank, "hash", json_string(a->banks[b].hash->name));
+        field_hex(q, bank, "mask", a->banks[b].bits);
+        json_t *indexes = field_set(q, bank, "pcrs", json_array());
+        for (unsigned i = 0; i < TPM_PCR_COUNT; i++)
+            if ((a->banks[b].mask >> i & 1) != 0)
+                field_number(q, indexes, NULL, i);
+    }
+    field_hex(q, to, "pcr_digest", a->digest);
 }
 
-/* The values that came along are those of the selection, each once, ascending, and hash to the
- * quoted digest. */
-static int check_pcrs(const struct msg_tpm_evidence *m, const struct tpm2_attest *a,
-                      struct tpm2_claims *c, struct err *err)
+int tpm2_read_quote(struct inquiry *q, struct bytes data, json_t *to, struct tpm2_attest *ret)
 {
-    uint8_t all[TPM_PCR_COUNT * HASH_LEN], digest[HASH_LEN];
-    size_t given = 0;
-    for (unsigned i = 0; i < TPM_PCR_COUNT; i++) {
-        if ((a->pcr_mask >> i & 1) == 0)
-            continue;
-        if (given == m->pcrs.count || m->pcrs.at[given].index != i)
-            return err_set(err, ERR_EVIDENCE,
-                           "PCR values: the next must be that of PCR %u, which the quote selects",
-                           i);
-        struct bytes value = m->pcrs.at[given].value;
-        if (value.len != HASH_LEN)
-            return err_set(err, ERR_FORMAT, "PCR values: PCR %u has %zu bytes, not 32", i,
-                           value.len);
-        memcpy(all + given * HASH_LEN, value.p, HASH_LEN);
-        memcpy(c->pcr[i], value.p, HASH_LEN);
-        given++;
+    int rc = tpm2_attest_parse(data, ret, q->err);
+    if (ret->has_head) {
+        field_printf(q, to, "magic", "0x%x", ret->magic);
+        field_printf(q, to, "type", "0x%x", ret->type);
+        field_hex(q, to, "qualified_signer", ret->signer);
+        field_hex(q, to, "extra_data", ret->extra_data);
+        field_number(q, to, "clock", ret->clock);
+        field_number(q, to, "reset_count", ret->reset_count);
+        field_number(q, to, "restart_count", ret->restart_count);
+        field_number(q, to, "safe", ret->safe);
+        field_printf(q, to, "firmware_version", "0x%" PRIx64, ret->firmware);
+        describe_selection(q, to, ret);
+        inquiry_bound_to(q, ret->extra_data);
+        q->claims.is_read = true;
     }
-    if (given != m->pcrs.count)
-        return err_set(err, ERR_EVIDENCE, "PCR values: %zu more than the quote selects",
-                       m->pcrs.count - given);
-    sha256(BYTES(all, given * HASH_LEN), digest);
-    if (!bytes_equal(BYTES_OF(digest), BYTES_OF(a->pcr_digest)) && !mutant("PCR_DIGEST"))
-        return err_set(err, ERR_EVIDENCE, "PCR values: they do not hash to the quoted digest");
-    c->pcr_mask = a->pcr_mask;
+    return inquiry_note(
+        q, rc != 0 && ret->has_head && ret->type == TPM_ST_ATTEST_QUOTE ? CHECK_PCRS : CHECK_FORMAT,
+        rc);
+}
+
+static void release(void *message)
+{
+    message_free(message);
+}
+
+/* What a TPM2B holds; anything else as it is. */
+static struct bytes unwrap(struct bytes data)
+{
+    struct cursor c = {data};
+    uint16_t len;
+    return cursor_u16be(&c, &len) == 0 && len == c.left.len ? c.left : data;
+}
+
+static struct bytes either(struct bytes a, struct bytes b)
+{
+    return a.len > 0 ? a : b;
+}
+
+static int gather(struct inquiry *q, struct quote *ret)
+{
+    const struct piece *p = q->piece;
+    struct bytes whole = piece_part(p, tpm2_format.bare_part);
+    struct message *m;
+    if (whole.len == 0) {
+        *ret = (struct quote){
+            .attest = unwrap(piece_part(p, "quote.bin")),
+            .signature = piece_part(p, "sig.bin"),
+            .public = either(piece_part(p, "ak_tpmt_public.bin"),
+                             unwrap(piece_part(p, "ak_tpm2b_public.bin"))),
+            .certificate = either(piece_part(p, "ak_cert.der"), piece_part(p, "ak_cert.pem")),
+        };
+        return 0;
+    }
+    TRY(inquiry_note(q, CHECK_FORMAT, message_unpack(MESSAGE_TPM_EVIDENCE, whole, &m, q->err)));
+    if (inquiry_own(q, m, release) == NULL)
+        return ERR_NOMEM;
+    const struct msg_tpm_evidence *e = &m->tpm_evidence;
+    *ret = (struct quote){e->attest, e->signature, e->ak, BYTES_NONE, e};
     return 0;
 }
 
-static int check(const struct msg_tpm_evidence *m, struct claims *ret, struct err *err)
+static int read_public(struct inquiry *q, struct bytes public, const struct tpm2_signature *sig,
+                       EVP_PKEY **ret)
 {
     struct tpm2_public ak;
-    struct tpm2_signature sig;
-    struct tpm2_attest a;
-    struct claims c = {.format = "tpm2", .report_data_len = HASH_LEN};
-    struct tpm2_claims *own = TPM2_CLAIMS(&c);
-    TRY(tpm2_public_parse(m->ak, &ak, err));
-    TRY(tpm2_public_check_ak(&ak, err));
-    TRY(tpm2_attest_parse(m->attest, &a, err));
-    TRY(tpm2_signature_parse(m->signature, &sig, err));
-    TRY(tpm2_signature_verify(&ak, m->attest, &sig, err));
-    if (a.extra_data.len != HASH_LEN)
-        return err_set(err, ERR_BIND, "quote: extraData has %zu bytes, must be 32",
-                       a.extra_data.len);
-    TRY(check_pcrs(m, &a, own, err));
-    memcpy(c.report_data, a.extra_data.p, HASH_LEN);
-    sha256(m->ak, c.key_hash);
-    own->clock = a.clock;
-    own->firmware = a.firmware;
-    own->reset_count = a.reset_count;
-    own->restart_count = a.restart_count;
-    *ret = c;
+    TRY(inquiry_note(q, CHECK_KEY, tpm2_public_parse(public, &ak, q->err)));
+    TRY(inquiry_note(q, CHECK_KEY, tpm2_public_check_ak(&ak, q->err)));
+    TRY(REQUIRE(q, ALGORITHM, ak.scheme == sig->scheme && ak.scheme_hash == sig->hash->id,
+                "the signature is not of the key's scheme and hash"));
+    sha256(public, q->claims.key_hash);
+    *ret = key_own(q, tpm2_public_key(&ak));
+    return REQUIRE(q, KEY, *ret != NULL, "attestation key: it is no valid key");
+}
+
+static void describe_google(struct inquiry *q, const X509 *x)
+{
+    struct cursor whole = {x509_extension(x, GOOGLE_INSTANCE_OID)}, c;
+    struct bytes zone, project, instance, number;
+    if (x509_take(&whole, V_ASN1_SEQUENCE, &c.left) != 0 ||
+        x509_take(&c, V_ASN1_UTF8STRING, &zone) != 0 ||
+        x509_take(&c, V_ASN1_INTEGER, &number) != 0 ||
+        x509_take(&c, V_ASN1_UTF8STRING, &project) != 0 ||
+        x509_take(&c, V_ASN1_INTEGER, &number) != 0 ||
+        x509_take(&c, V_ASN1_UTF8STRING, &instance) != 0)
+        return;
+    field_text(q, q->claims.fields, "gce_zone", zone);
+    field_text(q, q->claims.fields, "gce_project", project);
+    field_text(q, q->claims.fields, "gce_instance", instance);
+}
+
+/* No extended key usage is demanded: Google's certificates have the EK's, or none. */
+static int read_certificate(struct inquiry *q, struct bytes certificate, EVP_PKEY **key)
+{
+    struct x509_given given = {
+        {certificate, piece_part(q->piece, "intermediate.pem"), piece_part(q->piece, "root.pem")},
+        pins,
+        false};
+    struct x509_chain chain;
+    TRY(x509_chain(q, &given, &chain));
+    TRY(x509_in_date(q, &chain));
+    EVP_PKEY *certified = X509_get0_pubkey(chain.at[0]);
+    TRY(REQUIRE(q, KEY, x509_may_sign(chain.at[0]), "its certificate is not for signing quotes"));
+    TRY(REQUIRE(q, KEY, *key == NULL || EVP_PKEY_eq(*key, certified) == 1,
+                "its certificate is for another key"));
+    field_hex(q, q->claims.fields, "ak_root", BYTES_OF(chain.root));
+    describe_google(q, chain.at[0]);
+    *key = certified;
     return 0;
 }
 
-int tpm2_verify(struct bytes data, uint64_t now_ms, struct claims *ret, struct err *err)
+static int find_key(struct inquiry *q, const struct quote *quote, const struct tpm2_signature *sig,
+                    EVP_PKEY **ret)
 {
-    (void)now_ms;
-    struct message *m = NULL;
-    int rc = message_unpack(MESSAGE_TPM_EVIDENCE, data, &m, err);
-    if (rc == 0)
-        rc = check(&m->tpm_evidence, ret, err);
-    message_free(m);
-    return rc == 0 ? 0 : err_wrap(err, rc, "tpm2");
+    bool is_pinned = false;
+    *ret = NULL;
+    if (quote->public.len > 0 || quote->message != NULL)
+        TRY(read_public(q, quote->public, sig, ret));
+    if (quote->certificate.len > 0)
+        return read_certificate(q, quote->certificate, ret);
+    for (size_t i = 0; i < q->anchors->key_count; i++) {
+        EVP_PKEY *pinned = key_own(q, key_read(q->anchors->keys[i]));
+        *ret = *ret != NULL ? *ret : pinned;
+        is_pinned |= pinned != NULL && EVP_PKEY_eq(*ret, pinned) == 1;
+    }
+    inquiry_caveat(q, !is_pinned, &caveat_unknown_key);
+    return *ret != NULL ? 0 : REFUSE(q, TRUST, "no key is trusted to sign it");
 }
+
+static int verify(struct inquiry *q)
+{
+    struct bytes values = piece_part(q->piece, "pcrs.bin");
+    struct bytes of_tools = piece_part(q->piece, "pcrs_keylime.bin");
+    struct quote quote;
+    struct tpm2_attest a;
+    struct tpm2_signature sig;
+    EVP_PKEY *key;
+    TRY(gather(q, &quote));
+    TRY(tpm2_read_quote(q, quote.attest, q->claims.fields, &a));
+    TRY(inquiry_note(q, CHECK_ALGORITHM, tpm2_signature_parse(quote.signature, &sig, q->err)));
+    TRY(find_key(q, &quote, &sig, &key));
+    TRY(inquiry_note(q, CHECK_SIGNATURE, tpm2_signature_verify(key, quote.attest, &sig, q->err)));
+    if (quote.message != NULL && a.extra_data.len != HASH_LEN)
+        return inquiry_note(q, CHECK_NONCE,
+                            err_set(q->err, ERR_BIND, "quote: extraData has %zu bytes, must be 32",
+                                    a.extra_data.len));
+    if (quote.message != NULL)
+        TRY(tpm2_pcrs_of_message(q, &a, quote.message, &values));
+    else if (of_tools.len > 0)
+        TRY(tpm2_pcrs_of_tools(q, of_tools, &values));
+    return tpm2_pcrs_check(q, &a, sig.hash->md(), values);
+}
+
+static const struct rule rules[] = {
+    RULE("ak_roots", ROOTS, "ak_root", RULE_SUGGESTED, .len = HASH_LEN, .check = CHECK_TRUST),
+    RULE("gce_project", TEXT, "gce_project", RULE_SUGGESTED, .with = "ak_roots"),
+    RULE("gce_zone", TEXT, "gce_zone", 0, .with = "gce_project"),
+    RULE("gce_instance", TEXT, "gce_instance", 0, .with = "gce_project"),
+    TPM2_RULE("pcrs", "sha256", 32, RULE_NAMES | RULE_FIRST_LEVEL),
+    TPM2_RULE("pcrs_sha384", "sha384", 48, RULE_NAMES),
+    TPM2_RULE("pcrs_sha512", "sha512", 64, RULE_NAMES),
+    RULES_END,
+};
+
+const struct evidence_format tpm2_format = {
+    .name = "tpm2",
+    .title = "TPM 2.0 quote",
+    .binding = BY_SHA256, /* a TPM without SHA-512 takes no longer nonce */
+    .parts = LIST_OF("quote.bin", "sig.bin", "pcrs.bin", "pcrs_keylime.bin", "ak_tpmt_public.bin",
+                     "ak_tpm2b_public.bin", "ak_cert.der", "ak_cert.pem", "intermediate.pem",
+                     "root.pem"),
+    .bare_part = "evidence.bin", /* a message TpmEvidence */
+    .verify = verify,
+    .rules = rules,
+    .is_enrolled = true,
+};

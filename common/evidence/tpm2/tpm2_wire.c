@@ -1,10 +1,6 @@
-/* tpm2_wire: cursors over TPM structures, the rules for keys, ECDSA verification. */
+/* tpm2_wire: cursors over TPM structures, the rules for keys and signatures. */
 #include "common/evidence/tpm2/tpm2_wire.h"
 #include "common/base/mutant.h"
-#include <openssl/core_names.h>
-#include <openssl/ecdsa.h>
-#include <openssl/evp.h>
-#include <openssl/params.h>
 #include <string.h>
 
 #define ATTRIBUTES_DEFINED 0x000f0cf6u /* the others are reserved: zero */
@@ -35,22 +31,32 @@ static int end_of(const struct cursor *c, struct err *err, const char *what)
                : err_set(err, ERR_FORMAT, "%s: %zu bytes after its end", what, c->left.len);
 }
 
+const struct tpm2_hash *tpm2_hash_find(uint16_t id)
+{
+    static const struct tpm2_hash hashes[] = {
+        {TPM_SHA256, "sha256", 32, EVP_sha256},
+        {TPM_SHA384, "sha384", 48, EVP_sha384},
+        {TPM_SHA512, "sha512", 64, EVP_sha512},
+    };
+    return id >= TPM_SHA256 && id <= TPM_SHA512 ? &hashes[id - TPM_SHA256] : NULL;
+}
+
 /* ---- TPMT_PUBLIC */
 
-/* x or y as 32 bytes; TPMs may strip leading zeros. */
-static int take_coordinate(struct cursor *c, uint8_t ret[32])
+#define PUBLIC "public area (TPMT_PUBLIC)"
+
+/* Into len zeroed bytes; TPMs may strip leading zeros. */
+static int take_coordinate(struct cursor *c, size_t len, uint8_t *ret)
 {
     struct bytes v;
-    TRY(take_2b(c, 32, &v));
+    TRY(take_2b(c, len, &v));
     if (v.len == 0)
         return ERR_FORMAT;
-    memset(ret, 0, 32);
-    memcpy(ret + 32 - v.len, v.p, v.len);
+    memcpy(ret + len - v.len, v.p, v.len);
     return 0;
 }
 
-static int take_ecc_parms(struct cursor *c, struct tpm2_public *p, uint16_t *ret_curve,
-                          uint16_t *ret_kdf)
+static int take_schemes(struct cursor *c, struct tpm2_public *p)
 {
     TRY(cursor_u16be(c, &p->symmetric));
     if (p->symmetric != TPM_NULL) {
@@ -58,49 +64,75 @@ static int take_ecc_parms(struct cursor *c, struct tpm2_public *p, uint16_t *ret
         TRY(cursor_u16be(c, &p->mode));
     }
     TRY(cursor_u16be(c, &p->scheme));
-    if (p->scheme != TPM_NULL)
-        TRY(cursor_u16be(c, &p->scheme_hash));
-    TRY(cursor_u16be(c, ret_curve));
-    return cursor_u16be(c, ret_kdf);
+    return p->scheme != TPM_NULL ? cursor_u16be(c, &p->scheme_hash) : 0;
 }
 
-static int take_point(struct cursor *c, struct tpm2_public *p)
+EVP_PKEY *tpm2_public_key(const struct tpm2_public *p)
 {
-    p->point[0] = 0x04;
-    TRY(take_coordinate(c, p->point + 1));
-    return take_coordinate(c, p->point + 33);
+    size_t len = p->curve == TPM_P256 ? 32 : 48;
+    if (p->type == TPM_RSA)
+        return key_rsa(p->modulus,
+                       bytes_is_zero(p->exponent) ? BYTES("\x01\x00\x01", 3) : p->exponent);
+    return key_ec(BYTES(p->point_384 + 1, len), BYTES(p->point_384 + 1 + len, len));
+}
+
+static int take_ecc(struct cursor *c, struct tpm2_public *p, struct err *err)
+{
+    uint16_t kdf;
+    if (cursor_u16be(c, &p->curve) != 0 || cursor_u16be(c, &kdf) != 0)
+        return short_or_long(err, PUBLIC);
+    if (p->curve != TPM_P256 && p->curve != TPM_P384)
+        return err_set(err, ERR_EVIDENCE, PUBLIC ": curve 0x%04x is not NIST P-256 or P-384",
+                       p->curve);
+    if (kdf != TPM_NULL)
+        return err_set(err, ERR_EVIDENCE, PUBLIC ": a KDF (0x%04x) is set", kdf);
+    size_t len = p->curve == TPM_P256 ? 32 : 48;
+    memset(p->point_384, 0, sizeof(p->point_384));
+    p->point_384[0] = 0x04;
+    if (take_coordinate(c, len, p->point_384 + 1) != 0 ||
+        take_coordinate(c, len, p->point_384 + 1 + len) != 0)
+        return short_or_long(err, PUBLIC);
+    EVP_PKEY *key = tpm2_public_key(p);
+    if (key == NULL)
+        return err_set(err, ERR_FORMAT, PUBLIC ": the point is not on the curve");
+    EVP_PKEY_free(key);
+    return 0;
+}
+
+static int take_rsa(struct cursor *c, struct tpm2_public *p, struct err *err)
+{
+    uint16_t bits;
+    if (cursor_u16be(c, &bits) != 0 || cursor_take(c, 4, &p->exponent) != 0 ||
+        take_2b(c, 512, &p->modulus) != 0)
+        return short_or_long(err, PUBLIC);
+    if (bits < 2048 || bits != 8 * p->modulus.len)
+        return err_set(err, ERR_EVIDENCE, PUBLIC ": not an RSA key of 2048 to 4096 bits");
+    return 0;
 }
 
 int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret, struct err *err)
 {
-    static const char what[] = "public area (TPMT_PUBLIC)";
     struct cursor c = {tpmt_public};
     struct tpm2_public p = {0};
-    uint16_t type, name_alg, curve, kdf;
-    if (cursor_u16be(&c, &type) != 0 || cursor_u16be(&c, &name_alg) != 0 ||
-        cursor_u32be(&c, &p.attributes) != 0 || take_2b(&c, HASH_LEN, &p.policy) != 0)
-        return short_or_long(err, what);
-    if (type != TPM_ECC)
-        return err_set(err, ERR_EVIDENCE, "%s: key type 0x%04x%s, only ECC P-256 is accepted", what,
-                       type, type == TPM_RSA ? " (RSA)" : "");
-    if (name_alg != TPM_SHA256)
-        return err_set(err, ERR_EVIDENCE, "%s: nameAlg 0x%04x is not SHA-256", what, name_alg);
+    if (cursor_u16be(&c, &p.type) != 0 || cursor_u16be(&c, &p.name_alg) != 0 ||
+        cursor_u32be(&c, &p.attributes) != 0 || take_2b(&c, HASH512_LEN, &p.policy) != 0)
+        return short_or_long(err, PUBLIC);
+    const struct tpm2_hash *name = tpm2_hash_find(p.name_alg);
+    if (p.type != TPM_ECC && p.type != TPM_RSA)
+        return err_set(err, ERR_EVIDENCE, PUBLIC ": key type 0x%04x is neither ECC nor RSA",
+                       p.type);
+    if (name == NULL)
+        return err_set(err, ERR_EVIDENCE, PUBLIC ": nameAlg 0x%04x is not SHA-256, -384 or -512",
+                       p.name_alg);
     if ((p.attributes & ~ATTRIBUTES_DEFINED) != 0)
-        return err_set(err, ERR_FORMAT, "%s: reserved attributes are set (0x%08x)", what,
+        return err_set(err, ERR_FORMAT, PUBLIC ": reserved attributes are set (0x%08x)",
                        p.attributes);
-    if (p.policy.len != 0 && p.policy.len != HASH_LEN)
-        return err_set(err, ERR_FORMAT, "%s: authPolicy of %zu bytes", what, p.policy.len);
-    if (take_ecc_parms(&c, &p, &curve, &kdf) != 0)
-        return short_or_long(err, what);
-    if (curve != TPM_P256)
-        return err_set(err, ERR_EVIDENCE, "%s: curve 0x%04x is not NIST P-256", what, curve);
-    if (kdf != TPM_NULL)
-        return err_set(err, ERR_EVIDENCE, "%s: a KDF (0x%04x) is set", what, kdf);
-    if (take_point(&c, &p) != 0)
-        return short_or_long(err, what);
-    TRY(end_of(&c, err, what));
-    if (ec_point_check(BYTES_OF(p.point)) != 0)
-        return err_set(err, ERR_FORMAT, "%s: the point is not on the curve", what);
+    if (p.policy.len != 0 && p.policy.len != name->len)
+        return err_set(err, ERR_FORMAT, PUBLIC ": authPolicy of %zu bytes", p.policy.len);
+    if (take_schemes(&c, &p) != 0)
+        return short_or_long(err, PUBLIC);
+    TRY(p.type == TPM_ECC ? take_ecc(&c, &p, err) : take_rsa(&c, &p, err));
+    TRY(end_of(&c, err, PUBLIC));
     *ret = p;
     return 0;
 }
@@ -140,16 +172,23 @@ int tpm2_public_check_ak(const struct tpm2_public *p, struct err *err)
     if (p->symmetric != TPM_NULL)
         return err_set(err, ERR_EVIDENCE, "attestation key: a symmetric algorithm (0x%04x) is set",
                        p->symmetric);
-    if (p->scheme != TPM_ECDSA || p->scheme_hash != TPM_SHA256)
-        return err_set(err, ERR_EVIDENCE,
-                       "attestation key: scheme 0x%04x with hash 0x%04x is not ECDSA with SHA-256",
-                       p->scheme, p->scheme_hash);
+    bool signs = p->type == TPM_ECC ? p->scheme == TPM_ECDSA
+                                    : p->scheme == TPM_RSASSA || p->scheme == TPM_RSAPSS;
+    if (!signs || tpm2_hash_find(p->scheme_hash) == NULL)
+        return err_set(
+            err, ERR_EVIDENCE,
+            "attestation key: scheme 0x%04x with hash 0x%04x is not ECDSA or RSA with SHA-2",
+            p->scheme, p->scheme_hash);
     return 0;
 }
 
 int tpm2_public_check_ek(const struct tpm2_public *p, struct err *err)
 {
     TRY(need_attributes(p, true, err));
+    if (p->name_alg != TPM_SHA256 || (p->curve != TPM_P256 && p->modulus.len != 256) ||
+        !bytes_is_zero(p->exponent))
+        return err_set(err, ERR_EVIDENCE,
+                       "endorsement key: neither template L-1's RSA 2048 nor L-2's P-256");
     if (p->attributes != TPM_EK_ATTRIBUTES)
         return err_set(err, ERR_EVIDENCE,
                        "endorsement key: attributes 0x%08x are not template L-2's 0x%08x",
@@ -178,116 +217,86 @@ int tpm2_signature_parse(struct bytes tpmt_signature, struct tpm2_signature *ret
 {
     static const char what[] = "signature (TPMT_SIGNATURE)";
     struct cursor c = {tpmt_signature};
-    struct tpm2_signature s;
-    uint16_t alg, hash;
-    if (cursor_u16be(&c, &alg) != 0 || cursor_u16be(&c, &hash) != 0)
+    struct tpm2_signature s = {0};
+    uint16_t hash;
+    if (cursor_u16be(&c, &s.scheme) != 0 || cursor_u16be(&c, &hash) != 0)
         return short_or_long(err, what);
-    if (alg != TPM_ECDSA)
-        return err_set(err, ERR_EVIDENCE, "%s: algorithm 0x%04x%s is not ECDSA", what, alg,
-                       alg == 0x0014   ? " (RSASSA)"
-                       : alg == 0x0016 ? " (RSAPSS)"
-                                       : "");
-    if (hash != TPM_SHA256)
-        return err_set(err, ERR_EVIDENCE, "%s: hash 0x%04x is not SHA-256", what, hash);
-    if (take_2b(&c, 32, &s.r) != 0 || take_2b(&c, 32, &s.s) != 0)
+    bool is_rsa = s.scheme == TPM_RSASSA || s.scheme == TPM_RSAPSS;
+    s.hash = tpm2_hash_find(hash);
+    if (!is_rsa && s.scheme != TPM_ECDSA)
+        return err_set(err, ERR_EVIDENCE, "%s: algorithm 0x%04x is not ECDSA, RSASSA or RSAPSS",
+                       what, s.scheme);
+    if (s.hash == NULL)
+        return err_set(err, ERR_EVIDENCE, "%s: hash 0x%04x is not SHA-256, -384 or -512", what,
+                       hash);
+    if (is_rsa ? take_2b(&c, 512, &s.rsa) != 0
+               : take_2b(&c, 48, &s.r) != 0 || take_2b(&c, 48, &s.s) != 0)
         return short_or_long(err, what);
     TRY(end_of(&c, err, what));
-    if (bytes_is_zero(s.r) || bytes_is_zero(s.s)) /* empty is zero too */
+    if (!is_rsa && (bytes_is_zero(s.r) || bytes_is_zero(s.s))) /* empty is zero too */
         return err_set(err, ERR_FORMAT, "%s: r or s is zero", what);
     *ret = s;
     return 0;
 }
 
-static EVP_PKEY *public_key(const uint8_t point[EC_POINT_LEN])
+int tpm2_signature_verify(EVP_PKEY *key, struct bytes attest, const struct tpm2_signature *sig,
+                          struct err *err)
 {
-    char group[] = "prime256v1";
-    uint8_t copy[EC_POINT_LEN];
-    memcpy(copy, point, sizeof(copy));
-    OSSL_PARAM params[] = {
-        OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, group, 0),
-        OSSL_PARAM_construct_octet_string(OSSL_PKEY_PARAM_PUB_KEY, copy, sizeof(copy)),
-        OSSL_PARAM_construct_end()};
-    EVP_PKEY *key = NULL;
-    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, "EC", NULL);
-    if (ctx != NULL && EVP_PKEY_fromdata_init(ctx) == 1 &&
-        EVP_PKEY_fromdata(ctx, &key, EVP_PKEY_PUBLIC_KEY, params) != 1)
-        key = NULL;
-    EVP_PKEY_CTX_free(ctx);
-    return key;
-}
-
-/* r ‖ s as DER; the length, 0 when out of memory. Freed with OPENSSL_free. */
-static size_t signature_der(const struct tpm2_signature *sig, uint8_t **ret_der)
-{
-    size_t len = 0;
-    ECDSA_SIG *both = ECDSA_SIG_new();
-    BIGNUM *r = BN_bin2bn(sig->r.p, (int)sig->r.len, NULL),
-           *s = BN_bin2bn(sig->s.p, (int)sig->s.len, NULL);
-    if (both != NULL && r != NULL && s != NULL && ECDSA_SIG_set0(both, r, s) == 1) {
-        r = s = NULL; /* both owns them */
-        *ret_der = NULL;
-        int n = i2d_ECDSA_SIG(both, ret_der);
-        len = n > 0 ? (size_t)n : 0;
-    }
-    BN_free(r);
-    BN_free(s);
-    ECDSA_SIG_free(both);
-    return len;
-}
-
-int tpm2_signature_verify(const struct tpm2_public *key, struct bytes attest,
-                          const struct tpm2_signature *sig, struct err *err)
-{
-    int rc = ERR_NOMEM;
-    uint8_t *der = NULL;
-    size_t der_len = signature_der(sig, &der);
-    EVP_PKEY *pkey = public_key(key->point);
-    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
-    if (der_len == 0 || pkey == NULL || ctx == NULL ||
-        EVP_DigestVerifyInit(ctx, NULL, EVP_sha256(), NULL, pkey) != 1)
-        goto out;
-    rc = EVP_DigestVerify(ctx, der, der_len, attest.p, attest.len) == 1 || mutant("QUOTE_SIGNATURE")
-             ? 0
-             : ERR_SIGNATURE;
-out:
-    EVP_MD_CTX_free(ctx);
-    EVP_PKEY_free(pkey);
-    OPENSSL_free(der);
-    if (rc != 0)
-        return err_set(err, rc, "quote: %s",
-                       rc == ERR_NOMEM ? "no memory to verify it"
-                                       : "the signature does not verify");
+    size_t len = key_ec_len(key);
+    if (len > 0 && (sig->r.len > len || sig->s.len > len))
+        return short_or_long(err, "signature (TPMT_SIGNATURE)");
+    bool ok =
+        sig->scheme == TPM_ECDSA
+            ? key_verify_ecdsa(key, sig->hash->md(), attest, sig->r, sig->s)
+            : key_verify_rsa(key, sig->hash->md(), sig->scheme == TPM_RSAPSS, attest, sig->rsa);
+    if (!ok && !mutant("QUOTE_SIGNATURE"))
+        return err_set(err, ERR_SIGNATURE, "quote: the signature does not verify");
     return 0;
 }
 
 /* ---- TPMS_ATTEST */
 
-/* TPML_PCR_SELECTION: exactly one, of the SHA-256 bank, at least one PCR, none above 23. */
-static int take_selection(struct cursor *c, uint32_t *ret_mask, struct err *err)
+#define SELECTION "quote: PCR selection"
+
+static int take_bank(struct cursor *c, struct tpm2_attest *a, struct err *err)
 {
-    static const char what[] = "quote: PCR selection";
-    uint32_t count, mask = 0;
-    uint16_t bank;
+    struct tpm2_bank bank = {.mask = 0};
+    uint16_t id;
     uint8_t len;
-    struct bytes bits;
-    if (cursor_u32be(c, &count) != 0)
-        return short_or_long(err, what);
-    if (count != 1)
-        return err_set(err, ERR_EVIDENCE, "%s: %u banks, must be one", what, count);
-    if (cursor_u16be(c, &bank) != 0 || cursor_u8(c, &len) != 0)
-        return short_or_long(err, what);
-    if (bank != TPM_SHA256)
-        return err_set(err, ERR_EVIDENCE, "%s: bank 0x%04x is not SHA-256", what, bank);
-    if (len < 1 || len > 4 || cursor_take(c, len, &bits) != 0)
-        return short_or_long(err, what);
-    for (size_t i = 0; i < bits.len; i++)
-        mask |= (uint32_t)bits.p[i] << (8 * i);
-    if (mask == 0)
-        return err_set(err, ERR_EVIDENCE, "%s: no PCR is selected", what);
-    if (mask >> TPM_PCR_COUNT != 0)
-        return err_set(err, ERR_EVIDENCE, "%s: a PCR above 23 is selected", what);
-    *ret_mask = mask;
+    if (cursor_u16be(c, &id) != 0 || cursor_u8(c, &len) != 0 || len < 1 || len > 4 ||
+        cursor_take(c, len, &bank.bits) != 0)
+        return short_or_long(err, SELECTION);
+    bank.hash = tpm2_hash_find(id);
+    if (bank.hash == NULL)
+        return err_set(err, ERR_EVIDENCE, SELECTION ": bank 0x%04x is not SHA-256, -384 or -512",
+                       id);
+    for (size_t i = 0; i < a->bank_count; i++)
+        if (a->banks[i].hash == bank.hash)
+            return err_set(err, ERR_EVIDENCE, SELECTION ": bank 0x%04x stands twice", id);
+    for (size_t i = 0; i < len; i++)
+        bank.mask |= (uint32_t)bank.bits.p[i] << (8 * i);
+    if (bank.mask >> TPM_PCR_COUNT != 0)
+        return err_set(err, ERR_EVIDENCE, SELECTION ": a PCR above 23 is selected");
+    a->banks[a->bank_count++] = bank;
     return 0;
+}
+
+/* TPMS_QUOTE_INFO */
+static int take_quoted(struct cursor *c, struct tpm2_attest *a, struct err *err)
+{
+    uint32_t count, any = 0;
+    if (cursor_u32be(c, &count) != 0)
+        return short_or_long(err, SELECTION);
+    if (count < 1 || count > TPM_BANKS_MAX)
+        return err_set(err, ERR_EVIDENCE, SELECTION ": %u banks, must be one to three", count);
+    for (size_t i = 0; i < count; i++) {
+        TRY(take_bank(c, a, err));
+        any |= a->banks[i].mask;
+    }
+    if (take_2b(c, HASH512_LEN, &a->digest) != 0 || a->digest.len < HASH_LEN)
+        return err_set(err, ERR_FORMAT, "quote: the PCR digest is not 32 bytes or more");
+    memcpy(a->pcr_digest, a->digest.p, HASH_LEN);
+    return any != 0 ? 0 : err_set(err, ERR_EVIDENCE, SELECTION ": no PCR is selected");
 }
 
 static int take_clock_info(struct cursor *c, struct tpm2_attest *a)
@@ -305,26 +314,19 @@ int tpm2_attest_parse(struct bytes data, struct tpm2_attest *ret, struct err *er
 {
     static const char what[] = "quote (TPMS_ATTEST)";
     struct cursor c = {data};
-    struct tpm2_attest a = {0};
-    struct bytes digest;
-    uint32_t magic;
-    uint16_t type;
-    if (cursor_u32be(&c, &magic) != 0 || cursor_u16be(&c, &type) != 0)
+    *ret = (struct tpm2_attest){0};
+    if (cursor_u32be(&c, &ret->magic) != 0 || cursor_u16be(&c, &ret->type) != 0)
         return short_or_long(err, what);
-    if (magic != TPM_GENERATED && !mutant("MAGIC"))
-        return err_set(err, ERR_EVIDENCE, "%s: magic 0x%08x, not made by a TPM", what, magic);
-    if (type != TPM_ST_ATTEST_QUOTE && !mutant("QUOTE_TYPE"))
-        return err_set(err, ERR_EVIDENCE, "%s: type 0x%04x is not a quote", what, type);
-    if (take_2b(&c, TPM2B_MAX, &a.signer) != 0 || take_2b(&c, TPM2B_MAX, &a.extra_data) != 0)
+    if (ret->magic != TPM_GENERATED && !mutant("MAGIC"))
+        return err_set(err, ERR_EVIDENCE, "%s: magic 0x%08x, not made by a TPM", what, ret->magic);
+    if (take_2b(&c, TPM2B_MAX, &ret->signer) != 0 || take_2b(&c, TPM2B_MAX, &ret->extra_data) != 0)
         return short_or_long(err, what);
-    if (take_clock_info(&c, &a) != 0)
+    if (take_clock_info(&c, ret) != 0)
         return err_set(err, ERR_FORMAT, "%s: clock info truncated, or its flag is neither 0 nor 1",
                        what);
-    TRY(take_selection(&c, &a.pcr_mask, err));
-    if (take_2b(&c, HASH_LEN, &digest) != 0 || digest.len != HASH_LEN)
-        return err_set(err, ERR_FORMAT, "%s: the PCR digest is not 32 bytes", what);
-    TRY(end_of(&c, err, what));
-    memcpy(a.pcr_digest, digest.p, HASH_LEN);
-    *ret = a;
-    return 0;
+    ret->has_head = true;
+    if (ret->type != TPM_ST_ATTEST_QUOTE && !mutant("QUOTE_TYPE"))
+        return err_set(err, ERR_EVIDENCE, "%s: type 0x%04x is not a quote", what, ret->type);
+    TRY(take_quoted(&c, ret, err));
+    return end_of(&c, err, what);
 }

@@ -1,7 +1,7 @@
 /* tpm2_wire: the three TPM structures of a quote, read strictly and judged by their own rules.
  *
  * Big endian, walked with a cursor, nothing may follow. Only what we accept anywhere has a place in
- * these structs: ECC NIST P-256, SHA-256, ECDSA; every other algorithm is a named refusal. Both
+ * these structs: RSA, NIST P-256 and P-384, SHA-2; every other algorithm is a named refusal. Both
  * ends use it: nodes on evidence, operators on enrolment requests.
  *
  * Errors of all: ERR_FORMAT (malformed, truncated, trailing bytes), ERR_EVIDENCE (well formed, not
@@ -13,18 +13,24 @@
 #define ENFILADE_EVIDENCE_TPM2_WIRE_H
 
 #include "common/crypto/ec.h"
-#include "common/crypto/hash.h"
+#include "common/evidence/kit/key.h"
 
 #define TPM_GENERATED 0xff544347u /* "\xffTCG": the TPM itself made this structure */
 #define TPM_ST_ATTEST_QUOTE 0x8018
 #define TPM_RSA 0x0001
 #define TPM_AES 0x0006
 #define TPM_SHA256 0x000b
+#define TPM_SHA384 0x000c
+#define TPM_SHA512 0x000d
 #define TPM_NULL 0x0010
+#define TPM_RSASSA 0x0014
+#define TPM_RSAPSS 0x0016
 #define TPM_ECDSA 0x0018
 #define TPM_ECC 0x0023
 #define TPM_CFB 0x0043
 #define TPM_P256 0x0003
+#define TPM_P384 0x0004
+#define TPM_BANKS_MAX 3
 #define TPM_PCR_COUNT 24
 #define TPM_NAME_LEN (2 + HASH_LEN)
 
@@ -39,7 +45,7 @@
 #define TPM_DECRYPT (1u << 17)
 #define TPM_SIGN (1u << 18)
 
-/* An EK as TCG template L-2 makes it, and an AK as ours: attributes, and the EK's policy
+/* An EK as TCG templates L-1 and L-2 make it, and an AK as ours: attributes, and the EK's policy
  * (PolicySecret(endorsement)).
  */
 #define TPM_EK_ATTRIBUTES                                                                          \
@@ -50,44 +56,71 @@
      TPM_RESTRICTED | TPM_SIGN)
 extern const uint8_t tpm2_ek_policy[HASH_LEN];
 
-struct tpm2_public { /* an ECC P-256 TPMT_PUBLIC with nameAlg SHA-256 */
+struct tpm2_hash {
+    uint16_t id;
+    const char *name;
+    size_t len;
+    const EVP_MD *(*md)(void);
+};
+const struct tpm2_hash *tpm2_hash_find(uint16_t id); /* NULL: not SHA-256, SHA-384 or SHA-512 */
+
+struct tpm2_public {         /* a TPMT_PUBLIC */
+    uint16_t type, name_alg; /* TPM_ECC or TPM_RSA */
     uint32_t attributes;
-    struct bytes policy;            /* authPolicy: 0 or 32 bytes */
+    struct bytes policy;            /* authPolicy: empty, or as long as a hash of name_alg */
     uint16_t symmetric, bits, mode; /* bits and mode 0 when symmetric is TPM_NULL */
     uint16_t scheme, scheme_hash;   /* hash 0 when scheme is TPM_NULL */
-    uint8_t point[EC_POINT_LEN];    /* checked: on the curve */
+    uint16_t curve;                 /* 0 for RSA */
+    union {                         /* uncompressed; checked: on the curve */
+        uint8_t point[EC_POINT_LEN];
+        uint8_t point_384[1 + 2 * 48];
+    };
+    struct bytes modulus, exponent; /* RSA: 2048 to 4096 bits; zero stands for 65537 */
 };
 MUST_CHECK int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret,
                                  struct err *err);
+EVP_PKEY *tpm2_public_key(const struct tpm2_public *p); /* for EVP_PKEY_free; or NULL */
 /* Restricted signing key that cannot leave its TPM: fixedTPM, fixedParent, sensitiveDataOrigin,
- * restricted, sign; not decrypt; no symmetric; scheme ECDSA with SHA-256. ERR_EVIDENCE names the
- * first thing that differs. */
+ * restricted, sign; not decrypt; no symmetric; ECDSA, RSASSA or RSAPSS with SHA-2. ERR_EVIDENCE
+ * names the first thing that differs. */
 MUST_CHECK int tpm2_public_check_ak(const struct tpm2_public *p, struct err *err);
-/* Exactly TCG template L-2 (P-256, AES-128-CFB, policy A). ERR_EVIDENCE. */
+/* Exactly TCG template L-1 (RSA 2048) or L-2 (P-256): AES-128-CFB, policy A. ERR_EVIDENCE. */
 MUST_CHECK int tpm2_public_check_ek(const struct tpm2_public *p, struct err *err);
-void tpm2_name(struct bytes tpmt_public,
-               uint8_t ret_name[TPM_NAME_LEN]); /* u16 SHA-256 ‖ SHA-256(tpmt_public) */
+/* Of a key whose name_alg is SHA-256: u16 SHA-256 ‖ SHA-256(tpmt_public). */
+void tpm2_name(struct bytes tpmt_public, uint8_t ret_name[TPM_NAME_LEN]);
 
 struct tpm2_signature {
-    struct bytes r, s; /* 1..32 bytes; TPMs may strip leading zeros */
+    uint16_t scheme;
+    const struct tpm2_hash *hash;
+    struct bytes r, s; /* ECDSA: 1..48 bytes; TPMs may strip leading zeros */
+    struct bytes rsa;
 };
 MUST_CHECK int tpm2_signature_parse(struct bytes tpmt_signature, struct tpm2_signature *ret,
                                     struct err *err);
+/* ERR_SIGNATURE; ERR_FORMAT: r or s is longer than the key's curve. */
+MUST_CHECK int tpm2_signature_verify(EVP_PKEY *key, struct bytes attest,
+                                     const struct tpm2_signature *sig, struct err *err);
 
-struct tpm2_attest {     /* a TPMS_ATTEST of type quote over one selection of the SHA-256 bank */
-    struct bytes signer; /* qualifiedSigner, informative, 0..66 bytes */
+struct tpm2_attest { /* a TPMS_ATTEST of type quote over at least one PCR */
+    bool has_head;   /* all down to `safe` was read */
+    uint32_t magic;
+    uint16_t type;
+    struct bytes signer;     /* qualifiedSigner, informative, 0..66 bytes */
     struct bytes extra_data; /* qualifyingData, 0..66 bytes: the caller demands its length */
     uint64_t clock, firmware;
     uint32_t reset_count, restart_count;
     bool safe;
-    uint32_t pcr_mask; /* bit i: PCR i; never 0 */
-    uint8_t pcr_digest[HASH_LEN];
+    struct tpm2_bank {
+        const struct tpm2_hash *hash;
+        struct bytes bits;
+        uint32_t mask;      /* bit i: PCR i */
+    } banks[TPM_BANKS_MAX]; /* in the quote's order, each once */
+    size_t bank_count;
+    struct bytes digest;          /* of the selected values, by the signature's hash */
+    uint8_t pcr_digest[HASH_LEN]; /* its first bytes */
 };
-/* data is the signed range: without the length of a TPM2B_ATTEST. */
+/* data is the signed range: without the length of a TPM2B_ATTEST. After a refusal *ret has what was
+ * read until then, for people. */
 MUST_CHECK int tpm2_attest_parse(struct bytes data, struct tpm2_attest *ret, struct err *err);
-
-/* ECDSA over SHA-256(attest); does not look at the attributes of the key. ERR_SIGNATURE. */
-MUST_CHECK int tpm2_signature_verify(const struct tpm2_public *key, struct bytes attest,
-                                     const struct tpm2_signature *sig, struct err *err);
 
 #endif

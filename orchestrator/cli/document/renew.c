@@ -1,6 +1,7 @@
 /* renew: next versions of status and inventory. */
 #include "orchestrator/cli/document/renew.h"
 #include "common/documents/write.h"
+#include "common/factors/evidence.h"
 #include "orchestrator/base/words.h"
 #include <stdlib.h>
 #include <string.h>
@@ -230,6 +231,23 @@ static int make_room(struct status *s, const struct status *old, const struct re
     return 0;
 }
 
+/* A status puts no policy in force that some node may be unable to read. A network that begins has no older nodes. */
+static int check_levels(const struct shelf *s, bool is_first, struct status *status, struct err *err)
+{
+    for (size_t i = 0; i < status->document_count; i++) {
+        const struct document *d = shelf_find_hash(s, DOCUMENT_POLICY, status->documents[i].hash);
+        for (size_t j = 0; d != NULL && j < d->policy.stage_count; j++) {
+            unsigned level = evidence_level(&d->policy.stages[j].factors);
+            if (level > status->level && !is_first)
+                return err_set(err, ERR_VERSION,
+                               "policy %s needs level %u: upgrade every node, then `document status --level %u`",
+                               d->name, level, level);
+            status->level = level > status->level ? level : status->level;
+        }
+    }
+    return 0;
+}
+
 int renew_status(const struct shelf *s, const struct renew_changes *changes, uint64_t now_ms, uint64_t span_ms,
                  struct buf *ret_text, struct err *err)
 {
@@ -257,6 +275,8 @@ int renew_status(const struct shelf *s, const struct renew_changes *changes, uin
         d.status.level = changes->level != 0 ? changes->level : shelf_level(s);
         rc = last != NULL ? keep_named(&f, last, &d, err) : 0;
     }
+    if (rc == 0)
+        rc = check_levels(s, changes->first, &d.status, err);
     if (rc == 0)
         rc = f.full ? err_set(err, ERR_FULL, "too many policies; halt one and take its document away")
                     : document_write(&d, ret_text, err);

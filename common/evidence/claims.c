@@ -1,0 +1,54 @@
+/* claims: names of checks, the caveats that several formats share, fields by their path. */
+#include "common/evidence/claims.h"
+#include <jansson.h>
+#include <string.h>
+
+const struct caveat caveat_debug = {"debug", CHECK_DEBUG, true,
+                                    "it can be debugged, so its memory is not secret"};
+const struct caveat caveat_migration = {"migration", CHECK_POLICY, false,
+                                        "a migration agent can export its memory"};
+const struct caveat caveat_no_collateral = {"no-collateral", CHECK_COLLATERAL, true,
+                                            "the vendor's collateral is missing"};
+const struct caveat caveat_stale_collateral = {"stale-collateral", CHECK_COLLATERAL, true,
+                                               "the vendor's collateral is out of date"};
+const struct caveat caveat_no_revocation = {"no-revocation", CHECK_COLLATERAL, false,
+                                            "the vendor's word on revocations is missing"};
+const struct caveat caveat_test_key = {"test-key", CHECK_TEST_KEY, false,
+                                       "the private half of its key is published"};
+const struct caveat caveat_unknown_key = {"unknown-key", CHECK_TRUST, true,
+                                          "nobody vouches for the key that signed it"};
+
+const char *check_code(enum check check)
+{
+#define CHECK_CODE(name, code) code,
+    static const char *const codes[] = {"ok", CHECK_TABLE(CHECK_CODE)};
+    return codes[check];
+}
+
+void claims_done(struct claims *c)
+{
+    json_decref(c->fields);
+    c->fields = NULL;
+}
+
+json_t *claims_at(const struct claims *c, const char *path)
+{
+    json_t *at = c->fields;
+    while (*path != '\0') {
+        size_t len = strcspn(path, ".");
+        at = json_object_getn(at, path, len);
+        path += len + (path[len] == '.');
+    }
+    return at;
+}
+
+const char *claims_text(const struct claims *c, const char *path)
+{
+    return json_string_value(claims_at(c, path));
+}
+
+int claims_check_nonce(const struct claims *c, struct bytes nonce)
+{
+    struct bytes is = BYTES(c->report_data, c->report_data_len);
+    return bytes_equal(is, nonce) && !bytes_is_zero(is) ? 0 : ERR_BIND;
+}

@@ -1,0 +1,76 @@
+/* dcap: what Intel's quotes of SGX enclaves and of TDX guests share: envelope, keys, collateral.
+ *
+ *   Intel's root ─ PCK CA ─ PCK ─ report of the quoting enclave (QE) ─ attestation key ─ quote
+ *
+ * Sources: Intel's SGX and TDX DCAP quoting library references; the API of its PCS, version 4. */
+#ifndef ENFILADE_EVIDENCE_DCAP_H
+#define ENFILADE_EVIDENCE_DCAP_H
+
+#include "common/evidence/format.h"
+#include "common/evidence/kit/jose.h"
+#include "common/evidence/kit/x509.h"
+
+#define DCAP_ENCLAVE_LEN 384 /* an enclave's report */
+#define DCAP_TD_LEN 584
+#define DCAP_TD_15_LEN 648
+#define DCAP_SVNS 16
+
+struct dcap_quote {
+    bool is_tdx;
+    struct bytes signed_bytes, body, signature, key;
+    struct bytes qe_report, qe_signature, qe_auth, certificates, trailing;
+    uint64_t certificate_type;
+    json_t *fields;
+};
+
+struct dcap_pck {
+    struct x509_chain chain;
+    uint64_t svn[DCAP_SVNS + 1]; /* the last is the PCE's */
+    struct bytes fmspc, pce_id;
+    const char *ca; /* "platform" or "processor" */
+};
+
+/* dcap_quote.c. Writes all fields but the body's into `to`. */
+MUST_CHECK int dcap_quote_read(struct inquiry *q, struct bytes data, bool is_tdx, json_t *to,
+                               struct dcap_quote *ret);
+extern const struct field dcap_enclave_fields[];
+
+/* dcap_pck.c. Dates are not judged. */
+MUST_CHECK int dcap_pck_read(struct inquiry *q, const struct dcap_quote *quote,
+                             struct dcap_pck *ret);
+const char *dcap_pck_ca(const X509 *x); /* NULL: it is neither */
+extern const char *const dcap_pins[];
+
+/* dcap_tcb.c. From authentic TCB info and QE identity to the claims that DCAP_RULES read. */
+MUST_CHECK int dcap_tcb_judge(struct inquiry *q, const struct dcap_quote *quote,
+                              const struct dcap_pck *pck, const json_t *tcb_info,
+                              const json_t *qe_identity);
+extern const char *const dcap_statuses[]; /* all that a policy may allow */
+
+/* dcap_collateral.c */
+MUST_CHECK int dcap_collateral_judge(struct inquiry *q, const struct dcap_quote *quote,
+                                     const struct dcap_pck *pck);
+MUST_CHECK int dcap_collateral_endorse(struct inquiry *q, struct collateral_label *label);
+MUST_CHECK int dcap_collateral_fetch(struct inquiry *q, const struct dcap_quote *quote,
+                                     const struct fetcher *f);
+#define DCAP_ITEM_PARTS                                                                            \
+    "tcb_info.json", "qe_identity.json", "tcb_signing_chain.pem", "root_ca_crl.der", "pck_crl.der"
+
+/* dcap.c. All of the above, in order. */
+MUST_CHECK int dcap_authenticate(struct inquiry *q, const struct dcap_quote *quote);
+
+#define DCAP_CAVEATS &caveat_debug, &caveat_no_collateral, &caveat_stale_collateral
+/* Of the platform, for a quote whose fields stand at the path `at`. */
+/* clang-format off */
+#define DCAP_RULES(at) \
+    RULE("tcb_status", TEXT, "tcb_status", RULE_GRAVE | RULE_IF_THERE, .check = CHECK_TCB, \
+         .text = "UpToDate", .words = dcap_statuses), \
+    RULE("advisories", TEXT, "advisories", RULE_DEFAULT | RULE_IF_THERE, .check = CHECK_TCB), \
+    RULE("max_tcb_age_days", MOST, "tcb_age_days", 0, .check = CHECK_TCB), \
+    RULE("min_tcb_evaluation", LEAST, "tcb_eval_number", RULE_SUGGESTED, .check = CHECK_TCB), \
+    RULE("fmspc", HEX, at "pck.fmspc", 0, .len = 6), \
+    RULE("ppid", HEX, at "pck.ppid", 0, .len = 16), \
+    RULE("platform_instance", HEX, at "pck.platform_instance", 0, .len = 16)
+/* clang-format on */
+
+#endif

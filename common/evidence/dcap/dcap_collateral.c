@@ -1,0 +1,175 @@
+/* dcap_collateral: the item "tdx-FMSPC-CA" or "sgx-FMSPC-CA": TCB info, QE identity and two CRLs.
+ */
+#include "common/base/clock.h"
+#include "common/evidence/dcap/dcap.h"
+#include "common/evidence/kit/memo.h"
+#include <stdio.h>
+#include <string.h>
+
+struct reading {
+    const struct piece *item;
+    bool is_tdx;
+    struct collateral_label *label;
+    struct x509_chain signer;
+    const json_t *tcb_info, *qe_identity;
+};
+
+static const char *format_of(bool is_tdx)
+{
+    return is_tdx ? "tdx" : "sgx";
+}
+
+static void name_item(bool is_tdx, struct bytes fmspc, const char *ca, name_text ret)
+{
+    char hex[2 * 6 + 1];
+    hex_encode(field_at(fmspc, 0, 6), hex);
+    (void)snprintf(ret, sizeof(name_text), "%s-%s-%s", format_of(is_tdx), hex, ca);
+}
+
+static int check_crl(struct inquiry *q, const struct reading *r, const char *part,
+                     const struct x509_chain *chain, size_t issuer)
+{
+    struct validity valid;
+    TRY(x509_crl(q, piece_part(r->item, part), chain, issuer, &valid));
+    x509_collateral_dates(q, valid, r->label);
+    return 0;
+}
+
+/* Only the bytes that are signed are read. */
+static int read_signed(struct inquiry *q, const struct reading *r, const char *part,
+                       const char *key, const json_t **ret)
+{
+    struct bytes text = piece_part(r->item, part), signed_bytes, unused;
+    struct validity valid;
+    uint8_t id[HASH_LEN];
+    const json_t *body = jose_slice(q, text, key, &signed_bytes);
+    const char *signature = json_string_value(jose_slice(q, text, "signature", &unused));
+    TRY(REQUIRE(q, COLLATERAL, body != NULL && signature != NULL, "%s is missing or malformed",
+                part));
+    struct th *t = th_begin("memo/dcap");
+    th_add(t, BYTES_OF(r->signer.id));
+    th_add(t, signed_bytes);
+    th_add_str(t, signature);
+    th_finish(t, id);
+    if (!memo_get(id, NULL)) {
+        TRY(REQUIRE(q, COLLATERAL,
+                    key_verify(X509_get0_pubkey(r->signer.at[0]), "ES256", signed_bytes,
+                               jose_hex(q, signature)),
+                    "the signature of %s does not verify", part));
+        memo_put(id, NULL);
+    }
+    if (clock_parse(jose_text(body, "issueDate"), &valid.from_ms) != 0 ||
+        clock_parse(jose_text(body, "nextUpdate"), &valid.until_ms) != 0)
+        return REFUSE(q, COLLATERAL, "%s has no dates", part);
+    x509_collateral_dates(q, valid, r->label);
+    *ret = body;
+    return 0;
+}
+
+static uint64_t number(const json_t *object, const char *key)
+{
+    return (uint64_t)json_integer_value(json_object_get(object, key));
+}
+
+static bool is_kind(const json_t *body, const char *id, uint64_t version)
+{
+    return strcmp(jose_text(body, "id"), id) == 0 && number(body, "version") == version;
+}
+
+/* root: Intel's certificate, where the item's chain may lack it. */
+static int read_item(struct inquiry *q, struct reading *r, struct bytes root)
+{
+    struct x509_given given = {
+        {piece_part(r->item, "tcb_signing_chain.pem"), root}, dcap_pins, false};
+    TRY(x509_chain(q, &given, &r->signer));
+    TRY(REQUIRE(q, COLLATERAL,
+                r->signer.count == 2 &&
+                    bytes_is(x509_name(r->signer.at[0]), "Intel SGX TCB Signing"),
+                "the collateral is not signed by Intel's TCB signing key"));
+    x509_collateral_dates(q, r->signer.valid, r->label);
+    TRY(check_crl(q, r, "root_ca_crl.der", &r->signer, 1));
+    TRY(read_signed(q, r, "tcb_info.json", "tcbInfo", &r->tcb_info));
+    TRY(read_signed(q, r, "qe_identity.json", "enclaveIdentity", &r->qe_identity));
+    bool fits = r->is_tdx ? is_kind(r->tcb_info, "TDX", 3)
+                          : is_kind(r->tcb_info, "SGX", 3) || is_kind(r->tcb_info, "", 2);
+    fits = fits && number(r->tcb_info, "tcbType") == 0 &&
+           is_kind(r->qe_identity, r->is_tdx ? "TD_QE" : "QE", 2);
+    uint64_t a = number(r->tcb_info, "tcbEvaluationDataNumber");
+    uint64_t b = number(r->qe_identity, "tcbEvaluationDataNumber");
+    r->label->serial = a < b ? a : b;
+    return REQUIRE(q, COLLATERAL, fits, "the collateral is of another version or kind of TEE");
+}
+
+int dcap_collateral_judge(struct inquiry *q, const struct dcap_quote *quote,
+                          const struct dcap_pck *pck)
+{
+    struct collateral_label label = {.serial = 0};
+    name_item(quote->is_tdx, pck->fmspc, pck->ca, label.name);
+    struct piece item = inquiry_collateral(q, label.name);
+    struct reading r = {.item = &item, .is_tdx = quote->is_tdx, .label = &label};
+    inquiry_caveat(q, item.count == 0, &caveat_no_collateral);
+    if (item.count == 0)
+        return 0;
+    for (const char *const *part = LIST_OF(DCAP_ITEM_PARTS); *part != NULL; part++)
+        TRY(REQUIRE(q, COLLATERAL, piece_part(&item, *part).len > 0, "%s is missing", *part));
+    TRY(read_item(q, &r, x509_pem(q, &pck->chain.at[2], 1)));
+    TRY(check_crl(q, &r, "root_ca_crl.der", &pck->chain, 2));
+    TRY(check_crl(q, &r, "pck_crl.der", &pck->chain, 1));
+    field_number(q, q->claims.fields, "tcb_eval_number", label.serial);
+    return dcap_tcb_judge(q, quote, pck, r.tcb_info, r.qe_identity);
+}
+
+int dcap_collateral_endorse(struct inquiry *q, struct collateral_label *label)
+{
+    struct reading r = {
+        .item = q->piece, .is_tdx = bytes_is(q->piece->format, "tdx"), .label = label};
+    struct x509_given given = {{piece_part(q->piece, "pck_crl_chain.pem")}, dcap_pins, false};
+    struct x509_chain ca;
+    TRY(read_item(q, &r, BYTES_NONE));
+    TRY(x509_chain(q, &given, &ca));
+    TRY(check_crl(q, &r, "pck_crl.der", &ca, 0));
+    struct bytes fmspc = jose_hex(q, jose_text(r.tcb_info, "fmspc"));
+    const char *kind = dcap_pck_ca(ca.at[0]);
+    TRY(REQUIRE(q, COLLATERAL, fmspc.len == 6 && kind != NULL,
+                "it names no platform, or no PCK CA"));
+    name_item(r.is_tdx, fmspc, kind, label->name);
+    return 0;
+}
+
+static int fetch_part(struct inquiry *q, const struct fetcher *f, const struct fetch_request *r,
+                      const char *part, struct piece *item)
+{
+    struct bytes body, chain = BYTES_NONE;
+    TRY(f->ask(f->arg, q, r, &body, &chain));
+    piece_add(item, part, body);
+    piece_add(item, "tcb_signing_chain.pem", chain);
+    return 0;
+}
+
+int dcap_collateral_fetch(struct inquiry *q, const struct dcap_quote *quote,
+                          const struct fetcher *f)
+{
+    static const struct fetch_request root_crl = {
+        .service = "intel-root",
+        .usual_url = "https://certificates.trustedservices.intel.com",
+        .path = "/IntelSGXRootCA.der"};
+    struct fetch_request r = {.service = "intel",
+                              .usual_url = "https://api.trustedservices.intel.com"};
+    const char *format = format_of(quote->is_tdx);
+    struct piece item = {.format = bytes_str(format)};
+    struct dcap_pck pck;
+    char fmspc[2 * 6 + 1];
+    TRY(dcap_pck_read(q, quote, &pck));
+    hex_encode(pck.fmspc, fmspc);
+    piece_add(&item, "pck_crl_chain.pem", x509_pem(q, &pck.chain.at[1], 2));
+    TRY(fetch_part(q, f, &root_crl, "root_ca_crl.der", &item));
+    (void)snprintf(r.path, sizeof(r.path), "/sgx/certification/v4/pckcrl?ca=%s&encoding=der",
+                   pck.ca);
+    TRY(fetch_part(q, f, &r, "pck_crl.der", &item));
+    (void)snprintf(r.path, sizeof(r.path), "/%s/certification/v4/qe/identity", format);
+    TRY(fetch_part(q, f, &r, "qe_identity.json", &item));
+    (void)snprintf(r.path, sizeof(r.path), "/%s/certification/v4/tcb?fmspc=%s", format, fmspc);
+    r.header = "TCB-Info-Issuer-Chain";
+    TRY(fetch_part(q, f, &r, "tcb_info.json", &item));
+    return f->keep(f->arg, q, &item);
+}

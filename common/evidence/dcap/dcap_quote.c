@@ -1,0 +1,118 @@
+/* dcap_quote: the layout of quotes of versions 3, 4 and 5. */
+#include "common/evidence/dcap/dcap.h"
+
+#define HEADER_LEN 48
+#define TEE_TDX 0x81
+#define KEY_ECDSA_P256 2
+#define CERTIFIED_BY_QE 6
+
+static const uint8_t intel[] = {0x93, 0x9a, 0x72, 0x33, 0xf7, 0x9c, 0x4c, 0xa9,
+                                0x94, 0x0a, 0x0d, 0xb3, 0x95, 0x7f, 0x06, 0x07};
+
+static const struct field header_fields[] = {
+    {"version", AS_NUMBER, 0, 2},  {"att_key_type", AS_NUMBER, 2, 2},
+    {"tee_type", AS_MASK, 4, 4},   {"qe_vendor_id", AS_HEX, 12, 16},
+    {"user_data", AS_HEX, 28, 20}, {0},
+};
+static const struct field v3_fields[] = {
+    {"qe_svn", AS_NUMBER, 8, 2}, {"pce_svn", AS_NUMBER, 10, 2}, {0}};
+
+const struct field dcap_enclave_fields[] = {
+    {"cpusvn", AS_HEX, 0, 16},
+    {"miscselect", AS_MASK, 16, 4},
+    {"isv_ext_prod_id", AS_HEX, 32, 16},
+    {"attributes_flags", AS_MASK, 48, 8},
+    {"attributes_xfrm", AS_MASK, 56, 8},
+    {"init", AS_BIT, 48, 0},
+    {"debug", AS_BIT, 48, 1},
+    {"mode64", AS_BIT, 48, 2},
+    {"provision_key", AS_BIT, 48, 4},
+    {"einittoken_key", AS_BIT, 48, 5},
+    {"kss", AS_BIT, 48, 7},
+    {"mrenclave", AS_HEX, 64, 32},
+    {"mrsigner", AS_HEX, 128, 32},
+    {"config_id", AS_HEX, 192, 64},
+    {"isv_prod_id", AS_NUMBER, 256, 2},
+    {"isv_svn", AS_NUMBER, 258, 2},
+    {"config_svn", AS_NUMBER, 260, 2},
+    {"isv_family_id", AS_HEX, 304, 16},
+    {"report_data", AS_HEX, 320, 64},
+    {0},
+};
+
+static int take_body(struct inquiry *q, struct cursor *c, uint64_t version, struct dcap_quote *d)
+{
+    static const size_t lens[] = {0, DCAP_ENCLAVE_LEN, DCAP_TD_LEN, DCAP_TD_15_LEN};
+    uint64_t type;
+    if (version < 5)
+        return cursor_take(c, d->is_tdx ? DCAP_TD_LEN : DCAP_ENCLAVE_LEN, &d->body);
+    TRY(field_take_le(c, 2, &type));
+    TRY(field_take_sized(c, 4, &d->body));
+    field_number(q, d->fields, "body_type", type);
+    field_number(q, d->fields, "body_size", d->body.len);
+    bool fits = d->is_tdx ? type == 2 || type == 3 : type == 1;
+    return fits && d->body.len == lens[type] ? 0 : ERR_FORMAT;
+}
+
+static int take_signatures(struct inquiry *q, struct cursor *outer, uint64_t version,
+                           struct dcap_quote *d)
+{
+    struct cursor c;
+    TRY(field_take_sized(outer, 4, &c.left));
+    field_number(q, d->fields, "sig_len", c.left.len);
+    TRY(cursor_take(&c, 64, &d->signature));
+    TRY(cursor_take(&c, 64, &d->key));
+    if (version > 3) {
+        uint64_t type, len;
+        TRY(field_take_le(&c, 2, &type));
+        TRY(field_take_le(&c, 4, &len));
+        field_number(q, d->fields, "outer_cert_type", type);
+        field_number(q, d->fields, "outer_cert_len", len);
+        if (type != CERTIFIED_BY_QE || len != c.left.len)
+            return ERR_FORMAT;
+    }
+    TRY(cursor_take(&c, DCAP_ENCLAVE_LEN, &d->qe_report));
+    TRY(cursor_take(&c, 64, &d->qe_signature));
+    TRY(field_take_sized(&c, 2, &d->qe_auth));
+    TRY(field_take_le(&c, 2, &d->certificate_type));
+    TRY(field_take_sized(&c, 4, &d->certificates));
+    field_number(q, d->fields, "auth_len", d->qe_auth.len);
+    field_number(q, d->fields, "cert_type", d->certificate_type);
+    field_number(q, d->fields, "cert_len", d->certificates.len);
+    field_number(q, d->fields, "sig_slack", c.left.len);
+    return c.left.len == 0 ? 0 : ERR_FORMAT;
+}
+
+int dcap_quote_read(struct inquiry *q, struct bytes data, bool is_tdx, json_t *to,
+                    struct dcap_quote *ret)
+{
+    struct dcap_quote d = {.is_tdx = is_tdx, .fields = to};
+    struct cursor c = {data};
+    struct bytes header;
+    TRY(REQUIRE(q, FORMAT, cursor_take(&c, HEADER_LEN, &header) == 0, "the quote is truncated"));
+    uint64_t version = field_le(header, 0, 2);
+    TRY(REQUIRE(q, FORMAT,
+                version >= (is_tdx ? 4 : 3) && version <= 5 &&
+                    field_le(header, 4, 4) == (is_tdx ? TEE_TDX : 0),
+                "a quote of another version or kind of TEE"));
+    field_table(q, to, header, header_fields);
+    if (version == 3)
+        field_table(q, to, header, v3_fields);
+    TRY(REQUIRE(q, ALGORITHM, field_le(header, 2, 2) == KEY_ECDSA_P256,
+                "its key is not ECDSA P-256"));
+    TRY(REQUIRE(q, FORMAT, bytes_equal(field_at(header, 12, 16), BYTES_OF(intel)),
+                "the vendor of its quoting enclave is not Intel"));
+    TRY(REQUIRE(q, FORMAT, take_body(q, &c, version, &d) == 0,
+                "the quote's body is truncated or of another type"));
+    d.signed_bytes = field_at(data, 0, data.len - c.left.len);
+    TRY(REQUIRE(q, FORMAT, take_signatures(q, &c, version, &d) == 0,
+                "the lengths in the quote's signature data do not add up"));
+    d.trailing = c.left;
+    field_number(q, to, "total_len", data.len);
+    field_number(q, to, "trailing", d.trailing.len);
+    field_set(q, to, "signed_range", json_pack("[ii]", 0, (int)d.signed_bytes.len));
+    field_table(q, field_set(q, to, "qe_report", json_object()), d.qe_report, dcap_enclave_fields);
+    q->claims.is_read = true;
+    *ret = d;
+    return 0;
+}

@@ -1,0 +1,210 @@
+/* dcap_tcb: one status from the levels of platform, TDX module and quoting enclave. */
+#include "common/base/clock.h"
+#include "common/evidence/dcap/dcap.h"
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+enum status {
+    CURRENT,
+    HARDEN,
+    CONFIGURE,
+    CONFIGURE_HARDEN,
+    OLD,
+    OLD_CONFIGURE,
+    RELAUNCH,
+    RELAUNCH_CONFIGURE
+};
+const char *const dcap_statuses[] = {
+    "UpToDate",
+    "SWHardeningNeeded",
+    "ConfigurationNeeded",
+    "ConfigurationAndSWHardeningNeeded",
+    "OutOfDate",
+    "OutOfDateConfigurationNeeded",
+    "TDRelaunchAdvised",
+    "TDRelaunchAdvisedConfigurationNeeded",
+    NULL,
+};
+
+enum { PLATFORM, MODULE, QE, LEVELS };
+
+static bool reaches(uint64_t is, const json_t *least)
+{
+    return json_is_integer(least) && is >= (uint64_t)json_integer_value(least);
+}
+
+static const json_t *component(const json_t *tcb, const char *list, size_t i)
+{
+    return json_object_get(json_array_get(json_object_get(tcb, list), i), "svn");
+}
+
+/* td_svn is NULL for an enclave. */
+static bool platform_reaches(const struct dcap_pck *pck, const uint8_t *td_svn, const json_t *tcb)
+{
+    for (size_t i = 0; i < DCAP_SVNS; i++) {
+        char of_v2[32];
+        (void)snprintf(of_v2, sizeof(of_v2), "sgxtcbcomp%02zusvn", i + 1);
+        const json_t *least = component(tcb, "sgxtcbcomponents", i);
+        if (!reaches(pck->svn[i], least != NULL ? least : json_object_get(tcb, of_v2)))
+            return false;
+        /* The first two of a module with a major version are judged by its own identity. */
+        if (td_svn != NULL && (i >= 2 || td_svn[1] == 0) &&
+            !reaches(td_svn[i], component(tcb, "tdxtcbcomponents", i)))
+            return false;
+    }
+    return reaches(pck->svn[DCAP_SVNS], json_object_get(tcb, "pcesvn"));
+}
+
+/* Levels descend: the first that is reached counts. NULL: none is. */
+static const json_t *platform_level(const json_t *info, const struct dcap_pck *pck,
+                                    const uint8_t *td_svn)
+{
+    const json_t *all = json_object_get(info, "tcbLevels"), *level;
+    for (size_t i = 0; (level = json_array_get(all, i)) != NULL; i++)
+        if (platform_reaches(pck, td_svn, json_object_get(level, "tcb")))
+            break;
+    return level;
+}
+
+static const json_t *identity_level(const json_t *identity, uint64_t svn)
+{
+    const json_t *all = json_object_get(identity, "tcbLevels"), *level;
+    for (size_t i = 0; (level = json_array_get(all, i)) != NULL; i++)
+        if (reaches(svn, json_object_get(json_object_get(level, "tcb"), "isvsvn")))
+            break;
+    return level;
+}
+
+static const json_t *module_identity(const json_t *info, uint8_t major)
+{
+    const json_t *all = json_object_get(info, "tdxModuleIdentities"), *one;
+    char id[8];
+    if (major == 0)
+        return json_object_get(info, "tdxModule");
+    (void)snprintf(id, sizeof(id), "TDX_%02X", major);
+    for (size_t i = 0; (one = json_array_get(all, i)) != NULL; i++)
+        if (strcasecmp(jose_text(one, "id"), id) == 0)
+            break;
+    return one;
+}
+
+/* False: one of the two has no level. A module without a major version shares the platform's. */
+static bool find_levels(const json_t *info, const struct dcap_pck *pck, const uint8_t *td_svn,
+                        const json_t *ret[LEVELS])
+{
+    ret[PLATFORM] = ret[MODULE] = platform_level(info, pck, td_svn);
+    if (td_svn != NULL && td_svn[1] > 0)
+        ret[MODULE] = identity_level(module_identity(info, td_svn[1]), td_svn[0]);
+    return ret[PLATFORM] != NULL && ret[MODULE] != NULL;
+}
+
+/* False: one is revoked, or has a status that is unknown here. */
+static bool converge(const json_t *const levels[LEVELS], enum status *ret)
+{
+    bool is_old = false, configure = false, harden = false;
+    for (size_t i = 0; i < LEVELS; i++) {
+        enum status s = CURRENT;
+        while (s < RELAUNCH && strcmp(dcap_statuses[s], jose_text(levels[i], "tcbStatus")) != 0)
+            s++;
+        if (s == RELAUNCH)
+            return false;
+        is_old |= s >= OLD;
+        configure |= s == CONFIGURE || s == CONFIGURE_HARDEN || s == OLD_CONFIGURE;
+        harden |= s == HARDEN || s == CONFIGURE_HARDEN;
+    }
+    if (configure)
+        *ret = is_old ? OLD_CONFIGURE : harden ? CONFIGURE_HARDEN : CONFIGURE;
+    else
+        *ret = is_old ? OLD : harden ? HARDEN : CURRENT;
+    return true;
+}
+
+static bool is_hex_of(struct inquiry *q, const json_t *object, const char *key, struct bytes is)
+{
+    return bytes_equal(jose_hex(q, jose_text(object, key)), is);
+}
+
+static bool is_masked(struct inquiry *q, const json_t *identity, const char *key,
+                      const char *mask_key, struct bytes is)
+{
+    uint8_t masked[16];
+    struct bytes mask = jose_hex(q, jose_text(identity, mask_key));
+    if (mask.len != is.len)
+        return false;
+    for (size_t i = 0; i < is.len; i++)
+        masked[i] = is.p[i] & mask.p[i];
+    return is_hex_of(q, identity, key, BYTES(masked, is.len));
+}
+
+static int check_identities(struct inquiry *q, const struct dcap_quote *quote, const json_t *info,
+                            const json_t *qe)
+{
+    struct bytes r = quote->qe_report, td = quote->body;
+    bool is_qe =
+        is_masked(q, qe, "miscselect", "miscselectMask", field_at(r, 16, 4)) &&
+        is_masked(q, qe, "attributes", "attributesMask", field_at(r, 48, 16)) &&
+        is_hex_of(q, qe, "mrsigner", field_at(r, 128, 32)) &&
+        json_integer_value(json_object_get(qe, "isvprodid")) == (json_int_t)field_le(r, 256, 2);
+    TRY(REQUIRE(q, KEY, is_qe,
+                "its quoting enclave is not the one that Intel's identity describes"));
+    if (!quote->is_tdx)
+        return 0;
+    return REQUIRE(q, TCB,
+                   is_hex_of(q, module_identity(info, td.p[1]), "mrsigner", field_at(td, 64, 48)) &&
+                       bytes_is_zero(field_at(td, 112, 8)),
+                   "its TDX module is none that Intel lists");
+}
+
+static void add_advisory(struct inquiry *q, json_t *to, json_t *id)
+{
+    for (size_t i = 0; i < json_array_size(to); i++)
+        if (json_equal(json_array_get(to, i), id))
+            return;
+    field_set(q, to, NULL, json_incref(id));
+}
+
+static void describe(struct inquiry *q, const json_t *const levels[LEVELS], enum status status)
+{
+    json_t *to = q->claims.fields, *advisories = field_set(q, to, "advisories", json_array());
+    const char *oldest = jose_text(levels[PLATFORM], "tcbDate");
+    uint64_t date_ms;
+    for (size_t i = 0; i < LEVELS; i++) {
+        const json_t *ids = json_object_get(levels[i], "advisoryIDs");
+        for (size_t j = 0; j < json_array_size(ids); j++)
+            add_advisory(q, advisories, json_array_get(ids, j));
+        if (strcmp(jose_text(levels[i], "tcbDate"), oldest) < 0)
+            oldest = jose_text(levels[i], "tcbDate");
+    }
+    field_set(q, to, "tcb_status", json_string(dcap_statuses[status]));
+    field_set(q, to, "tcb_date", json_string(oldest));
+    if (clock_parse(oldest, &date_ms) == 0)
+        field_number(q, to, "tcb_age_days",
+                     q->now_ms > date_ms ? (q->now_ms - date_ms) / 86400000 : 0);
+}
+
+int dcap_tcb_judge(struct inquiry *q, const struct dcap_quote *quote, const struct dcap_pck *pck,
+                   const json_t *tcb_info, const json_t *qe_identity)
+{
+    const json_t *qe = identity_level(qe_identity, field_le(quote->qe_report, 258, 2));
+    const json_t *launch[LEVELS] = {[QE] = qe}, *today[LEVELS] = {[QE] = qe};
+    enum status status, updated;
+    TRY(REQUIRE(q, COLLATERAL,
+                is_hex_of(q, tcb_info, "fmspc", pck->fmspc) &&
+                    is_hex_of(q, tcb_info, "pceId", pck->pce_id),
+                "the TCB info is for another platform"));
+    TRY(check_identities(q, quote, tcb_info, qe_identity));
+    TRY(REQUIRE(q, TCB,
+                qe != NULL &&
+                    find_levels(tcb_info, pck, quote->is_tdx ? quote->body.p : NULL, launch),
+                "its TCB is below every level that Intel supports"));
+    TRY(REQUIRE(q, REVOCATION, converge(launch, &status),
+                "its TCB is revoked, or has an unknown status"));
+    /* TEE_TCB_SVN2: the module was updated under the running guest. */
+    if (status >= OLD && quote->body.len == DCAP_TD_15_LEN &&
+        find_levels(tcb_info, pck, quote->body.p + DCAP_TD_LEN, today) &&
+        converge(today, &updated) && updated < OLD)
+        status = status == OLD && updated < CONFIGURE ? RELAUNCH : RELAUNCH_CONFIGURE;
+    describe(q, launch, status);
+    return 0;
+}

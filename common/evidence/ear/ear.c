@@ -1,0 +1,152 @@
+/* ear: the format "ear": what a remote verifier says of evidence, as a JWT.
+ *
+ * The key is a configured one, and decides the algorithm; jwk, jku and x5c are not looked at.
+ * Sources: draft-ietf-rats-ear, draft-ietf-rats-ar4si. */
+#include "common/evidence/format.h"
+#include "common/evidence/kit/jose.h"
+#include <string.h>
+
+#define SECONDS_MAX 253402300799.0 /* the end of the year 9999 */
+
+struct jws {
+    json_t *header, *payload;
+    struct bytes signed_bytes, signature;
+};
+
+static bool is_one_of(const char *text, const char *const *texts)
+{
+    while (*texts != NULL && strcmp(text, *texts) != 0)
+        texts++;
+    return *texts != NULL;
+}
+
+static int read_jws(struct inquiry *q, struct bytes text, struct jws *ret)
+{
+    while (text.len > 0 && (text.p[text.len - 1] == '\n' || text.p[text.len - 1] == '\r'))
+        text.len--;
+    const uint8_t *first = text.len > 0 ? memchr(text.p, '.', text.len) : NULL;
+    const uint8_t *last = text.len > 0 ? memrchr(text.p, '.', text.len) : NULL;
+    TRY(REQUIRE(q, FORMAT, first != NULL && last > first, "not the three parts of a JWT"));
+    ret->signed_bytes = BYTES(text.p, (size_t)(last - text.p));
+    ret->header = jose_parse(q, jose_base64url(q, BYTES(text.p, (size_t)(first - text.p))));
+    ret->payload = jose_parse(q, jose_base64url(q, BYTES(first + 1, (size_t)(last - first) - 1)));
+    ret->signature = jose_base64url(q, BYTES(last + 1, text.len - ret->signed_bytes.len - 1));
+    return REQUIRE(q, FORMAT, json_is_object(ret->header) && json_is_object(ret->payload),
+                   "a part is not base64url of a JSON object with each key once");
+}
+
+/* *ms stays where the claim is absent. */
+static int read_date(struct inquiry *q, const json_t *payload, const char *key, uint64_t *ms)
+{
+    const json_t *claim = json_object_get(payload, key);
+    double seconds = json_number_value(claim);
+    if (claim == NULL)
+        return 0;
+    TRY(REQUIRE(q, FORMAT, json_is_number(claim) && seconds >= 0 && seconds <= SECONDS_MAX,
+                "%s is no date", key));
+    *ms = (uint64_t)(seconds * 1000);
+    return 0;
+}
+
+static int check_dates(struct inquiry *q, const json_t *payload)
+{
+    uint64_t made_ms = UINT64_MAX, from_ms = 0, until_ms = UINT64_MAX;
+    TRY(read_date(q, payload, "iat", &made_ms));
+    TRY(read_date(q, payload, "nbf", &from_ms));
+    TRY(read_date(q, payload, "exp", &until_ms));
+    TRY(REQUIRE(q, FORMAT, made_ms != UINT64_MAX, "it has no iat"));
+    field_age(q, made_ms);
+    return REQUIRE(q, TIME, from_ms <= q->now_ms && q->now_ms < until_ms,
+                   "it is expired or not yet valid");
+}
+
+/* By its own word, and by every entry of its vector: -32 to 31 affirm, or say nothing. */
+static bool is_affirming(const json_t *submod)
+{
+    json_t *vector = json_object_get(submod, "ear.trustworthiness-vector");
+    bool is = strcmp(jose_text(submod, "ear.status"), "affirming") == 0 ||
+              json_integer_value(json_object_get(submod, "ear.status")) == 2;
+    for (void *at = json_object_iter(vector); at != NULL; at = json_object_iter_next(vector, at)) {
+        const json_t *v = json_object_iter_value(at);
+        is =
+            is && json_is_integer(v) && json_integer_value(v) >= -32 && json_integer_value(v) <= 31;
+    }
+    return is && (vector == NULL || json_is_object(vector));
+}
+
+static int check_result(struct inquiry *q, const json_t *payload)
+{
+    const char *const *profiles = LIST_OF("tag:github.com,2023:veraison/ear",
+                                          "tag:github.com,2024:confidential-containers/Trustee");
+    const json_t *verifier = json_object_get(payload, "ear.verifier-id");
+    json_t *submods = json_object_get(payload, "submods");
+    TRY(REQUIRE(q, FORMAT, is_one_of(jose_text(payload, "eat_profile"), profiles),
+                "its eat_profile is missing or unknown"));
+    TRY(REQUIRE(q, FORMAT,
+                json_is_string(json_object_get(verifier, "developer")) &&
+                    json_is_string(json_object_get(verifier, "build")),
+                "it does not name its verifier"));
+    TRY(REQUIRE(q, FORMAT, json_object_size(submods) > 0, "it has no submods"));
+    for (void *at = json_object_iter(submods); at != NULL; at = json_object_iter_next(submods, at))
+        TRY(REQUIRE(q, STATUS, is_affirming(json_object_iter_value(at)),
+                    "submod %.64s is not affirming", json_object_iter_key(at)));
+    return check_dates(q, payload);
+}
+
+/* Verifiers write the nonce in either alphabet of base64, with or without padding. */
+static struct bytes read_nonce(struct inquiry *q, const json_t *payload)
+{
+    const char *text = jose_text(payload, "eat_nonce");
+    size_t len = strcspn(text, "=");
+    uint8_t *url = inquiry_alloc(q, len);
+    if (url == NULL || text[len + strspn(text + len, "=")] != '\0')
+        return BYTES_NONE;
+    for (size_t i = 0; i < len; i++)
+        url[i] = text[i] == '+' ? '-' : text[i] == '/' ? '_' : (uint8_t)text[i];
+    return jose_base64url(q, BYTES(url, len));
+}
+
+/* The token's claims first: ours take the place of any that bear the same name. */
+static void describe(struct inquiry *q, const struct jws *t)
+{
+    json_t *to = q->claims.fields, *submods = json_object_get(t->payload, "submods");
+    q->lacks_memory |= json_object_update(to, t->payload) != 0;
+    (void)json_object_del(to, "signer");
+    field_set(q, to, "header", json_incref(t->header));
+    json_t *ids = field_set(q, to, "policy_ids", json_array());
+    for (void *at = json_object_iter(submods); at != NULL; at = json_object_iter_next(submods, at))
+        field_text(q, ids, NULL,
+                   bytes_str(jose_text(json_object_iter_value(at), "ear.appraisal-policy-id")));
+    inquiry_bound_to(q, read_nonce(q, t->payload));
+    q->claims.is_read = true;
+}
+
+static int verify(struct inquiry *q)
+{
+    struct jws t;
+    TRY(read_jws(q, piece_part(q->piece, "token.jwt"), &t));
+    describe(q, &t);
+    const char *alg = jose_text(t.header, "alg");
+    TRY(REQUIRE(q, ALGORITHM, is_one_of(alg, LIST_OF("ES256", "ES384", "ES512", "EdDSA")),
+                "alg '%.16s' is none of ES256, ES384, ES512, EdDSA", alg));
+    TRY(REQUIRE(q, FORMAT, json_object_get(t.header, "crit") == NULL, "it has critical headers"));
+    TRY(key_verify_anchored(q, alg, t.signed_bytes, t.signature));
+    return check_result(q, t.payload);
+}
+
+static const struct rule rules[] = {
+    RULE("keys", KEYS, "signer", RULE_NEEDED | RULE_SUGGESTED, .check = CHECK_TRUST),
+    RULE("policy_ids", TEXT, "policy_ids", RULE_NAMES | RULE_SUGGESTED),
+    RULE("submods", EACH, "submods", RULE_SUGGESTED),
+    RULE("max_age_s", MOST, "age_s", RULE_DEFAULT, .number = 300, .check = CHECK_TIME),
+    RULES_END,
+};
+
+const struct evidence_format ear_format = {
+    .name = "ear",
+    .title = "EAT attestation result",
+    .subject = OF_TEE,
+    .parts = LIST_OF("token.jwt"),
+    .verify = verify,
+    .rules = rules,
+};

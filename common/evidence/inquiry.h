@@ -1,0 +1,61 @@
+/* inquiry: one verification: what is given, what was found, and the memory of everything between.
+ *
+ * A verifier returns at its first refusal and frees nothing. Where memory ends, the functions here
+ * give NULL or do nothing, and inquiry_end refuses whatever the verifier said. */
+#ifndef ENFILADE_EVIDENCE_INQUIRY_H
+#define ENFILADE_EVIDENCE_INQUIRY_H
+
+#include "common/evidence/claims.h"
+#include "common/evidence/collateral.h"
+
+#define ANCHORS_MAX 64
+
+struct anchors { /* trusted beside the vendors' roots: what a policy or the caller names */
+    struct bytes keys[ANCHORS_MAX]; /* SubjectPublicKeyInfo, DER */
+    size_t key_count;
+    struct bytes roots[ANCHORS_MAX]; /* SHA-256 of a certificate */
+    size_t root_count;
+    struct bytes certificates; /* PEM of such roots, for evidence that does not bring them */
+};
+
+struct inquiry {
+    const struct piece *piece;
+    uint64_t now_ms;
+    struct collateral collateral;
+    const struct anchors *anchors; /* NULL: none */
+    const struct reference
+        *wanted; /* NULL, or values to try where evidence has only their digest */
+    struct err *err;
+
+    struct claims claims;
+    struct arena memory;
+    struct owned *owned;
+    bool lacks_memory;
+};
+
+void inquiry_begin(struct inquiry *q);
+void inquiry_release(struct inquiry *q); /* all but the claims */
+/* Releases, and returns rc, or ERR_NOMEM. */
+MUST_CHECK int inquiry_end(struct inquiry *q, int rc);
+
+void *inquiry_alloc(struct inquiry *q, size_t len);                         /* zeroed */
+void *inquiry_own(struct inquiry *q, void *thing, void (*release)(void *)); /* thing may be NULL */
+struct bytes inquiry_keep(struct inquiry *q, struct buf *b); /* takes over what b holds */
+/* Empty when there is none. The claim `collateral` tells the operator what was looked for. */
+struct piece inquiry_collateral(struct inquiry *q, const char *name);
+
+void inquiry_caveat(struct inquiry *q, bool applies, const struct caveat *caveat);
+void inquiry_bound_to(struct inquiry *q, struct bytes report_data);
+/* Notes rc as the outcome of a check whose words are in q->err, and returns it. */
+MUST_CHECK int inquiry_note(struct inquiry *q, enum check check, int rc);
+void inquiry_pass(struct inquiry *q, enum check check);
+void inquiry_fail(struct inquiry *q, enum check check, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* ERR_EVIDENCE, with these words. */
+#define REFUSE(q, check, ...) (inquiry_fail(q, CHECK_##check, __VA_ARGS__), ERR_EVIDENCE)
+/* 0 when it holds. */
+#define REQUIRE(q, check, holds, ...)                                                              \
+    ((holds) ? (inquiry_pass(q, CHECK_##check), 0) : REFUSE(q, check, __VA_ARGS__))
+
+#endif

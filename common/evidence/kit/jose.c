@@ -1,0 +1,78 @@
+/* jose: Jansson and the strict decoders of common/base, put together. */
+#include "common/evidence/kit/jose.h"
+#include <stdio.h>
+#include <string.h>
+
+static void release(void *json)
+{
+    json_decref(json);
+}
+
+json_t *jose_parse(struct inquiry *q, struct bytes text)
+{
+    json_t *json = json_loadb((const char *)text.p, text.len, JSON_REJECT_DUPLICATES, NULL);
+    return inquiry_own(q, json, release);
+}
+
+json_t *jose_slice(struct inquiry *q, struct bytes text, const char *key, struct bytes *ret_text)
+{
+    const size_t flags = JSON_REJECT_DUPLICATES | JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY;
+    char quoted[64];
+    json_error_t end;
+    (void)snprintf(quoted, sizeof(quoted), "\"%s\"", key);
+    const uint8_t *found = text.len > 0 ? memmem(text.p, text.len, quoted, strlen(quoted)) : NULL;
+    if (found == NULL)
+        return NULL;
+    size_t at = (size_t)(found - text.p) + strlen(quoted);
+    while (at < text.len && memchr(": \t\r\n", text.p[at], 5) != NULL)
+        at++;
+    json_t *json = json_loadb((const char *)text.p + at, text.len - at, flags, &end);
+    if (json != NULL)
+        *ret_text = field_at(text, at, (size_t)end.position);
+    return inquiry_own(q, json, release);
+}
+
+const char *jose_text(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text != NULL ? text : "";
+}
+
+struct bytes jose_base64url(struct inquiry *q, struct bytes text)
+{
+    size_t padded = (text.len + 3) / 4 * 4, len;
+    uint8_t *usual = inquiry_alloc(q, padded), *data = inquiry_alloc(q, padded);
+    if (usual == NULL || data == NULL)
+        return BYTES_NONE;
+    memset(usual, '=', padded);
+    for (size_t i = 0; i < text.len; i++) {
+        if (memchr("+/=", text.p[i], 3) != NULL)
+            return BYTES_NONE;
+        usual[i] = text.p[i] == '-' ? '+' : text.p[i] == '_' ? '/' : text.p[i];
+    }
+    return base64_decode(BYTES(usual, padded), data, padded, &len) == 0 ? BYTES(data, len)
+                                                                        : BYTES_NONE;
+}
+
+struct bytes jose_hex(struct inquiry *q, const char *text)
+{
+    size_t len = strlen(text) / 2;
+    uint8_t *data = inquiry_alloc(q, len);
+    if (data == NULL || OPENSSL_hexstr2buf_ex(data, len, &len, text, '\0') != 1)
+        return BYTES_NONE;
+    return BYTES(data, len);
+}
+
+static struct bytes number(struct inquiry *q, const json_t *jwk, const char *key)
+{
+    return jose_base64url(q, bytes_str(jose_text(jwk, key)));
+}
+
+EVP_PKEY *jose_key(struct inquiry *q, const json_t *jwk)
+{
+    if (strcmp(jose_text(jwk, "kty"), "RSA") == 0)
+        return key_own(q, key_rsa(number(q, jwk, "n"), number(q, jwk, "e")));
+    if (strcmp(jose_text(jwk, "kty"), "EC") == 0)
+        return key_own(q, key_ec(number(q, jwk, "x"), number(q, jwk, "y")));
+    return NULL;
+}

@@ -1,0 +1,235 @@
+/* key: OpenSSL's keys and verifiers behind byte strings. */
+#include "common/evidence/kit/key.h"
+#include "common/evidence/kit/field.h"
+#include <openssl/core_names.h>
+#include <openssl/ecdsa.h>
+#include <openssl/param_build.h>
+#include <openssl/pem.h>
+#include <openssl/rsa.h>
+#include <string.h>
+
+#define COORDINATE_MAX 66
+
+static const struct curve {
+    const char *group, *alg;
+    size_t len;
+    const EVP_MD *(*md)(void);
+} curves[] = {
+    {"prime256v1", "ES256", 32, EVP_sha256},
+    {"secp384r1", "ES384", 48, EVP_sha384},
+    {"secp521r1", "ES512", COORDINATE_MAX, EVP_sha512},
+};
+#define CURVE_COUNT (sizeof(curves) / sizeof(curves[0]))
+
+/* The first 16 bytes of x. */
+static const char *const published[] = {
+    "212867c52e2b9508b0a420a90560f394", /* Trusted Firmware-A: the CCA platform key */
+    "79eba90e8bf450a6751576ad4599b07a", /* Trusted Firmware-M: the initial attestation key */
+    "4e5e22099e3bceb45b446d1355fd1dc3", /* tf-m-tools: the key of its test tokens */
+    "30a0424cd21c2944838a2d75c92b37e7", /* RFC 7517, appendix A.2 */
+    "bac5b11cad8f99f9c72b05cf4b9e26d2", /* Veraison: signs results unless another is configured */
+};
+
+static EVP_PKEY *from_params(const char *type, OSSL_PARAM_BLD *build)
+{
+    EVP_PKEY *key = NULL;
+    OSSL_PARAM *params = OSSL_PARAM_BLD_to_param(build);
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, type, NULL);
+    if (params != NULL && ctx != NULL && EVP_PKEY_fromdata_init(ctx) == 1)
+        (void)EVP_PKEY_fromdata(ctx, &key, EVP_PKEY_PUBLIC_KEY, params);
+    EVP_PKEY_CTX_free(ctx);
+    OSSL_PARAM_free(params);
+    return key;
+}
+
+/* OpenSSL decodes no point that is off the curve, and these curves have no small subgroups. */
+EVP_PKEY *key_ec(struct bytes x, struct bytes y)
+{
+    uint8_t point[1 + 2 * COORDINATE_MAX] = {0x04};
+    size_t i = 0;
+    while (i < CURVE_COUNT && curves[i].len != x.len)
+        i++;
+    if (i == CURVE_COUNT || x.len != y.len)
+        return NULL;
+    memcpy(point + 1, x.p, x.len);
+    memcpy(point + 1 + x.len, y.p, y.len);
+    EVP_PKEY *key = NULL;
+    OSSL_PARAM_BLD *b = OSSL_PARAM_BLD_new();
+    if (b != NULL &&
+        OSSL_PARAM_BLD_push_utf8_string(b, OSSL_PKEY_PARAM_GROUP_NAME, curves[i].group, 0) == 1 &&
+        OSSL_PARAM_BLD_push_octet_string(b, OSSL_PKEY_PARAM_PUB_KEY, point, 1 + 2 * x.len) == 1)
+        key = from_params("EC", b);
+    OSSL_PARAM_BLD_free(b);
+    return key;
+}
+
+EVP_PKEY *key_rsa(struct bytes n, struct bytes e)
+{
+    if (n.len < 256 || n.len > 512 || n.p[0] == 0 || e.len == 0 || e.len > 4)
+        return NULL;
+    EVP_PKEY *key = NULL;
+    BIGNUM *modulus = BN_bin2bn(n.p, (int)n.len, NULL);
+    BIGNUM *exponent = BN_bin2bn(e.p, (int)e.len, NULL);
+    OSSL_PARAM_BLD *b = OSSL_PARAM_BLD_new();
+    if (b != NULL && modulus != NULL && exponent != NULL && BN_is_odd(exponent) &&
+        !BN_is_one(exponent) && OSSL_PARAM_BLD_push_BN(b, OSSL_PKEY_PARAM_RSA_N, modulus) == 1 &&
+        OSSL_PARAM_BLD_push_BN(b, OSSL_PKEY_PARAM_RSA_E, exponent) == 1)
+        key = from_params("RSA", b);
+    OSSL_PARAM_BLD_free(b);
+    BN_free(modulus);
+    BN_free(exponent);
+    return key;
+}
+
+EVP_PKEY *key_read(struct bytes spki)
+{
+    char no_password[] = ""; /* or OpenSSL might ask for one at the terminal */
+    if (spki.len == 0)
+        return NULL;
+    if (spki.p[0] == 0x30)
+        return d2i_PUBKEY(NULL, &spki.p, (long)spki.len);
+    BIO *in = BIO_new_mem_buf(spki.p, (int)spki.len);
+    uint8_t *der = NULL;
+    long len = 0;
+    EVP_PKEY *key = NULL;
+    if (in != NULL &&
+        PEM_bytes_read_bio(&der, &len, NULL, PEM_STRING_PUBLIC, in, NULL, no_password) == 1)
+        key = d2i_PUBKEY(NULL, &(const uint8_t *){der}, len);
+    OPENSSL_free(der);
+    BIO_free(in);
+    return key;
+}
+
+static void release(void *key)
+{
+    EVP_PKEY_free(key);
+}
+
+EVP_PKEY *key_own(struct inquiry *q, EVP_PKEY *key)
+{
+    return inquiry_own(q, key, release);
+}
+
+struct bytes key_spki(struct inquiry *q, EVP_PKEY *key)
+{
+    int len = key != NULL ? i2d_PUBKEY(key, NULL) : 0;
+    uint8_t *der = len > 0 ? inquiry_alloc(q, (size_t)len) : NULL;
+    if (der == NULL || i2d_PUBKEY(key, &(uint8_t *){der}) != len)
+        return BYTES_NONE;
+    return BYTES(der, (size_t)len);
+}
+
+static const struct curve *curve_of(const EVP_PKEY *key)
+{
+    char group[32];
+    if (key == NULL || EVP_PKEY_get_group_name(key, group, sizeof(group), NULL) != 1)
+        return NULL;
+    for (size_t i = 0; i < CURVE_COUNT; i++)
+        if (strcmp(curves[i].group, group) == 0)
+            return &curves[i];
+    return NULL;
+}
+
+size_t key_ec_len(const EVP_PKEY *key)
+{
+    const struct curve *c = curve_of(key);
+    return c != NULL ? c->len : 0;
+}
+
+bool key_is_published(EVP_PKEY *key)
+{
+    uint8_t point[1 + 2 * COORDINATE_MAX];
+    char x[2 * 16 + 1];
+    if (curve_of(key) == NULL)
+        return false;
+    if (EVP_PKEY_get_octet_string_param(key, OSSL_PKEY_PARAM_PUB_KEY, point, sizeof(point), NULL) !=
+        1)
+        return true;
+    hex_encode(BYTES(point + 1, 16), x);
+    for (size_t i = 0; i < sizeof(published) / sizeof(published[0]); i++)
+        if (strcmp(published[i], x) == 0)
+            return true;
+    return false;
+}
+
+static bool verify(EVP_PKEY *key, const EVP_MD *md, bool is_pss, struct bytes data,
+                   struct bytes signature)
+{
+    EVP_PKEY_CTX *how = NULL;
+    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
+    bool ok = ctx != NULL && EVP_DigestVerifyInit(ctx, &how, md, NULL, key) == 1;
+    if (ok && is_pss) /* TPMs differ in the length of their salt */
+        ok = EVP_PKEY_CTX_set_rsa_padding(how, RSA_PKCS1_PSS_PADDING) == 1 &&
+             EVP_PKEY_CTX_set_rsa_pss_saltlen(how, RSA_PSS_SALTLEN_AUTO) == 1;
+    ok = ok && EVP_DigestVerify(ctx, signature.p, signature.len, data.p, data.len) == 1;
+    EVP_MD_CTX_free(ctx);
+    return ok;
+}
+
+bool key_verify_ecdsa(EVP_PKEY *key, const EVP_MD *md, struct bytes data, struct bytes r,
+                      struct bytes s)
+{
+    uint8_t *der = NULL;
+    int len = 0;
+    if (curve_of(key) == NULL)
+        return false;
+    ECDSA_SIG *both = ECDSA_SIG_new();
+    BIGNUM *big_r = BN_bin2bn(r.p, (int)r.len, NULL), *big_s = BN_bin2bn(s.p, (int)s.len, NULL);
+    if (both != NULL && ECDSA_SIG_set0(both, big_r, big_s) == 1) {
+        big_r = big_s = NULL; /* both owns them */
+        len = i2d_ECDSA_SIG(both, &der);
+    }
+    bool ok = len > 0 && verify(key, md, false, data, BYTES(der, (size_t)len));
+    BN_free(big_r);
+    BN_free(big_s);
+    ECDSA_SIG_free(both);
+    OPENSSL_free(der);
+    return ok;
+}
+
+bool key_verify_rsa(EVP_PKEY *key, const EVP_MD *md, bool is_pss, struct bytes data,
+                    struct bytes signature)
+{
+    return key != NULL && EVP_PKEY_is_a(key, "RSA") && EVP_PKEY_get_size(key) >= 256 &&
+           verify(key, md, is_pss, data, signature);
+}
+
+bool key_verify(EVP_PKEY *key, const char *alg, struct bytes data, struct bytes signature)
+{
+    const struct curve *c = curve_of(key);
+    if (strcmp(alg, "EdDSA") == 0)
+        return key != NULL && EVP_PKEY_is_a(key, "ED25519") &&
+               verify(key, NULL, false, data, signature);
+    if (c == NULL || strcmp(c->alg, alg) != 0 || signature.len != 2 * c->len)
+        return false;
+    return key_verify_ecdsa(key, c->md(), data, field_at(signature, 0, c->len),
+                            field_at(signature, c->len, c->len));
+}
+
+int key_verify_anchored(struct inquiry *q, const char *alg, struct bytes data,
+                        struct bytes signature)
+{
+    TRY(REQUIRE(q, TRUST, q->anchors->key_count > 0, "no key is trusted to sign it"));
+    for (size_t i = 0; i < q->anchors->key_count; i++) {
+        struct bytes spki = q->anchors->keys[i];
+        EVP_PKEY *key = key_own(q, key_read(spki));
+        if (!key_verify(key, alg, data, signature))
+            continue;
+        struct buf text;
+        buf_init(&text, 2 * spki.len);
+        buf_base64(&text, spki);
+        field_text(q, q->claims.fields, "signer", inquiry_keep(q, &text));
+        inquiry_caveat(q, key_is_published(key), &caveat_test_key);
+        inquiry_pass(q, CHECK_SIGNATURE);
+        return 0;
+    }
+    return REFUSE(q, SIGNATURE, "none of the trusted keys has signed it with %s", alg);
+}
+
+struct bytes key_digest(struct inquiry *q, const EVP_MD *md, struct bytes data)
+{
+    unsigned len = 0;
+    uint8_t *digest = inquiry_alloc(q, EVP_MAX_MD_SIZE);
+    q->lacks_memory |= digest == NULL || EVP_Digest(data.p, data.len, digest, &len, md, NULL) != 1;
+    return BYTES(digest, len);
+}

@@ -1,0 +1,121 @@
+/* nitro: the format "nitro": the attestation document of an AWS Nitro enclave.
+ *
+ * Source: attestation_process.md of aws-nitro-enclaves-nsm-api. Genuine documents differ from it:
+ * they have no tag, null for what is absent, and up to 1024 bytes in a field. */
+#include "common/evidence/format.h"
+#include "common/evidence/kit/cose.h"
+#include "common/evidence/kit/x509.h"
+
+#define FIELD_MAX 1024
+#define PCR_LAST 31
+
+static const char *const pins[] = {
+    "641a0321a3e244efe456463195d606317ed7cdcc3c1756e09893f3c68f79bb5b", NULL};
+
+static int read_pcrs(struct inquiry *q, const struct item *pcrs)
+{
+    bool ok = item_get(pcrs, 0)->kind == ITEM_BYTES;
+    for (size_t i = 0; ok && i < pcrs->count; i++) {
+        const struct item *index = &pcrs->at[2 * i];
+        size_t len = item_bytes(index + 1).len;
+        ok = index->kind == ITEM_NUMBER && index->number >= 0 && index->number <= PCR_LAST &&
+             (len == 32 || len == 48 || len == 64);
+    }
+    TRY(REQUIRE(q, FORMAT, ok, "its PCRs are missing or malformed"));
+    bool is_debug = bytes_is_zero(item_get(pcrs, 0)->bytes);
+    item_describe(q, q->claims.fields, "pcrs", pcrs);
+    field_set(q, q->claims.fields, "debug_mode_all_zero_pcr0", json_boolean(is_debug));
+    inquiry_caveat(q, is_debug, &caveat_debug);
+    return 0;
+}
+
+static int read_document(struct inquiry *q, const struct item *d)
+{
+    json_t *to = q->claims.fields;
+    const struct item *made = item_named(d, "timestamp"), *id = item_named(d, "module_id");
+    TRY(REQUIRE(q, FORMAT, item_text(id).len > 0 && made->kind == ITEM_NUMBER && made->number > 0,
+                "it lacks module_id or timestamp"));
+    TRY(REQUIRE(q, ALGORITHM, bytes_is(item_text(item_named(d, "digest")), "SHA384"),
+                "its digest is not SHA384"));
+    item_describe(q, to, "module_id", id);
+    item_describe(q, to, "digest", item_named(d, "digest"));
+    item_describe(q, to, "timestamp_ms", made);
+    field_age(q, (uint64_t)made->number);
+    TRY(read_pcrs(q, item_named(d, "pcrs")));
+    for (const char *const *key = LIST_OF("public_key", "user_data", "nonce"); *key != NULL;
+         key++) {
+        const struct item *i = item_named(d, *key);
+        bool is_absent = i->kind == ITEM_NONE || i->kind == ITEM_NULL;
+        TRY(REQUIRE(q, FORMAT, is_absent || (i->kind == ITEM_BYTES && i->bytes.len <= FIELD_MAX),
+                    "its %s is not up to %d bytes", *key, FIELD_MAX));
+        item_describe(q, to, *key, i);
+    }
+    json_t *keys = field_set(q, to, "keys", json_array());
+    for (size_t i = 0; i < d->count; i++)
+        item_describe(q, keys, NULL, &d->at[2 * i]);
+    inquiry_bound_to(q, item_named(d, "nonce")->bytes);
+    return 0;
+}
+
+static void describe_envelope(struct inquiry *q, struct bytes data, const struct cose *c)
+{
+    json_t *to = q->claims.fields;
+    field_number(q, to, "raw_len", data.len);
+    field_hex(q, to, "sha256", key_digest(q, EVP_sha256(), data));
+    field_set(q, to, "cbor_tag", c->is_tagged ? json_integer(COSE_SIGN1_TAG) : json_null());
+    field_hex(q, to, "protected", c->protected);
+    field_number(q, to, "sig_len", c->signature.len);
+}
+
+/* At our time: at the document's own it would be valid for ever. */
+static int find_key(struct inquiry *q, const struct item *d, EVP_PKEY **ret)
+{
+    const struct item *bundle = item_named(d, "cabundle");
+    struct x509_given given = {{item_bytes(item_named(d, "certificate"))}, pins, false};
+    struct x509_chain chain;
+    TRY(REQUIRE(q, FORMAT, bundle->kind == ITEM_ARRAY && bundle->count < X509_GIVEN_MAX,
+                "its cabundle is missing or too long"));
+    for (size_t i = 0; i < bundle->count; i++)
+        given.texts[i + 1] = item_bytes(&bundle->at[i]);
+    TRY(x509_chain(q, &given, &chain));
+    TRY(x509_in_date(q, &chain));
+    *ret = X509_get0_pubkey(chain.at[0]);
+    field_hex(q, q->claims.fields, "root", BYTES_OF(chain.root));
+    return REQUIRE(q, KEY, x509_may_sign(chain.at[0]),
+                   "its certificate is not for signing documents");
+}
+
+static int verify(struct inquiry *q)
+{
+    struct bytes data = piece_part(q->piece, "attestation.cbor");
+    struct cose c;
+    struct item d;
+    EVP_PKEY *key;
+    TRY(cose_parse(q, data, &c));
+    TRY(item_parse_open(q, c.payload, &d));
+    TRY(read_document(q, &d));
+    describe_envelope(q, data, &c);
+    q->claims.is_read = true;
+    TRY(REQUIRE(q, ALGORITHM, bytes_is(c.protected, "\xa1\x01\x38\x22") && !c.has_unprotected,
+                "its headers say something else than ES384"));
+    TRY(find_key(q, &d, &key));
+    return REQUIRE(q, SIGNATURE, key_verify(key, c.alg, c.signed_bytes, c.signature),
+                   "the document's signature does not verify");
+}
+
+static const struct rule rules[] = {
+    /* Suggested: image, kernel, application. */
+    RULE("pcrs", REGISTERS, "pcrs", RULE_NAMES | RULE_SUGGESTED, .len = 48, .number = PCR_LAST,
+         .text = "PCR", .words = LIST_OF("0", "1", "2")),
+    RULE("max_age_s", MOST, "age_s", RULE_DEFAULT, .number = 300, .check = CHECK_TIME),
+    RULES_END,
+};
+
+const struct evidence_format nitro_format = {
+    .name = "nitro",
+    .title = "AWS Nitro attestation document",
+    .subject = OF_TEE,
+    .parts = LIST_OF("attestation.cbor"),
+    .verify = verify,
+    .rules = rules,
+};

@@ -1,0 +1,172 @@
+/* nvidia: the format "nvidia": the signed measurements of a GPU or a switch.
+ *
+ * A request GET_MEASUREMENTS, then its response. Source: DMTF DSP0274 (SPDM) 1.1. */
+#include "common/evidence/nvidia/nvidia.h"
+#include <string.h>
+
+#define HEAD_LEN 42 /* the request, and the response up to its record's length */
+#define SIGNATURE_LEN 96
+#define FWID_LEN 48
+enum { OPAQUE_DRIVER = 3, OPAQUE_VBIOS = 6, OPAQUE_FWID = 20, OPAQUE_KNOWN };
+
+static const struct caveat no_fwid = {
+    "no-fwid", CHECK_POLICY, false, "its driver does not tie the report to the certified firmware"};
+
+struct report {
+    struct bytes head, signed_bytes, signature, tail;
+    struct bytes opaque[OPAQUE_KNOWN];
+};
+
+static int read_blocks(struct inquiry *q, struct cursor c, size_t count)
+{
+    json_t *set = field_set(q, q->claims.fields, "measurements", json_object());
+    json_t *all = field_set(q, q->claims.fields, "blocks", json_object()); /* zeros too */
+    for (size_t i = 0; i < count; i++) {
+        struct cursor block;
+        struct bytes value;
+        uint8_t index, specification, type;
+        TRY(cursor_u8(&c, &index));
+        TRY(cursor_u8(&c, &specification));
+        TRY(field_take_sized(&c, 2, &block.left));
+        TRY(cursor_u8(&block, &type));
+        TRY(field_take_sized(&block, 2, &value));
+        if (specification != 1 || block.left.len > 0)
+            return ERR_FORMAT;
+        field_indexed(q, all, index, value);
+        if (!bytes_is_zero(value))
+            field_indexed(q, set, index, value);
+    }
+    return c.left.len == 0 && json_object_size(all) == count ? 0 : ERR_FORMAT;
+}
+
+static int read_opaque(struct cursor c, struct report *r)
+{
+    while (c.left.len > 0) {
+        uint64_t type;
+        struct bytes value;
+        TRY(field_take_le(&c, 2, &type));
+        TRY(field_take_sized(&c, 2, &value));
+        if (type != OPAQUE_DRIVER && type != OPAQUE_VBIOS && type != OPAQUE_FWID)
+            continue;
+        if (r->opaque[type].p != NULL)
+            return ERR_FORMAT;
+        r->opaque[type] = value;
+    }
+    return 0;
+}
+
+static int read_report(struct inquiry *q, struct bytes data, struct report *r)
+{
+    struct cursor c = {data}, record, opaque;
+    struct bytes own_nonce;
+    TRY(cursor_take(&c, HEAD_LEN, &r->head));
+    if (memcmp(r->head.p, "\x11\xe0\x01\xff", 4) != 0 ||
+        memcmp(r->head.p + 36, "\x00\x11\x60", 3) != 0)
+        return ERR_FORMAT;
+    TRY(field_take_sized(&c, 3, &record.left));
+    TRY(cursor_take(&c, 32, &own_nonce));
+    TRY(field_take_sized(&c, 2, &opaque.left));
+    r->signed_bytes = field_at(data, 0, data.len - c.left.len);
+    TRY(cursor_take(&c, SIGNATURE_LEN, &r->signature));
+    r->tail = c.left;
+    TRY(read_blocks(q, record, r->head.p[41]));
+    return read_opaque(opaque, r);
+}
+
+static struct bytes before(struct bytes text, char end)
+{
+    const uint8_t *at = text.len > 0 ? memchr(text.p, end, text.len) : NULL;
+    return at != NULL ? BYTES(text.p, (size_t)(at - text.p)) : text;
+}
+
+static void describe(struct inquiry *q, const struct report *r)
+{
+    json_t *to = q->claims.fields;
+    field_hex(q, to, "nonce", field_at(r->head, 4, 32));
+    field_text(q, to, "driver", before(r->opaque[OPAQUE_DRIVER], '\0'));
+    field_hex(q, to, "vbios", r->opaque[OPAQUE_VBIOS]);
+    if (r->opaque[OPAQUE_FWID].p != NULL)
+        field_hex(q, to, "fwid", r->opaque[OPAQUE_FWID]);
+    else
+        field_set(q, to, "fwid", json_null());
+    field_hex(q, to, "unauthenticated_tail", r->tail);
+    inquiry_bound_to(q, field_at(r->head, 4, 32));
+    inquiry_caveat(q, r->opaque[OPAQUE_FWID].p == NULL, &no_fwid);
+    q->claims.is_read = true;
+}
+
+/* "GH100 A01 GSP FMC LF". People want to know it of a broken chain too. */
+static int read_chain(struct inquiry *q, struct x509_chain *ret)
+{
+    STACK_OF(X509) *all = NULL;
+    int rc = nvidia_chain(q, ret);
+    if (rc != 0)
+        TRY(x509_read(q, piece_part(q->piece, "chain.pem"), &all));
+    const X509 *leaf = rc == 0 ? ret->at[0] : sk_X509_value(all, 0);
+    if (leaf != NULL)
+        field_text(q, q->claims.fields, "chip", before(x509_name(leaf), ' '));
+    return rc;
+}
+
+/* As an OCTET STRING in the DICE extension of Blackwell or of Hopper, whose structures differ. */
+static bool certifies(const X509 *leaf, struct bytes fwid)
+{
+    uint8_t wanted[2 + FWID_LEN] = {V_ASN1_OCTET_STRING, FWID_LEN};
+    struct bytes dice = x509_extension(leaf, "2.23.133.5.4.1.1");
+    if (dice.len == 0)
+        dice = x509_extension(leaf, "2.23.133.5.4.1");
+    if (dice.len == 0 || fwid.len != FWID_LEN || bytes_is_zero(fwid))
+        return false;
+    memcpy(wanted + 2, fwid.p, FWID_LEN);
+    return memmem(dice.p, dice.len, wanted, sizeof(wanted)) != NULL;
+}
+
+static int verify(struct inquiry *q)
+{
+    struct report r = {.head = BYTES_NONE};
+    struct x509_chain chain;
+    TRY(REQUIRE(q, FORMAT, read_report(q, piece_part(q->piece, "report.bin"), &r) == 0,
+                "not a request for all measurements with its well-formed response"));
+    describe(q, &r);
+    TRY(REQUIRE(q, FORMAT, r.tail.len <= 1 && bytes_is_zero(r.tail), "%zu bytes after its end",
+                r.tail.len));
+    TRY(read_chain(q, &chain));
+    TRY(x509_in_date(q, &chain));
+    TRY(REQUIRE(q, KEY, x509_may_sign(chain.at[0]), "its certificate is not for signing reports"));
+    TRY(REQUIRE(q, SIGNATURE,
+                key_verify(X509_get0_pubkey(chain.at[0]), "ES384", r.signed_bytes, r.signature),
+                "the report's signature does not verify"));
+    if (r.opaque[OPAQUE_FWID].p != NULL)
+        TRY(REQUIRE(q, BINDING, certifies(chain.at[0], r.opaque[OPAQUE_FWID]),
+                    "its certificate is for another FWID"));
+    /* The boot ROM's key stays when the firmware changes. */
+    q->lacks_memory |= X509_pubkey_digest(chain.at[1], EVP_sha256(), q->claims.key_hash, NULL) != 1;
+    field_hex(q, q->claims.fields, "device_id", BYTES_OF(q->claims.key_hash));
+    return nvidia_ocsp_judge(q, &chain);
+}
+
+static const struct rule rules[] = {
+    RULE("chip", TEXT, "chip", RULE_SUGGESTED),
+    RULE("driver", TEXT, "driver", 0),
+    RULE("vbios", HEX, "vbios", 0),
+    RULE("device_id", HEX, "device_id", 0, .len = HASH_LEN),
+    RULE("count", COUNT, NULL, 0),
+    RULE("measurements", REGISTERS, "blocks", RULE_NAMES | RULE_SUGGESTED, .number = 255,
+         .text = "measurement"),
+    RULES_END,
+};
+
+const struct evidence_format nvidia_format = {
+    .name = "nvidia",
+    .title = "NVIDIA GPU or switch report",
+    .subject = OF_ACCESSORY,
+    .binding = BY_SHA256,
+    .parts = LIST_OF("report.bin", "chain.pem"),
+    .verify = verify,
+    .rules = rules,
+    .allowable = CAVEATS_OF(&no_fwid, &caveat_no_revocation, &caveat_stale_collateral),
+    .items = LIST_OF("nvidia-"),
+    .endorse = nvidia_ocsp_endorse,
+    .fetch = nvidia_ocsp_fetch,
+    .manifests = "rim_*.xml",
+};

@@ -1,0 +1,17 @@
+/* nvidia: the revocation of NVIDIA's device certificates, which is told by OCSP only.
+ *
+ * Each certificate that names a responder has an item "nvidia-FINGERPRINT": ocsp.der, the answer,
+ * and chain.pem, from that certificate up. */
+#ifndef ENFILADE_EVIDENCE_NVIDIA_H
+#define ENFILADE_EVIDENCE_NVIDIA_H
+
+#include "common/evidence/format.h"
+#include "common/evidence/kit/field.h"
+#include "common/evidence/kit/x509.h"
+
+MUST_CHECK int nvidia_chain(struct inquiry *q, struct x509_chain *ret); /* of the part chain.pem */
+MUST_CHECK int nvidia_ocsp_judge(struct inquiry *q, const struct x509_chain *chain);
+MUST_CHECK int nvidia_ocsp_endorse(struct inquiry *q, struct collateral_label *label);
+MUST_CHECK int nvidia_ocsp_fetch(struct inquiry *q, const struct fetcher *f);
+
+#endif

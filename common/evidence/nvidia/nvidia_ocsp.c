@@ -1,0 +1,145 @@
+/* nvidia_ocsp: asks for OCSP answers, and reads them (RFC 6960). */
+#include "common/evidence/nvidia/nvidia.h"
+#include <openssl/ocsp.h>
+#include <stdio.h>
+
+static const char *const pins[] = {
+    "102bf659d5419614c9d8e6aecebc80454eb26b1df6a769ac720b9a690b167b48", NULL};
+
+int nvidia_chain(struct inquiry *q, struct x509_chain *ret)
+{
+    return x509_chain(q, &(struct x509_given){{piece_part(q->piece, "chain.pem")}, pins, false},
+                      ret);
+}
+
+static bool names_responder(const X509 *x)
+{
+    return X509_get_ext_by_NID(x, NID_info_access, -1) >= 0;
+}
+
+static void name_item(struct inquiry *q, const X509 *x, name_text ret)
+{
+    uint8_t hash[HASH_LEN] = {0};
+    char hex[HASH_LEN + 1];
+    q->lacks_memory |= X509_pubkey_digest(x, EVP_sha256(), hash, NULL) != 1;
+    hex_encode(BYTES(hash, HASH_LEN / 2), hex);
+    (void)snprintf(ret, sizeof(name_text), "nvidia-%s", hex);
+}
+
+static void release(void *answer)
+{
+    OCSP_BASICRESP_free(answer);
+}
+
+/* By the issuer, or by a responder that it has certified; at the time when it was signed. */
+static bool is_signed(OCSP_BASICRESP *answer, const struct x509_chain *chain)
+{
+    X509_STORE *store = X509_STORE_new();
+    STACK_OF(X509) *others = sk_X509_new_null();
+    bool ok = store != NULL && others != NULL &&
+              X509_STORE_add_cert(store, chain->at[chain->count - 1]) == 1;
+    for (size_t i = 0; ok && i < chain->count; i++)
+        ok = sk_X509_push(others, chain->at[i]) > 0;
+    if (ok) {
+        uint64_t made_ms = x509_time_ms(OCSP_resp_get0_produced_at(answer));
+        X509_VERIFY_PARAM_set_time(X509_STORE_get0_param(store), (time_t)(made_ms / 1000));
+        ok = OCSP_basic_verify(answer, others, store, OCSP_NOEXPLICIT) == 1;
+    }
+    sk_X509_free(others);
+    X509_STORE_free(store);
+    return ok;
+}
+
+/* What it says of chain->at[i]. */
+static int read_answer(struct inquiry *q, struct bytes der, const struct x509_chain *chain,
+                       size_t i, struct collateral_label *label, int *ret_status)
+{
+    const EVP_MD *hashes[] = {EVP_sha384(), EVP_sha256(), EVP_sha1()}; /* they only name it */
+    ASN1_GENERALIZEDTIME *from = NULL, *until = NULL;
+    bool found = false;
+    OCSP_RESPONSE *whole = der.len > 0 ? d2i_OCSP_RESPONSE(NULL, &der.p, (long)der.len) : NULL;
+    OCSP_BASICRESP *answer =
+        inquiry_own(q, whole != NULL ? OCSP_response_get1_basic(whole) : NULL, release);
+    OCSP_RESPONSE_free(whole);
+    TRY(REQUIRE(q, COLLATERAL, answer != NULL && is_signed(answer, chain),
+                "an OCSP answer is malformed, or not signed for its issuer"));
+    for (size_t h = 0; h < sizeof(hashes) / sizeof(hashes[0]) && !found; h++) {
+        OCSP_CERTID *id = OCSP_cert_to_id(hashes[h], chain->at[i], chain->at[i + 1]);
+        found = id != NULL &&
+                OCSP_resp_find_status(answer, id, ret_status, NULL, NULL, &from, &until) == 1;
+        OCSP_CERTID_free(id);
+    }
+    TRY(REQUIRE(q, COLLATERAL, found, "an OCSP answer is about another certificate"));
+    x509_collateral_dates(q, (struct validity){x509_time_ms(from), x509_time_ms(until)}, label);
+    return 0;
+}
+
+int nvidia_ocsp_judge(struct inquiry *q, const struct x509_chain *chain)
+{
+    for (size_t i = 0; i + 1 < chain->count; i++) {
+        name_text name;
+        int status;
+        if (!names_responder(chain->at[i]))
+            continue;
+        name_item(q, chain->at[i], name);
+        struct piece item = inquiry_collateral(q, name);
+        inquiry_caveat(q, item.count == 0, &caveat_no_revocation);
+        if (item.count == 0)
+            continue;
+        TRY(read_answer(q, piece_part(&item, "ocsp.der"), chain, i, NULL, &status));
+        TRY(REQUIRE(q, REVOCATION, status == V_OCSP_CERTSTATUS_GOOD, "a certificate is %s (%s)",
+                    OCSP_cert_status_str(status), name));
+    }
+    return 0;
+}
+
+int nvidia_ocsp_endorse(struct inquiry *q, struct collateral_label *label)
+{
+    struct x509_chain chain;
+    int status;
+    TRY(nvidia_chain(q, &chain));
+    name_item(q, chain.at[0], label->name);
+    return read_answer(q, piece_part(q->piece, "ocsp.der"), &chain, 0, label, &status);
+}
+
+static struct bytes question(struct inquiry *q, const X509 *x, const X509 *issuer)
+{
+    OCSP_REQUEST *request = OCSP_REQUEST_new();
+    OCSP_CERTID *id = OCSP_cert_to_id(EVP_sha384(), x, issuer);
+    uint8_t *der = NULL;
+    int len = 0;
+    struct buf copy;
+    if (request != NULL && id != NULL && OCSP_request_add0_id(request, id) != NULL)
+        len = i2d_OCSP_REQUEST(request, &der);
+    else
+        OCSP_CERTID_free(id);
+    buf_init(&copy, PIECE_PART_MAX);
+    copy.failed = len <= 0;
+    if (len > 0)
+        buf_put(&copy, BYTES(der, (size_t)len));
+    OPENSSL_free(der);
+    OCSP_REQUEST_free(request);
+    return inquiry_keep(q, &copy);
+}
+
+int nvidia_ocsp_fetch(struct inquiry *q, const struct fetcher *f)
+{
+    struct fetch_request r = {.service = "nvidia",
+                              .usual_url = "https://ocsp.ndis.nvidia.com",
+                              .path = "/",
+                              .post_type = "application/ocsp-request"};
+    struct x509_chain chain;
+    TRY(nvidia_chain(q, &chain));
+    for (size_t i = 0; i + 1 < chain.count; i++) {
+        struct piece item = {.format = bytes_str("nvidia")};
+        struct bytes answer;
+        if (!names_responder(chain.at[i]))
+            continue;
+        r.post = question(q, chain.at[i], chain.at[i + 1]);
+        TRY(f->ask(f->arg, q, &r, &answer, NULL));
+        piece_add(&item, "ocsp.der", answer);
+        piece_add(&item, "chain.pem", x509_pem(q, &chain.at[i], chain.count - i));
+        TRY(f->keep(f->arg, q, &item));
+    }
+    return 0;
+}

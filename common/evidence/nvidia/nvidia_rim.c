@@ -1,0 +1,133 @@
+/* nvidia_rim: xmlsec checks the signature, with a key that our own chain has vouched for. */
+#include "common/evidence/nvidia/nvidia_rim.h"
+#include "common/evidence/kit/jose.h"
+#include "common/evidence/kit/x509.h"
+#include <libxml/parser.h>
+#include <string.h>
+#include <strings.h>
+#include <xmlsec/errors.h>
+#include <xmlsec/openssl/crypto.h>
+#include <xmlsec/openssl/evp.h>
+#include <xmlsec/xmldsig.h>
+
+/* NVIDIA CoRIM signing Root CA */
+static const char *const pins[] = {
+    "12977b5115acb0381179279fffeb5a8c4d264971ebb32298023a465fa41df5d1", NULL};
+
+bool nvidia_rim_init(void)
+{
+    xmlInitParser();
+    xmlSecErrorsDefaultCallbackEnableOutput(0);
+    return xmlSecInit() == 0 && xmlSecOpenSSLInit() == 0;
+}
+
+static void release_document(void *document)
+{
+    xmlFreeDoc(document);
+}
+
+static void release_context(void *context)
+{
+    xmlSecDSigCtxDestroy(context);
+}
+
+/* This element or the next one of that name. */
+static xmlNode *named(xmlNode *n, const char *name)
+{
+    while (n != NULL && (n->type != XML_ELEMENT_NODE || strcmp((const char *)n->name, name) != 0))
+        n = n->next;
+    return n;
+}
+
+static xmlNode *child(xmlNode *n, const char *name)
+{
+    return n != NULL ? named(n->children, name) : NULL;
+}
+
+static const char *kept(struct inquiry *q, xmlChar *text)
+{
+    const char *owned = inquiry_own(q, text, xmlFree);
+    return owned != NULL ? owned : "";
+}
+
+static const char *attribute(struct inquiry *q, xmlNode *n, const char *name)
+{
+    return kept(q, xmlGetProp(n, (const xmlChar *)name));
+}
+
+static int find_signer(struct inquiry *q, xmlNode *signature, struct x509_chain *ret)
+{
+    struct buf pem;
+    xmlNode *n = child(child(child(signature, "KeyInfo"), "X509Data"), "X509Certificate");
+    buf_init(&pem, 8 * PIECE_PART_MAX);
+    for (; n != NULL; n = named(n->next, "X509Certificate"))
+        buf_printf(&pem, "-----BEGIN CERTIFICATE-----%s-----END CERTIFICATE-----",
+                   kept(q, xmlNodeGetContent(n)));
+    TRY(x509_chain(q, &(struct x509_given){{inquiry_keep(q, &pem)}, pins, false}, ret));
+    return x509_in_date(q, ret);
+}
+
+/* Over the whole document: no other reference, and no transform that could leave something out. */
+static bool is_signed(struct inquiry *q, xmlNode *signature, X509 *signer)
+{
+    xmlSecTransformId allowed[] = {
+        xmlSecTransformEnvelopedId,     xmlSecTransformInclC14NId,
+        xmlSecTransformInclC14N11Id,    xmlSecTransformExclC14NId,
+        xmlSecOpenSSLTransformSha384Id, xmlSecOpenSSLTransformEcdsaSha384Id,
+    };
+    xmlSecDSigCtx *ctx = inquiry_own(q, xmlSecDSigCtxCreate(NULL), release_context);
+    if (ctx == NULL)
+        return false;
+    ctx->flags |= XMLSEC_DSIG_FLAGS_IGNORE_MANIFESTS;
+    ctx->enabledReferenceUris = xmlSecTransformUriTypeEmpty;
+    for (size_t i = 0; i < sizeof(allowed) / sizeof(allowed[0]); i++)
+        if (xmlSecDSigCtxEnableReferenceTransform(ctx, allowed[i]) != 0 ||
+            xmlSecDSigCtxEnableSignatureTransform(ctx, allowed[i]) != 0)
+            return false;
+    ctx->signKey = xmlSecKeyCreate();
+    return ctx->signKey != NULL &&
+           xmlSecKeySetValue(ctx->signKey, xmlSecOpenSSLEvpKeyAdopt(X509_get_pubkey(signer))) ==
+               0 &&
+           xmlSecDSigCtxVerify(ctx, signature) == 0 && ctx->status == xmlSecDSigStatusSucceeded;
+}
+
+static int read_resource(struct inquiry *q, xmlNode *n, json_t *to)
+{
+    uint64_t index, count;
+    char name[32];
+    if (text_u64(attribute(q, n, "index"), "", 0, 254, &index, NULL) != 0 ||
+        text_u64(attribute(q, n, "alternatives"), "", 1, 16, &count, NULL) != 0)
+        return REFUSE(q, FORMAT, "a resource has no index, or not 1 to 16 alternatives");
+    (void)snprintf(name, sizeof(name), "%u", (unsigned)index + 1);
+    TRY(REQUIRE(q, FORMAT, json_object_get(to, name) == NULL, "measurement %s is given twice",
+                name));
+    json_t *values = field_set(q, to, name, json_array());
+    for (unsigned i = 0; i < count; i++) {
+        (void)snprintf(name, sizeof(name), "Hash%u", i);
+        struct bytes value = jose_hex(q, attribute(q, n, name));
+        TRY(REQUIRE(q, FORMAT, value.len > 0, "a resource lacks %s", name));
+        field_hex(q, values, NULL, value);
+    }
+    return 0;
+}
+
+int nvidia_rim_read(struct inquiry *q, struct bytes xml, json_t *to)
+{
+    const int options = XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING;
+    xmlDoc *document = inquiry_own(
+        q, xmlReadMemory((const char *)xml.p, (int)xml.len, NULL, NULL, options), release_document);
+    struct x509_chain chain;
+    TRY(REQUIRE(q, FORMAT, document != NULL && document->intSubset == NULL,
+                "no XML, or with a DTD"));
+    xmlNode *top = named(document->children, "SoftwareIdentity"),
+            *signature = child(top, "Signature");
+    TRY(REQUIRE(q, FORMAT, signature != NULL, "no signed SoftwareIdentity"));
+    TRY(find_signer(q, signature, &chain));
+    TRY(REQUIRE(q, SIGNATURE, is_signed(q, signature, chain.at[0]),
+                "its signature does not verify"));
+    for (xmlNode *n = child(child(top, "Payload"), "Resource"); n != NULL;
+         n = named(n->next, "Resource"))
+        if (strcasecmp(attribute(q, n, "active"), "false") != 0)
+            TRY(read_resource(q, n, to));
+    return REQUIRE(q, FORMAT, json_object_size(to) > 0, "it has no active measurement");
+}

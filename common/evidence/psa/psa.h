@@ -1,0 +1,30 @@
+/* psa: the claims that a PSA token shares with the platform token of Arm CCA (RFC 9783). */
+#ifndef ENFILADE_EVIDENCE_PSA_H
+#define ENFILADE_EVIDENCE_PSA_H
+
+#include "common/evidence/format.h"
+#include "common/evidence/kit/cose.h"
+#include "common/evidence/kit/key.h"
+
+struct psa_labels {
+    int64_t profile, nonce, instance, implementation, lifecycle, software;
+};
+extern const struct psa_labels psa_labels;
+
+bool psa_is_hash(struct bytes data); /* 32, 48 or 64 bytes */
+/* Checks them, and writes the claims that PSA_RULES read. Software components may be absent. */
+MUST_CHECK int psa_read(struct inquiry *q, const struct item *token,
+                        const struct psa_labels *labels);
+/* Signature and lifecycle. */
+MUST_CHECK int psa_authenticate(struct inquiry *q, const struct cose *c);
+
+/* clang-format off */
+#define PSA_RULES(software_flags) \
+    RULE("keys", KEYS, "signer", RULE_NEEDED | RULE_SUGGESTED, .check = CHECK_TRUST), \
+    RULE("implementation_id", HEX, "implementation_id", RULE_SUGGESTED, .len = 32), \
+    RULE("instance_id", HEX, "instance_id", 0, .len = 33), \
+    RULE("software", HEX, "software", RULE_SUGGESTED | (software_flags)), \
+    RULE("software_signers", HEX, "software_signers", (software_flags))
+/* clang-format on */
+
+#endif

@@ -1,0 +1,244 @@
+/* reference_read: one schema for the keys of all formats, and from it the terms of one. */
+#include "common/evidence/reference.h"
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#define VALUES_MAX 1024
+#define REGISTERS_MAX 255
+#define REGISTER_VALUES_MAX 16
+#define HEX_MAX 64   /* bytes */
+#define KEY_MAX 1024 /* bytes of DER */
+
+struct raw_register {
+    char *index;
+    char **values;
+    unsigned values_count;
+};
+static const cyaml_schema_field_t register_fields[] = {
+    FIELD_TEXT("index", struct raw_register, index),
+    FIELD_TEXTS("values", CYAML_FLAG_DEFAULT, struct raw_register, values, 1, REGISTER_VALUES_MAX),
+    CYAML_FIELD_END,
+};
+static const cyaml_schema_value_t register_value = {
+    CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_register, register_fields)};
+
+#define OPTIONAL (CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL)
+static const cyaml_schema_value_t as_number = {CYAML_VALUE_STRING(OPTIONAL, char, 1, SCALAR_MAX)};
+static const cyaml_schema_value_t as_list = {
+    CYAML_VALUE_SEQUENCE(OPTIONAL, char *, &text_schema, 1, VALUES_MAX)};
+static const cyaml_schema_value_t as_registers = {
+    CYAML_VALUE_SEQUENCE(OPTIONAL, struct raw_register, &register_value, 1, REGISTERS_MAX)};
+
+/* `format`, a field for each of raw_reference.key that is in use, the end. */
+cyaml_schema_field_t reference_fields[1 + REFERENCE_KEYS_MAX + 1] = {
+    FIELD_TEXT("format", struct raw_reference, format),
+};
+static cyaml_schema_field_t *const all_keys = reference_fields + 1;
+static const struct rule allow_rule = RULE("allow", TEXT, NULL, 0);
+
+/* The index of that key, or of the list's end. */
+static size_t index_of(const char *key)
+{
+    size_t i = 0;
+    while (all_keys[i].key != NULL && strcmp(all_keys[i].key, key) != 0)
+        i++;
+    return i;
+}
+
+static void add_key(const struct rule *rule)
+{
+    const cyaml_schema_value_t *as = rule->kind == RULE_REGISTERS ? &as_registers
+                                     : rule->kind >= RULE_LEAST   ? &as_number
+                                                                  : &as_list;
+    size_t i = index_of(rule->key);
+    size_t at = offsetof(struct raw_reference, key) + i * sizeof(struct raw_key);
+    assert(i < REFERENCE_KEYS_MAX);
+    assert(all_keys[i].key == NULL || all_keys[i].value.data_size == as->data_size);
+    all_keys[i] = (cyaml_schema_field_t){
+        .key = rule->key,
+        .value = *as,
+        .data_offset = (uint32_t)(at + offsetof(struct raw_key, value)),
+        .count_offset = (uint32_t)(at + offsetof(struct raw_key, count)),
+        .count_size = as == &as_number ? 0 : sizeof(unsigned),
+    };
+}
+
+void reference_fields_init(void)
+{
+    for (size_t i = 0; evidence_formats[i] != NULL; i++)
+        for (const struct rule *rule = evidence_formats[i]->rules; rule->key != NULL; rule++)
+            add_key(rule);
+    add_key(&allow_rule);
+}
+
+/* ---- values */
+
+static int copy_text(struct reader *r, const char *text, const char **ret)
+{
+    char *copy;
+    TRY(read_array(r, strlen(text) + 1, 1, &copy));
+    *ret = memcpy(copy, text, strlen(text));
+    return 0;
+}
+
+static int check_word(struct reader *r, const char *place, const char *text,
+                      const char *const *words)
+{
+    char all[200] = "";
+    for (size_t i = 0; words[i] != NULL; i++) {
+        if (strcmp(words[i], text) == 0)
+            return 0;
+        (void)snprintf(all + strlen(all), sizeof(all) - strlen(all), "%s%s", i > 0 ? ", " : "",
+                       words[i]);
+    }
+    return read_fail(r, ERR_FORMAT, place, "must be one of %s", all);
+}
+
+static int read_value(struct reader *r, const char *place, const struct rule *rule,
+                      const char *text, struct bytes *ret)
+{
+    uint8_t *data;
+    if (rule->kind == RULE_TEXT || rule->kind == RULE_EACH)
+        return rule->words != NULL ? check_word(r, place, text, rule->words) : 0;
+    if (rule->kind == RULE_KEYS)
+        return read_base64(r, place, text, KEY_MAX, ret);
+    size_t len = rule->len != 0 ? rule->len : (strlen(text) + 1) / 2;
+    if (len > HEX_MAX)
+        return read_fail(r, ERR_FORMAT, place, "must be at most %d bytes in hex", HEX_MAX);
+    TRY(read_array(r, len, 1, &data));
+    *ret = BYTES(data, len);
+    return read_hex(r, place, text, data, len);
+}
+
+static int read_list(struct reader *r, const char *place, const struct rule *rule, char **texts,
+                     size_t count, struct listed *ret)
+{
+    TRY(read_array(r, count, sizeof(*ret->texts), &ret->texts));
+    TRY(read_array(r, count, sizeof(*ret->decoded), &ret->decoded));
+    for (size_t i = 0; i < count; i++) {
+        char entry[160];
+        (void)snprintf(entry, sizeof(entry), "%s[%zu]", place, i);
+        TRY(read_value(r, entry, rule, texts[i], &ret->decoded[i]));
+        TRY(copy_text(r, texts[i], &ret->texts[i]));
+    }
+    ret->count = count;
+    return 0;
+}
+
+static int read_registers(struct reader *r, const char *place, const struct rule *rule,
+                          const struct raw_register *raw, struct term *t)
+{
+    for (size_t i = 0; i < t->count; i++) {
+        char key[128];
+        (void)snprintf(key, sizeof(key), "%s[%zu].index", place, i);
+        TRY(read_unsigned(r, key, raw[i].index, 0, (unsigned)rule->number, &t->lists[i].index));
+        (void)snprintf(key, sizeof(key), "%s[%zu].values", place, i);
+        TRY(read_list(r, key, rule, raw[i].values, raw[i].values_count, &t->lists[i]));
+        if (i > 0 && t->lists[i].index <= t->lists[i - 1].index)
+            return read_fail(r, ERR_FORMAT, place, "indexes must ascend, each once");
+    }
+    return 0;
+}
+
+/* ---- keys */
+
+static int read_term(struct reader *r, const struct raw_reference *raw, const struct rule *rule,
+                     struct term *t)
+{
+    const struct raw_key *given = &raw->key[index_of(rule->key)];
+    char place[64];
+    (void)snprintf(place, sizeof(place), "evidence.%s", rule->key);
+    t->is_given = given->value != NULL;
+    if (!t->is_given && (rule->flags & RULE_NEEDED) != 0)
+        return read_fail(r, ERR_FORMAT, place, "missing; add this key");
+    if (!t->is_given)
+        return 0;
+    if (rule->with != NULL && raw->key[index_of(rule->with)].value == NULL)
+        return read_fail(r, ERR_FORMAT, place, "needs the key %s beside it", rule->with);
+    if (rule->kind >= RULE_LEAST)
+        return read_u64(r, place, given->value, rule->kind == RULE_COUNT, INT64_MAX, &t->number);
+    t->count = rule->kind == RULE_REGISTERS ? given->count : 1;
+    TRY(read_array(r, t->count, sizeof(*t->lists), &t->lists));
+    if (rule->kind == RULE_REGISTERS)
+        return read_registers(r, place, rule, given->value, t);
+    return read_list(r, place, rule, given->value, given->count, t->lists);
+}
+
+static int refuse_foreign_keys(struct reader *r, const struct raw_reference *raw,
+                               const struct evidence_format *f, unsigned flags)
+{
+    for (size_t i = 0; all_keys[i].key != NULL; i++) {
+        const char *key = all_keys[i].key;
+        char place[64];
+        if (raw->key[i].value == NULL)
+            continue;
+        bool is_own = f->allowable != NULL && strcmp(key, allow_rule.key) == 0;
+        for (const struct rule *rule = f->rules; rule->key != NULL; rule++)
+            is_own |= strcmp(rule->key, key) == 0 && (rule->flags & flags) == flags;
+        (void)snprintf(place, sizeof(place), "evidence.%s", key);
+        if (!is_own)
+            return read_fail(r, ERR_FORMAT, place, "format %s has no such key%s", raw->format,
+                             flags != 0 ? ": it is unknown here" : "");
+    }
+    return 0;
+}
+
+static int need_a_name(struct reader *r, const struct evidence_format *f, const struct term *terms)
+{
+    char place[64] = "", others[128] = "";
+    for (size_t i = 0; f->rules[i].key != NULL; i++) {
+        if ((f->rules[i].flags & RULE_NAMES) == 0)
+            continue;
+        if (terms[i].is_given)
+            return 0;
+        if (place[0] == '\0')
+            (void)snprintf(place, sizeof(place), "evidence.%s", f->rules[i].key);
+        else
+            (void)snprintf(others + strlen(others), sizeof(others) - strlen(others), " or %s",
+                           f->rules[i].key);
+    }
+    return read_fail(r, ERR_FORMAT, place, "missing; add this key%s", others);
+}
+
+/* Only keys whose rules have these flags may be there. */
+static int read_as(struct reader *r, const struct raw_reference *raw,
+                   const struct evidence_format *f, unsigned flags, struct reference *ret)
+{
+    const char *caveats[2 * CAVEATS_MAX] = {NULL};
+    struct rule allow = allow_rule;
+    size_t count = 0;
+    while (f->rules[count].key != NULL)
+        count++;
+    TRY(refuse_foreign_keys(r, raw, f, flags));
+    TRY(read_array(r, count, sizeof(*ret->terms), &ret->terms));
+    for (size_t i = 0; i < count; i++)
+        TRY(read_term(r, raw, &f->rules[i], &ret->terms[i]));
+    TRY(need_a_name(r, f, ret->terms));
+    for (size_t i = 0; f->allowable != NULL && f->allowable[i] != NULL; i++)
+        caveats[i] = f->allowable[i]->name;
+    allow.words = caveats;
+    return read_term(r, raw, &allow, &ret->allow);
+}
+
+int reference_read(struct reader *r, const struct raw_reference *raw, struct reference *ret)
+{
+    struct reader quiet = *r;
+    struct err why = {.code = 0};
+    struct reference unused = {.known = NULL};
+    TRY(read_name(r, "evidence.format", raw->format, ret->format));
+    const struct evidence_format *f = evidence_find(bytes_str(ret->format));
+    if (f == NULL)
+        return read_as(r, raw, evidence_formats[0], RULE_FIRST_LEVEL, &unused);
+    quiet.err = &why;
+    int rc = read_as(&quiet, raw, f, 0, ret);
+    if (rc == 0) {
+        ret->known = f;
+        return 0;
+    }
+    quiet.err = NULL;
+    if (rc == ERR_FORMAT &&
+        read_as(&quiet, raw, evidence_formats[0], RULE_FIRST_LEVEL, &unused) == 0)
+        return copy_text(r, why.text, &ret->why_unknown);
+    return err_set(r->err, rc, "%s", why.text);
+}

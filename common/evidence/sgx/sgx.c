@@ -1,0 +1,50 @@
+/* sgx: the format "sgx": the DCAP quote of an Intel SGX enclave. */
+#include "common/evidence/dcap/dcap.h"
+
+#define ATTRIBUTE_INIT 1u
+#define ATTRIBUTE_DEBUG 2u
+
+static int verify(struct inquiry *q)
+{
+    struct dcap_quote quote;
+    json_t *body = field_set(q, q->claims.fields, "body", json_object());
+    TRY(dcap_quote_read(q, piece_part(q->piece, "quote.bin"), false, q->claims.fields, &quote));
+    uint64_t attributes = field_le(quote.body, 48, 8);
+    field_table(q, body, quote.body, dcap_enclave_fields);
+    inquiry_bound_to(q, field_at(quote.body, 320, 64));
+    inquiry_caveat(q, (attributes & ATTRIBUTE_DEBUG) != 0, &caveat_debug);
+    TRY(dcap_authenticate(q, &quote));
+    return REQUIRE(q, STATUS, (attributes & ATTRIBUTE_INIT) != 0, "the enclave is not initialised");
+}
+
+static int fetch(struct inquiry *q, const struct fetcher *f)
+{
+    struct dcap_quote quote;
+    TRY(dcap_quote_read(q, piece_part(q->piece, "quote.bin"), false, q->claims.fields, &quote));
+    return dcap_collateral_fetch(q, &quote, f);
+}
+
+static const struct rule rules[] = {
+    RULE("mrenclave", HEX, "body.mrenclave", RULE_NAMES | RULE_SUGGESTED, .len = 32),
+    RULE("mrsigner", HEX, "body.mrsigner", RULE_NAMES, .len = 32, .with = "isv_prod_id"),
+    RULE("isv_prod_id", EQUAL, "body.isv_prod_id", 0, .with = "min_isv_svn"),
+    RULE("min_isv_svn", LEAST, "body.isv_svn", 0, .with = "mrsigner"),
+    RULE("config_id", HEX, "body.config_id", 0, .len = 64),
+    DCAP_RULES(""),
+    RULES_END,
+};
+
+const struct evidence_format sgx_format = {
+    .name = "sgx",
+    .title = "Intel SGX quote",
+    .subject = OF_TEE,
+    .binding = BY_FIELD,
+    .parts = LIST_OF("quote.bin"),
+    .verify = verify,
+    .rules = rules,
+    .allowable = CAVEATS_OF(DCAP_CAVEATS),
+    .items = LIST_OF("sgx-"),
+    .item_parts = LIST_OF(DCAP_ITEM_PARTS),
+    .endorse = dcap_collateral_endorse,
+    .fetch = fetch,
+};

@@ -1,0 +1,69 @@
+/* snp: the attestation report of an AMD SEV-SNP guest, versions 2 to 5.
+ *
+ * Sources: AMD 56860 (the report), AMD 57230 (certificates and their service). */
+#ifndef ENFILADE_EVIDENCE_SNP_H
+#define ENFILADE_EVIDENCE_SNP_H
+
+#include "common/evidence/format.h"
+#include "common/evidence/kit/field.h"
+#include "common/evidence/kit/x509.h"
+
+#define SNP_REPORT_LEN 0x4a0u
+
+enum { SNP_FMC, SNP_BL, SNP_TEE, SNP_SNP, SNP_UCODE, SNP_COMPONENTS };
+
+struct snp_product {
+    const char *name, *lower_name;
+    const char *root; /* the fingerprint of its ARK */
+    size_t chip_id_len;
+    int tcb_at[SNP_COMPONENTS];    /* the byte of a TCB_VERSION; -1: it has none */
+    uint8_t floor[SNP_COMPONENTS]; /* below it: the caveat old-tcb */
+};
+enum { SNP_MILAN, SNP_GENOA, SNP_TURIN, SNP_PRODUCTS };
+extern const struct snp_product snp_products[SNP_PRODUCTS];
+
+struct snp_report {
+    struct bytes signed_bytes, report_data, measurement, chip_id;
+    uint8_t signature[96]; /* r ‖ s, big-endian */
+    uint64_t version, policy, platform_info, vmpl;
+    bool is_vlek;
+    const struct snp_product *product; /* NULL: version 2 does not tell; Milan or Genoa */
+    uint8_t reported[SNP_COMPONENTS];
+    uint8_t least[SNP_COMPONENTS]; /* of the reported, the committed and the launch's TCB */
+};
+
+/* snp_report.c. Writes its fields into `to`. */
+MUST_CHECK int snp_report_read(struct inquiry *q, struct bytes data, json_t *to,
+                               struct snp_report *ret);
+
+/* snp_keys.c. The certified, unrevoked key of this chip at this TCB, from `leaf` or else from
+ * collateral. Sets r->product. */
+MUST_CHECK int snp_keys_find(struct inquiry *q, struct snp_report *r, struct bytes leaf,
+                             EVP_PKEY **ret);
+MUST_CHECK int snp_keys_endorse(struct inquiry *q, struct collateral_label *label);
+MUST_CHECK int snp_keys_fetch(struct inquiry *q, const struct snp_report *r, struct bytes leaf,
+                              const struct fetcher *f);
+
+/* snp.c. Adds the caveats, and the claims that SNP_RULES read. */
+MUST_CHECK int snp_authenticate(struct inquiry *q, struct snp_report *r, struct bytes leaf);
+
+extern const struct caveat snp_milan, snp_report_v2, snp_old_tcb, snp_no_alias_check;
+#define SNP_CAVEATS                                                                                \
+    &snp_milan, &snp_report_v2, &snp_old_tcb, &snp_no_alias_check, &caveat_no_revocation
+/* Of the platform, for a report whose fields stand at the path `at`. */
+/* clang-format off */
+#define SNP_RULES(at, flags_) \
+    RULE("product", TEXT, "product", 0, .words = LIST_OF("milan", "genoa", "turin")), \
+    RULE("chip_id", HEX, at "chip_id", 0, .len = 64), \
+    RULE("provider", TEXT, "provider", 0), \
+    RULE("max_vmpl", MOST, at "vmpl", RULE_GRAVE | (flags_), .check = CHECK_VMPL), \
+    RULE("min_guest_svn", LEAST, at "guest_svn", 0, .with = "id_key_digest"), \
+    RULE("min_fmc", LEAST, at "least_tcb.fmc", 0, .check = CHECK_TCB), \
+    RULE("min_bl", LEAST, at "least_tcb.bl", 0, .check = CHECK_TCB), \
+    RULE("min_tee", LEAST, at "least_tcb.tee", 0, .check = CHECK_TCB), \
+    RULE("min_snp", LEAST, at "least_tcb.snp", RULE_SUGGESTED, .check = CHECK_TCB), \
+    RULE("min_ucode", LEAST, at "least_tcb.ucode", RULE_SUGGESTED, .check = CHECK_TCB), \
+    RULE("mitigations", BITS, at "launch_mit_vector", 0, .check = CHECK_TCB)
+/* clang-format on */
+
+#endif

@@ -1,0 +1,138 @@
+/* suggest: the rules of a format, read the other way. */
+#include "common/evidence/suggest.h"
+#include "common/evidence/kit/jose.h"
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+json_t *suggest_of_claims(const struct evidence_format *f, const struct claims *c)
+{
+    json_t *values = json_object();
+    for (const struct rule *rule = f->rules; rule->key != NULL; rule++) {
+        json_t *claim = (rule->flags & RULE_SUGGESTED) != 0 ? claims_at(c, rule->claim) : NULL;
+        if (claim == NULL)
+            continue;
+        bool is_choice = rule->kind == RULE_REGISTERS && rule->words != NULL;
+        json_t *value = rule->kind == RULE_EACH ? json_array()
+                        : is_choice             ? json_object()
+                                                : json_incref(claim);
+        for (size_t i = 0; is_choice && rule->words[i] != NULL; i++)
+            (void)json_object_set(value, rule->words[i], json_object_get(claim, rule->words[i]));
+        for (void *at = json_object_iter(claim); rule->kind == RULE_EACH && at != NULL;
+             at = json_object_iter_next(claim, at))
+            (void)json_array_append_new(value, json_string(json_object_iter_key(at)));
+        (void)json_object_set_new(values, rule->key, value);
+    }
+    return values;
+}
+
+static void add_value(struct inquiry *q, json_t *to, const char *key, const struct rule *rule,
+                      const char *text)
+{
+    uint8_t data[HASH512_LEN];
+    size_t len;
+    if (text == NULL)
+        return;
+    struct bytes value = jose_hex(q, text + (strncmp(text, "0x", 2) == 0 ? 2 : 0));
+    if (value.len == 0 && base64_decode(bytes_str(text), data, sizeof(data), &len) == 0)
+        value = BYTES(data, len);
+    if (rule->len != 0 ? value.len == rule->len : value.len >= HASH_LEN && value.len <= HASH512_LEN)
+        field_hex(q, to, key, value);
+}
+
+/* Counts them: a file with the measurements of two images names none. */
+static void search(json_t *object, const char *key, const char **found, unsigned *count)
+{
+    for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
+        json_t *value = json_object_iter_value(at);
+        if (strcasecmp(json_object_iter_key(at), key) == 0 && json_is_string(value))
+            *found = (*count)++ == 0 ? json_string_value(value) : NULL;
+        search(value, key, found, count);
+    }
+}
+
+static const char *find(json_t *object, const char *key)
+{
+    const char *found = NULL;
+    search(object, key, &found, &(unsigned){0});
+    return found;
+}
+
+static void add_from_json(struct inquiry *q, const struct rule *rule, json_t *json)
+{
+    json_t *to = q->claims.fields;
+    if (rule->kind == RULE_HEX)
+        add_value(q, to, rule->key, rule, find(json, rule->key));
+    if (rule->kind != RULE_REGISTERS)
+        return;
+    json_t *registers = field_set(q, to, rule->key, json_object());
+    for (unsigned i = 0; i <= rule->number; i++) {
+        char name[64];
+        (void)snprintf(name, sizeof(name), "%s%u", rule->text, i);
+        add_value(q, registers, name + strlen(rule->text), rule, find(json, name));
+    }
+    if (json_object_size(registers) == 0)
+        (void)json_object_del(to, rule->key);
+}
+
+json_t *suggest_of_text(const struct evidence_format *f, struct bytes text)
+{
+    struct inquiry q = {.piece = NULL};
+    char word[256];
+    inquiry_begin(&q);
+    while (text.len > 0 && isspace(text.p[text.len - 1]))
+        text.len--;
+    while (text.len > 0 && isspace(text.p[0]))
+        text = field_at(text, 1, text.len - 1);
+    json_t *json = jose_parse(&q, text);
+    for (const struct rule *rule = f->rules; json != NULL && rule->key != NULL; rule++)
+        add_from_json(&q, rule, json);
+    (void)snprintf(word, sizeof(word), "%.*s", (int)text.len, (const char *)text.p);
+    if (json == NULL && f->rules->kind == RULE_HEX)
+        add_value(&q, q.claims.fields, f->rules->key, f->rules, word);
+    if (inquiry_end(&q, 0) != 0)
+        claims_done(&q.claims);
+    return q.claims.fields;
+}
+
+/* JSON is YAML. */
+static void write_value(const json_t *value, struct buf *out)
+{
+    char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_ENSURE_ASCII);
+    out->failed |= text == NULL;
+    if (text != NULL)
+        buf_printf(out, json_is_string(value) ? "[%s]" : "%s", text);
+    free(text);
+}
+
+static void write_registers(const struct rule *rule, const json_t *values, struct buf *out)
+{
+    for (unsigned i = 0; i <= rule->number; i++) {
+        char index[16];
+        (void)snprintf(index, sizeof(index), "%u", i);
+        if (json_object_get(values, index) == NULL)
+            continue;
+        buf_printf(out, "\n    - {index: %u, values: ", i);
+        write_value(json_object_get(values, index), out);
+        buf_str(out, "}");
+    }
+}
+
+void suggest_write(const struct evidence_format *f, const json_t *values, struct buf *out)
+{
+    buf_printf(out, "evidence:\n  format: %s\n", f->name);
+    for (const struct rule *rule = f->rules; rule->key != NULL; rule++) {
+        const json_t *value = json_object_get(values, rule->key);
+        if (value == NULL && (rule->flags & RULE_NEEDED) != 0)
+            buf_printf(out, "  # %s: is needed too\n", rule->key);
+        if (value == NULL)
+            continue;
+        buf_printf(out, "  %s:%s", rule->key, rule->kind == RULE_REGISTERS ? "" : " ");
+        if (rule->kind == RULE_REGISTERS)
+            write_registers(rule, value, out);
+        else
+            write_value(value, out);
+        buf_str(out, "\n");
+    }
+}

@@ -1,0 +1,97 @@
+/* tdx: the format "tdx": a guest's report, its caveats, its keys in a policy. */
+#include "common/evidence/tdx/tdx.h"
+
+#define AT_ATTRIBUTES 120
+#define UNDER_DEBUG 0xffu /* any of these bits */
+enum { BIT_SEPT_VE_DISABLE = 28, BIT_MIGRATABLE = 29, BIT_PERFMON = 63 };
+
+const struct caveat tdx_sept_ve = {"sept-ve", CHECK_POLICY, false,
+                                   "the host can raise #VE at any access to private memory"};
+const struct caveat tdx_perfmon = {"perfmon", CHECK_POLICY, false, "performance counters are on"};
+
+static const struct field fields[] = {
+    {"tee_tcb_svn", AS_HEX, 0, 16},
+    {"mrseam", AS_HEX, 16, 48},
+    {"mrsignerseam", AS_HEX, 64, 48},
+    {"seam_attributes", AS_HEX, 112, 8},
+    {"td_attributes", AS_MASK, AT_ATTRIBUTES, 8},
+    {"debug", AS_BIT, AT_ATTRIBUTES, 0},
+    {"sept_ve_disable", AS_BIT, AT_ATTRIBUTES, BIT_SEPT_VE_DISABLE},
+    {"migratable", AS_BIT, AT_ATTRIBUTES, BIT_MIGRATABLE},
+    {"pks", AS_BIT, AT_ATTRIBUTES, 30},
+    {"kl", AS_BIT, AT_ATTRIBUTES, 31},
+    {"perfmon", AS_BIT, AT_ATTRIBUTES, BIT_PERFMON},
+    {"xfam", AS_MASK, 128, 8},
+    {"mrtd", AS_HEX, TDX_AT_MRTD, 48},
+    {"mrconfigid", AS_HEX, 184, 48},
+    {"mrowner", AS_HEX, 232, 48},
+    {"mrownerconfig", AS_HEX, 280, 48},
+    {"rtmr0", AS_HEX, 328, 48},
+    {"rtmr1", AS_HEX, 376, 48},
+    {"rtmr2", AS_HEX, 424, 48},
+    {"rtmr3", AS_HEX, 472, 48},
+    {"report_data", AS_HEX, TDX_AT_REPORT_DATA, 64},
+    {0},
+};
+static const struct field fields_15[] = {
+    {"tee_tcb_svn2", AS_HEX, 584, 16}, {"mrservicetd", AS_HEX, 600, 48}, {0}};
+
+int tdx_read(struct inquiry *q, struct bytes data, json_t *to, struct dcap_quote *ret)
+{
+    json_t *body = field_set(q, to, "body", json_object());
+    TRY(dcap_quote_read(q, data, true, to, ret));
+    field_table(q, body, ret->body, fields);
+    if (ret->body.len == DCAP_TD_15_LEN)
+        field_table(q, body, ret->body, fields_15);
+    uint64_t attributes = field_le(ret->body, AT_ATTRIBUTES, 8);
+    inquiry_caveat(q, (attributes & UNDER_DEBUG) != 0, &caveat_debug);
+    inquiry_caveat(q, (attributes >> BIT_MIGRATABLE & 1) != 0, &caveat_migration);
+    inquiry_caveat(q, (attributes >> BIT_SEPT_VE_DISABLE & 1) == 0, &tdx_sept_ve);
+    inquiry_caveat(q, (attributes >> BIT_PERFMON & 1) != 0, &tdx_perfmon);
+    return 0;
+}
+
+static int verify(struct inquiry *q)
+{
+    struct dcap_quote quote;
+    TRY(tdx_read(q, piece_part(q->piece, "quote.bin"), q->claims.fields, &quote));
+    inquiry_bound_to(q, field_at(quote.body, TDX_AT_REPORT_DATA, 64));
+    return dcap_authenticate(q, &quote);
+}
+
+static int fetch(struct inquiry *q, const struct fetcher *f)
+{
+    struct dcap_quote quote;
+    TRY(tdx_read(q, piece_part(q->piece, "quote.bin"), q->claims.fields, &quote));
+    return dcap_collateral_fetch(q, &quote, f);
+}
+
+static const struct rule rules[] = {
+    RULE("mrtd", HEX, "body.mrtd", RULE_NAMES | RULE_SUGGESTED, .len = 48),
+    RULE("rtmr0", HEX, "body.rtmr0", RULE_SUGGESTED, .len = 48),
+    RULE("rtmr1", HEX, "body.rtmr1", RULE_SUGGESTED, .len = 48),
+    RULE("rtmr2", HEX, "body.rtmr2", RULE_SUGGESTED, .len = 48),
+    RULE("rtmr3", HEX, "body.rtmr3", RULE_SUGGESTED, .len = 48),
+    RULE("mrconfigid", HEX, "body.mrconfigid", RULE_SUGGESTED, .len = 48),
+    RULE("mrowner", HEX, "body.mrowner", 0, .len = 48),
+    RULE("mrownerconfig", HEX, "body.mrownerconfig", 0, .len = 48),
+    RULE("mrservicetd", HEX, "body.mrservicetd", 0, .len = 48),
+    RULE("xfam", TEXT, "body.xfam", 0),
+    DCAP_RULES(""),
+    RULES_END,
+};
+
+const struct evidence_format tdx_format = {
+    .name = "tdx",
+    .title = "Intel TDX quote",
+    .subject = OF_TEE,
+    .binding = BY_FIELD,
+    .parts = LIST_OF("quote.bin"),
+    .verify = verify,
+    .rules = rules,
+    .allowable = CAVEATS_OF(TDX_CAVEATS),
+    .items = LIST_OF("tdx-"),
+    .item_parts = LIST_OF(DCAP_ITEM_PARTS),
+    .endorse = dcap_collateral_endorse,
+    .fetch = fetch,
+};

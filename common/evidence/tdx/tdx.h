@@ -1,0 +1,16 @@
+/* tdx: the DCAP quote of an Intel TDX guest, for the formats that contain one. */
+#ifndef ENFILADE_EVIDENCE_TDX_H
+#define ENFILADE_EVIDENCE_TDX_H
+
+#include "common/evidence/dcap/dcap.h"
+
+#define TDX_AT_MRTD 136 /* in the quote's body */
+#define TDX_AT_REPORT_DATA 520
+
+/* Writes its fields into `to` and adds its caveats; dcap_authenticate is to follow. */
+MUST_CHECK int tdx_read(struct inquiry *q, struct bytes data, json_t *to, struct dcap_quote *ret);
+
+extern const struct caveat tdx_sept_ve, tdx_perfmon;
+#define TDX_CAVEATS DCAP_CAVEATS, &caveat_migration, &tdx_sept_ve, &tdx_perfmon
+
+#endif

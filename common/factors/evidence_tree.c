@@ -1,0 +1,117 @@
+/* evidence_tree: what a whole tree of factors asks of evidence. */
+#include "common/evidence/kit/key.h"
+#include "common/factors/evidence.h"
+#include "proto/level.h"
+#include <string.h>
+
+bool evidence_is_asked(const struct factor *tree, const struct evidence_format *f)
+{
+    bool is = evidence_of(tree) == f;
+    for (size_t i = 0; i < tree->child_count && !is; i++)
+        is = evidence_is_asked(&tree->children[i], f);
+    return is;
+}
+
+int evidence_anchors(const struct factor *tree, const struct evidence_format *f, struct anchors *to)
+{
+    for (size_t i = 0; i < tree->child_count; i++)
+        TRY(evidence_anchors(&tree->children[i], f, to));
+    return evidence_of(tree) == f ? reference_anchors(tree->terms, to) : 0;
+}
+
+static void add_registers(const struct factor *tree, const char *format, struct registers *to)
+{
+    if (evidence_asked(tree) != NULL && strcmp(evidence_asked(tree), format) == 0)
+        reference_registers(tree->terms, to);
+    for (size_t i = 0; i < tree->child_count; i++)
+        add_registers(&tree->children[i], format, to);
+}
+
+struct registers evidence_registers(const struct factor *tree, const char *format)
+{
+    struct registers all = {{0}};
+    add_registers(tree, format, &all);
+    return all;
+}
+
+unsigned evidence_level(const struct factor *tree)
+{
+    unsigned level = evidence_of(tree) != NULL ? reference_level(tree->terms) : LEVEL_FIRST;
+    for (size_t i = 0; i < tree->child_count; i++) {
+        unsigned below = evidence_level(&tree->children[i]);
+        level = below > level ? below : level;
+    }
+    return level;
+}
+
+/* It cannot be met without the evidence of a TEE. */
+static bool needs_tee(const struct factor *f)
+{
+    size_t without = 0;
+    if (f->kind == FACTOR_LEAF)
+        return evidence_of(f) != NULL && evidence_of(f)->subject == OF_TEE;
+    for (size_t i = 0; i < f->child_count; i++)
+        without += !needs_tee(&f->children[i]);
+    return without < (f->kind == FACTOR_ALL   ? f->child_count
+                      : f->kind == FACTOR_ANY ? 1
+                                              : f->at_least);
+}
+
+static int check_accessories(struct reader *r, const struct factor *f)
+{
+    const struct evidence_format *format = evidence_of(f);
+    if (format != NULL && format->subject == OF_ACCESSORY)
+        return read_fail(
+            r, ERR_FORMAT, NULL,
+            "%s says nothing of the machine around it: ask for a TEE's evidence in the same all",
+            format->name);
+    for (size_t i = 0; i < f->child_count && !needs_tee(f); i++)
+        TRY(check_accessories(r, &f->children[i]));
+    return 0;
+}
+
+int evidence_check_places(struct reader *r, const struct factor *top)
+{
+    for (const struct evidence_format *const *f = evidence_formats; *f != NULL; f++)
+        if (evidence_anchors(top, *f, &(struct anchors){.key_count = 0}) != 0)
+            return read_fail(r, ERR_FORMAT, NULL, "more than %d keys or roots for %s", ANCHORS_MAX,
+                             (*f)->name);
+    return check_accessories(r, top);
+}
+
+static int check_keys(const struct reference *want, struct err *err)
+{
+    struct anchors all = {.key_count = 0};
+    TRY(reference_anchors(want, &all));
+    for (size_t i = 0; i < all.key_count; i++) {
+        EVP_PKEY *key = key_read(all.keys[i]);
+        const char *fault = key == NULL             ? "no public key (SubjectPublicKeyInfo)"
+                            : key_is_published(key) ? "a test key, whose private half is published"
+                                                    : NULL;
+        EVP_PKEY_free(key);
+        if (fault != NULL)
+            return err_set(err, ERR_CONFIG, "%s: key %zu is %s", want->format, i + 1, fault);
+    }
+    return 0;
+}
+
+int evidence_check_usable(const struct factor *tree, struct err *err)
+{
+    const struct reference *want = tree->terms;
+    struct buf names;
+    for (size_t i = 0; i < tree->child_count; i++)
+        TRY(evidence_check_usable(&tree->children[i], err));
+    if (tree->type != &evidence_factor)
+        return 0;
+    if (want->known != NULL)
+        return check_keys(want, err);
+    if (want->why_unknown != NULL)
+        return err_set(err, ERR_CONFIG, "%s", want->why_unknown);
+    buf_init(&names, 1024);
+    evidence_names(&names);
+    (void)err_set(err, ERR_CONFIG,
+                  "no node can verify evidence of format '%s'; the known ones: %.*s", want->format,
+                  (int)names.len, (const char *)names.p);
+    buf_done(&names);
+    return ERR_CONFIG;
+}

@@ -1,0 +1,12 @@
+# Evidence in files, and the two programs whose libraries no other one is to load.
+add_compile_definitions(ENFILADE_VERSION="${PROJECT_VERSION}")
+
+add_library(enf_exhibit STATIC exhibit.c)
+target_link_libraries(enf_exhibit PUBLIC enf_evidence)
+add_executable(enfilade-collateral fetch.c http.c)
+target_link_libraries(enfilade-collateral PRIVATE enf_exhibit PkgConfig::CURL)
+add_executable(enfilade-manifest manifest.c ${CMAKE_SOURCE_DIR}/common/evidence/nvidia/nvidia_rim.c)
+target_link_libraries(enfilade-manifest PRIVATE enf_evidence PkgConfig::XMLSEC)
+set_target_properties(enfilade-collateral enfilade-manifest
+                      PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+install(TARGETS enfilade-collateral enfilade-manifest RUNTIME DESTINATION bin)

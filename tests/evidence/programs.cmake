@@ -1,0 +1,14 @@
+# BUILD/test-bin: the programs once more from the same objects, with test_roots.c. Never installed.
+set(test_bin ${CMAKE_BINARY_DIR}/test-bin)
+add_library(test_roots OBJECT ${CMAKE_CURRENT_LIST_DIR}/test_roots.c)
+foreach(program enfilade enfilade-node enfilade-collateral)
+  get_target_property(libraries ${program} LINK_LIBRARIES)
+  add_executable(test-${program} $<TARGET_OBJECTS:${program}>)
+  target_link_libraries(test-${program} PRIVATE test_roots ${libraries})
+  set_target_properties(test-${program} PROPERTIES OUTPUT_NAME ${program}
+                        RUNTIME_OUTPUT_DIRECTORY ${test_bin})
+endforeach()
+file(MAKE_DIRECTORY ${test_bin})
+foreach(program enfilade-tokend enfilade-manifest)
+  file(CREATE_LINK ../bin/${program} ${test_bin}/${program} SYMBOLIC)
+endforeach()

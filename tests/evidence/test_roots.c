@@ -1,0 +1,11 @@
+/* test_roots: linked into a program, it makes that one believe the test attester, whoever runs it. */
+#include "common/evidence/kit/x509.h"
+#include <stdatomic.h>
+
+bool x509_takes_test_roots(void)
+{
+    static atomic_bool has_warned;
+    if (!atomic_exchange(&has_warned, true))
+        fputs("TEST PROGRAM: it accepts evidence that anybody can make\n", stderr);
+    return true;
+}
