@@ -28,7 +28,7 @@ enum {
     RULE_FIRST_LEVEL = 64, /* release 0.1 reads it */
 };
 
-struct rule { /* a table ends with one that has no key; formats may share a key of one kind */
+struct claim_rule { /* a table ends with one that has no key; formats may share a key of one kind */
     const char *key;
     enum rule_kind kind;
     const char *claim; /* its path */
@@ -85,7 +85,7 @@ struct evidence_format { /* <name>_format, in the folder <name>; lists end with 
     /* Writes the claims, sets is_read, and then authenticates them. */
     MUST_CHECK int (*verify)(struct inquiry *q);
 
-    const struct rule *rules;
+    const struct claim_rule *rules;
     const struct caveat *const *allowable;
     bool is_enrolled; /* the inventory vouches for its key, unless a policy names roots */
 

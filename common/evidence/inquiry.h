@@ -8,12 +8,12 @@
 #include "common/evidence/claims.h"
 #include "common/evidence/collateral.h"
 
-#define ANCHORS_MAX 64
+#define TRUSTED_MAX 64
 
 struct anchors { /* trusted beside the vendors' roots: what a policy or the caller names */
-    struct bytes keys[ANCHORS_MAX]; /* SubjectPublicKeyInfo, DER */
+    struct bytes keys[TRUSTED_MAX]; /* SubjectPublicKeyInfo, DER */
     size_t key_count;
-    struct bytes roots[ANCHORS_MAX]; /* SHA-256 of a certificate */
+    struct bytes roots[TRUSTED_MAX]; /* SHA-256 of a certificate */
     size_t root_count;
     struct bytes certificates; /* PEM of such roots, for evidence that does not bring them */
 };

@@ -27,7 +27,7 @@ static bool differs(const char *what, const char *should, size_t count, const ch
     return false;
 }
 
-static bool meets_list(const struct rule *rule, const struct listed *l, const json_t *claim,
+static bool meets_list(const struct claim_rule *rule, const struct listed *l, const json_t *claim,
                        const struct leeway *leeway, struct finding *ret)
 {
     size_t usual = rule->text != NULL;
@@ -43,7 +43,7 @@ static bool meets_list(const struct rule *rule, const struct listed *l, const js
     return true;
 }
 
-static bool meets_each(const struct rule *rule, const struct listed *l, const json_t *claim,
+static bool meets_each(const struct claim_rule *rule, const struct listed *l, const json_t *claim,
                        struct finding *ret)
 {
     for (size_t i = 0; i < l->count; i++)
@@ -52,8 +52,8 @@ static bool meets_each(const struct rule *rule, const struct listed *l, const js
     return true;
 }
 
-static bool meets_registers(const struct rule *rule, const struct term *t, const json_t *claim,
-                            struct finding *ret)
+static bool meets_registers(const struct claim_rule *rule, const struct term *t,
+                            const json_t *claim, struct finding *ret)
 {
     for (size_t i = 0; i < t->count; i++) {
         const struct listed *l = &t->lists[i];
@@ -67,7 +67,7 @@ static bool meets_registers(const struct rule *rule, const struct term *t, const
     return true;
 }
 
-static bool meets_number(const struct rule *rule, uint64_t bound, const json_t *claim,
+static bool meets_number(const struct claim_rule *rule, uint64_t bound, const json_t *claim,
                          struct finding *ret)
 {
     bool is_mask = rule->kind == RULE_BITS && json_is_string(claim);
@@ -87,7 +87,7 @@ static bool meets_number(const struct rule *rule, uint64_t bound, const json_t *
     return false;
 }
 
-static bool meets(const struct rule *rule, const struct term *t, const struct claims *c,
+static bool meets(const struct claim_rule *rule, const struct term *t, const struct claims *c,
                   const struct leeway *leeway, struct finding *ret)
 {
     if (rule->kind == RULE_COUNT)
@@ -109,13 +109,13 @@ static bool meets(const struct rule *rule, const struct term *t, const struct cl
 }
 
 /* Those that are given, and those with one of these flags. */
-static enum check match_rules(const struct rule *rules, const struct term *terms, unsigned flags,
-                              const struct claims *c, const struct leeway *leeway,
+static enum check match_rules(const struct claim_rule *rules, const struct term *terms,
+                              unsigned flags, const struct claims *c, const struct leeway *leeway,
                               struct finding *ret)
 {
     size_t count = 0;
     for (size_t i = 0; rules[i].key != NULL; i++) {
-        const struct rule *rule = &rules[i];
+        const struct claim_rule *rule = &rules[i];
         const struct term *t = terms != NULL ? &terms[i] : &absent;
         count += rule->kind == RULE_REGISTERS ? t->count : t->is_given;
         if ((!t->is_given && (rule->flags & flags) == 0) || meets(rule, t, c, leeway, ret))
@@ -163,7 +163,7 @@ enum check match_values(const struct reference *want, const struct claims *c, st
     return match_rules(want->known->rules, want->terms, 0, c, &no_leeway, ret);
 }
 
-bool match_default(const struct rule *rule, const struct claims *c, struct finding *ret)
+bool match_default(const struct claim_rule *rule, const struct claims *c, struct finding *ret)
 {
     return (rule->flags & (RULE_DEFAULT | RULE_GRAVE)) == 0 ||
            meets(rule, &absent, c, &no_leeway, ret);

@@ -18,6 +18,6 @@ enum check match_claims(const struct evidence_format *f, const struct reference 
 /* The same without caveats and defaults: only the values that `want` names. */
 enum check match_values(const struct reference *want, const struct claims *c, struct finding *ret);
 /* Is it met where a policy leaves its key out? Words when not. */
-bool match_default(const struct rule *rule, const struct claims *c, struct finding *ret);
+bool match_default(const struct claim_rule *rule, const struct claims *c, struct finding *ret);
 
 #endif

@@ -14,13 +14,13 @@ static const struct term *next(const struct reference *want, enum rule_kind kind
     return NULL;
 }
 
-static int add_all(const struct term *t, struct bytes to[ANCHORS_MAX], size_t *count)
+static int add_all(const struct term *t, struct bytes to[TRUSTED_MAX], size_t *count)
 {
     for (size_t i = 0; t != NULL && i < t->lists->count; i++) {
         size_t at = 0;
         while (at < *count && !bytes_equal(to[at], t->lists->decoded[i]))
             at++;
-        if (at == ANCHORS_MAX)
+        if (at == TRUSTED_MAX)
             return ERR_FULL;
         if (at == *count)
             to[(*count)++] = t->lists->decoded[i];

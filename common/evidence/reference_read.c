@@ -35,7 +35,7 @@ cyaml_schema_field_t reference_fields[1 + REFERENCE_KEYS_MAX + 1] = {
     FIELD_TEXT("format", struct raw_reference, format),
 };
 static cyaml_schema_field_t *const all_keys = reference_fields + 1;
-static const struct rule allow_rule = RULE("allow", TEXT, NULL, 0);
+static const struct claim_rule allow_rule = RULE("allow", TEXT, NULL, 0);
 
 /* The index of that key, or of the list's end. */
 static size_t index_of(const char *key)
@@ -46,7 +46,7 @@ static size_t index_of(const char *key)
     return i;
 }
 
-static void add_key(const struct rule *rule)
+static void add_key(const struct claim_rule *rule)
 {
     const cyaml_schema_value_t *as = rule->kind == RULE_REGISTERS ? &as_registers
                                      : rule->kind >= RULE_LEAST   ? &as_number
@@ -67,7 +67,7 @@ static void add_key(const struct rule *rule)
 void reference_fields_init(void)
 {
     for (size_t i = 0; evidence_formats[i] != NULL; i++)
-        for (const struct rule *rule = evidence_formats[i]->rules; rule->key != NULL; rule++)
+        for (const struct claim_rule *rule = evidence_formats[i]->rules; rule->key != NULL; rule++)
             add_key(rule);
     add_key(&allow_rule);
 }
@@ -95,7 +95,7 @@ static int check_word(struct reader *r, const char *place, const char *text,
     return read_fail(r, ERR_FORMAT, place, "must be one of %s", all);
 }
 
-static int read_value(struct reader *r, const char *place, const struct rule *rule,
+static int read_value(struct reader *r, const char *place, const struct claim_rule *rule,
                       const char *text, struct bytes *ret)
 {
     uint8_t *data;
@@ -111,8 +111,8 @@ static int read_value(struct reader *r, const char *place, const struct rule *ru
     return read_hex(r, place, text, data, len);
 }
 
-static int read_list(struct reader *r, const char *place, const struct rule *rule, char **texts,
-                     size_t count, struct listed *ret)
+static int read_list(struct reader *r, const char *place, const struct claim_rule *rule,
+                     char **texts, size_t count, struct listed *ret)
 {
     TRY(read_array(r, count, sizeof(*ret->texts), &ret->texts));
     TRY(read_array(r, count, sizeof(*ret->decoded), &ret->decoded));
@@ -126,7 +126,7 @@ static int read_list(struct reader *r, const char *place, const struct rule *rul
     return 0;
 }
 
-static int read_registers(struct reader *r, const char *place, const struct rule *rule,
+static int read_registers(struct reader *r, const char *place, const struct claim_rule *rule,
                           const struct raw_register *raw, struct term *t)
 {
     for (size_t i = 0; i < t->count; i++) {
@@ -143,8 +143,8 @@ static int read_registers(struct reader *r, const char *place, const struct rule
 
 /* ---- keys */
 
-static int read_term(struct reader *r, const struct raw_reference *raw, const struct rule *rule,
-                     struct term *t)
+static int read_term(struct reader *r, const struct raw_reference *raw,
+                     const struct claim_rule *rule, struct term *t)
 {
     const struct raw_key *given = &raw->key[index_of(rule->key)];
     char place[64];
@@ -174,7 +174,7 @@ static int refuse_foreign_keys(struct reader *r, const struct raw_reference *raw
         if (raw->key[i].value == NULL)
             continue;
         bool is_own = f->allowable != NULL && strcmp(key, allow_rule.key) == 0;
-        for (const struct rule *rule = f->rules; rule->key != NULL; rule++)
+        for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++)
             is_own |= strcmp(rule->key, key) == 0 && (rule->flags & flags) == flags;
         (void)snprintf(place, sizeof(place), "evidence.%s", key);
         if (!is_own)
@@ -206,7 +206,7 @@ static int read_as(struct reader *r, const struct raw_reference *raw,
                    const struct evidence_format *f, unsigned flags, struct reference *ret)
 {
     const char *caveats[2 * CAVEATS_MAX] = {NULL};
-    struct rule allow = allow_rule;
+    struct claim_rule allow = allow_rule;
     size_t count = 0;
     while (f->rules[count].key != NULL)
         count++;

@@ -9,7 +9,7 @@
 json_t *suggest_of_claims(const struct evidence_format *f, const struct claims *c)
 {
     json_t *values = json_object();
-    for (const struct rule *rule = f->rules; rule->key != NULL; rule++) {
+    for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++) {
         json_t *claim = (rule->flags & RULE_SUGGESTED) != 0 ? claims_at(c, rule->claim) : NULL;
         if (claim == NULL)
             continue;
@@ -27,7 +27,7 @@ json_t *suggest_of_claims(const struct evidence_format *f, const struct claims *
     return values;
 }
 
-static void add_value(struct inquiry *q, json_t *to, const char *key, const struct rule *rule,
+static void add_value(struct inquiry *q, json_t *to, const char *key, const struct claim_rule *rule,
                       const char *text)
 {
     uint8_t data[HASH512_LEN];
@@ -59,7 +59,7 @@ static const char *find(json_t *object, const char *key)
     return found;
 }
 
-static void add_from_json(struct inquiry *q, const struct rule *rule, json_t *json)
+static void add_from_json(struct inquiry *q, const struct claim_rule *rule, json_t *json)
 {
     json_t *to = q->claims.fields;
     if (rule->kind == RULE_HEX)
@@ -86,7 +86,7 @@ json_t *suggest_of_text(const struct evidence_format *f, struct bytes text)
     while (text.len > 0 && isspace(text.p[0]))
         text = field_at(text, 1, text.len - 1);
     json_t *json = jose_parse(&q, text);
-    for (const struct rule *rule = f->rules; json != NULL && rule->key != NULL; rule++)
+    for (const struct claim_rule *rule = f->rules; json != NULL && rule->key != NULL; rule++)
         add_from_json(&q, rule, json);
     (void)snprintf(word, sizeof(word), "%.*s", (int)text.len, (const char *)text.p);
     if (json == NULL && f->rules->kind == RULE_HEX)
@@ -106,7 +106,7 @@ static void write_value(const json_t *value, struct buf *out)
     free(text);
 }
 
-static void write_registers(const struct rule *rule, const json_t *values, struct buf *out)
+static void write_registers(const struct claim_rule *rule, const json_t *values, struct buf *out)
 {
     for (unsigned i = 0; i <= rule->number; i++) {
         char index[16];
@@ -122,7 +122,7 @@ static void write_registers(const struct rule *rule, const json_t *values, struc
 void suggest_write(const struct evidence_format *f, const json_t *values, struct buf *out)
 {
     buf_printf(out, "evidence:\n  format: %s\n", f->name);
-    for (const struct rule *rule = f->rules; rule->key != NULL; rule++) {
+    for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++) {
         const json_t *value = json_object_get(values, rule->key);
         if (value == NULL && (rule->flags & RULE_NEEDED) != 0)
             buf_printf(out, "  # %s: is needed too\n", rule->key);

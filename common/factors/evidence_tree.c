@@ -74,7 +74,7 @@ int evidence_check_places(struct reader *r, const struct factor *top)
 {
     for (const struct evidence_format *const *f = evidence_formats; *f != NULL; f++)
         if (evidence_anchors(top, *f, &(struct anchors){.key_count = 0}) != 0)
-            return read_fail(r, ERR_FORMAT, NULL, "more than %d keys or roots for %s", ANCHORS_MAX,
+            return read_fail(r, ERR_FORMAT, NULL, "more than %d keys or roots for %s", TRUSTED_MAX,
                              (*f)->name);
     return check_accessories(r, top);
 }

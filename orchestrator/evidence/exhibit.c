@@ -125,7 +125,7 @@ static int trust_roots(struct exhibit *x, struct err *err)
             continue;
         for (int i = 0; i < sk_X509_num(some); i++) {
             uint8_t *hash = inquiry_alloc(&x->owner, HASH_LEN);
-            if (count == X509_GIVEN_MAX || x->anchors.root_count == ANCHORS_MAX)
+            if (count == X509_GIVEN_MAX || x->anchors.root_count == TRUSTED_MAX)
                 return err_set(err, ERR_CONFIG, "%s: too many roots", *path);
             roots[count++] = sk_X509_value(some, i);
             if (hash != NULL && X509_digest(roots[count - 1], EVP_sha256(), hash, NULL) == 1)
@@ -141,7 +141,7 @@ int exhibit_trust(struct exhibit *x, struct err *err)
     struct inquiry *q = &x->owner;
     const char **path;
     TRY(exhibit_list(x, "@(ak_pub.pem|iak_pub.pem|verifier_pub.pem|platform_key.jwk)", &path, err));
-    for (; *path != NULL && x->anchors.key_count < ANCHORS_MAX; path++) {
+    for (; *path != NULL && x->anchors.key_count < TRUSTED_MAX; path++) {
         struct bytes text;
         TRY(exhibit_read(x, *path, &text, err));
         const json_t *jwk = jose_parse(q, text);

@@ -12,7 +12,7 @@ static int verify(struct inquiry *q)
     return 0;
 }
 
-static const struct rule rules[] = {RULE("least", LEAST, "version", RULE_NAMES), RULES_END};
+static const struct claim_rule rules[] = {RULE("least", LEAST, "version", RULE_NAMES), RULES_END};
 
 const struct evidence_format toy_format = {
     .name = "toy",

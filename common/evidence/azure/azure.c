@@ -154,7 +154,7 @@ static int fetch(struct inquiry *q, const struct fetcher *f)
     return snp_keys_fetch(q, &h.snp, piece_part(q->piece, "vcek.der"), f);
 }
 
-static const struct rule rules[] = {
+static const struct claim_rule rules[] = {
     RULE("measurement", HEX, "measurement", RULE_NAMES | RULE_SUGGESTED, .len = 48),
     RULE("id_key_digest", HEX, "snp.id_key_digest", RULE_NAMES, .len = 48),
     TPM2_RULE("pcrs", "sha256", 32, RULE_NEEDED),

@@ -140,7 +140,7 @@ static int verify(struct inquiry *q)
     return authenticate(q, &platform, &realm);
 }
 
-static const struct rule rules[] = {
+static const struct claim_rule rules[] = {
     RULE("rim", HEX, "realm.44238", RULE_NAMES | RULE_SUGGESTED),
     RULE("rems", REGISTERS, "rems", RULE_SUGGESTED, .number = 3, .text = "REM"),
     RULE("rpv", HEX, "realm.44235", RULE_SUGGESTED, .len = 64),

@@ -134,7 +134,7 @@ static int verify(struct inquiry *q)
     return check_result(q, t.payload);
 }
 
-static const struct rule rules[] = {
+static const struct claim_rule rules[] = {
     RULE("keys", KEYS, "signer", RULE_NEEDED | RULE_SUGGESTED, .check = CHECK_TRUST),
     RULE("policy_ids", TEXT, "policy_ids", RULE_NAMES | RULE_SUGGESTED),
     RULE("submods", EACH, "submods", RULE_SUGGESTED),

@@ -103,7 +103,7 @@ static int verify(struct inquiry *q)
                    "the document's signature does not verify");
 }
 
-static const struct rule rules[] = {
+static const struct claim_rule rules[] = {
     /* Suggested: image, kernel, application. */
     RULE("pcrs", REGISTERS, "pcrs", RULE_NAMES | RULE_SUGGESTED, .len = 48, .number = PCR_LAST,
          .text = "PCR", .words = LIST_OF("0", "1", "2")),

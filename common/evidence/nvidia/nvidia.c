@@ -145,7 +145,7 @@ static int verify(struct inquiry *q)
     return nvidia_ocsp_judge(q, &chain);
 }
 
-static const struct rule rules[] = {
+static const struct claim_rule rules[] = {
     RULE("chip", TEXT, "chip", RULE_SUGGESTED),
     RULE("driver", TEXT, "driver", 0),
     RULE("vbios", HEX, "vbios", 0),

@@ -5,10 +5,11 @@
 #include <libxml/parser.h>
 #include <string.h>
 #include <strings.h>
-#include <xmlsec/errors.h>
 #include <xmlsec/openssl/crypto.h>
 #include <xmlsec/openssl/evp.h>
 #include <xmlsec/xmldsig.h>
+/* It needs the types of those above. */
+#include <xmlsec/errors.h>
 
 /* NVIDIA CoRIM signing Root CA */
 static const char *const pins[] = {

@@ -110,7 +110,7 @@ static int verify(struct inquiry *q)
     return psa_authenticate(q, &c);
 }
 
-static const struct rule rules[] = {PSA_RULES(RULE_NAMES), RULES_END};
+static const struct claim_rule rules[] = {PSA_RULES(RULE_NAMES), RULES_END};
 
 const struct evidence_format psa_format = {
     .name = "psa",

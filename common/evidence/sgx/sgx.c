@@ -24,7 +24,7 @@ static int fetch(struct inquiry *q, const struct fetcher *f)
     return dcap_collateral_fetch(q, &quote, f);
 }
 
-static const struct rule rules[] = {
+static const struct claim_rule rules[] = {
     RULE("mrenclave", HEX, "body.mrenclave", RULE_NAMES | RULE_SUGGESTED, .len = 32),
     RULE("mrsigner", HEX, "body.mrsigner", RULE_NAMES, .len = 32, .with = "isv_prod_id"),
     RULE("isv_prod_id", EQUAL, "body.isv_prod_id", 0, .with = "min_isv_svn"),

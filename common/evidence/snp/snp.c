@@ -51,7 +51,7 @@ static int fetch(struct inquiry *q, const struct fetcher *f)
     return snp_keys_fetch(q, &r, piece_part(q->piece, "leaf.der"), f);
 }
 
-static const struct rule rules[] = {
+static const struct claim_rule rules[] = {
     RULE("measurement", HEX, "measurement", RULE_NAMES | RULE_SUGGESTED, .len = 48),
     RULE("host_data", HEX, "host_data", RULE_SUGGESTED, .len = 32),
     RULE("id_key_digest", HEX, "id_key_digest", RULE_NAMES, .len = 48),

@@ -66,7 +66,7 @@ static int fetch(struct inquiry *q, const struct fetcher *f)
     return dcap_collateral_fetch(q, &quote, f);
 }
 
-static const struct rule rules[] = {
+static const struct claim_rule rules[] = {
     RULE("mrtd", HEX, "body.mrtd", RULE_NAMES | RULE_SUGGESTED, .len = 48),
     RULE("rtmr0", HEX, "body.rtmr0", RULE_SUGGESTED, .len = 48),
     RULE("rtmr1", HEX, "body.rtmr1", RULE_SUGGESTED, .len = 48),

@@ -185,7 +185,7 @@ static int verify(struct inquiry *q)
     return tpm2_pcrs_check(q, &a, sig.hash->md(), values);
 }
 
-static const struct rule rules[] = {
+static const struct claim_rule rules[] = {
     RULE("ak_roots", ROOTS, "ak_root", RULE_SUGGESTED, .len = HASH_LEN, .check = CHECK_TRUST),
     RULE("gce_project", TEXT, "gce_project", RULE_SUGGESTED, .with = "ak_roots"),
     RULE("gce_zone", TEXT, "gce_zone", 0, .with = "gce_project"),

@@ -25,7 +25,7 @@ static size_t list_selected(const struct tpm2_attest *a,
 static const struct listed *wanted_for(const struct reference *want, struct selected pcr)
 {
     for (size_t r = 0; want->known->rules[r].key != NULL; r++) {
-        const struct rule *rule = &want->known->rules[r];
+        const struct claim_rule *rule = &want->known->rules[r];
         for (size_t i = 0; rule->kind == RULE_REGISTERS && i < want->terms[r].count; i++)
             if (rule->len == pcr.bank->len && want->terms[r].lists[i].index == pcr.index)
                 return &want->terms[r].lists[i];

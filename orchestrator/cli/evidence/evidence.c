@@ -46,9 +46,7 @@ static int show_words(const struct evidence_format *f, const struct claims *c)
     show_value(title, c->fields, 0, &out);
     for (size_t i = 0; i < c->caveat_count; i++)
         buf_printf(&out, "caveat %s: %s\n", c->caveats[i]->name, c->caveats[i]->words);
-    int code = cli_print(&out);
-    buf_done(&out);
-    return code;
+    return cli_print(&out);
 }
 
 static int show(int argc, char **argv)

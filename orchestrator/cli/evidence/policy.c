@@ -36,7 +36,7 @@ struct request {
 static int write_factor(struct request *r, const struct evidence_format *f, json_t *values, struct err *err)
 {
     bool is_named = false;
-    for (const struct rule *rule = f->rules; rule->key != NULL; rule++)
+    for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++)
         is_named |= (rule->flags & RULE_NAMES) != 0 && json_object_get(values, rule->key) != NULL;
     suggest_write(f, values, &r->out);
     json_decref(values);
@@ -59,7 +59,7 @@ static void write_hints(const struct evidence_format *f, const struct claims *c,
         buf_printf(out, is_allowable ? "  # refused without allow: [%s]: %s\n" : "  # always refused (%s): %s\n",
                    caveat->name, caveat->words);
     }
-    for (const struct rule *rule = f->rules; rule->key != NULL; rule++) {
+    for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++) {
         struct finding found = {"", ""};
         if (rule->check != CHECK_TIME && !match_default(rule, c, &found))
             buf_printf(out, "  # refused without %s: %s\n", rule->key, found.actual);
