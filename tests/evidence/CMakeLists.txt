@@ -1,0 +1,31 @@
+# The verifiers, through the commands that users call.
+function(enf_evidence_test name labels script)
+  add_test(NAME ${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" SKIP_RETURN_CODE 77
+                       ENVIRONMENT ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin)
+endfunction()
+enf_evidence_test(evidence.samples "evidence;quick" samples_test.py)
+enf_evidence_test(evidence.pitfalls "evidence;quick" pitfalls_test.py)
+enf_evidence_test(evidence.commands "evidence;quick" commands_test.py)
+
+add_executable(flips flips.c)
+add_executable(evidence_bench evidence_bench.c)
+add_library(evidence_fuzz_object OBJECT evidence_fuzz.c)
+target_link_libraries(flips PRIVATE enf_exhibit)
+target_link_libraries(evidence_bench PRIVATE enf_exhibit -Wl,--wrap=EVP_DigestVerify)
+enf_evidence_test(evidence.flips evidence flips_test.py $<TARGET_FILE:flips> $<IF:$<BOOL:${LONG}>,1,601>)
+enf_evidence_test(bench.evidence bench evidence_bench.py $<TARGET_FILE:evidence_bench>)
+set_tests_properties(evidence.flips PROPERTIES TIMEOUT 9000)
+
+if(FUZZ)
+  add_executable(evidence_fuzz $<TARGET_OBJECTS:evidence_fuzz_object>)
+  target_link_libraries(evidence_fuzz PRIVATE enf_exhibit -fsanitize=fuzzer
+                        -Wl,--wrap=EVP_DigestVerify,--wrap=X509_verify_cert)
+endif()
+if(BUILDS)
+  enf_evidence_test(fuzz.evidence fuzz fuzz_test.py ${BUILDS}/asan/tests/evidence/evidence_fuzz)
+  set_tests_properties(fuzz.evidence PROPERTIES TIMEOUT 9000)
+  if(LONG)
+    set_property(TEST fuzz.evidence APPEND PROPERTY ENVIRONMENT FUZZ_SECONDS=600)
+  endif()
+endif()

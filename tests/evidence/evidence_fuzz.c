@@ -1,0 +1,89 @@
+/* evidence_fuzz: can a stranger's bytes hurt a verifier, even where all signatures seem to hold?
+ *
+ * $FUZZ_CASES/0, 1, … are folders of good evidence. An input is a case's number, a part's name, a
+ * line end, and what takes the place of that part. */
+#include "common/evidence/kit/field.h"
+#include "common/evidence/kit/x509.h"
+#include "common/evidence/match.h"
+#include "common/evidence/suggest.h"
+#include "orchestrator/evidence/exhibit.h"
+#include <assert.h>
+
+#define CASES_MAX 16
+
+static struct exhibit cases[CASES_MAX];
+static uint64_t times_ms[CASES_MAX];
+static size_t case_count;
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+int __wrap_EVP_DigestVerify(EVP_MD_CTX *ctx, const uint8_t *sig, size_t sig_len, const uint8_t *data, size_t len);
+int __wrap_X509_verify_cert(X509_STORE_CTX *ctx);
+int __real_X509_verify_cert(X509_STORE_CTX *ctx);
+
+int __wrap_EVP_DigestVerify(EVP_MD_CTX *ctx, const uint8_t *sig, size_t sig_len, const uint8_t *data, size_t len)
+{
+    (void)ctx;
+    (void)bytes_is_zero(BYTES(sig, sig_len)); /* so that ASan sees them read */
+    (void)bytes_is_zero(BYTES(data, len));
+    return 1;
+}
+
+static int believe(X509_STORE_CTX *ctx)
+{
+    (void)ctx;
+    return 1;
+}
+
+int __wrap_X509_verify_cert(X509_STORE_CTX *ctx)
+{
+    X509_STORE_CTX_set_verify(ctx, believe);
+    return __real_X509_verify_cert(ctx);
+}
+
+static void load(void)
+{
+    static char paths[CASES_MAX][4096];
+    const char *folder = getenv("FUZZ_CASES");
+    char *times = getenv("FUZZ_TIMES");
+    assert(folder != NULL && times != NULL);
+    for (size_t i = 0; i < CASES_MAX && *times != '\0'; case_count = ++i) {
+        (void)snprintf(paths[i], sizeof(paths[i]), "%s/%zu", folder, i);
+        times_ms[i] = 1000 * strtoull(times, &times, 10);
+        if (exhibit_open(&cases[i], paths[i], NULL, NULL) != 0 || exhibit_trust(&cases[i], NULL) != 0)
+            abort();
+    }
+}
+
+static bool replace(struct piece *p, struct bytes name, struct bytes data)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        if (bytes_equal(p->parts[i].name, name)) {
+            p->parts[i].data = data;
+            return true;
+        }
+    }
+    return false;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct cursor c = {BYTES(data, size)};
+    struct bytes name;
+    uint8_t number;
+    if (case_count == 0)
+        load();
+    if (cursor_u8(&c, &number) != 0 || number >= case_count || cursor_line(&c, &name) != 0)
+        return 0;
+    struct exhibit x = cases[number];
+    struct err err = {.code = 0};
+    struct inquiry q = exhibit_inquiry(&x, times_ms[number], &err);
+    if (!replace(&x.piece, name, c.left) && !replace(&x.item, name, c.left))
+        return 0;
+    int rc = evidence_verify(x.format, &q);
+    assert(rc != ERR_NOMEM && (rc == 0) == (q.claims.failed == CHECK_NONE));
+    assert(rc != 0 || (q.claims.is_read && (q.claims.passed >> CHECK_SIGNATURE & 1) != 0));
+    (void)match_claims(x.format, NULL, &q.claims, &(struct leeway){0}, &(struct finding){"", ""});
+    json_decref(suggest_of_claims(x.format, &q.claims));
+    claims_done(&q.claims);
+    return 0;
+}

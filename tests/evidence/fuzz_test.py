@@ -1,0 +1,30 @@
+"""fuzz: evidence_fuzz for each format, from made evidence and the published samples.
+
+    fuzz_test.py PROGRAM [FORMAT...]     1,000 inputs each, or for as long as FUZZ_SECONDS says
+"""
+import os
+import sys
+import tempfile
+
+from cases import NOW, folder, made, parts_of, run, samples
+from makers import every
+
+VARIANTS = {"tpm2": {"key": "rsa ak", "salt": 32, "banks": [(48, 3), (32, 1)]}, "snp": {"vlek": True, "product": "Turin", "version": 5},
+            "tdx": {"version": 5}, "cca": {"tag": 399}, "azure": {"is_tdx": True}}
+
+
+def fuzz(program, name):
+    cases = [(made(name), NOW), (made(name, **VARIANTS.get(name, {})), NOW)]
+    cases += [(parts_of(place), expected["eval_time"]) for kind, place, expected in samples() if kind == name and expected["verdict"] != "reject"]
+    top, seconds = folder({}), os.environ.get("FUZZ_SECONDS")
+    for i, (parts, _) in enumerate(cases):
+        every.write(top / str(i), parts)
+    corpus = folder({f"{i}-{part}": bytes([i]) + part.encode() + b"\n" + data for i, (parts, _) in enumerate(cases) for part, data in parts.items()})
+    done = run("-seed=1", f"-max_total_time={seconds}" if seconds else "-runs=1000", "-timeout=20", "-max_len=16384",
+               f"-artifact_prefix={tempfile.gettempdir()}/{name}-", corpus, program=program, errors="replace",
+               env={"ASAN_OPTIONS": "malloc_context_size=2", **os.environ, "FUZZ_CASES": str(top), "FUZZ_TIMES": " ".join(str(at) for _, at in cases)})
+    print(name, *done.stderr.splitlines()[-60 if done.returncode else -1:], sep="\n" if done.returncode else ": ", flush=True)
+    return done.returncode != 0
+
+
+sys.exit(any([fuzz(sys.argv[1], name) for name in sys.argv[2:] or every.FORMATS]))
