@@ -70,7 +70,9 @@ static int read_all(struct inquiry *q, struct hcl *h)
     json_t *vm = json_object_get(h->claims, "vm-configuration");
     field_set(q, to, "vm_config", vm != NULL ? json_incref(vm) : json_null());
     field_text(q, to, "vm_id", bytes_str(jose_text(vm, "vmUniqueId")));
-    field_text(q, to, "user_data", bytes_str(jose_text(h->claims, "user-data")));
+    struct bytes user = bytes_str(jose_text(h->claims, "user-data")); /* hex: a hash, then more */
+    field_text(q, to, "user_data", field_at(user, 0, user.len < 64 ? user.len : 64));
+    field_text(q, to, "user_data_whole", user);
     inquiry_caveat(q, !json_is_true(json_object_get(vm, "secure-boot")), &no_secure_boot);
     inquiry_caveat(q, json_is_true(json_object_get(vm, "tpm-persisted")), &tpm_persisted);
     q->claims.is_read = true;

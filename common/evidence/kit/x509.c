@@ -10,7 +10,8 @@ static bool is_test_root(const X509 *x)
     char name[64] = "";
     (void)X509_NAME_get_text_by_NID(X509_get_subject_name(x), NID_organizationName, name,
                                     sizeof(name));
-    return strcmp(name, X509_TEST_ORGANISATION) == 0;
+    return strcmp(name, X509_TEST_ORGANISATION) == 0 &&
+           X509_NAME_cmp(X509_get_subject_name(x), X509_get_issuer_name(x)) == 0;
 }
 
 static bool is_trusted(const struct inquiry *q, const char *const *pins, const X509 *x,
@@ -72,7 +73,7 @@ static int build(struct inquiry *q, const struct x509_given *given, STACK_OF(X50
     X509_STORE_CTX *ctx = X509_STORE_CTX_new();
     if (ctx != NULL && X509_STORE_CTX_init(ctx, NULL, sk_X509_value(all, 0), all) == 1) {
         X509_STORE_CTX_set0_trusted_stack(ctx, roots);
-        X509_STORE_CTX_set_flags(ctx, X509_V_FLAG_NO_CHECK_TIME | X509_V_FLAG_PARTIAL_CHAIN);
+        X509_STORE_CTX_set_flags(ctx, X509_V_FLAG_NO_CHECK_TIME);
         X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(ctx), 2); /* no SHA-1 */
         if (X509_verify_cert(ctx) == 1)
             *ret = X509_STORE_CTX_get1_chain(ctx);
@@ -109,7 +110,8 @@ static void identify(const struct inquiry *q, const struct x509_given *given, ui
     for (size_t i = 0; i < X509_GIVEN_MAX; i++)
         th_add(t, given->texts[i]);
     th_add(t, q->anchors->certificates);
-    for (size_t i = 0; i < q->anchors->root_count; i++) /* a chain ends at the first trusted one */
+    for (size_t i = 0; i < q->anchors->root_count;
+         i++) /* under other roots another chain may hold */
         th_add(t, q->anchors->roots[i]);
     th_add_u64(t, given->is_exact);
     th_finish(t, ret);
