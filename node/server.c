@@ -1,5 +1,6 @@
 /* server: starts, runs and stops one node. */
 #include "node/server.h"
+#include "common/admission/guest.h"
 #include "common/base/log.h"
 #include "common/base/notify.h"
 #include "common/base/signals.h"
@@ -25,6 +26,7 @@
 #include <uv.h>
 
 #define QUEUE_MAX 8192u
+#define GUEST_QUEUE_MAX 128u
 #define TICK_MS 1000u
 #define TICKS_PER_MINUTE 60u
 #define TICKS_PER_TRIM 10u
@@ -37,6 +39,7 @@ static void on_papers_changed(void *arg)
 {
     struct server *s = arg;
     papers_flush(&s->papers);
+    s->host.admits_guests = guest_is_expected(s->node.shelf);
     if (!papers_take_trust_changed(&s->papers))
         return;
     if (s->visits.mesh != NULL)
@@ -273,8 +276,11 @@ static int prepare(struct server *s, struct err *err)
                                     .papers_changed = on_papers_changed,
                                     .arg = s};
     s->host.limits = limits_new(c->connections, c->connections_per_address, c->begins_per_minute);
+    s->host.guest_limits = limits_new((c->connections + 1) / 2, c->connections_per_address, c->begins_per_minute);
+    s->host.admits_guests = guest_is_expected(n->shelf);
     int rc = supply_new(&s->papers, &s->loop, on_papers_changed, s, &s->supply);
-    return rc == 0 && s->host.limits != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    return rc == 0 && s->host.limits != NULL && s->host.guest_limits != NULL ? 0
+                                                                             : err_set(err, ERR_NOMEM, "out of memory");
 }
 
 static void start_handles(struct server *s)
@@ -303,6 +309,7 @@ static int start_threads(struct server *s, struct err *err)
 {
     struct node *n = &s->node;
     if (worker_start(&s->loop, n->config->workers, QUEUE_MAX, &n->workers) != 0 ||
+        worker_start(&s->loop, 1, GUEST_QUEUE_MAX, &n->guest_worker) != 0 ||
         worker_start(&s->loop, 1, QUEUE_MAX, &n->store_thread) != 0)
         return err_set(err, ERR_INTERNAL, "threads cannot be started");
     return 0;
@@ -334,6 +341,7 @@ static void clean_up(struct server *s)
     leaf_free(s->leaf);
     denials_free(s->visits.denials);
     limits_free(s->host.limits);
+    limits_free(s->host.guest_limits);
     papers_forget(&s->papers);
     shelf_free(s->node.shelf);
     store_close(s->node.store);

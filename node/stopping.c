@@ -25,10 +25,16 @@ static void stop_store_thread(void *arg)
     worker_stop(s->node.store_thread, close_rest, s);
 }
 
+static void stop_guest_worker(void *arg)
+{
+    struct server *s = arg;
+    worker_stop(s->node.guest_worker, stop_store_thread, s);
+}
+
 static void stop_workers(void *arg)
 {
     struct server *s = arg;
-    worker_stop(s->node.workers, stop_store_thread, s);
+    worker_stop(s->node.workers, stop_guest_worker, s);
 }
 
 static void stop_ask(void *arg)

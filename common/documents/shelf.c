@@ -249,5 +249,12 @@ int shelf_fresh(const struct shelf *s, uint64_t now_ms, struct err *err)
                        (unsigned long long)status->version);
     TRY(check_fresh(status, shelf_root(s), DOCUMENT_ROOT, now_ms, err));
     TRY(check_fresh(status, s->in_force[IN_FORCE_ROSTER], DOCUMENT_ROSTER, now_ms, err));
+    if (s->forgoes_inventory)
+        return 0;
     return check_fresh(status, s->in_force[IN_FORCE_INVENTORY], DOCUMENT_INVENTORY, now_ms, err);
+}
+
+void shelf_forgo_inventory(struct shelf *s)
+{
+    s->forgoes_inventory = true;
 }

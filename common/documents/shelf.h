@@ -82,5 +82,7 @@ void shelf_each(const struct shelf *s, void (*visit)(void *arg, struct document 
 /* Is everything there and fresh: root, roster, inventory, status unexpired, and not older than the status says?
  * ERR_STATUS, ERR_EXPIRED, ERR_STALE, ERR_DOCUMENTS. */
 MUST_CHECK int shelf_fresh(const struct shelf *s, uint64_t now_ms, struct err *err);
+/* For a guest, who is given none: from now on shelf_fresh does not ask for the inventory. */
+void shelf_forgo_inventory(struct shelf *s);
 
 #endif

@@ -720,6 +720,8 @@ bool conn_is_sending(const struct conn *c)
 
 void conn_share(struct conn *c, size_t *total, size_t max)
 {
+    if (c->shared != NULL)
+        *c->shared -= beyond_own(c->arrived) + beyond_own(c->queued);
     c->shared = total;
     c->shared_max = max;
     *total += beyond_own(c->arrived) + beyond_own(c->queued);

@@ -50,7 +50,7 @@ void conn_pause(struct conn *c, bool paused);
  * find room; what comes beyond them and takes *total over max closes its connection with ERR_BUSY, what is to be sent
  * is refused by conn_send with ERR_BUSY. Announced bytes count for nothing. While more than CONN_OWN_BYTES wait to be
  * written nothing is read. total is borrowed and must outlive the conn. Without this call only the caps of frames and
- * queue hold. */
+ * queue hold; a second call moves the conn to another total. */
 #define CONN_OWN_BYTES 65536u
 void conn_share(struct conn *c, size_t *total, size_t max);
 void conn_deadline(struct conn *c, unsigned ms,

@@ -17,6 +17,7 @@
 #define CN_MAX 64               /* RFC 5280 ub-common-name */
 #define BIT_DIGITAL_SIGNATURE 0 /* bit numbers of RFC 5280 §4.2.1.3 */
 #define BIT_KEY_CERT_SIGN 5
+#define NO_END_S UINT64_C(253402300799) /* 99991231235959Z, RFC 5280 §4.1.2.5 */
 
 static void x509_done(X509 **x)
 {
@@ -44,8 +45,9 @@ static int refuse(struct err *err, int code, const char *what)
     return err_set(err, code, "%s", what);
 }
 
-static bool is_p256(const EVP_PKEY *k)
+bool identity_key_is_p256(const void *pkey)
 {
+    const EVP_PKEY *k = pkey;
     char group[32] = "";
     return EVP_PKEY_is_a(k, "EC") && EVP_PKEY_get_group_name(k, group, sizeof(group), NULL) == 1 &&
            (strcmp(group, "prime256v1") == 0 || strcmp(group, "P-256") == 0);
@@ -287,7 +289,7 @@ static int check_words(const char *common_name, const char *address, uint64_t no
     for (const char *p = address; p != NULL && *p != '\0'; p++)
         if (*p < 0x21 || *p > 0x7e)
             return err_set(err, ERR_FORMAT, "%s: an address is printable ASCII without spaces", common_name);
-    if (not_after_ms <= not_before_ms || not_after_ms / 1000 > INT64_C(253402300799))
+    if (not_after_ms <= not_before_ms || not_after_ms / 1000 > NO_END_S)
         return err_set(err, ERR_FORMAT, "%s: a certificate ends after it begins, and before the year 10000",
                        common_name);
     return 0;
@@ -307,11 +309,23 @@ int identity_self_signed(void *pkey, const char *common_name, uint64_t not_befor
     return 0;
 }
 
+int identity_guest(void *pkey, struct buf *ret_der, struct err *err)
+{
+    buf_init(ret_der, IDENTITY_CERT_MAX);
+    X509_OWNED *x = X509_new();
+    if (x == NULL || !set_frame(x, 0, NO_END_S * 1000) || !set_subject(x, "guest") ||
+        X509_set_issuer_name(x, X509_get_subject_name(x)) != 1 || X509_set_pubkey(x, pkey) != 1 ||
+        !add_basic(x, false) || !add_extended_usage(x, true) || X509_sign(x, pkey, EVP_sha256()) <= 0 ||
+        cert_to_der(x, ret_der) != 0)
+        return refuse(err, ERR_INTERNAL, "a self-signed certificate cannot be made");
+    return 0;
+}
+
 static bool set_spki(X509 *x, struct bytes spki_der)
 {
     const uint8_t *p = spki_der.p;
     PKEY_OWNED *k = spki_der.len > 0 ? d2i_PUBKEY(NULL, &p, (long)spki_der.len) : NULL;
-    return k != NULL && p == spki_der.p + spki_der.len && is_p256(k) && X509_set_pubkey(x, k) == 1;
+    return k != NULL && p == spki_der.p + spki_der.len && identity_key_is_p256(k) && X509_set_pubkey(x, k) == 1;
 }
 
 int identity_leaf_template(struct bytes issuer_der, struct bytes spki_der, const char *common_name, const char *address,

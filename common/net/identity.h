@@ -19,6 +19,7 @@
 
 MUST_CHECK int identity_key_new(void **ret_pkey); /* EVP_PKEY *, P-256 */
 void identity_key_free(void *pkey);
+bool identity_key_is_p256(const void *pkey);
 MUST_CHECK int identity_key_load(const char *path, void **ret_pkey,
                                  struct err *err); /* P-256 (key_file.h); refuses a file others may read */
 MUST_CHECK int identity_key_save(const void *pkey, const char *path, struct err *err); /* 0600, never over */
@@ -32,6 +33,8 @@ void *identity_cert(struct bytes der);
 /* Self-signed CA with pathlen 0: a node identity or a device CA. */
 MUST_CHECK int identity_self_signed(void *pkey, const char *common_name, uint64_t not_before_ms, uint64_t not_after_ms,
                                     struct buf *ret_der, struct err *err);
+/* A guest's self-signed client certificate. It vouches for nothing, so it is valid at any time. */
+MUST_CHECK int identity_guest(void *pkey, struct buf *ret_der, struct err *err);
 /* An unsigned leaf: CA:FALSE, digitalSignature, serverAuth+clientAuth (node) or clientAuth (device), SKI, AKI of
  * issuer, SAN. Returns X509 * to be signed by whoever holds the issuer's key. address may be NULL. */
 MUST_CHECK int identity_leaf_template(struct bytes issuer_der, struct bytes spki_der, const char *common_name,

@@ -5,7 +5,7 @@
 
 #define MINUTE_MS 60000u
 
-enum use { BEGINS, DOCUMENTS, HANDSHAKES, LINES, USES };
+enum use { BEGINS, DOCUMENTS, ARRIVALS, HANDSHAKES, LINES, USES };
 
 struct bucket {               /* of one minute's size; zero: full */
     uint64_t spent, since_ms; /* spent: in requests × MINUTE_MS */
@@ -31,7 +31,7 @@ struct limits *limits_new(unsigned connections, unsigned per_address, unsigned b
     if (l != NULL) {
         l->connections_max = connections;
         l->per_address = per_address;
-        l->per_minute[BEGINS] = l->per_minute[DOCUMENTS] = begins_per_minute;
+        l->per_minute[BEGINS] = l->per_minute[DOCUMENTS] = l->per_minute[ARRIVALS] = begins_per_minute;
         l->per_minute[HANDSHAKES] = LIMITS_HANDSHAKES;
         l->per_minute[LINES] = LIMITS_LINES_PER_ADDRESS;
     }
@@ -147,6 +147,11 @@ bool limits_begin(struct limits *l, const uint8_t address[16], uint64_t now_ms, 
 bool limits_documents(struct limits *l, const uint8_t address[16], uint64_t now_ms)
 {
     return spend(l, address, DOCUMENTS, now_ms);
+}
+
+bool limits_arrival(struct limits *l, const uint8_t address[16], uint64_t now_ms)
+{
+    return spend(l, address, ARRIVALS, now_ms);
 }
 
 void limits_failed(struct limits *l, const uint8_t address[16], uint64_t now_ms)

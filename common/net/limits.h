@@ -25,6 +25,8 @@ void limits_disconnect(struct limits *l, const uint8_t address[16]);
 bool limits_begin(struct limits *l, const uint8_t address[16], uint64_t now_ms, uint64_t *ret_retry_ms);
 /* Likewise for documents, asked for or offered: a bucket of its own, of the same size. */
 bool limits_documents(struct limits *l, const uint8_t address[16], uint64_t now_ms);
+/* Likewise for handshakes that succeed, where anybody's do. */
+bool limits_arrival(struct limits *l, const uint8_t address[16], uint64_t now_ms);
 
 /* A connection ended before its peer had shown who it is. That has a bucket of its own too: while it is empty,
  * limits_connect refuses the address, before any cryptography. */

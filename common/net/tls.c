@@ -126,6 +126,12 @@ static int explain_refusal(struct tls *t, struct err *err)
                    X509_verify_cert_error_string(code));
 }
 
+static bool are_we_guest(const struct tls *t)
+{
+    X509 *own = SSL_get_certificate(t->ssl);
+    return !t->context->server && own != NULL && (X509_get_extension_flags(own) & (EXFLAG_SS | EXFLAG_CA)) == EXFLAG_SS;
+}
+
 /* Takes the first error of OpenSSL's queue and empties it. */
 static int explain(struct tls *t, struct err *err)
 {
@@ -134,6 +140,9 @@ static int explain(struct tls *t, struct err *err)
     const char *detail = ERR_reason_error_string(e);
     const char *text = FIND(refusals, code);
     text = text != NULL ? text : FIND(ours, code);
+    if (code == SSL_R_TLSV1_ALERT_UNKNOWN_CA && are_we_guest(t))
+        text = "%s refused our certificate: it is self-signed, and no policy in force there admits that "
+               "(enrol this workload, and name its `device` in client.yaml)";
     int rc;
     if (text != NULL)
         rc = say(err, text, peer_word(t));
@@ -373,6 +382,21 @@ int tls_new(struct tls_context *c, struct tls **ret)
     return 0;
 }
 
+/* The error stays as the result, and marks the guest. Other keys could cost far more to verify. */
+static int on_guest_certificate(int ok, X509_STORE_CTX *store)
+{
+    if (ok == 1 || X509_STORE_CTX_get_error(store) != X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT)
+        return ok;
+    const EVP_PKEY *key = X509_get0_pubkey(X509_STORE_CTX_get0_cert(store));
+    return key != NULL && identity_key_is_p256(key);
+}
+
+void tls_admit_guest(struct tls *t)
+{
+    assert(t->context->server);
+    SSL_set_verify(t->ssl, SSL_get_verify_mode(t->ssl), on_guest_certificate);
+}
+
 void tls_free(struct tls *t)
 {
     if (t == NULL)
@@ -503,13 +527,17 @@ static void copy_subject(X509 *leaf, char ret[65])
     ret[len] = '\0';
 }
 
-/* Fills everything that comes from the verified chain {leaf, anchor}. */
+/* Fills everything that comes from the verified chain {leaf, anchor}, or a guest's {leaf}. */
 static bool read_chain(struct tls *t, struct tls_peer *p)
 {
     const STACK_OF(X509) *chain = SSL_get0_verified_chain(t->ssl);
     if (mutant("NO_CERT") && chain == NULL)
         return true;
-    if (SSL_get_verify_result(t->ssl) != X509_V_OK || chain == NULL || (sk_X509_num(chain) != 2 && !mutant("ANY_CERT")))
+    long result = SSL_get_verify_result(t->ssl);
+    p->is_guest = result == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT;
+    if ((result != X509_V_OK && !p->is_guest) || chain == NULL)
+        return false;
+    if (sk_X509_num(chain) != (p->is_guest ? 1 : 2) && !mutant("ANY_CERT"))
         return false;
     X509 *leaf = sk_X509_value(chain, 0);
     unsigned len = 0;
@@ -517,11 +545,13 @@ static bool read_chain(struct tls *t, struct tls_peer *p)
     if (key == NULL || X509_digest(leaf, EVP_sha256(), p->leaf_hash, &len) != 1 || len != HASH_LEN ||
         certificate_times_of(leaf, &p->not_before_ms, &p->not_after_ms) != 0)
         return false;
+    identity_spki_hash(key, p->key_hash);
+    if (p->is_guest)
+        return true;
     if (t->issuer == NULL)
         t->issuer_len = i2d_X509(sk_X509_value(chain, sk_X509_num(chain) - 1), &t->issuer);
     if (t->issuer == NULL || t->issuer_len <= 0)
         return false;
-    identity_spki_hash(key, p->key_hash);
     p->issuer_der = BYTES(t->issuer, (size_t)t->issuer_len);
     copy_subject(leaf, p->subject);
     return true;

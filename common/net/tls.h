@@ -35,6 +35,8 @@ void tls_context_unref(struct tls_context *c);
 struct tls; /* one connection */
 MUST_CHECK int tls_new(struct tls_context *c, struct tls **ret);
 void tls_free(struct tls *t);
+/* A server, before the handshake: a self-signed certificate of a P-256 key passes too, as a guest. */
+void tls_admit_guest(struct tls *t);
 /* Handshake, decrypt, encrypt: each consumes what it can and never blocks. Bytes for the peer collect in tls_outgoing.
  * ERR_TLS with the reason ("the node refused our certificate: …"), ERR_CLOSED on close_notify. */
 MUST_CHECK int tls_feed(struct tls *t, struct bytes from_peer,
@@ -59,6 +61,7 @@ struct tls_peer {
     struct bytes
         issuer_der; /* the anchor it chains to, borrowed from t: compare with roster identities or device CAs */
     uint64_t not_before_ms, not_after_ms;
+    bool is_guest;    /* nobody vouches for it: issuer_der is empty */
     char subject[65]; /* CN of the leaf, for logs only; "" if not a name */
 };
 MUST_CHECK int tls_peer(struct tls *t, struct tls_peer *ret,

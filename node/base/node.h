@@ -18,7 +18,7 @@
 
 /* X(name): counters shown by `enfilade network status` */
 #define NODE_COUNTERS(X)                                                                                               \
-    X(connections) X(refused) X(begins) X(challenges) X(releases) X(reissues) X(denials) X(busy) X(documents)
+    X(connections) X(refused) X(begins) X(challenges) X(releases) X(reissues) X(denials) X(busy) X(documents) X(guests)
 struct node_counters {
 #define NODE_COUNTER(name) uint64_t name;
     NODE_COUNTERS(NODE_COUNTER)
@@ -40,6 +40,7 @@ struct node {
     struct shelf *shelf;
     struct store *store;
     struct worker_pool *workers;      /* appraisal */
+    struct worker_pool *guest_worker; /* one thread: appraisal of guests, for which no device waits */
     struct worker_pool *store_thread; /* one thread */
     struct token *token;              /* role hsm; else NULL */
     struct node_log *log;             /* role hsm; else NULL */

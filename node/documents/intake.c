@@ -183,6 +183,14 @@ static int enqueue(struct intake *i)
     return rc;
 }
 
+size_t intake_count(const struct papers *p)
+{
+    size_t count = 0;
+    for (const struct intake *i = p->intakes; i != NULL; i = i->next)
+        count++;
+    return count;
+}
+
 static bool has_room(const struct papers *p, size_t bytes)
 {
     size_t count = 0;

@@ -39,7 +39,7 @@ void papers_flush(struct papers *p);
  * name (by the name SHELF_STEP of a status or inventory the last one that the root role signed too), but all roots in
  * order, and each owner's newest envelope of that id. Views into documents, valid until the loop goes on. */
 #define PAPERS_REPLY_MAX (SHELF_ROOTS_MAX + 64)
-void papers_find(const struct shelf *s, const struct msg_document_want *wants, size_t count,
+void papers_find(const struct shelf *s, bool for_guest, const struct msg_document_want *wants, size_t count,
                  struct msg_note ret[PAPERS_REPLY_MAX], size_t *ret_count);
 /* Called when root or roster changed: TLS anchors must be made anew. */
 bool papers_take_trust_changed(struct papers *p);

@@ -1,10 +1,12 @@
 /* papers_find: which documents answer a question. */
+#include "common/admission/guest.h"
 #include "node/documents/papers.h"
 
 #define REPLY_BYTES_MAX (3u * 1024u * 1024u)
 
 struct reply {
     const struct shelf *shelf;
+    bool for_guest;
     const struct msg_document_want *want; /* by name */
     struct msg_note *notes;
     size_t count, bytes;
@@ -22,7 +24,7 @@ static bool is_listed(const struct msg_note *notes, size_t count, const struct d
 static void put_note(struct reply *r, const struct document *d)
 {
     if (d == NULL || r->count == PAPERS_REPLY_MAX || r->bytes + d->note.len > REPLY_BYTES_MAX ||
-        is_listed(r->notes, r->count, d))
+        is_listed(r->notes, r->count, d) || (r->for_guest && !guest_may_read(r->shelf, d)))
         return;
     r->bytes += d->note.len;
     r->notes[r->count++] = (struct msg_note){d->note};
@@ -57,10 +59,10 @@ static bool is_repeated(const struct msg_document_want *wants, size_t i)
     return false;
 }
 
-void papers_find(const struct shelf *s, const struct msg_document_want *wants, size_t count,
+void papers_find(const struct shelf *s, bool for_guest, const struct msg_document_want *wants, size_t count,
                  struct msg_note ret[PAPERS_REPLY_MAX], size_t *ret_count)
 {
-    struct reply r = {.shelf = s, .notes = ret};
+    struct reply r = {.shelf = s, .for_guest = for_guest, .notes = ret};
     for (size_t i = 0; i < count; i++) {
         enum document_type type = document_type_from(wants[i].type);
         r.want = &wants[i];

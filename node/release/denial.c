@@ -21,6 +21,8 @@ struct denials {
     struct node *node;
     struct source source[DENIAL_SOURCES_MAX];
     size_t source_count;
+    struct source guests; /* all of them; count: those with an entry, who came from guest_source */
+    uint8_t guest_source[DENIALS_OF_GUESTS][16];
     bool sweeping;
 };
 
@@ -31,7 +33,8 @@ struct denial { /* one refusal on its way to the disk */
     struct err why;
     char address[64], device[NAME_MAX_LEN + 1];
     uint64_t stage, slot, time_ms;
-    bool has_walk, has_record;
+    bool has_walk, has_record, is_guest;
+    bool found_no_room; /* for its record; the store thread's until the entry is written */
     denial_done done;
     void *arg;
 };
@@ -130,8 +133,10 @@ static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_
                       struct err *err)
 {
     struct denial *d = a->arg;
+    uint64_t count = 0;
     (void)time_ms;
-    return d->has_record ? put_record(d, t, entry_index, err) : 0;
+    d->found_no_room = d->is_guest && store_count(t, STORE_DENIALS, &count) == 0 && count >= DENIALS_MAX / 2;
+    return d->has_record && !d->found_no_room ? put_record(d, t, entry_index, err) : 0;
 }
 
 static void answer(struct denial *d, bool with_id)
@@ -146,7 +151,7 @@ static void on_appended(struct log_append *a, const struct err *err)
 {
     struct denial *d = a->arg;
     /* ERR_TOKEN: durable, the signature follows; the record is there all the same. */
-    answer(d, err == NULL || err->code == ERR_TOKEN);
+    answer(d, (err == NULL || err->code == ERR_TOKEN) && !d->found_no_room);
     free_one(d);
 }
 
@@ -169,11 +174,30 @@ static struct source *find_source(struct denials *d, const uint8_t address[16], 
     return oldest;
 }
 
+static bool guest_has_entry(struct denials *d, const uint8_t source[16], int code, uint64_t minute)
+{
+    struct source *all = &d->guests;
+    unsigned same = 0;
+    all->count = all->minute == minute ? all->count : 0;
+    all->minute = minute;
+    all->last_code = code;
+    for (unsigned i = 0; i < all->count; i++)
+        same += memcmp(d->guest_source[i], source, 16) == 0;
+    if (all->count == DENIALS_OF_GUESTS || same == DENIALS_PER_GUEST_SOURCE) {
+        all->unwritten++;
+        return false;
+    }
+    memcpy(d->guest_source[all->count++], source, 16);
+    return true;
+}
+
 /* True when this refusal gets an entry of its own. */
 static bool own_entry(struct denials *d, const struct denial_facts *f, uint64_t now_ms)
 {
     uint8_t source[16];
     limits_source(f->address, source);
+    if (f->is_guest)
+        return guest_has_entry(d, source, f->why->code, now_ms / 60000u);
     struct source *s = find_source(d, source, now_ms / 60000u);
     if (s == NULL)
         return false; /* a thousand busy sources: nothing is written for new ones, the counter shows it */
@@ -191,6 +215,7 @@ static bool own_entry(struct denials *d, const struct denial_facts *f, uint64_t 
 static void fill(struct denial *d, const struct denial_facts *f)
 {
     d->why = *f->why;
+    d->is_guest = f->is_guest;
     d->stage = f->stage;
     d->slot = f->slot;
     (void)snprintf(d->address, sizeof(d->address), "%.63s", f->address_text);
@@ -322,6 +347,8 @@ void denials_tick(struct denials *d)
     for (size_t i = 0; i < d->source_count; i++)
         if (d->source[i].unwritten > 0)
             write_counted(d, &d->source[i]);
+    if (d->guests.unwritten > 0)
+        write_counted(d, &d->guests);
     uint64_t keep = (uint64_t)d->node->config->denial_days * DAY_MS, now = 0;
     if (d->sweeping || node_now(d->node, &now, NULL) != 0 || shelf_fresh(d->node->shelf, now, NULL) != 0)
         return; /* nothing leaves by a clock that is not believed */

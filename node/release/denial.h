@@ -3,7 +3,9 @@
  * The workload learns a coarse code and the id. Expected and actual per factor stay in STORE_DENIALS for denial_days.
  * Above DENIALS_PER_SOURCE a minute the refusals of one address (IPv6: one /64) are counted together: one entry with a
  * count, no record, no id. Records are bounded too: the oldest goes when there are DENIALS_MAX. An id begins with the
- * time (48 bits of ms), so that the oldest come first in the table. */
+ * time (48 bits of ms), so that the oldest come first in the table.
+ *
+ * Guests have smaller shares, one of them for all together, and their records never displace another. */
 #ifndef ENFILADE_NODE_DENIAL_H
 #define ENFILADE_NODE_DENIAL_H
 
@@ -12,6 +14,8 @@
 
 #define DENIAL_ID_LEN 16
 #define DENIALS_PER_SOURCE 60u /* a minute */
+#define DENIALS_PER_GUEST_SOURCE 20u
+#define DENIALS_OF_GUESTS 60u
 #define DENIAL_SOURCES_MAX 1024u
 #define DENIALS_MAX 100000u /* records */
 
@@ -23,6 +27,7 @@ struct denial_facts {
     const uint8_t *walk_id;                 /* [WALK_ID_LEN] or NULL */
     const uint8_t *policy_hash;             /* [HASH_LEN] or NULL */
     const struct appraise_verdict *verdict; /* or NULL */
+    bool is_guest;
 };
 
 struct denials;

@@ -14,13 +14,20 @@ static struct bytes h(const uint8_t hash[HASH_LEN])
 
 /* ---- quota: looked at before the token works, taken with the grant */
 
+/* Keys cost a guest nothing, so all guests together count as one device. */
+static const uint8_t *counted_key(const struct visit *v)
+{
+    static const uint8_t guests[HASH_LEN];
+    return v->peer.is_guest ? guests : v->peer.key_hash;
+}
+
 static struct quota_facts quota_facts(const struct visit *v)
 {
     return (struct quota_facts){.policy = v->policy,
                                 .envelope = v->envelope,
                                 .stage = v->begin->begin.stage,
                                 .device = v->device,
-                                .device_key = v->peer.key_hash};
+                                .device_key = counted_key(v)};
 }
 
 /* For the operator: which of the verdict's quotas it was. They stand in the order of the policy. */
@@ -66,7 +73,7 @@ static int look(struct visit *v, struct store_txn *t, struct err *err)
         return rc;
     *err = (struct err){.code = 0};
     TRY(lost_walk(t, BYTES_OF(v->walk_id), &lost, err));
-    TRY(holders_check(t, v->peer.key_hash, v->now_ms, err));
+    TRY(holders_check(t, counted_key(v), v->now_ms, err));
     return quota_check(t, &quota, v->now_ms, &v->quota_used, err);
 }
 
@@ -246,7 +253,7 @@ static int with_grant(struct log_append *a, struct store_txn *t, uint64_t entry_
         return err_set(err, ERR_EXPIRED, "the chain's not_after has passed");
     v->grant.entry_index = entry_index;
     v->grant.not_after_ms = grant_end(time_ms, v->chain->expires_ms);
-    TRY(holders_take(t, v->peer.key_hash, time_ms, err));
+    TRY(holders_take(t, counted_key(v), time_ms, err));
     TRY(grant_create(t, v->grant_key, &v->grant, err));
     TRY(quota_take(t, &quota, time_ms, &v->quota_used, err));
     return salts_put(t, entry_index, v->salt, err);

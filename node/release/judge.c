@@ -1,5 +1,6 @@
 /* judge: the checks of a Begin, cheap ones first, and those that are made again when documents have changed. */
 #include "common/admission/chain.h"
+#include "common/admission/guest.h"
 #include "common/admission/rules.h"
 #include "common/base/mutant.h"
 #include "node/release/visit_inside.h"
@@ -86,6 +87,17 @@ static int check_device_ca(struct visit *v)
     return err_set(&v->err, ERR_DEVICE, "the certificate was not issued by a device CA of the root document");
 }
 
+/* With an enrolled key a guest would be a device that has shed its revocation and its quotas. */
+static int check_guest(struct visit *v)
+{
+    TRY(guest_check_policy(v->policy, &v->err));
+    const struct device *owner = inventory_find_key(v->inventory, v->peer.key_hash);
+    if (owner != NULL)
+        return err_set(&v->err, ERR_DEVICE, "a self-signed certificate for the key of device %s: use the device's own",
+                       owner->id);
+    return 0;
+}
+
 /* A revoked device is refused also where the policy asks for no device at all. */
 static int check_device_revoked(struct visit *v)
 {
@@ -105,6 +117,8 @@ static int check_in_force(struct visit *v)
         return err_set(&v->err, ERR_EXPIRED, "policy %s has expired: issue a new version", v->policy->name);
     if (!mutant("HALTS"))
         TRY(check_halts(v));
+    if (v->peer.is_guest)
+        return check_guest(v);
     if (!mutant("DEVICE_CA"))
         TRY(check_device_ca(v));
     return check_device_revoked(v);
@@ -128,7 +142,8 @@ static void renew(struct visit *v)
         *held[i].place = document_ref(newest);
         v->changed = true;
     }
-    v->device = inventory_find_key(v->inventory, v->peer.key_hash); /* the old one went with its inventory */
+    if (!v->peer.is_guest)
+        v->device = inventory_find_key(v->inventory, v->peer.key_hash); /* the old one went with its inventory */
 }
 
 /* Documents may have changed since Begin. Before anything is granted, and once more where the bytes are handed over,

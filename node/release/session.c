@@ -7,7 +7,10 @@
  * When all places are taken, a newcomer gets that of the oldest unfinished handshake, else of
  * the oldest device that is idle, still reads an answer, or has not answered its Challenge. A
  * visit that the node is working on is never cut short. Refusing the newcomer instead would let
- * sixteen silent addresses keep everybody out. */
+ * sixteen silent addresses keep everybody out.
+ *
+ * Anybody can be a guest. So guests have places, rates and memory of their own, displace only one
+ * another, and offer documents only when they were asked for some. */
 #include "node/release/session.h"
 #include "common/base/log.h"
 #include "common/base/mutant.h"
@@ -20,6 +23,9 @@
 #define IDLE_MS 60000u
 #define BEGIN_MS 10000u
 #define HELD_MAX ((size_t)64u * 1024u * 1024u) /* bytes of messages on all connections together, in and out */
+#define GUESTS_HELD_MAX (HELD_MAX / 4)
+#define GUEST_NOTES_MAX (SHELF_ROOTS_MAX + 16u) /* in one offer: all that a node may have asked for */
+#define GUEST_INTAKES_MAX 2u                    /* behind so many offers a guest's does not wait */
 
 struct session {
     struct session_host *host;
@@ -28,6 +34,8 @@ struct session {
     struct intake *intake; /* of documents that the peer sent, or NULL */
     struct visit_peer peer;
     bool counted, ready, closing;
+    bool was_asked;   /* for documents, by the last answer */
+    bool was_dropped; /* its offer found no room: the next Begin hears Busy */
     struct session *next, *previous;
 };
 
@@ -37,6 +45,20 @@ static uint64_t monotonic_ms(const struct session *s)
     return c->monotonic_ms(c->arg);
 }
 
+static struct limits *limits_of(const struct session *s)
+{
+    return s->peer.is_guest ? s->host->guest_limits : s->host->limits;
+}
+
+/* May the log have a line about this peer? */
+static bool take_line(struct session *s)
+{
+    if ((s->ready && !s->peer.is_guest) || limits_line(s->host->limits, s->peer.address, monotonic_ms(s)))
+        return true;
+    s->host->unsaid++;
+    return false;
+}
+
 /* ---- list */
 
 static void uncount(struct session *s)
@@ -44,7 +66,7 @@ static void uncount(struct session *s)
     if (s->counted && !s->ready)
         limits_failed(s->host->limits, s->peer.address, monotonic_ms(s));
     if (s->counted)
-        limits_disconnect(s->host->limits, s->peer.address);
+        limits_disconnect(limits_of(s), s->peer.address);
     s->counted = false;
 }
 
@@ -93,6 +115,7 @@ static void become_idle(struct session *s)
 static void on_visit_send(void *arg, const struct message *m)
 {
     struct session *s = arg;
+    s->was_asked = m->type == MESSAGE_NEED_DOCUMENTS;
     if (m->type == MESSAGE_CHALLENGE) {
         conn_pause(s->conn, false);
         conn_deadline(s->conn, NODE_CHALLENGE_TTL_MS, "waiting for Attest");
@@ -124,6 +147,8 @@ static bool allowed(void *arg, enum message_type type)
         return false;
     if (s->visit != NULL)
         return type == MESSAGE_ATTEST && visit_is_challenged(s->visit);
+    if (s->peer.is_guest && (!s->host->admits_guests || (type == MESSAGE_DOCUMENTS && !s->was_asked)))
+        return false;
     return type == MESSAGE_BEGIN || type == MESSAGE_DOCUMENTS || type == MESSAGE_GET_DOCUMENTS;
 }
 
@@ -132,7 +157,9 @@ static void on_begin(struct session *s, struct message *m)
     struct node *n = s->host->visits->node;
     struct message busy = {.type = MESSAGE_BUSY};
     uint64_t now_ms = monotonic_ms(s);
-    bool within = limits_begin(s->host->limits, s->peer.address, now_ms, &busy.busy.retry_after_ms);
+    bool within = limits_begin(limits_of(s), s->peer.address, now_ms, &busy.busy.retry_after_ms);
+    within = within && !s->was_dropped;
+    s->was_dropped = false;
     if (within && n->log != NULL && !n->draining && !s->host->is_disk_hung) {
         conn_pause(s->conn, true);
         conn_deadline(s->conn, 0, "");
@@ -164,7 +191,7 @@ static void on_taken_in(void *arg, unsigned accepted, const struct err *err)
     struct session *s = arg;
     s->intake = NULL;
     s->peer.refused = err != NULL ? err->code : 0;
-    if (err != NULL)
+    if (err != NULL && take_line(s))
         log_warn("%s offered a document that is not accepted: %s", s->peer.address_text, err->text);
     if (accepted > 0)
         s->host->papers_changed(s->host->arg);
@@ -172,8 +199,23 @@ static void on_taken_in(void *arg, unsigned accepted, const struct err *err)
     conn_deadline(s->conn, BEGIN_MS, "waiting for Begin");
 }
 
+static bool hears_guest(struct session *s, const struct msg_documents *offer)
+{
+    s->was_asked = false;
+    if (offer->notes.count > GUEST_NOTES_MAX) {
+        conn_abort(s->conn, ERR_TOO_LONG, "more documents than were asked for");
+        return false;
+    }
+    s->was_dropped = intake_count(s->host->papers) >= GUEST_INTAKES_MAX;
+    return !s->was_dropped;
+}
+
 static void on_documents(struct session *s, struct message *m)
 {
+    if (s->peer.is_guest && !hears_guest(s, &m->documents)) {
+        message_free(m);
+        return;
+    }
     conn_pause(s->conn, true);
     conn_deadline(s->conn, 0, "");
     int rc = intake_offer(s->host->papers, m->documents.notes.at, m->documents.notes.count, s->peer.address_text,
@@ -188,8 +230,8 @@ static void on_get_documents(struct session *s, struct message *m)
     struct msg_note notes[PAPERS_REPLY_MAX];
     struct message reply = {.type = MESSAGE_DOCUMENTS};
     reply.documents.notes.at = notes;
-    papers_find(s->host->visits->node->shelf, m->get_documents.wants.at, m->get_documents.wants.count, notes,
-                &reply.documents.notes.count);
+    papers_find(s->host->visits->node->shelf, s->peer.is_guest, m->get_documents.wants.at, m->get_documents.wants.count,
+                notes, &reply.documents.notes.count);
     send_message(s, &reply);
     message_free(m);
     conn_deadline(s->conn, IDLE_MS, "idle");
@@ -197,7 +239,7 @@ static void on_get_documents(struct session *s, struct message *m)
 
 static bool may_exchange(struct session *s)
 {
-    return limits_documents(s->host->limits, s->peer.address, monotonic_ms(s));
+    return limits_documents(limits_of(s), s->peer.address, monotonic_ms(s));
 }
 
 static void on_message(struct conn *c, void *arg, struct message *m)
@@ -227,6 +269,25 @@ static void on_message(struct conn *c, void *arg, struct message *m)
 
 /* ---- connection */
 
+static void make_room(const struct session_host *host, bool among_guests);
+
+/* From a stranger's place to a guest's. One that is refused has had a handshake that failed. */
+static bool seat_guest(struct session *s)
+{
+    struct session_host *host = s->host;
+    if (!limits_arrival(host->guest_limits, s->peer.address, monotonic_ms(s)))
+        return false;
+    if (limits_lack_room(host->guest_limits, s->peer.address, monotonic_ms(s)))
+        make_room(host, true);
+    if (!limits_connect(host->guest_limits, s->peer.address, monotonic_ms(s)))
+        return false;
+    limits_disconnect(host->limits, s->peer.address);
+    s->peer.is_guest = true;
+    conn_share(s->conn, &host->guests_held, GUESTS_HELD_MAX);
+    host->visits->node->counters.guests++;
+    return true;
+}
+
 static void on_ready(struct conn *c, void *arg)
 {
     struct session *s = arg;
@@ -236,11 +297,16 @@ static void on_ready(struct conn *c, void *arg)
         conn_abort(c, ERR_TLS, err.text);
         return;
     }
+    if (peer.is_guest && !seat_guest(s)) {
+        s->host->visits->node->counters.refused++;
+        conn_abort(c, ERR_RATE, "too many guests");
+        return;
+    }
     memcpy(s->peer.leaf_hash, peer.leaf_hash, HASH_LEN);
     memcpy(s->peer.key_hash, peer.key_hash, HASH_LEN);
     sha256(peer.issuer_der, s->peer.issuer_hash);
     s->peer.not_after_ms = peer.not_after_ms;
-    if (s->host->calendar != NULL)
+    if (s->host->calendar != NULL && !peer.is_guest)
         calendar_saw(s->host->calendar, s->host->visits->node, &peer);
     s->ready = true;
     conn_deadline(c, BEGIN_MS, "waiting for the first request");
@@ -251,14 +317,6 @@ static void detach_intake(struct session *s)
 {
     intake_detach(s->intake);
     s->intake = NULL;
-}
-
-static void say_closed(struct session *s, const struct err *why)
-{
-    if (s->ready || limits_line(s->host->limits, s->peer.address, monotonic_ms(s)))
-        log_info("connection from %s closed: %s", s->peer.address_text, why->text);
-    else
-        s->host->unsaid++;
 }
 
 void session_say_strangers(struct session_host *host)
@@ -272,8 +330,8 @@ static void on_close(struct conn *c, void *arg, const struct err *why)
 {
     (void)c;
     struct session *s = arg;
-    if (why->code != 0 && why->code != ERR_CLOSED)
-        say_closed(s, why);
+    if (why->code != 0 && why->code != ERR_CLOSED && take_line(s))
+        log_info("connection from %s closed: %s", s->peer.address_text, why->text);
     if (s->visit != NULL)
         visit_detach(s->visit);
     if (s->intake != NULL)
@@ -296,12 +354,12 @@ static enum rank rank_of(const struct session *s)
     return !s->ready ? STRANGER : conn_is_sending(s->conn) ? READING : IDLE;
 }
 
-static void make_room(const struct session_host *host)
+static void make_room(const struct session_host *host, bool among_guests)
 {
     struct session *found = NULL;
     enum rank least = CHALLENGED;
     for (struct session *s = host->sessions; s != NULL; s = s->next) { /* the newest comes first */
-        enum rank rank = rank_of(s);
+        enum rank rank = s->peer.is_guest == among_guests ? rank_of(s) : AT_WORK;
         found = rank <= least ? s : found;
         least = rank <= least ? rank : least;
     }
@@ -323,6 +381,8 @@ void session_accept(struct session_host *host, uv_stream_t *listener, struct tls
         return;
     }
     s->host = host;
+    if (host->admits_guests)
+        tls_admit_guest(conn_tls(s->conn));
     tls_own_key_hash(tls, s->peer.own_key_hash);
     conn_share(s->conn, &host->held, HELD_MAX);
     s->next = host->sessions;
@@ -332,7 +392,7 @@ void session_accept(struct session_host *host, uv_stream_t *listener, struct tls
     n->counters.connections++;
     conn_address(s->conn, s->peer.address, s->peer.address_text);
     if (limits_lack_room(host->limits, s->peer.address, monotonic_ms(s)))
-        make_room(host);
+        make_room(host, false);
     s->counted = limits_connect(host->limits, s->peer.address, monotonic_ms(s));
     if (!s->counted) {
         n->counters.refused++;

@@ -17,12 +17,14 @@ struct session_host {
     struct papers *papers;
     struct calendar *calendar; /* what ends soon, or NULL */
     struct limits *limits;
+    struct limits *guest_limits; /* after their handshake guests count here alone */
+    bool admits_guests;          /* by the policies in force (common/admission/guest.h) */
     uv_loop_t *loop;
     bool is_disk_hung; /* session_disk's */
     void (*papers_changed)(void *arg);
     void *arg;
     struct session *sessions;           /* all open ones, session.c's list */
-    size_t held;                        /* what they assemble and have not sent yet, together; session.c's */
+    size_t held, guests_held;           /* what they assemble and have not sent yet, together; session.c's */
     uv_stream_t *deaf[NODE_LISTEN_MAX]; /* listeners whose next connection found no memory; session.c's */
     size_t deaf_count;
     size_t unsaid; /* strangers that got no line in the log; session.c's */

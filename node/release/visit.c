@@ -103,6 +103,7 @@ static void refuse(struct visit *v, int code)
     if (v->err.code == 0) /* some checks give a code alone */
         (void)err_set(&v->err, code, "%s", err_advice_text(code));
     struct denial_facts f = {.why = &v->err,
+                             .is_guest = v->peer.is_guest,
                              .address = v->peer.address,
                              .address_text = v->peer.address_text,
                              .device = v->device != NULL ? v->device->id : "",
@@ -225,13 +226,14 @@ static int send_challenge(struct visit *v)
     struct document *docs[] = {v->root, v->roster, v->inventory, v->status, v->policy, v->envelope};
     struct msg_document_version versions[6];
     for (size_t i = 0; i < 6; i++)
-        versions[i] = (struct msg_document_version){bytes_str(document_type_name(docs[i]->type)),
-                                                    bytes_str(docs[i]->name), docs[i]->version, h(docs[i]->hash)};
+        if (docs[i] != v->inventory || !v->peer.is_guest) /* it would ask for it in vain */
+            versions[m.challenge.versions.count++] =
+                (struct msg_document_version){bytes_str(document_type_name(docs[i]->type)), bytes_str(docs[i]->name),
+                                              docs[i]->version, h(docs[i]->hash)};
     m.challenge.nonce = BYTES_OF(v->nonce);
     m.challenge.factors.at = factors;
     m.challenge.factors.count = count;
     m.challenge.versions.at = versions;
-    m.challenge.versions.count = 6;
     v->state = CHALLENGED;
     v->challenged_ms = n->clock.monotonic_ms(n->clock.arg);
     n->counters.challenges++;
@@ -307,20 +309,21 @@ static bool has_twin(const struct visit *v)
 static int go_on(struct visit *v)
 {
     struct wants w = {.count = 0};
+    struct worker_pool *workers = v->peer.is_guest ? v->node->guest_worker : v->node->workers;
     switch (v->state) {
     case ARRIVED: /* with a Begin */
         TRY(judge_begin(v));
-        return begin_work(v, PARSING, v->node->workers, judge_parse);
+        return begin_work(v, PARSING, workers, judge_parse);
     case PARSING: /* the chain can be read */
         TRY(judge_documents(v, &w));
-        return w.count > 0 ? need_documents(v, &w) : begin_work(v, JUDGING, v->node->workers, judge_walk);
+        return w.count > 0 ? need_documents(v, &w) : begin_work(v, JUDGING, workers, judge_walk);
     case JUDGING: /* the chain is admissible, and the links of the earlier stages hold */
         show_links(v);
         judge_newer(v, &w);
         return w.count > 0 ? need_documents(v, &w) : send_challenge(v);
     case CHALLENGED: /* Attest has come */
         TRY(judge_attest(v));
-        return begin_work(v, APPRAISING, v->node->workers, attested_judge);
+        return begin_work(v, APPRAISING, workers, attested_judge);
     case APPRAISING: /* the evidence is verified, and meets the policy */
         return has_twin(v) ? ERR_BUSY : begin_work(v, LOOKING, v->node->store_thread, issue_look);
     case LOOKING: /* there is a grant that may be issued again, or none and a unit of each quota */

@@ -31,6 +31,7 @@ struct visit_peer {                                  /* what TLS and TCP say abo
     uint8_t issuer_hash[HASH_LEN];                   /* SHA-256 of the certificate it chains to */
     uint8_t own_key_hash[HASH_LEN];                  /* SPKI of the leaf we showed on this connection */
     uint64_t not_after_ms;
+    bool is_guest; /* its certificate is self-signed */
     uint8_t address[16];
     char address_text[64];
     int refused; /* why the documents that it sent just before were not all taken; else 0 */

@@ -212,10 +212,23 @@ int depot_load(struct shelf *shelf, const char *folder, struct err *err)
     return rc;
 }
 
+bool depot_is_guest(const struct depot *d)
+{
+    return d->config->device_certificate == NULL && d->leaf_key != NULL;
+}
+
+static int become_guest(struct depot *d, struct err *err)
+{
+    shelf_forgo_inventory(d->shelf);
+    if (identity_key_new(&d->leaf_key) != 0)
+        return err_set(err, ERR_INTERNAL, "no key could be made for this workload");
+    return identity_guest(d->leaf_key, &d->leaf, err);
+}
+
 static int load_device(struct depot *d, struct err *err)
 {
     if (d->config->device_certificate == NULL)
-        return err_set(err, ERR_CONFIG, "device: certificate and key are needed to dial nodes");
+        return become_guest(d, err);
     struct buf pem;
     buf_init(&pem, CONFIG_FILE_MAX);
     int rc = file_read(d->config->device_certificate, CONFIG_FILE_MAX, &pem, err);
@@ -324,6 +337,8 @@ const struct err *depot_unsaved(const struct depot *d)
 
 int depot_device(const struct depot *d, struct depot_device *ret)
 {
+    if (depot_is_guest(d))
+        return ERR_FORMAT;
     TRY(certificate_name(buf_view(&d->leaf), ret->id));
     return certificate_times(buf_view(&d->leaf), &ret->from_ms, &ret->to_ms);
 }

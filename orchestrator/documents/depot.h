@@ -56,6 +56,8 @@ void depot_refusal_forget(struct depot *d);
 const struct err *depot_passed_over(const struct depot *d);
 /* Why the state folder does not hold what was accepted last (code 0: it does): after a restart older versions count. */
 const struct err *depot_unsaved(const struct depot *d);
+/* client.yaml names no device: it dials with a key that depot_open made, and needs no inventory. */
+bool depot_is_guest(const struct depot *d);
 /* What the device certificate says of itself. ERR_FORMAT: there is none. */
 struct depot_device {
     char id[CERTIFICATE_NAME_MAX + 1];

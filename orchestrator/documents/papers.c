@@ -173,6 +173,11 @@ static int find_envelope(const struct papers_search *s, const struct client_oper
     if (d == NULL && shelf_find(shelf, DOCUMENT_ENVELOPE, bytes_str(hex)) != NULL)
         return err_set(err, ERR_SIGNATURE, "envelope %s is not signed by the owner that is expected for '%s' (%s)", hex,
                        op->name, op->owner.name);
+    if (d == NULL && left->code == 0 && depot_is_guest(s->depot))
+        return err_set(err, ERR_DOCUMENTS,
+                       "envelope %s is not here; without `device` in client.yaml it is handed out only if its policy "
+                       "admits workloads that nobody enrolled",
+                       hex);
     if (d == NULL)
         return err_set(err, ERR_DOCUMENTS, "envelope %s is not here%s%s", hex,
                        left->code != 0 ? "; left out of what the folders have: " : "", left->text);

@@ -480,6 +480,11 @@ int tls_exporter(struct tls *t, const uint8_t nonce[32], uint8_t ret[32])
     return 0;
 }
 
+void tls_admit_guest(struct tls *t)
+{
+    (void)t; /* all simulated workloads are enrolled */
+}
+
 int tls_peer(struct tls *t, struct tls_peer *ret, struct err *err)
 {
     const struct link_party *p = t->conn->party;

@@ -410,9 +410,9 @@ static size_t find_statuses(struct msg_note notes[PAPERS_REPLY_MAX])
     const struct msg_document_want wants[] = {{.type = bytes_str("status")},
                                               {.type = bytes_str("status"), .name = bytes_str(SHELF_STEP)}};
     size_t count = 0;
-    papers_find(world.node.shelf, wants, 1, notes, &count);
+    papers_find(world.node.shelf, false, wants, 1, notes, &count);
     assert_int_equal(count, 1); /* who does not ask for it does not get it */
-    papers_find(world.node.shelf, wants, 2, notes, &count);
+    papers_find(world.node.shelf, false, wants, 2, notes, &count);
     return count;
 }
 
@@ -716,7 +716,7 @@ static size_t find(const char *type, const char *name, struct msg_note ret[PAPER
 {
     struct msg_document_want want = {.type = bytes_str(type), .name = bytes_str(name)};
     size_t count = 0;
-    papers_find(world.node.shelf, &want, 1, ret, &count);
+    papers_find(world.node.shelf, false, &want, 1, ret, &count);
     return count;
 }
 
@@ -798,7 +798,7 @@ static void what_is_asked_for_twice_is_sent_once(void **state)
         wants[i] = (struct msg_document_want){.type = bytes_str(i % 2 == 0 ? "roster" : "status"),
                                               .hash = BYTES(some, i % 32)}; /* not a whole one: no difference */
     looks = 0;
-    papers_find(world.node.shelf, wants, PAPERS_REPLY_MAX, notes, &count);
+    papers_find(world.node.shelf, false, wants, PAPERS_REPLY_MAX, notes, &count);
     assert_int_equal(count, 2);
     assert_int_equal(looks, 2); /* and looked for once */
 }

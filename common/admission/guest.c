@@ -1,0 +1,92 @@
+/* guest: asks a policy's factors what could be met at best. */
+#include "common/admission/guest.h"
+#include "common/factors/evidence.h"
+#include <string.h>
+
+static bool names_device(const struct factor *f)
+{
+    for (size_t i = 0; i < f->child_count; i++)
+        if (names_device(&f->children[i]))
+            return true;
+    return f->type != NULL && strcmp(f->type->name, "device") == 0;
+}
+
+/* Every factor but evidence counts as met: anybody may be at the right place and time. */
+static bool can_meet(const struct factor *f, bool with_evidence)
+{
+    size_t met = 0;
+    if (f->kind == FACTOR_LEAF)
+        return evidence_asked(f) == NULL || (with_evidence && evidence_suits_guests(f));
+    for (size_t i = 0; i < f->child_count; i++)
+        met += can_meet(&f->children[i], with_evidence);
+    if (f->kind == FACTOR_ALL)
+        return met == f->child_count;
+    return met >= (f->kind == FACTOR_ANY ? 1 : f->at_least);
+}
+
+static const char *obstacle(const struct factor *f, bool is_first)
+{
+    if (names_device(f))
+        return "names the factor device";
+    if (!can_meet(f, true))
+        return "asks for evidence that only an enrolled device has";
+    return is_first && can_meet(f, false) ? "comes first and can be met without evidence" : NULL;
+}
+
+int guest_check_policy(const struct document *policy, struct err *err)
+{
+    for (size_t i = 0; i < policy->policy.stage_count; i++) {
+        const struct policy_stage *stage = &policy->policy.stages[i];
+        const char *why = obstacle(&stage->factors, i == 0);
+        if (why == NULL)
+            continue;
+        (void)err_set(err, ERR_DEVICE, "stage %s %s", stage->name, why);
+        (void)err_wrap(err, ERR_DEVICE, "policy %s takes no self-signed certificate", policy->name);
+        return ERR_DEVICE;
+    }
+    return 0;
+}
+
+static bool admits(const struct document *policy)
+{
+    return policy != NULL && guest_check_policy(policy, NULL) == 0;
+}
+
+static bool admits_now(const struct shelf *s, const char *policy)
+{
+    return admits(shelf_policy_in_force(s, bytes_str(policy)));
+}
+
+bool guest_is_expected(const struct shelf *s)
+{
+    const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+        const struct status_entry *e = &status->status.documents[i];
+        if (e->type == DOCUMENT_POLICY && admits_now(s, e->name))
+            return true;
+    }
+    return false;
+}
+
+static bool is_public(const struct shelf *s, const struct document *policy)
+{
+    return admits(policy) && admits_now(s, policy->name);
+}
+
+bool guest_may_read(const struct shelf *s, const struct document *d)
+{
+    switch (d->type) {
+    case DOCUMENT_ROOT:
+    case DOCUMENT_ROSTER:
+    case DOCUMENT_STATUS:
+        return true;
+    case DOCUMENT_POLICY:
+        return is_public(s, d);
+    case DOCUMENT_ENVELOPE:
+        return admits_now(s, d->envelope.policy_name);
+    case DOCUMENT_CHAIN:
+        return is_public(s, shelf_find_hash(s, DOCUMENT_POLICY, d->chain.policy_hash));
+    default:
+        return false;
+    }
+}
