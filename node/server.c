@@ -5,6 +5,7 @@
 #include "common/base/notify.h"
 #include "common/base/signals.h"
 #include "node/base/leaf.h"
+#include "node/collateral/saved.h"
 #include "node/documents/intake.h"
 #include "node/documents/papers.h"
 #include "node/heap.h"
@@ -150,6 +151,7 @@ static void on_tick(uv_timer_t *timer)
     on_papers_changed(s);
     calendar_tick(&s->calendar, &s->node);
     supply_tick(s->supply, s->leaf);
+    restock_tick(s->restock, s->leaf);
     if (s->ticks % TICKS_PER_MINUTE == 0)
         session_say_strangers(&s->host);
     if (s->node.log == NULL)
@@ -235,6 +237,16 @@ static int load_papers(struct papers *p, bool is_check, struct err *err)
     return rc == 0 ? opening_check_me(n, err) : rc;
 }
 
+static int load_collateral(struct server *s, struct err *err)
+{
+    size_t damaged = 0;
+    TRY(saved_load(s->node.store, &s->node.stock, &damaged, err));
+    if (damaged > 0)
+        log_error("%zu stored items of collateral are damaged and left out: import them again", damaged);
+    s->deliveries.node = &s->node;
+    return restock_new(&s->deliveries, &s->loop, &s->restock) == 0 ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
 /* What only shows when the token is there or the first client comes must not wait until then. */
 static int check_files(const struct node_config *c, struct err *err)
 {
@@ -267,6 +279,7 @@ static int prepare(struct server *s, struct err *err)
     TRY(make_state(c->state, err));
     TRY(open_store(n, err));
     TRY(load_papers(&s->papers, false, err));
+    TRY(load_collateral(s, err));
     if (denials_new(n, &s->visits.denials) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     s->host = (struct session_host){.visits = &s->visits,
@@ -319,7 +332,7 @@ static void start_service(struct server *s)
 {
     struct node *n = &s->node;
     struct err err = {.code = 0};
-    const struct control_parts parts = {n, &s->visits, &s->calendar, &s->papers, &s->sweep};
+    const struct control_parts parts = {n, &s->visits, &s->calendar, &s->papers, &s->sweep, &s->deliveries};
     int rc = control_start(&s->loop, &parts, &s->control, &err);
     if (rc == 0 && n->config->hsm) {
         rc = ask_start(&s->loop, n->config->socket, n->config->token_uid, &s->ask, &err);
@@ -338,6 +351,8 @@ static void start_service(struct server *s)
 static void clean_up(struct server *s)
 {
     supply_free(s->supply);
+    restock_free(s->restock);
+    stock_unref(s->node.stock);
     leaf_free(s->leaf);
     denials_free(s->visits.denials);
     limits_free(s->host.limits);

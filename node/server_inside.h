@@ -5,6 +5,7 @@
 #ifndef ENFILADE_NODE_SERVER_INSIDE_H
 #define ENFILADE_NODE_SERVER_INSIDE_H
 
+#include "node/collateral/restock.h"
 #include "node/documents/calendar.h"
 #include "node/documents/supply.h"
 #include "node/release/session.h"
@@ -41,6 +42,8 @@ struct server {
     size_t late_said;             /* so many addresses do not exist yet */
     struct calendar calendar;
     struct supply *supply;
+    struct deliveries deliveries;
+    struct restock *restock;
     struct log_append start_entry;
 };
 

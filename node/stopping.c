@@ -109,6 +109,7 @@ void stopping_begin(struct server *s)
         uv_close((uv_handle_t *)&s->listener[i], NULL);
     (void)uv_timer_stop(&s->tick);
     supply_stop(s->supply);
+    restock_stop(s->restock);
     s->drain_from_ms = uv_now(&s->loop);
     (void)uv_timer_start(&s->drain, on_drain, 0, 10);
 }

@@ -27,6 +27,7 @@ install(EXPORT enfilade NAMESPACE enfilade:: FILE enfiladeConfig.cmake DESTINATI
 
 add_executable(enfilade api.c)
 add_subdirectory(cli)
+add_subdirectory(cli/collateral)
 target_link_libraries(enfilade PRIVATE enf_orchestrator PkgConfig::JANSSON)
 install(TARGETS enfilade RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 

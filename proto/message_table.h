@@ -176,6 +176,45 @@ struct msg_pieces {
         size_t count;
     } pieces;
 };
+struct msg_collateral_list_get {
+    struct bytes after, unless;
+};
+struct msg_collateral_label {
+    struct bytes name;
+    uint64_t serial, issued_ms, expires_ms, size;
+};
+struct msg_collateral_list {
+    struct bytes digest;
+    struct {
+        struct msg_collateral_label *at;
+        size_t count;
+    } labels;
+};
+struct msg_collateral_name {
+    struct bytes name;
+};
+struct msg_collateral_get {
+    struct {
+        struct msg_collateral_name *at;
+        size_t count;
+    } names;
+};
+struct msg_collateral {
+    struct {
+        struct msg_piece *at;
+        size_t count;
+    } items;
+};
+struct msg_collateral_outcome {
+    uint64_t is_new, code;
+    struct bytes text;
+};
+struct msg_collateral_taken {
+    struct {
+        struct msg_collateral_outcome *at;
+        size_t count;
+    } outcomes;
+};
 struct msg_status_get {
     char unused;
 };
@@ -488,6 +527,10 @@ struct msg_health {
     X(RELEASE, 0x07, release, 64 * 1024)                                                                               \
     X(DENY, 0x08, deny, 256)                                                                                           \
     X(GET_DOCUMENTS, 0x09, get_documents, 16 * 1024)                                                                   \
+    X(COLLATERAL_LIST_GET, 0x10, collateral_list_get, 256)                                                             \
+    X(COLLATERAL_LIST, 0x11, collateral_list, 128 * 1024)                                                              \
+    X(COLLATERAL_GET, 0x12, collateral_get, 8 * 1024)                                                                  \
+    X(COLLATERAL, 0x13, collateral, 2 * 1024 * 1024)                                                                   \
     X(STATUS_GET, 0x20, status_get, 16)                                                                                \
     X(STATUS, 0x21, status, 256 * 1024)                                                                                \
     X(EXPLAIN_GET, 0x22, explain_get, 256)                                                                             \
@@ -503,6 +546,7 @@ struct msg_health {
     X(ENDINGS, 0x2c, endings, 512 * 1024)                                                                              \
     X(HEALTH_GET, 0x2d, health_get, 16)                                                                                \
     X(HEALTH, 0x2e, health, 512 * 1024)                                                                                \
+    X(COLLATERAL_TAKEN, 0x2f, collateral_taken, 128 * 1024)                                                            \
     X(TOKEN_RELEASE, 0x40, token_release, 128 * 1024)                                                                  \
     X(TOKEN_ANSWER, 0x41, token_answer, 8 * 1024)                                                                      \
     X(TOKEN_SIGN, 0x42, token_sign, 256)                                                                               \

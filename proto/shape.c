@@ -89,6 +89,15 @@ DEFINE(tpm_evidence, B(tpm_evidence, attest, TPM_MAX), B(tpm_evidence, signature
 DEFINE(part, S(part, name, WORD_MAX), B(part, data, 128 * 1024))
 DEFINE(piece, S(piece, format, WORD_MAX), L(piece, parts, part, 16))
 DEFINE(pieces, L(pieces, pieces, piece, 1024))
+DEFINE(collateral_list_get, S(collateral_list_get, after, WORD_MAX), B(collateral_list_get, unless, HASH_MAX))
+DEFINE(collateral_label, S(collateral_label, name, WORD_MAX), U(collateral_label, serial), U(collateral_label, issued_ms),
+       U(collateral_label, expires_ms), U(collateral_label, size))
+DEFINE(collateral_list, B(collateral_list, digest, HASH_MAX), L(collateral_list, labels, collateral_label, 1024))
+DEFINE(collateral_name, S(collateral_name, name, WORD_MAX))
+DEFINE(collateral_get, L(collateral_get, names, collateral_name, 64))
+DEFINE(collateral, L(collateral, items, piece, 64))
+DEFINE(collateral_outcome, U(collateral_outcome, is_new), U(collateral_outcome, code), T(collateral_outcome, text))
+DEFINE(collateral_taken, L(collateral_taken, outcomes, collateral_outcome, 64))
 static const struct shape shape_status_get = {&enfilade__status_get__descriptor, sizeof(struct msg_status_get), NULL, 0};
 DEFINE(counter, S(counter, name, WORD_MAX), U(counter, value))
 DEFINE(status, S(status, network, WORD_MAX), S(status, node, WORD_MAX), S(status, role, WORD_MAX),

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #define DAY_MS (24u * 3600u * 1000u)
+#define IMPORT "enfilade collateral import FILE"
 
 enum expiry_step expiry_step(uint64_t issued_ms, uint64_t expires_ms, uint64_t now_ms)
 {
@@ -84,6 +85,9 @@ static const struct manner manners[] = {
     {"device", "certificate of device", "enfilade device renew", "", false},
     {"device-ca", "device CA", "", "name another one in the next root document", false},
     {"identity", "identity certificate of node", "", "set up another node in its place", false},
+    {EXPIRY_COLLATERAL, "collateral", IMPORT, "", false},
+    {EXPIRY_COLLATERAL_MORE, "", IMPORT, "", false},
+    {EXPIRY_COLLATERAL_MISSING, "", IMPORT, "", false},
 };
 
 /* NULL: of a type that is not known here. */
@@ -116,6 +120,19 @@ void expiry_words(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_
     char at[CLOCK_TEXT_LEN + 1], version[32] = "", command[EXPIRY_REMEDY_MAX], what_to_do[EXPIRY_REMEDY_MAX + 20] = "";
     clock_text(i->expires_ms, at);
     expiry_remedy(i, command);
+    if (strcmp(i->type, EXPIRY_COLLATERAL_MISSING) == 0) {
+        (void)snprintf(ret, EXPIRY_WORDS_MAX,
+                       "a policy asks for %.64s evidence, and no collateral for it is here and in date: add it with "
+                       "`%s`; until then such evidence is refused",
+                       i->name, command);
+        return;
+    }
+    if (strcmp(i->type, EXPIRY_COLLATERAL_MORE) == 0) {
+        (void)snprintf(ret, EXPIRY_WORDS_MAX,
+                       "%llu more items of collateral %s, the first at %s: see `enfilade collateral list`",
+                       (unsigned long long)i->version, is_over ? "have expired" : "expire", at);
+        return;
+    }
     if (i->version > 0)
         (void)snprintf(version, sizeof(version), ", version %llu,", (unsigned long long)i->version);
     if (command[0] != '\0')

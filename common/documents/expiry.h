@@ -23,6 +23,9 @@ struct expiry_item {
     const char *type, *name;
     uint64_t version, expires_ms;
 };
+#define EXPIRY_COLLATERAL "collateral" /* these types too: common/collateral/needs.h */
+#define EXPIRY_COLLATERAL_MORE "collateral-more"
+#define EXPIRY_COLLATERAL_MISSING "collateral-missing"
 #define EXPIRY_REMEDY_MAX 160
 #define EXPIRY_WORDS_MAX 480
 void expiry_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX]); /* the command that renews it, if any */

@@ -8,6 +8,7 @@
 #include "common/base/clock.h"
 #include "common/base/rng.h"
 #include "common/base/worker.h"
+#include "common/collateral/stock.h"
 #include "common/documents/shelf.h"
 #include "node/base/config.h"
 #include "node/ledger/log.h"
@@ -38,6 +39,7 @@ struct node {
     struct clock_watch watch; /* node_watch's */
     struct rng rng;
     struct shelf *shelf;
+    struct stock *stock; /* the collateral in force; replaced, never changed */
     struct store *store;
     struct worker_pool *workers;      /* appraisal */
     struct worker_pool *guest_worker; /* one thread: appraisal of guests, for which no device waits */

@@ -1,6 +1,7 @@
 /* calendar: the log's warnings about what ends. */
 #include "node/documents/calendar.h"
 #include "common/base/log.h"
+#include "common/collateral/needs.h"
 #include "common/net/certificate.h"
 #include <stdio.h>
 #include <string.h>
@@ -57,6 +58,7 @@ void calendar_each(const struct calendar *c, const struct node *n,
     const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     const struct roster_node *me = roster != NULL ? roster_find(roster, bytes_str(n->config->name)) : NULL;
     expiry_each(n->shelf, l.now_ms, on_document, &l);
+    needs_each(n->shelf, n->stock, l.now_ms, ending, arg);
     if (me != NULL)
         look_at_certificate(&l, "identity", me->name, &me->identity);
     for (size_t i = 0; root != NULL && i < root->root.device_ca_count; i++) {

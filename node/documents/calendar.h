@@ -1,5 +1,5 @@
 /* calendar: what ends by the calendar is said before it ends: documents in use, the certificates of devices that call,
- * the root's device CAs, the node's own identity.
+ * the root's device CAs, the node's own identity, collateral.
  *
  * Once for each step of common/documents/expiry.h, and again after a restart. */
 #ifndef ENFILADE_NODE_CALENDAR_H

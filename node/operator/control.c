@@ -2,6 +2,7 @@
 #include "node/operator/control.h"
 #include "common/base/log.h"
 #include "common/net/conn.h"
+#include "node/collateral/catalogue.h"
 #include "node/documents/calendar.h"
 #include "node/operator/health.h"
 #include "node/release/denial.h"
@@ -335,13 +336,45 @@ static void on_endings(struct client *c, const struct message *in)
     free(l);
 }
 
+/* ---- collateral */
+
+static void on_collateral_list(struct client *c, const struct message *in)
+{
+    struct catalogue_answer answer;
+    catalogue_answer(c->control->parts.node->stock, in, &answer);
+    reply(c, &answer.message);
+}
+
+static void on_imported(void *arg, const struct msg_collateral_taken *taken)
+{
+    struct client *c = arg;
+    size_t count = 0;
+    for (size_t i = 0; i < taken->outcomes.count; i++)
+        count += taken->outcomes.at[i].is_new;
+    if (count > 0)
+        log_info("%zu new items of collateral were imported", count);
+    if (c->closed)
+        client_free(c);
+    else
+        reply(c, &(struct message){.type = MESSAGE_COLLATERAL_TAKEN, .collateral_taken = *taken});
+}
+
+static void on_import(struct client *c, const struct message *in)
+{
+    int rc = delivery_start(c->control->parts.deliveries, &in->collateral, on_imported, c);
+    if (rc != 0)
+        reply_error(c, rc);
+}
+
 static const struct {
     enum message_type type;
     void (*handle)(struct client *c, const struct message *m);
 } handlers[] = {
-    {MESSAGE_STATUS_GET, on_status},   {MESSAGE_EXPLAIN_GET, on_explain}, {MESSAGE_ENTRIES_GET, on_entries},
-    {MESSAGE_AUDIT_GET, on_audit},     {MESSAGE_LOG_GET, on_log_get},     {MESSAGE_FORKS_GET, on_forks},
+    {MESSAGE_STATUS_GET, on_status},   {MESSAGE_EXPLAIN_GET, on_explain},
+    {MESSAGE_ENTRIES_GET, on_entries}, {MESSAGE_AUDIT_GET, on_audit},
+    {MESSAGE_LOG_GET, on_log_get},     {MESSAGE_FORKS_GET, on_forks},
     {MESSAGE_ENDINGS_GET, on_endings}, {MESSAGE_HEALTH_GET, on_health},
+    {MESSAGE_COLLATERAL, on_import},   {MESSAGE_COLLATERAL_LIST_GET, on_collateral_list},
 };
 #define HANDLER_COUNT (sizeof(handlers) / sizeof(handlers[0]))
 

@@ -1,9 +1,10 @@
-/* control: the operator's unix socket: status, explanations of denials, entries of the ledger.
+/* control: the operator's unix socket: status, explanations of denials, entries of the ledger, collateral.
  *
  * Peer uid: root, or the uid the node runs under. */
 #ifndef ENFILADE_NODE_CONTROL_H
 #define ENFILADE_NODE_CONTROL_H
 
+#include "node/collateral/delivery.h"
 #include "node/documents/calendar.h"
 #include "node/documents/papers.h"
 #include "node/release/sweep.h"
@@ -18,6 +19,7 @@ struct control_parts { /* what the operator may see */
     const struct calendar *calendar;
     const struct papers *papers;
     const struct sweep *sweep;
+    struct deliveries *deliveries;
 };
 /* Listens on <state>/control, mode 0600. ERR_CONFIG when the path is in use or too long. */
 MUST_CHECK int control_start(uv_loop_t *loop, const struct control_parts *parts, struct control **ret, struct err *err);

@@ -14,6 +14,7 @@
 #include "node/release/session.h"
 #include "common/base/log.h"
 #include "common/base/mutant.h"
+#include "node/collateral/catalogue.h"
 #include "node/documents/intake.h"
 #include "node/release/visit.h"
 #include <stdlib.h>
@@ -138,6 +139,22 @@ static const struct visit_io visit_io = {on_visit_send, on_visit_exporter, on_vi
 
 /* ---- messages */
 
+/* Is the peer a node of the roster in force? */
+static bool is_member(const struct session *s)
+{
+    const struct shelf *shelf = s->host->visits->node->shelf;
+    const struct document *roster = shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    const struct document *status = shelf_last_status(shelf);
+    for (size_t i = 0; !s->peer.is_guest && roster != NULL && i < roster->roster.count; i++) {
+        const struct roster_node *o = &roster->roster.nodes[i];
+        uint8_t hash[HASH_LEN];
+        sha256(BYTES(o->identity.der, o->identity.len), hash);
+        if (memcmp(hash, s->peer.issuer_hash, HASH_LEN) == 0)
+            return status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(o->name));
+    }
+    return false;
+}
+
 static bool allowed(void *arg, enum message_type type)
 {
     const struct session *s = arg;
@@ -149,6 +166,8 @@ static bool allowed(void *arg, enum message_type type)
         return type == MESSAGE_ATTEST && visit_is_challenged(s->visit);
     if (s->peer.is_guest && (!s->host->admits_guests || (type == MESSAGE_DOCUMENTS && !s->was_asked)))
         return false;
+    if (type == MESSAGE_COLLATERAL_LIST_GET || type == MESSAGE_COLLATERAL_GET)
+        return is_member(s);
     return type == MESSAGE_BEGIN || type == MESSAGE_DOCUMENTS || type == MESSAGE_GET_DOCUMENTS;
 }
 
@@ -237,6 +256,15 @@ static void on_get_documents(struct session *s, struct message *m)
     conn_deadline(s->conn, IDLE_MS, "idle");
 }
 
+static void on_get_collateral(struct session *s, struct message *m)
+{
+    struct catalogue_answer answer;
+    catalogue_answer(s->host->visits->node->stock, m, &answer);
+    send_message(s, &answer.message);
+    message_free(m);
+    conn_deadline(s->conn, IDLE_MS, "idle");
+}
+
 static bool may_exchange(struct session *s)
 {
     return limits_documents(limits_of(s), s->peer.address, monotonic_ms(s));
@@ -254,6 +282,8 @@ static void on_message(struct conn *c, void *arg, struct message *m)
         {MESSAGE_ATTEST, NULL, on_attest},
         {MESSAGE_DOCUMENTS, may_exchange, on_documents},
         {MESSAGE_GET_DOCUMENTS, may_exchange, on_get_documents},
+        {MESSAGE_COLLATERAL_LIST_GET, may_exchange, on_get_collateral},
+        {MESSAGE_COLLATERAL_GET, may_exchange, on_get_collateral},
     };
     size_t i = 0, count = sizeof(handlers) / sizeof(handlers[0]);
     while (i < count && handlers[i].type != m->type)

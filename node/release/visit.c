@@ -45,6 +45,7 @@ static void visit_free(struct visit *v)
     struct document *held[] = {v->chain, v->root, v->roster, v->inventory, v->status, v->policy, v->envelope};
     for (size_t i = 0; i < sizeof(held) / sizeof(held[0]); i++)
         document_unref(held[i]);
+    stock_unref(v->stock);
     message_free(v->begin);
     message_free(v->attest);
     message_free(v->grant_owner);
@@ -408,6 +409,8 @@ void visit_attest(struct visit *v, struct message *attest)
 {
     assert(v->state == CHALLENGED);
     v->attest = attest;
+    v->stock = stock_ref(v->node->stock);
+    v->collateral = stock_collateral(v->stock);
     visit_step(v);
 }
 

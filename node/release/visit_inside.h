@@ -51,6 +51,7 @@ struct visit {
     struct links_seen *seen;
     struct appraise_verdict *verdict;
     struct collateral collateral; /* as it was when the Attest came: a worker reads it */
+    struct stock *stock;          /* held for that */
 
     struct worker_job job;
     int (*work)(struct visit *v); /* of job */

@@ -15,6 +15,7 @@ static const struct {
     {"document", verb_document, "show | sign | key | vkey | verify | status | renew: signed documents"},
     {"device", verb_device, "enroll | renew: prove a TPM, certify a device, add it to the inventory"},
     {"network", verb_network, "init | status | publish: a network of nodes"},
+    {"collateral", verb_collateral, "import | list: what vendors sign about their hardware"},
     {"renew", verb_renew, "renew what ends by the calendar, with the keys that are here"},
     {"audit", verb_audit,
      "status | verify | show | tail | explain | receipt | policy | evidence | report | export: the ledgers"},
