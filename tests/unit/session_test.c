@@ -152,6 +152,7 @@ static int close_door(void **state)
     assert_int_equal(uv_loop_close(&door.loop), 0);
     assert_int_equal(visits, 0);
     limits_free(door.host.limits);
+    limits_free(door.host.guest_limits);
     tls_context_unref(door.server_tls);
     tls_context_unref(door.client_tls);
     drop_net(&door.net);
@@ -247,6 +248,39 @@ static void visitor(struct guest *g)
 }
 
 /* ---- all places are taken */
+
+static bool self_signed_is_served(struct guest *g)
+{
+    struct party me;
+    struct tls_context *enrolled = door.client_tls;
+    assert_int_equal(identity_key_new(&me.key), 0);
+    assert_int_equal(identity_guest(me.key, &me.cert, NULL), 0);
+    door.client_tls = make_context(false, &me, &door.net.identity);
+    arrive(g, &(struct message){.type = MESSAGE_GET_DOCUMENTS});
+    RUN_UNTIL(g->answered || g->conn == NULL);
+    tls_context_unref(door.client_tls);
+    door.client_tls = enrolled;
+    drop(&me);
+    settle();
+    return g->answered;
+}
+
+static void the_self_signed_have_places_and_rates_of_their_own(void **state)
+{
+    (void)state;
+    door.host.guest_limits = limits_new(1, 10, 2);
+    assert_false(self_signed_is_served(&guest[2]));
+    assert_int_equal(door.node.counters.guests, 0);
+    door.host.admits_guests = true;
+    idle_device(&guest[0]);
+    idle_device(&guest[1]);
+    assert_true(self_signed_is_served(&guest[2]));
+    assert_true(self_signed_is_served(&guest[3]));
+    assert_null(guest[2].conn);
+    assert_false(self_signed_is_served(&guest[2]));
+    idle_device(&guest[2]);
+    assert_true(guest[0].conn != NULL && guest[1].conn != NULL && guest[3].conn != NULL);
+}
 
 static void a_newcomer_takes_the_oldest_strangers_place(void **state)
 {
@@ -378,6 +412,7 @@ int main(void)
         DOOR(who_still_reads_an_answer_is_spared),
         DOOR(then_who_has_not_answered_its_challenge),
         DOOR(nobody_whose_visit_is_under_way),
+        DOOR(the_self_signed_have_places_and_rates_of_their_own),
         DOOR(who_found_no_memory_is_taken_later),
         DOOR(the_control_socket_too),
     };

@@ -1,0 +1,83 @@
+#!/usr/bin/python3
+# guests: a workload without a device opens by its evidence, and gets nothing else from a node.
+import pathlib
+import sys
+import unittest
+
+from cryptography.hazmat.primitives.asymmetric import ec
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+
+import hostel
+import world
+from enfilade_ref import client, wire
+from hostel import ask, self_signed
+
+
+class Guests(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.w = hostel.Hostel("guests")
+        cls.addClassCleanup(cls.w.close)
+        cls.w.localnet("start")
+
+    def test_1_it_opens_once_there_is_collateral(self):
+        done, _ = self.w.walk("unlock", "guest")
+        self.assertEqual((done.code, done.out), (3, ""), done.err)
+        self.w.import_collateral()
+        done, _ = self.w.walk("unlock", "guest")
+        self.assertEqual((done.code, done.out, done.err), (0, "open sesame", ""))
+
+    def test_2_it_is_not_given_the_inventory(self):
+        wants = [{"type": "inventory"}, {"type": "inventory", "name": "step"},
+                 {"type": "inventory", "hash": self.w.document("inventory").hash}]
+        device = self.w.device.certificate, self.w.device.key
+        for who, count in ((device, 1), (self_signed(), 0), (self_signed(device[1]), 0)):
+            with self.w.connect("c1", *who) as line:
+                _, answer = ask(line, "GetDocuments", {"wants": wants})
+                self.assertEqual(len(answer["notes"]), count)
+
+    def test_3_an_enrolled_key_needs_its_certificate(self):
+        begin = self.w.begin()
+        with self.w.connect("n1", *self_signed()) as line:
+            self.assertEqual(ask(line, "Begin", begin)[0], "Challenge")
+        with self.w.connect("n1", *self_signed(self.w.device.key)) as line:
+            self.assertEqual(client.Denied("n1", ask(line, "Begin", begin)[1]).code, "device")
+
+    def test_4_it_offers_few_documents_and_only_when_asked(self):
+        begin = {**self.w.begin(), "versions": [{"type": "status", "version": 99}]}
+
+        def offer(asked, *counts):
+            with self.w.connect("n1", *self_signed()) as line:
+                if asked:
+                    self.assertEqual(ask(line, "Begin", begin)[0], "NeedDocuments")
+                for count in counts:
+                    line.send("Documents", {"notes": [{"text": b"x"}] * count})
+                ask(line, "GetDocuments", {})
+        offer(True, 80)
+        for wrong in ((False, 1), (True, 81), (True, 1, 1)):
+            self.assertRaises(wire.Closed, offer, *wrong)
+
+    def test_5_other_certificates_fail_at_the_handshake(self):
+        for who in (self_signed(ec.generate_private_key(ec.SECP384R1())), self_signed(days=-1)):
+            with self.assertRaisesRegex(wire.Closed, "alert"), self.w.connect("n1", *who) as line:
+                line.receive()
+
+    def test_6_the_door_shuts_with_the_policy(self):
+        old = (self.w.net / "config/policy-plain.note").read_text().partition("stages:")[0]
+        stages = "".join(hostel.small.POLICY.partition("stages:")[1:])
+        note = self.w.tmp / "policy"
+        note.write_text(old.replace("version: 1", "version: 2") + stages)
+        for file, name in (("policy", "policy"), ("owner-dba", "owner/dba")):
+            self.w.run("document", "sign", "--key", self.w.net / f"keys/{file}.pem",
+                       "--name", f"{self.w.device.network}/{name}", note, note)
+        self.w.run("network", "publish", self.w.net, note)
+        self.w.run("document", "status", "--network", self.w.net)
+        self.w.spread()
+        world.until(lambda: "self-signed" in self.w.walk("unlock", "guest")[0].err, 5, "a refusal")
+        self.assertEqual(self.w.walk("unlock", "guest")[0].code, 3)
+        self.assertEqual(self.w.walk("unlock")[0].out, "open sesame")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
