@@ -29,7 +29,7 @@ class Hostel(small.Small):
         self.ca = self.dir / "ca"
         self.tool(ATTESTER, "init", self.ca)
         evidence = self.tool(ATTESTER, "reference", self.ca, "snp").strip()
-        policy = small.POLICY.replace("{device: enrolled}", evidence, 1)
+        policy = small.POLICY.replace("device: enrolled", evidence, 1)
         policy = policy.replace("device: enrolled", 'network: {cidrs: ["127.0.0.0/8"]}')
         (self.dir / "policy.yaml").write_text(policy)
         super().make()
