@@ -59,6 +59,8 @@ static bool admits_now(const struct shelf *s, const char *policy)
 
 bool guest_is_expected(const struct shelf *s)
 {
+    if (shelf_level(s) < LEVEL_EVIDENCE)
+        return false;
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];

@@ -9,7 +9,7 @@ set_tests_properties(bench.day PROPERTIES LABELS bench ENVIRONMENT TMPDIR=/dev/s
 add_test(NAME bench.order COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/order_bench.py --nodes 4 --walks 2 --pause 0)
 set_tests_properties(bench.order PROPERTIES LABELS bench ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin")
 if(NOT SANITIZE)
-  add_test(NAME bench.guests COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/guests_bench.py --visits 80 --walks 1)
+  add_test(NAME bench.guests COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/guests_bench.py --visits 10 --rounds 1)
   set_tests_properties(bench.guests PROPERTIES LABELS bench
                        ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/test-bin;ENFILADE_SHIFT=$<TARGET_FILE:shift>")
 endif()

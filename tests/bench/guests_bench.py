@@ -5,7 +5,6 @@ Each visit is a handshake, a Begin, and genuine SNP evidence that was made for a
 ENFILADE_BIN names a build's test-bin, ENFILADE_SHIFT its libshift.so."""
 import argparse
 import collections
-import concurrent.futures
 import pathlib
 import statistics
 import sys
@@ -32,7 +31,7 @@ class Bench:
         self.attest = {"evidence": [{"format": "snp", "data": data}]}
         self.device, self.guest = (w.device.certificate, w.device.key), hostel.self_signed()
 
-    def visits(self, who, numbers):
+    def visits(self, who, numbers, meanwhile=lambda: None):
         """All at once. -> how they ended"""
         ends, lines = collections.Counter(), []
         for i in numbers:
@@ -48,6 +47,7 @@ class Bench:
                 ends[name] += 1
         for line in lines:
             line.send("Attest", self.attest)
+        meanwhile()
         for line in lines:
             with line:
                 ends[line.receive()[0]] += 1
@@ -70,37 +70,39 @@ class Bench:
               f"{cost['lines']} log lines, {cost['memory'] // 1024:+} KiB", flush=True)
         return cost["ns"] / len(numbers)
 
-    def walks(self, count):
-        """Of the enrolled device. -> the median of their seconds"""
-        done = [self.w.walk("unlock")[0] for _ in range(count)]
-        assert all(one.code == 0 for one in done), [one.err for one in done]
-        return statistics.median(one.seconds for one in done)
-
-    def walks_among_guests(self, count):
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            walking = pool.submit(self.walks, count)
-            while not walking.done():
-                self.visits(self.guest, range(1, AT_ONCE))
-            return walking.result()
+    def device_waits(self, guests):
+        """-> seconds for its Challenge, just after so many guests have sent their evidence"""
+        seconds = []
+        with self.w.connect("n1", *self.device) as line:
+            def begin():
+                began = time.monotonic()
+                assert hostel.ask(line, "Begin", self.begin)[0] == "Challenge"
+                seconds.append(time.monotonic() - began)
+            self.visits(self.guest, range(1, 1 + guests), begin)
+        return seconds[0]
 
 
 def measure(w, given):
     w.localnet("start")
+    w.make_collateral()
     w.import_collateral()
-    assert w.walk("unlock")[0].code == 0
+    done, _ = w.walk("unlock")  # brings the envelope
+    assert done.code == 0, done.err
     bench = Bench(w)
     guest = bench.many("guests", bench.guest, range(given.visits))
     device = bench.many("a device", bench.device, range(given.visits))
     bench.many("guests of one address", bench.guest, [0] * given.visits)
     print(f"processor time of a refused visit, guest / device: {guest / device:.2f}")
-    alone, among = bench.walks(given.walks), bench.walks_among_guests(given.walks)
-    print(f"a device's {given.walks} walks all opened; among guests / alone: {among / alone:.2f}")
+    pairs = [(bench.device_waits(0), bench.device_waits(AT_ONCE)) for _ in range(given.rounds)]
+    alone, behind = map(statistics.median, zip(*pairs))
+    print(f"a device's wait behind {AT_ONCE} guests / alone: {behind / alone:.1f}; "
+          f"/ their processor time: {behind * 1e9 / (AT_ONCE * guest):.3f}")
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--visits", type=int, default=2000)
-    parser.add_argument("--walks", type=int, default=15)
+    parser.add_argument("--rounds", type=int, default=15)
     given = parser.parse_args()
     w = hostel.Hostel("guests-bench")
     try:

@@ -19,6 +19,7 @@ class Guests(unittest.TestCase):
     def setUpClass(cls):
         cls.w = hostel.Hostel("guests")
         cls.addClassCleanup(cls.w.close)
+        cls.w.make_collateral()
         cls.w.localnet("start")
 
     def test_1_it_opens_once_there_is_collateral(self):

@@ -27,7 +27,7 @@ def self_signed(key=None, days=1):
 class Hostel(small.Small):
     def make(self):
         self.ca = self.dir / "ca"
-        self.tool(ATTESTER, "init", self.ca)
+        self.ca.mkdir()  # keys are made when they are first used
         evidence = self.tool(ATTESTER, "reference", self.ca, "snp").strip()
         policy = small.POLICY.replace("device: enrolled", evidence, 1)
         policy = policy.replace("device: enrolled", 'network: {cidrs: ["127.0.0.0/8"]}')
@@ -45,8 +45,11 @@ class Hostel(small.Small):
         text = re.sub(r"(?m)^(device|state|documents):.*\n(  .*\n)*", "", text)
         self.config("guest").write_text(text + "documents: image\n")
 
-    def import_collateral(self):
+    def make_collateral(self):
+        """Before any walk."""
         self.tool(ATTESTER, "collateral", self.ca, self.dir / "collateral")
+
+    def import_collateral(self):
         self.run("collateral", "import", self.dir / "collateral", "--config", self.config())
 
     def connect(self, node, certificate, key, source=None):
