@@ -43,7 +43,7 @@ class Hostel(small.Small):
         for name in ("root.note", "roster.note"):
             (image / name).write_bytes((self.net / "config" / name).read_bytes())
         text = re.sub(r"(?m)^(device|state|documents):.*\n(  .*\n)*", "", text)
-        self.config("guest").write_text(text + "documents: image\n")
+        self.config("guest").write_text(text + "documents: image\nstate: guest-state\n")
 
     def make_collateral(self):
         """Before any walk."""
