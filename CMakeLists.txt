@@ -60,8 +60,11 @@ pkg_check_modules(TSS REQUIRED IMPORTED_TARGET tss2-esys tss2-mu tss2-tctildr ts
 
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 pkg_check_modules(CBOR REQUIRED IMPORTED_TARGET libcbor>=0.8)
-pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.85)
-pkg_check_modules(XMLSEC REQUIRED IMPORTED_TARGET xmlsec1-openssl)
+option(HELPERS "Build enfilade-collateral and enfilade-manifest; tests and tools need them" ON)
+if(HELPERS)
+  pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.85)
+  pkg_check_modules(XMLSEC REQUIRED IMPORTED_TARGET xmlsec1-openssl)
+endif()
 option(TOOLS "Build what quickstart shows beyond the product: flip-entry, walk_bench and test-bin" OFF)
 
 # enf_rows(TARGET MACRO name...): in TARGET's sources MACRO is ROW(name) for each name. A table is

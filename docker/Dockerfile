@@ -9,14 +9,14 @@ LABEL org.enfilade.image=build
 ENV DEBIAN_FRONTEND=noninteractive
 COPY deploy/packages /src/deploy/packages
 RUN apt-get update -qq \
- && apt-get install -y -qq --no-install-recommends $(sed -n 's/^build //p' /src/deploy/packages) >/dev/null \
+ && apt-get install -y -qq --no-install-recommends $(sed -n '/xmlsec/d; s/^build //p' /src/deploy/packages) >/dev/null \
  && rm -rf /var/lib/apt/lists/*_*
 COPY CMakeLists.txt /src/
 COPY common /src/common
 COPY proto /src/proto
 COPY node /src/node
 COPY orchestrator /src/orchestrator
-RUN cmake -G Ninja -S /src -B /build -DCMAKE_BUILD_TYPE=Release -DTESTS=OFF >/dev/null \
+RUN cmake -G Ninja -S /src -B /build -DCMAKE_BUILD_TYPE=Release -DTESTS=OFF -DHELPERS=OFF >/dev/null \
  && ninja -C /build enfilade enfilade-node enfilade-tokend \
  && strip /build/bin/enfilade /build/bin/enfilade-node /build/bin/enfilade-tokend
 # The packages of the libraries that these load, as this release calls them; the software TPM's driver is loaded by its name.
@@ -49,7 +49,7 @@ RUN apt-get update -qq \
 FROM run AS try
 LABEL org.enfilade.image=try
 RUN apt-get update -qq \
- && apt-get install -y -qq --no-install-recommends $(sed -n 's/^try //p' /usr/share/enfilade/packages) >/dev/null \
+ && apt-get install -y -qq --no-install-recommends $(sed -n '/cbor2/d; s/^try //p' /usr/share/enfilade/packages) >/dev/null \
  && rm -rf /var/lib/apt/lists/*_* /var/cache/apt/archives/*.deb \
  && find / -xdev -perm /6000 -type f -exec chmod a-s {} +
 

@@ -1,0 +1,80 @@
+"""walk: a network whose stages demand SEV-SNP, TDX, Nitro, GPUs and a TPM, with the test attester."""
+import hashlib
+import os
+import sys
+import unittest
+
+from cases import BIN, M, TEST_BIN, TOP
+
+os.environ["ENFILADE_BIN"] = str(TEST_BIN)
+sys.path.insert(0, str(TOP / "tests/lib"))
+import world
+
+GPUS = f"""{{all: [{{evidence: {{format: nitro, pcrs: [{{index: 0, values: [{M}]}}]}}}},
+    {{evidence: {{format: nvidia, count: 3, measurements: [{{index: 2, values: [{M}]}}]}}}}]}}""".replace("\n", "")
+
+
+class Walk(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.w = world.World("tees", mirrors=False)
+        cls.addClassCleanup(cls.w.close)
+
+    def must(self, *words, config=None):
+        done = self.w.enfilade(*words, config=config)
+        self.assertEqual(done.code, 0, done.err)
+        return done.out
+
+    def explained(self, operation, config):
+        done = self.w.enfilade("open", operation, config=config)
+        self.assertEqual((done.code, done.out), (3, ""), done.err)
+        return self.must("audit", "explain", world.denial_ids(done.err)[0], config="client")
+
+    def test_1_such_a_policy_waits_for_the_networks_level(self):
+        net, note = self.w.net, self.w.dir / "gpus.note"
+        head = (net / "config/policy-db-policy.note").read_text().partition("stages:")[0].replace("db-policy", "gpus").replace("unlock-db", "gpus")
+        note.write_text(f"{head}stages:\n  - {{name: gate, need: 1, audit: local, factors: {GPUS}}}\n"
+                        "  - {name: final, need: 1, audit: local, factors: {device: enrolled}}\n")
+        for key, name in (("policy", "policy"), ("owner-dba", "owner/dba")):
+            self.must("document", "sign", "--key", net / f"keys/{key}.pem", "--name", f"quickstart.example/{name}", note, note)
+        self.must("network", "publish", net, note)
+        self.assertIn("policy gpus needs level 2", self.w.enfilade("document", "status", "--network", net, config=None).err)
+
+    def test_2_snp_tdx_and_a_tpm_open(self):
+        self.w.tool("deploy/examples/add-tees", self.w.dir, "snp")
+        for name in ("mixed", "guest"):
+            self.assertEqual(self.must("open", name, config=name), f"the secret of {name}\n")
+
+    def test_3_another_measurement_is_refused_and_both_are_named(self):
+        for name in ("mixed", "guest"):
+            self.assertRegex(self.explained(name, f"{name}-other"), f"(?s){M}.*{hashlib.sha384(b'another image').hexdigest()}")
+
+    def test_4_evidence_of_another_visit_is_refused(self):
+        text = self.w.config("mixed").read_text().replace("command: [", """command: [sh, -c, 'yes | "$0" "$@"', """)
+        self.w.config("replay").write_text(text)
+        self.assertIn("made for another session", self.explained("mixed", "replay"))
+
+    def test_5_gpus_count_once_each_and_only_beside_a_tee(self):
+        def has(*cards, formats="nitro, nvidia"):
+            text = self.w.config("mixed").read_text().replace("name: mixed", "name: gpus").replace(mixed, "ab" * 16)
+            text = text.replace("kind: command,", f"kind: command, formats: [{formats}],")
+            self.w.config("gpus").write_text(text.replace(", make, ", ", make, " + "".join(f"--gpu={card}, " for card in cards)))
+        mixed = self.w.config("mixed").read_text().split("envelope: ")[1][:32]
+        has(0, 1, 2)
+        (self.w.dir / "weights").write_text("weights")
+        self.must("seal", "--operation", "gpus", "--policy", self.w.dir / "gpus.note", "--stage", "gate:1:n1", "--stage", "final:1:n2", "--owner-key",
+                  self.w.net / "keys/owner-dba.pem", "--in", self.w.dir / "weights", "--out", self.w.dir / "envelope.note", config="gpus")
+        self.must("network", "publish", self.w.net, self.w.dir / "envelope.note")
+        self.assertEqual(self.must("open", "gpus", config="gpus"), "weights")
+        has(0, 1, 1)
+        self.assertIn("2 of 3 devices", self.explained("gpus", "gpus"))
+        has(0, 1, 2, formats="nvidia")
+        self.assertIn("no TEE has proven itself", self.explained("gpus", "gpus"))
+
+    def test_6_the_nodes_of_a_release_refuse_the_test_attester(self):
+        self.w.localnet("stop", "n1", "n2")
+        self.w.localnet("start", "n1", "n2", env={"ENFILADE_BIN": str(BIN)})
+        self.assertIn("the test attester's, which a release refuses", self.explained("mixed", "mixed"))
+
+
+unittest.main(failfast=True)
