@@ -31,7 +31,8 @@ enum {
 struct claim_rule { /* a table ends with one that has no key; formats may share a key of one kind */
     const char *key;
     enum rule_kind kind;
-    const char *claim; /* its path */
+    const char *claim;    /* its path */
+    const char *or_claim; /* NULL, or another text that may be the listed one */
     unsigned flags;
     unsigned len;     /* bytes of a value in hex; 0: 1 to 64 */
     enum check check; /* CHECK_NONE: the measurement where it is suggested, else the policy */

@@ -21,6 +21,8 @@ struct anchors { /* trusted beside the vendors' roots: what a policy or the call
 struct inquiry {
     const struct piece *piece;
     uint64_t now_ms;
+    uint64_t
+        skew_ms; /* what begins so much later is valid already: a signer's clock may be ahead */
     struct collateral collateral;
     const struct anchors *anchors; /* NULL: none */
     const struct reference

@@ -105,6 +105,9 @@ static bool meets(const struct claim_rule *rule, const struct term *t, const str
         return meets_registers(rule, t, claim, ret);
     if (rule->kind == RULE_EACH)
         return meets_each(rule, l, claim, ret);
+    if (rule->or_claim != NULL &&
+        meets_list(rule, l, claims_at(c, rule->or_claim), leeway, &(struct finding){"", ""}))
+        return true;
     return meets_list(rule, l, claim, leeway, ret);
 }
 

@@ -1,5 +1,6 @@
 /* presented: from the bytes on the wire to claims that are bound to this visit. */
 #include "common/factors/presented.h"
+#include "common/base/clock.h"
 #include "common/base/mutant.h"
 #include "common/factors/evidence.h"
 #include <stdio.h>
@@ -26,6 +27,7 @@ static void verify_piece(struct presented *p, const struct evidence_format *f,
     struct err err = {.text = "more keys than a stage can have"};
     struct inquiry q = {.piece = piece,
                         .now_ms = p->now_ms,
+                        .skew_ms = CLOCK_SKEW_MS,
                         .collateral = p->collateral,
                         .anchors = &anchors,
                         .err = &err};

@@ -22,7 +22,8 @@ def fuzz(program, name):
     corpus = folder({f"{i}-{part}": bytes([i]) + part.encode() + b"\n" + data for i, (parts, _) in enumerate(cases) for part, data in parts.items()})
     done = run("-seed=1", f"-max_total_time={seconds}" if seconds else "-runs=1000", "-timeout=20", "-max_len=16384",
                f"-artifact_prefix={tempfile.gettempdir()}/{name}-", corpus, program=program, errors="replace",
-               env={"ASAN_OPTIONS": "malloc_context_size=2", **os.environ, "FUZZ_CASES": str(top), "FUZZ_TIMES": " ".join(str(at) for _, at in cases)})
+               env={"ASAN_OPTIONS": "malloc_context_size=2", **os.environ, "FUZZ_CASES": str(top),
+                    "FUZZ_TIMES": " ".join(str(at) for _, at in cases)})
     print(name, *done.stderr.splitlines()[-60 if done.returncode else -1:], sep="\n" if done.returncode else ": ", flush=True)
     return done.returncode != 0
 

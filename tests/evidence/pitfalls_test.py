@@ -284,6 +284,9 @@ class Tdx(Case):
     def test_statuses_converge(self):
         self.gives("tcb", qe={258: b"\3"}, parts=self.levels((5, "ConfigurationNeeded")), words="OutOfDateConfigurationNeeded")
         self.gives("tcb", version=5, fields={0: b"\3\1" + bytes([intel.SVN] * 14)}, words="TDRelaunchAdvised")
+        for status in ("TDRelaunchAdvised", "OutOfDate"):
+            self.gives("ok", "--allow-tcb", status, version=5, fields={0: b"\3\1" + bytes([intel.SVN] * 14)})
+        self.gives("tcb", "--allow-tcb", "TDRelaunchAdvised", version=5, qe={258: b"\3"})
 
     def test_revoked_is_never_allowed(self):
         self.gives("revocation", "--allow-tcb", "Revoked", parts=self.levels((5, "Revoked")))
@@ -490,6 +493,9 @@ class Nvidia(Case):
 
     def test_the_responses_nonce_is_not_ours(self):
         self.gives("nonce", "--nonce", "07" * 32)
+
+    def test_a_chain_has_five(self):
+        self.gives("chain", parts={"chain.pem": pki.pem(*gpu.upper(CA))})
 
     def test_every_index_once(self):
         self.gives("format", indexes=(2, 2))

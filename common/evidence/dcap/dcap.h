@@ -64,7 +64,7 @@ MUST_CHECK int dcap_authenticate(struct inquiry *q, const struct dcap_quote *quo
 /* clang-format off */
 #define DCAP_RULES(at) \
     RULE("tcb_status", TEXT, "tcb_status", RULE_GRAVE | RULE_IF_THERE, .check = CHECK_TCB, \
-         .text = "UpToDate", .words = dcap_statuses), \
+         .text = "UpToDate", .words = dcap_statuses, .or_claim = "tcb_launch_status"), \
     RULE("advisories", TEXT, "advisories", RULE_DEFAULT | RULE_IF_THERE, .check = CHECK_TCB), \
     RULE("max_tcb_age_days", MOST, "tcb_age_days", 0, .check = CHECK_TCB), \
     RULE("min_tcb_evaluation", LEAST, "tcb_eval_number", RULE_SUGGESTED, .check = CHECK_TCB), \

@@ -200,6 +200,7 @@ int dcap_tcb_judge(struct inquiry *q, const struct dcap_quote *quote, const stru
                 "its TCB is below every level that Intel supports"));
     TRY(REQUIRE(q, REVOCATION, converge(launch, &status),
                 "its TCB is revoked, or has an unknown status"));
+    field_set(q, q->claims.fields, "tcb_launch_status", json_string(dcap_statuses[status]));
     /* TEE_TCB_SVN2: the module was updated under the running guest. */
     if (status >= OLD && quote->body.len == DCAP_TD_15_LEN &&
         find_levels(tcb_info, pck, quote->body.p + DCAP_TD_LEN, today) &&

@@ -56,7 +56,7 @@ static int check_dates(struct inquiry *q, const json_t *payload)
     TRY(read_date(q, payload, "exp", &until_ms));
     TRY(REQUIRE(q, FORMAT, made_ms != UINT64_MAX, "it has no iat"));
     field_age(q, made_ms);
-    return REQUIRE(q, TIME, from_ms <= q->now_ms && q->now_ms < until_ms,
+    return REQUIRE(q, TIME, from_ms <= q->now_ms + q->skew_ms && q->now_ms < until_ms,
                    "it is expired or not yet valid");
 }
 

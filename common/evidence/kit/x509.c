@@ -146,7 +146,7 @@ int x509_chain(struct inquiry *q, const struct x509_given *given, struct x509_ch
 
 static bool is_valid(const struct inquiry *q, struct validity v)
 {
-    return v.from_ms <= q->now_ms && q->now_ms <= v.until_ms;
+    return v.from_ms <= q->now_ms + q->skew_ms && q->now_ms <= v.until_ms;
 }
 
 int x509_in_date(struct inquiry *q, const struct x509_chain *chain)

@@ -132,7 +132,8 @@ static int verify(struct inquiry *q)
                 r.tail.len));
     TRY(read_chain(q, &chain));
     TRY(x509_in_date(q, &chain));
-    TRY(REQUIRE(q, KEY, x509_may_sign(chain.at[0]), "its certificate is not for signing reports"));
+    TRY(REQUIRE(q, CHAIN, chain.count == 5, "a device has five certificates, this has %zu",
+                chain.count));
     TRY(REQUIRE(q, SIGNATURE,
                 key_verify(X509_get0_pubkey(chain.at[0]), "ES384", r.signed_bytes, r.signature),
                 "the report's signature does not verify"));

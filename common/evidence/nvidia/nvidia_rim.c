@@ -74,6 +74,7 @@ static bool is_signed(struct inquiry *q, xmlNode *signature, X509 *signer)
     xmlSecTransformId allowed[] = {
         xmlSecTransformEnvelopedId,     xmlSecTransformInclC14NId,
         xmlSecTransformInclC14N11Id,    xmlSecTransformExclC14NId,
+        xmlSecOpenSSLTransformSha256Id, xmlSecOpenSSLTransformEcdsaSha256Id,
         xmlSecOpenSSLTransformSha384Id, xmlSecOpenSSLTransformEcdsaSha384Id,
     };
     xmlSecDSigCtx *ctx = inquiry_own(q, xmlSecDSigCtxCreate(NULL), release_context);
