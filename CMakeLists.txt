@@ -80,8 +80,6 @@ add_subdirectory(common)
 add_subdirectory(proto)
 add_subdirectory(node)
 add_subdirectory(orchestrator)
-add_subdirectory(orchestrator/evidence)
-add_subdirectory(orchestrator/cli/evidence)
 # Only these are compiled anew when the version changes.
 set_property(SOURCE node/operator/control.c node/main.c node/opening.c node/replication/serve.c
              node/token/tokend.c orchestrator/cli/main.c

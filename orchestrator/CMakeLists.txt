@@ -28,11 +28,16 @@ install(EXPORT enfilade NAMESPACE enfilade:: FILE enfiladeConfig.cmake DESTINATI
 add_executable(enfilade api.c)
 add_subdirectory(cli)
 add_subdirectory(cli/collateral)
+add_subdirectory(cli/evidence)
+add_subdirectory(evidence)
 target_link_libraries(enfilade PRIVATE enf_orchestrator PkgConfig::JANSSON)
 install(TARGETS enfilade RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
 # The manual pages say what the programs say.
-foreach(page enfilade.1 enfilade-node.8 enfilade-tokend.8)
+if(HELPERS)
+  set(of_helpers enfilade-collateral.1 enfilade-manifest.1)
+endif()
+foreach(page enfilade.1 enfilade-node.8 enfilade-tokend.8 ${of_helpers})
   string(REGEX MATCH "^[^.]*" program ${page})
   string(REGEX MATCH "[0-9]$" section ${page})
   set(made ${CMAKE_BINARY_DIR}/man/${page})

@@ -2,9 +2,11 @@
 import hashlib
 import os
 import sys
+import time
 import unittest
 
-from cases import BIN, M, TEST_BIN, TOP
+from cases import BIN, M, TEST_BIN, TOP, file
+from makers import every, intel, pki
 
 os.environ["ENFILADE_BIN"] = str(TEST_BIN)
 sys.path.insert(0, str(TOP / "tests/lib"))
@@ -71,7 +73,15 @@ class Walk(unittest.TestCase):
         has(0, 1, 2, formats="nvidia")
         self.assertIn("no TEE has proven itself", self.explained("gpus", "gpus"))
 
-    def test_6_the_nodes_of_a_release_refuse_the_test_attester(self):
+    def test_6_a_newer_part_brings_no_older_crl_back(self):
+        def imports(parts):
+            return self.must("collateral", "import", file(pki.pack(("tdx", parts))), config="client")
+        ca, now = pki.Ca(every.ORGANISATION, self.w.dir / "tee/ca"), int(time.time())
+        imports(intel.collateral(ca, (now, now + 999), revoked=[intel.PCK]))  # the node's memo has this chain
+        imports({**intel.collateral(ca, (now + 9, now + 999)), "pck_crl.der": ca.crl(intel.PCK_CA, (now - 9, now + 999))})
+        self.assertIn("PCK Certificate is revoked", self.explained("mixed", "mixed"))
+
+    def test_7_the_nodes_of_a_release_refuse_the_test_attester(self):
         self.w.localnet("stop", "n1", "n2")
         self.w.localnet("start", "n1", "n2", env={"ENFILADE_BIN": str(BIN)})
         self.assertIn("the test attester's, which a release refuses", self.explained("mixed", "mixed"))

@@ -181,7 +181,8 @@ class KeepTest(unittest.TestCase):
         return rows[0]
 
     def test_4_twice_works_and_leaves_nothing_running(self):
-        again = self.quickstart(self.dir)
+        again = self.quickstart("--evidence", "snp", self.dir)
+        self.assertIn("the secret of mixed\nthe secret of guest\n", again.out, again.err)
         self.assertEqual(again.code, 0, again.err)
         self.assertEqual(again.err.splitlines()[-1], "enfilade: ok")
         self.assertEqual(self.left_running(), [])

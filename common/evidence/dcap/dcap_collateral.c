@@ -127,6 +127,7 @@ int dcap_collateral_endorse(struct inquiry *q, struct collateral_label *label)
     struct x509_chain ca;
     TRY(read_item(q, &r, BYTES_NONE));
     TRY(x509_chain(q, &given, &ca));
+    label->issued_ms = 0; /* dated by this CRL, or a newer part could bring an older one back */
     TRY(check_crl(q, &r, "pck_crl.der", &ca, 0));
     struct bytes fmspc = jose_hex(q, jose_text(r.tcb_info, "fmspc"));
     const char *kind = dcap_pck_ca(ca.at[0]);
