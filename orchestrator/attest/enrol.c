@@ -1,203 +1,222 @@
-/* enrol: makes and opens the credential that ties an attestation key to an endorsement key. */
+/* enrol: everything that a TPM does with an endorsement key. */
 #include "orchestrator/attest/enrol.h"
-#include "common/crypto/ec.h"
-#include "common/evidence/tpm2/tpm2_wire.h"
-#include "orchestrator/attest/tpm2.h"
-#include <openssl/evp.h>
-#include <openssl/hmac.h>
+#include "orchestrator/attest/bundle.h"
+#include "orchestrator/attest/tpm_inside.h"
 #include <string.h>
+#include <tss2/tss2_rc.h>
 
-/* blob = TPM2B_ID_OBJECT ‖ TPM2B_ENCRYPTED_SECRET:
- *   u16 len ‖ (u16 32 ‖ HMAC ‖ AES-128-CFB(u16 32 ‖ secret))   u16 len ‖ (u16 32 ‖ x ‖ u16 32 ‖ y)
- * x, y: ephemeral Source: TPM 2.0 Library Part 1 §24 (credential protection), §11.4.10 (KDFa,
- * KDFe), annex C.6 (ECC secret sharing). */
-#define SECRET_LEN 32
-#define IDENTITY_LEN (2 + SECRET_LEN)
-#define ID_OBJECT_LEN (2 + HASH_LEN + IDENTITY_LEN)
-#define POINT_AREA_LEN (2 + 32 + 2 + 32)
-#define SEED_LEN HASH_LEN
-#define AES_KEY_LEN 16
+/* Issuers of the EK's certificate: DER in a row, which may run on from one index to the next. */
+#define CHAIN_FIRST 0x01c00100u
+#define CHAIN_LAST 0x01c001ffu
 
-int enrol_request(struct attester *tpm, struct buf *ret_ek_public, struct buf *ret_ak_public,
-                  struct err *err)
+/* ---- deriving it */
+
+/* It is padded with zeros to the length of the key. */
+static int add_nonce(struct tpm *t, const struct tpm_ek_kind *kind, TPMT_PUBLIC *template,
+                     struct err *err)
 {
-    return tpm2_attester_keys(tpm, ret_ek_public, ret_ak_public, err);
+    bool rsa = template->type == TPM2_ALG_RSA;
+    TPMU_PUBLIC_ID unique = tpm_key_ek_template(kind).unique;
+    struct buf nonce;
+    buf_init(&nonce, rsa ? unique.rsa.size : unique.ecc.x.size);
+    int rc = tpm_nv_get(t, kind->nonce, &nonce, err);
+    if (rc == 0) {
+        memcpy(rsa ? unique.rsa.buffer : unique.ecc.x.buffer, nonce.p, nonce.len);
+        template->unique = unique;
+    }
+    buf_done(&nonce);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* ---- MakeCredential in software */
-
-/* KDFe: seed = SHA-256(u32be 1 ‖ Z ‖ "IDENTITY" NUL ‖ x of the ephemeral ‖ x of the EK). */
-static int seed_of(const uint8_t ephemeral[EC_POINT_LEN], const struct ec_key *key,
-                   const struct tpm2_public *ek, struct secret **ret_seed)
+/* The vendor may have left a template and a nonce of his own. */
+static int derive_vendors(struct tpm *t, const struct tpm_ek_kind *kind, struct err *err)
 {
-    static const char label[] = "IDENTITY"; /* its NUL is hashed */
-    struct secret *z = NULL, *all = NULL, *seed = NULL;
-    int rc = ec_ecdh(key, BYTES_OF(ek->point), &z);
-    if (rc == 0)
-        rc = secret_new(4 + 32 + sizeof(label) + 64, &all);
-    if (rc == 0)
-        rc = secret_new(SEED_LEN, &seed);
-    if (rc == 0) {
-        uint8_t *p = secret_write(all);
-        p[3] = 1;
-        memcpy(p + 4, secret_borrow(z).p, 32);
-        memcpy(p + 36, label, sizeof(label));
-        memcpy(p + 36 + sizeof(label), ephemeral + 1, 32);
-        memcpy(p + 68 + sizeof(label), ek->point + 1, 32);
-        sha256(secret_borrow(all), secret_write(seed));
-        *ret_seed = seed;
-    }
-    secret_free(z);
-    secret_free(all);
+    TPMT_PUBLIC template = tpm_key_ek_template(kind);
+    int rc = tpm_nv_template(t, kind->template, &template, err);
+    if (rc != 0 && rc != ERR_NOT_FOUND)
+        return rc;
+    if (tpm_key_ek_kind(&template) != kind)
+        return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x holds no template of the TCG's",
+                       kind->template);
+    if (kind->nonce != 0)
+        TRY(add_nonce(t, kind, &template, err));
+    return tpm_derive(t, template, &t->ek, err);
+}
+
+static int derive_uncertified(struct tpm *t, const char *type, struct err *err)
+{
+    const struct tpm_ek_kind *kind = tpm_ek_kinds;
+    if (type == NULL || tpm_key_type(type) == NULL)
+        type = tpm_default_type(t)->name;
+    while (strcmp(kind->type, type) != 0)
+        kind++;
+    return tpm_derive(t, tpm_key_ek_template(kind), &t->ek, err);
+}
+
+/* ---- the request */
+
+struct request {
+    struct enrol_choice choice;
+    struct bundle certificates;
+    TPMT_PUBLIC ek;
+};
+
+static int read_certificates(struct tpm *t, uint32_t first, uint32_t last, struct bundle *b,
+                             struct err *err)
+{
+    struct buf data;
+    int rc = 0;
+    buf_init(&data, ENROL_CERTIFICATES_MAX / 2);
+    for (uint32_t index = first; rc == 0 && index <= last; index++)
+        rc = tpm_nv_get(t, index, &data, err);
+    if (rc != ERR_IO)
+        rc = bundle_add(b, buf_view(&data), err);
+    buf_done(&data);
     return rc;
 }
 
-static int hmac(const struct secret *key, struct bytes data, uint8_t ret[HASH_LEN])
+static int try_kind(struct tpm *t, const struct tpm_ek_kind *kind, struct request *r,
+                    struct err *err)
 {
-    struct bytes k = secret_borrow(key);
-    unsigned len = 0;
-    return HMAC(EVP_sha256(), k.p, (int)k.len, data.p, data.len, ret, &len) != NULL &&
-                   len == HASH_LEN
-               ? 0
-               : ERR_INTERNAL;
+    if (r->choice.type != NULL && strcmp(r->choice.type, kind->type) != 0)
+        return ERR_NOT_FOUND;
+    if (r->choice.certificate == NULL) {
+        bundle_done(&r->certificates);
+        TRY(read_certificates(t, kind->certificate, kind->certificate, &r->certificates, err));
+    }
+    const X509 *leaf = bundle_at(&r->certificates, 0);
+    const EVP_PKEY *key = X509_get0_pubkey(leaf);
+    if (key == NULL || (EVP_PKEY_get_bits(key) + 7) / 8 != tpm_key_type(kind->type)->bits / 8)
+        return ERR_NOT_FOUND;
+    TRY(derive_vendors(t, kind, err));
+    return tpm_key_is_certified(&t->ek.public, leaf) ? 0 : ERR_NOT_FOUND;
 }
 
-/* KDFa, one block: HMAC(seed, u32be 1 ‖ label NUL ‖ context ‖ u32be bits), cut to the bits. */
-static int kdfa(const struct secret *seed, const char *label, struct bytes context, size_t len,
-                struct secret **ret_key)
+/* A certificate that cannot be read, or is of a seed that the TPM no longer has, counts as none. */
+static int choose(struct tpm *t, struct request *r, struct err *err)
 {
-    struct buf in;
-    struct secret *block = NULL;
-    buf_init(&in, 128);
-    buf_u32be(&in, 1);
-    buf_put(&in, BYTES(label, strlen(label) + 1));
-    buf_put(&in, context);
-    buf_u32be(&in, (uint32_t)(8 * len));
-    int rc = buf_ok(&in) ? secret_new(HASH_LEN, &block) : ERR_NOMEM;
-    if (rc == 0)
-        rc = hmac(seed, buf_view(&in), secret_write(block));
-    if (rc == 0)
-        rc = secret_copy(BYTES(secret_borrow(block).p, len), ret_key);
-    secret_free(block);
-    buf_done(&in);
-    return rc;
+    for (const struct tpm_ek_kind *kind = tpm_ek_kinds; kind->type != NULL; kind++) {
+        struct err why = {0};
+        int rc = try_kind(t, kind, r, &why);
+        if (rc == 0 &&
+            read_certificates(t, CHAIN_FIRST, CHAIN_LAST, &r->certificates, &why) != ERR_IO)
+            return 0;
+        if (why.code == ERR_IO)
+            return err_set(err, ERR_IO, "%s", why.text);
+    }
+    if (r->choice.certificate != NULL)
+        return err_set(err, ERR_EVIDENCE, "%s certifies no endorsement key of this TPM",
+                       r->choice.certificate);
+    bundle_done(&r->certificates);
+    return derive_uncertified(t, r->choice.type, err);
 }
 
-static int encrypt_identity(const struct secret *key, const struct secret *secret,
-                            uint8_t ret[IDENTITY_LEN])
+static int op_request(struct tpm *t, void *arg, struct err *err)
 {
-    static const uint8_t iv[16] = {0}; /* as the specification says: the key is used once */
-    struct secret *plain = NULL;
-    int rc = secret_new(IDENTITY_LEN, &plain), n = 0;
-    EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
-    if (rc == 0) {
-        secret_write(plain)[1] = SECRET_LEN;
-        memcpy(secret_write(plain) + 2, secret_borrow(secret).p, SECRET_LEN);
-        bool ok =
-            ctx != NULL &&
-            EVP_EncryptInit_ex(ctx, EVP_aes_128_cfb128(), NULL, secret_borrow(key).p, iv) == 1 &&
-            EVP_EncryptUpdate(ctx, ret, &n, secret_borrow(plain).p, IDENTITY_LEN) == 1 &&
-            n == IDENTITY_LEN;
-        rc = ok ? 0 : ERR_INTERNAL;
-    }
-    EVP_CIPHER_CTX_free(ctx);
-    secret_free(plain);
-    return rc;
-}
-
-/* TPMS_ID_OBJECT for a key of this name. */
-static int id_object(const struct secret *seed, const uint8_t name[TPM_NAME_LEN],
-                     const struct secret *secret, uint8_t ret[ID_OBJECT_LEN])
-{
-    struct secret *storage = NULL, *integrity = NULL;
-    uint8_t signed_[IDENTITY_LEN + TPM_NAME_LEN], *identity = ret + 2 + HASH_LEN;
-    ret[0] = 0;
-    ret[1] = HASH_LEN;
-    int rc = kdfa(seed, "STORAGE", BYTES(name, TPM_NAME_LEN), AES_KEY_LEN, &storage);
-    if (rc == 0)
-        rc = encrypt_identity(storage, secret, identity);
-    if (rc == 0)
-        rc = kdfa(seed, "INTEGRITY", BYTES_NONE, HASH_LEN, &integrity);
-    if (rc == 0) {
-        memcpy(signed_, identity, IDENTITY_LEN);
-        memcpy(signed_ + IDENTITY_LEN, name, TPM_NAME_LEN);
-        rc = hmac(integrity, BYTES_OF(signed_), ret + 2);
-    }
-    secret_free(storage);
-    secret_free(integrity);
-    return rc;
-}
-
-static int make_credential(const struct tpm2_public *ek, struct bytes ak_public,
-                           const struct secret *secret, struct buf *ret_blob)
-{
-    uint8_t name[TPM_NAME_LEN], point[EC_POINT_LEN], object[ID_OBJECT_LEN];
-    struct ec_key *key = NULL;
-    struct secret *seed = NULL;
-    tpm2_name(ak_public, name);
-    int rc = ec_key_new(&key);
-    if (rc == 0) {
-        ec_key_point(key, point);
-        rc = seed_of(point, key, ek, &seed);
-    }
-    if (rc == 0)
-        rc = id_object(seed, name, secret, object);
-    if (rc == 0) {
-        buf_u16be(ret_blob, ID_OBJECT_LEN);
-        buf_put(ret_blob, BYTES_OF(object));
-        buf_u16be(ret_blob, POINT_AREA_LEN);
-        buf_u16be(ret_blob, 32);
-        buf_put(ret_blob, BYTES(point + 1, 32));
-        buf_u16be(ret_blob, 32);
-        buf_put(ret_blob, BYTES(point + 33, 32));
-        rc = buf_ok(ret_blob) ? 0 : ERR_TOO_LONG;
-    }
-    secret_free(seed);
-    ec_key_free(key);
-    return rc;
-}
-
-int enrol_challenge(struct bytes ek_public, struct bytes ak_public, struct secret **ret_secret,
-                    struct buf *ret_blob, struct err *err)
-{
-    struct tpm2_public ek, ak;
-    int rc = tpm2_public_parse(ek_public, &ek, err);
-    if (rc == 0)
-        rc = tpm2_public_check_ek(&ek, err);
-    if (rc != 0)
-        return err_wrap(err, rc, "endorsement key");
-    rc = tpm2_public_parse(ak_public, &ak, err);
-    if (rc == 0)
-        rc = tpm2_public_check_ak(&ak, err);
-    if (rc != 0)
-        return err_wrap(err, rc, "attestation key");
-    struct secret *secret = NULL;
-    rc = secret_random(SECRET_LEN, &secret);
-    if (rc == 0)
-        rc = make_credential(&ek, ak_public, secret, ret_blob);
-    if (rc != 0) {
-        secret_free(secret);
-        return err_set(err, rc, "making the credential failed");
-    }
-    *ret_secret = secret;
+    struct request *r = arg;
+    TRY(choose(t, r, err));
+    r->ek = t->ek.public;
     return 0;
 }
 
-/* ---- ActivateCredential in the TPM */
-
-static int take_2b(struct cursor *c, struct bytes *ret)
+int enrol_request(struct tpm *t, struct enrol_choice choice, struct buf *out_ek,
+                  struct buf *out_certificates, struct err *err)
 {
-    uint16_t len;
-    TRY(cursor_u16be(c, &len));
-    return cursor_take(c, len, ret);
+    struct request r = {.choice = choice};
+    const char *type = choice.type;
+    if (type != NULL && tpm_key_type(type) == NULL && strcmp(type, ENROL_UNCERTIFIED) != 0)
+        return err_set(err, ERR_USAGE, "endorsement key '%s': must be one of %s, %s", type,
+                       TPM_KEY_TYPES, ENROL_UNCERTIFIED);
+    int rc = choice.certificate != NULL ? bundle_load(&r.certificates, choice.certificate, err) : 0;
+    if (rc == 0)
+        rc = tpm_run(t, op_request, &r, err);
+    if (rc == 0)
+        rc = tpm_key_write(&r.ek, out_ek, err);
+    for (int i = 0; rc == 0 && bundle_at(&r.certificates, i) != NULL; i++)
+        bundle_put_der(bundle_at(&r.certificates, i), out_certificates);
+    bundle_done(&r.certificates);
+    if (rc == 0 && !buf_ok(out_certificates))
+        return err_set(err, ERR_CONFIG, "too many certificates come with the endorsement key");
+    return rc;
 }
 
-int enrol_answer(struct attester *tpm, struct bytes blob, struct secret **ret_secret,
-                 struct err *err)
+/* ---- the answer */
+
+struct activation {
+    TPMT_PUBLIC ek; /* type 0: the uncertified one */
+    TPM2B_ID_OBJECT id_object;
+    TPM2B_ENCRYPTED_SECRET seed;
+    struct secret **ret_secret;
+};
+
+static bool is_loaded(const struct tpm *t, const TPMT_PUBLIC *ek)
 {
-    struct cursor c = {blob};
-    struct bytes object, point;
-    if (take_2b(&c, &object) != 0 || take_2b(&c, &point) != 0 || c.left.len != 0)
+    return t->ek.handle != ESYS_TR_NONE && tpm_key_equal(&t->ek.public, ek);
+}
+
+static int load_ek(struct tpm *t, const TPMT_PUBLIC *ek, struct err *err)
+{
+    if (ek->type == 0)
+        return derive_uncertified(t, NULL, err);
+    const struct tpm_ek_kind *kind = tpm_key_ek_kind(ek);
+    if (kind != NULL && !is_loaded(t, ek))
+        TRY(tpm_derive(t, tpm_key_ek_template(kind), &t->ek, err));
+    if (kind != NULL && !is_loaded(t, ek))
+        TRY(derive_vendors(t, kind, err));
+    return is_loaded(t, ek) ? 0 : err_set(err, ERR_EVIDENCE, "the credential is for another TPM");
+}
+
+/* Fulfils the policy of an EK of the low range: PolicySecret(endorsement), with no password. */
+static int start_session(struct tpm *t, ESYS_TR *ret, struct err *err)
+{
+    TPMT_SYM_DEF symmetric = {.algorithm = TPM2_ALG_NULL};
+    TSS2_RC rc = Esys_StartAuthSession(t->esys, ESYS_TR_NONE, ESYS_TR_NONE, NO_SESSION, NULL,
+                                       TPM2_SE_POLICY, &symmetric, TPM2_ALG_SHA256, ret);
+    TRY(tpm_check(rc, "starting a session", err));
+    /* Without this the TPM ends the session by itself, but only when its use succeeds. */
+    rc = Esys_TRSess_SetAttributes(t->esys, *ret, TPMA_SESSION_CONTINUESESSION, 0xff);
+    if (rc == TSS2_RC_SUCCESS)
+        rc = Esys_PolicySecret(t->esys, ESYS_TR_RH_ENDORSEMENT, *ret, EMPTY_PASSWORD, NULL, NULL,
+                               NULL, 0, NULL, NULL);
+    if (rc != TSS2_RC_SUCCESS)
+        (void)Esys_FlushContext(t->esys, *ret);
+    return tpm_check(rc, "policy of the endorsement key", err);
+}
+
+static int op_activate(struct tpm *t, void *arg, struct err *err)
+{
+    struct activation *v = arg;
+    ESYS_TR session = ESYS_TR_PASSWORD;
+    TPM2B_DIGEST *opened = NULL;
+    TRY(load_ek(t, &v->ek, err));
+    TRY(tpm_ak_load(t, err));
+    if ((t->ek.public.objectAttributes & TPMA_OBJECT_USERWITHAUTH) == 0)
+        TRY(start_session(t, &session, err));
+    TSS2_RC rc = Esys_ActivateCredential(t->esys, t->ak.handle, t->ek.handle, ESYS_TR_PASSWORD,
+                                         session, ESYS_TR_NONE, &v->id_object, &v->seed, &opened);
+    if (session != ESYS_TR_PASSWORD)
+        (void)Esys_FlushContext(t->esys, session);
+    if (tpm_has_refused(rc))
+        return err_set(err, ERR_EVIDENCE,
+                       "TPM: the credential is not for these keys, or was altered: %s (0x%08x)",
+                       Tss2_RC_Decode(rc), rc);
+    TRY(tpm_check(rc, "activating the credential", err));
+    int copied = secret_copy(BYTES(opened->buffer, opened->size), v->ret_secret);
+    wipe(opened, sizeof(*opened));
+    Esys_Free(opened);
+    return copied == 0 ? 0 : err_set(err, copied, "TPM: no locked memory for the secret");
+}
+
+int enrol_answer(struct tpm *t, struct bytes ek, struct bytes credential,
+                 struct secret **ret_secret, struct err *err)
+{
+    struct activation v = {.ret_secret = ret_secret};
+    const struct bytes c = credential;
+    size_t at = 0;
+    if (ek.len > 0)
+        TRY(tpm_key_read(ek, &v.ek, err));
+    if (Tss2_MU_TPM2B_ID_OBJECT_Unmarshal(c.p, c.len, &at, &v.id_object) != 0 ||
+        Tss2_MU_TPM2B_ENCRYPTED_SECRET_Unmarshal(c.p, c.len, &at, &v.seed) != 0 || at != c.len)
         return err_set(err, ERR_FORMAT, "credential: truncated, or bytes after its end");
-    return tpm2_attester_activate(tpm, object, point, ret_secret, err);
+    return tpm_run(t, op_activate, &v, err);
 }

@@ -1,25 +1,33 @@
-/* enrol: proof that an attestation key lives in the TPM of an endorsement key (credential
- * activation).
+/* enrol: the device's side of the proof that its attestation key lives in a genuine TPM.
  *
- *   device                         enrolment operator
- *   enrol_request  ── ek, ak ──▶   enrol_challenge (MakeCredential for ek and the AK's name, random
- * secret) enrol_answer   ◀─ blob ───── ── secret ──▶   equal: the tuple goes into the inventory
- */
+ *   device                                      operator
+ *   enrol_request ── ek, certificates, ak ──▶   vendor_judge, credential_make
+ *   enrol_answer  ◀─ credential ─────────────
+ *                 ── secret ────────────────▶   equal: the keys go into the inventory
+ *
+ * Errors: those of tpm.h. */
 #ifndef ENFILADE_ORCHESTRATOR_ENROL_H
 #define ENFILADE_ORCHESTRATOR_ENROL_H
 
-#include "common/crypto/hash.h"
-#include "orchestrator/attest/tpm2.h"
+#include "common/base/secret.h"
+#include "orchestrator/attest/tpm.h"
 
-/* TPMT_PUBLIC of EK (P-256, TCG template L-2) and AK (restricted, ECDSA P-256, endorsement
- * hierarchy). */
-MUST_CHECK int enrol_request(struct attester *tpm, struct buf *ret_ek_public,
-                             struct buf *ret_ak_public, struct err *err);
-/* Checks both public areas (ERR_EVIDENCE: attributes), makes the credential in software. secret 32
- * bytes. */
-MUST_CHECK int enrol_challenge(struct bytes ek_public, struct bytes ak_public,
-                               struct secret **ret_secret, struct buf *ret_blob, struct err *err);
-MUST_CHECK int enrol_answer(struct attester *tpm, struct bytes blob, struct secret **ret_secret,
-                            struct err *err); /* ERR_EVIDENCE */
+#define ENROL_CERTIFICATES_MAX (16u * 1024u)
+#define ENROL_UNCERTIFIED "uncertified"
+
+struct enrol_choice {
+    /* Of the EK, as tpm_open names types. NULL: the first that has a certificate, else as
+     * ENROL_UNCERTIFIED: the TPM's default type by the TCG's template, whatever stands in NV. */
+    const char *type;
+    const char *certificate; /* a file; NULL: from NV */
+};
+/* Appends the TPMT_PUBLIC of an EK; and in DER its certificate, if there is one of that very key,
+ * followed by the issuers that came with it. */
+MUST_CHECK int enrol_request(struct tpm *t, struct enrol_choice choice, struct buf *out_ek,
+                             struct buf *out_certificates, struct err *err);
+/* TPM2_ActivateCredential. ek: as enrol_request gave it; empty: the uncertified one.
+ * ERR_EVIDENCE: this TPM does not open it (another EK, another AK, or altered). */
+MUST_CHECK int enrol_answer(struct tpm *t, struct bytes ek, struct bytes credential,
+                            struct secret **ret_secret, struct err *err);
 
 #endif

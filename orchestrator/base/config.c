@@ -25,8 +25,8 @@ struct raw_device {
 #define ATTESTER_KEYS(X)                                                                                               \
     X(device, false)                                                                                                   \
     X(key, false)                                                                                                      \
-    X(certificate, true) X(chain, true) X(tsm, true) X(privlevel, false) X(nsm, true) X(service, false)                \
-        X(timeout_ms, false)
+    X(certificate, true)                                                                                               \
+    X(chain, true) X(tsm, true) X(privlevel, false) X(nsm, true) X(service, false) X(timeout_ms, false)
 #define ATTESTER_LIST_MAX 32
 #define ATTESTER_MEMBER(key, is_path) char *key;
 struct raw_attester {
@@ -69,12 +69,11 @@ static const cyaml_schema_field_t device_fields[] = {NEEDED(certificate, raw_dev
                                                      CYAML_FIELD_END};
 
 static const cyaml_schema_value_t word_schema = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 0, PATH_MAX)};
-#define ATTESTER_LIST(key)                                                                                             \
+#define WORDS(key)                                                                                                     \
     CYAML_FIELD_SEQUENCE(#key, CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_attester, key, &word_schema, 1,    \
                          ATTESTER_LIST_MAX)
 #define ATTESTER_FIELD(key, is_path) OPTIONAL(key, raw_attester),
-static const cyaml_schema_field_t attester_fields[] = {NEEDED(kind, raw_attester), ATTESTER_LIST(command),
-                                                       ATTESTER_LIST(formats),
+static const cyaml_schema_field_t attester_fields[] = {NEEDED(kind, raw_attester), WORDS(command), WORDS(formats),
                                                        ATTESTER_KEYS(ATTESTER_FIELD) CYAML_FIELD_END};
 static const cyaml_schema_value_t attester_schema = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_attester, attester_fields)};

@@ -3,7 +3,8 @@ target_sources(enfilade PRIVATE cli.c control.c json.c main.c open.c run.c seal.
     audit/audit.c audit/audit_evidence.c audit/audit_policy.c audit/audit_verbs.c
     audit/audit_receipt.c audit/audit_report.c audit/audit_status.c audit/audit_trust.c
     audit/audit_verify.c audit/leaves.c audit/ledger_export.c device/device.c device/enroll.c
-    device/enroll_file.c document/bears.c document/ceremony.c
+    device/device_evidence.c device/enroll_file.c device/prove.c
+    document/bears.c document/ceremony.c
     document/chain.c document/desk.c document/document.c
     document/keyring.c document/next.c document/raise.c document/renew.c document/renew_document.c
     document/renewal.c document/signing.c document/status_document.c network/fit.c

@@ -7,6 +7,8 @@
 #include <cmocka.h>
 
 #include "common/evidence/evidence.h"
+#include "orchestrator/attest/attest.h"
+#include "orchestrator/attest/credential.h"
 #include "orchestrator/attest/enrol.h"
 #include "tests/evidence/quoted.h"
 #include <pthread.h>
@@ -35,25 +37,35 @@ static int setup(void **state)
     return tcti != NULL && other_tcti != NULL && reset_command != NULL ? secret_setup(&err) : -1;
 }
 
+/* One TPM, as a walk has it open and as enrolment has. */
+struct attester {
+    void *walk;
+    struct tpm *enrol;
+};
+
 static struct attester *open_tpm(const char *device)
 {
-    struct err err;
-    struct attester *a = NULL;
-    if (tpm2_open(device, &a, &err) != 0)
+    struct err err = {0};
+    struct attester *a = calloc(1, sizeof(*a));
+    if (attester_find("tpm2")->open(SETTINGS("device", device), &a->walk, &err) != 0 ||
+        tpm_open(device, NULL, &a->enrol, &err) != 0)
         fail_msg("%s", err.text);
     return a;
 }
 
 static void close_tpm(struct attester *a)
 {
-    tpm2_close(a);
+    attester_find("tpm2")->close(a->walk);
+    tpm_close(a->enrol);
+    free(a);
 }
 
 static void evidence(struct attester *a, struct buf *ret)
 {
     struct err err;
     buf_init(ret, EVIDENCE_MAX);
-    if (tpm2_attester.make(a, &(struct attest_job){.bind = bind_, .registers = {{wanted}}}, ret, &err) != 0)
+    if (attester_find("tpm2")->make(a->walk, &(struct attest_job){.bind = bind_, .registers = {{wanted}}}, ret, &err) !=
+        0)
         fail_msg("%s", err.text);
 }
 
@@ -192,21 +204,21 @@ static void test_threads(void **state)
 static void test_errors(void **state)
 {
     (void)state;
-    struct attester *a = NULL;
+    struct tpm *a = NULL;
     struct err err;
     assert_null(attester_find("snp"));
     assert_null(attester_find(NULL));
-    assert_int_equal(tpm2_open("", &a, &err), ERR_CONFIG);
-    assert_int_equal(tpm2_open(NULL, &a, &err), ERR_CONFIG);
+    assert_int_equal(tpm_open("", NULL, &a, &err), ERR_CONFIG);
+    assert_int_equal(tpm_open(NULL, NULL, &a, &err), ERR_CONFIG);
     const char *coming[] = {"swtpm:path=/nonexistent/tpm", "device:/dev/tpm-nonexistent", "/dev/tpm-nonexistent"};
     for (size_t i = 0; i < 3; i++) {
-        assert_int_equal(tpm2_open(coming[i], &a, &err), ERR_UNAVAILABLE);
+        assert_int_equal(tpm_open(coming[i], NULL, &a, &err), ERR_UNAVAILABLE);
         assert_non_null(strstr(err.text, "nonexistent"));
     }
-    assert_int_equal(tpm2_open("device:/dve/tpmrm0", &a, &err), ERR_CONFIG);
-    assert_int_equal(tpm2_open("nosuchtcti:x", &a, &err), ERR_CONFIG);
+    assert_int_equal(tpm_open("device:/dve/tpmrm0", NULL, &a, &err), ERR_CONFIG);
+    assert_int_equal(tpm_open("nosuchtcti:x", NULL, &a, &err), ERR_CONFIG);
     assert_null(a);
-    tpm2_close(NULL);
+    tpm_close(NULL);
 }
 
 /* ---- enrolment */
@@ -223,7 +235,8 @@ static void request(struct attester *a, struct enrolment *e)
     buf_init(&e->ek, 512);
     buf_init(&e->ak, 512);
     buf_init(&e->blob, 512);
-    if (enrol_request(a, &e->ek, &e->ak, &err) != 0)
+    if (enrol_request(a->enrol, (struct enrol_choice){0}, &e->ek, &(struct buf){0}, &err) != 0 ||
+        tpm_ak(a->enrol, &e->ak, &err) != 0)
         fail_msg("%s", err.text);
 }
 
@@ -238,7 +251,7 @@ static void done(struct enrolment *e)
 static int answer(struct attester *a, struct bytes blob, const struct secret *want, struct err *err)
 {
     struct secret *got = NULL;
-    int rc = enrol_answer(a, blob, &got, err);
+    int rc = enrol_answer(a->enrol, BYTES_NONE, blob, &got, err);
     if (rc == 0)
         assert_true(secret_equal(got, want));
     else
@@ -258,7 +271,7 @@ static void test_enrol(void **state)
         secret_free(e.secret);
         e.secret = NULL;
         e.blob.len = 0;
-        assert_int_equal(enrol_challenge(buf_view(&e.ek), buf_view(&e.ak), &e.secret, &e.blob, &err), 0);
+        assert_int_equal(credential_make(buf_view(&e.ek), buf_view(&e.ak), &e.secret, &e.blob, &err), 0);
         assert_int_equal(secret_len(e.secret), 32);
         if (answer(a, buf_view(&e.blob), e.secret, &err) != 0)
             fail_msg("%s", err.text);
@@ -280,7 +293,7 @@ static void test_enrol_altered(void **state)
     struct enrolment e;
     struct err err;
     request(a, &e);
-    assert_int_equal(enrol_challenge(buf_view(&e.ek), buf_view(&e.ak), &e.secret, &e.blob, &err), 0);
+    assert_int_equal(credential_make(buf_view(&e.ek), buf_view(&e.ak), &e.secret, &e.blob, &err), 0);
     for (size_t i = 0; i < e.blob.len; i++) {
         e.blob.p[i] ^= 0x40;
         int rc = answer(a, buf_view(&e.blob), e.secret, &err);
@@ -309,17 +322,17 @@ static void test_enrol_mixed(void **state)
     request(a, &x);
     request(b, &y);
     request(a, &mixed);
-    assert_int_equal(enrol_challenge(buf_view(&x.ek), buf_view(&y.ak), &mixed.secret, &mixed.blob, &err), 0);
+    assert_int_equal(credential_make(buf_view(&x.ek), buf_view(&y.ak), &mixed.secret, &mixed.blob, &err), 0);
     assert_int_equal(answer(a, buf_view(&mixed.blob), mixed.secret, &err), ERR_EVIDENCE);
     assert_int_equal(answer(b, buf_view(&mixed.blob), mixed.secret, &err), ERR_EVIDENCE);
     /* A key that is not what it should be gets no credential at all. */
     struct secret *s = NULL;
     mixed.blob.len = 0;
-    assert_int_equal(enrol_challenge(buf_view(&x.ak), buf_view(&x.ak), &s, &mixed.blob, &err), ERR_EVIDENCE);
-    assert_int_equal(enrol_challenge(buf_view(&x.ek), buf_view(&x.ek), &s, &mixed.blob, &err), ERR_EVIDENCE);
+    assert_int_equal(credential_make(buf_view(&x.ak), buf_view(&x.ak), &s, &mixed.blob, &err), ERR_EVIDENCE);
+    assert_int_equal(credential_make(buf_view(&x.ek), buf_view(&x.ek), &s, &mixed.blob, &err), ERR_EVIDENCE);
     x.ak.p[5] &= (uint8_t)~1u; /* not restricted */
-    assert_int_equal(enrol_challenge(buf_view(&x.ek), buf_view(&x.ak), &s, &mixed.blob, &err), ERR_EVIDENCE);
-    assert_int_equal(enrol_challenge(BYTES_NONE, buf_view(&x.ak), &s, &mixed.blob, &err), ERR_FORMAT);
+    assert_int_equal(credential_make(buf_view(&x.ek), buf_view(&x.ak), &s, &mixed.blob, &err), ERR_EVIDENCE);
+    assert_int_equal(credential_make(BYTES_NONE, buf_view(&x.ak), &s, &mixed.blob, &err), ERR_FORMAT);
     assert_null(s);
     assert_int_equal(mixed.blob.len, 0);
     done(&x);
@@ -388,8 +401,8 @@ static void test_killed_before_close(void **state)
         int status = -1;
         pid_t child = fork();
         if (child == 0) {
-            struct attester *a = NULL;
-            _exit(tpm2_open(tcti, &a, NULL) == 0 ? 0 : 1);
+            struct tpm *a = NULL;
+            _exit(tpm_open(tcti, NULL, &a, NULL) == 0 && tpm_ak(a, NULL, NULL) == 0 ? 0 : 1);
         }
         assert_int_equal(waitpid(child, &status, 0), child);
         assert_int_equal(status, 0);

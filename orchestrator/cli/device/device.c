@@ -1,11 +1,11 @@
-/* device: enfilade device: enrolment on one machine, or step by step with files between device and operator; renewal.
- */
+/* device: the verb: enrolment on one machine or by files between device and operator; renewal. */
 #include "common/base/file.h"
 #include "common/net/identity.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/device/device_evidence.h"
 #include "orchestrator/cli/device/enroll.h"
-#include "orchestrator/cli/device/enroll_file.h"
+#include "orchestrator/cli/device/prove.h"
 #include "orchestrator/cli/document/ceremony.h"
 #include <stdlib.h>
 #include <string.h>
@@ -13,36 +13,43 @@
 
 static const char help[] =
     "enfilade device enroll local --id ID --network DIR [--tcti TCTI]\n"
-    "    everything at once, for a network made by `network init`: proves the TPM, makes key and certificate in\n"
-    "    DIR/devices/ID (unless they are there), signs and publishes inventory and status\n"
-    "enfilade device enroll local --id ID --out DIR --ca-cert FILE --ca-key FILE --inventory FILE [--tcti TCTI]\n"
-    "    the same with separate files: DIR gets device.pem, device.key and inventory.yaml, the next inventory's text,\n"
-    "    to be signed with `enfilade document sign`; FILE is the signed one in force\n"
+    "    everything at once, for a network made by `network init`: proves the TPM, makes key and\n"
+    "    certificate in DIR/devices/ID (unless there), signs and publishes inventory and status\n"
+    "enfilade device enroll local --id ID --out DIR --ca-cert FILE --ca-key FILE --inventory FILE\n"
+    "    the same with separate files: DIR gets device.pem, device.key and inventory.yaml, the\n"
+    "    next inventory's text, for `enfilade document sign`; FILE is the signed one in force\n"
     "\n"
-    "Step by step (TCTI like swtpm:path=SOCKET or device:/dev/tpmrm0):\n"
+    "Step by step (TCTI like device:/dev/tpmrm0 or swtpm:path=SOCKET):\n"
     "  1 device    enfilade device enroll request --id ID --tcti TCTI --key FILE --out REQUEST\n"
     "              makes the device key in FILE (0600)\n"
     "  2 operator  enfilade device enroll challenge REQUEST --out CHALLENGE --secret FILE\n"
     "  3 device    enfilade device enroll answer CHALLENGE --tcti TCTI --out ANSWER\n"
-    "  4 operator  enfilade device enroll accept REQUEST ANSWER --secret FILE --ca-cert FILE --ca-key FILE\n"
-    "                --certificate OUT --inventory FILE --inventory-out TEXT\n"
-    "              compares, certifies the device key, writes the next inventory's text, to be signed like that\n"
+    "  4 operator  enfilade device enroll accept REQUEST ANSWER --secret FILE --ca-cert FILE\n"
+    "                --ca-key FILE --certificate OUT --inventory FILE --inventory-out TEXT\n"
+    "              compares, certifies the device key, writes the next inventory's text\n"
     "\n"
+    "For the TPM (step by step: --ek-roots in step 2, --ak in 1 and 3, the others in "
+    "1):\n" PROVE_HELP "\n"
     "enfilade device renew --id ID --network DIR\n"
-    "    a new certificate for DIR/devices/ID/device.pem: same key, id and inventory, valid for another year\n"
-    "enfilade device renew CERTIFICATE --ca-cert FILE --ca-key FILE [--out FILE] [--inventory FILE]\n"
-    "    the same where the CA's key is: bring CERTIFICATE there (it is no secret), and the new one, written over it "
-    "or\n"
-    "    to --out, back. When the CA is another than the one that made it, --inventory names the inventory in force.\n"
+    "    a new certificate for DIR/devices/ID/device.pem: same key, id and inventory, for a year\n"
+    "enfilade device renew CERTIFICATE --ca-cert FILE --ca-key FILE [--out FILE]\n"
+    "    the same where the CA's key is: bring CERTIFICATE there (it is no secret), and the new\n"
+    "    one, written over it or to --out, back. When the CA is another than the one that made\n"
+    "    it, --inventory FILE names the inventory in force.\n"
     "A workload reads its certificate when it starts.\n"
     "\n"
-    "To retire a device: `enfilade document status ... --revoke-device ID`. Its id stays in the inventory and is\n"
-    "never another's; to leave it out takes the signatures of the root role's threshold.\n"
+    "enfilade device evidence --out DIR\n"
+    "    writes this machine's evidence into folders; it has a --help of its own\n"
     "\n"
-    "Exit code 3: the TPM does not hold that key, or the id is enrolled with other keys.\n";
+    "To retire a device: `enfilade document status ... --revoke-device ID`. Its id stays in the\n"
+    "inventory and is never another's; to leave it out takes the root role's threshold.\n"
+    "\n"
+    "Exit code 3: the TPM is refused or lacks that key, or the id is enrolled with other keys.\n";
 
 struct given {
-    const char *id, *network, *out, *ca_cert, *ca_key, *tcti, *inventory, *key, *secret, *certificate, *inventory_out;
+    const char *id, *network, *out, *ca_cert, *ca_key, *inventory, *key, *secret, *certificate,
+        *inventory_out;
+    struct prove_options tpm;
     struct cli_list words;
 };
 
@@ -53,12 +60,12 @@ static int parse(int argc, char **argv, struct given *g)
                                          {"out", &g->out, NULL, NULL},
                                          {"ca-cert", &g->ca_cert, NULL, NULL},
                                          {"ca-key", &g->ca_key, NULL, NULL},
-                                         {"tcti", &g->tcti, NULL, NULL},
                                          {"inventory", &g->inventory, NULL, NULL},
                                          {"key", &g->key, NULL, NULL},
                                          {"secret", &g->secret, NULL, NULL},
                                          {"certificate", &g->certificate, NULL, NULL},
-                                         {"inventory-out", &g->inventory_out, NULL, NULL}};
+                                         {"inventory-out", &g->inventory_out, NULL, NULL},
+                                         PROVE_OPTIONS(g->tpm)};
     return cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g->words);
 }
 
@@ -73,8 +80,9 @@ static bool is_enrolled(const struct document *inventory, const char *id)
 }
 
 /* Key and certificate in `folder`, kept when they are there. */
-static int device_identity(const char *folder, const char *ca_cert, const char *ca_key, const char *id,
-                           const struct document *inventory, uint8_t key_hash[HASH_LEN], struct err *err)
+static int device_identity(const char *folder, const char *ca_cert, const char *ca_key,
+                           const char *id, const struct document *inventory,
+                           uint8_t key_hash[HASH_LEN], struct err *err)
 {
     char certificate[PATH_MAX], key[PATH_MAX];
     struct stat st;
@@ -86,8 +94,9 @@ static int device_identity(const char *folder, const char *ca_cert, const char *
     if (stat(certificate, &st) == 0)
         return enroll_key_hash(certificate, key_hash, err);
     if (is_enrolled(inventory, id))
-        return err_set(err, ERR_DEVICE, "device %s is enrolled, and there is no %s: bring it, or choose another id", id,
-                       certificate);
+        return err_set(err, ERR_DEVICE,
+                       "device %s is enrolled, and there is no %s: bring it, or choose another id",
+                       id, certificate);
     return enroll_new_key(ca_cert, ca_key, id, certificate, key, key_hash, err);
 }
 
@@ -95,7 +104,7 @@ static int prove_and_name(const struct given *g, struct device *d, struct err *e
 {
     TRY(cli_value(text_name(g->id, "--id", err), err));
     words_copy(d->id, sizeof(d->id), g->id);
-    return g->tcti != NULL ? enroll_tpm_local(g->tcti, d->ak_hash, d->ek_hash, err) : 0;
+    return prove_local(&g->tpm, d, err);
 }
 
 static int local_network(const struct given *g, struct err *err)
@@ -103,7 +112,7 @@ static int local_network(const struct given *g, struct err *err)
     struct ceremony c;
     struct device d = {.chip_id_len = 0};
     char folder[PATH_MAX], ca_cert[PATH_MAX], ca_key[PATH_MAX];
-    TRY(prove_and_name(g, &d, err)); /* takes a while: before others have to wait for the folder */
+    TRY(prove_and_name(g, &d, err)); /* takes a while: before the folder is locked */
     TRY(ceremony_open(g->network, &c, err));
     int rc = ceremony_folder(&c, "devices", err);
     if (rc == 0)
@@ -113,15 +122,16 @@ static int local_network(const struct given *g, struct err *err)
     if (rc == 0)
         rc = ceremony_path(&c, ca_key, err, "ca/device-ca.key");
     if (rc == 0)
-        rc = device_identity(folder, ca_cert, ca_key, g->id, shelf_find(c.shelf, DOCUMENT_INVENTORY, BYTES_NONE),
-                             d.key_hash, err);
+        rc = device_identity(folder, ca_cert, ca_key, g->id,
+                             shelf_find(c.shelf, DOCUMENT_INVENTORY, BYTES_NONE), d.key_hash, err);
     if (rc == 0)
         rc = ceremony_inventory(&c, &d, err);
     ceremony_close(&c);
     return rc;
 }
 
-static int write_inventory(const struct document *old, const struct device *d, const char *out, struct err *err)
+static int write_inventory(const struct document *old, const struct device *d, const char *out,
+                           struct err *err)
 {
     struct buf text;
     TRY(renew_inventory(old->network, old, d, now_ms(), 30 * DAY_MS, &text, err));
@@ -157,7 +167,8 @@ static int enroll_local(int argc, char **argv)
     bool files = g.out != NULL || g.ca_cert != NULL || g.ca_key != NULL || g.inventory != NULL;
     bool all = g.out != NULL && g.ca_cert != NULL && g.ca_key != NULL && g.inventory != NULL;
     if (g.words.count != 0 || g.id == NULL || (g.network != NULL ? files : !all))
-        return cli_usage("device enroll local: --id, and --network or --out, --ca-cert, --ca-key and --inventory");
+        return cli_usage("device enroll local: --id, and --network or --out, --ca-cert, --ca-key "
+                         "and --inventory");
     int rc = secret_setup(&err);
     if (rc == 0)
         rc = files ? local_files(&g, &err) : local_network(&g, &err);
@@ -169,15 +180,12 @@ static int enroll_local(int argc, char **argv)
 static int make_request(const struct given *g, struct err *err)
 {
     struct enroll_file f;
-    struct attester *tpm = NULL;
     void *key = NULL;
     enroll_file_init(&f);
     words_copy(f.id, sizeof(f.id), g->id);
     int rc = cli_value(text_name(g->id, "--id", err), err);
     if (rc == 0)
-        rc = tpm2_open(g->tcti, &tpm, err);
-    if (rc == 0)
-        rc = enrol_request(tpm, &f.ek, &f.ak, err);
+        rc = prove_request(&g->tpm, &f, err);
     if (rc == 0)
         rc = identity_key_new(&key);
     if (rc == 0)
@@ -188,8 +196,6 @@ static int make_request(const struct given *g, struct err *err)
         rc = enroll_file_write(&f, "request", g->out, 0644, err);
     if (rc != 0 && err->code == 0)
         err_set(err, rc, "%s", err_advice_text(rc));
-    if (tpm != NULL)
-        tpm2_close(tpm);
     identity_key_free(key);
     enroll_file_done(&f);
     return rc;
@@ -202,7 +208,7 @@ static int enroll_request(int argc, char **argv)
     int exit_code = parse(argc, argv, &g);
     if (exit_code != CLI_GO)
         return exit_code;
-    if (g.words.count != 0 || g.id == NULL || g.tcti == NULL || g.key == NULL || g.out == NULL)
+    if (g.words.count != 0 || g.id == NULL || g.tpm.tcti == NULL || g.key == NULL || g.out == NULL)
         return cli_usage("device enroll request: --id, --tcti, --key and --out");
     int rc = secret_setup(&err);
     if (rc == 0)
@@ -219,11 +225,11 @@ static int make_challenge(const struct given *g, struct err *err)
     enroll_file_init(&kept);
     int rc = enroll_file_read(g->words.at[0], "request", &request, err);
     if (rc == 0)
-        rc = enrol_challenge(buf_view(&request.ek), buf_view(&request.ak), &secret, &out.blob, err);
+        rc = prove_challenge(&g->tpm, &request, &out, &secret, err);
     if (rc == 0) {
         words_copy(out.id, sizeof(out.id), request.id);
         words_copy(kept.id, sizeof(kept.id), request.id);
-        buf_put(&kept.secret, secret_borrow(secret)); /* proves possession once, protects nothing else */
+        buf_put(&kept.secret, secret_borrow(secret)); /* good for one proof only */
         buf_put(&kept.request, BYTES_OF(request.hash));
         rc = enroll_file_write(&out, "challenge", g->out, 0644, err);
     }
@@ -254,22 +260,17 @@ static int enroll_challenge(int argc, char **argv)
 static int make_answer(const struct given *g, struct err *err)
 {
     struct enroll_file challenge, out;
-    struct attester *tpm = NULL;
     struct secret *secret = NULL;
     enroll_file_init(&challenge);
     enroll_file_init(&out);
     int rc = enroll_file_read(g->words.at[0], "challenge", &challenge, err);
     if (rc == 0)
-        rc = tpm2_open(g->tcti, &tpm, err);
-    if (rc == 0)
-        rc = enrol_answer(tpm, buf_view(&challenge.blob), &secret, err);
+        rc = prove_answer(&g->tpm, &challenge, &secret, err);
     if (rc == 0) {
         words_copy(out.id, sizeof(out.id), challenge.id);
         buf_put(&out.secret, secret_borrow(secret));
         rc = enroll_file_write(&out, "answer", g->out, 0600, err);
     }
-    if (tpm != NULL)
-        tpm2_close(tpm);
     secret_free(secret);
     enroll_file_done(&challenge);
     enroll_file_done(&out);
@@ -283,7 +284,7 @@ static int enroll_answer(int argc, char **argv)
     int exit_code = parse(argc, argv, &g);
     if (exit_code != CLI_GO)
         return exit_code;
-    if (g.words.count != 1 || g.tcti == NULL || g.out == NULL)
+    if (g.words.count != 1 || g.tpm.tcti == NULL || g.out == NULL)
         return cli_usage("device enroll answer: CHALLENGE, --tcti and --out");
     int rc = secret_setup(&err);
     if (rc == 0)
@@ -291,18 +292,24 @@ static int enroll_answer(int argc, char **argv)
     return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
 }
 
-static int accept_files(const struct given *g, const struct enroll_file *request, const struct enroll_file *answer,
-                        const struct enroll_file *kept, struct err *err)
+static int accept_files(const struct given *g, const struct enroll_file *request,
+                        const struct enroll_file *answer, const struct enroll_file *kept,
+                        struct err *err)
 {
     struct device d = {.chip_id_len = 0};
     struct document *old = NULL;
     if (!bytes_equal(BYTES_OF(request->hash), buf_view(&kept->request)))
-        return err_set(err, ERR_EVIDENCE, "%s is not the request that was challenged: accept that one, or begin anew",
+        return err_set(err, ERR_EVIDENCE,
+                       "%s is not the request that was challenged: accept that one, or begin anew",
                        g->words.at[0]);
-    bool same = strcmp(request->id, answer->id) == 0 && strcmp(request->id, kept->id) == 0 && kept->secret.len == 32 &&
+    bool same = strcmp(request->id, answer->id) == 0 && strcmp(request->id, kept->id) == 0 &&
+                kept->secret.len == 32 &&
                 bytes_equal(buf_view(&answer->secret), buf_view(&kept->secret));
     if (!same)
-        return err_set(err, ERR_EVIDENCE, "the answer does not prove that this TPM holds the keys of the request");
+        return err_set(err, ERR_EVIDENCE,
+                       "the answer does not prove that this TPM holds the keys of the request");
+    if (g->tpm.roots.count > 0)
+        TRY(prove_vendor(&g->tpm, request, err));
     memcpy(d.id, request->id, sizeof(d.id));
     sha256(buf_view(&request->spki), d.key_hash);
     sha256(buf_view(&request->ak), d.ak_hash);
@@ -310,7 +317,9 @@ static int accept_files(const struct given *g, const struct enroll_file *request
     TRY(enroll_inventory(g->inventory, &old, err));
     int rc = write_inventory(old, &d, g->inventory_out, err);
     document_unref(old);
-    return rc == 0 ? enroll_certify(g->ca_cert, g->ca_key, d.id, buf_view(&request->spki), g->certificate, err) : rc;
+    return rc == 0 ? enroll_certify(g->ca_cert, g->ca_key, d.id, buf_view(&request->spki),
+                                    g->certificate, err)
+                   : rc;
 }
 
 static int enroll_accept(int argc, char **argv)
@@ -321,10 +330,11 @@ static int enroll_accept(int argc, char **argv)
     int exit_code = parse(argc, argv, &g);
     if (exit_code != CLI_GO)
         return exit_code;
-    if (g.words.count != 2 || g.secret == NULL || g.ca_cert == NULL || g.ca_key == NULL || g.certificate == NULL ||
-        g.inventory == NULL || g.inventory_out == NULL)
-        return cli_usage("device enroll accept: REQUEST ANSWER, --secret, --ca-cert, --ca-key, --certificate, "
-                         "--inventory and --inventory-out");
+    if (g.words.count != 2 || g.secret == NULL || g.ca_cert == NULL || g.ca_key == NULL ||
+        g.certificate == NULL || g.inventory == NULL || g.inventory_out == NULL)
+        return cli_usage(
+            "device enroll accept: REQUEST ANSWER, --secret, --ca-cert, --ca-key, --certificate, "
+            "--inventory and --inventory-out");
     enroll_file_init(&request);
     enroll_file_init(&answer);
     enroll_file_init(&kept);
@@ -371,8 +381,8 @@ static int renew_file(const struct given *g, struct err *err)
     struct document *inventory = NULL;
     if (g->inventory != NULL)
         TRY(enroll_inventory(g->inventory, &inventory, err));
-    int rc =
-        enroll_renew(g->ca_cert, g->ca_key, g->words.at[0], inventory, g->out != NULL ? g->out : g->words.at[0], err);
+    int rc = enroll_renew(g->ca_cert, g->ca_key, g->words.at[0], inventory,
+                          g->out != NULL ? g->out : g->words.at[0], err);
     document_unref(inventory);
     return rc;
 }
@@ -384,11 +394,13 @@ static int renew(int argc, char **argv)
     int exit_code = parse(argc, argv, &g);
     if (exit_code != CLI_GO)
         return exit_code;
-    bool files = g.words.count == 1 && g.ca_cert != NULL && g.ca_key != NULL && g.id == NULL && g.network == NULL;
-    bool network = g.words.count == 0 && g.id != NULL && g.network != NULL && g.ca_cert == NULL && g.ca_key == NULL &&
-                   g.out == NULL && g.inventory == NULL;
+    bool files = g.words.count == 1 && g.ca_cert != NULL && g.ca_key != NULL && g.id == NULL &&
+                 g.network == NULL;
+    bool network = g.words.count == 0 && g.id != NULL && g.network != NULL && g.ca_cert == NULL &&
+                   g.ca_key == NULL && g.out == NULL && g.inventory == NULL;
     if (!files && !network)
-        return cli_usage("device renew: --id and --network, or CERTIFICATE, --ca-cert and --ca-key");
+        return cli_usage(
+            "device renew: --id and --network, or CERTIFICATE, --ca-cert and --ca-key");
     int rc = secret_setup(&err);
     if (rc == 0)
         rc = files ? renew_file(&g, &err) : renew_in_network(&g, &err);
@@ -397,7 +409,8 @@ static int renew(int argc, char **argv)
 
 int verb_device(int argc, char **argv)
 {
-    static const struct cli_sub subs[] = {{"enroll", enroll}, {"renew", renew}};
+    static const struct cli_sub subs[] = {
+        {"enroll", enroll}, {"renew", renew}, {"evidence", device_evidence}};
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our error has the TPM's words */
-    return cli_dispatch(argc, argv, subs, 2, help);
+    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
 }

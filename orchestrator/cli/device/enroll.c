@@ -1,4 +1,4 @@
-/* enroll: TPM challenge on one machine, device keys and certificates. */
+/* enroll: device keys and certificates. */
 #include "orchestrator/cli/device/enroll.h"
 #include "common/base/clock.h"
 #include "common/base/yaml.h"
@@ -10,46 +10,7 @@
 #include <unistd.h>
 
 #define PEM_MAX (64u * 1024u)
-#define SLACK_MS (10ull * 60 * 1000) /* certificates are valid a little before now: clocks differ */
-
-static int prove(struct attester *tpm, struct buf *ek, struct buf *ak, struct err *err)
-{
-    struct buf blob;
-    struct secret *asked = NULL, *answered = NULL;
-    buf_init(&blob, ENROLL_PUBLIC_MAX * 4);
-    int rc = enrol_request(tpm, ek, ak, err);
-    if (rc == 0)
-        rc = enrol_challenge(buf_view(ek), buf_view(ak), &asked, &blob, err);
-    if (rc == 0)
-        rc = enrol_answer(tpm, buf_view(&blob), &answered, err);
-    if (rc == 0 && !secret_equal(asked, answered))
-        rc = err_set(err, ERR_EVIDENCE, "the TPM did not prove that it holds this attestation key");
-    secret_free(asked);
-    secret_free(answered);
-    buf_done(&blob);
-    return rc;
-}
-
-int enroll_tpm_local(const char *tcti, uint8_t ret_ak_hash[HASH_LEN], uint8_t ret_ek_hash[HASH_LEN], struct err *err)
-{
-    struct attester *tpm = NULL;
-    struct buf ek, ak;
-    TRY(secret_setup(err));
-    int rc = tpm2_open(tcti, &tpm, err);
-    if (rc != 0)
-        return err_wrap(err, rc, "%s", tcti);
-    buf_init(&ek, ENROLL_PUBLIC_MAX);
-    buf_init(&ak, ENROLL_PUBLIC_MAX);
-    rc = prove(tpm, &ek, &ak, err);
-    if (rc == 0) {
-        sha256(buf_view(&ak), ret_ak_hash);
-        sha256(buf_view(&ek), ret_ek_hash);
-    }
-    tpm2_close(tpm);
-    buf_done(&ek);
-    buf_done(&ak);
-    return rc;
-}
+#define SLACK_MS (10ull * 60 * 1000) /* valid a little before now: clocks differ */
 
 static int load_certificate(const char *path, struct buf *ret_der, struct err *err)
 {
@@ -83,13 +44,14 @@ static int choose_end(struct bytes ca, uint64_t now, uint64_t *ret_ms, struct er
         return err_set(err, ERR_CONFIG, "the device CA's dates cannot be read");
     clock_text(to, time);
     if (to <= now)
-        return err_set(err, ERR_CONFIG, "the device CA ended at %s: sign a root document with another one", time);
+        return err_set(err, ERR_CONFIG,
+                       "the device CA ended at %s: sign a root document with another one", time);
     *ret_ms = to < now + ENROLL_CERTIFICATE_MS ? to : now + ENROLL_CERTIFICATE_MS;
     return 0;
 }
 
-static int certify(struct bytes ca, const char *ca_key, const char *id, struct bytes spki, const char *out_certificate,
-                   struct err *err)
+static int certify(struct bytes ca, const char *ca_key, const char *id, struct bytes spki,
+                   const char *out_certificate, struct err *err)
 {
     struct buf leaf;
     void *key = NULL;
@@ -109,8 +71,8 @@ static int certify(struct bytes ca, const char *ca_key, const char *id, struct b
     return rc;
 }
 
-int enroll_certify(const char *ca_certificate, const char *ca_key, const char *id, struct bytes spki,
-                   const char *out_certificate, struct err *err)
+int enroll_certify(const char *ca_certificate, const char *ca_key, const char *id,
+                   struct bytes spki, const char *out_certificate, struct err *err)
 {
     struct buf ca;
     int rc = load_certificate(ca_certificate, &ca, err);
@@ -128,12 +90,15 @@ static int check_known(struct bytes ca, struct bytes old, const char *id, const 
     if (identity_issued(ca, old) == 0)
         return 0;
     const struct device *d = inventory != NULL ? inventory_find(inventory, bytes_str(id)) : NULL;
-    if (d != NULL && identity_cert_key_hash(old, key_hash) == 0 && memcmp(key_hash, d->key_hash, HASH_LEN) == 0)
+    if (d != NULL && identity_cert_key_hash(old, key_hash) == 0 &&
+        memcmp(key_hash, d->key_hash, HASH_LEN) == 0)
         return 0;
     if (inventory != NULL)
-        return err_set(err, ERR_DEVICE, "%s: no device %s with this key is enrolled: `enfilade device enroll`", path,
+        return err_set(err, ERR_DEVICE,
+                       "%s: no device %s with this key is enrolled: `enfilade device enroll`", path,
                        id);
-    return err_set(err, ERR_DEVICE, "%s: another CA made it: name that one, or the inventory in force (--inventory)",
+    return err_set(err, ERR_DEVICE,
+                   "%s: another CA made it: name that one, or the inventory in force (--inventory)",
                    path);
 }
 
@@ -147,7 +112,8 @@ int enroll_renew(const char *ca_certificate, const char *ca_key, const char *cer
     int rc = load_certificate(ca_certificate, &ca, err);
     if (rc == 0)
         rc = load_certificate(certificate, &old, err);
-    if (rc == 0 && (certificate_name(buf_view(&old), id) != 0 || certificate_spki(buf_view(&old), &spki) != 0))
+    if (rc == 0 &&
+        (certificate_name(buf_view(&old), id) != 0 || certificate_spki(buf_view(&old), &spki) != 0))
         rc = err_set(err, ERR_CONFIG, "%s: not a device's certificate", certificate);
     if (rc == 0)
         rc = check_known(buf_view(&ca), buf_view(&old), id, certificate, inventory, err);
@@ -159,8 +125,9 @@ int enroll_renew(const char *ca_certificate, const char *ca_key, const char *cer
     return rc;
 }
 
-int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *id, const char *out_certificate,
-                   const char *out_key, uint8_t ret_key_hash[HASH_LEN], struct err *err)
+int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *id,
+                   const char *out_certificate, const char *out_key, uint8_t ret_key_hash[HASH_LEN],
+                   struct err *err)
 {
     void *key = NULL;
     struct buf spki;

@@ -262,7 +262,8 @@ static void put_nodes(struct buf *b, const struct spec *s)
 
 int network_client_config(const struct ceremony *c, const struct spec *s, const uint8_t root_hash[HASH_LEN],
                           const struct network_operation *operations, size_t operation_count,
-                          const struct note_key *owner, const char *device, const char *tcti, struct err *err)
+                          const struct note_key *owner, const char *device, const struct prove_options *tpm,
+                          struct err *err)
 {
     struct buf b;
     buf_init(&b, FILE_MAX);
@@ -278,7 +279,9 @@ int network_client_config(const struct ceremony *c, const struct spec *s, const 
     if (device[0] != '\0')
         buf_printf(&b, "device:\n  certificate: ../devices/%s/device.pem\n  key: ../devices/%s/device.key\n", device,
                    device);
-    if (tcti != NULL)
-        buf_printf(&b, "attester:\n  kind: tpm2\n  device: \"%s\"\n", tcti);
+    if (tpm->tcti != NULL)
+        buf_printf(&b, "attester:\n  kind: tpm2\n  device: \"%s\"\n", tpm->tcti);
+    if (tpm->tcti != NULL && tpm->ak != NULL)
+        buf_printf(&b, "  key: %s\n", tpm->ak);
     return write_text(c, &b, 0644, err, "", "client.yaml");
 }

@@ -2,6 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_CLI_NETWORK_FILES_H
 #define ENFILADE_ORCHESTRATOR_CLI_NETWORK_FILES_H
 
+#include "orchestrator/cli/device/prove.h"
 #include "orchestrator/cli/document/ceremony.h"
 #include "orchestrator/cli/network/spec.h"
 
@@ -26,7 +27,7 @@ struct network_operation {
 /* DIR/client/client.yaml. device "": no device section. */
 MUST_CHECK int network_client_config(const struct ceremony *c, const struct spec *s, const uint8_t root_hash[HASH_LEN],
                                      const struct network_operation *operations, size_t operation_count,
-                                     const struct note_key *owner, const char *device, const char *tcti,
+                                     const struct note_key *owner, const char *device, const struct prove_options *tpm,
                                      struct err *err);
 
 #endif

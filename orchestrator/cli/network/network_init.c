@@ -27,8 +27,8 @@ static const char help[] =
     "  --from SPEC.yaml   nodes, owners, devices and policy; else four HSM nodes and a configuration server on\n"
     "                     127.0.0.10 to 127.0.0.14. The format stands in deploy/manual/configuration.md\n"
     "  --set NAME=VALUE   what to put for @NAME@ in the policy (several times)\n"
-    "  --tcti TCTI        the TPM of the first device: it is proved and enrolled, and becomes the client's attester\n"
-    "  --module FILE      PKCS#11 module (default /usr/lib/softhsm/libsofthsm2.so)\n"
+    "  --tcti TCTI        the TPM of the first device: it is proved and enrolled, and becomes the client's "
+    "attester\n" PROVE_HELP "  --module FILE      PKCS#11 module (default /usr/lib/softhsm/libsofthsm2.so)\n"
     "  --run-dir DIR      where tokend's sockets go (default: each node's folder; paths must stay below 100 bytes)\n"
     "  --tokend PROGRAM   enfilade-tokend (default: beside this program, else from PATH)\n"
     "\n"
@@ -59,7 +59,7 @@ struct init {
     struct spec spec;
     struct network_options options;
     const struct cli_list *set;
-    const char *tcti;
+    struct prove_options tpm;
     uint64_t now_ms; /* whole seconds */
     struct note_key role[ROLE_COUNT][CEREMONY_ROOT_KEYS];
     struct note_key owners[SPEC_NAMES_MAX];
@@ -125,8 +125,8 @@ static int make_devices(struct init *in, struct err *err)
         TRY(ceremony_path(&in->c, certificate, err, "%s/device.pem", folder));
         TRY(ceremony_path(&in->c, key, err, "%s/device.key", folder));
         TRY(enroll_new_key(ca, ca_key, d->id, certificate, key, d->key_hash, err));
-        if (i == 0 && in->tcti != NULL)
-            TRY(enroll_tpm_local(in->tcti, d->ak_hash, d->ek_hash, err));
+        if (i == 0)
+            TRY(prove_local(&in->tpm, d, err));
     }
     return 0;
 }
@@ -307,7 +307,7 @@ static int write_client(struct init *in, const struct document *policy, struct e
     }
     const struct note_key *owner = &in->owners[0];
     return network_client_config(&in->c, &in->spec, in->root_hash, operations, count, owner,
-                                 in->spec.device_count > 0 ? in->spec.devices[0] : "", in->tcti, err);
+                                 in->spec.device_count > 0 ? in->spec.devices[0] : "", &in->tpm, err);
 }
 
 static bool is_empty(const char *folder)
@@ -374,11 +374,12 @@ static int make_all(struct init *in, struct err *err)
 
 int network_init(int argc, char **argv)
 {
-    const char *from = NULL, *tcti = NULL, *module = "/usr/lib/softhsm/libsofthsm2.so", *run_dir = NULL, *tokend = NULL;
+    const char *from = NULL, *module = "/usr/lib/softhsm/libsofthsm2.so", *run_dir = NULL, *tokend = NULL;
+    struct prove_options tpm = {0};
     struct cli_list words = {.count = 0}, set = {.count = 0};
-    const struct cli_option options[] = {{"from", &from, NULL, NULL},     {"tcti", &tcti, NULL, NULL},
-                                         {"module", &module, NULL, NULL}, {"run-dir", &run_dir, NULL, NULL},
-                                         {"tokend", &tokend, NULL, NULL}, {"set", NULL, NULL, &set}};
+    const struct cli_option options[] = {{"from", &from, NULL, NULL},       {"module", &module, NULL, NULL},
+                                         {"run-dir", &run_dir, NULL, NULL}, {"tokend", &tokend, NULL, NULL},
+                                         {"set", NULL, NULL, &set},         PROVE_OPTIONS(tpm)};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
@@ -393,7 +394,7 @@ int network_init(int argc, char **argv)
     in->options = (struct network_options){module, run_dir,
                                            tokend != NULL ? tokend : cli_program("enfilade-tokend", tokend_path)};
     in->set = &set;
-    in->tcti = tcti;
+    in->tpm = tpm;
     in->now_ms = cli_now_s_ms();
     buf_init(&in->ca, 64 * 1024);
     int rc = 0;

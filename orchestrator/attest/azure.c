@@ -1,0 +1,230 @@
+/* azure: the attester for Azure's confidential VMs, whose paravisor runs a vTPM.
+ *
+ * The hardware's report, which stands in NV, vouches for a persistent key; that key's quote carries
+ * the bind. So the report and what the metadata service adds to it serve many visits.
+ * Source: kinvolk/azure-cvm-tooling. */
+#include "orchestrator/attest/attest.h"
+#include "orchestrator/attest/bundle.h"
+#include "orchestrator/attest/metadata.h"
+#include "orchestrator/attest/tpm.h"
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SERVICE_DEFAULT "169.254.169.254"
+#define AK_HANDLE "0x81000003"
+#define REPORT_INDEX 0x01400001
+#define HARDWARE_AT 32
+#define TD_REPORT_LEN 1024
+#define TYPE_AT 0x4c8
+#define TYPE_SNP 2
+#define TYPE_TDX 4
+#define SIGNATURE_HEAD 6 /* of a TPMT_SIGNATURE by RSA: scheme, hash, length */
+#define KEPT_MS 60000    /* a host may be updated under its guests */
+#define OPTIONAL_MS 2000 /* how long to wait for what a node may have itself */
+
+enum { REPORT, TD_QUOTE, VCEK, ASK, ARK, KEPT_COUNT };
+static const char *const kept_names[KEPT_COUNT] = {"hcl_report.bin", "td_quote.bin", "vcek.der",
+                                                   "intermediate.pem", "root_ark.pem"};
+
+struct azure {
+    struct tpm *tpm;
+    struct metadata service; /* without a name: it is never asked */
+    uint64_t timeout_ms;
+    struct buf kept[KEPT_COUNT];
+    struct limit fresh; /* of what is kept */
+};
+
+static void forget(struct azure *a)
+{
+    for (size_t i = 0; i < KEPT_COUNT; i++) {
+        buf_done(&a->kept[i]);
+        buf_init(&a->kept[i], EVIDENCE_MAX / 2);
+    }
+}
+
+static void azure_close(void *attester)
+{
+    struct azure *a = attester;
+    tpm_close(a->tpm);
+    forget(a);
+    free(a);
+}
+
+static int read_report(struct azure *a, struct err *err)
+{
+    struct buf *r = &a->kept[REPORT];
+    forget(a);
+    int rc = tpm_nv_read(a->tpm, REPORT_INDEX, r, err);
+    if (rc != 0 && rc != ERR_NOT_FOUND)
+        return rc;
+    if (r->len <= TYPE_AT || memcmp(r->p, "HCLA", 4) != 0 ||
+        (r->p[TYPE_AT] != TYPE_SNP && r->p[TYPE_AT] != TYPE_TDX))
+        return err_set(
+            err, ERR_NOT_FOUND,
+            "the TPM holds no report of SEV-SNP or TDX: is this a confidential VM on Azure?");
+    return 0;
+}
+
+static int prepare(struct azure *a, const char *const *settings, struct err *err)
+{
+    const char *service = settings_text(settings, "service", SERVICE_DEFAULT);
+    a->timeout_ms = LIMIT_MS_DEFAULT;
+    TRY(settings_number(settings, "timeout_ms", 1, LIMIT_MS_MAX, &a->timeout_ms, err));
+    if (strcmp(service, "none") != 0)
+        TRY(metadata_init(&a->service, service, err));
+    TRY(tpm_open(settings_text(settings, "device", TPM_DEVICE_DEFAULT), AK_HANDLE, &a->tpm, err));
+    TRY(read_report(a, err));
+    return tpm_ak(a->tpm, NULL, err);
+}
+
+static int azure_open(const char *const *settings, void **ret, struct err *err)
+{
+    struct azure *a = calloc(1, sizeof(*a));
+    if (a == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    int rc = prepare(a, settings, err);
+    if (rc == 0)
+        *ret = a;
+    else
+        azure_close(a);
+    return rc;
+}
+
+/* ---- the metadata service */
+
+/* *ret is NULL for an answer that is not JSON. */
+static int ask(const struct azure *a, const char *path, const char *question, struct limit limit,
+               json_t **ret, struct err *err)
+{
+    struct buf body;
+    if (a->service.name == NULL)
+        return err_set(err, ERR_CONFIG, "service: TDX needs one, to have its report signed");
+    buf_init(&body, METADATA_ANSWER_MAX);
+    int rc = metadata_ask(&a->service, path, question, &limit, &body, err);
+    if (rc == 0)
+        *ret = json_loadb((const char *)body.p, body.len, 0, NULL);
+    buf_done(&body);
+    return rc;
+}
+
+static struct bytes text_of(const json_t *object, const char *key)
+{
+    return bytes_str(json_string_value(json_object_get(object, key)));
+}
+
+/* Between the two alphabets of base64, which differ in two letters. */
+static void respell(struct buf *text, const char from[2], const char to[2])
+{
+    for (size_t i = 0; i < text->len; i++)
+        for (size_t letter = 0; letter < 2; letter++)
+            if (text->p[i] == (uint8_t)from[letter])
+                text->p[i] = (uint8_t)to[letter];
+}
+
+static bool decode(struct bytes base64url, struct buf *out)
+{
+    uint8_t data[EVIDENCE_MAX / 2];
+    struct buf text;
+    size_t len = 0;
+    buf_init(&text, METADATA_ANSWER_MAX);
+    buf_put(&text, base64url);
+    buf_put(&text, BYTES("===", (4 - text.len % 4) % 4));
+    respell(&text, "-_", "+/");
+    if (base64_decode(buf_view(&text), data, sizeof(data), &len) == 0)
+        buf_put(out, BYTES(data, len));
+    buf_done(&text);
+    return out->len > 0;
+}
+
+static int fetch_td_quote(struct azure *a, const atomic_bool *stop, struct err *err)
+{
+    json_t *answer = NULL;
+    struct buf question;
+    buf_init(&question, (size_t)2 * TD_REPORT_LEN);
+    buf_str(&question, "{\"report\":\"");
+    buf_base64(&question, BYTES(a->kept[REPORT].p + HARDWARE_AT, TD_REPORT_LEN));
+    while (question.len > 0 && question.p[question.len - 1] == '=')
+        question.len--;
+    respell(&question, "+/", "-_");
+    buf_str(&question, "\"}");
+    const char *text = buf_cstr(&question);
+    int rc = text != NULL
+                 ? ask(a, "/acc/tdquote", text, limit_start(a->timeout_ms, stop), &answer, err)
+                 : ERR_NOMEM;
+    if (rc == 0 && !decode(text_of(answer, "quote"), &a->kept[TD_QUOTE]))
+        rc =
+            err_set(err, ERR_UNAVAILABLE, "service %s: its answer holds no quote", a->service.name);
+    json_decref(answer);
+    buf_done(&question);
+    return rc;
+}
+
+/* Without them a node looks in its collateral. */
+static void fetch_certificates(struct azure *a, const atomic_bool *stop)
+{
+    struct limit limit =
+        limit_start(a->timeout_ms < OPTIONAL_MS ? a->timeout_ms : OPTIONAL_MS, stop);
+    struct bundle b = {0};
+    json_t *answer = NULL;
+    if (ask(a, "/metadata/THIM/amd/certification", NULL, limit, &answer, NULL) == 0 &&
+        bundle_add(&b, text_of(answer, "vcekCert"), NULL) == 0 &&
+        bundle_add(&b, text_of(answer, "certificateChain"), NULL) == 0) {
+        bundle_put_der(bundle_at(&b, 0), &a->kept[VCEK]);
+        bundle_put_pem(bundle_at(&b, 1), &a->kept[ASK]);
+        bundle_put_pem(bundle_at(&b, 2), &a->kept[ARK]);
+    }
+    bundle_done(&b);
+    json_decref(answer);
+}
+
+static int refresh(struct azure *a, const atomic_bool *stop, struct err *err)
+{
+    TRY(read_report(a, err));
+    if (a->kept[REPORT].p[TYPE_AT] == TYPE_TDX)
+        TRY(fetch_td_quote(a, stop, err));
+    else
+        fetch_certificates(a, stop);
+    a->fresh = limit_start(KEPT_MS, NULL);
+    return 0;
+}
+
+/* ---- evidence */
+
+static int pack(const struct azure *a, const struct tpm_quote *q, struct buf *out, struct err *err)
+{
+    struct piece p = {.format = bytes_str("azure")};
+    struct cursor signature = {buf_view(&q->signature)};
+    struct bytes head;
+    TRY(cursor_take(&signature, SIGNATURE_HEAD, &head));
+    for (size_t i = 0; i < KEPT_COUNT; i++)
+        piece_add(&p, kept_names[i], buf_view(&a->kept[i]));
+    piece_add(&p, "tpm_quote.msg", buf_view(&q->attest));
+    piece_add(&p, "tpm_quote.sig", signature.left);
+    piece_add(&p, "pcrs.bin", buf_view(&q->pcrs));
+    return piece_pack(&p, out, err);
+}
+
+static int azure_make(void *attester, const struct attest_job *job, struct buf *out,
+                      struct err *err)
+{
+    struct azure *a = attester;
+    struct tpm_quote q;
+    if (limit_check(&a->fresh, NULL) != 0)
+        TRY(refresh(a, job->stop, err));
+    int rc = tpm_quote(a->tpm, job->bind, job->registers, &q, err);
+    if (rc == 0)
+        rc = pack(a, &q, out, err);
+    tpm_quote_done(&q);
+    return rc;
+}
+
+const struct attester_kind azure_attester = {
+    .name = "azure",
+    .source = "the TPM",
+    .keys = "device, service, timeout_ms",
+    .formats = "azure",
+    .open = azure_open,
+    .make = azure_make,
+    .close = azure_close,
+};

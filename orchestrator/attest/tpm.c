@@ -1,0 +1,281 @@
+/* tpm: keeps the connection to a TPM, through the TPM Software Stack (ESAPI). */
+#include "orchestrator/attest/tpm_inside.h"
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <tss2/tss2_rc.h>
+#include <tss2/tss2_tctildr.h>
+#include <unistd.h>
+
+int tpm_check(TSS2_RC rc, const char *doing, struct err *err)
+{
+    if (rc == TSS2_RC_SUCCESS)
+        return 0;
+    return err_set(err, ERR_IO, "TPM: %s: %s (0x%08x)", doing, Tss2_RC_Decode(rc), rc);
+}
+
+bool tpm_has_refused(TSS2_RC rc)
+{
+    return (rc & TSS2_RC_LAYER_MASK) == TSS2_TPM_RC_LAYER && (rc & TPM2_RC_FMT1) != 0;
+}
+
+/* ---- what it has */
+
+int tpm_property(struct tpm *t, TPM2_PT which, uint32_t *ret, struct err *err)
+{
+    TPMS_CAPABILITY_DATA *found = NULL;
+    TSS2_RC rc =
+        Esys_GetCapability(t->esys, NO_SESSION, TPM2_CAP_TPM_PROPERTIES, which, 1, NULL, &found);
+    TRY(tpm_check(rc, "reading a property", err));
+    const TPML_TAGGED_TPM_PROPERTY *p = &found->data.tpmProperties;
+    *ret = p->count > 0 && p->tpmProperty[0].property == which ? p->tpmProperty[0].value : 0;
+    Esys_Free(found);
+    return 0;
+}
+
+/* Looks first, because the stack writes every failed command to stderr. */
+int tpm_find(struct tpm *t, uint32_t place, ESYS_TR *ret, struct err *err)
+{
+    TPMS_CAPABILITY_DATA *found = NULL;
+    TSS2_RC rc = Esys_GetCapability(t->esys, NO_SESSION, TPM2_CAP_HANDLES, place, 1, NULL, &found);
+    TRY(tpm_check(rc, "listing handles", err));
+    bool there = found->data.handles.count > 0 && found->data.handles.handle[0] == place;
+    Esys_Free(found);
+    if (!there)
+        return err_set(err, ERR_NOT_FOUND, "the TPM has nothing at 0x%08x", place);
+    return tpm_check(Esys_TR_FromTPMPublic(t->esys, place, NO_SESSION, ret), "opening a handle",
+                     err);
+}
+
+const struct tpm_key_type *tpm_default_type(struct tpm *t)
+{
+    TPMT_PUBLIC usual = tpm_key_ak_template(tpm_key_type("p256"));
+    TPMT_PUBLIC_PARMS parms = {usual.type, usual.parameters};
+    bool lacks = tpm_has_refused(Esys_TestParms(t->esys, NO_SESSION, &parms));
+    return tpm_key_type(lacks ? "rsa2048" : "p256");
+}
+
+static void flush(struct tpm *t, struct tpm_object *o)
+{
+    if (o->handle != ESYS_TR_NONE && !o->is_persistent && t->esys != NULL)
+        (void)Esys_FlushContext(t->esys, o->handle);
+    o->handle = ESYS_TR_NONE;
+}
+
+int tpm_derive(struct tpm *t, TPMT_PUBLIC template, struct tpm_object *o, struct err *err)
+{
+    TPM2B_PUBLIC in = {.publicArea = template}, *out = NULL;
+    TPM2B_SENSITIVE_CREATE no_auth = {0};
+    TPM2B_DATA no_data = {0};
+    TPML_PCR_SELECTION no_pcrs = {0};
+    ESYS_TR handle = ESYS_TR_NONE;
+    flush(t, o);
+    o->public = template;
+    TSS2_RC rc = Esys_CreatePrimary(t->esys, ESYS_TR_RH_ENDORSEMENT, EMPTY_PASSWORD, &no_auth, &in,
+                                    &no_data, &no_pcrs, &handle, &out, NULL, NULL, NULL);
+    if (tpm_has_refused(rc))
+        return err_set(err, ERR_CONFIG,
+                       "TPM: making a key: %s: it lacks this type of key, or its endorsement "
+                       "hierarchy is disabled or has a password",
+                       Tss2_RC_Decode(rc));
+    TRY(tpm_check(rc, "making a key", err));
+    *o = (struct tpm_object){handle, false, out->publicArea};
+    Esys_Free(out);
+    return 0;
+}
+
+/* ---- connection */
+
+static void disconnect(struct tpm *t)
+{
+    flush(t, &t->ek);
+    flush(t, &t->ak);
+    if (t->esys != NULL)
+        Esys_Finalize(&t->esys);
+    if (t->tcti != NULL)
+        Tss2_TctiLdr_Finalize(&t->tcti);
+    t->esys = NULL;
+    t->tcti = NULL;
+}
+
+/* The file behind a TCTI string, or "" for other ways to a TPM. */
+static void find_path(const char *device, char ret[TPM_DEVICE_MAX])
+{
+    static const char *const heads[] = {"device:", "swtpm:path="};
+    ret[0] = '\0';
+    for (size_t i = 0; i < sizeof(heads) / sizeof(heads[0]); i++)
+        if (strncmp(device, heads[i], strlen(heads[i])) == 0)
+            (void)snprintf(ret, TPM_DEVICE_MAX, "%.*s",
+                           (int)strcspn(device + strlen(heads[i]), ","), device + strlen(heads[i]));
+}
+
+/* What the stack would say in six lines on stderr. Names in /dev come with their driver, sockets
+ * with their server. */
+static int check_there(const char *device, struct err *err)
+{
+    char path[TPM_DEVICE_MAX];
+    struct stat st;
+    find_path(device, path);
+    if (path[0] != '\0' && stat(path, &st) == 0 && (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
+        return err_set(
+            err, ERR_CONFIG,
+            "%s: a plain file or folder is no TPM: name another (client.yaml, attester: device)",
+            path);
+    if (path[0] == '\0' || access(path, R_OK | W_OK) == 0)
+        return 0;
+    if (errno == EACCES)
+        return err_set(err, ERR_CONFIG,
+                       "%s: this user may not use the TPM: join the group that may (tss)", path);
+    if (errno != ENOENT)
+        return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
+    if (strncmp(device, "device:", 7) == 0 && strncmp(path, "/dev/", 5) != 0)
+        return err_set(err, ERR_CONFIG,
+                       "%s: no such device: name another (client.yaml, attester: device)", path);
+    return err_set(err, ERR_UNAVAILABLE,
+                   "%s is not there yet: is there a TPM, and its driver loaded? Else name another "
+                   "(client.yaml, attester: device)",
+                   path);
+}
+
+static int connect_tpm(struct tpm *t, struct err *err)
+{
+    if (t->esys != NULL)
+        return 0;
+    TRY(check_there(t->device, err));
+    TSS2_RC rc = Tss2_TctiLdr_Initialize(t->device, &t->tcti);
+    if (rc != TSS2_RC_SUCCESS) {
+        t->tcti = NULL;
+        if ((rc & ~TSS2_RC_LAYER_MASK) == TSS2_BASE_RC_NOT_SUPPORTED)
+            return err_set(
+                err, ERR_CONFIG,
+                "TPM: \"%s\" is no device that can be opened: \"device:/dev/tpmrm0\" is one",
+                t->device);
+        return err_set(err, ERR_IO,
+                       "TPM: cannot open \"%s\": %s: is it a TPM, and does nobody else use it?",
+                       t->device, Tss2_RC_Decode(rc));
+    }
+    rc = Esys_Initialize(&t->esys, t->tcti, NULL);
+    if (rc != TSS2_RC_SUCCESS) {
+        t->esys = NULL;
+        disconnect(t);
+        return tpm_check(rc, "opening a context", err);
+    }
+    return 0;
+}
+
+static bool is_ours(const struct tpm *t, const TPMT_PUBLIC *key)
+{
+    return tpm_key_is_our_ak(key) || tpm_key_ek_kind(key) != NULL ||
+           tpm_key_is_from(key, t->ak.public);
+}
+
+/* Whoever was killed left its keys in a TPM that has no resource manager, until that is full. Such
+ * a TPM serves one process at a time: over a new connection none of them is in use. A resource
+ * manager shows nobody else's. */
+static void flush_left_behind(struct tpm *t)
+{
+    TPMS_CAPABILITY_DATA *found = NULL;
+    TPMI_YES_NO more;
+    if (Esys_GetCapability(t->esys, NO_SESSION, TPM2_CAP_HANDLES, (UINT32)TPM2_HT_TRANSIENT << 24,
+                           TPM2_MAX_CAP_HANDLES, &more, &found) != TSS2_RC_SUCCESS)
+        return;
+    for (UINT32 i = 0; i < found->data.handles.count; i++) {
+        ESYS_TR key = ESYS_TR_NONE;
+        TPM2B_PUBLIC *public = NULL;
+        if (Esys_TR_FromTPMPublic(t->esys, found->data.handles.handle[i], NO_SESSION, &key) ==
+                TSS2_RC_SUCCESS &&
+            Esys_ReadPublic(t->esys, key, NO_SESSION, &public, NULL, NULL) == TSS2_RC_SUCCESS &&
+            is_ours(t, &public->publicArea))
+            (void)Esys_FlushContext(t->esys, key);
+        Esys_Free(public);
+    }
+    Esys_Free(found);
+}
+
+int tpm_run(struct tpm *t, tpm_operation operation, void *arg, struct err *err)
+{
+    int rc = ERR_INTERNAL;
+    pthread_mutex_lock(&t->lock);
+    for (unsigned attempt = 0; attempt < 2; attempt++) {
+        rc = connect_tpm(t, err);
+        if (rc == 0 && attempt > 0)
+            flush_left_behind(t);
+        if (rc == 0)
+            rc = operation(t, arg, err);
+        if (rc != ERR_IO)
+            break;
+        disconnect(t);
+    }
+    pthread_mutex_unlock(&t->lock);
+    return rc;
+}
+
+static int op_nothing(struct tpm *t, void *arg, struct err *err)
+{
+    (void)t, (void)arg, (void)err;
+    return 0;
+}
+
+void tpm_close(struct tpm *t)
+{
+    if (t == NULL)
+        return;
+    disconnect(t);
+    pthread_mutex_destroy(&t->lock);
+    free(t);
+}
+
+static int choose_key(struct tpm *t, const char *key, struct err *err)
+{
+    char *end = NULL;
+    t->ak_type = tpm_key_type(key);
+    if (t->ak_type != NULL)
+        return 0;
+    unsigned long place = strtoul(key, &end, 16);
+    if (*end != '\0' || (place >> 24 != TPM2_HT_PERSISTENT && place >> 24 != TPM2_HT_NV_INDEX))
+        return err_set(err, ERR_CONFIG, "key '%s': must be one of %s, or a handle like 0x81010002",
+                       key, TPM_KEY_TYPES);
+    t->ak_place = (uint32_t)place;
+    return 0;
+}
+
+int tpm_open(const char *device, const char *key, struct tpm **ret, struct err *err)
+{
+    const char *kind = device != NULL && device[0] == '/' ? "device:" : ""; /* a path alone */
+    if (device == NULL || device[0] == '\0' || strlen(kind) + strlen(device) >= TPM_DEVICE_MAX)
+        return err_set(err, ERR_CONFIG, "TPM: the device must be a TCTI string like \"%s\"",
+                       TPM_DEVICE_DEFAULT);
+    struct tpm *t = calloc(1, sizeof(*t));
+    if (t == NULL)
+        return err_set(err, ERR_NOMEM, "TPM: no memory");
+    memcpy(stpcpy(t->device, kind), device, strlen(device) + 1);
+    pthread_mutex_init(&t->lock, NULL);
+    t->ek.handle = t->ak.handle = ESYS_TR_NONE;
+    int rc = key != NULL ? choose_key(t, key, err) : 0;
+    if (rc == 0)
+        rc = tpm_run(t, op_nothing, NULL, err);
+    if (rc != 0) {
+        tpm_close(t);
+        return rc;
+    }
+    *ret = t;
+    return 0;
+}
+
+#define VENDOR_LIBTPMS 0x53572020u   /* "SW  ": swtpm, and IBM's simulator */
+#define VENDOR_REFERENCE 0x78434720u /* "xCG ": the simulator of the TCG's reference code */
+
+static int op_vendor(struct tpm *t, void *arg, struct err *err)
+{
+    return tpm_property(t, TPM2_PT_VENDOR_STRING_1, arg, err);
+}
+
+int tpm_is_software(struct tpm *t, bool *ret, struct err *err)
+{
+    uint32_t vendor = 0;
+    TRY(tpm_run(t, op_vendor, &vendor, err));
+    *ret = vendor == VENDOR_LIBTPMS || vendor == VENDOR_REFERENCE;
+    return 0;
+}

@@ -1,0 +1,39 @@
+/* tpm_ak: loads the attestation key from where tpm_open was told that it is. */
+#include "orchestrator/attest/tpm_inside.h"
+
+static int find_persistent(struct tpm *t, struct err *err)
+{
+    ESYS_TR handle = ESYS_TR_NONE;
+    TPM2B_PUBLIC *public = NULL;
+    TRY(tpm_find(t, t->ak_place, &handle, err));
+    TRY(tpm_check(Esys_ReadPublic(t->esys, handle, NO_SESSION, &public, NULL, NULL),
+                  "reading the attestation key", err));
+    t->ak = (struct tpm_object){handle, true, public->publicArea};
+    Esys_Free(public);
+    return 0;
+}
+
+int tpm_ak_load(struct tpm *t, struct err *err)
+{
+    TPMT_PUBLIC template = {0};
+    if (t->ak.handle != ESYS_TR_NONE)
+        return 0;
+    if (t->ak_place >> 24 == TPM2_HT_PERSISTENT)
+        return find_persistent(t, err);
+    if (t->ak_place != 0)
+        TRY(tpm_nv_template(t, t->ak_place, &template, err));
+    else
+        template = tpm_key_ak_template(t->ak_type != NULL ? t->ak_type : tpm_default_type(t));
+    return tpm_derive(t, template, &t->ak, err);
+}
+
+static int op_ak(struct tpm *t, void *out, struct err *err)
+{
+    TRY(tpm_ak_load(t, err));
+    return out != NULL ? tpm_key_write(&t->ak.public, out, err) : 0;
+}
+
+int tpm_ak(struct tpm *t, struct buf *out, struct err *err)
+{
+    return tpm_run(t, op_ak, out, err);
+}

@@ -1,0 +1,88 @@
+/* tpm_nv: reads what a vendor or a cloud left in a TPM's non-volatile memory. */
+#include "orchestrator/attest/tpm_inside.h"
+#include <tss2/tss2_rc.h>
+
+#define BLOCK_LEAST 512u /* for a TPM that does not say how much it gives at once */
+
+/* The owner first: a wrong password for the index itself may count towards a lockout. */
+static int read_block(struct tpm *t, ESYS_TR index, const TPMS_NV_PUBLIC *nv, UINT16 at, UINT16 len,
+                      struct buf *out, struct err *err)
+{
+    TPM2B_MAX_NV_BUFFER *block = NULL;
+    TSS2_RC rc = TPM2_RC_ATTRIBUTES;
+    if ((nv->attributes & TPMA_NV_OWNERREAD) != 0)
+        rc = Esys_NV_Read(t->esys, ESYS_TR_RH_OWNER, index, EMPTY_PASSWORD, len, at, &block);
+    if (tpm_has_refused(rc) && (nv->attributes & TPMA_NV_AUTHREAD) != 0)
+        rc = Esys_NV_Read(t->esys, index, index, EMPTY_PASSWORD, len, at, &block);
+    if (tpm_has_refused(rc) || rc == TPM2_RC_NV_LOCKED)
+        return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x is locked or has a password: %s",
+                       nv->nvIndex, Tss2_RC_Decode(rc));
+    TRY(tpm_check(rc, "reading an NV index", err));
+    bool whole = block != NULL && block->size == len;
+    if (whole)
+        buf_put(out, BYTES(block->buffer, len));
+    Esys_Free(block);
+    if (!whole || !buf_ok(out))
+        return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x is cut off or too long",
+                       nv->nvIndex);
+    return 0;
+}
+
+static int read_all(struct tpm *t, ESYS_TR index, struct buf *out, struct err *err)
+{
+    TPM2B_NV_PUBLIC *public = NULL;
+    uint32_t step = 0;
+    TRY(tpm_check(Esys_NV_ReadPublic(t->esys, index, NO_SESSION, &public, NULL),
+                  "looking at an NV index", err));
+    TPMS_NV_PUBLIC nv = public->nvPublic;
+    Esys_Free(public);
+    if ((nv.attributes & TPMA_NV_WRITTEN) == 0 || nv.dataSize == 0)
+        return err_set(err, ERR_NOT_FOUND, "the TPM's NV index 0x%08x is empty", nv.nvIndex);
+    TRY(tpm_property(t, TPM2_PT_NV_BUFFER_MAX, &step, err));
+    if (step == 0 || step > TPM2_MAX_NV_BUFFER_SIZE)
+        step = BLOCK_LEAST;
+    for (uint32_t at = 0; at < nv.dataSize; at += step) {
+        uint32_t len = nv.dataSize - at < step ? nv.dataSize - at : step;
+        TRY(read_block(t, index, &nv, (UINT16)at, (UINT16)len, out, err));
+    }
+    return 0;
+}
+
+int tpm_nv_get(struct tpm *t, uint32_t index, struct buf *out, struct err *err)
+{
+    ESYS_TR handle = ESYS_TR_NONE;
+    size_t before = out->len;
+    TRY(tpm_find(t, index, &handle, err));
+    int rc = read_all(t, handle, out, err);
+    (void)Esys_TR_Close(t->esys, &handle);
+    if (rc != 0)
+        out->len = before;
+    return rc;
+}
+
+int tpm_nv_template(struct tpm *t, uint32_t index, TPMT_PUBLIC *ret, struct err *err)
+{
+    struct buf data; /* padding may follow the template */
+    buf_init(&data, TPM_NV_MAX);
+    int rc = tpm_nv_get(t, index, &data, err);
+    if (rc == 0 && Tss2_MU_TPMT_PUBLIC_Unmarshal(data.p, data.len, NULL, ret) != TSS2_RC_SUCCESS)
+        rc = err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x holds no key's template", index);
+    buf_done(&data);
+    return rc;
+}
+
+struct reading {
+    uint32_t index;
+    struct buf *out;
+};
+
+static int op_read(struct tpm *t, void *arg, struct err *err)
+{
+    const struct reading *r = arg;
+    return tpm_nv_get(t, r->index, r->out, err);
+}
+
+int tpm_nv_read(struct tpm *t, uint32_t index, struct buf *out, struct err *err)
+{
+    return tpm_run(t, op_read, &(struct reading){index, out}, err);
+}

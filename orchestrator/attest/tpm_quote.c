@@ -1,0 +1,150 @@
+/* tpm_quote: a quote together with the values of the PCRs that it covers. */
+#include "orchestrator/attest/tpm_inside.h"
+
+#define TRIES 4 /* a PCR may be extended between reading and quoting */
+#define VALUES_MAX ((size_t)24 * (32 + 48 + 64))
+
+static const struct {
+    TPM2_ALG_ID hash;
+    size_t len;
+} banks[BANK_COUNT] = {[BANK_SHA256] = {TPM2_ALG_SHA256, 32},
+                       [BANK_SHA384] = {TPM2_ALG_SHA384, 48},
+                       [BANK_SHA512] = {TPM2_ALG_SHA512, 64}};
+
+struct quoting {
+    TPM2B_DATA extra;
+    struct registers wanted;
+    struct tpm_quote *out;
+};
+
+static void select_in(TPML_PCR_SELECTION *all, size_t bank, uint32_t mask)
+{
+    TPMS_PCR_SELECTION one = {
+        banks[bank].hash, 3, {(BYTE)mask, (BYTE)(mask >> 8), (BYTE)(mask >> 16)}};
+    if (mask != 0)
+        all->pcrSelections[all->count++] = one;
+}
+
+/* A TPM gives at most 8 values a call, the lowest first. *ret_got: which; 0 when it has none. */
+static int read_some(struct tpm *t, size_t bank, uint32_t mask, struct buf *out, uint32_t *ret_got,
+                     struct err *err)
+{
+    TPML_PCR_SELECTION asked = {0}, *given = NULL;
+    TPML_DIGEST *values = NULL;
+    size_t before = out->len;
+    uint32_t got = 0;
+    select_in(&asked, bank, mask);
+    TSS2_RC rc = Esys_PCR_Read(t->esys, NO_SESSION, &asked, NULL, &given, &values);
+    *ret_got = 0;
+    if (tpm_has_refused(rc)) /* it does not know the hash */
+        return 0;
+    TRY(tpm_check(rc, "reading PCRs", err));
+    for (unsigned i = 0; given->count == 1 && i < 3; i++)
+        got |= (uint32_t)given->pcrSelections[0].pcrSelect[i] << (8 * i);
+    for (UINT32 i = 0; i < values->count; i++)
+        buf_put(out, BYTES(values->digests[i].buffer, values->digests[i].size));
+    Esys_Free(given);
+    Esys_Free(values);
+    if ((got & ~mask) != 0 ||
+        out->len - before != (size_t)__builtin_popcount(got) * banks[bank].len)
+        return err_set(err, ERR_EVIDENCE, "TPM: it gave other PCRs than were asked for");
+    *ret_got = got;
+    return 0;
+}
+
+static int read_pcrs(struct tpm *t, const struct quoting *q, TPML_PCR_SELECTION *selection,
+                     struct err *err)
+{
+    for (size_t bank = 0; bank < BANK_COUNT; bank++) {
+        uint32_t left = q->wanted.bank[bank];
+        for (uint32_t got = left; left != 0 && got != 0; left &= ~got)
+            TRY(read_some(t, bank, left, &q->out->pcrs, &got, err));
+        q->out->registers.bank[bank] = q->wanted.bank[bank] & ~left;
+        select_in(selection, bank, q->out->registers.bank[bank]);
+    }
+    if (selection->count == 0)
+        return err_set(
+            err, ERR_EVIDENCE,
+            "TPM: no PCR bank that is asked for is active: `tpm2_getcap pcrs` shows which are");
+    return 0;
+}
+
+/* The quoted digest has the hash of the signature, whatever the bank. */
+static int compare(const struct tpm_quote *q, const TPMT_SIGNATURE *signature, bool *ret_same,
+                   struct err *err)
+{
+    const EVP_MD *md = tpm_key_digest(signature->signature.any.hashAlg);
+    TPMS_ATTEST attest = {0};
+    uint8_t digest[EVP_MAX_MD_SIZE];
+    unsigned len = 0;
+    if (md == NULL)
+        return err_set(err, ERR_CONFIG, "TPM: the attestation key must sign with SHA-2");
+    if (Tss2_MU_TPMS_ATTEST_Unmarshal(q->attest.p, q->attest.len, NULL, &attest) != 0 ||
+        attest.type != TPM2_ST_ATTEST_QUOTE ||
+        EVP_Digest(q->pcrs.p, q->pcrs.len, digest, &len, md, NULL) != 1)
+        return err_set(err, ERR_EVIDENCE, "TPM: its own quote cannot be read");
+    const TPM2B_DIGEST *quoted = &attest.attested.quote.pcrDigest;
+    *ret_same = bytes_equal(BYTES(digest, len), BYTES(quoted->buffer, quoted->size));
+    return 0;
+}
+
+static int quote_once(struct tpm *t, const struct quoting *q, bool *ret_same, struct err *err)
+{
+    TPMT_SIG_SCHEME scheme = {.scheme = TPM2_ALG_NULL}; /* the key's own */
+    TPML_PCR_SELECTION selection = {0};
+    TPM2B_ATTEST *attest = NULL;
+    TPMT_SIGNATURE *signature = NULL;
+    uint8_t encoded[sizeof(TPMT_SIGNATURE)];
+    size_t len = 0;
+    q->out->pcrs.len = q->out->attest.len = q->out->signature.len = 0;
+    TRY(read_pcrs(t, q, &selection, err));
+    TRY(tpm_check(Esys_Quote(t->esys, t->ak.handle, EMPTY_PASSWORD, &q->extra, &scheme, &selection,
+                             &attest, &signature),
+                  "quoting", err));
+    int rc = tpm_check(Tss2_MU_TPMT_SIGNATURE_Marshal(signature, encoded, sizeof(encoded), &len),
+                       "encoding the signature", err);
+    buf_put(&q->out->attest, BYTES(attest->attestationData, attest->size));
+    buf_put(&q->out->signature, BYTES(encoded, len));
+    if (rc == 0 && (!buf_ok(&q->out->attest) || !buf_ok(&q->out->signature)))
+        rc = err_set(err, ERR_NOMEM, "TPM: no room for its quote");
+    if (rc == 0)
+        rc = compare(q->out, signature, ret_same, err);
+    Esys_Free(attest);
+    Esys_Free(signature);
+    return rc;
+}
+
+static int op_quote(struct tpm *t, void *arg, struct err *err)
+{
+    const struct quoting *q = arg;
+    TRY(tpm_ak_load(t, err));
+    for (unsigned i = 0; i < TRIES; i++) {
+        bool same = false;
+        TRY(quote_once(t, q, &same, err));
+        if (same)
+            return tpm_key_write(&t->ak.public, &q->out->ak, err);
+    }
+    return err_set(err, ERR_EVIDENCE, "TPM: PCRs changed during each of %d quotes", TRIES);
+}
+
+int tpm_quote(struct tpm *t, const uint8_t bind[64], struct registers wanted, struct tpm_quote *ret,
+              struct err *err)
+{
+    struct quoting q = {.extra = {.size = HASH_LEN}, .wanted = wanted, .out = ret};
+    if (bytes_is_zero(BYTES_OF(wanted.bank)))
+        q.wanted.bank[BANK_SHA256] = 1;
+    sha256(BYTES(bind, 64), q.extra.buffer);
+    buf_init(&ret->attest, TPM_AREA_MAX);
+    buf_init(&ret->signature, TPM_AREA_MAX);
+    buf_init(&ret->ak, TPM_AREA_MAX);
+    buf_init(&ret->pcrs, VALUES_MAX);
+    return tpm_run(t, op_quote, &q, err);
+}
+
+void tpm_quote_done(struct tpm_quote *q)
+{
+    buf_done(&q->attest);
+    buf_done(&q->signature);
+    buf_done(&q->ak);
+    buf_done(&q->pcrs);
+}

@@ -1,0 +1,258 @@
+/* tsm: the attester for SEV-SNP, TDX and Arm CCA, through the kernel's configfs-tsm.
+ *
+ * mkdir makes an entry. Each write to it counts up `generation`; reading `outblob` asks the
+ * firmware. An entry lives for one report, so a workload that is killed later leaves none behind.
+ * Source: Linux, drivers/virt/coco/tsm.c. */
+#include "common/base/rng.h"
+#include "orchestrator/attest/parts.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define FOLDER_DEFAULT "/sys/kernel/config/tsm/report"
+#define TRIES 3
+#define RETRY_US 100000
+#define WORD_MAX 64
+#define PRIVLEVEL_MAX 3
+#define PRIVLEVEL_FLOOR UINT64_MAX
+
+/* AMD's GHCB specification: auxblob begins with rows of GUID, u32le offset, u32le length. */
+#define GUID_LEN 16
+#define GUID_VCEK "63da758de6644564adc5f4b93be8accd"
+#define GUID_VLEK "a8074bc2a25a483eaae639c045a0b8a1"
+#define GUID_ASK "4ab7b379bbac4fe4a02f05aef327c782"
+#define GUID_ARK "c0b406a4a803495297433fb6014cd0ae"
+#define SNP_FLAGS_AT 0x48 /* of the report; bits 4:2 are 1 when a VLEK signed */
+
+static const struct provider {
+    const char *name, *format, *part;
+    bool is_snp;
+} providers[] = {
+    {"sev_guest", "snp", "report.bin", true},
+    {"tdx_guest", "tdx", "quote.bin", false},
+    {"arm_cca_guest", "cca", "token.cbor", false},
+};
+
+struct tsm {
+    const char *folder;
+    const struct provider *provider;
+    uint64_t privlevel;
+};
+
+struct entry {
+    char path[PATH_MAX];
+    int fd;
+    struct buf outblob, auxblob;
+};
+
+/* ---- an entry */
+
+static int refuse_folder(const char *folder, int error, struct err *err)
+{
+    if (error == ENOENT || error == ENXIO)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "%s gives no reports yet: is this a confidential VM, configfs mounted, and "
+                       "sev-guest, tdx-guest or arm-cca-guest loaded?",
+                       folder);
+    return err_set(err, ERR_CONFIG, "%s: %s: reports take root, and configfs mounted writable",
+                   folder, strerror(error));
+}
+
+static int entry_open(const char *folder, struct entry *e, struct err *err)
+{
+    struct rng rng = rng_system();
+    uint8_t id[8];
+    char name[2 * sizeof(id) + 1];
+    TRY(rng.fill(rng.arg, id, sizeof(id)));
+    hex_encode(BYTES_OF(id), name);
+    if (snprintf(e->path, sizeof(e->path), "%s/enfilade-%s", folder, name) >= PATH_MAX)
+        return err_set(err, ERR_CONFIG, "tsm: the path is too long");
+    if (mkdir(e->path, 0700) != 0)
+        return refuse_folder(folder, errno, err);
+    e->fd = open(e->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (e->fd < 0) {
+        int rc = err_set(err, ERR_IO, "%s: %s", e->path, strerror(errno));
+        (void)rmdir(e->path);
+        return rc;
+    }
+    buf_init(&e->outblob, EVIDENCE_MAX);
+    buf_init(&e->auxblob, EVIDENCE_MAX);
+    return 0;
+}
+
+static void entry_close(struct entry *e)
+{
+    (void)close(e->fd);
+    (void)rmdir(e->path);
+    buf_done(&e->outblob);
+    buf_done(&e->auxblob);
+}
+
+/* ERR_BUSY for what is worth another try: hosts ration reports. */
+static int check(int error, const char *name, struct err *err)
+{
+    if (error == 0)
+        return 0;
+    bool passes = error == EBUSY || error == EAGAIN || error == EINTR;
+    if (error == ENOENT)
+        return err_set(err, ERR_CONFIG, "an entry has no %s: `tsm` must name configfs-tsm", name);
+    return err_set(err, passes ? ERR_BUSY : ERR_IO, "%s: %s; the kernel's log may say more", name,
+                   strerror(error));
+}
+
+/* The kernel takes a binary attribute at close and tells no error there: `generation` does. */
+static int put(const struct entry *e, const char *name, struct bytes data, struct err *err)
+{
+    int fd = openat(e->fd, name, O_WRONLY | O_CLOEXEC);
+    int error = fd < 0 || write(fd, data.p, data.len) < 0 ? errno : 0;
+    if (fd >= 0)
+        (void)close(fd);
+    return check(error, name, err);
+}
+
+static int get_word(const struct entry *e, const char *name, char ret[WORD_MAX], struct err *err)
+{
+    struct buf text;
+    buf_init(&text, WORD_MAX - 1);
+    int error = parts_read_file(e->fd, name, &text);
+    memset(ret, 0, WORD_MAX);
+    for (size_t i = 0; i < text.len && text.p[i] > ' '; i++)
+        ret[i] = (char)text.p[i];
+    buf_done(&text);
+    return check(error, name, err);
+}
+
+/* ---- open */
+
+/* An entry begins at level 0, which the firmware refuses to a guest that runs above it. */
+static int choose_privlevel(const struct entry *e, struct tsm *t, struct err *err)
+{
+    char word[WORD_MAX];
+    TRY(get_word(e, "privlevel_floor", word, err));
+    uint64_t floor = strtoul(word, NULL, 10);
+    if (t->privlevel == PRIVLEVEL_FLOOR)
+        t->privlevel = floor;
+    if (t->privlevel < floor)
+        return err_set(err, ERR_CONFIG, "privlevel: at least %s in this guest", word);
+    return 0;
+}
+
+static int identify(const struct entry *e, struct tsm *t, struct err *err)
+{
+    char word[WORD_MAX];
+    TRY(get_word(e, "provider", word, err));
+    for (size_t i = 0; i < sizeof(providers) / sizeof(providers[0]); i++)
+        if (strcmp(providers[i].name, word) == 0)
+            t->provider = &providers[i];
+    if (t->provider == NULL)
+        return err_set(err, ERR_NOT_FOUND, "the provider '%s' is unknown: use kind command", word);
+    return t->provider->is_snp ? choose_privlevel(e, t, err) : 0;
+}
+
+static int tsm_open(const char *const *settings, void **ret, struct err *err)
+{
+    struct tsm t = {settings_text(settings, "tsm", FOLDER_DEFAULT), NULL, PRIVLEVEL_FLOOR};
+    struct entry e;
+    TRY(settings_number(settings, "privlevel", 0, PRIVLEVEL_MAX, &t.privlevel, err));
+    TRY(entry_open(t.folder, &e, err));
+    int rc = identify(&e, &t, err);
+    entry_close(&e);
+    TRY(rc);
+    struct tsm *copy = malloc(sizeof(*copy));
+    if (copy == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    *copy = t;
+    *ret = copy;
+    return 0;
+}
+
+/* ---- a report */
+
+static size_t u32le(const uint8_t *p)
+{
+    return p[0] | (size_t)p[1] << 8 | (size_t)p[2] << 16 | (size_t)p[3] << 24;
+}
+
+/* The host wrote the table. What it lacks or garbled, a node takes from its collateral. */
+static struct bytes find_certificate(struct bytes table, const char *guid)
+{
+    struct cursor c = {table};
+    struct bytes row;
+    while (cursor_take(&c, GUID_LEN + 8, &row) == 0 && !bytes_is_zero(row)) {
+        char hex[2 * GUID_LEN + 1];
+        size_t at = u32le(row.p + GUID_LEN), len = u32le(row.p + GUID_LEN + 4);
+        hex_encode(BYTES(row.p, GUID_LEN), hex);
+        if (strcmp(hex, guid) == 0 && at <= table.len && len <= table.len - at)
+            return BYTES(table.p + at, len);
+    }
+    return BYTES_NONE;
+}
+
+static int pack(const struct provider *provider, const struct entry *e, struct buf *out,
+                struct err *err)
+{
+    struct bytes report = buf_view(&e->outblob), table = buf_view(&e->auxblob);
+    struct piece p = {.format = bytes_str(provider->format)};
+    piece_add(&p, provider->part, report);
+    if (provider->is_snp && report.len > SNP_FLAGS_AT) {
+        bool by_vlek = (report.p[SNP_FLAGS_AT] >> 2 & 7) == 1;
+        piece_add(&p, "leaf.der", find_certificate(table, by_vlek ? GUID_VLEK : GUID_VCEK));
+        piece_add(&p, "intermediate.pem", find_certificate(table, GUID_ASK));
+        piece_add(&p, "root_ark.pem", find_certificate(table, GUID_ARK));
+    }
+    return piece_pack(&p, out, err);
+}
+
+static int ask(const struct tsm *t, struct entry *e, const uint8_t *bind, struct err *err)
+{
+    char level = (char)('0' + t->privlevel % 10), generation[WORD_MAX];
+    if (t->provider->is_snp)
+        TRY(put(e, "privlevel", BYTES(&level, 1), err));
+    TRY(put(e, "inblob", BYTES(bind, ATTEST_BIND_LEN), err));
+    TRY(check(parts_read_file(e->fd, "outblob", &e->outblob), "outblob", err));
+    if (t->provider->is_snp)
+        TRY(check(parts_read_file(e->fd, "auxblob", &e->auxblob), "auxblob", err));
+    TRY(get_word(e, "generation", generation, err));
+    if (strcmp(generation, t->provider->is_snp ? "2" : "1") != 0)
+        return err_set(err, ERR_BUSY, "generation %s: another process writes to our entries in %s",
+                       generation, t->folder);
+    if (e->outblob.len == 0)
+        return err_set(err, ERR_BUSY, "the report is empty: does the host's quoting service run?");
+    return 0;
+}
+
+static int tsm_make(void *attester, const struct attest_job *job, struct buf *out, struct err *err)
+{
+    const struct tsm *t = attester;
+    if (strcmp(job->format, t->provider->format) != 0)
+        return 0;
+    for (unsigned tries = 1;; tries++) {
+        struct err why = {0};
+        struct entry e;
+        TRY(entry_open(t->folder, &e, err));
+        int rc = ask(t, &e, job->bind, &why);
+        if (rc == 0)
+            rc = pack(t->provider, &e, out, &why);
+        entry_close(&e);
+        if (rc == 0)
+            return 0;
+        if (rc != ERR_BUSY || tries == TRIES)
+            return err_set(err, rc == ERR_BUSY ? ERR_UNAVAILABLE : rc, "%s", why.text);
+        (void)usleep(RETRY_US);
+    }
+}
+
+const struct attester_kind tsm_attester = {
+    .name = "tsm",
+    .source = "configfs-tsm",
+    .keys = "tsm, privlevel",
+    .formats = "snp, tdx, cca",
+    .open = tsm_open,
+    .make = tsm_make,
+    .close = free,
+};

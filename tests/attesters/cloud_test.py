@@ -1,0 +1,137 @@
+# cloud_test: the vTPMs of Google and Azure; the metadata service is a mock on loopback.
+import base64
+import http.server
+import json
+import struct
+import unittest
+
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import padding
+
+from case import NONCE, Case, files
+from chip import Authority, Chip, der, pem
+
+REPORT_INDEX, SNP, TDX = 0x01400001, 2, 4
+OK = b"HTTP/1.1 200 OK\r\n"
+EVERY_BYTE = bytes(range(256))
+
+
+def base64url(data):
+    return base64.urlsafe_b64encode(data).decode().rstrip("=")
+
+
+def sized(body):
+    return OK + b"content-length: %d\r\n\r\n%s" % (len(body), body)
+
+
+def chunked(body):
+    chunks = b"".join(b"%x\r\n%s\r\n" % (len(part), part) for part in (body[:99], body[99:], b""))
+    return OK + b"Transfer-Encoding: chunked\r\n\r\n" + chunks
+
+
+def hcl(kind, hardware, claims=b"{}"):
+    head = struct.pack("<4sIII16x", b"HCLA", 1, 0x4d4 + len(claims), 2)
+    tail = struct.pack("<5I", 20 + len(claims), 1, kind, 1, len(claims))
+    return (head + hardware.ljust(1184, b"\0") + tail + claims).ljust(2048, b"\0")
+
+
+class Service(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.server.asked.append((self.command, self.path, self.headers["Metadata"],
+                                  json.loads(body or "null")))
+        if self.server.answer is None:
+            self.rfile.read()
+        else:
+            self.wfile.write(self.server.answer)
+
+    do_POST = do_GET
+
+
+class Google(Case):
+    def test_the_key_that_google_certifies(self):
+        chip, root = Chip(self), Authority("root")
+        ca = Authority("intermediate", root)
+        chain = self.file(der(ca.certificate) + der(root.certificate))
+        gcp = {"kind": "gcp", "device": chip.tcti, "chain": chain}
+        self.evidence(gcp, code=2, says="use kind tpm2")
+        for index, algorithm, template in (
+                (0x01c10000, "rsa2048:rsassa-sha256:null",
+                 "0001 000b 00050072 0000 0010 0014 000b 0800 00000000 0000"),
+                (0x01c10002, "ecc256:ecdsa-sha256:null",
+                 "0023 000b 00050072 0000 0010 0018 000b 0003 0010 0000 0000")):
+            leaf = der(ca.issue(chip.make_ak(algorithm), "sign"))
+            chip.store(index, leaf.ljust(1500, b"\xff"))
+            chip.store(index + 1, bytes.fromhex(template))
+            [made] = self.evidence(gcp, "--pcrs=sha256:0,7")
+            chip.check_quote(made, "sha256:0,7")
+            self.assertEqual(files(made)["ak_cert.der"], leaf)
+            self.assertEqual(files(made)["intermediate.pem"],
+                             pem(ca.certificate) + pem(root.certificate))
+        both = self.evidence(self.auto(device=chip.tcti, chain=chain))
+        self.assertEqual([files(made).get("ak_cert.der") for made in both], [None, leaf])
+
+
+class Azure(Case):
+    def setUp(self):
+        super().setUp()
+        self.chip = Chip(self)
+        self.key = self.chip.make_ak("rsa2048:rsassa-sha256:null", persist="0x81000003")
+        self.service = http.server.HTTPServer(("127.0.0.1", 0), Service)
+        self.service.asked = []
+        self.serve(self.service)
+        self.places = {"device": self.chip.tcti, "service": f"127.0.0.1:{self.service.server_port}"}
+        self.azure = {"kind": "azure"} | self.places
+
+    def made(self, attester):
+        [self.folder] = self.evidence(attester, "--format=azure")
+        parts = files(self.folder)
+        self.assertIn(NONCE, parts["tpm_quote.msg"])
+        self.key.verify(parts["tpm_quote.sig"], parts["tpm_quote.msg"], padding.PKCS1v15(),
+                        hashes.SHA256())
+        return parts
+
+    def test_snp(self):
+        self.evidence(self.azure, code=2, says="is this a confidential VM on Azure")
+        self.assertEqual([made.name for made in self.evidence(self.auto(**self.places))], ["tpm2"])
+        self.assertEqual(self.service.asked, [])
+        report = hcl(SNP, EVERY_BYTE)
+        vcek, ask, ark = (Authority(name).certificate for name in ("vcek", "ask", "ark"))
+        self.chip.store(REPORT_INDEX, report, "ownerread")
+        self.service.answer = sized(json.dumps({
+            "vcekCert": pem(vcek).decode(),
+            "certificateChain": (pem(ask) + pem(ark)).decode()}).encode())
+        wanted = {"hcl_report.bin": report, "vcek.der": der(vcek), "intermediate.pem": pem(ask),
+                  "root_ark.pem": pem(ark)}
+        self.assertLessEqual(wanted.items(), self.made(self.auto(**self.places)).items())
+        self.assertEqual(self.service.asked,
+                         [("GET", "/metadata/THIM/amd/certification", "true", None)])
+        self.service.answer = b"HTTP/1.1 404 Not Found\r\n\r\n"
+        self.assertNotIn("vcek.der", self.made(self.azure))
+
+    def test_tdx(self):
+        self.chip.store(REPORT_INDEX, hcl(TDX, EVERY_BYTE * 4), "ownerread")
+        body = json.dumps({"quote": base64url(EVERY_BYTE * 20)}).encode()
+        for self.service.answer in (sized(body), chunked(body), OK + b"\r\n" + body):
+            self.assertEqual(self.made(self.azure)["td_quote.bin"], EVERY_BYTE * 20)
+        self.assertEqual(self.service.asked[0],
+                         ("POST", "/acc/tdquote", "true", {"report": base64url(EVERY_BYTE * 4)}))
+        for self.service.answer, says in (
+                (b"HTTP/1.1 429 Too Many\r\n\r\n", "HTTP status 429"),
+                (b"hello\r\n\r\n", "not HTTP"),
+                (sized(body)[:-1], "cut off"),
+                (chunked(body)[:-9], "cut off"),
+                (chunked(body).replace(b"\n63\r", b"\nfffffffffffffffe\r"), "cut off"),
+                (sized(b" " * 131072), "too long"),
+                (sized(b"<html>"), "holds no quote"),
+                (sized(b'{"quote": "?"}'), "holds no quote")):
+            self.evidence(self.azure, code=4, says=says)
+        self.service.answer = None
+        self.evidence(self.azure | {"timeout_ms": 50}, code=4, says="not finished within 50 ms")
+        self.evidence(self.azure | {"service": "none"}, code=2, says="TDX needs one")
+        self.evidence(self.azure | {"service": "http://" + self.places["service"]}, code=2,
+                      says="must be IPV4")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,174 @@
+# enrol_test: which TPMs are enrolled, by their endorsement keys' certificates.
+import base64
+import hashlib
+import os
+import re
+import struct
+import unittest
+
+from case import Case, files
+from chip import Authority, Chip, der, pem
+
+P256, RSA, CHAIN = 0x01c0000a, 0x01c00002, 0x01c00100
+EK = "fixedtpm|fixedparent|sensitivedataorigin|adminwithpolicy|restricted|decrypt"
+POLICY_B = bytes.fromhex("CA3D0A99A2B93906F7A3342414EFCFB3A385D44CD1FD459089D19B5071C0B7A0")
+FOR_EK = "2.23.133.8.1"
+GENUINE, UNKNOWN = "certified under /CN=vendor", "nothing shows that this TPM is genuine"
+INVENTORY = """enfilade: inventory/v1
+network: example.test
+version: 1
+issued: 2026-01-01T00:00:00Z
+expires: 2026-01-20T00:00:00Z
+devices: []
+
+\N{EM DASH} nobody """ + base64.b64encode(bytes(68)).decode() + "\n"
+
+
+def fields(path):
+    return dict(line.split(": ") for line in path.read_text().splitlines())
+
+
+class Enrol(Case):
+    def setUp(self):
+        super().setUp()
+        self.chip, self.root = Chip(self), Authority("vendor")
+        self.ca = Authority("factory", self.root)
+        self.chain = pem(self.root.certificate) + pem(self.ca.certificate)
+        self.roots = ("--ek-roots", self.file(self.chain))
+        self.call("openssl", "req", "-x509", "-newkey", "ec", "-nodes", "-subj", "/CN=devices",
+                  "-pkeyopt", "ec_paramgen_curve:P-256", "-keyout", "ca.key", "-out", "ca.pem")
+        self.office = ("--ca-cert=ca.pem", "--ca-key=ca.key", "--inventory", self.file(INVENTORY))
+
+    def certify(self, algorithm, *template):
+        """tpm2_createek 5.4 lacks H-1 and H-2, and garbles a nonce: those are spelled out."""
+        if template:
+            key = self.chip.public("createprimary", "-C", "e", "-G", f"{algorithm}:aes128cfb",
+                                   *template)
+        else:
+            key = self.chip.public("createek", "-G", algorithm)
+        return self.ca.issue(key, "encipher" if "rsa" in algorithm else "agree", FOR_EK)
+
+    def step(self, *words, **expected):
+        return self.enfilade("device", "enroll", *words, **expected)
+
+    def local(self, *options, tcti=None, code=0, says=""):
+        """-> the next inventory"""
+        out = self.path()
+        self.step("local", "--id=web", "--out", out, *self.office, "--tcti", tcti or self.chip.tcti,
+                  *options, code=code, says=says)
+        self.assertEqual(out.exists(), code == 0)
+        return (out / "inventory.yaml").read_text() if code == 0 else None
+
+    def request(self, *options, tcti=None, **expected):
+        out = self.path()
+        self.step("request", "--id=web", "--key", self.path(), "--out", out, "--tcti",
+                  tcti or self.chip.tcti, *options, **expected)
+        return out
+
+    def challenge(self, request, *options, **expected):
+        self.step("challenge", request, "--out=challenge", "--secret=secret", *options, **expected)
+
+    def finish(self, request):
+        self.step("answer", "challenge", "--tcti", self.chip.tcti, "--out=answer")
+        self.step("accept", request, "answer", "--secret=secret", *self.office,
+                  "--certificate=device.pem", "--inventory-out=next")
+        ek = hashlib.sha256(base64.b64decode(fields(request)["ek"])).hexdigest()
+        self.assertIn(ek, (self.dir / "next").read_text())
+        return ek
+
+    def test_every_template_by_files(self):
+        high = ("-a", EK + "|userwithauth", "-L", self.file(POLICY_B))
+        kinds = [("rsa", RSA), ("ecc", P256), ("ecc256", 0x01c00014, *high), ("ecc384", 0x01c00016)]
+        if os.environ.get("ENFILADE_LONG") in ("1", "ON"):  # primes take seconds
+            kinds += [("rsa2048", 0x01c00012, *high), ("rsa3072", 0x01c0001c)]
+        for algorithm, index, *template in kinds:
+            with self.subTest(algorithm):
+                self.chip.store(index, der(self.certify(algorithm, *template)).ljust(1600, b"\0"))
+                request = self.request()
+                self.chip.erase(index)
+                self.challenge(request, *self.roots, says=GENUINE)
+                self.finish(request)
+
+    def test_what_older_releases_read_and_wrote_stays(self):
+        self.chip.store(0x01c00016, der(self.certify("ecc384")))
+        request = self.request("--ek=uncertified")
+        self.challenge(request, *self.roots, code=3, says="--ek-cert")
+        self.challenge(request, says=UNKNOWN)
+        self.assertEqual(list(fields(request)), ["enfilade", "id", "ek", "ak", "spki"])
+        self.assertEqual(list(fields(self.dir / "challenge")), ["enfilade", "id", "blob"])
+        self.assertIn(self.finish(request), self.local())
+
+    def test_template_nonce_and_issuers_from_nv(self):
+        usual = base64.b64decode(fields(self.request())["ek"])
+        self.chip.store(P256 + 1, b"nonce")
+        self.chip.store(P256 + 2, usual[:-68] + bytes(4))
+        unique = self.file(struct.pack("H128sH128s", 32, b"nonce", 32, b""))
+        leaf = self.certify("ecc256", "-a", EK, "-L", self.file(usual[10:42]), "-u", unique)
+        self.chip.store(P256, der(leaf))
+        root = ("--ek-roots", self.file(der(self.root.certificate)))
+        self.local(*root, code=3, says="issuer: /CN=factory")
+        issuers = der(self.ca.certificate) + der(self.root.certificate)
+        self.chip.store(CHAIN, issuers[:100])
+        self.chip.store(CHAIN + 1, issuers[100:])
+        self.chip.tool("changeauth", "-c", "o", "test")
+        request = self.request()
+        self.assertNotEqual(base64.b64decode(fields(request)["ek"]), usual)
+        self.challenge(request, *root, says=GENUINE)
+        self.finish(request)
+        namesake = self.file(pem(Authority("vendor").certificate))
+        self.challenge(request, "--ek-roots", namesake, code=3, says="no valid chain")
+
+    def test_certificates_that_are_refused(self):
+        good = self.certify("ecc")
+        key, request = good.public_key(), self.request("--ek-cert", self.file(pem(good)))
+        others = self.ca.issue(self.ca.key.public_key(), "agree")
+        for data, code, says in (
+                (der(self.ca.issue(key, "agree")), 0, GENUINE),
+                (der(others) + der(good), 3, "of another key"),
+                (der(self.ca.issue(key, "sign")), 3, "another purpose"),
+                (der(self.ca.issue(key, "agree", "1.3.6.1.5.5.7.3.1")), 3, "another purpose"),
+                (der(self.ca.issue(key, "agree", days=-1)), 3, "expired"),
+                (der(Authority("factory").issue(key, "agree")), 3, "no valid chain"),
+                (der(good)[:-1], 5, "cannot be read")):
+            text = re.sub("(?<=ek_certificates: ).*", base64.b64encode(data).decode(),
+                          request.read_text())
+            self.challenge(self.file(text), *self.roots, code=code, says=says)
+        for crl in (der(self.ca.revoke(good)), pem(self.root.revoke(self.ca.certificate))):
+            self.challenge(request, *self.roots, "--ek-roots", self.file(crl), code=3,
+                           says="has revoked")
+        self.local("--ek-cert", self.file(der(others)), code=3, says="certifies no endorsement key")
+        self.chip.store(P256, der(others))
+        self.local(*self.roots, code=3, says="holds no certificate of its endorsement key")
+
+    def test_roots_as_people_keep_them(self):
+        self.chip.store(P256, der(self.certify("ecc")))
+        folder, text = self.dir / "vendors", self.chain.decode()
+        (folder / "one/Root CA").mkdir(parents=True)
+        (folder / "readme.txt").write_text("0 errors")
+        self.local("--ek-roots", folder, code=2, says="holds no certificate, in PEM or DER")
+        (folder / "one/factory.crt").write_bytes(pem(self.ca.certificate))
+        self.local("--ek-roots", folder, code=3, says="issuer: /CN=vendor")
+        (folder / "one/Root CA/root.cer").write_bytes(der(self.root.certificate))
+        for roots in (folder, self.file(("title\n" + text).replace("\n", "\r\n").encode("utf-16")),
+                      self.file(text.replace("-\n-", "--").strip().encode("utf-8-sig"))):
+            self.local("--ek-roots", roots, says=GENUINE)
+        self.local("--ek-roots", self.file(text[:-60]), code=2, says="damaged or cut off")
+        self.local("--ek-roots", "absent", code=2, says="absent")
+        self.step("local", "--id=web", "--out=x", *self.office, *self.roots, code=2, says="--tcti")
+
+    def test_a_software_tpm_only_by_name(self):
+        hidden = self.chip.relayed()
+        self.local(tcti=hidden, code=3, says="add --software-tpm")
+        self.request(tcti=hidden, code=3, says="add --software-tpm")
+        self.enfilade("network", "init", "net", "--tcti", hidden, code=3, says="add --software-tpm")
+        self.local("--software-tpm", tcti=hidden)
+
+    def test_a_chip_without_ecc(self):
+        tcti = self.chip.relayed("hardware", "rsa")
+        [made] = self.evidence({"kind": "tpm2", "device": tcti})
+        self.assertIn(hashlib.sha256(files(made)["ak_tpmt_public.bin"]).hexdigest(),
+                      self.local(tcti=tcti, says=UNKNOWN))
+
+
+if __name__ == "__main__":
+    unittest.main()

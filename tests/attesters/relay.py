@@ -1,0 +1,40 @@
+# relay: SOCKET MOOD...: for the TCTI `cmd`, a swtpm that behaves as other TPMs do.
+"""hardware: it names a chip's vendor. rsa: it has no P-256. once, always: PCR 10 is extended
+before the first quote, before every quote."""
+import socket
+import sys
+
+CREATE_PRIMARY, QUOTE, GET_CAPABILITY, TEST_PARMS = 0x131, 0x158, 0x17a, 0x18a
+EXTEND = bytes.fromhex("8002 00000041 00000182 0000000a 00000009 40000009 0000 00 0000"
+                       "00000001 000b") + bytes(32)
+P256, NO_CURVE = bytes.fromhex("0003 0010"), bytes.fromhex("8001 0000000a 000001e6")
+moods = set(sys.argv[2:])
+
+
+def receive(stream):
+    head = stream.read(6)
+    return head and head + stream.read(int.from_bytes(head[2:], "big") - 6)
+
+
+def ask(command):
+    with socket.socket(socket.AF_UNIX) as line, line.makefile("rb") as answers:
+        line.connect(sys.argv[1])
+        line.sendall(command)
+        return receive(answers)
+
+
+def answer(command):
+    code = int.from_bytes(command[6:10], "big")
+    if code == QUOTE and moods & {"once", "always"}:
+        moods.discard("once")
+        ask(EXTEND)
+    if code in (CREATE_PRIMARY, TEST_PARMS) and "rsa" in moods and P256 in command:
+        return NO_CURVE
+    if code == GET_CAPABILITY and "hardware" in moods:
+        return ask(command).replace(b"SW  ", b"SLB9")
+    return ask(command)
+
+
+while question := receive(sys.stdin.buffer):
+    sys.stdout.buffer.write(answer(question))
+    sys.stdout.buffer.flush()
