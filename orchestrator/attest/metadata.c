@@ -1,15 +1,22 @@
-/* metadata: as much of HTTP/1.1 (RFC 9112) as one answer in JSON takes. */
+/* metadata: OpenSSL's HTTP client on a socket of ours, so that the limit bounds every wait. */
 #include "orchestrator/attest/metadata.h"
 #include "common/base/yaml.h"
 #include <arpa/inet.h>
 #include <errno.h>
+#include <openssl/err.h>
+#include <openssl/http.h>
 #include <poll.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define REQUEST_MAX 4096
+struct exchange {
+    int fd;
+    const struct limit *limit;
+    BIO *socket;
+    BIO *request; /* in memory: OpenSSL's own write to a socket may raise SIGPIPE */
+    OSSL_HTTP_REQ_CTX *http;
+};
 
 int metadata_init(struct metadata *m, const char *address, struct err *err)
 {
@@ -26,62 +33,11 @@ int metadata_init(struct metadata *m, const char *address, struct err *err)
     return 0;
 }
 
-/* ---- the answer is text, so a NUL ends it */
-
-static const char *header(const char *answer, const char *body, const char *line)
+static int await(const struct exchange *x, short event, struct err *err)
 {
-    const char *at = strcasestr(answer, line);
-    return at != NULL && at < body ? at + strlen(line) : NULL;
-}
-
-static bool take_chunks(const char *at, struct buf *out)
-{
-    for (;;) {
-        char *end = NULL;
-        size_t len = strtoul(at, &end, 16);
-        const char *data = strstr(end, "\r\n");
-        if (end == at || data == NULL || len > METADATA_ANSWER_MAX)
-            return false;
-        if (len == 0)
-            return true;
-        if (strnlen(data, len + 4) < len + 4)
-            return false;
-        buf_put(out, BYTES(data + 2, len));
-        at = data + len + 4;
-    }
-}
-
-/* false: it is not whole yet. */
-static bool take_body(const char *answer, bool closed, struct buf *out)
-{
-    const char *gap = strstr(answer, "\r\n\r\n");
-    if (gap == NULL)
-        return false;
-    const char *body = gap + 4, *length = header(answer, gap, "\nContent-Length:");
-    if (header(answer, gap, "\nTransfer-Encoding:") != NULL)
-        return take_chunks(body, out);
-    size_t len = length != NULL ? strtoul(length, NULL, 10) : strlen(body);
-    if (length != NULL ? strlen(body) < len : !closed)
-        return false;
-    buf_put(out, BYTES(body, len));
-    return true;
-}
-
-static int check_status(const char *answer, struct err *err)
-{
-    unsigned long status = strtoul(answer + strcspn(answer, " "), NULL, 10);
-    if (strncmp(answer, "HTTP/1.", 7) != 0)
-        return err_set(err, ERR_UNAVAILABLE, "its answer is not HTTP");
-    return status == 200 ? 0 : err_set(err, ERR_UNAVAILABLE, "HTTP status %lu", status);
-}
-
-/* ---- the socket */
-
-static int await(int fd, short event, const struct limit *limit, struct err *err)
-{
-    struct pollfd p = {.fd = fd, .events = event};
+    struct pollfd p = {.fd = x->fd, .events = event};
     do {
-        TRY(limit_check(limit, err));
+        TRY(limit_check(x->limit, err));
     } while (poll(&p, 1, LIMIT_TICK_MS) <= 0);
     return 0;
 }
@@ -93,59 +49,94 @@ static int check(ssize_t result, struct err *err)
     return err_set(err, ERR_UNAVAILABLE, "%s", strerror(errno));
 }
 
-static int call(int fd, const struct metadata *m, struct bytes request, const struct limit *limit,
-                struct err *err)
+static bool compose(struct exchange *x, const char *host, const char *path, const char *json)
 {
-    TRY(check(connect(fd, (const struct sockaddr *)&m->address, sizeof(m->address)), err));
-    for (size_t sent = 0; sent < request.len;) {
-        TRY(await(fd, POLLOUT, limit, err));
-        ssize_t n = send(fd, request.p + sent, request.len - sent, MSG_NOSIGNAL);
+    char length[24];
+    (void)snprintf(length, sizeof(length), "%zu", bytes_str(json).len);
+    x->request = BIO_new(BIO_s_mem());
+    x->socket = BIO_new_socket(x->fd, BIO_NOCLOSE);
+    x->http = OSSL_HTTP_REQ_CTX_new(x->request, x->socket, 0);
+    if (x->http == NULL ||
+        OSSL_HTTP_REQ_CTX_set_request_line(x->http, json != NULL, NULL, NULL, path) != 1 ||
+        OSSL_HTTP_REQ_CTX_add1_header(x->http, "Host", host) != 1 ||
+        OSSL_HTTP_REQ_CTX_add1_header(x->http, "Metadata", "true") != 1)
+        return false;
+    OSSL_HTTP_REQ_CTX_set_max_response_length(x->http, METADATA_ANSWER_MAX);
+    return json == NULL ||
+           (OSSL_HTTP_REQ_CTX_add1_header(x->http, "Content-Type", "application/json") == 1 &&
+            OSSL_HTTP_REQ_CTX_add1_header(x->http, "Content-Length", length) == 1);
+}
+
+static int send_all(const struct exchange *x, struct bytes data, struct err *err)
+{
+    for (size_t sent = 0; sent < data.len;) {
+        TRY(await(x, POLLOUT, err));
+        ssize_t n = send(x->fd, data.p + sent, data.len - sent, MSG_NOSIGNAL);
         TRY(check(n, err));
         sent += n > 0 ? (size_t)n : 0;
     }
     return 0;
 }
 
-static int receive(int fd, const struct limit *limit, struct buf *answer, struct buf *out,
-                   struct err *err)
+static int refuse_answer(struct err *err)
 {
-    for (size_t before = out->len;; out->len = before) {
+    const char *detail = "";
+    const char *reason = ERR_reason_error_string(ERR_peek_error_data(&detail, NULL));
+    return err_set(err, ERR_UNAVAILABLE, "HTTP: %s%s%s", reason != NULL ? reason : "no answer",
+                   detail[0] != '\0' ? ": " : "", detail);
+}
+
+/* Until the head of the answer is read. OpenSSL's first step writes the head of the request. */
+static int call(const struct exchange *x, const struct metadata *m, const char *json,
+                struct err *err)
+{
+    char *head = NULL;
+    TRY(check(connect(x->fd, (const struct sockaddr *)&m->address, sizeof(m->address)), err));
+    TRY(await(x, POLLOUT, err));
+    TRY(check(send(x->fd, "", 0, MSG_NOSIGNAL), err)); /* tells why connect failed */
+    int step = OSSL_HTTP_REQ_CTX_nbio(x->http);
+    long head_len = BIO_get_mem_data(x->request, &head);
+    TRY(send_all(x, BYTES(head, (size_t)head_len), err));
+    TRY(send_all(x, bytes_str(json), err));
+    for (; step < 0; step = OSSL_HTTP_REQ_CTX_nbio(x->http))
+        TRY(await(x, POLLIN, err));
+    return step == 1 ? 0 : refuse_answer(err);
+}
+
+/* In HTTP/1.0 a body has a length, or ends with the connection. */
+static int receive_body(const struct exchange *x, struct buf *out, struct err *err)
+{
+    size_t len = OSSL_HTTP_REQ_CTX_get_resp_len(x->http), before = out->len;
+    while (len == 0 || out->len - before < len) {
         uint8_t block[4096];
-        TRY(await(fd, POLLIN, limit, err));
-        ssize_t n = recv(fd, block, sizeof(block), 0);
+        TRY(await(x, POLLIN, err));
+        ssize_t n = recv(x->fd, block, sizeof(block), 0);
         TRY(check(n, err));
-        buf_put(answer, BYTES(block, n > 0 ? (size_t)n : 0));
-        const char *text = buf_cstr(answer);
-        if (text == NULL)
-            return err_set(err, ERR_UNAVAILABLE, "its answer is too long");
-        if (take_body(text, n == 0, out))
-            return check_status(text, err);
         if (n == 0)
-            return err_set(err, ERR_UNAVAILABLE, "its answer is cut off");
+            return len == 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "its answer is cut off");
+        buf_put(out, BYTES(block, n > 0 ? (size_t)n : 0));
+        if (!buf_ok(out))
+            return err_set(err, ERR_UNAVAILABLE, "its answer is too long");
     }
+    return 0;
 }
 
 int metadata_ask(const struct metadata *m, const char *path, const char *json,
                  const struct limit *limit, struct buf *out, struct err *err)
 {
-    struct buf request, answer;
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0)
+    struct exchange x = {.fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0),
+                         .limit = limit};
+    if (x.fd < 0)
         return err_set(err, ERR_UNAVAILABLE, "no socket: %s", strerror(errno));
-    buf_init(&request, REQUEST_MAX);
-    buf_init(&answer, METADATA_ANSWER_MAX);
-    buf_printf(&request, "%s %s HTTP/1.1\r\nHost: %s\r\nMetadata: true\r\nConnection: close\r\n",
-               json != NULL ? "POST" : "GET", path, m->name);
-    if (json != NULL)
-        buf_printf(&request, "Content-Type: application/json\r\nContent-Length: %zu\r\n",
-                   strlen(json));
-    buf_printf(&request, "\r\n%s", json != NULL ? json : "");
-    int rc = buf_ok(&request) ? call(fd, m, buf_view(&request), limit, err)
-                              : err_set(err, ERR_NOMEM, "out of memory");
+    ERR_clear_error();
+    int rc = compose(&x, m->name, path, json) ? call(&x, m, json, err)
+                                              : err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0)
-        rc = receive(fd, limit, &answer, out, err);
-    (void)close(fd);
-    buf_done(&request);
-    buf_done(&answer);
+        rc = receive_body(&x, out, err);
+    ERR_clear_error();
+    OSSL_HTTP_REQ_CTX_free(x.http);
+    BIO_free(x.request);
+    BIO_free(x.socket);
+    (void)close(x.fd);
     return rc != 0 ? err_wrap(err, rc, "service %s%s", m->name, path) : 0;
 }

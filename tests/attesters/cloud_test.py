@@ -24,11 +24,6 @@ def sized(body):
     return OK + b"content-length: %d\r\n\r\n%s" % (len(body), body)
 
 
-def chunked(body):
-    chunks = b"".join(b"%x\r\n%s\r\n" % (len(part), part) for part in (body[:99], body[99:], b""))
-    return OK + b"Transfer-Encoding: chunked\r\n\r\n" + chunks
-
-
 def hcl(kind, hardware, claims=b"{}"):
     head = struct.pack("<4sIII16x", b"HCLA", 1, 0x4d4 + len(claims), 2)
     tail = struct.pack("<5I", 20 + len(claims), 1, kind, 1, len(claims))
@@ -112,17 +107,17 @@ class Azure(Case):
     def test_tdx(self):
         self.chip.store(REPORT_INDEX, hcl(TDX, EVERY_BYTE * 4), "ownerread")
         body = json.dumps({"quote": base64url(EVERY_BYTE * 20)}).encode()
-        for self.service.answer in (sized(body), chunked(body), OK + b"\r\n" + body):
+        for self.service.answer in (sized(body), OK + b"\r\n" + body):
             self.assertEqual(self.made(self.azure)["td_quote.bin"], EVERY_BYTE * 20)
         self.assertEqual(self.service.asked[0],
                          ("POST", "/acc/tdquote", "true", {"report": base64url(EVERY_BYTE * 4)}))
         for self.service.answer, says in (
-                (b"HTTP/1.1 429 Too Many\r\n\r\n", "HTTP status 429"),
-                (b"hello\r\n\r\n", "not HTTP"),
+                (b"HTTP/1.1 429 Too Many\r\n\r\n", "code=429"),
+                (b"HTTP/1.1 302 Found\r\nLocation: /other\r\n\r\n", "HTTP: "),
+                (b"hello\r\n\r\n", "header parse error"),
                 (sized(body)[:-1], "cut off"),
-                (chunked(body)[:-9], "cut off"),
-                (chunked(body).replace(b"\n63\r", b"\nfffffffffffffffe\r"), "cut off"),
-                (sized(b" " * 131072), "too long"),
+                (OK + b"Content-Length: 131073\r\n\r\n", "max resp len exceeded"),
+                (OK + b"\r\n" + b" " * 131073, "too long"),
                 (sized(b"<html>"), "holds no quote"),
                 (sized(b'{"quote": "?"}'), "holds no quote")):
             self.evidence(self.azure, code=4, says=says)
