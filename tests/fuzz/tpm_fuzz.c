@@ -31,8 +31,7 @@ static void public(struct bytes in)
     if (tpm2_public_parse(in, &p, &err) != 0)
         return;
     assert((p.curve != TPM_P256 || ec_point_check(BYTES_OF(p.point)) == 0) && inside(p.policy, in));
-    bool ak = tpm2_public_check_ak(&p, &err) == 0, ek = tpm2_public_check_ek(&p, &err) == 0;
-    assert(!(ak && ek));
+    assert(tpm2_public_check_ak(&p, &err) != 0 || (p.attributes & (TPM_RESTRICTED | TPM_DECRYPT)) == TPM_RESTRICTED);
 }
 
 static void signature(struct bytes in)

@@ -330,6 +330,11 @@ static void test_enrol_mixed(void **state)
     mixed.blob.len = 0;
     assert_int_equal(credential_make(buf_view(&x.ak), buf_view(&x.ak), &s, &mixed.blob, &err), ERR_EVIDENCE);
     assert_int_equal(credential_make(buf_view(&x.ek), buf_view(&x.ek), &s, &mixed.blob, &err), ERR_EVIDENCE);
+    for (size_t bit = 0; bit < 8 * x.ek.len; bit++) { /* another template, or not on the curve */
+        x.ek.p[bit / 8] ^= (uint8_t)(1 << bit % 8);
+        assert_int_not_equal(credential_make(buf_view(&x.ek), buf_view(&x.ak), &s, &mixed.blob, &err), 0);
+        x.ek.p[bit / 8] ^= (uint8_t)(1 << bit % 8);
+    }
     x.ak.p[5] &= (uint8_t)~1u; /* not restricted */
     assert_int_equal(credential_make(buf_view(&x.ek), buf_view(&x.ak), &s, &mixed.blob, &err), ERR_EVIDENCE);
     assert_int_equal(credential_make(BYTES_NONE, buf_view(&x.ak), &s, &mixed.blob, &err), ERR_FORMAT);

@@ -611,31 +611,7 @@ static void test_endorsement_key(void **state)
     struct err err;
     size_t len = read_file(RECORDED "ek.bin", data, sizeof(data));
     assert_int_equal(tpm2_public_parse(BYTES(data, len), &ek, &err), 0);
-    assert_int_equal(tpm2_public_check_ek(&ek, &err), 0);
     assert_int_equal(tpm2_public_check_ak(&ek, &err), ERR_EVIDENCE);
-    struct tpm2_public bad;
-    for (unsigned i = 0; i < 32; i++) {
-        bad = ek;
-        bad.attributes ^= 1u << i;
-        assert_int_equal(tpm2_public_check_ek(&bad, &err), ERR_EVIDENCE);
-    }
-    bad = ek, bad.policy.len = 0;
-    assert_int_equal(tpm2_public_check_ek(&bad, &err), ERR_EVIDENCE);
-    bad = ek, bad.mode = 0x0042;
-    assert_int_equal(tpm2_public_check_ek(&bad, &err), ERR_EVIDENCE);
-    bad = ek, bad.bits = 256;
-    assert_int_equal(tpm2_public_check_ek(&bad, &err), ERR_EVIDENCE);
-    bad = ek, bad.symmetric = TPM_NULL;
-    assert_int_equal(tpm2_public_check_ek(&bad, &err), ERR_EVIDENCE);
-    bad = ek, bad.scheme = TPM_ECDSA;
-    assert_int_equal(tpm2_public_check_ek(&bad, &err), ERR_EVIDENCE);
-    for (size_t i = 0; i < len; i++) /* 8 of the flips are in the x or y of a point: not on the curve */
-        for (unsigned bit = 0; bit < 8; bit++) {
-            data[i] ^= (uint8_t)(1 << bit);
-            int rc = tpm2_public_parse(BYTES(data, len), &bad, &err);
-            assert_int_not_equal(rc == 0 ? tpm2_public_check_ek(&bad, &err) : rc, 0);
-            data[i] ^= (uint8_t)(1 << bit);
-        }
 }
 
 int main(void)

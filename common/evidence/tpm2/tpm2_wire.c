@@ -6,12 +6,6 @@
 #define ATTRIBUTES_DEFINED 0x000f0cf6u /* the others are reserved: zero */
 #define TPM2B_MAX 66                   /* TPM2B_DATA and TPM2B_NAME: a TPMT_HA with SHA-512 */
 
-/* PolicySecret(TPM_RH_ENDORSEMENT) with SHA-256. Source: TCG EK Credential Profile 2.1, B.6.2
- * (PolicyA). */
-const uint8_t tpm2_ek_policy[HASH_LEN] = {
-    0x83, 0x71, 0x97, 0x67, 0x44, 0x84, 0xb3, 0xf8, 0x1a, 0x90, 0xcc, 0x8d, 0x46, 0xa5, 0xd7, 0x24,
-    0xfd, 0x52, 0xd7, 0x6e, 0x06, 0x52, 0x0b, 0x64, 0xf2, 0xa1, 0xda, 0x1b, 0x33, 0x14, 0x69, 0xaa};
-
 static int take_2b(struct cursor *c, size_t max, struct bytes *ret)
 {
     uint16_t len;
@@ -140,32 +134,20 @@ int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret, struct 
 static const struct {
     uint32_t bit;
     const char *name;
-    bool ak,
-        ek; /* must be set in an AK, in an EK; clear: no rule for an AK, must be clear in an EK */
-} attributes[] = {
-    {TPM_FIXED_TPM, "fixedTPM", true, true},
-    {TPM_FIXED_PARENT, "fixedParent", true, true},
-    {TPM_SENSITIVE_ORIGIN, "sensitiveDataOrigin", true, true},
-    {TPM_ADMIN_WITH_POLICY, "adminWithPolicy", false, true},
-    {TPM_RESTRICTED, "restricted", true, true},
-    {TPM_DECRYPT, "decrypt", false, true},
-    {TPM_SIGN, "sign", true, false},
+} ak_attributes[] = {
+    {TPM_FIXED_TPM, "fixedTPM"},
+    {TPM_FIXED_PARENT, "fixedParent"},
+    {TPM_SENSITIVE_ORIGIN, "sensitiveDataOrigin"},
+    {TPM_RESTRICTED, "restricted"},
+    {TPM_SIGN, "sign"},
 };
-
-static int need_attributes(const struct tpm2_public *p, bool ek, struct err *err)
-{
-    for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++)
-        if ((ek ? attributes[i].ek : attributes[i].ak) &&
-            (p->attributes & attributes[i].bit) == 0 && !mutant("ATTRIBUTES"))
-            return err_set(err, ERR_EVIDENCE, "%s: attribute %s is not set (0x%08x)",
-                           ek ? "endorsement key" : "attestation key", attributes[i].name,
-                           p->attributes);
-    return 0;
-}
 
 int tpm2_public_check_ak(const struct tpm2_public *p, struct err *err)
 {
-    TRY(need_attributes(p, false, err));
+    for (size_t i = 0; i < sizeof(ak_attributes) / sizeof(ak_attributes[0]); i++)
+        if ((p->attributes & ak_attributes[i].bit) == 0 && !mutant("ATTRIBUTES"))
+            return err_set(err, ERR_EVIDENCE, "attestation key: attribute %s is not set (0x%08x)",
+                           ak_attributes[i].name, p->attributes);
     if ((p->attributes & TPM_DECRYPT) != 0)
         return err_set(err, ERR_EVIDENCE, "attestation key: it may decrypt (0x%08x)",
                        p->attributes);
@@ -180,35 +162,6 @@ int tpm2_public_check_ak(const struct tpm2_public *p, struct err *err)
             "attestation key: scheme 0x%04x with hash 0x%04x is not ECDSA or RSA with SHA-2",
             p->scheme, p->scheme_hash);
     return 0;
-}
-
-int tpm2_public_check_ek(const struct tpm2_public *p, struct err *err)
-{
-    TRY(need_attributes(p, true, err));
-    if (p->name_alg != TPM_SHA256 || (p->curve != TPM_P256 && p->modulus.len != 256) ||
-        !bytes_is_zero(p->exponent))
-        return err_set(err, ERR_EVIDENCE,
-                       "endorsement key: neither template L-1's RSA 2048 nor L-2's P-256");
-    if (p->attributes != TPM_EK_ATTRIBUTES)
-        return err_set(err, ERR_EVIDENCE,
-                       "endorsement key: attributes 0x%08x are not template L-2's 0x%08x",
-                       p->attributes, TPM_EK_ATTRIBUTES);
-    if (!bytes_equal(p->policy, BYTES_OF(tpm2_ek_policy)))
-        return err_set(err, ERR_EVIDENCE,
-                       "endorsement key: its policy is not PolicySecret(endorsement)");
-    if (p->symmetric != TPM_AES || p->bits != 128 || p->mode != TPM_CFB)
-        return err_set(err, ERR_EVIDENCE,
-                       "endorsement key: its symmetric algorithm is not AES-128-CFB");
-    if (p->scheme != TPM_NULL)
-        return err_set(err, ERR_EVIDENCE, "endorsement key: a scheme (0x%04x) is set", p->scheme);
-    return 0;
-}
-
-void tpm2_name(struct bytes tpmt_public, uint8_t ret_name[TPM_NAME_LEN])
-{
-    ret_name[0] = TPM_SHA256 >> 8;
-    ret_name[1] = TPM_SHA256 & 0xff;
-    sha256(tpmt_public, ret_name + 2);
 }
 
 /* ---- TPMT_SIGNATURE */
@@ -295,7 +248,6 @@ static int take_quoted(struct cursor *c, struct tpm2_attest *a, struct err *err)
     }
     if (take_2b(c, HASH512_LEN, &a->digest) != 0 || a->digest.len < HASH_LEN)
         return err_set(err, ERR_FORMAT, "quote: the PCR digest is not 32 bytes or more");
-    memcpy(a->pcr_digest, a->digest.p, HASH_LEN);
     return any != 0 ? 0 : err_set(err, ERR_EVIDENCE, SELECTION ": no PCR is selected");
 }
 

@@ -18,7 +18,6 @@
 #define TPM_GENERATED 0xff544347u /* "\xffTCG": the TPM itself made this structure */
 #define TPM_ST_ATTEST_QUOTE 0x8018
 #define TPM_RSA 0x0001
-#define TPM_AES 0x0006
 #define TPM_SHA256 0x000b
 #define TPM_SHA384 0x000c
 #define TPM_SHA512 0x000d
@@ -27,7 +26,6 @@
 #define TPM_RSAPSS 0x0016
 #define TPM_ECDSA 0x0018
 #define TPM_ECC 0x0023
-#define TPM_CFB 0x0043
 #define TPM_P256 0x0003
 #define TPM_P384 0x0004
 #define TPM_BANKS_MAX 3
@@ -39,22 +37,15 @@
 #define TPM_FIXED_PARENT (1u << 4)
 #define TPM_SENSITIVE_ORIGIN (1u << 5)
 #define TPM_USER_WITH_AUTH (1u << 6)
-#define TPM_ADMIN_WITH_POLICY (1u << 7)
 #define TPM_NO_DA (1u << 10)
 #define TPM_RESTRICTED (1u << 16)
 #define TPM_DECRYPT (1u << 17)
 #define TPM_SIGN (1u << 18)
 
-/* An EK as TCG templates L-1 and L-2 make it, and an AK as ours: attributes, and the EK's policy
- * (PolicySecret(endorsement)).
- */
-#define TPM_EK_ATTRIBUTES                                                                          \
-    (TPM_FIXED_TPM | TPM_FIXED_PARENT | TPM_SENSITIVE_ORIGIN | TPM_ADMIN_WITH_POLICY |             \
-     TPM_RESTRICTED | TPM_DECRYPT)
+/* Of an AK as ours. */
 #define TPM_AK_ATTRIBUTES                                                                          \
     (TPM_FIXED_TPM | TPM_FIXED_PARENT | TPM_SENSITIVE_ORIGIN | TPM_USER_WITH_AUTH | TPM_NO_DA |    \
      TPM_RESTRICTED | TPM_SIGN)
-extern const uint8_t tpm2_ek_policy[HASH_LEN];
 
 struct tpm2_hash {
     uint16_t id;
@@ -84,10 +75,6 @@ EVP_PKEY *tpm2_public_key(const struct tpm2_public *p); /* for EVP_PKEY_free; or
  * restricted, sign; not decrypt; no symmetric; ECDSA, RSASSA or RSAPSS with SHA-2. ERR_EVIDENCE
  * names the first thing that differs. */
 MUST_CHECK int tpm2_public_check_ak(const struct tpm2_public *p, struct err *err);
-/* Exactly TCG template L-1 (RSA 2048) or L-2 (P-256): AES-128-CFB, policy A. ERR_EVIDENCE. */
-MUST_CHECK int tpm2_public_check_ek(const struct tpm2_public *p, struct err *err);
-/* Of a key whose name_alg is SHA-256: u16 SHA-256 ‖ SHA-256(tpmt_public). */
-void tpm2_name(struct bytes tpmt_public, uint8_t ret_name[TPM_NAME_LEN]);
 
 struct tpm2_signature {
     uint16_t scheme;
@@ -116,8 +103,7 @@ struct tpm2_attest { /* a TPMS_ATTEST of type quote over at least one PCR */
         uint32_t mask;      /* bit i: PCR i */
     } banks[TPM_BANKS_MAX]; /* in the quote's order, each once */
     size_t bank_count;
-    struct bytes digest;          /* of the selected values, by the signature's hash */
-    uint8_t pcr_digest[HASH_LEN]; /* its first bytes */
+    struct bytes digest; /* of the selected values, by the signature's hash */
 };
 /* data is the signed range: without the length of a TPM2B_ATTEST. After a refusal *ret has what was
  * read until then, for people. */
