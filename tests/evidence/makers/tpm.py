@@ -40,8 +40,8 @@ def tpm2(ca, bind, measurement, key="p256 ak", hash_len=32, salt=None, attribute
             "ak_cert.der": ca.certificate(key, ROOT, extensions), "intermediate.pem": ca.above(ROOT)[0]}
 
 
-def azure(ca, bind, measurement, is_tdx=False, kid="HCLAkPub", vm=None, padding=bytes(32), **more):
-    claims = json.dumps({"keys": [{"kid": kid, "kty": "RSA", "e": "AQAB", "n": b64url(ca.modulus("rsa ak"))}],
+def azure(ca, bind, measurement, is_tdx=False, kid="HCLAkPub", vm=None, padding=bytes(32), modulus=None, **more):
+    claims = json.dumps({"keys": [{"kid": kid, "kty": "RSA", "e": "AQAB", "n": b64url(modulus or ca.modulus("rsa ak"))}],
                          "vm-configuration": {"secure-boot": True, "vmUniqueId": "VM-1", **(vm or {})}}).encode()
     data = digest(32, claims) + padding
     if is_tdx:
