@@ -3,8 +3,8 @@
 #include "common/factors/evidence.h"
 #include <string.h>
 
-#define RETIRED_MS (UINT64_C(14) * 86400000) /* nobody renewed it so long: its machines are gone   \
-                                              */
+/* Nobody renewed it so long: its machines are gone. */
+#define RETIRED_MS (UINT64_C(14) * 86400000)
 #define FORMATS_MAX 32
 
 typedef void (*leaf_visit)(void *arg, const struct factor *leaf);

@@ -248,7 +248,7 @@ class ConfigTest(unittest.TestCase):
     def test_4_evidence_that_no_node_can_verify(self):
         """Such a policy would never be met: whoever signs or checks it hears so; a node takes it, and refuses at the door."""
         text = note.parse((self.n1 / "documents/policy-db-policy.note").read_bytes())[0].decode().replace("format: tpm2", "format: sev-snp")
-        words = "policy db-policy: stage [a-z]+: no node can verify evidence of format 'sev-snp'; the known ones: tpm2$"
+        words = "policy db-policy: stage [a-z]+: no node can verify evidence of format 'sev-snp'; the known ones: tpm2, snp, .*, nvidia$"
         bare, signed = self.w.tmp / "policy.yaml", self.w.tmp / "policy.note"
         self.addCleanup(bare.unlink)
         self.addCleanup(signed.unlink)
