@@ -6,6 +6,7 @@ function(enf_evidence_test name labels script)
 endfunction()
 enf_evidence_test(evidence.samples "evidence;quick" samples_test.py)
 enf_evidence_test(evidence.pitfalls "evidence;quick" pitfalls_test.py)
+enf_evidence_test(evidence.malformed evidence malformed_test.py)
 enf_evidence_test(evidence.commands "evidence;quick" commands_test.py)
 enf_evidence_test(evidence.walk "evidence;integration" walk_test.py)
 

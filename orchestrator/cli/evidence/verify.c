@@ -43,15 +43,22 @@ struct trial {
     struct err err;
 };
 
+/* Whether it may have expired is the policy's business. */
+static bool is_genuine(const struct trial *t, size_t i, struct piece *item, struct collateral_label *label,
+                       struct err *why)
+{
+    int rc = piece_view(&t->items->pieces.pieces.at[i], item, why);
+    if (rc == 0)
+        rc = evidence_endorse(item, t->q.now_ms, label, why);
+    return rc == 0 || rc == ERR_EXPIRED;
+}
+
 static bool find_item(const void *arg, const char *name, struct piece *ret)
 {
     const struct trial *t = arg;
     for (size_t i = 0; i < t->items->pieces.pieces.count; i++) {
         struct collateral_label label = {.name = ""};
-        int rc = piece_view(&t->items->pieces.pieces.at[i], ret, NULL);
-        if (rc == 0)
-            rc = evidence_endorse(ret, t->q.now_ms, &label, NULL);
-        if ((rc == 0 || rc == ERR_EXPIRED) && strcmp(label.name, name) == 0)
+        if (is_genuine(t, i, ret, &label, NULL) && strcmp(label.name, name) == 0)
             return true;
     }
     return false;
@@ -64,6 +71,11 @@ static int read_items(struct trial *t)
     if (rc == 0)
         rc = message_unpack(MESSAGE_PIECES, buf_view(&file), &t->items, &t->err);
     buf_done(&file);
+    for (size_t i = 0; rc == 0 && i < t->items->pieces.pieces.count; i++) {
+        struct err why = {0};
+        if (!is_genuine(t, i, &(struct piece){.count = 0}, &(struct collateral_label){.name = ""}, &why))
+            (void)fprintf(stderr, "enfilade: %s: item %zu is not used: %s\n", t->collateral, i + 1, why.text);
+    }
     t->q.collateral = (struct collateral){find_item, t};
     return rc != 0 ? err_wrap(&t->err, rc, "%s", t->collateral) : 0;
 }

@@ -1,4 +1,5 @@
-"""gpu: NVIDIA's reports, and OCSP answers about their certificates."""
+"""gpu: NVIDIA's reports, OCSP answers about their certificates, manifests."""
+import base64
 import datetime
 import hashlib
 
@@ -36,3 +37,22 @@ def collateral(ca, valid=ALWAYS, revoked=False, usage="1.3.6.1.5.5.7.3.9"):
     answer = ocsp.OCSPResponseBuilder().add_response(subject, issuer, HASHES[48], status, begin, end, begin if revoked else None, None)
     answer = answer.responder_id(ocsp.OCSPResponderEncoding.HASH, responder).certificates([responder])
     return {"ocsp.der": answer.sign(ca.key("p384 responder"), HASHES[48]).public_bytes(DER), "chain.pem": pem(*upper(ca))}
+
+
+def manifest(ca, *resources):
+    """resources: attributes. Written in XML's canonical form, so that the text itself is what is signed."""
+    def element(name, *inner, **attributes):
+        listed = "".join(f' {key}="{value}"' for key, value in sorted(attributes.items()))
+        text = "".join(part if isinstance(part, str) else base64.b64encode(part).decode() for part in inner)
+        return f"<{name}{listed}>{text}</{name}>"
+    dsig, more = "http://www.w3.org/2000/09/xmldsig#", "http://www.w3.org/2001/04/xmldsig-more#"
+    payload = element("Payload", *(element("Resource", **resource) for resource in resources))
+    reference = element("Reference", element("Transforms", element("Transform", Algorithm=dsig + "enveloped-signature")),
+                        element("DigestMethod", Algorithm=more + "sha384"),
+                        element("DigestValue", hashlib.sha384(element("SoftwareIdentity", payload).encode()).digest()), URI="")
+    info = element("SignedInfo", element("CanonicalizationMethod", Algorithm="http://www.w3.org/2006/12/xml-c14n11"),
+                   element("SignatureMethod", Algorithm=more + "ecdsa-sha384"), reference, xmlns=dsig)
+    chain = (element("X509Certificate", one) for one in (ca.certificate("p384 RIM signer", ROOT), *ca.above(ROOT)))
+    signature = element("Signature", info, element("SignatureValue", ca.sign("p384 RIM signer", info.encode())),
+                        element("KeyInfo", element("X509Data", *chain)), xmlns=dsig)
+    return element("SoftwareIdentity", payload, signature).encode()
