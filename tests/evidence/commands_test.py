@@ -49,6 +49,7 @@ class Commands(unittest.TestCase):
             factor = run("policy", "reference", "--format", name, "--from", file(text)).stdout
             self.assertEqual(verify(name, folder(made(name)), "--trust-given", "--policy", file(factor))["reason"], "ok")
         self.wrong("needs --format", "policy", "reference", "--from", file(M))
+        self.wrong("line 2: not JSON", "policy", "reference", "--format", "snp", "--from", file(f'{{"measurement": "{M}",\n}}'))
         for text in (M[:-2], "", json.dumps({"a": {"measurement": M}, "b": {"measurement": M}})):
             self.wrong("no measurement", "policy", "reference", "--format", "snp", "--from", file(text))
 

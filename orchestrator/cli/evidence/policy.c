@@ -5,6 +5,7 @@
 #include "orchestrator/evidence/exhibit.h"
 #include <fnmatch.h>
 #include <jansson.h>
+#include <string.h>
 
 static const char help[] = "enfilade policy reference\n"
                            "\n"
@@ -80,6 +81,19 @@ static int of_evidence(struct request *r, struct err *err)
     return rc;
 }
 
+/* So that broken JSON is called that, not a text without a measurement. */
+static int check_text(const char *path, struct bytes text, struct err *err)
+{
+    json_error_t fault;
+    if (text.len == 0 || memchr(text.p, '{', text.len) == NULL || memchr(text.p, 0, text.len) != NULL)
+        return 0;
+    json_t *json = json_loadb((const char *)text.p, text.len, JSON_REJECT_DUPLICATES, &fault);
+    if (json == NULL)
+        return err_set(err, ERR_USAGE, "%s: line %d: not JSON: %s", path, fault.line, fault.text);
+    json_decref(json);
+    return 0;
+}
+
 static int write_reference(struct request *r, struct err *err)
 {
     const char *path = r->from.at[0];
@@ -99,6 +113,7 @@ static int write_reference(struct request *r, struct err *err)
     if (f == NULL)
         return err_set(err, rc, "%s: no evidence of a known format; a computed measurement needs --format", path);
     TRY(exhibit_read(&r->x, path, &text, err));
+    TRY(check_text(path, text, err));
     return write_factor(r, f, suggest_of_text(f, text), err);
 }
 
