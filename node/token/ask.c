@@ -45,7 +45,7 @@ struct ask {
     unsigned peer_uid;
     struct link *link;
     unsigned handles, reconnect_ms;
-    uint64_t counter;
+    uint64_t counter, connections, deaths;
     struct pending *pending[ASK_PENDING_MAX]; /* by id % ASK_PENDING_MAX */
     uint64_t
         window[ASK_WINDOW]; /* ids that tokend may not have taken yet, oldest first; also of requests that are over */
@@ -274,6 +274,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
     l->proven = true;
     if (l == a->link)
         open_window(a, *ids_of(m));
+    a->deaths += m->type == MESSAGE_TOKEN_DIED;
     if (m->type == MESSAGE_TOKEN_DIED)
         send_again(a);
     else
@@ -318,6 +319,7 @@ static int link_open(struct ask *a, const char *path, uint64_t leaf_id, struct l
     l->leaf_id = leaf_id;
     l->pipe.data = l;
     a->handles++;
+    a->connections += leaf_id == 0;
     bool opened = uv_pipe_open(&l->pipe, fd) == 0;
     if (!opened)
         (void)close(fd);
@@ -467,6 +469,15 @@ static const char *on_health(const struct token *t)
 struct token *ask_token(struct ask *a)
 {
     return &a->token;
+}
+
+struct ask_figures ask_figures(const struct ask *a)
+{
+    struct ask_figures f = {.tokend_restarts = a->connections > 0 ? a->connections - 1 : 0,
+                            .worker_restarts = a->deaths};
+    for (size_t i = 0; i < ASK_PENDING_MAX; i++)
+        f.queue += a->pending[i] != NULL;
+    return f;
 }
 
 int ask_start(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask **ret, struct err *err)

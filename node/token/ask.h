@@ -35,6 +35,14 @@ struct ask;
 /* path: tokend's socket; leaf requests go to path + ".leaf". peer_uid: the uid tokend must run under. */
 MUST_CHECK int ask_start(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask **ret, struct err *err);
 struct token *ask_token(struct ask *a);
+
+struct ask_figures {
+    size_t queue;             /* requests under way, at most ASK_PENDING_MAX */
+    uint64_t tokend_restarts; /* connections to tokend after the first */
+    uint64_t worker_restarts; /* workers that died; not those that leave after their `requests` */
+};
+struct ask_figures ask_figures(const struct ask *a);
+
 void ask_stop(struct ask *a, void (*stopped)(void *arg), void *arg); /* fails what is pending with ERR_CLOSED */
 
 #endif
