@@ -257,6 +257,11 @@ size_t roster_mirrors(const struct document *roster, struct bytes author, struct
     return c.count;
 }
 
+bool roster_shares_in_token(const struct roster_node *node)
+{
+    return node->profile != 0 && node->profile != DERIVE_PROFILE_HOST;
+}
+
 const struct roster_node *roster_find(const struct document *roster, struct bytes name)
 {
     for (size_t i = 0; i < roster->roster.count; i++)

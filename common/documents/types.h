@@ -199,6 +199,8 @@ struct document {
 };
 
 const struct roster_node *roster_find(const struct document *roster, struct bytes name); /* NULL */
+/* False for profile 4, where a share passes through tokend's memory, and without a token. */
+bool roster_shares_in_token(const struct roster_node *node);
 /* The mirrors of author's log, by rank: those with the role mirror but the author itself; of more than 16 a committee
  * (common/walk/committee.h). Revoked ones count too: a quorum never shrinks by a revocation. */
 #define ROSTER_MIRRORS_MAX COMMITTEE_MAX

@@ -12,6 +12,7 @@
 
 #define DERIVE_PROFILE_MIN 1
 #define DERIVE_PROFILE_MAX 3
+#define DERIVE_PROFILE_HOST 4
 
 /* ret_key: 32 bytes. ERR_VERSION for an unknown profile, ERR_FORMAT for a bad point. */
 MUST_CHECK int derive(uint64_t profile, const struct ec_key *key, struct bytes point, const uint8_t ctx[HASH_LEN],
