@@ -514,6 +514,28 @@ struct msg_health {
         size_t count;
     } left_out;
 };
+struct msg_margins_get {
+    struct {
+        struct msg_health_line *at;
+        size_t count;
+    } lost;
+};
+struct msg_margin {
+    struct bytes owner, id;
+    uint64_t generation;
+    struct bytes operation;
+    uint64_t bears, lacks;
+    struct {
+        struct msg_health_line *at;
+        size_t count;
+    } lost;
+};
+struct msg_margins {
+    struct {
+        struct msg_margin *at;
+        size_t count;
+    } margins;
+};
 
 /* X(enum name, frame type, struct and field name, largest encoding in bytes). Frame types are never reused; those from
  * 0x80 on are never framed: they are hashed or carried as bytes. */
@@ -547,6 +569,8 @@ struct msg_health {
     X(HEALTH_GET, 0x2d, health_get, 16)                                                                                \
     X(HEALTH, 0x2e, health, 512 * 1024)                                                                                \
     X(COLLATERAL_TAKEN, 0x2f, collateral_taken, 128 * 1024)                                                            \
+    X(MARGINS_GET, 0x30, margins_get, 16 * 1024)                                                                       \
+    X(MARGINS, 0x31, margins, 2 * 1024 * 1024)                                                                         \
     X(TOKEN_RELEASE, 0x40, token_release, 128 * 1024)                                                                  \
     X(TOKEN_ANSWER, 0x41, token_answer, 8 * 1024)                                                                      \
     X(TOKEN_SIGN, 0x42, token_sign, 256)                                                                               \

@@ -181,6 +181,10 @@ DEFINE(health_peer, S(health_peer, node, WORD_MAX), U(health_peer, level), S(hea
 DEFINE(health_line, T(health_line, text))
 DEFINE(health, U(health, level), U(health, network_level), L(health, peers, health_peer, 1000), U(health, bears), U(health, lacks),
        T(health, bears_why), T(health, unconfirmed), U(health, left_out_count), L(health, left_out, health_line, 64))
+DEFINE(margins_get, L(margins_get, lost, health_line, 128))
+DEFINE(margin, B(margin, owner, KEY_MAX), B(margin, id, ID_MAX), U(margin, generation), S(margin, operation, WORD_MAX),
+       U(margin, bears), U(margin, lacks), L(margin, lost, health_line, 16))
+DEFINE(margins, L(margins, margins, margin, 1024))
 /* clang-format on */
 
 static const struct {
