@@ -512,7 +512,7 @@ struct msg_health {
     struct {
         struct msg_health_line *at;
         size_t count;
-    } left_out;
+    } left_out, in_host;
 };
 struct msg_margins_get {
     struct {

@@ -180,7 +180,8 @@ static const struct shape shape_health_get = {&enfilade__health_get__descriptor,
 DEFINE(health_peer, S(health_peer, node, WORD_MAX), U(health_peer, level), S(health_peer, release, RELEASE_MAX))
 DEFINE(health_line, T(health_line, text))
 DEFINE(health, U(health, level), U(health, network_level), L(health, peers, health_peer, 1000), U(health, bears), U(health, lacks),
-       T(health, bears_why), T(health, unconfirmed), U(health, left_out_count), L(health, left_out, health_line, 64))
+       T(health, bears_why), T(health, unconfirmed), U(health, left_out_count), L(health, left_out, health_line, 64),
+       L(health, in_host, health_line, 1000))
 DEFINE(margins_get, L(margins_get, lost, health_line, 128))
 DEFINE(margin, B(margin, owner, KEY_MAX), B(margin, id, ID_MAX), U(margin, generation), S(margin, operation, WORD_MAX),
        U(margin, bears), U(margin, lacks), L(margin, lost, health_line, 16))
