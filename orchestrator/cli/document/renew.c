@@ -99,6 +99,21 @@ static void halt(struct status *s, struct halt h)
     s->halts[s->halt_count++] = h;
 }
 
+static void withdraw_older(void *arg, struct document *d)
+{
+    struct status *s = arg;
+    struct withdrawal *w = s->withdrawals, *end = w + s->withdrawal_count;
+    if (d->type != DOCUMENT_ENVELOPE || d->version == 1)
+        return;
+    while (w < end && (memcmp(w->envelope, d->envelope.id, sizeof(w->envelope)) != 0 ||
+                       memcmp(w->owner, d->envelope.owner, sizeof(w->owner)) != 0))
+        w++;
+    s->withdrawal_count += w == end;
+    memcpy(w->envelope, d->envelope.id, sizeof(w->envelope));
+    memcpy(w->owner, d->envelope.owner, sizeof(w->owner));
+    w->least_generation = d->version > w->least_generation ? d->version : w->least_generation;
+}
+
 static void apply(struct status *s, const struct renew_changes *c)
 {
     for (size_t i = 0; i < c->revoke_node_count; i++)
@@ -224,10 +239,12 @@ static int make_room(struct status *s, const struct status *old, const struct re
         memcpy(s->halts, old->halts, halts * sizeof(*s->halts));
     s->revocation_count = revocations;
     s->halt_count = halts;
-    if (old != NULL) {
-        s->withdrawals = old->withdrawals; /* borrowed */
-        s->withdrawal_count = old->withdrawal_count;
-    }
+    s->withdrawal_count = old != NULL ? old->withdrawal_count : 0;
+    s->withdrawals = calloc(s->withdrawal_count + SHELF_ENVELOPES_MAX, sizeof(*s->withdrawals));
+    if (s->withdrawals == NULL)
+        return ERR_NOMEM;
+    if (s->withdrawal_count > 0)
+        memcpy(s->withdrawals, old->withdrawals, s->withdrawal_count * sizeof(*s->withdrawals));
     return 0;
 }
 
@@ -272,6 +289,8 @@ int renew_status(const struct shelf *s, const struct renew_changes *changes, uin
     }
     if (rc == 0) {
         apply(&d.status, changes);
+        if (changes->withdraw_older)
+            shelf_each(s, withdraw_older, &d.status);
         d.status.level = changes->level != 0 ? changes->level : shelf_level(s);
         rc = last != NULL ? keep_named(&f, last, &d, err) : 0;
     }
@@ -283,6 +302,7 @@ int renew_status(const struct shelf *s, const struct renew_changes *changes, uin
     free(d.status.documents);
     free(d.status.revocations);
     free(d.status.halts);
+    free(d.status.withdrawals);
     return rc;
 }
 

@@ -11,6 +11,7 @@ struct renew_changes {
     const char *revoke_nodes[RENEW_CHANGES_MAX], *revoke_devices[RENEW_CHANGES_MAX];
     size_t revoke_node_count, revoke_device_count;
     bool halt_network;
+    bool withdraw_older; /* of each envelope on the shelf, the generations before it */
     const char *halt_nodes[RENEW_CHANGES_MAX], *halt_policies[RENEW_CHANGES_MAX];
     size_t halt_node_count, halt_policy_count;
     bool lift_halts, lift_revocations; /* drop all; such a status needs the root threshold */

@@ -24,6 +24,7 @@ static const char help[] =
     "  --expires SPAN           default 3d: renew it twice a day, and there are days to mend what prevents that\n"
     "  --revoke-node NAME, --revoke-device ID, --halt-node NAME, --halt-policy NAME   each several times\n"
     "  --halt-network\n"
+    "  --withdraw-older         of each envelope that is here, all earlier generations: nobody opens them again\n"
     "  --lift-halts, --lift-revocations    drop all of them; the root threshold must sign too: give --root-key, or "
     "add\n"
     "                                      the signatures with `document sign`. With --network it always signs\n"
@@ -200,6 +201,7 @@ int document_status(int argc, char **argv)
                                          {"halt-node", NULL, NULL, &halt_nodes},
                                          {"halt-policy", NULL, NULL, &halt_policies},
                                          {"halt-network", NULL, &c->halt_network, NULL},
+                                         {"withdraw-older", NULL, &c->withdraw_older, NULL},
                                          {"lift-halts", NULL, &c->lift_halts, NULL},
                                          {"lift-revocations", NULL, &c->lift_revocations, NULL},
                                          {"first", NULL, &c->first, NULL}};
