@@ -69,6 +69,8 @@ class AuditTest(unittest.TestCase):
             self.assertEqual((row["state"], row["quorum"], row["mirrors"]), ("ready", QUORUM, MIRRORS))
             self.assertEqual(len(row["peers"]), MIRRORS)
         self.assertRegex(self.w.enfilade("audit", "status").out, r"(?m)^n1: ready, \d+ entries, .* a quorum is 4 of 6 mirrors$")
+        self.assertEqual(self.w.enfilade("audit", "status").out.count("\n"), len(world.HSM))
+        self.assertEqual(self.w.enfilade("audit", "status", "--pairs").out.count("has of ours"), len(world.HSM) * MIRRORS)
 
     def test_status_tells_who_is_gone(self):
         self.w.localnet("kill", "n7")
@@ -80,6 +82,7 @@ class AuditTest(unittest.TestCase):
             done = self.w.enfilade("audit", "status")
             self.assertEqual(done.code, 4)
             self.assertRegex(done.out, r"(?m)^n7: .*/control: ")
+            self.assertRegex(done.out, r"(?m)^n1: .*; lost: n7$")
         finally:
             self.w.localnet("start", "n7")
         world.until(self.settled, 30, "n7 has caught up")

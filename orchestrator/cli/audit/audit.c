@@ -11,7 +11,8 @@
 #define READ_COUNT 1000u
 
 const char audit_help[] =
-    "enfilade audit status                who holds how much of whose log, what is confirmed, who is frozen\n"
+    "enfilade audit status [--pairs]      a line a node: what is confirmed, who is lost or frozen; --pairs adds who\n"
+    "                                     holds how much of whose log\n"
     "enfilade audit verify [DIR...]       recompute every tile of exported ledgers and compare with their checkpoints; "
     "no DIR:\n"
     "                                     export every configured node first, then compare every copy of every log "
@@ -49,6 +50,7 @@ static int parse(int argc, char **argv, struct audit_given *g)
 #define VALUE(option, bit) {#option, &g->option, NULL, NULL},
     const struct cli_option options[] = {AUDIT_VALUES(VALUE){"config", &g->config, NULL, NULL},
                                          {"policy", NULL, NULL, &g->policies},
+                                         {"pairs", NULL, &g->pairs, NULL},
                                          {"json", NULL, &g->json, NULL}};
 #undef VALUE
     return cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), audit_help, &g->words);
@@ -63,7 +65,8 @@ static int refuse_options(const struct audit_given *g, const struct audit_frame 
         unsigned bit;
     } rows[] = {
 #define ROW(option, bit) {#option, g->option != NULL, bit},
-        AUDIT_VALUES(ROW){"policy", g->policies.count > 0, AUDIT_policies}
+        AUDIT_VALUES(ROW){"policy", g->policies.count > 0, AUDIT_policies},
+        {"pairs", g->pairs, AUDIT_pairs},
 #undef ROW
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)

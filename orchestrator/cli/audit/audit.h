@@ -22,13 +22,14 @@ enum audit_option {
 #define AUDIT_BIT(option, bit) AUDIT_##option = (bit),
     AUDIT_VALUES(AUDIT_BIT)
 #undef AUDIT_BIT
-        AUDIT_policies = 0x40
+        AUDIT_policies = 0x40,
+    AUDIT_pairs = 0x100
 };
 
 struct audit_given {
     const char *config, *from, *count, *node, *author, *entry, *out, *roster;
     struct cli_list policies;
-    bool json;
+    bool json, pairs;
     struct cli_list words;
 };
 

@@ -5,6 +5,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#define NAMED_MAX 5
+
 /* What a reader must not overlook. Who has left the roster ("gone") is missed by nobody. */
 static bool is_wrong(const struct msg_audit_peer *p)
 {
@@ -55,12 +57,34 @@ static void print_times(const struct msg_audit *a)
            count_times(c, n), percentile(c, n, 50), percentile(c, n, 99), percentile(h, o, 50), percentile(h, o, 99));
 }
 
-static void print_node(const char *node, const struct msg_audit *a)
+/* "; lost: n2 n5" */
+static void print_state(const struct msg_audit *a, const char *state)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < a->peers.count; i++) {
+        if (!bytes_is(a->peers.at[i].state, state))
+            continue;
+        if (count == 0)
+            printf("; %s:", state);
+        if (count++ < NAMED_MAX)
+            printf(" %.*s", AUDIT_STR(a->peers.at[i].node));
+    }
+    if (count > NAMED_MAX)
+        printf(" and %zu more", count - NAMED_MAX);
+}
+
+static void print_node(const char *node, const struct msg_audit *a, bool pairs)
 {
     printf("%s: %.*s, %" PRIu64 " entries, signed %" PRIu64 ", confirmed %" PRIu64 "; a quorum is %" PRIu64
-           " of %" PRIu64 " mirrors%s\n",
+           " of %" PRIu64 " mirrors%s",
            node, AUDIT_STR(a->state), a->size, a->signed_size, a->confirmed_size, a->quorum, a->mirrors,
            a->minimum > 0 ? "; pruned" : "");
+    static const char *const states[] = {"frozen", "damaged", "lost", "unseen", "gone"};
+    for (size_t i = 0; !pairs && i < sizeof(states) / sizeof(states[0]); i++)
+        print_state(a, states[i]);
+    printf("\n");
+    if (!pairs)
+        return;
     print_times(a);
     for (size_t i = 0; i < a->peers.count; i++)
         print_peer(&a->peers.at[i], a->signed_size);
@@ -138,7 +162,6 @@ static void tell_failure(struct json *j, const char *node, const struct err *err
 static int status_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
-    (void)g;
     (void)err;
     for (size_t i = 0; i < shelf->config->node_count; i++) {
         const struct client_node *n = &shelf->config->nodes[i];
@@ -157,7 +180,7 @@ static int status_work(const struct audit_given *g, struct cli_shelf *shelf, str
         if (j != NULL)
             put_node(j, n->node, a);
         else
-            print_node(n->node, a);
+            print_node(n->node, a, g->pairs);
         for (size_t k = 0; k < a->peers.count; k++) {
             const struct msg_audit_peer *p = &a->peers.at[k];
             if (bytes_is(p->state, "frozen") || bytes_is(p->state, "damaged"))
@@ -174,6 +197,7 @@ static int status_work(const struct audit_given *g, struct cli_shelf *shelf, str
 
 int audit_status(int argc, char **argv)
 {
-    static const struct audit_frame frame = {0, 0, "audit status: takes no names", 0, false, false, status_work};
+    static const struct audit_frame frame = {0,     0,          "audit status: takes no names", AUDIT_pairs, false,
+                                             false, status_work};
     return audit_run(argc, argv, &frame);
 }
