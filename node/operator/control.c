@@ -5,6 +5,7 @@
 #include "node/collateral/catalogue.h"
 #include "node/documents/calendar.h"
 #include "node/operator/health.h"
+#include "node/operator/margins.h"
 #include "node/release/denial.h"
 #include "node/replication/mesh.h"
 #include <errno.h>
@@ -204,6 +205,18 @@ static void on_health(struct client *c, const struct message *in)
     free(h);
 }
 
+static void on_margins(struct client *c, const struct message *in)
+{
+    struct margins *m = calloc(1, sizeof(*m));
+    if (m == NULL) {
+        reply_error(c, ERR_NOMEM);
+        return;
+    }
+    margins_fill(c->control->parts.node, mesh_of(c), &in->margins_get, m);
+    reply(c, &m->message);
+    free(m);
+}
+
 static void explain_run(struct worker_job *job)
 {
     struct client *c = (struct client *)((char *)job - offsetof(struct client, job));
@@ -375,6 +388,7 @@ static const struct {
     {MESSAGE_LOG_GET, on_log_get},     {MESSAGE_FORKS_GET, on_forks},
     {MESSAGE_ENDINGS_GET, on_endings}, {MESSAGE_HEALTH_GET, on_health},
     {MESSAGE_COLLATERAL, on_import},   {MESSAGE_COLLATERAL_LIST_GET, on_collateral_list},
+    {MESSAGE_MARGINS_GET, on_margins},
 };
 #define HANDLER_COUNT (sizeof(handlers) / sizeof(handlers[0]))
 

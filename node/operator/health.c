@@ -1,6 +1,6 @@
 /* health: judged by the documents in force and by who is connected. */
 #include "node/operator/health.h"
-#include "common/admission/rules.h"
+#include "node/operator/margins.h"
 
 struct demand { /* of the policies in force */
     size_t stages, confirmed;
@@ -41,41 +41,14 @@ int health_refusal(const struct node *n, const struct mesh *mesh, const struct e
     return mesh != NULL && d.confirmed > 0 && d.confirmed == d.stages ? mesh_may_confirm(mesh, err) : 0;
 }
 
-struct outlook {
-    const struct node *node;
-    const struct mesh *mesh;
-    const struct document *roster, *status;
-    struct losses *losses;
-};
-
-/* As far as this node knows: of who takes no part in gossip, nothing bad. */
-static bool is_there(const void *arg, const char *node)
-{
-    const struct outlook *o = arg;
-    return roster_find(o->roster, bytes_str(node)) != NULL && rules_in_service(o->status, "", node, NULL) == 0 &&
-           !mesh_misses(o->mesh, node);
-}
-
-static void judge_envelope(void *arg, struct document *d)
-{
-    const struct outlook *o = arg;
-    const struct node *n = o->node;
-    if (d->type == DOCUMENT_ENVELOPE && d->expires_ms > n->clock.now_ms(n->clock.arg) &&
-        d == shelf_find_envelope(n->shelf, d->envelope.owner, d->envelope.id))
-        losses_envelope(o->losses, d, is_there, o);
-}
-
 static void fill_losses(const struct node *n, const struct mesh *mesh, struct health *h)
 {
-    struct outlook o = {n, mesh, shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE),
-                        shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE), &h->losses};
     size_t connected = 0, mirrors = mesh_mirrors(mesh, &connected);
     if (demand_of(n->shelf).confirmed > 0) {
         losses_mirrors(&h->losses, mirrors, connected);
         (void)!mesh_may_confirm(mesh, &h->unconfirmed);
     }
-    if (o.roster != NULL && o.status != NULL)
-        shelf_each(n->shelf, judge_envelope, &o);
+    margins_limit(n, mesh, &h->losses);
     h->message.health.bears = h->losses.bears > 0 ? (uint64_t)h->losses.bears : 0;
     h->message.health.lacks = h->losses.bears < 0 ? (uint64_t)-h->losses.bears : 0;
     h->message.health.bears_why = bytes_str(h->losses.why);
@@ -89,6 +62,15 @@ static void add_left_out(const struct left_out *l, struct msg_health *m)
         m->left_out.at[m->left_out.count++].text = bytes_str(l->words[i]);
 }
 
+static void add_in_host(const struct document *roster, struct msg_health *m)
+{
+    for (size_t i = 0; roster != NULL && i < roster->roster.count && i < HEALTH_PEERS_MAX; i++) {
+        const struct roster_node *n = &roster->roster.nodes[i];
+        if ((n->roles & NODE_HSM) != 0 && !roster_shares_in_token(n))
+            m->in_host.at[m->in_host.count++].text = bytes_str(n->name);
+    }
+}
+
 void health_fill(const struct papers *p, const struct mesh *mesh, struct health *ret)
 {
     struct msg_health *m = &ret->message.health;
@@ -96,7 +78,9 @@ void health_fill(const struct papers *p, const struct mesh *mesh, struct health 
     *m = (struct msg_health){.level = LEVEL_NEWEST,
                              .network_level = shelf_level(p->node->shelf),
                              .peers.at = ret->peers,
-                             .left_out.at = ret->left_out};
+                             .left_out.at = ret->left_out,
+                             .in_host.at = ret->in_host};
+    add_in_host(shelf_find(p->node->shelf, DOCUMENT_ROSTER, BYTES_NONE), m);
     add_left_out(&p->of_store, m);
     add_left_out(&p->of_folder, m);
     add_left_out(&p->of_peers, m);
