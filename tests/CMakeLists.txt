@@ -1,4 +1,9 @@
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
+if(SANITIZE AND NOT LONG) # optimising these takes longer than the tests spend in them
+  foreach(target enfilade enf_orchestrator enf_attest enf_node enf_tokend enf_carrier)
+    target_compile_options(${target} PRIVATE -O0)
+  endforeach()
+endif()
 add_subdirectory(tools)
 add_subdirectory(lib)
 add_subdirectory(unit)
