@@ -26,9 +26,10 @@ struct depot {
     uint8_t tls_roster[HASH_LEN];        /* the roster that tls was made from */
     struct document *chains[CHAINS_MAX]; /* of the documents folder */
     size_t chain_count;
-    bool strict;                        /* a document that no longer fits is an error, unless it is an envelope */
-    struct err passed_over;             /* else: why the last such one was left out */
-    bool keeps;                         /* there is a state folder */
+    bool strict;            /* a document that no longer fits is an error, unless it is an envelope */
+    struct err passed_over; /* else: why the last such one was left out */
+    bool keeps;             /* there is a state folder */
+    bool saves_no_envelopes;
     struct err unsaved;                 /* why it could not be written at first */
     uint64_t signed_ms;                 /* when the latest document that we have seen was signed ... */
     char signed_name[2 * NAME_MAX_LEN]; /* ... and which one that is */
@@ -82,6 +83,7 @@ static int offer(struct depot *d, struct bytes note, const char *source, uint64_
         return rc;
     see_time(d, doc);
     struct err why = {0};
+    save = save && !(d->saves_no_envelopes && doc->type == DOCUMENT_ENVELOPE);
     if (outcome == SHELF_ACCEPTED && save && d->keeps && state_save(d->config->state, d->shelf, doc, &why) != 0 &&
         d->unsaved.code == 0)
         d->unsaved = why;
@@ -308,6 +310,11 @@ void depot_close(struct depot *d)
     buf_done(&d->envelope);
     shelf_free(d->shelf);
     free(d);
+}
+
+void depot_save_no_envelopes(struct depot *d)
+{
+    d->saves_no_envelopes = true;
 }
 
 struct shelf *depot_shelf(struct depot *d)

@@ -26,6 +26,8 @@ void depot_close(struct depot *d);
  * valid), chains not. Envelopes whose owner has left are passed over. For operators' tools that make the next version.
  */
 MUST_CHECK int depot_load(struct shelf *shelf, const char *folder, struct err *err);
+/* For a batch, whose envelopes would fill the workload's state folder. */
+void depot_save_no_envelopes(struct depot *d);
 struct shelf *depot_shelf(struct depot *d);
 /* The context that trusts exactly the identities of the roster in force; borrowed until the next call. ERR_DOCUMENTS.
  */

@@ -95,6 +95,7 @@ static bool has_enough(const struct papers_search *s, const struct client_operat
 
 struct answers { /* to one round of questions */
     unsigned asked, failed, no_way;
+    bool is_confirmed;
     struct err unheard;
 };
 
@@ -130,6 +131,7 @@ static struct answers ask_round(const struct papers_search *s, const struct clie
     struct answers a = {0};
     for (size_t i = 0; i < c->server_count && (a.asked == a.failed || !has_enough(s, op)); i++)
         ask(s, op, envelope_hex, &c->servers[i], &a);
+    a.is_confirmed = a.asked > a.failed;
     struct document *roster = shelf_find(depot_shelf(s->depot), DOCUMENT_ROSTER, BYTES_NONE);
     roster = roster != NULL ? document_ref(roster) : NULL;
     unsigned nodes = 0;
@@ -334,6 +336,7 @@ int papers_gather(const struct papers_search *s, const char *operation, const ch
     if (rc != 0)
         return explain(s, &answers, rc, err);
     ret->unheard = answers.unheard;
+    ret->is_confirmed = answers.is_confirmed;
     return 0;
 }
 

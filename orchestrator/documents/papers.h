@@ -15,6 +15,7 @@ struct papers_search { /* borrowed */
 struct papers { /* references are the caller's */
     struct document *chain, *policy, *envelope;
     struct err unheard; /* who was asked for documents in vain, and why; code 0: nobody */
+    bool is_confirmed;  /* a configuration server has answered */
 };
 
 /* The chain is that from the file, else the configuration server's, else generated. Checked. While this host has no way

@@ -98,47 +98,50 @@ void payload_source_done(struct payload_source *s)
 {
     if (s->file != NULL)
         fclose(s->file);
-    s->file = NULL;
+    payload_free(s->cipher);
+    secret_free(s->room);
+    *s = (struct payload_source){.left = 0};
 }
 
-static int deliver_chunks(struct payload *p, struct payload_source *s, struct secret *plain, struct secret *room,
-                          int (*sink)(void *arg, struct bytes piece), void *arg, struct err *err)
+int payload_unlock(const struct document *envelope, struct payload_source *s, const struct secret *key, struct err *err)
 {
-    do {
-        size_t len = s->left < SEALED_CHUNK ? (size_t)s->left : SEALED_CHUNK;
-        struct bytes sealed;
-        if (len < PAYLOAD_TAG)
-            return err_set(err, ERR_PAYLOAD, "the payload ends inside a chunk");
-        TRY(read_piece(s, secret_write(room), len, &sealed, err));
-        int rc = payload_chunk(p, sealed, s->left == 0, secret_write(plain));
-        if (rc != 0)
-            return err_set(err, rc, "the payload does not open");
-        rc = sink(arg, BYTES(secret_borrow(plain).p, len - PAYLOAD_TAG));
-        if (rc != 0)
-            return rc;
-    } while (s->left > 0);
+    const struct envelope *v = &envelope->envelope;
+    uint8_t aad[HASH_LEN];
+    context_payload(v->owner, v->id, v->generation, aad);
+    int rc = payload_new(key, BYTES_OF(aad), false, &s->cipher);
+    if (rc == 0)
+        rc = secret_new(SEALED_CHUNK, &s->room);
+    return rc != 0 ? err_set(err, rc, "%s", err_advice_text(rc)) : 0;
+}
+
+int payload_read(struct payload_source *s, struct secret *plain, size_t *ret_len, struct err *err)
+{
+    size_t len = s->left < SEALED_CHUNK ? (size_t)s->left : SEALED_CHUNK;
+    struct bytes sealed = BYTES_NONE;
+    if (len < PAYLOAD_TAG)
+        return err_set(err, ERR_PAYLOAD, "the payload ends inside a chunk");
+    TRY(read_piece(s, secret_write(s->room), len, &sealed, err));
+    int rc = payload_chunk(s->cipher, sealed, s->left == 0, secret_write(plain));
+    if (rc != 0)
+        return err_set(err, rc, "the payload does not open");
+    *ret_len = len - PAYLOAD_TAG;
     return 0;
 }
 
 int payload_deliver(const struct document *envelope, struct payload_source *s, const struct secret *key,
                     int (*sink)(void *arg, struct bytes piece), void *arg, struct err *err)
 {
-    const struct envelope *v = &envelope->envelope;
-    uint8_t aad[HASH_LEN];
-    struct payload *p = NULL;
-    struct secret *plain = NULL, *room = NULL;
-    context_payload(v->owner, v->id, v->generation, aad);
-    int rc = payload_new(key, BYTES_OF(aad), false, &p);
-    if (rc == 0)
-        rc = secret_new(PAYLOAD_CHUNK, &plain);
-    if (rc == 0)
-        rc = secret_new(SEALED_CHUNK, &room);
-    if (rc == 0)
-        rc = deliver_chunks(p, s, plain, room, sink, arg, err);
-    else
-        err_set(err, rc, "%s", err_advice_text(rc));
-    payload_free(p);
+    struct secret *plain = NULL;
+    TRY(payload_unlock(envelope, s, key, err));
+    int rc = secret_new(PAYLOAD_CHUNK, &plain);
+    if (rc != 0)
+        return err_set(err, rc, "%s", err_advice_text(rc));
+    do {
+        size_t len = 0;
+        rc = payload_read(s, plain, &len, err);
+        if (rc == 0)
+            rc = sink(arg, BYTES(secret_borrow(plain).p, len));
+    } while (rc == 0 && s->left > 0);
     secret_free(plain);
-    secret_free(room);
     return rc;
 }

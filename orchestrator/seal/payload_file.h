@@ -10,6 +10,8 @@ struct payload_source { /* inline bytes, or an open file */
     struct bytes text;
     FILE *file;
     uint64_t left;
+    struct payload *cipher; /* once it is unlocked */
+    struct secret *room;
 };
 
 /* "<envelope id>-<generation>.payload": the name under which detached payloads are looked for. */
@@ -21,6 +23,10 @@ MUST_CHECK int payload_find(const struct document *envelope, const char *folder,
                             struct err *err);
 void payload_source_done(struct payload_source *s);
 uint64_t payload_plain_len(uint64_t sealed_len);
+/* For who pulls: unlock, then read while s->left > 0. plain: PAYLOAD_CHUNK bytes. ERR_PAYLOAD, ERR_IO, ERR_NOMEM. */
+MUST_CHECK int payload_unlock(const struct document *envelope, struct payload_source *s, const struct secret *key,
+                              struct err *err);
+MUST_CHECK int payload_read(struct payload_source *s, struct secret *plain, size_t *ret_len, struct err *err);
 /* Every piece that sink gets is authentic; that all came is known only from the return value 0. ERR_PAYLOAD, ERR_IO, or
  * what sink returned. */
 MUST_CHECK int payload_deliver(const struct document *envelope, struct payload_source *s, const struct secret *key,

@@ -234,6 +234,25 @@ static int open_dek(const struct document *envelope, struct secret *const *secre
     return rc != 0 ? err_set(err, rc, "the stages' secrets do not make the envelope's key") : 0;
 }
 
+static int walk_to_key(struct enf *e, const struct papers *p, struct secret **ret_key, struct err *err)
+{
+    struct secret *secrets[STAGE_MAX] = {NULL};
+    int rc = walk_papers(e, p, secrets, err);
+    if (rc == 0)
+        rc = open_dek(p->envelope, secrets, ret_key, err);
+    for (size_t i = 0; i < STAGE_MAX; i++)
+        secret_free(secrets[i]);
+    return rc;
+}
+
+int open_key(struct enf *e, const struct papers *p, struct secret **ret_key, struct err *err)
+{
+    walk_free(e->walk);
+    e->walk = NULL;
+    e->until_ms = loop_now_ms(e->loop) + e->config->deadline_ms;
+    return walk_to_key(e, p, ret_key, err);
+}
+
 static int tell_length(const struct document *envelope, open_begin begin, void *arg, struct err *err)
 {
     uint64_t len = payload_plain_len(envelope->envelope.payload_len);
@@ -269,7 +288,7 @@ static int unseal_once(struct enf *e, const char *operation, const char *chain_p
                        void *arg, struct err *err)
 {
     struct papers p = {0};
-    struct secret *secrets[STAGE_MAX] = {NULL}, *key = NULL;
+    struct secret *key = NULL;
     struct payload_source source = {0};
     TRY(find_papers(e, operation, chain_path, &p, err));
     /* Before anything is asked for: a payload that is missing, or too long for the caller, must not cost a walk. */
@@ -277,11 +296,7 @@ static int unseal_once(struct enf *e, const char *operation, const char *chain_p
     if (rc == 0)
         rc = tell_length(p.envelope, begin, arg, err);
     if (rc == 0)
-        rc = walk_papers(e, &p, secrets, err);
-    if (rc == 0)
-        rc = open_dek(p.envelope, secrets, &key, err);
-    for (size_t i = 0; i < STAGE_MAX; i++)
-        secret_free(secrets[i]);
+        rc = walk_to_key(e, &p, &key, err);
     if (rc == 0)
         rc = payload_deliver(p.envelope, &source, key, sink, arg, err);
     if (rc != 0 && err != NULL && err->code == 0)

@@ -47,5 +47,7 @@ MUST_CHECK int open_unseal(struct enf *e, const char *operation, const char *cha
 /* What a walk would start from. */
 MUST_CHECK int open_papers(struct enf *e, const char *operation, const char *chain_path, struct papers *ret,
                            struct err *err);
+/* Walks them: the key of their envelope's payload. ERR_STALE: newer ones have come. */
+MUST_CHECK int open_key(struct enf *e, const struct papers *p, struct secret **ret_key, struct err *err);
 
 #endif
