@@ -74,3 +74,10 @@ int control_ask(const char *socket_path, const struct message *question, enum me
     }
     return err_set(err, a.err.code, "%s: %s", socket_path, a.err.text);
 }
+
+struct message *control_get(const char *socket_path, enum message_type type, enum message_type expected,
+                            struct err *err)
+{
+    struct message question = {.type = type}, *answer = NULL;
+    return control_ask(socket_path, &question, expected, &answer, err) == 0 ? answer : NULL;
+}

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define OLDER_MAX (128u * 1024u)
+#define NAMES_MAX (128u * 1024u)
 #define TEXT(b) (int)(b).len, (const char *)(b).p
 
 static int64_t bears_of(const struct msg_health *h)
@@ -15,23 +15,30 @@ static int64_t bears_of(const struct msg_health *h)
 void health_sum_init(struct health_sum *sum)
 {
     *sum = (struct health_sum){.least_level = UINT64_MAX};
-    buf_init(&sum->older, OLDER_MAX);
+    buf_init(&sum->older, NAMES_MAX);
+    buf_init(&sum->in_host, NAMES_MAX);
 }
 
 void health_sum_done(struct health_sum *sum)
 {
     buf_done(&sum->older);
+    buf_done(&sum->in_host);
+}
+
+static void add_name(struct buf *names, struct bytes node)
+{
+    char word[80];
+    snprintf(word, sizeof(word), " %.*s,", TEXT(node));
+    if (names->len == 0 || memmem(names->p, names->len, word, strlen(word)) == NULL)
+        buf_str(names, word);
 }
 
 static void add_level(struct health_sum *sum, struct bytes node, uint64_t level, uint64_t newest)
 {
-    char word[80];
     if (level >= newest)
         return;
     sum->least_level = level < sum->least_level ? level : sum->least_level;
-    snprintf(word, sizeof(word), " %.*s,", TEXT(node));
-    if (sum->older.len == 0 || memmem(sum->older.p, sum->older.len, word, strlen(word)) == NULL)
-        buf_str(&sum->older, word);
+    add_name(&sum->older, node);
 }
 
 void health_sum_add(struct health_sum *sum, struct bytes node, const struct msg_health *h)
@@ -44,6 +51,8 @@ void health_sum_add(struct health_sum *sum, struct bytes node, const struct msg_
     for (size_t i = 0; i < h->peers.count;
          i++) /* a connection's level is the peer's only where it is below the node's */
         add_level(sum, h->peers.at[i].node, h->peers.at[i].level, h->level);
+    for (size_t i = 0; i < h->in_host.count; i++)
+        add_name(&sum->in_host, h->in_host.at[i].text);
     if (h->network_level > sum->network_level)
         sum->network_level = h->network_level;
     if (h->bears_why.len > 0 && (sum->bears_why[0] == '\0' || bears_of(h) < sum->bears)) {
@@ -59,6 +68,8 @@ bool health_sum_is_well(const struct health_sum *sum)
 
 void health_sum_print(const struct health_sum *sum)
 {
+    if (sum->in_host.len > 0)
+        printf("shares pass through the host's memory on%.*s which `shares: in_token` excludes\n", TEXT(sum->in_host));
     if (sum->bears < 0)
         printf("the network has lost %" PRId64 " more than it bears: %s\n", -sum->bears, sum->bears_why);
     else if (sum->bears_why[0] != '\0')
@@ -103,6 +114,10 @@ void health_put(struct json *j, const struct msg_health *h)
         json_number(j, "lacks", h->lacks);
         json_bytes(j, "bears_why", h->bears_why);
     }
+    json_open(j, "shares_in_host", '[');
+    for (size_t i = 0; i < h->in_host.count; i++)
+        json_bytes(j, NULL, h->in_host.at[i].text);
+    json_close(j, ']');
     json_bytes(j, "unconfirmed", h->unconfirmed);
     json_number(j, "left_out_count", h->left_out_count);
     json_open(j, "left_out", '[');

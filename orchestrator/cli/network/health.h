@@ -5,9 +5,9 @@
 #include "orchestrator/cli/json.h"
 #include "proto/message.h"
 
-struct health_sum {         /* of all nodes that answered */
-    uint64_t network_level; /* 0: nobody said */
-    struct buf older;       /* " n2, n5," */
+struct health_sum {            /* of all nodes that answered */
+    uint64_t network_level;    /* 0: nobody said */
+    struct buf older, in_host; /* " n2, n5," */
     uint64_t least_level;
     int64_t bears;
     char bears_why[ERR_TEXT_MAX];

@@ -1,0 +1,2 @@
+# enfilade reseal.
+target_sources(enfilade PRIVATE members.c reseal.c successor.c)

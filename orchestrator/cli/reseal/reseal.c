@@ -1,0 +1,282 @@
+/* reseal: enfilade reseal: a batch of envelopes, one after the other. */
+#include "common/base/file.h"
+#include "common/documents/folder.h"
+#include "orchestrator/base/loop.h"
+#include "orchestrator/base/words.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/json.h"
+#include "orchestrator/cli/reseal/successor.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static const char help[] =
+    "enfilade reseal --owner-key FILE --out DIR [options] FILE|DIR...\n"
+    "\n"
+    "Opens this owner's envelopes by ordinary walks, and seals each anew for today's roster as "
+    "its\n"
+    "next generation. Members that left or were revoked are replaced; rotated ones get their new\n"
+    "key. Run it where the policies let a workload open them. To resume, run it again.\n"
+    "\n"
+    "  --owner-key FILE     Ed25519 key (PEM) that signed them\n"
+    "  --out DIR            for the new envelopes and payloads; publish them from there\n"
+    "  --replace OLD[=NEW]  replace this node too; by NEW, or by any that fits. Several times\n"
+    "  --drop NODE          leave its place empty. Several times\n"
+    "  --all                also envelopes whose members stay\n"
+    "  --expires SPAN       default: when the old envelope does\n"
+    "  --dry-run            say what would change; open and write nothing\n"
+    "  --config FILE        client.yaml; its list of operations is not used\n"
+    "  --json               one object a line for each envelope\n"
+    "\n"
+    "It goes on after a failure. Exit code: 0, or the highest of the envelopes that failed.\n";
+
+#define PER_CLIENT 256 /* envelopes, then its shelf is emptied */
+#define TRIES 8        /* the pauses double: a minute in all, which nodes count their rates by */
+#define PAUSE_MS 500u
+
+static const char *const outcomes[] = {[SUCCESSOR_NEEDLESS] = "unchanged",
+                                       [SUCCESSOR_THERE] = "done before",
+                                       [SUCCESSOR_DUE] = "due",
+                                       [SUCCESSOR_MADE] = "resealed"};
+
+struct batch {
+    const char *config, *owner_key, *expires;
+    struct cli_list inputs, replace, drop;
+    bool json;
+
+    struct successor_terms terms;
+    struct ed25519_key *owner;
+    int lock;
+    struct folder files;
+    struct job {
+        struct bytes note;
+        struct document *envelope;
+    } jobs[FOLDER_FILES_MAX];
+    size_t count, others, failed, had[SUCCESSOR_MADE + 1];
+    struct enf *e;
+    int exit_code;
+};
+
+/* ---- what is asked */
+
+static int add_wish(struct wishes *all, const char *text, bool drop, struct err *err)
+{
+    const char *option = drop ? "--drop" : "--replace";
+    size_t len = strcspn(text, drop ? "" : "=");
+    struct wish *w = &all->at[all->count++];
+    if (!name_ok(BYTES(text, len)) || (text[len] != '\0' && !name_ok(bytes_str(text + len + 1))))
+        return err_set(err, ERR_USAGE, "%s: '%s' is no name of a node", option, text);
+    *w = (struct wish){.drop = drop};
+    memcpy(w->node, text, len);
+    words_copy(w->successor, sizeof(w->successor), text[len] != '\0' ? text + len + 1 : "");
+    for (const struct wish *other = all->at; other < w; other++)
+        if (strcmp(other->node, w->node) == 0)
+            return err_set(err, ERR_USAGE, "%s: %s is named twice", option, w->node);
+    return 0;
+}
+
+/* The folder is sorted by generation, so a later file takes an earlier one's place. */
+static int add_job(struct batch *b, const struct folder_file *f, struct err *err)
+{
+    struct job job = {.note = buf_view(&f->note)};
+    uint8_t owner[ED25519_PUBLIC_LEN];
+    struct bytes text;
+    int rc = note_text(job.note, &text, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", f->path);
+    TRY(document_parse(text, f->path, &job.envelope, err));
+    ed25519_key_public(b->owner, owner);
+    if (memcmp(job.envelope->envelope.owner, owner, sizeof(owner)) != 0) {
+        document_unref(job.envelope);
+        b->others++;
+        return 0;
+    }
+    size_t at = 0;
+    while (at < b->count && strcmp(b->jobs[at].envelope->name, job.envelope->name) != 0)
+        at++;
+    b->count += at == b->count;
+    document_unref(b->jobs[at].envelope);
+    b->jobs[at] = job;
+    return 0;
+}
+
+static int read_jobs(struct batch *b, struct err *err)
+{
+    for (size_t i = 0; i < b->inputs.count; i++) {
+        const char *path = b->inputs.at[i];
+        struct stat st;
+        bool is_folder = stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+        TRY(is_folder ? folder_read(path, &b->files, err) : folder_add(&b->files, path, err));
+    }
+    folder_sort(&b->files);
+    for (size_t i = 0; i < b->files.count; i++)
+        if (b->files.at[i]->claim.type == DOCUMENT_ENVELOPE)
+            TRY(add_job(b, b->files.at[i], err));
+    if (b->count == 0)
+        return err_set(err, ERR_USAGE, "of the %zu envelopes there, none is signed by %s",
+                       b->others, b->owner_key);
+    return 0;
+}
+
+static bool is_member(const struct batch *b, const char *node)
+{
+    for (size_t i = 0; i < b->count; i++) {
+        const struct envelope *e = &b->jobs[i].envelope->envelope;
+        for (size_t s = 0; s < e->stage_count; s++)
+            for (size_t m = 0; m < e->stages[s].count; m++)
+                if (strcmp(e->stages[s].members[m].node, node) == 0)
+                    return true;
+    }
+    return false;
+}
+
+/* Two runs would make two envelopes of one generation. */
+static int lock_folder(struct batch *b, struct err *err)
+{
+    const char *folder = b->terms.folder;
+    TRY(file_make_folder(folder, 0755, err));
+    b->lock = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (b->lock < 0 || access(folder, W_OK) != 0)
+        return file_fault(folder, errno, "written", err);
+    if (flock(b->lock, LOCK_EX | LOCK_NB) != 0)
+        return err_set(err, ERR_BUSY, "another reseal writes to %s: let it end", folder);
+    return 0;
+}
+
+static int prepare(struct batch *b, struct err *err)
+{
+    struct wishes *wishes = &b->terms.wishes;
+    for (size_t i = 0; i < b->replace.count; i++)
+        TRY(add_wish(wishes, b->replace.at[i], false, err));
+    for (size_t i = 0; i < b->drop.count; i++)
+        TRY(add_wish(wishes, b->drop.at[i], true, err));
+    if (b->expires != NULL)
+        TRY(cli_span(b->expires, "expires", &b->terms.span_ms, err));
+    TRY(secret_setup(err));
+    TRY(ed25519_key_load(b->owner_key, &b->owner, err));
+    b->terms.owner = b->owner;
+    TRY(read_jobs(b, err));
+    for (size_t i = 0; i < wishes->count; i++)
+        if (!is_member(b, wishes->at[i].node))
+            (void)fprintf(stderr, "enfilade: none of these is sealed to %s\n", wishes->at[i].node);
+    return b->terms.dry_run ? 0 : lock_folder(b, err);
+}
+
+/* ---- the batch */
+
+static void put_line(const struct document *d, const struct successor *s, const struct err *failure)
+{
+    struct buf line;
+    struct json j;
+    buf_init(&line, (size_t)8 * ERR_TEXT_MAX);
+    json_start(&j, &line);
+    json_open(&j, NULL, '{');
+    json_text(&j, "id", d->name);
+    json_text(&j, "operation", d->envelope.operation);
+    json_text(&j, "outcome", failure != NULL ? "failed" : outcomes[s->outcome]);
+    if (failure != NULL)
+        json_text(&j, "error", err_name(failure->code));
+    else
+        json_number(&j, "generation", s->generation);
+    json_text(&j, "text", failure != NULL ? failure->text : s->members.changes);
+    json_close(&j, '}');
+    buf_str(&line, "\n");
+    (void)cli_print(&line);
+}
+
+static void report(const struct batch *b, size_t i, const struct successor *s,
+                   const struct err *failure)
+{
+    const struct document *d = b->jobs[i].envelope;
+    if (b->json) {
+        put_line(d, s, failure);
+        return;
+    }
+    printf("%zu/%zu %s %s: ", i + 1, b->count, d->name, d->envelope.operation);
+    if (failure != NULL)
+        printf("failed: %s\n", failure->text);
+    else
+        printf("%s, generation %" PRIu64 "%s%s\n", outcomes[s->outcome], s->generation,
+               s->members.changes[0] != '\0' ? ": " : "", s->members.changes);
+}
+
+static void run_job(struct batch *b, size_t i)
+{
+    struct successor s;
+    struct err why;
+    for (unsigned tries = 1;; tries++) {
+        why = (struct err){0};
+        int rc = successor_make(b->e, &b->terms, b->jobs[i].note, b->jobs[i].envelope, &s, &why);
+        why.code = rc;
+        if (tries == TRIES || (rc != ERR_RATE && rc != ERR_BUSY && (rc != ERR_STALE || tries > 1)))
+            break;
+        loop_pause(b->e->loop, PAUSE_MS << (tries - 1));
+    }
+    report(b, i, &s, why.code != 0 ? &why : NULL);
+    (void)fflush(stdout);
+    if (why.code == 0) {
+        b->had[s.outcome]++;
+        return;
+    }
+    b->failed++;
+    if ((int)err_exit(why.code) > b->exit_code)
+        b->exit_code = (int)err_exit(why.code);
+}
+
+static int run(struct batch *b, struct err *err)
+{
+    TRY(prepare(b, err));
+    for (size_t i = 0; i < b->count; i++) {
+        if (i % PER_CLIENT == 0) {
+            open_free(b->e);
+            b->e = NULL;
+            TRY(open_new(cli_config(b->config), &b->e, err));
+            depot_save_no_envelopes(b->e->depot);
+        }
+        run_job(b, i);
+    }
+    enum successor_outcome work = b->terms.dry_run ? SUCCESSOR_DUE : SUCCESSOR_MADE;
+    (void)fprintf(
+        stderr,
+        "enfilade: %zu %s, %zu done before, %zu unchanged, %zu failed, %zu of other owners\n",
+        b->had[work], outcomes[work], b->had[SUCCESSOR_THERE], b->had[SUCCESSOR_NEEDLESS],
+        b->failed, b->others);
+    if (b->had[SUCCESSOR_MADE] > 0)
+        (void)fprintf(stderr, "enfilade: next, publish what is in %s\n", b->terms.folder);
+    return 0;
+}
+
+int verb_reseal(int argc, char **argv)
+{
+    struct batch b = {.lock = -1};
+    struct err err = {0};
+    const struct cli_option options[] = {
+        {"owner-key", .value = &b.owner_key},
+        {"out", .value = &b.terms.folder},
+        {"replace", .list = &b.replace},
+        {"drop", .list = &b.drop},
+        {"all", .flag = &b.terms.all},
+        {"expires", .value = &b.expires},
+        {"dry-run", .flag = &b.terms.dry_run},
+        {"config", .value = &b.config},
+        {"json", .flag = &b.json},
+    };
+    int code =
+        cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &b.inputs);
+    if (code != CLI_GO)
+        return code;
+    if (b.owner_key == NULL || b.terms.folder == NULL || b.inputs.count == 0)
+        return cli_usage("reseal: --owner-key, --out and envelopes or their folder are needed");
+    code = run(&b, &err) == 0 ? b.exit_code : cli_fail(&err, b.json);
+    open_free(b.e);
+    for (size_t i = 0; i < b.count; i++)
+        document_unref(b.jobs[i].envelope);
+    folder_done(&b.files);
+    ed25519_key_free(b.owner);
+    if (b.lock >= 0)
+        (void)close(b.lock);
+    return code;
+}
