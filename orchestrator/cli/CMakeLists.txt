@@ -10,3 +10,4 @@ target_sources(enfilade PRIVATE cli.c control.c json.c main.c open.c run.c seal.
     document/renewal.c document/signing.c document/status_document.c network/fit.c
     network/network.c network/network_files.c network/network_init.c network/network_status.c
     network/health.c network/spec.c network/template.c)
+add_subdirectory(node)

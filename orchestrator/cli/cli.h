@@ -17,6 +17,7 @@ int verb_chain(int argc, char **argv);
 int verb_document(int argc, char **argv);
 int verb_device(int argc, char **argv);
 int verb_network(int argc, char **argv);
+int verb_node(int argc, char **argv);
 int verb_renew(int argc, char **argv);
 int verb_audit(int argc, char **argv);
 int verb_evidence(int argc, char **argv);

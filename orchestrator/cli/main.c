@@ -15,6 +15,7 @@ static const struct {
     {"document", verb_document, "show | sign | key | vkey | verify | status | renew: signed documents"},
     {"device", verb_device, "enroll | renew | evidence: enrol a device and its TPM, write this machine's evidence"},
     {"network", verb_network, "init | status | publish: a network of nodes"},
+    {"node", verb_node, "join | admit | start | remove | rotate | backup | move | restore: the life of a node"},
     {"evidence", verb_evidence, "show | verify: what a piece of evidence says, and whether it holds"},
     {"policy", verb_policy, "reference: reference values as policy text"},
     {"collateral", verb_collateral, "import | list: what vendors sign about their hardware"},

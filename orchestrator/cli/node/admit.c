@@ -1,0 +1,150 @@
+/* admit: who may come into the roster, and who may leave it. */
+#include "orchestrator/cli/node/reach.h"
+#include "orchestrator/cli/node/verbs.h"
+#include <string.h>
+
+#define SPREAD "bring the documents to the configuration server or, without one, to every node"
+#define RESEAL "have owners run `enfilade reseal`; `enfilade network status` lists the envelopes"
+
+struct loss {
+    const struct shelf *shelf;
+    const char *node;
+    size_t leaning_count,
+        closed_count; /* envelopes sealed to it; those that cannot do without it */
+};
+
+static bool is_revoked(const struct shelf *s, const char *name)
+{
+    const struct document *status = shelf_last_status(s);
+    return status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(name));
+}
+
+static void count_envelope(void *arg, struct document *d)
+{
+    struct loss *l = arg;
+    bool leans = false, closes = false;
+    if (d->type != DOCUMENT_ENVELOPE ||
+        d != shelf_find_envelope(l->shelf, d->envelope.owner, d->envelope.id))
+        return;
+    for (size_t i = 0; i < d->envelope.stage_count; i++) {
+        const struct envelope_stage *stage = &d->envelope.stages[i];
+        size_t left = 0;
+        bool is_member = false;
+        for (size_t k = 0; k < stage->count; k++) {
+            const char *name = stage->members[k].node;
+            if (strcmp(name, l->node) == 0)
+                is_member = true;
+            else if (listing_in_force(l->shelf, name) != NULL && !is_revoked(l->shelf, name))
+                left++;
+        }
+        leans = leans || is_member;
+        closes = closes || (is_member && left < stage->need);
+    }
+    l->leaning_count += leans;
+    l->closed_count += closes;
+}
+
+/* ret_goes: the name, or NULL when it has left already. */
+static int check_leaving(const struct amend *a, const char *name, const char **ret_goes,
+                         struct err *err)
+{
+    struct loss loss = {.shelf = a->shelf, .node = name};
+    *ret_goes = NULL;
+    if (listing_in_force(a->shelf, name) == NULL)
+        return is_revoked(a->shelf, name)
+                   ? 0
+                   : err_set(err, ERR_NOT_FOUND, "the roster has no node %s", name);
+    shelf_each(a->shelf, count_envelope, &loss);
+    if (loss.closed_count > 0 && !a->order->lose_secrets)
+        return err_set(
+            err, ERR_USAGE,
+            "without %s, %zu of the envelopes here would never open again: run `enfilade reseal` "
+            "while it serves, or restore its backup. --lose-secrets gives them up",
+            name, loss.closed_count);
+    order_say(a->order, "envelopes here that are sealed to %s: %zu", name, loss.leaning_count);
+    *ret_goes = name;
+    return 0;
+}
+
+static int check_address(const struct amend *a, const struct roster_node *n, struct err *err)
+{
+    const struct document *roster = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    for (size_t i = 0; roster != NULL && i < roster->roster.count; i++) {
+        const struct roster_node *other = &roster->roster.nodes[i];
+        if (strcmp(other->name, n->name) == 0 ||
+            bytes_is(bytes_str(a->order->replace), other->name))
+            continue;
+        if (strcmp(other->addresses[0], n->addresses[0]) == 0 ||
+            (n->gossip[0] != '\0' && strcmp(other->gossip, n->gossip) == 0))
+            return err_set(
+                err, ERR_USAGE,
+                "%s has an address of %s: repeat its join with another --address or --gossip",
+                n->name, other->name);
+    }
+    return 0;
+}
+
+/* ret_comes: the node, or NULL when the roster has it just so. */
+static int check_coming(const struct amend *a, const struct roster_node *n,
+                        const struct roster_node **ret_comes, struct err *err)
+{
+    const struct roster_node *listed = listing_in_force(a->shelf, n->name);
+    char fields[LISTING_CHANGES_MAX] = " node";
+    *ret_comes = NULL;
+    TRY(listing_check_name(a->shelf, n, err));
+    if (listed != NULL && !listing_differs(listed, n, fields))
+        return 0;
+    TRY(check_address(a, n, err));
+    if (listed != NULL && (n->roles & NODE_HSM) != 0 &&
+        memcmp(listed->identity_key, n->identity_key, HASH_LEN) != 0)
+        TRY(reach_check_down(a->order, listed, err));
+    order_say(a->order, "%s at %s, region %s, operator %s, vendor %s: new%s", n->name,
+              n->addresses[0], n->region, n->operator_, n->vendor, fields);
+    *ret_comes = n;
+    return 0;
+}
+
+int admit_run(struct amend *a, struct err *err)
+{
+    const struct order *o = a->order;
+    const struct roster_node *comes = NULL;
+    const char *goes = NULL;
+    char fingerprint[2 * HASH_LEN + 1];
+    struct listing entry;
+    TRY(listing_read(o->word, a->network, &entry, err));
+    TRY(listing_write(&entry, a->network, NULL, fingerprint, err));
+    if (bytes_is(bytes_str(o->replace), entry.node.name))
+        return err_set(err, ERR_USAGE, "%s cannot replace itself: join under a new name",
+                       o->replace);
+    TRY(check_coming(a, &entry.node, &comes, err));
+    if (o->replace != NULL)
+        TRY(check_leaving(a, o->replace, &goes, err));
+    int rc = comes != NULL ? amend_roster(a, comes, goes, err) : 0;
+    if (rc == ERR_THRESHOLD && goes != NULL) /* old and new quorums would not overlap */
+        rc = amend_roster(a, comes, NULL, err);
+    TRY(rc);
+    TRY(amend_status(a, err));
+    const struct order_result result = {entry.node.name, "admitted", NULL, fingerprint};
+    if (shelf_last_status(a->shelf) == NULL)
+        return order_end(o, result, err,
+                         "sign a status (`enfilade document status`), then run `enfilade node "
+                         "start` on its host");
+    if (goes != NULL && listing_in_force(a->shelf, goes) != NULL)
+        return order_end(o, result, err,
+                         SPREAD "; run `enfilade node start` on its host; when it has caught up "
+                                "(`enfilade audit status`), run `enfilade node remove %s` here",
+                         goes);
+    return order_end(o, result, err, SPREAD "; run `enfilade node start` on its host%s",
+                     o->replace != NULL ? "; " RESEAL : "");
+}
+
+int admit_remove(struct amend *a, struct err *err)
+{
+    const char *goes = NULL;
+    TRY(check_leaving(a, a->order->word, &goes, err));
+    if (goes != NULL)
+        TRY(amend_roster(a, NULL, goes, err));
+    TRY(amend_status(a, err));
+    return order_end(a->order, (struct order_result){.node = a->order->word, .state = "removed"},
+                     err, SPREAD "; stop the node; " RESEAL);
+}

@@ -1,0 +1,34 @@
+/* amend: the next roster and its status, signed with the keys at hand. */
+#ifndef ENFILADE_ORCHESTRATOR_CLI_NODE_AMEND_H
+#define ENFILADE_ORCHESTRATOR_CLI_NODE_AMEND_H
+
+#include "orchestrator/cli/document/ceremony.h"
+#include "orchestrator/cli/document/keyring.h"
+#include "orchestrator/cli/node/binder.h"
+#include "orchestrator/cli/node/order.h"
+#include "orchestrator/cli/node/path.h"
+
+struct amend {
+    const struct order *order;
+    struct shelf *shelf;      /* borrowed from one of the next two */
+    struct binder binder;     /* with --keys */
+    struct ceremony ceremony; /* with --network */
+    name_text network;
+    struct path folder;
+    struct keyring ring;
+    int lock;
+};
+
+/* Waits until nobody else changes the folder. amend_close after a failure too. */
+MUST_CHECK int amend_open(const struct order *o, struct amend *ret, struct err *err);
+void amend_close(struct amend *a);
+/* Publishes a roster with `comes` added or updated, and `goes` left out and revoked; either may be
+ * NULL. ERR_UNAVAILABLE: a signature is missing; a draft waits for it, and the same call goes on
+ * from there. ERR_THRESHOLD: too many mirrors change at once; nothing was written. */
+MUST_CHECK int amend_roster(struct amend *a, const struct roster_node *comes, const char *goes,
+                            struct err *err);
+/* Publishes a status that names the roster, unless the last one does or the network has none yet.
+ * ERR_UNAVAILABLE: its key is not here. */
+MUST_CHECK int amend_status(struct amend *a, struct err *err);
+
+#endif

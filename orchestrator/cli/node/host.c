@@ -1,0 +1,107 @@
+/* host: the places of deploy/systemd, or one folder for all. */
+#include "orchestrator/cli/node/host.h"
+#include "common/base/file.h"
+#include "orchestrator/base/words.h"
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+static int find_installed(struct host *h, struct err *err)
+{
+    if (getuid() != 0)
+        return err_set(err, ERR_USAGE, "run this as root, or name a plain folder with --dir");
+    h->vault = (struct path){"/var/lib/enfilade-tokend"};
+    h->state = (struct path){"/var/lib/enfilade-node"};
+    h->run = (struct path){"/run/enfilade"};
+    TRY(user_find("enfilade-node", &h->node_user, err));
+    return user_find("enfilade-tokend", &h->token_user, err);
+}
+
+int host_open(const struct order *o, bool is_new, struct host *ret, struct err *err)
+{
+    const char *etc = o->dir != NULL ? o->dir : "/etc/enfilade";
+    *ret = (struct host){.order = o, .is_installed = o->dir == NULL, .lock = -1, .store_lock = -1};
+    if (ret->is_installed)
+        TRY(find_installed(ret, err));
+    if (is_new)
+        TRY(user_folder(USER_SELF, etc, ret->is_installed ? 0755 : 0700, err));
+    if (realpath(etc, ret->etc.text) == NULL)
+        return file_fault(etc, errno, "opened", err);
+    if (!ret->is_installed) {
+        ret->vault = ret->run = ret->etc;
+        ret->state = path_in(ret->etc.text, "state");
+    }
+    ret->documents = path_in(ret->etc.text, "documents");
+    ret->root = path_in(ret->documents.text, "root.note");
+    ret->identity = path_in(ret->etc.text, "identity.pem");
+    ret->identity_key =
+        path_in(ret->is_installed ? ret->state.text : ret->etc.text, "identity.key");
+    return path_lock(ret->etc.text, LOCK_EX | LOCK_NB, &ret->lock, err);
+}
+
+void host_close(struct host *h)
+{
+    binder_done(&h->binder);
+    if (h->store_lock >= 0)
+        (void)close(h->store_lock);
+    if (h->lock >= 0)
+        (void)close(h->lock);
+}
+
+bool host_has(const struct host *h, const char *file)
+{
+    return path_exists(h->etc.text, file);
+}
+
+int host_read_documents(struct host *h, struct err *err)
+{
+    struct binder *b = &h->binder;
+    const char *given = h->order->documents;
+    binder_done(b);
+    if (host_has(h, h->root.text))
+        TRY(folder_add(&b->files, h->root.text, err));
+    if (given != NULL && host_has(h, h->documents.text))
+        TRY(folder_read(h->documents.text, &b->files, err));
+    TRY(binder_read(b, given != NULL ? given : h->documents.text, h->root_hash, err));
+    words_copy(h->network, sizeof(h->network), b->root->network);
+    return 0;
+}
+
+int host_take_documents(struct host *h, struct err *err)
+{
+    int lock = -1; /* `enfilade renew` may write there too */
+    TRY(user_folder(USER_SELF, h->documents.text, 0755, err));
+    TRY(path_lock(h->documents.text, LOCK_EX, &lock, err));
+    int rc = host_read_documents(h, err);
+    if (rc == 0)
+        rc = binder_save(&h->binder, h->documents.text, err);
+    (void)close(lock);
+    return rc;
+}
+
+int host_read_entry(struct host *h, struct err *err)
+{
+    if (host_has(h, HOST_PENDING))
+        return listing_read(path_in(h->etc.text, HOST_PENDING).text, h->network, &h->me, err);
+    const struct roster_node *listed = listing_in_force(h->binder.shelf, h->name);
+    if (listed == NULL)
+        return err_set(err, ERR_NOT_FOUND,
+                       "the roster has no node %s: bring the newest with --documents. A node that "
+                       "was removed joins under a new name",
+                       h->name);
+    listing_init(&h->me, listed);
+    return 0;
+}
+
+int host_keep_entry(struct host *h, struct err *err)
+{
+    char fingerprint[2 * HASH_LEN + 1], fields[LISTING_CHANGES_MAX];
+    const struct roster_node *listed = listing_in_force(h->binder.shelf, h->name);
+    TRY(listing_check_name(h->binder.shelf, &h->me.node, err));
+    if (listed != NULL && !listing_differs(listed, &h->me.node, fields) &&
+        !host_has(h, HOST_PENDING))
+        return 0;
+    return listing_write(&h->me, h->network, path_in(h->etc.text, HOST_PENDING).text, fingerprint,
+                         err);
+}
