@@ -9,5 +9,6 @@ target_sources(enfilade PRIVATE cli.c control.c json.c main.c open.c run.c seal.
     document/keyring.c document/next.c document/raise.c document/renew.c document/renew_document.c
     document/renewal.c document/signing.c document/status_document.c network/fit.c
     network/network.c network/network_files.c network/network_init.c network/network_status.c
-    network/health.c network/spec.c network/template.c)
+    network/envelopes.c network/glance.c network/health.c network/spec.c network/template.c)
 add_subdirectory(node)
+add_subdirectory(reseal)

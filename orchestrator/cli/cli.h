@@ -13,6 +13,7 @@ typedef int (*cli_verb)(int argc, char **argv);
 int verb_open(int argc, char **argv);
 int verb_run(int argc, char **argv);
 int verb_seal(int argc, char **argv);
+int verb_reseal(int argc, char **argv);
 int verb_chain(int argc, char **argv);
 int verb_document(int argc, char **argv);
 int verb_device(int argc, char **argv);

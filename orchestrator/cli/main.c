@@ -11,6 +11,7 @@ static const struct {
     {"open", verb_open, "walk an operation's chain, write its secret to stdout"},
     {"run", verb_run, "run a command with the secret on descriptor 3"},
     {"seal", verb_seal, "seal a secret to the nodes of its stages: makes an envelope"},
+    {"reseal", verb_reseal, "open envelopes and seal them anew for today's roster"},
     {"chain", verb_chain, "show | check | generate: attestation chain definitions"},
     {"document", verb_document, "show | sign | key | vkey | verify | status | renew: signed documents"},
     {"device", verb_device, "enroll | renew | evidence: enrol a device and its TPM, write this machine's evidence"},
