@@ -153,12 +153,14 @@ static void on_tick(uv_timer_t *timer)
     supply_tick(s->supply, s->leaf);
     restock_tick(s->restock, s->leaf);
     if (s->ticks % TICKS_PER_MINUTE == 0)
-        session_say_strangers(&s->host);
+        session_say_unsaid(&s->host);
     if (s->node.log == NULL)
         return;
     if (s->opened) /* before that the store thread may be loading for long */
         sweep_tick(&s->sweep);
     session_disk(&s->host, sweep_is_hung(&s->sweep));
+    if (s->node.config->metrics_listen != NULL)
+        pulse_tick(&s->pulse);
     saying_refusal(s);
     if (s->ticks % TICKS_PER_MINUTE == 0)
         denials_tick(s->visits.denials);
@@ -328,6 +330,20 @@ static int start_threads(struct server *s, struct err *err)
     return 0;
 }
 
+static int start_metrics(struct server *s, struct err *err)
+{
+    const struct watched w = {.node = &s->node,
+                              .visits = &s->visits,
+                              .calendar = &s->calendar,
+                              .papers = &s->papers,
+                              .sweep = &s->sweep,
+                              .ask = s->ask,
+                              .pulse = &s->pulse,
+                              .is_listening = &s->listening,
+                              .waits_for = s->told};
+    return metrics_start(&s->metrics, &s->loop, &w, err);
+}
+
 static void start_service(struct server *s)
 {
     struct node *n = &s->node;
@@ -344,6 +360,8 @@ static void start_service(struct server *s)
         papers_flush(&s->papers);
         opening_leaf(s);
     }
+    if (rc == 0 && n->config->metrics_listen != NULL)
+        rc = start_metrics(s, &err);
     if (rc != 0)
         stopping_fail(s, &err);
 }
@@ -393,7 +411,7 @@ int server_run(const struct node_config *config, struct err *err)
         return err_set(err, ERR_NOMEM, "out of memory");
     s->node = (struct node){.config = config, .clock = clock_system(), .rng = rng_system()};
     s->papers.node = s->visits.node = &s->node;
-    s->sweep.node = &s->node;
+    s->sweep.node = s->pulse.node = &s->node;
     s->node.started_ms = s->node.clock.monotonic_ms(s->node.clock.arg);
     if (!wait_for_late(s)) {
         free(s);

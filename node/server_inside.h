@@ -8,6 +8,7 @@
 #include "node/collateral/restock.h"
 #include "node/documents/calendar.h"
 #include "node/documents/supply.h"
+#include "node/metrics/metrics.h"
 #include "node/release/session.h"
 #include "node/release/sweep.h"
 #include "node/replication/mesh.h"
@@ -23,6 +24,8 @@ struct server {
     struct ask *ask;
     struct leaf *leaf;
     struct control *control;
+    struct metrics metrics;
+    struct pulse pulse;
     uv_tcp_t listener[NODE_LISTEN_MAX]; /* of the configuration's addresses */
     bool serves[NODE_LISTEN_MAX];
     size_t listener_count; /* that were begun */

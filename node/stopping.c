@@ -1,4 +1,4 @@
-/* stopping: listeners, sessions, control, gossip, ledger, token, threads, in this order. */
+/* stopping: listeners, sessions, metrics, control, gossip, ledger, token, threads, in this order. */
 #include "common/base/log.h"
 #include "common/base/notify.h"
 #include "node/operator/control.h"
@@ -93,6 +93,7 @@ static void on_drain(uv_timer_t *timer)
     if (((s->papers.writing > 0 || !is_held) && waited < DRAIN_MS) || s->log_restarting)
         return;
     (void)uv_timer_stop(timer);
+    metrics_stop(&s->metrics);
     stop_control(s);
 }
 

@@ -5,7 +5,7 @@
 
 #define MINUTE_MS 60000u
 
-enum use { BEGINS, DOCUMENTS, ARRIVALS, HANDSHAKES, LINES, USES };
+enum use { BEGINS, DOCUMENTS, ARRIVALS, HANDSHAKES, USES };
 
 struct bucket {               /* of one minute's size; zero: full */
     uint64_t spent, since_ms; /* spent: in requests × MINUTE_MS */
@@ -20,7 +20,6 @@ struct source {
 struct limits {
     unsigned connections_max, per_address, per_minute[USES];
     unsigned connections;
-    struct bucket lines;
     unsigned count;
     struct source at[LIMITS_ADDRESSES_MAX];
 };
@@ -33,7 +32,6 @@ struct limits *limits_new(unsigned connections, unsigned per_address, unsigned b
         l->per_address = per_address;
         l->per_minute[BEGINS] = l->per_minute[DOCUMENTS] = l->per_minute[ARRIVALS] = begins_per_minute;
         l->per_minute[HANDSHAKES] = LIMITS_HANDSHAKES;
-        l->per_minute[LINES] = LIMITS_LINES_PER_ADDRESS;
     }
     return l;
 }
@@ -161,9 +159,4 @@ void limits_failed(struct limits *l, const uint8_t address[16], uint64_t now_ms)
         return;
     (void)refill(&a->buckets[HANDSHAKES], LIMITS_HANDSHAKES, now_ms);
     a->buckets[HANDSHAKES].spent += MINUTE_MS; /* also into debt: many may have come in on the last token */
-}
-
-bool limits_line(struct limits *l, const uint8_t address[16], uint64_t now_ms)
-{
-    return spend(l, address, LINES, now_ms) && take(&l->lines, LIMITS_LINES, now_ms);
 }

@@ -10,8 +10,6 @@
 
 #define LIMITS_ADDRESSES_MAX 4096u
 #define LIMITS_HANDSHAKES 600u /* that fail, a minute */
-#define LIMITS_LINES_PER_ADDRESS 10u
-#define LIMITS_LINES 100u
 
 struct limits;
 struct limits *limits_new(unsigned connections, unsigned per_address,
@@ -31,8 +29,6 @@ bool limits_arrival(struct limits *l, const uint8_t address[16], uint64_t now_ms
 /* A connection ended before its peer had shown who it is. That has a bucket of its own too: while it is empty,
  * limits_connect refuses the address, before any cryptography. */
 void limits_failed(struct limits *l, const uint8_t address[16], uint64_t now_ms);
-/* May the log have a line about this stranger? LIMITS_LINES_PER_ADDRESS a minute, and LIMITS_LINES of all. */
-bool limits_line(struct limits *l, const uint8_t address[16], uint64_t now_ms);
 /* What an address counts as: IPv4 itself, IPv6 its /64. */
 void limits_source(const uint8_t address[16], uint8_t ret[16]);
 

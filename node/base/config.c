@@ -1,7 +1,9 @@
 /* config: reads and checks the node's configuration file. */
 #include "node/base/config.h"
 #include "common/net/address.h"
+#include "node/base/socket_path.h"
 #include <limits.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -18,7 +20,7 @@ struct raw_limits {
 
 struct raw {
     char *enfilade, *network, *name, *role, *state, *root, *root_hash, *documents, *identity, *identity_key;
-    char **listen, *gossip_listen;
+    char **listen, *gossip_listen, *metrics_listen;
     unsigned listen_count;
     struct raw_token *token;
     struct raw_limits *limits;
@@ -52,6 +54,7 @@ static const cyaml_schema_field_t fields[] = {
     TEXT("state", 0, state),
     CYAML_FIELD_SEQUENCE("listen", CYAML_FLAG_POINTER, struct raw, listen, &listen_item, 1, NODE_LISTEN_MAX),
     CYAML_FIELD_STRING_PTR("gossip_listen", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, gossip_listen, 1, 64),
+    TEXT("metrics_listen", CYAML_FLAG_OPTIONAL, metrics_listen),
     TEXT("root", 0, root),
     TEXT("root_hash", 0, root_hash),
     TEXT("documents", CYAML_FLAG_OPTIONAL, documents),
@@ -149,6 +152,35 @@ static int read_gossip(const struct raw *raw, struct node_config *c, struct err 
     return c->gossip_listen != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
+static bool is_loopback(const char *address)
+{
+    struct sockaddr_storage to;
+    struct sockaddr_in6 v6;
+    if (address_parse(address, &to) != 0)
+        return false;
+    memcpy(&v6, &to, sizeof(v6));
+    return to.ss_family == AF_INET6 ? IN6_IS_ADDR_LOOPBACK(&v6.sin6_addr) : strncmp(address, "127.", 4) == 0;
+}
+
+static int read_metrics(const char *path, const char *text, struct node_config *c, struct err *err)
+{
+    if (text == NULL)
+        return 0;
+    bool is_unix = strncmp(text, "unix:", 5) == 0 && text[5] != '\0';
+    if (!is_unix && !is_loopback(text))
+        return err_set(err, ERR_CONFIG,
+                       "field metrics_listen: '%s' is neither a loopback address, like "
+                       "127.0.0.1:7800, nor unix:PATH; for other hosts put a proxy in front",
+                       text);
+    c->metrics_listen = is_unix ? resolve(path, text + 5) : strdup(text);
+    if (c->metrics_listen == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    if (strlen(c->metrics_listen) > SOCKET_PATH_MAX)
+        return err_set(err, ERR_CONFIG, "field metrics_listen: a socket's path has at most %u bytes: shorten %s",
+                       SOCKET_PATH_MAX, c->metrics_listen);
+    return 0;
+}
+
 static int convert(const char *path, const struct raw *raw, struct node_config *c, struct err *err)
 {
     if (strcmp(raw->enfilade, "node/v1") != 0)
@@ -176,6 +208,7 @@ static int convert(const char *path, const struct raw *raw, struct node_config *
         c->listen_count = i + 1;
     }
     TRY(read_gossip(raw, c, err));
+    TRY(read_metrics(path, raw->metrics_listen, c, err));
     if (c->state == NULL || c->root == NULL || c->identity == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     return 0;
@@ -230,5 +263,6 @@ void node_config_free(struct node_config *c)
     for (size_t i = 0; i < c->listen_count; i++)
         free(c->listen[i]);
     free(c->gossip_listen);
+    free(c->metrics_listen);
     free(c);
 }

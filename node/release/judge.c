@@ -212,18 +212,35 @@ static int check_session_key(struct visit *v)
     return 0;
 }
 
+static void derive_sid(const struct visit *v, uint8_t ret[HASH_LEN])
+{
+    const struct msg_begin *b = &v->begin->begin;
+    struct sid_fields f = {.network = bytes_str(v->node->config->network)};
+    ec_point_spki_hash(b->session_key.p, f.eid);
+    memcpy(f.client_key_hash, v->peer.key_hash, HASH_LEN);
+    memcpy(f.client_nonce, b->client_nonce.p, NONCE_LEN);
+    memcpy(f.chain_hash, v->chain->hash, HASH_LEN);
+    context_sid(&f, ret);
+}
+
+bool judge_walk_id(const struct visit *v, uint8_t ret[WALK_ID_LEN])
+{
+    const struct msg_begin *b = &v->begin->begin;
+    uint8_t sid[HASH_LEN];
+    if (v->chain == NULL || b->session_key.len != EC_POINT_LEN || b->client_nonce.len != NONCE_LEN)
+        return false;
+    derive_sid(v, sid);
+    context_walk_id(sid, ret);
+    return true;
+}
+
 static int make_sid(struct visit *v)
 {
     const struct msg_begin *b = &v->begin->begin;
     if (b->client_nonce.len != NONCE_LEN)
         return err_set(&v->err, ERR_FORMAT, "the client nonce has %zu bytes, not %d", b->client_nonce.len, NONCE_LEN);
-    struct sid_fields f = {.network = bytes_str(v->node->config->network)};
     ec_point_spki_hash(b->session_key.p, v->eid);
-    memcpy(f.eid, v->eid, HASH_LEN);
-    memcpy(f.client_key_hash, v->peer.key_hash, HASH_LEN);
-    memcpy(f.client_nonce, b->client_nonce.p, NONCE_LEN);
-    memcpy(f.chain_hash, v->chain->hash, HASH_LEN);
-    context_sid(&f, v->sid);
+    derive_sid(v, v->sid);
     context_walk_id(v->sid, v->walk_id);
     grant_key(v->sid, b->stage, b->slot, v->grant_key);
     v->has_sid = true;

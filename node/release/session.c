@@ -52,12 +52,9 @@ static struct limits *limits_of(const struct session *s)
 }
 
 /* May the log have a line about this peer? */
-static bool take_line(struct session *s)
+static bool take_line(struct session *s, const struct err *why)
 {
-    if ((s->ready && !s->peer.is_guest) || limits_line(s->host->limits, s->peer.address, monotonic_ms(s)))
-        return true;
-    s->host->unsaid++;
-    return false;
+    return (s->ready && !s->peer.is_guest) || strangers_take_line(&s->host->strangers, why->text);
 }
 
 /* ---- list */
@@ -94,6 +91,8 @@ static void send_message(struct session *s, const struct message *m)
 static void deny(struct session *s, int code)
 {
     const struct message m = {.type = MESSAGE_DENY, .deny = {.code = err_wire(code)}};
+    tally_denial(&s->host->visits->tally, code);
+    s->host->visits->unsaid_denials++;
     send_message(s, &m);
 }
 
@@ -210,7 +209,7 @@ static void on_taken_in(void *arg, unsigned accepted, const struct err *err)
     struct session *s = arg;
     s->intake = NULL;
     s->peer.refused = err != NULL ? err->code : 0;
-    if (err != NULL && take_line(s))
+    if (err != NULL && take_line(s, err))
         log_warn("%s offered a document that is not accepted: %s", s->peer.address_text, err->text);
     if (accepted > 0)
         s->host->papers_changed(s->host->arg);
@@ -349,18 +348,21 @@ static void detach_intake(struct session *s)
     s->intake = NULL;
 }
 
-void session_say_strangers(struct session_host *host)
+void session_say_unsaid(struct session_host *host)
 {
-    if (host->unsaid > 0)
-        log_info("%zu more connections of strangers were closed", host->unsaid);
-    host->unsaid = 0;
+    if (host->strangers.unsaid > 0)
+        log_info("%zu more connections of strangers were closed", host->strangers.unsaid);
+    if (host->visits->unsaid_denials > 0)
+        log_warn("%zu more visits were denied, without a record", host->visits->unsaid_denials);
+    host->strangers = (struct strangers){.unsaid = 0};
+    host->visits->unsaid_denials = 0;
 }
 
 static void on_close(struct conn *c, void *arg, const struct err *why)
 {
     (void)c;
     struct session *s = arg;
-    if (why->code != 0 && why->code != ERR_CLOSED && take_line(s))
+    if (why->code != 0 && why->code != ERR_CLOSED && take_line(s, why))
         log_info("connection from %s closed: %s", s->peer.address_text, why->text);
     if (s->visit != NULL)
         visit_detach(s->visit);

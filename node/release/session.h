@@ -6,6 +6,7 @@
 #include "common/net/limits.h"
 #include "node/documents/calendar.h"
 #include "node/documents/papers.h"
+#include "node/release/strangers.h"
 #include "node/release/visits.h"
 
 struct session;
@@ -27,7 +28,7 @@ struct session_host {
     size_t held, guests_held;           /* what they assemble and have not sent yet, together; session.c's */
     uv_stream_t *deaf[NODE_LISTEN_MAX]; /* listeners whose next connection found no memory; session.c's */
     size_t deaf_count;
-    size_t unsaid; /* strangers that got no line in the log; session.c's */
+    struct strangers strangers; /* session.c's */
 };
 void session_accept(struct session_host *host, uv_stream_t *listener, struct tls_context *tls);
 /* Those that found no memory; until then their listener hears nobody. Call it now and then. */
@@ -35,7 +36,7 @@ void session_accept_again(struct session_host *host, struct tls_context *tls);
 /* While the disk hangs every visit is refused with `storage`, without an entry: those that wait now, new ones at once.
  */
 void session_disk(struct session_host *host, bool is_hung);
-void session_say_strangers(struct session_host *host); /* about once a minute */
+void session_say_unsaid(struct session_host *host); /* how many got no line in the log; about once a minute */
 /* Idle connections close at once, others when their visit is over, or, with `cut`, now. */
 void session_drain(struct session_host *host, bool cut);
 

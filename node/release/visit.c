@@ -94,6 +94,8 @@ static void on_denial(void *arg, struct bytes denial_id)
     struct message m = {
         .type = MESSAGE_DENY,
         .deny = {.code = err_wire(v->err.code), .denial_id = denial_id, .retry_after_ms = retry_after(v)}};
+    tally_denial(&v->visits->tally, v->err.code);
+    trace_denial(v, denial_id);
     answer(v, &m);
 }
 
@@ -134,6 +136,7 @@ static int hand_over(struct visit *v)
     struct message m = {.type = MESSAGE_RELEASE,
                         .release = {.link = {v->grant.link_body, v->entry, v->receipt}, .answer = v->grant.answer}};
     v->node->counters.releases++;
+    trace_grant(v);
     answer(v, &m);
     return 0;
 }
@@ -354,7 +357,10 @@ static bool keeps_place(const struct visit *v)
 static void visit_step(struct visit *v)
 {
     bool is_granted = v->state == CONFIRMING || v->state == FETCHING; /* then a refusal is one, also for being busy */
+    trace_step(v);
     if (v->detached && !keeps_place(v)) {
+        if (is_granted || (v->state >= WRITING && v->err.code == 0))
+            trace_grant(v);
         finish(v);
         return;
     }

@@ -40,6 +40,7 @@ struct visit {
     enum visit_state state;
     struct err err; /* of the step under way */
     uint64_t now_ms, challenged_ms;
+    uint64_t arrived_ms, stepped_ms; /* monotonic; trace.c's */
 
     struct message *begin, *attest;
     struct document *chain, *root, *roster, *inventory, *status, *policy, *envelope;
@@ -85,6 +86,14 @@ MUST_CHECK int judge_attest(struct visit *v);                       /* before th
 MUST_CHECK int judge_today(struct visit *v);                        /* by the documents of now */
 MUST_CHECK int judge_chain(struct visit *v);                        /* loop or worker */
 bool judge_asks_mirrors(const struct visit *v); /* does the policy want this stage's entries confirmed? */
+/* Also of a visit that is refused early. False: its Begin was not read that far, or is malformed. */
+bool judge_walk_id(const struct visit *v, uint8_t ret[WALK_ID_LEN]);
+
+/* ---- trace.c */
+
+void trace_step(struct visit *v); /* v->state is over */
+void trace_grant(const struct visit *v);
+void trace_denial(const struct visit *v, struct bytes denial_id);
 
 /* ---- attested.c */
 

@@ -3,6 +3,7 @@
 #define ENFILADE_NODE_VISITS_H
 
 #include "node/base/node.h"
+#include "node/release/tally.h"
 
 struct visit;
 struct denials;
@@ -13,6 +14,8 @@ struct visits {
     struct denials *denials;
     struct mesh *mesh;   /* NULL: not started yet, or role config */
     struct visit *first; /* all that are under way, linked by visit.c: twins are found here */
+    struct tally tally;
+    size_t unsaid_denials; /* that got no line in the log, this minute */
 };
 
 #endif

@@ -208,6 +208,7 @@ void confirm_reached(struct mesh *m, const struct gossip_action *a)
     buf_done(&m->confirmed_note);
     m->confirmed_note = note;
     m->confirmed = r->head;
+    m->confirmed_ms = m->node->clock.monotonic_ms(m->node->clock.arg);
     m->figures.rounds++;
     figures_confirmed(&m->figures, r->head.size, mesh_now(m));
     keep(m);

@@ -203,6 +203,7 @@ struct mesh {
     struct cosigning rounds[MESH_ROUNDS];
     unsigned rounds_next;
     struct tree_head confirmed;
+    uint64_t confirmed_ms; /* monotonic; 0: nothing since the start */
     struct buf confirmed_note;
     struct mesh_wait *waits, *waits_last;
     size_t wait_count;

@@ -55,6 +55,10 @@ void mesh_shown(struct mesh *m, struct bytes author, struct bytes note);
 
 /* For the control socket. *ret views live until the next call. */
 void mesh_audit(const struct mesh *m, struct msg_audit *ret);
+/* For each mirror of the own log: how many signed entries it has not acknowledged. */
+typedef void (*mesh_lag)(void *arg, const char *mirror, uint64_t entry_count);
+void mesh_each_lag(const struct mesh *m, mesh_lag lag, void *arg);
+uint64_t mesh_confirmation_age_ms(const struct mesh *m); /* before the first: the node's age */
 /* The peers that are connected, at most max; how many. Views live until the loop goes on. */
 size_t mesh_levels(const struct mesh *m, struct msg_health_peer *ret, size_t max);
 bool mesh_misses(const struct mesh *m, const char *node); /* this node calls it, and is not connected */

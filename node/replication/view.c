@@ -97,6 +97,26 @@ void mesh_audit(const struct mesh *m, struct msg_audit *ret)
     confirm_figures(m, ret);
 }
 
+void mesh_each_lag(const struct mesh *m, mesh_lag lag, void *arg)
+{
+    uint32_t mirrors[COSIGN_MIRRORS_MAX];
+    uint8_t root[HASH_LEN];
+    uint64_t size = 0;
+    node_log_head(m->node->log, &size, root);
+    for (size_t i = 0, count = gossip_mirrors(m->gossip, MESH_ME, mirrors); i < count; i++) {
+        struct gossip_peer p;
+        gossip_peer(m->gossip, mirrors[i], &p);
+        lag(arg, m->members[mirrors[i]]->name, size > p.acked ? size - p.acked : 0);
+    }
+}
+
+uint64_t mesh_confirmation_age_ms(const struct mesh *m)
+{
+    const struct node *n = m->node;
+    uint64_t since_ms = m->confirmed_ms != 0 ? m->confirmed_ms : n->started_ms;
+    return n->clock.monotonic_ms(n->clock.arg) - since_ms;
+}
+
 size_t mesh_levels(const struct mesh *m, struct msg_health_peer *ret, size_t max)
 {
     size_t count = 0;

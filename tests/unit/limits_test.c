@@ -117,23 +117,14 @@ static void failed_handshakes_shut_out_their_address_alone(void **state)
 {
     struct limits *l = limits_new(10, 10, 60);
     uint8_t a[16], b[16];
-    unsigned lines = 0;
     (void)state;
     v4(a, 1);
     v4(b, 2);
-    for (unsigned i = 0; i < LIMITS_HANDSHAKES + 1; i++) {
+    for (unsigned i = 0; i < LIMITS_HANDSHAKES + 1; i++)
         limits_failed(l, a, 0);
-        lines += limits_line(l, a, 0);
-    }
-    assert_int_equal(lines, LIMITS_LINES_PER_ADDRESS);
     assert_true(limits_connect(l, b, 0));
     assert_false(limits_connect(l, a, 199)); /* one is owed */
     assert_true(limits_connect(l, a, 200));
-    for (uint8_t i = 3; i < 250; i++) {
-        v4(b, i);
-        lines += limits_line(l, b, 0);
-    }
-    assert_int_equal(lines, LIMITS_LINES);
     limits_free(l);
 }
 

@@ -1,0 +1,6 @@
+# What monitoring asks of a node. http-parser has no pkg-config file.
+find_library(HTTP_PARSER_LIBRARY http_parser REQUIRED)
+target_sources(enf_node PRIVATE http.c metrics.c pulse.c ready.c series.c)
+target_link_libraries(enf_node PRIVATE ${HTTP_PARSER_LIBRARY})
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy/monitoring DESTINATION share/enfilade
+        PATTERN README.md EXCLUDE)

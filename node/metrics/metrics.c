@@ -1,0 +1,61 @@
+/* metrics: the three pages. */
+#include "node/metrics/metrics.h"
+#include "node/metrics/ready.h"
+#include "node/metrics/series.h"
+
+static enum http_code get_metrics(struct metrics *m, struct buf *body)
+{
+    const struct clock *c = &m->watched.node->clock;
+    if (c->monotonic_ms(c->arg) >= m->page_until_ms) {
+        buf_done(&m->page);
+        buf_init(&m->page, HTTP_BODY_MAX);
+        if (series_write(&m->watched, &m->page) != 0)
+            return HTTP_UNAVAILABLE;
+        m->page_until_ms = c->monotonic_ms(c->arg) + METRICS_KEEP_MS;
+    }
+    buf_put(body, buf_view(&m->page));
+    return HTTP_OK;
+}
+
+static enum http_code get_livez(struct buf *body)
+{
+    buf_str(body, "ok\n");
+    return HTTP_OK;
+}
+
+static enum http_code get_readyz(const struct metrics *m, struct buf *body)
+{
+    struct err why = {.code = 0};
+    int rc = ready_check(&m->watched, &why);
+    if (rc == 0)
+        return get_livez(body);
+    buf_printf(body, "%s: %s\n", err_name(rc), why.text);
+    return HTTP_UNAVAILABLE;
+}
+
+static enum http_code on_get(void *arg, struct bytes path, struct buf *body)
+{
+    if (bytes_is(path, "/metrics"))
+        return get_metrics(arg, body);
+    if (bytes_is(path, "/readyz"))
+        return get_readyz(arg, body);
+    if (bytes_is(path, "/livez"))
+        return get_livez(body);
+    buf_str(body, "ask for /metrics, /livez or /readyz\n");
+    return HTTP_NOT_FOUND;
+}
+
+int metrics_start(struct metrics *m, uv_loop_t *loop, const struct watched *w, struct err *err)
+{
+    m->watched = *w;
+    int rc = http_start(loop, w->node->config->metrics_listen, on_get, m, &m->http, err);
+    return rc == 0 ? 0 : err_wrap(err, rc, "field metrics_listen");
+}
+
+void metrics_stop(struct metrics *m)
+{
+    if (m->http != NULL)
+        http_stop(m->http);
+    m->http = NULL;
+    buf_done(&m->page);
+}
