@@ -92,7 +92,7 @@ static void note_end(void *arg, const struct document *d, enum expiry_step step)
 
 static void write_documents(const struct node *n, const struct msg_health *health, struct buf *out)
 {
-    const struct document *first[DOCUMENT_CHAIN + 1] = {NULL};
+    const struct document *first[DOCUMENT_TYPE_COUNT] = {NULL};
     double now_ms = (double)n->clock.now_ms(n->clock.arg);
     expiry_each(n->shelf, UINT64_MAX, note_end, first); /* by then all have ended */
     struct family f = gauge(out, "document_remaining_seconds", "Until the first of a type ends.");

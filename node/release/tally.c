@@ -8,7 +8,8 @@ const unsigned tally_bounds_ms[] = {1, 2, 5, 10, 25, 50, 100, 250, 500, 1000, 25
 
 void tally_denial(struct tally *t, int code)
 {
-    t->denied[err_wire(code)]++;
+    unsigned wire = err_wire(code);
+    t->denied[wire < TALLY_CODES ? wire : err_wire(ERR_INTERNAL)]++;
 }
 
 void tally_time(struct tally *t, enum tally_phase phase, uint64_t ms)

@@ -9,6 +9,7 @@
 #include "node/gossip/gossip.h"
 
 #define MESH_CONFIRM_MS 2000u /* how long a release waits for its quorum */
+#define MESH_STALLED_MS 10000u
 #define MESH_TICK_MS 20u
 
 struct leaf; /* node/base/leaf.h */
@@ -59,6 +60,9 @@ void mesh_audit(const struct mesh *m, struct msg_audit *ret);
 typedef void (*mesh_lag)(void *arg, const char *mirror, uint64_t entry_count);
 void mesh_each_lag(const struct mesh *m, mesh_lag lag, void *arg);
 uint64_t mesh_confirmation_age_ms(const struct mesh *m); /* before the first: the node's age */
+/* Has an entry waited for MESH_STALLED_MS, in which nothing was confirmed? Mirrors without their
+ * tokens or disks are connected all the same. */
+bool mesh_is_stalled(const struct mesh *m);
 /* The peers that are connected, at most max; how many. Views live until the loop goes on. */
 size_t mesh_levels(const struct mesh *m, struct msg_health_peer *ret, size_t max);
 bool mesh_misses(const struct mesh *m, const char *node); /* this node calls it, and is not connected */

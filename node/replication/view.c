@@ -117,6 +117,15 @@ uint64_t mesh_confirmation_age_ms(const struct mesh *m)
     return n->clock.monotonic_ms(n->clock.arg) - since_ms;
 }
 
+bool mesh_is_stalled(const struct mesh *m)
+{
+    uint8_t root[HASH_LEN];
+    uint64_t size = 0;
+    node_log_head(m->node->log, &size, root);
+    return size > m->confirmed.size && mesh_confirmation_age_ms(m) > MESH_STALLED_MS &&
+           figures_waiting_ms(&m->figures, mesh_now(m)) > MESH_STALLED_MS;
+}
+
 size_t mesh_levels(const struct mesh *m, struct msg_health_peer *ret, size_t max)
 {
     size_t count = 0;

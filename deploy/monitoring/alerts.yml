@@ -1,0 +1,162 @@
+# Alerts for Enfilade nodes. Each has a section in the manual's runbook.
+groups:
+  - name: enfilade
+    rules:
+      - alert: EnfiladeNodeDown
+        expr: up{job="enfilade"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer"
+          runbook: runbook.md#enfiladenodedown
+
+      - alert: EnfiladeNodeRestarting
+        expr: resets(enfilade_uptime_seconds[30m]) > 3
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps restarting"
+          runbook: runbook.md#enfiladenoderestarting
+
+      - alert: EnfiladeRefusing
+        expr: |
+          enfilade_ready == 0
+          unless ignoring (code) enfilade_refusing{code=~"halted|revoked|token"}
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses every workload; /readyz says why"
+          runbook: runbook.md#enfiladerefusing
+
+      - alert: EnfiladeHalted
+        expr: enfilade_refusing{code=~"halted|revoked"}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is {{ $labels.code }}"
+          runbook: runbook.md#enfiladehalted
+
+      - alert: EnfiladeTokenDown
+        expr: enfilade_token_up == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its token"
+          runbook: runbook.md#enfiladetokendown
+
+      - alert: EnfiladeTokenRestarting
+        expr: increase(enfilade_token_restarts_total[15m]) > 5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps losing its token's {{ $labels.process }}"
+          runbook: runbook.md#enfiladetokenrestarting
+
+      - alert: EnfiladeTokenQueue
+        expr: enfilade_token_queue > 32
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} requests waiting for its token"
+          runbook: runbook.md#enfiladetokenqueue
+
+      - alert: EnfiladeSlow
+        expr: |
+          histogram_quantile(0.9, rate(enfilade_phase_seconds_bucket{phase!="attest"}[5m])) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is slow in phase {{ $labels.phase }}"
+          runbook: runbook.md#enfiladeslow
+
+      - alert: EnfiladeTurningAway
+        expr: |
+          rate(enfilade_busy_total[5m]) > 0.1 or rate(enfilade_connections_refused_total[5m]) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} turns callers away at its limits"
+          runbook: runbook.md#enfiladeturningaway
+
+      - alert: EnfiladeDenials
+        expr: |
+          sum without (code) (rate(enfilade_denials_total[5m]))
+          > rate(enfilade_releases_total[5m]) / 4
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} denies more than a fifth of its visits"
+          runbook: runbook.md#enfiladedenials
+
+      - alert: EnfiladeNotConfirmed
+        expr: enfilade_log_unconfirmed_entries > 0 and enfilade_confirmation_age_seconds > 60
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has entries that no quorum confirms"
+          runbook: runbook.md#enfiladenotconfirmed
+
+      - alert: EnfiladeMirrorBehind
+        expr: |
+          enfilade_mirror_lag_entries > ignoring (mirror) group_left
+          clamp_min(enfilade_log_entries - enfilade_log_entries offset 5m, 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has entries that {{ $labels.mirror }} still lacks"
+          runbook: runbook.md#enfilademirrorbehind
+
+      - alert: EnfiladeNoSpareNode
+        expr: |
+          enfilade_spare_nodes == 0 and ignoring (state) enfilade_peers{state=~"lost|unseen"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} misses a node; one more loss would lock a secret"
+          runbook: runbook.md#enfiladenosparenode
+
+      - alert: EnfiladeTooFewNodes
+        expr: enfilade_spare_nodes < 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} sees too few nodes to open every secret"
+          runbook: runbook.md#enfiladetoofewnodes
+
+      - alert: EnfiladeFork
+        expr: enfilade_peers{state="frozen"} > 0 or enfilade_refusing{code="equivocation"}
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} holds proof that a log has forked"
+          runbook: runbook.md#enfiladefork
+
+      - alert: EnfiladeCopyDamaged
+        expr: enfilade_peers{state="damaged"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} holds an altered copy of a log"
+          runbook: runbook.md#enfiladecopydamaged
+
+      - alert: EnfiladeRenewSoon
+        expr: enfilade_endings{within=~"14d|3d"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has something that ends within {{ $labels.within }}"
+          runbook: runbook.md#enfiladerenewsoon
+
+      - alert: EnfiladeRenewNow
+        expr: enfilade_endings{within=~"1d|over"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has something that ends today, or has ended"
+          runbook: runbook.md#enfiladerenewnow
+
+      - alert: EnfiladeDocumentsLeftOut
+        expr: enfilade_documents_left_out > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot take some documents"
+          runbook: runbook.md#enfiladedocumentsleftout

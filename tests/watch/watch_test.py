@@ -1,0 +1,274 @@
+#!/usr/bin/python3
+# watch_test: real faults show in /metrics, /readyz and the log, and fire their alerts.
+"""The cases share one network and run in the order of their names."""
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+
+import failing
+import rules
+import world
+from rules import held
+from small import DAY
+from watched import HSM, PORT, Watched
+
+MANUAL = world.TOP / "deploy/manual"
+PHASES = "parse judge attest appraise lookup token write confirm".split()
+CLIENTS, REQUEST_BYTES = 64, 8192  # node/metrics/http.h
+CONNECTIONS_PER_ADDRESS = 64
+
+
+class WatchTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.w = Watched()
+        cls.addClassCleanup(cls.w.close)
+        cls.scenes = rules.Scenes()
+        cls.disk = failing.Order(cls.w)
+        cls.w.enrol_another()
+        cls.w.run("document", "status", "--network", cls.w.net, "--revoke-device", "lost")
+
+    def refuses(self, code, node="n1"):
+        """-> the page"""
+        page = self.w.shows(lambda page: page[f'refusing{{code="{code}"}}'], node)
+        self.assertEqual(page["ready"], 0)
+
+        def says_so():
+            status, text = self.w.get("/readyz", node)
+            return status == 503 and text.startswith(f"{code}: ")
+        world.until(says_so, 10, f"/readyz says {code}")
+        self.assertEqual(self.w.get("/livez", node), (200, "ok\n"))
+        return page
+
+    def is_ready(self, node="n1"):
+        world.until(lambda: self.w.get("/readyz", node) == (200, "ok\n"), 20, f"{node} is ready")
+
+    def opens(self):
+        world.until(lambda: self.w.enfilade("open", "unlock").out == "open sesame", 20, "it opens")
+
+    @contextlib.contextmanager
+    def walking(self):
+        """A workload tries meanwhile."""
+        command = [world.BIN / "enfilade", "open", "unlock", "--config", self.w.config()]
+        with subprocess.Popen(command, env=self.w.env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as walk:
+            try:
+                yield
+            finally:
+                walk.kill()
+
+    @contextlib.contextmanager
+    def tokens_hang(self, *nodes):
+        pids = [pid for node in nodes for pid in self.w.token_pids(node)]
+        self.w.freeze(pids)
+        try:
+            yield
+        finally:
+            self.w.thaw(pids)
+
+    def test_a_wrong_places_are_named(self):
+        config, taken = self.w.net / "nodes/c1/wrong.yaml", self.w.address("c1")
+        cases = {"0.0.0.0:7800": "neither a loopback", "[::]:7800": "neither a loopback", "localhost:7800": "neither",
+                 "unix:": "nor unix:PATH", "unix:" + "x" * 108: "shorten"}
+        at_start = {"unix:wrong.yaml": "is no socket", "unix:none/metrics": "choose a folder",
+                    f"{taken}:{PORT}": "another program", "unix:taken": "another program"}
+        with socket.create_server((taken, PORT)), socket.create_server(str(config.parent / "taken"), family=socket.AF_UNIX):
+            for where, words in (cases | at_start).items():
+                config.write_text(self.w.node_yaml("c1").read_text().replace("unix:metrics", f'"{where}"'))
+                verb = "run" if where in at_start else "check"
+                done = world.execute([world.BIN / "enfilade-node", verb, "--config", config], self.w.env)
+                self.assertEqual(done.code, 2, done.err)
+                self.assertRegex(done.err, rf"wrong.yaml: line \d+.*metrics_listen.*{words}")
+        self.assertTrue((config.parent / "taken").exists())
+
+    def test_b_ready_only_after_the_start(self):
+        self.scenes.fires(held(self.w.page()), "NodeDown")
+        journal = self.w.net / "run/n1.node.log"
+        journal.parent.mkdir(exist_ok=True)
+        journal.touch()
+        env = failing.environment(self.w, "n1")
+        env["LD_PRELOAD"] += " " + self.w.env["LD_PRELOAD"]
+        self.w.starts_waiting("n1", env=env | {"JOURNAL_STREAM": f"{journal.stat().st_dev}:{journal.stat().st_ino}"})
+        self.refuses("unavailable")
+        self.w.localnet("start", *HSM[1:], "c1")
+        for node in (*HSM, "c1"):
+            self.is_ready(node)
+
+    def test_c_decisions(self):
+        before = self.w.settled()
+        self.opens()
+        walk = re.findall(r"decision=\w+ walk=(\w{32}) stage=2 .* sent=yes", self.w.log("n2"))[-1]
+        entry = re.search(rf"(?m)^<6>.* walk={walk} stage=1 slot=1 ms=\d+ entry=(\d+) sent=yes$", self.w.log("n1"))[1]
+        self.assertRegex(self.w.enfilade("audit", "show", "n1").out, rf" {entry} .* grant .* {walk}")
+        granted = self.w.shows(lambda page: page["releases_total"] == self.w.log("n1").count("sent=yes"))
+        for phase in PHASES:
+            self.assertGreater(granted[f'phase_seconds_count{{phase="{phase}"}}'], 0, phase)
+
+        denial = world.until(lambda: world.denial_ids(self.w.enfilade("open", "unlock", config="lost").err), 20, "a denial")[0]
+        self.assertRegex(self.w.log("n1"), rf"(?m)^<4>.* decision=deny walk=\w{{32}} .* code=revoked denial={denial}$")
+        denied = self.w.shows(lambda page: page['denials_total{code="revoked"}'])
+        self.scenes.fires(held(denied, granted), "Denials")
+        self.scenes.fills_dashboard(held(denied, before))
+
+    def test_d_the_page_is_well_formed_and_names_nobody(self):
+        text = self.w.get("/metrics")[1]
+        rules.promtool("check", "metrics", stdin=text.encode())
+        envelope = re.search(r"envelope: (\w{32})", self.w.config().read_text())[1]
+        decisions = "\n".join(re.findall("decision=.*", self.w.log("n1")))
+        for name in ("unlock", "plain", "web-1", "sesame", envelope):
+            self.assertNotIn(name, text + decisions)
+        served = set(re.findall(r"# TYPE enfilade_(\w+)", text))
+        section = (MANUAL / "monitoring.md").read_text().partition("## Series")[2].partition("\n## ")[0]
+        self.assertEqual(set(re.findall(r"(?m)^\| `(\w+)`", section)), served)
+        used = re.findall(r"enfilade_(\w+?)(?:_bucket)?\b", f"{rules.RULES} {rules.PANELS}")
+        self.assertLessEqual(set(used), served)
+
+    def test_e_http(self):
+        self.assertEqual(self.w.get("/livez?verbose")[0], 200)
+        self.assertEqual(self.w.get("/livez/more")[0], 404)
+        self.assertEqual(self.w.ask(*(bytes([one]) for one in b"GET /livez HTTP/1.0\r\n\r\n"))[0], 200)
+        self.assertEqual(self.w.ask(b"GET /livez HTTP/1.1\r\n\r\n" * 2), (200, "ok\n"))
+        self.assertEqual(self.w.ask(b"POST /metrics HTTP/1.1\r\nContent-Length: 1\r\n\r\nx")[0], 405)
+        self.assertEqual(self.w.ask(b"\x16\x03\x01")[0], 400)
+        self.assertEqual(self.w.ask(b"GET /".ljust(REQUEST_BYTES, b"x"))[0], 400)
+        with self.w.connect() as line:
+            line.sendall(b"HEAD /livez HTTP/1.1\r\n\r\n")
+            self.assertTrue(line.recv(4096, socket.MSG_WAITALL).endswith(b"\r\n\r\n"))
+        self.w.localnet("kill", "c1")  # leaves its socket behind
+        self.w.localnet("start", "c1")
+        with contextlib.ExitStack() as stack:
+            silent = [stack.enter_context(self.w.connect("c1")) for _ in range(CLIENTS + 8)]
+            self.assertEqual(self.w.page("c1")["ready"], 1)
+            self.assertEqual(silent[0].recv(1), b"")
+            self.w.localnet("stop", "c1")
+        self.assertFalse(self.w.socket_path.exists())
+        self.w.localnet("start", "c1")
+
+    def test_f_strangers_get_no_line_each(self):
+        before = self.w.page()
+        with contextlib.ExitStack() as stack:
+            for _ in range(CONNECTIONS_PER_ADDRESS + 20):
+                stack.enter_context(self.w.connect(port=world.PORT))
+            page = self.w.shows(lambda page: page["connections_refused_total"] >= 20)
+        self.assertIn(self.w.log("n1").count("too many connections"), (1, 2))  # a minute may have ended
+        self.scenes.fires(held(page, before), "TurningAway")
+
+    def test_g_a_token_that_hangs(self):
+        def slow(page):
+            return page['phase_seconds_count{phase="token"}'] - page['phase_seconds_bucket{phase="token",le="1"}']
+        before = self.w.settled()
+        with self.tokens_hang("n1"), self.walking():
+            self.w.shows(lambda page: page["token_queue"])
+            self.scenes.fires(held(self.w.shows(lambda page: slow(page) > slow(before)), before), "Slow")
+            self.refuses("token")
+        self.assertRegex(self.w.log("n1"), r"(?m)^<3>.* decision=deny .* code=deadline")
+        self.is_ready()
+
+    def test_h_an_idle_token_that_goes_and_returns(self):
+        before, worker = self.w.settled(), 'token_restarts_total{process="worker"}'
+        os.kill(self.w.token_pids("n1")[1], signal.SIGKILL)
+        self.scenes.fires(held(self.w.shows(lambda page: page[worker] > before[worker]), before), "TokenRestarting")
+        self.w.localnet("token-stop", "n1")
+        self.scenes.fires(held(self.refuses("token")), "TokenDown")
+        self.w.localnet("token-start", "n1")
+        self.w.shows(lambda page: page["ready"] and page['token_restarts_total{process="tokend"}'])
+
+    def test_i_a_full_disk(self):
+        self.disk.set(failing.NO_ROOM)
+        self.scenes.fires(held(self.refuses("storage")), "Refusing")
+        self.disk.set()
+        self.is_ready()
+
+    def test_j_a_halt_and_a_broken_file(self):
+        broken = self.w.net / "nodes/n1/documents/broken.note"
+        broken.write_text("half a document")
+        self.w.publish_status("--halt-policy", "plain")
+        self.scenes.fires(held(self.refuses("halted")), "Halted")
+        self.scenes.fires(held(self.w.shows(lambda page: page["documents_left_out"])), "DocumentsLeftOut")
+        broken.unlink()
+        self.w.publish_status("--lift-halts")
+        self.w.shows(lambda page: page["ready"] and not page["documents_left_out"])
+
+    def test_k_thresholds(self):
+        well = held(self.w.settled())
+
+        def but(changes):
+            self.assertLessEqual(set(changes), set(well))
+            return well | changes
+        self.scenes.is_quiet(well)
+        self.scenes.is_quiet(but({"confirmation_age_seconds": "9000+60x20"}))  # idle
+        self.scenes.is_quiet(but({  # busy
+            "log_entries": "0+600x20", 'mirror_lag_entries{mirror="n2"}': "50x20", "token_queue": "32x20",
+            "log_unconfirmed_entries": "5x20", "confirmation_age_seconds": "0x20",
+            "releases_total": "0+500x20", 'denials_total{code="evidence"}': "0+100x20"}))
+        self.scenes.is_quiet(but({"up": "1 0 1x18", "ready": "1 _ 0 1x17", "uptime_seconds": "900 _ 0+60x18"}))
+        self.scenes.fires(but({"token_queue": "33x20"}), "TokenQueue")
+        self.scenes.fires(but({"uptime_seconds": "10 70 " * 10 + "10"}), "NodeRestarting")
+        self.scenes.fires(but({'peers{state="frozen"}': "1x20"}), "Fork")
+
+    def test_l_mirrors_that_cannot_cosign(self):
+        self.w.localnet("token-stop", "n3", "n4")
+        self.w.publish_status()  # an entry
+        self.w.shows(lambda page: page["log_unconfirmed_entries"])
+        self.refuses("quorum")
+        self.w.jump(61)
+        self.scenes.fires(held(self.w.shows(lambda page: page["confirmation_age_seconds"] > 60)), "NotConfirmed")
+        self.w.localnet("token-start", "n3", "n4")
+        self.w.shows(lambda page: page["ready"] and page["confirmation_age_seconds"] < 60)
+
+    def test_m_mirrors_that_are_lost(self):
+        self.w.localnet("kill", "n4")
+        self.opens()
+        page = self.w.shows(lambda page: page['mirror_lag_entries{mirror="n4"}'] and page['peers{state="lost"}'] == 1)
+        self.scenes.fires(held(page), "MirrorBehind", "NoSpareNode")
+        self.w.localnet("kill", "n3")
+        self.scenes.fires(held(self.w.shows(lambda page: page["spare_nodes"] < 0)), "TooFewNodes")
+        self.refuses("quorum")
+
+    def test_n_an_altered_copy(self):
+        self.assertEqual(world.execute([world.FLIP, self.w.state("n4"), "2", "n1"]).code, 0)
+        self.w.localnet("start", "n3", "n4")
+        page = self.w.shows(lambda page: page['peers{state="damaged"}'], "n4")
+        self.scenes.fires(held(page), "CopyDamaged")
+        self.assertLess(page["uptime_seconds"], self.w.page()["uptime_seconds"])
+
+    @unittest.skipUnless(os.environ.get("ENFILADE_LONG") == "ON", "starts all nodes once more")
+    def test_o_a_fork(self):
+        """Three nodes lose their disks together and begin anew; the fourth remembers."""
+        self.w.localnet("kill", *HSM)
+        for node in HSM[1:]:
+            shutil.rmtree(self.w.state(node))
+        self.w.localnet("start", *HSM[1:])
+        with contextlib.suppress(AssertionError):  # it may find too few mirrors to serve
+            self.w.localnet("start", "n1", env={"LOCALNET_SECONDS": "1"})
+        self.scenes.fires(held(self.w.shows(lambda page: page['peers{state="frozen"}'])), "Fork")
+
+    def test_p_documents_end(self):
+        status = 'document_remaining_seconds{type="status"}'
+        self.w.localnet("kill", *HSM[1:])
+        self.assertAlmostEqual(self.w.page()[status], 3 * DAY, delta=3600)
+        self.w.jump(5 * DAY // 2)
+        self.scenes.fires(held(self.w.shows(lambda page: 0 < page[status] < DAY)), "RenewNow")
+        self.w.jump(15 * DAY)
+        self.scenes.fires(held(self.refuses("status", "c1")), "Refusing", "RenewNow", "RenewSoon")
+
+    def test_q_every_alert_fires_and_stands_in_the_runbook(self):
+        rules.promtool("check", "config", rules.FOLDER / "prometheus.yml")
+        self.scenes.check(self.w.tmp / "scenes.yml")
+        names = [rule["alert"] for rule in rules.RULES]
+        self.assertEqual(self.scenes.fired, set(names))
+        self.assertEqual(re.findall(r"(?m)^## (\w+)", (MANUAL / "runbook.md").read_text()), names)
+        for rule in rules.RULES:
+            self.assertEqual(rule["annotations"]["runbook"], f"runbook.md#{rule['alert'].lower()}")
+
+
+if __name__ == "__main__":
+    unittest.main(failfast=True)
