@@ -2,18 +2,17 @@
 #include "node/operator/control.h"
 #include "common/base/log.h"
 #include "common/net/conn.h"
+#include "node/base/socket_path.h"
 #include "node/collateral/catalogue.h"
 #include "node/documents/calendar.h"
 #include "node/operator/health.h"
 #include "node/operator/margins.h"
 #include "node/release/denial.h"
 #include "node/replication/mesh.h"
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -471,25 +470,6 @@ void control_accept_again(struct control *o)
 
 /* ---- start and stop */
 
-/* A socket that a killed node left behind is removed; one that answers belongs to a running node. */
-static int clear_path(const char *path, struct err *err)
-{
-    struct sockaddr_un a = {.sun_family = AF_UNIX};
-    struct stat st;
-    if (lstat(path, &st) != 0)
-        return 0;
-    (void)snprintf(a.sun_path, sizeof(a.sun_path), "%s", path);
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    int rc = fd >= 0 ? connect(fd, (struct sockaddr *)&a, sizeof(a)) : -1;
-    if (fd >= 0)
-        (void)close(fd);
-    if (rc == 0)
-        return err_set(err, ERR_CONFIG, "%s: another node runs on this state folder; stop it first", path);
-    if (!S_ISSOCK(st.st_mode) || unlink(path) != 0)
-        return err_set(err, ERR_CONFIG, "%s is in the way and cannot be removed: %s", path, strerror(errno));
-    return 0;
-}
-
 int control_start(uv_loop_t *loop, const struct control_parts *parts, struct control **ret, struct err *err)
 {
     struct control *o = calloc(1, sizeof(*o));
@@ -499,7 +479,7 @@ int control_start(uv_loop_t *loop, const struct control_parts *parts, struct con
     const char *state = parts->node->config->state;
     int len = snprintf(o->path, sizeof(o->path), "%s/control", state);
     int rc = len > 0 && (size_t)len < sizeof(o->path)
-                 ? clear_path(o->path, err)
+                 ? socket_path_clear(o->path, "another node runs on this state folder; stop it first", err)
                  : err_set(err, ERR_CONFIG, "field state: %s is too long for a socket in it", state);
     if (rc != 0) {
         free(o);
