@@ -4,6 +4,8 @@
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/control.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/network/envelopes.h"
+#include "orchestrator/cli/network/glance.h"
 #include "orchestrator/cli/network/health.h"
 #include <inttypes.h>
 #include <string.h>
@@ -12,20 +14,16 @@ static const char help[] =
     "enfilade network status: how the nodes of this host are\n"
     "\n"
     "  --config FILE    client.yaml; its list `nodes` names the control sockets\n"
+    "  --watch          a line for each node of the network, anew every two seconds\n"
+    "  --envelopes      instead of the nodes, each envelope that they hold: its lost members, and\n"
+    "                   how many more losses it bears. Exit code 4 when one cannot be opened\n"
+    "  --without NODE   for envelopes, count this node as lost too; several times\n"
     "  --json           as JSON\n"
     "\n"
     "Exit code 4 when a node does not answer, has no token, lacks mirrors, refuses every workload or\n"
     "is older than the network's level: a line says why. Below each node stand the documents that it\n"
     "left out, and what ends within 14 days (or soon, for its own time) with the command that renews\n"
     "it. The last lines say how many more lost nodes the network bears, and its level.\n";
-
-/* NULL: an older node, which does not know the question. message_free it. */
-static struct message *ask_more(const char *socket, enum message_type type, enum message_type expected)
-{
-    struct message question = {.type = type}, *answer = NULL;
-    struct err err = {0};
-    return control_ask(socket, &question, expected, &answer, &err) == 0 ? answer : NULL;
-}
 
 /* The strings of the message have no NUL: they move into these. */
 struct ending {
@@ -153,8 +151,8 @@ static int ask_node(const struct client_node *n, struct json *j, struct health_s
         return EXIT_UNAVAILABLE;
     }
     const struct msg_status *s = &answer->status;
-    struct message *endings = ask_more(n->control, MESSAGE_ENDINGS_GET, MESSAGE_ENDINGS);
-    struct message *more = ask_more(n->control, MESSAGE_HEALTH_GET, MESSAGE_HEALTH);
+    struct message *endings = control_get(n->control, MESSAGE_ENDINGS_GET, MESSAGE_ENDINGS, NULL);
+    struct message *more = control_get(n->control, MESSAGE_HEALTH_GET, MESSAGE_HEALTH, NULL);
     const struct msg_health *health = more != NULL ? &more->health : NULL;
     health_sum_add(sum, s->node, health);
     bool well = (bytes_is(s->token, "ok") && (s->ledger.len == 0 || bytes_is(s->ledger, "ready")) &&
@@ -174,19 +172,8 @@ static int ask_node(const struct client_node *n, struct json *j, struct health_s
     return well ? EXIT_DONE : EXIT_UNAVAILABLE;
 }
 
-int network_status(int argc, char **argv)
+static int show_nodes(const struct client_config *c, const struct cli_list *lost, bool json)
 {
-    const char *config = NULL;
-    bool json = false;
-    struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"config", &config, NULL, NULL}, {"json", NULL, &json, NULL}};
-    int exit_code = cli_parse(argc, argv, options, 2, help, &words);
-    if (exit_code != CLI_GO)
-        return exit_code;
-    struct err err = {0};
-    struct client_config *c = NULL;
-    if (config_load(cli_config(config), &c, &err) != 0)
-        return cli_fail(&err, json);
     struct buf b;
     struct json j;
     struct health_sum sum;
@@ -196,21 +183,48 @@ int network_status(int argc, char **argv)
     json_open(&j, NULL, '[');
     if (!json)
         printf("%-14s %-7s %-8s %10s %10s  %s\n", "node", "role", "token", "uptime", "entries", "documents");
-    exit_code = EXIT_DONE;
+    int exit_code = EXIT_DONE;
     for (size_t i = 0; i < c->node_count; i++) {
         int rc = ask_node(&c->nodes[i], json ? &j : NULL, &sum);
         exit_code = rc != EXIT_DONE ? rc : exit_code;
     }
-    if (!json)
+    if (!json) {
+        envelopes_sum_up(c, lost);
         health_sum_print(&sum);
+    }
     exit_code = health_sum_is_well(&sum) ? exit_code : EXIT_UNAVAILABLE;
     health_sum_done(&sum);
     json_close(&j, ']');
     buf_str(&b, "\n");
-    config_free(c);
     if (!json)
         buf_done(&b);
     else if (cli_print(&b) != EXIT_DONE)
         exit_code = EXIT_INTERNAL;
+    return exit_code;
+}
+
+int network_status(int argc, char **argv)
+{
+    const char *config = NULL;
+    bool json = false, watch = false, envelopes = false;
+    struct cli_list words = {.count = 0}, lost = words;
+    const struct cli_option options[] = {{"config", .value = &config},
+                                         {"json", .flag = &json},
+                                         {"watch", .flag = &watch},
+                                         {"envelopes", .flag = &envelopes},
+                                         {"without", .list = &lost}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (watch && (json || envelopes || lost.count > 0))
+        return cli_usage("network status: --watch goes only with --config");
+    if (json && lost.count > 0 && !envelopes)
+        return cli_usage("network status: with --json, --without needs --envelopes");
+    struct err err = {0};
+    struct client_config *c = NULL;
+    if (config_load(cli_config(config), &c, &err) != 0)
+        return cli_fail(&err, json);
+    exit_code = watch ? glance_watch(c) : envelopes ? envelopes_list(c, &lost, json) : show_nodes(c, &lost, json);
+    config_free(c);
     return exit_code;
 }
