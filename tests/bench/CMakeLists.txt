@@ -12,4 +12,7 @@ if(NOT SANITIZE)
   add_test(NAME bench.guests COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/guests_bench.py --visits 10 --rounds 1)
   set_tests_properties(bench.guests PROPERTIES LABELS bench
                        ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/test-bin;ENFILADE_SHIFT=$<TARGET_FILE:shift>")
+  add_test(NAME bench.reseal COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/reseal_bench.py --envelopes $<IF:$<BOOL:${LONG}>,2000,3>)
+  set_tests_properties(bench.reseal PROPERTIES LABELS bench
+                       ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;ENFILADE_SHIFT=$<TARGET_FILE:shift>")
 endif()

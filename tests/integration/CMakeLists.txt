@@ -55,6 +55,7 @@ if(NOT SANITIZE) # these preload into nodes, read the memory of all of them, or 
   enf_world(prune 300 ${shift})
   enf_world(year 600 ${shift})
   enf_world(renewal 60 ${shift})
+  enf_world(reseal 120 ${shift})
   enf_world(renew 60 ${shift})
   enf_world(endings 120 ${shift})
   enf_world(device 60 ${shift})
