@@ -152,12 +152,14 @@ int host_config_read_token(const struct host *h, const char *folder, struct host
                            struct err *err)
 {
     name_text network, node;
-    const struct yaml_claim names[] = {CLAIM("network", network), CLAIM("node", node)};
+    const struct yaml_claim names[] = {CLAIM("network", network), CLAIM("node", node),
+                                       CLAIM("tag_profile", ret->tag_profile)};
     const struct yaml_claim places[] = {
-        CLAIM("pin_file", ret->pin.text), CLAIM("log_pin_file", ret->log_pin.text),
+        CLAIM("pin_file", ret->pin.text),         CLAIM("log_pin_file", ret->log_pin.text),
         CLAIM("softhsm_conf", ret->softhsm.text), CLAIM("identity", ret->identity.text),
-        CLAIM("socket", ret->socket.text)};
-    TRY(read_keys(path_in(folder, "tokend.yaml").text, names, 2, err));
+        CLAIM("socket", ret->socket.text),        CLAIM("module", ret->module.text)};
+    TRY(read_keys(path_in(folder, "tokend.yaml").text, names, sizeof(names) / sizeof(names[0]),
+                  err));
     if (strcmp(network, h->network) != 0 || strcmp(node, h->name) != 0)
         return err_set(err, ERR_CONFIG,
                        "%s/tokend.yaml is for %s/%s: it must say `network: %s` and `node: %s`",

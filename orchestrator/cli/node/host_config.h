@@ -8,7 +8,8 @@
 #include "orchestrator/cli/node/host.h"
 
 struct host_token { /* of tokend.yaml; "": absent */
-    struct path pin, log_pin, softhsm, identity, socket;
+    struct path pin, log_pin, softhsm, identity, socket, module;
+    char tag_profile[24];
 };
 
 /* ERR_USAGE when the node has moved away from this host. */

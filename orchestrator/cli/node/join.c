@@ -33,7 +33,20 @@ static int take_order(struct host *h, struct err *err)
     return 0;
 }
 
-/* Policies may ask for a vendor, so it is never guessed. */
+static int check_tags(const struct host *h, const char *given, struct err *err)
+{
+    uint64_t profile = 1,
+             wanted = shelf_find(h->binder.shelf, DOCUMENT_ROOT, BYTES_NONE)->root.tag_profile;
+    if (given[0] != '\0')
+        TRY(cli_value(text_u64(given, "tag_profile", 1, UINT8_MAX, &profile, err), err));
+    if (profile == wanted)
+        return 0;
+    return err_set(err, ERR_CONFIG,
+                   "this network needs a %s/tokend.yaml with `tag_profile: %u`: `enfilade-tokend "
+                   "probe` says whether an HSM fits",
+                   h->etc.text, (unsigned)wanted);
+}
+
 static int check_token(const struct host *h, bool *ret_has_keys, struct err *err)
 {
     struct host_token token;
@@ -43,13 +56,15 @@ static int check_token(const struct host *h, bool *ret_has_keys, struct err *err
             err, ERR_USAGE,
             "--existing needs your HSM's %s/tokend.yaml: `enfilade-tokend probe` prints one",
             h->etc.text);
-    if (!h->is_hsm || !host_has(h, "tokend.yaml"))
+    if (!h->is_hsm)
         return 0;
+    if (!host_has(h, "tokend.yaml"))
+        return check_tags(h, "", err);
     TRY(host_config_read_token(h, h->etc.text, &token, err));
-    if (token.softhsm.text[0] == '\0' && h->order->vendor == NULL)
+    if (strstr(token.module.text, "softhsm") == NULL && h->order->vendor == NULL)
         return err_set(err, ERR_USAGE, "name the maker of this HSM with --vendor");
     *ret_has_keys = host_has(h, token.identity.text);
-    return 0;
+    return check_tags(h, token.tag_profile, err);
 }
 
 static int describe(struct host *h, struct err *err)

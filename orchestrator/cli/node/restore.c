@@ -131,6 +131,14 @@ static int put_softhsm(const struct host *h, const char *from, const char *conf,
     return rc;
 }
 
+/* One that is there stays: an HSM may have got another PIN since the backup. */
+static int put_pin(const struct host *h, struct path from, const char *to, struct err *err)
+{
+    if (to[0] == '\0' || host_has(h, to))
+        return 0;
+    return user_copy_secret(USER_SELF, from.text, &h->token_user, to, err);
+}
+
 static int put_token(struct host *h, const char *from, struct err *err)
 {
     const struct note_key mirror = h->me.node.mirror;
@@ -140,13 +148,8 @@ static int put_token(struct host *h, const char *from, struct err *err)
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     if (token.softhsm.text[0] != '\0')
         TRY(put_softhsm(h, from, token.softhsm.text, err));
-    if (token.log_pin.text[0] != '\0')
-        TRY(user_copy_secret(USER_SELF, path_in(from, "log-pin").text, &h->token_user,
-                             token.log_pin.text, err));
-    if (token.softhsm.text[0] != '\0' ||
-        !host_has(h, token.pin.text)) /* an HSM's may have changed */
-        TRY(user_copy_secret(USER_SELF, path_in(from, "pin").text, &h->token_user, token.pin.text,
-                             err));
+    TRY(put_pin(h, path_in(from, "pin"), token.pin.text, err));
+    TRY(put_pin(h, path_in(from, "log-pin"), token.log_pin.text, err));
     TRY(host_keys_replace(h, "identity", err));
     bool was_retired = !bytes_equal(BYTES_OF(mirror.public), BYTES_OF(h->me.node.mirror.public));
     return was_retired ? host_keys_replace(h, "mirror", err) : 0;
@@ -181,8 +184,6 @@ static int put_node(struct host *h, const char *from, struct err *err)
     TRY(path_copy(path_in(from, BACKUP_SUMS).text, path_in(h->etc.text, HOST_RESTORED).text, err));
     TRY(put_documents(h, from, err));
     TRY(host_keys_prepare(h, err));
-    user_remove(&h->node_user,
-                path_in(h->state.text, "store").text); /* of an interrupted restore */
     if (has_store)
         TRY(unpack(&h->node_user, path_in(from, "store.tar"), h->state.text, "go=", err));
     return h->is_hsm ? put_token(h, from, err) : put_server_key(h, from, err);

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <limits.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -75,6 +76,17 @@ void user_remove(const struct user *u, const char *path)
     come_back(u);
 }
 
+static int replace_secret(const char *path, const struct secret *text, struct err *err)
+{
+    char part[PATH_MAX + 8];
+    (void)snprintf(part, sizeof(part), "%s.part", path);
+    (void)unlink(part);
+    TRY(file_write_private(part, secret_borrow(text), err));
+    if (chmod(part, 0400) != 0 || rename(part, path) != 0)
+        return file_fault(path, errno, "written", err);
+    return file_sync_folder(path, err);
+}
+
 int user_copy_secret(const struct user *reader, const char *from, const struct user *writer,
                      const char *to, struct err *err)
 {
@@ -84,10 +96,7 @@ int user_copy_secret(const struct user *reader, const char *from, const struct u
     come_back(reader);
     TRY(rc);
     become(writer);
-    (void)unlink(to);
-    rc = file_write_private(to, secret_borrow(text), err);
-    if (rc == 0 && chmod(to, 0400) != 0)
-        rc = file_fault(to, errno, "given its mode", err);
+    rc = replace_secret(to, text, err);
     come_back(writer);
     secret_free(text);
     return rc;
@@ -105,13 +114,14 @@ static bool become_for_good(const struct user *u)
            (initgroups(u->name, u->gid) == 0 && setgid(u->gid) == 0 && setuid(u->uid) == 0);
 }
 
-static _Noreturn void execute(const struct user *u, const struct user_command *c)
+static _Noreturn void execute(const struct user *u, const struct user_command *c, pid_t parent)
 {
     char *words[USER_WORDS_MAX]; /* execvp changes none of them */
     memcpy(words, c->words, sizeof(words));
     if (redirect(c->in, O_RDONLY, STDIN_FILENO) &&
         redirect(c->out, O_WRONLY | O_CREAT | O_TRUNC, STDOUT_FILENO) && become_for_good(u) &&
-        chdir(c->folder != NULL ? c->folder : "/") == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0)
+        chdir(c->folder != NULL ? c->folder : "/") == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
+        getppid() == parent)
         execvp(words[0], words);
     dprintf(STDERR_FILENO, "enfilade: cannot run %s: %s\n", words[0], strerror(errno));
     _exit(127);
@@ -120,9 +130,9 @@ static _Noreturn void execute(const struct user *u, const struct user_command *c
 int user_run(const struct user *u, const struct user_command *c, struct err *err)
 {
     int status = 0;
-    pid_t child = fork();
+    pid_t parent = getpid(), child = fork();
     if (child == 0)
-        execute(u, c);
+        execute(u, c, parent);
     if (child < 0 || waitpid(child, &status, 0) < 0)
         return err_set(err, ERR_IO, "cannot run %s: %s", c->words[0], strerror(errno));
     int code = WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_INTERNAL;

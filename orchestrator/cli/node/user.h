@@ -23,7 +23,7 @@ MUST_CHECK int user_read(const struct user *u, const char *path, struct buf *ret
 MUST_CHECK int user_write(const struct user *u, const char *path, struct bytes text,
                           struct err *err);
 void user_remove(const struct user *u, const char *path);
-/* A PIN or a key, through locked memory. Replaces `to`. */
+/* A PIN or a key, through locked memory. Replaces `to` atomically. */
 MUST_CHECK int user_copy_secret(const struct user *reader, const char *from,
                                 const struct user *writer, const char *to, struct err *err);
 
