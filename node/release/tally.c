@@ -4,7 +4,8 @@
 #define FITS(name, wire, advice, exit_, text) _Static_assert((wire) < TALLY_CODES, "raise it");
 ERR_TABLE(FITS)
 
-const unsigned tally_bounds_ms[] = {1, 2, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 10000};
+/* 2500 and 3500 lie just above the deadlines of mirrors and token. */
+const unsigned tally_bounds_ms[] = {1, 2, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 3500, 10000};
 
 void tally_denial(struct tally *t, int code)
 {

@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #define TALLY_CODES 64u /* above every wire code */
-#define TALLY_BOUNDS 12u
+#define TALLY_BOUNDS 13u
 
 enum tally_phase {
     PHASE_PARSE,

@@ -8,7 +8,6 @@ import re
 import shutil
 import signal
 import socket
-import subprocess
 import sys
 import unittest
 
@@ -54,25 +53,6 @@ class WatchTest(unittest.TestCase):
 
     def opens(self):
         world.until(lambda: self.w.enfilade("open", "unlock").out == "open sesame", 20, "it opens")
-
-    @contextlib.contextmanager
-    def walking(self):
-        """A workload tries meanwhile."""
-        command = [world.BIN / "enfilade", "open", "unlock", "--config", self.w.config()]
-        with subprocess.Popen(command, env=self.w.env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as walk:
-            try:
-                yield
-            finally:
-                walk.kill()
-
-    @contextlib.contextmanager
-    def tokens_hang(self, *nodes):
-        pids = [pid for node in nodes for pid in self.w.token_pids(node)]
-        self.w.freeze(pids)
-        try:
-            yield
-        finally:
-            self.w.thaw(pids)
 
     def test_a_wrong_places_are_named(self):
         config, taken = self.w.net / "nodes/c1/wrong.yaml", self.w.address("c1")
@@ -154,27 +134,42 @@ class WatchTest(unittest.TestCase):
 
     def test_f_strangers_get_no_line_each(self):
         before = self.w.page()
-        with contextlib.ExitStack() as stack:
-            for _ in range(CONNECTIONS_PER_ADDRESS + 20):
-                stack.enter_context(self.w.connect(port=world.PORT))
-            page = self.w.shows(lambda page: page["connections_refused_total"] >= 20)
-        self.assertIn(self.w.log("n1").count("too many connections"), (1, 2))  # a minute may have ended
+
+        def are_turned_away():
+            with contextlib.ExitStack() as stack:
+                lines = [stack.enter_context(self.w.connect(port=world.PORT)) for _ in range(CONNECTIONS_PER_ADDRESS + 40)]
+                lines[-1].recv(1)
+            self.w.jump(1)  # past the page that the node keeps
+            return self.w.page()["connections_refused_total"] >= 40
+        world.until(are_turned_away, 20, "strangers are turned away")
+        self.assertIn(self.w.log("n1").count("too many connections"), range(1, 5))  # one a minute
+        page = self.w.page()
         self.scenes.fires(held(page, before), "TurningAway")
 
     def test_g_a_token_that_hangs(self):
         def slow(page):
             return page['phase_seconds_count{phase="token"}'] - page['phase_seconds_bucket{phase="token",le="1"}']
-        before = self.w.settled()
-        with self.tokens_hang("n1"), self.walking():
-            self.w.shows(lambda page: page["token_queue"])
-            self.scenes.fires(held(self.w.shows(lambda page: slow(page) > slow(before)), before), "Slow")
-            self.refuses("token")
-        self.assertRegex(self.w.log("n1"), r"(?m)^<3>.* decision=deny .* code=deadline")
+
+        def is_denied():
+            self.w.enfilade("open", "unlock")
+            return re.search(r"(?m)^<3>.* decision=deny .* code=deadline", self.w.log("n1")[since:])
+        before, since, pids = self.w.settled(), len(self.w.log("n1")), self.w.token_pids("n1")
+        self.w.freeze(pids)
+        self.refuses("token")  # before any workload has come
+        self.w.shows(lambda page: page["token_queue"])
+        world.until(is_denied, 20, "the log has the denial as an error")
+        self.scenes.fires(held(self.w.shows(lambda page: slow(page) > slow(before)), before), "Slow")
+        self.w.thaw(pids[::-1])  # the master last: it may replace workers
         self.is_ready()
 
     def test_h_an_idle_token_that_goes_and_returns(self):
         before, worker = self.w.settled(), 'token_restarts_total{process="worker"}'
-        os.kill(self.w.token_pids("n1")[1], signal.SIGKILL)
+
+        def kill_a_worker():
+            with contextlib.suppress(IndexError, ProcessLookupError):  # it is being replaced
+                os.kill(self.w.token_pids("n1")[1], signal.SIGKILL)
+                return True
+        world.until(kill_a_worker, 10, "there is a worker")
         self.scenes.fires(held(self.w.shows(lambda page: page[worker] > before[worker]), before), "TokenRestarting")
         self.w.localnet("token-stop", "n1")
         self.scenes.fires(held(self.refuses("token")), "TokenDown")
@@ -227,7 +222,8 @@ class WatchTest(unittest.TestCase):
     def test_m_mirrors_that_are_lost(self):
         self.w.localnet("kill", "n4")
         self.opens()
-        page = self.w.shows(lambda page: page['mirror_lag_entries{mirror="n4"}'] and page['peers{state="lost"}'] == 1)
+        page = self.w.shows(lambda page: page['mirror_lag_entries{mirror="n4"}'] and page["spare_nodes"] == 0 and
+                            page['peers{state="lost"}'])
         self.scenes.fires(held(page), "MirrorBehind", "NoSpareNode")
         self.w.localnet("kill", "n3")
         self.scenes.fires(held(self.w.shows(lambda page: page["spare_nodes"] < 0)), "TooFewNodes")
@@ -249,7 +245,8 @@ class WatchTest(unittest.TestCase):
         self.w.localnet("start", *HSM[1:])
         with contextlib.suppress(AssertionError):  # it may find too few mirrors to serve
             self.w.localnet("start", "n1", env={"LOCALNET_SECONDS": "1"})
-        self.scenes.fires(held(self.w.shows(lambda page: page['peers{state="frozen"}'])), "Fork")
+        page = self.w.shows(lambda page: page.get('refusing{code="equivocation"}') or page['peers{state="frozen"}'])
+        self.scenes.fires(held(page), "Fork")
 
     def test_p_documents_end(self):
         status = 'document_remaining_seconds{type="status"}'

@@ -22,6 +22,12 @@ class Watched(small.Small):
             with open(self.node_yaml(node), "a", encoding="utf-8") as file:
                 file.write(f"metrics_listen: {where}\n")
 
+    def close(self):
+        for pid in self.processes():  # a failed case may have left them frozen
+            with contextlib.suppress(ProcessLookupError):
+                self.thaw([pid])
+        super().close()
+
     def seal(self, generation, *_):
         super().seal(generation, "gate:1:n1", "final:1:n2")
 
