@@ -326,7 +326,7 @@ struct msg_token_public_get {
 struct msg_token_public {
     uint64_t id;
     struct bytes identity, kem, seal, peer, log, mirror;
-    uint64_t profile;
+    uint64_t profile, tag_profile;
 };
 struct msg_token_failure {
     uint64_t id, code;

@@ -134,7 +134,7 @@ DEFINE(token_certificate, U(token_certificate, id), B(token_certificate, certifi
 DEFINE(token_public_get, U(token_public_get, id))
 DEFINE(token_public, U(token_public, id), B(token_public, identity, CERTIFICATE_MAX), B(token_public, kem, KEY_MAX),
        B(token_public, seal, KEY_MAX), B(token_public, peer, KEY_MAX), B(token_public, log, KEY_MAX),
-       B(token_public, mirror, KEY_MAX), U(token_public, profile))
+       B(token_public, mirror, KEY_MAX), U(token_public, profile), SINCE(2, token_public, tag_profile, U64, 0, NULL))
 DEFINE(token_failure, U(token_failure, id), U(token_failure, code), T(token_failure, text))
 DEFINE(token_died, U(token_died, id))
 DEFINE(token_cosign, U(token_cosign, id), S(token_cosign, origin, DETAIL_MAX), U(token_cosign, size),

@@ -64,6 +64,11 @@ int rules_filters(const struct policy_stage *p, const struct roster_node *n, str
         if (!allowed(rows[i].names, rows[i].count, rows[i].has))
             return err_set(err, ERR_CHAIN, "stage %s: node %s: the policy does not allow %s %s", p->name, n->name,
                            rows[i].word, rows[i].has);
+    if (p->shares == SHARES_IN_TOKEN && !roster_shares_in_token(n))
+        return err_set(err, ERR_CHAIN,
+                       "stage %s: node %s opens shares in its host's memory (profile 4), and the "
+                       "policy says shares: in_token; take another node",
+                       p->name, n->name);
     return 0;
 }
 

@@ -12,7 +12,7 @@ MUST_CHECK int rules_policy_in_force(const struct document *status, const struct
 MUST_CHECK int rules_not_halted(const struct document *status, const char *policy, struct err *err);
 /* Neither revoked nor halted. ERR_REVOKED, ERR_HALTED. */
 MUST_CHECK int rules_in_service(const struct document *status, const char *stage, const char *node, struct err *err);
-/* Does the stage admit this node's region, operator and vendor? ERR_CHAIN. */
+/* Does the stage admit this node's region, operator, vendor and profile? ERR_CHAIN. */
 MUST_CHECK int rules_filters(const struct policy_stage *p, const struct roster_node *n, struct err *err);
 /* The envelope's member as the roster knows it now, if the policy's stage admits it. ERR_CHAIN. */
 MUST_CHECK int rules_node(const struct policy_stage *p, const struct envelope_member *m, const struct document *roster,

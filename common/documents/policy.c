@@ -13,12 +13,14 @@ struct raw_stage {
     char **regions, **operators, **vendors;
     unsigned regions_count, operators_count, vendors_count;
     enum audit_level audit;
+    enum shares_place shares;
     struct raw_factor factors;
 };
 
 struct raw_policy {
     struct head head;
     char *name, *chain_lifetime_s;
+    enum shares_place shares;
     char **operations, **owners;
     unsigned operations_count, owners_count;
     struct raw_stage *stages;
@@ -26,6 +28,7 @@ struct raw_policy {
 };
 
 static const cyaml_strval_t audit_words[] = {{"local", AUDIT_LOCAL}, {"confirmed", AUDIT_CONFIRMED}};
+static const cyaml_strval_t shares_words[] = {{"in_token", SHARES_IN_TOKEN}};
 static const cyaml_schema_field_t stage_fields[] = {
     FIELD_TEXT("name", struct raw_stage, name),
     FIELD_TEXT("need", struct raw_stage, need),
@@ -36,6 +39,7 @@ static const cyaml_schema_field_t stage_fields[] = {
     FIELD_TEXT_OPTIONAL("min_operators", struct raw_stage, min_operators),
     FIELD_TEXT_OPTIONAL("min_vendors", struct raw_stage, min_vendors),
     CYAML_FIELD_ENUM("audit", CYAML_FLAG_STRICT, struct raw_stage, audit, audit_words, 2),
+    CYAML_FIELD_ENUM("shares", CYAML_FLAG_STRICT | CYAML_FLAG_OPTIONAL, struct raw_stage, shares, shares_words, 1),
     CYAML_FIELD_MAPPING("factors", CYAML_FLAG_DEFAULT, struct raw_stage, factors, factors_fields),
     CYAML_FIELD_END,
 };
@@ -48,6 +52,7 @@ static const cyaml_schema_field_t policy_fields[] = {
     FIELD_TEXTS("operations", CYAML_FLAG_DEFAULT, struct raw_policy, operations, 1, OPERATIONS_MAX),
     FIELD_TEXTS("owners", CYAML_FLAG_DEFAULT, struct raw_policy, owners, 1, OWNERS_MAX),
     FIELD_TEXT("chain_lifetime_s", struct raw_policy, chain_lifetime_s),
+    CYAML_FIELD_ENUM("shares", CYAML_FLAG_STRICT | CYAML_FLAG_OPTIONAL, struct raw_policy, shares, shares_words, 1),
     CYAML_FIELD_SEQUENCE("stages", CYAML_FLAG_POINTER, struct raw_policy, stages, &stage_value, 1, STAGE_MAX),
     CYAML_FIELD_END,
 };
@@ -93,8 +98,10 @@ static int read_policy(struct reader *r, const void *raw_, struct document *d)
     TRY(read_u64(r, "chain_lifetime_s", raw->chain_lifetime_s, 1, CHAIN_LIFETIME_MAX_S, &lifetime_s));
     p->chain_lifetime_ms = lifetime_s * 1000;
     TRY(read_array(r, raw->stages_count, sizeof(*p->stages), &p->stages));
-    for (size_t i = 0; i < raw->stages_count; i++)
+    for (size_t i = 0; i < raw->stages_count; i++) {
         TRY(read_stage(r, i, &raw->stages[i], p));
+        p->stages[i].shares = raw->shares == SHARES_IN_TOKEN ? raw->shares : raw->stages[i].shares;
+    }
     p->stage_count = raw->stages_count;
     return 0;
 }

@@ -65,7 +65,7 @@ static int read_root(struct reader *r, const void *raw_, struct document *d)
     const struct raw_root *raw = raw_;
     struct root *root = &d->root;
     TRY(read_head(r, &raw->head, d));
-    TRY(read_u64(r, "tag_profile", raw->tag_profile, DERIVE_PROFILE_MIN, DERIVE_PROFILE_MAX, &root->tag_profile));
+    TRY(read_u64(r, "tag_profile", raw->tag_profile, DERIVE_PROFILE_MIN, DERIVE_TAG_PROFILE_MAX, &root->tag_profile));
     for (size_t i = 0; i < raw->roles_count; i++) {
         reader_at(r, "roles[%zu]", i);
         TRY(read_role(r, &raw->roles[i], root));

@@ -69,6 +69,7 @@ struct inventory {
 
 /* ---- policy: what must hold at which stage */
 enum audit_level { AUDIT_LOCAL, AUDIT_CONFIRMED };
+enum shares_place { SHARES_ANYWHERE, SHARES_IN_TOKEN };
 struct policy_stage {
     name_text name;
     unsigned need;                            /* the least `need` an envelope may have here */
@@ -77,6 +78,7 @@ struct policy_stage {
     unsigned min_regions, min_operators,
         min_vendors; /* distinct ones among any `need` members that a chain lists; 0 = none */
     enum audit_level audit;
+    enum shares_place shares; /* its own word, or the whole policy's */
     struct factor factors;
 };
 struct policy {

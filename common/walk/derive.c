@@ -56,16 +56,21 @@ static int expand_hkdf(const struct secret *z, const uint8_t ctx[HASH_LEN], stru
     return kdf_hkdf(BYTES_NONE, z, BYTES(ctx, HASH_LEN), KEY_LEN, ret_key);
 }
 
+int derive_expand(uint64_t profile, const struct secret *z, const uint8_t ctx[HASH_LEN], struct secret **ret_key)
+{
+    static int (*const expand[])(const struct secret *z, const uint8_t ctx[HASH_LEN],
+                                 struct secret **ret_key) = {expand_cbc, expand_x963, expand_hkdf, expand_hkdf};
+    if (profile < DERIVE_PROFILE_MIN || profile > DERIVE_PROFILE_MAX)
+        return ERR_VERSION;
+    return expand[profile - DERIVE_PROFILE_MIN](z, ctx, ret_key);
+}
+
 int derive(uint64_t profile, const struct ec_key *key, struct bytes point, const uint8_t ctx[HASH_LEN],
            struct secret **ret_key)
 {
-    static int (*const expand[])(const struct secret *z, const uint8_t ctx[HASH_LEN],
-                                 struct secret **ret_key) = {expand_cbc, expand_x963, expand_hkdf};
-    if (profile < DERIVE_PROFILE_MIN || profile > DERIVE_PROFILE_MAX)
-        return ERR_VERSION;
     struct secret *z = NULL;
     TRY(ec_ecdh(key, point, &z));
-    int rc = expand[profile - DERIVE_PROFILE_MIN](z, ctx, ret_key);
+    int rc = derive_expand(profile, z, ctx, ret_key);
     secret_free(z);
     return rc;
 }

@@ -1,5 +1,6 @@
 /* seal: stage secrets, shares, payload and signature of one envelope. */
 #include "orchestrator/seal/seal.h"
+#include "common/admission/rules.h"
 #include "common/crypto/payload.h"
 #include "common/documents/write.h"
 #include "common/walk/share.h"
@@ -69,6 +70,8 @@ static int seal_member(struct sealing *s, size_t stage, size_t i, const struct s
     struct sealed_share sealed;
     if (node == NULL || (node->roles & NODE_HSM) == 0)
         return err_set(err, ERR_NOT_FOUND, "stage %s: the roster has no HSM node '%s'", o->stages[stage].name, name);
+    if (!roster_shares_in_token(node)) /* no chain would list it, but it could open its share */
+        TRY(rules_filters(&o->policy->policy.stages[stage], node, err));
     struct share_fields f = {.profile = node->profile,
                              .network = bytes_str(o->policy->network),
                              .policy_name = bytes_str(o->policy->policy.name),

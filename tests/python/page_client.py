@@ -69,7 +69,7 @@ def cbc(key: bytes, data: bytes) -> bytes:
 
 
 def derive(profile: int, z: bytes, ctx: bytes) -> bytes:
-    return {1: cbc(z, ctx), 2: h(z + b"\0\0\0\1" + ctx), 3: HKDF(SHA256(), 32, None, ctx).derive(z)}[profile]
+    return {1: cbc(z, ctx), 2: h(z + b"\0\0\0\1" + ctx), 3: HKDF(SHA256(), 32, None, ctx).derive(z)}[3 if profile == 4 else profile]
 
 
 def gf_multiply(a: int, b: int) -> int:

@@ -231,8 +231,8 @@ static void make_derive(struct file *f)
     add(f, "profile 0",
         refuse(json_pack("{s:i, s:s, s:s, s:o}", "profile", 0, "scalar_a", text_of(c, "scalar_a"), "point_b", point,
                          "ctx", some(32))));
-    add(f, "profile 4",
-        refuse(json_pack("{s:i, s:s, s:s, s:o}", "profile", 4, "scalar_a", text_of(c, "scalar_a"), "point_b", point,
+    add(f, "profile 5",
+        refuse(json_pack("{s:i, s:s, s:s, s:o}", "profile", 5, "scalar_a", text_of(c, "scalar_a"), "point_b", point,
                          "ctx", some(32))));
 }
 

@@ -87,7 +87,7 @@ static int workload_open(const struct session_fields *s, const uint8_t wrapped[S
 static void test_round_trip(void **state)
 {
     (void)state;
-    for (uint64_t profile = 1; profile <= 3; profile++) {
+    for (uint64_t profile = 1; profile <= 4; profile++) {
         uint8_t wrapped[SEALED_LEN];
         w.f.profile = w.s.profile = profile;
         assert_int_equal(share_seal(&w.f, w.seal_point, w.share, &w.sealed), 0);
@@ -198,7 +198,7 @@ static void test_bad_input(void **state)
     assert_int_equal(share_seal(&w.f, off, w.share, &out), ERR_FORMAT);
     assert_int_equal(share_kek(w.e, off, &w.s, &kek), ERR_FORMAT);
     struct share_fields f = w.f;
-    f.profile = 4;
+    f.profile = 5;
     assert_int_equal(share_seal(&f, w.seal_point, w.share, &out), ERR_VERSION);
     f.profile = 0;
     assert_int_equal(share_seal(&f, w.seal_point, w.share, &out), ERR_VERSION);

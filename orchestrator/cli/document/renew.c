@@ -2,7 +2,9 @@
 #include "orchestrator/cli/document/renew.h"
 #include "common/documents/write.h"
 #include "common/factors/evidence.h"
+#include "common/walk/derive.h"
 #include "orchestrator/base/words.h"
+#include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -248,19 +250,38 @@ static int make_room(struct status *s, const struct status *old, const struct re
     return 0;
 }
 
-/* A status puts no policy in force that some node may be unable to read. A network that begins has no older nodes. */
+static unsigned higher(unsigned a, unsigned b)
+{
+    return a > b ? a : b;
+}
+
+/* The least level that reads it. */
+static unsigned level_of(const struct document *d)
+{
+    unsigned level = LEVEL_FIRST;
+    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.stage_count; i++) {
+        level = higher(level, evidence_level(&d->policy.stages[i].factors));
+        if (d->policy.stages[i].shares != SHARES_ANYWHERE)
+            level = higher(level, LEVEL_SHARES);
+    }
+    for (size_t i = 0; d->type == DOCUMENT_ROSTER && i < d->roster.count; i++)
+        if (d->roster.nodes[i].profile == DERIVE_PROFILE_HOST)
+            level = higher(level, LEVEL_SHARES);
+    return level;
+}
+
+/* A status puts nothing in force that some node may be unable to read. A network that begins has no older nodes. */
 static int check_levels(const struct shelf *s, bool is_first, struct status *status, struct err *err)
 {
     for (size_t i = 0; i < status->document_count; i++) {
-        const struct document *d = shelf_find_hash(s, DOCUMENT_POLICY, status->documents[i].hash);
-        for (size_t j = 0; d != NULL && j < d->policy.stage_count; j++) {
-            unsigned level = evidence_level(&d->policy.stages[j].factors);
-            if (level > status->level && !is_first)
-                return err_set(err, ERR_VERSION,
-                               "policy %s needs level %u: upgrade every node, then `document status --level %u`",
-                               d->name, level, level);
-            status->level = level > status->level ? level : status->level;
-        }
+        const struct status_entry *e = &status->documents[i];
+        const struct document *d = shelf_find_hash(s, e->type, e->hash);
+        unsigned level = d != NULL ? level_of(d) : LEVEL_FIRST;
+        if (level > status->level && !is_first)
+            return err_set(
+                err, ERR_VERSION, "%s %s needs level %u: upgrade every node, then `document status --level %u`",
+                document_type_name(e->type), e->type == DOCUMENT_ROSTER ? "with profile 4" : e->name, level, level);
+        status->level = higher(level, status->level);
     }
     return 0;
 }

@@ -46,6 +46,7 @@ def check_member(w, member, rule, where):
     need(node is not None and "hsm" in node["roles"], "chain", f"{where}: {member['node']} is not in the roster")
     need(node["seal"] == member["seal"] and node["profile"] == member["profile"], "chain",
          f"{where}: {member['node']} has another seal key or profile now")
+    need(node["profile"] != 4 or not (rule["shares"] or w.policy["shares"]), "chain", f"{where}: shares must stay in the token")
     for filter_, field in (("regions", "region"), ("operators", "operator"), ("vendors", "vendor")):
         need(rule[filter_] is None or node[field] in rule[filter_], "chain", f"{where}: {field} {node[field]} is not allowed")
 

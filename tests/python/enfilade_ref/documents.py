@@ -78,7 +78,7 @@ def node_check(node, path):
 NODE = mapping({"name": name, "roles": sequence(one_of("hsm", "mirror", "config"), 1, 3, unique=lambda role: role),
                 "addresses": sequence(address, 1, 8), "region": name, "operator": name, "vendor": name,
                 "identity": certificate},
-               {"profile": number(1, 3), "kem": point, "seal": point, "peer": point, "log": vkey, "mirror": vkey,
+               {"profile": number(1, 4), "kem": point, "seal": point, "peer": point, "log": vkey, "mirror": vkey,
                 "gossip": address}, check=node_check)
 
 
@@ -183,11 +183,11 @@ def factors_check(stage, path):
 ALLOWED = sequence(name, 1, 64, unique=lambda item: item)
 POLICY_STAGE = mapping({"name": name, "need": COUNT, "audit": one_of("local", "confirmed"), "factors": factor_at(1)},
                        {"regions": ALLOWED, "operators": ALLOWED, "vendors": ALLOWED, "min_regions": COUNT,
-                        "min_operators": COUNT, "min_vendors": COUNT}, check=factors_check)
+                        "min_operators": COUNT, "min_vendors": COUNT, "shares": one_of("in_token")}, check=factors_check)
 
 # ---- envelope
 
-MEMBER = mapping({"slot": COUNT, "node": name, "profile": number(1, 3), "seal": point, "point": point,
+MEMBER = mapping({"slot": COUNT, "node": name, "profile": number(1, 4), "seal": point, "point": point,
                   "sealed": base64_of(72), "commitment": HASH})
 
 
@@ -252,7 +252,7 @@ SCHEMAS = {
                   inventory_check),
     "policy": ({"name": name, "version": number(1), "operations": sequence(name, 1, 64, unique=lambda item: item),
                 "owners": sequence(vkey, 1, 64, unique=lambda key: key.public), "chain_lifetime_s": number(1, 1 << 40),
-                "stages": sequence(POLICY_STAGE, 1, 15, **STAGES)}, {}, None),
+                "stages": sequence(POLICY_STAGE, 1, 15, **STAGES)}, {"shares": one_of("in_token")}, None),
     "envelope": ({"id": hex_of(16), "owner": HASH, "generation": number(1), "operation": name, "policy": name, "policy_hash": HASH,
                   "commitment": HASH, "payload_hash": HASH, "payload_length": number(16),
                   "stages": sequence(ENVELOPE_STAGE, 1, 15, **STAGES)}, {"payload": base64_of(most=PAYLOAD_INLINE_MAX)},

@@ -126,7 +126,7 @@ def group_derive(s):
                       ("hybrid", bytes([6 + point[64] % 2]) + point[1:])):
         out.append((name, {"profile": 1, "scalar_a": scalar, "point_b": bad, "ctx": s.take(32), "refused": "format"},
                     refuse))
-    for profile in (0, 4):
+    for profile in (0, 5):
         out.append((f"profile-{profile}", {"profile": profile, "scalar_a": scalar, "point_b": point, "ctx": s.take(32),
                                            "refused": "version"}, refuse))
     return out

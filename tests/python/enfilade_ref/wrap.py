@@ -88,6 +88,7 @@ DERIVE = {
     2: lambda z, ctx: x963_kdf(z, ctx, 32),
     3: lambda z, ctx: hkdf_expand(hkdf_extract(b"", z), ctx, 32),
 }
+DERIVE[4] = DERIVE[3]  # differs in where a node computes it
 
 
 def derive(profile, key, point, ctx):
