@@ -22,7 +22,7 @@ static void canary_done(struct canary *c)
 }
 
 static void neighbour_init(struct neighbour *n, const struct ec_key *key, const char *name, const uint8_t sid[HASH_LEN],
-                           bool is_before)
+                           uint64_t profile, bool is_before)
 {
     struct bytes self = bytes_str("canary"), other = bytes_str(name);
     uint8_t link_hash[HASH_LEN];
@@ -30,7 +30,7 @@ static void neighbour_init(struct neighbour *n, const struct ec_key *key, const 
     n->node = other;
     n->slot = 1;
     ec_key_point(key, n->point);
-    context_tag(VAULT_PROFILE, sid, is_before ? other : self, is_before ? self : other, link_hash, n->ctx_tag);
+    context_tag(profile, sid, is_before ? other : self, is_before ? self : other, link_hash, n->ctx_tag);
 }
 
 static int canary_init(struct canary *c, const struct vault *v)
@@ -39,7 +39,7 @@ static int canary_init(struct canary *c, const struct vault *v)
     TRY(ec_key_new(&c->before));
     TRY(ec_key_new(&c->after));
     TRY(secret_random(SHARE_LEN, &c->share));
-    c->fields = (struct share_fields){.profile = VAULT_PROFILE,
+    c->fields = (struct share_fields){.profile = v->p.dialect.profile,
                                       .network = bytes_str("canary"),
                                       .policy_name = bytes_str("canary"),
                                       .generation = 1,
@@ -51,12 +51,13 @@ static int canary_init(struct canary *c, const struct vault *v)
     memcpy(r->sealed, c->sealed.sealed, sizeof(r->sealed));
     ec_key_point(c->e, r->session_key);
     context_share(&c->fields, r->ctx_share);
-    r->session = (struct session_fields){.profile = VAULT_PROFILE, .node = bytes_str("canary"), .stage = 2, .slot = 1};
+    r->session =
+        (struct session_fields){.profile = v->p.dialect.profile, .node = bytes_str("canary"), .stage = 2, .slot = 1};
     ec_point_spki_hash(r->session_key, r->session.sid);
     ec_point_spki_hash(v->keys.public[KEY_KEM], r -> session.kem_hash);
     r->previous_count = r->next_count = 1;
-    neighbour_init(&r->previous[0], c->before, "canary-before", r->session.sid, true);
-    neighbour_init(&r->next[0], c->after, "canary-after", r->session.sid, false);
+    neighbour_init(&r->previous[0], c->before, "canary-before", r->session.sid, v->p.dialect.tag_profile, true);
+    neighbour_init(&r->next[0], c->after, "canary-after", r->session.sid, v->p.dialect.tag_profile, false);
     return 0;
 }
 
@@ -66,7 +67,7 @@ static int software_kek(const struct canary *c, const struct vault *v, struct se
     struct session_fields f = c->release.session;
     struct secret *tag = NULL;
     struct bytes peer = BYTES(v->keys.public[KEY_PEER], EC_POINT_LEN);
-    TRY(derive(VAULT_PROFILE, c->before, peer, c->release.previous[0].ctx_tag, &tag));
+    TRY(derive(v->p.dialect.tag_profile, c->before, peer, c->release.previous[0].ctx_tag, &tag));
     f.lock_count = mutant("LOCKS") ? 0 : 1; /* else this very check refuses the mutant's start */
     int rc = derive_lock(tag, c->release.previous[0].node, f.node, f.lock[0]);
     if (rc == 0)
@@ -93,7 +94,7 @@ static int compare_tag(const struct canary *c, const struct vault *v, const stru
     struct bytes peer = BYTES(v->keys.public[KEY_PEER], EC_POINT_LEN);
     int rc = share_open_tag(kek, wrapped, &tag);
     if (rc == 0)
-        rc = derive(VAULT_PROFILE, c->after, peer, c->release.next[0].ctx_tag, &want);
+        rc = derive(v->p.dialect.tag_profile, c->after, peer, c->release.next[0].ctx_tag, &want);
     if (rc != 0 || !secret_equal(tag, want))
         rc = err_set(err, ERR_KEYS, "canary: the minted tag is not the one that the next door derives (peer)");
     secret_free(tag);
@@ -120,8 +121,10 @@ static int compare(const struct canary *c, const struct vault *v, struct bytes a
     return rc;
 }
 
-static int check_release(struct vault *v, struct err *err)
+int canary_release(struct vault *v, struct err *err)
 {
+    if (release_steps(v) == &steps_token)
+        TRY(steps_token_check(v, err));
     struct canary c;
     memset(&c, 0, sizeof(c));
     struct buf answer;
@@ -148,9 +151,17 @@ static int check_signature(struct vault *v, enum key key, const char *label, str
     return 0;
 }
 
-int canary_run(struct vault *v, struct err *err)
+int canary_signatures(struct vault *v, struct err *err)
 {
-    TRY(check_release(v, err));
     TRY(check_signature(v, KEY_LOG, "log", err));
     return check_signature(v, KEY_MIRROR, "mirror", err);
+}
+
+int canary_run(struct vault *v, struct err *err)
+{
+    int rc = canary_release(v, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "profile: %u with tag_profile %u fails (enfilade-tokend probe says what fits)",
+                        (unsigned)v->p.dialect.profile, (unsigned)v->p.dialect.tag_profile);
+    return canary_signatures(v, err);
 }

@@ -10,5 +10,8 @@
 
 /* ERR_KEYS when the token answers otherwise than software does, ERR_TOKEN when it does not answer. */
 MUST_CHECK int canary_run(struct vault *v, struct err *err);
+/* Its two halves. */
+MUST_CHECK int canary_release(struct vault *v, struct err *err);
+MUST_CHECK int canary_signatures(struct vault *v, struct err *err);
 
 #endif

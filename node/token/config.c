@@ -1,5 +1,8 @@
 /* config: tokend's configuration file. */
 #include "node/token/config.h"
+#include "common/walk/derive.h"
+#include "node/token/accept.h"
+#include "node/token/slots.h"
 #include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,10 +16,17 @@ struct raw { /* as libcyaml fills it: every value a bounded string or NULL */
     char *enfilade, *network, *node, *module, *softhsm_conf, *pin_file, *identity, *token, *log_token, *profile,
         *socket;
     char *uid, *workers, *requests;
+    char *module_parameters, *log_module, *log_pin_file, *tag_profile, *ecdh_point, *ecdh_mechanism, *eddsa_mechanism,
+        *wrap_mechanism, *timeout_s, *wait_s;
+    char **accept, **log_accept;
+    unsigned accept_count, log_accept_count;
 };
 
 #define FIELD(name, flags)                                                                                             \
     CYAML_FIELD_STRING_PTR(#name, CYAML_FLAG_POINTER | (flags), struct raw, name, 1, TOKEND_PATH_MAX - 1)
+#define RULES(name)                                                                                                    \
+    CYAML_FIELD_SEQUENCE(#name, CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, name, &rule, 0, ACCEPT_COUNT)
+static const cyaml_schema_value_t rule = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 1, NAME_MAX_LEN)};
 static const cyaml_schema_field_t fields[] = {
     FIELD(enfilade, 0),
     FIELD(network, 0),
@@ -26,12 +36,24 @@ static const cyaml_schema_field_t fields[] = {
     FIELD(pin_file, 0),
     FIELD(identity, 0),
     FIELD(token, 0),
-    FIELD(log_token, 0),
+    FIELD(log_token, CYAML_FLAG_OPTIONAL),
     FIELD(profile, 0),
     FIELD(socket, 0),
     FIELD(uid, CYAML_FLAG_OPTIONAL),
     FIELD(workers, CYAML_FLAG_OPTIONAL),
     FIELD(requests, CYAML_FLAG_OPTIONAL),
+    FIELD(module_parameters, CYAML_FLAG_OPTIONAL),
+    FIELD(log_module, CYAML_FLAG_OPTIONAL),
+    FIELD(log_pin_file, CYAML_FLAG_OPTIONAL),
+    FIELD(tag_profile, CYAML_FLAG_OPTIONAL),
+    FIELD(ecdh_point, CYAML_FLAG_OPTIONAL),
+    FIELD(ecdh_mechanism, CYAML_FLAG_OPTIONAL),
+    FIELD(eddsa_mechanism, CYAML_FLAG_OPTIONAL),
+    FIELD(wrap_mechanism, CYAML_FLAG_OPTIONAL),
+    FIELD(timeout_s, CYAML_FLAG_OPTIONAL),
+    FIELD(wait_s, CYAML_FLAG_OPTIONAL),
+    RULES(accept),
+    RULES(log_accept),
     CYAML_FIELD_END,
 };
 static const cyaml_schema_value_t schema = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw, fields)};
@@ -50,12 +72,81 @@ static int resolve(const char *config, const char *value, const char *field, cha
     return 0;
 }
 
-static int take_label(const char *value, const char *field, char *ret, struct err *err)
+struct dialect tokend_config_dialect(void)
 {
-    TRY(text_name(value, field, err));
-    if (strlen(value) > TOKEND_LABEL_MAX)
-        return err_set(err, ERR_CONFIG, "%s: a token's label has at most %d characters", field, TOKEND_LABEL_MAX);
+    return (struct dialect){1, 1, false, CKM_ECDH1_DERIVE, CKM_AES_KEY_WRAP, CKM_EDDSA};
+}
+
+static int take_token(const char *value, const char *field, char *ret, struct err *err)
+{
+    TRY(slots_check_name(value, field, err));
     memcpy(ret, value, strlen(value) + 1);
+    return 0;
+}
+
+static int take_accept(char *const *names, unsigned count, const char *field, unsigned *ret, struct err *err)
+{
+    char all[ACCEPT_TEXT_MAX];
+    for (unsigned i = 0; i < count; i++) {
+        if (accept_find(names[i]) == 0)
+            return err_set(err, ERR_CONFIG, "%s: %s cannot be done without; these can: %s", field, names[i],
+                           accept_text(ACCEPT_ALL, all));
+        *ret |= accept_find(names[i]);
+    }
+    return 0;
+}
+
+static int take_tokens(const struct raw *raw, struct tokend_config *c, struct err *err)
+{
+    TRY(take_token(raw->token, "token", c->token, err));
+    TRY(take_accept(raw->accept, raw->accept_count, "accept", &c->accept, err));
+    TRY(take_accept(raw->log_accept, raw->log_accept_count, "log_accept", &c->log_accept, err));
+    if (raw->module_parameters != NULL)
+        memcpy(c->module_parameters, raw->module_parameters, strlen(raw->module_parameters) + 1);
+    if (raw->log_token != NULL)
+        TRY(take_token(raw->log_token, "log_token", c->log_token, err));
+    else if (raw->log_module != NULL || raw->log_pin_file != NULL || c->log_accept != 0)
+        return err_set(err, ERR_CONFIG, "log_token: missing; log_module, log_pin_file and log_accept need it");
+    if (raw->log_module == NULL && strcmp(c->token, c->log_token) == 0)
+        return err_set(err, ERR_CONFIG, "log_token: must be another token than `token`, or left out");
+    return 0;
+}
+
+static int take_mechanism(const char *value, const char *field, unsigned long *ret, struct err *err)
+{
+    if (value == NULL)
+        return 0;
+    size_t digits = strncmp(value, "0x", 2) == 0 ? strspn(value + 2, "0123456789abcdefABCDEF") : 0;
+    if (digits < 1 || digits > 8 || value[2 + digits] != '\0')
+        return err_set(err, ERR_CONFIG, "%s: must be a number like 0x80000170", field);
+    *ret = strtoul(value, NULL, 16);
+    return 0;
+}
+
+static int take_dialect(const struct raw *raw, struct dialect *d, struct err *err)
+{
+    *d = tokend_config_dialect();
+    TRY(text_u64(raw->profile, "profile", DERIVE_PROFILE_MIN, DERIVE_PROFILE_MAX, &d->profile, err));
+    if (raw->tag_profile != NULL)
+        TRY(text_u64(raw->tag_profile, "tag_profile", DERIVE_PROFILE_MIN, DERIVE_TAG_PROFILE_MAX, &d->tag_profile,
+                     err));
+    d->is_point_der = raw->ecdh_point != NULL && strcmp(raw->ecdh_point, "raw") != 0;
+    if (d->is_point_der && strcmp(raw->ecdh_point, "der") != 0)
+        return err_set(err, ERR_CONFIG, "ecdh_point: must be raw or der");
+    TRY(take_mechanism(raw->ecdh_mechanism, "ecdh_mechanism", &d->ecdh, err));
+    TRY(take_mechanism(raw->eddsa_mechanism, "eddsa_mechanism", &d->eddsa, err));
+    return take_mechanism(raw->wrap_mechanism, "wrap_mechanism", &d->key_wrap, err);
+}
+
+static int take_times(const struct raw *raw, struct tokend_config *c, struct err *err)
+{
+    uint64_t timeout_s = TOKEND_TIMEOUT_S, wait_s = 0;
+    if (raw->timeout_s != NULL)
+        TRY(text_u64(raw->timeout_s, "timeout_s", 1, TOKEND_SECONDS_MAX, &timeout_s, err));
+    if (raw->wait_s != NULL)
+        TRY(text_u64(raw->wait_s, "wait_s", 0, TOKEND_SECONDS_MAX, &wait_s, err));
+    c->timeout_s = (unsigned)timeout_s;
+    c->wait_s = (unsigned)wait_s;
     return 0;
 }
 
@@ -65,6 +156,10 @@ static int take_paths(const char *path, const struct raw *raw, struct tokend_con
     if (raw->softhsm_conf != NULL)
         TRY(resolve(path, raw->softhsm_conf, "softhsm_conf", c->softhsm_conf, err));
     TRY(resolve(path, raw->pin_file, "pin_file", c->pin_file, err));
+    if (raw->log_module != NULL)
+        TRY(resolve(path, raw->log_module, "log_module", c->log_module, err));
+    if (raw->log_pin_file != NULL)
+        TRY(resolve(path, raw->log_pin_file, "log_pin_file", c->log_pin_file, err));
     TRY(resolve(path, raw->identity, "identity", c->identity, err));
     TRY(resolve(path, raw->socket, "socket", c->socket, err));
     char folder[TOKEND_PATH_MAX];
@@ -85,13 +180,10 @@ static int take(const char *path, const struct raw *raw, struct tokend_config *c
     memcpy(c->network, raw->network, strlen(raw->network) + 1);
     memcpy(c->node, raw->node, strlen(raw->node) + 1);
     TRY(take_paths(path, raw, c, err));
-    TRY(take_label(raw->token, "token", c->token, err));
-    TRY(take_label(raw->log_token, "log_token", c->log_token, err));
-    if (strcmp(c->token, c->log_token) == 0)
-        return err_set(err, ERR_CONFIG,
-                       "log_token: must be another token than `token` (libp11 cannot list Ed25519 keys)");
+    TRY(take_tokens(raw, c, err));
+    TRY(take_dialect(raw, &c->dialect, err));
+    TRY(take_times(raw, c, err));
     uint64_t uid = (uint64_t)geteuid(), workers = 2, requests = TOKEND_REQUESTS;
-    TRY(text_u64(raw->profile, "profile", 1, 3, &c->profile, err));
     if (raw->uid != NULL)
         TRY(text_u64(raw->uid, "uid", 0, UINT32_MAX - 1, &uid, err));
     if (raw->workers != NULL)

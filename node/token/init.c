@@ -1,4 +1,4 @@
-/* init: makes the PIN, two tokens, all keys and the identity certificate of a new node; later another mirror key. */
+/* init: makes the PIN, two tokens, all keys and the identity certificate of a new node; later other keys. */
 #include "node/token/init.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
@@ -55,7 +55,7 @@ static int write_public(const struct tokend_config *c, const struct keys *k, con
     } rows[] = {{"kem", KEY_KEM}, {"seal", KEY_SEAL}, {"peer", KEY_PEER}, {"log", KEY_LOG}, {"mirror", KEY_MIRROR}};
     struct buf text;
     buf_init(&text, 4096);
-    buf_printf(&text, "name: %s\nprofile: %llu\n", c->node, (unsigned long long)c->profile);
+    buf_printf(&text, "name: %s\nprofile: %llu\n", c->node, (unsigned long long)c->dialect.profile);
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         buf_printf(&text, "%s: ", rows[i].name);
         buf_base64(&text, keys_public(k, rows[i].key));
@@ -126,24 +126,53 @@ static int write_files(const struct tokend_config *c, const char *public, const 
     struct vault v;
     int rc = vault_open(c, &v, err);
     if (rc != 0)
-        return err_wrap(err, rc, "%s exists, but its keys do not serve (to make others, remove it and the tokens)",
+        return err_wrap(err, rc,
+                        "%s exists, but its keys do not serve (to make others, remove it and the tokens; for an HSM's "
+                        "partition, give init --existing)",
                         c->pin_file);
-    pkcs11_unload(&v.p); /* for libp11 */
+    vault_close(c, &v); /* for libp11 */
     TRY(write_public(c, &v.keys, public, err));
     return write_identity(c, &v.keys, identity, err);
 }
 
-int init_run(const struct tokend_config *c, const char *out, struct err *err)
+static int open_to_write(const struct tokend_config *c, struct pkcs11 *p, struct err *err)
+{
+    struct secret *pin = NULL;
+    TRY(pkcs11_load(c, p, err));
+    TRY(pkcs11_pin(c->pin_file, &pin, err));
+    int rc = pkcs11_login(p, c, pin, true, err);
+    secret_free(pin);
+    return rc;
+}
+
+static int complete_keys(const struct tokend_config *c, struct err *err)
+{
+    struct vault v = {.stuck = false};
+    struct keys keys;
+    int lock = -1;
+    if (access(c->pin_file, F_OK) != 0)
+        return err_set(err, ERR_CONFIG, "pin_file: write the token's PIN into %s, with mode 0400", c->pin_file);
+    TRY(softhsm_lock(c, true, &lock, err));
+    int rc = open_to_write(c, &v.p, err);
+    if (rc == 0)
+        rc = keys_create(&v.p, err);
+    rc = make_check(&v, rc, &keys, err);
+    (void)syncfs(lock); /* SoftHSM does not */
+    (void)close(lock);
+    return rc;
+}
+
+int init_run(const struct tokend_config *c, const char *out, bool is_existing, struct err *err)
 {
     char identity[TOKEND_PATH_MAX], public[TOKEND_PATH_MAX];
-    if (c->profile != VAULT_PROFILE)
-        return err_set(err, ERR_VERSION, "profile: this tokend makes keys of profile %d only", VAULT_PROFILE);
     TRY(join(out, "identity.pem", identity, err));
     TRY(join(out, "public.yaml", public, err));
     TRY(make_folder(out, err));
     TRY(make_refuse(c->identity, err));
     TRY(secret_setup(err));
-    if (access(c->pin_file, F_OK) != 0) {
+    if (is_existing) {
+        TRY(complete_keys(c, err));
+    } else if (access(c->pin_file, F_OK) != 0) {
         TRY(make_refuse(identity, err));
         TRY(make_refuse(public, err));
         TRY(make_node(c, err));
@@ -152,37 +181,49 @@ int init_run(const struct tokend_config *c, const char *out, struct err *err)
     return write_files(c, public, identity, err);
 }
 
-/* ---- another mirror key */
+/* ---- another mirror or identity key */
 
-static int replace_mirror(const struct tokend_config *c, struct keys *ret, struct err *err)
+/* ret_is_elsewhere: the key is not in SoftHSM's folder. */
+static int replace_key(const struct tokend_config *c, enum key key, struct keys *ret, bool *ret_is_elsewhere,
+                       struct err *err)
 {
     struct vault v = {.stuck = false};
-    struct secret *pin = NULL;
-    TRY(pkcs11_load(c, &v.p, err));
-    int rc = pkcs11_pin(c->pin_file, &pin, err);
+    int rc = open_to_write(c, &v.p, err);
+    *ret_is_elsewhere = c->log_module[0] != '\0' && !v.p.token[key == KEY_MIRROR ? PKCS11_LOG : PKCS11_MAIN].is_softhsm;
     if (rc == 0)
-        rc = pkcs11_login(&v.p, c, pin, true, err);
-    secret_free(pin);
-    if (rc == 0)
-        rc = keys_replace(&v.p, KEY_MIRROR, err);
+        rc = keys_replace(&v.p, key, err);
     return make_check(&v, rc, ret, err);
 }
 
+static int certify_anew(const struct tokend_config *c, struct err *err)
+{
+    struct buf pem;
+    buf_init(&pem, 16 * 1024);
+    int rc = certify(c, &pem, err);
+    if (rc == 0)
+        rc = file_write(c->identity, buf_view(&pem), 0644, err);
+    buf_done(&pem);
+    return rc;
+}
+
 /* public.yaml comes last: while it is not there, the same command may be given again. */
-static int change_mirror(const struct tokend_config *c, const char *public, struct err *err)
+static int change_key(const struct tokend_config *c, enum key key, const char *public, struct err *err)
 {
     struct tokend_config copy;
     struct keys keys;
+    bool is_elsewhere = false;
     TRY(make_refuse(public, err));
     TRY(softhsm_copy_beside(c, &copy, err));
-    int rc = replace_mirror(&copy, &keys, err);
-    if (rc == 0)
+    int rc = replace_key(&copy, key, &keys, &is_elsewhere, err);
+    if (rc == 0 && !is_elsewhere)
         rc = softhsm_exchange(c, &copy, err);
     softhsm_drop_beside(c);
+    if (rc == 0 && key == KEY_IDENTITY)
+        rc = certify_anew(c, err);
     return rc == 0 ? write_public(c, &keys, public, err) : rc;
 }
 
-int init_mirror(const struct tokend_config *c, const char *out, struct err *err)
+int init_replace(const struct tokend_config *c, enum key key, const char *out, struct err *err)
 {
     char public[TOKEND_PATH_MAX];
     int lock = -1;
@@ -192,7 +233,7 @@ int init_mirror(const struct tokend_config *c, const char *out, struct err *err)
     TRY(softhsm_lock(c, true, &lock, err));
     int rc = door_clear(c->socket, err); /* who serves now would go on with a key that is gone */
     if (rc == 0)
-        rc = change_mirror(c, public, err);
+        rc = change_key(c, key, public, err);
     (void)close(lock);
     return rc;
 }

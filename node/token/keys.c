@@ -4,7 +4,6 @@
  * PIN has changed in the modifiable originals. */
 #include "node/token/keys.h"
 #include "common/base/mutant.h"
-#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -29,7 +28,7 @@ static const uint8_t oid_ed25519[] = {0x06, 0x03, 0x2b, 0x65, 0x70};            
 static const uint8_t name_ed25519[] = {0x13, 0x0c, 'e', 'd', 'w', 'a', 'r', 'd', 's', '2', '5', '5', '1', '9'};
 
 /* What a flag must be, and whether it may stand in a template for generation (the others the token sets by itself). */
-enum must { NO, YES, IF_SIGN, IF_DERIVE, IF_TOKEN };
+enum must { NO, YES, IF_SIGN, IF_DERIVE };
 struct flag {
     CK_ATTRIBUTE_TYPE type;
     const char *name;
@@ -41,7 +40,6 @@ struct flag {
         CKA_##name, #name, must, written                                                                               \
     }
 static const struct flag private_flags[] = {
-    FLAG(TOKEN, IF_TOKEN, true),
     FLAG(PRIVATE, YES, true),
     FLAG(SENSITIVE, YES, true),
     FLAG(EXTRACTABLE, NO, true),
@@ -54,29 +52,37 @@ static const struct flag private_flags[] = {
     FLAG(NEVER_EXTRACTABLE, YES, false),
     FLAG(ALWAYS_AUTHENTICATE, NO, false),
     FLAG(WRAP_WITH_TRUSTED, NO, false),
-    FLAG(MODIFIABLE, IF_TOKEN, true), /* last: SoftHSM refuses what follows MODIFIABLE=F */
-};
-static const struct flag public_flags[] = {
-    FLAG(TOKEN, YES, true), FLAG(PRIVATE, NO, true), FLAG(VERIFY, IF_SIGN, true), FLAG(VERIFY_RECOVER, NO, true),
-    FLAG(WRAP, NO, true),   FLAG(ENCRYPT, NO, true), FLAG(DERIVE, NO, true),      FLAG(MODIFIABLE, NO, true),
 };
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define LABEL_MAX 64
+#define VALUE_MAX 128
 
-static bool must_be(const struct flag *f, const struct row *row, bool copy)
+struct pair { /* one key, where it lives */
+    const struct row *row;
+    const struct partition *token;
+    CK_MECHANISM_TYPE mechanism;
+    char label[LABEL_MAX];
+};
+
+struct lacks { /* the rules that keys break and `accept` could name */
+    unsigned set;
+    struct err first;
+};
+
+static struct pair pair_of(const struct pkcs11 *p, size_t key, const char *prefix)
 {
-    switch (f->must) {
-    case NO:
-        return false;
-    case YES:
-        return true;
-    case IF_SIGN:
-        return row->usage == USAGE_SIGN;
-    case IF_DERIVE:
-        return row->usage == USAGE_DERIVE;
-    case IF_TOKEN:
-        return !copy;
-    }
-    return false;
+    struct pair k = {.row = &rows[key], .token = &p->token[rows[key].token], .mechanism = rows[key].mechanism};
+    if (k.mechanism == CKM_ECDH1_DERIVE)
+        k.mechanism = p->dialect.ecdh;
+    else if (k.mechanism == CKM_EDDSA)
+        k.mechanism = p->dialect.eddsa;
+    (void)snprintf(k.label, sizeof(k.label), "%s%s", prefix, k.row->label);
+    return k;
+}
+
+static bool must_be(const struct flag *f, const struct row *row)
+{
+    return f->must == YES || f->must == (row->usage == USAGE_SIGN ? IF_SIGN : IF_DERIVE);
 }
 
 static bool is_ed25519(const struct row *row)
@@ -94,235 +100,349 @@ struct bytes keys_public(const struct keys *k, enum key key)
     return BYTES(k->public[key], rows[key].public_len);
 }
 
-static void make_template(struct template *t, const struct row *row, uint8_t *id, bool private)
-{
-    const struct flag *flags = private ? private_flags : public_flags;
-    size_t count = private ? COUNT(private_flags) : COUNT(public_flags);
-    *id = (uint8_t)(row - rows + 1);
-    template_bytes(t, CKA_LABEL, bytes_str(row->label));
-    template_bytes(t, CKA_ID, BYTES(id, 1));
-    if (!private)
-        template_bytes(t, CKA_EC_PARAMS, row_oid(row));
-    else
-        template_number(t, CKA_ALLOWED_MECHANISMS, row->mechanism);
-    for (size_t i = 0; i < count; i++)
-        if (flags[i].written)
-            template_flag(t, flags[i].type, must_be(&flags[i], row, false));
-}
-
-static int create_one(struct pkcs11 *p, const struct row *row, struct err *err)
-{
-    struct template public = {.count = 0}, private = {.count = 0};
-    uint8_t id[2];
-    make_template(&public, row, &id[0], false);
-    make_template(&private, row, &id[1], true);
-    CK_MECHANISM m = {is_ed25519(row) ? CKM_EC_EDWARDS_KEY_PAIR_GEN : CKM_EC_KEY_PAIR_GEN, NULL, 0};
-    CK_OBJECT_HANDLE made[2];
-    return pkcs11_ok(p->call->C_GenerateKeyPair(p->session[row->token], &m, public.at, public.count, private.at,
-                                                private.count, &made[0], &made[1]),
-                     err, "key %s: C_GenerateKeyPair", row->label);
-}
-
-int keys_create(struct pkcs11 *p, struct err *err)
+bool keys_are_copies(const struct keys *k)
 {
     for (size_t i = 0; i < KEY_COUNT; i++)
-        TRY(create_one(p, &rows[i], err));
-    return 0;
+        if (!k->is_copy[i])
+            return false;
+    return true;
 }
 
-/* All objects of the session's token that match; at most max. */
-static int find(struct pkcs11 *p, CK_SESSION_HANDLE session, struct template *t, CK_OBJECT_HANDLE *ret, CK_ULONG max,
+/* ---- finding and reading */
+
+/* All objects of the token that match; at most max. Modules may hand them out in pieces. */
+static int find(const struct partition *token, struct template *t, CK_OBJECT_HANDLE *ret, CK_ULONG max,
                 CK_ULONG *ret_count, struct err *err)
 {
-    TRY(pkcs11_ok(p->call->C_FindObjectsInit(session, t->at, t->count), err, "C_FindObjectsInit"));
-    CK_RV rv = p->call->C_FindObjects(session, ret, max, ret_count);
-    CK_RV final = p->call->C_FindObjectsFinal(session);
+    CK_RV rv = CKR_OK;
+    CK_ULONG more = 1;
+    TRY(pkcs11_ok(token->call->C_FindObjectsInit(token->session, t->at, t->count), err, "C_FindObjectsInit"));
+    for (*ret_count = 0; rv == CKR_OK && more > 0 && *ret_count < max; *ret_count += more)
+        rv = token->call->C_FindObjects(token->session, ret + *ret_count, max - *ret_count, &more);
+    CK_RV final = token->call->C_FindObjectsFinal(token->session);
     TRY(pkcs11_ok(rv, err, "C_FindObjects"));
     return pkcs11_ok(final, err, "C_FindObjectsFinal");
 }
 
-int keys_replace(struct pkcs11 *p, enum key key, struct err *err)
-{
-    const struct row *row = &rows[key];
-    struct template t = {.count = 0};
-    CK_OBJECT_HANDLE at[4];
-    CK_ULONG count = 0;
-    template_bytes(&t, CKA_LABEL, bytes_str(row->label));
-    TRY(find(p, p->session[row->token], &t, at, COUNT(at), &count, err));
-    for (CK_ULONG i = 0; i < count; i++)
-        TRY(pkcs11_ok(p->call->C_DestroyObject(p->session[row->token], at[i]), err, "key %s: C_DestroyObject",
-                      row->label));
-    return create_one(p, row, err);
-}
-
-static int find_one(struct pkcs11 *p, const struct row *row, CK_OBJECT_CLASS class, CK_OBJECT_HANDLE *ret,
-                    struct err *err)
+static int find_half(const struct pair *k, CK_OBJECT_CLASS class, CK_OBJECT_HANDLE ret[2], CK_ULONG *ret_count,
+                     struct err *err)
 {
     struct template t = {.count = 0};
     template_number(&t, CKA_CLASS, class);
-    template_bytes(&t, CKA_LABEL, bytes_str(row->label));
+    template_bytes(&t, CKA_LABEL, bytes_str(k->label));
+    return find(k->token, &t, ret, 2, ret_count, err);
+}
+
+static int find_one(const struct pair *k, CK_OBJECT_CLASS class, CK_OBJECT_HANDLE *ret, struct err *err)
+{
     CK_OBJECT_HANDLE at[2];
     CK_ULONG count = 0;
-    TRY(find(p, p->session[row->token], &t, at, 2, &count, err));
+    TRY(find_half(k, class, at, &count, err));
     if (count != 1)
-        return err_set(err, ERR_KEYS, "key %s: the token holds %s %s key", row->label,
+        return err_set(err, ERR_KEYS, "key %s: the token holds %s %s key", k->label,
                        count == 0 ? "no" : "more than one", class == CKO_PRIVATE_KEY ? "private" : "public");
     *ret = at[0];
     return 0;
 }
 
-/* Reads one attribute into value[max]; a token that does not know it answers with *ret_len = 0. */
-static int read_attribute(struct pkcs11 *p, CK_SESSION_HANDLE s, CK_OBJECT_HANDLE o, CK_ATTRIBUTE_TYPE type,
-                          void *value, size_t max, size_t *ret_len, struct err *err)
+struct value {
+    uint8_t at[VALUE_MAX];
+    size_t len; /* 0: the token does not know the attribute, or it is longer than any of ours */
+};
+
+static int read_value(const struct partition *token, CK_OBJECT_HANDLE o, CK_ATTRIBUTE_TYPE type, struct value *ret,
+                      struct err *err)
 {
-    CK_ATTRIBUTE a = {type, value, max};
-    CK_RV rv = p->call->C_GetAttributeValue(s, o, &a, 1);
-    if (rv == CKR_ATTRIBUTE_TYPE_INVALID) {
-        *ret_len = 0;
+    CK_ATTRIBUTE a = {type, ret->at, sizeof(ret->at)};
+    CK_RV rv = token->call->C_GetAttributeValue(token->session, o, &a, 1);
+    ret->len = rv == CKR_OK && a.ulValueLen <= sizeof(ret->at) ? a.ulValueLen : 0;
+    if (rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_BUFFER_TOO_SMALL)
         return 0;
+    return pkcs11_ok(rv, err, "C_GetAttributeValue");
+}
+
+static bool is_value(const struct value *v, struct bytes want)
+{
+    return bytes_equal(BYTES(v->at, v->len), want);
+}
+
+/* ---- making and removing */
+
+static void private_template(struct template *t, const struct pair *k)
+{
+    if ((k->token->accept & ACCEPT_BIT(ALLOWED_MECHANISMS)) == 0)
+        template_number(t, CKA_ALLOWED_MECHANISMS, k->mechanism);
+    for (const struct flag *f = private_flags; f < private_flags + COUNT(private_flags); f++)
+        if (f->written && (must_be(f, k->row) || (k->token->accept & accept_find(f->name)) == 0))
+            template_flag(t, f->type, must_be(f, k->row));
+}
+
+static void public_template(struct template *t, const struct pair *k)
+{
+    template_bytes(t, CKA_EC_PARAMS, row_oid(k->row));
+    /* NSS tests each new key that may sign. */
+    bool may_sign = k->row->usage == USAGE_SIGN || (k->token->accept & ACCEPT_BIT(SIGN)) != 0;
+    template_flag(t, CKA_VERIFY, may_sign);
+    template_flag(t, CKA_WRAP, false);
+    template_flag(t, CKA_ENCRYPT, false);
+    if (!k->token->is_softhsm)
+        return; /* the rest protects nothing, and not all take it; release 0.1 looks for it */
+    template_flag(t, CKA_PRIVATE, false);
+    template_flag(t, CKA_VERIFY_RECOVER, false);
+    template_flag(t, CKA_DERIVE, false);
+}
+
+static int create_one(const struct pair *k, bool is_stored, struct err *err)
+{
+    struct template half[2] = {{.count = 0}, {.count = 0}}; /* public, private */
+    const struct partition *token = k->token;
+    bool is_trial = strcmp(k->label, k->row->label) != 0;
+    uint8_t id[] = {(uint8_t)(k->row - rows + 1), is_trial ? 0xee : 0xef}; /* small ones are often taken */
+    public_template(&half[0], k);
+    private_template(&half[1], k);
+    for (size_t i = 0; i < 2; i++) {
+        template_bytes(&half[i], CKA_LABEL, bytes_str(k->label));
+        template_bytes(&half[i], CKA_ID, BYTES(id, token->is_softhsm ? 1 : 2));
+        template_flag(&half[i], CKA_TOKEN, is_stored);
+        if ((token->accept & ACCEPT_BIT(MODIFIABLE)) == 0) /* last: SoftHSM refuses what follows FALSE */
+            template_flag(&half[i], CKA_MODIFIABLE, i == 1 && token->is_softhsm);
     }
-    if (rv == CKR_BUFFER_TOO_SMALL) {
-        *ret_len = max + 1;
-        return 0;
-    }
-    TRY(pkcs11_ok(rv, err, "C_GetAttributeValue"));
-    *ret_len = a.ulValueLen;
+    CK_MECHANISM m = {is_ed25519(k->row) ? CKM_EC_EDWARDS_KEY_PAIR_GEN : CKM_EC_KEY_PAIR_GEN, NULL, 0};
+    CK_OBJECT_HANDLE made[2];
+    CK_RV rv = token->call->C_GenerateKeyPair(token->session, &m, half[0].at, half[0].count, half[1].at, half[1].count,
+                                              &made[0], &made[1]);
+    return pkcs11_ok(rv, err, "key %s: C_GenerateKeyPair", k->label);
+}
+
+static int remove_half(const struct pair *k, CK_OBJECT_CLASS class, struct err *err)
+{
+    CK_OBJECT_HANDLE at[2];
+    CK_ULONG count = 0;
+    TRY(find_half(k, class, at, &count, err));
+    for (CK_ULONG i = 0; i < count; i++)
+        TRY(pkcs11_ok(k->token->call->C_DestroyObject(k->token->session, at[i]), err, "key %s: C_DestroyObject",
+                      k->label));
     return 0;
 }
 
-static int compare_value(struct pkcs11 *p, const struct row *row, CK_OBJECT_HANDLE o, CK_ATTRIBUTE_TYPE type,
-                         const char *name, struct bytes want, struct err *err)
+static int remove_one(const struct pair *k, struct err *err)
 {
-    uint8_t value[64];
-    size_t len = 0;
-    assert(want.len <= sizeof(value));
-    TRY(read_attribute(p, p->session[row->token], o, type, value, sizeof(value), &len, err));
-    if (len == want.len && bytes_equal(BYTES(value, len), want))
-        return 0;
-    return err_set(err, ERR_KEYS, "key %s: attribute %s is not what it must be", row->label, name);
+    TRY(remove_half(k, CKO_PRIVATE_KEY, err));
+    return remove_half(k, CKO_PUBLIC_KEY, err);
 }
 
-static int compare_flags(struct pkcs11 *p, const struct row *row, CK_OBJECT_HANDLE o, const struct flag *flags,
-                         size_t count, bool copy, struct err *err)
+int keys_create(struct pkcs11 *p, struct err *err)
 {
-    for (size_t i = 0; i < count; i++) {
-        CK_BBOOL value[2] = {0, 0};
-        size_t len = 0;
-        bool want = must_be(&flags[i], row, copy);
-        TRY(read_attribute(p, p->session[row->token], o, flags[i].type, value, sizeof(value), &len, err));
-        if (len == 0 && !flags[i].written && !want)
-            continue; /* an optional restriction that this token does not have */
-        if ((len != sizeof(CK_BBOOL) || (value[0] != CK_FALSE) != want) && !mutant("KEY_ATTRIBUTES"))
-            return err_set(err, ERR_KEYS, "key %s: attribute %s is %s and must be %s", row->label, flags[i].name,
-                           len != sizeof(CK_BBOOL) ? "missing"
-                           : want                  ? "FALSE"
-                                                   : "TRUE",
-                           want ? "TRUE" : "FALSE");
+    TRY(keys_alone(p, err));
+    for (size_t i = 0; i < KEY_COUNT; i++) {
+        struct pair k = pair_of(p, i, "");
+        CK_OBJECT_HANDLE at[2];
+        CK_ULONG count = 0;
+        TRY(find_half(&k, CKO_PRIVATE_KEY, at, &count, err));
+        int rc = count == 0 ? create_one(&k, true, err) : 0;
+        if (rc != 0)
+            return err_wrap(err, rc, "the token does not make a key (enfilade-tokend probe says what fits)");
     }
     return 0;
 }
 
-static int compare_common(struct pkcs11 *p, const struct row *row, CK_OBJECT_HANDLE o, CK_OBJECT_CLASS class,
-                          struct err *err)
+int keys_replace(struct pkcs11 *p, enum key key, struct err *err)
 {
-    CK_KEY_TYPE type = is_ed25519(row) ? CKK_EC_EDWARDS : CKK_EC;
-    uint8_t id = (uint8_t)(row - rows + 1);
-    TRY(compare_value(p, row, o, CKA_CLASS, "CLASS", BYTES(&class, sizeof(class)), err));
-    TRY(compare_value(p, row, o, CKA_KEY_TYPE, "KEY_TYPE", BYTES(&type, sizeof(type)), err));
-    if (compare_value(p, row, o, CKA_EC_PARAMS, "EC_PARAMS", row_oid(row), err) != 0 &&
-        (!is_ed25519(row) || compare_value(p, row, o, CKA_EC_PARAMS, "EC_PARAMS", BYTES_OF(name_ed25519), err) != 0))
-        return ERR_KEYS;
-    return compare_value(p, row, o, CKA_ID, "ID", BYTES(&id, 1), err);
+    struct pair k = pair_of(p, key, "");
+    TRY(remove_one(&k, err));
+    return create_one(&k, true, err);
 }
 
-static int compare_private(struct pkcs11 *p, const struct row *row, CK_OBJECT_HANDLE o, bool copy, struct err *err)
+/* ---- comparing */
+
+/* An error, unless the rule is one that `accept` names, or could: those are collected. */
+static int differs(const struct pair *k, const char *name, const char *how, struct lacks *lacks, struct err *err)
 {
-    TRY(compare_common(p, row, o, CKO_PRIVATE_KEY, err));
-    TRY(compare_value(p, row, o, CKA_ALLOWED_MECHANISMS, "ALLOWED_MECHANISMS",
-                      BYTES(&row->mechanism, sizeof(row->mechanism)), err));
-    return compare_flags(p, row, o, private_flags, COUNT(private_flags), copy, err);
+    unsigned rule = accept_find(name);
+    if (rule == 0)
+        return err_set(err, ERR_KEYS, "key %s: attribute %s is %s", k->label, name, how);
+    if (lacks->set == 0)
+        (void)err_set(&lacks->first, ERR_KEYS, "key %s: attribute %s is %s", k->label, name, how);
+    lacks->set |= rule & ~k->token->accept;
+    return 0;
 }
 
-/* EC_POINT is a DER OCTET STRING: 04 len ‖ point. */
-static int read_public(struct pkcs11 *p, const struct row *row, uint8_t *ret, struct err *err)
+static int compare_flag(const struct pair *k, CK_OBJECT_HANDLE o, const struct flag *f, struct lacks *lacks,
+                        struct err *err)
 {
-    CK_OBJECT_HANDLE o;
-    uint8_t value[EC_POINT_LEN + 2];
-    size_t len = 0;
-    TRY(find_one(p, row, CKO_PUBLIC_KEY, &o, err));
-    TRY(compare_common(p, row, o, CKO_PUBLIC_KEY, err));
-    TRY(compare_flags(p, row, o, public_flags, COUNT(public_flags), false, err));
-    TRY(read_attribute(p, p->session[row->token], o, CKA_EC_POINT, value, sizeof(value), &len, err));
-    if (len != row->public_len + 2 || value[0] != 0x04 || value[1] != row->public_len ||
-        (!is_ed25519(row) && ec_point_check(BYTES(value + 2, EC_POINT_LEN)) != 0))
-        return err_set(err, ERR_KEYS, "key %s: attribute EC_POINT is not a public key", row->label);
-    memcpy(ret, value + 2, row->public_len);
+    struct value v;
+    bool want = must_be(f, k->row);
+    TRY(read_value(k->token, o, f->type, &v, err));
+    if (v.len == 0 && !f->written && !want)
+        return 0; /* an optional restriction that this token does not have */
+    if (v.len != sizeof(CK_BBOOL))
+        return differs(k, f->name, want ? "missing and must be TRUE" : "missing and must be FALSE", lacks, err);
+    if ((v.at[0] != CK_FALSE) == want || mutant("KEY_ATTRIBUTES"))
+        return 0;
+    return differs(k, f->name, want ? "FALSE and must be TRUE" : "TRUE and must be FALSE", lacks, err);
+}
+
+static int compare_private(const struct pair *k, CK_OBJECT_HANDLE o, struct lacks *lacks, struct err *err)
+{
+    struct value v;
+    TRY(read_value(k->token, o, CKA_ALLOWED_MECHANISMS, &v, err));
+    if (!is_value(&v, BYTES(&k->mechanism, sizeof(k->mechanism))))
+        TRY(differs(k, "ALLOWED_MECHANISMS", "not what it must be", lacks, err));
+    for (size_t i = 0; i < COUNT(private_flags); i++)
+        TRY(compare_flag(k, o, &private_flags[i], lacks, err));
+    return 0;
+}
+
+/* EC_POINT is the point, or a DER OCTET STRING of it. That it is the private key's, the canary shows. */
+static int read_public(const struct pair *k, uint8_t *ret, struct err *err)
+{
+    CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
+    struct value v;
+    size_t len = k->row->public_len;
+    TRY(find_one(k, CKO_PUBLIC_KEY, &o, err));
+    TRY(read_value(k->token, o, CKA_EC_PARAMS, &v, err));
+    if (!is_value(&v, row_oid(k->row)) && !(is_ed25519(k->row) && is_value(&v, BYTES_OF(name_ed25519))))
+        return err_set(err, ERR_KEYS, "key %s: attribute EC_PARAMS is not what it must be: %s", k->label,
+                       is_ed25519(k->row) ? "Ed25519" : "P-256");
+    TRY(read_value(k->token, o, CKA_EC_POINT, &v, err));
+    size_t head = v.len == len + 2 && v.at[0] == 0x04 && v.at[1] == len ? 2 : 0;
+    if (v.len != head + len || (!is_ed25519(k->row) && ec_point_check(BYTES(v.at + head, len)) != 0))
+        return err_set(err, ERR_KEYS, "key %s: attribute EC_POINT is not a public key", k->label);
+    memcpy(ret, v.at + head, len);
     return 0;
 }
 
 /* {TOKEN=F, MODIFIABLE=F} and nothing else: that is all SoftHSM takes, in this order. */
-static int copy_one(struct pkcs11 *p, const struct row *row, CK_OBJECT_HANDLE from, CK_OBJECT_HANDLE *ret,
-                    struct err *err)
+static bool copy_one(const struct partition *token, CK_OBJECT_HANDLE *o)
 {
     struct template t = {.count = 0};
+    CK_OBJECT_HANDLE copy = CK_INVALID_HANDLE;
     template_flag(&t, CKA_TOKEN, false);
     template_flag(&t, CKA_MODIFIABLE, false);
-    TRY(pkcs11_ok(p->call->C_CopyObject(p->session[row->token], from, t.at, t.count, ret), err, "key %s: C_CopyObject",
-                  row->label));
-    return compare_private(p, row, *ret, true, err);
+    if (!token->is_softhsm || token->call->C_CopyObject(token->session, *o, t.at, t.count, &copy) != CKR_OK)
+        return false;
+    *o = copy;
+    return true;
+}
+
+static int load_one(struct pkcs11 *p, size_t key, struct keys *keys, struct lacks *lacks, struct err *err)
+{
+    struct pair k = pair_of(p, key, keys->prefix);
+    TRY(find_one(&k, CKO_PRIVATE_KEY, &keys->private[key], err));
+    TRY(compare_private(&k, keys->private[key], lacks, err));
+    TRY(read_public(&k, keys->public[key], err));
+    keys->is_copy[key] = copy_one(k.token, &keys->private[key]);
+    return keys->is_copy[key] ? compare_private(&k, keys->private[key], lacks, err) : 0;
+}
+
+static const char *accept_field(enum pkcs11_token token)
+{
+    return token == PKCS11_MAIN ? "accept" : "log_accept";
+}
+
+static int refuse_lacks(const struct lacks *lacks, enum pkcs11_token token, struct err *err)
+{
+    char names[ACCEPT_TEXT_MAX];
+    if (lacks->set == 0)
+        return 0;
+    return err_set(err, ERR_KEYS, "%s; if nobody has changed it and the HSM can do no better, add %s: [%s]",
+                   lacks->first.text, accept_field(token), accept_text(lacks->set, names));
+}
+
+static enum pkcs11_token home(const struct pkcs11 *p, size_t key)
+{
+    return p->is_one_token ? PKCS11_MAIN : rows[key].token;
 }
 
 /* Labels are any bytes: "kem", a NUL and more is not "kem". */
-static bool is_ours(enum pkcs11_token token, CK_OBJECT_CLASS class, struct bytes label)
+static bool is_ours(const struct pkcs11 *p, enum pkcs11_token token, const struct value *label)
 {
-    for (size_t k = 0; k < KEY_COUNT && class == CKO_PRIVATE_KEY; k++)
-        if (rows[k].token == token && bytes_is(label, rows[k].label))
+    for (size_t k = 0; k < KEY_COUNT; k++)
+        if (home(p, k) == token && is_value(label, bytes_str(rows[k].label)))
             return true;
     return false;
 }
 
-/* Nothing that can use or be used as a key may stand beside ours. */
+/* Nothing that can use or be used as a key may stand beside ours. Other workers' session objects do not count. */
 static int refuse_strangers(struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT_CLASS class, struct err *err)
 {
     struct template t = {.count = 0};
     template_number(&t, CKA_CLASS, class);
+    template_flag(&t, CKA_TOKEN, true);
     CK_OBJECT_HANDLE at[KEY_COUNT + 1];
     CK_ULONG count = 0;
-    TRY(find(p, p->session[token], &t, at, KEY_COUNT + 1, &count, err));
+    TRY(find(&p->token[token], &t, at, KEY_COUNT + 1, &count, err));
     for (CK_ULONG i = 0; i < count; i++) {
-        char label[64];
-        size_t len = 0;
-        TRY(read_attribute(p, p->session[token], at[i], CKA_LABEL, label, sizeof(label), &len, err));
-        if (len > sizeof(label))
-            len = 0; /* too long to be ours, or to be shown */
-        if (is_ours(token, class, BYTES(label, len)))
+        struct value label;
+        TRY(read_value(&p->token[token], at[i], CKA_LABEL, &label, err));
+        if (class == CKO_PRIVATE_KEY && is_ours(p, token, &label))
             continue;
-        for (size_t k = 0; k < len; k++)
-            if (label[k] < 0x20 || label[k] > 0x7e)
-                label[k] = '?';
-        return err_set(err, ERR_KEYS, "the %s token holds a %s key that is not ours (label \"%.*s\")",
-                       token == PKCS11_MAIN ? "main" : "log", class == CKO_PRIVATE_KEY ? "private" : "secret", (int)len,
-                       label);
+        for (size_t k = 0; k < label.len; k++)
+            if (label.at[k] < 0x20 || label.at[k] > 0x7e)
+                label.at[k] = '?';
+        return err_set(err, ERR_KEYS,
+                       "the %s token holds a %s key that is not ours (label \"%.*s\"); if it is shared on purpose, add "
+                       "%s: [OTHER_KEYS]",
+                       token == PKCS11_MAIN ? "main" : "log", class == CKO_PRIVATE_KEY ? "private" : "secret",
+                       (int)label.len, (const char *)label.at, accept_field(token));
+    }
+    return 0;
+}
+
+int keys_alone(struct pkcs11 *p, struct err *err)
+{
+    for (int token = 0; token < (p->is_one_token ? 1 : PKCS11_TOKEN_COUNT); token++) {
+        if ((p->token[token].accept & ACCEPT_BIT(OTHER_KEYS)) != 0)
+            continue;
+        TRY(refuse_strangers(p, (enum pkcs11_token)token, CKO_PRIVATE_KEY, err));
+        TRY(refuse_strangers(p, (enum pkcs11_token)token, CKO_SECRET_KEY, err));
     }
     return 0;
 }
 
 int keys_load(struct pkcs11 *p, struct keys *ret, struct err *err)
 {
-    struct keys k;
-    memset(&k, 0, sizeof(k));
-    for (int token = 0; token < PKCS11_TOKEN_COUNT; token++) {
-        TRY(refuse_strangers(p, (enum pkcs11_token)token, CKO_PRIVATE_KEY, err));
-        TRY(refuse_strangers(p, (enum pkcs11_token)token, CKO_SECRET_KEY, err));
-    }
-    CK_OBJECT_HANDLE original[KEY_COUNT];
-    for (size_t i = 0; i < KEY_COUNT; i++) { /* all comparisons before the first copy exists */
-        TRY(find_one(p, &rows[i], CKO_PRIVATE_KEY, &original[i], err));
-        TRY(compare_private(p, &rows[i], original[i], false, err));
-        TRY(read_public(p, &rows[i], k.public[i], err));
-    }
+    struct keys k = {.prefix = ""};
+    struct lacks lacks[PKCS11_TOKEN_COUNT] = {{.set = 0}, {.set = 0}};
+    TRY(keys_alone(p, err));
     for (size_t i = 0; i < KEY_COUNT; i++)
-        TRY(copy_one(p, &rows[i], original[i], &k.private[i], err));
+        TRY(load_one(p, i, &k, &lacks[home(p, i)], err));
+    TRY(refuse_lacks(&lacks[PKCS11_MAIN], PKCS11_MAIN, err));
+    TRY(refuse_lacks(&lacks[PKCS11_LOG], PKCS11_LOG, err));
     *ret = k;
+    return 0;
+}
+
+int keys_confirm(struct pkcs11 *p, const struct keys *k, enum key key, struct err *err)
+{
+    struct value label;
+    if (k->is_copy[key])
+        return 0;
+    struct pair pair = pair_of(p, key, k->prefix);
+    TRY(read_value(pair.token, k->private[key], CKA_LABEL, &label, err));
+    if (!is_value(&label, bytes_str(pair.label)))
+        return err_set(err, ERR_TOKEN, "key %s: its handle is another object's now", pair.label);
+    return 0;
+}
+
+/* ---- trials */
+
+int keys_trial(struct pkcs11 *p, enum key key, bool is_stored, struct keys *k, struct err *err)
+{
+    struct pair pair = pair_of(p, key, KEYS_TRIAL);
+    struct lacks lacks = {.set = 0};
+    k->prefix = KEYS_TRIAL;
+    TRY(remove_one(&pair, err));
+    TRY(create_one(&pair, is_stored, err));
+    TRY(load_one(p, key, k, &lacks, err));
+    return refuse_lacks(&lacks, PKCS11_MAIN, err);
+}
+
+int keys_trial_end(struct pkcs11 *p, struct err *err)
+{
+    for (size_t i = 0; i < KEY_COUNT; i++) {
+        struct pair pair = pair_of(p, i, KEYS_TRIAL);
+        TRY(remove_one(&pair, err));
+    }
     return 0;
 }

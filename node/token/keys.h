@@ -1,8 +1,8 @@
 /* keys: the six keys of a node: their one table, creation, comparison with what the token holds, session copies.
  *
- * Every usage attribute is written when a key is made and read back at every start. Keys stay MODIFIABLE (SoftHSM
- * refuses to copy others) with a single ALLOWED_MECHANISMS, which cannot be changed, is inherited by copies and
- * enforced; the session copies that serve are not modifiable. */
+ * Every usage attribute of a private key is written when it is made and read back at every start, but for those that
+ * the configuration does without (accept.h). In SoftHSM session copies serve, which are faster; their originals stay
+ * MODIFIABLE, since it copies no others. */
 #ifndef ENFILADE_NODE_TOKEN_KEYS_H
 #define ENFILADE_NODE_TOKEN_KEYS_H
 
@@ -25,17 +25,29 @@ enum key {
 };
 
 struct keys {
-    CK_OBJECT_HANDLE private[KEY_COUNT];     /* session copies */
+    CK_OBJECT_HANDLE private[KEY_COUNT];
+    bool is_copy[KEY_COUNT];
     uint8_t public[KEY_COUNT][EC_POINT_LEN]; /* points; Ed25519 keys take the first 32 bytes */
+    const char *prefix;                      /* of their labels */
 };
 struct bytes keys_public(const struct keys *k, enum key key);
+bool keys_are_copies(const struct keys *k); /* all of them */
 
-/* Makes all keys in two empty tokens (sessions opened for writing). ERR_TOKEN. */
+/* Makes the keys that are not there (sessions opened for writing). ERR_KEYS, ERR_TOKEN. */
 MUST_CHECK int keys_create(struct pkcs11 *p, struct err *err);
 /* Removes this key, which may be missing already, and makes another in its place. Sessions as for keys_create. */
 MUST_CHECK int keys_replace(struct pkcs11 *p, enum key key, struct err *err);
-/* Compares every attribute of every key, refuses private or secret keys that are not in the table, reads the public
- * keys, makes the session copies and compares those too. ERR_KEYS names key and attribute; ERR_TOKEN. */
+/* ERR_KEYS: there are private or secret keys that are not in the table. */
+MUST_CHECK int keys_alone(struct pkcs11 *p, struct err *err);
+/* That; then compares every attribute of every key, reads the public keys, makes the session copies and compares those
+ * too. ERR_KEYS names key and attribute, and what `accept` would have to say; ERR_TOKEN. */
 MUST_CHECK int keys_load(struct pkcs11 *p, struct keys *ret, struct err *err);
+/* Before each use: a module that has connected anew may have given the handle to another key. ERR_TOKEN. */
+MUST_CHECK int keys_confirm(struct pkcs11 *p, const struct keys *k, enum key key, struct err *err);
+
+/* For probe: a key under another label, made and compared like the real one. Errors as above. */
+#define KEYS_TRIAL "enfilade-probe-"
+MUST_CHECK int keys_trial(struct pkcs11 *p, enum key key, bool is_stored, struct keys *k, struct err *err);
+MUST_CHECK int keys_trial_end(struct pkcs11 *p, struct err *err); /* removes them all */
 
 #endif

@@ -2,7 +2,8 @@
 #include "node/token/leaf.h"
 #include "common/crypto/ec.h"
 #include "common/net/identity.h"
-#include "node/token/pkcs11.h"
+#include "node/token/signer.h"
+#include "node/token/slots.h"
 #include <libp11.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -16,6 +17,7 @@ struct leaf_key {
     PKCS11_CTX *ctx;
     PKCS11_SLOT *slots;
     unsigned slot_count;
+    struct vault vault; /* instead of libp11 */
     EVP_PKEY *pkey;
 };
 
@@ -24,6 +26,7 @@ void leaf_key_close(struct leaf_key *k)
     if (k == NULL)
         return;
     EVP_PKEY_free(k->pkey);
+    pkcs11_unload(&k->vault.p);
     if (k->slots != NULL)
         PKCS11_release_all_slots(k->ctx, k->slots, k->slot_count);
     if (k->ctx != NULL) {
@@ -113,12 +116,29 @@ static int open_key(const struct tokend_config *c, const struct secret *pin, str
     return find_key(k, slot, err);
 }
 
+/* A token of P-256 keys alone, found by its label, in a module without peculiarities. */
+static bool suits_libp11(const struct tokend_config *c)
+{
+    return c->log_token[0] != '\0' && c->accept == 0 && c->module_parameters[0] == '\0' && !slots_is_uri(c->token);
+}
+
+static int open_directly(const struct tokend_config *c, const struct secret *pin, struct leaf_key *k, struct err *err)
+{
+    void *pkey = NULL;
+    TRY(pkcs11_load(c, &k->vault.p, err));
+    TRY(pkcs11_login(&k->vault.p, c, pin, false, err));
+    TRY(keys_load(&k->vault.p, &k->vault.keys, err));
+    TRY(signer_new(&k->vault, &pkey, err));
+    k->pkey = pkey;
+    return 0;
+}
+
 int leaf_key_open(const struct tokend_config *c, const struct secret *pin, struct leaf_key **ret, struct err *err)
 {
     struct leaf_key *k = calloc(1, sizeof(*k));
     if (k == NULL)
         return err_set(err, ERR_NOMEM, "libp11: no memory");
-    int rc = open_key(c, pin, k, err);
+    int rc = suits_libp11(c) ? open_key(c, pin, k, err) : open_directly(c, pin, k, err);
     if (rc != 0)
         leaf_key_close(k);
     else

@@ -1,4 +1,4 @@
-/* leaf: the identity key as an EVP_PKEY through libp11, and the certificates it signs.
+/* leaf: the identity key as an EVP_PKEY through libp11 (or signer.h), and the certificates it signs.
  *
  * Only in a process of its own that ends afterwards: libp11 closes other people's sessions, finalises the module and
  * keeps a copy of the PIN. */

@@ -3,6 +3,7 @@
 #include "common/base/file.h"
 #include "node/token/canary.h"
 #include "node/token/pin.h"
+#include "node/token/slots.h"
 #include "node/token/softhsm.h"
 #include "node/token/vault.h"
 #include <errno.h>
@@ -16,7 +17,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SLOT_COUNT_MAX 256
 /* Behind pin_file's name: the PIN and the security officer's of tokens whose keys are not whole. */
 #define MAKING ".making"
 #define PIN_LEN 64u /* of pin_random */
@@ -55,65 +55,66 @@ static int write_softhsm_conf(const struct tokend_config *c, struct err *err)
     return rc;
 }
 
-static int free_slot(struct pkcs11 *p, CK_SLOT_ID *ret_slot, struct err *err)
+static int free_slot(CK_FUNCTION_LIST *call, CK_SLOT_ID *ret_slot, struct err *err)
 {
-    CK_SLOT_ID slot[SLOT_COUNT_MAX];
+    CK_SLOT_ID slot[SLOTS_MAX];
     CK_ULONG count = 0;
-    TRY(pkcs11_ok(p->call->C_GetSlotList(CK_TRUE, NULL, &count), err, "C_GetSlotList"));
-    count = SLOT_COUNT_MAX;
-    TRY(pkcs11_ok(p->call->C_GetSlotList(CK_TRUE, slot, &count), err, "C_GetSlotList"));
+    TRY(pkcs11_ok(call->C_GetSlotList(CK_TRUE, NULL, &count), err, "C_GetSlotList"));
+    count = SLOTS_MAX;
+    TRY(pkcs11_ok(call->C_GetSlotList(CK_TRUE, slot, &count), err, "C_GetSlotList"));
     for (CK_ULONG i = 0; i < count; i++) {
         CK_TOKEN_INFO info;
-        if (p->call->C_GetTokenInfo(slot[i], &info) == CKR_OK && (info.flags & CKF_TOKEN_INITIALIZED) == 0) {
+        if (call->C_GetTokenInfo(slot[i], &info) == CKR_OK && (info.flags & CKF_TOKEN_INITIALIZED) == 0) {
             *ret_slot = slot[i];
             return 0;
         }
     }
-    return err_set(err, ERR_TOKEN, "no free slot to initialise a token in");
+    return err_set(err, ERR_TOKEN,
+                   "no free slot to initialise a token in; for one that is there, give init --existing");
 }
 
-static int refuse_token(struct pkcs11 *p, const char *label, struct err *err)
+static int refuse_token(CK_FUNCTION_LIST *call, const char *label, struct err *err)
 {
     CK_SLOT_ID slot;
     struct err ignored = {0};
-    int rc = pkcs11_find(p, label, &slot, &ignored);
+    int rc = pkcs11_find(call, label, &slot, &ignored);
     if (rc == ERR_NOT_FOUND)
         return 0;
     return err_set(err, ERR_USAGE,
                    "a token with the label \"%s\" exists: init never writes over anything. If nobody needs its keys, "
-                   "remove it with the token's own tool (SoftHSM: softhsm2-util --delete-token --token %s)",
+                   "remove it with the token's own tool (SoftHSM: softhsm2-util --delete-token --token %s); to use it, "
+                   "give init --existing",
                    label, label);
 }
 
 /* One that an interrupted init made (without softhsm_conf) is made anew: the security officer's PIN proves that it is
  * that one. */
-static int find_slot(struct pkcs11 *p, const char *label, CK_SLOT_ID *ret_slot, struct err *err)
+static int find_slot(CK_FUNCTION_LIST *call, const char *label, CK_SLOT_ID *ret_slot, struct err *err)
 {
-    int rc = pkcs11_find(p, label, ret_slot, err);
-    return rc == ERR_NOT_FOUND ? free_slot(p, ret_slot, err) : rc;
+    int rc = pkcs11_find(call, label, ret_slot, err);
+    return rc == ERR_NOT_FOUND ? free_slot(call, ret_slot, err) : rc;
 }
 
-static int init_token(struct pkcs11 *p, const char *label, const struct making *m, struct err *err)
+static int init_token(CK_FUNCTION_LIST *call, const char *label, const struct making *m, struct err *err)
 {
     CK_SLOT_ID slot;
     CK_SESSION_HANDLE s;
     CK_UTF8CHAR padded[32];
     memset(padded, ' ', sizeof(padded));
     memcpy(padded, label, strlen(label));
-    TRY(find_slot(p, label, &slot, err));
+    TRY(find_slot(call, label, &slot, err));
     CK_UTF8CHAR *officer = secret_write(m->officer), *user = secret_write(m->pin);
-    CK_RV rv = p->call->C_InitToken(slot, officer, secret_len(m->officer), padded);
+    CK_RV rv = call->C_InitToken(slot, officer, secret_len(m->officer), padded);
     if (rv == CKR_PIN_INCORRECT) /* of somebody else's token */
-        TRY(refuse_token(p, label, err));
+        TRY(refuse_token(call, label, err));
     TRY(pkcs11_ok(rv, err, "token %s: C_InitToken", label));
-    TRY(pkcs11_find(p, label, &slot, err)); /* SoftHSM gives it another number */
-    TRY(pkcs11_ok(p->call->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &s), err,
+    TRY(pkcs11_find(call, label, &slot, err)); /* SoftHSM gives it another number */
+    TRY(pkcs11_ok(call->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &s), err,
                   "token %s: C_OpenSession", label));
-    int rc =
-        pkcs11_ok(p->call->C_Login(s, CKU_SO, officer, secret_len(m->officer)), err, "token %s: C_Login (SO)", label);
+    int rc = pkcs11_ok(call->C_Login(s, CKU_SO, officer, secret_len(m->officer)), err, "token %s: C_Login (SO)", label);
     if (rc == 0)
-        rc = pkcs11_ok(p->call->C_InitPIN(s, user, secret_len(m->pin)), err, "token %s: C_InitPIN", label);
-    (void)p->call->C_CloseSession(s);
+        rc = pkcs11_ok(call->C_InitPIN(s, user, secret_len(m->pin)), err, "token %s: C_InitPIN", label);
+    (void)call->C_CloseSession(s);
     return rc;
 }
 
@@ -174,8 +175,9 @@ static int making_lock(const struct tokend_config *c, const char *path, int *ret
 
 static int make_tokens(const struct tokend_config *c, struct pkcs11 *p, const struct making *m, struct err *err)
 {
-    TRY(init_token(p, c->token, m, err));
-    TRY(init_token(p, c->log_token, m, err));
+    TRY(init_token(p->token[PKCS11_MAIN].call, c->token, m, err));
+    if (!p->is_one_token)
+        TRY(init_token(p->token[PKCS11_LOG].call, c->log_token, m, err));
     TRY(pkcs11_login(p, c, m->pin, true, err));
     return keys_create(p, err);
 }
@@ -197,9 +199,9 @@ static int refuse_tokens(const struct tokend_config *c, struct err *err)
 {
     struct pkcs11 p;
     TRY(pkcs11_load(c, &p, err));
-    int rc = refuse_token(&p, c->token, err);
-    if (rc == 0)
-        rc = refuse_token(&p, c->log_token, err);
+    int rc = refuse_token(p.token[PKCS11_MAIN].call, c->token, err);
+    if (rc == 0 && !p.is_one_token)
+        rc = refuse_token(p.token[PKCS11_LOG].call, c->log_token, err);
     pkcs11_unload(&p);
     return rc;
 }
@@ -235,6 +237,9 @@ int make_node(const struct tokend_config *c, struct err *err)
 {
     char path[TOKEND_PATH_MAX];
     int lock = -1;
+    if (slots_is_uri(c->token) || slots_is_uri(c->log_token) || c->log_module[0] != '\0' || c->log_pin_file[0] != '\0')
+        return err_set(err, ERR_USAGE,
+                       "a URI, log_module and log_pin_file name tokens that exist: give init --existing");
     TRY(making_path(c, path, err));
     TRY(write_softhsm_conf(c, err));
     if (access(path, F_OK) != 0) { /* a first try */

@@ -1,10 +1,11 @@
 /* master: tokend's parent process.
  *
  * Workers are processes: SoftHSM does not scale over threads, and a crash in it must not take
- * the others along. A request that hangs ends its worker after SERVE_REQUEST_SECONDS. */
+ * the others along. A request that hangs ends its worker after timeout_s. */
 #include "node/token/master.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/walk/derive.h"
 #include "node/token/door.h"
 #include "node/token/pkcs11.h"
 #include "node/token/serve.h"
@@ -28,7 +29,7 @@
 #define BACKOFF_MIN_MS 100
 #define BACKOFF_MAX_MS 5000
 #define STOP_MS 2000
-#define PROBE_SECONDS 60
+#define PROBE_PAUSE_MS 1000
 #define LEAF_CHILD (-1)
 
 struct child {
@@ -297,7 +298,7 @@ static int probe(const struct tokend_config *c)
     int status;
     pid_t self = getpid(), pid = fork();
     if (pid == 0) {
-        (void)alarm(PROBE_SECONDS);
+        (void)alarm(2 * c->timeout_s);
         _exit(prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) != 0 || getppid() != self ? EXIT_INTERNAL : serve_probe(c));
     }
     while (pid > 0 && waitpid(pid, &status, 0) < 0)
@@ -307,6 +308,29 @@ static int probe(const struct tokend_config *c)
         return WEXITSTATUS(status);
     log_error("the self check of the token crashed, hung or could not start");
     return EXIT_UNAVAILABLE;
+}
+
+static int await_token(const struct tokend_config *c)
+{
+    uint64_t end_ms = now_ms() + 1000ull * c->wait_s;
+    int code = probe(c);
+    if (code == EXIT_UNAVAILABLE && c->wait_s > 0)
+        log_warn("waiting for the token, at most %u s", c->wait_s);
+    while (code == EXIT_UNAVAILABLE && now_ms() < end_ms) {
+        softhsm_drop_all(c);
+        (void)poll(NULL, 0, PROBE_PAUSE_MS);
+        code = probe(c);
+    }
+    return code;
+}
+
+static void say_what_is_less(const struct tokend_config *c)
+{
+    if (c->dialect.profile == DERIVE_PROFILE_HOST)
+        log_warn("profile 4: shares pass through this host's memory");
+    for (unsigned i = 0; i < ACCEPT_COUNT; i++)
+        if (((c->accept | c->log_accept) & 1u << i) != 0)
+            log_warn("accepted by the configuration: %s: %s", accept_rules[i].name, accept_rules[i].loss);
 }
 
 static int open_signals(struct master *m)
@@ -375,7 +399,7 @@ int master_run(const struct tokend_config *c)
     if (rc == 0 && softhsm_lock(c, false, &lock, &err) == ERR_BUSY)
         rc = ERR_BUSY;
     if (rc == 0) {
-        int code = probe(c);
+        int code = await_token(c);
         if (code != 0)
             return code;
         rc = start(&m, &err);
@@ -388,6 +412,7 @@ int master_run(const struct tokend_config *c)
         log_error("%s (%s)", err.text, err_name(rc));
         return (int)err_exit(rc);
     }
+    say_what_is_less(c);
     if (c->uid == geteuid())
         log_warn("the node runs under this very uid (%u): whoever takes it over reads the PIN; give tokend its own",
                  (unsigned)c->uid);

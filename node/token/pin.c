@@ -62,45 +62,51 @@ static int take_pins(struct change *x, struct err *err)
     return pin_write(x->new_path, x->new, err);
 }
 
-static CK_RV login(struct pkcs11 *p, CK_SESSION_HANDLE s, const struct secret *pin)
+static CK_RV login(CK_FUNCTION_LIST *call, CK_SESSION_HANDLE s, const struct secret *pin)
 {
     struct bytes text = secret_borrow(pin);
-    return p->call->C_Login(s, CKU_USER, (CK_UTF8CHAR *)(uintptr_t)text.p, text.len);
+    return call->C_Login(s, CKU_USER, (CK_UTF8CHAR *)(uintptr_t)text.p, text.len);
 }
 
-static int change_one(struct change *x, struct pkcs11 *p, const char *label, struct err *err)
+static int change_one(struct change *x, CK_FUNCTION_LIST *call, const char *label, struct err *err)
 {
     CK_SLOT_ID slot;
     CK_SESSION_HANDLE s;
     CK_TOKEN_INFO info;
     struct bytes old = secret_borrow(x->old), new = secret_borrow(x->new);
-    TRY(pkcs11_find(p, label, &slot, err));
-    TRY(pkcs11_ok(p->call->C_GetTokenInfo(slot, &info), err, "token %s: C_GetTokenInfo", label));
+    TRY(pkcs11_find(call, label, &slot, err));
+    TRY(pkcs11_ok(call->C_GetTokenInfo(slot, &info), err, "token %s: C_GetTokenInfo", label));
     TRY(pkcs11_pin_allowed(info.flags, label, err));
-    TRY(pkcs11_ok(p->call->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &s), err,
+    TRY(pkcs11_ok(call->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &s), err,
                   "token %s: C_OpenSession", label));
-    CK_RV rv = login(p, s, x->old);
-    if (rv == CKR_PIN_INCORRECT && x->resumed && login(p, s, x->new) == CKR_OK)
+    CK_RV rv = login(call, s, x->old);
+    if (rv == CKR_PIN_INCORRECT && x->resumed && login(call, s, x->new) == CKR_OK)
         return 0;              /* it has the new one already */
     if (rv != CKR_PIN_EXPIRED) /* then C_SetPIN is what it waits for, without a login */
         TRY(pkcs11_pin_verdict(rv, x->config->pin_file, label, err));
-    rv = p->call->C_SetPIN(s, (CK_UTF8CHAR *)(uintptr_t)old.p, old.len, (CK_UTF8CHAR *)(uintptr_t) new.p, new.len);
+    rv = call->C_SetPIN(s, (CK_UTF8CHAR *)(uintptr_t)old.p, old.len, (CK_UTF8CHAR *)(uintptr_t) new.p, new.len);
+    if (rv == CKR_PIN_LEN_RANGE || rv == CKR_PIN_INVALID)
+        return err_set(err, ERR_CONFIG,
+                       "token %s: its rules refuse the new PIN (it takes %lu to %lu characters): write one that fits "
+                       "into %s, and give this command again",
+                       label, info.ulMinPinLen, info.ulMaxPinLen, x->new_path);
     return pkcs11_ok(rv, err, "token %s: C_SetPIN", label);
 }
 
 static int change_tokens(struct change *x, struct err *err)
 {
     struct tokend_config mine;
-    struct pkcs11 p = {.library = NULL};
+    struct pkcs11 p = {.is_one_token = false};
+    bool is_shared = x->config->log_token[0] != '\0' && x->config->log_pin_file[0] == '\0';
     TRY(softhsm_copy(x->config, &mine, err));
     int rc = pkcs11_load(&mine, &p, err);
     if (rc == 0)
-        rc = change_one(x, &p, mine.token, err);
-    if (rc == 0)
-        rc = change_one(x, &p, mine.log_token, err);
+        rc = change_one(x, p.token[PKCS11_MAIN].call, mine.token, err);
+    if (rc == 0 && is_shared)
+        rc = change_one(x, p.token[PKCS11_LOG].call, mine.log_token, err);
     pkcs11_unload(&p);
     if (rc == 0)
-        rc = softhsm_put_back(x->config, &mine, 2, err);
+        rc = softhsm_put_back(x->config, &mine, is_shared && mine.log_module[0] == '\0' ? 2 : 1, err);
     softhsm_drop(x->config, getpid());
     return rc;
 }

@@ -2,6 +2,7 @@
 #include "node/token/pkcs11.h"
 #include "common/base/file.h"
 #include "common/base/log.h"
+#include "node/token/slots.h"
 #include <assert.h>
 #include <dlfcn.h>
 #include <errno.h>
@@ -14,7 +15,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SLOT_COUNT_MAX 256
 #define PIN_LEN_MAX 255
 
 #define RV(name)                                                                                                       \
@@ -28,6 +28,9 @@ static const struct {
     RV(CKR_HOST_MEMORY),
     RV(CKR_GENERAL_ERROR),
     RV(CKR_FUNCTION_FAILED),
+    RV(CKR_FUNCTION_NOT_SUPPORTED),
+    RV(CKR_SESSION_CLOSED),
+    RV(CKR_SESSION_COUNT),
     RV(CKR_ARGUMENTS_BAD),
     RV(CKR_ATTRIBUTE_READ_ONLY),
     RV(CKR_ATTRIBUTE_SENSITIVE),
@@ -76,7 +79,9 @@ int pkcs11_ok(CK_RV rv, struct err *err, const char *format, ...)
     va_start(ap, format);
     (void)vsnprintf(what, sizeof(what), format, ap);
     va_end(ap);
-    return err_set(err, ERR_TOKEN, "%s: %s (0x%lx)", what, rv_name(rv), rv);
+    bool is_unable = rv == CKR_MECHANISM_INVALID || rv == CKR_MECHANISM_PARAM_INVALID ||
+                     rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_FUNCTION_NOT_SUPPORTED;
+    return err_set(err, is_unable ? ERR_CONFIG : ERR_TOKEN, "%s: %s (0x%lx)", what, rv_name(rv), rv);
 }
 
 int pkcs11_environment(const struct tokend_config *c, struct err *err)
@@ -86,44 +91,57 @@ int pkcs11_environment(const struct tokend_config *c, struct err *err)
     return 0;
 }
 
+static int load_one(const char *field, const char *path, const char *parameters, struct partition *t, struct err *err)
+{
+    CK_FUNCTION_LIST *call = NULL;
+    CK_C_GetFunctionList get;
+    if ((t->library = dlopen(path, RTLD_NOW | RTLD_LOCAL)) == NULL)
+        return err_set(err, ERR_CONFIG, "%s: %s", field, dlerror());
+    void *symbol = dlsym(t->library, "C_GetFunctionList");
+    memcpy(&get, &symbol, sizeof(get));
+    if (symbol == NULL || get(&call) != CKR_OK)
+        return err_set(err, ERR_CONFIG, "%s: %s is not a PKCS#11 module", field, path);
+    struct {
+        CK_C_INITIALIZE_ARGS standard;
+        void *reserved; /* NSS reads one more */
+    } args = {.standard = {.flags = CKF_OS_LOCKING_OK}};
+    if (parameters[0] != '\0')
+        args.standard.pReserved = (void *)(uintptr_t)parameters;
+    CK_RV rv = call->C_Initialize(&args);
+    if (rv != CKR_CRYPTOKI_ALREADY_INITIALIZED) /* two paths may lead to one library */
+        TRY(pkcs11_ok(rv, err, "%s %s: C_Initialize", field, path));
+    t->call = call;
+    return 0;
+}
+
 int pkcs11_load(const struct tokend_config *c, struct pkcs11 *ret, struct err *err)
 {
+    struct pkcs11 p = {.is_one_token = c->log_token[0] == '\0', .dialect = c->dialect};
+    struct partition *first = &p.token[PKCS11_MAIN], *log = &p.token[PKCS11_LOG];
+    first->accept = c->accept;
+    log->accept = c->log_accept;
     TRY(pkcs11_environment(c, err));
-    struct pkcs11 p = {.library = dlopen(c->module, RTLD_NOW | RTLD_LOCAL)};
-    if (p.library == NULL)
-        return err_set(err, ERR_CONFIG, "module: %s", dlerror());
-    CK_C_GetFunctionList get;
-    void *symbol = dlsym(p.library, "C_GetFunctionList");
-    memcpy(&get, &symbol, sizeof(get));
-    if (symbol == NULL || get(&p.call) != CKR_OK) {
-        (void)dlclose(p.library);
-        return err_set(err, ERR_CONFIG, "module: %s is not a PKCS#11 module", c->module);
-    }
-    CK_C_INITIALIZE_ARGS args = {.flags = CKF_OS_LOCKING_OK};
-    int rc = pkcs11_ok(p.call->C_Initialize(&args), err, "module %s: C_Initialize", c->module);
-    if (rc != 0) {
-        (void)dlclose(p.library);
-        return rc;
-    }
-    *ret = p;
-    return 0;
+    int rc = load_one("module", c->module, c->module_parameters, first, err);
+    if (rc == 0 && c->log_module[0] != '\0')
+        rc = load_one("log_module", c->log_module, "", log, err);
+    else
+        log->call = first->call;
+    if (rc == 0)
+        *ret = p;
+    else
+        pkcs11_unload(&p);
+    return rc;
 }
 
 void pkcs11_unload(struct pkcs11 *p)
 {
-    if (p->call != NULL)
-        (void)p->call->C_Finalize(NULL);
-    if (p->library != NULL)
-        (void)dlclose(p->library);
-    *p = (struct pkcs11){0};
-}
-
-static bool label_is(const CK_UTF8CHAR label[32], const char *want)
-{
-    char padded[32];
-    memset(padded, ' ', sizeof(padded));
-    memcpy(padded, want, strlen(want) <= 32 ? strlen(want) : 32);
-    return memcmp(padded, label, 32) == 0;
+    for (struct partition *t = p->token; t < p->token + PKCS11_TOKEN_COUNT; t++) {
+        if (t->library != NULL && t->call != NULL)
+            (void)t->call->C_Finalize(NULL);
+        if (t->library != NULL)
+            (void)dlclose(t->library);
+        *t = (struct partition){0};
+    }
 }
 
 /* Padded with blanks, and perhaps not printable. */
@@ -137,62 +155,75 @@ static void copy_serial(const CK_TOKEN_INFO *info, char *ret)
     ret[len] = '\0';
 }
 
-int pkcs11_find(struct pkcs11 *p, const char *label, CK_SLOT_ID *ret_slot, struct err *err)
+int pkcs11_find(CK_FUNCTION_LIST *call, const char *name, CK_SLOT_ID *ret_slot, struct err *err)
 {
-    CK_SLOT_ID slot[SLOT_COUNT_MAX];
-    CK_ULONG count = 0;
-    TRY(pkcs11_ok(p->call->C_GetSlotList(CK_TRUE, NULL, &count), err, "C_GetSlotList")); /* makes SoftHSM look again */
-    count = SLOT_COUNT_MAX;
-    TRY(pkcs11_ok(p->call->C_GetSlotList(CK_TRUE, slot, &count), err, "C_GetSlotList"));
-    unsigned found = 0;
-    char serial[2][sizeof(((CK_TOKEN_INFO *)0)->serialNumber) + 1];
-    for (CK_ULONG i = 0; i < count; i++) {
-        CK_TOKEN_INFO info;
-        if (p->call->C_GetTokenInfo(slot[i], &info) != CKR_OK || (info.flags & CKF_TOKEN_INITIALIZED) == 0 ||
-            !label_is(info.label, label))
-            continue;
-        *ret_slot = slot[i];
-        copy_serial(&info, serial[found > 0]);
-        found++;
+    struct slots found;
+    CK_TOKEN_INFO info;
+    char serial[2][sizeof(info.serialNumber) + 1];
+    const char *kind = slots_is_uri(name) ? "URI" : "label";
+    TRY(pkcs11_ok(slots_find(call, name, &found), err, "C_GetSlotList"));
+    if (found.count == 0)
+        return err_set(err, ERR_NOT_FOUND,
+                       "no token has the %s \"%s\"; %senfilade-tokend probe MODULE lists those that are there", kind,
+                       name, slots_is_uri(name) ? "" : "enfilade-tokend init makes it, ");
+    *ret_slot = found.id[0];
+    if (found.count == 1)
+        return 0;
+    for (size_t i = 0; i < 2; i++) {
+        TRY(pkcs11_ok(call->C_GetTokenInfo(found.id[i], &info), err, "C_GetTokenInfo"));
+        copy_serial(&info, serial[i]);
     }
-    if (found == 0)
-        return err_set(err, ERR_NOT_FOUND, "no token has the label \"%s\"; enfilade-tokend init makes it", label);
-    if (found > 1)
-        return err_set(err, ERR_KEYS,
-                       "%u tokens have the label \"%s\", with the serial numbers %s and %s: remove the one that is not "
-                       "this node's, or give it another label, with the token's own tool (SoftHSM: softhsm2-util "
-                       "--delete-token --serial NUMBER)",
-                       found, label, serial[0], serial[1]);
-    return 0;
+    return err_set(err, ERR_KEYS,
+                   "%lu tokens have the %s \"%s\", with the serial numbers %s and %s: name one as "
+                   "pkcs11:serial=NUMBER, or remove the one that is not "
+                   "this node's with the token's own tool (SoftHSM: softhsm2-util --delete-token --serial NUMBER)",
+                   found.count, kind, name, serial[0], serial[1]);
 }
 
-static int login_one(struct pkcs11 *p, enum pkcs11_token token, const char *label, struct bytes pin, bool write,
-                     CK_RV *ret_verdict, struct err *err)
+static int open_session(struct partition *t, const char *name, bool write, struct err *err)
 {
-    CK_SLOT_ID slot;
+    static const char softhsm[] = "SoftHSM";
     CK_TOKEN_INFO info;
-    CK_FLAGS flags = CKF_SERIAL_SESSION | (write ? CKF_RW_SESSION : 0);
-    TRY(pkcs11_find(p, label, &slot, err));
-    TRY(pkcs11_ok(p->call->C_GetTokenInfo(slot, &info), err, "token %s: C_GetTokenInfo", label));
-    TRY(pkcs11_pin_allowed(info.flags, label, err));
-    TRY(pkcs11_ok(p->call->C_OpenSession(slot, flags, NULL, NULL, &p->session[token]), err, "token %s: C_OpenSession",
-                  label));
-    *ret_verdict = p->call->C_Login(p->session[token], CKU_USER, (CK_UTF8CHAR *)(uintptr_t)pin.p, pin.len);
-    return 0;
+    TRY(pkcs11_find(t->call, name, &t->slot, err));
+    TRY(pkcs11_ok(t->call->C_GetTokenInfo(t->slot, &info), err, "token %s: C_GetTokenInfo", name));
+    TRY(pkcs11_pin_allowed(info.flags, name, err));
+    t->is_softhsm = memcmp(info.manufacturerID, softhsm, sizeof(softhsm) - 1) == 0;
+    if (!write && t->call->C_OpenSession(t->slot, CKF_SERIAL_SESSION, NULL, NULL, &t->session) == CKR_OK)
+        return 0; /* CloudHSM has no sessions that only read */
+    CK_RV rv = t->call->C_OpenSession(t->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &t->session);
+    return pkcs11_ok(rv, err, "token %s: C_OpenSession", name);
+}
+
+static int login_one(struct partition *t, const char *name, const char *pin_file, const struct secret *pin, bool write,
+                     struct err *err)
+{
+    CK_RV verdict = CKR_OK;
+    TRY(pkcs11_pin_try(pin_file, err));
+    int rc = open_session(t, name, write, err);
+    if (rc == 0) {
+        verdict =
+            t->call->C_Login(t->session, CKU_USER, (CK_UTF8CHAR *)(uintptr_t)secret_borrow(pin).p, secret_len(pin));
+        rc = pkcs11_pin_verdict(verdict, pin_file, name, err);
+    }
+    pkcs11_pin_tried(verdict);
+    return rc;
 }
 
 int pkcs11_login(struct pkcs11 *p, const struct tokend_config *c, const struct secret *pin, bool write, struct err *err)
 {
-    const char *label[PKCS11_TOKEN_COUNT] = {c->token, c->log_token};
-    CK_RV verdict = CKR_OK;
-    int rc = 0;
-    TRY(pkcs11_pin_try(c->pin_file, err));
-    for (int i = 0; i < PKCS11_TOKEN_COUNT && rc == 0; i++) {
-        rc = login_one(p, (enum pkcs11_token)i, label[i], secret_borrow(pin), write, &verdict, err);
-        if (rc == 0)
-            rc = pkcs11_pin_verdict(verdict, c->pin_file, label[i], err);
+    struct partition *log = &p->token[PKCS11_LOG];
+    struct secret *log_pin = NULL;
+    TRY(login_one(&p->token[PKCS11_MAIN], c->token, c->pin_file, pin, write, err));
+    if (p->is_one_token) {
+        *log = p->token[PKCS11_MAIN];
+        log->library = NULL;
+        return 0;
     }
-    pkcs11_pin_tried(verdict);
+    if (c->log_pin_file[0] == '\0')
+        return login_one(log, c->log_token, c->pin_file, pin, write, err);
+    TRY(pkcs11_pin(c->log_pin_file, &log_pin, err));
+    int rc = login_one(log, c->log_token, c->log_pin_file, log_pin, write, err);
+    secret_free(log_pin);
     return rc;
 }
 

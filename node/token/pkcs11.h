@@ -1,4 +1,4 @@
-/* pkcs11: one module in one single-threaded process: load, find tokens, log in, and calls with words for their errors.
+/* pkcs11: the modules of one single-threaded process: load, find tokens, log in, and calls with words for their errors.
  *
  * Only processes that were forked for it load a module (tokend's workers and init). SoftHSM's habits that shape this
  * file: always CKF_OS_LOCKING_OK; sessions stay open for ever (closing the last one logs out); leave with _exit, never
@@ -7,30 +7,42 @@
 #define ENFILADE_NODE_TOKEN_PKCS11_H
 
 #include "common/base/secret.h"
+#include "node/token/accept.h"
 #include "node/token/config.h"
 #include <p11-kit/pkcs11.h>
 
 enum pkcs11_token { PKCS11_MAIN, PKCS11_LOG, PKCS11_TOKEN_COUNT };
 
-struct pkcs11 {
-    void *library; /* of dlopen */
+struct partition { /* one token, and the module that leads to it */
+    void *library; /* of dlopen; NULL: the main token's */
     CK_FUNCTION_LIST *call;
-    CK_SESSION_HANDLE session[PKCS11_TOKEN_COUNT]; /* 0: not open */
+    CK_SLOT_ID slot;
+    CK_SESSION_HANDLE session; /* 0: not open */
+    unsigned accept;           /* accept.h */
+    bool is_softhsm;
 };
 
-/* 0, or ERR_TOKEN with the text "<what>: CKR_NAME (0x…)". */
+struct pkcs11 {
+    struct partition token[PKCS11_TOKEN_COUNT];
+    bool is_one_token; /* both are the same */
+    struct dialect dialect;
+};
+
+/* 0, or ERR_TOKEN with the text "<what>: CKR_NAME (0x…)"; ERR_CONFIG where the token has no such mechanism, attribute
+ * or function. */
 MUST_CHECK int pkcs11_ok(CK_RV rv, struct err *err, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
 /* Sets SOFTHSM2_CONF if configured; libp11 needs it too. ERR_NOMEM. */
 MUST_CHECK int pkcs11_environment(const struct tokend_config *c, struct err *err);
-/* Sets the environment, loads and initialises the module. ERR_TOKEN, ERR_CONFIG. */
+/* Sets the environment, loads and initialises the modules. ERR_TOKEN, ERR_CONFIG. */
 MUST_CHECK int pkcs11_load(const struct tokend_config *c, struct pkcs11 *ret, struct err *err);
 void pkcs11_unload(struct pkcs11 *p); /* C_Finalize; only while no call is running */
 
-/* The slot of the initialised token with this label. ERR_NOT_FOUND; ERR_KEYS when two tokens have it: names both. */
-MUST_CHECK int pkcs11_find(struct pkcs11 *p, const char *label, CK_SLOT_ID *ret_slot, struct err *err);
-/* Opens a session on each token and logs in, one process after another (pkcs11_pin_try). ERR_TOKEN, ERR_NOT_FOUND,
- * ERR_CONFIG (pkcs11_pin_allowed, pkcs11_pin_verdict). */
+/* The slot of the initialised token with this name (slots.h). ERR_NOT_FOUND; ERR_KEYS when two tokens have it: names
+ * both. */
+MUST_CHECK int pkcs11_find(CK_FUNCTION_LIST *call, const char *name, CK_SLOT_ID *ret_slot, struct err *err);
+/* Opens a session on each token and logs in, one process after another (pkcs11_pin_try); reads log_pin_file. ERR_TOKEN,
+ * ERR_NOT_FOUND, ERR_CONFIG (pkcs11_pin_allowed, pkcs11_pin_verdict). */
 MUST_CHECK int pkcs11_login(struct pkcs11 *p, const struct tokend_config *c, const struct secret *pin, bool write,
                             struct err *err);
 

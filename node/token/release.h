@@ -1,4 +1,4 @@
-/* release: the one composite operation: from a sealed share to the bytes of an Answer, by handles only.
+/* release: the one composite operation: from a sealed share to the bytes of an Answer. In profile 1:
  *
  *   Z    = ECDH(seal, R)     K   = CBC(Z, ctx_share)     share  = unwrap(K, sealed)
  *   L_ab = ECDH(peer, P_b)   tag = CBC(L_ab, ctx_tag)    lock   = AES-CBC(tag, TH("lock", a, node))   members before
@@ -10,7 +10,9 @@
 #ifndef ENFILADE_NODE_TOKEN_RELEASE_H
 #define ENFILADE_NODE_TOKEN_RELEASE_H
 
-#include "node/token/vault.h"
+#include "node/token/steps.h"
+
+const struct steps *release_steps(const struct vault *v); /* those of its profile */
 
 /* r: from request_check. ret_answer gets the bytes of an Answer. ERR_TOKEN says which step the token refused: SoftHSM
  * answers a sealed share that does not open with CKR_GENERAL_ERROR, so the code says nothing about the token's health.

@@ -180,8 +180,10 @@ static int check(const struct msg_token_release *m, const struct document *chain
 int request_check(const struct msg_token_release *m, const struct request_self *self, struct release *ret,
                   struct err *err)
 {
-    if (m->tag_profile != self->profile)
-        return err_set(err, ERR_VERSION, "tag profile %llu is not this token's", (unsigned long long)m->tag_profile);
+    if (m->tag_profile != (self->tag_profile != 0 ? self->tag_profile : self->profile))
+        return err_set(err, ERR_VERSION,
+                       "tag profile %llu is not this token's: tokend.yaml needs the root's tag_profile",
+                       (unsigned long long)m->tag_profile);
     if (m->chain.len > CHAIN_MAX)
         return err_set(err, ERR_TOO_LONG, "the chain is longer than %u bytes", CHAIN_MAX);
     struct document *chain = NULL;

@@ -30,7 +30,8 @@ struct release {
 
 struct request_self { /* who this tokend is */
     struct bytes network, node;
-    uint64_t profile;                 /* of derive with seal and kem; the only tag profile too */
+    uint64_t profile;                 /* of derive with seal and kem */
+    uint64_t tag_profile;             /* with peer; 0: the same */
     const uint8_t *kem, *seal, *peer; /* [65] own points */
 };
 

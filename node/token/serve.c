@@ -18,12 +18,14 @@
 #include <unistd.h>
 
 #define REPLY_MAX (16u * 1024u)
+#define PROVEN_MS 5000
 #define IDENTITY_MAX (8u * 1024u)
 
 struct server {
     const struct tokend_config *config;
     int fd;
     struct vault vault;
+    uint64_t proven_ms;  /* of the last canary; monotonic */
     struct buf identity; /* DER */
     struct buf scratch;  /* what a reply's views point to */
     uint8_t sig[ED25519_SIGNATURE_LEN];
@@ -42,12 +44,32 @@ static int check_identity(struct server *s, struct err *err)
     return 0;
 }
 
+static uint64_t now_ms(void)
+{
+    struct clock clock = clock_system();
+    return clock.monotonic_ms(clock.arg);
+}
+
+static int prove(struct server *s, struct err *err)
+{
+    TRY(canary_run(&s->vault, err));
+    s->proven_ms = now_ms();
+    return 0;
+}
+
 static int server_open(struct server *s, struct err *err)
 {
     TRY(secret_setup(err));
     TRY(vault_open(s->config, &s->vault, err));
     TRY(check_identity(s, err));
-    return canary_run(&s->vault, err);
+    return prove(s, err);
+}
+
+static void server_close(struct server *s)
+{
+    (void)alarm(s->config->timeout_s);
+    if (!keys_are_copies(&s->vault.keys)) /* SoftHSM has nothing to get back */
+        vault_close(s->config, &s->vault);
 }
 
 static struct server *server_new(const struct tokend_config *c, int fd)
@@ -112,7 +134,9 @@ static int on_cosign(struct server *s, const struct message *m, struct message *
 static int on_public(struct server *s, const struct message *m, struct message *reply, struct err *err)
 {
     (void)m;
-    (void)err;
+    if (now_ms() - s->proven_ms >= PROVEN_MS) /* an idle node asks this to learn whether its token is there */
+        TRY(prove(s, err));
+    const struct dialect *d = &s->config->dialect;
     const struct keys *k = &s->vault.keys;
     reply->type = MESSAGE_TOKEN_PUBLIC;
     reply->token_public = (struct msg_token_public){
@@ -122,7 +146,8 @@ static int on_public(struct server *s, const struct message *m, struct message *
         .peer = keys_public(k, KEY_PEER),
         .log = keys_public(k, KEY_LOG),
         .mirror = keys_public(k, KEY_MIRROR),
-        .profile = s->config->profile,
+        .profile = d->profile,
+        .tag_profile = d->tag_profile != d->profile ? d->tag_profile : 0,
     };
     return 0;
 }
@@ -212,9 +237,10 @@ static int answer(struct server *s, struct message *m, struct err *err)
     s->scratch.len = 0;
     int rc = handle(s, m, &reply, &why);
     if (rc != 0) {
-        TRY(send_failure(s->fd, id, rc, &why, err));
-        if (rc == ERR_TOKEN) /* the request's fault or the token's? */
-            TRY(canary_run(&s->vault, err));
+        /* If it is the token's fault, this worker ends without a word and the next one is asked. */
+        if ((rc == ERR_TOKEN || rc == ERR_CONFIG) && canary_run(&s->vault, err) != 0)
+            return err_set(err, ERR_TOKEN, "%s", why.text);
+        TRY(send_failure(s->fd, id, rc == ERR_CONFIG ? ERR_TOKEN : rc, &why, err));
     } else {
         *ids_of(&reply) = id;
         TRY(send_message(s->fd, &reply, err));
@@ -230,7 +256,7 @@ static int serve(struct server *s, struct err *err, int *ret_exit)
         *ret_exit = SERVE_EXIT_CLOSED;
         if (m == NULL)
             return 0;
-        (void)alarm(SERVE_REQUEST_SECONDS);
+        (void)alarm(s->config->timeout_s);
         int rc = answer(s, m, err);
         (void)alarm(0);
         message_free(m);
@@ -247,6 +273,9 @@ int serve_probe(const struct tokend_config *c)
     if (s == NULL)
         return EXIT_INTERNAL;
     int rc = server_open(s, &err);
+    server_close(s);
+    if (rc == ERR_NOT_FOUND && c->wait_s > 0)
+        rc = ERR_TOKEN; /* it may come */
     if (rc != 0)
         tokend_config_place(c, &err);
     return rc == 0 ? EXIT_DONE : complain(rc, &err);
@@ -267,16 +296,17 @@ int serve_requests(const struct tokend_config *c, int fd, int ready_fd)
     struct server *s = server_new(c, fd);
     if (s == NULL)
         return EXIT_INTERNAL;
-    (void)alarm(SERVE_REQUEST_SECONDS);
+    (void)alarm(s->config->timeout_s);
     int rc = server_open(s, &err);
     (void)alarm(0);
     if (rc == 0)
         rc = say_ready(ready_fd, &err);
     if (rc == 0)
         rc = serve(s, &err, &code);
-    if (rc == ERR_CLOSED)
-        return SERVE_EXIT_CLOSED;
-    return rc == 0 ? code : complain(rc, &err);
+    if (rc != 0)
+        code = rc == ERR_CLOSED ? SERVE_EXIT_CLOSED : complain(rc, &err);
+    server_close(s);
+    return code;
 }
 
 /* ---- one leaf */
@@ -318,7 +348,7 @@ int serve_leaf(const struct tokend_config *c, int fd)
     struct server *s = server_new(c, fd);
     if (s == NULL)
         return EXIT_INTERNAL;
-    (void)alarm(SERVE_REQUEST_SECONDS);
+    (void)alarm(s->config->timeout_s);
     int rc = receive(s, &m, &err);
     if (rc != 0 || m == NULL)
         return SERVE_EXIT_CLOSED;

@@ -4,6 +4,7 @@
 #include "node/token/init.h"
 #include "node/token/master.h"
 #include "node/token/pin.h"
+#include "node/token/probe.h"
 #include <libgen.h>
 #include <signal.h>
 #include <stdio.h>
@@ -14,31 +15,59 @@
 static const char usage[] =
     "usage: enfilade-tokend init --config tokend.yaml [--out FOLDER]   make PIN, tokens, keys, identity; cut off, give "
     "it again\n"
+    "       enfilade-tokend init --existing --config tokend.yaml        in a token that exists: take or make the keys\n"
+    "       enfilade-tokend probe MODULE [OPTIONS]                      list its tokens, or try one and say what fits\n"
     "       enfilade-tokend run --config tokend.yaml                    serve until SIGTERM\n"
     "       enfilade-tokend pin --config tokend.yaml                    change the PIN, also while it is served\n"
     "       enfilade-tokend mirror --config tokend.yaml [--out FOLDER]  make another mirror key, while nothing is "
     "served\n"
+    "       enfilade-tokend identity --config tokend.yaml --out FOLDER  likewise another identity\n"
     "       enfilade-tokend --version | --help\n"
+    "Options of probe:\n"
+    "  --pin-file FILE    log in with the PIN in FILE, and try the token\n"
+    "  --token NAME       a label or a pkcs11: URI, where there are several\n"
+    "  --parameters TEXT  for C_Initialize\n"
+    "  --tag-profile N    that of the network's root, which the result must fit\n"
+    "  --stored-keys      try with keys that are stored and removed again, not with session keys\n"
+    "  --json             for programs\n"
     "Without --out, files go beside the configuration, which enfilade-tokend(8) explains. Exit codes: 0 done, 1 "
     "internal,\n2 usage, configuration or keys, "
     "4 the token is not available.\n";
 
-struct arguments {
-    const char *verb, *config, *out;
+struct arguments { /* NULL: not given */
+    const char *verb, *config, *out, *existing, *tag_profile, *stored_keys, *json;
+    struct probe_order probe;
 };
 
-static int take_arguments(int argc, char **argv, struct arguments *ret)
+static int take_arguments(int argc, char **argv, struct arguments *a)
 {
-    ret->verb = argv[1];
-    for (int i = 2; i < argc; i += 2) {
-        const char **value = strcmp(argv[i], "--config") == 0 ? &ret->config
-                             : strcmp(argv[i], "--out") == 0  ? &ret->out
-                                                              : NULL;
-        if (value == NULL || *value != NULL || i + 1 == argc)
+    a->verb = argv[1];
+    bool is_probe = strcmp(a->verb, "probe") == 0;
+    const struct {
+        const char *name, **value;
+        bool is_allowed, has_value;
+    } options[] = {
+        {"--config", &a->config, !is_probe, true},
+        {"--out", &a->out, !is_probe, true},
+        {"--existing", &a->existing, strcmp(a->verb, "init") == 0, false},
+        {"--token", &a->probe.token, is_probe, true},
+        {"--pin-file", &a->probe.pin_file, is_probe, true},
+        {"--parameters", &a->probe.parameters, is_probe, true},
+        {"--tag-profile", &a->tag_profile, is_probe, true},
+        {"--stored-keys", &a->stored_keys, is_probe, false},
+        {"--json", &a->json, is_probe, false},
+        {NULL, &a->probe.module, is_probe, false},
+    };
+    for (int i = 2; i < argc; i++) {
+        size_t k = 0;
+        while (options[k].name != NULL && strcmp(options[k].name, argv[i]) != 0)
+            k++;
+        i += options[k].has_value;
+        if (!options[k].is_allowed || *options[k].value != NULL || i == argc)
             return ERR_USAGE;
-        *value = argv[i + 1];
+        *options[k].value = argv[i];
     }
-    return ret->config != NULL ? 0 : ERR_USAGE;
+    return a->config != NULL || a->probe.module != NULL ? 0 : ERR_USAGE;
 }
 
 static int fail(int rc, const struct err *err)
@@ -60,7 +89,7 @@ static _Noreturn void run_init(const struct tokend_config *c, const struct argum
 {
     struct err err = {0};
     const char *out = a->out != NULL ? a->out : beside(c);
-    int rc = init_run(c, out, &err);
+    int rc = init_run(c, out, a->existing != NULL, &err);
     if (rc != 0)
         _exit(fail(rc, &err));
     (void)printf("made the keys of node %s; take %s/identity.pem and %s/public.yaml to the roster\n", c->node, out,
@@ -69,14 +98,15 @@ static _Noreturn void run_init(const struct tokend_config *c, const struct argum
     _exit(EXIT_DONE);
 }
 
-static _Noreturn void run_mirror(const struct tokend_config *c, const struct arguments *a)
+static _Noreturn void run_replace(const struct tokend_config *c, enum key key, const struct arguments *a)
 {
     struct err err = {0};
     const char *out = a->out != NULL ? a->out : beside(c);
-    int rc = init_mirror(c, out, &err);
+    int rc = init_replace(c, key, out, &err);
     if (rc != 0)
         _exit(fail(rc, &err));
-    (void)printf("made another mirror key of node %s; take %s/public.yaml to the roster\n", c->node, out);
+    (void)printf("made another %s key of node %s; take %s%s to the roster\n", a->verb, c->node,
+                 key == KEY_MIRROR ? out : c->identity, key == KEY_MIRROR ? "/public.yaml" : "");
     (void)fflush(stdout);
     _exit(EXIT_DONE);
 }
@@ -90,6 +120,32 @@ static _Noreturn void run_pin(const struct tokend_config *c)
     (void)printf("changed the PIN of node %s; it is in %s\n", c->node, c->pin_file);
     (void)fflush(stdout);
     _exit(EXIT_DONE);
+}
+
+static void on_alarm(int number)
+{
+    static const char text[] = "tokend: the module does not answer: is the way to the HSM open?\n";
+    (void)number;
+    (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
+    _exit(EXIT_UNAVAILABLE);
+}
+
+static _Noreturn void run_probe(struct arguments *a)
+{
+    static struct probe found;
+    struct err err = {0};
+    a->probe.has_stored_keys = a->stored_keys != NULL;
+    if (a->tag_profile != NULL && text_u64(a->tag_profile, "--tag-profile", DERIVE_PROFILE_MIN, DERIVE_TAG_PROFILE_MAX,
+                                           &a->probe.tag_profile, &err) != 0)
+        _exit(fail(ERR_USAGE, &err));
+    (void)signal(SIGALRM, on_alarm);
+    int rc = probe_run(&a->probe, &found, &err);
+    if (rc == 0)
+        rc = probe_report(&found, a->json != NULL, &err);
+    if (rc == 0 && found.is_tried && !found.fits)
+        rc = err_set(&err, ERR_CONFIG, "no profile works%s: this token cannot hold a node's shares",
+                     a->tag_profile != NULL ? " with that tag_profile" : "");
+    _exit(rc == 0 ? EXIT_DONE : fail(rc, &err));
 }
 
 int main(int argc, char **argv)
@@ -111,6 +167,8 @@ int main(int argc, char **argv)
         (void)fputs(usage, stderr);
         return EXIT_USAGE;
     }
+    if (a.probe.module != NULL)
+        run_probe(&a);
     int rc = tokend_config_load(a.config, &c, &err);
     if (rc != 0)
         return fail(rc, &err);
@@ -119,7 +177,9 @@ int main(int argc, char **argv)
     if (strcmp(a.verb, "init") == 0)
         run_init(&c, &a);
     if (strcmp(a.verb, "mirror") == 0)
-        run_mirror(&c, &a);
+        run_replace(&c, KEY_MIRROR, &a);
+    if (strcmp(a.verb, "identity") == 0)
+        run_replace(&c, KEY_IDENTITY, &a);
     if (strcmp(a.verb, "pin") == 0 && a.out == NULL)
         run_pin(&c);
     (void)fputs(usage, stderr);

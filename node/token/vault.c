@@ -12,9 +12,6 @@ static int enter(const struct tokend_config *c, const struct secret *pin, struct
 
 int vault_open(const struct tokend_config *c, struct vault *ret, struct err *err)
 {
-    if (c->profile != VAULT_PROFILE)
-        return err_set(err, ERR_CONFIG, "profile: %llu is not built in; this tokend has profile %d",
-                       (unsigned long long)c->profile, VAULT_PROFILE);
     memset(ret, 0, sizeof(*ret));
     struct tokend_config mine;
     struct secret *pin = NULL;
@@ -25,19 +22,53 @@ int vault_open(const struct tokend_config *c, struct vault *ret, struct err *err
     secret_free(pin);
     if (rc == 0)
         rc = keys_load(&ret->p, &ret->keys, err);
-    softhsm_drop(c, getpid()); /* from here on there are session objects only */
+    if (rc != 0 || keys_are_copies(&ret->keys))
+        softhsm_drop(c, getpid()); /* from here on there are session objects only */
     return rc;
+}
+
+void vault_close(const struct tokend_config *c, struct vault *v)
+{
+    pkcs11_unload(&v->p);
+    softhsm_drop(c, getpid());
+}
+
+void vault_destroy(struct vault *v, CK_OBJECT_HANDLE *o)
+{
+    const struct partition *t = &v->p.token[PKCS11_MAIN];
+    if (*o != CK_INVALID_HANDLE && t->call->C_DestroyObject(t->session, *o) != CKR_OK)
+        v->stuck = true;
+    *o = CK_INVALID_HANDLE;
+}
+
+int vault_ecdh(struct vault *v, enum key key, const uint8_t point[EC_POINT_LEN], struct bytes kdf_data,
+               struct template *t, CK_OBJECT_HANDLE *ret, struct err *err)
+{
+    const struct partition *token = &v->p.token[PKCS11_MAIN];
+    uint8_t der[2 + EC_POINT_LEN] = {0x04, EC_POINT_LEN};
+    size_t skip = v->p.dialect.is_point_der ? 0 : 2;
+    CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
+    memcpy(der + 2, point, EC_POINT_LEN);
+    CK_ECDH1_DERIVE_PARAMS params = {kdf_data.len > 0 ? CKD_SHA256_KDF : CKD_NULL, kdf_data.len,
+                                     (CK_BYTE *)(uintptr_t)kdf_data.p, sizeof(der) - skip, der + skip};
+    CK_MECHANISM m = {v->p.dialect.ecdh, &params, sizeof(params)};
+    TRY(keys_confirm(&v->p, &v->keys, key, err));
+    TRY(pkcs11_ok(token->call->C_DeriveKey(token->session, &m, v->keys.private[key], t -> at, t -> count, &made), err,
+                  "C_DeriveKey (ECDH)"));
+    *ret = made;
+    return 0;
 }
 
 int vault_sign(struct vault *v, enum key key, struct bytes data, uint8_t ret_sig[ED25519_SIGNATURE_LEN],
                struct err *err)
 {
-    CK_MECHANISM m = {CKM_EDDSA, NULL, 0};
-    CK_SESSION_HANDLE s = v->p.session[PKCS11_LOG];
+    CK_MECHANISM m = {key == KEY_IDENTITY ? CKM_ECDSA : v->p.dialect.eddsa, NULL, 0};
+    const struct partition *t = &v->p.token[key == KEY_IDENTITY ? PKCS11_MAIN : PKCS11_LOG];
     uint8_t sig[ED25519_SIGNATURE_LEN];
     CK_ULONG len = sizeof(sig);
-    TRY(pkcs11_ok(v->p.call->C_SignInit(s, &m, v->keys.private[key]), err, "C_SignInit"));
-    TRY(pkcs11_ok(v->p.call->C_Sign(s, (CK_BYTE *)(uintptr_t)data.p, data.len, sig, &len), err, "C_Sign"));
+    TRY(keys_confirm(&v->p, &v->keys, key, err));
+    TRY(pkcs11_ok(t->call->C_SignInit(t->session, &m, v->keys.private[key]), err, "C_SignInit"));
+    TRY(pkcs11_ok(t->call->C_Sign(t->session, (CK_BYTE *)(uintptr_t)data.p, data.len, sig, &len), err, "C_Sign"));
     if (len != sizeof(sig))
         return err_set(err, ERR_TOKEN, "C_Sign made %lu bytes", len);
     memcpy(ret_sig, sig, sizeof(sig));
@@ -49,7 +80,8 @@ struct request_self vault_self(const struct vault *v, const struct tokend_config
     return (struct request_self){
         .network = bytes_str(c->network),
         .node = bytes_str(c->node),
-        .profile = c->profile,
+        .profile = c->dialect.profile,
+        .tag_profile = c->dialect.tag_profile,
         .kem = v->keys.public[KEY_KEM],
         .seal = v->keys.public[KEY_SEAL],
         .peer = v->keys.public[KEY_PEER],

@@ -9,7 +9,6 @@
 #include "node/token/keys.h"
 #include "node/token/request.h"
 
-#define VAULT_PROFILE 1   /* the one profile of derive that is built: SoftHSM, nShield */
 #define VAULT_PEER_MAX 64 /* neighbours whose ECDH half stays in the token; the least recently used one goes */
 
 struct vault {
@@ -25,10 +24,18 @@ struct vault {
 };
 
 /* Loads the module, reads the PIN (wiped after the login), logs in, compares all keys, makes the copies. On an error
- * the process is to end. ERR_VERSION (profile), ERR_CONFIG, ERR_NOT_FOUND, ERR_KEYS, ERR_TOKEN. */
+ * the process is to end. ERR_CONFIG, ERR_NOT_FOUND, ERR_KEYS, ERR_TOKEN. */
 MUST_CHECK int vault_open(const struct tokend_config *c, struct vault *ret, struct err *err);
 
-/* Ed25519 signature with `log` or `mirror`. ERR_TOKEN. */
+/* Gives an HSM its sessions back, of which it may have few; also after an error. */
+void vault_close(const struct tokend_config *c, struct vault *v);
+/* Of a session object, or of none. */
+void vault_destroy(struct vault *v, CK_OBJECT_HANDLE *o);
+/* A session object as t says: the x of the ECDH, or with kdf_data what X9.63 makes of both. ERR_TOKEN. */
+MUST_CHECK int vault_ecdh(struct vault *v, enum key key, const uint8_t point[EC_POINT_LEN], struct bytes kdf_data,
+                          struct template *t, CK_OBJECT_HANDLE *ret, struct err *err);
+
+/* Ed25519 with `log` or `mirror`; with `identity` ECDSA of a hash, as r ‖ s. ERR_TOKEN. */
 MUST_CHECK int vault_sign(struct vault *v, enum key key, struct bytes data, uint8_t ret_sig[ED25519_SIGNATURE_LEN],
                           struct err *err);
 

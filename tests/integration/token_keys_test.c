@@ -92,9 +92,10 @@ static CK_RV make_own(struct pkcs11 *p, CK_SESSION_HANDLE s, const struct plant 
     template_flag(&key, CKA_TOKEN, true);
     template_bytes(&public, CKA_EC_PARAMS, BYTES_OF(p256));
     if (what->own == CKO_PRIVATE_KEY)
-        return p->call->C_GenerateKeyPair(s, &pair, public.at, public.count, key.at, key.count, &o[0], &o[1]);
+        return p->token[PKCS11_MAIN].call->C_GenerateKeyPair(s, &pair, public.at, public.count, key.at, key.count,
+                                                             &o[0], &o[1]);
     template_number(&key, CKA_VALUE_LEN, 32);
-    return p->call->C_GenerateKey(s, &secret, key.at, key.count, &o[0]);
+    return p->token[PKCS11_MAIN].call->C_GenerateKey(s, &secret, key.at, key.count, &o[0]);
 }
 
 static int plant(const struct plant *what, bool value)
@@ -107,7 +108,7 @@ static int plant(const struct plant *what, bool value)
         pkcs11_pin(c.pin_file, &pin, &err) != 0 || pkcs11_load(&c, &p, &err) != 0 ||
         pkcs11_login(&p, &c, pin, true, &err) != 0)
         return 1;
-    CK_SESSION_HANDLE s = p.session[what->log_token ? PKCS11_LOG : PKCS11_MAIN];
+    CK_SESSION_HANDLE s = p.token[what->log_token ? PKCS11_LOG : PKCS11_MAIN].session;
     struct template find = {.count = 0}, set = {.count = 0};
     template_number(&find, CKA_CLASS, what->own != 0 ? what->own : CKO_PRIVATE_KEY);
     template_bytes(&find, CKA_LABEL, plant_label(what));
@@ -115,13 +116,14 @@ static int plant(const struct plant *what, bool value)
     CK_ULONG count = 0;
     if (what->own != 0 && value)
         return make_own(&p, s, what) == CKR_OK ? 0 : 2;
-    if (p.call->C_FindObjectsInit(s, find.at, find.count) != CKR_OK ||
-        p.call->C_FindObjects(s, &o, 1, &count) != CKR_OK || p.call->C_FindObjectsFinal(s) != CKR_OK || count != 1)
+    if (p.token[PKCS11_MAIN].call->C_FindObjectsInit(s, find.at, find.count) != CKR_OK ||
+        p.token[PKCS11_MAIN].call->C_FindObjects(s, &o, 1, &count) != CKR_OK ||
+        p.token[PKCS11_MAIN].call->C_FindObjectsFinal(s) != CKR_OK || count != 1)
         return 3;
     if (what->own != 0)
-        return p.call->C_DestroyObject(s, o) == CKR_OK ? 0 : 4;
+        return p.token[PKCS11_MAIN].call->C_DestroyObject(s, o) == CKR_OK ? 0 : 4;
     template_flag(&set, what->type, value);
-    return p.call->C_SetAttributeValue(s, o, set.at, set.count) == CKR_OK ? 0 : 5;
+    return p.token[PKCS11_MAIN].call->C_SetAttributeValue(s, o, set.at, set.count) == CKR_OK ? 0 : 5;
 }
 
 static void plant_in_child(const struct plant *what, bool value)

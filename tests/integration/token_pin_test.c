@@ -184,8 +184,8 @@ static void make_second(void)
     memset(label, ' ', sizeof(label));
     memcpy(label, "enfilade", 8);
     if (tokend_config_load(world.config, &c, &err) != 0 || pkcs11_load(&c, &p, &err) != 0 ||
-        p.call->C_GetSlotList(CK_TRUE, slot, &count) != CKR_OK ||
-        p.call->C_InitToken(slot[count - 1], officer, sizeof(officer) - 1, label) != CKR_OK)
+        p.token[PKCS11_MAIN].call->C_GetSlotList(CK_TRUE, slot, &count) != CKR_OK ||
+        p.token[PKCS11_MAIN].call->C_InitToken(slot[count - 1], officer, sizeof(officer) - 1, label) != CKR_OK)
         _exit(1);
     _exit(0);
 }

@@ -266,7 +266,6 @@ static void set_scene(void)
     (void)snprintf(config.pin_file, sizeof(config.pin_file), "%s", at("pin"));
     (void)snprintf(config.identity, sizeof(config.identity), "%s", at("identity.pem"));
     (void)snprintf(config.module, sizeof(config.module), "%s", at("no-module"));
-    config.profile = VAULT_PROFILE;
 }
 
 /* The tokens of before refuse the new PIN, or those of after the old one: is the new file blamed for it? */

@@ -1,0 +1,33 @@
+/* steps: what a release is made of, done inside the token (profiles 1 to 3) or in locked memory (4). */
+#ifndef ENFILADE_NODE_TOKEN_STEPS_H
+#define ENFILADE_NODE_TOKEN_STEPS_H
+
+#include "node/token/vault.h"
+
+enum use { USE_CBC_DATA, USE_HKDF, USE_UNWRAP, USE_WRAP, USE_ENCRYPT, USE_LEAVE };
+
+struct held { /* a key or a share, in one of the two places; zeroed: none */
+    CK_OBJECT_HANDLE object;
+    struct secret *secret;
+};
+
+struct derivation {
+    uint64_t profile;
+    enum key key;
+    const uint8_t *point, *ctx; /* [EC_POINT_LEN], [HASH_LEN] */
+    enum use use;
+};
+
+struct steps { /* errors as pkcs11_ok */
+    int (*derive)(struct vault *v, const struct derivation *d, struct held *ret, struct err *err);
+    int (*unwrap)(struct vault *v, struct held key, struct bytes sealed, struct held *ret, struct err *err);
+    int (*wrap)(struct vault *v, struct held kek, struct held what, uint8_t *ret, size_t len, struct err *err);
+    int (*lock)(struct vault *v, struct held tag, struct bytes a, struct bytes node, uint8_t ret[32], struct err *err);
+    void (*drop)(struct vault *v, struct held *h);
+};
+extern const struct steps steps_token, steps_host;
+
+/* Some modules derive on the host, whatever the template says. ERR_KEYS: a derived key can be read. */
+MUST_CHECK int steps_token_check(struct vault *v, struct err *err);
+
+#endif

@@ -1,0 +1,73 @@
+/* steps_host: the steps of a release for a token that does plain ECDH only. */
+#include "common/crypto/keywrap.h"
+#include "common/walk/derive.h"
+#include "node/token/steps.h"
+#include <assert.h>
+
+#define Z_LEN 32
+
+static int said(int rc, struct err *err)
+{
+    return rc == 0 ? 0 : err_set(err, rc, "profile 4: out of locked memory, or OpenSSL failed");
+}
+
+static int read_z(struct vault *v, const struct derivation *d, struct secret *z, struct err *err)
+{
+    const struct partition *token = &v->p.token[PKCS11_MAIN];
+    struct template t = {.count = 0};
+    CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
+    CK_ATTRIBUTE value = {CKA_VALUE, secret_write(z), Z_LEN};
+    template_number(&t, CKA_CLASS, CKO_SECRET_KEY);
+    template_number(&t, CKA_KEY_TYPE, CKK_GENERIC_SECRET);
+    template_number(&t, CKA_VALUE_LEN, Z_LEN);
+    template_flag(&t, CKA_TOKEN, false);
+    template_flag(&t, CKA_SENSITIVE, false);
+    template_flag(&t, CKA_EXTRACTABLE, true);
+    TRY(vault_ecdh(v, d->key, d->point, BYTES_NONE, &t, &o, err));
+    CK_RV rv = token->call->C_GetAttributeValue(token->session, o, &value, 1);
+    vault_destroy(v, &o);
+    TRY(pkcs11_ok(rv, err, "C_GetAttributeValue (the result of ECDH)"));
+    return value.ulValueLen == Z_LEN ? 0 : err_set(err, ERR_TOKEN, "ECDH made %lu bytes", value.ulValueLen);
+}
+
+static int derive_key(struct vault *v, const struct derivation *d, struct held *ret, struct err *err)
+{
+    struct secret *z = NULL;
+    TRY(said(secret_new(Z_LEN, &z), err));
+    int rc = read_z(v, d, z, err);
+    if (rc == 0)
+        rc = said(derive_expand(d->profile, z, d->ctx, &ret->secret), err);
+    secret_free(z);
+    return rc;
+}
+
+static int unwrap(struct vault *v, struct held key, struct bytes sealed, struct held *ret, struct err *err)
+{
+    (void)v;
+    int rc = keywrap_unwrap(key.secret, sealed, &ret->secret);
+    if (rc == ERR_SIGNATURE)
+        return err_set(err, ERR_TOKEN, "the sealed share does not open under this node's seal key");
+    return said(rc, err);
+}
+
+static int wrap(struct vault *v, struct held kek, struct held what, uint8_t *ret, size_t len, struct err *err)
+{
+    (void)v;
+    assert(secret_len(what.secret) + KEYWRAP_OVERHEAD == len);
+    return said(keywrap_wrap(kek.secret, what.secret, ret), err);
+}
+
+static int lock(struct vault *v, struct held tag, struct bytes a, struct bytes node, uint8_t ret[32], struct err *err)
+{
+    (void)v;
+    return said(derive_lock(tag.secret, a, node, ret), err);
+}
+
+static void drop(struct vault *v, struct held *h)
+{
+    (void)v;
+    secret_free(h->secret);
+    h->secret = NULL;
+}
+
+const struct steps steps_host = {derive_key, unwrap, wrap, lock, drop};
