@@ -1,5 +1,6 @@
 /* network_files: node.yaml, tokend.yaml, client.yaml, and running enfilade-tokend init. */
 #include "orchestrator/cli/network/network_files.h"
+#include "common/base/plain.h"
 #include "common/net/identity.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
@@ -34,6 +35,25 @@ static void put_socket(struct buf *b, const struct spec_node *n, const struct ne
         buf_str(b, "socket: tokend.sock\n");
 }
 
+static int put_token(struct buf *b, const struct spec_node *n, const struct network_options *o, struct err *err)
+{
+    struct buf file, plain = {0};
+    if (n->token[0] == '\0') {
+        buf_printf(b,
+                   "module: %s\nsofthsm_conf: softhsm2.conf\npin_file: pin\n"
+                   "token: enfilade\nlog_token: enfilade-log\nprofile: 1\n",
+                   o->module);
+        return 0;
+    }
+    TRY(file_read(n->token, FILE_MAX, &file, err));
+    int rc = plain_text(buf_view(&file), &plain, NULL, err);
+    buf_put(b, buf_view(&plain));
+    buf_str(b, "\n");
+    buf_done(&file);
+    buf_done(&plain);
+    return rc;
+}
+
 static int write_tokend(const struct ceremony *c, const struct spec_node *n, const struct network_options *o,
                         struct err *err)
 {
@@ -41,26 +61,25 @@ static int write_tokend(const struct ceremony *c, const struct spec_node *n, con
     buf_init(&b, FILE_MAX);
     buf_printf(&b,
                "# Configuration of enfilade-tokend of %s; deploy/manual/configuration.md explains every line.\n"
-               "enfilade: tokend/v1\nnetwork: %s\nnode: %s\nmodule: %s\nsofthsm_conf: softhsm2.conf\n"
-               "pin_file: pin\nidentity: identity.pem\ntoken: enfilade\nlog_token: enfilade-log\nprofile: 1\n",
-               n->name, c->network, n->name, o->module);
+               "enfilade: tokend/v1\nnetwork: %s\nnode: %s\n",
+               n->name, c->network, n->name);
+    int rc = put_token(&b, n, o, err);
+    if (rc != 0) {
+        buf_done(&b);
+        return rc;
+    }
+    buf_str(&b, "identity: identity.pem\n");
     put_socket(&b, n, o);
     buf_str(&b, "workers: 2\n");
     return write_text(c, &b, 0644, err, n->name, "tokend.yaml");
 }
 
-static int run_tokend_init(const char *program, const char *config, const char *out, struct err *err)
+static int run_tokend_init(const char *program, char *config, char *out, bool exists, struct err *err)
 {
-    char *argv[] = {
-        strdup(program), strdup("init"), strdup("--config"), strdup(config), strdup("--out"), strdup(out), NULL};
-    int rc = 0;
-    for (size_t i = 0; i < 6; i++)
-        rc = argv[i] == NULL ? err_set(err, ERR_NOMEM, "out of memory") : rc;
-    if (rc == 0)
-        rc = cli_run_program(argv, err);
-    for (size_t i = 0; i < 6; i++)
-        free(argv[i]);
-    return rc;
+    char path[PATH_MAX], init[] = "init", config_flag[] = "--config", out_flag[] = "--out", existing[] = "--existing";
+    char *argv[] = {path, init, config_flag, config, out_flag, out, exists ? existing : NULL, NULL};
+    words_copy(path, sizeof(path), program);
+    return cli_run_program(argv, err);
 }
 
 struct raw_public {
@@ -114,9 +133,9 @@ static int make_hsm_keys(const struct ceremony *c, const struct spec_node *n, co
     TRY(write_tokend(c, n, o, err));
     TRY(ceremony_path(c, config, err, "nodes/%s/tokend.yaml", n->name));
     TRY(ceremony_path(c, out, err, "nodes/%s", n->name));
-    TRY(run_tokend_init(o->tokend, config, out, err));
+    TRY(run_tokend_init(o->tokend, config, out, n->token[0] != '\0', err));
     ret->roles = NODE_HSM | (n->mirror ? NODE_MIRROR : 0);
-    words_copy(ret->vendor, sizeof(ret->vendor), "softhsm");
+    words_copy(ret->vendor, sizeof(ret->vendor), n->vendor[0] != '\0' ? n->vendor : "softhsm");
     return read_public(c, ret, err);
 }
 

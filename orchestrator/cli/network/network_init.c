@@ -172,7 +172,7 @@ static int issue_root(struct init *in, struct err *err)
     static const char *const roles[] = {"root-a", "root-b"};
     struct certificate ca = {in->ca.p, in->ca.len};
     struct document d = new_document(in, DOCUMENT_ROOT, ROOT_MS);
-    d.root.tag_profile = 1;
+    d.root.tag_profile = in->spec.tag_profile;
     d.root.device_cas = &ca;
     d.root.device_ca_count = 1;
     for (int r = 0; r < ROLE_COUNT; r++)

@@ -1,5 +1,6 @@
 /* spec: the file that describes a network to be made. */
 #include "orchestrator/cli/network/spec.h"
+#include "common/walk/derive.h"
 #include "orchestrator/base/words.h"
 #include <stdio.h>
 #include <string.h>
@@ -7,10 +8,10 @@
 #define SPEC_MAX (64u * 1024u)
 
 struct raw_node {
-    char *name, *role, *address, *listen, *gossip, *mirror, *region, *operator;
+    char *name, *role, *address, *listen, *gossip, *mirror, *region, *operator, * token, *vendor;
 };
 struct raw {
-    char *enfilade, *network, *policy;
+    char *enfilade, *network, *policy, *tag_profile;
     char **owners, **devices;
     unsigned owners_count, devices_count;
     struct raw_node *nodes;
@@ -28,11 +29,14 @@ static const cyaml_schema_field_t node_fields[] = {TEXT(name, raw_node, 0),
                                                    TEXT(mirror, raw_node, CYAML_FLAG_OPTIONAL),
                                                    TEXT(region, raw_node, 0),
                                                    TEXT(operator, raw_node, 0),
+                                                   TEXT(token, raw_node, CYAML_FLAG_OPTIONAL),
+                                                   TEXT(vendor, raw_node, CYAML_FLAG_OPTIONAL),
                                                    CYAML_FIELD_END};
 static const cyaml_schema_value_t node_item = {CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_node, node_fields)};
 static const cyaml_schema_field_t fields[] = {
     TEXT(enfilade, raw, 0),
     TEXT(network, raw, 0),
+    TEXT(tag_profile, raw, CYAML_FLAG_OPTIONAL),
     TEXT(policy, raw, CYAML_FLAG_OPTIONAL),
     CYAML_FIELD_SEQUENCE("owners", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, owners, &name_item, 1,
                          SPEC_NAMES_MAX),
@@ -81,10 +85,26 @@ static int convert_node(const struct raw_node *from, struct spec_node *to, struc
     to->hsm = strcmp(from->role, "hsm") == 0;
     if (!to->hsm && strcmp(from->role, "config") != 0)
         return err_set(err, ERR_CONFIG, "nodes: role '%s' of %s is neither hsm nor config", from->role, from->name);
+    if ((from->token != NULL) != (from->vendor != NULL) || (from->token != NULL && !to->hsm))
+        return err_set(err, ERR_CONFIG, "nodes: token and vendor of %s go together, with the role hsm", from->name);
+    if (from->vendor != NULL) {
+        TRY(text_name(from->vendor, "nodes: vendor", err));
+        words_copy(to->vendor, sizeof(to->vendor), from->vendor);
+    }
     to->mirror = to->hsm && (from->mirror == NULL || strcmp(from->mirror, "yes") == 0);
     if (from->mirror != NULL && !to->mirror && strcmp(from->mirror, "no") != 0)
         return err_set(err, ERR_CONFIG, "nodes: mirror of %s is yes or no, and only an HSM node's", from->name);
     return 0;
+}
+
+/* A path that may be absent, relative to the spec's folder. */
+static int resolve(const char *spec, const char *value, const char *field, char ret[PATH_MAX], struct err *err)
+{
+    if (value == NULL)
+        return 0;
+    const char *slash = value[0] == '/' ? NULL : strrchr(spec, '/');
+    int n = snprintf(ret, PATH_MAX, "%.*s%s", slash != NULL ? (int)(slash - spec + 1) : 0, spec, value);
+    return n >= 0 && n < PATH_MAX ? 0 : err_set(err, ERR_CONFIG, "%s: path too long", field);
 }
 
 static int convert(const char *path, const struct raw *raw, struct spec *s, struct err *err)
@@ -93,18 +113,15 @@ static int convert(const char *path, const struct raw *raw, struct spec *s, stru
         return err_set(err, ERR_CONFIG, "enfilade: must be spec/v1 here");
     TRY(text_name(raw->network, "network", err));
     words_copy(s->network, sizeof(s->network), raw->network);
-    if (raw->policy != NULL) {
-        const char *slash = raw->policy[0] == '/' ? NULL : strrchr(path, '/');
-        int n = snprintf(s->policy, sizeof(s->policy), "%.*s%s", slash != NULL ? (int)(slash - path + 1) : 0, path,
-                         raw->policy);
-        if (n < 0 || (size_t)n >= sizeof(s->policy))
-            return err_set(err, ERR_CONFIG, "policy: path too long");
-    }
+    TRY(resolve(path, raw->policy, "policy", s->policy, err));
+    TRY(text_u64(raw->tag_profile != NULL ? raw->tag_profile : "1", "tag_profile", DERIVE_PROFILE_MIN,
+                 DERIVE_TAG_PROFILE_MAX, &s->tag_profile, err));
     if (raw->owners_count > 0)
         TRY(convert_names(raw->owners, raw->owners_count, "owners", s->owners, &s->owner_count, err));
     TRY(convert_names(raw->devices, raw->devices_count, "devices", s->devices, &s->device_count, err));
     for (unsigned i = 0; i < raw->nodes_count; i++) {
         TRY(convert_node(&raw->nodes[i], &s->nodes[i], err));
+        TRY(resolve(path, raw->nodes[i].token, "nodes: token", s->nodes[i].token, err));
         s->node_count++;
     }
     return 0;
@@ -140,6 +157,7 @@ void spec_default(struct spec *ret)
     words_copy(ret->owners[0], sizeof(ret->owners[0]), "owner");
     words_copy(ret->devices[0], sizeof(ret->devices[0]), "device-1");
     ret->owner_count = ret->device_count = 1;
+    ret->tag_profile = 1;
     for (unsigned i = 0; i < 5; i++) {
         struct spec_node *n = &ret->nodes[ret->node_count++];
         n->hsm = n->mirror = i > 0;

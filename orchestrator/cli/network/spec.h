@@ -6,10 +6,12 @@
  *                                 # @NAME@ of --set NAME=VALUE are replaced; relative to this file
  *   owners: [dba]                 # default: [owner]
  *   devices: [web-1]              # optional; the first one's key is the client's
+ *   tag_profile: 1                # optional
  *   nodes:
  *     - {name: n1, role: hsm, address: "127.0.0.11:7600", region: r1, operator: op1}
  *     # optional: listen: (default: address), gossip: (default: the host of address, port 7700),
  *     # mirror: no (role hsm: takes no part in keeping and cosigning others' logs)
+ *     # token: (a file with what enfilade-tokend probe prints for a token that exists), vendor:
  *     - {name: c1, role: config, address: "127.0.0.10:7600", region: r1, operator: op1}
  */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_SPEC_H
@@ -24,8 +26,10 @@
 struct spec_node {
     name_text name, region, operator_;
     char address[64];
-    char listen[64]; /* default: address */
-    char gossip[64]; /* default: the host of address, port 7700 */
+    char listen[64];      /* default: address */
+    char gossip[64];      /* default: the host of address, port 7700 */
+    char token[PATH_MAX]; /* "": a new SoftHSM token */
+    name_text vendor;
     bool hsm, mirror;
 };
 struct spec {
@@ -33,6 +37,7 @@ struct spec {
     char policy[PATH_MAX]; /* "": the built-in one */
     struct spec_node nodes[SPEC_NODES_MAX];
     size_t node_count;
+    uint64_t tag_profile;
     name_text owners[SPEC_NAMES_MAX], devices[SPEC_NAMES_MAX];
     size_t owner_count, device_count;
 };
