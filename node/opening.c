@@ -282,6 +282,12 @@ static int check_keys(struct server *s, const struct msg_token_public *p, struct
         return err_set(err, ERR_KEYS,
                        "the token's %s is not what the roster has for %s: another token, or an old roster", wrong,
                        n->config->name);
+    uint64_t tags = shelf_find(n->shelf, DOCUMENT_ROOT, BYTES_NONE)->root.tag_profile;
+    if ((p->tag_profile != 0 ? p->tag_profile : p->profile) != tags)
+        return err_set(err, ERR_KEYS,
+                       "the root has tag_profile: %u, and tokend.yaml must have it too; "
+                       "enfilade-tokend probe --tag-profile %u says how",
+                       (unsigned)tags, (unsigned)tags);
     memcpy(n->keys.kem, me->kem, EC_POINT_LEN);
     memcpy(n->keys.seal, me->seal, EC_POINT_LEN);
     memcpy(n->keys.peer, me->peer, EC_POINT_LEN);
