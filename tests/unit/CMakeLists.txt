@@ -97,6 +97,8 @@ target_sources(leaves_test PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/cli/audit/le
 enf_unit(depot enf_orchestrator enf_test_network)
 target_link_options(depot_test PRIVATE LINKER:--wrap=fetch_start LINKER:--wrap=tls_context_new)
 enf_unit(seal enf_orchestrator enf_test_network)
+enf_unit(members enf_orchestrator)
+target_sources(members_test PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/cli/reseal/members.c)
 enf_unit(renew enf_orchestrator enf_test_network)
 target_sources(renew_test PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/cli/document/renew.c)
 add_library(enf_test_visit STATIC ${CMAKE_SOURCE_DIR}/tests/lib/visit_world.c)

@@ -1,6 +1,7 @@
 /* members: first those who stay, in all stages; then a successor for each of the others. */
 #include "orchestrator/cli/reseal/members.h"
 #include "common/admission/rules.h"
+#include "common/walk/derive.h"
 #include "orchestrator/base/words.h"
 #include <stdio.h>
 
@@ -61,7 +62,8 @@ static int may_join(const struct choosing *c, size_t stage, const char *node, st
     return rules_diverse(&c->w->policy->policy.stages[stage], nodes, s->count + 1, s->need, err);
 }
 
-static const char *find_successor(const struct choosing *c, size_t stage)
+static const char *find_successor(const struct choosing *c, size_t stage,
+                                  const struct envelope_member *old)
 {
     const struct roster *r = &c->w->roster->roster;
     const char *fitting = NULL;
@@ -69,6 +71,8 @@ static const char *find_successor(const struct choosing *c, size_t stage)
     for (size_t i = 0; i < r->count; i++) { /* the highest hash wins, whoever else is listed */
         char lot[2 * sizeof(name_text)];
         uint8_t rank[HASH_LEN];
+        if (old->profile != DERIVE_PROFILE_HOST && !roster_shares_in_token(&r->nodes[i]))
+            continue;
         (void)snprintf(lot, sizeof(lot), "%s %s", c->w->envelope->name, r->nodes[i].name);
         sha256(bytes_str(lot), rank);
         if (memcmp(rank, best, HASH_LEN) > 0 && may_join(c, stage, r->nodes[i].name, NULL) == 0) {
@@ -79,8 +83,10 @@ static const char *find_successor(const struct choosing *c, size_t stage)
     return fitting;
 }
 
-static int replace(const struct choosing *c, size_t stage, const char *node, struct err *err)
+static int replace(const struct choosing *c, size_t stage, const struct envelope_member *old,
+                   struct err *err)
 {
+    const char *node = old->node;
     const struct wish *wish = wish_for(c, node);
     struct seal_stage *s = &c->m->stages[stage];
     struct err why = {0};
@@ -89,11 +95,11 @@ static int replace(const struct choosing *c, size_t stage, const char *node, str
         return 0;
     }
     bool is_named = wish != NULL && wish->successor[0] != '\0';
-    const char *successor = is_named ? wish->successor : find_successor(c, stage);
+    const char *successor = is_named ? wish->successor : find_successor(c, stage, old);
     if (successor == NULL)
         return err_set(err, ERR_POLICY,
                        "stage %s: no node can take the place of %s: add one that the policy "
-                       "admits, or do with one member less: --drop %s",
+                       "admits, name one with --replace, or do without: --drop %s",
                        s->name, node, node);
     if (may_join(c, stage, successor, &why) != 0)
         return err_set(err, ERR_POLICY, "--replace %s=%s: %s", node, successor, why.text);
@@ -112,8 +118,10 @@ static void keep(const struct choosing *c, size_t stage)
         if (may_hold(c, stage, m->node, NULL) != 0)
             continue;
         add(s, m->node);
-        if (!has_key(roster_find(c->w->roster, bytes_str(m->node)), m))
-            tell(c->m, m->node, "with its new key", "");
+        const struct roster_node *n = roster_find(c->w->roster, bytes_str(m->node));
+        if (!has_key(n, m))
+            tell(c->m, m->node, "with its new key",
+                 roster_shares_in_token(n) ? "" : " of profile 4");
     }
 }
 
@@ -122,7 +130,7 @@ static int refill(const struct choosing *c, size_t stage, struct err *err)
     const struct envelope_stage *old = &c->w->envelope->envelope.stages[stage];
     for (size_t i = 0; i < old->count; i++)
         if (may_hold(c, stage, old->members[i].node, NULL) != 0)
-            TRY(replace(c, stage, old->members[i].node, err));
+            TRY(replace(c, stage, &old->members[i], err));
     if (c->m->stages[stage].count < old->need)
         return err_set(err, ERR_POLICY, "stage %s needs %u members: use --replace, not --drop",
                        old->name, old->need);
