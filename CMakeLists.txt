@@ -80,6 +80,9 @@ add_subdirectory(common)
 add_subdirectory(proto)
 add_subdirectory(node)
 add_subdirectory(orchestrator)
+if(EXISTS ${CMAKE_SOURCE_DIR}/deploy/CMakeLists.txt) # the container images are built without it
+  add_subdirectory(deploy)
+endif()
 # Only these are compiled anew when the version changes.
 set_property(SOURCE node/operator/control.c node/main.c node/opening.c node/replication/serve.c
              node/token/tokend.c orchestrator/cli/main.c

@@ -32,21 +32,3 @@ add_subdirectory(cli/evidence)
 add_subdirectory(evidence)
 target_link_libraries(enfilade PRIVATE enf_orchestrator PkgConfig::JANSSON)
 install(TARGETS enfilade RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-
-# The manual pages say what the programs say.
-if(HELPERS)
-  set(of_helpers enfilade-collateral.1 enfilade-manifest.1)
-endif()
-foreach(page enfilade.1 enfilade-node.8 enfilade-tokend.8 ${of_helpers})
-  string(REGEX MATCH "^[^.]*" program ${page})
-  string(REGEX MATCH "[0-9]$" section ${page})
-  set(made ${CMAKE_BINARY_DIR}/man/${page})
-  add_custom_command(OUTPUT ${made} COMMAND ${CMAKE_SOURCE_DIR}/deploy/man/page $<TARGET_FILE:${program}> ${CMAKE_SOURCE_DIR}/deploy/man/${page}.in >${made}
-                     DEPENDS ${program} ${CMAKE_SOURCE_DIR}/deploy/man/page ${CMAKE_SOURCE_DIR}/deploy/man/${page}.in)
-  list(APPEND pages ${made})
-  install(FILES ${made} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
-endforeach()
-file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/man)
-add_custom_target(manual ALL DEPENDS ${pages})
-
-install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy/manual/ DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/enfilade)

@@ -1,0 +1,62 @@
+# What is installed beside the programs. Man pages, completion and example files are made of the
+# programs' --help and of the manual.
+include(GNUInstallDirs)
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
+set(doc ${CMAKE_INSTALL_DATADIR}/doc/enfilade)
+
+# generated(FILE DESTINATION COMMAND word... DEPENDS file...): FILE is what the command prints.
+function(generated file destination)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "" "" "COMMAND;DEPENDS")
+  set(file ${CMAKE_BINARY_DIR}/${file})
+  cmake_path(GET file PARENT_PATH folder)
+  file(MAKE_DIRECTORY ${folder})
+  add_custom_command(OUTPUT ${file} COMMAND ${arg_COMMAND} > ${file} DEPENDS ${arg_DEPENDS} VERBATIM)
+  target_sources(manual PRIVATE ${file})
+  install(FILES ${file} DESTINATION ${destination})
+endfunction()
+
+function(from_help program number)
+  set(frame ${here}/man/${program}.${number}.in)
+  generated(man/${program}.${number} ${CMAKE_INSTALL_MANDIR}/man${number}
+            COMMAND ${here}/man/page $<TARGET_FILE:${program}> ${frame}
+            DEPENDS ${program} man/page man/commands ${frame})
+  generated(completion/${program} ${CMAKE_INSTALL_DATADIR}/bash-completion/completions
+            COMMAND ${here}/completion/generate $<TARGET_FILE:${program}>
+            DEPENDS ${program} completion/generate completion/bash.in man/commands)
+endfunction()
+
+function(from_manual name number summary page) # [SECTION]
+  generated(man/${name}.${number} ${CMAKE_INSTALL_MANDIR}/man${number}
+            COMMAND ${here}/man/from-manual ${name}.${number} ${summary} ${here}/manual/${page} ${ARGN}
+            DEPENDS man/from-manual manual/${page})
+endfunction()
+
+add_custom_target(manual ALL)
+from_help(enfilade 1)
+from_help(enfilade-node 8)
+from_help(enfilade-tokend 8)
+if(HELPERS)
+  from_help(enfilade-collateral 1)
+  from_help(enfilade-manifest 1)
+endif()
+
+find_program(LOWDOWN lowdown)
+if(LOWDOWN)
+  from_manual(enfilade-node.yaml 5 "configuration of a node" configuration.md node.yaml)
+  from_manual(enfilade-tokend.yaml 5 "how a node reaches its HSM" configuration.md tokend.yaml)
+  from_manual(enfilade-client.yaml 5 "configuration of workloads and operators" configuration.md client.yaml)
+  from_manual(enfilade-spec.yaml 5 "specification of a network for tests" configuration.md spec.yaml)
+  from_manual(enfilade-documents 5 "the signed documents of a network" documents.md)
+  from_manual(libenfilade 3 "open secrets in a workload" embedding.md)
+else()
+  message(STATUS "No lowdown: the man pages of files and library are left out")
+endif()
+
+foreach(file node.yaml tokend.yaml client.yaml spec.yaml) # the first example in its section
+  generated(examples/${file} ${doc}/examples
+            COMMAND sed -e "1,/^## ${file}/d" ${here}/manual/configuration.md | sed -e "1,/^```yaml/d" -e "/^```/Q"
+            DEPENDS manual/configuration.md)
+endforeach()
+
+install(DIRECTORY manual/ DESTINATION ${doc})
+install(FILES systemd/enfilade.tmpfiles DESTINATION lib/tmpfiles.d RENAME enfilade.conf)

@@ -1,0 +1,80 @@
+# shellcheck shell=bash disable=SC2154
+# roots.sh: Debian systems in folders, for deploy/make-debs and tests/packages. Sourced after lib.sh.
+# $roots/RELEASE/base has apt alone; every other root there is a copy of it with more packages.
+
+roots=${ENFILADE_ROOTS:-$top/build/debian}
+declare -A suites=([12]=bookworm [13]=trixie)
+
+# mirror LABEL: where this machine's apt gets these packages
+mirror() {
+    # shellcheck disable=SC2016 # apt's
+    apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Origin: Debian' \
+        "Label: $1" 2>/dev/null | sed -n 1p
+}
+
+# logged LOG COMMAND…: quiet unless it fails
+logged() {
+    "${@:2}" >"$1" 2>&1 && return
+    tail -n 40 "$1" >&2
+    die "that failed; the whole log is $1"
+}
+
+# roots_lock RELEASE: its roots are ours, until we end or lock another's
+roots_lock() {
+    mkdir -p "$roots/$1"
+    chmod 0700 "$roots" # they hold setuid programs that nobody updates
+    exec 9>"$roots/$1/lock"
+    flock -n 9 || { say "waiting for another user of $roots/$1"; flock 9; }
+}
+
+# root_run [--net] ROOT COMMAND…: its processes and mounts end with us; --net: without a network
+root_run() {
+    local own=(--mount --pid --fork --kill-child)
+    [ "$1" != --net ] || { own+=(--net); shift; }
+    # shellcheck disable=SC2016 # expanded by the inner shell
+    setpriv --pdeathsig KILL unshare "${own[@]}" sh -ec 'root=$1; shift
+        mount -t proc proc "$root/proc"
+        mount --rbind /dev "$root/dev"
+        exec chroot "$root" env -i HOME=/root LANG=C.UTF-8 PATH=/usr/sbin:/usr/bin:/sbin:/bin \
+            DEBIAN_FRONTEND=noninteractive "http_proxy=$http_proxy" "https_proxy=$https_proxy" \
+            "$@"' sh "$@" 9>&- </dev/null
+}
+
+# root_install ROOT APT-ARGUMENTS…
+root_install() {
+    cp -L /etc/resolv.conf /etc/hosts "$1/etc/"
+    logged "$1.log" root_run "$1" sh -c \
+        'apt-get update && apt-get install -y --no-install-recommends "$@"' sh "${@:2}"
+}
+
+base_make() { # RELEASE
+    local base=$roots/$1/base suite=${suites[$1]} uri=${ENFILADE_MIRROR:-$(mirror Debian)} sources
+    [ -n "$uri" ] ||
+        die "apt knows no mirror of Debian: run apt-get update, or set ENFILADE_MIRROR=URI" 4
+    sources=("deb $uri $suite main")
+    uri=$(mirror Debian-Security)
+    [ -z "$uri" ] || sources+=("deb $uri $suite-security main")
+    say "Debian $1: bootstrapping"
+    rm -rf --one-file-system "$base"
+    { echo 'Acquire::Languages "none";'
+      apt-config dump | sed -En '/^Acquire::(https?::|Check-|Retries)/p'; } >"$base.apt"
+    logged "$base.log" unshare --mount mmdebstrap --variant=apt --mode=root --aptopt="$base.apt" \
+        --skip=cleanup/apt/lists --dpkgopt=force-unsafe-io "$suite" "$base" "${sources[@]}"
+    touch "$base.made"
+}
+
+# root_need RELEASE NAME PACKAGE…: $roots/RELEASE/NAME exists, with these packages
+root_need() {
+    local root=$roots/$1/$2
+    [ -e "$roots/$1/base.made" ] || base_make "$1"
+    if [ ! -e "$root.made" ]; then
+        rm -rf --one-file-system "$root"
+        cp -a "$roots/$1/base" "$root"
+    elif [ "$(cat "$root.made")" = "${*:3}" ]; then
+        return
+    fi
+    say "Debian $1: installing the packages of the $2"
+    rm -f "$root.made"
+    root_install "$root" "${@:3}"
+    echo "${*:3}" >"$root.made"
+}

@@ -1,0 +1,41 @@
+# shellcheck shell=bash disable=SC2154
+# install: each package brings what it needs, starts nothing, and leaves no file when it was not used.
+
+host fresh 10.0.0.11
+on fresh <<'S'
+apt-get install ./enfilade_*.deb
+for program in /usr/bin/enfilade*; do "$program" --help >/dev/null; done
+test -z "$(getent group enfilade)"
+S
+blocks packages Install | on fresh
+on fresh <<'S'
+for unit in enfilade-{node,tokend}; do
+    test "$(stat -c '%a %U %G' /var/lib/$unit)" = "700 $unit enfilade"
+done
+for unit in enfilade-{node.service,tokend.service,renew.timer}; do
+    test "$(systemctl is-enabled $unit) $(systemctl is-active $unit)" = 'disabled inactive'
+    systemd-analyze verify --man=no $unit
+done
+for program in /usr/{bin,sbin}/enfilade*; do
+    ls /usr/share/man/man?/"${program##*/}".[18].gz /usr/share/bash-completion/completions/"${program##*/}"
+done
+for file in {node,tokend,client,spec}.yaml; do
+    ls /usr/share/man/man5/enfilade-$file.5.gz /usr/share/doc/enfilade/examples/$file
+done
+apt-get purge enfilade-node enfilade
+test -z "$(find /etc /usr /var/lib -name '*enfilade*')"
+S
+
+layer developer builder
+# shellcheck disable=SC2016 # expanded there
+root_run "$scene/developer/root" env -C /root sh -exc '
+    dpkg -i libenfilade*.deb
+    cp /usr/share/doc/libenfilade-dev/examples/workload.c .
+    cc workload.c $(pkg-config --cflags --libs enfilade) -o workload
+    ./workload missing.yaml unlock 2>&1 | grep missing.yaml
+    printf "%s\n" "cmake_minimum_required(VERSION 3.20)" "project(w C)" "find_package(enfilade REQUIRED)" \
+        "add_executable(w workload.c)" "target_link_libraries(w enfilade::enfilade)" >CMakeLists.txt
+    cmake -G Ninja -B build
+    ninja -C build
+    dpkg --purge libenfilade-dev libenfilade0
+    test -z "$(find /usr -name "*enfilade*")"'

@@ -1,0 +1,96 @@
+# shellcheck shell=bash disable=SC2154
+# hosts.sh: fresh Debian hosts that boot systemd, on a network that leads nowhere. For a process 1
+# with namespaces of its own, with which they all end. Needs $roots, $release and $debs.
+
+scene=/run/scene
+declare -A inits
+
+# eventually COMMAND…: until it succeeds; after five minutes its failure counts
+eventually() {
+    local end=$((SECONDS + 300))
+    until "$@" >/dev/null 2>&1; do
+        [ $SECONDS -lt $end ] || { "$@"; return; }
+        sleep 0.5
+    done
+}
+
+scene_make() {
+    mount -t tmpfs -o mode=0755 tmpfs /run
+    mount -t tmpfs tmpfs /sys/fs/cgroup # a cgroup2 cannot be mounted right on itself
+    mount -t cgroup2 cgroup2 /sys/fs/cgroup
+    mkdir -p $scene/transfer
+    ip link add switch up type bridge
+}
+
+# layer NAME ROOT: $scene/NAME/root looks like that root, which stays as it is
+layer() {
+    local at=$scene/$1
+    mkdir -p "$at"/{root,upper,work}
+    mount -t overlay -o "lowerdir=$roots/$release/$2,upperdir=$at/upper,workdir=$at/work" \
+        overlay "$at/root"
+    cp "$debs"/*.deb "$at/root/root/"
+}
+
+# on HOST: runs standard input there as root, up to the first command that fails
+on() {
+    nsenter --all --target "${inits[$1]}" env -i -C /root HOME=/root LANG=C.UTF-8 \
+        PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive \
+        bash -euo pipefail -c "$(declare -f eventually); PS4='$1# '; set -x; $(cat)" </dev/null
+}
+
+has_booted() { # HOST
+    local pid
+    for pid in $(<"/sys/fs/cgroup/$1/payload/init.scope/cgroup.procs"); do
+        ! grep -qP '^NSpid:.*\t1$' "/proc/$pid/status" || inits[$1]=$pid
+    done
+    [ -n "${inits[$1]:-}" ] && on "$1" <<<'systemctl is-active multi-user.target'
+}
+
+boot() { # HOST
+    (
+        echo $BASHPID >"/sys/fs/cgroup/$1/cgroup.procs"
+        SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 exec systemd-nspawn --boot --register=no --keep-unit \
+            --machine="$1" --directory="$scene/$1/root" --network-namespace-path="/run/netns/$1" \
+            --bind=$scene/transfer:/srv/transfer --link-journal=no --console=read-only \
+            --system-call-filter='@memlock memfd_secret' --rlimit="NOFILE=1024:$(ulimit -Hn)"
+    ) >"$scene/$1/console" 2>&1 &
+    echo $! >"$scene/$1/pid"
+    eventually test -e "/sys/fs/cgroup/$1/payload/init.scope" -o ! -e /proc/$!
+    [ -e /proc/$! ] || die "$1 does not boot: $(cat "$scene/$1/console")"
+    eventually has_booted "$1"
+}
+
+# host NAME ADDRESS: a new one, with the packages' files in /root. All share /srv/transfer.
+host() {
+    layer "$1" guest
+    : >"$scene/$1/root/etc/machine-id"
+    echo 'APT::Get::Assume-Yes "true"; APT::Install-Recommends "false";' \
+        >"$scene/$1/root/etc/apt/apt.conf.d/unattended"
+    ip netns add "$1"
+    ip link add "to-$1" up master switch type veth peer name eth0 netns "$1"
+    ip -n "$1" address add "$2/24" dev eth0
+    ip -n "$1" link set eth0 up
+    mkdir "/sys/fs/cgroup/$1"
+    boot "$1"
+}
+
+power_off() { # HOST
+    kill -s RTMIN+4 "${inits[$1]}"
+    unset "inits[$1]"
+    wait "$(<"$scene/$1/pid")"
+    find "/sys/fs/cgroup/$1" -mindepth 1 -depth -type d -delete
+}
+
+journals() {
+    local name
+    for name in "${!inits[@]}"; do
+        on "$name" <<<'journalctl --no-pager -n 30 -u "enfilade*"' || :
+    done
+}
+
+# blocks PAGE HEADING: the commands below that heading of the manual
+blocks() {
+    awk -v head="## $2" '/^## / { here = $0 == head } /^```$/ { code = 0 }
+        here && code { print; found = 1 } /^```sh/ { code = 1 } END { exit !found }' \
+        "$top/deploy/manual/$1.md"
+}
