@@ -5,12 +5,13 @@
 scene=/run/scene
 declare -A inits
 
-# eventually COMMAND…: until it succeeds; after five minutes its failure counts
+# eventually COMMAND…: until it succeeds; after three minutes its failure counts
 eventually() {
-    local end=$((SECONDS + 300))
+    local - end=$((SECONDS + 180))
+    set +x
     until "$@" >/dev/null 2>&1; do
         [ $SECONDS -lt $end ] || { "$@"; return; }
-        sleep 0.5
+        sleep 1
     done
 }
 
@@ -35,7 +36,7 @@ layer() {
 on() {
     nsenter --all --target "${inits[$1]}" env -i -C /root HOME=/root LANG=C.UTF-8 \
         PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive \
-        bash -euo pipefail -c "$(declare -f eventually); PS4='$1# '; set -x; $(cat)" </dev/null
+        bash -euo pipefail -c "$(declare -f eventually); PS4='+$1: '; set -x; $(cat)" </dev/null
 }
 
 has_booted() { # HOST
@@ -50,7 +51,8 @@ boot() { # HOST
     (
         echo $BASHPID >"/sys/fs/cgroup/$1/cgroup.procs"
         SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 exec systemd-nspawn --boot --register=no --keep-unit \
-            --machine="$1" --directory="$scene/$1/root" --network-namespace-path="/run/netns/$1" \
+            --capability=CAP_NET_ADMIN --machine="$1" \
+            --directory="$scene/$1/root" --network-namespace-path="/run/netns/$1" \
             --bind=$scene/transfer:/srv/transfer --link-journal=no --console=read-only \
             --system-call-filter='@memlock memfd_secret' --rlimit="NOFILE=1024:$(ulimit -Hn)"
     ) >"$scene/$1/console" 2>&1 &
@@ -64,12 +66,14 @@ boot() { # HOST
 host() {
     layer "$1" guest
     : >"$scene/$1/root/etc/machine-id"
+    echo "$1" >"$scene/$1/root/etc/hostname"
     echo 'APT::Get::Assume-Yes "true"; APT::Install-Recommends "false";' \
         >"$scene/$1/root/etc/apt/apt.conf.d/unattended"
     ip netns add "$1"
     ip link add "to-$1" up master switch type veth peer name eth0 netns "$1"
     ip -n "$1" address add "$2/24" dev eth0
     ip -n "$1" link set eth0 up
+    ip -n "$1" link set lo up
     mkdir "/sys/fs/cgroup/$1"
     boot "$1"
 }

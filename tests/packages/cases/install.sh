@@ -22,6 +22,7 @@ done
 for file in {node,tokend,client,spec}.yaml; do
     ls /usr/share/man/man5/enfilade-$file.5.gz /usr/share/doc/enfilade/examples/$file
 done
+ls /usr/share/enfilade/monitoring/{alerts.yml,prometheus.yml,dashboard.json}
 apt-get purge enfilade-node enfilade
 test -z "$(find /etc /usr /var/lib -name '*enfilade*')"
 S

@@ -12,9 +12,9 @@ S
     on n1 <<'S'
 enfilade open unlock --config client.yaml | cmp - secret
 enfilade audit verify --config /etc/enfilade/operator.yaml
-rm -rf export
-enfilade-node export --config /etc/enfilade/node.yaml --out export
-find export -path '*/entries/*' -type f -exec cat {} + >entries.now
+rm -rf /tmp/export
+runuser -u enfilade-node -- enfilade-node export --config /etc/enfilade/node.yaml --out /tmp/export
+find /tmp/export -path '*/entries/*' -type f -exec cat {} + >entries.now
 test -s entries.now
 [ ! -e entries ] || cmp -n "$(stat -c %s entries)" entries entries.now
 mv entries.now entries
