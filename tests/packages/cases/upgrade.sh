@@ -66,7 +66,7 @@ on n1 <<'S'
 apt-get remove enfilade-node
 test "$(systemctl is-active enfilade-{node,tokend} | sort -u)" = inactive
 find /etc/enfilade /var/lib/enfilade-* -type f -exec sha256sum {} + >sums
-apt-get purge enfilade-node enfilade | tee said
+apt-get purge enfilade-node enfilade libenfilade0 | tee said
 test "$(grep -c '^enfilade-node: kept /' said)" = 3
 sha256sum --quiet -c sums
 test -z "$(find /etc/systemd /usr -name '*enfilade*')"
