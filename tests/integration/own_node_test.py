@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-# own_node_test: the commands of deploy/manual/setup.md, given as they stand there. It has file systems of its own
+# own_node_test: the commands of deploy/manual/setup.md for one node, given as they stand there. It has file systems of its own
 # over /etc, /run, /usr/local and /var/lib; systemctl is played: it starts what the units say, as their users.
-"""To see it fail, leave a folder's owner, a signature or a uid out of the page."""
+"""To see it fail, leave a signature out of the page."""
 import os
 import pathlib
 import re
@@ -21,42 +21,40 @@ for place in /etc /usr/local /var/lib; do
     mount -t overlay -o "lowerdir=$place,upperdir=$SCRATCH$place/upper,workdir=$SCRATCH$place/work" overlay "$place" || exit 77
 done
 mount -t tmpfs -o mode=0755 tmpfs /run
+mkdir -p /run/systemd/system
 ip link set lo up
+ip address add 10.0.0.11 dev lo
 cat >/usr/local/sbin/systemctl <<'S'
 #!/bin/bash
-# systemctl enable --now UNIT… | reload UNIT
+# systemctl VERB [OPTION] UNIT
 set -euo pipefail
-[ "$1" != reload ] || { kill -HUP "$(pidof "$2")"; exit; }
-for unit in "${@:3}"; do
-    : >"/run/$unit.log"
-    get() { sed -n "s/^$1=//p" "/usr/local/lib/systemd/system/$unit.service"; }
-    user=$(get User) group=$(get Group)
-    install -d -o "$user" -g "$group" -m "$(get StateDirectoryMode)" "/var/lib/$(get StateDirectory)"
-    [ -z "$(get RuntimeDirectory)" ] ||
-        install -d -o "$user" -g "$group" -m "$(get RuntimeDirectoryMode)" "/run/$(get RuntimeDirectory)"
+unit=$(grep -oE 'enfilade-(node|tokend)' <<<"$*") || exit 0
+get() { sed -n "s/^$1=//p" "/usr/local/lib/systemd/system/$unit.service"; }
+case "$*" in
+reload*) kill -HUP "$(pidof "$unit")" ;;
+is-active*) grep -qs 'ready: ' "/run/$unit.log" ;;
+is-failed*) test -e /run/failed && cat /run/enfilade-*.log >&2 ;;
+start* | 'enable --now'*)
     ulimit -c 0 -l 8192
-    setpriv --reuid "$user" --regid "$group" --clear-groups --no-new-privs --bounding-set=-all env $(get Environment) \
-        $(get ExecStart) </dev/null >"/run/$unit.log" 2>&1 &
-done
-for unit in "${@:3}"; do # they do not wait for each other
-    for _ in $(seq 600); do ! grep -q 'ready: ' "/run/$unit.log" || continue 2; sleep 0.1; done
-    cat "/run/$unit.log" >&2
-    exit 1
-done
+    { setpriv --reuid "$(get User)" --regid "$(get Group)" --clear-groups --no-new-privs --bounding-set=-all \
+        env $(get Environment) $(get ExecStart) || touch /run/failed; } </dev/null >"/run/$unit.log" 2>&1 &
+    ;;
+esac
 S
 chmod +x /usr/local/sbin/systemctl
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 mkdir "$SCRATCH/work"
 cd "$SCRATCH/work"
-ln -s "$TOP/deploy" deploy
-mkdir build
-ln -s "$BUILD" build/release
+cmake --install "$BUILD" --prefix /usr/local
+systemd-sysusers enfilade.conf
+systemd-tmpfiles --create enfilade.conf
 """
 
 
 def commands():
-    """The page's shell blocks, in order."""
-    return "".join(re.findall(r"(?ms)^```sh host\n(.*?)^```$", (TOP / "deploy/manual/setup.md").read_text()))
+    """The page's shell blocks from the keys to the renewal; tests/packages runs all, from packages."""
+    page = (TOP / "deploy/manual/setup.md").read_text()
+    return "".join(re.findall(r"(?ms)^```sh host\n(.*?)^```$", page[page.index("## 2."):page.index("## Three nodes")]))
 
 
 def main():
@@ -67,7 +65,7 @@ def main():
         os.chmod(scratch, 0o755)
         done = subprocess.run(
             ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", SCENE + commands()],
-            env={**os.environ, "SCRATCH": scratch, "TOP": str(TOP), "BUILD": str(BUILD)}, stdin=subprocess.DEVNULL,
+            env={**os.environ, "SCRATCH": scratch, "BUILD": str(BUILD)}, stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=SECONDS, check=False)
     print(done.stdout)
     if done.returncode == 0 and not all(re.search(line, done.stdout, re.MULTILINE) for line in SHOWN):
