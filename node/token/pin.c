@@ -48,7 +48,8 @@ struct change {
     const struct tokend_config *config;
     struct secret *old, *new;
     char new_path[PIN_PATH_MAX];
-    bool resumed; /* the new PIN is that of a change that was cut off */
+    bool is_taken; /* by the first token */
+    bool resumed;  /* the new PIN is that of a change that was cut off */
 };
 
 static int take_pins(struct change *x, struct err *err)
@@ -85,7 +86,13 @@ static int change_one(struct change *x, CK_FUNCTION_LIST *call, const char *labe
     if (rv != CKR_PIN_EXPIRED) /* then C_SetPIN is what it waits for, without a login */
         TRY(pkcs11_pin_verdict(rv, x->config->pin_file, label, err));
     rv = call->C_SetPIN(s, (CK_UTF8CHAR *)(uintptr_t)old.p, old.len, (CK_UTF8CHAR *)(uintptr_t) new.p, new.len);
-    if (rv == CKR_PIN_LEN_RANGE || rv == CKR_PIN_INVALID)
+    bool is_unfit = rv == CKR_PIN_LEN_RANGE || rv == CKR_PIN_INVALID;
+    if (is_unfit && x->is_taken) /* to write over the new PIN would lose the first token */
+        return err_set(err, ERR_CONFIG,
+                       "token %s: its rules refuse the PIN that the other token took: keep %s, name a copy of pin_file "
+                       "as log_pin_file, and give this command again",
+                       label, x->new_path);
+    if (is_unfit)
         return err_set(err, ERR_CONFIG,
                        "token %s: its rules refuse the new PIN (it takes %lu to %lu characters): write one that fits "
                        "into %s, and give this command again",
@@ -102,6 +109,7 @@ static int change_tokens(struct change *x, struct err *err)
     int rc = pkcs11_load(&mine, &p, err);
     if (rc == 0)
         rc = change_one(x, p.token[PKCS11_MAIN].call, mine.token, err);
+    x->is_taken = rc == 0;
     if (rc == 0 && is_shared)
         rc = change_one(x, p.token[PKCS11_LOG].call, mine.log_token, err);
     pkcs11_unload(&p);
