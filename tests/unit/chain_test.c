@@ -222,6 +222,12 @@ static void profile_changed(struct network *n)
 {
     NODE(n, 5).profile = 2;
 }
+static void shares_leave_the_token(struct network *n)
+{
+    struct envelope_member *m = &n->envelope->envelope.stages[0].members[0];
+    m->profile = NODE(n, 1).profile = 4;
+    n->policy->policy.stages[0].shares = SHARES_IN_TOKEN;
+}
 static void region_not_allowed(struct network *n)
 {
     SET(NODE(n, 5).region, "r9");
@@ -336,6 +342,7 @@ static const struct {
     ROW(node_lost_its_role, ERR_CHAIN, "n2 is not in the roster with the role hsm"),
     ROW(seal_key_changed, ERR_CHAIN, "another seal key or profile"),
     ROW(profile_changed, ERR_CHAIN, "another seal key or profile"),
+    ROW(shares_leave_the_token, ERR_CHAIN, "shares: in_token"),
     ROW(region_not_allowed, ERR_CHAIN, "region r9"),
     ROW(operator_not_allowed, ERR_CHAIN, "operator op1"),
     ROW(vendor_not_allowed, ERR_CHAIN, "vendor acme"),
