@@ -1,10 +1,12 @@
 /* admit: who may come into the roster, and who may leave it. */
+#include "common/walk/derive.h"
 #include "orchestrator/cli/node/reach.h"
 #include "orchestrator/cli/node/verbs.h"
+#include "proto/level.h"
 #include <string.h>
 
 #define SPREAD "bring the documents to the configuration server or, without one, to every node"
-#define RESEAL "have owners run `enfilade reseal`; `enfilade network status` lists the envelopes"
+#define RESEAL "have owners run `enfilade reseal`; see `enfilade network status --envelopes`"
 
 struct loss {
     const struct shelf *shelf;
@@ -84,6 +86,18 @@ static int check_address(const struct amend *a, const struct roster_node *n, str
     return 0;
 }
 
+/* No status could name such a roster, and older nodes could not read it. */
+static int check_level(const struct amend *a, const struct roster_node *n, struct err *err)
+{
+    if (n->profile != DERIVE_PROFILE_HOST || shelf_last_status(a->shelf) == NULL ||
+        shelf_level(a->shelf) >= LEVEL_SHARES)
+        return 0;
+    return err_set(
+        err, ERR_USAGE,
+        "%s has profile %u: raise the network first, with `enfilade document status --level %u`",
+        n->name, (unsigned)n->profile, LEVEL_SHARES);
+}
+
 /* ret_comes: the node, or NULL when the roster has it just so. */
 static int check_coming(const struct amend *a, const struct roster_node *n,
                         const struct roster_node **ret_comes, struct err *err)
@@ -95,6 +109,7 @@ static int check_coming(const struct amend *a, const struct roster_node *n,
     if (listed != NULL && !listing_differs(listed, n, fields))
         return 0;
     TRY(check_address(a, n, err));
+    TRY(check_level(a, n, err));
     if (listed != NULL && (n->roles & NODE_HSM) != 0 &&
         memcmp(listed->identity_key, n->identity_key, HASH_LEN) != 0)
         TRY(reach_check_down(a->order, listed, err));
