@@ -1,0 +1,10 @@
+# Drills of `enfilade node`.
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
+set(stride 7)
+if(LONG)
+  set(stride 1)
+endif()
+add_test(NAME lifecycle.drills COMMAND /usr/bin/python3 -B ${here}/drills.py)
+add_test(NAME lifecycle.interrupted COMMAND /usr/bin/python3 -B ${here}/interrupted.py ${stride})
+set_tests_properties(lifecycle.drills lifecycle.interrupted PROPERTIES LABELS integration TIMEOUT 900
+                     ENVIRONMENT ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin)
