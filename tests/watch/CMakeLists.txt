@@ -4,7 +4,7 @@ set_tests_properties(watch PROPERTIES LABELS integration TIMEOUT 900)
 set_property(TEST watch PROPERTY ENVIRONMENT
              ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin ENFILADE_FLIP=$<TARGET_FILE:flip-entry>
              ENFILADE_SHIFT=$<TARGET_FILE:shift> ENFILADE_FAILIO_LIBRARY=$<TARGET_FILE:failio>
-             ENFILADE_LONG=${LONG})
+             ENFILADE_QUIRKY=$<TARGET_FILE:quirky> ENFILADE_LONG=${LONG})
 
 add_executable(counting_test counting_test.c)
 target_link_libraries(counting_test PRIVATE enf_node PkgConfig::CMOCKA)

@@ -33,6 +33,7 @@ class WatchTest(unittest.TestCase):
         cls.addClassCleanup(cls.w.close)
         cls.scenes = rules.Scenes()
         cls.disk = failing.Order(cls.w)
+        cls.token_removed = cls.w.make_token_removable()
         cls.w.enrol_another()
         cls.w.run("document", "status", "--network", cls.w.net, "--revoke-device", "lost")
 
@@ -162,15 +163,21 @@ class WatchTest(unittest.TestCase):
         self.w.thaw(pids[::-1])  # the master last: it may replace workers
         self.is_ready()
 
-    def test_h_an_idle_token_that_goes_and_returns(self):
+    def test_h_an_idle_token_is_removed(self):
+        self.token_removed.touch()
+        self.scenes.fires(held(self.refuses("token")), "TokenDown")
+        self.token_removed.unlink()
+        self.is_ready()
+
+    def test_h_tokend_restarts(self):
         before, worker = self.w.settled(), 'token_restarts_total{process="worker"}'
 
-        def kill_a_worker():
+        def is_counted():
             with contextlib.suppress(IndexError, ProcessLookupError):  # it is being replaced
                 os.kill(self.w.token_pids("n1")[1], signal.SIGKILL)
-                return True
-        world.until(kill_a_worker, 10, "there is a worker")
-        self.scenes.fires(held(self.w.shows(lambda page: page[worker] > before[worker]), before), "TokenRestarting")
+            return self.w.page()[worker] > before[worker]
+        world.until(is_counted, 10, "a killed worker is counted")
+        self.scenes.fires(held(self.w.page(), before), "TokenRestarting")
         self.w.localnet("token-stop", "n1")
         self.scenes.fires(held(self.refuses("token")), "TokenDown")
         self.w.localnet("token-start", "n1")

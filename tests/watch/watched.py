@@ -2,6 +2,8 @@
 import contextlib
 import http.client
 import os
+import re
+import shutil
 import signal
 import socket
 
@@ -21,6 +23,16 @@ class Watched(small.Small):
             where = "unix:metrics" if node == "c1" else f"{self.address(node)}:{PORT}"
             with open(self.node_yaml(node), "a", encoding="utf-8") as file:
                 file.write(f"metrics_listen: {where}\n")
+
+    def make_token_removable(self):
+        """Puts tests/hsm/quirky.c before n1's module. -> the file that removes the token while it exists"""
+        config = self.net / "nodes/n1/tokend.yaml"
+        text = config.read_text()
+        module = re.search(r"/\S+\.so", text)[0]
+        (self.tmp / "inner.so").symlink_to(module)
+        shutil.copy(os.environ["ENFILADE_QUIRKY"], self.tmp / "module.so")
+        config.write_text(text.replace(module, str(self.tmp / "module.so")))
+        return self.tmp / "removed"
 
     def close(self):
         for pid in self.processes():  # a failed case may have left them frozen
