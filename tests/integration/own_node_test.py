@@ -13,6 +13,7 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")).resolve().parent
 SECONDS = 300
 SHOWN = (r"^n1 +hsm +ok .*root 1, roster 1, inventory 1, status 1 until \S+Z$", r"^gate +1 +n1 +device ")
+AUDIT = "enfilade audit verify --config /etc/enfilade/operator.yaml\n"
 SCENE = r"""
 set -euo pipefail
 mount -t tmpfs tmpfs "$SCRATCH"
@@ -64,12 +65,15 @@ def main():
     with tempfile.TemporaryDirectory(prefix="enf-own-") as scratch:
         os.chmod(scratch, 0o755)
         done = subprocess.run(
-            ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", SCENE + commands()],
+            ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", SCENE + commands() + AUDIT],
             env={**os.environ, "SCRATCH": scratch, "BUILD": str(BUILD)}, stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=SECONDS, check=False)
     print(done.stdout)
     if done.returncode == 0 and not all(re.search(line, done.stdout, re.MULTILINE) for line in SHOWN):
         print("FAIL: the node should serve, and the workload pass its door")
+        return 1
+    if "chown it" in done.stdout:
+        print("FAIL: root is told to take a file from its service")
         return 1
     return done.returncode
 

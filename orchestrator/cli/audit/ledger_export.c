@@ -7,6 +7,8 @@
 #include "orchestrator/cli/control.h"
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #define FETCH_COUNT 1000
 
@@ -159,12 +161,21 @@ static int export_stored(const char *config, const char *folder, struct err *err
     return rc;
 }
 
+/* Then it alone may open its store, not even root. */
+static bool runs_as_another(const struct client_node *node)
+{
+    struct stat st;
+    return node->control != NULL && stat(node->control, &st) == 0 && st.st_uid != geteuid();
+}
+
 int ledger_export(const struct client_node *node, const char *folder, struct err *err)
 {
     struct err stored = {0}, running = {0};
     if (node->config == NULL && node->control == NULL)
         return err_set(err, ERR_CONFIG, "neither control socket nor node.yaml of %s is configured", node->node);
     TRY(file_make_folder(folder, 0700, err));
+    if (runs_as_another(node) && export_running(node->control, folder, NULL) == 0)
+        return 0;
     if (node->config != NULL && export_stored(node->config, folder, &stored) == 0)
         return 0;
     if (node->control != NULL && export_running(node->control, folder, &running) == 0)
