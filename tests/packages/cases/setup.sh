@@ -50,7 +50,10 @@ code=0
 enfilade open unlock --config client.yaml >opened || code=$?
 test $code = 4 -a ! -s opened
 S
-boot n3
+boot n3 # the host comes up, though its node waits for n2
+boot n2
+on n3 <<<'eventually systemctl is-active enfilade-node'
+power_off n2
 on n1 <<'S'
 opens() { enfilade open unlock --config client.yaml | cmp - secret; }
 eventually opens
