@@ -119,6 +119,24 @@ static int check_coming(const struct amend *a, const struct roster_node *n,
     return 0;
 }
 
+/* The old node is still listed. The new one catches up first, if it can start without the old. */
+static int end_halfway(const struct amend *a, struct order_result result, struct err *err)
+{
+    const struct order *o = a->order;
+    struct note_key mirrors[ROSTER_MIRRORS_MAX];
+    size_t count = roster_mirrors(shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE),
+                                  bytes_str(result.node), mirrors);
+    if (committee_quorum(count) == count)
+        return order_end(o, result, err,
+                         "first run `enfilade node remove %s` here, or %s would wait for it; then "
+                         "`enfilade node start` on its host",
+                         o->replace, result.node);
+    return order_end(o, result, err,
+                     SPREAD "; run `enfilade node start` on its host; when it has caught up "
+                            "(`enfilade audit status`), run `enfilade node remove %s` here",
+                     o->replace);
+}
+
 int admit_run(struct amend *a, struct err *err)
 {
     const struct order *o = a->order;
@@ -145,10 +163,7 @@ int admit_run(struct amend *a, struct err *err)
                          "sign a status (`enfilade document status`), then run `enfilade node "
                          "start` on its host");
     if (goes != NULL && listing_in_force(a->shelf, goes) != NULL)
-        return order_end(o, result, err,
-                         SPREAD "; run `enfilade node start` on its host; when it has caught up "
-                                "(`enfilade audit status`), run `enfilade node remove %s` here",
-                         goes);
+        return end_halfway(a, result, err);
     return order_end(o, result, err, SPREAD "; run `enfilade node start` on its host%s",
                      o->replace != NULL ? "; " RESEAL : "");
 }

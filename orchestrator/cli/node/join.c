@@ -72,7 +72,7 @@ static int describe(struct host *h, struct err *err)
     struct roster_node *n = &h->me.node;
     listing_init(&h->me, NULL);
     words_copy(n->name, sizeof(n->name), h->name);
-    words_copy(n->vendor, sizeof(n->vendor), h->is_hsm ? "softhsm" : "software");
+    (void)snprintf(n->vendor, sizeof(n->vendor), "%s", h->is_hsm ? "softhsm" : "software");
     n->roles = h->is_hsm ? NODE_HSM | NODE_MIRROR : NODE_CONFIG;
     TRY(listing_describe(&h->me, h->order, err));
     return host_config_check_listen(h->order, err);
