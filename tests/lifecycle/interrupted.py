@@ -87,10 +87,13 @@ def move(f):
     admit(f, "n2", "n2b")
 
 
-def remove(f):
-    f.stop("n1")
+def replace_one_of_two(f):
+    f.stop("n1", "kill")
+    f.do(f.join("n3", 13), "pending")
+    admitted = f.do(f.signer("admit", "n3.entry", "--replace", "n1"), "admitted")
+    assert admitted["next"].startswith("first run `enfilade node remove n1`")
     survives(f, f.signer("remove", "n1"), "removed", f.documents)
-    f.spread()
+    f.start("n3")
 
 
-drills.run((join, rotate, move, remove))
+drills.run((join, rotate, move, replace_one_of_two))
