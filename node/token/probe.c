@@ -152,10 +152,17 @@ static bool takes_ecb(const struct partition *token, struct held key)
            token->call->C_Encrypt(token->session, block, len, block, &len) == CKR_OK;
 }
 
+/* With derived keys of any profile that keeps them in the token, be it the chosen one or not. */
 static void find_lapses(struct vault *v, struct probe *found)
 {
     struct held kek = {0}, tag = {0};
     uint8_t out[WRAPPED_TAG_LEN];
+    size_t profile = DERIVE_PROFILE_HOST - 1;
+    while (profile > 0 && found->profile[profile].tags == 0)
+        profile--;
+    if (profile == 0)
+        return;
+    v->p.dialect = found->profile[profile].dialect;
     if (derive_any(v, USE_WRAP, &kek) == 0 && derive_any(v, USE_ENCRYPT, &tag) == 0) {
         if (steps_token.wrap(v, kek, tag, out, sizeof(out), NULL) == 0)
             found->lapses[found->lapse_count++] = "EXTRACTABLE";
@@ -192,8 +199,7 @@ static int try_all(struct trial *t, struct err *err)
     log_info("trying the rules of usage");
     t->vault.p.dialect = found->config.dialect;
     TRY(find_lacks(t, err));
-    if (release_steps(&t->vault) == &steps_token)
-        find_lapses(&t->vault, found);
+    find_lapses(&t->vault, found);
     return 0;
 }
 
