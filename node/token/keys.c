@@ -53,6 +53,7 @@ static const struct flag private_flags[] = {
     FLAG(ALWAYS_AUTHENTICATE, NO, false),
     FLAG(WRAP_WITH_TRUSTED, NO, false),
 };
+static const struct flag in_use = FLAG(MODIFIABLE, NO, true); /* of the copy, where there is one */
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define LABEL_MAX 64
 #define VALUE_MAX 128
@@ -332,7 +333,9 @@ static int load_one(struct pkcs11 *p, size_t key, struct keys *keys, struct lack
     TRY(compare_private(&k, keys->private[key], lacks, err));
     TRY(read_public(&k, keys->public[key], err));
     keys->is_copy[key] = copy_one(k.token, &keys->private[key]);
-    return keys->is_copy[key] ? compare_private(&k, keys->private[key], lacks, err) : 0;
+    if (keys->is_copy[key])
+        TRY(compare_private(&k, keys->private[key], lacks, err));
+    return compare_flag(&k, keys->private[key], &in_use, lacks, err);
 }
 
 static const char *accept_field(enum pkcs11_token token)

@@ -64,6 +64,10 @@ class Setup(unittest.TestCase):
         self.says(2, "key seal: attribute EXTRACTABLE is TRUE", accept="[NEVER_EXTRACTABLE]")
         self.says(2, "EXTRACTABLE cannot be done without", accept="[EXTRACTABLE]")
 
+    def test_a_key_that_can_be_changed_needs_accepting(self):
+        self.make("like-nshield").vendor_tool("--keypairgen", "--key-type", "EC:prime256v1", "--label", "seal", "--usage-derive")
+        self.says(2, "MODIFIABLE")
+
     def test_a_shared_partition_among_two_of_one_label(self):
         token = self.make("like-nshield")
         token.vendor_tool("--keygen", "--key-type", "AES:32", "--label", "payroll")
