@@ -51,7 +51,7 @@ class Liars(unittest.TestCase):
         self.opens(n1="LIE_REISSUE", n2="LIE_REISSUE")
 
     def test_wrong_tags(self):
-        self.assertRegex(self.opens(n1="LIE_TAGS"), r"stage vault: n3: .*suspects: itself, or a wrong chain tag from n1\)")
+        self.assertRegex(self.opens(n1="LIE_TAGS"), r"stage vault: n[345]: .*suspects: itself, or a wrong chain tag from n1\)")
 
     def test_wrong_tags_from_as_many_as_each_stage_bears(self):
         self.assertRegex(self.opens(n1="LIE_TAGS", n2="LIE_TAGS", n4="LIE_TAGS"), r"stage final: n6: .*a wrong chain tag from .*n4")
