@@ -27,7 +27,8 @@ class Guests(unittest.TestCase):
         self.assertEqual((done.code, done.out), (3, ""), done.err)
         self.w.import_collateral()
         done, _ = self.w.walk("unlock", "guest")
-        self.assertEqual((done.code, done.out, done.err), (0, "open sesame", ""))
+        self.assertEqual((done.code, done.out), (0, "open sesame"), done.err)
+        self.assertEqual([line for line in done.err.splitlines() if not line.startswith("enfilade: stage ")], [])  # but progress
 
     def test_2_it_is_not_given_the_inventory(self):
         wants = [{"type": "inventory"}, {"type": "inventory", "name": "step"},
