@@ -78,7 +78,10 @@ enum exit_code {
     X(KEYS, 48, NEVER, USAGE, "the token's keys are not as they must be")                                              \
     X(NOT_FOUND, 49, NEVER, USAGE, "there is no such thing")                                                           \
     X(POLICY, 50, NEVER, DENIED, "the policy does not open this envelope")                                             \
-    X(VERSION, 51, NEVER, DENIED, "unknown protocol or profile version")
+    X(VERSION, 51, NEVER, DENIED, "unknown protocol or profile version")                                               \
+    X(REFUSED, 52, NEVER, DENIED, "an approver said no")                                                               \
+    X(CANCELLED, 53, NEVER, UNAVAILABLE, "the caller ended the call")                                                  \
+    X(NEEDS, 54, NEVER, DENIED, "no chain that the policy admits meets the workload's needs")
 
 #define ERR_ENUM(name, wire, advice, exit_, text) ERR_##name = -(wire),
 enum err_code { ERR_TABLE(ERR_ENUM) };

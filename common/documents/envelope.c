@@ -146,6 +146,8 @@ static int read_envelope(struct reader *r, const void *raw_, struct document *d)
     for (size_t i = 0; i < raw->stages_count; i++)
         TRY(read_stage(r, i, &raw->stages[i], e));
     e->stage_count = raw->stages_count;
+    TRY(read_array(r, 1, sizeof(*e->sharings), &e->sharings));
+    e->sharings[e->sharing_count++] = (struct envelope_sharing){.stages = e->stages, .stage_count = e->stage_count};
     return 0;
 }
 

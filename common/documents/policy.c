@@ -103,6 +103,8 @@ static int read_policy(struct reader *r, const void *raw_, struct document *d)
         p->stages[i].shares = raw->shares == SHARES_IN_TOKEN ? raw->shares : raw->stages[i].shares;
     }
     p->stage_count = raw->stages_count;
+    TRY(read_array(r, 1, sizeof(*p->templates), &p->templates));
+    p->templates[p->template_count++] = (struct policy_template){.stages = p->stages, .stage_count = p->stage_count};
     return 0;
 }
 

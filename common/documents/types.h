@@ -2,7 +2,7 @@
 #ifndef ENFILADE_DOCUMENTS_TYPES_H
 #define ENFILADE_DOCUMENTS_TYPES_H
 
-#include "common/factors/factor.h"
+#include "common/documents/stages.h"
 #include "common/walk/committee.h"
 
 #define DOCUMENT_MAX (1024u * 1024u) /* bytes of text */
@@ -67,60 +67,6 @@ struct inventory {
     size_t count;
 }; /* at most 4096; ids and every non-zero hash distinct */
 
-/* ---- policy: what must hold at which stage */
-enum audit_level { AUDIT_LOCAL, AUDIT_CONFIRMED };
-enum shares_place { SHARES_ANYWHERE, SHARES_IN_TOKEN };
-struct policy_stage {
-    name_text name;
-    unsigned need;                            /* the least `need` an envelope may have here */
-    name_text *regions, *operators, *vendors; /* allowed ones; none = any */
-    size_t region_count, operator_count, vendor_count;
-    unsigned min_regions, min_operators,
-        min_vendors; /* distinct ones among any `need` members that a chain lists; 0 = none */
-    enum audit_level audit;
-    enum shares_place shares; /* its own word, or the whole policy's */
-    struct factor factors;
-};
-struct policy {
-    name_text name;
-    name_text *operations;
-    size_t operation_count;
-    struct note_key *owners;
-    size_t owner_count;
-    bool *owner_signed;         /* owners whose envelopes it may open; who signed it */
-    uint64_t chain_lifetime_ms; /* a chain's not_after lies at most that far ahead */
-    struct policy_stage *stages;
-    size_t stage_count; /* in order */
-};
-
-/* ---- envelope: one sealed secret */
-struct envelope_member {
-    unsigned slot; /* Shamir x, 1..16 */
-    name_text node;
-    uint64_t profile;
-    uint8_t seal[EC_POINT_LEN]; /* the node's seal key when it was sealed */
-    uint8_t point[EC_POINT_LEN], sealed[SEALED_LEN], commitment[HASH_LEN];
-};
-struct envelope_stage {
-    name_text name;
-    unsigned need;
-    struct envelope_member *members;
-    size_t count;
-};
-struct envelope {
-    uint8_t id[ENVELOPE_ID_LEN];
-    uint64_t generation;
-    name_text operation, policy_name;
-    uint8_t policy_hash[HASH_LEN];
-    uint8_t owner[ED25519_PUBLIC_LEN]; /* the key whose signature verified, and no other */
-    uint8_t dek_commitment[HASH_LEN];
-    uint8_t payload_hash[HASH_LEN];
-    uint64_t payload_len; /* of the sealed payload */
-    struct bytes payload; /* inline when small, else empty */
-    struct envelope_stage *stages;
-    size_t stage_count;
-};
-
 /* ---- status: what is in force now */
 struct status_entry {
     enum document_type type;
@@ -158,24 +104,6 @@ struct status {
 /* ---- approval: one session's approval by one person (the key is one of a policy's approvers; factor to come) */
 struct approval {
     uint8_t sid[HASH_LEN];
-};
-
-/* ---- chain: an attestation chain definition; nobody signs it */
-struct chain_member {
-    unsigned slot;
-    name_text node;
-};
-struct chain_stage {
-    name_text name;
-    unsigned need;
-    struct chain_member *members;
-    size_t count;
-}; /* in order of preference */
-struct chain {
-    name_text operation;
-    uint8_t policy_hash[HASH_LEN], envelope_hash[HASH_LEN];
-    struct chain_stage *stages;
-    size_t stage_count;
 };
 
 struct document {

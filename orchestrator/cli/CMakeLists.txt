@@ -1,8 +1,6 @@
 # enfilade: the command; a folder for each family of verbs.
 target_sources(enfilade PRIVATE cli.c control.c json.c main.c open.c run.c seal.c walk_report.c
-    audit/audit.c audit/audit_evidence.c audit/audit_policy.c audit/audit_verbs.c
-    audit/audit_receipt.c audit/audit_report.c audit/audit_status.c audit/audit_trust.c
-    audit/audit_verify.c audit/leaves.c audit/ledger_export.c device/device.c device/enroll.c
+    device/device.c device/enroll.c
     device/device_evidence.c device/enroll_file.c device/prove.c
     document/bears.c document/ceremony.c
     document/chain.c document/desk.c document/document.c
@@ -10,5 +8,6 @@ target_sources(enfilade PRIVATE cli.c control.c json.c main.c open.c run.c seal.
     document/renewal.c document/signing.c document/status_document.c network/fit.c
     network/network.c network/network_files.c network/network_init.c network/network_status.c
     network/envelopes.c network/glance.c network/health.c network/spec.c network/template.c)
-add_subdirectory(node)
-add_subdirectory(reseal)
+foreach(family agent approve audit node policy reseal)
+  add_subdirectory(${family})
+endforeach()

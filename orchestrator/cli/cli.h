@@ -12,6 +12,9 @@
 typedef int (*cli_verb)(int argc, char **argv);
 int verb_open(int argc, char **argv);
 int verb_run(int argc, char **argv);
+int verb_approve(int argc, char **argv);
+int verb_list(int argc, char **argv);
+int verb_agent(int argc, char **argv);
 int verb_seal(int argc, char **argv);
 int verb_reseal(int argc, char **argv);
 int verb_chain(int argc, char **argv);

@@ -10,6 +10,9 @@ static const struct {
 } verbs[] = {
     {"open", verb_open, "walk an operation's chain, write its secret to stdout"},
     {"run", verb_run, "run a command with the secret on descriptor 3"},
+    {"approve", verb_approve, "list what waits for an approval; approve or refuse it"},
+    {"list", verb_list, "what this workload may open, and what is missing for the rest"},
+    {"agent", verb_agent, "serve secrets to local programs and to systemd"},
     {"seal", verb_seal, "seal a secret to the nodes of its stages: makes an envelope"},
     {"reseal", verb_reseal, "open envelopes and seal them anew for today's roster"},
     {"chain", verb_chain, "show | check | generate: attestation chain definitions"},
@@ -18,7 +21,7 @@ static const struct {
     {"network", verb_network, "init | status | publish: a network of nodes"},
     {"node", verb_node, "join | admit | start | remove | rotate | backup | move | restore: the life of a node"},
     {"evidence", verb_evidence, "show | verify: what a piece of evidence says, and whether it holds"},
-    {"policy", verb_policy, "reference: reference values as policy text"},
+    {"policy", verb_policy, "new | lint | test | diff | reference: write a policy, and know what it allows"},
     {"collateral", verb_collateral, "import | list: what vendors sign about their hardware"},
     {"renew", verb_renew, "renew what ends by the calendar, with the keys that are here"},
     {"audit", verb_audit,

@@ -320,7 +320,7 @@ static int explain(const struct papers_search *s, const struct answers *a, int r
 int papers_gather(const struct papers_search *s, const char *operation, const char *chain_path, struct papers *ret,
                   struct err *err)
 {
-    const struct client_operation *op = config_operation(s->config, operation);
+    const struct client_operation *op = s->wanted != NULL ? s->wanted : config_operation(s->config, operation);
     if (op == NULL)
         return err_set(err, ERR_NOT_FOUND, "the configuration knows no operation '%s'", operation);
     char hex[2 * ENVELOPE_ID_LEN + 1];

@@ -2,6 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_PAPERS_H
 #define ENFILADE_ORCHESTRATOR_PAPERS_H
 
+#include "common/admission/needs.h"
 #include "orchestrator/base/notices.h"
 #include "orchestrator/documents/depot.h"
 
@@ -10,7 +11,10 @@ struct papers_search { /* borrowed */
     struct depot *depot;
     uv_loop_t *loop;
     struct notices *notices;
-    uint64_t until_ms; /* loop.h */
+    uint64_t until_ms;                     /* loop.h */
+    const struct client_operation *wanted; /* one of several secrets of the operation; NULL: config_operation's */
+    const struct needs *needs;             /* NULL: none */
+    struct buf *explanation;               /* NULL, or where lines are appended that say why this chain */
 };
 struct papers { /* references are the caller's */
     struct document *chain, *policy, *envelope;

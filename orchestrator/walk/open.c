@@ -1,9 +1,9 @@
 /* open: papers found, their chain walked, payload opened. */
 #include "orchestrator/walk/open.h"
-#include "common/base/mutant.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/seal/payload_file.h"
 #include "orchestrator/walk/endings.h"
+#include "orchestrator/walk/key.h"
 #include "orchestrator/walk/wants.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -145,11 +145,12 @@ static int open_once(struct enf *e, const struct attest_order *order, struct err
 }
 
 /* Before any node is asked for anything. At boot a TPM may come later than we. */
-static int open_attester(struct enf *e, const struct document *policy, struct err *err)
+static int open_attester(struct enf *e, const struct papers *p, struct err *err)
 {
     struct attest_order order = {.bound = false};
-    for (size_t i = 0; i < policy->policy.stage_count; i++)
-        wants_add(&policy->policy.stages[i].factors, &order);
+    const struct policy_template *t = policy_template(&p->policy->policy, p->chain->chain.template);
+    for (size_t i = 0; i < t->stage_count; i++)
+        wants_add(&t->stages[i].factors, &order);
     TRY(need_quoter(e, &order, err));
     if (e->quoter == NULL || !attesters_may_make(quoter_attesters(e->quoter), &order))
         return 0;
@@ -168,81 +169,25 @@ static int open_attester(struct enf *e, const struct document *policy, struct er
 
 /* ---- walk and payload */
 
-static int walk_once(struct enf *e, const struct papers *p, struct route *route, struct secret **ret_secrets,
-                     bool *ret_again, struct err *err)
-{
-    struct walk_inputs in = {.depot = e->depot,
-                             .loop = e->loop,
-                             .quoter = e->quoter,
-                             .pool = e->pool,
-                             .network = e->config->network,
-                             .source = e->config->source,
-                             .chain = p->chain,
-                             .policy = p->policy,
-                             .envelope = p->envelope,
-                             .until_ms = e->until_ms,
-                             .deadline_ms = e->config->deadline_ms,
-                             .route = route,
-                             .earlier = e->walk,
-                             .observer = e->observer,
-                             .observer_arg = e->observer_arg};
-    *ret_again = false;
-    TRY(walk_new(&in, &e->walk, err));
-    int rc = walk_run(e->walk, ret_secrets, err);
-    *ret_again = walk_has_other_route(e->walk);
-    return rc;
-}
-
-static int walk_papers(struct enf *e, const struct papers *p, struct secret **ret_secrets, struct err *err)
-{
-    const struct chain *c = &p->chain->chain;
-    struct route route = {.stage_count = 0};
-    struct err first = {0};
-    bool again;
-    document_unref(e->chain);
-    e->chain = document_ref(p->chain);
-    TRY(open_attester(e, p->policy, err));
-    for (size_t i = 0; i < c->stage_count; i++)
-        route_add(&route, c->stages[i].need, (unsigned)c->stages[i].count);
-    int rc = walk_once(e, p, &route, ret_secrets, &again, &first);
-    if (!again)
-        return rc != 0 ? err_set(err, rc, "%s", first.text) : 0;
-    struct err last = {0};
-    while (again)
-        rc = walk_once(e, p, &route, ret_secrets, &again, &last);
-    if (rc == 0)
-        return 0;
-    /* That the way around was closed too says less than what closed the first. */
-    return err_set(err, err_exit(rc) == EXIT_UNAVAILABLE ? first.code : rc, "%.450s; with other members: %s",
-                   first.text, last.text);
-}
-
-static int open_dek(const struct document *envelope, struct secret *const *secrets, struct secret **ret_key,
-                    struct err *err)
-{
-    const struct envelope *v = &envelope->envelope;
-    struct secret *dek = NULL;
-    uint8_t commitment[HASH_LEN];
-    int rc = share_dek(v->id, v->generation, secrets, v->stage_count, &dek);
-    if (rc == 0)
-        rc = share_dek_commitment(dek, commitment);
-    if (rc == 0 && !bytes_equal(BYTES_OF(commitment), BYTES_OF(v->dek_commitment)) && !mutant("DEK_COMMITMENT"))
-        rc = ERR_COMMITMENT;
-    if (rc == 0)
-        rc = share_payload_key(dek, ret_key);
-    secret_free(dek);
-    return rc != 0 ? err_set(err, rc, "the stages' secrets do not make the envelope's key") : 0;
-}
-
 static int walk_to_key(struct enf *e, const struct papers *p, struct secret **ret_key, struct err *err)
 {
-    struct secret *secrets[STAGE_MAX] = {NULL};
-    int rc = walk_papers(e, p, secrets, err);
-    if (rc == 0)
-        rc = open_dek(p->envelope, secrets, ret_key, err);
-    for (size_t i = 0; i < STAGE_MAX; i++)
-        secret_free(secrets[i]);
-    return rc;
+    document_unref(e->chain);
+    e->chain = document_ref(p->chain);
+    TRY(open_attester(e, p, err));
+    const struct walk_inputs in = {.depot = e->depot,
+                                   .loop = e->loop,
+                                   .quoter = e->quoter,
+                                   .pool = e->pool,
+                                   .network = e->config->network,
+                                   .source = e->config->source,
+                                   .chain = p->chain,
+                                   .policy = p->policy,
+                                   .envelope = p->envelope,
+                                   .until_ms = e->until_ms,
+                                   .deadline_ms = e->config->deadline_ms,
+                                   .observer = e->observer,
+                                   .observer_arg = e->observer_arg};
+    return key_walk(&in, &e->walk, ret_key, err);
 }
 
 int open_key(struct enf *e, const struct papers *p, struct secret **ret_key, struct err *err)

@@ -1,0 +1,73 @@
+/* needs: reads what a workload asks of its chain. */
+#include "common/admission/needs.h"
+#include <string.h>
+
+#define LATENCY_MAX_MS 3600000
+#define KEYS "class, regions, avoid_regions, min_regions, min_operators, min_vendors, latency_ms"
+
+static int set_name(const char *key, const char *text, size_t len, name_text ret, struct err *err)
+{
+    name_text name = "";
+    if (len <= NAME_MAX_LEN)
+        memcpy(name, text, len);
+    if (text_name(name, key, NULL) != 0)
+        return err_set(err, ERR_USAGE, "need %s: '%.*s' is no name", key, (int)len, text);
+    memcpy(ret, name, sizeof(name));
+    return 0;
+}
+
+static int set_names(const char *key, const char *text, name_text *ret, size_t *ret_count, struct err *err)
+{
+    name_text names[NEEDS_REGIONS_MAX];
+    size_t count = 0;
+    do {
+        text += strspn(text, " ");
+        size_t len = strcspn(text, ",");
+        if (count == NEEDS_REGIONS_MAX)
+            return err_set(err, ERR_USAGE, "need %s: more than %d names", key, NEEDS_REGIONS_MAX);
+        TRY(set_name(key, text, len, names[count++], err));
+        text += len;
+    } while (*text++ == ',');
+    memcpy(ret, names, count * sizeof(names[0]));
+    *ret_count = count;
+    return 0;
+}
+
+static int set_number(const char *key, const char *text, uint64_t max, uint64_t *ret, struct err *err)
+{
+    if (text_u64(text, key, 1, max, ret, NULL) != 0)
+        return err_set(err, ERR_USAGE, "need %s: '%s' is no number from 1 to %llu", key, text, (unsigned long long)max);
+    return 0;
+}
+
+int needs_set(struct needs *n, const char *key, const char *value, struct err *err)
+{
+    static const char *const least[TRAIT_COUNT] = {"min_regions", "min_operators", "min_vendors"};
+    if (strcmp(key, "class") == 0)
+        return set_name(key, value, strlen(value), n->class, err);
+    if (strcmp(key, "regions") == 0)
+        return set_names(key, value, n->regions, &n->region_count, err);
+    if (strcmp(key, "avoid_regions") == 0)
+        return set_names(key, value, n->avoid_regions, &n->avoid_region_count, err);
+    if (strcmp(key, "latency_ms") == 0)
+        return set_number(key, value, LATENCY_MAX_MS, &n->latency_ms, err);
+    for (size_t t = 0; t < TRAIT_COUNT; t++) {
+        uint64_t count = 0;
+        if (strcmp(key, least[t]) != 0)
+            continue;
+        TRY(set_number(key, value, (uint64_t)STAGE_MAX * SLOT_MAX, &count, err));
+        n->least[t] = (unsigned)count;
+        return 0;
+    }
+    return err_set(err, ERR_USAGE, "there is no need '%s'; there are " KEYS, key);
+}
+
+int needs_parse(struct needs *n, const char *key_equals_value, struct err *err)
+{
+    char key[32] = "";
+    size_t len = strcspn(key_equals_value, "=");
+    if (key_equals_value[len] != '=' || len >= sizeof(key))
+        return err_set(err, ERR_USAGE, "'%s' is no need: write KEY=VALUE, with one of " KEYS, key_equals_value);
+    memcpy(key, key_equals_value, len);
+    return needs_set(n, key, key_equals_value + len + 1, err);
+}

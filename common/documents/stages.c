@@ -1,0 +1,33 @@
+/* stages: finds templates, classes and sharings by name. */
+#include "common/documents/stages.h"
+#include <string.h>
+
+const struct policy_template *policy_template(const struct policy *p, const char *name)
+{
+    for (size_t i = 0; i < p->template_count; i++)
+        if (strcmp(p->templates[i].name, name) == 0)
+            return &p->templates[i];
+    return NULL;
+}
+
+const struct policy_class *policy_class(const struct policy *p, const char *name)
+{
+    for (size_t i = 0; i < p->class_count; i++)
+        if (strcmp(p->classes[i].name, name) == 0)
+            return &p->classes[i];
+    return NULL;
+}
+
+const struct envelope_sharing *envelope_sharing(const struct envelope *e, const char *template)
+{
+    for (size_t i = 0; i < e->sharing_count; i++)
+        if (strcmp(e->sharings[i].template, template) == 0)
+            return &e->sharings[i];
+    return NULL;
+}
+
+const char *trait_name(enum trait trait)
+{
+    static const char *const names[TRAIT_COUNT] = {"region", "operator", "vendor"};
+    return names[trait];
+}

@@ -1,0 +1,129 @@
+/* stages: the structs of the three documents that have stages: policy, envelope and chain. */
+#ifndef ENFILADE_DOCUMENTS_STAGES_H
+#define ENFILADE_DOCUMENTS_STAGES_H
+
+#include "common/factors/factor.h"
+#include "common/walk/committee.h"
+
+#define TEMPLATES_MAX 8
+#define WRAPPED_DEK_LEN 40
+
+/* ---- policy: what must hold at which stage */
+enum audit_level { AUDIT_LOCAL, AUDIT_CONFIRMED };
+enum shares_place { SHARES_ANYWHERE, SHARES_IN_TOKEN };
+enum trait { TRAIT_REGION, TRAIT_OPERATOR, TRAIT_VENDOR, TRAIT_COUNT }; /* of a node */
+enum stage_order { ORDER_AT_ONCE, ORDER_IN_TURN };                      /* in which members are asked */
+struct policy_stage {
+    name_text name;
+    unsigned need;                            /* the least `need` an envelope may have here */
+    name_text *regions, *operators, *vendors; /* allowed ones; none = any */
+    size_t region_count, operator_count, vendor_count;
+    unsigned min_regions, min_operators,
+        min_vendors; /* distinct ones among any `need` members that a chain lists; 0 = none */
+    enum audit_level audit;
+    enum shares_place shares; /* its own word, or the whole policy's */
+    enum stage_order order;
+    struct factor factors;
+};
+struct policy_apart { /* no member of one stage shares this trait with a member of the other */
+    size_t stage[2];  /* in the template, from 0 */
+    enum trait by;
+};
+/* One way to open. A policy with `stages` has one template, whose name is "". */
+struct policy_template {
+    name_text name;
+    struct policy_stage *stages; /* a part of the policy's, in the order of the walk */
+    size_t stage_count;
+    unsigned distinct; /* bits 1 << trait: no two members of a walk share it */
+    struct policy_apart *apart;
+    size_t apart_count;
+};
+struct policy_class { /* of sensitivity */
+    name_text name;
+    unsigned templates; /* bits 1 << index: those that it may use */
+};
+struct policy {
+    name_text name;
+    name_text *operations;
+    size_t operation_count;
+    struct note_key *owners;
+    size_t owner_count;
+    bool *owner_signed;          /* owners whose envelopes it may open; who signed it */
+    uint64_t chain_lifetime_ms;  /* a chain's not_after lies at most that far ahead */
+    struct policy_stage *stages; /* of all templates, one after the other */
+    size_t stage_count;
+    struct policy_template *templates; /* the weakest first; one at least */
+    size_t template_count;
+    struct policy_class *classes;
+    size_t class_count;
+    unsigned level; /* that its own keys need (proto/level.h); its factors may need more */
+};
+
+/* ---- envelope: one sealed secret */
+struct envelope_member {
+    unsigned slot; /* Shamir x, 1..16 */
+    name_text node;
+    uint64_t profile;
+    uint8_t seal[EC_POINT_LEN]; /* the node's seal key when it was sealed */
+    uint8_t point[EC_POINT_LEN], sealed[SEALED_LEN], commitment[HASH_LEN];
+};
+struct envelope_stage {
+    name_text name;
+    unsigned need;
+    struct envelope_member *members;
+    size_t count;
+};
+/* The shares for one template. Each sharing has stage secrets of its own, so shares of two never combine. */
+struct envelope_sharing {
+    name_text template;            /* "" under a policy with `stages` */
+    struct envelope_stage *stages; /* a part of the envelope's */
+    size_t stage_count;
+    uint8_t wrapped[WRAPPED_DEK_LEN]; /* with a template: the data key, under the key that these stages make */
+};
+struct envelope {
+    uint8_t id[ENVELOPE_ID_LEN];
+    uint64_t generation;
+    name_text operation, policy_name;
+    uint8_t policy_hash[HASH_LEN];
+    uint8_t owner[ED25519_PUBLIC_LEN]; /* the key whose signature verified, and no other */
+    uint8_t dek_commitment[HASH_LEN];
+    uint8_t payload_hash[HASH_LEN];
+    uint64_t payload_len;          /* of the sealed payload */
+    struct bytes payload;          /* inline when small, else empty */
+    struct envelope_stage *stages; /* of all sharings, one after the other */
+    size_t stage_count;
+    struct envelope_sharing *sharings; /* the weakest that its owner allows first; one at least */
+    size_t sharing_count;
+};
+
+/* ---- chain: an attestation chain definition; nobody signs it */
+struct chain_member {
+    unsigned slot;
+    name_text node;
+};
+struct chain_stage {
+    name_text name;
+    unsigned need;
+    struct chain_member *members;
+    size_t count;
+}; /* in order of preference */
+enum chain_lineup {
+    LINEUP_ANY,    /* whichever `need` of a stage's members answer, the policy is met */
+    LINEUP_JUDGED, /* not every choice is admissible: each node judges the one that the links show */
+};
+struct chain {
+    name_text operation;
+    uint8_t policy_hash[HASH_LEN], envelope_hash[HASH_LEN];
+    name_text template, class; /* "": none */
+    enum chain_lineup lineup;
+    struct chain_stage *stages;
+    size_t stage_count;
+};
+
+/* NULL: there is none of that name. */
+const struct policy_template *policy_template(const struct policy *p, const char *name);
+const struct policy_class *policy_class(const struct policy *p, const char *name);
+const struct envelope_sharing *envelope_sharing(const struct envelope *e, const char *template);
+const char *trait_name(enum trait trait); /* "region" */
+
+#endif
