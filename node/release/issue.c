@@ -25,6 +25,7 @@ static struct quota_facts quota_facts(const struct visit *v)
 {
     return (struct quota_facts){.policy = v->policy,
                                 .envelope = v->envelope,
+                                .template = v->chain->chain.template,
                                 .stage = v->begin->begin.stage,
                                 .device = v->device,
                                 .device_key = counted_key(v)};

@@ -113,7 +113,8 @@ static int one(struct store_txn *t, const struct quota_facts *f, const struct qu
 static int each(struct store_txn *t, const struct quota_facts *f, uint64_t now_ms, bool take,
                 struct quota_used *ret_used, struct err *err)
 {
-    const struct factor *top = &f->policy->policy.stages[f->stage - 1].factors;
+    const struct policy_template *way = policy_template(&f->policy->policy, f->template != NULL ? f->template : "");
+    const struct factor *top = &way->stages[f->stage - 1].factors;
     if (quota_of(top) != NULL)
         return one(t, f, quota_of(top), now_ms, take, ret_used, err);
     for (size_t i = 0; i < top->child_count; i++)

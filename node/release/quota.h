@@ -17,6 +17,7 @@
 
 struct quota_facts {
     const struct document *policy, *envelope;
+    const char *template;        /* the chain's; NULL: "". Stages of one number in two templates share their counters */
     uint64_t stage;              /* from 1 */
     const struct device *device; /* or NULL: then the key counts */
     const uint8_t *device_key;   /* [HASH_LEN] */
