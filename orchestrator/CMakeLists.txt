@@ -1,4 +1,4 @@
-# enf_orchestrator: the walk as a static library for our programs and tests; libenfilade: the same behind enfilade.h alone.
+# enf_orchestrator: the walk as a static library for our programs and tests; enf_api: enfilade.h over it; enfilade: the command.
 include(GNUInstallDirs)
 add_subdirectory(attest)
 
@@ -9,26 +9,19 @@ endforeach()
 target_link_libraries(enf_orchestrator PUBLIC enf_attest enf_admission enf_dial enf_ledger enf_net enf_walk enf_crypto enf_proto
                       enf_base PkgConfig::UV PkgConfig::OPENSSL)
 
-add_library(libenfilade SHARED api.c)
-set_target_properties(libenfilade PROPERTIES OUTPUT_NAME enfilade EXPORT_NAME enfilade VERSION ${PROJECT_VERSION} SOVERSION ${ENF_ABI}
-                      LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/libenfilade.map)
-target_link_libraries(libenfilade PRIVATE enf_orchestrator)
-target_link_options(libenfilade PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/libenfilade.map)
-# A thread that hangs in a TPM's driver may return after a program has unloaded the library: its code must still be there.
-target_link_options(libenfilade PRIVATE LINKER:-z,nodelete)
-target_include_directories(libenfilade INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+add_library(enf_api OBJECT api.c)
+target_link_libraries(enf_api PUBLIC enf_orchestrator)
+include(api.cmake OPTIONAL)
+include(linking/targets.cmake)
+if(SUBPROJECT)
+  return()
+endif()
+include(linking/install.cmake)
 
-file(RELATIVE_PATH PC_INCLUDEDIR ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_FULL_INCLUDEDIR})
-configure_file(enfilade.pc.in enfilade.pc @ONLY)
-install(TARGETS libenfilade EXPORT enfilade LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
-install(FILES enfilade.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/enfilade.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
-install(EXPORT enfilade NAMESPACE enfilade:: FILE enfiladeConfig.cmake DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/enfilade)
-
-add_executable(enfilade api.c)
+add_executable(enfilade)
 add_subdirectory(cli)
 add_subdirectory(cli/collateral)
 add_subdirectory(cli/evidence)
 add_subdirectory(evidence)
-target_link_libraries(enfilade PRIVATE enf_orchestrator PkgConfig::JANSSON)
+target_link_libraries(enfilade PRIVATE enf_api PkgConfig::JANSSON)
 install(TARGETS enfilade RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
