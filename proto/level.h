@@ -7,7 +7,8 @@
  *   1   release 0.1
  *   2   release 0.2: NeedDocuments.refused, GossipSession.release, Entry.release;
  *       Pieces, Collateral*; every key of `evidence` in a policy but tpm2's `pcrs`;
- *       profile 4, a policy's `shares`, TokenPublic.tag_profile
+ *       profile 4, a policy's `shares`, TokenPublic.tag_profile;
+ *       a policy's `approvers`, their messages, Entry.approvers
  *
  * A level is frozen with its release. proto/README.md says how to add to the next. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -19,6 +20,7 @@
 #define LEVEL_ENTRY_RELEASE 2u /* the network's, from which on a START entry names its release */
 #define LEVEL_EVIDENCE 2u      /* the network's, from which on policies may ask for any evidence */
 #define LEVEL_SHARES 2u        /* the network's, from which on there are profile 4 and `shares` */
+#define LEVEL_APPROVALS 2u     /* the network's, from which on policies may ask people */
 #define LEVEL_COLLATERAL 2u    /* a connection's, from which on collateral may be asked for */
 
 #endif

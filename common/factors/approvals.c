@@ -1,0 +1,122 @@
+/* approvals: so many people of a set have said yes, the requester aside. */
+#include "common/factors/approvals.h"
+#include "common/base/mutant.h"
+#include <stdio.h>
+#include <string.h>
+
+struct raw_standing {
+    char *uses, *lifetime_s;
+};
+struct raw_approvals {
+    char *count, *of, *text, *within_s;
+    struct raw_standing *standing;
+};
+static const cyaml_schema_field_t standing_fields[] = {
+    FIELD_TEXT("uses", struct raw_standing, uses),
+    FIELD_TEXT("lifetime_s", struct raw_standing, lifetime_s),
+    CYAML_FIELD_END,
+};
+static const cyaml_schema_field_t approvals_fields[] = {
+    FIELD_TEXT("count", struct raw_approvals, count),
+    FIELD_TEXT("of", struct raw_approvals, of),
+    FIELD_TEXT("text", struct raw_approvals, text),
+    FIELD_TEXT("within_s", struct raw_approvals, within_s),
+    CYAML_FIELD_MAPPING_PTR("standing", CYAML_FLAG_OPTIONAL, struct raw_approvals, standing,
+                            standing_fields),
+    CYAML_FIELD_END,
+};
+
+bool approvals_words_ok(struct bytes words)
+{
+    for (size_t i = 0; i < words.len; i++)
+        if (words.p[i] < ' ' || words.p[i] > '~')
+            return false;
+    return words.len <= APPROVALS_WORDS_MAX;
+}
+
+static int read_approvals(struct reader *r, const void *raw, void *ret_terms)
+{
+    const struct raw_approvals *given = raw;
+    struct approvals_terms *t = ret_terms;
+    uint64_t seconds = 0;
+    (void)snprintf(t->place, sizeof(t->place), "%s", r->at);
+    TRY(read_unsigned(r, "approvals.count", given->count, 1, APPROVALS_COUNT_MAX, &t->count));
+    TRY(read_name(r, "approvals.of", given->of, t->of));
+    if (!approvals_words_ok(bytes_str(given->text)))
+        return read_fail(r, ERR_FORMAT, "approvals.text",
+                         "must be one line of at most %u ASCII characters", APPROVALS_WORDS_MAX);
+    (void)snprintf(t->text, sizeof(t->text), "%s", given->text);
+    TRY(read_u64(r, "approvals.within_s", given->within_s, 1, APPROVALS_WITHIN_MAX_S, &seconds));
+    t->within_ms = seconds * 1000;
+    if (given->standing == NULL)
+        return 0;
+    TRY(read_u64(r, "approvals.standing.uses", given->standing->uses, 1, STANDING_USES_MAX,
+                 &t->standing_uses));
+    TRY(read_u64(r, "approvals.standing.lifetime_s", given->standing->lifetime_s, 1,
+                 STANDING_LIFETIME_MAX_S, &seconds));
+    t->standing_lifetime_ms = seconds * 1000;
+    return 0;
+}
+
+const struct approver *approver_by_key(const struct approver_set *set,
+                                       const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    for (size_t i = 0; i < set->count; i++)
+        if (memcmp(set->people[i].key.public, key, ED25519_PUBLIC_LEN) == 0)
+            return &set->people[i];
+    return NULL;
+}
+
+bool approver_is_requester(const struct approver_set *set, const struct approver *who,
+                           const char *device)
+{
+    if (mutant("APPROVAL_REQUESTER"))
+        return false;
+    for (size_t i = 0; device[0] == '\0' && i < set->count; i++)
+        if (set->people[i].device_count > 0)
+            return true;
+    for (size_t i = 0; i < who->device_count; i++)
+        if (strcmp(who->devices[i], device) == 0)
+            return true;
+    return false;
+}
+
+static bool has_approved(const struct appraise_facts *facts, const struct approver *who)
+{
+    for (size_t i = 0; i < facts->approver_count; i++)
+        if (strcmp(facts->approvers[i], who->key.name) == 0)
+            return true;
+    return facts->all_approve;
+}
+
+static int judge_approvals(const void *terms, const struct appraise_facts *facts,
+                           struct finding *ret)
+{
+    const struct approvals_terms *t = terms;
+    const char *device = facts->device != NULL ? facts->device->id : "";
+    unsigned count = 0;
+    for (size_t i = 0; t->set != NULL && i < t->set->count; i++) {
+        const struct approver *who = &t->set->people[i];
+        count += has_approved(facts, who) && !approver_is_requester(t->set, who, device);
+    }
+    finding_expected(ret, "%u of %s, the requester aside", t->count, t->of);
+    finding_actual(ret, facts->all_approve ? "%u may approve for this device" : "%u approved",
+                   count);
+    return count >= t->count ? 0 : ERR_APPROVALS;
+}
+
+const struct factor_type approvals_factor = {
+    .name = "approvals",
+    .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_approvals, approvals_fields)},
+    .read = read_approvals,
+    .terms_len = sizeof(struct approvals_terms),
+    .judge = judge_approvals,
+};
+
+const struct approvals_terms *approvals_in(const struct factor *tree)
+{
+    const struct approvals_terms *found = tree->type == &approvals_factor ? tree->terms : NULL;
+    for (size_t i = 0; i < tree->child_count && found == NULL; i++)
+        found = approvals_in(&tree->children[i]);
+    return found;
+}

@@ -1,0 +1,1 @@
+# The sources follow with the board.
