@@ -187,7 +187,7 @@ static int offer_root(struct offer *o)
         rc = row_add(o, &o->s->roots, d);
     if (rc != 0)
         document_unref(d);
-    else
+    else if (!mutant("FLOOR_RESET"))
         judge_again(o->s, d);
     return rc;
 }

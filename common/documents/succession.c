@@ -12,6 +12,7 @@
  * threshold, also from new holders of the role. Rejected: refusing every unlisted certificate,
  * which breaks stages that ask for no device; remembering every key that was ever listed. */
 #include "common/documents/succession.h"
+#include "common/base/mutant.h"
 #include <string.h>
 
 #define ONLY_ROOT "only with the signatures of the root role's threshold"
@@ -98,7 +99,7 @@ static int check_lists(const struct document *last, const struct document *next,
                            v->kind == REVOKED_CHAIN ? hash : v->id);
         }
     for (size_t i = 0; i < a->halt_count; i++)
-        if (!has_halt(b, &a->halts[i])) {
+        if (!has_halt(b, &a->halts[i]) && !mutant("STICKY_HALTS")) {
             const struct halt *h = &a->halts[i];
             return err_set(err, ERR_THRESHOLD, "drops the halt of %s %s: " ONLY_ROOT,
                            h->network           ? "the"
@@ -238,7 +239,7 @@ int succession_inventory(const struct document *last, const struct document *nex
     int rc = 0;
     for (size_t i = 0; i < last->inventory.count; i++) {
         const struct device *was = &last->inventory.devices[i], *is = inventory_find(next, bytes_str(was->id));
-        if (is != NULL && !same_device(was, is))
+        if (is != NULL && !same_device(was, is) && !mutant("SAME_DEVICE"))
             return err_set(
                 err, ERR_EQUIVOCATION,
                 "device %s is another device than in version %llu; an id is never taken over, enrol it under a new one",
