@@ -14,6 +14,7 @@
 enum { BANK_SHA256, BANK_SHA384, BANK_SHA512, BANK_COUNT };
 struct registers { /* which ones a policy reads, where an attester can choose: a bit each */
     uint32_t bank[BANK_COUNT];
+    bool boot_age; /* and the time since the machine was started */
 };
 
 extern const struct evidence_format *const evidence_formats[];  /* ends with NULL */

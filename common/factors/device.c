@@ -1,12 +1,15 @@
 /* device: the key of the workload's TLS certificate is that of an enrolled device. */
-#include "common/factors/factor.h"
+#include "common/factors/device.h"
+#include "common/factors/leaves.h"
 #include <string.h>
 
 static int read_device(struct reader *r, const void *raw, void *ret_terms)
 {
     (void)ret_terms;
     if (strcmp(raw, "enrolled") != 0)
-        return read_fail(r, ERR_FORMAT, "device", "must be the word enrolled");
+        return read_fail(
+            r, ERR_FORMAT, "device",
+            "must be the word enrolled; device_name and device_ca choose among devices");
     return 0;
 }
 
@@ -26,4 +29,5 @@ const struct factor_type device_factor = {
     .raw = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 1, SCALAR_MAX)},
     .read = read_device,
     .judge = judge_device,
+    .level = factors_first_level,
 };

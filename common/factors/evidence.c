@@ -74,6 +74,11 @@ static int judge_evidence(const void *terms, const struct appraise_facts *facts,
     return code;
 }
 
+static unsigned level_of(const void *terms)
+{
+    return reference_level(terms);
+}
+
 const struct factor_type evidence_factor = {
     .name = "evidence",
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_reference, reference_fields)},
@@ -81,6 +86,7 @@ const struct factor_type evidence_factor = {
     .read = read_evidence,
     .terms_len = sizeof(struct reference),
     .judge = judge_evidence,
+    .level = level_of,
 };
 
 const char *evidence_asked(const struct factor *f)

@@ -20,7 +20,6 @@ bool evidence_is_asked(const struct factor *tree, const struct evidence_format *
 MUST_CHECK int evidence_anchors(const struct factor *tree, const struct evidence_format *f,
                                 struct anchors *to); /* adds them; ERR_FULL */
 struct registers evidence_registers(const struct factor *tree, const char *format);
-unsigned evidence_level(const struct factor *tree); /* the least that reads it */
 /* An accessory stands only where a TEE is needed too; the anchors fit. ERR_FORMAT. */
 MUST_CHECK int evidence_check_places(struct reader *r, const struct factor *top);
 /* Before it is signed: every format is known, every key is one and no test key. ERR_CONFIG. */

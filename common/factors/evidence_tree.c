@@ -1,7 +1,6 @@
 /* evidence_tree: what a whole tree of factors asks of evidence. */
 #include "common/evidence/kit/key.h"
 #include "common/factors/evidence.h"
-#include "proto/level.h"
 #include <string.h>
 
 bool evidence_is_asked(const struct factor *tree, const struct evidence_format *f)
@@ -29,19 +28,9 @@ static void add_registers(const struct factor *tree, const char *format, struct 
 
 struct registers evidence_registers(const struct factor *tree, const char *format)
 {
-    struct registers all = {{0}};
+    struct registers all = {.bank = {0}};
     add_registers(tree, format, &all);
     return all;
-}
-
-unsigned evidence_level(const struct factor *tree)
-{
-    unsigned level = evidence_of(tree) != NULL ? reference_level(tree->terms) : LEVEL_FIRST;
-    for (size_t i = 0; i < tree->child_count; i++) {
-        unsigned below = evidence_level(&tree->children[i]);
-        level = below > level ? below : level;
-    }
-    return level;
 }
 
 /* It cannot be met without the evidence of a TEE. */

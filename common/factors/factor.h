@@ -22,10 +22,14 @@ struct appraise_evidence {
 struct appraise_facts {
     const struct device *device; /* enrolled and unrevoked; NULL: not */
     const uint8_t *device_key;   /* [32] SHA-256 of its key, for words */
+    const uint8_t *device_ca;    /* [32] SHA-256 of the certificate of its CA; NULL: a guest */
     uint8_t address[16];         /* IPv4 as ::ffff:a.b.c.d */
     uint64_t now_ms;
     const struct appraise_evidence *evidence;
     size_t evidence_count;
+    const name_text *approvers; /* whose approval of this session is verified */
+    size_t approver_count;
+    bool all_approve; /* suppose that everybody does: is it worth asking them? */
 };
 
 struct factor_type {          /* <name>_factor, in <name>.c */
@@ -37,6 +41,7 @@ struct factor_type {          /* <name>_factor, in <name>.c */
     size_t terms_len;
     /* 0 when met, or the code of the refusal; words in both cases. */
     int (*judge)(const void *terms, const struct appraise_facts *facts, struct finding *ret);
+    unsigned (*level)(const void *terms); /* the least that reads them; NULL: the newest */
 };
 
 enum factor_kind { FACTOR_ALL, FACTOR_ANY, FACTOR_AT_LEAST, FACTOR_LEAF };

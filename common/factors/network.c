@@ -1,6 +1,7 @@
 /* network: the workload's address lies in one of the listed networks. */
 #include "common/factors/network.h"
 #include "common/base/mutant.h"
+#include "common/factors/leaves.h"
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
@@ -58,6 +59,10 @@ static int read_network(struct reader *r, const void *raw, void *ret_terms)
     for (size_t i = 0; i < n->cidrs_count; i++) {
         char key[64];
         (void)snprintf(key, sizeof(key), "network.cidrs[%zu]", i);
+        if (strncmp(n->cidrs[i], "::ffff:", 7) == 0 && strchr(n->cidrs[i], '.') != NULL)
+            return read_fail(
+                r, ERR_FORMAT, key,
+                "write it as IPv4, like 10.1.0.0/16: that covers mapped addresses too");
         if (!cidr_parse(n->cidrs[i], &f->cidrs[i]))
             return read_fail(
                 r, ERR_FORMAT, key,
@@ -78,32 +83,42 @@ static bool in_cidr(const struct cidr *c, const uint8_t address[16])
     return (c->address[whole] & mask) == (address[whole] & mask);
 }
 
-static void address_words(const uint8_t a[16], char out[64])
+bool network_holds(const struct network_terms *f, const uint8_t address[16])
 {
-    if (is_v4(a))
-        (void)snprintf(out, 64, "%u.%u.%u.%u", a[12], a[13], a[14], a[15]);
-    else
-        (void)snprintf(out, 64,
-                       "%02x%02x:%02x%02x:%02x%02x:%02x%02x:%02x%02x:%02x%02x:%02x%02x:%02x%02x",
-                       a[0], a[1], a[2], a[3], a[4], a[5], a[6], a[7], a[8], a[9], a[10], a[11],
-                       a[12], a[13], a[14], a[15]);
+    for (size_t i = 0; i < f->cidr_count; i++)
+        if (in_cidr(&f->cidrs[i], address))
+            return true;
+    return false;
+}
+
+bool network_address_parse(const char *text, uint8_t ret[16])
+{
+    memcpy(ret, mapped, sizeof(mapped));
+    return inet_pton(AF_INET, text, ret + 12) == 1 || inet_pton(AF_INET6, text, ret) == 1;
+}
+
+void network_address_text(const uint8_t a[16], char ret[NETWORK_TEXT_MAX])
+{
+    (void)inet_ntop(is_v4(a) ? AF_INET : AF_INET6, is_v4(a) ? a + 12 : a, ret, NETWORK_TEXT_MAX);
+}
+
+unsigned network_prefix(const struct cidr *c)
+{
+    return is_v4(c->address) ? c->prefix - 96 : c->prefix;
 }
 
 static int judge_network(const void *terms, const struct appraise_facts *facts, struct finding *ret)
 {
     const struct network_terms *f = terms;
-    bool met = mutant("CLIENT_ADDRESS");
-    char text[64];
+    char text[NETWORK_TEXT_MAX];
     for (size_t i = 0; i < f->cidr_count; i++) {
         const struct cidr *c = &f->cidrs[i];
-        unsigned prefix = is_v4(c->address) ? c->prefix - 96 : c->prefix;
-        address_words(c->address, text);
-        finding_expected(ret, "%s%s/%u", i > 0 ? ", " : "", text, prefix);
-        met = met || in_cidr(c, facts->address);
+        network_address_text(c->address, text);
+        finding_expected(ret, "%s%s/%u", i > 0 ? ", " : "", text, network_prefix(c));
     }
-    address_words(facts->address, text);
+    network_address_text(facts->address, text);
     finding_actual(ret, "%s", text);
-    return met ? 0 : ERR_NETWORK;
+    return network_holds(f, facts->address) || mutant("CLIENT_ADDRESS") ? 0 : ERR_NETWORK;
 }
 
 const struct factor_type network_factor = {
@@ -112,4 +127,5 @@ const struct factor_type network_factor = {
     .read = read_network,
     .terms_len = sizeof(struct network_terms),
     .judge = judge_network,
+    .level = factors_first_level,
 };

@@ -1,5 +1,6 @@
 /* quota: at most so many grants in a window. */
 #include "common/factors/quota.h"
+#include "common/factors/leaves.h"
 #include <inttypes.h>
 
 struct raw_quota {
@@ -44,6 +45,7 @@ const struct factor_type quota_factor = {
     .read = read_quota,
     .terms_len = sizeof(struct quota_terms),
     .judge = judge_quota,
+    .level = factors_first_level,
 };
 
 const struct quota_terms *quota_of(const struct factor *f)

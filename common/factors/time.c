@@ -1,6 +1,7 @@
 /* time: the node's time lies in a window of the week. */
 #include "common/factors/time.h"
 #include "common/base/mutant.h"
+#include "proto/level.h"
 #include <string.h>
 
 #define MINUTE_MS 60000u
@@ -10,7 +11,7 @@
 struct raw_time {
     unsigned *days;
     unsigned days_count;
-    char *from, *to;
+    char *from, *to, *zone;
 };
 static const cyaml_strval_t day_words[] = {{"mon", 0}, {"tue", 1}, {"wed", 2}, {"thu", 3},
                                            {"fri", 4}, {"sat", 5}, {"sun", 6}};
@@ -21,6 +22,7 @@ static const cyaml_schema_field_t time_fields[] = {
                          &day_value, 1, 7),
     FIELD_TEXT("from", struct raw_time, from),
     FIELD_TEXT("to", struct raw_time, to),
+    FIELD_TEXT_OPTIONAL("zone", struct raw_time, zone),
     CYAML_FIELD_END,
 };
 
@@ -55,6 +57,10 @@ static int read_window(struct reader *r, const void *raw, void *ret_terms)
         return read_fail(r, ERR_FORMAT, "time.to", "must be \"HH:MM\", at most \"24:00\"");
     if (f->from_minute == f->to_minute && !mutant("EMPTY_WINDOW"))
         return read_fail(r, ERR_FORMAT, "time.to", "the same as from: this window never opens");
+    if (t->zone == NULL)
+        return 0;
+    TRY(zone_read_name(r, "time.zone", t->zone, f->zone_name));
+    f->zone = zones_find(r->zones, f->zone_name);
     return 0;
 }
 
@@ -68,19 +74,61 @@ static bool is_inside(const struct time_terms *f, unsigned day, unsigned minute)
     return minute >= f->from_minute ? today : yesterday && minute < f->to_minute;
 }
 
+struct wall { /* what a clock on the wall shows */
+    unsigned day, minute;
+};
+
+static bool read_wall(const struct time_terms *f, uint64_t at_ms, struct wall *ret)
+{
+    int offset_minutes = 0;
+    if (f->zone_name[0] != '\0' && !zone_offset(f->zone, at_ms, &offset_minutes))
+        return false;
+    /* 1970-01-01 was a Thursday; counted from the Monday before, no offset leads below zero */
+    uint64_t minutes = (uint64_t)((int64_t)(at_ms / MINUTE_MS) + offset_minutes + 3 * 1440L);
+    *ret = (struct wall){(unsigned)(minutes / DAY_MINUTES % 7), (unsigned)(minutes % DAY_MINUTES)};
+    return true;
+}
+
+bool time_holds(const struct time_terms *f, uint64_t at_ms)
+{
+    struct wall w;
+    return read_wall(f, at_ms, &w) && is_inside(f, w.day, w.minute);
+}
+
+uint64_t time_next_edge(const struct time_terms *f, uint64_t at_ms)
+{
+    uint64_t change_ms = zone_next_change(f->zone, at_ms);
+    struct wall w;
+    if (!read_wall(f, at_ms, &w))
+        return change_ms;
+    unsigned to_from = (f->from_minute + DAY_MINUTES - w.minute - 1) % DAY_MINUTES + 1;
+    unsigned to_end = (f->to_minute + DAY_MINUTES - w.minute - 1) % DAY_MINUTES + 1;
+    uint64_t edge_ms = (at_ms / MINUTE_MS + (to_from < to_end ? to_from : to_end)) * MINUTE_MS;
+    return edge_ms < change_ms ? edge_ms : change_ms;
+}
+
 static int judge_time(const void *terms, const struct appraise_facts *facts, struct finding *ret)
 {
     const struct time_terms *f = terms;
-    uint64_t minutes = facts->now_ms / MINUTE_MS;
-    unsigned minute = (unsigned)(minutes % DAY_MINUTES);
-    unsigned day = (unsigned)((minutes / DAY_MINUTES + 3) % 7); /* 1970-01-01 was a Thursday */
+    const char *zone = f->zone_name[0] != '\0' ? f->zone_name : "UTC";
+    struct wall w;
     for (unsigned i = 0; i < 7; i++)
         if ((f->days >> i & 1) != 0)
             finding_expected(ret, "%s%s", ret->expected[0] != '\0' ? " " : "", day_words[i].str);
     finding_expected(ret, ", %02u:%02u", f->from_minute / 60, f->from_minute % 60);
-    finding_expected(ret, " to %02u:%02u UTC", f->to_minute / 60, f->to_minute % 60);
-    finding_actual(ret, "%s %02u:%02u UTC", day_words[day].str, minute / 60, minute % 60);
-    return is_inside(f, day, minute) ? 0 : ERR_TIME;
+    finding_expected(ret, " to %02u:%02u %s", f->to_minute / 60, f->to_minute % 60, zone);
+    if (read_wall(f, facts->now_ms, &w))
+        finding_actual(ret, "%s %02u:%02u %s", day_words[w.day].str, w.minute / 60, w.minute % 60,
+                       zone);
+    else
+        finding_actual(ret, "a time for which the policy's zones have no offset of %s", zone);
+    return time_holds(f, facts->now_ms) ? 0 : ERR_TIME;
+}
+
+static unsigned level_of(const void *terms)
+{
+    const struct time_terms *f = terms;
+    return f->zone_name[0] != '\0' ? LEVEL_EVIDENCE : LEVEL_FIRST;
 }
 
 const struct factor_type time_factor = {
@@ -89,4 +137,5 @@ const struct factor_type time_factor = {
     .read = read_window,
     .terms_len = sizeof(struct time_terms),
     .judge = judge_time,
+    .level = level_of,
 };

@@ -24,6 +24,7 @@ struct reader {
     struct arena *memory; /* owns what read_array, read_names, read_vkeys and read_base64 return */
     char at[128];         /* "nodes[3]", or "" at the top */
     char field[256];
+    const struct zones *zones; /* NULL, or those that the text defines: common/factors/zone.h */
 };
 
 /* ---- libcyaml's fields; a mapping's schema is a list of them */

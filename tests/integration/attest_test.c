@@ -64,8 +64,8 @@ static void evidence(struct attester *a, struct buf *ret)
 {
     struct err err;
     buf_init(ret, EVIDENCE_MAX);
-    if (attester_find("tpm2")->make(a->walk, &(struct attest_job){.bind = bind_, .registers = {{wanted}}}, ret, &err) !=
-        0)
+    if (attester_find("tpm2")->make(a->walk, &(struct attest_job){.bind = bind_, .registers = {.bank = {wanted}}}, ret,
+                                    &err) != 0)
         fail_msg("%s", err.text);
 }
 

@@ -149,7 +149,7 @@ static void networks_are_named_with_their_prefix(void **state)
     struct appraise_facts x = facts(NULL, 0);
     struct appraise_verdict v;
     assert_int_equal(appraise(&f, &x, &v), 0);
-    assert_string_equal(v.leaf[0].expected, "2001:0db8:0000:0000:0000:0000:0000:0005/128, 10.0.0.0/8");
+    assert_string_equal(v.leaf[0].expected, "2001:db8::5/128, 10.0.0.0/8");
     assert_string_equal(v.leaf[0].actual, "10.1.2.3");
 }
 

@@ -86,7 +86,7 @@ static bool is_named(const struct cli_list *list, const char *word)
 
 static int make_order(const struct given *g, struct attest_order *order, struct err *err)
 {
-    struct registers registers = {{0}};
+    struct registers registers = {.bank = {0}};
     struct rng rng = rng_system();
     if (g->pcrs.count == 0) /* IMA extends PCR 10 all the time */
         TRY(read_pcrs("sha256:0-9,11-15", &registers, err));

@@ -1,7 +1,7 @@
 /* renew: next versions of status and inventory. */
 #include "orchestrator/cli/document/renew.h"
 #include "common/documents/write.h"
-#include "common/factors/evidence.h"
+#include "common/factors/leaves.h"
 #include "common/walk/derive.h"
 #include "orchestrator/base/words.h"
 #include "proto/level.h"
@@ -258,9 +258,9 @@ static unsigned higher(unsigned a, unsigned b)
 /* The least level that reads it. */
 static unsigned level_of(const struct document *d)
 {
-    unsigned level = LEVEL_FIRST;
+    unsigned level = d->type == DOCUMENT_POLICY ? higher(LEVEL_FIRST, d->policy.level) : LEVEL_FIRST;
     for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.stage_count; i++) {
-        level = higher(level, evidence_level(&d->policy.stages[i].factors));
+        level = higher(level, factors_level(&d->policy.stages[i].factors));
         if (d->policy.stages[i].shares != SHARES_ANYWHERE)
             level = higher(level, LEVEL_SHARES);
     }

@@ -1,0 +1,28 @@
+/* device: the terms of the three factors that judge who calls. */
+#ifndef ENFILADE_FACTORS_DEVICE_H
+#define ENFILADE_FACTORS_DEVICE_H
+
+#include "common/factors/factor.h"
+
+#define DEVICE_CAS_MAX 16 /* as in a root */
+#define DEVICE_PATTERNS_MAX 64
+
+struct device_ca_terms {
+    uint8_t (*hashes)[HASH_LEN]; /* of CAs' certificates */
+    size_t count;
+};
+struct device_pattern { /* "web-*-eu": "web-", "-eu" */
+    name_text head, tail;
+    bool has_star; /* else the head is the whole name */
+};
+struct device_name_terms {
+    struct device_pattern *patterns;
+    size_t count;
+};
+extern const struct factor_type device_factor, device_ca_factor, device_name_factor;
+
+bool device_ca_holds(const struct device_ca_terms *f, const uint8_t *hash); /* NULL: a guest */
+bool device_pattern_matches(const struct device_pattern *p, const char *id);
+bool device_name_holds(const struct device_name_terms *f, const char *id);
+
+#endif

@@ -1,0 +1,61 @@
+/* device_ca: the workload's certificate was issued by one of the listed device CAs. */
+#include "common/factors/device.h"
+#include <stdio.h>
+#include <string.h>
+
+#define SHOWN_LEN 8 /* bytes of a hash in words */
+
+struct raw_cas {
+    char **sha256;
+    unsigned sha256_count;
+};
+static const cyaml_schema_field_t cas_fields[] = {
+    FIELD_TEXTS("sha256", CYAML_FLAG_DEFAULT, struct raw_cas, sha256, 1, DEVICE_CAS_MAX),
+    CYAML_FIELD_END,
+};
+
+static int read_cas(struct reader *r, const void *raw, void *ret_terms)
+{
+    const struct raw_cas *given = raw;
+    struct device_ca_terms *f = ret_terms;
+    TRY(read_array(r, given->sha256_count, HASH_LEN, &f->hashes));
+    for (; f->count < given->sha256_count; f->count++) {
+        char key[64];
+        (void)snprintf(key, sizeof(key), "device_ca.sha256[%zu]", f->count);
+        TRY(read_hex(r, key, given->sha256[f->count], f->hashes[f->count], HASH_LEN));
+    }
+    return 0;
+}
+
+bool device_ca_holds(const struct device_ca_terms *f, const uint8_t *hash)
+{
+    for (size_t i = 0; hash != NULL && i < f->count; i++)
+        if (memcmp(f->hashes[i], hash, HASH_LEN) == 0)
+            return true;
+    return false;
+}
+
+static int judge_ca(const void *terms, const struct appraise_facts *facts, struct finding *ret)
+{
+    const struct device_ca_terms *f = terms;
+    char hex[2 * HASH_LEN + 1];
+    for (size_t i = 0; i < f->count; i++) {
+        hex_encode(BYTES(f->hashes[i], SHOWN_LEN), hex);
+        finding_expected(ret, "%s %s...", i == 0 ? "a certificate of the CA" : " or", hex);
+    }
+    if (facts->device_ca != NULL) {
+        hex_encode(BYTES(facts->device_ca, HASH_LEN), hex);
+        finding_actual(ret, "one of the CA %s", hex);
+    } else {
+        finding_actual(ret, "a self-signed one");
+    }
+    return device_ca_holds(f, facts->device_ca) ? 0 : ERR_DEVICE;
+}
+
+const struct factor_type device_ca_factor = {
+    .name = "device_ca",
+    .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_cas, cas_fields)},
+    .read = read_cas,
+    .terms_len = sizeof(struct device_ca_terms),
+    .judge = judge_ca,
+};

@@ -1,0 +1,65 @@
+/* leaves: questions to a tree of factors that need no facts. */
+#include "common/factors/leaves.h"
+#include "proto/level.h"
+#include <assert.h>
+
+size_t factors_need(const struct factor *branch)
+{
+    if (branch->kind == FACTOR_ALL)
+        return branch->child_count;
+    return branch->kind == FACTOR_ANY ? 1 : branch->at_least;
+}
+
+static void add_leaves(const struct factor *f, const struct factor **to, size_t *count)
+{
+    for (size_t i = 0; i < f->child_count; i++)
+        add_leaves(&f->children[i], to, count);
+    if (f->kind != FACTOR_LEAF)
+        return;
+    assert(*count < FACTOR_LEAVES_MAX);
+    to[(*count)++] = f;
+}
+
+size_t factors_leaves(const struct factor *tree, const struct factor *ret[FACTOR_LEAVES_MAX])
+{
+    size_t count = 0;
+    add_leaves(tree, ret, &count);
+    return count;
+}
+
+/* Shifts the bits of its leaves out of *met. */
+static bool holds(const struct factor *f, uint64_t *met)
+{
+    size_t count = 0;
+    if (f->kind == FACTOR_LEAF) {
+        bool is = (*met & 1) != 0;
+        *met >>= 1;
+        return is;
+    }
+    for (size_t i = 0; i < f->child_count; i++)
+        count += holds(&f->children[i], met);
+    return count >= factors_need(f);
+}
+
+bool factors_hold(const struct factor *tree, uint64_t met)
+{
+    return holds(tree, &met);
+}
+
+unsigned factors_level(const struct factor *tree)
+{
+    unsigned level = LEVEL_FIRST;
+    if (tree->kind == FACTOR_LEAF)
+        return tree->type->level != NULL ? tree->type->level(tree->terms) : LEVEL_NEWEST;
+    for (size_t i = 0; i < tree->child_count; i++) {
+        unsigned below = factors_level(&tree->children[i]);
+        level = below > level ? below : level;
+    }
+    return level;
+}
+
+unsigned factors_first_level(const void *terms)
+{
+    (void)terms;
+    return LEVEL_FIRST;
+}
