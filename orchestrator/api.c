@@ -123,7 +123,14 @@ int enf_unseal(struct enf *e, const char *operation, const char *chain_path, str
     struct quiet quiet;
     quiet_begin(&quiet);
     e->busy = true;
-    int rc = open_unseal(e, operation, chain_path, secret_begin, secret_piece, s, &err);
+    struct open_order order;
+    int rc = open_order_init(e, operation, &order, &err);
+    order.chain_path = chain_path;
+    order.begin = secret_begin;
+    order.sink = secret_piece;
+    order.arg = s;
+    if (rc == 0)
+        rc = open_unseal(e, &order, &err);
     e->busy = false;
     e->err = err; /* not what the observer's calls left there */
     quiet_end(&quiet);

@@ -70,6 +70,7 @@ struct enf_visit {
     size_t entry_len;
     const char *receipt;
     size_t receipt_len;
+    uint64_t retry_after_ms; /* what a node that refused has named; 0: nothing. Since 0.2 */
 };
 
 /* Progress and report. Called on the caller's thread, in order. NULL is fine. It must not use the same `struct enf`:

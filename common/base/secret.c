@@ -1,5 +1,6 @@
 /* secret: locked, undumpable, wiped memory. */
 #include "common/base/secret.h"
+#include "common/base/mutant.h"
 #include <errno.h>
 #include <openssl/crypto.h>
 #include <openssl/rand.h>
@@ -30,7 +31,7 @@ int secret_setup(struct err *err)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     struct rlimit none = {0, 0};
-    if (setrlimit(RLIMIT_CORE, &none) != 0 || prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0)
+    if (setrlimit(RLIMIT_CORE, &none) != 0 || (!mutant("UNDUMPABLE") && prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0))
         return err_set(err, ERR_INTERNAL, "cannot forbid core dumps: %s", strerror(errno));
     if (pthread_once(&once, make_heap) != 0 || !heap_locked)
         return err_set(err, ERR_INTERNAL,

@@ -9,8 +9,16 @@
 
 /* ---- the file as libcyaml sees it: strings only */
 
+#define NEEDS_KEYS(X) X(class) X(min_regions) X(min_operators) X(min_vendors) X(latency_ms) /* with one value */
+#define NEEDS_MEMBER(key) char *key;
+struct raw_needs {
+    char **regions, **avoid_regions;
+    unsigned regions_count, avoid_regions_count;
+    NEEDS_KEYS(NEEDS_MEMBER)
+};
 struct raw_operation {
-    char *name, *envelope, *owner;
+    char *name, *operation, *envelope, *owner;
+    struct raw_needs *needs;
 };
 struct raw_server {
     char *node, *address;
@@ -35,13 +43,14 @@ struct raw_attester {
     ATTESTER_KEYS(ATTESTER_MEMBER)
 };
 struct raw {
-    char *enfilade, *network, *root, *root_hash, *documents, *state, *payload, *source, *deadline_s;
+    char *enfilade, *network, *root, *root_hash, *documents, *state, *payload, *source, *deadline_s, *approval_wait_s;
     struct raw_operation *operations;
     unsigned operations_count;
     struct raw_server *config_servers;
     unsigned config_servers_count;
     struct raw_node *nodes;
     unsigned nodes_count;
+    struct raw_needs *needs;
     struct raw_device *device;
     struct raw_attester *attester, *attesters;
     unsigned attesters_count;
@@ -51,8 +60,23 @@ struct raw {
 #define OPTIONAL(key, type)                                                                                            \
     CYAML_FIELD_STRING_PTR(#key, CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct type, key, 1, PATH_MAX)
 
-static const cyaml_schema_field_t operation_fields[] = {NEEDED(name, raw_operation), NEEDED(envelope, raw_operation),
-                                                        NEEDED(owner, raw_operation), CYAML_FIELD_END};
+static const cyaml_schema_value_t word_schema = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 0, PATH_MAX)};
+#define WORDS(key, type, max)                                                                                          \
+    CYAML_FIELD_SEQUENCE(#key, CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct type, key, &word_schema, 1, max)
+
+#define NEEDS_FIELD(key) OPTIONAL(key, raw_needs),
+static const cyaml_schema_field_t needs_fields[] = {WORDS(regions, raw_needs, NEEDS_REGIONS_MAX),
+                                                    WORDS(avoid_regions, raw_needs, NEEDS_REGIONS_MAX),
+                                                    NEEDS_KEYS(NEEDS_FIELD) CYAML_FIELD_END};
+
+static const cyaml_schema_field_t operation_fields[] = {
+    NEEDED(name, raw_operation),
+    OPTIONAL(operation, raw_operation),
+    NEEDED(envelope, raw_operation),
+    NEEDED(owner, raw_operation),
+    CYAML_FIELD_MAPPING_PTR("needs", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_operation, needs,
+                            needs_fields),
+    CYAML_FIELD_END};
 static const cyaml_schema_value_t operation_schema = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_operation, operation_fields)};
 
@@ -68,13 +92,10 @@ static const cyaml_schema_value_t node_schema = {CYAML_VALUE_MAPPING(CYAML_FLAG_
 static const cyaml_schema_field_t device_fields[] = {NEEDED(certificate, raw_device), NEEDED(key, raw_device),
                                                      CYAML_FIELD_END};
 
-static const cyaml_schema_value_t word_schema = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 0, PATH_MAX)};
-#define WORDS(key)                                                                                                     \
-    CYAML_FIELD_SEQUENCE(#key, CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_attester, key, &word_schema, 1,    \
-                         ATTESTER_LIST_MAX)
 #define ATTESTER_FIELD(key, is_path) OPTIONAL(key, raw_attester),
-static const cyaml_schema_field_t attester_fields[] = {NEEDED(kind, raw_attester), WORDS(command), WORDS(formats),
-                                                       ATTESTER_KEYS(ATTESTER_FIELD) CYAML_FIELD_END};
+static const cyaml_schema_field_t attester_fields[] = {
+    NEEDED(kind, raw_attester), WORDS(command, raw_attester, ATTESTER_LIST_MAX),
+    WORDS(formats, raw_attester, ATTESTER_LIST_MAX), ATTESTER_KEYS(ATTESTER_FIELD) CYAML_FIELD_END};
 static const cyaml_schema_value_t attester_schema = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_attester, attester_fields)};
 
@@ -88,12 +109,14 @@ static const cyaml_schema_field_t fields[] = {
     OPTIONAL(payload, raw),
     OPTIONAL(source, raw),
     OPTIONAL(deadline_s, raw),
+    OPTIONAL(approval_wait_s, raw),
     CYAML_FIELD_SEQUENCE("operations", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, operations,
                          &operation_schema, 0, CONFIG_OPERATIONS_MAX),
     CYAML_FIELD_SEQUENCE("config_servers", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, config_servers,
                          &server_schema, 0, CONFIG_SERVERS_MAX),
     CYAML_FIELD_SEQUENCE("nodes", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, nodes, &node_schema, 0,
                          CONFIG_NODES_MAX),
+    CYAML_FIELD_MAPPING_PTR("needs", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, needs, needs_fields),
     CYAML_FIELD_MAPPING_PTR("device", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, device, device_fields),
     CYAML_FIELD_MAPPING_PTR("attester", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, attester,
                             attester_fields),
@@ -120,8 +143,31 @@ static int path_beside(const char *base, const char *path, char **ret)
     return *ret != NULL ? 0 : ERR_NOMEM;
 }
 
+static int convert_regions(const char *key, char *const *names, unsigned count, struct needs *n, struct err *err)
+{
+    char joined[NEEDS_REGIONS_MAX * sizeof(name_text)];
+    size_t used = 0;
+    for (unsigned i = 0; i < count; i++) {
+        TRY(text_name(names[i], key, err));
+        used += (size_t)snprintf(joined + used, sizeof(joined) - used, "%s%s", i > 0 ? "," : "", names[i]);
+    }
+    return count > 0 ? needs_set(n, key, joined, err) : 0;
+}
+
+static int convert_needs(const struct raw_needs *raw, struct needs *n, struct err *err)
+{
+    if (raw == NULL)
+        return 0;
+#define NEEDS_SETTING(key) TRY(raw->key != NULL ? needs_set(n, #key, raw->key, err) : 0);
+    NEEDS_KEYS(NEEDS_SETTING)
+    TRY(convert_regions("regions", raw->regions, raw->regions_count, n, err));
+    return convert_regions("avoid_regions", raw->avoid_regions, raw->avoid_regions_count, n, err);
+}
+
 static int convert_operations(const struct raw *raw, struct client_config *c, struct err *err)
 {
+    struct needs all = {0};
+    TRY(convert_needs(raw->needs, &all, err));
     if (raw->operations_count == 0)
         return 0;
     c->operations = calloc(raw->operations_count, sizeof(*c->operations));
@@ -131,9 +177,16 @@ static int convert_operations(const struct raw *raw, struct client_config *c, st
         const struct raw_operation *from = &raw->operations[i];
         struct client_operation *to = &c->operations[i];
         TRY(text_name(from->name, "operations: name", err));
-        if (config_operation(c, from->name) != NULL)
+        if (config_secret(c, from->name) != NULL)
             return err_set(err, ERR_CONFIG, "operations: '%s' stands there twice", from->name);
-        snprintf(to->name, sizeof(to->name), "%s", from->name);
+        const char *operation = from->operation != NULL ? from->operation : from->name;
+        TRY(text_name(operation, "operations: operation", err));
+        snprintf(to->name, sizeof(to->name), "%s", operation);
+        if (strcmp(operation, from->name) != 0)
+            snprintf(to->alias, sizeof(to->alias), "%s", from->name);
+        to->needs = all;
+        if (convert_needs(from->needs, &to->needs, err) != 0)
+            return err_wrap(err, ERR_CONFIG, "operations: needs of '%s'", from->name);
         TRY(text_hex(from->envelope, "operations: envelope", to->envelope, sizeof(to->envelope), err));
         int rc = note_key_parse(from->owner, &to->owner, err);
         if (rc != 0)
@@ -248,6 +301,9 @@ static int convert(const char *path, const struct raw *raw, struct client_config
     if (raw->deadline_s != NULL)
         TRY(text_u64(raw->deadline_s, "deadline_s", 1, CONFIG_DEADLINE_S_MAX, &seconds, err));
     c->deadline_ms = seconds * 1000;
+    if (raw->approval_wait_s != NULL)
+        TRY(text_u64(raw->approval_wait_s, "approval_wait_s", 0, CONFIG_APPROVAL_WAIT_S_MAX, &seconds, err));
+    c->approval_wait_ms = raw->approval_wait_s != NULL ? seconds * 1000 : UINT64_MAX;
     TRY(convert_source(raw->source, c, err));
     if (raw->device != NULL) {
         TRY(path_beside(path, raw->device->certificate, &c->device_certificate));
@@ -313,11 +369,22 @@ void config_free(struct client_config *c)
     free(c);
 }
 
-const struct client_operation *config_operation(const struct client_config *c, const char *name)
+const char *config_secret_name(const struct client_operation *op)
+{
+    return op->alias[0] != '\0' ? op->alias : op->name;
+}
+
+const struct client_operation *config_secret(const struct client_config *c, const char *name)
 {
     for (size_t i = 0; i < c->operation_count; i++) {
-        if (strcmp(c->operations[i].name, name) == 0)
+        if (strcmp(config_secret_name(&c->operations[i]), name) == 0)
             return &c->operations[i];
     }
     return NULL;
+}
+
+const struct client_operation *config_operation(const struct client_config *c, const char *operation)
+{
+    const struct client_operation *op = config_secret(c, operation);
+    return op != NULL && op->alias[0] == '\0' ? op : NULL;
 }

@@ -5,7 +5,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_CONFIG_H
 #define ENFILADE_ORCHESTRATOR_CONFIG_H
 
-#include "common/documents/document.h"
+#include "common/admission/needs.h"
 
 #define CONFIG_FILE_MAX (64u * 1024u)
 #define CONFIG_OPERATIONS_MAX 256
@@ -14,9 +14,12 @@
 #define CONFIG_NODES_MAX 64
 #define CONFIG_DEADLINE_S_DEFAULT 30
 #define CONFIG_DEADLINE_S_MAX 3600
+#define CONFIG_APPROVAL_WAIT_S_MAX 604800
 
-struct client_operation { /* the envelope that we expect for an operation, and whose it must be */
-    name_text name;
+struct client_operation { /* a secret: the envelope that we expect for an operation, and whose it must be */
+    name_text name;       /* of the operation */
+    name_text alias;      /* what the workload asks for, where that is not the operation's name; else "" */
+    struct needs needs;   /* the file's, and over them its own */
     uint8_t envelope[ENVELOPE_ID_LEN];
     struct note_key owner;
 };
@@ -43,6 +46,7 @@ struct client_config {
     size_t attester_count;
     char source[64]; /* numeric source address, "" for any */
     uint64_t deadline_ms;
+    uint64_t approval_wait_ms; /* UINT64_MAX: as long as the policy allows */
     struct client_node *nodes;
     size_t node_count;
 };
@@ -50,6 +54,9 @@ struct client_config {
 /* ERR_CONFIG: text names file, line or field and the remedy. */
 MUST_CHECK int config_load(const char *path, struct client_config **ret, struct err *err);
 void config_free(struct client_config *c);
-const struct client_operation *config_operation(const struct client_config *c, const char *name); /* NULL */
+/* The secret that bears the name of its operation; the secret that the workload calls so. NULL: there is none. */
+const struct client_operation *config_operation(const struct client_config *c, const char *operation);
+const struct client_operation *config_secret(const struct client_config *c, const char *name);
+const char *config_secret_name(const struct client_operation *op);
 
 #endif

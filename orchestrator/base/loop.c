@@ -1,10 +1,17 @@
 /* loop: libuv's loop with an end to every wait. */
 #include "orchestrator/base/loop.h"
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <uv.h>
 
 #define CUT_MS 100 /* for what was cut to notice: that takes microseconds */
+
+struct own_loop {
+    uv_loop_t loop;
+    uv_async_t wake;
+    atomic_bool is_cancelled;
+};
 
 struct loop_bell {
     uv_async_t async;
@@ -14,13 +21,39 @@ struct loop_bell {
 
 int loop_new(uv_loop_t **ret)
 {
-    uv_loop_t *loop = calloc(1, sizeof(*loop));
-    if (loop == NULL || uv_loop_init(loop) != 0) {
-        free(loop);
+    struct own_loop *own = calloc(1, sizeof(*own));
+    if (own == NULL || uv_loop_init(&own->loop) != 0) {
+        free(own);
         return ERR_NOMEM;
     }
-    *ret = loop;
+    if (uv_async_init(&own->loop, &own->wake, NULL) != 0) {
+        (void)uv_loop_close(&own->loop);
+        free(own);
+        return ERR_NOMEM;
+    }
+    uv_unref((uv_handle_t *)&own->wake);
+    own->loop.data = own;
+    *ret = &own->loop;
     return 0;
+}
+
+void loop_cancel(uv_loop_t *loop)
+{
+    struct own_loop *own = loop->data;
+    atomic_store(&own->is_cancelled, true);
+    (void)uv_async_send(&own->wake);
+}
+
+bool loop_is_cancelled(uv_loop_t *loop)
+{
+    struct own_loop *own = loop->data; /* NULL: it is not from loop_new */
+    return own != NULL && atomic_load(&own->is_cancelled);
+}
+
+void loop_resume(uv_loop_t *loop)
+{
+    struct own_loop *own = loop->data;
+    atomic_store(&own->is_cancelled, false);
 }
 
 uint64_t loop_now_ms(uv_loop_t *loop)
@@ -44,7 +77,7 @@ static bool run_while(uv_loop_t *loop, const bool *busy, uint64_t until_ms)
     uv_timer_start(&timer, on_late, until_ms > now ? until_ms - now : 0, 0);
     if (busy == NULL)
         uv_unref((uv_handle_t *)&timer);
-    while (!late && (busy != NULL ? *busy : uv_loop_alive(loop) != 0))
+    while (!late && !loop_is_cancelled(loop) && (busy != NULL ? *busy : uv_loop_alive(loop) != 0))
         uv_run(loop, UV_RUN_ONCE);
     uv_close((uv_handle_t *)&timer, NULL);
     uv_run(loop, UV_RUN_NOWAIT); /* the timer lives on this stack */
@@ -75,12 +108,15 @@ void loop_free(uv_loop_t *loop, unsigned patience_ms)
 {
     if (loop == NULL)
         return;
+    struct own_loop *own = loop->data;
+    loop_resume(loop);
+    uv_close((uv_handle_t *)&own->wake, NULL);
     if (!run_while(loop, NULL, loop_now_ms(loop) + patience_ms)) {
         uv_walk(loop, cut, NULL);
         (void)run_while(loop, NULL, loop_now_ms(loop) + CUT_MS);
     }
     if (uv_loop_close(loop) == 0)
-        free(loop);
+        free(own);
 }
 
 /* ---- bells */

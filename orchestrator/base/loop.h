@@ -13,7 +13,12 @@ struct loop_bell;
 
 MUST_CHECK int loop_new(uv_loop_t **ret); /* ERR_NOMEM */
 uint64_t loop_now_ms(uv_loop_t *loop);
-/* While *busy; false when that lasted until until_ms. */
+/* Any thread: every wait of the call under way ends at once, and every later one until loop_resume. Whoever runs the
+ * loop by itself asks after each turn. */
+void loop_cancel(uv_loop_t *loop);
+bool loop_is_cancelled(uv_loop_t *loop);
+void loop_resume(uv_loop_t *loop);
+/* While *busy; false when that lasted until until_ms, or was cancelled. */
 MUST_CHECK bool loop_run_while(uv_loop_t *loop, const bool *busy, uint64_t until_ms);
 void loop_pause(uv_loop_t *loop, unsigned ms); /* whatever comes meanwhile is served */
 /* Serves what is on its way to its end. Connections that still have something to send after patience_ms are cut: the

@@ -27,10 +27,17 @@ static struct notice *place(struct notices *n, const struct enf_notice *notice)
     return one;
 }
 
+static bool is_said(const struct notice *one, const struct enf_notice *notice)
+{
+    if (strcmp(notice->what, NOTICES_APPROVALS) == 0)
+        return strncmp(one->text, notice->text, sizeof(one->text) - 1) == 0;
+    return one->told.severity >= notice->severity && one->told.when_s == notice->when_s;
+}
+
 void notices_add(struct notices *n, const struct enf_notice *notice)
 {
     struct notice *one = place(n, notice);
-    if (one == NULL || (one->told.severity >= notice->severity && one->told.when_s == notice->when_s))
+    if (one == NULL || is_said(one, notice))
         return;
     words_copy(one->name, sizeof(one->name), notice->name);
     words_copy(one->text, sizeof(one->text), notice->text);

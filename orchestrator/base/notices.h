@@ -5,7 +5,8 @@
 #include "common/base/err.h"
 #include "orchestrator/enfilade.h"
 
-#define NOTICES_MAX 64 /* the oldest makes room */
+#define NOTICES_MAX 64                /* the oldest makes room */
+#define NOTICES_APPROVALS "approvals" /* the `what` of progress, which is said whenever its text is new */
 
 struct notice {
     struct enf_notice told; /* its strings are the two below */

@@ -1,6 +1,5 @@
 /* run: enfilade run: a command that gets the secret on descriptor 3, and nowhere else. */
-#include "orchestrator/cli/cli.h"
-#include "orchestrator/cli/walk_report.h"
+#include "orchestrator/cli/walk_call.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -23,26 +22,46 @@ static const char help[] =
     "SIGTERM, SIGINT, SIGHUP, SIGQUIT and SIGUSR1 and 2 are passed on to it.\n"
     "A secret may have 256 KiB; `enfilade open` takes longer ones.\n"
     "\n"
-    "  --config FILE    client.yaml (default: $ENFILADE_CONFIG, else /etc/enfilade/client.yaml)\n"
-    "  --chain FILE     use this chain definition\n"
-    "  --report FILE    write the walk as JSON\n"
-    "  --table          print the walk as a table on stderr\n"
-    "  --json           errors as JSON on stderr\n";
+    "  --exec           become the command, with no process in between: for Type=notify and the like\n"
+    "  --fd N           another descriptor than 3, which socket activation uses\n" WALK_CALL_HELP;
 
-/* In the child: the pipe's reading end becomes descriptor 3, nothing else of ours is left open. */
-static void become(int reading, char **command)
+struct handover {
+    struct secret *secret;
+    size_t used;
+    int fd; /* on which the command finds it */
+    char **command;
+};
+
+static int on_begin(void *arg, uint64_t plain_len)
 {
-    if (reading != SECRET_FD) {
-        if (dup2(reading, SECRET_FD) != SECRET_FD)
-            _exit(EXIT_CANNOT_RUN);
-    } else if (fcntl(reading, F_SETFD, 0) != 0) {
-        _exit(EXIT_CANNOT_RUN);
+    struct handover *h = arg;
+    secret_free(h->secret); /* of a walk that was made in vain */
+    h->secret = NULL;
+    h->used = 0;
+    return plain_len <= SECRET_MAX ? secret_new((size_t)plain_len, &h->secret) : ERR_TOO_LONG;
+}
+
+static int on_piece(void *arg, struct bytes piece)
+{
+    struct handover *h = arg;
+    if (piece.len > secret_len(h->secret) - h->used)
+        return ERR_TOO_LONG;
+    if (piece.len > 0)
+        memcpy(secret_write(h->secret) + h->used, piece.p, piece.len);
+    h->used += piece.len;
+    return 0;
+}
+
+/* The pipe's reading end becomes the command's descriptor, nothing else of ours is left open. Returns an exit code. */
+static int become(int reading, const struct handover *h)
+{
+    if (reading != h->fd ? dup2(reading, h->fd) == h->fd : fcntl(reading, F_SETFD, 0) == 0) {
+        signal(SIGPIPE, SIG_DFL);
+        execvp(h->command[0], h->command);
     }
-    signal(SIGPIPE, SIG_DFL);
-    execvp(command[0], command);
     int code = errno == ENOENT ? EXIT_NO_COMMAND : EXIT_CANNOT_RUN;
-    dprintf(STDERR_FILENO, "enfilade: cannot run %s: %s\n", command[0], strerror(errno));
-    _exit(code);
+    dprintf(STDERR_FILENO, "enfilade: cannot run %s: %s\n", h->command[0], strerror(errno));
+    return code;
 }
 
 static void feed(int fd, struct bytes secret)
@@ -71,7 +90,7 @@ static void pass_on(int number, siginfo_t *info, void *context)
 }
 
 /* The command begins with the signals as they are here before this. */
-static pid_t start(int reading, char **command)
+static pid_t start(int reading, const struct handover *h)
 {
     static const int passed[] = {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
     struct sigaction action = {.sa_sigaction = pass_on, .sa_flags = SA_SIGINFO | SA_RESTART};
@@ -86,7 +105,7 @@ static pid_t start(int reading, char **command)
     }
     sigprocmask(SIG_SETMASK, &before, NULL);
     if (child == 0)
-        become(reading, command);
+        _exit(become(reading, h));
     return child;
 }
 
@@ -101,26 +120,47 @@ static int await(pid_t child)
     return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_SIGNAL + WTERMSIG(status);
 }
 
-/* Takes the secret: it is wiped as soon as the pipe has it. */
-static int run_command(struct enf_secret *secret, char **command)
+/* The secret is wiped as soon as the pipe has it. */
+static void hand_over(struct handover *h, int writing)
+{
+    feed(writing, secret_borrow(h->secret));
+    close(writing);
+    secret_free(h->secret);
+    h->secret = NULL;
+}
+
+static int fail(const char *what)
+{
+    fprintf(stderr, "enfilade: %s: %s\n", what, strerror(errno));
+    return EXIT_INTERNAL;
+}
+
+static int run_child(struct handover *h, const int ends[2])
+{
+    pid_t child = start(ends[0], h);
+    if (child < 0)
+        return fail("cannot start a process");
+    close(ends[0]);
+    hand_over(h, ends[1]);
+    return await(child);
+}
+
+/* Nobody stays to feed the pipe, so it must hold all at once. */
+static int run_instead(struct handover *h, const int ends[2])
+{
+    int len = (int)secret_len(h->secret);
+    if (fcntl(ends[1], F_GETPIPE_SZ) < len && fcntl(ends[1], F_SETPIPE_SZ, len) < len)
+        return fail("--exec: no pipe holds the whole secret: raise fs.pipe-max-size, or leave out --exec");
+    hand_over(h, ends[1]);
+    return become(ends[0], h);
+}
+
+static int run_command(struct handover *h, bool exec)
 {
     int ends[2];
-    if (pipe2(ends, O_CLOEXEC) != 0) {
-        enf_secret_free(secret);
-        fprintf(stderr, "enfilade: no pipe: %s\n", strerror(errno));
-        return EXIT_INTERNAL;
-    }
-    pid_t child = start(ends[0], command);
-    close(ends[0]);
-    if (child > 0)
-        feed(ends[1], BYTES(enf_secret_data(secret), enf_secret_len(secret)));
-    close(ends[1]);
-    enf_secret_free(secret);
-    if (child < 0) {
-        fprintf(stderr, "enfilade: cannot start a process: %s\n", strerror(errno));
-        return EXIT_INTERNAL;
-    }
-    return await(child);
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return fail("no pipe");
+    return exec ? run_instead(h, ends) : run_child(h, ends);
 }
 
 /* Descriptors 0 to 3 must not be handed out to our own sockets. */
@@ -147,48 +187,27 @@ static int split(int argc, char **argv)
 
 int verb_run(int argc, char **argv)
 {
-    const char *config = NULL, *chain = NULL, *report_path = NULL;
-    bool table = false, json = false;
+    const char *fd = NULL;
+    bool exec = false;
+    struct walk_call call = {0};
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"config", &config, NULL, NULL},
-                                         {"chain", &chain, NULL, NULL},
-                                         {"report", &report_path, NULL, NULL},
-                                         {"table", NULL, &table, NULL},
-                                         {"json", NULL, &json, NULL}};
+    const struct cli_option options[] = {WALK_CALL_OPTIONS(call), {"exec", NULL, &exec, NULL}, {"fd", &fd, NULL, NULL}};
     int ours = split(argc, argv);
+    walk_call_prepare(ours, argv);
     int exit_code = cli_parse(ours, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != 1 || ours + 1 >= argc)
         return cli_usage("run: one operation, then -- and the command");
-    struct err err = {0}, report_err = {0};
-    if (walk_report_check(report_path, &err) != 0)
+    struct err err = {0};
+    uint64_t number = SECRET_FD;
+    if (fd != NULL && text_u64(fd, "--fd", 0, 1023, &number, &err) != 0)
         return cli_usage("%s", err.text);
     reserve_descriptors();
-    signal(SIGPIPE, SIG_IGN);
-    bool quiet =
-        getenv("TSS2_LOG") == NULL && setenv("TSS2_LOG", "all+NONE", 0) == 0; /* our error has the TPM's words */
-    struct enf *e = NULL;
-    struct enf_secret *secret = NULL;
-    struct walk_report *report = calloc(1, sizeof(*report));
-    int rc = report != NULL ? open_new(cli_config(config), &e, &err) : err_set(&err, ERR_NOMEM, "out of memory");
-    if (rc == 0) {
-        report->progress = !json;
-        walk_report_watch(report, e);
-        rc = enf_unseal(e, words.at[0], chain, &secret);
-        err = e->err;
-        if (table)
-            walk_report_table(report);
-        if (report_path != NULL && walk_report_write(report, e, words.at[0], &err, report_path, &report_err) != 0)
-            fprintf(stderr, "enfilade: %s\n", report_err.text);
-    }
-    if (rc != 0)
-        exit_code = report != NULL ? walk_report_fail(report, &err, json) : cli_fail(&err, json);
-    else
-        walk_report_pass(report, json);
-    open_free(e); /* closes the connections before the command starts */
-    free(report);
-    if (quiet)
-        (void)unsetenv("TSS2_LOG"); /* it is not the command's */
-    return rc == 0 ? run_command(secret, argv + ours + 1) : exit_code;
+    struct handover h = {.fd = (int)number, .command = argv + ours + 1};
+    exit_code = walk_call_run(&call, words.at[0], on_begin, on_piece, &h);
+    if (exit_code == EXIT_DONE)
+        exit_code = run_command(&h, exec);
+    secret_free(h.secret);
+    return exit_code;
 }

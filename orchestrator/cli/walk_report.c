@@ -18,6 +18,8 @@ static void on_visit(void *arg, const struct enf_visit *v)
     struct walk_report *r = arg;
     if (r->count < WALK_VISITS_MAX)
         r->visits[r->count++] = *v;
+    if (r->is_again)
+        return;
     if (r->progress && v->result != 0 && v->result != ERR_CLOSED)
         fprintf(stderr, "enfilade: stage %s: %s: %s%s%s\n", v->stage, v->node, v->detail,
                 v->denial_id[0] != '\0' ? ", denial " : "", v->denial_id);
@@ -55,6 +57,13 @@ void walk_report_watch(struct walk_report *r, struct enf *e)
     r->e = e;
     enf_observe(e, on_visit, r);
     enf_observe_notices(e, on_notice, r);
+}
+
+void walk_report_again(struct walk_report *r)
+{
+    r->count = 0;
+    r->explanation.len = 0;
+    r->is_again = true;
 }
 
 void walk_report_table(const struct walk_report *r)
@@ -134,6 +143,12 @@ static void put_notices(struct json *j, const struct enf *e)
     json_close(j, ']');
 }
 
+static void put_explanation(struct json *j, const struct walk_report *r)
+{
+    if (r->explanation.len > 0)
+        json_bytes(j, "explanation", buf_view(&r->explanation));
+}
+
 static void print(struct buf *b)
 {
     const char *text = buf_cstr(b);
@@ -145,11 +160,12 @@ void walk_report_pass(const struct walk_report *r, bool json)
 {
     struct buf b;
     struct json j;
-    if (!json || r->e->notices.count == 0)
+    if (!json || (r->e->notices.count == 0 && r->explanation.len == 0))
         return;
     buf_init(&b, REPORT_MAX);
     json_start(&j, &b);
     json_open(&j, NULL, '{');
+    put_explanation(&j, r);
     put_notices(&j, r->e);
     json_close(&j, '}');
     print(&b);
@@ -167,6 +183,7 @@ int walk_report_fail(const struct walk_report *r, const struct err *err, bool js
     json_text(&j, "error", err_name(err->code));
     json_text(&j, "text", err->text);
     json_number(&j, "exit_code", (uint64_t)err_exit(err->code));
+    put_explanation(&j, r);
     put_failures(&j, r);
     put_notices(&j, r->e);
     json_close(&j, '}');
@@ -190,6 +207,7 @@ int walk_report_write(const struct walk_report *r, const struct enf *e, const ch
     json_number(&j, "exit_code", (uint64_t)enf_exit_code(result->code));
     if (e->chain != NULL)
         json_bytes(&j, "chain", e->chain->text);
+    put_explanation(&j, r);
     if (e->walk != NULL) {
         json_open(&j, "walk", '{');
         put_session(&j, walk_session(e->walk));

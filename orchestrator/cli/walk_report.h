@@ -9,14 +9,17 @@
 struct walk_report {
     struct enf_visit visits[WALK_VISITS_MAX]; /* strings belong to the `struct enf` */
     size_t count;
-    bool progress; /* say on stderr what is slow or fails */
-    struct enf *e; /* whose notices are shown; NULL: it could not be opened */
+    bool progress;          /* say on stderr what is slow or fails */
+    bool is_again;          /* but not of every later try */
+    struct buf explanation; /* why this chain, where that was asked for */
+    struct enf *e;          /* whose notices are shown; NULL: it could not be opened */
 };
 
 /* Before a walk: could the report be written there? path NULL is fine. ERR_USAGE. */
 MUST_CHECK int walk_report_check(const char *path, struct err *err);
 /* From now on the report sees the walks of e. */
 void walk_report_watch(struct walk_report *r, struct enf *e);
+void walk_report_again(struct walk_report *r); /* before another try: the last one is forgotten */
 
 /* The error line, or with json one object {error, text, exit_code, failures, notices} on stderr; returns the exit code.
  * Before open_free. */

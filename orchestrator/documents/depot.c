@@ -533,10 +533,13 @@ int depot_fetch_now(struct depot *d, const struct fetch_want *wants, size_t coun
                     uint64_t until_ms, struct err *err)
 {
     struct wait w = {.busy = true};
+    if (loop_is_cancelled(d->loop))
+        return err_set(err, ERR_CANCELLED, "documents from %s: not asked for", at->node);
     TRY(depot_fetch(d, wants, count, at, on_waited, &w, err));
     if (!loop_run_while(d->loop, &w.busy, until_ms)) {
         depot_cancel(d);
-        return err_set(err, ERR_DEADLINE, "documents from %s: no answer in time", at->node);
+        return err_set(err, loop_is_cancelled(d->loop) ? ERR_CANCELLED : ERR_DEADLINE,
+                       "documents from %s: no answer in time", at->node);
     }
     if (w.err.code != 0 && err != NULL)
         *err = w.err;

@@ -43,6 +43,8 @@ void open_free(struct enf *e)
         return;
     walk_free(e->walk);
     document_unref(e->chain);
+    document_unref(e->envelope);
+    document_unref(e->policy);
     depot_close(e->depot);
     dial_pool_free(e->pool);
     quoter_stop(e->quoter);
@@ -135,6 +137,8 @@ static int open_once(struct enf *e, const struct attest_order *order, struct err
         until_ms = e->until_ms;
     if (!loop_run_while(e->loop, &o.busy, until_ms)) {
         quote_cancel(quote);
+        if (loop_is_cancelled(e->loop))
+            return err_set(err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
         struct attester_name who = attesters_latest(quoter_attesters(e->quoter));
         return err_set(err, ERR_DEADLINE, "attester %s: %s gave no answer in %.0f s", who.label, who.source,
                        (double)(until_ms - now) / 1000);
@@ -169,10 +173,13 @@ static int open_attester(struct enf *e, const struct papers *p, struct err *err)
 
 /* ---- walk and payload */
 
-static int walk_to_key(struct enf *e, const struct papers *p, struct secret **ret_key, struct err *err)
+static int walk_to_key(struct enf *e, const struct open_order *o, const struct papers *p, struct secret **ret_key,
+                       struct err *err)
 {
     document_unref(e->chain);
     e->chain = document_ref(p->chain);
+    if (loop_is_cancelled(e->loop))
+        return err_set(err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
     TRY(open_attester(e, p, err));
     const struct walk_inputs in = {.depot = e->depot,
                                    .loop = e->loop,
@@ -184,18 +191,37 @@ static int walk_to_key(struct enf *e, const struct papers *p, struct secret **re
                                    .policy = p->policy,
                                    .envelope = p->envelope,
                                    .until_ms = e->until_ms,
-                                   .deadline_ms = e->config->deadline_ms,
-                                   .observer = e->observer,
-                                   .observer_arg = e->observer_arg};
+                                   .deadline_ms = o->deadline_ms,
+                                   .observer = o->observer,
+                                   .observer_arg = o->observer_arg};
     return key_walk(&in, &e->walk, ret_key, err);
+}
+
+static struct open_order usual_order(const struct enf *e)
+{
+    return (struct open_order){.deadline_ms = e->config->deadline_ms,
+                               .approval_wait_ms = e->config->approval_wait_ms,
+                               .observer = e->observer,
+                               .observer_arg = e->observer_arg};
+}
+
+int open_order_init(const struct enf *e, const char *name, struct open_order *ret, struct err *err)
+{
+    *ret = usual_order(e);
+    ret->wanted = config_secret(e->config, name);
+    if (ret->wanted == NULL)
+        return err_set(err, ERR_NOT_FOUND, "the configuration knows no operation '%s'", name);
+    ret->needs = ret->wanted->needs;
+    return 0;
 }
 
 int open_key(struct enf *e, const struct papers *p, struct secret **ret_key, struct err *err)
 {
+    const struct open_order o = usual_order(e);
     walk_free(e->walk);
     e->walk = NULL;
     e->until_ms = loop_now_ms(e->loop) + e->config->deadline_ms;
-    return walk_to_key(e, p, ret_key, err);
+    return walk_to_key(e, &o, p, ret_key, err);
 }
 
 static int tell_length(const struct document *envelope, open_begin begin, void *arg, struct err *err)
@@ -209,12 +235,17 @@ static int tell_length(const struct document *envelope, open_begin begin, void *
                               : rc;
 }
 
-static int find_papers(struct enf *e, const char *operation, const char *chain_path, struct papers *ret,
-                       struct err *err)
+static int find_papers(struct enf *e, const struct open_order *o, struct papers *ret, struct err *err)
 {
-    struct papers_search s = {
-        .config = e->config, .depot = e->depot, .loop = e->loop, .notices = &e->notices, .until_ms = e->until_ms};
-    int rc = papers_gather(&s, operation, chain_path, ret, err);
+    struct papers_search s = {.config = e->config,
+                              .depot = e->depot,
+                              .loop = e->loop,
+                              .notices = &e->notices,
+                              .until_ms = e->until_ms,
+                              .wanted = o->wanted,
+                              .needs = &o->needs,
+                              .explanation = o->explanation};
+    int rc = papers_gather(&s, o->wanted->name, o->chain_path, ret, err);
     tell_state(e);
     if (rc == 0)
         tell_endings(e, ret);
@@ -223,27 +254,38 @@ static int find_papers(struct enf *e, const char *operation, const char *chain_p
     return rc;
 }
 
-int open_papers(struct enf *e, const char *operation, const char *chain_path, struct papers *ret, struct err *err)
+int open_papers(struct enf *e, const char *name, const char *chain_path, struct papers *ret, struct err *err)
 {
-    e->until_ms = loop_now_ms(e->loop) + e->config->deadline_ms;
-    return find_papers(e, operation, chain_path, ret, err);
+    struct open_order o;
+    TRY(open_order_init(e, name, &o, err));
+    o.chain_path = chain_path;
+    e->until_ms = loop_now_ms(e->loop) + o.deadline_ms;
+    return find_papers(e, &o, ret, err);
 }
 
-static int unseal_once(struct enf *e, const char *operation, const char *chain_path, open_begin begin, open_sink sink,
-                       void *arg, struct err *err)
+static void remember(struct enf *e, const struct papers *p)
+{
+    document_unref(e->envelope);
+    document_unref(e->policy);
+    e->envelope = p != NULL ? document_ref(p->envelope) : NULL;
+    e->policy = p != NULL ? document_ref(p->policy) : NULL;
+}
+
+static int unseal_once(struct enf *e, const struct open_order *o, struct err *err)
 {
     struct papers p = {0};
     struct secret *key = NULL;
     struct payload_source source = {0};
-    TRY(find_papers(e, operation, chain_path, &p, err));
+    TRY(find_papers(e, o, &p, err));
+    remember(e, &p);
     /* Before anything is asked for: a payload that is missing, or too long for the caller, must not cost a walk. */
     int rc = payload_find(p.envelope, e->config->payload, &source, err);
     if (rc == 0)
-        rc = tell_length(p.envelope, begin, arg, err);
+        rc = tell_length(p.envelope, o->begin, o->arg, err);
     if (rc == 0)
-        rc = walk_to_key(e, &p, &key, err);
+        rc = walk_to_key(e, o, &p, &key, err);
     if (rc == 0)
-        rc = payload_deliver(p.envelope, &source, key, sink, arg, err);
+        rc = payload_deliver(p.envelope, &source, key, o->sink, o->arg, err);
     if (rc != 0 && err != NULL && err->code == 0)
         err_set(err, rc, "%s", err_advice_text(rc));
     if (rc == ERR_DEADLINE && p.unheard.code != 0)
@@ -256,17 +298,17 @@ static int unseal_once(struct enf *e, const char *operation, const char *chain_p
     return rc;
 }
 
-int open_unseal(struct enf *e, const char *operation, const char *chain_path, open_begin begin, open_sink sink,
-                void *arg, struct err *err)
+int open_unseal(struct enf *e, const struct open_order *order, struct err *err)
 {
     int rc = ERR_STALE;
     walk_free(e->walk);
     e->walk = NULL;
-    e->until_ms = loop_now_ms(e->loop) + e->config->deadline_ms;
+    remember(e, NULL);
+    e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
     for (int i = 0; rc == ERR_STALE && i < ATTEMPTS_MAX; i++) {
         if (err != NULL)
             *err = (struct err){0};
-        rc = unseal_once(e, operation, chain_path, begin, sink, arg, err);
+        rc = unseal_once(e, order, err);
     }
     return rc;
 }

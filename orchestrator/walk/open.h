@@ -19,9 +19,10 @@ struct enf {
     struct dial_pool *pool; /* warm connections, from one walk to the next */
     struct quoter *quoter;  /* once a policy asked for evidence */
     struct loop_bell *quoted;
-    struct walk *walk;      /* the last one: its visits are still on show */
-    struct document *chain; /* its chain */
-    enf_observer observer;
+    struct walk *walk;                  /* the last one: its visits are still on show */
+    struct document *chain;             /* its chain */
+    struct document *envelope, *policy; /* that the last open_unseal found; NULL: it did not come so far */
+    enf_observer observer;              /* of open_key, and of orders unless they name another */
     void *observer_arg;
     struct notices notices;
     uint64_t until_ms; /* the deadline of the call under way (loop.h) */
@@ -34,18 +35,35 @@ struct enf {
 
 /* A piece of the secret, at most 64 KiB, borrowed; nonzero stops with that code. */
 typedef int (*open_sink)(void *arg, struct bytes piece);
+/* plain_len is told before the walk, so that a secret which the caller cannot take costs no grant; told again when
+ * documents changed and another walk is made. Pieces are handed out only after the payload's hash was right. */
+typedef int (*open_begin)(void *arg, uint64_t plain_len);
+
+struct open_order { /* borrowed */
+    const struct client_operation *wanted;
+    const char *chain_path; /* NULL: the configuration server's, else a generated one */
+    struct needs needs;
+    uint64_t deadline_ms;      /* how long it may take */
+    const char *reason;        /* for approvers to read; NULL: none */
+    uint64_t approval_wait_ms; /* beyond the deadline, at each stage; UINT64_MAX: as long as the policy allows */
+    struct buf *explanation;   /* NULL, or where lines are appended that say why this chain */
+    enf_observer observer;
+    void *observer_arg;
+    open_begin begin; /* may be NULL */
+    open_sink sink;
+    void *arg;
+};
 
 /* Reads files and asks nobody. */
 MUST_CHECK int open_new(const char *config_path, struct enf **ret, struct err *err);
 void open_free(struct enf *e); /* within OPEN_CLOSE_MS, whatever hangs */
-/* plain_len is told before the walk, so that a secret which the caller cannot take costs no grant; told again when
- * documents changed and another walk is made. Pieces are handed out only after the payload's hash was right. */
-typedef int (*open_begin)(void *arg, uint64_t plain_len);
-MUST_CHECK int open_unseal(struct enf *e, const char *operation, const char *chain_path, open_begin begin,
-                           open_sink sink, void *arg, struct err *err);
+/* For the secret of that name, as client.yaml has it; the sink is left to set. ERR_NOT_FOUND. */
+MUST_CHECK int open_order_init(const struct enf *e, const char *name, struct open_order *ret, struct err *err);
+/* ERR_CANCELLED after loop_cancel. */
+MUST_CHECK int open_unseal(struct enf *e, const struct open_order *order, struct err *err);
 
 /* What a walk would start from. */
-MUST_CHECK int open_papers(struct enf *e, const char *operation, const char *chain_path, struct papers *ret,
+MUST_CHECK int open_papers(struct enf *e, const char *name, const char *chain_path, struct papers *ret,
                            struct err *err);
 /* Walks them: the key of their envelope's payload. ERR_STALE: newer ones have come. */
 MUST_CHECK int open_key(struct enf *e, const struct papers *p, struct secret **ret_key, struct err *err);

@@ -1,0 +1,132 @@
+/* walk_call: options into an order, tried until it succeeds or the wait is over. */
+#include "orchestrator/cli/walk_call.h"
+#include "orchestrator/base/loop.h"
+#include "orchestrator/base/retry.h"
+#include "orchestrator/cli/walk_report.h"
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define EXPLANATION_MAX (64u * 1024u)
+#define REMINDER_MS 60000 /* that we still wait, for the same reason */
+
+void walk_call_prepare(int argc, char **argv)
+{
+    static char forever[] = "--wait=forever";
+    for (int i = 0; i < argc; i++)
+        if (strcmp(argv[i], "--wait") == 0)
+            argv[i] = forever;
+}
+
+/* Over what client.yaml says. */
+static int set_options(const struct walk_call *c, struct open_order *o, struct err *err)
+{
+    o->chain_path = c->chain;
+    o->reason = c->reason;
+    if (c->approval_wait != NULL && strcmp(c->approval_wait, "0") == 0)
+        o->approval_wait_ms = 0;
+    else if (c->approval_wait != NULL)
+        TRY(cli_span(c->approval_wait, "wait-for-approval", &o->approval_wait_ms, err));
+    for (size_t i = 0; i < c->needs.count; i++)
+        TRY(needs_parse(&o->needs, c->needs.at[i], err));
+    return 0;
+}
+
+/* Before any file is read. */
+static int check(const struct walk_call *c, uint64_t *ret_wait_ms, struct err *err)
+{
+    struct open_order scratch = {0};
+    TRY(set_options(c, &scratch, err));
+    TRY(walk_report_check(c->report, err));
+    *ret_wait_ms = c->wait != NULL ? RETRY_FOREVER : 0;
+    return c->wait == NULL || strcmp(c->wait, "forever") == 0 ? 0 : cli_span(c->wait, "wait", ret_wait_ms, err);
+}
+
+static uint64_t named_pause_ms(const struct walk_report *r, int code)
+{
+    uint64_t least = 0;
+    for (size_t i = 0; i < r->count; i++) {
+        uint64_t ms = r->visits[i].result == code ? r->visits[i].retry_after_ms : 0;
+        if (ms > 0 && (least == 0 || ms < least))
+            least = ms;
+    }
+    return least;
+}
+
+static int unseal(struct enf *e, struct open_order *order, uint64_t wait_ms, struct walk_report *r, struct err *err)
+{
+    uint64_t began_ms = loop_now_ms(e->loop), deadline_ms = order->deadline_ms, said_ms = 0;
+    bool speaks = r->progress;
+    int said = 0;
+    for (;;) {
+        int rc = open_unseal(e, order, err);
+        uint64_t spent_ms = loop_now_ms(e->loop) - began_ms;
+        uint64_t pause_ms = retry_pause_ms(spent_ms, named_pause_ms(r, rc), now_ms());
+        order->deadline_ms = retry_try_ms(spent_ms + pause_ms, wait_ms, deadline_ms);
+        if (!retry_may_pass(rc) || order->deadline_ms == 0)
+            return rc;
+        if (speaks && (rc != said || spent_ms - said_ms >= REMINDER_MS)) {
+            fprintf(stderr, "enfilade: waiting (%s): %s\n", err_name(rc), err->text);
+            said = rc;
+            said_ms = spent_ms;
+        }
+        walk_report_again(r);
+        loop_pause(e->loop, (unsigned)pause_ms);
+    }
+}
+
+/* Returns rc, or why the report that is needed is not there. */
+static int tell(const struct walk_call *c, const struct walk_report *r, const char *name, int rc, struct err *err)
+{
+    struct err why = {0};
+    if (!c->json && r->explanation.len > 0)
+        (void)fwrite(r->explanation.p, 1, r->explanation.len, stderr);
+    if (c->table)
+        walk_report_table(r);
+    if (c->report == NULL || walk_report_write(r, r->e, name, err, c->report, &why) == 0)
+        return rc;
+    if (!c->needs_report)
+        fprintf(stderr, "enfilade: %s\n", why.text);
+    else if (rc == 0)
+        *err = why;
+    return c->needs_report ? err->code : rc;
+}
+
+int walk_call_run(struct walk_call *c, const char *name, open_begin begin, open_sink sink, void *arg)
+{
+    static struct walk_report report; /* large */
+    struct err err = {0};
+    struct enf *e = NULL;
+    uint64_t wait_ms = 0;
+    if (check(c, &wait_ms, &err) != 0)
+        return cli_usage("%s", err.text);
+    signal(SIGPIPE, SIG_IGN); /* also of connections that a node closed */
+    bool quiet = getenv("TSS2_LOG") == NULL && setenv("TSS2_LOG", "all+NONE", 0) == 0; /* our error has its words */
+    report.progress = !c->json;
+    buf_init(&report.explanation, EXPLANATION_MAX);
+    int rc = open_new(cli_config(c->config), &e, &err);
+    if (rc == 0) {
+        struct open_order order;
+        walk_report_watch(&report, e);
+        rc = open_order_init(e, name, &order, &err);
+        order.explanation = c->explain ? &report.explanation : NULL;
+        order.begin = begin;
+        order.sink = sink;
+        order.arg = arg;
+        if (rc == 0)
+            rc = set_options(c, &order, &err);
+        if (rc == 0)
+            rc = unseal(e, &order, wait_ms, &report, &err);
+        if (c->refused.code != 0)
+            err = c->refused;
+        rc = tell(c, &report, order.wanted != NULL ? order.wanted->name : name, rc, &err);
+    }
+    int exit_code = rc != 0 ? walk_report_fail(&report, &err, c->json) : EXIT_DONE;
+    if (rc == 0)
+        walk_report_pass(&report, c->json);
+    open_free(e);
+    buf_done(&report.explanation);
+    if (quiet)
+        (void)unsetenv("TSS2_LOG"); /* it is not for the command that may follow */
+    return exit_code;
+}
