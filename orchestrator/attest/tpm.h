@@ -35,6 +35,7 @@ struct tpm_quote {
     struct registers registers;       /* that were quoted */
     struct buf attest, signature, ak; /* TPMS_ATTEST, TPMT_SIGNATURE, TPMT_PUBLIC */
     struct buf pcrs;                  /* their values, in the quote's order */
+    struct buf time, time_signature;  /* where the boot's age is wanted and the TPM tells it */
 };
 /* With SHA-256(bind) as extraData. Banks that the TPM lacks are left out, unless none remains;
  * where no register is wanted, PCR 0 is quoted. tpm_quote_done is the caller's, also after an

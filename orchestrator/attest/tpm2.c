@@ -136,12 +136,14 @@ static int pack(const struct tpm2 *a, const struct attest_job *job, const struct
 {
     struct piece p = {.format = bytes_str("tpm2")};
     uint32_t other_banks = q->registers.bank[BANK_SHA384] | q->registers.bank[BANK_SHA512];
-    if (!job->as_pieces && other_banks == 0 && a->certificate.len == 0)
+    if (!job->as_pieces && other_banks == 0 && q->time.len == 0 && a->certificate.len == 0)
         return pack_plain(q, out, err);
     piece_add(&p, "quote.bin", buf_view(&q->attest));
     piece_add(&p, "sig.bin", buf_view(&q->signature));
     piece_add(&p, "ak_tpmt_public.bin", buf_view(&q->ak));
     piece_add(&p, "pcrs.bin", buf_view(&q->pcrs));
+    piece_add(&p, "time.bin", buf_view(&q->time));
+    piece_add(&p, "time_sig.bin", buf_view(&q->time_signature));
     piece_add(&p, "ak_cert.der", buf_view(&a->certificate));
     piece_add(&p, "intermediate.pem", buf_view(&a->chain));
     return piece_pack(&p, out, err);

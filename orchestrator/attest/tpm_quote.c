@@ -114,10 +114,36 @@ static int quote_once(struct tpm *t, const struct quoting *q, bool *ret_same, st
     return rc;
 }
 
+/* It takes the endorsement hierarchy's empty password; without it the quote goes alone. */
+static int sign_time(struct tpm *t, const struct quoting *q, struct err *err)
+{
+    TPMT_SIG_SCHEME scheme = {.scheme = TPM2_ALG_NULL};
+    TPM2B_ATTEST *attest = NULL;
+    TPMT_SIGNATURE *signature = NULL;
+    uint8_t encoded[sizeof(TPMT_SIGNATURE)];
+    size_t len = 0;
+    q->out->time.len = q->out->time_signature.len = 0;
+    TSS2_RC got =
+        Esys_GetTime(t->esys, ESYS_TR_RH_ENDORSEMENT, t->ak.handle, ESYS_TR_PASSWORD,
+                     ESYS_TR_PASSWORD, ESYS_TR_NONE, &q->extra, &scheme, &attest, &signature);
+    if (tpm_has_refused(got))
+        return 0;
+    TRY(tpm_check(got, "signing the time", err));
+    int rc = tpm_check(Tss2_MU_TPMT_SIGNATURE_Marshal(signature, encoded, sizeof(encoded), &len),
+                       "encoding the signature", err);
+    buf_put(&q->out->time, BYTES(attest->attestationData, attest->size));
+    buf_put(&q->out->time_signature, BYTES(encoded, len));
+    Esys_Free(attest);
+    Esys_Free(signature);
+    return rc;
+}
+
 static int op_quote(struct tpm *t, void *arg, struct err *err)
 {
     const struct quoting *q = arg;
     TRY(tpm_ak_load(t, err));
+    if (q->wanted.boot_age)
+        TRY(sign_time(t, q, err));
     for (unsigned i = 0; i < TRIES; i++) {
         bool same = false;
         TRY(quote_once(t, q, &same, err));
@@ -138,6 +164,8 @@ int tpm_quote(struct tpm *t, const uint8_t bind[64], struct registers wanted, st
     buf_init(&ret->signature, TPM_AREA_MAX);
     buf_init(&ret->ak, TPM_AREA_MAX);
     buf_init(&ret->pcrs, VALUES_MAX);
+    buf_init(&ret->time, TPM_AREA_MAX);
+    buf_init(&ret->time_signature, TPM_AREA_MAX);
     return tpm_run(t, op_quote, &q, err);
 }
 
@@ -147,4 +175,6 @@ void tpm_quote_done(struct tpm_quote *q)
     buf_done(&q->signature);
     buf_done(&q->ak);
     buf_done(&q->pcrs);
+    buf_done(&q->time);
+    buf_done(&q->time_signature);
 }
