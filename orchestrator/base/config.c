@@ -64,10 +64,14 @@ static const cyaml_schema_value_t word_schema = {CYAML_VALUE_STRING(CYAML_FLAG_P
 #define WORDS(key, type, max)                                                                                          \
     CYAML_FIELD_SEQUENCE(#key, CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct type, key, &word_schema, 1, max)
 
-#define NEEDS_FIELD(key) OPTIONAL(key, raw_needs),
 static const cyaml_schema_field_t needs_fields[] = {WORDS(regions, raw_needs, NEEDS_REGIONS_MAX),
                                                     WORDS(avoid_regions, raw_needs, NEEDS_REGIONS_MAX),
-                                                    NEEDS_KEYS(NEEDS_FIELD) CYAML_FIELD_END};
+                                                    OPTIONAL(class, raw_needs),
+                                                    OPTIONAL(min_regions, raw_needs),
+                                                    OPTIONAL(min_operators, raw_needs),
+                                                    OPTIONAL(min_vendors, raw_needs),
+                                                    OPTIONAL(latency_ms, raw_needs),
+                                                    CYAML_FIELD_END};
 
 static const cyaml_schema_field_t operation_fields[] = {
     NEEDED(name, raw_operation),

@@ -229,17 +229,17 @@ static int become_guest(struct depot *d, struct err *err)
 
 static int load_device(struct depot *d, struct err *err)
 {
-    if (d->config->device_certificate == NULL)
+    const struct client_config *c = d->config;
+    uint8_t certified[HASH_LEN], ours[HASH_LEN];
+    if (c->device_certificate == NULL)
         return become_guest(d, err);
-    struct buf pem;
-    buf_init(&pem, CONFIG_FILE_MAX);
-    int rc = file_read(d->config->device_certificate, CONFIG_FILE_MAX, &pem, err);
-    if (rc == 0)
-        rc = identity_cert_from_pem(buf_view(&pem), &d->leaf, err);
-    buf_done(&pem);
-    if (rc == 0)
-        rc = identity_key_load(d->config->device_key, &d->leaf_key, err);
-    return rc;
+    TRY(identity_cert_load(c->device_certificate, &d->leaf, err));
+    TRY(identity_key_load(c->device_key, &d->leaf_key, err));
+    identity_spki_hash(d->leaf_key, ours);
+    if (identity_cert_key_hash(buf_view(&d->leaf), certified) != 0 || memcmp(certified, ours, HASH_LEN) != 0)
+        return err_set(err, ERR_CONFIG, "%s is not the key of %s; name the two files that were enrolled together",
+                       c->device_key, c->device_certificate);
+    return 0;
 }
 
 static int load_all(struct depot *d, bool device, struct err *err)
