@@ -1,15 +1,18 @@
 /* chain: judges a chain by the signed documents, rule by rule. */
 #include "common/admission/chain.h"
 #include "common/admission/rules.h"
+#include "common/base/mutant.h"
 #include <assert.h>
 #include <string.h>
 
-/* What the rules look at, gathered once; index i is the stage in policy, envelope and chain alike. */
+/* What the rules look at, gathered once; index i is the stage in template, sharing and chain alike. */
 struct judged {
     const struct chain_world *w;
     const struct document *document;
     const struct policy *policy;
     const struct envelope *envelope;
+    const struct policy_template *template; /* of the policy; NULL: it has none of the chain's name */
+    const struct envelope_sharing *sharing; /* of the envelope, likewise */
     const struct status *status;
     const struct chain *chain;
     uint64_t now_ms;
@@ -92,6 +95,26 @@ static int check_operation(const struct judged *j)
     return err_set(j->err, ERR_CHAIN, "policy %s does not list operation %s", j->policy->name, operation);
 }
 
+static int check_template(const struct judged *j)
+{
+    const struct chain *c = j->chain;
+    const struct policy_class *class = policy_class(j->policy, c->class);
+    if (j->template == NULL && c->template[0] == '\0')
+        return err_set(j->err, ERR_CHAIN, "policy %s has templates, and the chain names none", j->policy->name);
+    if (j->template == NULL)
+        return err_set(j->err, ERR_CHAIN, "policy %s has no template %s", j->policy->name, c->template);
+    if (j->sharing == NULL)
+        return err_set(j->err, ERR_POLICY, "the envelope was not sealed for %s%s",
+                       c->template[0] != '\0' ? "template " : "a policy without templates", c->template);
+    if (class == NULL && c->class[0] != '\0')
+        return err_set(j->err, ERR_CHAIN, "policy %s has no class %s", j->policy->name, c->class);
+    if (class != NULL && (class->templates & 1u << (j->template - j->policy->templates)) == 0)
+        return err_set(j->err, ERR_CHAIN, "class %s may not use template %s", c->class, c->template);
+    if (c->lineup == LINEUP_JUDGED && j->status->level < LEVEL_TEMPLATES)
+        return err_set(j->err, ERR_CHAIN, "`lineup: judged` needs a network of level %u", LEVEL_TEMPLATES);
+    return 0;
+}
+
 /* ---- nothing is revoked, withdrawn or halted */
 
 static int check_withdrawn(const struct judged *j)
@@ -144,11 +167,10 @@ static int check_need(const struct policy_stage *p, const struct envelope_stage 
     return 0;
 }
 
-/* Fills ret_nodes[0..c->count). */
-static int check_stage(const struct judged *j, size_t s, const struct roster_node **ret_nodes)
+static int check_stage(const struct judged *j, size_t s, struct pool_stage *ret)
 {
-    const struct policy_stage *p = &j->policy->stages[s];
-    const struct envelope_stage *e = &j->envelope->stages[s];
+    const struct policy_stage *p = &j->template->stages[s];
+    const struct envelope_stage *e = &j->sharing->stages[s];
     const struct chain_stage *c = &j->chain->stages[s];
     if (strcmp(p->name, c->name) != 0 || strcmp(e->name, c->name) != 0)
         return err_set(j->err, ERR_CHAIN, "stage %zu is %s in the chain, %s in the envelope, %s in the policy", s + 1,
@@ -159,37 +181,50 @@ static int check_stage(const struct judged *j, size_t s, const struct roster_nod
         if (sealed == NULL)
             return err_set(j->err, ERR_CHAIN, "stage %s: node %s with slot %u is not a member in the envelope", c->name,
                            c->members[m].node, c->members[m].slot);
-        TRY(rules_node(p, sealed, j->w->roster, &ret_nodes[m], j->err));
+        TRY(rules_node(p, sealed, j->w->roster, &ret->node[m], j->err));
+        ret->slot[m] = sealed->slot;
     }
-    return rules_diverse(p, ret_nodes, c->count, c->need, j->err);
+    ret->need = c->need;
+    ret->count = (unsigned)c->count;
+    return 0;
 }
 
-/* No node and no seal key stands twice in the whole chain. */
-static int check_once(const struct roster_node *const *nodes, size_t count, struct err *err)
+static int fill_pool(const struct judged *j, struct pool *ret)
 {
-    for (size_t i = 0; i < count; i++)
-        for (size_t k = 0; k < i; k++) {
-            if (strcmp(nodes[i]->name, nodes[k]->name) == 0)
-                return err_set(err, ERR_CHAIN, "node %s is listed twice", nodes[i]->name);
-            if (memcmp(nodes[i]->seal, nodes[k]->seal, EC_POINT_LEN) == 0)
-                return err_set(err, ERR_CHAIN, "nodes %s and %s have one seal key", nodes[k]->name, nodes[i]->name);
-        }
+    size_t count = j->chain->stage_count;
+    TRY(check_template(j));
+    if (count != j->template->stage_count || count != j->sharing->stage_count || count > STAGE_MAX)
+        return err_set(j->err, ERR_CHAIN, "the chain has %zu stages, the envelope %zu, the policy %zu", count,
+                       j->sharing->stage_count, j->template->stage_count);
+    *ret = (struct pool){.template = j->template, .stage_count = count};
+    for (size_t s = 0; s < count; s++)
+        TRY(check_stage(j, s, &ret->stages[s]));
     return 0;
 }
 
 static int check_stages(const struct judged *j)
 {
-    const struct roster_node *nodes[STAGE_MAX * SLOT_MAX];
-    size_t count = 0;
-    if (j->chain->stage_count != j->policy->stage_count || j->chain->stage_count != j->envelope->stage_count ||
-        j->chain->stage_count > STAGE_MAX)
-        return err_set(j->err, ERR_CHAIN, "the chain has %zu stages, the envelope %zu, the policy %zu",
-                       j->chain->stage_count, j->envelope->stage_count, j->policy->stage_count);
-    for (size_t s = 0; s < j->chain->stage_count; s++) {
-        TRY(check_stage(j, s, nodes + count));
-        count += j->chain->stages[s].count;
-    }
-    return check_once(nodes, count, j->err);
+    struct pool pool;
+    TRY(fill_pool(j, &pool));
+    return lineup_check_listing(&pool, j->chain->lineup, j->err);
+}
+
+static struct judged gather(const struct chain_world *w, const struct document *chain, uint64_t now_ms, struct err *err)
+{
+    assert(w->policy->type == DOCUMENT_POLICY && w->envelope->type == DOCUMENT_ENVELOPE);
+    assert(w->roster->type == DOCUMENT_ROSTER && w->status->type == DOCUMENT_STATUS && chain->type == DOCUMENT_CHAIN);
+    return (struct judged){
+        .w = w,
+        .document = chain,
+        .policy = &w->policy->policy,
+        .envelope = &w->envelope->envelope,
+        .template = policy_template(&w->policy->policy, chain->chain.template),
+        .sharing = envelope_sharing(&w->envelope->envelope, chain->chain.template),
+        .status = &w->status->status,
+        .chain = &chain->chain,
+        .now_ms = now_ms,
+        .err = err,
+    };
 }
 
 int chain_check(const struct chain_world *w, const struct document *chain, uint64_t now_ms, struct err *err)
@@ -198,19 +233,35 @@ int chain_check(const struct chain_world *w, const struct document *chain, uint6
         check_network,   check_names,  check_policy_in_force, check_policy_opens,
         check_operation, check_expiry, check_stages,          check_revoked,
     };
-    assert(w->policy->type == DOCUMENT_POLICY && w->envelope->type == DOCUMENT_ENVELOPE);
-    assert(w->roster->type == DOCUMENT_ROSTER && w->status->type == DOCUMENT_STATUS && chain->type == DOCUMENT_CHAIN);
-    const struct judged j = {
-        .w = w,
-        .document = chain,
-        .policy = &w->policy->policy,
-        .envelope = &w->envelope->envelope,
-        .status = &w->status->status,
-        .chain = &chain->chain,
-        .now_ms = now_ms,
-        .err = err,
-    };
+    const struct judged j = gather(w, chain, now_ms, err);
     for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
         TRY(rules[i](&j));
     return 0;
+}
+
+int chain_pool(const struct chain_world *w, const struct document *chain, struct pool *ret, struct err *err)
+{
+    const struct judged j = gather(w, chain, 0, err);
+    return fill_pool(&j, ret);
+}
+
+int chain_check_lineup(const struct chain_world *w, const struct document *chain, const struct chain_seat *seats,
+                       size_t count, struct err *err)
+{
+    struct pool pool;
+    struct lineup taken = {{0}};
+    if (chain->chain.lineup == LINEUP_ANY || mutant("LINEUP"))
+        return 0;
+    TRY(chain_pool(w, chain, &pool, err));
+    for (const struct chain_seat *seat = seats; seat < seats + count; seat++) {
+        const struct pool_stage *s = seat->stage - 1 < pool.stage_count ? &pool.stages[seat->stage - 1] : NULL;
+        unsigned m = 0;
+        while (s != NULL && m < s->count && s->slot[m] != seat->slot)
+            m++;
+        if (s == NULL || m == s->count)
+            return err_set(err, ERR_CHAIN, "the chain lists no slot %llu in stage %llu", (unsigned long long)seat->slot,
+                           (unsigned long long)seat->stage);
+        taken.members[seat->stage - 1] |= (uint16_t)(1u << m);
+    }
+    return lineup_check(&pool, &taken, err);
 }

@@ -1,191 +1,240 @@
-/* generate: chooses among the admissible chains, by observed health.
- *
- * A bounded depth-first search finds, stage by stage and in order of rank, the first `need` members that can stand
- * together in one chain; then every other member that still fits is appended as an alternate. Both use chain_check's
- * own rules, and chain_check judges the result. */
-#include "common/admission/chain.h"
+/* generate: a lineup for each template, the cheapest of them, and its stand-ins. All by chain_check's own rules, and
+ * chain_check judges the result. */
+#include "common/admission/generate.h"
+#include "common/admission/explain.h"
 #include "common/admission/rules.h"
 #include "common/documents/write.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define STEPS_MAX 200000u
 #define SLACK_MAX_MS 60000u /* a checker's clock may read a little less than ours */
 
-struct candidate {
-    const struct roster_node *node;
-    unsigned slot;
-    bool down, picked;
-    uint64_t latency_ms;
-};
+static const struct needs no_needs;
 
-struct choice { /* of one stage */
-    const struct policy_stage *policy;
-    const struct envelope_stage *envelope;
-    struct candidate candidates[SLOT_MAX]; /* best first */
-    size_t count, picked_count;
-    const struct roster_node *picked[SLOT_MAX]; /* in order of preference */
-    unsigned picked_slot[SLOT_MAX];
-};
-
-struct search {
-    struct choice stages[STAGE_MAX];
-    size_t stage_count, deepest;
-    unsigned steps;
-};
-
-/* ---- candidates */
-
-static int by_rank(const void *a, const void *b)
+static struct chain_hint hint_for(const struct chain_wish *wish, const struct roster_node *node)
 {
-    const struct candidate *x = a, *y = b;
-    if (x->down != y->down)
-        return x->down ? 1 : -1;
-    if (x->latency_ms != y->latency_ms)
-        return x->latency_ms < y->latency_ms ? -1 : 1;
-    return x->slot < y->slot ? -1 : 1;
+    struct chain_hint found = {.down = false};
+    for (size_t i = 0; i < wish->hint_count; i++)
+        if (strcmp(wish->hints[i].node, node->name) == 0)
+            found = wish->hints[i];
+    return found;
 }
 
-static void take_hint(struct candidate *c, const struct chain_hint *hints, size_t hint_count)
+/* ---- one template's members */
+
+static bool is_better(const struct chain_wish *wish, const struct roster_node *a, const struct roster_node *b)
 {
-    for (size_t i = 0; i < hint_count; i++)
-        if (strcmp(hints[i].node, c->node->name) == 0) {
-            c->down = hints[i].down;
-            c->latency_ms = hints[i].latency_ms;
-        }
+    struct chain_hint x = hint_for(wish, a), y = hint_for(wish, b);
+    bool a_near = strcmp(a->region, wish->needs->near) == 0, b_near = strcmp(b->region, wish->needs->near) == 0;
+    if (x.down != y.down)
+        return y.down;
+    return a_near != b_near ? a_near : x.latency_ms < y.latency_ms;
 }
 
-static int gather(const struct chain_world *w, size_t s, const struct chain_hint *hints, size_t hint_count,
-                  struct choice *ret, struct err *err)
+static void rank_in(const struct chain_wish *wish, struct pool_stage *s, const struct roster_node *node, unsigned slot)
 {
-    const struct policy_stage *p = &w->policy->policy.stages[s];
-    const struct envelope_stage *e = &w->envelope->envelope.stages[s];
-    struct err why = {0};
-    *ret = (struct choice){.policy = p, .envelope = e};
-    for (size_t m = 0; m < e->count; m++) {
-        const struct envelope_member *sealed = &e->members[m];
-        struct candidate c = {.slot = sealed->slot};
-        if (rules_node(p, sealed, w->roster, &c.node, &why) != 0 ||
-            rules_in_service(w->status, p->name, sealed->node, &why) != 0)
-            continue;
-        take_hint(&c, hints, hint_count);
-        ret->candidates[ret->count++] = c;
+    unsigned at = s->count++;
+    for (; at > 0; at--) {
+        const struct roster_node *other = s->node[at - 1];
+        if (!is_better(wish, node, other) && (is_better(wish, other, node) || s->slot[at - 1] < slot))
+            break;
+        s->node[at] = other;
+        s->slot[at] = s->slot[at - 1];
     }
-    qsort(ret->candidates, ret->count, sizeof(ret->candidates[0]), by_rank);
+    s->node[at] = node;
+    s->slot[at] = slot;
+}
+
+static int gather_stage(const struct chain_world *w, const struct chain_wish *wish, const struct policy_stage *p,
+                        const struct envelope_stage *e, struct pool_stage *ret, struct err *err)
+{
+    struct err why = {0};
+    *ret = (struct pool_stage){.need = e->need};
+    if (strcmp(p->name, e->name) != 0 || e->need < p->need)
+        return err_set(err, ERR_CHAIN, "the envelope needs %u in stage %s, the policy wants at least %u in stage %s",
+                       e->need, e->name, p->need, p->name);
+    for (const struct envelope_member *m = e->members; m < e->members + e->count; m++) {
+        const struct roster_node *node = NULL;
+        if (rules_node(p, m, w->roster, &node, &why) == 0 && rules_in_service(w->status, p->name, m->node, &why) == 0)
+            rank_in(wish, ret, node, m->slot);
+    }
     bool forbidden = why.code == ERR_HALTED || why.code == ERR_REVOKED;
     if (ret->count < e->need)
         return err_set(err, forbidden ? why.code : ERR_UNAVAILABLE,
-                       "stage %s: %zu of its members may be used, it needs %u; the last one refused: %s", p->name,
+                       "stage %s: %u of its members may be used, it needs %u; the last one refused: %s", p->name,
                        ret->count, e->need, why.text);
     return 0;
 }
 
-/* ---- the search */
-
-/* May this candidate join what is picked so far, in all stages? */
-static bool fits(const struct search *s, const struct choice *c, const struct candidate *candidate)
+static int gather(const struct chain_world *w, const struct chain_wish *wish, struct pool *pool, struct err *err)
 {
-    for (size_t i = 0; i < s->stage_count; i++)
-        for (size_t k = 0; k < s->stages[i].picked_count; k++) {
-            const struct roster_node *n = s->stages[i].picked[k];
-            if (strcmp(n->name, candidate->node->name) == 0 ||
-                memcmp(n->seal, candidate->node->seal, EC_POINT_LEN) == 0)
-                return false;
-        }
-    const struct roster_node *nodes[SLOT_MAX];
-    memcpy(nodes, c->picked, sizeof(nodes));
-    nodes[c->picked_count] = candidate->node;
-    return rules_diverse(c->policy, nodes, c->picked_count + 1, c->envelope->need, NULL) == 0;
-}
-
-static void pick(struct choice *c, struct candidate *candidate)
-{
-    candidate->picked = true;
-    c->picked[c->picked_count] = candidate->node;
-    c->picked_slot[c->picked_count++] = candidate->slot;
-}
-
-static void drop(struct choice *c, struct candidate *candidate)
-{
-    candidate->picked = false;
-    c->picked_count--;
-}
-
-/* Depth is at most the number of members in all stages: 240. */
-static bool descend(struct search *s, size_t stage, size_t next)
-{
-    if (stage == s->stage_count)
-        return true;
-    struct choice *c = &s->stages[stage];
-    if (c->picked_count == c->envelope->need)
-        return descend(s, stage + 1, 0);
-    if (stage > s->deepest)
-        s->deepest = stage;
-    for (size_t i = next; i < c->count && ++s->steps <= STEPS_MAX; i++) {
-        if (!fits(s, c, &c->candidates[i]))
-            continue;
-        pick(c, &c->candidates[i]);
-        if (descend(s, stage, i + 1))
-            return true;
-        drop(c, &c->candidates[i]);
-    }
-    return false;
-}
-
-static void add_alternates(struct search *s)
-{
-    for (size_t i = 0; i < s->stage_count; i++)
-        for (size_t k = 0; k < s->stages[i].count; k++) {
-            struct candidate *c = &s->stages[i].candidates[k];
-            if (!c->picked && fits(s, &s->stages[i], c))
-                pick(&s->stages[i], c);
-        }
-}
-
-static int choose(const struct chain_world *w, const struct chain_hint *hints, size_t hint_count, struct search *s,
-                  struct err *err)
-{
-    const struct policy *p = &w->policy->policy;
+    const struct policy_template *t = pool->template;
     const struct envelope *e = &w->envelope->envelope;
-    if (p->stage_count != e->stage_count || p->stage_count > STAGE_MAX)
-        return err_set(err, ERR_CHAIN, "the envelope has %zu stages, the policy %zu", e->stage_count, p->stage_count);
-    s->stage_count = p->stage_count;
-    TRY(rules_not_halted(w->status, w->policy->name, err)); /* else each node would be called halted */
-    for (size_t i = 0; i < s->stage_count; i++)
-        TRY(gather(w, i, hints, hint_count, &s->stages[i], err));
-    if (!descend(s, 0, 0))
-        return err_set(err, ERR_UNAVAILABLE, "stage %s: no %u of its members can stand together as the policy wants",
-                       s->stages[s->deepest].policy->name, s->stages[s->deepest].envelope->need);
-    add_alternates(s);
+    const struct envelope_sharing *sharing = envelope_sharing(e, t->name);
+    if (sharing == NULL && t->name[0] != '\0' && e->sharings[0].template[0] != '\0')
+        return err_set(err, ERR_POLICY, "the envelope is not sealed for it; the weakest that its owner allows is %s",
+                       e->sharings[0].template);
+    if (sharing == NULL)
+        return err_set(err, ERR_POLICY, "only one of policy and envelope has templates: seal again");
+    if (t->stage_count != sharing->stage_count || t->stage_count > STAGE_MAX)
+        return err_set(err, ERR_CHAIN, "the envelope has %zu stages, the policy %zu", sharing->stage_count,
+                       t->stage_count);
+    pool->stage_count = t->stage_count;
+    for (size_t s = 0; s < t->stage_count; s++)
+        TRY(gather_stage(w, wish, &t->stages[s], &sharing->stages[s], &pool->stages[s], err));
     return 0;
 }
 
-/* ---- the text */
+/* ---- its lineup */
 
-static int render(const struct chain_world *w, const struct search *s, const char *operation, uint64_t not_after_ms,
-                  struct buf *ret_text, struct err *err)
+static int find(const struct chain_wish *wish, const struct needs *needs, bool only_up, struct candidate *c)
 {
-    struct document d = {.type = DOCUMENT_CHAIN, .expires_ms = not_after_ms};
-    struct chain_stage stages[STAGE_MAX];
-    struct chain_member members[STAGE_MAX][SLOT_MAX];
-    memcpy(d.network, w->policy->network, sizeof(d.network));
-    memcpy(d.chain.operation, operation, strlen(operation) + 1);
-    memcpy(d.chain.policy_hash, w->policy->hash, HASH_LEN);
-    memcpy(d.chain.envelope_hash, w->envelope->hash, HASH_LEN);
-    for (size_t i = 0; i < s->stage_count; i++) {
-        const struct choice *c = &s->stages[i];
-        memcpy(stages[i].name, c->policy->name, sizeof(stages[i].name));
-        stages[i].need = c->envelope->need;
-        stages[i].members = members[i];
-        stages[i].count = c->picked_count;
-        for (size_t k = 0; k < c->picked_count; k++) {
-            members[i][k].slot = c->picked_slot[k];
-            memcpy(members[i][k].node, c->picked[k]->name, sizeof(members[i][k].node));
+    struct lineup_offer offers[STAGE_MAX] = {{0}};
+    only_up = only_up || needs->latency_ms > 0;
+    for (size_t s = 0; s < c->pool.stage_count; s++) {
+        const struct pool_stage *from = &c->pool.stages[s];
+        struct lineup_offer *offer = &offers[s];
+        unsigned allowed = 0;
+        for (unsigned m = 0; m < from->count; m++) {
+            struct chain_hint hint = hint_for(wish, from->node[m]);
+            allowed += needs_allow(needs, from->node[m]);
+            if (!needs_allow(needs, from->node[m]) || (only_up && hint.down))
+                continue;
+            offer->latency_ms[offer->count] = hint.latency_ms;
+            offer->member[offer->count++] = (uint8_t)m;
         }
+        bool by_region = allowed < from->need;
+        if (offer->count < from->need)
+            return err_set(&c->why, ERR_UNAVAILABLE, "stage %s needs %u of its members and has %u %s",
+                           c->pool.template->stages[s].name, from->need, by_region ? allowed : offer->count,
+                           by_region ? "in the regions that may be used" : "that answered in time");
     }
-    d.chain.stages = stages;
-    d.chain.stage_count = s->stage_count;
-    return document_write(&d, ret_text, err);
+    int rc = lineup_find(&c->pool, offers, needs, &c->lineup, &c->why);
+    if (rc == ERR_UNAVAILABLE && needs != &no_needs)
+        return err_set(&c->why, rc, "no members that may serve together are as different and as quick as needed");
+    return rc;
+}
+
+static int line_up(const struct chain_wish *wish, struct candidate *c)
+{
+    int rc = find(wish, wish->needs, true, c);
+    c->cost[COST_DOWN] = rc != 0;
+    if (rc != 0 && !wish->only_up)
+        rc = find(wish, wish->needs, false, c);
+    if (rc != ERR_UNAVAILABLE || wish->needs == &no_needs)
+        return rc;
+    struct err with_needs = c->why; /* are they what is in the way? */
+    TRY(find(wish, &no_needs, wish->only_up, c));
+    return err_set(&c->why, ERR_NEEDS, "%s", with_needs.text);
+}
+
+static int check_class(const struct policy *p, const struct policy_template *t, const char *name, struct err *err)
+{
+    const struct policy_class *class = policy_class(p, name);
+    if (class == NULL && name[0] != '\0')
+        return err_set(err, ERR_NEEDS, "policy %s has no class %s", p->name, name);
+    if (class != NULL && (class->templates & 1u << (t - p->templates)) == 0)
+        return err_set(err, ERR_NEEDS, "class %s may not use it", name);
+    return 0;
+}
+
+static bool asks_people(const struct factor *f)
+{
+    for (size_t i = 0; i < f->child_count; i++)
+        if (asks_people(&f->children[i]))
+            return true;
+    return f->type != NULL && strcmp(f->type->name, "approvals") == 0;
+}
+
+static void price(const struct chain_wish *wish, struct candidate *c)
+{
+    for (size_t s = 0; s < c->pool.stage_count; s++) {
+        const struct policy_stage *p = &c->pool.template->stages[s];
+        uint64_t ms = 0;
+        for (unsigned m = 0; m < c->pool.stages[s].count; m++)
+            if (lineup_has(&c->lineup, s, m))
+                ms = lineup_latency(p, ms, hint_for(wish, c->pool.stages[s].node[m]).latency_ms);
+        c->cost[COST_PEOPLE] += asks_people(&p->factors);
+        c->cost[COST_VISITS] += c->pool.stages[s].need;
+        c->cost[COST_LATENCY] += ms;
+    }
+}
+
+static int consider(const struct chain_world *w, const struct chain_wish *wish, struct candidate *c)
+{
+    TRY(gather(w, wish, &c->pool, &c->why));
+    TRY(check_class(&w->policy->policy, c->pool.template, wish->needs->class, &c->why));
+    TRY(line_up(wish, c));
+    c->why.code = 0;
+    price(wish, c);
+    return 0;
+}
+
+/* ---- among the templates */
+
+static bool is_cheaper(const struct candidate *a, const struct candidate *b)
+{
+    size_t i = 0;
+    while (i < COST_COUNT && a->cost[i] == b->cost[i])
+        i++;
+    return i < COST_COUNT && a->cost[i] < b->cost[i];
+}
+
+/* A search that was cut off proves nothing. Next comes what the workload can change; that a template is not the
+ * envelope's says least. */
+static int weight(int code)
+{
+    return code == ERR_FULL ? 3 : code == ERR_NEEDS ? 2 : code != ERR_POLICY;
+}
+
+static int refuse(const struct candidate *all, size_t count, struct err *err)
+{
+    int code = all[0].why.code;
+    if (count == 0)
+        return err_set(err, ERR_NOT_FOUND, "the policy has no such template");
+    if (all[0].pool.template->name[0] == '\0')
+        return err_set(err, code, "%s", all[0].why.text);
+    struct buf words;
+    buf_init(&words, (size_t)TEMPLATES_MAX * 2 * ERR_TEXT_MAX);
+    for (const struct candidate *c = all; c < all + count; c++) {
+        code = weight(c->why.code) > weight(code) ? c->why.code : code;
+        buf_printf(&words, "%stemplate %s: %s", c > all ? "; " : "", c->pool.template->name, c->why.text);
+    }
+    (void)err_set(err, code, "%.*s", (int)words.len, (const char *)words.p);
+    buf_done(&words);
+    return code;
+}
+
+/* ---- the chain */
+
+static void list(struct pool *listed, size_t stage, const struct pool_stage *from, unsigned member)
+{
+    struct pool_stage *to = &listed->stages[stage];
+    to->node[to->count] = from->node[member];
+    to->slot[to->count++] = from->slot[member];
+}
+
+/* The lineup, and behind it whoever else a chain of that kind may list. Returns how many of those. */
+static unsigned list_all(const struct candidate *c, const struct needs *needs, enum chain_lineup kind, struct pool *ret)
+{
+    unsigned more = 0;
+    *ret = c->pool;
+    for (size_t s = 0; s < c->pool.stage_count; s++) {
+        ret->stages[s].count = 0;
+        for (unsigned m = 0; m < c->pool.stages[s].count; m++)
+            if (lineup_has(&c->lineup, s, m))
+                list(ret, s, &c->pool.stages[s], m);
+    }
+    for (size_t s = 0; s < c->pool.stage_count; s++)
+        for (unsigned m = 0; m < c->pool.stages[s].count; m++) {
+            if (lineup_has(&c->lineup, s, m) || !needs_allow(needs, c->pool.stages[s].node[m]))
+                continue;
+            list(ret, s, &c->pool.stages[s], m);
+            bool fits = lineup_check_listing(ret, kind, NULL) == 0;
+            ret->stages[s].count -= !fits;
+            more += fits;
+        }
+    return more;
 }
 
 static uint64_t lifetime(const struct policy *p, uint64_t wanted_ms)
@@ -193,6 +242,39 @@ static uint64_t lifetime(const struct policy *p, uint64_t wanted_ms)
     uint64_t slack = p->chain_lifetime_ms / 10 < SLACK_MAX_MS ? p->chain_lifetime_ms / 10 : SLACK_MAX_MS;
     uint64_t most = p->chain_lifetime_ms - slack;
     return wanted_ms == 0 || wanted_ms > most ? most : wanted_ms;
+}
+
+static int render(const struct chain_world *w, const struct chain_wish *wish, const struct candidate *c,
+                  struct buf *ret_text, struct err *err)
+{
+    struct document d = {.type = DOCUMENT_CHAIN,
+                         .expires_ms = wish->now_ms + lifetime(&w->policy->policy, wish->lifetime_ms)};
+    struct chain_stage stages[STAGE_MAX];
+    struct chain_member members[STAGE_MAX][SLOT_MAX];
+    struct pool listed, wider;
+    unsigned more = list_all(c, wish->needs, LINEUP_ANY, &listed);
+    if (w->status->status.level >= LEVEL_TEMPLATES && list_all(c, wish->needs, LINEUP_JUDGED, &wider) > more) {
+        listed = wider;
+        d.chain.lineup = LINEUP_JUDGED;
+    }
+    memcpy(d.network, w->policy->network, sizeof(d.network));
+    memcpy(d.chain.operation, wish->operation, strlen(wish->operation) + 1);
+    memcpy(d.chain.policy_hash, w->policy->hash, HASH_LEN);
+    memcpy(d.chain.envelope_hash, w->envelope->hash, HASH_LEN);
+    memcpy(d.chain.template, listed.template->name, sizeof(d.chain.template));
+    memcpy(d.chain.class, wish->needs->class, sizeof(d.chain.class));
+    for (size_t i = 0; i < listed.stage_count; i++) {
+        const struct pool_stage *s = &listed.stages[i];
+        stages[i] = (struct chain_stage){.need = s->need, .members = members[i], .count = s->count};
+        memcpy(stages[i].name, listed.template->stages[i].name, sizeof(stages[i].name));
+        for (size_t k = 0; k < s->count; k++) {
+            members[i][k].slot = s->slot[k];
+            memcpy(members[i][k].node, s->node[k]->name, sizeof(members[i][k].node));
+        }
+    }
+    d.chain.stages = stages;
+    d.chain.stage_count = listed.stage_count;
+    return document_write(&d, ret_text, err);
 }
 
 static int judge(const struct chain_world *w, struct bytes text, uint64_t now_ms, struct err *err)
@@ -204,19 +286,61 @@ static int judge(const struct chain_world *w, struct bytes text, uint64_t now_ms
     return rc;
 }
 
+static struct chain_wish completed(const struct chain_wish *wish)
+{
+    struct chain_wish whole = *wish;
+    if (whole.needs == NULL || needs_are_none(whole.needs))
+        whole.needs = &no_needs;
+    return whole;
+}
+
+int chain_choose(const struct chain_world *w, const struct chain_wish *given, struct buf *ret_text, struct err *err)
+{
+    const struct chain_wish wish = completed(given);
+    const struct policy *p = &w->policy->policy;
+    const struct candidate *best = NULL;
+    size_t count = 0;
+    buf_init(ret_text, CHAIN_MAX);
+    TRY(text_name(wish.operation, "operation", err));
+    TRY(rules_not_halted(w->status, w->policy->name, err)); /* else each node would be called halted */
+    struct candidate *all = calloc(TEMPLATES_MAX, sizeof(*all));
+    if (all == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++) {
+        if (wish.template != NULL && strcmp(wish.template, t->name) != 0)
+            continue;
+        struct candidate *c = &all[count++];
+        c->pool.template = t;
+        if (consider(w, &wish, c) == 0 && (best == NULL || is_cheaper(c, best)))
+            best = c;
+    }
+    if (wish.explanation != NULL)
+        explain_choice(wish.needs, all, count, best, wish.explanation);
+    int rc = best != NULL ? render(w, &wish, best, ret_text, err) : refuse(all, count, err);
+    if (rc == 0 && (rc = judge(w, buf_view(ret_text), wish.now_ms, err)) != 0)
+        buf_done(ret_text);
+    free(all);
+    return rc;
+}
+
 int chain_generate(const struct chain_world *w, const char *operation, uint64_t now_ms, uint64_t lifetime_ms,
                    const struct chain_hint *hints, size_t hint_count, struct buf *ret_text, struct err *err)
 {
-    buf_init(ret_text, CHAIN_MAX);
-    TRY(text_name(operation, "operation", err));
-    struct search *s = calloc(1, sizeof(*s));
-    if (s == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
-    int rc = choose(w, hints, hint_count, s, err);
-    if (rc == 0)
-        rc = render(w, s, operation, now_ms + lifetime(&w->policy->policy, lifetime_ms), ret_text, err);
-    if (rc == 0 && (rc = judge(w, buf_view(ret_text), now_ms, err)) != 0)
-        buf_done(ret_text);
-    free(s);
-    return rc;
+    const struct chain_wish wish = {
+        .operation = operation, .now_ms = now_ms, .lifetime_ms = lifetime_ms, .hints = hints, .hint_count = hint_count};
+    return chain_choose(w, &wish, ret_text, err);
+}
+
+int chain_meets(const struct chain_world *w, const struct document *chain, const struct chain_wish *given,
+                struct err *err)
+{
+    const struct chain_wish wish = completed(given);
+    struct candidate c = {.cost = {0}};
+    if (wish.needs == &no_needs)
+        return 0;
+    TRY(chain_pool(w, chain, &c.pool, err));
+    if (check_class(&w->policy->policy, c.pool.template, wish.needs->class, &c.why) != 0 ||
+        find(&wish, wish.needs, false, &c) != 0)
+        return err_set(err, ERR_NEEDS, "the chain does not meet the needs: %s", c.why.text);
+    return 0;
 }

@@ -33,11 +33,19 @@ static const char *obstacle(const struct factor *f, bool is_first)
     return is_first && can_meet(f, false) ? "comes first and can be met without evidence" : NULL;
 }
 
+static bool comes_first(const struct policy *p, const struct policy_stage *stage)
+{
+    for (size_t i = 0; i < p->template_count; i++)
+        if (p->templates[i].stages == stage)
+            return true;
+    return stage == p->stages;
+}
+
 int guest_check_policy(const struct document *policy, struct err *err)
 {
     for (size_t i = 0; i < policy->policy.stage_count; i++) {
         const struct policy_stage *stage = &policy->policy.stages[i];
-        const char *why = obstacle(&stage->factors, i == 0);
+        const char *why = obstacle(&stage->factors, comes_first(&policy->policy, stage));
         if (why == NULL)
             continue;
         (void)err_set(err, ERR_DEVICE, "stage %s %s", stage->name, why);

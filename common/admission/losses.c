@@ -30,20 +30,12 @@ void losses_mirrors(struct losses *l, size_t mirrors, size_t there)
     limit(l, (int)there - (int)quorum, "a confirmed entry needs %u of its node's mirrors and has %zu", quorum, there);
 }
 
-void losses_policy(struct losses *l, const struct document *policy, const struct document *roster)
+static void limit_by_template(struct losses *l, const struct policy_template *t, const struct roster *r)
 {
-    const struct policy *p = &policy->policy;
-    const struct roster *r = &roster->roster;
-    size_t mirrors = 0;
     int nodes = 0, needed = 0;
-    for (size_t i = 0; i < r->count; i++) {
+    for (size_t i = 0; i < r->count; i++)
         nodes += (r->nodes[i].roles & NODE_HSM) != 0;
-        mirrors += (r->nodes[i].roles & NODE_MIRROR) != 0;
-    }
-    mirrors = mirrors > COMMITTEE_MAX ? COMMITTEE_MAX : mirrors - (mirrors > 0); /* nobody mirrors itself */
-    if (losses_asks_mirrors(policy))
-        losses_mirrors(l, mirrors, mirrors);
-    for (const struct policy_stage *s = p->stages; s < p->stages + p->stage_count; s++) {
+    for (const struct policy_stage *s = t->stages; s < t->stages + t->stage_count; s++) {
         int admitted = 0;
         for (size_t i = 0; i < r->count && admitted < SLOT_MAX; i++)
             admitted += (r->nodes[i].roles & NODE_HSM) != 0 && rules_filters(s, &r->nodes[i], NULL) == 0;
@@ -53,19 +45,40 @@ void losses_policy(struct losses *l, const struct document *policy, const struct
     }
     /* A node serves one stage, and all losses may hit the same. */
     int spare = nodes - needed;
-    limit(l, spare > 0 && p->stage_count > 0 ? spare / (int)p->stage_count : spare,
+    limit(l, spare > 0 && t->stage_count > 0 ? spare / (int)t->stage_count : spare,
           "its stages need %d of %d nodes, and each has spares of its own", needed, nodes);
+}
+
+void losses_policy(struct losses *l, const struct document *policy, const struct document *roster)
+{
+    const struct roster *r = &roster->roster;
+    size_t mirrors = 0;
+    for (size_t i = 0; i < r->count; i++)
+        mirrors += (r->nodes[i].roles & NODE_MIRROR) != 0;
+    mirrors = mirrors > COMMITTEE_MAX ? COMMITTEE_MAX : mirrors - (mirrors > 0); /* nobody mirrors itself */
+    if (losses_asks_mirrors(policy))
+        losses_mirrors(l, mirrors, mirrors);
+    for (size_t i = 0; i < policy->policy.template_count; i++) /* any may be all that an envelope allows */
+        limit_by_template(l, &policy->policy.templates[i], r);
 }
 
 void losses_envelope(struct losses *l, const struct document *envelope,
                      bool (*is_there)(const void *arg, const char *node), const void *arg)
 {
     const struct envelope *e = &envelope->envelope;
-    for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++) {
-        int there = 0;
-        for (size_t i = 0; i < s->count; i++)
-            there += is_there(arg, s->members[i].node);
-        limit(l, there - (int)s->need, "stage %s of %s needs %u of its members and has %d", s->name, e->operation,
-              s->need, there);
+    struct losses best = {.bears = 0};
+    for (size_t k = 0; k < e->sharing_count; k++) { /* one is enough */
+        const struct envelope_sharing *sharing = &e->sharings[k];
+        struct losses own = {.bears = 0};
+        for (const struct envelope_stage *s = sharing->stages; s < sharing->stages + sharing->stage_count; s++) {
+            int there = 0;
+            for (size_t i = 0; i < s->count; i++)
+                there += is_there(arg, s->members[i].node);
+            limit(&own, there - (int)s->need, "stage %s of %s needs %u of its members and has %d", s->name,
+                  e->operation, s->need, there);
+        }
+        if (k == 0 || own.bears > best.bears)
+            best = own;
     }
+    limit(l, best.bears, "%s", best.why);
 }

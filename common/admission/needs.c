@@ -3,7 +3,7 @@
 #include <string.h>
 
 #define LATENCY_MAX_MS 3600000
-#define KEYS "class, regions, avoid_regions, min_regions, min_operators, min_vendors, latency_ms"
+#define KEYS "class, regions, avoid_regions, near, min_regions, min_operators, min_vendors, latency_ms"
 
 static int set_name(const char *key, const char *text, size_t len, name_text ret, struct err *err)
 {
@@ -45,6 +45,8 @@ int needs_set(struct needs *n, const char *key, const char *value, struct err *e
     static const char *const least[TRAIT_COUNT] = {"min_regions", "min_operators", "min_vendors"};
     if (strcmp(key, "class") == 0)
         return set_name(key, value, strlen(value), n->class, err);
+    if (strcmp(key, "near") == 0)
+        return set_name(key, value, strlen(value), n->near, err);
     if (strcmp(key, "regions") == 0)
         return set_names(key, value, n->regions, &n->region_count, err);
     if (strcmp(key, "avoid_regions") == 0)
@@ -70,4 +72,21 @@ int needs_parse(struct needs *n, const char *key_equals_value, struct err *err)
         return err_set(err, ERR_USAGE, "'%s' is no need: write KEY=VALUE, with one of " KEYS, key_equals_value);
     memcpy(key, key_equals_value, len);
     return needs_set(n, key, key_equals_value + len + 1, err);
+}
+
+bool needs_allow(const struct needs *n, const struct roster_node *node)
+{
+    bool listed = n->region_count == 0;
+    for (size_t i = 0; i < n->region_count; i++)
+        listed = listed || strcmp(n->regions[i], node->region) == 0;
+    for (size_t i = 0; i < n->avoid_region_count; i++)
+        listed = listed && strcmp(n->avoid_regions[i], node->region) != 0;
+    return listed;
+}
+
+bool needs_are_none(const struct needs *n)
+{
+    return n->class[0] == '\0' && n->near[0] == '\0' && n->region_count == 0 && n->avoid_region_count == 0 &&
+           n->least[TRAIT_REGION] == 0 && n->least[TRAIT_OPERATOR] == 0 && n->least[TRAIT_VENDOR] == 0 &&
+           n->latency_ms == 0;
 }

@@ -118,28 +118,62 @@ static unsigned least_distinct(const char *const *values, size_t count, unsigned
     return groups;
 }
 
+const char *rules_trait(const struct roster_node *n, enum trait trait)
+{
+    return trait == TRAIT_REGION ? n->region : trait == TRAIT_OPERATOR ? n->operator_ : n->vendor;
+}
+
+unsigned rules_least(const struct policy_stage *p, enum trait trait)
+{
+    return trait == TRAIT_REGION ? p->min_regions : trait == TRAIT_OPERATOR ? p->min_operators : p->min_vendors;
+}
+
 int rules_diverse(const struct policy_stage *p, const struct roster_node *const *nodes, size_t count, unsigned need,
                   struct err *err)
 {
-    const char *regions[SLOT_MAX], *operators[SLOT_MAX], *vendors[SLOT_MAX];
-    for (size_t i = 0; i < count; i++) {
-        regions[i] = nodes[i]->region;
-        operators[i] = nodes[i]->operator_;
-        vendors[i] = nodes[i]->vendor;
-    }
-    const struct {
-        const char *words;
-        const char *const *values;
-        unsigned least;
-    } rows[] = {{"regions", regions, p->min_regions},
-                {"operators", operators, p->min_operators},
-                {"vendors", vendors, p->min_vendors}};
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        unsigned found = least_distinct(rows[i].values, count, need);
-        if (found < rows[i].least)
+    for (enum trait t = 0; t < TRAIT_COUNT; t++) {
+        const char *values[SLOT_MAX];
+        for (size_t i = 0; i < count; i++)
+            values[i] = rules_trait(nodes[i], t);
+        unsigned found = least_distinct(values, count, need);
+        if (found < rules_least(p, t))
             return err_set(err, ERR_CHAIN,
-                           "stage %s: some %u of the listed members have %u distinct %s, the policy wants %u", p->name,
-                           need, found, rows[i].words, rows[i].least);
+                           "stage %s: some %u of the listed members have %u distinct %ss, the policy wants %u", p->name,
+                           need, found, trait_name(t), rules_least(p, t));
+    }
+    return 0;
+}
+
+/* ---- two members */
+
+int rules_once(const struct roster_node *a, const struct roster_node *b, struct err *err)
+{
+    if (strcmp(a->name, b->name) == 0)
+        return err_set(err, ERR_CHAIN, "node %s is listed twice", a->name);
+    if (memcmp(a->seal, b->seal, EC_POINT_LEN) == 0)
+        return err_set(err, ERR_CHAIN, "nodes %s and %s have one seal key", a->name, b->name);
+    return 0;
+}
+
+static bool is_apart(const struct policy_template *t, size_t a, size_t b, enum trait trait)
+{
+    for (const struct policy_apart *p = t->apart; p != NULL && p < t->apart + t->apart_count; p++)
+        if (p->by == trait && ((p->stage[0] == a && p->stage[1] == b) || (p->stage[0] == b && p->stage[1] == a)))
+            return true;
+    return false;
+}
+
+int rules_together(const struct policy_template *t, size_t at_a, const struct roster_node *a, size_t at_b,
+                   const struct roster_node *b, struct err *err)
+{
+    TRY(rules_once(a, b, err));
+    for (enum trait trait = 0; trait < TRAIT_COUNT; trait++) {
+        bool distinct = (t->distinct & 1u << trait) != 0;
+        if ((distinct || is_apart(t, at_a, at_b, trait)) && strcmp(rules_trait(a, trait), rules_trait(b, trait)) == 0)
+            return err_set(err, ERR_CHAIN,
+                           "%s in stage %s and %s in stage %s have one %s, %s, against the policy's `%s`", a->name,
+                           t->stages[at_a].name, b->name, t->stages[at_b].name, trait_name(trait),
+                           rules_trait(a, trait), distinct ? "distinct" : "apart");
     }
     return 0;
 }

@@ -16,17 +16,22 @@ struct raw_member {
 };
 
 struct raw_stage {
-    char *name, *need;
+    char *template, *name, *need;
     struct raw_member *members;
     unsigned members_count;
+};
+
+struct raw_template {
+    char *name, *key;
 };
 
 struct raw_envelope {
     struct head head;
     char *id, *owner, *generation, *operation, *policy, *policy_hash, *commitment, *payload_hash, *payload_length,
         *payload;
+    struct raw_template *templates;
     struct raw_stage *stages;
-    unsigned stages_count;
+    unsigned templates_count, stages_count;
 };
 
 static const cyaml_schema_field_t member_fields[] = {
@@ -42,6 +47,7 @@ static const cyaml_schema_field_t member_fields[] = {
 static const cyaml_schema_value_t member_value = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_member, member_fields)};
 static const cyaml_schema_field_t stage_fields[] = {
+    FIELD_TEXT_OPTIONAL("template", struct raw_stage, template),
     FIELD_TEXT("name", struct raw_stage, name),
     FIELD_TEXT("need", struct raw_stage, need),
     CYAML_FIELD_SEQUENCE("members", CYAML_FLAG_POINTER, struct raw_stage, members, &member_value, 1, SLOT_MAX),
@@ -49,6 +55,13 @@ static const cyaml_schema_field_t stage_fields[] = {
 };
 static const cyaml_schema_value_t stage_value = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_stage, stage_fields)};
+static const cyaml_schema_field_t template_fields[] = {
+    FIELD_TEXT("name", struct raw_template, name),
+    FIELD_TEXT("key", struct raw_template, key),
+    CYAML_FIELD_END,
+};
+static const cyaml_schema_value_t template_value = {
+    CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_template, template_fields)};
 static const cyaml_schema_field_t envelope_fields[] = {
     FIELDS_HEAD(struct raw_envelope),
     FIELD_TEXT("id", struct raw_envelope, id),
@@ -62,7 +75,9 @@ static const cyaml_schema_field_t envelope_fields[] = {
     FIELD_TEXT("payload_length", struct raw_envelope, payload_length),
     CYAML_FIELD_STRING_PTR("payload", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_envelope, payload, 1,
                            BASE64_MAX(PAYLOAD_INLINE_MAX)),
-    CYAML_FIELD_SEQUENCE("stages", CYAML_FLAG_POINTER, struct raw_envelope, stages, &stage_value, 1, STAGE_MAX),
+    CYAML_FIELD_SEQUENCE("templates", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_envelope, templates,
+                         &template_value, 1, TEMPLATES_MAX),
+    CYAML_FIELD_SEQUENCE("stages", CYAML_FLAG_POINTER, struct raw_envelope, stages, &stage_value, 1, STAGES_ALL_MAX),
     CYAML_FIELD_END,
 };
 static const cyaml_schema_value_t envelope_value = {
@@ -92,12 +107,15 @@ static int read_member(struct reader *r, const struct raw_member *raw, const str
     return 0;
 }
 
-static int read_stage(struct reader *r, size_t i, const struct raw_stage *raw, struct envelope *e)
+static int read_stage(struct reader *r, size_t i, const struct raw_stage *raw, struct envelope *e,
+                      const struct envelope_sharing *of)
 {
     struct envelope_stage *s = &e->stages[i];
     reader_at(r, "stages[%zu]", i);
     TRY(read_name(r, "name", raw->name, s->name));
-    for (size_t j = 0; j < i; j++)
+    if (of->stage_count == STAGE_MAX)
+        return read_fail(r, ERR_FORMAT, NULL, "more than %d stages", STAGE_MAX);
+    for (size_t j = i - of->stage_count; j < i; j++)
         if (strcmp(e->stages[j].name, s->name) == 0)
             return read_fail(r, ERR_FORMAT, "name", "the same as stages[%zu].name", j);
     TRY(read_unsigned(r, "need", raw->need, 1, raw->members_count, &s->need));
@@ -108,6 +126,35 @@ static int read_stage(struct reader *r, size_t i, const struct raw_stage *raw, s
     }
     s->count = raw->members_count;
     return 0;
+}
+
+/* The stages of each template stand together, in the order of the templates. */
+static int read_sharings(struct reader *r, const struct raw_envelope *raw, struct envelope *e)
+{
+    size_t count = raw->templates_count > 0 ? raw->templates_count : 1, i = 0;
+    TRY(read_array(r, raw->stages_count, sizeof(*e->stages), &e->stages));
+    TRY(read_array(r, count, sizeof(*e->sharings), &e->sharings));
+    for (size_t k = 0; k < count; k++, e->sharing_count++) {
+        struct envelope_sharing *s = &e->sharings[k];
+        if (raw->templates_count > 0) {
+            reader_at(r, "templates[%zu]", k);
+            TRY(read_name(r, "name", raw->templates[k].name, s->template));
+            TRY(read_base64_exact(r, "key", raw->templates[k].key, s->wrapped, sizeof(s->wrapped)));
+            if (envelope_sharing(e, s->template) != NULL)
+                return read_fail(r, ERR_FORMAT, "name", "there is a template of this name already");
+        }
+        s->stages = e->stages + i;
+        for (; i < raw->stages_count; i++, s->stage_count++) {
+            if (strcmp(raw->stages[i].template != NULL ? raw->stages[i].template : "", s->template) != 0)
+                break;
+            TRY(read_stage(r, i, &raw->stages[i], e, s));
+        }
+        if (s->stage_count == 0 && raw->templates_count > 0)
+            return read_fail(r, ERR_FORMAT, NULL, "its stages are missing, or not in the order of the templates");
+    }
+    e->stage_count = i;
+    reader_at(r, "stages[%zu]", i);
+    return i < raw->stages_count ? read_fail(r, ERR_FORMAT, NULL, "is of none of the templates, or out of order") : 0;
 }
 
 static int read_payload(struct reader *r, const struct raw_envelope *raw, struct envelope *e)
@@ -142,13 +189,7 @@ static int read_envelope(struct reader *r, const void *raw_, struct document *d)
     TRY(read_name(r, "policy", raw->policy, e->policy_name));
     TRY(read_hex(r, "policy_hash", raw->policy_hash, e->policy_hash, HASH_LEN));
     TRY(read_payload(r, raw, e));
-    TRY(read_array(r, raw->stages_count, sizeof(*e->stages), &e->stages));
-    for (size_t i = 0; i < raw->stages_count; i++)
-        TRY(read_stage(r, i, &raw->stages[i], e));
-    e->stage_count = raw->stages_count;
-    TRY(read_array(r, 1, sizeof(*e->sharings), &e->sharings));
-    e->sharings[e->sharing_count++] = (struct envelope_sharing){.stages = e->stages, .stage_count = e->stage_count};
-    return 0;
+    return read_sharings(r, raw, e);
 }
 
 static void write_member(const struct envelope_member *m, struct buf *out)
@@ -159,6 +200,16 @@ static void write_member(const struct envelope_member *m, struct buf *out)
     write_base64(out, "        point: ", BYTES_OF(m->point));
     write_base64(out, "        sealed: ", BYTES_OF(m->sealed));
     write_hex(out, "        commitment: ", BYTES_OF(m->commitment));
+}
+
+static void write_stage(const struct envelope_stage *s, const char *template, struct buf *out)
+{
+    buf_printf(out, "  - name: %s\n", s->name);
+    if (template[0] != '\0')
+        buf_printf(out, "    template: %s\n", template);
+    buf_printf(out, "    need: %u\n    members:\n", s->need);
+    for (size_t i = 0; i < s->count; i++)
+        write_member(&s->members[i], out);
 }
 
 static void write_envelope(const struct document *d, struct buf *out)
@@ -177,12 +228,13 @@ static void write_envelope(const struct document *d, struct buf *out)
     buf_printf(out, "payload_length: %llu\n", (unsigned long long)e->payload_len);
     if (e->payload.len > 0)
         write_base64(out, "payload: ", e->payload);
-    buf_str(out, "stages:\n");
-    for (size_t i = 0; i < e->stage_count; i++) {
-        buf_printf(out, "  - name: %s\n    need: %u\n    members:\n", e->stages[i].name, e->stages[i].need);
-        for (size_t j = 0; j < e->stages[i].count; j++)
-            write_member(&e->stages[i].members[j], out);
+    for (size_t i = 0; i < e->sharing_count && e->sharings[i].template[0] != '\0'; i++) {
+        buf_printf(out, "%s  - name: %s\n", i == 0 ? "templates:\n" : "", e->sharings[i].template);
+        write_base64(out, "    key: ", BYTES_OF(e->sharings[i].wrapped));
     }
+    buf_str(out, "stages:\n");
+    for (size_t i = 0; i < e->stage_count; i++)
+        write_stage(&e->stages[i], envelope_template_of(e, i), out);
 }
 
 const struct schema envelope_schema = {&envelope_value, read_envelope, write_envelope};

@@ -13,7 +13,8 @@ struct raw_stage {
 };
 
 struct raw_chain {
-    char *enfilade, *network, *operation, *policy, *envelope, *not_after;
+    char *enfilade, *network, *operation, *policy, *envelope, *not_after, *template, *class;
+    enum chain_lineup lineup;
     struct raw_stage *stages;
     unsigned stages_count;
 };
@@ -33,6 +34,7 @@ static const cyaml_schema_field_t stage_fields[] = {
 };
 static const cyaml_schema_value_t stage_value = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_stage, stage_fields)};
+static const cyaml_strval_t lineup_words[] = {{"judged", LINEUP_JUDGED}};
 static const cyaml_schema_field_t chain_fields[] = {
     FIELD_TEXT("enfilade", struct raw_chain, enfilade),
     FIELD_TEXT("network", struct raw_chain, network),
@@ -40,6 +42,9 @@ static const cyaml_schema_field_t chain_fields[] = {
     FIELD_TEXT("policy", struct raw_chain, policy),
     FIELD_TEXT("envelope", struct raw_chain, envelope),
     FIELD_TEXT("not_after", struct raw_chain, not_after),
+    FIELD_TEXT_OPTIONAL("template", struct raw_chain, template),
+    FIELD_TEXT_OPTIONAL("class", struct raw_chain, class),
+    CYAML_FIELD_ENUM("lineup", CYAML_FLAG_STRICT | CYAML_FLAG_OPTIONAL, struct raw_chain, lineup, lineup_words, 1),
     CYAML_FIELD_SEQUENCE("stages", CYAML_FLAG_POINTER, struct raw_chain, stages, &stage_value, 1, STAGE_MAX),
     CYAML_FIELD_END,
 };
@@ -72,6 +77,11 @@ static int read_chain(struct reader *r, const void *raw_, struct document *d)
     TRY(read_hex(r, "policy", raw->policy, c->policy_hash, HASH_LEN));
     TRY(read_hex(r, "envelope", raw->envelope, c->envelope_hash, HASH_LEN));
     TRY(read_time(r, "not_after", raw->not_after, &d->expires_ms));
+    if (raw->template != NULL)
+        TRY(read_name(r, "template", raw->template, c->template));
+    if (raw->class != NULL)
+        TRY(read_name(r, "class", raw->class, c->class));
+    c->lineup = raw->lineup;
     TRY(read_array(r, raw->stages_count, sizeof(*c->stages), &c->stages));
     for (size_t i = 0; i < raw->stages_count; i++)
         TRY(read_stage(r, i, &raw->stages[i], &c->stages[i]));
@@ -87,6 +97,12 @@ static void write_chain(const struct document *d, struct buf *out)
     write_hex(out, "policy: ", BYTES_OF(c->policy_hash));
     write_hex(out, "envelope: ", BYTES_OF(c->envelope_hash));
     write_time(out, "not_after: ", d->expires_ms);
+    if (c->template[0] != '\0')
+        buf_printf(out, "template: %s\n", c->template);
+    if (c->class[0] != '\0')
+        buf_printf(out, "class: %s\n", c->class);
+    if (c->lineup == LINEUP_JUDGED)
+        buf_str(out, "lineup: judged\n");
     buf_str(out, "stages:\n");
     for (size_t i = 0; i < c->stage_count; i++) {
         buf_printf(out, "  - name: %s\n    need: %u\n    members: [", c->stages[i].name, c->stages[i].need);

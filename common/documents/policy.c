@@ -1,11 +1,15 @@
 /* policy: the schema of the document that says what must hold at which stage. */
 #include "common/documents/schema.h"
 #include "common/factors/tree.h"
+#include "proto/level.h"
+#include <stdio.h>
 #include <string.h>
 
 #define OPERATIONS_MAX 64
 #define OWNERS_MAX 16
 #define FILTERS_MAX 64
+#define APART_MAX 32
+#define CLASSES_MAX 16
 #define CHAIN_LIFETIME_MAX_S (31u * 86400u)
 
 struct raw_stage {
@@ -14,7 +18,25 @@ struct raw_stage {
     unsigned regions_count, operators_count, vendors_count;
     enum audit_level audit;
     enum shares_place shares;
+    char *order;
     struct raw_factor factors;
+};
+
+struct raw_apart {
+    char **stages, *by;
+    unsigned stages_count;
+};
+
+struct raw_template {
+    char *name, **distinct;
+    struct raw_apart *apart;
+    struct raw_stage *stages;
+    unsigned distinct_count, apart_count, stages_count;
+};
+
+struct raw_class {
+    char *name, **templates;
+    unsigned templates_count;
 };
 
 struct raw_policy {
@@ -23,9 +45,15 @@ struct raw_policy {
     enum shares_place shares;
     char **operations, **owners;
     unsigned operations_count, owners_count;
+    char **distinct;
+    struct raw_apart *apart;
     struct raw_stage *stages;
-    unsigned stages_count;
+    struct raw_template *templates;
+    struct raw_class *classes;
+    unsigned distinct_count, apart_count, stages_count, templates_count, classes_count;
 };
+
+#define LIST_OPTIONAL (CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL)
 
 static const cyaml_strval_t audit_words[] = {{"local", AUDIT_LOCAL}, {"confirmed", AUDIT_CONFIRMED}};
 static const cyaml_strval_t shares_words[] = {{"in_token", SHARES_IN_TOKEN}};
@@ -40,11 +68,35 @@ static const cyaml_schema_field_t stage_fields[] = {
     FIELD_TEXT_OPTIONAL("min_vendors", struct raw_stage, min_vendors),
     CYAML_FIELD_ENUM("audit", CYAML_FLAG_STRICT, struct raw_stage, audit, audit_words, 2),
     CYAML_FIELD_ENUM("shares", CYAML_FLAG_STRICT | CYAML_FLAG_OPTIONAL, struct raw_stage, shares, shares_words, 1),
+    FIELD_TEXT_OPTIONAL("order", struct raw_stage, order),
     CYAML_FIELD_MAPPING("factors", CYAML_FLAG_DEFAULT, struct raw_stage, factors, factors_fields),
     CYAML_FIELD_END,
 };
 static const cyaml_schema_value_t stage_value = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_stage, stage_fields)};
+static const cyaml_schema_field_t apart_fields[] = {
+    FIELD_TEXTS("stages", CYAML_FLAG_DEFAULT, struct raw_apart, stages, 2, 2),
+    FIELD_TEXT("by", struct raw_apart, by),
+    CYAML_FIELD_END,
+};
+static const cyaml_schema_value_t apart_value = {
+    CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_apart, apart_fields)};
+static const cyaml_schema_field_t template_fields[] = {
+    FIELD_TEXT("name", struct raw_template, name),
+    FIELD_TEXTS("distinct", CYAML_FLAG_OPTIONAL, struct raw_template, distinct, 1, TRAIT_COUNT),
+    CYAML_FIELD_SEQUENCE("apart", LIST_OPTIONAL, struct raw_template, apart, &apart_value, 1, APART_MAX),
+    CYAML_FIELD_SEQUENCE("stages", CYAML_FLAG_POINTER, struct raw_template, stages, &stage_value, 1, STAGE_MAX),
+    CYAML_FIELD_END,
+};
+static const cyaml_schema_value_t template_value = {
+    CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_template, template_fields)};
+static const cyaml_schema_field_t class_fields[] = {
+    FIELD_TEXT("name", struct raw_class, name),
+    FIELD_TEXTS("templates", CYAML_FLAG_DEFAULT, struct raw_class, templates, 1, TEMPLATES_MAX),
+    CYAML_FIELD_END,
+};
+static const cyaml_schema_value_t class_value = {
+    CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_class, class_fields)};
 static const cyaml_schema_field_t policy_fields[] = {
     FIELDS_HEAD(struct raw_policy),
     FIELD_TEXT("version", struct raw_policy, head.version),
@@ -53,7 +105,11 @@ static const cyaml_schema_field_t policy_fields[] = {
     FIELD_TEXTS("owners", CYAML_FLAG_DEFAULT, struct raw_policy, owners, 1, OWNERS_MAX),
     FIELD_TEXT("chain_lifetime_s", struct raw_policy, chain_lifetime_s),
     CYAML_FIELD_ENUM("shares", CYAML_FLAG_STRICT | CYAML_FLAG_OPTIONAL, struct raw_policy, shares, shares_words, 1),
-    CYAML_FIELD_SEQUENCE("stages", CYAML_FLAG_POINTER, struct raw_policy, stages, &stage_value, 1, STAGE_MAX),
+    FIELD_TEXTS("distinct", CYAML_FLAG_OPTIONAL, struct raw_policy, distinct, 1, TRAIT_COUNT),
+    CYAML_FIELD_SEQUENCE("apart", LIST_OPTIONAL, struct raw_policy, apart, &apart_value, 1, APART_MAX),
+    CYAML_FIELD_SEQUENCE("stages", LIST_OPTIONAL, struct raw_policy, stages, &stage_value, 1, STAGE_MAX),
+    CYAML_FIELD_SEQUENCE("templates", LIST_OPTIONAL, struct raw_policy, templates, &template_value, 1, TEMPLATES_MAX),
+    CYAML_FIELD_SEQUENCE("classes", LIST_OPTIONAL, struct raw_policy, classes, &class_value, 1, CLASSES_MAX),
     CYAML_FIELD_END,
 };
 static const cyaml_schema_value_t policy_value = {
@@ -64,13 +120,37 @@ static int read_minimum(struct reader *r, const char *key, const char *text, uns
     return text != NULL ? read_unsigned(r, key, text, 1, SLOT_MAX, ret) : 0;
 }
 
-static int read_stage(struct reader *r, size_t i, const struct raw_stage *raw, struct policy *p)
+static int read_trait(struct reader *r, const char *key, const char *text, enum trait *ret)
 {
-    struct policy_stage *s = &p->stages[i];
-    reader_at(r, "stages[%zu]", i);
+    for (enum trait t = 0; t < TRAIT_COUNT; t++)
+        if (strcmp(text, trait_name(t)) == 0) {
+            *ret = t;
+            return 0;
+        }
+    return read_fail(r, ERR_FORMAT, key, "must be region, operator or vendor");
+}
+
+static int read_order(struct reader *r, const char *text, struct policy *p, enum stage_order *ret)
+{
+    if (text == NULL)
+        return 0;
+    if (strcmp(text, "at_once") != 0 && strcmp(text, "in_turn") != 0)
+        return read_fail(r, ERR_FORMAT, "order", "must be at_once or in_turn");
+    *ret = strcmp(text, "in_turn") == 0 ? ORDER_IN_TURN : ORDER_AT_ONCE;
+    p->level = LEVEL_TEMPLATES;
+    return 0;
+}
+
+/* The next stage of t. place: "templates[1]." or "". */
+static int read_stage(struct reader *r, const char *place, const struct raw_stage *raw, struct policy *p,
+                      struct policy_template *t)
+{
+    size_t i = t->stage_count;
+    struct policy_stage *s = &t->stages[i];
+    reader_at(r, "%sstages[%zu]", place, i);
     TRY(read_name(r, "name", raw->name, s->name));
     for (size_t j = 0; j < i; j++)
-        if (strcmp(p->stages[j].name, s->name) == 0)
+        if (strcmp(t->stages[j].name, s->name) == 0)
             return read_fail(r, ERR_FORMAT, "name", "the same as stages[%zu].name", j);
     TRY(read_unsigned(r, "need", raw->need, 1, SLOT_MAX, &s->need));
     TRY(read_names(r, "regions", raw->regions, raw->regions_count, &s->regions, &s->region_count));
@@ -79,9 +159,110 @@ static int read_stage(struct reader *r, size_t i, const struct raw_stage *raw, s
     TRY(read_minimum(r, "min_regions", raw->min_regions, &s->min_regions));
     TRY(read_minimum(r, "min_operators", raw->min_operators, &s->min_operators));
     TRY(read_minimum(r, "min_vendors", raw->min_vendors, &s->min_vendors));
+    TRY(read_order(r, raw->order, p, &s->order));
     s->audit = raw->audit;
-    reader_at(r, "stages[%zu].factors", i);
+    s->shares = raw->shares;
+    reader_at(r, "%sstages[%zu].factors", place, i);
     return factors_read(r, &raw->factors, &s->factors);
+}
+
+static int read_apart(struct reader *r, const struct raw_apart *raw, const struct policy_template *t,
+                      struct policy_apart *ret)
+{
+    for (size_t k = 0; k < 2; k++) {
+        size_t s = 0;
+        while (s < t->stage_count && strcmp(t->stages[s].name, raw->stages[k]) != 0)
+            s++;
+        if (s == t->stage_count)
+            return read_fail(r, ERR_FORMAT, "stages", "there is no stage '%s'", raw->stages[k]);
+        ret->stage[k] = s;
+    }
+    if (ret->stage[0] == ret->stage[1])
+        return read_fail(r, ERR_FORMAT, "stages",
+                         "names one stage twice; inside a stage use min_operators and the like");
+    return read_trait(r, "by", raw->by, &ret->by);
+}
+
+static int read_template(struct reader *r, const char *place, const struct raw_template *raw, struct policy *p,
+                         struct policy_template *t)
+{
+    for (size_t i = 0; i < raw->distinct_count; i++) {
+        enum trait trait = TRAIT_REGION;
+        TRY(read_trait(r, "distinct", raw->distinct[i], &trait));
+        t->distinct |= 1u << trait;
+    }
+    t->stages = p->stages + p->stage_count;
+    for (; t->stage_count < raw->stages_count; t->stage_count++, p->stage_count++)
+        TRY(read_stage(r, place, &raw->stages[t->stage_count], p, t));
+    TRY(read_array(r, raw->apart_count, sizeof(*t->apart), &t->apart));
+    for (; t->apart_count < raw->apart_count; t->apart_count++) {
+        reader_at(r, "%sapart[%zu]", place, t->apart_count);
+        TRY(read_apart(r, &raw->apart[t->apart_count], t, &t->apart[t->apart_count]));
+    }
+    if (t->distinct != 0 || t->apart_count > 0)
+        p->level = LEVEL_TEMPLATES;
+    return 0;
+}
+
+static int read_plain(struct reader *r, const struct raw_policy *raw, struct policy *p)
+{
+    const struct raw_template only = {.distinct = raw->distinct,
+                                      .distinct_count = raw->distinct_count,
+                                      .apart = raw->apart,
+                                      .apart_count = raw->apart_count,
+                                      .stages = raw->stages,
+                                      .stages_count = raw->stages_count};
+    if (raw->stages_count == 0)
+        return read_fail(r, ERR_FORMAT, "stages", "is missing; a policy has stages, or templates");
+    if (raw->classes_count > 0)
+        return read_fail(r, ERR_FORMAT, "classes", "choose among templates, and there are none");
+    TRY(read_array(r, raw->stages_count, sizeof(*p->stages), &p->stages));
+    TRY(read_array(r, 1, sizeof(*p->templates), &p->templates));
+    return read_template(r, "", &only, p, &p->templates[p->template_count++]);
+}
+
+static int read_class(struct reader *r, const struct raw_class *raw, const struct policy *p, struct policy_class *ret)
+{
+    TRY(read_name(r, "name", raw->name, ret->name));
+    if (policy_class(p, ret->name) != NULL)
+        return read_fail(r, ERR_FORMAT, "name", "there is a class of this name already");
+    for (size_t i = 0; i < raw->templates_count; i++) {
+        const struct policy_template *t = policy_template(p, raw->templates[i]);
+        if (t == NULL)
+            return read_fail(r, ERR_FORMAT, "templates", "there is no template '%s'", raw->templates[i]);
+        ret->templates |= 1u << (t - p->templates);
+    }
+    return 0;
+}
+
+static int read_templates(struct reader *r, const struct raw_policy *raw, struct policy *p)
+{
+    const char *stray = raw->stages_count > 0 ? "stages" : raw->distinct_count > 0 ? "distinct" : "apart";
+    size_t stages = 0;
+    if (raw->stages_count + raw->distinct_count + raw->apart_count > 0)
+        return read_fail(r, ERR_FORMAT, stray, "belongs into each of the templates");
+    for (size_t i = 0; i < raw->templates_count; i++)
+        stages += raw->templates[i].stages_count;
+    if (stages > STAGES_ALL_MAX)
+        return read_fail(r, ERR_FORMAT, "templates", "have %zu stages together; %d at most", stages, STAGES_ALL_MAX);
+    TRY(read_array(r, stages, sizeof(*p->stages), &p->stages));
+    TRY(read_array(r, raw->templates_count, sizeof(*p->templates), &p->templates));
+    for (size_t i = 0; i < raw->templates_count; i++, p->template_count++) {
+        char place[40];
+        (void)snprintf(place, sizeof(place), "templates[%zu].", i);
+        reader_at(r, "templates[%zu]", i);
+        TRY(read_name(r, "name", raw->templates[i].name, p->templates[i].name));
+        if (policy_template(p, p->templates[i].name) != NULL)
+            return read_fail(r, ERR_FORMAT, "name", "there is a template of this name already");
+        TRY(read_template(r, place, &raw->templates[i], p, &p->templates[i]));
+    }
+    TRY(read_array(r, raw->classes_count, sizeof(*p->classes), &p->classes));
+    for (size_t i = 0; i < raw->classes_count; i++, p->class_count++) {
+        reader_at(r, "classes[%zu]", i);
+        TRY(read_class(r, &raw->classes[i], p, &p->classes[i]));
+    }
+    p->level = LEVEL_TEMPLATES;
+    return 0;
 }
 
 static int read_policy(struct reader *r, const void *raw_, struct document *d)
@@ -97,14 +278,10 @@ static int read_policy(struct reader *r, const void *raw_, struct document *d)
     TRY(read_array(r, p->owner_count, sizeof(*p->owner_signed), &p->owner_signed));
     TRY(read_u64(r, "chain_lifetime_s", raw->chain_lifetime_s, 1, CHAIN_LIFETIME_MAX_S, &lifetime_s));
     p->chain_lifetime_ms = lifetime_s * 1000;
-    TRY(read_array(r, raw->stages_count, sizeof(*p->stages), &p->stages));
-    for (size_t i = 0; i < raw->stages_count; i++) {
-        TRY(read_stage(r, i, &raw->stages[i], p));
-        p->stages[i].shares = raw->shares == SHARES_IN_TOKEN ? raw->shares : raw->stages[i].shares;
-    }
-    p->stage_count = raw->stages_count;
-    TRY(read_array(r, 1, sizeof(*p->templates), &p->templates));
-    p->templates[p->template_count++] = (struct policy_template){.stages = p->stages, .stage_count = p->stage_count};
+    p->level = LEVEL_FIRST;
+    TRY(raw->templates_count > 0 ? read_templates(r, raw, p) : read_plain(r, raw, p));
+    for (size_t i = 0; raw->shares == SHARES_IN_TOKEN && i < p->stage_count; i++)
+        p->stages[i].shares = SHARES_IN_TOKEN;
     return 0;
 }
 

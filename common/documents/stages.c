@@ -26,6 +26,16 @@ const struct envelope_sharing *envelope_sharing(const struct envelope *e, const 
     return NULL;
 }
 
+const char *envelope_template_of(const struct envelope *e, size_t stage)
+{
+    for (size_t i = 0; i < e->sharing_count; i++) {
+        if (stage < e->sharings[i].stage_count)
+            return e->sharings[i].template;
+        stage -= e->sharings[i].stage_count;
+    }
+    return "";
+}
+
 const char *trait_name(enum trait trait)
 {
     static const char *const names[TRAIT_COUNT] = {"region", "operator", "vendor"};

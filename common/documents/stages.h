@@ -6,7 +6,9 @@
 #include "common/walk/committee.h"
 
 #define TEMPLATES_MAX 8
+#define STAGES_ALL_MAX 32 /* of all templates together */
 #define WRAPPED_DEK_LEN 40
+#define LEVEL_TEMPLATES 2u /* of a network with templates, distinct, apart, order and judged lineups */
 
 /* ---- policy: what must hold at which stage */
 enum audit_level { AUDIT_LOCAL, AUDIT_CONFIRMED };
@@ -124,6 +126,7 @@ struct chain {
 const struct policy_template *policy_template(const struct policy *p, const char *name);
 const struct policy_class *policy_class(const struct policy *p, const char *name);
 const struct envelope_sharing *envelope_sharing(const struct envelope *e, const char *template);
-const char *trait_name(enum trait trait); /* "region" */
+const char *envelope_template_of(const struct envelope *e, size_t stage); /* index in e->stages; "": none */
+const char *trait_name(enum trait trait);                                 /* "region" */
 
 #endif

@@ -134,3 +134,26 @@ int share_payload_key(const struct secret *dek, struct secret **ret_key)
 {
     return kdf_hkdf_expand(dek, bytes_str("enfilade/v1/payload"), 32, ret_key);
 }
+
+static int template_key(const struct secret *made, struct secret **ret_kek)
+{
+    return kdf_hkdf_expand(made, bytes_str("enfilade/v1/template"), 32, ret_kek);
+}
+
+int share_wrap_dek(const struct secret *made, const struct secret *dek, uint8_t ret[])
+{
+    struct secret *kek = NULL;
+    TRY(template_key(made, &kek));
+    int rc = keywrap_wrap(kek, dek, ret);
+    secret_free(kek);
+    return rc;
+}
+
+int share_unwrap_dek(const struct secret *made, struct bytes wrapped, struct secret **ret_dek)
+{
+    struct secret *kek = NULL;
+    TRY(template_key(made, &kek));
+    int rc = keywrap_unwrap(kek, wrapped, ret_dek);
+    secret_free(kek);
+    return rc;
+}

@@ -37,5 +37,9 @@ MUST_CHECK int share_dek(const uint8_t envelope_id[ENVELOPE_ID_LEN], uint64_t ge
 /* HKDF-Expand-SHA256(DEK, "enfilade/v1/commit", 32) and HKDF-Expand-SHA256(DEK, "enfilade/v1/payload", 32) */
 MUST_CHECK int share_dek_commitment(const struct secret *dek, uint8_t ret[HASH_LEN]);
 MUST_CHECK int share_payload_key(const struct secret *dek, struct secret **ret_key);
+/* Under a policy with templates the DEK is random, and what share_dek makes of one template's stages (`made`) wraps it:
+ * AES-KW(HKDF-Expand-SHA256(made, "enfilade/v1/template", 32), DEK). ERR_SIGNATURE: it does not unwrap. */
+MUST_CHECK int share_wrap_dek(const struct secret *made, const struct secret *dek, uint8_t ret[/* 40 */]);
+MUST_CHECK int share_unwrap_dek(const struct secret *made, struct bytes wrapped, struct secret **ret_dek);
 
 #endif

@@ -1,5 +1,6 @@
 /* node: the node's own reading of the time. */
 #include "node/base/node.h"
+#include "common/base/mutant.h"
 #include <stdlib.h>
 
 /* A time that has passed: documents were signed then. */
@@ -41,9 +42,9 @@ static int read_clock(const struct node *n, uint64_t floor, uint64_t *ret_ms, st
     int64_t moved = clock_watch_moved_ms(&n->watch, now, n->clock.monotonic_ms(n->clock.arg));
     if (shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE) == NULL)
         return err_set(err, ERR_STATUS, "this node has no status document yet");
-    if (now + CLOCK_SKEW_MS < floor)
+    if (now + CLOCK_SKEW_MS < floor && !mutant("CLOCK_FLOOR"))
         return say_behind(n, floor, err);
-    if (llabs(moved) > CLOCK_SKEW_MS)
+    if (llabs(moved) > CLOCK_SKEW_MS && !mutant("CLOCK_MOVED"))
         return err_set(err, ERR_CLOCK,
                        "the system clock was set %s by %lld s: nothing is granted until it is back, or has held for %u "
                        "minutes",

@@ -42,7 +42,8 @@ static struct document *hold(const struct node *n, enum document_type type)
 static int take_documents(struct visit *v, struct wants *w)
 {
     struct node *n = v->node;
-    want_newer(v, w);
+    if (!mutant("NEWER_NAMED"))
+        want_newer(v, w);
     const struct chain *c = &v->chain->chain;
     struct document *policy = shelf_find_hash(n->shelf, DOCUMENT_POLICY, c->policy_hash);
     struct document *envelope = shelf_find_hash(n->shelf, DOCUMENT_ENVELOPE, c->envelope_hash);
@@ -167,14 +168,22 @@ int judge_today(struct visit *v)
     return 0;
 }
 
+static const struct policy_template *template_of(const struct visit *v)
+{
+    return policy_template(&v->policy->policy, v->chain->chain.template);
+}
+
 /* Stage and slot must be mine in chain, policy and envelope alike. */
 static int find_place(struct visit *v)
 {
     const struct msg_begin *b = &v->begin->begin;
     const struct chain *c = &v->chain->chain;
-    const struct envelope *e = &v->envelope->envelope;
-    if (b->stage == 0 || b->stage > c->stage_count || b->stage > e->stage_count ||
-        b->stage > v->policy->policy.stage_count)
+    const struct envelope_sharing *e = envelope_sharing(&v->envelope->envelope, c->template);
+    const struct policy_template *t = template_of(v);
+    if (e == NULL || t == NULL)
+        return err_set(&v->err, ERR_CHAIN, "the %s has no template '%s'", t == NULL ? "policy" : "envelope",
+                       c->template);
+    if (b->stage == 0 || b->stage > c->stage_count || b->stage > e->stage_count || b->stage > t->stage_count)
         return err_set(&v->err, ERR_STAGE, "there is no stage %llu", (unsigned long long)b->stage);
     const struct chain_stage *cs = &c->stages[b->stage - 1];
     bool listed = false;
@@ -191,7 +200,7 @@ static int find_place(struct visit *v)
                        (unsigned long long)b->slot);
     if (memcmp(v->member->seal, v->node->keys.seal, EC_POINT_LEN) != 0 || v->member->profile != v->node->keys.profile)
         return err_set(&v->err, ERR_STAGE, "the envelope was sealed to another key of this node: seal it again");
-    v->stage = &v->policy->policy.stages[b->stage - 1];
+    v->stage = &t->stages[b->stage - 1];
     return 0;
 }
 
@@ -268,7 +277,7 @@ static struct stage_views *views_new(const struct visit *v)
     bool confirmed = false;
     size_t count = 0;
     for (size_t i = 0; i + 1 < v->begin->begin.stage; i++) {
-        confirmed = confirmed || v->policy->policy.stages[i].audit == AUDIT_CONFIRMED;
+        confirmed = confirmed || template_of(v)->stages[i].audit == AUDIT_CONFIRMED;
         count += c->stages[i].count;
     }
     if (s == NULL || !confirmed)
@@ -293,7 +302,7 @@ static void expect_links(struct visit *v, struct stage_views *s, struct links_ex
     const struct chain *c = &v->chain->chain;
     size_t used = 0;
     for (size_t i = 0; i + 1 < v->begin->begin.stage; i++) {
-        bool confirmed = v->policy->policy.stages[i].audit == AUDIT_CONFIRMED;
+        bool confirmed = template_of(v)->stages[i].audit == AUDIT_CONFIRMED;
         s->stage[i] =
             (struct link_stage){.need = c->stages[i].need, .members = &s->member[used], .confirmed = confirmed};
         for (size_t j = 0; j < c->stages[i].count && used < STAGE_MAX * SLOT_MAX; j++, used++) {
@@ -321,9 +330,24 @@ static void expect_links(struct visit *v, struct stage_views *s, struct links_ex
     memcpy(x->envelope_hash, v->envelope->hash, HASH_LEN);
 }
 
+static struct chain_world world_of(const struct visit *v)
+{
+    return (struct chain_world){.policy = v->policy, .envelope = v->envelope, .roster = v->roster, .status = v->status};
+}
+
+/* Those who served this walk so far, and this node. */
+static int judge_lineup(struct visit *v)
+{
+    struct chain_world w = world_of(v);
+    struct chain_seat seats[LINK_COUNT_MAX + 1] = {{v->begin->begin.stage, v->begin->begin.slot}};
+    for (size_t i = 0; i < v->seen->count; i++)
+        seats[i + 1] = (struct chain_seat){v->seen->at[i].stage, v->seen->at[i].slot};
+    return chain_check_lineup(&w, v->chain, seats, v->seen->count + 1, &v->err);
+}
+
 int judge_chain(struct visit *v)
 {
-    struct chain_world w = {.policy = v->policy, .envelope = v->envelope, .roster = v->roster, .status = v->status};
+    struct chain_world w = world_of(v);
     return mutant("CHAIN") ? 0 : chain_check(&w, v->chain, v->now_ms, &v->err);
 }
 
@@ -344,14 +368,15 @@ static int judge_links(struct visit *v)
 int judge_walk(struct visit *v)
 {
     TRY(judge_chain(v));
-    return judge_links(v);
+    TRY(judge_links(v));
+    return judge_lineup(v);
 }
 
 void judge_newer(const struct visit *v, struct wants *ret)
 {
     if (v->seen->roster_version > v->roster->version)
         want(ret, DOCUMENT_ROSTER, BYTES_NONE, BYTES_NONE);
-    if (v->seen->status_version > v->status->version)
+    if (v->seen->status_version > v->status->version && !mutant("NEWER_LINKED"))
         want(ret, DOCUMENT_STATUS, BYTES_NONE, BYTES_NONE);
 }
 

@@ -5,6 +5,7 @@
 #include "node/token/master.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/mutant.h"
 #include "common/walk/derive.h"
 #include "node/token/door.h"
 #include "node/token/pkcs11.h"
@@ -287,7 +288,7 @@ static int harden(struct err *err)
 {
     struct rlimit none = {0, 0};
     (void)umask(077);
-    if (setrlimit(RLIMIT_CORE, &none) != 0 || prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0)
+    if (setrlimit(RLIMIT_CORE, &none) != 0 || (!mutant("UNDUMPABLE") && prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0))
         return err_set(err, ERR_INTERNAL, "cannot forbid core dumps: %s", strerror(errno));
     return 0;
 }

@@ -1,6 +1,7 @@
 /* seal: enfilade seal: a secret into a signed envelope. */
 #include "orchestrator/seal/seal.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/staffing.h"
 #include "orchestrator/seal/payload_file.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -16,6 +17,10 @@ static const char help[] =
     "  --operation NAME          the operation that opens it\n"
     "  --policy FILE             the signed policy\n"
     "  --stage NAME:NEED:N1,N2…  once per stage, in the policy's order: NEED of these nodes must agree\n"
+    "  --weakest TEMPLATE        under a policy with templates: seal for this one and all after it. A --stage then\n"
+    "                            serves each template that has a stage NAME, with the NEED of the template where that "
+    "is\n"
+    "                            higher; TEMPLATE/NAME serves that one alone\n"
     "  --owner-key FILE          Ed25519 key (PEM) of an owner that the policy names\n"
     "  --in FILE|-               the secret\n"
     "  --out FILE                the envelope (a signed note); printed on stdout when absent\n"
@@ -72,49 +77,17 @@ static int write_chunk(void *arg, struct bytes chunk, struct err *err)
     return 0;
 }
 
-/* NAME:NEED:N1,N2 */
-static int parse_stage(const char *text, struct seal_stage *ret, struct err *err)
-{
-    char copy[NAME_MAX_LEN * (SLOT_MAX + 2)];
-    uint64_t need;
-    if (strlen(text) >= sizeof(copy))
-        return err_set(err, ERR_USAGE, "--stage: too long");
-    memcpy(copy, text, strlen(text) + 1);
-    char *save = NULL, *name = strtok_r(copy, ":", &save), *count = strtok_r(NULL, ":", &save),
-         *nodes = strtok_r(NULL, ":", &save);
-    if (name == NULL || count == NULL || nodes == NULL || strtok_r(NULL, ":", &save) != NULL)
-        return err_set(err, ERR_USAGE, "--stage: '%s' is not NAME:NEED:NODE,NODE…", text);
-    TRY(cli_value(text_name(name, "--stage", err), err));
-    TRY(cli_value(text_u64(count, "--stage", 1, SLOT_MAX, &need, err), err));
-    memcpy(ret->name, name, strlen(name) + 1);
-    ret->need = (unsigned)need;
-    for (char *n = strtok_r(nodes, ",", &save); n != NULL; n = strtok_r(NULL, ",", &save)) {
-        if (ret->count == SLOT_MAX)
-            return err_set(err, ERR_USAGE, "--stage %s: more than %d members", name, SLOT_MAX);
-        TRY(cli_value(text_name(n, "--stage", err), err));
-        memcpy(ret->nodes[ret->count++], n, strlen(n) + 1);
-    }
-    return 0;
-}
-
 struct given {
-    const char *operation, *policy, *owner_key, *in, *out, *payload, *id, *generation, *expires, *config;
+    const char *operation, *policy, *owner_key, *in, *out, *payload, *id, *generation, *expires, *config, *weakest;
     struct cli_list stages, documents;
     bool json;
 };
 
-static int fill_order(const struct given *g, struct cli_shelf *shelf, struct seal_stage *stages, struct seal_order *o,
-                      struct err *err)
+static int fill_order(const struct given *g, struct cli_shelf *shelf, struct seal_order *o, struct err *err)
 {
     uint64_t span_ms;
     struct rng rng = rng_system();
-    if (g->stages.count > STAGE_MAX)
-        return err_set(err, ERR_USAGE, "more than %d stages", STAGE_MAX);
-    for (size_t i = 0; i < g->stages.count; i++)
-        TRY(parse_stage(g->stages.at[i], &stages[i], err));
     o->operation = g->operation;
-    o->stages = stages;
-    o->stage_count = g->stages.count;
     o->generation = 1;
     if (g->generation != NULL)
         TRY(cli_value(text_u64(g->generation, "--generation", 1, UINT64_MAX, &o->generation, err), err));
@@ -185,15 +158,17 @@ static int close_files(struct work *w, struct err *err)
 
 static int seal_given(const struct given *g, struct cli_shelf *shelf, struct work *w, struct buf *note, struct err *err)
 {
-    struct seal_stage *stages = calloc(STAGE_MAX, sizeof(*stages));
+    struct seal_stage *stages = calloc(STAGES_ALL_MAX, sizeof(*stages));
     struct ed25519_key *owner = NULL;
-    struct seal_order o = {.read = read_piece, .arg = w};
+    struct seal_order o = {.stages = stages, .read = read_piece, .arg = w};
     int rc = stages != NULL ? ed25519_key_load(g->owner_key, &owner, err) : err_set(err, ERR_NOMEM, "out of memory");
     o.owner = owner;
     if (rc == 0)
-        rc = fill_order(g, shelf, stages, &o, err);
+        rc = fill_order(g, shelf, &o, err);
     if (rc == 0)
         rc = offer_policy(g->policy, shelf, &o.policy, err);
+    if (rc == 0)
+        rc = staffing_read(&g->stages, g->weakest, &o.policy->policy, stages, &o.stage_count, err);
     if (rc == 0)
         rc = open_files(g, &o, w, err);
     o.write = w->payload != NULL ? write_chunk : NULL;
@@ -244,6 +219,7 @@ int verb_seal(int argc, char **argv)
     const struct cli_option options[] = {{"operation", &g.operation, NULL, NULL},
                                          {"policy", &g.policy, NULL, NULL},
                                          {"stage", NULL, NULL, &g.stages},
+                                         {"weakest", &g.weakest, NULL, NULL},
                                          {"owner-key", &g.owner_key, NULL, NULL},
                                          {"in", &g.in, NULL, NULL},
                                          {"out", &g.out, NULL, NULL},

@@ -1,5 +1,6 @@
 /* papers: documents gathered, chain chosen. */
 #include "orchestrator/documents/papers.h"
+#include "common/admission/generate.h"
 #include "common/base/clock.h"
 #include "common/documents/typed.h"
 #include "orchestrator/base/loop.h"

@@ -1,6 +1,7 @@
 /* seal: stage secrets, shares, payload and signature of one envelope. */
 #include "orchestrator/seal/seal.h"
 #include "common/admission/rules.h"
+#include "common/crypto/keywrap.h"
 #include "common/crypto/payload.h"
 #include "common/documents/write.h"
 #include "common/walk/share.h"
@@ -14,7 +15,8 @@ struct sealing {
     struct document doc;
     struct envelope_stage *stages;
     const struct note_key *owner; /* of the policy */
-    struct secret *secrets[STAGE_MAX];
+    struct envelope_sharing sharings[TEMPLATES_MAX];
+    struct secret *secrets[STAGES_ALL_MAX];
     struct secret *dek, *key;
     struct buf payload; /* when it goes inside */
     EVP_MD_CTX *hash;
@@ -36,25 +38,51 @@ static int find_owner(struct sealing *s, struct err *err)
                : err_set(err, ERR_POLICY, "policy %s does not name this owner key: its owners must be listed", p->name);
 }
 
+/* How many stages from `first` on are of one template. */
+static size_t run_of(const struct seal_order *o, size_t first)
+{
+    size_t end = first;
+    while (end < o->stage_count && strcmp(o->stages[end].template, o->stages[first].template) == 0)
+        end++;
+    return end - first;
+}
+
+static int check_stages(const struct policy *p, const struct policy_template *t, const struct seal_stage *given,
+                        size_t count, struct err *err)
+{
+    if (count != t->stage_count)
+        return err_set(err, ERR_POLICY, "policy %s has %zu stages, %zu were given", p->name, t->stage_count, count);
+    for (size_t i = 0; i < count; i++) {
+        const struct seal_stage *g = &given[i];
+        if (strcmp(g->name, t->stages[i].name) != 0)
+            return err_set(err, ERR_POLICY, "stage %zu of policy %s is '%s', not '%s'", i + 1, p->name,
+                           t->stages[i].name, g->name);
+        if (g->need < t->stages[i].need || g->need < 1 || g->need > g->count || g->count > SLOT_MAX)
+            return err_set(err, ERR_POLICY, "stage %s: needs %u of %zu members; the policy wants at least %u", g->name,
+                           g->need, g->count, t->stages[i].need);
+    }
+    return 0;
+}
+
 static int check_order(const struct seal_order *o, struct err *err)
 {
     const struct policy *p = &o->policy->policy;
+    const struct policy_template *before = NULL;
     bool listed = false;
     for (size_t i = 0; i < p->operation_count; i++)
         listed = listed || strcmp(p->operations[i], o->operation) == 0;
     if (!listed)
         return err_set(err, ERR_POLICY, "policy %s has no operation '%s'", p->name, o->operation);
-    if (o->stage_count != p->stage_count)
-        return err_set(err, ERR_POLICY, "policy %s has %zu stages, %zu were given", p->name, p->stage_count,
-                       o->stage_count);
-    for (size_t i = 0; i < o->stage_count; i++) {
-        const struct seal_stage *g = &o->stages[i];
-        if (strcmp(g->name, p->stages[i].name) != 0)
-            return err_set(err, ERR_POLICY, "stage %zu of policy %s is '%s', not '%s'", i + 1, p->name,
-                           p->stages[i].name, g->name);
-        if (g->need < p->stages[i].need || g->need < 1 || g->need > g->count || g->count > SLOT_MAX)
-            return err_set(err, ERR_POLICY, "stage %s: needs %u of %zu members; the policy wants at least %u", g->name,
-                           g->need, g->count, p->stages[i].need);
+    if (o->stage_count == 0)
+        return check_stages(p, p->templates, o->stages, 0, err);
+    for (size_t i = 0; i < o->stage_count; i += run_of(o, i)) {
+        const char *name = o->stages[i].template;
+        const struct policy_template *t = policy_template(p, name);
+        if (t == NULL || (before != NULL && t <= before))
+            return err_set(err, ERR_POLICY, "policy %s has no template '%s' at this place", p->name, name);
+        if (check_stages(p, t, o->stages + i, run_of(o, i), err) != 0)
+            return name[0] != '\0' ? err_wrap(err, ERR_POLICY, "template %s", name) : ERR_POLICY;
+        before = t;
     }
     return 0;
 }
@@ -67,16 +95,18 @@ static int seal_member(struct sealing *s, size_t stage, size_t i, const struct s
     const char *name = o->stages[stage].nodes[i];
     const struct roster_node *node = roster_find(o->roster, bytes_str(name));
     struct envelope_member *m = &s->stages[stage].members[i];
+    const struct envelope_sharing *sharing = envelope_sharing(&s->doc.envelope, o->stages[stage].template);
+    size_t place = (size_t)(&s->stages[stage] - sharing->stages); /* in its template */
     struct sealed_share sealed;
     if (node == NULL || (node->roles & NODE_HSM) == 0)
         return err_set(err, ERR_NOT_FOUND, "stage %s: the roster has no HSM node '%s'", o->stages[stage].name, name);
     if (!roster_shares_in_token(node)) /* no chain would list it, but it could open its share */
-        TRY(rules_filters(&o->policy->policy.stages[stage], node, err));
+        TRY(rules_filters(&policy_template(&o->policy->policy, sharing->template)->stages[place], node, err));
     struct share_fields f = {.profile = node->profile,
                              .network = bytes_str(o->policy->network),
                              .policy_name = bytes_str(o->policy->policy.name),
                              .generation = o->generation,
-                             .stage = stage + 1,
+                             .stage = place + 1,
                              .slot = i + 1};
     memcpy(f.owner, s->owner->public, sizeof(f.owner));
     memcpy(f.envelope_id, o->id, sizeof(f.envelope_id));
@@ -116,10 +146,26 @@ static int seal_stage(struct sealing *s, size_t stage, struct err *err)
     return rc;
 }
 
+static int make_dek(struct sealing *s)
+{
+    struct envelope *e = &s->doc.envelope;
+    if (e->sharings[0].template[0] == '\0')
+        return share_dek(e->id, e->generation, s->secrets, e->stage_count, &s->dek);
+    TRY(secret_random(WRAPPED_DEK_LEN - KEYWRAP_OVERHEAD, &s->dek));
+    for (struct envelope_sharing *one = e->sharings; one < e->sharings + e->sharing_count; one++) {
+        struct secret *made = NULL;
+        TRY(share_dek(e->id, e->generation, s->secrets + (one->stages - e->stages), one->stage_count, &made));
+        int rc = share_wrap_dek(made, s->dek, one->wrapped);
+        secret_free(made);
+        TRY(rc);
+    }
+    return 0;
+}
+
 static int make_keys(struct sealing *s, struct err *err)
 {
     struct envelope *e = &s->doc.envelope;
-    int rc = share_dek(e->id, e->generation, s->secrets, e->stage_count, &s->dek);
+    int rc = make_dek(s);
     if (rc == 0)
         rc = share_dek_commitment(s->dek, e->dek_commitment);
     if (rc == 0)
@@ -214,22 +260,31 @@ static int fill(struct sealing *s, struct err *err)
         return err_set(err, ERR_NOMEM, "out of memory");
     e->stages = s->stages;
     e->stage_count = o->stage_count;
+    e->sharings = s->sharings;
+    for (size_t i = 0; i < o->stage_count; i += run_of(o, i)) {
+        struct envelope_sharing *one = &e->sharings[e->sharing_count++];
+        *one = (struct envelope_sharing){.stages = e->stages + i, .stage_count = run_of(o, i)};
+        memcpy(one->template, o->stages[i].template, sizeof(one->template));
+    }
     for (size_t i = 0; i < o->stage_count; i++)
         TRY(seal_stage(s, i, err));
     return 0;
 }
 
-/* Is there a chain that the policy admits for what was just sealed? */
+/* Is there a chain that the policy admits for what was just sealed, by each of its templates? */
 static int check_openable(const struct seal_order *o, const struct document *envelope, struct err *err)
 {
     struct chain_world w = {.policy = o->policy, .envelope = envelope, .roster = o->roster, .status = o->status};
-    struct buf text;
-    if (o->status == NULL)
-        return 0;
-    buf_init(&text, CHAIN_MAX);
-    int rc = chain_generate(&w, o->operation, o->issued_ms, o->policy->policy.chain_lifetime_ms, NULL, 0, &text, err);
-    buf_done(&text);
-    return rc != 0 ? err_wrap(err, rc, "no chain would open this envelope") : 0;
+    for (size_t i = 0; o->status != NULL && i < envelope->envelope.sharing_count; i++) {
+        const struct chain_wish wish = {
+            .operation = o->operation, .now_ms = o->issued_ms, .template = envelope->envelope.sharings[i].template};
+        struct buf text;
+        int rc = chain_choose(&w, &wish, &text, err);
+        buf_done(&text);
+        if (rc != 0)
+            return err_wrap(err, rc, "no chain would open this envelope");
+    }
+    return 0;
 }
 
 static int sign(struct sealing *s, struct buf *ret_note, struct err *err)
@@ -250,7 +305,7 @@ static int sign(struct sealing *s, struct buf *ret_note, struct err *err)
 
 static void sealing_done(struct sealing *s)
 {
-    for (size_t i = 0; i < STAGE_MAX; i++)
+    for (size_t i = 0; i < STAGES_ALL_MAX; i++)
         secret_free(s->secrets[i]);
     for (size_t i = 0; s->stages != NULL && i < s->o->stage_count; i++)
         free(s->stages[i].members);
@@ -264,8 +319,8 @@ static void sealing_done(struct sealing *s)
 int seal(const struct seal_order *o, struct buf *ret_note, struct err *err)
 {
     struct sealing s = {.o = o};
-    if (o->stage_count > STAGE_MAX)
-        return err_set(err, ERR_TOO_LONG, "more than %d stages", STAGE_MAX);
+    if (o->stage_count > STAGES_ALL_MAX || run_of(o, 0) > STAGE_MAX)
+        return err_set(err, ERR_TOO_LONG, "more than %d stages, or %d in all templates", STAGE_MAX, STAGES_ALL_MAX);
     TRY(check_order(o, err));
     buf_init(&s.payload, SEAL_INLINE_MAX);
     int rc = find_owner(&s, err);

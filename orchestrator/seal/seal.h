@@ -6,7 +6,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_SEAL_H
 #define ENFILADE_ORCHESTRATOR_SEAL_H
 
-#include "common/admission/chain.h"
+#include "common/admission/generate.h"
 #include "common/crypto/shamir.h"
 
 #define SEAL_INLINE_MAX (256u * 1024u) /* bytes of a sealed payload inside the envelope */
@@ -16,6 +16,7 @@ struct seal_stage {
     unsigned need;
     name_text nodes[SLOT_MAX]; /* slot 1, 2, … */
     size_t count;
+    name_text template; /* "" under a policy without */
 };
 
 struct seal_order {
@@ -24,8 +25,8 @@ struct seal_order {
     const struct document *status; /* NULL: revocations and halts are not looked at */
     uint8_t id[ENVELOPE_ID_LEN];
     uint64_t generation;
-    uint64_t issued_ms, expires_ms; /* whole seconds */
-    const struct seal_stage *stages;
+    uint64_t issued_ms, expires_ms;  /* whole seconds */
+    const struct seal_stage *stages; /* those of a template together; templates in the policy's order */
     size_t stage_count;
     const struct ed25519_key *owner;
     /* The secret, piece by piece: fills room (64 KiB) as far as there is something; less than that is the last piece.

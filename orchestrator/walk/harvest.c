@@ -33,11 +33,11 @@ void harvest_done(struct harvested *g)
     buf_done(&g->receipt);
 }
 
-const struct envelope_member *harvest_member(const struct document *envelope, unsigned stage, unsigned slot)
+const struct envelope_member *harvest_member(const struct envelope_sharing *sharing, unsigned stage, unsigned slot)
 {
-    if (stage == 0 || stage > envelope->envelope.stage_count)
+    if (sharing == NULL || stage == 0 || stage > sharing->stage_count)
         return NULL;
-    const struct envelope_stage *s = &envelope->envelope.stages[stage - 1];
+    const struct envelope_stage *s = &sharing->stages[stage - 1];
     for (size_t i = 0; i < s->count; i++) {
         if (s->members[i].slot == slot)
             return &s->members[i];
@@ -75,7 +75,7 @@ static int open_share(const struct harvest_order *o, const struct secret *kek, c
                       struct harvested *g, struct err *err)
 {
     const struct envelope *e = &o->envelope->envelope;
-    const struct envelope_member *m = harvest_member(o->envelope, o->stage, o->slot);
+    const struct envelope_member *m = harvest_member(envelope_sharing(e, o->chain->chain.template), o->stage, o->slot);
     if (m == NULL)
         return err_set(err, ERR_CHAIN, "the envelope has no slot %u in stage %u", o->slot, o->stage);
     if (a->share.len != WRAPPED_SHARE_LEN)
@@ -188,8 +188,8 @@ static int check_link(const struct harvest_order *o, const struct msg_link *link
     struct mirrors mirrors = {.count = 0};
     const struct link_member from = {
         .slot = o->slot, .node = bytes_str(o->node->name), .log = &o->node->log, .mirrors = &mirrors};
-    const struct policy *p = &o->policy->policy;
-    if (o->stage == 0 || o->stage > p->stage_count)
+    const struct policy_template *p = policy_template(&o->policy->policy, o->chain->chain.template);
+    if (p == NULL || o->stage == 0 || o->stage > p->stage_count)
         return err_set(err, ERR_CHAIN, "the policy has no stage %u", o->stage);
     bool confirmed = p->stages[o->stage - 1].audit == AUDIT_CONFIRMED;
     if (confirmed)

@@ -47,7 +47,7 @@ struct harvest_order {
 MUST_CHECK int harvest(const struct harvest_order *o, const struct msg_link *link, struct bytes answer,
                        struct harvested *g, struct err *err);
 
-/* The envelope's member in this slot of this stage (from 1), or NULL. */
-const struct envelope_member *harvest_member(const struct document *envelope, unsigned stage, unsigned slot);
+/* The member in this slot of this stage (from 1), or NULL. */
+const struct envelope_member *harvest_member(const struct envelope_sharing *sharing, unsigned stage, unsigned slot);
 
 #endif

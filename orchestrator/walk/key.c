@@ -37,13 +37,25 @@ static int walk_routes(const struct walk_inputs *given, struct walk **last, stru
                    first.text, other.text);
 }
 
+static int make_dek(const struct envelope *v, const struct envelope_sharing *sharing, struct secret *const *secrets,
+                    struct secret **ret_dek)
+{
+    struct secret *made = NULL;
+    if (sharing->template[0] == '\0')
+        return share_dek(v->id, v->generation, secrets, sharing->stage_count, ret_dek);
+    TRY(share_dek(v->id, v->generation, secrets, sharing->stage_count, &made));
+    int rc = share_unwrap_dek(made, BYTES_OF(sharing->wrapped), ret_dek);
+    secret_free(made);
+    return rc == ERR_SIGNATURE ? ERR_COMMITMENT : rc;
+}
+
 static int open_dek(const struct walk_inputs *in, struct secret *const *secrets, struct secret **ret_key,
                     struct err *err)
 {
     const struct envelope *v = &in->envelope->envelope;
     struct secret *dek = NULL;
     uint8_t commitment[HASH_LEN];
-    int rc = share_dek(v->id, v->generation, secrets, v->stage_count, &dek);
+    int rc = make_dek(v, envelope_sharing(v, in->chain->chain.template), secrets, &dek);
     if (rc == 0)
         rc = share_dek_commitment(dek, commitment);
     if (rc == 0 && !bytes_equal(BYTES_OF(commitment), BYTES_OF(v->dek_commitment)) && !mutant("DEK_COMMITMENT"))

@@ -95,16 +95,17 @@ static int start_client(struct attempt *a, struct err *err)
     if (node == NULL)
         return err_set(err, ERR_NOT_FOUND, "it is not in the roster");
     walk_begin_fill(a);
-    struct client_order order = {.loop = w->in.loop,
-                                 .quoter = w->in.quoter,
-                                 .tls = tls,
-                                 .node = node,
-                                 .source = w->in.source,
-                                 .pool = w->in.pool,
-                                 .begin = &a->begin,
-                                 .factors = &w->in.policy->policy.stages[w->stage - 1].factors,
-                                 .sid = w->session.sid,
-                                 .prevhash = w->prevhash};
+    struct client_order order = {
+        .loop = w->in.loop,
+        .quoter = w->in.quoter,
+        .tls = tls,
+        .node = node,
+        .source = w->in.source,
+        .pool = w->in.pool,
+        .begin = &a->begin,
+        .factors = &policy_template(&w->in.policy->policy, w->in.chain->chain.template)->stages[w->stage - 1].factors,
+        .sid = w->session.sid,
+        .prevhash = w->prevhash};
     return client_start(&order, &client_events, a, &a->client, err);
 }
 

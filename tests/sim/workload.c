@@ -1,6 +1,6 @@
 /* workload: walks, fails over, comes back, opens. */
 #include "tests/sim/workload.h"
-#include "common/admission/chain.h"
+#include "common/admission/generate.h"
 #include "common/crypto/payload.h"
 #include "common/documents/write.h"
 #include "tests/sim/attempt.h"

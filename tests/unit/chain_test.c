@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "common/admission/chain.h"
+#include "common/admission/generate.h"
 #include "tests/lib/network.h"
 #include <stdio.h>
 #include <stdlib.h>

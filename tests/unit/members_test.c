@@ -30,8 +30,10 @@ static int set_up(void **state)
     }
     rules = (struct policy_stage){.name = "gate", .min_regions = 2};
     roster.roster = (struct roster){.nodes = nodes + 1, .count = 4}; /* n0 has left */
-    policy.policy = (struct policy){.stages = &rules, .stage_count = 1};
-    envelope.envelope = (struct envelope){.stages = &stage, .stage_count = 1};
+    static struct policy_template only = {.stages = &rules, .stage_count = 1};
+    static struct envelope_sharing sharing = {.stages = &stage, .stage_count = 1};
+    policy.policy = (struct policy){.stages = &rules, .stage_count = 1, .templates = &only, .template_count = 1};
+    envelope.envelope = (struct envelope){.stages = &stage, .stage_count = 1, .sharings = &sharing, .sharing_count = 1};
     status.status.halt_count = wishes.count = 0;
     return 0;
 }

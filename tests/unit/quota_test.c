@@ -34,7 +34,8 @@ static int setup(void **state)
         terms[i] = quota;
         stages[i].factors = (struct factor){FACTOR_LEAF, .type = &quota_factor, .terms = &terms[i]};
     }
-    policy.policy.stages = stages;
+    static struct policy_template only = {.stages = stages};
+    policy.policy = (struct policy){.stages = stages, .templates = &only, .template_count = 1};
     policy.policy.stage_count = 2;
     facts = (struct quota_facts){&policy, &envelope, 1, &device, key};
     return mkdtemp(folder) == NULL || store_open(folder, 64u << 20, false, &store, &err) != 0;

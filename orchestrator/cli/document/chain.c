@@ -1,5 +1,5 @@
 /* chain: enfilade chain: show, generate and check attestation chain definitions. */
-#include "common/admission/chain.h"
+#include "common/admission/generate.h"
 #include "common/base/clock.h"
 #include "orchestrator/cli/cli.h"
 #include <stdlib.h>

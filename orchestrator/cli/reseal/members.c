@@ -9,6 +9,7 @@ struct choosing {
     const struct chain_world *w;
     const struct wishes *wishes;
     struct members *m;
+    const struct policy_stage *rules[STAGES_ALL_MAX]; /* for each of the envelope's stages */
 };
 
 static const struct wish *wish_for(const struct choosing *c, const char *node)
@@ -44,7 +45,7 @@ static int may_hold(const struct choosing *c, size_t stage, const char *node, st
         return err_set(err, ERR_POLICY, "the roster has no HSM node %s", node);
     if (status_revokes(c->w->status, REVOKED_NODE, bytes_str(node)) || wish_for(c, node) != NULL)
         return err_set(err, ERR_POLICY, "%s is revoked, or leaves too", node);
-    return rules_filters(&c->w->policy->policy.stages[stage], n, err);
+    return rules_filters(c->rules[stage], n, err);
 }
 
 static int may_join(const struct choosing *c, size_t stage, const char *node, struct err *err)
@@ -55,11 +56,12 @@ static int may_join(const struct choosing *c, size_t stage, const char *node, st
     TRY(rules_in_service(c->w->status, s->name, node, err));
     for (size_t i = 0; i < c->m->stage_count; i++)
         for (size_t k = 0; k < c->m->stages[i].count; k++)
-            if (strcmp(c->m->stages[i].nodes[k], node) == 0)
+            if (strcmp(c->m->stages[i].nodes[k], node) == 0 &&
+                strcmp(c->m->stages[i].template, s->template) == 0)
                 return err_set(err, ERR_POLICY, "%s holds a share of it already", node);
     for (size_t i = 0; i <= s->count; i++)
         nodes[i] = roster_find(c->w->roster, bytes_str(i < s->count ? s->nodes[i] : node));
-    return rules_diverse(&c->w->policy->policy.stages[stage], nodes, s->count + 1, s->need, err);
+    return rules_diverse(c->rules[stage], nodes, s->count + 1, s->need, err);
 }
 
 static const char *find_successor(const struct choosing *c, size_t stage,
@@ -114,6 +116,8 @@ static void keep(const struct choosing *c, size_t stage)
     struct seal_stage *s = &c->m->stages[stage];
     *s = (struct seal_stage){.need = old->need};
     words_copy(s->name, sizeof(s->name), old->name);
+    words_copy(s->template, sizeof(s->template),
+               envelope_template_of(&c->w->envelope->envelope, stage));
     for (const struct envelope_member *m = old->members; m < old->members + old->count; m++) {
         if (may_hold(c, stage, m->node, NULL) != 0)
             continue;
@@ -137,13 +141,28 @@ static int refill(const struct choosing *c, size_t stage, struct err *err)
     return 0;
 }
 
+static bool find_rules(struct choosing *c)
+{
+    const struct envelope *e = &c->w->envelope->envelope;
+    size_t count = 0;
+    for (size_t i = 0; i < e->sharing_count; i++) {
+        const struct policy_template *t =
+            policy_template(&c->w->policy->policy, e->sharings[i].template);
+        if (t == NULL || t->stage_count != e->sharings[i].stage_count)
+            return false;
+        for (size_t k = 0; k < t->stage_count; k++)
+            c->rules[count++] = &t->stages[k];
+    }
+    return count == e->stage_count;
+}
+
 int members_choose(const struct chain_world *w, const struct wishes *wishes, struct members *ret,
                    struct err *err)
 {
-    const struct choosing c = {w, wishes, ret};
+    struct choosing c = {.w = w, .wishes = wishes, .m = ret};
     ret->stage_count = w->envelope->envelope.stage_count;
     ret->changes[0] = '\0';
-    if (ret->stage_count != w->policy->policy.stage_count)
+    if (!find_rules(&c))
         return err_set(err, ERR_POLICY, "policy %s has other stages now", w->policy->name);
     for (size_t i = 0; i < ret->stage_count; i++)
         keep(&c, i);

@@ -15,7 +15,7 @@ struct wishes { /* the owner's */
 };
 
 struct members {
-    struct seal_stage stages[STAGE_MAX];
+    struct seal_stage stages[STAGES_ALL_MAX];
     size_t stage_count;
     char changes[512]; /* "n2 by n5, n3 dropped"; empty: the envelope is as it should be */
 };

@@ -1,0 +1,46 @@
+/* generate: the cheapest admissible chain that meets a workload's needs. Pure and deterministic. */
+#ifndef ENFILADE_ADMISSION_GENERATE_H
+#define ENFILADE_ADMISSION_GENERATE_H
+
+#include "common/admission/chain.h"
+#include "common/admission/needs.h"
+
+struct chain_hint { /* what was observed of a node; no node needs one */
+    name_text node;
+    bool down;
+    uint64_t latency_ms; /* of a visit */
+};
+
+struct chain_wish {
+    const char *operation;
+    uint64_t now_ms;
+    /* 0, or more than the policy allows: as long as it allows, less a minute (a tenth of short ones) for clocks that
+     * read less than ours. */
+    uint64_t lifetime_ms;
+    const struct needs *needs; /* NULL: none */
+    const char *template;      /* NULL: whichever is the cheapest */
+    const struct chain_hint *hints;
+    size_t hint_count;
+    bool only_up;            /* fail rather than count on a node that is down */
+    struct buf *explanation; /* NULL, or where lines are appended that say why this chain, or why none */
+};
+
+/* Each template that envelope and class allow gets a lineup, if it has one: of members that are up if possible, of
+ * those the ones in the region `near`, then the quickest, then by slot. Under a latency budget the hints'
+ * latencies must add up to no more, and a member that is down is not taken. The cheapest template wins: the one that
+ * counts on no member that is down, then with the fewest stages that can ask people, the fewest visits, the least
+ * latency, the weakest. Its chain lists the lineup first, and then every other member that may stand in.
+ *
+ * The result has passed chain_check, whose errors it has. Further ERR_NEEDS: there are chains, but none for these
+ * needs; ERR_UNAVAILABLE: a stage has too few members (ERR_HALTED or ERR_REVOKED when the last one refused is);
+ * ERR_FULL: lineup_find's. ret_text is initialised here. */
+MUST_CHECK int chain_choose(const struct chain_world *w, const struct chain_wish *wish, struct buf *ret_text,
+                            struct err *err);
+/* The same without needs. */
+MUST_CHECK int chain_generate(const struct chain_world *w, const char *operation, uint64_t now_ms, uint64_t lifetime_ms,
+                              const struct chain_hint *hints, size_t hint_count, struct buf *ret_text, struct err *err);
+/* Can an admissible chain that somebody else wrote be walked as the wish needs it? ERR_NEEDS. */
+MUST_CHECK int chain_meets(const struct chain_world *w, const struct document *chain, const struct chain_wish *wish,
+                           struct err *err);
+
+#endif
