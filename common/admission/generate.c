@@ -4,6 +4,7 @@
 #include "common/admission/explain.h"
 #include "common/admission/rules.h"
 #include "common/documents/write.h"
+#include "common/factors/approvals.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -138,14 +139,6 @@ static int check_class(const struct policy *p, const struct policy_template *t, 
     return 0;
 }
 
-static bool asks_people(const struct factor *f)
-{
-    for (size_t i = 0; i < f->child_count; i++)
-        if (asks_people(&f->children[i]))
-            return true;
-    return f->type != NULL && strcmp(f->type->name, "approvals") == 0;
-}
-
 static void price(const struct chain_wish *wish, struct candidate *c)
 {
     for (size_t s = 0; s < c->pool.stage_count; s++) {
@@ -154,7 +147,7 @@ static void price(const struct chain_wish *wish, struct candidate *c)
         for (unsigned m = 0; m < c->pool.stages[s].count; m++)
             if (lineup_has(&c->lineup, s, m))
                 ms = lineup_latency(p, ms, hint_for(wish, c->pool.stages[s].node[m]).latency_ms);
-        c->cost[COST_PEOPLE] += asks_people(&p->factors);
+        c->cost[COST_PEOPLE] += approvals_in(&p->factors) != NULL;
         c->cost[COST_VISITS] += c->pool.stages[s].need;
         c->cost[COST_LATENCY] += ms;
     }
@@ -237,8 +230,12 @@ static unsigned list_all(const struct candidate *c, const struct needs *needs, e
     return more;
 }
 
-static uint64_t lifetime(const struct policy *p, uint64_t wanted_ms)
+static uint64_t lifetime(const struct policy *p, const struct policy_template *t, uint64_t wanted_ms)
 {
+    for (size_t i = 0; wanted_ms > 0 && i < t->stage_count; i++) { /* links end with their chain */
+        const struct approvals_terms *people = approvals_in(&t->stages[i].factors);
+        wanted_ms += people != NULL ? people->within_ms : 0;
+    }
     uint64_t slack = p->chain_lifetime_ms / 10 < SLACK_MAX_MS ? p->chain_lifetime_ms / 10 : SLACK_MAX_MS;
     uint64_t most = p->chain_lifetime_ms - slack;
     return wanted_ms == 0 || wanted_ms > most ? most : wanted_ms;
@@ -248,7 +245,8 @@ static int render(const struct chain_world *w, const struct chain_wish *wish, co
                   struct buf *ret_text, struct err *err)
 {
     struct document d = {.type = DOCUMENT_CHAIN,
-                         .expires_ms = wish->now_ms + lifetime(&w->policy->policy, wish->lifetime_ms)};
+                         .expires_ms =
+                             wish->now_ms + lifetime(&w->policy->policy, c->pool.template, wish->lifetime_ms)};
     struct chain_stage stages[STAGE_MAX];
     struct chain_member members[STAGE_MAX][SLOT_MAX];
     struct pool listed, wider;

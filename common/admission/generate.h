@@ -15,7 +15,7 @@ struct chain_wish {
     const char *operation;
     uint64_t now_ms;
     /* 0, or more than the policy allows: as long as it allows, less a minute (a tenth of short ones) for clocks that
-     * read less than ours. */
+     * read less than ours. The time that people may take is added. */
     uint64_t lifetime_ms;
     const struct needs *needs; /* NULL: none */
     const char *template;      /* NULL: whichever is the cheapest */

@@ -3,27 +3,27 @@
 #include "common/admission/rules.h"
 #include <string.h>
 
-struct seat {
+struct post {
     size_t stage;
     const struct roster_node *node;
 };
 
-static size_t seats_of(const struct pool *p, const struct lineup *l, struct seat ret[STAGE_MAX * SLOT_MAX])
+static size_t seats_of(const struct pool *p, const struct lineup *l, struct post ret[STAGE_MAX * SLOT_MAX])
 {
     size_t count = 0;
     for (size_t s = 0; s < p->stage_count; s++)
         for (unsigned m = 0; m < p->stages[s].count; m++)
             if (l == NULL || lineup_has(l, s, m))
-                ret[count++] = (struct seat){s, p->stages[s].node[m]};
+                ret[count++] = (struct post){s, p->stages[s].node[m]};
     return count;
 }
 
-static int together(const struct pool *p, const struct seat *a, const struct seat *b, struct err *err)
+static int together(const struct pool *p, const struct post *a, const struct post *b, struct err *err)
 {
     return rules_together(p->template, a->stage, a->node, b->stage, b->node, err);
 }
 
-static int check_diverse(const struct pool *p, size_t stage, const struct seat *seats, size_t count, struct err *err)
+static int check_diverse(const struct pool *p, size_t stage, const struct post *seats, size_t count, struct err *err)
 {
     const struct roster_node *nodes[SLOT_MAX] = {NULL};
     size_t own = 0;
@@ -35,7 +35,7 @@ static int check_diverse(const struct pool *p, size_t stage, const struct seat *
 
 int lineup_check(const struct pool *p, const struct lineup *l, struct err *err)
 {
-    struct seat seats[STAGE_MAX * SLOT_MAX];
+    struct post seats[STAGE_MAX * SLOT_MAX];
     size_t count = seats_of(p, l, seats);
     for (size_t s = 0; s < p->stage_count; s++)
         TRY(check_diverse(p, s, seats, count, err));
@@ -47,7 +47,7 @@ int lineup_check(const struct pool *p, const struct lineup *l, struct err *err)
 
 int lineup_check_listing(const struct pool *p, enum chain_lineup kind, struct err *err)
 {
-    struct seat seats[STAGE_MAX * SLOT_MAX];
+    struct post seats[STAGE_MAX * SLOT_MAX];
     size_t count = seats_of(p, NULL, seats), first = kind == LINEUP_ANY ? 0 : p->stage_count - 1;
     for (size_t s = first; s < p->stage_count; s++)
         TRY(check_diverse(p, s, seats, count, err));
@@ -69,12 +69,12 @@ struct search {
     uint64_t budget_ms, stage_ms[STAGE_MAX]; /* of the members taken */
     uint64_t floor_ms[STAGE_MAX];            /* that any choice takes */
     struct lineup taken;
-    struct seat seats[STAGE_MAX * SLOT_MAX]; /* the same, by stage */
+    struct post seats[STAGE_MAX * SLOT_MAX]; /* the same, by stage */
     size_t count, total, deepest;            /* total: of a complete lineup */
     unsigned steps;
 };
 
-static unsigned different(const struct seat *seats, size_t count, enum trait trait)
+static unsigned different(const struct post *seats, size_t count, enum trait trait)
 {
     unsigned found = 0;
     for (size_t i = 0; i < count; i++) {
@@ -86,7 +86,7 @@ static unsigned different(const struct seat *seats, size_t count, enum trait tra
     return found;
 }
 
-static bool fits(const struct search *s, const struct seat *seat)
+static bool fits(const struct search *s, const struct post *seat)
 {
     for (size_t i = 0; i < s->count; i++)
         if (together(s->pool, &s->seats[i], seat, NULL) != 0)
@@ -115,7 +115,7 @@ static bool may_finish(struct search *s, size_t first)
     for (size_t stage = first; stage < s->pool->stage_count; stage++) {
         size_t before = count;
         for (unsigned i = 0; i < s->offers[stage].count; i++) {
-            s->seats[count] = (struct seat){stage, s->pool->stages[stage].node[s->offers[stage].member[i]]};
+            s->seats[count] = (struct post){stage, s->pool->stages[stage].node[s->offers[stage].member[i]]};
             count += fits(s, &s->seats[count]);
         }
         bool enough = count - before >= s->pool->stages[stage].need;
@@ -154,7 +154,7 @@ static bool descend(struct search *s, size_t stage, unsigned own, unsigned next)
     s->deepest = stage > s->deepest ? stage : s->deepest;
     for (unsigned i = next; i + from->need - own <= offer->count && ++s->steps <= LINEUP_STEPS_MAX; i++) {
         uint16_t bit = (uint16_t)(1u << offer->member[i]);
-        const struct seat seat = {stage, from->node[offer->member[i]]};
+        const struct post seat = {stage, from->node[offer->member[i]]};
         if (!fits(s, &seat))
             continue;
         s->seats[s->count++] = seat;

@@ -1,6 +1,8 @@
 /* policy: the schema of the document that says what must hold at which stage. */
+#include "common/documents/approvers.h"
 #include "common/documents/schema.h"
 #include "common/factors/tree.h"
+#include "common/factors/zone.h"
 #include "proto/level.h"
 #include <stdio.h>
 #include <string.h>
@@ -50,7 +52,9 @@ struct raw_policy {
     struct raw_stage *stages;
     struct raw_template *templates;
     struct raw_class *classes;
-    unsigned distinct_count, apart_count, stages_count, templates_count, classes_count;
+    struct raw_approver_set *approvers;
+    struct raw_zone *zones;
+    unsigned distinct_count, apart_count, stages_count, templates_count, classes_count, approvers_count, zones_count;
 };
 
 #define LIST_OPTIONAL (CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL)
@@ -109,6 +113,8 @@ static const cyaml_schema_field_t policy_fields[] = {
     CYAML_FIELD_SEQUENCE("apart", LIST_OPTIONAL, struct raw_policy, apart, &apart_value, 1, APART_MAX),
     CYAML_FIELD_SEQUENCE("stages", LIST_OPTIONAL, struct raw_policy, stages, &stage_value, 1, STAGE_MAX),
     CYAML_FIELD_SEQUENCE("templates", LIST_OPTIONAL, struct raw_policy, templates, &template_value, 1, TEMPLATES_MAX),
+    FIELD_APPROVERS(struct raw_policy),
+    CYAML_FIELD_SEQUENCE("zones", LIST_OPTIONAL, struct raw_policy, zones, &zone_value, 1, ZONES_MAX),
     CYAML_FIELD_SEQUENCE("classes", LIST_OPTIONAL, struct raw_policy, classes, &class_value, 1, CLASSES_MAX),
     CYAML_FIELD_END,
 };
@@ -278,11 +284,13 @@ static int read_policy(struct reader *r, const void *raw_, struct document *d)
     TRY(read_array(r, p->owner_count, sizeof(*p->owner_signed), &p->owner_signed));
     TRY(read_u64(r, "chain_lifetime_s", raw->chain_lifetime_s, 1, CHAIN_LIFETIME_MAX_S, &lifetime_s));
     p->chain_lifetime_ms = lifetime_s * 1000;
-    p->level = LEVEL_FIRST;
+    p->level = raw->zones_count > 0 ? LEVEL_TEMPLATES : LEVEL_FIRST;
+    TRY(zones_read(r, raw->zones, raw->zones_count));
+    reader_at(r, "%s", "");
     TRY(raw->templates_count > 0 ? read_templates(r, raw, p) : read_plain(r, raw, p));
     for (size_t i = 0; raw->shares == SHARES_IN_TOKEN && i < p->stage_count; i++)
         p->stages[i].shares = SHARES_IN_TOKEN;
-    return 0;
+    return approvers_read(r, raw->approvers, raw->approvers_count, p);
 }
 
 const struct schema policy_schema = {&policy_value, read_policy, NULL};

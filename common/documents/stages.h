@@ -58,6 +58,8 @@ struct policy {
     size_t template_count;
     struct policy_class *classes;
     size_t class_count;
+    struct approver_set *approver_sets;
+    size_t approver_set_count;
     unsigned level; /* that its own keys need (proto/level.h); its factors may need more */
 };
 

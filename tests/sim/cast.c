@@ -256,7 +256,7 @@ static int read_secret(void *arg, struct secret *room, size_t *ret_len, struct e
 static struct document *make_envelope(const struct cast *c, struct document *policy, uint8_t id)
 {
     static const struct seal_stage stages[CAST_STAGES] = {
-        {"gate", 1, {"n1", "n2"}, 2}, {"vault", 2, {"n3", "n4", "n5"}, 3}, {"last", 1, {"n6", "n7"}, 2}};
+        {"gate", 1, {"n1", "n2"}, 2, ""}, {"vault", 2, {"n3", "n4", "n5"}, 3, ""}, {"last", 1, {"n6", "n7"}, 2, ""}};
     bool done = false;
     struct document_trust trust = {.policy = policy};
     struct document *d = NULL;

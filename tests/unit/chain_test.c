@@ -148,11 +148,11 @@ static void stage_renamed_in_policy(struct network *n)
 }
 static void stage_missing_in_envelope(struct network *n)
 {
-    n->envelope->envelope.stage_count = 1;
+    n->envelope->envelope.sharings->stage_count = 1;
 }
 static void stage_missing_in_policy(struct network *n)
 {
-    n->policy->policy.stage_count = 1;
+    n->policy->policy.templates->stage_count = 1;
 }
 static void need_lowered(struct network *n)
 {
@@ -748,9 +748,9 @@ static void lifetimes_and_operations_are_kept(void **state)
     assert_int_equal(chain_generate(&w, "rotate-db", NETWORK_NOW_MS, 0, NULL, 0, &text, &err), ERR_CHAIN);
     assert_int_equal(chain_generate(&w, "Unlock", NETWORK_NOW_MS, 0, NULL, 0, &text, &err), ERR_FORMAT);
     assert_int_equal(chain_generate(&w, "unlock-db", NETWORK_EXPIRES_MS, 0, NULL, 0, &text, &err), ERR_EXPIRED);
-    n.policy->policy.stage_count = 1;
+    n.policy->policy.templates->stage_count = 1;
     assert_int_equal(chain_generate(&w, "unlock-db", NETWORK_NOW_MS, 0, NULL, 0, &text, &err), ERR_CHAIN);
-    n.policy->policy.stage_count = 2;
+    n.policy->policy.templates->stage_count = 2;
     network_done(&n);
 }
 

@@ -45,8 +45,8 @@ static int read_input(void *arg, struct secret *room, size_t *ret_len, struct er
     return 0;
 }
 
-static const struct seal_stage stages[STAGES] = {{"gate", 1, {"n1", "n2", "n3"}, 3},
-                                                 {"vault", 2, {"n4", "n5", "n6"}, 3}};
+static const struct seal_stage stages[STAGES] = {{"gate", 1, {"n1", "n2", "n3"}, 3, ""},
+                                                 {"vault", 2, {"n4", "n5", "n6"}, 3, ""}};
 
 static struct seal_order make_order(struct input *in)
 {
