@@ -14,7 +14,10 @@ struct fetch {
 
 static void finish(struct fetch *f, const struct msg_documents *documents, const struct err *err)
 {
-    dial_close(f->dial);
+    if (err == NULL)
+        dial_park(f->dial); /* closes one that has no pool */
+    else
+        dial_close(f->dial);
     f->dial = NULL;
     f->done(f->arg, documents, err);
 }

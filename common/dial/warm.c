@@ -1,0 +1,41 @@
+/* warm: one empty question to each member. */
+#include "common/dial/warm.h"
+#include "common/dial/fetch.h"
+#include <stdlib.h>
+
+struct warm {
+    struct fetch *asked[DIAL_POOL_MAX];
+    size_t count;
+};
+
+static void on_answer(void *arg, const struct msg_documents *documents, const struct err *err)
+{
+    (void)arg;
+    (void)documents;
+    (void)err;
+}
+
+struct warm *warm_start(uv_loop_t *loop, struct tls_context *tls, struct dial_pool *pool, const char *source,
+                        const struct document *roster, const struct document *chain)
+{
+    const struct fetch_want nothing = {.type = DOCUMENT_POLICY, .by_hash = true};
+    struct warm *w = calloc(1, sizeof(*w));
+    for (size_t i = 0; w != NULL && i < chain->chain.stage_count; i++) {
+        const struct chain_stage *stage = &chain->chain.stages[i];
+        for (size_t k = 0; k < stage->count && w->count < DIAL_POOL_MAX; k++) {
+            const struct dial_target to = {
+                .node = roster_find(roster, bytes_str(stage->members[k].node)), .source = source, .pool = pool};
+            if (to.node != NULL &&
+                fetch_start(loop, tls, &to, &nothing, 1, on_answer, NULL, &w->asked[w->count], NULL) == 0)
+                w->count++;
+        }
+    }
+    return w;
+}
+
+void warm_free(struct warm *w)
+{
+    for (size_t i = 0; w != NULL && i < w->count; i++)
+        fetch_free(w->asked[i]);
+    free(w);
+}
