@@ -174,7 +174,6 @@ static void read_run(struct worker_job *job)
 static void read_done(struct worker_job *job, bool cancelled)
 {
     struct supply_ask *a = (struct supply_ask *)((char *)job - offsetof(struct supply_ask, job));
-    const struct document *ours = shelf_find(a->node->shelf, DOCUMENT_STATUS, BYTES_NONE);
     if (a->theirs != NULL && a->theirs->type != DOCUMENT_STATUS)
         (void)err_set(&a->why, ERR_FORMAT, "it sent something else than its status");
     if (a->stopped || cancelled)
@@ -183,7 +182,7 @@ static void read_done(struct worker_job *job, bool cancelled)
         failed(a, &a->why);
     else {
         assert(a->theirs != NULL);
-        ask_for_rest(a, ours == NULL || a->theirs->version >= ours->version ? a->theirs : NULL);
+        ask_for_rest(a, plan_is_ahead(a->node->shelf, a->theirs) ? a->theirs : NULL);
     }
 }
 

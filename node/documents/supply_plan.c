@@ -63,6 +63,15 @@ static bool is_missing(const struct shelf *s, const struct status_entry *e)
     return held == NULL || held->version < e->version;
 }
 
+bool plan_is_ahead(const struct shelf *s, const struct document *status)
+{
+    const struct document *ours = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
+    for (size_t i = 0; i < status->status.document_count; i++)
+        if (status->status.documents[i].type == DOCUMENT_ROOT && is_missing(s, &status->status.documents[i]))
+            return true;
+    return ours == NULL || status->version >= ours->version;
+}
+
 size_t plan_wants(const struct shelf *s, const struct document *status, struct fetch_want ret[FETCH_WANTS_MAX])
 {
     size_t found = 0;

@@ -17,6 +17,9 @@ enum plan_status plan_status(const struct shelf *s, uint64_t now_ms);
 const struct roster_node *plan_server(const struct shelf *s, const char *me, enum plan_status age, size_t turn,
                                       size_t tried);
 
+/* May this status, unverified, take the place of ours? Under a newer root versions may have begun anew. */
+bool plan_is_ahead(const struct shelf *s, const struct document *status);
+
 /* What this status names and the shelf lacks, and then the newest status itself; 0: nothing is missing. */
 size_t plan_wants(const struct shelf *s, const struct document *status, struct fetch_want ret[FETCH_WANTS_MAX]);
 

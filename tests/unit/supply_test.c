@@ -117,6 +117,18 @@ static void what_a_status_names_and_is_missing(void **state)
     assert_int_equal(wants[0].type, DOCUMENT_ROOT);
 }
 
+static void a_lower_version_counts_under_a_newer_root(void **state)
+{
+    (void)state;
+    offer_roster();
+    assert_true(plan_is_ahead(shelf, net.status));
+    offer_rest();
+    shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)->version++;
+    assert_false(plan_is_ahead(shelf, net.status));
+    net.status->status.documents[0].version++;
+    assert_true(plan_is_ahead(shelf, net.status));
+}
+
 static void an_envelope_that_ends(void **state)
 {
     (void)state;
@@ -258,6 +270,7 @@ int main(void)
         T(configuration_servers_are_asked_in_turn),
         T(nobody_asks_who_is_revoked),
         T(what_a_status_names_and_is_missing),
+        T(a_lower_version_counts_under_a_newer_root),
         T(an_envelope_that_ends),
         T(soon_when_the_status_ends),
         cmocka_unit_test(a_change_is_seen_from_outside),
