@@ -86,6 +86,8 @@ CLIENT = (
     ("no key", "owner: .*", "owner: bob", None, "owner of 'unlock-db': not a verification key: want name"),
     ("missing certificate", "certificate: .*", "certificate: nothing.pem", None, "nothing.pem: no such file; check the path"),
     ("missing key", "key: .*device.key", "key: nothing.key", None, "nothing.key: No such file"),
+    ("a key as certificate", "device.pem", "device.key", None, "web-1/device.key: a private key.* where a certificate"),
+    ("another's key", "key: .*device.key", "key: ../ca/device-ca.key", None, "device-ca.key is not the key of .*web-1/device.pem"),
     ("unknown attester", "kind: tpm2", "kind: magic", None, "attester: kind: no 'magic' in this build"),
     ("no address", r"\Z", "source: here\n", "source", "is not a numeric IP address"),
     ("no time at all", r"\Z", "deadline_s: 0\n", "deadline_s", "0 is not between 1 and"),
