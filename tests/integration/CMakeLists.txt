@@ -114,6 +114,8 @@ if(BUILDS) # against the mutants that tests/run builds
   enf_world(fork 300 "ENFILADE_BUILDS=${BUILDS}")
   enf_world(liars 120 "ENFILADE_BUILDS=${BUILDS}" ${shift})
   enf_attack(skip 120 attack)
+  enf_attack(operating 200 attack)
+  set_property(TEST attack.operating APPEND PROPERTY ENVIRONMENT ${shift})
   enf_attack(mutants 300 attack)
   set_tests_properties(attack.mutants PROPERTIES COST 400) # it waits long for what must not come
 endif()

@@ -1,0 +1,346 @@
+#!/usr/bin/python3
+# attack_operating: what can be done to a network while it is operated: stolen keys, a server that withholds, clocks, ceremonies cut off.
+"""Most of these change a network for good, so each gets a fresh copy of one small network. It runs with the released programs, and again
+for each of its mutants, where it must fail at the check that the mutant is named with.
+
+    attack_operating.py [PATTERN…]"""
+import contextlib
+import ctypes
+import fnmatch
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import builds
+import spare
+import world as worlds
+from attacker import Missed, People, denied, edited, must, versioned
+from enfilade_ref import client, documents, note, wire
+from small import DAY
+
+SECRET = "open sesame"
+LAST_VERSION = 2 ** 63 - 1
+PR_CAPBSET_DROP = 24
+SEES_ALL = (19, 21, 38)  # CAP_SYS_PTRACE, CAP_SYS_ADMIN, CAP_PERFMON
+CASES = []
+
+
+def case(row, **mutants):
+    """mutants: NAME = words of the check that fails without it"""
+    def register(function):
+        CASES.append((function, row, mutants))
+        return function
+    return register
+
+
+class Session(client.Session):
+    def attest(self, bind):  # the policy asks for a device alone
+        return {"evidence": [], "approvals": []}
+
+
+class Network(spare.Spare):
+    """Gate: n1 or n2; final: n3. Made two days ago, so that its certificates hold for a clock that is a day behind."""
+
+    def __init__(self):
+        super().__init__("operating", count=3)
+        self.people = People(self)
+        self.people.network = "year.example"
+
+    def make(self):
+        self.set_clock(self.clock, -2 * DAY)
+        super().make()
+        self.seal(1, "gate:1:n1,n2", "final:1:n3")
+        shutil.copy(next(self.served.glob("envelope-*")), self.net / "client/documents")
+        self.set_clock(self.clock, 0)
+        self.run("document", "status", "--network", self.net)
+        self.config("python").write_text(re.sub(r"(?m)^attester:.*\n( .*\n)*", "", self.config().read_text()) + "attester: {device: none}\n")
+        shutil.copytree(self.net, self.dir / "first")
+
+    def set_clock(self, path, ahead_s):
+        path.touch()
+        with open(path, "r+b") as file:
+            file.write(f"{ahead_s} 0".encode().ljust(32))
+
+    @contextlib.contextmanager
+    def fresh(self, programs, mutant):
+        shutil.rmtree(self.net)
+        shutil.copytree(self.dir / "first", self.net)
+        self.jump(-self.ahead_s)
+        self.env |= {"ENFILADE_BIN": str(programs), "ENFILADE_MUTANT": mutant}
+        self.programs, self.client = programs, client.Client(self.config("python"))
+        try:
+            yield
+        finally:
+            self.localnet("kill")
+
+    def session(self):
+        """Of the newest generation that the workload's folder has."""
+        self.run("chain", "generate", "--offline", "--operation", "unlock", "--lifetime", "47h", "--config", self.config(),
+                 "--out", self.tmp / "chain")
+        shelf = client.Client(self.config("python")).shelf
+        return Session(self.client.config, shelf, "unlock", chain=documents.parse((self.tmp / "chain").read_bytes()))
+
+    def held(self, kind):
+        return self.client.shelf.get(kind)
+
+    def next_status(self, step, *changes, signers=("status",)):
+        status = self.held("status")
+        return self.people.sign(versioned(edited(status.text, *changes), status["version"] + step), *signers)
+
+    def offer(self, node, *notes, ask="status"):
+        """As any workload may. -> the note of that type that the node has in force afterwards"""
+        entry = next(n for n in self.held("roster")["nodes"] if n["name"] == node)
+        with wire.Connection(entry["addresses"][0], entry["identity"], self.client.config.certificate, self.client.config.key) as line:
+            if notes:
+                line.send("Documents", {"notes": [{"text": data} for data in notes]})
+            line.send("GetDocuments", {"wants": [{"type": ask}]})
+            return next((item["text"] for item in line.receive()[1]["notes"]), None)
+
+    def restart(self, node):
+        self.localnet("stop", node)
+        self.localnet("start", node)
+
+    def opens(self):
+        done = self.enfilade("open", "unlock")
+        must((done.code, done.out) == (0, SECRET), f"exit {done.code}: {done.err}")
+
+
+def guard(words, call, *arguments):
+    """Names the check that a mutant has to fail at."""
+    try:
+        return call(*arguments)
+    except Missed as missed:
+        raise Missed(f"{words}: {missed}") from missed
+
+
+def begin(s, node, stage=1, slot=1):
+    with s.connect(node) as line:
+        return s.ask_begin(line, s.begin(node, stage, slot))
+
+
+HALT = ("halts: []", "halts: [{network: halted}]")
+
+
+@case("28", FLOOR_RESET="the thief's version stays")
+def last_version_by_a_stolen_status_key(w):
+    """The thief halts the network with a version that nothing can follow. The root role gives the status role another key."""
+    revoked = ("revocations: []", f"revocations: [{{kind: chain, hash: {'ab' * 32}}}]")
+    own = w.next_status(1, revoked)
+    (w.served / "status.note").write_bytes(own)
+    w.localnet("start")
+    stolen = w.next_status(LAST_VERSION - w.held("status")["version"], revoked, HALT)
+    beyond = w.people.sign(versioned(w.held("status").text, 2 ** 64 - 1), "status")
+    must(w.offer("n1", own, beyond) == own, "a version that cannot be counted on from is taken")
+    for node in ("n1", "n2", "n3", "c1"):
+        must(w.offer(node, stolen) == stolen, f"{node} does not take the thief's status")
+    must(w.enfilade("open", "unlock").code == 3, "a workload has not heard of the halt")  # and keeps that status
+
+    keys, desk = w.net / "keys", w.net / "desk"
+    shutil.copytree(w.served, desk)  # the signer's own documents: the thief's status is not among them
+    w.config("desk").write_text(re.sub(r"(?m)^state: .*\n", "", re.sub(r"(?m)^documents: .*", f"documents: {desk}", w.config().read_text())))
+    vkey = w.run("document", "key", "--name", "year.example/status", keys / "status-2.pem").out.strip()
+    root = w.people.sign(versioned(edited(w.held("root").text, (note.vkey_text(w.people.signer("status")[1]), vkey)), 2), "root-a", "root-b")
+    (desk / "root-2.note").write_bytes(root)
+    w.run("document", "status", "--config", w.config("desk"), "--key", keys / "status-2.pem", "--name", "year.example/status",
+          "--root-key", keys / "root-a.pem", "--root-key", keys / "root-b.pem", "--out", desk / "status.note")
+    anew = (desk / "status.note").read_bytes()
+    must(b"ab" * 32 in anew, "what the signer had revoked is forgotten")
+    must(w.offer("n1", root, anew) == anew, "the thief's version stays out of reach under the new root")
+    w.restart("n1")
+    must(w.offer("n1", stolen) == anew, "the thief's status is back after a restart")
+
+    def all_have_it():
+        w.jump(90)  # nodes ask about once a minute
+        return [d["version"] for row in w.status().values() for d in row["documents"] if d["type"] == "status"] == [1] * 4
+    for name in ("root-2.note", "status.note"):  # the others hear of it from the server, with no workload's help
+        shutil.copy(desk / name, w.served)
+    worlds.until(all_have_it, 5, "all nodes have the new status")
+    w.opens()
+
+
+@case("29", NEWER_NAMED="named in the Begin", NEWER_LINKED="named in a link")
+def server_that_hides_a_revocation(w):
+    """The server stays at the old status. A node hears of the next from a workload that has it, or from the link of a node that has."""
+    w.localnet("start")
+    w.opens()  # n3 has the envelope from then on
+    s = w.session()
+    newer = w.next_status(1)
+    w.offer("n1", newer)
+    with s.connect("n1") as line:  # this workload hides it too
+        first = s.begin("n1", 1, 1)
+        s.take("n1", 1, 1, s.ask_attest(line, "n1", s.attest(s.ask_begin(line, first))))
+    with s.connect("n3") as line:
+        for _ in range(2):  # however often it asks
+            line.send("Begin", s.begin("n3", 2, 1))
+            name, answer = line.receive()
+            must(name == "NeedDocuments" and [want["type"] for want in answer["wants"]] == ["status"], f"a status named in a link: {name}")
+        line.send("Documents", {"notes": [{"text": newer}]})
+        s.ask_begin(line, s.begin("n3", 2, 1))
+
+    s = w.session()
+    begin(s, "n2", slot=2)
+    s.shelf.offer_all([w.next_status(2, ("revocations: []", "revocations: [{kind: device, id: web-1}]"))])
+    guard("a status named in the Begin", denied, "revoked", begin, s, "n2", 1, 2)
+    must(w.offer("c1") == w.held("status").note, "the server was to know nothing")
+
+
+@case("30", CLOCK_MOVED="a day ahead: not denied", **{"CLOCK_MOVED,CLOCK_FLOOR": "a day behind: not denied"})
+def clock_set_by_a_day(w):
+    """n1's alone, while it runs. Behind, it meets two checks: the jump, and what has been signed since. At a start: boot_test.py."""
+    clock = w.dir / "n1.clock"
+    w.set_clock(clock, 0)
+    w.starts_waiting("n1", seconds=0, env={"ENFILADE_SHIFT_FILE": str(clock)})
+    w.localnet("start")
+    s = w.session()
+    for words, ahead_s in (("a day behind", -DAY), ("a day ahead", DAY)):
+        since = len(w.log("n1"))
+        w.set_clock(clock, ahead_s)
+        guard(words, denied, "clock", begin, s, "n1")
+        worlds.until(lambda: "the system clock" in w.log("n1")[since:], 10, "n1 tells of its clock")
+        w.set_clock(clock, 0)
+        worlds.until(lambda: "is believed again" in w.log("n1")[since:], 10, "n1 believes its clock again")
+    s.visit("n1", 1, 1)  # its denials were not dated tomorrow
+
+
+@case("58", STICKY_HALTS="lifted by", ROLLBACK="the old halt")
+def halt_resume_and_the_old_halt_again(w):
+    """One key halts; it takes the root role's threshold to resume; the version tells the old halt from a new one."""
+    w.localnet("start")
+    s, halt = w.session(), w.next_status(1, HALT)
+    w.offer("n1", halt)
+    denied("halted", begin, s, "n1")
+    for signers in (("status",), ("status", "root-a"), ("root-a", "root-b")):
+        must(w.offer("n1", w.next_status(2, signers=signers)) == halt, f"the halt is lifted by {signers}")
+    resumed = w.next_status(2, signers=("status", "root-a", "root-b"))
+    must(w.offer("n1", resumed) == resumed, "the root role cannot resume")
+    must(w.offer("n1", halt) == resumed, "the old halt counts again")
+    (w.net / "nodes/n1/documents/status.note").write_bytes(halt)
+    w.restart("n1")
+    must(w.offer("n1", halt) == resumed, "the old halt counts again after a restart")
+    begin(s, "n1")
+
+
+@case("62", SAME_DEVICE="takes the id over")
+def device_id_for_another_tpm(w):
+    """Not even with the root role's signatures. The node says so, where the alert EnfiladeDocumentsLeftOut looks."""
+    w.localnet("start")
+
+    def inventory(step, ek, ak):
+        held = w.held("inventory")
+        device = f"  - {{id: web-2, key: {'c' * 64}, ak: {ak * 64}, ek: {ek * 64}}}\n".encode()
+        return w.people.sign(versioned(held.text, held["version"] + step) + device, "inventory", "root-a", "root-b")
+    enrolled = inventory(1, "a", "b")
+    must(w.offer("n1", enrolled, ask="inventory") == enrolled, "the device cannot be enrolled")
+    for ek, ak in ("db", "ad", "de"):
+        must(w.offer("n1", inventory(2, ek, ak), ask="inventory") == enrolled, f"a TPM with EK {ek}… and AK {ak}… takes the id over")
+    (w.net / "nodes/n1/documents/inventory.note").write_bytes(inventory(2, "d", "e"))
+    said = "device web-2 is another device than in version"
+    worlds.until(lambda: said in json.dumps(w.status()["n1"].get("left_out")), 10, "n1 tells the operator")
+    must(said in w.log("n1"), "the log does not tell")
+    again = w.enfilade("device", "enroll", "local", "--id", "web-1", "--out", w.tmp / "web-1", "--ca-cert", w.net / "ca/device-ca.pem",
+                       "--ca-key", w.net / "ca/device-ca.key", "--inventory", w.served / "inventory.note", config=None)
+    must(again.code == 3 and "choose another id" in again.err, f"enrolled again: exit {again.code}: {again.err}")
+
+
+@case("64", LINKS="generations are mixed")
+def reseal_cut_off_at_each_member(w):
+    """Killed while a member of each stage has it waiting: nothing is left behind, and the old generation opens. No node holds a share,
+    so there is nothing to roll back. Then both generations are about, and a walk of one counts for nothing in the other."""
+    w.localnet("start")
+    out, old = w.net / "resealed", w.session()
+    for members in (("n1", "n2"), ("n3",)):
+        def challenges():
+            rows = w.status()
+            return sum(rows[node]["counters"]["challenges"] for node in members)
+        before, tokens = challenges(), [pid for node in members for pid in w.token_pids(node)]
+        w.freeze(tokens)
+        with subprocess.Popen(w.resealing(out, "--all", w.served), env=w.env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as batch:
+            try:
+                worlds.until(lambda: challenges() > before, 10, f"the batch is at {members}")
+            finally:
+                batch.kill()
+                w.thaw(tokens)
+        must(not list(out.iterdir()), "a batch that was cut off has left something")
+        worlds.until(lambda: all(map(w.token_is_well, members)), 10, "the tokens answer again")
+        w.opens()
+    code, lines = w.reseal(out, "--all", w.served)
+    must(code == 0 and [line["generation"] for line in lines.values()] == [2], f"it does not go on: {lines}")
+
+    shutil.copy(next(out.iterdir()), w.net / "client/documents")  # published to this workload alone
+    new = w.session()
+    must((old.envelope["generation"], new.envelope["generation"]) == (1, 2), "not two generations")
+    new.key, new.point, new.client_nonce = old.key, old.point, old.client_nonce
+    gates = [s.visit("n1", 1, 1) for s in (old, new)]
+    for s, own, other in ((old, *gates), (new, *reversed(gates))):
+        s.visits = [other]
+        guard("generations are mixed", denied, "link", begin, s, "n3", 2)
+        s.visits = [own]
+        s.visit("n3", 2, 1)
+        must(s.open() == SECRET.encode(), f"generation {s.envelope['generation']} does not open")
+
+
+LOOKS = """
+import ctypes, sys
+for pid in sys.argv[1:]:
+    got = [] if ctypes.CDLL(None).ptrace(0x4206, int(pid), 0, 0) else ["ptrace"]  # PTRACE_SEIZE
+    for name in ("mem", "environ"):
+        try:
+            open(f"/proc/{pid}/{name}", "rb").close()
+            got.append(name)
+        except PermissionError:
+            pass
+    print(*got)
+"""
+
+
+@case("56", UNDUMPABLE="^all can be read")
+def memory_read_by_the_same_user(w):
+    """What root finds there, and in cores, logs and packets: leak_test.py."""
+    w.localnet("start")
+    with subprocess.Popen([w.programs / "enfilade", "run", "unlock", "--config", w.config(), "--", "sh", "-c", "echo started; read go"],
+                          env=w.env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as workload:
+        must(worlds.read_line(workload) == "started", "the workload does not run")
+        processes = {**{pid: name for pid, name in w.processes().items() if name.startswith("n1.")}, workload.pid: "workload"}
+        looked = worlds.execute([sys.executable, "-c", LOOKS, *processes])
+    must(looked.code == 0 and len(set(processes.values())) == 4, f"{processes}: {looked.err}")
+    readable = {name: got for name, got in zip(processes.values(), looked.out.splitlines(), strict=True) if got}
+    must(not readable, f"{'all' if len(readable) == 4 else 'some'} can be read: {readable}")
+
+
+def outcome(w, function, programs, mutant):
+    """-> the check that failed, or None"""
+    with w.fresh(programs, mutant):
+        try:
+            function(w)
+        except Missed as missed:
+            return str(missed)
+    return None
+
+
+def main():
+    for capability in SEES_ALL:  # what root starts from here sees no more of a process than a user does
+        ctypes.CDLL(None).prctl(PR_CAPBSET_DROP, capability, 0, 0, 0)
+    w, failed = Network(), 0
+    try:
+        for function, row, mutants in CASES:
+            if sys.argv[1:] and not any(fnmatch.fnmatch(function.__name__, pattern) for pattern in sys.argv[1:]):
+                continue
+            for mutant, words in {"": None, **mutants}.items():
+                started = time.monotonic()
+                met = outcome(w, function, builds.folder() if mutant else worlds.BIN, mutant)
+                well = bool(met and re.search(words, met)) if mutant else met is None
+                failed += not well
+                print(f"{function.__name__:40} row {row} {mutant:14} {time.monotonic() - started:5.2f} s  "
+                      f"{'ok' if well else 'FAILED'}: {(met or 'every check holds')[:100 if well else None]}", flush=True)
+    finally:
+        w.close()
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
