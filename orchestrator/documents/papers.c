@@ -1,13 +1,11 @@
-/* papers: documents gathered, chain chosen. */
+/* papers: documents gathered from whoever has them. */
 #include "orchestrator/documents/papers.h"
-#include "common/admission/generate.h"
 #include "common/base/clock.h"
-#include "common/documents/typed.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/documents/choice.h"
 #include <stdio.h>
 #include <string.h>
 
-#define CHAIN_LIFETIME_MS 3600000 /* of generated chains, when the policy allows that much */
 #define NODES_ASKED_MAX 3
 #define ASK_PART 4      /* whoever is asked may use up this part of the time that is left */
 #define NO_WAY_MS 250   /* pause before this host's way to the network is looked for again */
@@ -191,108 +189,6 @@ static int find_envelope(const struct papers_search *s, const struct client_oper
     return 0;
 }
 
-/* ---- chain */
-
-static int check_chain(const struct papers_search *s, struct document *chain, struct document *envelope,
-                       struct papers *ret, struct err *err)
-{
-    struct shelf *shelf = depot_shelf(s->depot);
-    struct document *policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
-    if (policy == NULL)
-        return err_set(err, ERR_DOCUMENTS, "the policy that the chain names is not here");
-    struct chain_world w = {.policy = policy,
-                            .envelope = envelope,
-                            .roster = shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE),
-                            .status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)};
-    TRY(chain_check(&w, chain, now_ms(), err));
-    ret->chain = document_ref(chain);
-    ret->policy = document_ref(policy);
-    ret->envelope = document_ref(envelope);
-    return 0;
-}
-
-static bool is_for(const struct document *chain, const char *operation)
-{
-    return chain->type == DOCUMENT_CHAIN && strcmp(chain->chain.operation, operation) == 0;
-}
-
-static int try_chain(const struct papers_search *s, const char *operation, struct bytes text, const char *source,
-                     struct document *envelope, struct papers *ret, struct err *err)
-{
-    struct document *chain = NULL;
-    int rc = document_parse(text, source, &chain, err);
-    if (rc == 0 && !is_for(chain, operation))
-        rc = err_set(err, ERR_CHAIN, "%s is not a chain for '%s'", source, operation);
-    if (rc == 0)
-        rc = check_chain(s, chain, envelope, ret, err);
-    document_unref(chain);
-    return rc;
-}
-
-static int generate_chain(const struct papers_search *s, const char *operation, struct document *envelope,
-                          struct papers *ret, struct err *err)
-{
-    struct shelf *shelf = depot_shelf(s->depot);
-    struct chain_world w = {.policy = shelf_policy_in_force(shelf, bytes_str(envelope->envelope.policy_name)),
-                            .envelope = envelope,
-                            .roster = shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE),
-                            .status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)};
-    if (w.policy == NULL)
-        return err_set(err, ERR_DOCUMENTS,
-                       "policy '%s' is not in force, or its version that the status names is not here",
-                       envelope->envelope.policy_name);
-    uint64_t lifetime_ms = w.policy->policy.chain_lifetime_ms;
-    if (lifetime_ms > CHAIN_LIFETIME_MS)
-        lifetime_ms = CHAIN_LIFETIME_MS;
-    struct buf text;
-    buf_init(&text, CHAIN_MAX);
-    int rc = chain_generate(&w, operation, now_ms(), lifetime_ms, NULL, 0, &text, err);
-    if (rc == 0)
-        rc = try_chain(s, operation, buf_view(&text), "generated chain", envelope, ret, err);
-    buf_done(&text);
-    return rc;
-}
-
-static int chain_from_file(const struct papers_search *s, const char *operation, const char *path,
-                           struct document *envelope, struct papers *ret, struct err *err)
-{
-    struct buf file, text = {0};
-    struct document *chain = NULL;
-    char said[TYPED_SAID_MAX];
-    int rc = file_read(path, NOTE_MAX, &file, err);
-    if (rc == 0)
-        rc = typed_document(buf_view(&file), path, &text, said, &chain, err);
-    if (rc == 0 && !is_for(chain, operation))
-        rc = err_set(err, ERR_USAGE, "%s is not a chain for '%s'", path, operation);
-    if (rc == 0)
-        rc = check_chain(s, chain, envelope, ret, err);
-    if (rc == ERR_STALE) { /* asks for another try, but the file would be the same: enf_unseal answers "policy" */
-        rc = ERR_POLICY;
-        if (err != NULL)
-            err->code = rc;
-    }
-    document_unref(chain);
-    buf_done(&file);
-    buf_done(&text);
-    return rc;
-}
-
-static int choose_chain(const struct papers_search *s, const char *operation, const char *path,
-                        struct document *envelope, struct papers *ret, struct err *err)
-{
-    if (path != NULL)
-        return chain_from_file(s, operation, path, envelope, ret, err);
-    struct bytes text = depot_chain(s->depot, operation);
-    struct err given = {0};
-    if (text.len > 0 && try_chain(s, operation, text, "the configured chain", envelope, ret, &given) == 0)
-        return 0;
-    /* A chain that is not admissible (any more) is no reason to stop: the policy says which others are. */
-    int rc = generate_chain(s, operation, envelope, ret, err);
-    if (rc == ERR_HALTED && given.code == rc) /* the same words */
-        return rc;
-    return rc != 0 && given.code != 0 ? err_wrap(err, rc, "%s; and no other", given.text) : rc;
-}
-
 /* ---- both */
 
 static bool is_lack(int rc)
@@ -333,7 +229,7 @@ int papers_gather(const struct papers_search *s, const char *operation, const ch
     if (rc == 0)
         rc = find_envelope(s, op, hex, &envelope, err);
     if (rc == 0)
-        rc = choose_chain(s, operation, chain_path, envelope, ret, err);
+        rc = choice_make(s, operation, chain_path, envelope, ret, err);
     if (rc != 0)
         return explain(s, &answers, rc, err);
     ret->unheard = answers.unheard;

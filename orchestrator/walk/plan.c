@@ -108,6 +108,20 @@ void plan_failed(struct plan *p, unsigned member, int code, bool denied, uint64_
         begin_again(p, now_ms);
 }
 
+void plan_pending(struct plan *p, unsigned member)
+{
+    assert(member < p->count);
+    p->members[member].state = PLAN_PENDING;
+}
+
+void plan_resume(struct plan *p, uint64_t now_ms)
+{
+    p->started_ms = now_ms;
+    for (struct plan_member *m = p->members; m < p->members + p->count; m++)
+        if (m->state != PLAN_GOT && m->state != PLAN_LEFT_OUT)
+            *m = (struct plan_member){.state = PLAN_IDLE, .rank = m->rank + (m->state != PLAN_PENDING)};
+}
+
 static unsigned count_in(const struct plan *p, enum plan_state state)
 {
     unsigned n = 0;
@@ -116,9 +130,14 @@ static unsigned count_in(const struct plan *p, enum plan_state state)
     return n;
 }
 
-static bool is_late(const struct plan *p, const struct plan_member *m, uint64_t now_ms)
+static uint64_t late_at(const struct plan *p, const struct plan_member *m)
 {
-    return m->state == PLAN_RUNNING && now_ms >= m->since_ms + p->hedge_ms;
+    return m->since_ms + (m->connected ? p->hedge_ms * 2 / 3 : p->hedge_ms / 3);
+}
+
+bool plan_is_late(const struct plan *p, unsigned member, uint64_t now_ms)
+{
+    return p->members[member].state == PLAN_RUNNING && now_ms >= late_at(p, &p->members[member]);
 }
 
 /* Said to be busy a moment ago: as good as running, for the time that silence would be forgiven. */
@@ -167,36 +186,107 @@ static struct plan_action start(struct plan *p, unsigned i, uint64_t now_ms)
     return (struct plan_action){.verb = PLAN_START, .member = i};
 }
 
-static int first_idle(const struct plan *p)
+/* ---- who completes the stage */
+
+enum standing { GAVE, CONNECTED, DIALLING, UNASKED, PENDING, DUE, LATE, OUT }; /* the most promising first */
+
+static enum standing standing_of(const struct plan *p, unsigned i, uint64_t now_ms)
+{
+    const struct plan_member *m = &p->members[i];
+    switch (m->state) {
+    case PLAN_GOT:
+        return GAVE;
+    case PLAN_RUNNING:
+        return plan_is_late(p, i, now_ms) ? LATE : m->connected ? CONNECTED : DIALLING;
+    case PLAN_WAITING:
+        return is_busy(p, m, now_ms) ? CONNECTED : now_ms >= m->since_ms ? DUE : LATE;
+    case PLAN_IDLE:
+        return UNASKED;
+    case PLAN_PENDING:
+        return PENDING;
+    default:
+        return OUT;
+    }
+}
+
+/* The best members that complete the stage, among those that stand no worse than `worst`; 0: there are none. */
+static uint16_t team(const struct plan *p, enum standing worst, uint64_t now_ms)
+{
+    uint8_t order[SLOT_MAX] = {0};
+    unsigned count = 0, bits = 0;
+    for (enum standing s = GAVE; s <= worst; s++) {
+        unsigned first = count;
+        for (unsigned i = 0; i < p->count; i++) {
+            if (standing_of(p, i, now_ms) != s)
+                continue;
+            unsigned at = count++;
+            for (; at > first && p->members[order[at - 1]].rank > p->members[i].rank; at--)
+                order[at] = order[at - 1];
+            order[at] = (uint8_t)i;
+        }
+    }
+    if (count < p->need)
+        return 0;
+    if (p->rule != NULL)
+        return p->rule(p->rule_arg, order, count);
+    for (unsigned i = 0; i < p->need; i++)
+        bits |= 1u << order[i];
+    return (uint16_t)bits;
+}
+
+/* The one of least rank among `members` that stands so, or -1. */
+static int first_of(const struct plan *p, unsigned members, enum standing standing, uint64_t now_ms)
 {
     int first = -1;
     for (unsigned i = 0; i < p->count; i++)
-        if (p->members[i].state == PLAN_IDLE && (first < 0 || p->members[i].rank < p->members[first].rank))
+        if ((members & 1u << i) != 0 && standing_of(p, i, now_ms) == standing &&
+            (first < 0 || p->members[i].rank < p->members[first].rank))
             first = (int)i;
     return first;
+}
+
+static bool is_under_way(const struct plan *p, uint64_t now_ms)
+{
+    return first_of(p, ~0u, CONNECTED, now_ms) >= 0 || first_of(p, ~0u, DIALLING, now_ms) >= 0;
+}
+
+/* Has the stage taken so long that everybody is asked? */
+static bool asks_all(const struct plan *p, uint64_t now_ms)
+{
+    bool late = false, ours = false;
+    for (unsigned i = 0; i < p->count; i++) {
+        late = late || plan_is_late(p, i, now_ms);
+        ours =
+            ours || (p->members[i].state == PLAN_RUNNING && p->members[i].since_ms > now_ms); /* our attester works */
+    }
+    return (late && now_ms >= p->started_ms + 2 * p->hedge_ms) || (!ours && now_ms >= p->started_ms + PLAN_LIMIT_MS) ||
+           count_in(p, PLAN_PENDING) > 0;
 }
 
 /* The member to start now, or -1. */
 static int choose(const struct plan *p, uint64_t now_ms)
 {
-    unsigned on_time = 0, late = 0, ours = 0;
-    for (unsigned i = 0; i < p->count; i++) {
-        bool l = is_late(p, &p->members[i], now_ms);
-        late += l;
-        ours += p->members[i].state == PLAN_RUNNING && p->members[i].since_ms > now_ms; /* our attester works */
-        on_time += (p->members[i].state == PLAN_RUNNING && !l) || is_busy(p, &p->members[i], now_ms);
-    }
-    bool lacking = count_in(p, PLAN_GOT) + on_time < p->need;
-    bool all = (late > 0 && now_ms >= p->started_ms + 2 * p->hedge_ms) ||
-               (ours == 0 && now_ms >= p->started_ms + PLAN_LIMIT_MS);
-    int idle = lacking || all ? first_idle(p) : -1;
-    if (idle >= 0)
-        return idle;
+    bool may_add = !p->in_turn || !is_under_way(p, now_ms);
+    unsigned wanted = team(p, LATE, now_ms);
+    int next = first_of(p, asks_all(p, now_ms) ? ~0u : wanted, UNASKED, now_ms);
+    if (next >= 0 && may_add)
+        return next;
     for (unsigned i = 0; i < p->count; i++) {
         const struct plan_member *m = &p->members[i];
-        if (m->state == PLAN_WAITING && now_ms >= m->since_ms && (lacking || m->busy))
+        if (m->state == PLAN_WAITING && now_ms >= m->since_ms && (m->busy || (may_add && (wanted & 1u << i) != 0)))
             return (int)i;
     }
+    return -1;
+}
+
+/* One that is still dialling, though those who are connected suffice; or -1. */
+static int surplus(const struct plan *p, uint64_t now_ms)
+{
+    if (asks_all(p, now_ms) || team(p, CONNECTED, now_ms) == 0)
+        return -1;
+    for (unsigned i = 0; i < p->count; i++)
+        if (standing_of(p, i, now_ms) == DIALLING && !p->members[i].busy && p->members[i].tries == 1)
+            return (int)i;
     return -1;
 }
 
@@ -219,6 +309,7 @@ static uint64_t next_wake(const struct plan *p, uint64_t now_ms)
             sooner(&wake_ms, m->busy_from_ms + p->hedge_ms, now_ms);
         }
         if (m->state == PLAN_RUNNING) {
+            sooner(&wake_ms, late_at(p, m), now_ms);
             sooner(&wake_ms, m->since_ms + p->hedge_ms, now_ms);
             sooner(&wake_ms, m->since_ms + PLAN_PATIENCE_MS, now_ms);
         }
@@ -239,7 +330,11 @@ static void end_waiting(struct plan *p)
 
 struct plan_action plan_next(struct plan *p, uint64_t now_ms)
 {
-    if (count_in(p, PLAN_GOT) >= p->need)
+    unsigned done = team(p, GAVE, now_ms);
+    for (unsigned i = 0; done != 0 && i < p->count; i++)
+        if (p->members[i].state == PLAN_GOT && (done & 1u << i) == 0)
+            p->members[i].state = PLAN_IDLE;
+    if (done != 0)
         return (struct plan_action){.verb = PLAN_DONE};
     for (unsigned i = 0; i < p->count; i++) {
         if (is_given_up(p, &p->members[i], now_ms)) {
@@ -251,10 +346,16 @@ struct plan_action plan_next(struct plan *p, uint64_t now_ms)
     }
     if (now_ms >= p->started_ms + PLAN_LAST_RETRY_MS)
         end_waiting(p);
-    if (p->count - count_in(p, PLAN_FAILED) - count_in(p, PLAN_LEFT_OUT) < p->need)
+    if (team(p, LATE, now_ms) == 0)
         return (struct plan_action){.verb = PLAN_OVER, .code = stage_code(p)};
     int i = choose(p, now_ms);
     if (i >= 0)
         return start(p, (unsigned)i, now_ms);
+    if ((i = surplus(p, now_ms)) >= 0) {
+        p->members[i] = (struct plan_member){.state = PLAN_IDLE, .rank = p->members[i].rank};
+        return (struct plan_action){.verb = PLAN_RECALL, .member = (unsigned)i};
+    }
+    if (count_in(p, PLAN_PENDING) > 0 && !is_under_way(p, now_ms) && team(p, PENDING, now_ms) != 0)
+        return (struct plan_action){.verb = PLAN_PEOPLE};
     return (struct plan_action){.verb = PLAN_WAIT, .wake_ms = next_wake(p, now_ms)};
 }

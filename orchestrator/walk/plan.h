@@ -1,12 +1,14 @@
 /* plan: which members of one stage to ask, and when: events in, actions out; pure, time is passed in.
  *
- * The first `need` members are asked at once. An alternate starts as soon as a member fails, or is silent for
- * PLAN_HEDGE_MS; after twice that time all the rest start, and at PLAN_LIMIT_MS also if the others are only slow. No
- * refusal is believed beyond the member that gave it, since any may lie: the stage is over when too few are left. A
- * member that could not be reached, or whose mirrors were late, is tried again a little later, when nobody else is
- * left. From PLAN_LIMIT_MS on whoever is silent is given up, so a stage that lacks members ends within five seconds.
- * While this host has no way to any of them (ERR_UNAVAILABLE from all: no network yet) the stage begins anew each time:
- * only the walk's deadline ends that.
+ * The first `need` members that may serve together are asked at once, or in turn where the policy says so. An alternate
+ * starts as soon as a member fails or is late: it has not connected in a third of the hedge interval, or has been
+ * silent for two thirds of it. So the alternate's answer is there before the interval is over. One that was started for
+ * a member that connects after all is called back, before it costs a grant. After two intervals all the rest start, and
+ * at PLAN_LIMIT_MS also if the others are only slow. No refusal is believed beyond the member that gave it, since any
+ * may lie: the stage is over when too few are left. A member that could not be reached, or whose mirrors were late, is
+ * tried again a little later, when nobody else is left. From PLAN_LIMIT_MS on whoever is silent is given up, so a stage
+ * that lacks members ends within five seconds. While this host has no way to any of them (ERR_UNAVAILABLE from all: no
+ * network yet) the stage begins anew each time: only the walk's deadline ends that.
  *
  *         start            alive*           got
  *   IDLE ------> RUNNING ---------> RUNNING -----> GOT
@@ -14,6 +16,8 @@
  *           failed | | start    failed |   stop (given up)
  *                  v |                 v
  *                WAITING -----------> FAILED
+ *
+ * A member that waits for approvals is PENDING. The others are asked too; then the stage waits for people, and resumes.
  */
 #ifndef ENFILADE_ORCHESTRATOR_PLAN_H
 #define ENFILADE_ORCHESTRATOR_PLAN_H
@@ -21,7 +25,7 @@
 #include "common/base/err.h"
 #include "common/walk/context.h"
 
-#define PLAN_HEDGE_MS 1500    /* silence after which somebody else is asked too */
+#define PLAN_HEDGE_MS 1500    /* the hedge interval, unless the workload has another */
 #define PLAN_HEDGE_PART 8     /* and no more than this part of the time that is left */
 #define PLAN_PATIENCE_MS 3000 /* silence of a connected member after which it may be given up */
 #define PLAN_LIMIT_MS 4500    /* age of a stage from which on silent members are given up */
@@ -31,7 +35,7 @@
 #define PLAN_BUSY_MIN_MS 50 /* bounds on how long a busy node makes us wait */
 #define PLAN_BUSY_MAX_MS 3000
 
-enum plan_state { PLAN_IDLE, PLAN_RUNNING, PLAN_WAITING, PLAN_GOT, PLAN_FAILED, PLAN_LEFT_OUT };
+enum plan_state { PLAN_IDLE, PLAN_RUNNING, PLAN_WAITING, PLAN_GOT, PLAN_FAILED, PLAN_LEFT_OUT, PLAN_PENDING };
 
 struct plan_member {
     enum plan_state state;
@@ -45,19 +49,27 @@ struct plan_member {
     bool denied;           /* that was the node's own refusal */
 };
 
+/* The first members, in this order, that complete the stage together, as bits; 0: there are none. */
+typedef uint16_t (*plan_rule)(void *arg, const uint8_t *members, unsigned count);
+
 struct plan {
     unsigned need, count;
+    plan_rule rule; /* NULL: any `need` do */
+    void *rule_arg;
+    bool in_turn;
     uint64_t started_ms, hedge_ms;
     bool is_impatient; /* another walk may do better: Busy is waited for no longer than other failures */
     struct plan_member members[SLOT_MAX]; /* in order of preference */
 };
 
 enum plan_verb {
-    PLAN_START, /* ask `member` */
-    PLAN_STOP,  /* give `member` up; the plan knows already */
-    PLAN_WAIT,  /* nothing to do before wake_ms or the next event */
-    PLAN_DONE,  /* `need` members gave their share */
-    PLAN_OVER,  /* the stage cannot be completed; `code` says why */
+    PLAN_START,  /* ask `member` */
+    PLAN_STOP,   /* give `member` up; the plan knows already */
+    PLAN_RECALL, /* `member` is not needed after all, and has not connected; the plan knows already */
+    PLAN_PEOPLE, /* nothing but approvals will help; stop whoever runs, and plan_resume when they have come */
+    PLAN_WAIT,   /* nothing to do before wake_ms or the next event */
+    PLAN_DONE,   /* `need` members gave their share; no others count as GOT any more */
+    PLAN_OVER,   /* the stage cannot be completed; `code` says why */
 };
 struct plan_action {
     enum plan_verb verb;
@@ -76,7 +88,11 @@ void plan_got(struct plan *p, unsigned member);
 /* The node asks us to come again; that counts as a sign of life, not as a try. Bounded by the walk's deadline only. */
 void plan_busy(struct plan *p, unsigned member, uint64_t retry_after_ms, uint64_t now_ms);
 void plan_failed(struct plan *p, unsigned member, int code, bool denied, uint64_t now_ms);
-/* The next thing to do. Call again until it says WAIT, DONE or OVER; START and STOP are already noted in the plan. */
+void plan_pending(struct plan *p, unsigned member);
+void plan_resume(struct plan *p, uint64_t now_ms); /* the stage begins anew, but for those that gave their share */
+bool plan_is_late(const struct plan *p, unsigned member, uint64_t now_ms);
+/* The next thing to do. Call again until it says WAIT, PEOPLE, DONE or OVER; START and STOP are already noted in the
+ * plan. */
 struct plan_action plan_next(struct plan *p, uint64_t now_ms);
 
 #endif

@@ -1,5 +1,6 @@
 /* walk: stages in order, and attempts at their members. */
 #include "common/base/clock.h"
+#include "orchestrator/base/loop.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/walk/walk_inside.h"
 #include <assert.h>
@@ -22,6 +23,11 @@ static void tell(struct attempt *a, int result, const char *detail, struct bytes
     report_add(&w->report, &v, denial_id, g);
 }
 
+static void note_health(const struct attempt *a, bool down)
+{
+    health_note(a->walk->in.health, member_of(a)->node, down, 0, uv_now(a->walk->in.loop));
+}
+
 /* ---- ends */
 
 static void attempt_stop(struct attempt *a)
@@ -36,6 +42,8 @@ static void stop_all(struct walk *w, const char *why)
     for (unsigned i = 0; i < w->plan.count; i++) {
         if (w->plan.members[i].state != PLAN_RUNNING)
             continue;
+        if (plan_is_late(&w->plan, i, uv_now(w->in.loop)))
+            note_health(&w->attempts[i], true);
         attempt_stop(&w->attempts[i]);
         tell(&w->attempts[i], ERR_CLOSED, why, BYTES_NONE, NULL);
         w->plan.members[i].state = PLAN_FAILED;
@@ -63,6 +71,8 @@ static void attempt_failed(struct attempt *a, const struct err *why, bool denied
     words_copy(a->why, sizeof(a->why), why->text);
     if (why->code != ERR_UNAVAILABLE || denied || strcmp(before, a->why) != 0) /* no network yet: that is said once */
         tell(a, why->code, why->text, denial_id, NULL);
+    if (err_exit(why->code) == EXIT_UNAVAILABLE)
+        note_health(a, true);
     plan_failed(&w->plan, a->member, why->code, denied, uv_now(w->in.loop));
 }
 
@@ -95,17 +105,16 @@ static int start_client(struct attempt *a, struct err *err)
     if (node == NULL)
         return err_set(err, ERR_NOT_FOUND, "it is not in the roster");
     walk_begin_fill(a);
-    struct client_order order = {
-        .loop = w->in.loop,
-        .quoter = w->in.quoter,
-        .tls = tls,
-        .node = node,
-        .source = w->in.source,
-        .pool = w->in.pool,
-        .begin = &a->begin,
-        .factors = &policy_template(&w->in.policy->policy, w->in.chain->chain.template)->stages[w->stage - 1].factors,
-        .sid = w->session.sid,
-        .prevhash = w->prevhash};
+    struct client_order order = {.loop = w->in.loop,
+                                 .quoter = w->in.quoter,
+                                 .tls = tls,
+                                 .node = node,
+                                 .source = w->in.source,
+                                 .pool = w->in.pool,
+                                 .begin = &a->begin,
+                                 .factors = &rules_of(w)->factors,
+                                 .sid = w->session.sid,
+                                 .prevhash = w->prevhash};
     return client_start(&order, &client_events, a, &a->client, err);
 }
 
@@ -284,6 +293,7 @@ static void on_release(void *arg, const struct msg_release *release)
         w->grant_count[w->stage - 1]++;
         if (g->is_oddly_dated)
             route_oddly_dated(w->in.route, w->stage - 1, a->member);
+        note_health(a, false);
         plan_got(&w->plan, a->member);
         tell(a, 0, g->factors, BYTES_NONE, g);
     }
@@ -312,6 +322,9 @@ static void stage_begin(struct walk *w)
     uv_update_time(w->in.loop);
     uint64_t now = uv_now(w->in.loop);
     route_plan(w->in.route, w->stage - 1, now, &w->plan);
+    if (w->in.hedge_ms > 0)
+        w->plan.hedge_ms = w->in.hedge_ms;
+    walk_lineup_plan(w);
     plan_hasten(&w->plan, w->in.until_ms > now ? w->in.until_ms - now : 0);
     for (unsigned i = 0; i < s->count; i++)
         w->attempts[i] = (struct attempt){.walk = w, .member = i};
@@ -327,6 +340,19 @@ static void stage_links(struct walk *w)
         memcpy(w->link_hashes[w->link_count], g->link_hash, HASH_LEN);
         w->link_count++;
     }
+}
+
+/* A share that came from a member who may not serve with the others. */
+static void drop_surplus(struct walk *w)
+{
+    struct harvested *g = w->grants[w->stage - 1];
+    size_t *count = &w->grant_count[w->stage - 1];
+    for (unsigned m = 0; m < w->plan.count; m++)
+        for (size_t i = 0; w->plan.members[m].state != PLAN_GOT && i < *count; i++)
+            if (g[i].slot == stage_of(w)->members[m].slot) {
+                harvest_done(&g[i]);
+                g[i] = g[--*count];
+            }
 }
 
 /* `need` shares into the stage's secret; then nobody needs the shares, nor the tags that led here. */
@@ -359,6 +385,7 @@ static void stage_done(struct walk *w)
 {
     route_passed(w->in.route, w->stage - 1, &w->plan);
     stop_all(w, "no longer needed");
+    drop_surplus(w);
     int rc = stage_end(w);
     if (rc != 0 || w->stage == w->in.chain->chain.stage_count) {
         walk_finish(w, rc);
@@ -385,12 +412,13 @@ static void do_stop(struct walk *w, unsigned member, int code)
     struct attempt *a = &w->attempts[member];
     attempt_stop(a);
     snprintf(a->why, sizeof(a->why), "no answer in time");
+    note_health(a, true);
     tell(a, code, a->why, BYTES_NONE, NULL);
 }
 
 static void walk_step(struct walk *w)
 {
-    while (!w->over) {
+    while (!w->over && !loop_is_cancelled(w->in.loop)) {
         uint64_t now = uv_now(w->in.loop);
         struct plan_action act = plan_next(&w->plan, now);
         switch (act.verb) {
@@ -399,6 +427,12 @@ static void walk_step(struct walk *w)
             break;
         case PLAN_STOP:
             do_stop(w, act.member, act.code);
+            break;
+        case PLAN_RECALL:
+            attempt_stop(&w->attempts[act.member]);
+            break;
+        case PLAN_PEOPLE:
+            walk_finish(w, walk_words_stage(w, ERR_APPROVALS));
             break;
         case PLAN_WAIT:
             uv_timer_start(&w->wake, on_wake, act.wake_ms - now, 0);
@@ -459,7 +493,9 @@ int walk_new(const struct walk_inputs *in, struct walk **ret, struct err *err)
     document_ref(in->envelope);
     w->roster = document_ref(roster);
     report_init(&w->report, in->observer, in->observer_arg);
-    int rc = make_session(w, err);
+    int rc = walk_lineup_init(w, err);
+    if (rc == 0)
+        rc = make_session(w, err);
     if (rc != 0) {
         w->in.earlier = NULL;
         walk_free(w);
@@ -495,6 +531,7 @@ void walk_free(struct walk *w)
     document_unref(w->in.policy);
     document_unref(w->in.envelope);
     document_unref(w->roster);
+    document_unref(w->listed_by);
     free(w);
 }
 
@@ -524,8 +561,10 @@ int walk_run(struct walk *w, struct secret **ret_secrets, struct err *err)
     uv_timer_start(&w->deadline, on_deadline, w->in.until_ms > now ? w->in.until_ms - now : 0, 0);
     stage_begin(w);
     walk_step(w);
-    while (!w->over)
+    while (!w->over && !loop_is_cancelled(w->in.loop))
         uv_run(w->in.loop, UV_RUN_ONCE);
+    if (!w->over)
+        walk_finish(w, err_set(&w->err, ERR_CANCELLED, "stage %s: the caller ended the call", stage_of(w)->name));
     close_timers(w);
     if (w->rc == 0) {
         for (size_t s = 0; s < w->in.chain->chain.stage_count; s++) {

@@ -6,6 +6,7 @@
 #define ENFILADE_ORCHESTRATOR_WALK_H
 
 #include "orchestrator/documents/depot.h"
+#include "orchestrator/documents/health.h"
 #include "orchestrator/enfilade.h"
 #include "orchestrator/walk/client.h"
 #include "orchestrator/walk/harvest.h"
@@ -21,6 +22,9 @@ struct walk_inputs { /* borrowed until walk_free */
     const char *network, *source;
     struct document *chain, *policy, *envelope; /* chain_check has passed; references are taken */
     uint64_t until_ms, deadline_ms; /* when it must be over (loop.h); how long that was at first, for words */
+    uint64_t hedge_ms;              /* 0: PLAN_HEDGE_MS */
+    const struct needs *needs;      /* NULL: none */
+    struct health *health;          /* NULL, or what learns who answers */
     struct route *route;            /* of this chain; borrowed until walk_run returns */
     struct walk *earlier; /* of the same call, or NULL: freed with the new one, so that its visits stay on show */
     enf_observer observer;

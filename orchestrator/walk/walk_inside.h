@@ -27,7 +27,9 @@ struct walk {
     struct walk_session session;
     struct ec_key *e;
     uint8_t point[EC_POINT_LEN];
-    struct document *roster; /* in force */
+    struct document *roster;    /* in force */
+    struct pool listed;         /* the chain's members */
+    struct document *listed_by; /* the roster that they point into */
     struct report report;
 
     unsigned stage; /* from 1 */
@@ -54,6 +56,11 @@ static inline const struct chain_stage *stage_of(const struct walk *w)
     return &w->in.chain->chain.stages[w->stage - 1];
 }
 
+static inline const struct policy_stage *rules_of(const struct walk *w)
+{
+    return &w->listed.template->stages[w->stage - 1];
+}
+
 static inline const struct chain_member *member_of(const struct attempt *a)
 {
     return &stage_of(a->walk)->members[a->member];
@@ -63,6 +70,10 @@ static inline const struct chain_member *member_of(const struct attempt *a)
 int walk_words_stage(struct walk *w, int code); /* why the stage is not complete, into w->err; returns code */
 void walk_words_suspects(const struct walk *w, const struct route_set *suspects, enum route_matter matter,
                          struct err *why); /* appends */
+
+/* walk_lineup.c */
+MUST_CHECK int walk_lineup_init(struct walk *w, struct err *err);
+void walk_lineup_plan(struct walk *w); /* tells the new plan of the stage what policy and needs allow */
 
 /* walk_begin.c */
 void walk_begin_fill(struct attempt *a);

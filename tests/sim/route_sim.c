@@ -151,7 +151,7 @@ static void pass_time(struct world *w, uint64_t wake_ms)
         return;
     }
     m->signs--;
-    m->next_ms += m->acts == TRICKLES ? PLAN_HEDGE_MS - 1 : below(w, m->acts == SLOW ? PLAN_PATIENCE_MS : 100);
+    m->next_ms += m->acts == TRICKLES ? PLAN_HEDGE_MS * 2 / 3 - 1 : below(w, m->acts == SLOW ? PLAN_PATIENCE_MS : 100);
     plan_alive(&w->plan, (unsigned)(m - all), w->now_ms);
 }
 
@@ -165,7 +165,7 @@ static enum plan_verb walk_stage(struct world *w)
             begin_visit(w, &w->members[w->stage][a.member]);
         else if (a.verb == PLAN_WAIT)
             pass_time(w, a.wake_ms);
-        else if (a.verb != PLAN_STOP)
+        else if (a.verb != PLAN_STOP && a.verb != PLAN_RECALL)
             return a.verb;
     }
     return PLAN_WAIT;

@@ -40,6 +40,12 @@ static enum plan_verb at(uint64_t ms)
         case PLAN_STOP:
             note("%d stop %u\n", (int)ms, a.member + 1);
             break;
+        case PLAN_RECALL:
+            note("%d recall %u\n", (int)ms, a.member + 1);
+            break;
+        case PLAN_PEOPLE:
+            note("%d people\n", (int)ms);
+            return a.verb;
         case PLAN_DONE:
             note("%d done\n", (int)ms);
             return a.verb;
@@ -105,9 +111,11 @@ static void test_silence_starts_an_alternate(void **state)
 {
     (void)state;
     begin(1, 2);
-    assert_int_equal(until(0, 1600), PLAN_WAIT);
-    got(1620, 1); /* the slow one still counts */
-    assert_string_equal(story, "0 start 1\n1500 start 2\n1620 done\n");
+    at(0);
+    plan_alive(&plan, 0, T0 + 10);
+    assert_int_equal(until(10, 1100), PLAN_WAIT);
+    got(1120, 1); /* the slow one still counts */
+    assert_string_equal(story, "0 start 1\n1010 start 2\n1120 done\n");
 }
 
 static void test_with_little_time_alternates_start_sooner(void **state)
@@ -115,12 +123,12 @@ static void test_with_little_time_alternates_start_sooner(void **state)
     (void)state;
     begin(1, 2);
     plan_hasten(&plan, 60000); /* plenty */
-    assert_int_equal(until(0, 1499), PLAN_WAIT);
+    assert_int_equal(until(0, 499), PLAN_WAIT);
     assert_string_equal(story, "0 start 1\n");
     begin(1, 2);
     plan_hasten(&plan, 2000);
     assert_int_equal(until(0, 300), PLAN_WAIT);
-    assert_string_equal(story, "0 start 1\n250 start 2\n");
+    assert_string_equal(story, "0 start 1\n83 start 2\n");
 }
 
 static void test_signs_of_life_keep_alternates_away(void **state)
@@ -128,11 +136,13 @@ static void test_signs_of_life_keep_alternates_away(void **state)
     (void)state;
     begin(1, 2);
     at(0);
-    plan_alive(&plan, 0, T0 + 1400);
-    assert_int_equal(until(1400, 2800), PLAN_WAIT);
+    plan_alive(&plan, 0, T0 + 400);
+    assert_int_equal(until(400, 1300), PLAN_WAIT);
+    plan_alive(&plan, 0, T0 + 1300);
+    assert_int_equal(until(1300, 2200), PLAN_WAIT);
     assert_string_equal(story, "0 start 1\n");
-    assert_int_equal(until(2900, 3000), PLAN_WAIT);
-    assert_string_equal(story, "0 start 1\n2900 start 2\n");
+    assert_int_equal(until(2300, 2400), PLAN_WAIT);
+    assert_string_equal(story, "0 start 1\n2300 start 2\n");
 }
 
 static void test_nobody_answers(void **state)
@@ -140,7 +150,7 @@ static void test_nobody_answers(void **state)
     (void)state;
     begin(2, 4);
     assert_int_equal(until(0, 10000), PLAN_OVER);
-    assert_string_equal(story, "0 start 1\n0 start 2\n1500 start 3\n1500 start 4\n"
+    assert_string_equal(story, "0 start 1\n0 start 2\n500 start 3\n500 start 4\n"
                                "4500 stop 1\n4500 stop 2\n4500 stop 3\n4500 stop 4\n4500 over unavailable\n");
 }
 
@@ -281,10 +291,10 @@ static void test_those_already_asked_may_still_answer(void **state)
 {
     (void)state;
     begin(1, 3);
-    assert_int_equal(until(0, 1500), PLAN_WAIT);
-    failed(1510, 1, ERR_DEVICE, true);
-    got(1520, 2);
-    assert_string_equal(story, "0 start 1\n1500 start 2\n1520 done\n");
+    assert_int_equal(until(0, 500), PLAN_WAIT);
+    failed(510, 1, ERR_DEVICE, true);
+    got(520, 2);
+    assert_string_equal(story, "0 start 1\n500 start 2\n520 done\n");
 }
 
 static void test_a_passing_denial_is_tried_elsewhere(void **state)
@@ -330,6 +340,78 @@ static void test_busy_too_long_asks_somebody_else(void **state)
     assert_string_equal(story, "0 start 1\n1510 start 2\n");
 }
 
+static void test_an_alternate_that_is_not_needed_is_called_back(void **state)
+{
+    (void)state;
+    begin(1, 2);
+    assert_int_equal(until(0, 510), PLAN_WAIT);
+    plan_alive(&plan, 0, T0 + 520);
+    at(520);
+    failed(530, 1, ERR_TOKEN, true);
+    assert_string_equal(story, "0 start 1\n500 start 2\n520 recall 2\n530 start 2\n");
+}
+
+static void test_members_in_turn(void **state)
+{
+    (void)state;
+    begin(2, 3);
+    plan.in_turn = true;
+    at(0);
+    got(20, 1);
+    failed(30, 2, ERR_DEVICE, true);
+    got(50, 3);
+    assert_string_equal(story, "0 start 1\n20 start 2\n30 start 3\n50 done\n");
+}
+
+/* Members 1 and 2 may serve together, and so may 3 and 4. */
+static uint16_t pairs(void *arg, const uint8_t *members, unsigned count)
+{
+    (void)arg;
+    for (unsigned i = 0; i < count; i++)
+        if (memchr(members, members[i] ^ 1, count) != NULL)
+            return (uint16_t)(3u << (members[i] & 2));
+    return 0;
+}
+
+static void test_only_who_may_serve_together_complete_a_stage(void **state)
+{
+    (void)state;
+    begin(2, 4);
+    plan.rule = pairs;
+    at(0);
+    got(10, 1);
+    failed(20, 2, ERR_DEVICE, true);
+    got(30, 3);
+    got(40, 4);
+    assert_string_equal(story, "0 start 1\n0 start 2\n20 start 3\n20 start 4\n40 done\n");
+    assert_int_not_equal(plan.members[0].state, PLAN_GOT);
+    begin(2, 4);
+    plan.rule = pairs;
+    at(0);
+    failed(10, 1, ERR_DEVICE, true);
+    failed(20, 3, ERR_DEVICE, true);
+    assert_string_equal(story, "0 start 1\n0 start 2\n10 start 3\n10 start 4\n20 over device\n");
+}
+
+static void test_people_are_asked_when_nothing_else_helps(void **state)
+{
+    (void)state;
+    begin(1, 2);
+    at(0);
+    plan_pending(&plan, 0);
+    assert_int_equal(at(10), PLAN_WAIT);
+    failed(20, 2, ERR_CLOSED, false);
+    plan_resume(&plan, T0 + 60000);
+    at(60000);
+    got(60010, 1);
+    assert_string_equal(story, "0 start 1\n10 start 2\n20 people\n60000 start 1\n60010 done\n");
+    begin(2, 2); /* nobody is called in for a stage that is lost anyway */
+    at(0);
+    plan_pending(&plan, 0);
+    failed(10, 2, ERR_DEVICE, true);
+    assert_string_equal(story, "0 start 1\n0 start 2\n10 over device\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -338,6 +420,10 @@ int main(void)
         cmocka_unit_test(test_silence_starts_an_alternate),
         cmocka_unit_test(test_with_little_time_alternates_start_sooner),
         cmocka_unit_test(test_signs_of_life_keep_alternates_away),
+        cmocka_unit_test(test_an_alternate_that_is_not_needed_is_called_back),
+        cmocka_unit_test(test_members_in_turn),
+        cmocka_unit_test(test_only_who_may_serve_together_complete_a_stage),
+        cmocka_unit_test(test_people_are_asked_when_nothing_else_helps),
         cmocka_unit_test(test_nobody_answers),
         cmocka_unit_test(test_unreachable_members_are_tried_again),
         cmocka_unit_test(test_without_a_network_members_are_tried_until_there_is_one),

@@ -1,6 +1,7 @@
 /* chain: enfilade chain: show, generate and check attestation chain definitions. */
 #include "common/admission/generate.h"
 #include "common/base/clock.h"
+#include "orchestrator/base/loop.h"
 #include "orchestrator/cli/cli.h"
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +13,8 @@ static const char help[] =
     "  --operation NAME                   what for\n"
     "  --lifetime SPAN                    default 1h, at most what the policy allows\n"
     "  --avoid NODE                       rank this node last (several times)\n"
+    "  --need KEY=VALUE                   what the workload needs, as for `enfilade open` (several times)\n"
+    "  --explain                          say on stderr why this chain, or why none\n"
     "  --out FILE                         write it there\n"
     "\n"
     "  --config FILE                      client.yaml: its documents folder, state and configuration servers judge\n"
@@ -38,6 +41,10 @@ static void print_chain(const struct document *d)
     hex_encode(BYTES_OF(d->hash), hex);
     clock_text(d->expires_ms, until);
     printf("chain for %s in %s, until %s\nhash %s\n", c->operation, d->network, until, hex);
+    if (c->template[0] != '\0')
+        printf("template %s%s%s\n", c->template, c->class[0] != '\0' ? ", class " : "", c->class);
+    if (c->lineup == LINEUP_JUDGED)
+        puts("not all of these may serve together: each node judges those who did");
     for (size_t i = 0; i < c->stage_count; i++) {
         printf("stage %zu %s: %u of", i + 1, c->stages[i].name, c->stages[i].need);
         for (size_t j = 0; j < c->stages[i].count; j++)
@@ -121,12 +128,38 @@ static void on_document(void *arg, struct document *d)
         s->found = d;
 }
 
-static int generate(struct cli_shelf *s, const char *operation, uint64_t lifetime_ms, const struct cli_list *avoid,
-                    struct buf *text, struct err *err)
+struct request {
+    const char *config, *operation, *lifetime, *out;
+    struct cli_list files, avoid, needs;
+    bool offline, explain;
+    struct buf explanation;
+};
+
+/* Those of client.yaml, changed by the options. */
+static int take_needs(const struct request *r, const struct client_operation *known, struct needs *ret, struct err *err)
+{
+    *ret = known != NULL ? known->needs : (struct needs){.latency_ms = 0};
+    for (size_t i = 0; i < r->needs.count; i++)
+        TRY(needs_parse(ret, r->needs.at[i], err));
+    return 0;
+}
+
+static int generate(struct cli_shelf *s, struct request *r, struct buf *text, struct err *err)
 {
     struct chain_hint hints[CLI_LIST_MAX] = {0};
-    const struct client_operation *known = s->config != NULL ? config_operation(s->config, operation) : NULL;
+    const struct cli_list *avoid = &r->avoid;
+    const struct client_operation *known = s->config != NULL ? config_secret(s->config, r->operation) : NULL;
+    const char *operation = known != NULL ? known->name : r->operation;
     struct search search = {.operation = operation, .expected = known};
+    struct needs needs;
+    struct chain_wish wish = {.operation = operation,
+                              .now_ms = now_ms(),
+                              .needs = &needs,
+                              .hints = hints,
+                              .hint_count = avoid->count,
+                              .explanation = &r->explanation};
+    TRY(cli_span(r->lifetime != NULL ? r->lifetime : "1h", "lifetime", &wish.lifetime_ms, err));
+    TRY(take_needs(r, known, &needs, err));
     for (size_t i = 0; i < avoid->count; i++) {
         TRY(cli_value(text_name(avoid->at[i], "--avoid", err), err));
         snprintf(hints[i].node, sizeof(hints[i].node), "%s", avoid->at[i]);
@@ -142,19 +175,42 @@ static int generate(struct cli_shelf *s, const char *operation, uint64_t lifetim
     if (w.policy == NULL)
         return err_set(err, ERR_DOCUMENTS,
                        "policy %s is not in force, or its version that the status names is not here", policy);
-    if (lifetime_ms > w.policy->policy.chain_lifetime_ms)
-        lifetime_ms = w.policy->policy.chain_lifetime_ms;
-    return chain_generate(&w, operation, now_ms(), lifetime_ms, hints, avoid->count, text, err);
+    return chain_choose(&w, &wish, text, err);
+}
+
+static int generate_offline(struct request *r, struct buf *text, struct err *err)
+{
+    struct cli_shelf shelf = {0};
+    int rc = cli_shelf_open(cli_config(r->config), &r->files, &shelf, err);
+    if (rc == 0)
+        rc = generate(&shelf, r, text, err);
+    cli_shelf_close(&shelf);
+    return rc;
 }
 
 /* With a client configuration and configuration servers: what an opener would get, its chain printed. */
-static int generate_online(const char *config, const char *operation, struct buf *text, struct err *err)
+static int generate_online(struct request *r, struct buf *text, struct err *err)
 {
     struct enf *e = NULL;
     struct papers p = {0};
-    int rc = open_new(config, &e, err);
+    struct open_order order;
+    struct health health = {.count = 0};
+    TRY(open_new(cli_config(r->config), &e, err));
+    int rc = open_order_init(e, r->operation, &order, err);
     if (rc == 0)
-        rc = open_papers(e, operation, NULL, &p, err);
+        rc = take_needs(r, order.wanted, &order.needs, err);
+    if (rc == 0) {
+        const struct papers_search s = {.config = e->config,
+                                        .depot = e->depot,
+                                        .loop = e->loop,
+                                        .notices = &e->notices,
+                                        .until_ms = loop_now_ms(e->loop) + order.deadline_ms,
+                                        .wanted = order.wanted,
+                                        .needs = &order.needs,
+                                        .health = &health,
+                                        .explanation = &r->explanation};
+        rc = papers_gather(&s, order.wanted->name, NULL, &p, err);
+    }
     if (rc == 0)
         buf_put(text, p.chain->text);
     papers_done(&p);
@@ -164,35 +220,29 @@ static int generate_online(const char *config, const char *operation, struct buf
 
 static int chain_make(int argc, char **argv)
 {
-    const char *config = NULL, *operation = NULL, *lifetime = NULL, *out = NULL;
-    bool offline = false;
-    struct cli_list words = {.count = 0}, files = {.count = 0}, avoid = {.count = 0};
-    const struct cli_option options[] = {{"config", &config, NULL, NULL},     {"operation", &operation, NULL, NULL},
-                                         {"lifetime", &lifetime, NULL, NULL}, {"out", &out, NULL, NULL},
-                                         {"documents", NULL, NULL, &files},   {"avoid", NULL, NULL, &avoid},
-                                         {"offline", NULL, &offline, NULL}};
+    struct request r = {.config = NULL};
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {
+        {"config", .value = &r.config}, {"operation", .value = &r.operation}, {"lifetime", .value = &r.lifetime},
+        {"out", .value = &r.out},       {"documents", .list = &r.files},      {"avoid", .list = &r.avoid},
+        {"need", .list = &r.needs},     {"offline", .flag = &r.offline},      {"explain", .flag = &r.explain}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
-    if (words.count != 0 || operation == NULL)
+    if (words.count != 0 || r.operation == NULL)
         return cli_usage("chain generate: --operation is needed");
     struct err err = {0};
-    struct cli_shelf shelf = {0};
     struct buf text;
-    uint64_t lifetime_ms = 3600000;
     buf_init(&text, CHAIN_MAX);
-    int rc = lifetime != NULL ? cli_span(lifetime, "lifetime", &lifetime_ms, &err) : 0;
-    if (rc == 0 && !offline && files.count == 0 && lifetime == NULL && avoid.count == 0) {
-        rc = generate_online(cli_config(config), operation, &text, &err);
-    } else if (rc == 0) {
-        rc = cli_shelf_open(cli_config(config), &files, &shelf, &err);
-        if (rc == 0)
-            rc = generate(&shelf, operation, lifetime_ms, &avoid, &text, &err);
-    }
-    cli_shelf_close(&shelf);
-    if (rc == 0 && out != NULL)
-        rc = file_write(out, buf_view(&text), 0644, &err);
-    if (rc == 0 && out == NULL)
+    buf_init(&r.explanation, CHAIN_MAX);
+    bool online = !r.offline && r.files.count == 0 && r.lifetime == NULL && r.avoid.count == 0;
+    int rc = online ? generate_online(&r, &text, &err) : generate_offline(&r, &text, &err);
+    if (r.explain && r.explanation.len > 0)
+        fprintf(stderr, "%.*s", (int)r.explanation.len, (const char *)r.explanation.p);
+    buf_done(&r.explanation);
+    if (rc == 0 && r.out != NULL)
+        rc = file_write(r.out, buf_view(&text), 0644, &err);
+    if (rc == 0 && r.out == NULL)
         return cli_print(&text);
     buf_done(&text);
     return rc == 0 ? EXIT_DONE : cli_fail(&err, false);

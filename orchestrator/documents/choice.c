@@ -1,0 +1,189 @@
+/* choice: a chain from a file, from the configuration server, or from the generator. */
+#include "orchestrator/documents/choice.h"
+#include "common/documents/typed.h"
+#include "orchestrator/base/loop.h"
+#include "orchestrator/documents/survey.h"
+#include <string.h>
+
+#define CHAIN_LIFETIME_MS 3600000 /* of generated chains, when the policy allows that much */
+
+static struct chain_world world_of(const struct papers_search *s, const struct document *policy,
+                                   const struct document *envelope)
+{
+    const struct shelf *shelf = depot_shelf(s->depot);
+    return (struct chain_world){.policy = policy,
+                                .envelope = envelope,
+                                .roster = shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE),
+                                .status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)};
+}
+
+static struct chain_wish wish_of(const struct papers_search *s, const char *operation)
+{
+    return (struct chain_wish){.operation = operation,
+                               .now_ms = now_ms(),
+                               .lifetime_ms = CHAIN_LIFETIME_MS,
+                               .needs = s->needs,
+                               .hints = s->health != NULL ? s->health->hints : NULL,
+                               .hint_count = s->health != NULL ? s->health->count : 0,
+                               .explanation = s->explanation};
+}
+
+static void say(const struct papers_search *s, const char *words, const char *more)
+{
+    if (s->explanation != NULL)
+        buf_printf(s->explanation, "%s%s\n", words, more);
+}
+
+static int check_chain(const struct papers_search *s, struct document *chain, struct document *envelope,
+                       struct papers *ret, struct err *err)
+{
+    struct shelf *shelf = depot_shelf(s->depot);
+    struct document *policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
+    if (policy == NULL)
+        return err_set(err, ERR_DOCUMENTS, "the policy that the chain names is not here");
+    const struct chain_world w = world_of(s, policy, envelope);
+    const struct chain_wish wish = wish_of(s, chain->chain.operation);
+    TRY(chain_check(&w, chain, wish.now_ms, err));
+    TRY(chain_meets(&w, chain, &wish, err));
+    ret->chain = document_ref(chain);
+    ret->policy = document_ref(policy);
+    ret->envelope = document_ref(envelope);
+    return 0;
+}
+
+static bool is_for(const struct document *chain, const char *operation)
+{
+    return chain->type == DOCUMENT_CHAIN && strcmp(chain->chain.operation, operation) == 0;
+}
+
+static int try_chain(const struct papers_search *s, const char *operation, struct bytes text, const char *source,
+                     struct document *envelope, struct papers *ret, struct err *err)
+{
+    struct document *chain = NULL;
+    int rc = document_parse(text, source, &chain, err);
+    if (rc == 0 && !is_for(chain, operation))
+        rc = err_set(err, ERR_CHAIN, "%s is not a chain for '%s'", source, operation);
+    if (rc == 0)
+        rc = check_chain(s, chain, envelope, ret, err);
+    document_unref(chain);
+    return rc;
+}
+
+static int generate_chain(const struct papers_search *s, const struct chain_wish *wish, struct document *envelope,
+                          struct papers *ret, struct err *err)
+{
+    const char *policy = envelope->envelope.policy_name;
+    const struct chain_world w = world_of(s, shelf_policy_in_force(depot_shelf(s->depot), bytes_str(policy)), envelope);
+    struct buf text;
+    if (w.policy == NULL)
+        return err_set(err, ERR_DOCUMENTS,
+                       "policy '%s' is not in force, or its version that the status names is not here", policy);
+    int rc = chain_choose(&w, wish, &text, err);
+    if (rc == 0)
+        rc = try_chain(s, wish->operation, buf_view(&text), "generated chain", envelope, ret, err);
+    ret->is_generated = rc == 0;
+    buf_done(&text);
+    return rc;
+}
+
+static int chain_from_file(const struct papers_search *s, const char *operation, const char *path,
+                           struct document *envelope, struct papers *ret, struct err *err)
+{
+    struct buf file, text = {0};
+    struct document *chain = NULL;
+    char said[TYPED_SAID_MAX];
+    int rc = file_read(path, NOTE_MAX, &file, err);
+    if (rc == 0)
+        rc = typed_document(buf_view(&file), path, &text, said, &chain, err);
+    if (rc == 0 && !is_for(chain, operation))
+        rc = err_set(err, ERR_USAGE, "%s is not a chain for '%s'", path, operation);
+    if (rc == 0)
+        rc = check_chain(s, chain, envelope, ret, err);
+    if (rc == ERR_STALE) { /* asks for another try, but the file would be the same: enf_unseal answers "policy" */
+        rc = ERR_POLICY;
+        if (err != NULL)
+            err->code = rc;
+    }
+    if (rc == 0)
+        say(s, "chosen: the chain in ", path);
+    document_unref(chain);
+    buf_done(&file);
+    buf_done(&text);
+    return rc;
+}
+
+static int look_around(const struct papers_search *s, const struct document *envelope, struct err *err)
+{
+    const struct survey_order order = {.loop = s->loop,
+                                       .depot = s->depot,
+                                       .source = s->config->source,
+                                       .envelope = &envelope->envelope,
+                                       .needs = s->needs,
+                                       .until_ms = s->until_ms};
+    if (s->health == NULL)
+        return 0;
+    health_age(s->health, loop_now_ms(s->loop));
+    return s->needs != NULL && s->needs->latency_ms > 0 ? survey_run(&order, s->health, err) : 0;
+}
+
+int choice_make(const struct papers_search *s, const char *operation, const char *path, struct document *envelope,
+                struct papers *ret, struct err *err)
+{
+    TRY(look_around(s, envelope, err));
+    if (path != NULL)
+        return chain_from_file(s, operation, path, envelope, ret, err);
+    struct bytes text = depot_chain(s->depot, operation);
+    struct err given = {0};
+    if (text.len > 0 && try_chain(s, operation, text, "the configured chain", envelope, ret, &given) == 0) {
+        say(s, "chosen: the chain that the operators have written for ", operation);
+        return 0;
+    }
+    if (given.code != 0)
+        say(s, "the chain that the operators have written: no: ", given.text);
+    /* A chain that is not admissible (any more) is no reason to stop: the policy says which others are. */
+    const struct chain_wish wish = wish_of(s, operation);
+    int rc = generate_chain(s, &wish, envelope, ret, err);
+    if (rc == ERR_HALTED && given.code == rc) /* the same words */
+        return rc;
+    return rc != 0 && given.code != 0 ? err_wrap(err, rc, "%s; and no other", given.text) : rc;
+}
+
+static bool lists(const struct chain_stage *s, unsigned slot)
+{
+    for (size_t i = 0; i < s->count; i++)
+        if (s->members[i].slot == slot)
+            return true;
+    return false;
+}
+
+static bool is_new_way(const struct chain *old, const struct chain *c)
+{
+    bool is_new = strcmp(old->template, c->template) != 0 || old->stage_count != c->stage_count;
+    for (size_t s = 0; !is_new && s < c->stage_count; s++)
+        for (unsigned m = 0; m < c->stages[s].need; m++)
+            is_new = is_new || !lists(&old->stages[s], c->stages[s].members[m].slot);
+    return is_new;
+}
+
+bool choice_again(const struct papers_search *s, struct papers *p)
+{
+    struct chain_wish wish = wish_of(s, p->chain->chain.operation);
+    struct papers other = {.chain = NULL};
+    struct buf words;
+    if (!p->is_generated || loop_now_ms(s->loop) >= s->until_ms)
+        return false;
+    buf_init(&words, CHAIN_MAX);
+    wish.only_up = true;
+    wish.explanation = &words;
+    bool found = generate_chain(s, &wish, p->envelope, &other, NULL) == 0 && other.policy == p->policy &&
+                 is_new_way(&p->chain->chain, &other.chain->chain);
+    if (found && s->explanation != NULL)
+        buf_printf(s->explanation, "too few members answered, so once more:\n%.*s", (int)words.len,
+                   (const char *)words.p);
+    buf_done(&words);
+    document_unref(found ? p->chain : other.chain);
+    document_unref(other.policy);
+    document_unref(other.envelope);
+    p->chain = found ? other.chain : p->chain;
+    return found;
+}

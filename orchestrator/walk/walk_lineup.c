@@ -1,0 +1,50 @@
+/* walk_lineup: which of a stage's members may complete it, after those who served and with a way left to the end. */
+#include "orchestrator/walk/walk_inside.h"
+#include <string.h>
+
+static bool is_barred(const struct walk *w, unsigned stage, unsigned member)
+{
+    return route_has(&w->in.route->left_out, stage, member) ||
+           (w->in.needs != NULL && !needs_allow(w->in.needs, w->listed.stages[stage].node[member]));
+}
+
+static uint16_t complete(void *arg, const uint8_t *members, unsigned count)
+{
+    const struct walk *w = arg;
+    struct lineup_offer offers[STAGE_MAX] = {{0}};
+    struct lineup found;
+    struct needs variety = {.latency_ms = 0};
+    unsigned now = w->stage - 1;
+    for (unsigned s = 0; s < w->listed.stage_count; s++)
+        for (unsigned m = 0; s != now && m < w->listed.stages[s].count; m++)
+            if (s < now ? route_has(&w->in.route->used, s, m) : !is_barred(w, s, m))
+                offers[s].member[offers[s].count++] = (uint8_t)m;
+    offers[now].count = count;
+    memcpy(offers[now].member, members, count);
+    if (w->in.needs != NULL)
+        memcpy(variety.least, w->in.needs->least, sizeof(variety.least));
+    return lineup_find(&w->listed, offers, &variety, &found, NULL) == 0 ? found.members[now] : 0;
+}
+
+int walk_lineup_init(struct walk *w, struct err *err)
+{
+    const struct chain_world world = {.policy = w->in.policy,
+                                      .envelope = w->in.envelope,
+                                      .roster = w->roster,
+                                      .status = shelf_find(depot_shelf(w->in.depot), DOCUMENT_STATUS, BYTES_NONE)};
+    w->listed_by = document_ref(w->roster);
+    return chain_pool(&world, w->in.chain, &w->listed, err);
+}
+
+void walk_lineup_plan(struct walk *w)
+{
+    const struct needs *n = w->in.needs;
+    if (w->in.chain->chain.lineup == LINEUP_JUDGED || (n != NULL && !needs_are_none(n))) {
+        w->plan.rule = complete;
+        w->plan.rule_arg = w;
+    }
+    w->plan.in_turn = rules_of(w)->order == ORDER_IN_TURN;
+    for (unsigned m = 0; m < w->plan.count; m++)
+        if (is_barred(w, w->stage - 1, m))
+            w->plan.members[m].state = PLAN_LEFT_OUT;
+}
