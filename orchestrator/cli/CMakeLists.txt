@@ -9,6 +9,6 @@ target_sources(enfilade PRIVATE cli.c control.c json.c main.c open.c run.c seal.
     document/renewal.c document/signing.c document/status_document.c network/fit.c
     network/network.c network/network_files.c network/network_init.c network/network_status.c
     network/envelopes.c network/glance.c network/health.c network/spec.c network/template.c)
-foreach(family agent approve audit node policy reseal)
+foreach(family agent approve audit keys node policy reseal)
   add_subdirectory(${family})
 endforeach()

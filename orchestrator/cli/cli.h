@@ -15,6 +15,8 @@ int verb_run(int argc, char **argv);
 int verb_approve(int argc, char **argv);
 int verb_list(int argc, char **argv);
 int verb_agent(int argc, char **argv);
+int verb_sign(int argc, char **argv);
+int verb_decrypt(int argc, char **argv);
 int verb_seal(int argc, char **argv);
 int verb_reseal(int argc, char **argv);
 int verb_chain(int argc, char **argv);

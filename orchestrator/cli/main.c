@@ -10,6 +10,8 @@ static const struct {
 } verbs[] = {
     {"open", verb_open, "walk an operation's chain, write its secret to stdout"},
     {"run", verb_run, "run a command with the secret on descriptor 3"},
+    {"sign", verb_sign, "sign with a key that stays in the last stage's HSM"},
+    {"decrypt", verb_decrypt, "decrypt with a key that stays in the last stage's HSM"},
     {"approve", verb_approve, "list what waits for an approval; approve or refuse it"},
     {"list", verb_list, "what this workload may open, and what is missing for the rest"},
     {"agent", verb_agent, "serve secrets to local programs and to systemd"},

@@ -1,0 +1,1 @@
+target_sources(enfilade PRIVATE verbs.c)
