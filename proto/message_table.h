@@ -45,6 +45,8 @@ struct msg_attest {
         struct msg_note *at;
         size_t count;
     } approvals;
+    struct bytes reason;
+    uint64_t wait_ms;
 };
 struct msg_document_want {
     struct bytes type, name, hash;
@@ -129,6 +131,9 @@ struct msg_frontier_item {
     uint64_t size;
     struct bytes root, note;
 };
+struct msg_approver {
+    struct bytes name, key, text_hash, signature;
+};
 struct msg_entry {
     uint64_t type; /* enum entry_type */
     uint64_t index, time_ms;
@@ -143,6 +148,10 @@ struct msg_entry {
     } items;
     uint64_t minimum, size;
     struct bytes release;
+    struct {
+        struct msg_approver *at;
+        size_t count;
+    } approvers;
 };
 struct msg_grant_record {
     struct bytes prevhash;
@@ -536,6 +545,82 @@ struct msg_margins {
         size_t count;
     } margins;
 };
+struct msg_pending {
+    uint64_t until_ms;
+    struct {
+        struct msg_note *at;
+        size_t count;
+    } approvals;
+    uint64_t again;
+};
+struct msg_await {
+    struct bytes sid;
+    uint64_t stage;
+};
+struct msg_watch {
+    struct bytes key;
+    uint64_t expires_ms;
+    struct bytes signature;
+};
+struct msg_request {
+    struct bytes chain;
+    uint64_t stage;
+    struct bytes eid, device_key, client_nonce, device, address, from, reason;
+    uint64_t until_ms, is_guest, is_awaited;
+};
+struct msg_uses {
+    struct bytes standing;
+    uint64_t count;
+};
+struct msg_board {
+    struct {
+        struct msg_request *at;
+        size_t count;
+    } requests;
+    struct {
+        struct msg_note *at;
+        size_t count;
+    } notes;
+    struct {
+        struct msg_uses *at;
+        size_t count;
+    } uses;
+};
+struct msg_post {
+    struct bytes note;
+};
+struct msg_posted {
+    uint64_t code;
+    struct bytes text;
+};
+struct msg_heads_get {
+    char unused;
+};
+struct msg_heads {
+    struct bytes newest, confirmed, witnessed, witnesses;
+};
+struct msg_salts_get {
+    uint64_t from;
+};
+struct msg_salt {
+    uint64_t index;
+    struct bytes salt, approvals;
+};
+struct msg_salts {
+    struct {
+        struct msg_salt *at;
+        size_t count;
+    } salts;
+};
+struct msg_denials_get {
+    struct bytes after;
+};
+struct msg_denials {
+    struct {
+        struct msg_note *at;
+        size_t count;
+    } records;
+};
 
 /* X(enum name, frame type, struct and field name, largest encoding in bytes). Frame types are never reused; those from
  * 0x80 on are never framed: they are hashed or carried as bytes. */
@@ -549,6 +634,12 @@ struct msg_margins {
     X(RELEASE, 0x07, release, 64 * 1024)                                                                               \
     X(DENY, 0x08, deny, 256)                                                                                           \
     X(GET_DOCUMENTS, 0x09, get_documents, 16 * 1024)                                                                   \
+    X(PENDING, 0x0a, pending, 128 * 1024)                                                                              \
+    X(AWAIT, 0x0b, await, 64)                                                                                          \
+    X(WATCH, 0x0c, watch, 256)                                                                                         \
+    X(BOARD, 0x0d, board, 7 * 1024 * 1024)                                                                             \
+    X(POST, 0x0e, post, 8 * 1024)                                                                                      \
+    X(POSTED, 0x0f, posted, 2 * 1024)                                                                                  \
     X(COLLATERAL_LIST_GET, 0x10, collateral_list_get, 256)                                                             \
     X(COLLATERAL_LIST, 0x11, collateral_list, 128 * 1024)                                                              \
     X(COLLATERAL_GET, 0x12, collateral_get, 8 * 1024)                                                                  \
@@ -571,6 +662,12 @@ struct msg_margins {
     X(COLLATERAL_TAKEN, 0x2f, collateral_taken, 128 * 1024)                                                            \
     X(MARGINS_GET, 0x30, margins_get, 16 * 1024)                                                                       \
     X(MARGINS, 0x31, margins, 2 * 1024 * 1024)                                                                         \
+    X(HEADS_GET, 0x3a, heads_get, 16)                                                                                  \
+    X(HEADS, 0x3b, heads, 64 * 1024)                                                                                   \
+    X(SALTS_GET, 0x3c, salts_get, 64)                                                                                  \
+    X(SALTS, 0x3d, salts, 2 * 1024 * 1024)                                                                             \
+    X(DENIALS_GET, 0x3e, denials_get, 64)                                                                              \
+    X(DENIALS, 0x3f, denials, 2 * 1024 * 1024)                                                                         \
     X(TOKEN_RELEASE, 0x40, token_release, 128 * 1024)                                                                  \
     X(TOKEN_ANSWER, 0x41, token_answer, 8 * 1024)                                                                      \
     X(TOKEN_SIGN, 0x42, token_sign, 256)                                                                               \
@@ -601,7 +698,8 @@ struct msg_margins {
     X(TPM_EVIDENCE, 0x83, tpm_evidence, 16 * 1024)                                                                     \
     X(GRANT_RECORD, 0x84, grant_record, 8 * 1024)                                                                      \
     X(FORK, 0x85, fork, 24 * 1024)                                                                                     \
-    X(PIECES, 0x86, pieces, 8 * 1024 * 1024)
+    X(PIECES, 0x86, pieces, 8 * 1024 * 1024)                                                                           \
+    X(REQUEST, 0x87, request, 20 * 1024)
 
 enum message_type {
 #define MESSAGE_ENUM(name, type, field, max) MESSAGE_##name = (type),

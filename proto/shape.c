@@ -27,6 +27,8 @@
 #define NOTE_MAX (1024 * 1024 + 16 * 1024)
 #define TPM_MAX 4096 /* a TPMS_ATTEST, TPMT_SIGNATURE or TPMT_PUBLIC */
 #define ANSWER_MAX 4096
+#define APPROVAL_MAX 4096
+#define REASON_MAX 200
 #define DETAIL_MAX 256 /* addresses, expected and actual values */
 #define TEXT_MAX 1024  /* sentences */
 
@@ -59,7 +61,8 @@ DEFINE(evidence, S(evidence, format, WORD_MAX), B(evidence, data, EVIDENCE_MAX))
 DEFINE(begin, S(begin, network, WORD_MAX), S(begin, node, WORD_MAX), B(begin, chain, CHAIN_MAX), U(begin, stage),
        U(begin, slot), B(begin, session_key, POINT_MAX), B(begin, client_nonce, NONCE_MAX), L(begin, links, link, 240),
        L(begin, versions, document_version, 64))
-DEFINE(attest, L(attest, evidence, evidence, 8), L(attest, approvals, note, 32))
+DEFINE(attest, L(attest, evidence, evidence, 8), L(attest, approvals, note, 32),
+       SINCE(LEVEL_APPROVALS, attest, reason, STRING, REASON_MAX, NULL), SINCE(LEVEL_APPROVALS, attest, wait_ms, U64, 0, NULL))
 DEFINE(document_want, S(document_want, type, WORD_MAX), S(document_want, name, WORD_MAX), B(document_want, hash, HASH_MAX))
 DEFINE(get_documents, L(get_documents, wants, document_want, 64))
 DEFINE(documents, L(documents, notes, note, 2048))
@@ -78,11 +81,14 @@ DEFINE(link_body, S(link_body, network, WORD_MAX), B(link_body, sid, HASH_MAX), 
        U(link_body, status_version), U(link_body, issued_ms), U(link_body, not_after_ms))
 DEFINE(frontier_item, S(frontier_item, node, WORD_MAX), U(frontier_item, size), B(frontier_item, root, HASH_MAX),
        B(frontier_item, note, CHECKPOINT_MAX))
+DEFINE(approver, S(approver, name, WORD_MAX), B(approver, key, KEY_MAX), B(approver, text_hash, HASH_MAX),
+       B(approver, signature, SIGNATURE_MAX))
 DEFINE(entry, E(entry, type), U(entry, index), U(entry, time_ms), B(entry, walk_id, ID_MAX), U(entry, code),
        B(entry, policy_hash, HASH_MAX), B(entry, evidence, HASH_MAX), B(entry, subject, HASH_MAX),
        B(entry, secret, HASH_MAX), B(entry, link_hash, HASH_MAX), B(entry, response_hash, HASH_MAX), U(entry, count),
        B(entry, document_hash, HASH_MAX), B(entry, root, HASH_MAX), L(entry, items, frontier_item, 64), U(entry, minimum),
-       U(entry, size), SINCE(LEVEL_ENTRY_RELEASE, entry, release, STRING, RELEASE_MAX, NULL))
+       U(entry, size), SINCE(LEVEL_ENTRY_RELEASE, entry, release, STRING, RELEASE_MAX, NULL),
+       SINCE(LEVEL_APPROVALS, entry, approvers, LIST, 16, &shape_approver))
 DEFINE(tpm_pcr, U(tpm_pcr, index), B(tpm_pcr, value, HASH_MAX))
 DEFINE(tpm_evidence, B(tpm_evidence, attest, TPM_MAX), B(tpm_evidence, signature, TPM_MAX), B(tpm_evidence, ak, TPM_MAX),
        L(tpm_evidence, pcrs, tpm_pcr, 24))
@@ -186,6 +192,25 @@ DEFINE(margins_get, L(margins_get, lost, health_line, 128))
 DEFINE(margin, B(margin, owner, KEY_MAX), B(margin, id, ID_MAX), U(margin, generation), S(margin, operation, WORD_MAX),
        U(margin, bears), U(margin, lacks), L(margin, lost, health_line, 16))
 DEFINE(margins, L(margins, margins, margin, 1024))
+DEFINE(pending, U(pending, until_ms), L(pending, approvals, note, 32), U(pending, again))
+DEFINE(await, B(await, sid, HASH_MAX), U(await, stage))
+DEFINE(watch, B(watch, key, KEY_MAX), U(watch, expires_ms), B(watch, signature, SIGNATURE_MAX))
+DEFINE(request, B(request, chain, 16 * 1024), U(request, stage), B(request, eid, HASH_MAX), B(request, device_key, HASH_MAX),
+       B(request, client_nonce, NONCE_MAX), S(request, device, WORD_MAX), B(request, address, 16),
+       S(request, from, WORD_MAX), S(request, reason, REASON_MAX), U(request, until_ms), U(request, is_guest),
+       U(request, is_awaited))
+DEFINE(uses, B(uses, standing, HASH_MAX), U(uses, count))
+DEFINE(board, L(board, requests, request, 256), L(board, notes, note, 512), L(board, uses, uses, 512))
+DEFINE(post, B(post, note, APPROVAL_MAX))
+DEFINE(posted, U(posted, code), T(posted, text))
+static const struct shape shape_heads_get = {&enfilade__heads_get__descriptor, sizeof(struct msg_heads_get), NULL, 0};
+DEFINE(heads, B(heads, newest, CHECKPOINT_MAX), B(heads, confirmed, CHECKPOINT_MAX), B(heads, witnessed, 2 * CHECKPOINT_MAX),
+       B(heads, witnesses, CHECKPOINT_MAX))
+DEFINE(salts_get, U(salts_get, from))
+DEFINE(salt, U(salt, index), B(salt, salt, HASH_MAX), B(salt, approvals, 16 * APPROVAL_MAX))
+DEFINE(salts, L(salts, salts, salt, 4096))
+DEFINE(denials_get, B(denials_get, after, ID_MAX))
+DEFINE(denials, L(denials, records, note, 1024))
 /* clang-format on */
 
 static const struct {

@@ -94,6 +94,22 @@ static int items_check(const struct msg_entry *e, struct err *err)
     return 0;
 }
 
+static int approvers_check(const struct msg_entry *e, struct err *err)
+{
+    size_t most = e->type == ENTRY_GRANT || e->type == ENTRY_REISSUE ? SIZE_MAX : e->type == ENTRY_DENY;
+    if (e->approvers.count > most)
+        return err_set(err, ERR_FORMAT, "entry of type %s: %zu approvers do not belong there", entry_type_name(e->type),
+                       e->approvers.count);
+    for (size_t i = 0; i < e->approvers.count; i++) {
+        const struct msg_approver *a = &e->approvers.at[i];
+        if (a->name.len == 0 || a->key.len != ED25519_PUBLIC_LEN || a->text_hash.len != HASH_LEN ||
+            a->signature.len != ED25519_SIGNATURE_LEN)
+            return err_set(err, ERR_FORMAT, "entry of type %s: approvers[%zu] is incomplete", entry_type_name(e->type),
+                           i);
+    }
+    return 0;
+}
+
 /* So that whoever says them, in JSON or in a language without u64, never loses an entry. */
 static int numbers_check(const struct msg_entry *e, struct err *err)
 {
@@ -115,6 +131,7 @@ static int entry_check(const struct msg_entry *e, struct err *err)
         TRY(field_check(e, i, err));
     if (e->type != ENTRY_START && e->release.len > 0)
         return err_set(err, ERR_FORMAT, "entry of type %s: release does not belong there", entry_type_name(e->type));
+    TRY(approvers_check(e, err));
     TRY(numbers_check(e, err));
     if (e->type == ENTRY_PRUNE && e->minimum > e->size)
         return err_set(err, ERR_FORMAT, "entry of type prune: it keeps from a later index on than its size");
