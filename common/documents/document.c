@@ -47,7 +47,7 @@ static int find_type(struct bytes text, enum document_type *ret, struct err *err
         return err_set(err, ERR_FORMAT, "line 1: enfilade: '%.*s' is not a type of document",
                        (int)(line.len - h - t > 40 ? 40 : line.len - h - t), (const char *)line.p + h);
     if (type == DOCUMENT_APPROVAL)
-        return err_set(err, ERR_VERSION, "line 1: approvals are not in use yet");
+        return err_set(err, ERR_VERSION, "line 1: an approval is made and handed in by `enfilade approve`");
     *ret = type;
     return 0;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define LEVEL_LINE "# network-level: "
+#define REVOKED_LINE "# revoked-"
 #define LEVEL_MAX 9999
 #define ENTRIES_MAX 512
 #define REVOCATIONS_MAX 4096
@@ -40,7 +41,11 @@ static const cyaml_strval_t type_words[] = {{"root", DOCUMENT_ROOT},
                                             {"inventory", DOCUMENT_INVENTORY},
                                             {"policy", DOCUMENT_POLICY}};
 static const cyaml_strval_t kind_words[] = {
-    {"node", REVOKED_NODE}, {"device", REVOKED_DEVICE}, {"chain", REVOKED_CHAIN}};
+    {"node", REVOKED_NODE},
+    {"device", REVOKED_DEVICE},
+    {"chain", REVOKED_CHAIN},
+    {"approver", REVOKED_APPROVER},
+    {"standing-approval", REVOKED_STANDING}}; /* the last two: see revoked_line */
 
 static const cyaml_schema_field_t entry_fields[] = {
     CYAML_FIELD_ENUM("type", CYAML_FLAG_STRICT, struct raw_entry, type, type_words, 4),
@@ -149,14 +154,46 @@ static int read_revocation(struct reader *r, const struct raw_revocation *raw, s
     return read_name(r, "id", raw->id, v->id);
 }
 
+/* The next line "# revoked-KIND: HEX". Kinds that release 0.1 does not know are comments to YAML, as the level is. */
+static bool revoked_line(struct cursor *c, enum revoked_kind *ret_kind, struct bytes *ret_hex)
+{
+    struct bytes line;
+    while (cursor_line(c, &line) == 0)
+        for (enum revoked_kind kind = REVOKED_APPROVER; kind <= REVOKED_STANDING; kind++) {
+            char head[40];
+            size_t len = (size_t)snprintf(head, sizeof(head), REVOKED_LINE "%s: ", revoked_kind_name(kind));
+            if (line.len < len || memcmp(line.p, head, len) != 0)
+                continue;
+            *ret_kind = kind;
+            *ret_hex = BYTES(line.p + len, line.len - len);
+            return true;
+        }
+    return false;
+}
+
 static int read_revocations(struct reader *r, const struct raw_status *raw, struct status *s)
 {
-    TRY(read_array(r, raw->revocations_count, sizeof(*s->revocations), &s->revocations));
+    struct cursor c = {r->text};
+    enum revoked_kind kind;
+    struct bytes hex;
+    size_t count = raw->revocations_count;
+    while (revoked_line(&c, &kind, &hex))
+        count++;
+    reader_at(r, "revocations");
+    if (count > REVOCATIONS_MAX)
+        return read_fail(r, ERR_FORMAT, NULL, "more than %d", REVOCATIONS_MAX);
+    TRY(read_array(r, count, sizeof(*s->revocations), &s->revocations));
     for (size_t i = 0; i < raw->revocations_count; i++) {
         reader_at(r, "revocations[%zu]", i);
         TRY(read_revocation(r, &raw->revocations[i], &s->revocations[i]));
     }
     s->revocation_count = raw->revocations_count;
+    reader_at(r, "revocations");
+    for (c.left = r->text; revoked_line(&c, &kind, &hex); s->revocation_count++) {
+        s->revocations[s->revocation_count].kind = kind;
+        if (hex_decode(hex, s->revocations[s->revocation_count].hash, HASH_LEN) != 0)
+            return read_fail(r, ERR_FORMAT, NULL, REVOKED_LINE "%s: needs 64 hex digits", revoked_kind_name(kind));
+    }
     return 0;
 }
 
@@ -258,17 +295,37 @@ static const char *word(const cyaml_strval_t *words, size_t count, unsigned valu
     return "unknown"; /* refused by the parser behind document_write */
 }
 
-static void write_lists(const struct status *s, struct buf *out)
+const char *revoked_kind_name(enum revoked_kind kind)
 {
-    buf_str(out, s->revocation_count > 0 ? "revocations:\n" : "revocations: []\n");
+    return word(kind_words, sizeof(kind_words) / sizeof(kind_words[0]), kind);
+}
+
+static void write_revocations(const struct status *s, struct buf *out)
+{
+    size_t listed = s->revocation_count;
+    for (size_t i = 0; i < s->revocation_count; i++) {
+        if (s->revocations[i].kind < REVOKED_APPROVER)
+            continue;
+        buf_printf(out, REVOKED_LINE "%s", revoked_kind_name(s->revocations[i].kind));
+        write_hex(out, ": ", BYTES_OF(s->revocations[i].hash));
+        listed--;
+    }
+    buf_str(out, listed > 0 ? "revocations:\n" : "revocations: []\n");
     for (size_t i = 0; i < s->revocation_count; i++) {
         const struct revocation *v = &s->revocations[i];
-        buf_printf(out, "  - kind: %s\n", word(kind_words, 3, v->kind));
+        if (v->kind >= REVOKED_APPROVER)
+            continue;
+        buf_printf(out, "  - kind: %s\n", revoked_kind_name(v->kind));
         if (v->kind == REVOKED_CHAIN)
             write_hex(out, "    hash: ", BYTES_OF(v->hash));
         else
             buf_printf(out, "    id: %s\n", v->id);
     }
+}
+
+static void write_lists(const struct status *s, struct buf *out)
+{
+    write_revocations(s, out);
     buf_str(out, s->halt_count > 0 ? "halts:\n" : "halts: []\n");
     for (size_t i = 0; i < s->halt_count; i++) {
         const struct halt *h = &s->halts[i];
@@ -318,7 +375,7 @@ bool status_revokes(const struct document *status, enum revoked_kind kind, struc
     for (size_t i = 0; i < status->status.revocation_count; i++) {
         const struct revocation *v = &status->status.revocations[i];
         if (v->kind == kind &&
-            (kind == REVOKED_CHAIN ? bytes_equal(id_or_hash, BYTES_OF(v->hash)) : bytes_is(id_or_hash, v->id)))
+            (kind >= REVOKED_CHAIN ? bytes_equal(id_or_hash, BYTES_OF(v->hash)) : bytes_is(id_or_hash, v->id)))
             return true;
     }
     return false;

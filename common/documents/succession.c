@@ -88,15 +88,14 @@ static int check_entry(const struct document *next, const struct status_entry *e
 
 static int check_lists(const struct document *last, const struct document *next, struct err *err)
 {
-    static const char *const kinds[] = {"node", "device", "chain"};
     const struct status *a = &last->status, *b = &next->status;
     for (size_t i = 0; i < a->revocation_count; i++)
         if (!has_revocation(b, &a->revocations[i])) {
             char hash[2 * HASH_LEN + 1];
             const struct revocation *v = &a->revocations[i];
             hex_encode(BYTES_OF(v->hash), hash);
-            return err_set(err, ERR_THRESHOLD, "drops the revocation of %s %s: " ONLY_ROOT, kinds[v->kind],
-                           v->kind == REVOKED_CHAIN ? hash : v->id);
+            return err_set(err, ERR_THRESHOLD, "drops the revocation of %s %s: " ONLY_ROOT, revoked_kind_name(v->kind),
+                           v->kind >= REVOKED_CHAIN ? hash : v->id);
         }
     for (size_t i = 0; i < a->halt_count; i++)
         if (!has_halt(b, &a->halts[i]) && !mutant("STICKY_HALTS")) {

@@ -74,12 +74,12 @@ struct status_entry {
     uint64_t version;
     uint8_t hash[HASH_LEN];
 };
-enum revoked_kind { REVOKED_NODE, REVOKED_DEVICE, REVOKED_CHAIN };
+enum revoked_kind { REVOKED_NODE, REVOKED_DEVICE, REVOKED_CHAIN, REVOKED_APPROVER, REVOKED_STANDING };
 struct revocation {
     enum revoked_kind kind;
     name_text id;
     uint8_t hash[HASH_LEN];
-}; /* id for node, device; hash for chain */
+}; /* id for node, device; hash for chain and standing approval, and an approver's public key */
 struct halt {
     bool network;
     name_text node, policy;
@@ -101,11 +101,6 @@ struct status {
     size_t withdrawal_count;
 };
 
-/* ---- approval: one session's approval by one person (the key is one of a policy's approvers; factor to come) */
-struct approval {
-    uint8_t sid[HASH_LEN];
-};
-
 struct document {
     enum document_type type;
     name_text network;
@@ -121,7 +116,6 @@ struct document {
         struct policy policy;
         struct envelope envelope;
         struct status status;
-        struct approval approval;
         struct chain chain;
     };
     size_t refs;         /* document_ref, document_unref; one thread at a time */
@@ -140,6 +134,7 @@ const struct device *inventory_find_key(const struct document *inventory, const 
 /* Is this the document that the entry means: type, name, version and hash? An entry's hash alone could be an older
  * version's. */
 bool status_entry_names(const struct status_entry *e, const struct document *d);
+const char *revoked_kind_name(enum revoked_kind kind); /* "node" */
 bool status_revokes(const struct document *status, enum revoked_kind kind, struct bytes id_or_hash);
 bool status_halts(const struct document *status, struct bytes node, struct bytes policy);
 const char *role_name(enum role role);

@@ -10,6 +10,8 @@
 struct renew_changes {
     const char *revoke_nodes[RENEW_CHANGES_MAX], *revoke_devices[RENEW_CHANGES_MAX];
     size_t revoke_node_count, revoke_device_count;
+    struct revocation revoke_hashes[RENEW_CHANGES_MAX]; /* approvers, standing approvals */
+    size_t revoke_hash_count;
     bool halt_network;
     bool withdraw_older; /* of each envelope on the shelf, the generations before it */
     const char *halt_nodes[RENEW_CHANGES_MAX], *halt_policies[RENEW_CHANGES_MAX];

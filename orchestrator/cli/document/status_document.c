@@ -1,4 +1,5 @@
 /* status_document: enfilade document status: the next status document, signed. */
+#include "common/factors/approvals.h"
 #include "orchestrator/cli/document/ceremony.h"
 #include "orchestrator/cli/document/desk.h"
 #include "orchestrator/cli/document/raise.h"
@@ -23,6 +24,7 @@ static const char help[] =
     "\n"
     "  --expires SPAN           default 3d: renew it twice a day, and there are days to mend what prevents that\n"
     "  --revoke-node NAME, --revoke-device ID, --halt-node NAME, --halt-policy NAME   each several times\n"
+    "  --revoke-approver NAME, --revoke-standing HASH   likewise; `enfilade approve show` tells the hash\n"
     "  --halt-network\n"
     "  --withdraw-older         of each envelope that is here, all earlier generations: nobody opens them again\n"
     "  --lift-halts, --lift-revocations    drop all of them; the root threshold must sign too: give --root-key, or "
@@ -40,7 +42,7 @@ static const char help[] =
 
 struct given {
     const char *network, *config, *key, *name, *out, *expires, *level;
-    struct cli_list root_keys, root_names;
+    struct cli_list root_keys, root_names, approvers, standings;
     struct renew_changes changes;
 };
 
@@ -49,6 +51,62 @@ static size_t copy_list(const char **to, const struct cli_list *from)
     for (size_t i = 0; i < from->count; i++)
         to[i] = from->at[i];
     return from->count;
+}
+
+/* ---- what is revoked by key or hash */
+
+struct search { /* for one approver */
+    const char *name;
+    struct renew_changes *changes;
+    bool found, is_full;
+};
+
+static bool revoke_hash(struct renew_changes *c, enum revoked_kind kind, const uint8_t hash[HASH_LEN])
+{
+    struct revocation r = {.kind = kind};
+    memcpy(r.hash, hash, HASH_LEN);
+    for (size_t i = 0; i < c->revoke_hash_count; i++)
+        if (c->revoke_hashes[i].kind == kind && memcmp(c->revoke_hashes[i].hash, hash, HASH_LEN) == 0)
+            return true;
+    if (c->revoke_hash_count == RENEW_CHANGES_MAX)
+        return false;
+    c->revoke_hashes[c->revoke_hash_count++] = r;
+    return true;
+}
+
+static void revoke_keys(struct search *s, const struct approver_set *set)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        if (strcmp(set->people[i].key.name, s->name) != 0)
+            continue;
+        s->found = true;
+        s->is_full = s->is_full || !revoke_hash(s->changes, REVOKED_APPROVER, set->people[i].key.public);
+    }
+}
+
+static void revoke_in_policy(void *arg, struct document *d)
+{
+    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.approver_set_count; i++)
+        revoke_keys(arg, &d->policy.approver_sets[i]);
+}
+
+/* Of a person every key that any policy here has under that name. */
+static int find_hashes(struct given *g, const struct shelf *shelf, struct err *err)
+{
+    struct search s = {.changes = &g->changes};
+    for (size_t i = 0; i < g->approvers.count; i++) {
+        s.name = g->approvers.at[i];
+        s.found = false;
+        shelf_each(shelf, revoke_in_policy, &s);
+        if (!s.found)
+            return err_set(err, ERR_NOT_FOUND, "no policy here has an approver '%.70s'", s.name);
+    }
+    for (size_t i = 0; i < g->standings.count; i++) {
+        uint8_t hash[HASH_LEN];
+        TRY(cli_value(text_hex(g->standings.at[i], "--revoke-standing", hash, HASH_LEN, err), err));
+        s.is_full = s.is_full || !revoke_hash(&g->changes, REVOKED_STANDING, hash);
+    }
+    return s.is_full ? err_set(err, ERR_USAGE, "more than %d keys and hashes at once", RENEW_CHANGES_MAX) : 0;
 }
 
 /* ---- what was before */
@@ -157,7 +215,7 @@ static int sign_status(const struct given *g, struct shelf *s, const char *docum
     return rc;
 }
 
-static int by_config(const struct given *g, uint64_t span_ms, struct err *err)
+static int by_config(struct given *g, uint64_t span_ms, struct err *err)
 {
     struct cli_shelf shelf;
     struct err left;
@@ -166,16 +224,20 @@ static int by_config(const struct given *g, uint64_t span_ms, struct err *err)
     if (rc == 0 && !g->changes.first && shelf_last_status(shelf.shelf) == NULL)
         rc = check_new(shelf.shelf, &left, err);
     if (rc == 0)
+        rc = find_hashes(g, shelf.shelf, err);
+    if (rc == 0)
         rc = sign_status(g, shelf.shelf, shelf.config->documents, span_ms, err);
     cli_shelf_close(&shelf);
     return rc;
 }
 
-static int by_network(const struct given *g, uint64_t span_ms, struct err *err)
+static int by_network(struct given *g, uint64_t span_ms, struct err *err)
 {
     struct ceremony c;
     TRY(ceremony_open(g->network, &c, err));
     int rc = raise_check(c.shelf, g->changes.level, err);
+    if (rc == 0)
+        rc = find_hashes(g, c.shelf, err);
     if (rc == 0)
         rc = ceremony_status(&c, &g->changes, span_ms, err);
     ceremony_close(&c);
@@ -198,6 +260,8 @@ int document_status(int argc, char **argv)
                                          {"root-name", NULL, NULL, &g.root_names},
                                          {"revoke-node", NULL, NULL, &nodes},
                                          {"revoke-device", NULL, NULL, &devices},
+                                         {"revoke-approver", NULL, NULL, &g.approvers},
+                                         {"revoke-standing", NULL, NULL, &g.standings},
                                          {"halt-node", NULL, NULL, &halt_nodes},
                                          {"halt-policy", NULL, NULL, &halt_policies},
                                          {"halt-network", NULL, &c->halt_network, NULL},
