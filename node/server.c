@@ -4,6 +4,7 @@
 #include "common/base/log.h"
 #include "common/base/notify.h"
 #include "common/base/signals.h"
+#include "node/approvals/listener.h"
 #include "node/base/leaf.h"
 #include "node/collateral/saved.h"
 #include "node/documents/intake.h"
@@ -41,6 +42,7 @@ static void on_papers_changed(void *arg)
     struct server *s = arg;
     papers_flush(&s->papers);
     s->host.admits_guests = guest_is_expected(s->node.shelf);
+    s->host.admits_approvers = s->visits.board != NULL && listener_is_expected(s->node.shelf);
     if (!papers_take_trust_changed(&s->papers))
         return;
     if (s->visits.mesh != NULL)
@@ -158,6 +160,8 @@ static void on_tick(uv_timer_t *timer)
         return;
     if (s->opened) /* before that the store thread may be loading for long */
         sweep_tick(&s->sweep);
+    if (s->listening)
+        board_tick(s->visits.board);
     session_disk(&s->host, sweep_is_hung(&s->sweep));
     if (s->node.config->metrics_listen != NULL)
         pulse_tick(&s->pulse);
@@ -284,6 +288,8 @@ static int prepare(struct server *s, struct err *err)
     TRY(load_collateral(s, err));
     if (denials_new(n, &s->visits.denials) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
+    if (c->hsm)
+        TRY(board_new(n, denial_of_request, s->visits.denials, &s->visits.board, err));
     s->host = (struct session_host){.visits = &s->visits,
                                     .papers = &s->papers,
                                     .calendar = &s->calendar,
@@ -293,6 +299,7 @@ static int prepare(struct server *s, struct err *err)
     s->host.limits = limits_new(c->connections, c->connections_per_address, c->begins_per_minute);
     s->host.guest_limits = limits_new((c->connections + 1) / 2, c->connections_per_address, c->begins_per_minute);
     s->host.admits_guests = guest_is_expected(n->shelf);
+    s->host.admits_approvers = c->hsm && listener_is_expected(n->shelf);
     int rc = supply_new(&s->papers, &s->loop, on_papers_changed, s, &s->supply);
     return rc == 0 && s->host.limits != NULL && s->host.guest_limits != NULL ? 0
                                                                              : err_set(err, ERR_NOMEM, "out of memory");
@@ -372,6 +379,7 @@ static void clean_up(struct server *s)
     restock_free(s->restock);
     stock_unref(s->node.stock);
     leaf_free(s->leaf);
+    board_free(s->visits.board);
     denials_free(s->visits.denials);
     limits_free(s->host.limits);
     limits_free(s->host.guest_limits);

@@ -1,1 +1,2 @@
-# The sources follow with the board.
+# What waits for people, and what they have signed.
+target_sources(enf_node PRIVATE board.c listener.c pinned.c rows.c uses.c)

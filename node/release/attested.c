@@ -1,4 +1,5 @@
 /* attested: is the evidence of an Attest made for this visit, and does it meet the stage's factors? */
+#include "common/base/mutant.h"
 #include "common/factors/presented.h"
 #include "node/release/visit_inside.h"
 #include <string.h>
@@ -21,15 +22,23 @@ static int judge_factors(struct visit *v, const struct appraise_evidence *eviden
 {
     struct appraise_facts f = {.device = v->device,
                                .device_key = v->peer.key_hash,
+                               .device_ca = v->peer.is_guest ? NULL : v->peer.issuer_hash,
                                .now_ms = v->now_ms,
                                .evidence = evidence,
                                .evidence_count = evidence_count};
     memcpy(f.address, v->peer.address, sizeof(f.address));
-    if (appraise(&v->stage->factors, &f, v->verdict) != 0)
+    bool asks_people = approvals_in(&v->stage->factors) != NULL;
+    int rc = appraise(&v->stage->factors, &f, v->verdict);
+    f.all_approve = rc == 0 && asks_people && v->verdict->code != 0; /* nobody is asked unless their yes would do */
+    if (f.all_approve && mutant("ASK_UNATTESTED"))
+        return approved_open(v, true);
+    if (f.all_approve)
+        rc = appraise(&v->stage->factors, &f, v->verdict);
+    if (rc != 0)
         return err_set(&v->err, ERR_POLICY, "the policy's factors cannot be judged");
     if (v->verdict->code != 0)
         return err_set(&v->err, v->verdict->code, "stage %s: %s", v->stage->name, err_advice_text(v->verdict->code));
-    return 0;
+    return asks_people ? approved_open(v, f.all_approve) : 0;
 }
 
 int attested_judge(struct visit *v)

@@ -1,6 +1,7 @@
 /* denial: refusals as entries for everyone and as explanations for this node's operator. */
 #include "node/release/denial.h"
 #include "common/net/limits.h"
+#include "node/store/salts.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,6 +31,8 @@ struct denial { /* one refusal on its way to the disk */
     struct log_append append;
     uint8_t id[DENIAL_ID_LEN], walk_id[WALK_ID_LEN], policy_hash[HASH_LEN];
     struct appraise_verdict *verdict; /* 38 KB: NULL where nothing was appraised */
+    struct approval *refusal;         /* or NULL */
+    struct msg_approver refuser;
     struct err why;
     char address[64], device[NAME_MAX_LEN + 1];
     uint64_t stage, slot, time_ms;
@@ -56,8 +59,10 @@ void denials_free(struct denials *d)
 
 static void free_one(struct denial *d)
 {
-    if (d != NULL)
+    if (d != NULL) {
         free(d->verdict);
+        free(d->refusal);
+    }
     free(d);
 }
 
@@ -135,6 +140,8 @@ static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_
     struct denial *d = a->arg;
     uint64_t count = 0;
     (void)time_ms;
+    if (d->refusal != NULL)
+        TRY(salts_put_approvals(t, entry_index, d->refusal, 1, err));
     d->found_no_room = d->is_guest && store_count(t, STORE_DENIALS, &count) == 0 && count >= DENIALS_MAX / 2;
     return d->has_record && !d->found_no_room ? put_record(d, t, entry_index, err) : 0;
 }
@@ -222,6 +229,12 @@ static void fill(struct denial *d, const struct denial_facts *f)
     (void)snprintf(d->device, sizeof(d->device), "%.64s", f->device);
     if (f->verdict != NULL)
         *d->verdict = *f->verdict;
+    if (f->refusal != NULL) {
+        *d->refusal = *f->refusal;
+        d->refuser = approval_in_entry(d->refusal);
+        d->append.entry.approvers.at = &d->refuser;
+        d->append.entry.approvers.count = 1;
+    }
     if (f->walk_id != NULL) {
         d->has_walk = true;
         memcpy(d->walk_id, f->walk_id, WALK_ID_LEN);
@@ -241,8 +254,9 @@ static void fill(struct denial *d, const struct denial_facts *f)
 static struct denial *new_one(const struct denial_facts *f)
 {
     struct denial *d = calloc(1, sizeof(*d));
-    if (d != NULL && f->verdict != NULL && (d->verdict = malloc(sizeof(*d->verdict))) == NULL) {
-        free(d);
+    if (d != NULL && ((f->verdict != NULL && (d->verdict = malloc(sizeof(*d->verdict))) == NULL) ||
+                      (f->refusal != NULL && (d->refusal = malloc(sizeof(*d->refusal))) == NULL))) {
+        free_one(d);
         return NULL;
     }
     return d;
@@ -278,6 +292,31 @@ void denial_write(struct denials *d, const struct denial_facts *f, denial_done d
         free_one(one);
     } else if (!wait)
         answer(one, true);
+}
+
+static void on_request_denied(void *arg, struct bytes denial_id)
+{
+    (void)arg;
+    (void)denial_id;
+}
+
+void denial_of_request(void *arg, const struct msg_request *request, const struct consent_case *c,
+                       const struct document *policy, const struct approval *no, const struct err *why)
+{
+    char from[APPROVAL_FROM_MAX + 1];
+    uint8_t walk_id[WALK_ID_LEN];
+    (void)snprintf(from, sizeof(from), "%.*s", (int)request->from.len, (const char *)request->from.p);
+    context_walk_id(c->asked.subject, walk_id);
+    const struct denial_facts f = {.why = why,
+                                   .address = request->address.p,
+                                   .address_text = from,
+                                   .device = c->asked.device,
+                                   .stage = request->stage,
+                                   .walk_id = walk_id,
+                                   .policy_hash = policy->hash,
+                                   .refusal = no,
+                                   .is_guest = request->is_guest != 0};
+    denial_write(arg, &f, on_request_denied, NULL);
 }
 
 static void write_counted(struct denials *d, struct source *s)

@@ -10,6 +10,7 @@
 #define ENFILADE_NODE_DENIAL_H
 
 #include "common/admission/appraise.h"
+#include "common/documents/consent.h"
 #include "node/base/node.h"
 
 #define DENIAL_ID_LEN 16
@@ -27,6 +28,7 @@ struct denial_facts {
     const uint8_t *walk_id;                 /* [WALK_ID_LEN] or NULL */
     const uint8_t *policy_hash;             /* [HASH_LEN] or NULL */
     const struct appraise_verdict *verdict; /* or NULL */
+    const struct approval *refusal;         /* or NULL */
     bool is_guest;
 };
 
@@ -39,6 +41,9 @@ void denials_tick(struct denials *d);
  * token is the very thing that failed the refusal does not wait for them. facts are copied. */
 typedef void (*denial_done)(void *arg, struct bytes denial_id);
 void denial_write(struct denials *d, const struct denial_facts *f, denial_done done, void *arg);
+/* The same for a request that ends on the board, where no visit is under way: a board_denied; arg: the denials. */
+void denial_of_request(void *arg, const struct msg_request *request, const struct consent_case *c,
+                       const struct document *policy, const struct approval *no, const struct err *why);
 /* Reads a record back, on the store thread's transaction. ERR_NOT_FOUND. */
 MUST_CHECK int denial_find(struct store_txn *t, struct bytes denial_id, struct bytes *ret_explain);
 

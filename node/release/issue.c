@@ -75,7 +75,8 @@ static int look(struct visit *v, struct store_txn *t, struct err *err)
     *err = (struct err){.code = 0};
     TRY(lost_walk(t, BYTES_OF(v->walk_id), &lost, err));
     TRY(holders_check(t, counted_key(v), v->now_ms, err));
-    return quota_check(t, &quota, v->now_ms, &v->quota_used, err);
+    TRY(quota_check(t, &quota, v->now_ms, &v->quota_used, err));
+    return approved_look(v, t, err);
 }
 
 int issue_look(struct visit *v)
@@ -242,6 +243,7 @@ static int fill_entry(struct visit *v, uint64_t type)
                                               .secret = h(v->commit[2]),
                                               .link_hash = h(v->link_hash),
                                               .response_hash = h(v->response_hash)}};
+    approved_name(v, &v->append.entry);
     return 0;
 }
 
@@ -257,6 +259,7 @@ static int with_grant(struct log_append *a, struct store_txn *t, uint64_t entry_
     TRY(holders_take(t, counted_key(v), time_ms, err));
     TRY(grant_create(t, v->grant_key, &v->grant, err));
     TRY(quota_take(t, &quota, time_ms, &v->quota_used, err));
+    TRY(approved_write(v, t, entry_index, err));
     return salts_put(t, entry_index, v->salt, err);
 }
 
@@ -275,6 +278,7 @@ static int with_reissue(struct log_append *a, struct store_txn *t, uint64_t entr
     struct visit *v = a->arg;
     (void)time_ms;
     TRY(grant_reissue(t, v->grant_key, v->seen->prevhash, err));
+    TRY(approved_write(v, t, entry_index, err));
     return salts_put(t, entry_index, v->salt, err);
 }
 

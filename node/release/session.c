@@ -14,6 +14,7 @@
 #include "node/release/session.h"
 #include "common/base/log.h"
 #include "common/base/mutant.h"
+#include "node/approvals/listener.h"
 #include "node/collateral/catalogue.h"
 #include "node/documents/intake.h"
 #include "node/release/visit.h"
@@ -31,8 +32,9 @@
 struct session {
     struct session_host *host;
     struct conn *conn;
-    struct visit *visit;   /* under way, or NULL */
-    struct intake *intake; /* of documents that the peer sent, or NULL */
+    struct visit *visit;      /* under way, or NULL */
+    struct intake *intake;    /* of documents that the peer sent, or NULL */
+    struct listener listener; /* to the board: then nothing else is done here */
     struct visit_peer peer;
     bool counted, ready, closing;
     bool was_asked;   /* for documents, by the last answer */
@@ -136,6 +138,39 @@ static void on_visit_finished(void *arg)
 
 static const struct visit_io visit_io = {on_visit_send, on_visit_exporter, on_visit_finished};
 
+/* ---- the board's side */
+
+static void on_board_send(void *arg, const struct message *m)
+{
+    send_message(arg, m);
+}
+
+static bool is_sending(void *arg)
+{
+    return conn_is_sending(((struct session *)arg)->conn);
+}
+
+static const struct listener_io listener_io = {on_board_send, is_sending, on_visit_finished};
+
+static void on_listen(struct session *s, struct message *m)
+{
+    struct board *b = s->host->visits->board;
+    int rc = b == NULL                  ? ERR_STAGE
+             : m->type == MESSAGE_AWAIT ? listener_await(b, &s->listener, &listener_io, s, s->peer.key_hash, &m->await)
+                                        : listener_watch(b, &s->listener, &listener_io, s, s->peer.key_hash, &m->watch);
+    const struct message no = {.type = MESSAGE_DENY, .deny = {.code = err_wire(rc)}};
+    message_free(m);
+    conn_deadline(s->conn, rc == 0 ? 0 : BEGIN_MS, "idle");
+    if (rc != 0)
+        send_message(s, &no);
+}
+
+static void on_post(struct session *s, struct message *m)
+{
+    listener_post(&s->listener, m->post.note);
+    message_free(m);
+}
+
 /* ---- messages */
 
 /* Is the peer a node of the roster in force? */
@@ -157,17 +192,22 @@ static bool is_member(const struct session *s)
 static bool allowed(void *arg, enum message_type type)
 {
     const struct session *s = arg;
-    if (!s->ready || mutant("ORDER"))
+    if (!s->ready || (mutant("ORDER") && type != MESSAGE_POST))
         return s->ready;
     if (s->intake != NULL)
         return false;
     if (s->visit != NULL)
         return type == MESSAGE_ATTEST && visit_is_challenged(s->visit);
+    if (s->listener.board != NULL)
+        return type == MESSAGE_POST ? listener_may_post(&s->listener)
+                                    : type == MESSAGE_GET_DOCUMENTS && listener_is_approver(&s->listener);
+    if (type == MESSAGE_WATCH)
+        return true;
     if (s->peer.is_guest && (!s->host->admits_guests || (type == MESSAGE_DOCUMENTS && !s->was_asked)))
         return false;
     if (type == MESSAGE_COLLATERAL_LIST_GET || type == MESSAGE_COLLATERAL_GET)
         return is_member(s);
-    return type == MESSAGE_BEGIN || type == MESSAGE_DOCUMENTS || type == MESSAGE_GET_DOCUMENTS;
+    return type == MESSAGE_BEGIN || type == MESSAGE_AWAIT || type == MESSAGE_DOCUMENTS || type == MESSAGE_GET_DOCUMENTS;
 }
 
 static void on_begin(struct session *s, struct message *m)
@@ -247,12 +287,13 @@ static void on_get_documents(struct session *s, struct message *m)
 {
     struct msg_note notes[PAPERS_REPLY_MAX];
     struct message reply = {.type = MESSAGE_DOCUMENTS};
+    bool is_approver = listener_is_approver(&s->listener);
     reply.documents.notes.at = notes;
-    papers_find(s->host->visits->node->shelf, s->peer.is_guest, m->get_documents.wants.at, m->get_documents.wants.count,
-                notes, &reply.documents.notes.count);
+    papers_find(s->host->visits->node->shelf, s->peer.is_guest && !is_approver, m->get_documents.wants.at,
+                m->get_documents.wants.count, notes, &reply.documents.notes.count);
     send_message(s, &reply);
     message_free(m);
-    conn_deadline(s->conn, IDLE_MS, "idle");
+    conn_deadline(s->conn, is_approver ? 0 : IDLE_MS, "idle");
 }
 
 static void on_get_collateral(struct session *s, struct message *m)
@@ -281,6 +322,9 @@ static void on_message(struct conn *c, void *arg, struct message *m)
         {MESSAGE_ATTEST, NULL, on_attest},
         {MESSAGE_DOCUMENTS, may_exchange, on_documents},
         {MESSAGE_GET_DOCUMENTS, may_exchange, on_get_documents},
+        {MESSAGE_AWAIT, may_exchange, on_listen},
+        {MESSAGE_WATCH, may_exchange, on_listen},
+        {MESSAGE_POST, may_exchange, on_post},
         {MESSAGE_COLLATERAL_LIST_GET, may_exchange, on_get_collateral},
         {MESSAGE_COLLATERAL_GET, may_exchange, on_get_collateral},
     };
@@ -368,18 +412,19 @@ static void on_close(struct conn *c, void *arg, const struct err *why)
         visit_detach(s->visit);
     if (s->intake != NULL)
         detach_intake(s);
+    listener_leave(&s->listener);
     session_free(s);
 }
 
 static const struct conn_events events = {on_ready, on_message, on_close, allowed};
 
 /* Who leaves first when there is no room: whose handshake is not done, who asks nothing, who still reads an answer, who
- * owes one. */
+ * owes one or waits for the board's news. */
 enum rank { STRANGER, IDLE, READING, CHALLENGED, AT_WORK };
 
 static enum rank rank_of(const struct session *s)
 {
-    if (s->counted && s->visit != NULL && visit_is_challenged(s->visit))
+    if (s->counted && (s->visit != NULL ? visit_is_challenged(s->visit) : s->listener.board != NULL))
         return CHALLENGED;
     if (!s->counted || s->visit != NULL || s->intake != NULL)
         return AT_WORK;
@@ -413,7 +458,7 @@ void session_accept(struct session_host *host, uv_stream_t *listener, struct tls
         return;
     }
     s->host = host;
-    if (host->admits_guests)
+    if (host->admits_guests || host->admits_approvers)
         tls_admit_guest(conn_tls(s->conn));
     tls_own_key_hash(tls, s->peer.own_key_hash);
     conn_share(s->conn, &host->held, HELD_MAX);

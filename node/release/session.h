@@ -20,6 +20,7 @@ struct session_host {
     struct limits *limits;
     struct limits *guest_limits; /* after their handshake guests count here alone */
     bool admits_guests;          /* by the policies in force (common/admission/guest.h) */
+    bool admits_approvers;       /* likewise: they come as guests (node/approvals/listener.h) */
     uv_loop_t *loop;
     bool is_disk_hung; /* session_disk's */
     void (*papers_changed)(void *arg);

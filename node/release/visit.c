@@ -51,6 +51,7 @@ static void visit_free(struct visit *v)
     message_free(v->grant_owner);
     buf_done(&v->link_body);
     buf_done(&v->answer);
+    approved_free(v->approved);
     free(v->seen);
     free(v->verdict);
     free(v);
@@ -114,7 +115,8 @@ static void refuse(struct visit *v, int code)
                              .slot = v->begin->begin.slot,
                              .walk_id = v->has_sid ? v->walk_id : NULL,
                              .policy_hash = v->policy != NULL ? v->policy->hash : NULL,
-                             .verdict = v->verdict};
+                             .verdict = v->verdict,
+                             .refusal = approved_refusal(v)};
     denial_write(v->visits->denials, &f, on_denial, v);
 }
 
@@ -127,12 +129,21 @@ static int need_documents(struct visit *v, const struct wants *w)
     return 0;
 }
 
+static int say_pending(struct visit *v)
+{
+    struct message m = {.type = MESSAGE_PENDING};
+    TRY(approved_file(v, &m.pending.until_ms));
+    answer(v, &m);
+    return 0;
+}
+
 /* Judged once more by the documents of this moment, in the same turn of the loop as the send. */
 static int hand_over(struct visit *v)
 {
     TRY(judge_today(v));
     if (v->changed)
         TRY(judge_chain(v));
+    TRY(approved_still(v));
     struct message m = {.type = MESSAGE_RELEASE,
                         .release = {.link = {v->grant.link_body, v->entry, v->receipt}, .answer = v->grant.answer}};
     v->node->counters.releases++;
@@ -173,6 +184,8 @@ static void on_written(struct log_append *a, const struct err *err)
     v->receipt = a->receipt;
     if (err != NULL)
         issue_failed(v, err);
+    else
+        approved_granted(v);
     visit_step(v);
 }
 
@@ -328,9 +341,12 @@ static int go_on(struct visit *v)
     case CHALLENGED: /* Attest has come */
         TRY(judge_attest(v));
         return begin_work(v, APPRAISING, workers, attested_judge);
-    case APPRAISING: /* the evidence is verified, and meets the policy */
+    case APPRAISING: /* the evidence is verified, and meets the policy, perhaps but for approvals */
+        TRY(approved_judge(v));
         return has_twin(v) ? ERR_BUSY : begin_work(v, LOOKING, v->node->store_thread, issue_look);
     case LOOKING: /* there is a grant that may be issued again, or none and a unit of each quota */
+        if (approved_lacks(v))
+            return say_pending(v);
         return v->grant_found ? write_entry(v, REISSUING) : ask_release(v);
     case ASKING: /* the token has answered */
         return write_entry(v, WRITING);

@@ -13,6 +13,8 @@
  *   a refusal in any state ── REFUSING ── Deny        no time or room, and nothing granted yet ── Busy
  *                             entry and record
  *
+ *   LOOKING ── Pending: nothing but approvals is missing. The request is filed (node/approvals), and the visit is over.
+ *
  * Below each state stands what it waits for; when that has come, visit_step (visit.c) says what
  * follows. Nothing leaves before its entry stands. When a confirmation is too late the visit is
  * refused; the grant stays, and the workload may come back for it.

@@ -1,11 +1,12 @@
 /* visit_inside: what the files of a visit share: the struct, and what visit.c asks of the others. Private to them.
  *
- * visit.c moves from state to state. judge.c judges documents, attested.c evidence, issue.c makes the grant; none of
- * them calls back. All on the loop, but for what says worker. */
+ * visit.c moves from state to state. judge.c judges documents, attested.c evidence, approved.c approvals, issue.c makes
+ * the grant; none of them calls back. All on the loop, but for what says worker. */
 #ifndef ENFILADE_NODE_VISIT_INSIDE_H
 #define ENFILADE_NODE_VISIT_INSIDE_H
 
 #include "common/admission/appraise.h"
+#include "common/documents/approval.h"
 #include "common/ledger/links.h"
 #include "node/release/grant.h"
 #include "node/release/quota.h"
@@ -51,6 +52,7 @@ struct visit {
     uint8_t nonce[NONCE_LEN], exporter[32];
     struct links_seen *seen;
     struct appraise_verdict *verdict;
+    struct approved *approved;    /* approved.c's; NULL: the stage asks nobody */
     struct collateral collateral; /* as it was when the Attest came: a worker reads it */
     struct stock *stock;          /* held for that */
 
@@ -98,6 +100,21 @@ void trace_denial(const struct visit *v, struct bytes denial_id);
 /* ---- attested.c */
 
 MUST_CHECK int attested_judge(struct visit *v); /* worker */
+
+/* ---- approved.c; but for approved_open they do nothing where the stage asks nobody */
+
+MUST_CHECK int approved_open(struct visit *v, bool is_needed); /* worker: the signatures that the Attest brought */
+MUST_CHECK int approved_judge(struct visit *v);                /* with those of the board. ERR_REFUSED */
+MUST_CHECK int approved_still(struct visit *v);                /* by the documents and the board of now */
+bool approved_lacks(const struct visit *v);                    /* nothing but approvals */
+MUST_CHECK int approved_file(struct visit *v, uint64_t *ret_until_ms); /* then; ERR_APPROVALS: it does not wait */
+const struct approval *approved_refusal(const struct visit *v);        /* or NULL */
+void approved_name(const struct visit *v, struct msg_entry *entry);
+/* Store thread: has its standing approval a use left (else approved_lacks); takes it, and keeps the notes. */
+MUST_CHECK int approved_look(struct visit *v, struct store_txn *t, struct err *err);
+MUST_CHECK int approved_write(struct visit *v, struct store_txn *t, uint64_t entry_index, struct err *err);
+void approved_granted(struct visit *v);
+void approved_free(struct approved *p); /* NULL is fine */
 
 /* ---- issue.c */
 

@@ -6,12 +6,14 @@
 #include "node/release/tally.h"
 
 struct visit;
+struct board;
 struct denials;
 struct mesh;
 
 struct visits {
     struct node *node;
     struct denials *denials;
+    struct board *board; /* NULL: role config */
     struct mesh *mesh;   /* NULL: not started yet, or role config */
     struct visit *first; /* all that are under way, linked by visit.c: twins are found here */
     struct tally tally;

@@ -27,10 +27,33 @@ int salts_get(struct store_txn *t, uint64_t index, uint8_t ret[SALT_LEN], struct
     return 0;
 }
 
+int salts_put_approvals(struct store_txn *t, uint64_t index, const struct approval *notes, size_t count,
+                        struct err *err)
+{
+    uint8_t key[KEY_LEN];
+    struct buf all;
+    u64be_put(index, key);
+    buf_init(&all, count * APPROVAL_MAX);
+    for (size_t i = 0; i < count; i++)
+        approval_note(&notes[i], &all);
+    int rc = buf_ok(&all) ? store_put(t, STORE_APPROVED, BYTES_OF(key), buf_view(&all), true, err)
+                          : err_set(err, ERR_NOMEM, "out of memory");
+    buf_done(&all);
+    return rc;
+}
+
+int salts_get_approvals(struct store_txn *t, uint64_t index, struct bytes *ret_notes)
+{
+    uint8_t key[KEY_LEN];
+    u64be_put(index, key);
+    return store_get(t, STORE_APPROVED, BYTES_OF(key), ret_notes);
+}
+
 int salts_erase(struct store *s, uint64_t from, uint64_t to, uint64_t *ret_count, struct err *err)
 {
     uint8_t first[KEY_LEN], end[KEY_LEN];
     u64be_put(from, first);
     u64be_put(to, end);
+    TRY(store_erase(s, STORE_APPROVED, BYTES_OF(first), BYTES_OF(end), ret_count, err));
     return store_erase(s, STORE_SALTS, BYTES_OF(first), BYTES_OF(end), ret_count, err);
 }

@@ -1,6 +1,7 @@
 /* salts: what opens the commitments of this node's ledger entries; here alone, never sent to other nodes.
  *
  *   table STORE_SALTS   u64be index of the entry   SALT_LEN random bytes
+ *   table STORE_APPROVED   the same            the notes that the entry's approvers signed, one after the other
  *
  * Who is shown an entry's salt (`enfilade-node export-salts`) can check what a GRANT or REISSUE commits to:
  *
@@ -14,13 +15,17 @@
 #ifndef ENFILADE_NODE_SALTS_H
 #define ENFILADE_NODE_SALTS_H
 
-#include "common/walk/context.h"
+#include "common/documents/approval.h"
 #include "node/store/store.h"
 
 /* In the transaction that writes the entry. ERR_INTEGRITY: there is one. */
 MUST_CHECK int salts_put(struct store_txn *t, uint64_t index, const uint8_t salt[SALT_LEN], struct err *err);
 /* ERR_NOT_FOUND: the entry never had one, or it is erased. ERR_INTEGRITY, ERR_STORAGE. */
 MUST_CHECK int salts_get(struct store_txn *t, uint64_t index, uint8_t ret[SALT_LEN], struct err *err);
+/* The same for the notes: they name device and reason, so they go with the salt. The view is valid as store_get's. */
+MUST_CHECK int salts_put_approvals(struct store_txn *t, uint64_t index, const struct approval *notes, size_t count,
+                                   struct err *err);
+MUST_CHECK int salts_get_approvals(struct store_txn *t, uint64_t index, struct bytes *ret_notes);
 /* Those of the entries [from, to), in transactions of bounded size; *ret_count: how many there were. On an error some
  * may be gone: call again. ERR_STORAGE, ERR_NOMEM. */
 MUST_CHECK int salts_erase(struct store *s, uint64_t from, uint64_t to, uint64_t *ret_count, struct err *err);

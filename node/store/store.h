@@ -39,6 +39,8 @@ enum store_table {
     STORE_FORKS,
     STORE_LOST,
     STORE_HOLDERS,        /* since version 2 */
+    STORE_BOARD,          /* likewise */
+    STORE_APPROVED,       /* likewise */
     STORE_MIRROR_ENTRIES, /* keys: u8 length ‖ name ‖ …; in order among those of one name only */
     STORE_TABLE_COUNT
 };

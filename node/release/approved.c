@@ -1,0 +1,216 @@
+/* approved: a visit's dealings with approvers: who has approved it, or else its request on the board. */
+#include "common/base/mutant.h"
+#include "node/approvals/board.h"
+#include "node/approvals/uses.h"
+#include "node/release/visit_inside.h"
+#include "node/store/salts.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define BROUGHT_MAX 32u /* as many as an Attest takes */
+
+struct approved {
+    struct consent_case c;
+    bool is_needed;           /* the other factors are not enough */
+    struct approval *brought; /* by the Attest, as far as the set's people signed them */
+    size_t brought_count;
+    struct err left_out;                     /* why the last of the others does not count */
+    struct approval by[APPROVALS_COUNT_MAX]; /* on whose word it is granted, or refused */
+    struct msg_approver named[APPROVALS_COUNT_MAX];
+    size_t count;
+    unsigned answered; /* so many have said yes */
+    uint64_t used;     /* of by's standing approval, as the store has counted */
+};
+
+void approved_free(struct approved *p)
+{
+    if (p != NULL)
+        free(p->brought);
+    free(p);
+}
+
+static bool is_standing(const struct approved *p)
+{
+    return p != NULL && p->count > 0 && p->by[0].kind == APPROVAL_STANDING;
+}
+
+bool approved_lacks(const struct visit *v)
+{
+    return v->approved != NULL && v->approved->is_needed && v->approved->count == 0;
+}
+
+const struct approval *approved_refusal(const struct visit *v)
+{
+    return v->err.code == ERR_REFUSED && v->approved != NULL && v->approved->count > 0 ? v->approved->by : NULL;
+}
+
+/* ---- worker */
+
+int approved_open(struct visit *v, bool is_needed)
+{
+    const struct msg_attest *a = &v->attest->attest;
+    const struct consent_session s = {.chain = v->chain,
+                                      .policy = v->policy,
+                                      .envelope = v->envelope,
+                                      .stage = v->begin->begin.stage,
+                                      .sid = v->sid,
+                                      .device = bytes_str(v->device != NULL ? v->device->id : ""),
+                                      .reason = a->reason};
+    size_t count = a->approvals.count < BROUGHT_MAX ? a->approvals.count : BROUGHT_MAX;
+    struct approved *p = v->approved = calloc(1, sizeof(*p));
+    if (p == NULL || (p->brought = calloc(count + 1, sizeof(*p->brought))) == NULL)
+        return err_set(&v->err, ERR_NOMEM, "out of memory");
+    if (v->visits->board == NULL || consent_case(&s, &p->c) != 0)
+        return err_set(&v->err, ERR_APPROVALS, "nobody can be asked for this visit");
+    p->is_needed = is_needed;
+    for (size_t i = 0; i < count; i++)
+        if (approval_open_in(a->approvals.at[i].text, p->c.terms->set, &p->brought[p->brought_count], &p->left_out) ==
+            0)
+            p->brought_count++;
+    return 0;
+}
+
+/* ---- who has approved */
+
+static void keep(struct approved *p, const struct approval *const *notes, size_t count)
+{
+    for (p->count = 0; p->count < count; p->count++) {
+        p->by[p->count] = *notes[p->count];
+        p->named[p->count] = approval_in_entry(&p->by[p->count]);
+    }
+}
+
+/* For the operator: the verdict had supposed that everybody approves. */
+static void explain(struct visit *v, int code, const char *words)
+{
+    for (size_t i = 0; i < v->verdict->count; i++) {
+        struct appraise_leaf *leaf = &v->verdict->leaf[i];
+        if (strcmp(leaf->name, approvals_factor.name) != 0)
+            continue;
+        leaf->met = false;
+        leaf->code = code;
+        (void)snprintf(leaf->actual, sizeof(leaf->actual), "%.255s", words);
+    }
+}
+
+static int refused(struct visit *v, const struct approval *no)
+{
+    keep(v->approved, &no, 1);
+    (void)err_set(&v->err, ERR_REFUSED, "%s said no: %s", no->signer.name, no->comment);
+    explain(v, ERR_REFUSED, v->err.text);
+    return ERR_REFUSED;
+}
+
+/* A standing approval counts only from the board: where it may have been withdrawn. */
+int approved_judge(struct visit *v)
+{
+    struct approved *p = v->approved;
+    struct consent_tally tally = {.count = 0};
+    if (p == NULL)
+        return 0;
+    board_tally(v->visits->board, &p->c, v->now_ms, &tally);
+    for (size_t i = 0; i < p->brought_count; i++)
+        if (p->brought[i].kind != APPROVAL_STANDING &&
+            consent_judge(&p->c, v->status, v->now_ms, &p->brought[i], &p->left_out) == 0)
+            consent_add(&p->c, v->status, v->now_ms, &p->brought[i], &tally);
+    if (tally.no != NULL && !mutant("REFUSAL"))
+        return refused(v, tally.no);
+    p->answered = tally.count;
+    if (p->is_needed &&
+        (tally.count == p->c.terms->count || board_standing(v->visits->board, &p->c, v->now_ms, &tally)))
+        keep(p, tally.yes, tally.count);
+    return 0;
+}
+
+int approved_still(struct visit *v)
+{
+    struct approved *p = v->approved;
+    struct consent_tally tally = {.count = 0};
+    if (p == NULL)
+        return 0;
+    board_tally(v->visits->board, &p->c, v->now_ms, &tally);
+    if (tally.no != NULL && !mutant("REFUSAL"))
+        return refused(v, tally.no);
+    for (size_t i = 0; i < p->count; i++)
+        TRY(consent_judge(&p->c, v->status, v->now_ms, &p->by[i], &v->err));
+    if (is_standing(p) && board_is_withdrawn(v->visits->board, p->by))
+        return err_set(&v->err, ERR_APPROVALS, "the standing approval was withdrawn a moment ago");
+    return 0;
+}
+
+/* ---- store thread */
+
+int approved_look(struct visit *v, struct store_txn *t, struct err *err)
+{
+    struct approved *p = v->approved;
+    int rc = is_standing(p) ? uses_check(t, p->by, v->node->config->name, &p->used, &p->left_out) : 0;
+    if (rc == ERR_APPROVALS)
+        p->count = 0;
+    else if (rc != 0)
+        return err_set(err, rc, "%s", p->left_out.text);
+    return 0;
+}
+
+void approved_name(const struct visit *v, struct msg_entry *entry)
+{
+    entry->approvers.at = v->approved != NULL ? v->approved->named : NULL;
+    entry->approvers.count = v->approved != NULL ? v->approved->count : 0;
+}
+
+/* Another visit may have taken the last use since the look: then this one comes again, and waits for people. */
+int approved_write(struct visit *v, struct store_txn *t, uint64_t entry_index, struct err *err)
+{
+    struct approved *p = v->approved;
+    if (p == NULL || p->count == 0)
+        return 0;
+    int rc = is_standing(p) && !v->grant_found ? uses_take(t, p->by, v->node->config->name, &p->used, err) : 0;
+    if (rc != 0)
+        return rc == ERR_APPROVALS ? err_set(err, ERR_BUSY, "the last use was taken a moment ago") : rc;
+    return salts_put_approvals(t, entry_index, p->by, p->count, err);
+}
+
+/* ---- the board */
+
+void approved_granted(struct visit *v)
+{
+    struct approved *p = v->approved;
+    if (is_standing(p))
+        board_used(v->visits->board, p->by, p->used);
+    if (p != NULL)
+        board_granted(v->visits->board, &p->c);
+}
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* The links of the earlier stages end with the chain: so does the request, at the latest. */
+int approved_file(struct visit *v, uint64_t *ret_until_ms)
+{
+    struct approved *p = v->approved;
+    const struct msg_begin *b = &v->begin->begin;
+    uint64_t wait_ms = least(v->attest->attest.wait_ms, p->c.terms->within_ms);
+    if (p->by[0].kind == APPROVAL_STANDING)
+        board_used(v->visits->board, p->by, p->used);
+    if (wait_ms == 0) {
+        (void)err_set(&v->err, ERR_APPROVALS, "%u of the %u approvals of %s, and the workload does not wait%s%.400s",
+                      p->answered, p->c.terms->count, p->c.terms->of, p->left_out.code != 0 ? "; " : "",
+                      p->left_out.text);
+        explain(v, ERR_APPROVALS, v->err.text);
+        return ERR_APPROVALS;
+    }
+    const struct msg_request request = {.chain = v->chain->text,
+                                        .stage = b->stage,
+                                        .eid = BYTES_OF(v->eid),
+                                        .device_key = BYTES_OF(v->peer.key_hash),
+                                        .client_nonce = b->client_nonce,
+                                        .device = bytes_str(p->c.asked.device),
+                                        .address = BYTES_OF(v->peer.address),
+                                        .from = bytes_str(v->peer.address_text),
+                                        .reason = bytes_str(p->c.asked.reason),
+                                        .until_ms = least(v->now_ms + wait_ms, v->chain->expires_ms),
+                                        .is_guest = v->peer.is_guest};
+    return board_file(v->visits->board, &p->c, v->policy, &request, ret_until_ms, &v->err);
+}
