@@ -2,6 +2,7 @@
 #include "orchestrator/walk/client.h"
 #include "common/admission/appraise.h"
 #include "common/documents/shelf.h"
+#include "orchestrator/walk/people.h"
 #include "orchestrator/walk/wants.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,6 +27,7 @@ struct client {
     uint8_t own_leaf_hash[HASH_LEN], server_key_hash[HASH_LEN];
     name_text unmet;     /* formats that were asked for and not sent */
     struct quote *quote; /* being made */
+    uint64_t retry_after_ms;
 };
 
 /* ---- factors */
@@ -154,6 +156,7 @@ static void send_attest(struct client *c, const struct attest_result *result)
     struct message m = {.type = MESSAGE_ATTEST, .attest = {.evidence = {all, result->count}}};
     for (size_t i = 0; i < result->count; i++)
         all[i] = (struct msg_evidence){bytes_str(result->at[i].format), buf_view(&result->at[i].data)};
+    people_attest(c->order.people, &m.attest);
     wants_unmet(c->order.factors, result, c->unmet);
     c->state = ATTESTED;
     (void)send_or_fail(c, &m, "waiting for Release");
@@ -242,6 +245,7 @@ static void on_deny(struct client *c, const struct msg_deny *m)
                 c->unmet);
     else
         err_set(&err, code, "refused: %s", err_advice_text(code));
+    c->retry_after_ms = m->retry_after_ms;
     end_warm(c);
     c->events->on_failed(c->arg, &err, true, m->denial_id);
 }
@@ -264,6 +268,10 @@ static void on_message(void *arg, struct message *m)
     case MESSAGE_DENY:
         on_deny(c, &m->deny);
         break;
+    case MESSAGE_PENDING:
+        end_warm(c);
+        c->events->on_pending(c->arg);
+        break;
     case MESSAGE_RELEASE:
         end_warm(c);
         c->events->on_release(c->arg, &m->release);
@@ -283,6 +291,8 @@ static bool allowed(void *arg, enum message_type type)
         return c->state == BEGUN;
     case MESSAGE_RELEASE:
         return c->state == ATTESTED;
+    case MESSAGE_PENDING:
+        return c->state == ATTESTED && c->order.people != NULL;
     case MESSAGE_BUSY:
     case MESSAGE_DENY:
         return c->state == BEGUN || c->state == QUOTING || c->state == ATTESTED;
@@ -386,4 +396,9 @@ const char *client_awaits(const struct client *c)
                                         [ATTESTED] = "got our evidence, but has not answered",
                                         [OVER] = "over"};
     return words[c->state];
+}
+
+uint64_t client_retry_after_ms(const struct client *c)
+{
+    return c->retry_after_ms;
 }

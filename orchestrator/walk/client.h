@@ -2,7 +2,7 @@
  *
  *   DIALING --ready--> BEGUN --Challenge--> QUOTING --evidence--> ATTESTED --Release--> over
  *              ^        | ^  \                                      |  \
- *              |        | |   Deny, Busy --> over                   |   Deny --> over
+ *              |        | |   Deny, Busy --> over                   |   Deny, Pending --> over
  *              |        +-+ NeedDocuments: send them, Begin again   |
  *              +----------------- connection lost: once more -------+
  *
@@ -19,6 +19,7 @@
 #define CLIENT_EVIDENCE_MS 10000 /* the longest that making evidence may take */
 
 struct client;
+struct people;
 
 /* Borrowed until client_free, but for node (copied as far as it is needed). */
 struct client_order {
@@ -30,15 +31,17 @@ struct client_order {
     struct dial_pool *pool;        /* connections kept warm between visits; NULL: none */
     const struct message *begin;   /* MESSAGE_BEGIN, complete */
     const struct factor *factors;  /* of the policy's stage */
+    struct people *people;         /* of that stage (people.h); NULL: it asks nobody */
     const uint8_t *sid, *prevhash; /* [32] each */
 };
 
-/* From the loop, never from inside client_start. After on_release, on_failed, on_busy and on_behind the client is over:
- * free it. */
+/* From the loop, never from inside client_start. After on_release, on_failed, on_busy, on_pending and on_behind the
+ * client is over: free it. */
 struct client_events {
     void (*on_alive)(void *arg, uint64_t quiet_until_ms); /* monotonic: uv_now of the loop */
     void (*on_release)(void *arg, const struct msg_release *release);
     void (*on_busy)(void *arg, uint64_t retry_after_ms);
+    void (*on_pending)(void *arg);                  /* nothing but approvals is missing; only with order.people */
     void (*on_behind)(void *arg, const char *what); /* the node has a newer document than we: fetch, then start again */
     void (*on_failed)(void *arg, const struct err *why, bool denied, struct bytes denial_id);
     /* The notes that a node wants, borrowed, at most max; and whether v is newer than what we hold. */
@@ -48,7 +51,8 @@ struct client_events {
 
 MUST_CHECK int client_start(const struct client_order *order, const struct client_events *events, void *arg,
                             struct client **ret, struct err *err);
-void client_free(struct client *c);                /* ends the conversation; NULL is fine */
-const char *client_awaits(const struct client *c); /* what it waits for now, in words */
+void client_free(struct client *c);                     /* ends the conversation; NULL is fine */
+const char *client_awaits(const struct client *c);      /* what it waits for now, in words */
+uint64_t client_retry_after_ms(const struct client *c); /* what its Deny named; 0: nothing */
 
 #endif
