@@ -10,6 +10,7 @@ static int walk_once(struct walk_inputs *in, struct walk **last, struct secret *
     TRY(walk_new(in, last, err));
     int rc = walk_run(*last, ret_secrets, err);
     *ret_again = walk_has_other_route(*last);
+    in->until_ms = walk_until_ms(*last);
     return rc;
 }
 

@@ -19,7 +19,9 @@ static void tell(struct attempt *a, int result, const char *detail, struct bytes
                           .slot = member_of(a)->slot,
                           .result = result,
                           .detail = detail,
+                          .retry_after_ms = a->retry_after_ms,
                           .milliseconds = (double)(uv_hrtime() / 1000 - a->started_us) / 1000.0};
+    a->retry_after_ms = 0;
     report_add(&w->report, &v, denial_id, g);
 }
 
@@ -58,6 +60,8 @@ static void walk_finish(struct walk *w, int rc)
     if (w->refreshing)
         depot_cancel(w->in.depot);
     w->refreshing = false;
+    people_free(w->people);
+    w->people = NULL;
     w->over = true;
     w->rc = rc;
 }
@@ -113,6 +117,7 @@ static int start_client(struct attempt *a, struct err *err)
                                  .pool = w->in.pool,
                                  .begin = &a->begin,
                                  .factors = &rules_of(w)->factors,
+                                 .people = w->people,
                                  .sid = w->session.sid,
                                  .prevhash = w->prevhash};
     return client_start(&order, &client_events, a, &a->client, err);
@@ -204,6 +209,7 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
     struct attempt *a = arg;
     struct walk *w = a->walk;
     struct err copy = *why; /* it may live in the client that is about to go */
+    a->retry_after_ms = denied ? client_retry_after_ms(a->client) : 0;
     if (denied && copy.code == ERR_LINK)
         dispute(a, ROUTE_LINKS, &copy);
     attempt_failed(a, &copy, denied, denial_id);
@@ -218,6 +224,15 @@ static void on_busy(void *arg, uint64_t retry_after_ms)
     snprintf(a->why, sizeof(a->why), "busy");
     plan_busy(&w->plan, a->member, retry_after_ms, uv_now(w->in.loop));
     walk_step(w);
+}
+
+static void on_pending(void *arg)
+{
+    struct attempt *a = arg;
+    attempt_stop(a);
+    snprintf(a->why, sizeof(a->why), "waits for approvals");
+    plan_pending(&a->walk->plan, a->member);
+    walk_step(a->walk);
 }
 
 static void expect_link(const struct walk *w, struct links_expect *ret)
@@ -303,10 +318,74 @@ static void on_release(void *arg, const struct msg_release *release)
 static const struct client_events client_events = {.on_alive = on_alive,
                                                    .on_release = on_release,
                                                    .on_busy = on_busy,
+                                                   .on_pending = on_pending,
                                                    .on_behind = on_behind,
                                                    .on_failed = on_failed,
                                                    .find = documents_find,
                                                    .is_newer = documents_newer};
+
+/* ---- people */
+
+static int people_begin(struct walk *w)
+{
+    const struct people_order order = {.loop = w->in.loop,
+                                       .depot = w->in.depot,
+                                       .source = w->in.source,
+                                       .chain = w->in.chain,
+                                       .policy = w->in.policy,
+                                       .envelope = w->in.envelope,
+                                       .stage = w->stage,
+                                       .sid = w->session.sid,
+                                       .device_key = w->session.client_key_hash,
+                                       .wishes = w->in.wishes};
+    people_free(w->people);
+    w->people = NULL;
+    return people_new(&order, &w->people, &w->err);
+}
+
+static void on_deadline(uv_timer_t *t)
+{
+    struct walk *w = t->data;
+    walk_finish(w, walk_words_stage(w, ERR_DEADLINE));
+}
+
+static void start_deadline(struct walk *w)
+{
+    uint64_t now = uv_now(w->in.loop);
+    uv_timer_start(&w->deadline, on_deadline, w->in.until_ms > now ? w->in.until_ms - now : 0, 0);
+}
+
+/* Their time does not count against the deadline. Documents may have been renewed meanwhile. */
+static void on_people(void *arg, const struct err *err)
+{
+    struct walk *w = arg;
+    uint64_t now = uv_now(w->in.loop);
+    w->in.until_ms += now - w->waits_since_ms;
+    w->waits_since_ms = 0;
+    if (err != NULL) {
+        w->err = *err;
+        walk_finish(w, err->code);
+        return;
+    }
+    w->refreshes = 0;
+    for (unsigned i = 0; i < w->plan.count; i++)
+        w->attempts[i].asked = false;
+    start_deadline(w);
+    plan_resume(&w->plan, now);
+    walk_step(w);
+}
+
+static void people_await(struct walk *w)
+{
+    unsigned pending = 0;
+    for (unsigned i = 0; i < w->plan.count; i++)
+        pending |= (unsigned)(w->plan.members[i].state == PLAN_PENDING) << i;
+    stop_all(w, "no answer in time");
+    uv_timer_stop(&w->deadline);
+    uv_timer_stop(&w->wake);
+    w->waits_since_ms = uv_now(w->in.loop);
+    people_wait(w->people, pending, on_people, w);
+}
 
 /* ---- stages */
 
@@ -329,6 +408,8 @@ static void stage_begin(struct walk *w)
     for (unsigned i = 0; i < s->count; i++)
         w->attempts[i] = (struct attempt){.walk = w, .member = i};
     context_prevhash((const uint8_t(*)[HASH_LEN])w->link_hashes, w->link_count, w->prevhash);
+    if (people_begin(w) != 0)
+        walk_finish(w, w->err.code);
 }
 
 /* Links of the stage that is done go to all later ones. */
@@ -418,7 +499,7 @@ static void do_stop(struct walk *w, unsigned member, int code)
 
 static void walk_step(struct walk *w)
 {
-    while (!w->over && !loop_is_cancelled(w->in.loop)) {
+    while (!w->over && w->waits_since_ms == 0 && !loop_is_cancelled(w->in.loop)) {
         uint64_t now = uv_now(w->in.loop);
         struct plan_action act = plan_next(&w->plan, now);
         switch (act.verb) {
@@ -432,7 +513,7 @@ static void walk_step(struct walk *w)
             attempt_stop(&w->attempts[act.member]);
             break;
         case PLAN_PEOPLE:
-            walk_finish(w, walk_words_stage(w, ERR_APPROVALS));
+            people_await(w);
             break;
         case PLAN_WAIT:
             uv_timer_start(&w->wake, on_wake, act.wake_ms - now, 0);
@@ -446,12 +527,6 @@ static void walk_step(struct walk *w)
             break;
         }
     }
-}
-
-static void on_deadline(uv_timer_t *t)
-{
-    struct walk *w = t->data;
-    walk_finish(w, walk_words_stage(w, ERR_DEADLINE));
 }
 
 /* ---- life */
@@ -557,8 +632,7 @@ int walk_run(struct walk *w, struct secret **ret_secrets, struct err *err)
     w->open_timers = 2;
     w->stage = 1;
     uv_update_time(w->in.loop);
-    uint64_t now = uv_now(w->in.loop);
-    uv_timer_start(&w->deadline, on_deadline, w->in.until_ms > now ? w->in.until_ms - now : 0, 0);
+    start_deadline(w);
     stage_begin(w);
     walk_step(w);
     while (!w->over && !loop_is_cancelled(w->in.loop))
@@ -586,6 +660,11 @@ const struct walk_session *walk_session(const struct walk *w)
 bool walk_has_other_route(const struct walk *w)
 {
     return w->has_other_route;
+}
+
+uint64_t walk_until_ms(const struct walk *w)
+{
+    return w->in.until_ms;
 }
 
 size_t walk_earlier_visits(const struct walk *w)

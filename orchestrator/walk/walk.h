@@ -10,6 +10,7 @@
 #include "orchestrator/enfilade.h"
 #include "orchestrator/walk/client.h"
 #include "orchestrator/walk/harvest.h"
+#include "orchestrator/walk/people.h"
 #include "orchestrator/walk/route.h"
 
 #define WALK_REFRESHES_MAX 3
@@ -25,6 +26,7 @@ struct walk_inputs { /* borrowed until walk_free */
     uint64_t hedge_ms;              /* 0: PLAN_HEDGE_MS */
     const struct needs *needs;      /* NULL: none */
     struct health *health;          /* NULL, or what learns who answers */
+    struct people_wishes wishes;    /* for stages that ask approvers */
     struct route *route;            /* of this chain; borrowed until walk_run returns */
     struct walk *earlier; /* of the same call, or NULL: freed with the new one, so that its visits stay on show */
     enf_observer observer;
@@ -46,6 +48,7 @@ void walk_free(struct walk *w); /* the strings of visits go with it */
 MUST_CHECK int walk_run(struct walk *w, struct secret **ret_secrets, struct err *err);
 const struct walk_session *walk_session(const struct walk *w);
 bool walk_has_other_route(const struct walk *w);  /* it failed, and a new walk on the same route may not */
+uint64_t walk_until_ms(const struct walk *w);     /* later than at first by the time that people took */
 size_t walk_earlier_visits(const struct walk *w); /* that the observer was told of before it */
 
 #endif

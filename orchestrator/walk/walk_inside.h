@@ -17,9 +17,10 @@ struct attempt { /* at one member of the stage under way */
     struct msg_document_version versions[VERSIONS_MAX];
     uint8_t version_hash[VERSIONS_MAX][HASH_LEN];
     uint64_t started_us;
-    bool behind;   /* waits for newer documents */
-    bool asked;    /* for those that it named */
-    char why[256]; /* of the last failure */
+    bool behind;             /* waits for newer documents */
+    bool asked;              /* for those that it named */
+    uint64_t retry_after_ms; /* as its refusal said */
+    char why[256];           /* of the last failure */
 };
 
 struct walk {
@@ -34,6 +35,8 @@ struct walk {
 
     unsigned stage; /* from 1 */
     struct plan plan;
+    struct people *people;             /* of the stage; NULL: it asks nobody */
+    uint64_t waits_since_ms;           /* for them; 0: it does not */
     struct attempt attempts[SLOT_MAX]; /* by the plan's members */
     struct harvested grants[STAGE_MAX][SLOT_MAX];
     size_t grant_count[STAGE_MAX]; /* in slot order once the stage is done */
