@@ -1,145 +1,120 @@
-/* api: enfilade.h, the public interface, over the modules of this folder. */
+/* api: enfilade.h: its arguments are checked here, its work is done in api/. */
 #include "common/base/file.h"
-#include "orchestrator/enfilade.h"
-#include "orchestrator/walk/open.h"
-#include <errno.h>
-#include <signal.h>
-#include <stdlib.h>
-#include <string.h>
-#include <time.h>
-#include <unistd.h>
+#include "orchestrator/api/engine.h"
+#include "orchestrator/api/plain.h"
+#include "orchestrator/api/process.h"
 
-struct enf_secret {
-    struct secret *secret;
-    size_t used;
-};
+#define FORKED "this struct enf belongs to the parent process: call enf_open after fork"
 
-static _Thread_local struct err open_err; /* why the last enf_open of this thread failed */
+/* Why this thread's last call failed, where no request can say it: for enf_error(NULL), and for enf_error(refused_for).
+ */
+static _Thread_local struct err early, refusal;
+static _Thread_local const struct enf *refused_for;
 
-/* Writing to a connection that its node has closed raises SIGPIPE, which would end the program that we are part of. */
-struct quiet {
-    sigset_t pipe, before;
-    bool pending; /* one that is not ours */
-};
-
-static void quiet_begin(struct quiet *q)
+int enf_version(void)
 {
-    sigset_t pending;
-    sigemptyset(&q->pipe);
-    sigaddset(&q->pipe, SIGPIPE);
-    q->pending = sigpending(&pending) == 0 && sigismember(&pending, SIGPIPE) == 1;
-    (void)pthread_sigmask(SIG_BLOCK, &q->pipe, &q->before); /* threads that are started meanwhile inherit it */
+    return ENF_VERSION;
 }
 
-static void quiet_end(const struct quiet *q)
+int enf_setup(unsigned allow, size_t locked_bytes)
 {
-    const struct timespec now = {0};
-    while (!q->pending && sigtimedwait(&q->pipe, NULL, &now) < 0 && errno == EINTR)
-        continue;
-    (void)pthread_sigmask(SIG_SETMASK, &q->before, NULL);
+    early = (struct err){0};
+    return process_setup(allow, locked_bytes, &early);
+}
+
+/* ---- handles */
+
+static int open_handle(const char *config_path, struct enf **ret, struct err *err)
+{
+    struct enf *e = NULL;
+    TRY(file_hold_standard(err));
+    TRY(process_prepare(err));
+    TRY(open_load(config_path, &e, err));
+    int rc = process_commit(e->config, err);
+    if (rc == 0)
+        rc = queue_new(e, err);
+    if (rc != 0) {
+        open_free(e);
+        return rc;
+    }
+    *ret = e;
+    return 0;
 }
 
 int enf_open(const char *config_path, struct enf **ret)
 {
-    struct quiet quiet;
-    open_err = (struct err){0};
+    int state;
+    early = (struct err){0};
     if (config_path == NULL || ret == NULL)
-        return err_set(&open_err, ERR_USAGE, "enf_open: an argument is NULL");
-    TRY(file_hold_standard(&open_err));
-    quiet_begin(&quiet);
-    int rc = open_new(config_path, ret, &open_err);
-    quiet_end(&quiet);
-    if (rc != 0 && open_err.code == 0)
-        err_set(&open_err, rc, "%s", err_advice_text(rc));
+        return err_set(&early, ERR_USAGE, "enf_open: an argument is NULL");
+    (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &state);
+    int rc = open_handle(config_path, ret, &early);
+    (void)pthread_setcancelstate(state, NULL);
+    if (rc != 0 && early.code == 0)
+        err_set(&early, rc, "%s", err_advice_text(rc));
+    if (rc == 0 && refused_for == *ret) /* another's, which had this address */
+        refused_for = NULL;
     return rc;
+}
+
+static bool is_ours(const struct enf *e)
+{
+    return e != NULL && queue_is_ours(e->queue);
 }
 
 void enf_close(struct enf *e)
 {
-    struct quiet quiet;
-    if (e == NULL || e->busy || e->owner != getpid())
-        return;
-    quiet_begin(&quiet);
-    open_free(e);
-    quiet_end(&quiet);
+    if (is_ours(e) && !queue_is_observing(e->queue))
+        engine_close(e->queue);
+}
+
+const char *enf_name(const struct enf *e, size_t index)
+{
+    return e != NULL && index < e->config->operation_count ? config_secret_name(&e->config->operations[index]) : NULL;
 }
 
 void enf_observe(struct enf *e, enf_observer observer, void *arg)
 {
-    if (e == NULL)
+    if (!is_ours(e))
         return;
+    queue_lock(e->queue);
     e->observer = observer;
     e->observer_arg = arg;
+    queue_unlock(e->queue);
 }
 
 void enf_observe_notices(struct enf *e, enf_notice_observer observer, void *arg)
 {
-    if (e != NULL)
-        notices_observe(&e->notices, observer, arg);
+    if (is_ours(e))
+        queue_observe_notices(e->queue, observer, arg);
 }
 
-static int secret_begin(void *arg, uint64_t plain_len)
+/* ---- secrets */
+
+static int unseal(struct enf *e, const char *name, const char *chain_path, struct enf_secret **ret, struct err *err)
 {
-    struct enf_secret *s = arg;
-    secret_free(s->secret); /* of a walk that was made in vain */
-    s->secret = NULL;
-    if (plain_len > SECRET_MAX)
-        return ERR_TOO_LONG;
-    return secret_new((size_t)plain_len, &s->secret);
+    if (!is_ours(e))
+        return err_set(err, ERR_USAGE, FORKED);
+    if (queue_is_observing(e->queue))
+        return err_set(err, ERR_USAGE, "this struct enf is in use: its observer cannot call enf_unseal");
+    if (name == NULL || ret == NULL)
+        return err_set(err, ERR_USAGE, "enf_unseal: an argument is NULL");
+    return plain_unseal(e, name, chain_path, ret, err);
 }
 
-static int secret_piece(void *arg, struct bytes piece)
+int enf_unseal(struct enf *e, const char *name, const char *chain_path, struct enf_secret **ret)
 {
-    struct enf_secret *s = arg;
-    if (piece.len > secret_len(s->secret) - s->used)
-        return ERR_TOO_LONG;
-    if (piece.len > 0)
-        memcpy(secret_write(s->secret) + s->used, piece.p, piece.len);
-    s->used += piece.len;
-    return 0;
-}
-
-/* The loop and its connections are the parent's too after a fork, and are in use while the observer runs. */
-static int check_use(struct enf *e, const char *operation, struct enf_secret **ret)
-{
+    struct err why = {0};
     if (e == NULL)
-        return err_set(&open_err, ERR_USAGE, "enf_unseal: no struct enf: did enf_open fail?");
-    if (e->owner != getpid())
-        return err_set(&e->err, ERR_USAGE, "this struct enf belongs to the parent process: call enf_open after fork");
-    if (e->busy)
-        return err_set(&e->err, ERR_USAGE, "this struct enf is in use: its observer cannot call enf_unseal");
-    if (operation == NULL || ret == NULL)
-        return err_set(&e->err, ERR_USAGE, "enf_unseal: an argument is NULL");
-    return file_hold_standard(&e->err);
-}
-
-int enf_unseal(struct enf *e, const char *operation, const char *chain_path, struct enf_secret **ret)
-{
-    TRY(check_use(e, operation, ret));
-    struct err err = {0};
-    struct enf_secret *s = calloc(1, sizeof(*s));
-    if (s == NULL)
-        return err_set(&e->err, ERR_NOMEM, "out of memory");
-    struct quiet quiet;
-    quiet_begin(&quiet);
-    e->busy = true;
-    struct open_order order;
-    int rc = open_order_init(e, operation, &order, &err);
-    order.chain_path = chain_path;
-    order.begin = secret_begin;
-    order.sink = secret_piece;
-    order.arg = s;
-    if (rc == 0)
-        rc = open_unseal(e, &order, &err);
-    e->busy = false;
-    e->err = err; /* not what the observer's calls left there */
-    quiet_end(&quiet);
-    if (rc != 0) {
-        enf_secret_free(s);
-        return rc;
+        return err_set(&early, ERR_USAGE, "enf_unseal: no struct enf: did enf_open fail?");
+    int rc = unseal(e, name, chain_path, ret, &why);
+    if (why.code != 0) {
+        refusal = why;
+        refused_for = e;
+    } else if (refused_for == e) {
+        refused_for = NULL;
     }
-    *ret = s;
-    return 0;
+    return rc;
 }
 
 const void *enf_secret_data(const struct enf_secret *s)
@@ -152,17 +127,134 @@ size_t enf_secret_len(const struct enf_secret *s)
     return s != NULL ? s->used : 0;
 }
 
+uint64_t enf_secret_generation(const struct enf_secret *s)
+{
+    return s != NULL ? s->generation : 0;
+}
+
+int64_t enf_secret_expires_s(const struct enf_secret *s)
+{
+    return s != NULL ? s->expires_s : 0;
+}
+
 void enf_secret_free(struct enf_secret *s)
 {
-    if (s == NULL)
-        return;
-    secret_free(s->secret);
-    free(s);
+    outcome_free_secret(s);
 }
+
+/* ---- requests; their setters are in api/settings.c */
+
+static int make_request(struct enf *e, enum request_kind kind, const char *name, struct enf_request **ret)
+{
+    early = (struct err){0};
+    if (e == NULL || name == NULL || ret == NULL)
+        return err_set(&early, ERR_USAGE, "no request can be made: an argument is NULL");
+    return is_ours(e) ? call_new(e, kind, name, ret, &early) : err_set(&early, ERR_USAGE, FORKED);
+}
+
+int enf_request_unseal(struct enf *e, const char *name, struct enf_request **ret)
+{
+    return make_request(e, REQUEST_UNSEAL, name, ret);
+}
+
+int enf_request_watch(struct enf *e, const char *name, struct enf_request **ret)
+{
+    return make_request(e, REQUEST_WATCH, name, ret);
+}
+
+static bool is_usable(const struct enf_request *r)
+{
+    return r != NULL && queue_is_ours(r->queue);
+}
+
+void enf_request_free(struct enf_request *r)
+{
+    if (is_usable(r))
+        call_free(r);
+}
+
+int enf_perform(struct enf_request *r)
+{
+    return is_usable(r) ? call_perform(r) : ERR_USAGE;
+}
+
+int enf_start(struct enf_request *r)
+{
+    return is_usable(r) ? call_start(r) : ERR_USAGE;
+}
+
+int enf_fd(const struct enf_request *r)
+{
+    return is_usable(r) ? r->fd : ERR_USAGE;
+}
+
+int enf_step(struct enf_request *r)
+{
+    return is_usable(r) ? call_step(r) : ERR_USAGE;
+}
+
+void enf_cancel(struct enf_request *r)
+{
+    if (is_usable(r))
+        request_cancel(r);
+}
+
+#define UNUSABLE(why)                                                                                                  \
+    {                                                                                                                  \
+        .code = ERR_USAGE, .text = (why), .stage = "", .node = "", .denial_id = "", .explanation = ""                  \
+    }
+
+const struct enf_result *enf_result_of(const struct enf_request *r)
+{
+    static const struct enf_result none = UNUSABLE("there is no request"), forked = UNUSABLE(FORKED);
+    if (r == NULL)
+        return &none;
+    return is_usable(r) ? &r->result : &forked;
+}
+
+struct enf_secret *enf_take_secret(struct enf_request *r)
+{
+    if (!is_usable(r) || r->result.code != 0)
+        return NULL;
+    struct enf_secret *s = r->outcome.secret;
+    r->outcome.secret = NULL;
+    return s;
+}
+
+static const struct news_item *news_of(const struct enf_request *r, enum news_kind kind, size_t index)
+{
+    if (!is_usable(r))
+        return NULL;
+    queue_lock(r->queue);
+    const struct news_item *item = news_at(&r->news, kind, index);
+    queue_unlock(r->queue);
+    return item;
+}
+
+const struct enf_visit *enf_visit_at(const struct enf_request *r, size_t index)
+{
+    const struct news_item *item = news_of(r, NEWS_VISIT, index);
+    return item != NULL ? &item->visit : NULL;
+}
+
+const struct enf_notice *enf_notice_at(const struct enf_request *r, size_t index)
+{
+    const struct news_item *item = news_of(r, NEWS_NOTICE, index);
+    return item != NULL ? &item->notice : NULL;
+}
+
+/* ---- errors */
+
+#define SAME_CODE(name, ...) _Static_assert((int)ENF_ERR_##name == (int)ERR_##name, "enfilade.h must have every error");
+ERR_TABLE(SAME_CODE)
 
 const char *enf_error(const struct enf *e)
 {
-    return e != NULL ? e->err.text : open_err.text;
+    if (e == NULL)
+        return early.text;
+    if (refused_for == e)
+        return refusal.text;
+    return is_ours(e) ? plain_error(e->queue) : FORKED;
 }
 
 const char *enf_error_name(int code)
@@ -173,9 +265,4 @@ const char *enf_error_name(int code)
 int enf_exit_code(int code)
 {
     return code == 0 ? EXIT_DONE : (int)err_exit(code);
-}
-
-int enf_version(void)
-{
-    return ENF_VERSION;
 }

@@ -5,39 +5,106 @@
 #include <openssl/crypto.h>
 #include <openssl/rand.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
-#define HEAP_BYTES (4u * 1024u * 1024u) /* power of two, as CRYPTO_secure_malloc_init wants it */
 #define HEAP_MIN 32u
+#define HEAP_SPARE (384u * 1024u) /* what a walk needs */
+#define APART_MIN 4096u
 
 struct secret {
-    size_t len;
+    uint32_t len;
+    uint32_t is_mapped;
     uint8_t bytes[];
 };
 
-static bool heap_locked;
+static _Atomic size_t heap_bytes;
+static _Atomic pid_t locked_in; /* the process in which the heap is locked */
+static atomic_bool swaps;
 
-/* Where the memory cannot be locked there is a heap all the same, which can be swapped out: asking again would not
- * tell. */
+/* Where the memory cannot be locked there is a heap all the same, which can be swapped out. */
 static void make_heap(void)
 {
-    heap_locked = CRYPTO_secure_malloc_initialized() /* by the program that we are part of: its choice */
-                  || CRYPTO_secure_malloc_init(HEAP_BYTES, HEAP_MIN) == 1;
+    if (CRYPTO_secure_malloc_initialized() /* by the program that we are part of: its choice */
+        || CRYPTO_secure_malloc_init(heap_bytes, HEAP_MIN) == 1)
+        locked_in = getpid();
+}
+
+/* OpenSSL does not say where its heap is, but it says of any address whether it is inside. */
+static bool lock_heap(void)
+{
+    size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    uint8_t *inside = OPENSSL_secure_malloc(1);
+    bool ok = inside != NULL && CRYPTO_secure_allocated(inside);
+    if (ok) {
+        uint8_t *from = inside - (uintptr_t)inside % page, *to = from + page;
+        while (CRYPTO_secure_allocated(from - page))
+            from -= page;
+        while (CRYPTO_secure_allocated(to))
+            to += page;
+        ok = mlock2(from, (size_t)(to - from), MLOCK_ONFAULT) == 0;
+    }
+    OPENSSL_secure_free(inside);
+    return ok;
+}
+
+int secret_heap(size_t bytes, bool may_swap, struct err *err)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    size_t none = 0;
+    (void)atomic_compare_exchange_strong(&heap_bytes, &none, bytes);
+    (void)pthread_once(&once, make_heap);
+    if (locked_in != getpid() && lock_heap())
+        locked_in = getpid();
+    swaps = may_swap;
+    if (locked_in == getpid() || (may_swap && CRYPTO_secure_malloc_initialized()))
+        return 0;
+    return err_set(err, ERR_INTERNAL,
+                   "cannot lock %zu bytes of memory for secrets: raise the limit of locked memory "
+                   "(LimitMEMLOCK= in systemd, ulimit -l) to at least %zu MiB",
+                   (size_t)heap_bytes, 2 * heap_bytes >> 20);
+}
+
+int secret_forbid(bool may_trace, struct err *err)
+{
+    struct rlimit none = {0, 0};
+    if (setrlimit(RLIMIT_CORE, &none) != 0 ||
+        (!may_trace && !mutant("UNDUMPABLE") && prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0))
+        return err_set(err, ERR_INTERNAL, "cannot forbid core dumps: %s", strerror(errno));
+    return 0;
 }
 
 int secret_setup(struct err *err)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    struct rlimit none = {0, 0};
-    if (setrlimit(RLIMIT_CORE, &none) != 0 || (!mutant("UNDUMPABLE") && prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0))
-        return err_set(err, ERR_INTERNAL, "cannot forbid core dumps: %s", strerror(errno));
-    if (pthread_once(&once, make_heap) != 0 || !heap_locked)
-        return err_set(err, ERR_INTERNAL,
-                       "cannot lock %u bytes of memory for secrets: raise the limit of locked memory "
-                       "(LimitMEMLOCK= in systemd, ulimit -l) to at least 8 MiB",
-                       HEAP_BYTES);
+    TRY(secret_forbid(false, err));
+    return secret_heap(SECRET_HEAP_BYTES, false, err);
+}
+
+static struct secret *map(size_t bytes)
+{
+    void *p = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (p == MAP_FAILED)
+        return NULL;
+    if (madvise(p, bytes, MADV_DONTDUMP) == 0 && (mlock2(p, bytes, 0) == 0 || swaps))
+        return p;
+    (void)munmap(p, bytes);
+    return NULL;
+}
+
+int secret_new_apart(size_t len, struct secret **ret_secret)
+{
+    if (len <= APART_MIN || len > SECRET_MAX)
+        return secret_new(len, ret_secret);
+    struct secret *s = map(sizeof(*s) + len);
+    if (s == NULL) /* the heap rounds up to a power of two */
+        return CRYPTO_secure_used() + 2 * len + HEAP_SPARE <= heap_bytes ? secret_new(len, ret_secret) : ERR_NOMEM;
+    s->len = (uint32_t)len;
+    s->is_mapped = true;
+    *ret_secret = s;
     return 0;
 }
 
@@ -48,7 +115,7 @@ int secret_new(size_t len, struct secret **ret_secret)
     struct secret *s = OPENSSL_secure_zalloc(sizeof(*s) + len);
     if (s == NULL)
         return ERR_NOMEM;
-    s->len = len;
+    s->len = (uint32_t)len;
     *ret_secret = s;
     return 0;
 }
@@ -75,8 +142,15 @@ int secret_random(size_t len, struct secret **ret_secret)
 
 void secret_free(struct secret *s)
 {
-    if (s != NULL)
-        OPENSSL_secure_clear_free(s, sizeof(*s) + s->len);
+    if (s == NULL)
+        return;
+    size_t bytes = sizeof(*s) + s->len;
+    if (s->is_mapped) {
+        wipe(s, bytes);
+        (void)munmap(s, bytes);
+    } else {
+        OPENSSL_secure_clear_free(s, bytes);
+    }
 }
 
 size_t secret_len(const struct secret *s)

@@ -8,17 +8,22 @@
 #include "common/base/bytes.h"
 
 #define SECRET_MAX (256u * 1024u) /* bytes of one secret */
+#define SECRET_HEAP_BYTES (4u * 1024u * 1024u)
 
 struct secret; /* opaque: owns its bytes */
 
-/* Before any key exists in a process, by any thread and as often as one likes: the first call makes the heap (4 MiB),
- * and all return what came of it. Forbids core dumps and ptrace (PR_SET_DUMPABLE 0, RLIMIT_CORE 0). ERR_INTERNAL when
- * the memory cannot be locked: says which limit to raise.
- *
- * A child inherits the heap but not its lock. So a process whose children hold secrets leaves the call to them
- * (tokend's master), and one that called it forks only to run another program. */
+/* Before any key exists in a process, by any thread and as often as one likes: secret_heap and secret_forbid, with the
+ * usual size and nothing allowed. */
 MUST_CHECK int secret_setup(struct err *err);
+/* The first call makes the heap (bytes: a power of two). A forked child inherits it without its lock, and gets that by
+ * calling again. ERR_INTERNAL when the memory cannot be locked, unless may_swap: says which limit to raise. */
+MUST_CHECK int secret_heap(size_t bytes, bool may_swap, struct err *err);
+/* Core dumps (RLIMIT_CORE 0), and unless may_trace also ptrace (PR_SET_DUMPABLE 0). ERR_INTERNAL. */
+MUST_CHECK int secret_forbid(bool may_trace, struct err *err);
 
+/* For one that is kept long: over a page it gets locked pages of its own, so that the heap stays free for keys.
+ * ERR_NOMEM: the limit of locked memory is reached. ERR_TOO_LONG. */
+MUST_CHECK int secret_new_apart(size_t len, struct secret **ret_secret);
 MUST_CHECK int secret_new(size_t len, struct secret **ret_secret);         /* zeroed; ERR_NOMEM, ERR_TOO_LONG */
 MUST_CHECK int secret_copy(struct bytes from, struct secret **ret_secret); /* the caller wipes `from` */
 MUST_CHECK int secret_random(size_t len, struct secret **ret_secret);      /* RAND_priv_bytes */

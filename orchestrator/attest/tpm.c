@@ -152,9 +152,11 @@ static int connect_tpm(struct tpm *t, struct err *err)
                 err, ERR_CONFIG,
                 "TPM: \"%s\" is no device that can be opened: \"device:/dev/tpmrm0\" is one",
                 t->device);
-        return err_set(err, ERR_IO,
-                       "TPM: cannot open \"%s\": %s: is it a TPM, and does nobody else use it?",
-                       t->device, Tss2_RC_Decode(rc));
+        /* Its server may not listen yet, or its one connection is still another program's. */
+        return err_set(
+            err, (rc & ~TSS2_RC_LAYER_MASK) == TSS2_BASE_RC_IO_ERROR ? ERR_UNAVAILABLE : ERR_IO,
+            "TPM: cannot open \"%s\": %s: is it a TPM, and does nobody else use it?", t->device,
+            Tss2_RC_Decode(rc));
     }
     rc = Esys_Initialize(&t->esys, t->tcti, NULL);
     if (rc != TSS2_RC_SUCCESS) {

@@ -29,7 +29,7 @@ static struct notice *place(struct notices *n, const struct enf_notice *notice)
 
 static bool is_said(const struct notice *one, const struct enf_notice *notice)
 {
-    if (strcmp(notice->what, NOTICES_APPROVALS) == 0)
+    if (strcmp(notice->what, NOTICES_APPROVALS) == 0 || strcmp(notice->what, NOTICES_FILES) == 0)
         return strncmp(one->text, notice->text, sizeof(one->text) - 1) == 0;
     return one->told.severity >= notice->severity && one->told.when_s == notice->when_s;
 }

@@ -5,8 +5,10 @@
 #include "common/base/err.h"
 #include "orchestrator/enfilade.h"
 
-#define NOTICES_MAX 64                /* the oldest makes room */
-#define NOTICES_APPROVALS "approvals" /* the `what` of progress, which is said whenever its text is new */
+#define NOTICES_MAX 64 /* the oldest makes room */
+/* Two kinds of `what` are said whenever their text is new. */
+#define NOTICES_APPROVALS "approvals"
+#define NOTICES_FILES "files"
 
 struct notice {
     struct enf_notice told; /* its strings are the two below */

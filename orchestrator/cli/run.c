@@ -38,7 +38,7 @@ static int on_begin(void *arg, uint64_t plain_len)
     secret_free(h->secret); /* of a walk that was made in vain */
     h->secret = NULL;
     h->used = 0;
-    return plain_len <= SECRET_MAX ? secret_new((size_t)plain_len, &h->secret) : ERR_TOO_LONG;
+    return plain_len <= SECRET_MAX ? secret_new_apart((size_t)plain_len, &h->secret) : ERR_TOO_LONG;
 }
 
 static int on_piece(void *arg, struct bytes piece)

@@ -58,6 +58,8 @@ static int unseal(struct enf *e, struct open_order *order, uint64_t wait_ms, str
     uint64_t began_ms = loop_now_ms(e->loop), deadline_ms = order->deadline_ms, said_ms = 0;
     bool speaks = r->progress;
     int said = 0;
+    if (wait_ms > 0 && wait_ms < deadline_ms)
+        order->deadline_ms = wait_ms;
     for (;;) {
         int rc = open_unseal(e, order, err);
         uint64_t spent_ms = loop_now_ms(e->loop) - began_ms;

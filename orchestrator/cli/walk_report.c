@@ -55,8 +55,9 @@ int walk_report_check(const char *path, struct err *err)
 void walk_report_watch(struct walk_report *r, struct enf *e)
 {
     r->e = e;
-    enf_observe(e, on_visit, r);
-    enf_observe_notices(e, on_notice, r);
+    e->observer = on_visit;
+    e->observer_arg = r;
+    notices_observe(&e->notices, on_notice, r);
 }
 
 void walk_report_again(struct walk_report *r)

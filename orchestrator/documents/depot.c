@@ -5,6 +5,7 @@
 #include "common/net/identity.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/base/words.h"
+#include "orchestrator/documents/stamp.h"
 #include "orchestrator/documents/state.h"
 #include <errno.h>
 #include <limits.h>
@@ -15,6 +16,7 @@
 #include <uv.h>
 
 #define CHAINS_MAX SHELF_CHAINS_MAX
+#define UNTIMELY_MS 60000 /* on the wall clock, until documents that were not valid are tried again */
 
 struct depot {
     const struct client_config *config;
@@ -30,10 +32,13 @@ struct depot {
     struct err passed_over; /* else: why the last such one was left out */
     bool keeps;             /* there is a state folder */
     bool saves_no_envelopes;
-    struct err unsaved;                 /* why it could not be written at first */
-    uint64_t signed_ms;                 /* when the latest document that we have seen was signed ... */
-    char signed_name[2 * NAME_MAX_LEN]; /* ... and which one that is */
-    struct buf chain, envelope;         /* fetched */
+    uint64_t documents_stamp, device_stamp; /* before they were read last */
+    bool has_untimely;                      /* the folder had a document that was not valid then ... */
+    uint64_t read_ms;                       /* ... by this time */
+    struct err unsaved;                     /* why it could not be written at first */
+    uint64_t signed_ms;                     /* when the latest document that we have seen was signed ... */
+    char signed_name[2 * NAME_MAX_LEN];     /* ... and which one that is */
+    struct buf chain, envelope;             /* fetched */
     /* the running fetch */
     struct fetch *fetch;
     name_text asked; /* who is being asked, for messages */
@@ -170,6 +175,7 @@ static int load_one(struct depot *d, const struct folder_file *f, bool state, st
     if (f->claim.type == DOCUMENT_CHAIN)
         return keep_chain(d, f, err);
     int rc = offer(d, buf_view(&f->note), f->path, offer_time(f, state), !state, &why);
+    d->has_untimely = d->has_untimely || rc == ERR_EXPIRED;
     if (rc == 0 || rc == ERR_EXPIRED)
         return 0;
     if (why.code == 0)
@@ -198,6 +204,8 @@ static int load_folder(struct depot *d, const char *path, bool state, struct err
 {
     struct folder folder = {0};
     int rc = folder_read(path, &folder, err);
+    while (rc == 0 && !state && d->chain_count > 0) /* of an earlier reading */
+        document_unref(d->chains[--d->chain_count]);
     for (size_t i = 0; rc == 0 && i < folder.count; i++)
         rc = load_one(d, folder.at[i], state, err);
     folder_done(&folder);
@@ -227,19 +235,48 @@ static int become_guest(struct depot *d, struct err *err)
     return identity_guest(d->leaf_key, &d->leaf, err);
 }
 
-static int load_device(struct depot *d, struct err *err)
+static int read_device(const struct client_config *c, struct buf *leaf, void **key, struct err *err)
 {
-    const struct client_config *c = d->config;
     uint8_t certified[HASH_LEN], ours[HASH_LEN];
-    if (c->device_certificate == NULL)
-        return become_guest(d, err);
-    TRY(identity_cert_load(c->device_certificate, &d->leaf, err));
-    TRY(identity_key_load(c->device_key, &d->leaf_key, err));
-    identity_spki_hash(d->leaf_key, ours);
-    if (identity_cert_key_hash(buf_view(&d->leaf), certified) != 0 || memcmp(certified, ours, HASH_LEN) != 0)
+    TRY(identity_cert_load(c->device_certificate, leaf, err));
+    TRY(identity_key_load(c->device_key, key, err));
+    identity_spki_hash(*key, ours);
+    if (identity_cert_key_hash(buf_view(leaf), certified) != 0 || memcmp(certified, ours, HASH_LEN) != 0)
         return err_set(err, ERR_CONFIG, "%s is not the key of %s; name the two files that were enrolled together",
                        c->device_key, c->device_certificate);
     return 0;
+}
+
+static uint64_t stamp_device(const struct client_config *c)
+{
+    return stamp_file(c->device_certificate) + stamp_file(c->device_key);
+}
+
+static int load_device(struct depot *d, struct err *err)
+{
+    struct buf leaf = {0};
+    void *key = NULL;
+    if (d->config->device_certificate == NULL)
+        return become_guest(d, err);
+    d->device_stamp = stamp_device(d->config);
+    int rc = read_device(d->config, &leaf, &key, err);
+    buf_done(rc == 0 ? &d->leaf : &leaf);
+    identity_key_free(rc == 0 ? d->leaf_key : key);
+    if (rc != 0)
+        return rc;
+    d->leaf = leaf;
+    d->leaf_key = key;
+    tls_context_unref(d->tls);
+    d->tls = NULL;
+    return 0;
+}
+
+static int load_documents(struct depot *d, struct err *err)
+{
+    d->documents_stamp = stamp_folder(d->config->documents);
+    d->has_untimely = false;
+    d->read_ms = now_ms();
+    return load_folder(d, d->config->documents, false, err);
 }
 
 static int load_all(struct depot *d, bool device, struct err *err)
@@ -269,7 +306,7 @@ static int load_all(struct depot *d, bool device, struct err *err)
     if (d->keeps)
         TRY(load_folder(d, c->state, true, err));
     if (c->documents != NULL)
-        TRY(load_folder(d, c->documents, false, err));
+        TRY(load_documents(d, err));
     return device ? load_device(d, err) : 0;
 }
 
@@ -310,6 +347,29 @@ void depot_close(struct depot *d)
     buf_done(&d->envelope);
     shelf_free(d->shelf);
     free(d);
+}
+
+/* What was not valid may be now: when the clock has been set, or has caught up with it. */
+static bool is_time_to_read(const struct depot *d)
+{
+    uint64_t now = now_ms();
+    return d->has_untimely && (now < d->read_ms || now - d->read_ms >= UNTIMELY_MS);
+}
+
+int depot_refresh(struct depot *d, struct err *err)
+{
+    const struct client_config *c = d->config;
+    int rc = 0;
+    if (c->device_certificate != NULL && stamp_device(c) != d->device_stamp)
+        rc = load_device(d, err);
+    if (c->documents != NULL && (stamp_folder(c->documents) != d->documents_stamp || is_time_to_read(d)))
+        TRY(load_documents(d, err));
+    return rc;
+}
+
+void depot_device_hash(const struct depot *d, uint8_t ret[HASH_LEN])
+{
+    sha256(buf_view(&d->leaf), ret);
 }
 
 void depot_save_no_envelopes(struct depot *d)

@@ -22,6 +22,10 @@ struct depot;
 MUST_CHECK int depot_open(const struct client_config *config, uv_loop_t *loop, bool device, struct depot **ret,
                           struct err *err);
 void depot_close(struct depot *d);
+/* Reads the documents folder and the device's files again, if they or the clock have changed; not while a fetch runs.
+ * An error is told once for each change, and what could not be replaced stays in use. */
+MUST_CHECK int depot_refresh(struct depot *d, struct err *err);
+void depot_device_hash(const struct depot *d, uint8_t ret[HASH_LEN]); /* of its certificate */
 /* Offers every document in a folder to a shelf, in the right order, expired ones too (as they were when they were
  * valid), chains not. Envelopes whose owner has left are passed over. For operators' tools that make the next version.
  */

@@ -1,5 +1,6 @@
 /* open: papers found, their chain walked, payload opened. */
 #include "orchestrator/walk/open.h"
+#include "common/dial/warm.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/seal/payload_file.h"
 #include "orchestrator/walk/endings.h"
@@ -8,9 +9,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define ATTEMPTS_MAX 2        /* documents may change under a walk */
+#define WARM_MS 1000          /* for members to answer that are only kept warm */
 #define ATTESTER_RETRY_MS 250 /* pause before a TPM that is not there is looked for again */
 
 /* ---- life */
@@ -18,10 +19,15 @@
 int open_new(const char *config_path, struct enf **ret, struct err *err)
 {
     TRY(secret_setup(err));
+    return open_load(config_path, ret, err);
+}
+
+int open_load(const char *config_path, struct enf **ret, struct err *err)
+{
     struct enf *e = calloc(1, sizeof(*e));
     if (e == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    e->owner = getpid();
+    e->doing = "the start of the call";
     int rc = config_load(config_path, &e->config, err);
     if (rc == 0 && loop_new(&e->loop) != 0)
         rc = err_set(err, ERR_NOMEM, "no event loop");
@@ -44,7 +50,6 @@ void open_free(struct enf *e)
     walk_free(e->walk);
     document_unref(e->chain);
     document_unref(e->envelope);
-    document_unref(e->policy);
     depot_close(e->depot);
     dial_pool_free(e->pool);
     quoter_stop(e->quoter);
@@ -68,6 +73,14 @@ static void tell_state(struct enf *e)
              unsaved->text);
     notices_add(&e->notices,
                 &(struct enf_notice){.severity = ENF_WARNING, .what = "state", .name = e->config->state, .text = text});
+}
+
+static void tell_files(struct enf *e, const struct err *why)
+{
+    char text[ERR_TEXT_MAX + 64];
+    snprintf(text, sizeof(text), "%s; what was read before stays in use", why->text);
+    notices_add(&e->notices,
+                &(struct enf_notice){.severity = ENF_WARNING, .what = NOTICES_FILES, .name = "", .text = text});
 }
 
 static void tell_endings(struct enf *e, const struct papers *p)
@@ -180,7 +193,9 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct p
     e->chain = document_ref(p->chain);
     if (loop_is_cancelled(e->loop))
         return err_set(err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
+    e->doing = "the attester";
     TRY(open_attester(e, p, err));
+    e->doing = "the walk";
     const struct walk_inputs in = {.depot = e->depot,
                                    .loop = e->loop,
                                    .quoter = e->quoter,
@@ -230,7 +245,7 @@ static int tell_length(const struct document *envelope, open_begin begin, void *
     int rc = begin != NULL ? begin(arg, len) : 0;
     return rc == ERR_TOO_LONG ? err_set(err, ERR_USAGE,
                                         "the secret has %llu bytes, more than can be returned at once; "
-                                        "`enfilade open` hands it out piece by piece",
+                                        "`enfilade open` and enf_set_output hand it out piece by piece",
                                         (unsigned long long)len)
                               : rc;
 }
@@ -245,6 +260,7 @@ static int find_papers(struct enf *e, const struct open_order *o, struct papers 
                               .wanted = o->wanted,
                               .needs = &o->needs,
                               .explanation = o->explanation};
+    e->doing = "the search for documents and chain (a server, the state folder or the chain's file)";
     int rc = papers_gather(&s, o->wanted->name, o->chain_path, ret, err);
     tell_state(e);
     if (rc == 0)
@@ -263,12 +279,49 @@ int open_papers(struct enf *e, const char *name, const char *chain_path, struct 
     return find_papers(e, &o, ret, err);
 }
 
+/* Connections that were made with another certificate are not used again. */
+void open_refresh(struct enf *e)
+{
+    uint8_t before[HASH_LEN], after[HASH_LEN];
+    struct dial_pool *pool = NULL;
+    struct err why = {0};
+    e->doing = "reading the documents folder and the device's files";
+    depot_device_hash(e->depot, before);
+    if (depot_refresh(e->depot, &why) != 0)
+        tell_files(e, &why);
+    depot_device_hash(e->depot, after);
+    if (memcmp(before, after, HASH_LEN) != 0 && dial_pool_new(&pool) == 0) {
+        dial_pool_free(e->pool);
+        e->pool = pool;
+    }
+}
+
+static void warm_up(struct enf *e, const struct document *chain)
+{
+    struct tls_context *tls;
+    if (depot_tls(e->depot, &tls, NULL) != 0)
+        return;
+    const struct document *roster = shelf_find(depot_shelf(e->depot), DOCUMENT_ROSTER, BYTES_NONE);
+    struct warm *w = warm_start(e->loop, tls, e->pool, e->config->source, roster, chain);
+    loop_pause(e->loop, WARM_MS);
+    warm_free(w);
+}
+
+int open_look(struct enf *e, const struct open_order *order, bool warm, struct err *err)
+{
+    struct papers p = {0};
+    e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
+    int rc = find_papers(e, order, &p, err);
+    if (rc == 0 && warm)
+        warm_up(e, p.chain);
+    papers_done(&p);
+    return rc;
+}
+
 static void remember(struct enf *e, const struct papers *p)
 {
     document_unref(e->envelope);
-    document_unref(e->policy);
     e->envelope = p != NULL ? document_ref(p->envelope) : NULL;
-    e->policy = p != NULL ? document_ref(p->policy) : NULL;
 }
 
 static int unseal_once(struct enf *e, const struct open_order *o, struct err *err)
@@ -279,11 +332,13 @@ static int unseal_once(struct enf *e, const struct open_order *o, struct err *er
     TRY(find_papers(e, o, &p, err));
     remember(e, &p);
     /* Before anything is asked for: a payload that is missing, or too long for the caller, must not cost a walk. */
+    e->doing = "reading the payload";
     int rc = payload_find(p.envelope, e->config->payload, &source, err);
     if (rc == 0)
         rc = tell_length(p.envelope, o->begin, o->arg, err);
     if (rc == 0)
         rc = walk_to_key(e, o, &p, &key, err);
+    e->doing = "handing out the payload";
     if (rc == 0)
         rc = payload_deliver(p.envelope, &source, key, o->sink, o->arg, err);
     if (rc != 0 && err != NULL && err->code == 0)
@@ -305,6 +360,7 @@ int open_unseal(struct enf *e, const struct open_order *order, struct err *err)
     e->walk = NULL;
     remember(e, NULL);
     e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
+    open_refresh(e);
     for (int i = 0; rc == ERR_STALE && i < ATTEMPTS_MAX; i++) {
         if (err != NULL)
             *err = (struct err){0};

@@ -8,9 +8,8 @@
 #include "orchestrator/base/notices.h"
 #include "orchestrator/documents/papers.h"
 #include "orchestrator/walk/walk.h"
-#include <sys/types.h>
 
-struct uv_loop_s;
+struct queue;
 
 struct enf {
     struct client_config *config;
@@ -19,16 +18,15 @@ struct enf {
     struct dial_pool *pool; /* warm connections, from one walk to the next */
     struct quoter *quoter;  /* once a policy asked for evidence */
     struct loop_bell *quoted;
-    struct walk *walk;                  /* the last one: its visits are still on show */
-    struct document *chain;             /* its chain */
-    struct document *envelope, *policy; /* that the last open_unseal found; NULL: it did not come so far */
-    enf_observer observer;              /* of open_key, and of orders unless they name another */
+    struct walk *walk;         /* the last one: its visits are still on show */
+    struct document *chain;    /* its chain */
+    struct document *envelope; /* that the last open_unseal found; NULL: it did not come so far */
+    enf_observer observer;     /* of open_key, and of orders unless they name another */
     void *observer_arg;
     struct notices notices;
-    uint64_t until_ms; /* the deadline of the call under way (loop.h) */
-    pid_t owner;       /* the process that opened it */
-    bool busy;         /* in enf_unseal: the observer may not call back */
-    struct err err;
+    uint64_t until_ms;         /* the deadline of the call under way (loop.h) */
+    const char *_Atomic doing; /* what it is busy with, in words, for another thread that loses patience */
+    struct queue *queue;       /* api/queue.h; NULL unless it is from enf_open */
 };
 
 #define OPEN_CLOSE_MS 400 /* beyond the deadline: for connections and the TPM to be let go of */
@@ -56,11 +54,19 @@ struct open_order { /* borrowed */
 
 /* Reads files and asks nobody. */
 MUST_CHECK int open_new(const char *config_path, struct enf **ret, struct err *err);
+/* The same for who has seen to secret_heap, and decides on core dumps itself. */
+MUST_CHECK int open_load(const char *config_path, struct enf **ret, struct err *err);
 void open_free(struct enf *e); /* within OPEN_CLOSE_MS, whatever hangs */
 /* For the secret of that name, as client.yaml has it; the sink is left to set. ERR_NOT_FOUND. */
 MUST_CHECK int open_order_init(const struct enf *e, const char *name, struct open_order *ret, struct err *err);
 /* ERR_CANCELLED after loop_cancel. */
 MUST_CHECK int open_unseal(struct enf *e, const struct open_order *order, struct err *err);
+
+/* Takes in the files that have changed, as open_unseal does first. */
+void open_refresh(struct enf *e);
+/* Asks for the newest documents of the order's secret, and walks nothing. warm: connections to its chain's members are
+ * left in the pool. Errors as before a walk. */
+MUST_CHECK int open_look(struct enf *e, const struct open_order *order, bool warm, struct err *err);
 
 /* What a walk would start from. */
 MUST_CHECK int open_papers(struct enf *e, const char *name, const char *chain_path, struct papers *ret,

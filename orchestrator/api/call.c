@@ -1,0 +1,213 @@
+/* call: start, steps and result. */
+#include "orchestrator/api/call.h"
+#include "common/base/file.h"
+#include "orchestrator/api/engine.h"
+#include "orchestrator/base/words.h"
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <sys/timerfd.h>
+
+/* ---- under the lock */
+
+static void end_late(struct enf_request *r)
+{
+    const struct queue *q = r->queue;
+    const char *doing = q->current != NULL ? q->e->doing : "";
+    double seconds = (double)(request_now_ms() - r->began_ms) / 1000;
+    struct err why = {0};
+    if (r->is_stopping)
+        err_set(&why, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
+    else if (r->kind == REQUEST_WATCH)
+        err_set(&why, ERR_DEADLINE, "no change in %.1f s", seconds);
+    else if (q->current == r)
+        err_set(&why, ERR_DEADLINE, "no end after %.1f s: it hangs in %s", seconds, doing);
+    else if (q->current != NULL)
+        err_set(&why, ERR_DEADLINE, "no turn in %.1f s: the handle is busy with '%s', in %s", seconds, q->current->name,
+                doing);
+    else
+        err_set(&why, ERR_DEADLINE, "no turn in %.1f s", seconds);
+    bool has_reason = r->state == REQUEST_QUEUED && r->outcome.err.code != 0; /* from its last try */
+    queue_end(r, has_reason ? NULL : &why);
+}
+
+static void judge(struct enf_request *r)
+{
+    if (r->is_cancelled)
+        queue_stop(r);
+    if (r->state != REQUEST_ENDED && request_now_ms() >= r->limit_ms)
+        end_late(r);
+}
+
+static int publish(struct enf_request *r)
+{
+    struct outcome *o = &r->outcome;
+    const char *explanation = o->explanation.len > 0 ? buf_cstr(&o->explanation) : NULL;
+    r->is_stopping = true; /* nothing changes it any more */
+    r->result = (struct enf_result){.code = o->err.code,
+                                    .text = o->err.text,
+                                    .retry = o->pause_ms > 0,
+                                    .retry_after_ms = o->pause_ms,
+                                    .stage = o->blame.stage,
+                                    .node = o->blame.node,
+                                    .denial_id = o->blame.denial_id,
+                                    .explanation = explanation != NULL ? explanation : "",
+                                    .generation = o->generation,
+                                    .expires_s = o->expires_s,
+                                    .len = o->len,
+                                    .changed = o->changed};
+    return r->result.code;
+}
+
+/* ---- life */
+
+int call_new(struct enf *e, enum request_kind kind, const char *name, struct enf_request **ret, struct err *err)
+{
+    TRY(file_hold_standard(err));
+    struct enf_request *r = calloc(1, sizeof(*r));
+    if (r == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    r->fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
+    if (r->fd < 0) {
+        free(r);
+        return err_set(err, ERR_IO, "no descriptor for a request: %s", strerror(errno));
+    }
+    r->queue = e->queue;
+    r->kind = kind;
+    r->output = -1;
+    r->limit_ms = REQUEST_NEVER;
+    r->result = (struct enf_result){
+        .code = ENF_PENDING, .text = "", .stage = "", .node = "", .denial_id = "", .explanation = ""};
+    words_copy(r->name, sizeof(r->name), name);
+    queue_lock(r->queue);
+    (void)!open_order_init(e, name, &r->order, &r->outcome.err); /* told like a setter's failure */
+    queue_add(r->queue, r);
+    queue_unlock(r->queue);
+    *ret = r;
+    return 0;
+}
+
+void call_free(struct enf_request *r)
+{
+    struct queue *q = r->queue;
+    queue_lock(q);
+    queue_drop(r);
+    queue_leave(q);
+}
+
+int call_spoil(struct enf_request *r, const struct err *why)
+{
+    queue_lock(r->queue);
+    if (r->state == REQUEST_NEW && r->outcome.err.code == 0)
+        r->outcome.err = *why;
+    queue_unlock(r->queue);
+    return why->code;
+}
+
+static uint64_t whole_ms(const struct enf_request *r)
+{
+    if (r->wait_ms > 0)
+        return r->wait_ms;
+    return r->kind == REQUEST_WATCH && !r->has_deadline ? REQUEST_NEVER : r->order.deadline_ms;
+}
+
+static void enqueue(struct enf_request *r)
+{
+    r->began_ms = r->due_ms = request_now_ms();
+    r->end_ms = r->limit_ms = whole_ms(r) < INT64_MAX ? r->began_ms + whole_ms(r) : REQUEST_NEVER;
+    r->state = REQUEST_QUEUED;
+    if (r->is_cancelled)
+        queue_stop(r);
+    else if (r->outcome.err.code != 0 || engine_offer(r->queue, r, &r->outcome.err) != 0)
+        queue_end(r, NULL);
+    else
+        request_arm(r);
+}
+
+int call_start(struct enf_request *r)
+{
+    int rc = ENF_PENDING;
+    queue_lock(r->queue);
+    if (r->state == REQUEST_NEW)
+        enqueue(r);
+    else
+        rc = ERR_USAGE;
+    if (rc == ENF_PENDING && r->state == REQUEST_ENDED)
+        rc = publish(r);
+    queue_unlock(r->queue);
+    return rc;
+}
+
+/* ---- steps */
+
+/* A cleanup: *left is not NULL when the caller's stack is unwound, by an exception or by pthread_cancel. */
+static void on_unwound(struct enf_request **left)
+{
+    struct enf_request *r = *left;
+    if (r == NULL)
+        return;
+    queue_lock(r->queue);
+    r->is_observed = false;
+    queue_stop(r);
+    queue_unlock(r->queue);
+}
+
+/* Gives up the lock for the time of the call. */
+static void observe(struct enf_request *r, const struct news_item *item)
+{
+    struct queue *q = r->queue;
+    struct enf_request *left __attribute__((cleanup(on_unwound))) = r;
+    enf_notice_observer notice_observer = q->notice_observer;
+    void *notice_arg = q->notice_arg;
+    r->is_observed = true;
+    r->thread = pthread_self();
+    queue_unlock(q);
+    if (item->kind == NEWS_VISIT && r->order.observer != NULL)
+        r->order.observer(r->order.observer_arg, &item->visit);
+    if (item->kind == NEWS_NOTICE && notice_observer != NULL)
+        notice_observer(notice_arg, &item->notice);
+    queue_lock(q);
+    r->is_observed = false;
+    queue_wake(q);
+    left = NULL;
+}
+
+int call_step(struct enf_request *r)
+{
+    if (r->result.code != ENF_PENDING)
+        return r->result.code;
+    int rc = ENF_PENDING;
+    queue_lock(r->queue);
+    if (r->state == REQUEST_NEW || r->is_observed) {
+        queue_unlock(r->queue);
+        return ERR_USAGE;
+    }
+    judge(r);
+    for (const struct news_item *item; (item = news_take(&r->news)) != NULL; judge(r))
+        observe(r, item);
+    if (r->state == REQUEST_ENDED)
+        rc = publish(r);
+    else
+        request_arm(r);
+    queue_unlock(r->queue);
+    return rc;
+}
+
+int call_perform(struct enf_request *r)
+{
+    struct err why = {0};
+    if (queue_is_observing(r->queue)) {
+        err_set(&why, ERR_USAGE, "this struct enf is in use: its observer cannot wait for another request");
+        (void)call_spoil(r, &why);
+    }
+    if (r->began_ms == 0)
+        r->is_blocking = true;
+    int rc = call_start(r);
+    struct enf_request *left __attribute__((cleanup(on_unwound))) = r;
+    while (rc == ENF_PENDING) {
+        (void)poll(&(struct pollfd){.fd = r->fd, .events = POLLIN}, 1, -1);
+        rc = call_step(r);
+    }
+    left = NULL;
+    return rc;
+}

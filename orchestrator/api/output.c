@@ -1,0 +1,43 @@
+/* output: no more at once than poll has promised to take. */
+#include "orchestrator/api/output.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define LOOK_MS 50 /* until a writer that waits looks at its deadline */
+
+int output_copy(int fd, int *ret_fd, struct err *err)
+{
+    int flags = fcntl(fd, F_GETFL);
+    if (flags < 0 || ((flags & O_ACCMODE) != O_WRONLY && (flags & O_ACCMODE) != O_RDWR))
+        return err_set(err, ERR_USAGE, "descriptor %d is not open for writing", fd);
+    int copy = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    if (copy < 0)
+        return err_set(err, ERR_IO, "descriptor %d cannot be duplicated: %s", fd, strerror(errno));
+    *ret_fd = copy;
+    return 0;
+}
+
+int output_write(int fd, struct bytes piece, uv_loop_t *loop, uint64_t until_ms, struct err *err)
+{
+    struct stat st;
+    size_t most = fstat(fd, &st) == 0 && (S_ISREG(st.st_mode) || S_ISBLK(st.st_mode)) ? piece.len : PIPE_BUF;
+    while (piece.len > 0) {
+        if (loop_is_cancelled(loop))
+            return err_set(err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
+        if (loop_now_ms(loop) >= until_ms)
+            return err_set(err, ERR_DEADLINE, "the output has not taken the whole secret in time: is it being read?");
+        if (poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, LOOK_MS) <= 0)
+            continue;
+        ssize_t n = write(fd, piece.p, piece.len < most ? piece.len : most);
+        if (n < 0 && errno != EAGAIN && errno != EINTR)
+            return err_set(err, ERR_IO, "the secret cannot be written to the output: %s", strerror(errno));
+        if (n > 0)
+            piece = BYTES(piece.p + n, piece.len - (size_t)n);
+    }
+    return 0;
+}

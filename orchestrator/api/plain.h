@@ -1,0 +1,16 @@
+/* plain: enf_unseal and enf_error, which know no requests.
+ *
+ * The request of each thread's last call is kept in the queue, because its visits and its error stay on show. */
+#ifndef ENFILADE_API_PLAIN_H
+#define ENFILADE_API_PLAIN_H
+
+#include "orchestrator/api/call.h"
+
+#define PLAIN_KEPT_MAX 256 /* threads; the oldest makes room */
+
+/* err: why there was not even a request. */
+MUST_CHECK int plain_unseal(struct enf *e, const char *name, const char *chain_path, struct enf_secret **ret,
+                            struct err *err);
+const char *plain_error(struct queue *q);
+
+#endif

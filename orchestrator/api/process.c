@@ -1,0 +1,92 @@
+/* process: the host's choices, forks, and the environment. */
+#include "orchestrator/api/process.h"
+#include "orchestrator/enfilade.h"
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define LOCKED_MIN (512u * 1024u) /* two chunks of payload, and the keys of a walk */
+#define LOCKED_MAX (1024u * 1024u * 1024u)
+#define ALLOW_ALL (ENF_ALLOW_DEBUGGERS | ENF_ALLOW_CORE_DUMPS | ENF_ALLOW_SWAP)
+
+static atomic_uint allowed, at_work;
+static _Atomic size_t locked = SECRET_HEAP_BYTES;
+static atomic_bool has_begun, is_forked_at_work;
+
+int process_setup(unsigned allow, size_t locked_bytes, struct err *err)
+{
+    size_t bytes = locked_bytes != 0 ? locked_bytes : SECRET_HEAP_BYTES;
+    if ((allow & ~ALLOW_ALL) != 0)
+        return err_set(err, ERR_USAGE, "enf_setup: this release does not know what 0x%x allows", allow & ~ALLOW_ALL);
+    if (bytes < LOCKED_MIN || bytes > LOCKED_MAX || (bytes & (bytes - 1)) != 0)
+        return err_set(err, ERR_USAGE, "enf_setup: %zu bytes: name a power of two from 512 KiB to 1 GiB", bytes);
+    if (has_begun)
+        return err_set(err, ERR_USAGE, "enf_setup: too late: call it before the first enf_open");
+    allowed = allow;
+    locked = bytes;
+    return 0;
+}
+
+static void on_child(void)
+{
+    if (at_work > 0)
+        is_forked_at_work = true;
+}
+
+static void watch_forks(void)
+{
+    (void)pthread_atfork(NULL, NULL, on_child);
+}
+
+int process_prepare(struct err *err)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    (void)pthread_once(&once, watch_forks);
+    if (is_forked_at_work)
+        return err_set(err, ERR_USAGE,
+                       "this process was forked during a walk, whose locks it may have inherited: "
+                       "fork while no request is under way, or exec");
+    has_begun = true;
+    return secret_heap(locked, (allowed & ENF_ALLOW_SWAP) != 0, err);
+}
+
+/* tpm2-tss has no switch but this variable. setenv may free the list while another thread reads it; so a longer copy
+ * takes its place, and neither is ever freed. */
+static void quieten_tss(void)
+{
+    static char setting[] = "TSS2_LOG=all+NONE";
+    static char **copy;
+    size_t count = 0;
+    if (getenv("TSS2_LOG") != NULL)
+        return;
+    char **old = environ;
+    while (old != NULL && old[count] != NULL)
+        count++;
+    copy = calloc(count + 2, sizeof(*copy));
+    if (copy == NULL)
+        return;
+    for (size_t i = 0; i < count; i++)
+        copy[i] = old[i];
+    copy[count] = setting;
+    __atomic_store_n(&environ, copy, __ATOMIC_RELEASE);
+}
+
+int process_commit(const struct client_config *config, struct err *err)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    if (config->attester_count > 0)
+        (void)pthread_once(&once, quieten_tss);
+    return (allowed & ENF_ALLOW_CORE_DUMPS) != 0 ? 0 : secret_forbid((allowed & ENF_ALLOW_DEBUGGERS) != 0, err);
+}
+
+void process_work_begin(void)
+{
+    at_work++;
+}
+
+void process_work_end(void)
+{
+    at_work--;
+}

@@ -1,0 +1,243 @@
+/* queue: the lock, and every change that is made under it. */
+#include "orchestrator/api/queue.h"
+#include "orchestrator/base/loop.h"
+#include "orchestrator/base/retry.h"
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* ---- lock and time */
+
+static _Thread_local int cancel_state; /* of this thread, before it locked */
+
+void queue_lock(struct queue *q)
+{
+    (void)pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
+    pthread_mutex_lock(&q->lock);
+}
+
+void queue_unlock(struct queue *q)
+{
+    pthread_mutex_unlock(&q->lock);
+    (void)pthread_setcancelstate(cancel_state, NULL);
+}
+
+void queue_leave(struct queue *q)
+{
+    bool is_last = q->is_closed && !q->has_thread && q->first == NULL;
+    queue_unlock(q);
+    if (!is_last)
+        return;
+    notices_done(&q->heard);
+    pthread_cond_destroy(&q->changed);
+    pthread_mutex_destroy(&q->lock);
+    free(q->marks);
+    free(q);
+}
+
+bool queue_await(struct queue *q, uint64_t until_ms)
+{
+    if (request_now_ms() >= until_ms)
+        return false;
+    if (until_ms == REQUEST_NEVER) {
+        pthread_cond_wait(&q->changed, &q->lock);
+        return true;
+    }
+    struct timespec until = {.tv_sec = (time_t)(until_ms / 1000), .tv_nsec = (long)(until_ms % 1000) * 1000000};
+    (void)pthread_cond_clockwait(&q->changed, &q->lock, CLOCK_MONOTONIC, &until);
+    return true;
+}
+
+void queue_wake(struct queue *q)
+{
+    pthread_cond_broadcast(&q->changed);
+}
+
+void queue_interrupt(struct queue *q)
+{
+    loop_cancel(q->e->loop);
+    queue_wake(q);
+}
+
+/* ---- requests */
+
+void queue_add(struct queue *q, struct enf_request *r)
+{
+    struct enf_request **at = &q->first;
+    while (*at != NULL)
+        at = &(*at)->next;
+    *at = r;
+}
+
+static void take_out(struct queue *q, const struct enf_request *r)
+{
+    struct enf_request **at = &q->first;
+    while (*at != r)
+        at = &(*at)->next;
+    *at = r->next;
+}
+
+void queue_end(struct enf_request *r, const struct err *why)
+{
+    if (why != NULL) {
+        outcome_done(&r->outcome);
+        r->outcome.err = *why;
+        r->outcome.pause_ms = retry_may_pass(why->code) ? RETRY_PAUSE_MIN_MS : 0;
+    }
+    if (r->queue->current == r)
+        queue_interrupt(r->queue);
+    else
+        request_close_output(r);
+    r->state = REQUEST_ENDED;
+    request_arm(r);
+}
+
+void queue_stop(struct enf_request *r)
+{
+    struct err why = {0};
+    if (r->is_stopping)
+        return;
+    r->is_stopping = true;
+    if (r->state == REQUEST_RUNNING) { /* so that nothing is written to its output after its end */
+        r->limit_ms = request_now_ms() + REQUEST_GRACE_MS;
+        queue_interrupt(r->queue);
+        request_arm(r);
+        return;
+    }
+    err_set(&why, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
+    queue_end(r, &why);
+}
+
+void queue_drop(struct enf_request *r)
+{
+    r->is_freed = true;
+    r->is_observed = false;
+    if (r->queue->current == r) {
+        queue_stop(r);
+        return;
+    }
+    take_out(r->queue, r);
+    request_destroy(r);
+}
+
+/* ---- what a turn tells */
+
+static void await_observer(struct queue *q, struct enf_request *r)
+{
+    request_arm(r);
+    uint64_t until_ms =
+        r->limit_ms == REQUEST_NEVER ? request_now_ms() + REQUEST_GRACE_MS : r->limit_ms - REQUEST_GRACE_MS;
+    while (r->is_blocking && (r->news.untold != NULL || r->is_observed) && !loop_is_cancelled(q->e->loop) &&
+           queue_await(q, until_ms))
+        continue;
+}
+
+void queue_tell_visit(struct queue *q, const struct enf_visit *visit)
+{
+    queue_lock(q);
+    struct enf_request *r = q->current;
+    if (r->state == REQUEST_RUNNING) {
+        news_add_visit(&r->news, visit);
+        if (r->order.observer != NULL)
+            await_observer(q, r);
+        else if (!r->is_blocking) /* else nobody could look before its end */
+            request_arm(r);
+    }
+    queue_unlock(q);
+}
+
+void queue_tell_notice(struct queue *q, const struct enf_notice *notice)
+{
+    queue_lock(q);
+    struct enf_request *r = q->current;
+    if (r->state == REQUEST_RUNNING) {
+        news_add_notice(&r->news, notice);
+        if (strcmp(notice->what, NOTICES_APPROVALS) == 0 && !r->is_stopping)
+            r->limit_ms = REQUEST_NEVER;
+        await_observer(q, r);
+    }
+    queue_unlock(q);
+}
+
+static void on_notice(void *arg, const struct enf_notice *notice)
+{
+    struct queue *q = arg;
+    queue_lock(q);
+    notices_add(&q->heard, notice);
+    queue_unlock(q);
+    queue_tell_notice(q, notice);
+}
+
+uint64_t queue_until_ms(struct queue *q)
+{
+    queue_lock(q);
+    struct enf_request *r = q->current;
+    if (r->limit_ms == REQUEST_NEVER) {
+        r->limit_ms = request_now_ms() + r->order.deadline_ms + REQUEST_GRACE_MS;
+        request_arm(r);
+    }
+    uint64_t until_ms = r->limit_ms - REQUEST_GRACE_MS;
+    queue_unlock(q);
+    return until_ms;
+}
+
+/* ---- observers */
+
+bool queue_is_observing(struct queue *q)
+{
+    bool is_inside = false;
+    queue_lock(q);
+    for (const struct enf_request *r = q->first; r != NULL; r = r->next)
+        is_inside = is_inside || (r->is_observed && pthread_equal(r->thread, pthread_self()));
+    queue_unlock(q);
+    return is_inside;
+}
+
+static bool copy_notice(struct queue *q, size_t index, struct notice *ret)
+{
+    queue_lock(q);
+    bool is_there = index < q->heard.count;
+    if (is_there)
+        *ret = *q->heard.at[index];
+    queue_unlock(q);
+    ret->told.name = ret->name;
+    ret->told.text = ret->text;
+    return is_there;
+}
+
+void queue_observe_notices(struct queue *q, enf_notice_observer observer, void *arg)
+{
+    struct notice one;
+    queue_lock(q);
+    q->notice_observer = observer;
+    q->notice_arg = arg;
+    queue_unlock(q);
+    for (size_t i = 0; observer != NULL && copy_notice(q, i, &one); i++)
+        observer(arg, &one.told);
+}
+
+/* ---- life */
+
+int queue_new(struct enf *e, struct err *err)
+{
+    struct queue *q = malloc(sizeof(*q));
+    struct marks *marks = calloc(e->config->operation_count + 1, sizeof(*marks));
+    if (q == NULL || marks == NULL) {
+        free(q);
+        free(marks);
+        return err_set(err, ERR_NOMEM, "out of memory");
+    }
+    *q = (struct queue){.owner = getpid(),
+                        .marks = marks,
+                        .lock = PTHREAD_MUTEX_INITIALIZER,
+                        .changed = PTHREAD_COND_INITIALIZER,
+                        .e = e};
+    e->queue = q;
+    notices_observe(&e->notices, on_notice, q);
+    return 0;
+}
+
+bool queue_is_ours(const struct queue *q)
+{
+    return q->owner == getpid();
+}

@@ -1,0 +1,79 @@
+/* request: its descriptor, and what it owns. */
+#include "orchestrator/api/request.h"
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/timerfd.h>
+#include <time.h>
+#include <unistd.h>
+
+void outcome_free_secret(struct enf_secret *s)
+{
+    if (s != NULL)
+        secret_free(s->secret);
+    free(s);
+}
+
+void outcome_done(struct outcome *o)
+{
+    outcome_free_secret(o->secret);
+    buf_done(&o->explanation);
+    *o = (struct outcome){0};
+}
+
+/* ---- its descriptor */
+
+uint64_t request_now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000 + 1;
+}
+
+/* Setting the timer also takes back that it has rung. */
+static void ring_in(const struct enf_request *r, uint64_t ms)
+{
+    struct itimerspec when = {0};
+    if (ms != REQUEST_NEVER)
+        when.it_value = (struct timespec){.tv_sec = (time_t)(ms / 1000), .tv_nsec = (long)(ms % 1000) * 1000000 + 1};
+    (void)timerfd_settime(r->fd, 0, &when, NULL);
+}
+
+void request_arm(struct enf_request *r)
+{
+    uint64_t now = request_now_ms();
+    if (r->news.untold != NULL || r->state == REQUEST_ENDED || r->limit_ms <= now)
+        ring_in(r, 0);
+    else
+        ring_in(r, r->limit_ms == REQUEST_NEVER ? REQUEST_NEVER : r->limit_ms - now);
+    if (r->is_cancelled && !r->is_stopping) /* which takes no lock, and may just have rung */
+        ring_in(r, 0);
+}
+
+void request_cancel(struct enf_request *r)
+{
+    int kept = errno;
+    r->is_cancelled = true;
+    ring_in(r, 0);
+    errno = kept;
+}
+
+/* ---- its end */
+
+void request_close_output(struct enf_request *r)
+{
+    if (r->output >= 0)
+        (void)close(r->output);
+    r->output = -1;
+}
+
+void request_destroy(struct enf_request *r)
+{
+    request_close_output(r);
+    if (r->fd >= 0)
+        (void)close(r->fd);
+    news_done(&r->news);
+    outcome_done(&r->outcome);
+    free(r->chain_path);
+    free(r->reason);
+    free(r);
+}

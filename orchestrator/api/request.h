@@ -1,0 +1,94 @@
+/* request: one thing that the caller wants, as its thread and the engine's share it.
+ *
+ *   NEW --start--> QUEUED --its turn--> RUNNING --> ENDED --step--> the result is the caller's
+ *                    ^                     |
+ *                    +---- to try again ---+
+ *
+ * Its descriptor is a timer. It is set to ring at once when there is news, else at limit_ms: so a step comes, and ends
+ * the request, even while the engine's thread hangs. A turn that comes back after that finds its outcome unwanted. */
+#ifndef ENFILADE_API_REQUEST_H
+#define ENFILADE_API_REQUEST_H
+
+#include "orchestrator/api/news.h"
+#include "orchestrator/walk/open.h"
+#include <pthread.h>
+#include <stdatomic.h>
+
+#define REQUEST_GRACE_MS 450           /* for a turn to end by itself, in its own words */
+#define REQUEST_TURN_MAX_MS UINT32_MAX /* so that no sum of times overflows */
+#define REQUEST_NEVER UINT64_MAX
+
+enum request_kind { REQUEST_UNSEAL, REQUEST_WATCH };
+enum request_state { REQUEST_NEW, REQUEST_QUEUED, REQUEST_RUNNING, REQUEST_ENDED };
+
+struct enf_secret {
+    struct secret *secret;
+    size_t used;
+    uint64_t generation;
+    int64_t expires_s;
+};
+
+struct blame { /* a member that refused or failed */
+    int code;
+    name_text stage, node;
+    char denial_id[129];
+    uint64_t retry_after_ms;
+};
+
+struct outcome { /* of a turn; zeroed: none */
+    struct err err;
+    struct blame blame;
+    struct buf explanation;
+    struct enf_secret *secret;
+    uint64_t generation, len, pause_ms; /* pause_ms: before it is worth another try; 0: it is not */
+    int64_t expires_s;
+    unsigned changed;
+};
+void outcome_done(struct outcome *o);
+void outcome_free_secret(struct enf_secret *s); /* NULL is fine */
+
+struct marks { /* what a secret rests on */
+    bool is_known;
+    uint8_t envelope[HASH_LEN], policy[HASH_LEN], device[HASH_LEN];
+};
+
+struct enf_request {
+    /* fixed at the start */
+    struct queue *queue;
+    enum request_kind kind;
+    name_text name;
+    struct open_order order; /* its observer is the caller's; its strings are the two below */
+    char *chain_path, *reason;
+    bool has_deadline, is_blocking, is_warm;
+    uint64_t wait_ms, began_ms, end_ms; /* of all tries; times are request_now_ms */
+    int fd;
+
+    /* the turn's, while there is one */
+    int output; /* -1: none */
+    struct marks marks;
+    uint64_t ask_ms; /* when a watch asks the servers next */
+    int said;        /* the failure that the last notice was about */
+
+    /* under the queue's lock */
+    struct enf_request *next;
+    enum request_state state;
+    uint64_t due_ms, limit_ms;
+    struct news news;
+    struct outcome outcome;
+    bool is_stopping, is_freed;
+    bool is_observed;                /* an observer runs, ... */
+    pthread_t thread;                /* ... on this thread */
+    bool is_plain, is_kept, is_read; /* plain.c's */
+
+    atomic_bool is_cancelled;
+    struct enf_result result; /* the caller's */
+};
+
+uint64_t request_now_ms(void);              /* monotonic, never 0 */
+void request_cancel(struct enf_request *r); /* async-signal-safe */
+/* Under the queue's lock. */
+void request_arm(struct enf_request *r); /* after news, state or limit have changed */
+void request_close_output(struct enf_request *r);
+void request_destroy(struct enf_request *r);
+
+#endif
