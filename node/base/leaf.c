@@ -25,6 +25,14 @@ struct leaf {
     struct tls_context *context;
 };
 
+static bool has_its_key(const struct leaf *l)
+{
+    uint8_t certified[HASH_LEN], ours[HASH_LEN];
+    identity_spki_hash(l->identity_key, ours);
+    return identity_cert_key_hash(buf_view(&l->identity), certified) == 0 &&
+           bytes_equal(BYTES_OF(certified), BYTES_OF(ours));
+}
+
 static int load_identity(struct leaf *l, struct err *err)
 {
     const struct node_config *c = l->node->config;
@@ -38,6 +46,10 @@ static int load_identity(struct leaf *l, struct err *err)
         rc = identity_key_load(c->identity_key, &l->identity_key, err);
     if (rc != 0)
         return err_wrap(err, rc, "field identity: %s", c->identity);
+    if (l->identity_key != NULL && !has_its_key(l))
+        return err_set(err, ERR_CONFIG,
+                       "field identity_key: %s is not the key of %s; name the one that it was made with",
+                       c->identity_key, c->identity);
     const struct document *roster = shelf_find(l->node->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     const struct roster_node *me = roster != NULL ? roster_find(roster, bytes_str(c->name)) : NULL;
     if (me != NULL && !bytes_equal(BYTES(me->identity.der, me->identity.len), buf_view(&l->identity)))

@@ -62,6 +62,9 @@ static int certify(struct bytes ca, const char *ca_key, const char *id, struct b
         rc = identity_key_load(ca_key, &key, err);
     if (rc == 0)
         rc = identity_leaf(key, ca, spki, id, NULL, true, now - SLACK_MS, end, &leaf, err);
+    if (rc == ERR_KEYS)
+        (void)err_set(
+            err, rc, "%s is not the key of the device CA's certificate; name the CA's own", ca_key);
     if (rc == 0)
         rc = certificate_check_device(ca, buf_view(&leaf), err);
     if (rc == 0)
