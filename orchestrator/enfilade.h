@@ -176,8 +176,9 @@ ENF_API void enf_request_free(struct enf_request *r);
 /* Before it starts. Strings are copied. A setter that fails makes the request fail with the same error and its words,
  * so one check at the end is enough. */
 #define ENF_FOREVER UINT64_MAX
-/* What the chain must be like, beyond the policy; replaces client.yaml's need of that key. "class": a name; "regions",
- * "avoid_regions": names with commas; "min_regions", "min_operators", "min_vendors", "latency_ms": a number. */
+/* What the chain must be like, beyond the policy; replaces client.yaml's need of that key. "class", "near": a name;
+ * "regions", "avoid_regions": names with commas; "min_regions", "min_operators", "min_vendors", "latency_ms": a number.
+ */
 ENF_API int enf_set_need(struct enf_request *r, const char *key, const char *value);
 ENF_API int enf_set_chain(struct enf_request *r, const char *path); /* as in enf_unseal */
 ENF_API int enf_set_deadline(struct enf_request *r, uint64_t ms);   /* of one try, in place of deadline_s */

@@ -4,6 +4,3 @@ target_sources(enf_api PRIVATE api/call.c api/engine.c api/news.c api/output.c a
                api/request.c api/settings.c api/turn.c)
 # Cleanups run when a C++ exception or pthread_cancel unwinds the caller's stack through ours.
 target_compile_options(enf_api PRIVATE -fexceptions)
-if(NOT SUBPROJECT)
-  cmake_language(DEFER CALL target_sources enfilade PRIVATE cli/walk_call.c)
-endif()

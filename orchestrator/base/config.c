@@ -9,7 +9,8 @@
 
 /* ---- the file as libcyaml sees it: strings only */
 
-#define NEEDS_KEYS(X) X(class) X(min_regions) X(min_operators) X(min_vendors) X(latency_ms) /* with one value */
+/* Those that have one value. */
+#define NEEDS_KEYS(X) X(class) X(near) X(min_regions) X(min_operators) X(min_vendors) X(latency_ms)
 #define NEEDS_MEMBER(key) char *key;
 struct raw_needs {
     char **regions, **avoid_regions;
@@ -43,7 +44,8 @@ struct raw_attester {
     ATTESTER_KEYS(ATTESTER_MEMBER)
 };
 struct raw {
-    char *enfilade, *network, *root, *root_hash, *documents, *state, *payload, *source, *deadline_s, *approval_wait_s;
+    char *enfilade, *network, *root, *root_hash, *documents, *state, *payload, *source, *deadline_s, *hedge_ms,
+        *approval_wait_s;
     struct raw_operation *operations;
     unsigned operations_count;
     struct raw_server *config_servers;
@@ -67,6 +69,7 @@ static const cyaml_schema_value_t word_schema = {CYAML_VALUE_STRING(CYAML_FLAG_P
 static const cyaml_schema_field_t needs_fields[] = {WORDS(regions, raw_needs, NEEDS_REGIONS_MAX),
                                                     WORDS(avoid_regions, raw_needs, NEEDS_REGIONS_MAX),
                                                     OPTIONAL(class, raw_needs),
+                                                    OPTIONAL(near, raw_needs),
                                                     OPTIONAL(min_regions, raw_needs),
                                                     OPTIONAL(min_operators, raw_needs),
                                                     OPTIONAL(min_vendors, raw_needs),
@@ -113,6 +116,7 @@ static const cyaml_schema_field_t fields[] = {
     OPTIONAL(payload, raw),
     OPTIONAL(source, raw),
     OPTIONAL(deadline_s, raw),
+    OPTIONAL(hedge_ms, raw),
     OPTIONAL(approval_wait_s, raw),
     CYAML_FIELD_SEQUENCE("operations", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, operations,
                          &operation_schema, 0, CONFIG_OPERATIONS_MAX),
@@ -305,6 +309,8 @@ static int convert(const char *path, const struct raw *raw, struct client_config
     if (raw->deadline_s != NULL)
         TRY(text_u64(raw->deadline_s, "deadline_s", 1, CONFIG_DEADLINE_S_MAX, &seconds, err));
     c->deadline_ms = seconds * 1000;
+    if (raw->hedge_ms != NULL)
+        TRY(text_u64(raw->hedge_ms, "hedge_ms", CONFIG_HEDGE_MS_MIN, CONFIG_HEDGE_MS_MAX, &c->hedge_ms, err));
     if (raw->approval_wait_s != NULL)
         TRY(text_u64(raw->approval_wait_s, "approval_wait_s", 0, CONFIG_APPROVAL_WAIT_S_MAX, &seconds, err));
     c->approval_wait_ms = raw->approval_wait_s != NULL ? seconds * 1000 : UINT64_MAX;

@@ -14,6 +14,8 @@
 #define CONFIG_NODES_MAX 64
 #define CONFIG_DEADLINE_S_DEFAULT 30
 #define CONFIG_DEADLINE_S_MAX 3600
+#define CONFIG_HEDGE_MS_MIN 30
+#define CONFIG_HEDGE_MS_MAX 10000
 #define CONFIG_APPROVAL_WAIT_S_MAX 604800
 
 struct client_operation { /* a secret: the envelope that we expect for an operation, and whose it must be */
@@ -46,6 +48,7 @@ struct client_config {
     size_t attester_count;
     char source[64]; /* numeric source address, "" for any */
     uint64_t deadline_ms;
+    uint64_t hedge_ms;         /* 0: the usual */
     uint64_t approval_wait_ms; /* UINT64_MAX: as long as the policy allows */
     struct client_node *nodes;
     size_t node_count;

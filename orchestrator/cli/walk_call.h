@@ -23,7 +23,7 @@ struct walk_call {
     "  --config FILE    client.yaml (default: $ENFILADE_CONFIG, else /etc/enfilade/client.yaml)\n" \
     "  --chain FILE     use this chain definition; else the configuration server's, else one that the policy admits\n" \
     "  --need KEY=VALUE  what the chain must be like, several times: class=NAME, regions=A,B, avoid_regions=A,B,\n" \
-    "                   min_regions=N, min_operators=N, min_vendors=N, latency_ms=N\n" \
+    "                   near=REGION, min_regions=N, min_operators=N, min_vendors=N, latency_ms=N\n" \
     "  --explain        say on stderr why this chain was chosen\n" \
     "  --wait[=SPAN]    try again while network, clock, TPM or nodes are not ready: for ever, or for 90s, 10m, 2h\n" \
     "  --reason TEXT    why you ask, for approvers to read\n" \

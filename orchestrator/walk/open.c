@@ -11,6 +11,7 @@
 #include <string.h>
 
 #define ATTEMPTS_MAX 2        /* documents may change under a walk */
+#define CHAINS_MAX 4          /* that are walked for one set of documents */
 #define WARM_MS 1000          /* for members to answer that are only kept warm */
 #define ATTESTER_RETRY_MS 250 /* pause before a TPM that is not there is looked for again */
 
@@ -196,19 +197,24 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct p
     e->doing = "the attester";
     TRY(open_attester(e, p, err));
     e->doing = "the walk";
-    const struct walk_inputs in = {.depot = e->depot,
-                                   .loop = e->loop,
-                                   .quoter = e->quoter,
-                                   .pool = e->pool,
-                                   .network = e->config->network,
-                                   .source = e->config->source,
-                                   .chain = p->chain,
-                                   .policy = p->policy,
-                                   .envelope = p->envelope,
-                                   .until_ms = e->until_ms,
-                                   .deadline_ms = o->deadline_ms,
-                                   .observer = o->observer,
-                                   .observer_arg = o->observer_arg};
+    const struct walk_inputs in = {
+        .depot = e->depot,
+        .loop = e->loop,
+        .quoter = e->quoter,
+        .pool = e->pool,
+        .network = e->config->network,
+        .source = e->config->source,
+        .chain = p->chain,
+        .policy = p->policy,
+        .envelope = p->envelope,
+        .until_ms = e->until_ms,
+        .deadline_ms = o->deadline_ms,
+        .hedge_ms = e->config->hedge_ms,
+        .needs = &o->needs,
+        .health = &e->health,
+        .wishes = {.reason = o->reason, .wait_ms = o->approval_wait_ms, .notices = &e->notices},
+        .observer = o->observer,
+        .observer_arg = o->observer_arg};
     return key_walk(&in, &e->walk, ret_key, err);
 }
 
@@ -250,16 +256,22 @@ static int tell_length(const struct document *envelope, open_begin begin, void *
                               : rc;
 }
 
+static struct papers_search search_for(struct enf *e, const struct open_order *o)
+{
+    return (struct papers_search){.config = e->config,
+                                  .depot = e->depot,
+                                  .loop = e->loop,
+                                  .notices = &e->notices,
+                                  .until_ms = e->until_ms,
+                                  .wanted = o->wanted,
+                                  .needs = &o->needs,
+                                  .health = &e->health,
+                                  .explanation = o->explanation};
+}
+
 static int find_papers(struct enf *e, const struct open_order *o, struct papers *ret, struct err *err)
 {
-    struct papers_search s = {.config = e->config,
-                              .depot = e->depot,
-                              .loop = e->loop,
-                              .notices = &e->notices,
-                              .until_ms = e->until_ms,
-                              .wanted = o->wanted,
-                              .needs = &o->needs,
-                              .explanation = o->explanation};
+    const struct papers_search s = search_for(e, o);
     e->doing = "the search for documents and chain (a server, the state folder or the chain's file)";
     int rc = papers_gather(&s, o->wanted->name, o->chain_path, ret, err);
     tell_state(e);
@@ -324,6 +336,21 @@ static void remember(struct enf *e, const struct papers *p)
     e->envelope = p != NULL ? document_ref(p->envelope) : NULL;
 }
 
+/* A generated chain that lacks members is followed by one without those that are down. */
+static int walk_chains(struct enf *e, const struct open_order *o, struct papers *p, struct secret **ret_key,
+                       struct err *err)
+{
+    const struct papers_search s = search_for(e, o);
+    for (int i = 1;; i++) {
+        int rc = walk_to_key(e, o, p, ret_key, err);
+        if (rc == 0 || rc == ERR_CANCELLED || err_exit(rc) != EXIT_UNAVAILABLE || i == CHAINS_MAX ||
+            !choice_again(&s, p))
+            return rc;
+        if (err != NULL)
+            *err = (struct err){0};
+    }
+}
+
 static int unseal_once(struct enf *e, const struct open_order *o, struct err *err)
 {
     struct papers p = {0};
@@ -337,7 +364,7 @@ static int unseal_once(struct enf *e, const struct open_order *o, struct err *er
     if (rc == 0)
         rc = tell_length(p.envelope, o->begin, o->arg, err);
     if (rc == 0)
-        rc = walk_to_key(e, o, &p, &key, err);
+        rc = walk_chains(e, o, &p, &key, err);
     e->doing = "handing out the payload";
     if (rc == 0)
         rc = payload_deliver(p.envelope, &source, key, o->sink, o->arg, err);

@@ -24,6 +24,7 @@ struct enf {
     enf_observer observer;     /* of open_key, and of orders unless they name another */
     void *observer_arg;
     struct notices notices;
+    struct health health;
     uint64_t until_ms;         /* the deadline of the call under way (loop.h) */
     const char *_Atomic doing; /* what it is busy with, in words, for another thread that loses patience */
     struct queue *queue;       /* api/queue.h; NULL unless it is from enf_open */
