@@ -38,28 +38,31 @@ void checkpoint_text(const struct checkpoint *c, struct buf *ret_text)
     buf_str(ret_text, "\n");
 }
 
-/* No spaces, no '+', printable: the name of a note key. */
-static bool is_origin(struct bytes line)
+/* Ours is the name of a note key: no spaces, no '+'. */
+static bool is_origin(struct bytes line, bool is_ours)
 {
     if (line.len == 0 || line.len > NOTE_NAME_MAX)
         return false;
     for (size_t i = 0; i < line.len; i++)
-        if (line.p[i] <= 0x20 || line.p[i] > 0x7e || line.p[i] == '+')
+        if (line.p[i] < 0x20 || line.p[i] > 0x7e || (is_ours && (line.p[i] == ' ' || line.p[i] == '+')))
             return false;
     return true;
 }
 
-int checkpoint_parse(struct bytes text, struct checkpoint *ret, struct err *err)
+static int parse(struct bytes text, bool is_ours, struct checkpoint *ret, struct err *err)
 {
     struct cursor c = {text};
-    struct bytes origin, size, root;
+    struct bytes origin, size, root, extension;
     if (text.len > CHECKPOINT_MAX || cursor_line(&c, &origin) != 0 || cursor_line(&c, &size) != 0 ||
         cursor_line(&c, &root) != 0)
         return err_set(err, ERR_FORMAT, "checkpoint: it has not three lines");
-    if (c.left.len != 0)
+    if (is_ours && c.left.len != 0)
         return err_set(err, ERR_FORMAT, "checkpoint: extension lines are not accepted");
+    while (c.left.len != 0)
+        if (cursor_line(&c, &extension) != 0 || extension.len == 0)
+            return err_set(err, ERR_FORMAT, "checkpoint: an extension line is empty or has no end");
     struct checkpoint out = {.size = 0};
-    if (!is_origin(origin))
+    if (!is_origin(origin, is_ours))
         return err_set(err, ERR_FORMAT, "checkpoint: line 1 is no origin");
     memcpy(out.origin, origin.p, origin.len);
     if (line_u64(size, &out.size) != 0 || out.size > MERKLE_SIZE_MAX)
@@ -70,21 +73,51 @@ int checkpoint_parse(struct bytes text, struct checkpoint *ret, struct err *err)
     return 0;
 }
 
-int checkpoint_open(struct bytes note, const struct note_key *log_key, struct checkpoint *ret, struct err *err)
+int checkpoint_parse(struct bytes text, struct checkpoint *ret, struct err *err)
+{
+    return parse(text, true, ret, err);
+}
+
+int checkpoint_parse_any(struct bytes text, struct checkpoint *ret, struct err *err)
+{
+    return parse(text, false, ret, err);
+}
+
+int checkpoint_peek(struct bytes note, struct checkpoint *ret, struct err *err)
+{
+    struct bytes text;
+    TRY(note_text(note, &text, err));
+    return parse(text, false, ret, err);
+}
+
+static int open_note(struct bytes note, const struct note_key *log_key, const char *origin, bool is_ours,
+                     struct checkpoint *ret, struct err *err)
 {
     struct bytes text;
     struct checkpoint out;
     bool has_signed = false;
-    if (note.len > CHECKPOINT_MAX)
-        return err_set(err, ERR_FORMAT, "checkpoint: %zu bytes, more than %d", note.len, CHECKPOINT_MAX);
+    size_t most = is_ours ? CHECKPOINT_MAX : CHECKPOINT_ANY_MAX;
+    if (note.len > most)
+        return err_set(err, ERR_FORMAT, "checkpoint: %zu bytes, more than %zu", note.len, most);
     int rc = note_verify(note, log_key, 1, &has_signed, &text, err);
     if (rc != 0)
         return err_wrap(err, rc, "checkpoint");
     if (!has_signed)
         return err_set(err, ERR_SIGNATURE, "checkpoint: not signed by %s", log_key->name);
-    TRY(checkpoint_parse(text, &out, err));
-    if (strcmp(out.origin, log_key->name) != 0)
+    TRY(parse(text, is_ours, &out, err));
+    if (strcmp(out.origin, origin) != 0)
         return err_set(err, ERR_SIGNATURE, "checkpoint: of %s, but signed by %s", out.origin, log_key->name);
     *ret = out;
     return 0;
+}
+
+int checkpoint_open(struct bytes note, const struct note_key *log_key, struct checkpoint *ret, struct err *err)
+{
+    return open_note(note, log_key, log_key->name, true, ret, err);
+}
+
+int checkpoint_open_any(struct bytes note, const struct note_key *log_key, const char *origin, struct checkpoint *ret,
+                        struct err *err)
+{
+    return open_note(note, log_key, origin, false, ret, err);
 }

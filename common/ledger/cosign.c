@@ -6,27 +6,64 @@
 #define KEY_ID_LEN 4
 #define TIME_LEN 8
 
-int cosign_message(const struct checkpoint *c, uint64_t time_s, struct buf *ret)
+static void put_heading(uint64_t time_s, struct buf *ret)
 {
     buf_printf(ret, "cosignature/v1\ntime %" PRIu64 "\n", time_s);
+}
+
+int cosign_message(const struct checkpoint *c, uint64_t time_s, struct buf *ret)
+{
+    put_heading(time_s, ret);
     checkpoint_text(c, ret);
     return buf_ok(ret) ? 0 : ERR_NOMEM;
 }
 
-int cosign_verify(const struct checkpoint *c, const struct note_key *mirror, const uint8_t cosignature[COSIGN_LEN],
-                  struct err *err)
+static int verify_text(struct bytes text, const struct note_key *key, const uint8_t cosignature[COSIGN_LEN],
+                       struct err *err)
 {
     struct cursor cursor = {BYTES(cosignature, COSIGN_LEN)};
     struct buf message;
     uint64_t time_s = 0;
     if (cursor_u64be(&cursor, &time_s) != 0 || time_s > INT64_MAX)
-        return err_set(err, ERR_SIGNATURE, "the cosignature of %s has no time", mirror->name);
-    buf_init(&message, CHECKPOINT_MAX);
-    int rc = cosign_message(c, time_s, &message);
-    if (rc == 0)
-        rc = ed25519_verify(mirror->public, buf_view(&message), cursor.left);
+        return err_set(err, ERR_SIGNATURE, "the cosignature of %s has no time", key->name);
+    buf_init(&message, NOTE_MAX);
+    put_heading(time_s, &message);
+    buf_put(&message, text);
+    int rc = buf_ok(&message) ? ed25519_verify(key->public, buf_view(&message), cursor.left) : ERR_NOMEM;
     buf_done(&message);
-    return rc == 0 ? 0 : err_set(err, rc, "the cosignature of %s is wrong", mirror->name);
+    return rc == 0 ? 0 : err_set(err, rc, "the cosignature of %s is wrong", key->name);
+}
+
+int cosign_verify(const struct checkpoint *c, const struct note_key *mirror, const uint8_t cosignature[COSIGN_LEN],
+                  struct err *err)
+{
+    struct buf text;
+    buf_init(&text, CHECKPOINT_MAX);
+    checkpoint_text(c, &text);
+    int rc = buf_ok(&text) ? verify_text(buf_view(&text), mirror, cosignature, err)
+                           : err_set(err, ERR_NOMEM, "out of memory");
+    buf_done(&text);
+    return rc;
+}
+
+void cosign_line(const struct note_key *key, const uint8_t cosignature[COSIGN_LEN], struct buf *out)
+{
+    uint8_t blob[KEY_ID_LEN + COSIGN_LEN];
+    note_key_id_as(key, NOTE_TYPE_COSIGNATURE, blob);
+    memcpy(blob + KEY_ID_LEN, cosignature, COSIGN_LEN);
+    note_line(key->name, BYTES_OF(blob), out);
+}
+
+int cosign_make(struct bytes text, uint64_t time_s, const struct ed25519_key *key, uint8_t ret[COSIGN_LEN])
+{
+    struct buf message;
+    buf_init(&message, NOTE_MAX);
+    put_heading(time_s, &message);
+    buf_put(&message, text);
+    u64be_put(time_s, ret);
+    int rc = buf_ok(&message) ? ed25519_sign(key, buf_view(&message), ret + TIME_LEN) : ERR_NOMEM;
+    buf_done(&message);
+    return rc;
 }
 
 void cosign_key_text(const struct note_key *mirror, struct buf *out)
@@ -39,7 +76,8 @@ void cosign_key_text(const struct note_key *mirror, struct buf *out)
 struct count {
     const struct note_key *keys;
     size_t key_count;
-    bool signed_[COSIGN_MIRRORS_MAX];
+    bool signed_[COSIGN_KEYS_MAX];
+    uint8_t last[COSIGN_LEN]; /* that held */
 };
 
 /* Lines of nobody known are passed over; one of a known mirror must hold. */
@@ -49,7 +87,6 @@ static int count_line(void *arg, struct bytes text, struct bytes name, struct by
     for (size_t i = 0; i < count->key_count; i++) {
         const struct note_key *key = &count->keys[i];
         uint8_t id[KEY_ID_LEN];
-        struct checkpoint c;
         if (!bytes_is(name, key->name))
             continue;
         note_key_id_as(key, NOTE_TYPE_COSIGNATURE, id);
@@ -57,8 +94,8 @@ static int count_line(void *arg, struct bytes text, struct bytes name, struct by
             continue;
         if (blob.len != KEY_ID_LEN + COSIGN_LEN)
             return err_set(err, ERR_SIGNATURE, "the cosignature of %s has not its length", key->name);
-        TRY(checkpoint_parse(text, &c, err));
-        TRY(cosign_verify(&c, key, blob.p + KEY_ID_LEN, err));
+        TRY(verify_text(text, key, blob.p + KEY_ID_LEN, err));
+        memcpy(count->last, blob.p + KEY_ID_LEN, COSIGN_LEN);
         count->signed_[i] = true;
     }
     return 0;
@@ -71,6 +108,28 @@ static int count_keys(struct bytes note, struct count *count, struct bytes *ret_
     if (note.len > CHECKPOINT_MAX)
         return err_set(err, ERR_FORMAT, "checkpoint: %zu bytes, more than %d", note.len, CHECKPOINT_MAX);
     return note_each(note, count_line, count, ret_text, err);
+}
+
+int cosign_signers(struct bytes note, const struct note_key *keys, size_t key_count, bool *ret_signed, struct err *err)
+{
+    struct count count = {.keys = keys, .key_count = key_count};
+    struct bytes text;
+    if (key_count > COSIGN_KEYS_MAX)
+        return err_set(err, ERR_INTERNAL, "more than %d witnesses", COSIGN_KEYS_MAX);
+    TRY(note_each(note, count_line, &count, &text, err));
+    memcpy(ret_signed, count.signed_, key_count * sizeof(*ret_signed));
+    return 0;
+}
+
+int cosign_find(struct bytes note, const struct note_key *key, uint8_t ret[COSIGN_LEN], struct err *err)
+{
+    struct count count = {.keys = key, .key_count = 1};
+    struct bytes text;
+    TRY(note_each(note, count_line, &count, &text, err));
+    if (!count.signed_[0])
+        return err_set(err, ERR_NOT_FOUND, "no cosignature of %s with this key", key->name);
+    memcpy(ret, count.last, COSIGN_LEN);
+    return 0;
 }
 
 int cosign_count(struct bytes note, const struct mirrors *mirrors, bool *ret_signed, unsigned *ret_count,
@@ -95,16 +154,13 @@ int cosign_add(struct bytes note, const struct note_key *mirror, const uint8_t c
     struct count count = {.keys = mirror, .key_count = 1};
     struct bytes text;
     struct checkpoint c;
-    uint8_t blob[KEY_ID_LEN + COSIGN_LEN];
     TRY(count_keys(note, &count, &text, err));
     TRY(checkpoint_parse(text, &c, err));
     TRY(cosign_verify(&c, mirror, cosignature, err));
     size_t start = ret_note->len;
-    note_key_id_as(mirror, NOTE_TYPE_COSIGNATURE, blob);
-    memcpy(blob + KEY_ID_LEN, cosignature, COSIGN_LEN);
     buf_put(ret_note, note);
     if (!count.signed_[0])
-        note_line(mirror->name, BYTES_OF(blob), ret_note);
+        cosign_line(mirror, cosignature, ret_note);
     if (buf_ok(ret_note) && ret_note->len - start <= CHECKPOINT_MAX)
         return 0;
     ret_note->len = start;

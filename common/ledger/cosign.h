@@ -14,6 +14,7 @@
 
 #define COSIGN_LEN (8 + ED25519_SIGNATURE_LEN) /* u64be time ‖ signature */
 #define COSIGN_MIRRORS_MAX COMMITTEE_MAX       /* of one log */
+#define COSIGN_KEYS_MAX 64                     /* mirrors and witnesses of a policy */
 
 /* What a mirror signs. ERR_NOMEM. */
 MUST_CHECK int cosign_message(const struct checkpoint *c, uint64_t time_s, struct buf *ret);
@@ -26,6 +27,19 @@ MUST_CHECK int cosign_add(struct bytes note, const struct note_key *mirror, cons
                           struct buf *ret_note, struct err *err);
 /* "mirror+keyid+base64(0x04 ‖ public)" as C2SP policies name it. */
 void cosign_key_text(const struct note_key *mirror, struct buf *out);
+
+/* ---- witnesses: any log's note, of any length */
+
+/* text: of a checkpoint, with its extension lines. ERR_NOMEM, ERR_INTERNAL. */
+MUST_CHECK int cosign_make(struct bytes text, uint64_t time_s, const struct ed25519_key *key, uint8_t ret[COSIGN_LEN]);
+void cosign_line(const struct note_key *key, const uint8_t cosignature[COSIGN_LEN], struct buf *out);
+/* Which of the keys cosigned. Other lines are passed over; one of these keys must hold. ERR_FORMAT, ERR_SIGNATURE. */
+MUST_CHECK int cosign_signers(struct bytes note, const struct note_key *keys, size_t key_count, bool *ret_signed,
+                              struct err *err);
+/* That key's cosignature, verified. ERR_NOT_FOUND, and as above. */
+MUST_CHECK int cosign_find(struct bytes note, const struct note_key *key, uint8_t ret[COSIGN_LEN], struct err *err);
+
+/* ---- mirrors */
 
 /* The mirrors that may confirm one author's log, and how many it takes. Filled by roster_mirrors (common/documents). */
 struct mirrors {
@@ -44,8 +58,8 @@ MUST_CHECK int checkpoint_confirmed(struct bytes note, const struct note_key *lo
 /* C2SP tlog-policy for one log: "log <vkey>", "witness <name> <vkey>" per mirror, "group <name> q …", "quorum <name>".
  */
 void mirrors_policy(const struct note_key *log_key, const struct mirrors *mirrors, struct buf *out);
-/* Reads such a file (at most 64 KiB; one log, one group of all its mirrors; others are refused with ERR_FORMAT and the
- * line). *ret_quorum: as the file says. */
+/* Reads back such a file: one log, one group of all its mirrors; ERR_FORMAT for others, which policy_file.h reads.
+ * *ret_quorum: as the file says. */
 MUST_CHECK int mirrors_policy_parse(struct bytes text, struct note_key *ret_log, struct mirrors *ret,
                                     unsigned *ret_quorum, struct err *err);
 

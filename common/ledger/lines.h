@@ -1,12 +1,16 @@
-/* lines: the two strict text forms that checkpoints and receipts share; private to this folder. */
+/* lines: the strict text forms that checkpoints, receipts and submissions share; private to this folder. */
 #ifndef ENFILADE_LEDGER_LINES_H
 #define ENFILADE_LEDGER_LINES_H
 
-#include "common/crypto/hash.h"
+#include "common/crypto/merkle.h"
 
 /* Decimal without sign or leading zeros, up to 2^64-1. ERR_FORMAT. */
 MUST_CHECK int line_u64(struct bytes line, uint64_t *ret);
 /* Base64 of exactly 32 bytes. ERR_FORMAT. */
 MUST_CHECK int line_hash(struct bytes line, uint8_t ret[HASH_LEN]);
+/* A hash a line, then an empty line. ERR_FORMAT. */
+MUST_CHECK int line_proof(struct cursor *c, uint8_t ret[MERKLE_PROOF_MAX][HASH_LEN], unsigned *ret_count,
+                          struct err *err);
+void line_put_proof(const uint8_t (*proof)[HASH_LEN], unsigned count, struct buf *out);
 
 #endif

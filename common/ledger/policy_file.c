@@ -1,23 +1,29 @@
-/* policy_file: C2SP tlog-policy files of one log: written by mirrors_policy, read strictly by mirrors_policy_parse. */
-#include "common/ledger/cosign.h"
+/* policy_file: C2SP tlog-policy files, written for a log's mirrors and read line by line. */
+#include "common/ledger/policy_file.h"
 #include "common/ledger/lines.h"
 #include <string.h>
 
-#define POLICY_MAX (64u * 1024u)
-#define WORDS_MAX (3 + COSIGN_MIRRORS_MAX + 1) /* of the longest line that can be right, and one too many */
+#define NAMES_MAX (COSIGN_KEYS_MAX + QUORUM_GROUPS_MAX)
+#define WORDS_MAX (3 + NAMES_MAX)
 #define VKEY_MAX (NOTE_NAME_MAX + 64)
+#define ML_DSA_TYPE 0x06 /* C2SP signed-note */
+#define ML_DSA_PUBLIC_LEN 1312
 #define GROUP "mirrors"
+
+void policy_file_witness(const struct note_key *key, struct buf *out)
+{
+    buf_printf(out, "witness %s ", key->name);
+    cosign_key_text(key, out);
+    buf_str(out, "\n");
+}
 
 void mirrors_policy(const struct note_key *log_key, const struct mirrors *mirrors, struct buf *out)
 {
     buf_str(out, "log ");
     note_key_text(log_key, out);
     buf_str(out, "\n");
-    for (size_t i = 0; i < mirrors->count; i++) {
-        buf_printf(out, "witness %s ", mirrors->key[i].name);
-        cosign_key_text(&mirrors->key[i], out);
-        buf_str(out, "\n");
-    }
+    for (size_t i = 0; i < mirrors->count; i++)
+        policy_file_witness(&mirrors->key[i], out);
     if (mirrors->count == 0) {
         buf_str(out, "quorum none\n");
         return;
@@ -30,13 +36,17 @@ void mirrors_policy(const struct note_key *log_key, const struct mirrors *mirror
 
 /* ---- reading */
 
-struct policy {
-    struct note_key log;
-    struct mirrors mirrors;
-    struct bytes witness[COSIGN_MIRRORS_MAX]; /* their names in the file */
-    struct bytes group;
-    unsigned quorum;
-    bool has_log, has_group, has_quorum;
+struct name { /* witnesses and groups share them */
+    struct bytes word;
+    size_t index;
+    bool is_group, is_member;
+};
+
+struct reading {
+    struct policy_file *file;
+    struct name names[NAMES_MAX];
+    size_t name_count;
+    bool has_quorum;
 };
 
 struct words {
@@ -81,35 +91,63 @@ static int read_vkey(struct bytes word, uint8_t type, struct note_key *ret, stru
     return note_key_parse_as(text, type, ret, err);
 }
 
-/* log VKEY [URL] */
-static int on_log(const struct words *w, struct policy *p, struct err *err)
+static bool is_ml_dsa(struct bytes vkey)
 {
-    if (p->has_log)
-        return err_set(err, ERR_FORMAT, "a second log; this reads policies of one");
+    uint8_t key[1 + ML_DSA_PUBLIC_LEN];
+    size_t at = 0, len = 0;
+    for (unsigned pluses = 0; pluses < 2 && at < vkey.len; at++)
+        pluses += vkey.p[at] == '+';
+    return base64_decode(BYTES(vkey.p + at, vkey.len - at), key, sizeof(key), &len) == 0 && len == sizeof(key) &&
+           key[0] == ML_DSA_TYPE;
+}
+
+static bool is_among(const struct note_key *key, const struct note_key *keys, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (keys[i].name[0] != '\0' && memcmp(keys[i].public, key->public, sizeof(key->public)) == 0)
+            return true;
+    return false;
+}
+
+static struct name *find(struct reading *r, struct bytes word)
+{
+    for (size_t i = 0; i < r->name_count; i++)
+        if (bytes_equal(r->names[i].word, word))
+            return &r->names[i];
+    return NULL;
+}
+
+/* log VKEY [URL] */
+static int on_log(const struct words *w, struct reading *r, struct err *err)
+{
+    struct policy_file *f = r->file;
     if (w->count < 2 || w->count > 3)
         return err_set(err, ERR_FORMAT, "want: log VKEY [URL]");
-    p->has_log = true;
-    return read_vkey(w->at[1], NOTE_TYPE_ED25519, &p->log, err);
+    if (f->log_count == POLICY_FILE_LOGS_MAX)
+        return err_set(err, ERR_FORMAT, "more than %d logs", POLICY_FILE_LOGS_MAX);
+    TRY(read_vkey(w->at[1], NOTE_TYPE_ED25519, &f->log[f->log_count], err));
+    if (is_among(&f->log[f->log_count], f->log, f->log_count))
+        return err_set(err, ERR_FORMAT, "a second log with this key");
+    f->log_count++;
+    return 0;
 }
 
 /* witness NAME VKEY [URL] */
-static int on_witness(const struct words *w, struct policy *p, struct err *err)
+static int on_witness(const struct words *w, struct reading *r, struct err *err)
 {
-    struct mirrors *m = &p->mirrors;
+    struct quorum *q = &r->file->quorum;
     if (w->count < 3 || w->count > 4)
         return err_set(err, ERR_FORMAT, "want: witness NAME VKEY [URL]");
-    if (p->has_group)
-        return err_set(err, ERR_FORMAT, "a witness behind the group that must hold them all");
-    if (m->count == COSIGN_MIRRORS_MAX)
-        return err_set(err, ERR_FORMAT, "more than %d witnesses", COSIGN_MIRRORS_MAX);
-    struct note_key *key = &m->key[m->count];
-    TRY(read_vkey(w->at[2], NOTE_TYPE_COSIGNATURE, key, err));
+    if (q->witness_count == COSIGN_KEYS_MAX)
+        return err_set(err, ERR_FORMAT, "more than %d witnesses", COSIGN_KEYS_MAX);
+    struct note_key *key = &q->witness[q->witness_count];
+    if (!is_ml_dsa(w->at[2]))
+        TRY(read_vkey(w->at[2], NOTE_TYPE_COSIGNATURE, key, err));
     if (bytes_is(w->at[1], "none"))
         return err_set(err, ERR_FORMAT, "no witness can be named none");
-    for (size_t i = 0; i < m->count; i++)
-        if (bytes_equal(p->witness[i], w->at[1]) || memcmp(m->key[i].public, key->public, sizeof(key->public)) == 0)
-            return err_set(err, ERR_FORMAT, "this witness is there already, by name or key");
-    p->witness[m->count++] = w->at[1];
+    if (find(r, w->at[1]) != NULL || is_among(key, q->witness, q->witness_count))
+        return err_set(err, ERR_FORMAT, "this witness is there already, by name or key");
+    r->names[r->name_count++] = (struct name){.word = w->at[1], .index = q->witness_count++};
     return 0;
 }
 
@@ -122,56 +160,65 @@ static int read_threshold(struct bytes word, size_t count, unsigned *ret, struct
     return 0;
 }
 
-/* group NAME k|any|all NAME… */
-static int on_group(const struct words *w, struct policy *p, struct err *err)
+static void name_group(struct quorum_group *g, struct bytes word)
 {
-    size_t count = p->mirrors.count;
-    bool seen[COSIGN_MIRRORS_MAX] = {false};
-    if (p->has_group)
-        return err_set(err, ERR_FORMAT, "a second group; this reads policies of one");
+    for (size_t i = 0; i < word.len && i < QUORUM_NAME_MAX; i++)
+        g->name[i] = (char)(word.p[i] < 0x80 ? word.p[i] : '?');
+}
+
+/* group NAME k|any|all NAME… */
+static int on_group(const struct words *w, struct reading *r, struct err *err)
+{
+    struct quorum *q = &r->file->quorum;
     if (w->count < 4)
         return err_set(err, ERR_FORMAT, "want: group NAME k|any|all NAME...");
-    if (w->count - 3 != count)
-        return err_set(err, ERR_FORMAT, "a group of %zu; there are %zu witnesses", w->count - 3, count);
+    if (q->group_count == QUORUM_GROUPS_MAX)
+        return err_set(err, ERR_FORMAT, "more than %d groups", QUORUM_GROUPS_MAX);
     if (bytes_is(w->at[1], "none"))
         return err_set(err, ERR_FORMAT, "no group can be named none");
-    for (size_t i = 0; i < count; i++)
-        if (bytes_equal(p->witness[i], w->at[1]))
-            return err_set(err, ERR_FORMAT, "a group with the name of a witness");
+    if (find(r, w->at[1]) != NULL)
+        return err_set(err, ERR_FORMAT, "a group with the name of a witness or of another group");
+    struct quorum_group *g = &q->group[q->group_count];
     for (size_t i = 3; i < w->count; i++) {
-        size_t k = 0;
-        while (k < count && !bytes_equal(p->witness[k], w->at[i]))
-            k++;
-        if (k == count || seen[k])
-            return err_set(err, ERR_FORMAT, "word %zu names no witness, or one again", i + 1);
-        seen[k] = true;
+        struct name *member = find(r, w->at[i]);
+        if (member == NULL || member->is_member)
+            return err_set(err, ERR_FORMAT, "word %zu names no witness or group above, or one that is a member already",
+                           i + 1);
+        member->is_member = true;
+        *(member->is_group ? &g->groups : &g->witnesses) |= UINT64_C(1) << member->index;
     }
-    TRY(read_threshold(w->at[2], count, &p->quorum, err));
-    p->group = w->at[1];
-    p->has_group = true;
+    TRY(read_threshold(w->at[2], w->count - 3, &g->need, err));
+    name_group(g, w->at[1]);
+    r->names[r->name_count++] = (struct name){.word = w->at[1], .index = q->group_count++, .is_group = true};
     return 0;
 }
 
-/* quorum NAME: the group; none where nobody cosigns. */
-static int on_quorum(const struct words *w, struct policy *p, struct err *err)
+/* quorum NAME|none */
+static int on_quorum(const struct words *w, struct reading *r, struct err *err)
 {
-    if (p->has_quorum)
+    struct quorum *q = &r->file->quorum;
+    if (r->has_quorum)
         return err_set(err, ERR_FORMAT, "a second quorum");
     if (w->count != 2)
         return err_set(err, ERR_FORMAT, "want: quorum NAME");
-    bool good = p->has_group ? bytes_equal(w->at[1], p->group) : p->mirrors.count == 0 && bytes_is(w->at[1], "none");
-    if (!good)
-        return err_set(err, ERR_FORMAT, "the quorum is not the group of all witnesses");
-    p->has_quorum = true;
+    r->has_quorum = true;
+    if (bytes_is(w->at[1], "none"))
+        return 0;
+    const struct name *name = find(r, w->at[1]);
+    if (name == NULL)
+        return err_set(err, ERR_FORMAT, "the quorum is not a witness or group above, nor none");
+    q->top = name->is_group ? q->group[name->index]
+                            : (struct quorum_group){.need = 1, .witnesses = UINT64_C(1) << name->index};
+    name_group(&q->top, w->at[1]);
     return 0;
 }
 
 static const struct {
     const char *word;
-    int (*on)(const struct words *w, struct policy *p, struct err *err);
+    int (*on)(const struct words *w, struct reading *r, struct err *err);
 } kinds[] = {{"log", on_log}, {"witness", on_witness}, {"group", on_group}, {"quorum", on_quorum}};
 
-static int on_line(struct bytes line, struct policy *p, struct err *err)
+static int on_line(struct bytes line, struct reading *r, struct err *err)
 {
     struct words w;
     TRY(split(line, &w, err));
@@ -179,30 +226,48 @@ static int on_line(struct bytes line, struct policy *p, struct err *err)
         return 0;
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
         if (bytes_is(w.at[0], kinds[i].word))
-            return kinds[i].on(&w, p, err);
+            return kinds[i].on(&w, r, err);
     return err_set(err, ERR_FORMAT, "begins with none of log, witness, group, quorum");
 }
 
-int mirrors_policy_parse(struct bytes text, struct note_key *ret_log, struct mirrors *ret, unsigned *ret_quorum,
-                         struct err *err)
+int policy_file_parse(struct bytes text, struct policy_file *ret, struct err *err)
 {
-    struct policy p = {.quorum = 0};
+    struct reading r = {.file = ret};
     struct cursor c = {text};
-    if (text.len > POLICY_MAX)
-        return err_set(err, ERR_FORMAT, "policy: more than %u bytes", POLICY_MAX);
+    memset(ret, 0, sizeof(*ret));
+    if (text.len > POLICY_FILE_MAX)
+        return err_set(err, ERR_FORMAT, "policy: more than %zu bytes", POLICY_FILE_MAX);
     for (unsigned number = 1; c.left.len > 0; number++) {
         struct bytes line;
         int rc = cursor_line(&c, &line);
         if (rc != 0)
             return err_set(err, rc, "policy: line %u: the last newline is missing", number);
-        rc = on_line(line, &p, err);
+        rc = on_line(line, &r, err);
         if (rc != 0)
             return err_wrap(err, rc, "policy: line %u", number);
     }
-    if (!p.has_log || !p.has_quorum)
-        return err_set(err, ERR_FORMAT, "policy: no %s", p.has_log ? "quorum" : "log");
-    *ret_log = p.log;
-    *ret = p.mirrors;
-    *ret_quorum = p.quorum;
+    if (ret->log_count == 0 || !r.has_quorum)
+        return err_set(err, ERR_FORMAT, "policy: no %s", ret->log_count > 0 ? "quorum" : "log");
+    return 0;
+}
+
+int mirrors_policy_parse(struct bytes text, struct note_key *ret_log, struct mirrors *ret, unsigned *ret_quorum,
+                         struct err *err)
+{
+    struct policy_file f;
+    const struct quorum *q = &f.quorum;
+    TRY(policy_file_parse(text, &f, err));
+    if (q->witness_count > COSIGN_MIRRORS_MAX)
+        return err_set(err, ERR_FORMAT, "policy: more than %d witnesses", COSIGN_MIRRORS_MAX);
+    bool is_plain = f.log_count == 1 && q->group_count == (q->witness_count > 0 ? 1 : 0) &&
+                    q->top.witnesses == (UINT64_C(1) << q->witness_count) - 1;
+    for (size_t i = 0; i < q->witness_count; i++)
+        is_plain = is_plain && q->witness[i].name[0] != '\0';
+    if (!is_plain)
+        return err_set(err, ERR_FORMAT, "policy: not of one log and one group of all its mirrors");
+    *ret_log = f.log[0];
+    ret->count = q->witness_count;
+    memcpy(ret->key, q->witness, ret->count * sizeof(ret->key[0]));
+    *ret_quorum = q->top.need;
     return 0;
 }

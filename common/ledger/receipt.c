@@ -6,78 +6,93 @@
 
 #define HEADER "c2sp.org/tlog-proof@v1"
 #define INDEX "index "
+#define EXTRA "extra "
 
 void receipt_make(uint64_t index, const uint8_t (*proof)[HASH_LEN], unsigned count, struct bytes checkpoint,
                   struct buf *ret)
 {
     buf_printf(ret, HEADER "\n" INDEX "%" PRIu64 "\n", index);
-    for (unsigned i = 0; i < count; i++) {
-        buf_base64(ret, BYTES(proof[i], HASH_LEN));
-        buf_str(ret, "\n");
-    }
-    buf_str(ret, "\n");
+    line_put_proof(proof, count, ret);
     buf_put(ret, checkpoint);
 }
 
-struct parsed {
-    uint64_t index;
-    unsigned count;
-    uint8_t proof[MERKLE_PROOF_MAX][HASH_LEN];
-    struct bytes checkpoint;
-};
-
-static int parse_index(struct bytes line, uint64_t *ret)
+static bool take_word(struct bytes *line, const char *word)
 {
-    const size_t len = strlen(INDEX);
-    if (line.len <= len || memcmp(line.p, INDEX, len) != 0)
-        return ERR_FORMAT;
-    return line_u64(BYTES(line.p + len, line.len - len), ret);
+    const size_t len = strlen(word);
+    if (line->len < len || memcmp(line->p, word, len) != 0)
+        return false;
+    *line = BYTES(line->p + len, line->len - len);
+    return true;
 }
 
-static int parse(struct bytes receipt, struct parsed *ret, struct err *err)
+static bool is_base64(struct bytes text)
+{
+    uint8_t three[3];
+    size_t len = sizeof(three);
+    for (size_t at = 0; at < text.len; at += 4)
+        if (len < sizeof(three) || text.len - at < 4 ||
+            base64_decode(BYTES(text.p + at, 4), three, sizeof(three), &len) != 0)
+            return false;
+    return true;
+}
+
+static int parse(struct bytes receipt, bool is_ours, struct receipt *ret, struct err *err)
 {
     struct cursor c = {receipt};
     struct bytes line;
-    if (receipt.len > RECEIPT_MAX)
-        return err_set(err, ERR_FORMAT, "receipt: %zu bytes, more than %d", receipt.len, RECEIPT_MAX);
+    size_t most = is_ours ? RECEIPT_MAX : RECEIPT_ANY_MAX;
+    ret->extra = BYTES_NONE;
+    if (receipt.len > most)
+        return err_set(err, ERR_FORMAT, "receipt: %zu bytes, more than %zu", receipt.len, most);
     if (cursor_line(&c, &line) != 0 || !bytes_is(line, HEADER))
         return err_set(err, ERR_FORMAT, "receipt: the first line is not " HEADER);
-    if (cursor_line(&c, &line) != 0 || parse_index(line, &ret->index) != 0)
-        return err_set(err, ERR_FORMAT, "receipt: the second line is no index");
-    for (ret->count = 0;; ret->count++) {
-        if (cursor_line(&c, &line) != 0)
-            return err_set(err, ERR_FORMAT, "receipt: it ends within the proof");
-        if (line.len == 0)
-            break;
-        if (ret->count == MERKLE_PROOF_MAX || line_hash(line, ret->proof[ret->count]) != 0)
-            return err_set(err, ERR_FORMAT, "receipt: line %u of the proof is no hash, or one too many",
-                           ret->count + 1);
+    int rc = cursor_line(&c, &line);
+    if (rc == 0 && !is_ours && take_word(&line, EXTRA)) {
+        if (!is_base64(line))
+            return err_set(err, ERR_FORMAT, "receipt: the line `extra` is not base64");
+        ret->extra = line;
+        rc = cursor_line(&c, &line);
     }
+    if (rc != 0 || !take_word(&line, INDEX) || line_u64(line, &ret->index) != 0)
+        return err_set(err, ERR_FORMAT, "receipt: the %s line is no index", ret->extra.p != NULL ? "third" : "second");
+    if (line_proof(&c, ret->proof, &ret->count, err) != 0)
+        return err_wrap(err, ERR_FORMAT, "receipt");
     ret->checkpoint = c.left;
+    return 0;
+}
+
+int receipt_parse(struct bytes receipt, struct receipt *ret, struct err *err)
+{
+    return parse(receipt, false, ret, err);
+}
+
+int receipt_includes(const struct receipt *r, struct bytes entry, const struct checkpoint *c, struct err *err)
+{
+    uint8_t leaf[HASH_LEN];
+    merkle_leaf(entry, leaf);
+    if (merkle_verify_inclusion(leaf, r->index, c->size, r->proof, r->count, c->root) != 0)
+        return err_set(err, ERR_PROOF, "receipt: the entry is not number %" PRIu64 " of %" PRIu64 " in %s", r->index,
+                       c->size, c->origin);
     return 0;
 }
 
 int receipt_verify(struct bytes receipt, struct bytes entry, const struct note_key *log_key, uint64_t *ret_index,
                    struct checkpoint *ret_checkpoint, struct err *err)
 {
-    struct parsed p;
+    struct receipt r;
     struct checkpoint c;
-    uint8_t leaf[HASH_LEN];
-    TRY(parse(receipt, &p, err));
-    TRY(checkpoint_open(p.checkpoint, log_key, &c, err));
-    merkle_leaf(entry, leaf);
-    if (merkle_verify_inclusion(leaf, p.index, c.size, (const uint8_t(*)[HASH_LEN])p.proof, p.count, c.root) != 0)
-        return err_set(err, ERR_PROOF, "receipt: the entry is not number %" PRIu64 " of %" PRIu64 " in %s", p.index,
-                       c.size, c.origin);
-    *ret_index = p.index;
+    TRY(parse(receipt, true, &r, err));
+    TRY(checkpoint_open(r.checkpoint, log_key, &c, err));
+    TRY(receipt_includes(&r, entry, &c, err));
+    *ret_index = r.index;
     *ret_checkpoint = c;
     return 0;
 }
 
 int receipt_note(struct bytes receipt, struct bytes *ret_note, struct err *err)
 {
-    struct parsed p;
-    TRY(parse(receipt, &p, err));
-    *ret_note = p.checkpoint;
+    struct receipt r;
+    TRY(parse(receipt, true, &r, err));
+    *ret_note = r.checkpoint;
     return 0;
 }

@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LEVEL_BITS 8u
@@ -17,6 +18,8 @@
 #define BUNDLE_MAX (TILE_HASHES * (2u + ENTRY_MAX))
 #define ENTRIES (-1)
 #define CHECKPOINT "checkpoint"
+#define FOLDER_MODE 0755
+#define FILE_MODE 0644
 
 void tiles_path(int level, uint64_t index, unsigned width, char ret[TILES_PATH_MAX])
 {
@@ -54,12 +57,21 @@ static int join(const char *folder, const char *name, char ret[PATH_MAX], struct
     return n > 0 && n < PATH_MAX - 8 ? 0 : err_set(err, ERR_IO, "%s: the name is too long", folder);
 }
 
-/* All folders above the file. */
+int tiles_make_folder(const char *folder, struct err *err)
+{
+    bool is_new = access(folder, F_OK) != 0;
+    TRY(file_make_folder(folder, FOLDER_MODE, err));
+    return !is_new || chmod(folder, FOLDER_MODE) == 0 ? 0 : io_error(folder, err);
+}
+
+/* All folders above the file; those of release 0.1 were private. */
 static int make_folders(char *path, size_t from, struct err *err)
 {
     for (char *slash = strchr(path + from, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
-        int rc = file_make_folder(path, 0700, err);
+        int rc = file_make_folder(path, FOLDER_MODE, err);
+        if (rc == 0) /* not ours, or a link: as its owner wants it */
+            (void)fchmodat(AT_FDCWD, path, FOLDER_MODE, AT_SYMLINK_NOFOLLOW);
         *slash = '/';
         TRY(rc);
     }
@@ -96,9 +108,10 @@ static int put_file(const char *folder, const char *name, struct bytes data, str
     TRY(join(folder, name, path, err));
     TRY(make_folders(path, strlen(folder) + 1, err));
     (void)snprintf(fresh, sizeof(fresh), "%s.new", path);
-    int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, FILE_MODE);
     if (fd < 0)
         return io_error(fresh, err);
+    (void)fchmod(fd, FILE_MODE); /* whatever the umask; some file systems have no modes */
     int rc = write_whole(fd, data) == 0 ? 0 : io_error(fresh, err);
     if (close(fd) != 0 && rc == 0)
         rc = io_error(fresh, err);
@@ -107,6 +120,15 @@ static int put_file(const char *folder, const char *name, struct bytes data, str
     if (rc != 0)
         (void)unlink(fresh);
     return rc;
+}
+
+int tiles_put(const char *folder, const char *name, struct bytes data, struct err *err)
+{
+    char path[PATH_MAX];
+    if (data.len > 0)
+        return put_file(folder, name, data, err);
+    TRY(join(folder, name, path, err));
+    return unlink(path) == 0 || errno == ENOENT ? 0 : io_error(path, err);
 }
 
 /* A missing file is a folder that does not hold; a longer one than max likewise. */
@@ -183,7 +205,7 @@ static int write_bundle(const char *folder, const struct tiles_source *source, u
 int tiles_write(const char *folder, const struct tiles_source *source, uint64_t size, struct bytes checkpoint,
                 struct err *err)
 {
-    TRY(file_make_folder(folder, 0700, err));
+    TRY(tiles_make_folder(folder, err));
     uint64_t pruned = source->minimum / TILE_HASHES;
     for (uint64_t i = pruned; i * TILE_HASHES < size; i++)
         TRY(write_bundle(folder, source, i, width_of(size, 0, i), err));
@@ -348,8 +370,8 @@ int tiles_verify(const char *folder, const struct note_key *log_key,
     struct merkle_range range;
     struct buf note;
     *ret = (struct tiles_report){.is_difference = false};
-    TRY(get_file(folder, CHECKPOINT, CHECKPOINT_MAX, &note, err));
-    int rc = checkpoint_open(buf_view(&note), log_key, &ret->checkpoint, err);
+    TRY(get_file(folder, CHECKPOINT, CHECKPOINT_ANY_MAX, &note, err));
+    int rc = checkpoint_open_any(buf_view(&note), log_key, log_key->name, &ret->checkpoint, err);
     buf_done(&note);
     TRY(rc);
     c.size = ret->checkpoint.size;

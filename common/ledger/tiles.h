@@ -26,7 +26,11 @@ struct tiles_source {
     uint64_t
         minimum; /* pruned below, a multiple of 256: no tiles of level 0 and no entries there; those above are whole */
 };
-/* Makes the folder (0700) when it is not there; files of an older export of the same log are written over or left.
+/* What is made here anybody may read (0755, 0644), whatever the umask; a folder that is there keeps its mode. */
+MUST_CHECK int tiles_make_folder(const char *folder, struct err *err);
+/* Another file in it; no data removes it. ERR_IO. */
+MUST_CHECK int tiles_put(const char *folder, const char *name, struct bytes data, struct err *err);
+/* Makes the folder when it is not there; files of an older export of the same log are written over or left.
  * ERR_IO names the file; errors of the source. */
 MUST_CHECK int tiles_write(const char *folder, const struct tiles_source *source, uint64_t size,
                            struct bytes checkpoint, struct err *err);

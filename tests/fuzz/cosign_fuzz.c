@@ -1,5 +1,5 @@
 /* cosign_fuzz: cosigned checkpoints and policy files from strangers, under the keys of tests/tools/receipts. */
-#include "common/ledger/cosign.h"
+#include "common/ledger/policy_file.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -47,6 +47,20 @@ static void policy(struct bytes input)
     buf_done(&out);
 }
 
+/* No quorum but `none` is met by nobody, and none takes more witnesses than there are. */
+static void any_policy(struct bytes input)
+{
+    static struct policy_file f;
+    unsigned count = 0;
+    if (policy_file_parse(input, &f, NULL) != 0)
+        return;
+    unsigned least = quorum_least(&f.quorum);
+    int rc = quorum_judge(&f.quorum, bytes_str("text\n\n\xe2\x80\x94 nobody AAAAAAAA\n"), &count, NULL);
+    if (least > f.quorum.witness_count || rc != (least == 0 ? 0 : ERR_QUORUM) ||
+        (least == 0) != (f.quorum.top.need == 0))
+        abort();
+}
+
 /* What is confirmed stays so with a cosignature more, and is so no more under other keys. */
 static void checkpoint(struct bytes input, const struct note_key *log, const struct mirrors *m)
 {
@@ -85,6 +99,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         m.count = 6;
     }
     policy(BYTES(data, size));
+    any_policy(BYTES(data, size));
     checkpoint(BYTES(data, size), &log, &m);
     return 0;
 }

@@ -1,6 +1,7 @@
-/* receipt_fuzz: receipts, checkpoints and entries from strangers. */
+/* receipt_fuzz: receipts, checkpoints, submissions and entries from strangers. */
 #include "common/ledger/entry.h"
 #include "common/ledger/receipt.h"
+#include "common/ledger/submission.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -35,6 +36,31 @@ static void checkpoint(struct bytes input)
     buf_done(&again);
 }
 
+static void submission(struct bytes input)
+{
+    struct submission s;
+    struct checkpoint c;
+    struct buf again;
+    uint64_t size = 0;
+    (void)!submission_size(input, &size);
+    if (submission_parse(input, &s, NULL) != 0)
+        return;
+    (void)!checkpoint_peek(s.note, &c, NULL);
+    buf_init(&again, input.len);
+    submission_text(&s, &again);
+    if (!bytes_equal(buf_view(&again), input))
+        abort();
+    buf_done(&again);
+}
+
+static void any_receipt(struct bytes input)
+{
+    struct receipt r;
+    struct checkpoint c;
+    if (receipt_parse(input, &r, NULL) == 0 && checkpoint_peek(r.checkpoint, &c, NULL) == 0)
+        (void)!receipt_includes(&r, r.extra, &c, NULL);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct note_key key;
@@ -48,5 +74,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     (void)!receipt_verify(input, bytes_str("entry"), &key, &index, &c, &err);
     checkpoint(input);
     entry(input);
+    submission(input);
+    any_receipt(input);
     return 0;
 }

@@ -386,14 +386,14 @@ static void policies_refused(void **state)
         {"log @\nwitness none A\n", "line 2: no witness can be named none"},
         {"log @\nwitness x A\nwitness x B\n", "line 3: this witness is there"},
         {"log @\nwitness x A\nwitness y A\n", "line 3: this witness is there"},
-        {"log @\nwitness x A\nquorum none\n", "line 3: the quorum is not"},
-        {"log @\nwitness x A\nquorum x\n", "line 3: the quorum is not"},
+        {"log @\nwitness x A\nquorum none\n", "not of one log and one group"},
+        {"log @\nwitness x A\nquorum x\n", "not of one log and one group"},
         {"log @\nwitness x A\ngroup g 1 x\nquorum h\n", "line 4: the quorum is not"},
-        {"log @\nwitness x A\ngroup g 1 x\nquorum none\n", "line 4: the quorum is not"},
+        {"log @\nwitness x A\ngroup g 1 x\nquorum none\n", "not of one log and one group"},
         {"log @\nwitness x A\ngroup g 1 x\nquorum g\nquorum g\n", "line 5: a second quorum"},
-        {"log @\nwitness x A\ngroup g 1 x\ngroup h 1 x\n", "line 4: a second group"},
-        {"log @\nwitness x A\ngroup g 1 x\nwitness y B\n", "line 4: a witness behind the group"},
-        {"log @\nwitness x A\nwitness y B\ngroup g 1 x\n", "line 4: a group of 1; there are 2"},
+        {"log @\nwitness x A\ngroup g 1 x\ngroup h 1 x\n", "line 4: word 4 names no witness"},
+        {"log @\nwitness x A\ngroup g 1 x\nwitness y B\nquorum g\n", "not of one log and one group"},
+        {"log @\nwitness x A\nwitness y B\ngroup g 1 x\nquorum g\n", "not of one log and one group"},
         {"log @\nwitness x A\nwitness y B\ngroup g 1 x x\n", "line 4: word 5 names no witness"},
         {"log @\nwitness x A\nwitness y B\ngroup g 1 x z\n", "line 4: word 5 names no witness"},
         {"log @\nwitness x A\ngroup g 0 x\n", "line 3: the group's number"},
@@ -406,7 +406,7 @@ static void policies_refused(void **state)
         {"log @\nquorum none none\n", "line 2: want: quorum"},
         {"log @\nlogs @\n", "line 2: begins with none of"},
         {"log @\nquorum none\r\n", "line 2: a control character"},
-        {"log @\nquorum a b c d e f g h i j k l m n o p q r s t\n", "line 2: too many words"},
+        {"log @\nquorum a b c d e f g h i j k l m n o p q r s t\n", "line 2: want: quorum"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct buf file = expanded(rows[i].text);
@@ -447,7 +447,7 @@ static void seventeen_mirrors_are_too_many(void **state)
     file.len = at;
     buf_str(&file, "witness another ");
     cosign_key_text(&extra, &file);
-    buf_str(&file, "\n");
+    buf_str(&file, "\nquorum another\n");
     assert_int_equal(mirrors_policy_parse(buf_view(&file), &log, &m, &quorum, &err), ERR_FORMAT);
     assert_non_null(strstr(err.text, "more than 16 witnesses"));
     buf_done(&file);
