@@ -30,7 +30,9 @@ static const char usage[] =
     "                                                 make the PIN, the tokens and the keys of one HSM node "
     "(enfilade-tokend\n"
     "                                                 does it); DIR gets identity.pem and public.yaml for the roster\n"
-    "  enfilade-node export --config FILE --out DIR   write a node's ledger as C2SP tlog-tiles, also while it runs\n"
+    "  enfilade-node export --config FILE --out DIR [--until signed|confirmed|witnessed]\n"
+    "                                                 write a node's ledger as C2SP tlog-tiles, also while it runs;\n"
+    "                                                 --until ends it at the newest checkpoint of that kind\n"
     "  enfilade-node export-salts --config FILE       print what opens the commitments of a node's own entries\n"
     "  enfilade-node erase-salts --config FILE --below N\n"
     "                                                 what a stopped node's ledger entries below N commit to can never "
@@ -41,7 +43,7 @@ static const char usage[] =
     "Exit codes: 0 done, 1 internal, 2 usage or configuration, 3 denied, 4 unavailable, 5 integrity.\n";
 
 struct arguments {
-    const char *verb, *config, *out, *below;
+    const char *verb, *config, *out, *below, *until;
     bool json;
 };
 
@@ -109,9 +111,11 @@ static int do_init(const struct arguments *a, struct err *err)
 static int do_export(const struct arguments *a, struct err *err)
 {
     struct node_config *config = NULL;
+    enum newest_kind until = NEWEST_BEST;
+    TRY(newest_kind(a->until, &until, err));
     int rc = load_config(a, &config, err);
     if (rc == 0)
-        rc = export_run(config, a->out, err);
+        rc = a->until != NULL ? export_until(config, a->out, until, err) : export_run(config, a->out, err);
     node_config_free(config);
     return rc;
 }
@@ -157,13 +161,10 @@ static const struct {
 static int parse(int argc, char **argv, struct arguments *a)
 {
     static const struct option options[] = {
-        {"config", required_argument, NULL, 'c'},
-        {"out", required_argument, NULL, 'o'},
-        {"below", required_argument, NULL, 'b'},
-        {"json", no_argument, NULL, 'j'},
-        {"help", no_argument, NULL, 'h'},
-        {"version", no_argument, NULL, 'v'},
-        {NULL, 0, NULL, 0},
+        {"config", required_argument, NULL, 'c'}, {"out", required_argument, NULL, 'o'},
+        {"below", required_argument, NULL, 'b'},  {"until", required_argument, NULL, 'u'},
+        {"json", no_argument, NULL, 'j'},         {"help", no_argument, NULL, 'h'},
+        {"version", no_argument, NULL, 'v'},      {NULL, 0, NULL, 0},
     };
     for (int o = getopt_long(argc, argv, "c:o:hv", options, NULL); o != -1;
          o = getopt_long(argc, argv, "c:o:hv", options, NULL)) {
@@ -173,6 +174,8 @@ static int parse(int argc, char **argv, struct arguments *a)
             a->out = optarg;
         else if (o == 'b')
             a->below = optarg;
+        else if (o == 'u')
+            a->until = optarg;
         else if (o == 'j')
             a->json = true;
         else if (o == 'h' || o == 'v')

@@ -15,13 +15,23 @@ struct raw_token {
 
 struct raw_limits {
     char *connections, *connections_per_address, *begins_per_minute, *denial_days, *workers, *leaf_hours, *store_gib;
-    char *frontier_s;
+    char *frontier_s, *witness_s;
+};
+
+struct raw_witness {
+    char *key, *url, *ca;
+};
+
+struct raw_log {
+    char *key, *origin;
 };
 
 struct raw {
     char *enfilade, *network, *name, *role, *state, *root, *root_hash, *documents, *identity, *identity_key;
-    char **listen, *gossip_listen, *metrics_listen;
-    unsigned listen_count;
+    char **listen, *gossip_listen, *metrics_listen, *witness_listen;
+    unsigned listen_count, witnesses_count, witness_logs_count;
+    struct raw_witness *witnesses;
+    struct raw_log *witness_logs;
     struct raw_token *token;
     struct raw_limits *limits;
 };
@@ -43,8 +53,25 @@ static const cyaml_schema_field_t limit_fields[] = {
     LIMIT(begins_per_minute), LIMIT(denial_days),
     LIMIT(workers),           LIMIT(leaf_hours),
     LIMIT(frontier_s),        LIMIT(store_gib),
+    LIMIT(witness_s),         CYAML_FIELD_END,
+};
+
+static const cyaml_schema_field_t witness_fields[] = {
+    CYAML_FIELD_STRING_PTR("key", CYAML_FLAG_POINTER, struct raw_witness, key, 1, 4096),
+    CYAML_FIELD_STRING_PTR("url", CYAML_FLAG_POINTER, struct raw_witness, url, 1, WITNESS_URL_MAX),
+    CYAML_FIELD_STRING_PTR("ca", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_witness, ca, 1, 1024),
     CYAML_FIELD_END,
 };
+static const cyaml_schema_value_t witness_item = {
+    CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_witness, witness_fields)};
+
+static const cyaml_schema_field_t log_fields[] = {
+    CYAML_FIELD_STRING_PTR("key", CYAML_FLAG_POINTER, struct raw_log, key, 1, 4096),
+    CYAML_FIELD_STRING_PTR("origin", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_log, origin, 1,
+                           NOTE_NAME_MAX),
+    CYAML_FIELD_END,
+};
+static const cyaml_schema_value_t log_item = {CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_log, log_fields)};
 
 static const cyaml_schema_field_t fields[] = {
     TEXT("enfilade", 0, enfilade),
@@ -55,6 +82,11 @@ static const cyaml_schema_field_t fields[] = {
     CYAML_FIELD_SEQUENCE("listen", CYAML_FLAG_POINTER, struct raw, listen, &listen_item, 1, NODE_LISTEN_MAX),
     CYAML_FIELD_STRING_PTR("gossip_listen", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, gossip_listen, 1, 64),
     TEXT("metrics_listen", CYAML_FLAG_OPTIONAL, metrics_listen),
+    CYAML_FIELD_SEQUENCE("witnesses", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, witnesses, &witness_item, 0,
+                         WITNESSES_MAX),
+    TEXT("witness_listen", CYAML_FLAG_OPTIONAL, witness_listen),
+    CYAML_FIELD_SEQUENCE("witness_logs", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, witness_logs, &log_item,
+                         0, WITNESS_LOGS_MAX),
     TEXT("root", 0, root),
     TEXT("root_hash", 0, root_hash),
     TEXT("documents", CYAML_FLAG_OPTIONAL, documents),
@@ -110,6 +142,7 @@ static int read_limits(const struct raw_limits *raw, struct node_config *c, stru
     TRY(read_limit(l->denial_days, "limits.denial_days", 1, 3650, 30, &c->denial_days, err));
     TRY(read_limit(l->workers, "limits.workers", 1, 64, 2, &c->workers, err));
     TRY(read_limit(l->frontier_s, "limits.frontier_s", 1, 3600, 60, &c->frontier_s, err));
+    TRY(read_limit(l->witness_s, "limits.witness_s", 1, 86400, 60, &c->witness_s, err));
     TRY(read_limit(l->leaf_hours, "limits.leaf_hours", 1, 168, 24, &c->leaf_hours, err));
     return read_limit(l->store_gib, "limits.store_gib", 1, 4096, 64, &c->store_gib, err);
 }
@@ -181,6 +214,49 @@ static int read_metrics(const char *path, const char *text, struct node_config *
     return 0;
 }
 
+static int read_witnesses(const char *path, const struct raw *raw, struct node_config *c, struct err *err)
+{
+    if (raw->witnesses_count > 0 && !c->hsm)
+        return err_set(err, ERR_CONFIG, "field witnesses: role config has no log to be witnessed; remove it");
+    c->witnesses = calloc(raw->witnesses_count + 1, sizeof(*c->witnesses));
+    for (size_t i = 0; c->witnesses != NULL && i < raw->witnesses_count; i++) {
+        const struct raw_witness *w = &raw->witnesses[i];
+        TRY(witnesses_read_peer(w->key, w->url, c->witnesses, i, err));
+        c->witnesses[c->witness_count++].ca = resolve(path, w->ca);
+        if (w->ca != NULL && c->witnesses[i].ca == NULL)
+            return err_set(err, ERR_NOMEM, "out of memory");
+    }
+    return c->witnesses != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+static int read_witness_door(const char *path, const struct raw *raw, struct node_config *c, struct err *err)
+{
+    const char *text = raw->witness_listen;
+    struct sockaddr_storage to;
+    if (text == NULL && raw->witness_logs_count > 0)
+        return err_set(err, ERR_CONFIG, "field witness_logs: these logs need an address to call; add witness_listen");
+    if (text == NULL)
+        return 0;
+    bool is_unix = strncmp(text, "unix:", 5) == 0 && text[5] != '\0';
+    if (!is_unix && address_parse(text, &to) != 0)
+        return err_set(err, ERR_CONFIG,
+                       "field witness_listen: '%s' is neither a numeric address with a port, like 127.0.0.1:7900, nor "
+                       "unix:PATH",
+                       text);
+    c->witness_listen = is_unix ? resolve(path, text + 5) : strdup(text);
+    c->witness_logs = calloc(raw->witness_logs_count + 1, sizeof(*c->witness_logs));
+    if (c->witness_listen == NULL || c->witness_logs == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    if (strlen(c->witness_listen) > SOCKET_PATH_MAX)
+        return err_set(err, ERR_CONFIG, "field witness_listen: a socket's path has at most %u bytes: shorten %s",
+                       SOCKET_PATH_MAX, c->witness_listen);
+    for (; c->witness_log_count < raw->witness_logs_count; c->witness_log_count++) {
+        const struct raw_log *l = &raw->witness_logs[c->witness_log_count];
+        TRY(witnesses_read_log(l->key, l->origin, c->network, c->witness_logs, c->witness_log_count, err));
+    }
+    return 0;
+}
+
 static int convert(const char *path, const struct raw *raw, struct node_config *c, struct err *err)
 {
     if (strcmp(raw->enfilade, "node/v1") != 0)
@@ -209,6 +285,8 @@ static int convert(const char *path, const struct raw *raw, struct node_config *
     }
     TRY(read_gossip(raw, c, err));
     TRY(read_metrics(path, raw->metrics_listen, c, err));
+    TRY(read_witnesses(path, raw, c, err));
+    TRY(read_witness_door(path, raw, c, err));
     if (c->state == NULL || c->root == NULL || c->identity == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     return 0;
@@ -264,5 +342,10 @@ void node_config_free(struct node_config *c)
         free(c->listen[i]);
     free(c->gossip_listen);
     free(c->metrics_listen);
+    for (size_t i = 0; i < c->witness_count; i++)
+        free(c->witnesses[i].ca);
+    free(c->witnesses);
+    free(c->witness_listen);
+    free(c->witness_logs);
     free(c);
 }

@@ -5,6 +5,7 @@
 #include "common/base/bytes.h"
 #include "common/base/yaml.h"
 #include "common/crypto/hash.h"
+#include "node/base/witnesses.h"
 
 #define NODE_LISTEN_MAX 8
 
@@ -19,7 +20,12 @@ struct node_config {
     char *metrics_listen; /* a loopback address, the absolute path of a socket, or NULL */
     unsigned token_uid;
     unsigned connections, connections_per_address, begins_per_minute, denial_days, workers;
-    unsigned leaf_hours, store_gib, frontier_s;
+    unsigned leaf_hours, store_gib, frontier_s, witness_s;
+    struct witness_peer *witnesses; /* who is asked to cosign the own log */
+    size_t witness_count;
+    char *witness_listen; /* an address, the absolute path of a socket, or NULL: this node is no witness */
+    struct witness_log *witness_logs;
+    size_t witness_log_count;
 };
 
 /* Errors name file, line, field and remedy (ERR_CONFIG, ERR_FORMAT, ERR_NOT_FOUND). */

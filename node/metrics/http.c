@@ -23,7 +23,7 @@ struct client {
     union endpoint end;
     http_parser parser;
     size_t read_len;
-    struct buf url, answer;
+    struct buf url, body, answer;
     uv_write_t write;
 };
 
@@ -33,8 +33,8 @@ struct http {
     bool has_newcomer; /* not accepted yet; libuv announces no other until it is */
     unsigned handle_count;
     uint64_t arrivals;
-    http_page page;
-    void *arg;
+    struct http_site site;
+    size_t request_max;
     char input[HTTP_REQUEST_MAX]; /* of all clients: each piece is parsed at once */
     struct client clients[HTTP_CLIENTS_MAX];
 };
@@ -60,6 +60,7 @@ static void on_client_closed(uv_handle_t *handle)
 {
     struct client *c = handle->data;
     buf_done(&c->url);
+    buf_done(&c->body);
     buf_done(&c->answer);
     c->number = 0;
     if (c->http->has_newcomer)
@@ -81,13 +82,15 @@ static void on_written(uv_write_t *write, int status)
     hang_up(write->handle->data);
 }
 
-static void answer(struct client *c, enum http_status status, struct bytes body)
+static void answer(struct client *c, enum http_status status, const char *type, struct bytes body)
 {
+    const struct http_site *site = &c->http->site;
     (void)uv_read_stop(&c->end.stream);
     buf_printf(&c->answer,
-               "HTTP/1.1 %d %s\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
-               "Content-Length: %zu\r\nAllow: GET, HEAD\r\nConnection: close\r\n\r\n",
-               (int)status, http_status_str(status), body.len);
+               "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\nAllow: GET, HEAD%s\r\n"
+               "Connection: close\r\n\r\n",
+               (int)status, http_status_str(status), type != NULL ? type : site->type, body.len,
+               site->post != NULL ? ", POST" : "");
     if (c->parser.method != HTTP_HEAD)
         buf_put(&c->answer, body);
     uv_buf_t out = uv_buf_init((char *)c->answer.p, (unsigned)c->answer.len);
@@ -95,21 +98,39 @@ static void answer(struct client *c, enum http_status status, struct bytes body)
         hang_up(c);
 }
 
-static void answer_page(struct client *c)
+void http_answer(struct http *h, uint64_t request, enum http_code code, const char *type,
+                 struct bytes body)
 {
-    const char *url = buf_cstr(&c->url);
-    if (url == NULL) {
-        hang_up(c);
-        return;
-    }
+    for (struct client *c = h->clients; c < h->clients + HTTP_CLIENTS_MAX; c++)
+        if (c->number == request && !uv_is_closing(&c->end.handle))
+            answer(c, (enum http_status)code, type, body);
+}
+
+static void answer_page(struct client *c, struct bytes path)
+{
     struct buf body;
     buf_init(&body, HTTP_BODY_MAX);
-    enum http_code code = c->http->page(c->http->arg, BYTES(c->url.p, strcspn(url, "?")), &body);
+    enum http_code code = c->http->site.page(c->http->site.arg, path, &body);
     if (buf_ok(&body))
-        answer(c, (enum http_status)code, buf_view(&body));
+        answer(c, (enum http_status)code, NULL, buf_view(&body));
     else
         hang_up(c);
     buf_done(&body);
+}
+
+static void serve(struct client *c)
+{
+    const struct http_site *site = &c->http->site;
+    const char *url = buf_cstr(&c->url);
+    (void)uv_read_stop(&c->end.stream);
+    if (url == NULL || !buf_ok(&c->body))
+        hang_up(c);
+    else if (c->parser.method == HTTP_GET || c->parser.method == HTTP_HEAD)
+        answer_page(c, BYTES(url, strcspn(url, "?")));
+    else if (c->parser.method == HTTP_POST && site->post != NULL)
+        site->post(site->arg, c->number, BYTES(url, strcspn(url, "?")), buf_view(&c->body));
+    else
+        answer(c, HTTP_STATUS_METHOD_NOT_ALLOWED, NULL, bytes_str("use GET\n"));
 }
 
 /* ---- the request */
@@ -118,6 +139,13 @@ static int on_url(http_parser *parser, const char *piece, size_t len)
 {
     struct client *c = parser->data;
     buf_put(&c->url, BYTES((const uint8_t *)piece, len));
+    return 0;
+}
+
+static int on_body(http_parser *parser, const char *piece, size_t len)
+{
+    struct client *c = parser->data;
+    buf_put(&c->body, BYTES((const uint8_t *)piece, len));
     return 0;
 }
 
@@ -130,14 +158,16 @@ static int on_complete(http_parser *parser)
 static void on_alloc(uv_handle_t *handle, size_t wanted, uv_buf_t *ret)
 {
     struct client *c = handle->data;
+    size_t left = c->http->request_max - c->read_len;
     (void)wanted;
-    *ret = uv_buf_init(c->http->input, (unsigned)(HTTP_REQUEST_MAX - c->read_len));
+    *ret =
+        uv_buf_init(c->http->input, (unsigned)(left < HTTP_REQUEST_MAX ? left : HTTP_REQUEST_MAX));
 }
 
 static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
 {
-    static const http_parser_settings settings = {.on_url = on_url,
-                                                  .on_message_complete = on_complete};
+    static const http_parser_settings settings = {
+        .on_url = on_url, .on_body = on_body, .on_message_complete = on_complete};
     struct client *c = stream->data;
     if (len < 0)
         hang_up(c);
@@ -145,14 +175,12 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
         return;
     c->read_len += (size_t)len;
     (void)http_parser_execute(&c->parser, &settings, input->base, (size_t)len);
-    if (c->parser.http_errno == HPE_OK && c->read_len < HTTP_REQUEST_MAX)
+    if (c->parser.http_errno == HPE_OK && c->read_len < c->http->request_max)
         return;
     if (c->parser.http_errno != HPE_PAUSED)
-        answer(c, HTTP_STATUS_BAD_REQUEST, bytes_str("no HTTP request, or too long\n"));
-    else if (c->parser.method != HTTP_GET && c->parser.method != HTTP_HEAD)
-        answer(c, HTTP_STATUS_METHOD_NOT_ALLOWED, bytes_str("use GET\n"));
+        answer(c, HTTP_STATUS_BAD_REQUEST, NULL, bytes_str("no HTTP request, or too long\n"));
     else
-        answer_page(c);
+        serve(c);
 }
 
 /* ---- listening */
@@ -162,6 +190,7 @@ static void seat_newcomer(struct http *h, struct client *c)
     h->has_newcomer = false;
     *c = (struct client){.http = h, .number = ++h->arrivals, .parser.data = c};
     buf_init(&c->url, HTTP_REQUEST_MAX);
+    buf_init(&c->body, h->request_max);
     buf_init(&c->answer, HEAD_MAX + HTTP_BODY_MAX);
     http_parser_init(&c->parser, HTTP_REQUEST);
     add_handle(h, h->listener.handle.loop, &c->end, c);
@@ -213,15 +242,15 @@ static int listen_on(struct http *h, const char *where, struct err *err)
     return err_set(err, ERR_CONFIG, "%s: %s", where, rc == UV_EADDRINUSE ? TAKEN : uv_strerror(rc));
 }
 
-int http_start(uv_loop_t *loop, const char *where, http_page page, void *arg, struct http **ret,
+int http_start(uv_loop_t *loop, const char *where, const struct http_site *site, struct http **ret,
                struct err *err)
 {
     struct http *h = calloc(1, sizeof(*h));
     if (h == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     h->is_unix = where[0] == '/';
-    h->page = page;
-    h->arg = arg;
+    h->site = *site;
+    h->request_max = site->post != NULL ? HTTP_POST_MAX : HTTP_REQUEST_MAX;
     add_handle(h, loop, &h->listener, h);
     int rc = listen_on(h, where, err);
     if (rc == 0)

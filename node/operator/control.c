@@ -7,6 +7,7 @@
 #include "node/documents/calendar.h"
 #include "node/operator/health.h"
 #include "node/operator/margins.h"
+#include "node/operator/records.h"
 #include "node/release/denial.h"
 #include "node/replication/mesh.h"
 #include <stdio.h>
@@ -277,6 +278,13 @@ static void on_entries(struct client *c, const struct message *in)
         reply_error(c, rc);
 }
 
+static void on_records(struct client *c, const struct message *in)
+{
+    int rc = records_read(c->control->parts.node, in, on_entries_read, c);
+    if (rc != 0)
+        reply_error(c, rc);
+}
+
 /* ---- the ledger of the whole network */
 
 static void on_audit(struct client *c, const struct message *in)
@@ -387,7 +395,8 @@ static const struct {
     {MESSAGE_LOG_GET, on_log_get},     {MESSAGE_FORKS_GET, on_forks},
     {MESSAGE_ENDINGS_GET, on_endings}, {MESSAGE_HEALTH_GET, on_health},
     {MESSAGE_COLLATERAL, on_import},   {MESSAGE_COLLATERAL_LIST_GET, on_collateral_list},
-    {MESSAGE_MARGINS_GET, on_margins},
+    {MESSAGE_MARGINS_GET, on_margins}, {MESSAGE_HEADS_GET, on_records},
+    {MESSAGE_SALTS_GET, on_records},   {MESSAGE_DENIALS_GET, on_records},
 };
 #define HANDLER_COUNT (sizeof(handlers) / sizeof(handlers[0]))
 

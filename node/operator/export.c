@@ -1,7 +1,9 @@
 /* export: a node's ledger, read piece by piece. */
 #include "node/operator/export.h"
 #include "common/ledger/entry.h"
+#include "common/ledger/policy_file.h"
 #include "common/ledger/tiles.h"
+#include "node/ledger/own_heads.h"
 #include "node/ledger/tree_rows.h"
 #include "node/store/salts.h"
 #include <errno.h>
@@ -15,7 +17,10 @@
 
 struct reading {
     struct store *store;
-    struct buf note; /* the newest checkpoint */
+    const struct node_config *config;
+    enum newest_kind until;
+    struct newest newest;
+    struct bytes note; /* the checkpoint at which it ends */
     struct checkpoint head;
     uint64_t minimum;
     uint8_t entry[ENTRY_MAX]; /* the last one */
@@ -49,14 +54,19 @@ static int read_entry(void *arg, uint64_t index, struct bytes *ret_view)
     return rc;
 }
 
-/* The newest checkpoint; entries behind it are not signed yet and stay out. */
-static int newest(struct store_txn *t, struct bytes *ret_note, struct checkpoint *ret_checkpoint, struct err *err)
+static int read_newest(void *arg, struct newest *ret, struct err *err)
 {
-    struct bytes key, text;
-    if (store_last(t, STORE_CHECKPOINTS, &key, ret_note) != 0)
-        return err_set(err, ERR_NOT_FOUND, "this node has no signed checkpoint yet: nothing to export");
-    TRY(note_text(*ret_note, &text, err));
-    return checkpoint_parse(text, ret_checkpoint, err);
+    const struct reading *r = arg;
+    for (size_t i = 0; i < r->config->witness_count; i++)
+        policy_file_witness(&r->config->witnesses[i].key, &ret->witnesses);
+    return own_heads_read(r->store, ret, err);
+}
+
+static bool has_file(const char *folder, const char *name)
+{
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s/%s", folder, name);
+    return access(path, F_OK) == 0;
 }
 
 /* Of entries that were pruned before the log was lost a snapshot brings only the hashes that later roots need: where
@@ -88,28 +98,21 @@ static int open_store(const struct node_config *config, struct store **ret, stru
 /* What there is to export: the rest is read as it was then, for the log only grows. */
 static int read_head(struct reading *r, struct err *err)
 {
+    const struct newest_source source = {read_newest, r, has_file(r->config->state, "control")};
     struct store_txn *t = NULL;
-    struct bytes note = BYTES_NONE;
+    TRY(newest_choose(&source, r->until, &r->newest, &r->note, &r->head, err));
     TRY(store_begin(r->store, false, &t, err));
-    int rc = newest(t, &note, &r->head, err);
-    if (rc == 0)
-        rc = tree_minimum(t, &r->minimum, err);
+    int rc = tree_minimum(t, &r->minimum, err);
     if (rc == 0)
         rc = check_upper(t, r->minimum, err);
-    r->note.len = 0;
-    buf_put(&r->note, note);
     store_abort(t);
-    return rc == 0 && !buf_ok(&r->note) ? err_set(err, ERR_NOMEM, "out of memory") : rc;
+    if (rc == 0 && r->minimum > 0 && r->head.size <= r->minimum)
+        return err_set(err, ERR_UNAVAILABLE, "that checkpoint has %llu entries, and all of them are pruned",
+                       (unsigned long long)r->head.size);
+    return rc;
 }
 
 /* ---- entries that are pruned while they are exported */
-
-static bool has_export(const char *folder)
-{
-    char path[PATH_MAX];
-    (void)snprintf(path, sizeof(path), "%s/checkpoint", folder);
-    return access(path, F_OK) == 0;
-}
 
 /* The tiles of entries [from, to) that were written before the entries went: without those after them they are no log.
  */
@@ -143,29 +146,36 @@ static int look_again(struct reading *r, const char *folder, bool is_older, int 
 
 static int write_tiles(struct reading *r, const char *folder, struct err *err)
 {
-    bool is_older = has_export(folder), again = true;
+    bool is_older = has_file(folder, "checkpoint"), again = true;
     int rc = read_head(r, err);
     while (rc == 0 && again) {
         const struct tiles_source source = {read_node, read_entry, r, r->minimum};
-        rc = tiles_write(folder, &source, r->head.size, buf_view(&r->note), err);
+        rc = tiles_write(folder, &source, r->head.size, r->note, err);
         rc = look_again(r, folder, is_older, rc, &again, err);
     }
-    return rc;
+    return rc == 0 ? newest_write(&r->newest, folder, r->head.size, err) : rc;
 }
 
 int export_run(const struct node_config *config, const char *folder, struct err *err)
 {
+    return export_until(config, folder, NEWEST_BEST, err);
+}
+
+int export_until(const struct node_config *config, const char *folder, enum newest_kind until, struct err *err)
+{
     struct reading *r = calloc(1, sizeof(*r));
     if (r == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    buf_init(&r->note, CHECKPOINT_MAX);
+    r->config = config;
+    r->until = until;
+    newest_init(&r->newest);
     int rc = open_store(config, &r->store, err);
     if (rc == 0)
         rc = write_tiles(r, folder, err);
     if (rc == 0)
         (void)printf("%s: %llu entries of %s\n", folder, (unsigned long long)r->head.size, r->head.origin);
     store_close(r->store);
-    buf_done(&r->note);
+    newest_done(&r->newest);
     free(r);
     return rc;
 }

@@ -73,47 +73,84 @@ func newCosigner(vkey string) (c cosigner, err error) {
 	return cosigner{part[0], binary.BigEndian.Uint32(hash), key[1:]}, nil
 }
 
-// policy is a C2SP tlog-policy of one log and one group of witnesses.
+// member is a witness (by its key) or a group of a policy.
+type member struct {
+	key     note.Verifier
+	members []*member
+	least   int
+}
+
+// short is nil if the signatures are enough for it.
+func (m *member) short(sigs []note.Signature) error {
+	count := 0
+	for _, sig := range sigs {
+		if m.key != nil && sig.Name == m.key.Name() && sig.Hash == m.key.KeyHash() {
+			count++
+		}
+	}
+	for _, inner := range m.members {
+		if inner.short(sigs) == nil {
+			count++
+		}
+	}
+	if count < m.least {
+		return fmt.Errorf("%d of the %d cosignatures needed", count, m.least)
+	}
+	return nil
+}
+
+// policy is a C2SP tlog-policy of one log.
 type policy struct {
 	log       string
 	cosigners []note.Verifier
-	least     int
+	quorum    *member
+}
+
+// readGroup takes its members out of free: each can be in one group only.
+func readGroup(word []string, free map[string]*member) (*member, error) {
+	group := &member{least: map[string]int{"any": 1, "all": len(word) - 1}[word[0]]}
+	if group.least == 0 {
+		group.least, _ = strconv.Atoi(word[0])
+	}
+	for _, name := range word[1:] {
+		if free[name] == nil {
+			return nil, fmt.Errorf("policy: %s is no witness, or twice in the group", name)
+		}
+		group.members = append(group.members, free[name])
+		delete(free, name)
+	}
+	if group.least < 1 || group.least > len(group.members) {
+		return nil, errors.New("policy: a group that cannot be")
+	}
+	return group, nil
 }
 
 func readPolicy(data []byte) (p policy, err error) {
-	witness, group := map[string]note.Verifier{}, ""
+	free := map[string]*member{}
 	for _, line := range strings.Split(string(data), "\n") {
 		word := strings.Fields(line)
 		switch {
 		case len(word) == 0 || strings.HasPrefix(word[0], "#"):
 		case len(word) == 2 && word[0] == "log" && p.log == "":
 			p.log = word[1]
-		case len(word) == 3 && word[0] == "witness" && witness[word[1]] == nil:
+		case len(word) == 3 && word[0] == "witness" && free[word[1]] == nil:
 			c, err := newCosigner(word[2])
 			if err != nil {
 				return p, err
 			}
-			witness[word[1]] = c
-		case len(word) >= 4 && word[0] == "group" && group == "":
-			group = word[1]
-			if p.least, err = strconv.Atoi(word[2]); err != nil {
+			free[word[1]], p.cosigners = &member{key: c, least: 1}, append(p.cosigners, c)
+		case len(word) >= 4 && word[0] == "group" && free[word[1]] == nil:
+			if free[word[1]], err = readGroup(word[2:], free); err != nil {
 				return p, err
 			}
-			for _, name := range word[3:] {
-				if witness[name] == nil {
-					return p, fmt.Errorf("policy: %s is no witness, or twice in the group", name)
-				}
-				p.cosigners = append(p.cosigners, witness[name])
-				delete(witness, name)
-			}
-		case len(word) == 2 && word[0] == "quorum" && word[1] == group:
-			group = "\n" // nothing may name it again
+		case len(word) == 2 && word[0] == "quorum" && p.quorum == nil && free[word[1]] != nil:
+			p.quorum = free[word[1]]
 		default:
 			return p, fmt.Errorf("policy: %q", line)
 		}
 	}
-	if group != "\n" || p.log == "" || p.least < 1 || p.least > len(p.cosigners) {
-		return p, errors.New("policy: no log, no quorum, or one that cannot be")
+	if p.quorum == nil || p.log == "" {
+		return p, errors.New("policy: no log or no quorum")
 	}
 	return p, nil
 }
@@ -152,8 +189,8 @@ func checkConfirmed(receipt, entry []byte, p policy) (*note.Note, error) {
 		return nil, err
 	}
 	n, err := note.Open(checkpoint, note.VerifierList(append([]note.Verifier{log}, p.cosigners...)...))
-	if err == nil && len(n.Sigs) < 1+p.least {
-		err = fmt.Errorf("%d of the %d cosignatures needed", len(n.Sigs)-1, p.least)
+	if err == nil {
+		err = p.quorum.short(n.Sigs)
 	}
 	return n, err
 }
@@ -257,6 +294,9 @@ func openCheckpoint(data []byte, vkey string) (tree tlog.Tree, n *note.Note, err
 func openReceipt(data []byte, vkey string) (index int64, proof tlog.RecordProof, tree tlog.Tree, n *note.Note, err error) {
 	head, rest, _ := bytes.Cut(data, []byte("\n\n"))
 	line := strings.Split(string(head), "\n")
+	if len(line) > 1 && strings.HasPrefix(line[1], "extra ") {
+		line = append(line[:1], line[2:]...)
+	}
 	if len(line) < 2 || line[0] != "c2sp.org/tlog-proof@v1" || !strings.HasPrefix(line[1], "index ") {
 		err = errors.New("receipt: first lines")
 		return

@@ -1,0 +1,63 @@
+/* own_heads: three notes from three tables, in one transaction. */
+#include "node/ledger/own_heads.h"
+#include "node/ledger/held.h"
+#include <inttypes.h>
+
+#define WITNESSED bytes_str("witnessed")
+
+static void put_if_held(struct bytes note, uint64_t size, struct buf *ret)
+{
+    struct checkpoint c;
+    if (checkpoint_peek(note, &c, NULL) == 0 && c.size <= size)
+        buf_put(ret, note);
+}
+
+static int read_notes(struct store_txn *t, struct newest *ret, struct err *err)
+{
+    struct bytes key, note;
+    struct checkpoint head;
+    struct mirror_record record;
+    if (store_last(t, STORE_CHECKPOINTS, &key, &note) != 0)
+        return 0;
+    buf_put(&ret->note[NEWEST_SIGNED], note);
+    TRY(checkpoint_peek(note, &head, err));
+    int rc = record_get(t, OWN_LOG, &record, err);
+    if (rc == 0)
+        put_if_held(record.confirmed.note, head.size, &ret->note[NEWEST_CONFIRMED]);
+    record_done(&record);
+    if (rc == 0 && store_get(t, STORE_META, WITNESSED, &note) == 0)
+        put_if_held(note, head.size, &ret->note[NEWEST_WITNESSED]);
+    return rc;
+}
+
+int own_heads_read(struct store *s, struct newest *ret, struct err *err)
+{
+    struct store_txn *t = NULL;
+    TRY(store_begin(s, false, &t, err));
+    int rc = read_notes(t, ret, err);
+    store_abort(t);
+    return rc;
+}
+
+int own_heads_put_witnessed(struct store *s, struct bytes note, struct err *err)
+{
+    struct store_txn *t = NULL;
+    TRY(store_begin(s, true, &t, err));
+    int rc = store_put(t, STORE_META, WITNESSED, note, false, err);
+    if (rc == 0)
+        return store_commit(t, err);
+    store_abort(t);
+    return rc;
+}
+
+int own_heads_prove(struct store *s, uint64_t size, struct submission *ret, struct err *err)
+{
+    struct held_log log = {.author = OWN_LOG};
+    TRY(store_begin(s, false, &log.txn, err));
+    int rc = merkle_consistency(ret->old_size, size, held_node, &log, ret->proof, &ret->count);
+    store_abort(log.txn);
+    if (rc == ERR_INTEGRITY)
+        return err_set(err, ERR_NOT_FOUND, "it has size %" PRIu64 ", and the hashes that lead on from there are pruned",
+                       ret->old_size);
+    return rc == 0 ? 0 : err_set(err, rc, "no proof from size %" PRIu64 " to %" PRIu64, ret->old_size, size);
+}
