@@ -17,7 +17,12 @@
     X(author, 0x08)                                                                                                    \
     X(entry, 0x10)                                                                                                     \
     X(out, 0x20)                                                                                                       \
-    X(roster, 0x80)
+    X(roster, 0x80)                                                                                                    \
+    X(since, 0x200)                                                                                                    \
+    X(until, 0x400)                                                                                                    \
+    X(device, 0x800)                                                                                                   \
+    X(operation, 0x1000)                                                                                               \
+    X(outcome, 0x2000)
 enum audit_option {
 #define AUDIT_BIT(option, bit) AUDIT_##option = (bit),
     AUDIT_VALUES(AUDIT_BIT)
@@ -28,6 +33,7 @@ enum audit_option {
 
 struct audit_given {
     const char *config, *from, *count, *node, *author, *entry, *out, *roster;
+    const char *since, *until, *device, *operation, *outcome;
     struct cli_list policies;
     bool json, pairs;
     struct cli_list words;
@@ -53,6 +59,7 @@ int audit_receipt(int argc, char **argv);
 int audit_evidence(int argc, char **argv);
 int audit_policy(int argc, char **argv);
 int audit_report(int argc, char **argv);
+int audit_export(int argc, char **argv);
 
 const struct client_node *audit_node(const struct client_config *c, const char *name); /* NULL */
 const struct document *audit_roster(const struct cli_shelf *shelf, struct err *err);   /* NULL and ERR_DOCUMENTS */

@@ -6,26 +6,16 @@
 #include <limits.h>
 #include <string.h>
 
-#define POLICY_MAX (64u * 1024u)
-
 struct choice { /* one roster, or all of them */
     uint64_t version;
     bool all;
 };
 
-static int make_policy(const struct document *roster, const char *node, struct buf *ret, struct err *err)
-{
-    struct audit_log log;
-    TRY(audit_trust_roster(roster, node, &log, err));
-    mirrors_policy(&log.log, &log.mirrors, ret);
-    return buf_ok(ret) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-}
-
 static int print_policy(const struct document *roster, const char *node, struct err *err)
 {
     struct buf text;
-    buf_init(&text, POLICY_MAX);
-    int rc = make_policy(roster, node, &text, err);
+    buf_init(&text, POLICY_FILE_MAX);
+    int rc = audit_trust_roster(roster, node, &text, err);
     if (rc == 0)
         fwrite(text.p, 1, text.len, stdout);
     buf_done(&text);
@@ -73,9 +63,9 @@ static int write_policy(const struct rosters *r, size_t i, const char *node, con
         snprintf(path, sizeof(path), "%s/%s-%llu%s.policy", folder, node, (unsigned long long)roster->version, suffix);
     if (n < 0 || (size_t)n >= sizeof(path))
         return err_set(err, ERR_USAGE, "--out: path too long");
-    buf_init(&text, POLICY_MAX);
+    buf_init(&text, POLICY_FILE_MAX);
     buf_printf(&text, "# %s by roster version %llu, SHA-256 %s\n", node, (unsigned long long)roster->version, hex);
-    int rc = make_policy(roster, node, &text, err);
+    int rc = audit_trust_roster(roster, node, &text, err);
     if (rc == 0)
         rc = file_write(path, buf_view(&text), 0644, err);
     if (rc == 0)

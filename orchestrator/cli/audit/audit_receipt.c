@@ -14,31 +14,42 @@ struct seen {
     char node[NOTE_NAME_MAX + 1]; /* origin of the log */
     uint64_t index, size;
     unsigned cosigned, quorum, mirrors;
+    bool is_confirmed;
 };
+
+/* Entries of other kinds of logs are just bytes. */
+static int check_index(const struct checkpoint *c, struct bytes entry, uint64_t index, struct err *err)
+{
+    struct bytes network, node;
+    struct message *e = NULL;
+    if (!checkpoint_origin_split(bytes_str(c->origin), &network, &node) || entry_parse(entry, &e, NULL) != 0)
+        return 0;
+    bool same = e->entry.index == index;
+    message_free(e);
+    return same ? 0 : err_set(err, ERR_PROOF, "the entry says that it has another index than the receipt");
+}
 
 static int check(const struct audit_log *log, struct bytes entry, struct bytes receipt, struct seen *ret,
                  struct err *err)
 {
+    struct receipt r;
     struct checkpoint c;
-    struct message *e = NULL;
-    struct bytes note;
-    TRY(receipt_verify(receipt, entry, &log->log, &ret->index, &c, err));
-    TRY(entry_parse(entry, &e, err));
-    bool same = e->entry.index == ret->index;
-    message_free(e);
-    if (!same)
-        return err_set(err, ERR_PROOF, "the entry says that it has another index than the receipt");
+    struct err why = {0};
+    TRY(receipt_parse(receipt, &r, err));
+    TRY(checkpoint_open_any(r.checkpoint, &log->log, log->log.name, &c, err));
+    TRY(receipt_includes(&r, entry, &c, err));
+    ret->index = r.index;
+    TRY(check_index(&c, entry, r.index, err));
     memcpy(ret->node, c.origin, sizeof(ret->node));
     ret->size = c.size;
-    ret->mirrors = (unsigned)log->mirrors.count;
-    ret->quorum = log->quorum;
-    TRY(receipt_note(receipt, &note, err));
-    TRY(cosign_count(note, &log->mirrors, NULL, &ret->cosigned, err));
-    if (log->demanded && log->quorum == 0)
+    ret->mirrors = (unsigned)log->quorum.witness_count;
+    ret->quorum = quorum_least(&log->quorum);
+    int rc = quorum_judge(&log->quorum, r.checkpoint, &ret->cosigned, &why);
+    ret->is_confirmed = rc == 0 && ret->quorum > 0;
+    if (rc != 0 && (rc != ERR_QUORUM || log->demanded))
+        return err_set(err, rc, "%s", why.text);
+    if (log->demanded && ret->quorum == 0)
         return err_set(err, ERR_QUORUM, "the policy names no quorum: it says quorum none");
-    if (log->demanded && ret->cosigned < log->quorum)
-        return err_set(err, ERR_QUORUM, "%u cosignatures of %u mirrors, and the policy demands %u", ret->cosigned,
-                       ret->mirrors, log->quorum);
     return 0;
 }
 
@@ -63,7 +74,7 @@ static void tell(struct json *j, const char *name, const struct seen *s, const s
         printf("%s: holds: entry %" PRIu64 " of %s, under the checkpoint of %" PRIu64 " entries; cosigned by %u of %u "
                "mirrors: %s\n",
                name, s->index, s->node, s->size, s->cosigned, s->mirrors,
-               s->quorum > 0 && s->cosigned >= s->quorum ? "confirmed" : "not confirmed");
+               s->is_confirmed ? "confirmed" : "not confirmed");
     }
 }
 
@@ -136,13 +147,20 @@ static int check_report(const struct audit_trust *t, const char *path, struct by
 
 /* ---- a receipt and its entry as two files */
 
-/* The log that the receipt speaks of, before anything of it is verified. */
-static int read_origin(struct bytes receipt, struct checkpoint *ret, struct err *err)
+/* Nobody signed `extra`; if it is not the entry, the proof fails. */
+static int read_entry(const struct audit_given *g, struct bytes extra, struct buf *ret, struct err *err)
 {
-    struct bytes note, text;
-    TRY(receipt_note(receipt, &note, err));
-    TRY(note_text(note, &text, err));
-    return checkpoint_parse(text, ret, err);
+    struct buf text;
+    *ret = (struct buf){0};
+    if (g->entry != NULL)
+        return file_read(g->entry, RECEIPT_ANY_MAX, ret, err);
+    if (extra.len == 0)
+        return err_set(err, ERR_USAGE, "audit receipt: a receipt needs the bytes of its entry: --entry FILE");
+    buf_init(&text, RECEIPT_ANY_MAX);
+    buf_put(&text, extra);
+    int rc = text_base64(buf_cstr(&text), "extra", RECEIPT_ANY_MAX, ret, err);
+    buf_done(&text);
+    return rc;
 }
 
 /* Whatever is wrong with the receipt is the answer; an error is only what keeps it from being judged: no entry, no key.
@@ -154,16 +172,18 @@ static int check_files(const struct audit_trust *t, const struct audit_given *g,
     const struct audit_log *log = NULL;
     struct seen s = {.index = 0};
     struct err why = {0};
+    struct receipt r;
     struct checkpoint c;
-    if (g->entry == NULL)
-        return err_set(err, ERR_USAGE, "audit receipt: a receipt needs the bytes of its entry: --entry FILE");
-    int rc = read_origin(receipt, &c, &why);
+    int rc = receipt_parse(receipt, &r, &why);
     if (rc == 0)
-        TRY(audit_trust_find(t, c.origin, &log, err));
-    TRY(file_read(g->entry, ENTRY_MAX, &entry, err));
-    if (rc == 0)
+        rc = checkpoint_peek(r.checkpoint, &c, &why);
+    int fault = read_entry(g, r.extra, &entry, err);
+    if (fault == 0 && rc == 0)
+        fault = audit_trust_find(t, c.origin, &log, err);
+    if (fault == 0 && rc == 0)
         rc = check(log, buf_view(&entry), receipt, &s, &why);
     buf_done(&entry);
+    TRY(fault);
     if (rc != 0)
         *ret_exit = EXIT_INTEGRITY;
     tell(j, g->words.at[0], &s, &why);

@@ -5,54 +5,75 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define POLICY_MAX (64u * 1024u)
-
-static int from_policy(const char *path, struct audit_log *ret, struct err *err)
+int audit_trust_read(const char *path, struct buf *ret_text, struct policy_file *ret, struct err *err)
 {
-    struct buf file, text = {0};
-    int rc = file_read(path, POLICY_MAX, &file, err);
+    struct buf file;
+    *ret_text = (struct buf){0};
+    int rc = file_read(path, POLICY_FILE_MAX, &file, err);
     if (rc == 0)
-        rc = plain_text(buf_view(&file), &text, NULL, err);
-    if (rc == 0 && text.len > 0 && text.p[text.len - 1] != '\n')
-        buf_str(&text, "\n");
+        rc = plain_text(buf_view(&file), ret_text, NULL, err);
+    if (rc == 0 && ret_text->len > 0 && ret_text->p[ret_text->len - 1] != '\n')
+        buf_str(ret_text, "\n");
     if (rc == 0)
-        rc = mirrors_policy_parse(buf_view(&text), &ret->log, &ret->mirrors, &ret->quorum, err);
+        rc = policy_file_parse(buf_view(ret_text), ret, err);
     rc = cli_value(rc, err);
     buf_done(&file);
-    buf_done(&text);
-    ret->demanded = true;
     return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
 }
 
-/* Which one of two should judge cannot be known. */
-static int refuse_twice(const struct audit_trust *t, const char *path, struct err *err)
+static int make_room(struct audit_trust *t, size_t more, struct err *err)
 {
-    const char *name = t->logs[t->count - 1].log.name;
-    for (size_t i = 0; i + 1 < t->count; i++)
-        if (strcmp(t->logs[i].log.name, name) == 0)
-            return err_set(err, ERR_USAGE, "%s: a second policy of %s; name the one of the time that is judged", path,
-                           name);
+    struct audit_log *grown = realloc(t->logs, (t->count + more + 1) * sizeof(*grown));
+    if (grown == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    t->logs = grown;
     return 0;
 }
 
-static void from_roster(const struct document *roster, const struct roster_node *n, struct audit_log *ret)
+static int add_policy(struct audit_trust *t, const char *path, struct err *err)
 {
-    ret->log = n->log;
-    ret->mirrors.count = roster_mirrors(roster, bytes_str(n->name), ret->mirrors.key);
-    ret->quorum = mirrors_quorum(ret->mirrors.count);
+    struct policy_file file = {.log_count = 0};
+    struct buf text;
+    const struct audit_log *known = NULL;
+    int rc = audit_trust_read(path, &text, &file, err);
+    buf_done(&text);
+    TRY(rc);
+    TRY(make_room(t, file.log_count, err));
+    for (size_t i = 0; i < file.log_count; i++) {
+        if (audit_trust_find(t, file.log[i].name, &known, NULL) == 0) /* which of the two should judge? */
+            return err_set(err, ERR_USAGE, "%s: a second policy of %s; name the one of the time that is judged", path,
+                           file.log[i].name);
+        t->logs[t->count++] = (struct audit_log){file.log[i], file.quorum, true};
+    }
+    return 0;
 }
 
-int audit_trust_roster(const struct document *roster, const char *node, struct audit_log *ret, struct err *err)
+static int add_roster(struct audit_trust *t, const struct document *roster, struct err *err)
+{
+    TRY(make_room(t, roster->roster.count, err));
+    for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++) {
+        struct mirrors mirrors;
+        if ((n->roles & NODE_HSM) == 0)
+            continue;
+        mirrors.count = roster_mirrors(roster, bytes_str(n->name), mirrors.key);
+        t->logs[t->count] = (struct audit_log){.log = n->log};
+        quorum_of_mirrors(&mirrors, &t->logs[t->count++].quorum);
+    }
+    return 0;
+}
+
+int audit_trust_roster(const struct document *roster, const char *node, struct buf *ret, struct err *err)
 {
     const struct roster_node *n = roster_find(roster, bytes_str(node));
     unsigned long long version = roster->version;
+    struct mirrors mirrors;
     if (n == NULL || (n->roles & NODE_HSM) == 0)
         return err_set(err, ERR_NOT_FOUND, "roster version %llu has no log of %s", version, node);
-    *ret = (struct audit_log){.quorum = 0};
-    from_roster(roster, n, ret);
-    return ret->mirrors.count > 0
-               ? 0
-               : err_set(err, ERR_QUORUM, "roster version %llu has no mirrors for %s", version, node);
+    mirrors.count = roster_mirrors(roster, bytes_str(node), mirrors.key);
+    mirrors_policy(&n->log, &mirrors, ret);
+    if (!buf_ok(ret))
+        return err_set(err, ERR_NOMEM, "out of memory");
+    return mirrors.count > 0 ? 0 : err_set(err, ERR_QUORUM, "roster version %llu has no mirrors for %s", version, node);
 }
 
 int audit_trust_load(const struct audit_given *g, const struct cli_shelf *shelf, struct audit_trust *ret,
@@ -62,19 +83,9 @@ int audit_trust_load(const struct audit_given *g, const struct cli_shelf *shelf,
     *ret = (struct audit_trust){.count = 0};
     if (g->policies.count == 0 && roster == NULL)
         return err->code;
-    size_t most = roster != NULL ? roster->roster.count : g->policies.count;
-    ret->logs = calloc(most + 1, sizeof(*ret->logs));
-    if (ret->logs == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < g->policies.count; i++) {
-        rc = from_policy(g->policies.at[i], &ret->logs[ret->count++], err);
-        if (rc == 0)
-            rc = refuse_twice(ret, g->policies.at[i], err);
-    }
-    for (size_t i = 0; roster != NULL && i < most; i++)
-        if ((roster->roster.nodes[i].roles & NODE_HSM) != 0)
-            from_roster(roster, &roster->roster.nodes[i], &ret->logs[ret->count++]);
+    int rc = roster != NULL ? add_roster(ret, roster, err) : 0;
+    for (size_t i = 0; rc == 0 && i < g->policies.count; i++)
+        rc = add_policy(ret, g->policies.at[i], err);
     if (rc != 0)
         audit_trust_done(ret);
     return rc;

@@ -3,13 +3,12 @@
 #ifndef ENFILADE_ORCHESTRATOR_CLI_AUDIT_TRUST_H
 #define ENFILADE_ORCHESTRATOR_CLI_AUDIT_TRUST_H
 
-#include "common/ledger/cosign.h"
+#include "common/ledger/policy_file.h"
 #include "orchestrator/cli/audit/audit.h"
 
 struct audit_log {
     struct note_key log;
-    struct mirrors mirrors;
-    unsigned quorum;
+    struct quorum quorum;
     bool demanded; /* a policy file was given: a receipt without its quorum does not hold */
 };
 struct audit_trust {
@@ -18,10 +17,11 @@ struct audit_trust {
 };
 MUST_CHECK int audit_trust_load(const struct audit_given *g, const struct cli_shelf *shelf, struct audit_trust *ret,
                                 struct err *err);
-/* That log by one roster, in force or not. ERR_NOT_FOUND: no such HSM node in it. ERR_QUORUM: nobody mirrors it there.
- */
-MUST_CHECK int audit_trust_roster(const struct document *roster, const char *node, struct audit_log *ret,
-                                  struct err *err);
+/* The tlog-policy of that log by one roster, in force or not. ERR_NOT_FOUND: no such HSM node in it. ERR_QUORUM: nobody
+ * mirrors it there, and the text says `quorum none`. */
+MUST_CHECK int audit_trust_roster(const struct document *roster, const char *node, struct buf *ret, struct err *err);
+/* A policy file as its author saved it, in the form that C2SP wants. buf_done(ret_text), also after an error. */
+MUST_CHECK int audit_trust_read(const char *path, struct buf *ret_text, struct policy_file *ret, struct err *err);
 void audit_trust_done(struct audit_trust *t);
 /* By the name of the log key, "<network>/<node>/log". ERR_NOT_FOUND. */
 MUST_CHECK int audit_trust_find(const struct audit_trust *t, const char *origin, const struct audit_log **ret,

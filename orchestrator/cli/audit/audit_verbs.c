@@ -1,8 +1,7 @@
-/* audit_verbs: the table of `enfilade audit`; show, tail, explain and export, the others have files of their own. */
+/* audit_verbs: the table of `enfilade audit`; show, tail and explain; the others have files of their own. */
 #include "common/base/clock.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/cli/audit/audit.h"
-#include "orchestrator/cli/audit/ledger_export.h"
 #include "orchestrator/cli/control.h"
 #include <inttypes.h>
 #include <string.h>
@@ -202,25 +201,6 @@ static int audit_explain(int argc, char **argv)
 {
     static const struct audit_frame frame = {1,     1,           "audit explain: give one denial id", AUDIT_node, false,
                                              false, explain_work};
-    return audit_run(argc, argv, &frame);
-}
-
-/* ---- export */
-
-static int export_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
-                       struct err *err)
-{
-    const struct client_node *n = audit_node(shelf->config, g->words.at[0]);
-    (void)j;
-    (void)ret_exit;
-    return n != NULL ? ledger_export(n, g->words.at[1], err)
-                     : err_set(err, ERR_NOT_FOUND, "no node '%s' is configured", g->words.at[0]);
-}
-
-static int audit_export(int argc, char **argv)
-{
-    static const struct audit_frame frame = {2,     2,          "audit export: name a node and a folder", 0, false,
-                                             false, export_work};
     return audit_run(argc, argv, &frame);
 }
 

@@ -6,7 +6,7 @@
 #include "common/ledger/entry.h"
 #include "common/ledger/pruned.h"
 #include "common/ledger/tiles.h"
-#include "orchestrator/cli/audit/audit.h"
+#include "orchestrator/cli/audit/audit_trust.h"
 #include "orchestrator/cli/audit/leaves.h"
 #include "orchestrator/cli/audit/ledger_export.h"
 #include <inttypes.h>
@@ -22,7 +22,8 @@
 /* ---- one exported ledger */
 
 struct verifying {
-    const struct document *roster;
+    const struct document *roster; /* NULL: policy files judge */
+    struct audit_trust trust;
     struct json *json; /* NULL: plain */
     int exit_code;
     bool *silent; /* nodes of the configuration that did not answer: said once, and not asked again */
@@ -35,31 +36,33 @@ static void worse(struct verifying *v, int exit_code)
         v->exit_code = exit_code;
 }
 
-/* Which node a folder's log is of: its checkpoint's origin, "<network>/<node>/log". */
-static int log_owner(const char *folder, const struct document *roster, const struct roster_node **ret, struct err *err)
+/* Whose log a folder holds: its checkpoint's origin. buf_done(ret_note), also after an error. */
+static int log_owner(const struct verifying *v, const char *folder, struct buf *ret_note, const struct audit_log **ret,
+                     struct err *err)
 {
     char path[PATH_MAX];
-    struct buf note;
-    struct bytes text;
     struct checkpoint c;
     int n = snprintf(path, sizeof(path), "%s/checkpoint", folder);
     if (n < 0 || (size_t)n >= sizeof(path))
         return err_set(err, ERR_USAGE, "path too long");
-    int rc = file_read(path, NOTE_MAX, &note, err); /* longer than any checkpoint: an altered one is judged */
-    if (rc == 0)
-        rc = note_text(buf_view(&note), &text, err);
-    if (rc == 0)
-        rc = checkpoint_parse(text, &c, err);
-    buf_done(&note);
-    if (rc != 0)
-        return rc;
-    for (size_t i = 0; i < roster->roster.count; i++) {
-        if (strcmp(roster->roster.nodes[i].log.name, c.origin) == 0) {
-            *ret = &roster->roster.nodes[i];
-            return 0;
-        }
-    }
-    return err_set(err, ERR_NOT_FOUND, "%s: no node of the roster has the log %s", folder, c.origin);
+    TRY(file_read(path, NOTE_MAX, ret_note, err)); /* longer than any checkpoint: an altered one is judged */
+    TRY(checkpoint_peek(buf_view(ret_note), &c, err));
+    if (audit_trust_find(&v->trust, c.origin, ret, NULL) == 0)
+        return 0;
+    return err_set(err, ERR_NOT_FOUND, "%s: no %s has the log %s", folder,
+                   v->roster != NULL ? "node of the roster" : "policy given here", c.origin);
+}
+
+/* The folder may have been exported anew between the two readings of its checkpoint. */
+static int check_quorum(const struct audit_log *log, struct bytes note, const struct checkpoint *verified,
+                        struct err *err)
+{
+    struct checkpoint c;
+    unsigned count = 0;
+    TRY(checkpoint_peek(note, &c, err));
+    if (c.size != verified->size || memcmp(c.root, verified->root, HASH_LEN) != 0)
+        return err_set(err, ERR_IO, "its checkpoint changed meanwhile: verify it again");
+    return quorum_judge(&log->quorum, note, &count, err);
 }
 
 /* "1000 entries", or where a pruned log begins. */
@@ -103,25 +106,34 @@ static void tell_verdict(struct verifying *v, const char *node, const struct til
                                : "tree node",
                d->is_root ? r->checkpoint.size : d->index, stored, recomputed);
     } else {
-        printf("%s: BROKEN: %s\n", node, err->text);
+        printf("%s: %s: %s\n", node, err->code == ERR_QUORUM ? "NOT CONFIRMED" : "BROKEN", err->text);
     }
 }
 
 static void verify_folder(struct verifying *v, const char *folder)
 {
-    const struct roster_node *node = NULL;
+    const struct audit_log *log = NULL;
     struct tiles_report *r = calloc(1, sizeof(*r));
+    struct buf note = {0};
+    struct bytes network, node;
     struct err err = {0};
+    char name[NOTE_NAME_MAX + 1];
     if (r == NULL) {
         worse(v, EXIT_INTERNAL);
         return;
     }
-    int rc = log_owner(folder, v->roster, &node, &err);
+    int rc = log_owner(v, folder, &note, &log, &err);
     if (rc == 0)
-        rc = tiles_verify(folder, &node->log, NULL, NULL, r, &err);
+        rc = tiles_verify(folder, &log->log, NULL, NULL, r, &err);
+    if (rc == 0 && log->demanded)
+        rc = check_quorum(log, buf_view(&note), &r->checkpoint, &err);
+    buf_done(&note);
     if (rc != 0 && err.code == 0)
         err_set(&err, rc, "%s", err_advice_text(rc));
-    tell_verdict(v, node != NULL ? node->name : folder, r, &err);
+    node = bytes_str(log != NULL ? log->log.name : "");
+    (void)checkpoint_origin_split(node, &network, &node);
+    (void)snprintf(name, sizeof(name), "%.*s", AUDIT_STR(node));
+    tell_verdict(v, log != NULL ? name : folder, r, &err);
     if (rc != 0)
         worse(v, rc == ERR_IO || rc == ERR_NOT_FOUND || rc == ERR_CONFIG ? (int)err_exit(rc) : EXIT_INTEGRITY);
     free(r);
@@ -138,7 +150,7 @@ static void verify_node(struct verifying *v, const struct client_node *n)
         worse(v, EXIT_INTERNAL);
         return;
     }
-    if (ledger_export(n, folder, &err) == 0) {
+    if (ledger_export(n, folder, "signed", &err) == 0) {
         verify_folder(v, folder);
     } else if (err.code != ERR_NOT_FOUND || n->config != NULL) { /* pruned: its copy is read below */
         struct tiles_report none = {.is_difference = false};
@@ -336,34 +348,42 @@ static void verify_copies(struct verifying *v, const struct client_config *confi
     leaves_done(&c.leaf);
 }
 
+static int verify_nodes(struct verifying *v, const struct client_config *config, struct err *err)
+{
+    v->silent = calloc(config->node_count + 1, sizeof(*v->silent));
+    if (v->silent == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < config->node_count; i++) {
+        const struct roster_node *r = roster_find(v->roster, bytes_str(config->nodes[i].node));
+        if (r != NULL && (r->roles & NODE_HSM) == 0)
+            continue; /* no ledger */
+        verify_node(v, &config->nodes[i]);
+    }
+    for (size_t i = 0; i < v->roster->roster.count; i++)
+        if ((v->roster->roster.nodes[i].roles & NODE_HSM) != 0)
+            verify_copies(v, config, &v->roster->roster.nodes[i]);
+    free(v->silent);
+    return 0;
+}
+
 static int verify_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
-    struct verifying v = {.roster = audit_roster(shelf, err), .json = j};
-    if (v.roster == NULL)
-        return err->code;
-    v.silent = calloc(shelf->config->node_count + 1, sizeof(*v.silent));
-    if (v.silent == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
+    struct verifying v = {.roster = g->policies.count == 0 ? audit_roster(shelf, err) : NULL, .json = j};
+    if (g->policies.count > 0 && g->words.count == 0)
+        return err_set(err, ERR_USAGE, "audit verify: --policy judges exported folders: name one");
+    TRY(audit_trust_load(g, shelf, &v.trust, err));
     for (size_t i = 0; i < g->words.count; i++)
         verify_folder(&v, g->words.at[i]);
-    for (size_t i = 0; g->words.count == 0 && i < shelf->config->node_count; i++) {
-        const struct roster_node *r = roster_find(v.roster, bytes_str(shelf->config->nodes[i].node));
-        if (r != NULL && (r->roles & NODE_HSM) == 0)
-            continue; /* no ledger */
-        verify_node(&v, &shelf->config->nodes[i]);
-    }
-    for (size_t i = 0; g->words.count == 0 && i < v.roster->roster.count; i++)
-        if ((v.roster->roster.nodes[i].roles & NODE_HSM) != 0)
-            verify_copies(&v, shelf->config, &v.roster->roster.nodes[i]);
-    free(v.silent);
+    int rc = g->words.count == 0 && v.roster != NULL ? verify_nodes(&v, shelf->config, err) : 0;
+    audit_trust_done(&v.trust);
     *ret_exit = v.exit_code;
-    return 0;
+    return rc;
 }
 
 int audit_verify(int argc, char **argv)
 {
     static const struct audit_frame frame = {
-        0, CLI_LIST_MAX, "audit verify: name exported folders, or nothing", 0, true, false, verify_work};
+        0, CLI_LIST_MAX, "audit verify: name exported folders, or nothing", AUDIT_policies, true, true, verify_work};
     return audit_run(argc, argv, &frame);
 }

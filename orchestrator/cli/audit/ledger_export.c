@@ -1,7 +1,7 @@
 /* ledger_export: by program, or entry by entry over the control socket. */
 #include "orchestrator/cli/audit/ledger_export.h"
-#include "common/base/file.h"
 #include "common/ledger/entry.h"
+#include "common/ledger/newest.h"
 #include "common/ledger/tiles.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/control.h"
@@ -87,24 +87,38 @@ static int fetch_some(const char *socket, struct fetched *f, uint64_t size, stru
     return rc;
 }
 
-/* The first checkpoint decides how much is exported: entries that come later do not matter. */
-static int fetch_head(const char *socket, struct buf *ret_note, uint64_t *ret_size, struct err *err)
+/* A node of release 0.1 knows no HeadsGet: it gives its newest signed checkpoint with its entries. */
+static int fetch_newest(void *arg, struct newest *ret, struct err *err)
 {
+    const char *socket = *(const char **)arg;
     struct message question = {.type = MESSAGE_ENTRIES_GET, .entries_get = {.from = 0, .count = 1}};
     struct message *answer = NULL;
-    struct checkpoint c;
-    struct bytes text;
     TRY(control_ask(socket, &question, MESSAGE_ENTRIES, &answer, err));
     uint64_t minimum = answer->entries.from;
-    buf_put(ret_note, answer->entries.checkpoint);
+    struct message *heads = control_get(socket, MESSAGE_HEADS_GET, MESSAGE_HEADS, NULL);
+    buf_put(&ret->note[NEWEST_SIGNED], answer->entries.checkpoint);
+    if (heads != NULL) {
+        buf_put(&ret->note[NEWEST_CONFIRMED], heads->heads.confirmed);
+        buf_put(&ret->note[NEWEST_WITNESSED], heads->heads.witnessed);
+        buf_put(&ret->witnesses, heads->heads.witnesses);
+    }
+    message_free(heads);
     message_free(answer);
     if (minimum > 0)
         return err_set(err, ERR_NOT_FOUND,
                        "the log is pruned below entry %llu: only enfilade-node export has the tiles above (name the "
                        "node's node.yaml in client.yaml)",
                        (unsigned long long)minimum);
-    TRY(note_text(buf_view(ret_note), &text, err));
-    TRY(checkpoint_parse(text, &c, err));
+    return 0;
+}
+
+/* The checkpoint decides how much is exported: entries that come later do not matter. */
+static int fetch_head(const char *socket, enum newest_kind until, struct newest *newest, struct bytes *ret_note,
+                      uint64_t *ret_size, struct err *err)
+{
+    const struct newest_source source = {fetch_newest, (void *)&socket, true};
+    struct checkpoint c;
+    TRY(newest_choose(&source, until, newest, ret_note, &c, err));
     if (c.size > LEDGER_ENTRIES_MAX)
         return err_set(err, ERR_NOT_FOUND,
                        "%llu entries are too many to fetch: use enfilade-node export (name the node's node.yaml in "
@@ -114,14 +128,15 @@ static int fetch_head(const char *socket, struct buf *ret_note, uint64_t *ret_si
     return 0;
 }
 
-static int export_running(const char *socket, const char *folder, struct err *err)
+static int export_running(const char *socket, const char *folder, enum newest_kind until, struct err *err)
 {
     struct fetched f = {.count = 0};
     struct merkle_range range;
-    struct buf checkpoint;
+    struct newest newest;
+    struct bytes checkpoint = BYTES_NONE;
     uint64_t size = 0;
-    buf_init(&checkpoint, CHECKPOINT_MAX);
-    int rc = fetch_head(socket, &checkpoint, &size, err);
+    newest_init(&newest);
+    int rc = fetch_head(socket, until, &newest, &checkpoint, &size, err);
     if (rc == 0) {
         f.entries = calloc(size + 1, sizeof(*f.entries));
         rc = f.entries != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
@@ -138,25 +153,29 @@ static int export_running(const char *socket, const char *folder, struct err *er
         rc = err_set(err, ERR_NOMEM, "out of memory");
     struct tiles_source source = {read_node, read_entry, &f, 0};
     if (rc == 0)
-        rc = tiles_write(folder, &source, size, buf_view(&checkpoint), err);
+        rc = tiles_write(folder, &source, size, checkpoint, err);
+    if (rc == 0)
+        rc = newest_write(&newest, folder, size, err);
     fetched_done(&f);
-    buf_done(&checkpoint);
+    newest_done(&newest);
     return rc;
 }
 
-static int export_stored(const char *config, const char *folder, struct err *err)
+static int export_stored(const char *config, const char *folder, const char *until, struct err *err)
 {
     char program[CLI_PROGRAM_MAX];
-    const char *words[] = {cli_program("enfilade-node", program), "export", "--config", config, "--out", folder};
-    char *argv[7] = {NULL};
+    const char *words[] = {
+        cli_program("enfilade-node", program), "export", "--config", config, "--out", folder, "--until", until};
+    size_t count = until != NULL ? 8 : 6;
+    char *argv[9] = {NULL};
     int rc = 0;
-    for (size_t i = 0; i < 6; i++) {
+    for (size_t i = 0; i < count; i++) {
         argv[i] = strdup(words[i]);
         rc = argv[i] == NULL ? err_set(err, ERR_NOMEM, "out of memory") : rc;
     }
     if (rc == 0)
         rc = cli_run_program(argv, err);
-    for (size_t i = 0; i < 6; i++)
+    for (size_t i = 0; i < count; i++)
         free(argv[i]);
     return rc;
 }
@@ -168,17 +187,19 @@ static bool runs_as_another(const struct client_node *node)
     return node->control != NULL && stat(node->control, &st) == 0 && st.st_uid != geteuid();
 }
 
-int ledger_export(const struct client_node *node, const char *folder, struct err *err)
+int ledger_export(const struct client_node *node, const char *folder, const char *until, struct err *err)
 {
     struct err stored = {0}, running = {0};
+    enum newest_kind kind = NEWEST_BEST;
+    TRY(newest_kind(until, &kind, err));
     if (node->config == NULL && node->control == NULL)
         return err_set(err, ERR_CONFIG, "neither control socket nor node.yaml of %s is configured", node->node);
-    TRY(file_make_folder(folder, 0700, err));
-    if (runs_as_another(node) && export_running(node->control, folder, NULL) == 0)
+    TRY(tiles_make_folder(folder, err));
+    if (runs_as_another(node) && export_running(node->control, folder, kind, NULL) == 0)
         return 0;
-    if (node->config != NULL && export_stored(node->config, folder, &stored) == 0)
+    if (node->config != NULL && export_stored(node->config, folder, until, &stored) == 0)
         return 0;
-    if (node->control != NULL && export_running(node->control, folder, &running) == 0)
+    if (node->control != NULL && export_running(node->control, folder, kind, &running) == 0)
         return 0;
     if (running.code == ERR_INTEGRITY || (running.code == ERR_NOT_FOUND && node->config == NULL))
         return err_set(err, running.code, "%s", running.text);

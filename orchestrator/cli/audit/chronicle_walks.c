@@ -1,0 +1,161 @@
+/* chronicle_walks: puts events together by their walk's id, says how each walk ended, and filters them. */
+#include "orchestrator/cli/audit/chronicle.h"
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+
+const char *chronicle_outcome_name(enum outcome outcome)
+{
+    static const char *const names[OUTCOME_COUNT] = {"granted", "refused", "unfinished"};
+    return names[outcome];
+}
+
+/* ---- grouping */
+
+static int by_time(const struct event *x, const struct event *y)
+{
+    if (x->time_ms != y->time_ms)
+        return x->time_ms < y->time_ms ? -1 : 1;
+    return x < y ? -1 : x > y;
+}
+
+static int by_walk(const void *a, const void *b)
+{
+    const struct event *x = *(struct event *const *)a, *y = *(struct event *const *)b;
+    int order = x->has_walk != y->has_walk ? x->has_walk - y->has_walk : memcmp(x->walk_id, y->walk_id, WALK_ID_LEN);
+    return order != 0 ? order : by_time(x, y);
+}
+
+static bool is_same_walk(const struct event *x, const struct event *y)
+{
+    return x->has_walk && y->has_walk && memcmp(x->walk_id, y->walk_id, WALK_ID_LEN) == 0;
+}
+
+int chronicle_group(struct chronicle *c, struct err *err)
+{
+    struct event **sorted = (struct event **)arena_alloc(&c->memory, c->event_count + 1, sizeof(struct event *));
+    size_t count = 0;
+    c->passages = arena_alloc(&c->memory, c->event_count + 1, sizeof(*c->passages));
+    if (sorted == NULL || c->passages == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < c->event_count; i++)
+        if (c->events[i].has_walk || c->events[i].type == ENTRY_DENY)
+            sorted[count++] = &c->events[i];
+    qsort((void *)sorted, count, sizeof(struct event *), by_walk);
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || !is_same_walk(sorted[i - 1], sorted[i]))
+            c->passages[c->passage_count++].events = &sorted[i];
+        struct passage *p = &c->passages[c->passage_count - 1];
+        p->event_count++;
+        p->denial = sorted[i]->type == ENTRY_DENY ? sorted[i] : p->denial;
+        sorted[i]->passage = p;
+    }
+    return 0;
+}
+
+/* ---- outcomes */
+
+static bool has_granted(const struct chronicle *c, const struct passage *p, const char *node)
+{
+    for (size_t i = 0; i < p->event_count; i++)
+        if (p->events[i]->type == ENTRY_GRANT && strcmp(chronicle_node(c, p->events[i]), node) == 0)
+            return true;
+    return false;
+}
+
+static bool is_unread(const struct chronicle *c, const char *node)
+{
+    const struct roster_node *n = roster_find(c->roster, bytes_str(node));
+    return n == NULL || c->source[n - c->roster->roster.nodes].holder == NULL;
+}
+
+/* Has each stage of some sharing its grants? is_hopeful: a log that was not read may hold one. */
+static bool has_enough(const struct chronicle *c, const struct passage *p, bool is_hopeful)
+{
+    const struct envelope *e = &p->envelope->envelope;
+    for (const struct envelope_sharing *s = e->sharings; s < e->sharings + e->sharing_count; s++) {
+        size_t passed = 0;
+        for (const struct envelope_stage *stage = s->stages; stage < s->stages + s->stage_count; stage++) {
+            unsigned count = 0;
+            for (const struct envelope_member *m = stage->members; m < stage->members + stage->count; m++)
+                count += has_granted(c, p, m->node) || (is_hopeful && is_unread(c, m->node));
+            passed += count >= stage->need;
+        }
+        if (passed == s->stage_count)
+            return true;
+    }
+    return false;
+}
+
+/* Without the envelope: are the grants fewer than the cheapest way through the policy takes? */
+static bool has_too_few(const struct chronicle *c, const struct passage *p)
+{
+    const struct document *policy = p->events[0]->policy;
+    size_t count = 0;
+    for (size_t i = 0; i < c->roster->roster.count; i++)
+        count += (c->roster->roster.nodes[i].roles & NODE_HSM) != 0 && c->source[i].holder == NULL;
+    for (size_t i = 0; i < p->event_count; i++)
+        count += p->events[i]->type == ENTRY_GRANT;
+    for (size_t i = 0; policy != NULL && i < policy->policy.template_count; i++) {
+        const struct policy_template *t = &policy->policy.templates[i];
+        size_t need = 0;
+        for (size_t k = 0; k < t->stage_count; k++)
+            need += t->stages[k].need;
+        if (count >= need)
+            return false;
+    }
+    return policy != NULL;
+}
+
+/* An envelope's earlier generations, which may have had other members, are not known here. */
+static enum outcome outcome_of(const struct chronicle *c, const struct passage *p)
+{
+    bool knows_stages = p->envelope != NULL &&
+                        (p->envelope->envelope.generation == 1 || p->envelope->issued_ms <= p->events[0]->time_ms);
+    if (knows_stages && has_enough(c, p, false))
+        return OUTCOME_GRANTED;
+    if (knows_stages ? !has_enough(c, p, true) : has_too_few(c, p))
+        return p->denial != NULL ? OUTCOME_REFUSED : OUTCOME_UNFINISHED;
+    return p->denial == p->events[p->event_count - 1] ? OUTCOME_REFUSED : OUTCOME_GRANTED;
+}
+
+/* ---- the filter */
+
+static bool fits(const char *pattern, const char *name)
+{
+    return pattern == NULL || (name != NULL && fnmatch(pattern, name, 0) == 0);
+}
+
+static bool passes(const struct chronicle *c, const struct passage *p)
+{
+    const struct chronicle_filter *f = &c->filter;
+    bool has_node = false;
+    for (size_t i = 0; i < p->event_count; i++)
+        has_node = has_node || fits(f->node, chronicle_node(c, p->events[i]));
+    return has_node && p->events[0]->time_ms >= f->since_ms && p->events[0]->time_ms < f->until_ms &&
+           fits(f->device, p->device) && fits(f->operation, p->operation) &&
+           (f->outcome == OUTCOME_COUNT || f->outcome == p->outcome);
+}
+
+static int newest_first(const void *a, const void *b)
+{
+    const struct passage *x = a, *y = b;
+    return by_time(y->events[0], x->events[0]);
+}
+
+void chronicle_judge(struct chronicle *c)
+{
+    size_t count = 0;
+    for (struct passage *p = c->passages; p < c->passages + c->passage_count; p++) {
+        const struct document *policy = p->events[0]->policy;
+        if (p->operation == NULL && policy != NULL && policy->policy.operation_count == 1)
+            p->operation = policy->policy.operations[0];
+        p->outcome = outcome_of(c, p);
+        for (size_t i = 0; i < p->event_count; i++)
+            p->events[i]->passage = NULL; /* it moves */
+        if (passes(c, p))
+            c->passages[count++] = *p;
+    }
+    c->passage_count = count;
+    qsort(c->passages, count, sizeof(*c->passages), newest_first);
+}
