@@ -1,4 +1,5 @@
 /* walk_lineup: which of a stage's members may complete it, after those who served and with a way left to the end. */
+#include "common/base/mutant.h"
 #include "orchestrator/walk/walk_inside.h"
 #include <string.h>
 
@@ -39,7 +40,8 @@ int walk_lineup_init(struct walk *w, struct err *err)
 void walk_lineup_plan(struct walk *w)
 {
     const struct needs *n = w->in.needs;
-    if (w->in.chain->chain.lineup == LINEUP_JUDGED || (n != NULL && !needs_are_none(n))) {
+    bool is_judged = w->in.chain->chain.lineup == LINEUP_JUDGED && !mutant("LINEUP");
+    if (is_judged || (n != NULL && !needs_are_none(n))) {
         w->plan.rule = complete;
         w->plan.rule_arg = w;
     }

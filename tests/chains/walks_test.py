@@ -1,0 +1,182 @@
+#!/usr/bin/python3
+# walks_test: templates, needs and re-planning with the real programs. The mutant LINEUP is the negative control of the nodes' part.
+import contextlib
+import os
+import pathlib
+import re
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import builds
+import world
+from world import execute
+
+TRAITS = {"n1": "west op1", "n2": "east op2", "n3": "west op1", "n4": "west op1", "n5": "east op2", "n6": "north op3", "n7": "east op2"}
+POLICY = """enfilade: policy/v1
+network: @network@
+name: tiers
+version: 1
+issued: @issued@
+expires: @expires@
+operations: [unlock]
+owners: ["@owner:owner@"]
+chain_lifetime_s: 86400
+classes:
+  - {name: internal, templates: [routine, guarded]}
+  - {name: secret, templates: [guarded]}
+templates:
+  - name: routine
+    stages:
+      - {name: gate, need: 1, audit: local, factors: {device: enrolled}}
+      - {name: final, need: 1, audit: local, factors: {device: enrolled}}
+  - name: guarded
+    apart: [{stages: [gate, final], by: operator}]
+    stages:
+      - {name: gate, need: 1, audit: local, factors: {device: enrolled}}
+      - {name: vault, need: 2, min_operators: 2, order: in_turn, audit: local, factors: {device: enrolled}}
+      - {name: final, need: 1, audit: local, factors: {device: enrolled}}
+"""
+STAGES = ("gate:1:n1,n2", "vault:1:n3,n4,n5", "routine/final:1:n7", "final:1:n7,n6")
+SECRET = "open sesame"
+
+
+class Tiers(world.World):
+    def __init__(self):  # not World's: another network
+        self.prepare("chains")
+        self.generation = 0
+
+    def make(self):
+        rows = "".join(f'  - {{name: {name}, role: hsm, mirror: no, address: "{self.address(name)}:7600", region: {has.split()[0]}, '
+                       f"operator: {has.split()[1]}}}\n" for name, has in TRAITS.items())
+        rows += f'  - {{name: c1, role: config, address: "{self.address("c1")}:7600", region: west, operator: op1}}\n'
+        (self.dir / "spec.yaml").write_text(f"enfilade: spec/v1\nnetwork: tiers.example\npolicy: policy.yaml\ndevices: [web-1]\nnodes:\n{rows}")
+        (self.dir / "policy.yaml").write_text(POLICY)
+        (self.dir / "secret").write_text(SECRET)
+        done = self.enfilade("network", "init", self.net, "--from", self.dir / "spec.yaml", config=None)
+        assert done.code == 0, done.err
+        self.envelope = f"envelope-{re.search(r'envelope: ([0-9a-f]{32})', self.config().read_text())[1]}.note"
+        self.localnet("start")
+
+    def seal(self, *options, stages=STAGES):
+        self.generation += 1
+        return self.enfilade("seal", "--operation", "unlock", "--policy", self.net / "config/policy-tiers.note", "--generation", self.generation,
+                             *(word for stage in stages for word in ("--stage", stage)), "--owner-key", self.net / "keys/owner-owner.pem",
+                             "--in", self.dir / "secret", "--out", self.net / "client/documents" / self.envelope, *options)
+
+    @contextlib.contextmanager
+    def without(self, *nodes):
+        self.localnet("kill", *nodes)
+        try:
+            yield
+        finally:
+            self.localnet("start", *nodes)
+
+
+class Walks(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.w = Tiers()
+        cls.addClassCleanup(cls.w.close)
+        cls.w.make()
+        patient = cls.w.config().read_text() + "hedge_ms: 10000\ndeadline_s: 120\n"  # a busy machine starts no alternates
+        cls.w.config().write_text(re.sub(r"(?ms)^deadline_s: \d+\n(?=.*^deadline_s)", "", patient))
+
+    def setUp(self):
+        done = self.w.seal("--weakest", "routine")
+        self.assertEqual(done.code, 0, done.err)
+
+    def opens(self, *needs, options=()):
+        """-> who gave a share, in order; why"""
+        done, report = self.w.walk("unlock", options=["--explain", *options, *(word for need in needs for word in ("--need", need))])
+        self.assertEqual((done.code, done.out), (0, SECRET), done.err)
+        return [visit["node"] for visit in report["walk"]["visits"] if visit["result"] == "ok"], done.err
+
+    def refused(self, *options):
+        done = self.w.enfilade("open", "unlock", "--json", *options)
+        self.assertEqual((done.code, done.out), (3, ""), done.err)
+        return done.err
+
+    def test_the_cheapest_template_that_meets_the_needs(self):
+        served, why = self.opens()
+        self.assertEqual(served, ["n1", "n7"])
+        self.assertIn("chosen: routine, because it takes the fewest visits", why)
+        self.assertEqual(self.opens("near=east")[0], ["n2", "n7"])
+        self.assertEqual(self.opens("avoid_regions=west")[0], ["n2", "n7"])
+        served, why = self.opens("class=secret")
+        self.assertEqual(served, ["n1", "n3", "n5", "n7"])
+        self.assertIn("template routine: no: class secret may not use it", why)
+        self.assertEqual(self.opens("min_operators=3")[0], ["n1", "n3", "n5", "n6"])
+
+    def test_needs_that_nothing_meets(self):
+        for need, words in (("min_regions=4", "as different"), ("regions=north", "in the regions"), ("class=top", "has no class top"),
+                            ("latency_ms=1", "template routine")):
+            said = self.refused("--need", need)
+            self.assertIn('"needs"', said)
+            self.assertIn(words, said)
+        self.assertEqual(self.w.enfilade("open", "unlock", "--need", "colour=red").code, 2)
+
+    def test_a_latency_budget_looks_who_answers(self):
+        with self.w.without("n1"):
+            done = self.w.enfilade("chain", "generate", "--operation", "unlock", "--need", "latency_ms=60000", "--explain")
+        self.assertRegex(done.err, r"template routine: gate by n2, final by n7; 2 visits, about \d+ ms")
+
+    def test_the_owner_names_the_weakest(self):
+        chain = self.w.tmp / "routine.chain"
+        self.assertEqual(self.w.enfilade("chain", "generate", "--operation", "unlock", "--out", chain).code, 0)
+        self.assertIn("--weakest", self.w.seal().err)
+        self.assertIn("serves no stage", self.w.seal("--weakest", "guarded").err)
+        self.assertIn("give --stage vault:2:", self.w.seal("--weakest", "routine", stages=STAGES[:1] + STAGES[2:]).err)
+        self.assertIn("no chain would open", self.w.seal("--weakest", "routine", stages=("gate:1:n2", "vault:2:n3,n5", "final:1:n7")).err)
+        self.assertEqual(self.w.seal("--weakest", "guarded", stages=STAGES[:2] + STAGES[3:]).code, 0)
+        served, why = self.opens("class=internal")
+        self.assertEqual(len(served), 4)
+        self.assertIn("the weakest that its owner allows is guarded", why)
+        newest = self.w.enfilade("chain", "generate", "--operation", "unlock").out
+        chain.write_text(re.sub(r"envelope: \w+", re.search(r"envelope: \w+", newest)[0], chain.read_text()))
+        self.assertIn("not sealed for template routine", self.refused("--chain", chain))
+
+    def test_a_walk_goes_around_a_failure_and_keeps_what_it_has_passed(self):
+        with self.w.without("n3"):  # n3 and n4 have one operator, and both are listed
+            self.assertEqual(self.opens("class=secret")[0], ["n1", "n4", "n5", "n7"])
+        with self.w.without("n1"):  # after n2 the final stage must have another operator than n7's
+            self.assertEqual(self.opens("class=secret")[0], ["n2", "n3", "n5", "n6"])
+
+    def test_another_template_when_one_has_lost_a_stage(self):
+        with self.w.without("n7"):
+            served, why = self.opens()
+        self.assertEqual(served, ["n1", "n1", "n3", "n5", "n6"])
+        self.assertIn("too few members answered", why)
+
+    def test_reseal_keeps_the_templates(self):
+        out = self.w.tmp / "resealed"
+        out.mkdir()
+        held = self.w.net / "client/documents" / self.w.envelope
+        done = self.w.enfilade("reseal", "--owner-key", self.w.net / "keys/owner-owner.pem", "--out", out, "--drop", "n3", held)
+        self.assertEqual(done.code, 0, done.err)
+        self.w.generation += 1
+        held.write_bytes((out / self.w.envelope).read_bytes())
+        self.assertEqual(self.opens()[0], ["n1", "n7"])
+        self.assertEqual(self.opens("class=secret")[0], ["n1", "n4", "n5", "n7"])
+
+    @unittest.skipUnless(os.environ.get("ENFILADE_BUILDS"), "needs the mutants of tests/run")
+    def test_nodes_judge_the_lineup(self):
+        text = self.w.enfilade("chain", "generate", "--operation", "unlock", "--need", "class=secret").out.encode()
+        chain = self.w.tmp / "careless.chain"
+
+        def careless(*nodes):
+            chain.write_bytes(world.chain_with(text, nodes))
+            return execute([builds.folder() / "enfilade", "open", "unlock", "--config", self.w.config(), "--chain", chain, "--json"],
+                           {**self.w.env, "ENFILADE_MUTANT": "LINEUP"})
+        self.assertEqual(careless("n1", "n3", "n5", "n7").out, SECRET)
+        against = (("n1", "n3", "n4", "n7"), ("n2", "n3", "n5", "n7"))  # one operator in the vault; at the gate and at the end
+        for nodes in against:
+            done = careless(*nodes)
+            self.assertEqual((done.code, done.out), (3, ""), done.err)
+            self.assertRegex(done.err, r"stage final: 0 of 1 .*n7: .*denial")
+        with self.w.without("n7"), builds.running(self.w, "LINEUP", "n7"):
+            self.assertEqual([careless(*nodes).out for nodes in against], [SECRET, SECRET])
+
+
+if __name__ == "__main__":
+    unittest.main()
