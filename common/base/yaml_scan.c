@@ -13,15 +13,16 @@
 
 struct level {
     bool mapping, key_next;
-    size_t index;     /* of the current entry of a sequence */
-    size_t key_count; /* keys[key_count - 1] is the current one */
-    size_t line;      /* of the current key or entry */
+    size_t index;        /* of the current entry of a sequence */
+    size_t key_count;    /* keys[key_count - 1] is the current one */
+    size_t line, column; /* of the current key or entry */
     char keys[YAML_KEYS_MAX][YAML_KEYS_MAX + 1];
 };
 
 struct walk {
     bool typed; /* by a user of this host: other scripts and a "---" in front may stand there */
     size_t depth, nodes, documents;
+    size_t column;                          /* of the event at hand */
     struct level level[YAML_DEPTH_MAX + 1]; /* level[1] is the top mapping */
 };
 
@@ -96,6 +97,7 @@ static void walk_place(struct walk *w, size_t line)
     else {
         l->index++;
         l->line = line;
+        l->column = w->column;
     }
 }
 
@@ -203,8 +205,10 @@ static int walk_event(struct walk *w, const yaml_event_t *e, bool *ret_value, st
     if (w->depth == 0 && e->type != YAML_MAPPING_START_EVENT)
         return err_set(err, ERR_FORMAT, "line %zu: the text must be a list of \"key: value\" lines", line);
     struct level *l = &w->level[w->depth];
-    if (w->depth > 0 && l->mapping && l->key_next)
+    if (w->depth > 0 && l->mapping && l->key_next) {
+        l->column = w->column;
         return walk_key(l, e, line, err);
+    }
     walk_place(w, line);
     *ret_value = true;
     return 0;
@@ -229,7 +233,9 @@ static int walk_step(struct walk *w, struct bytes text, yaml_parser_t *parser, w
                      bool *ret_end, struct err *err)
 {
     yaml_event_t e;
-    if (!yaml_parser_parse(parser, &e))
+    bool is_yaml = yaml_parser_parse(parser, &e);
+    w->column = (is_yaml ? e.start_mark : parser->problem_mark).column + 1;
+    if (!is_yaml)
         return not_yaml(text, parser, err);
     bool value;
     int rc = walk_event(w, &e, &value, err);
@@ -261,7 +267,8 @@ static int check_begin(struct bytes text, struct err *err)
     return 0;
 }
 
-static int walk_text(struct bytes text, bool typed, walk_visit visit, void *arg, struct err *err)
+/* ret_column: NULL, or the one at which the walk failed; written only then. */
+static int walk_text(struct bytes text, bool typed, walk_visit visit, void *arg, size_t *ret_column, struct err *err)
 {
     TRY(check_begin(text, err));
     TRY(check_bytes(text, typed, err));
@@ -279,6 +286,8 @@ static int walk_text(struct bytes text, bool typed, walk_visit visit, void *arg,
     int rc = 0;
     while (rc == 0 && !end)
         rc = walk_step(w, text, &parser, visit, arg, &end, err);
+    if (rc != 0 && ret_column != NULL)
+        *ret_column = w->column;
     if (rc == 0 && w->documents == 0)
         rc = err_set(err, ERR_FORMAT, "line 1: the text is empty");
     yaml_parser_delete(&parser);
@@ -291,7 +300,7 @@ static int walk_text(struct bytes text, bool typed, walk_visit visit, void *arg,
 struct find {
     const char *field;
     size_t best_len;
-    size_t line;
+    size_t line, column;
 };
 
 static bool on_find(void *arg, const struct walk *w, const char *scalar)
@@ -308,6 +317,7 @@ static bool on_find(void *arg, const struct walk *w, const char *scalar)
         return false;
     f->best_len = n;
     f->line = w->level[w->depth].line;
+    f->column = w->level[w->depth].column;
     return next == '\0';
 }
 
@@ -315,7 +325,8 @@ static bool on_find(void *arg, const struct walk *w, const char *scalar)
 static bool find_field(struct bytes text, struct find *f)
 {
     struct buf plain;
-    bool found = plain_text(text, &plain, NULL, NULL) == 0 && walk_text(buf_view(&plain), true, on_find, f, NULL) == 0;
+    bool found =
+        plain_text(text, &plain, NULL, NULL) == 0 && walk_text(buf_view(&plain), true, on_find, f, NULL, NULL) == 0;
     buf_done(&plain);
     return found;
 }
@@ -324,6 +335,28 @@ unsigned yaml_line(struct bytes text, const char *field)
 {
     struct find f = {.field = field, .line = 1};
     return find_field(text, &f) ? (unsigned)f.line : 0;
+}
+
+bool yaml_has(struct bytes text, const char *field)
+{
+    struct find f = {.field = field};
+    return find_field(text, &f) && f.best_len == strlen(field);
+}
+
+void yaml_add_column(struct bytes text, struct err *err)
+{
+    char old[ERR_TEXT_MAX], field[PATH_MAX_LEN], *end = NULL;
+    struct find f = {.field = field, .line = 1, .column = 1};
+    (void)snprintf(old, sizeof(old), "%s", err->text);
+    const char *at = strstr(old, ": line ");
+    size_t line = at != NULL ? strtoul(at + strlen(": line "), &end, 10) : 0, column = 0;
+    if (line == 0 || strncmp(end, ": ", 2) != 0)
+        return;
+    (void)snprintf(field, sizeof(field), "%.*s", (int)strcspn(end + 2, ":"), end + 2);
+    if (walk_text(text, false, NULL, NULL, &column, NULL) == 0 && find_field(text, &f) && f.line == line)
+        column = f.column;
+    if (column != 0)
+        (void)err_set(err, err->code, "%.*s, column %zu%s", (int)(end - old), old, column, end);
 }
 
 int yaml_place(struct bytes text, const char *source, struct err *err)
@@ -373,7 +406,7 @@ int yaml_scan_claims(struct bytes text, bool typed, const struct yaml_claim *cla
     for (size_t i = 0; i < count; i++)
         claims[i].ret[0] = '\0';
     struct claims c = {.claims = claims, .count = count};
-    TRY(walk_text(text, typed, on_claim, &c, err));
+    TRY(walk_text(text, typed, on_claim, &c, NULL, err));
     if (c.too_long != NULL)
         return err_set(err, ERR_FORMAT, "line %u: %s: too long", yaml_line(text, c.too_long), c.too_long);
     return 0;
@@ -386,5 +419,5 @@ int yaml_claims(struct bytes text, const struct yaml_claim *claims, size_t count
 
 int yaml_scan(struct bytes text, bool typed, struct err *err)
 {
-    return walk_text(text, typed, NULL, NULL, err);
+    return walk_text(text, typed, NULL, NULL, NULL, err);
 }

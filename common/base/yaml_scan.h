@@ -16,6 +16,10 @@ MUST_CHECK int yaml_scan(struct bytes text, bool typed, struct err *err);
 /* The line (from 1) where a field stands, or its nearest parent; 0 when the text does not parse. For error texts. */
 unsigned yaml_line(struct bytes text, const char *field);
 
+bool yaml_has(struct bytes text, const char *field); /* libcyaml reads "key: []" as if it were absent */
+/* In an error of this text, "line N: FIELD: …" becomes "line N, column C: FIELD: …"; so does one of its syntax. */
+void yaml_add_column(struct bytes text, struct err *err);
+
 /* Places a converter's error "FIELD: what is wrong", or "field FIELD: …": it becomes "SOURCE: line N: FIELD: …", where
  * N is the line of the field or of its nearest parent. Returns err->code. */
 int yaml_place(struct bytes text, const char *source, struct err *err);

@@ -43,6 +43,9 @@ void reference_registers(const struct reference *want, struct registers *to)
         for (size_t i = 0; i < t->count && t->lists[i].index < 32; i++)
             to->bank[bank] |= 1u << t->lists[i].index;
     }
+    at = 0;
+    while (next(want, RULE_MOST, &at) != NULL)
+        to->boot_age |= strcmp(want->known->rules[at - 1].claim, "boot_age_s") == 0;
 }
 
 bool reference_needs_enrolment(const struct reference *want)

@@ -62,7 +62,8 @@ static int read_network(struct reader *r, const void *raw, void *ret_terms)
         if (strncmp(n->cidrs[i], "::ffff:", 7) == 0 && strchr(n->cidrs[i], '.') != NULL)
             return read_fail(
                 r, ERR_FORMAT, key,
-                "write it as IPv4, like 10.1.0.0/16: that covers mapped addresses too");
+                "'%.50s': write it as IPv4, like 10.1.0.0/16, which covers mapped addresses",
+                n->cidrs[i]);
         if (!cidr_parse(n->cidrs[i], &f->cidrs[i]))
             return read_fail(
                 r, ERR_FORMAT, key,

@@ -6,6 +6,7 @@
 #include "common/factors/evidence.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/sound.h"
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -242,7 +243,7 @@ int cli_read_typed(const char *path, struct buf *ret_file, struct document **ret
     buf_init(ret_file, NOTE_MAX);
     int rc = file_read(path, NOTE_MAX, &file, err);
     if (rc == 0)
-        rc = typed_document(buf_view(&file), path, ret_file, said, ret, err);
+        rc = sound_read(buf_view(&file), path, ret_file, said, ret, err);
     if (rc == 0 && said[0] != '\0')
         fprintf(stderr, "enfilade: %s: %s\n", path, said);
     buf_done(&file);

@@ -15,7 +15,10 @@ static bool inside(struct bytes view, struct bytes whole)
 static void attest(struct bytes in)
 {
     struct tpm2_attest a;
+    struct tpm2_time t;
     struct err err;
+    if (tpm2_time_parse(in, &t, &err) == 0)
+        assert(inside(t.head.extra_data, in) && memcmp(in.p, "\xff\x54\x43\x47\x80\x19", 6) == 0);
     if (tpm2_attest_parse(in, &a, &err) != 0)
         return;
     uint32_t mask = a.banks[0].mask | a.banks[1].mask | a.banks[2].mask;

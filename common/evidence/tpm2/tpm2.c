@@ -161,6 +161,29 @@ static int find_key(struct inquiry *q, const struct quote *quote, const struct t
     return *ret != NULL ? 0 : REFUSE(q, TRUST, "no key is trusted to sign it");
 }
 
+/* A quote's own clock never starts anew; TPM2_GetTime tells the time since power came. Waking from
+ * sleep starts that anew too, so a machine that has slept gets no claim. */
+static int read_boot_age(struct inquiry *q, EVP_PKEY *key, const struct tpm2_attest *quote)
+{
+    struct bytes data = unwrap(piece_part(q->piece, "time.bin"));
+    struct tpm2_signature sig;
+    struct tpm2_time t;
+    if (data.len == 0)
+        return 0;
+    TRY(inquiry_note(q, CHECK_FORMAT, tpm2_time_parse(data, &t, q->err)));
+    TRY(inquiry_note(q, CHECK_ALGORITHM,
+                     tpm2_signature_parse(piece_part(q->piece, "time_sig.bin"), &sig, q->err)));
+    TRY(inquiry_note(q, CHECK_SIGNATURE, tpm2_signature_verify(key, data, &sig, q->err)));
+    TRY(REQUIRE(q, BINDING,
+                bytes_equal(t.head.extra_data, quote->extra_data) &&
+                    t.head.reset_count == quote->reset_count &&
+                    t.head.restart_count == quote->restart_count,
+                "the time is of another challenge or another boot than the quote"));
+    if (t.restart_count == 0)
+        field_number(q, q->claims.fields, "boot_age_s", t.time_ms / 1000);
+    return 0;
+}
+
 static int verify(struct inquiry *q)
 {
     struct bytes values = piece_part(q->piece, "pcrs.bin");
@@ -178,6 +201,7 @@ static int verify(struct inquiry *q)
         return inquiry_note(q, CHECK_NONCE,
                             err_set(q->err, ERR_BIND, "quote: extraData has %zu bytes, must be 32",
                                     a.extra_data.len));
+    TRY(read_boot_age(q, key, &a));
     if (quote.message != NULL)
         TRY(tpm2_pcrs_of_message(q, &a, quote.message, &values));
     else if (of_tools.len > 0)
@@ -193,6 +217,7 @@ static const struct claim_rule rules[] = {
     TPM2_RULE("pcrs", "sha256", 32, RULE_NAMES | RULE_FIRST_LEVEL),
     TPM2_RULE("pcrs_sha384", "sha384", 48, RULE_NAMES),
     TPM2_RULE("pcrs_sha512", "sha512", 64, RULE_NAMES),
+    RULE("max_boot_age_s", MOST, "boot_age_s", 0, .check = CHECK_TIME),
     RULES_END,
 };
 
@@ -202,7 +227,7 @@ const struct evidence_format tpm2_format = {
     .binding = BY_SHA256, /* a TPM without SHA-512 takes no longer nonce */
     .parts = LIST_OF("quote.bin", "sig.bin", "pcrs.bin", "pcrs_keylime.bin", "ak_tpmt_public.bin",
                      "ak_tpm2b_public.bin", "ak_cert.der", "ak_cert.pem", "intermediate.pem",
-                     "root.pem"),
+                     "root.pem", "time.bin", "time_sig.bin"),
     .bare_part = "evidence.bin", /* a message TpmEvidence */
     .verify = verify,
     .rules = rules,

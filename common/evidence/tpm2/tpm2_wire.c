@@ -262,23 +262,43 @@ static int take_clock_info(struct cursor *c, struct tpm2_attest *a)
     return safe > 1 ? ERR_FORMAT : cursor_u64be(c, &a->firmware);
 }
 
+static int take_head(struct cursor *c, const char *what, struct tpm2_attest *ret, struct err *err)
+{
+    *ret = (struct tpm2_attest){0};
+    if (cursor_u32be(c, &ret->magic) != 0 || cursor_u16be(c, &ret->type) != 0)
+        return short_or_long(err, what);
+    if (ret->magic != TPM_GENERATED && !mutant("MAGIC"))
+        return err_set(err, ERR_EVIDENCE, "%s: magic 0x%08x, not made by a TPM", what, ret->magic);
+    if (take_2b(c, TPM2B_MAX, &ret->signer) != 0 || take_2b(c, TPM2B_MAX, &ret->extra_data) != 0)
+        return short_or_long(err, what);
+    if (take_clock_info(c, ret) != 0)
+        return err_set(err, ERR_FORMAT, "%s: clock info truncated, or its flag is neither 0 nor 1",
+                       what);
+    ret->has_head = true;
+    return 0;
+}
+
 int tpm2_attest_parse(struct bytes data, struct tpm2_attest *ret, struct err *err)
 {
     static const char what[] = "quote (TPMS_ATTEST)";
     struct cursor c = {data};
-    *ret = (struct tpm2_attest){0};
-    if (cursor_u32be(&c, &ret->magic) != 0 || cursor_u16be(&c, &ret->type) != 0)
-        return short_or_long(err, what);
-    if (ret->magic != TPM_GENERATED && !mutant("MAGIC"))
-        return err_set(err, ERR_EVIDENCE, "%s: magic 0x%08x, not made by a TPM", what, ret->magic);
-    if (take_2b(&c, TPM2B_MAX, &ret->signer) != 0 || take_2b(&c, TPM2B_MAX, &ret->extra_data) != 0)
-        return short_or_long(err, what);
-    if (take_clock_info(&c, ret) != 0)
-        return err_set(err, ERR_FORMAT, "%s: clock info truncated, or its flag is neither 0 nor 1",
-                       what);
-    ret->has_head = true;
+    TRY(take_head(&c, what, ret, err));
     if (ret->type != TPM_ST_ATTEST_QUOTE && !mutant("QUOTE_TYPE"))
         return err_set(err, ERR_EVIDENCE, "%s: type 0x%04x is not a quote", what, ret->type);
     TRY(take_quoted(&c, ret, err));
+    return end_of(&c, err, what);
+}
+
+int tpm2_time_parse(struct bytes data, struct tpm2_time *ret, struct err *err)
+{
+    static const char what[] = "time (TPMS_ATTEST)";
+    struct cursor c = {data};
+    struct tpm2_attest plain;
+    TRY(take_head(&c, what, &ret->head, err));
+    if (ret->head.type != TPM_ST_ATTEST_TIME)
+        return err_set(err, ERR_EVIDENCE, "%s: type 0x%04x is not a time", what, ret->head.type);
+    if (cursor_u64be(&c, &ret->time_ms) != 0 || take_clock_info(&c, &plain) != 0)
+        return short_or_long(err, what);
+    ret->restart_count = plain.restart_count;
     return end_of(&c, err, what);
 }

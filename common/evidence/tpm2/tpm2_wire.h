@@ -17,6 +17,7 @@
 
 #define TPM_GENERATED 0xff544347u /* "\xffTCG": the TPM itself made this structure */
 #define TPM_ST_ATTEST_QUOTE 0x8018
+#define TPM_ST_ATTEST_TIME 0x8019
 #define TPM_RSA 0x0001
 #define TPM_SHA256 0x000b
 #define TPM_SHA384 0x000c
@@ -108,5 +109,12 @@ struct tpm2_attest { /* a TPMS_ATTEST of type quote over at least one PCR */
 /* data is the signed range: without the length of a TPM2B_ATTEST. After a refusal *ret has what was
  * read until then, for people. */
 MUST_CHECK int tpm2_attest_parse(struct bytes data, struct tpm2_attest *ret, struct err *err);
+
+struct tpm2_time {           /* a TPMS_ATTEST of type time: what TPM2_GetTime signs */
+    struct tpm2_attest head; /* without banks and digest; its counts may be obfuscated */
+    uint64_t time_ms;        /* since the TPM last got power */
+    uint32_t restart_count;  /* how often it has been resumed since the boot */
+};
+MUST_CHECK int tpm2_time_parse(struct bytes data, struct tpm2_time *ret, struct err *err);
 
 #endif

@@ -23,6 +23,7 @@ static const char help[] =
     "  --set KEY=VALUE    a setting of that kind (several times; once for each word of a list)\n"
     "  --format FORMAT    this format, which must be made (several times; default: any)\n"
     "  --pcrs BANK:LIST   what a TPM quotes (several times; default: sha256:0-9,11-15)\n"
+    "  --boot-age         a TPM also signs the time since the boot\n"
     "  --bind HEX         the 64 bytes that the evidence is bound to (default: random)\n"
     "  --json             print the bind and the folders as JSON\n"
     "\n"
@@ -32,7 +33,7 @@ static const char help[] =
 struct given {
     const char *out, *config, *kind, *bind;
     struct cli_list set, formats, pcrs, words;
-    bool json;
+    bool json, boot_age;
 };
 
 /* ---- the order */
@@ -86,7 +87,7 @@ static bool is_named(const struct cli_list *list, const char *word)
 
 static int make_order(const struct given *g, struct attest_order *order, struct err *err)
 {
-    struct registers registers = {.bank = {0}};
+    struct registers registers = {.boot_age = g->boot_age};
     struct rng rng = rng_system();
     if (g->pcrs.count == 0) /* IMA extends PCR 10 all the time */
         TRY(read_pcrs("sha256:0-9,11-15", &registers, err));
@@ -243,10 +244,11 @@ int device_evidence(int argc, char **argv)
 {
     struct given g = {0};
     const struct cli_option options[] = {
-        {"out", &g.out, NULL, NULL},        {"config", &g.config, NULL, NULL},
-        {"attester", &g.kind, NULL, NULL},  {"set", NULL, NULL, &g.set},
-        {"format", NULL, NULL, &g.formats}, {"pcrs", NULL, NULL, &g.pcrs},
-        {"bind", &g.bind, NULL, NULL},      {"json", NULL, &g.json, NULL}};
+        {"out", &g.out, NULL, NULL},          {"config", &g.config, NULL, NULL},
+        {"attester", &g.kind, NULL, NULL},    {"set", NULL, NULL, &g.set},
+        {"format", NULL, NULL, &g.formats},   {"pcrs", NULL, NULL, &g.pcrs},
+        {"bind", &g.bind, NULL, NULL},        {"json", NULL, &g.json, NULL},
+        {"boot-age", NULL, &g.boot_age, NULL}};
     int exit_code =
         cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g.words);
     if (exit_code != CLI_GO)

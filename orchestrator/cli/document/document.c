@@ -4,6 +4,7 @@
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/document/bears.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/sound.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -14,7 +15,8 @@ static const char help[] =
     "enfilade document show FILE [--json]     what a document says of itself (unverified), its hash, its signers\n"
     "enfilade document sign --key FILE --name KEYNAME IN OUT\n"
     "                                         signs a text, or adds a signature to a note; OUT may be IN. Of a policy\n"
-    "                                         it says how many lost nodes it bears, by the roster of --config\n"
+    "                                         it says how many lost nodes it bears, by the roster of --config, and\n"
+    "                                         refuses what nobody can meet and names that lead nowhere\n"
     "enfilade document key --name KEYNAME OUT makes an Ed25519 key in OUT (0600), prints its vkey\n"
     "enfilade document vkey --key FILE --name KEYNAME\n"
     "enfilade document verify FILE...         each under the documents before it: root first; with --config under "
@@ -196,17 +198,27 @@ static int show_vkey(int argc, char **argv)
     return done ? print_vkey(&vkey) : cli_fail(&err, false);
 }
 
-/* Signers work offline too: without client.yaml less is said. */
-static void say_losses(const struct document *policy, const char *config)
+/* Signers work offline too: without client.yaml less is known. Only one that was named can refuse. */
+static int fit_network(const struct document *policy, const char *source, const char *config, struct err *err)
 {
     struct cli_shelf s;
     struct err why = {0};
     bool is_open = cli_shelf_open(cli_config(config), NULL, &s, &why) == 0;
-    if (!is_open && config != NULL)
-        fprintf(stderr, "enfilade: warning: %s\n", why.text);
-    bears_say(policy, is_open && strcmp(s.config->network, policy->network) == 0 ? s.shelf : NULL);
+    const struct shelf *own = is_open && strcmp(s.config->network, policy->network) == 0 ? s.shelf : NULL;
+    const struct document *roster = own != NULL ? shelf_find(own, DOCUMENT_ROSTER, BYTES_NONE) : NULL;
+    const struct document *root = own != NULL ? shelf_find(own, DOCUMENT_ROOT, BYTES_NONE) : NULL;
+    int rc = sound_check_names(policy, source, roster != NULL ? &roster->roster : NULL,
+                               root != NULL ? &root->root : NULL, &why);
+    if (rc != 0 && config != NULL) {
+        *err = why;
+    } else {
+        if (rc != 0 || (!is_open && config != NULL))
+            fprintf(stderr, "enfilade: warning: %s\n", why.text);
+        bears_say(policy, own);
+    }
     if (is_open)
         cli_shelf_close(&s);
+    return config != NULL ? rc : 0;
 }
 
 static int sign_file(const char *in, const char *out, const char *key_path, const char *name, const char *config,
@@ -221,17 +233,17 @@ static int sign_file(const char *in, const char *out, const char *key_path, cons
     if (rc == 0 && d->type == DOCUMENT_CHAIN)
         rc = err_set(err, ERR_USAGE, "%s: nobody signs a chain", in);
     if (rc == 0)
-        rc = cli_check_policy(d, err);
+        rc = sound_check(d, in, err);
     if (rc == 0)
         rc = ed25519_key_load(key_path, &key, err);
     if (rc == 0)
         rc = make_vkey(key, name, &vkey, err); /* says what is wrong with the name */
     if (rc == 0)
         rc = note_sign(buf_view(&file), name, key, &note, err);
+    if (rc == 0 && d->type == DOCUMENT_POLICY)
+        rc = fit_network(d, in, config, err);
     if (rc == 0)
         rc = file_write(out, buf_view(&note), 0644, err);
-    if (rc == 0 && d->type == DOCUMENT_POLICY)
-        say_losses(d, config);
     ed25519_key_free(key);
     document_unref(d);
     buf_done(&file);

@@ -1,6 +1,7 @@
 /* next: edits a document's text line by line, so that whoever signs it finds three lines changed. */
 #include "orchestrator/cli/document/next.h"
 #include "common/base/clock.h"
+#include "orchestrator/cli/zones.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -152,6 +153,8 @@ int next_text(const struct shelf *s, const struct document *d, uint64_t now_ms, 
         put_line(line, changes, d->type == DOCUMENT_ENVELOPE ? 2 : 3, ret_text);
     int rc = buf_ok(ret_text) ? check_text(buf_view(ret_text), &next, err)
                               : err_set(err, ERR_TOO_LONG, "the next version is too long, or out of memory");
+    if (rc == 0 && d->type == DOCUMENT_POLICY)
+        rc = zones_write(ret_text, "the next version", NULL, err);
     if (rc != 0)
         buf_done(ret_text);
     return rc;

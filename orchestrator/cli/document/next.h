@@ -1,7 +1,7 @@
 /* next: the next version of a signed document with the same content: when it is time, its text, who must sign it.
  *
- * For `document renew` and for whoever renews by the calendar. Pure: no files, no keys, time is passed in. Not for the
- * status, which is made anew each time (renew.h) and comes last, since it names what is in force.
+ * For `document renew` and for whoever renews by the calendar. No keys, no files but tzdata; time is passed in. Not for
+ * the status, which is made anew each time (renew.h) and comes last, since it names what is in force.
  *
  *   next_each_due(shelf, now, …)                   for each document that is past half of its time:
  *     next_text(shelf, d, now, 0, &text, &err)       the same text, next version, new dates, as long as before
@@ -21,9 +21,10 @@ bool next_is_due(const struct document *d, uint64_t now_ms);
  * as they are due. d is borrowed from the shelf: take a reference before you offer something to it. */
 void next_each_due(const struct shelf *s, uint64_t now_ms, void (*due)(void *arg, struct document *d), void *arg);
 
-/* d's text, byte for byte but for version, issued and expires. An envelope keeps its generation, which its keys are
- * derived from: only its dates move. span_ms 0: as long as d lived. ret_text is initialised here. ERR_STALE: the shelf
- * has, or its status names, a newer d or another of this version; renew that one. ERR_USAGE: a status, a chain. */
+/* d's text, byte for byte but for version, issued, expires and a policy's zones. An envelope keeps its generation,
+ * which its keys are derived from: only its dates move. span_ms 0: as long as d lived. ret_text is initialised here.
+ * ERR_STALE: the shelf has, or its status names, a newer d or another of this version; renew that one. ERR_USAGE: a
+ * status, a chain. */
 MUST_CHECK int next_text(const struct shelf *s, const struct document *d, uint64_t now_ms, uint64_t span_ms,
                          struct buf *ret_text, struct err *err);
 

@@ -91,6 +91,14 @@ static void revoke(struct status *s, enum revoked_kind kind, const char *id)
     s->revocation_count++;
 }
 
+static void revoke_hash(struct status *s, const struct revocation *r)
+{
+    for (size_t i = 0; i < s->revocation_count; i++)
+        if (s->revocations[i].kind == r->kind && memcmp(s->revocations[i].hash, r->hash, HASH_LEN) == 0)
+            return;
+    s->revocations[s->revocation_count++] = *r;
+}
+
 static void halt(struct status *s, struct halt h)
 {
     for (size_t i = 0; i < s->halt_count; i++) {
@@ -122,6 +130,8 @@ static void apply(struct status *s, const struct renew_changes *c)
         revoke(s, REVOKED_NODE, c->revoke_nodes[i]);
     for (size_t i = 0; i < c->revoke_device_count; i++)
         revoke(s, REVOKED_DEVICE, c->revoke_devices[i]);
+    for (size_t i = 0; i < c->revoke_hash_count; i++)
+        revoke_hash(s, &c->revoke_hashes[i]);
     if (c->halt_network)
         halt(s, (struct halt){.network = true});
     for (size_t i = 0; i < c->halt_node_count; i++) {
@@ -231,7 +241,7 @@ static int make_room(struct status *s, const struct status *old, const struct re
     size_t revocations = old != NULL && !c->lift_revocations ? old->revocation_count : 0;
     size_t halts = old != NULL && !c->lift_halts ? old->halt_count : 0;
     s->documents = calloc(SHELF_POLICIES_MAX + 3, sizeof(*s->documents));
-    s->revocations = calloc(revocations + 2 * RENEW_CHANGES_MAX, sizeof(*s->revocations));
+    s->revocations = calloc(revocations + 3 * RENEW_CHANGES_MAX, sizeof(*s->revocations));
     s->halts = calloc(halts + 2 * RENEW_CHANGES_MAX + 1, sizeof(*s->halts));
     if (s->documents == NULL || s->revocations == NULL || s->halts == NULL)
         return ERR_NOMEM;

@@ -8,7 +8,7 @@
 
 struct wanted {        /* zeroed: nothing */
     struct factor all; /* of a policy's stages, or of the one factor */
-    struct factor children[STAGE_MAX];
+    struct factor children[STAGES_ALL_MAX];
     struct document *policy;
     struct reference reference;
     struct arena memory;

@@ -2,7 +2,6 @@
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/plain.h"
-#include "common/documents/typed.h"
 #include "common/documents/write.h"
 #include "common/net/identity.h"
 #include "orchestrator/base/words.h"
@@ -11,6 +10,7 @@
 #include "orchestrator/cli/document/bears.h"
 #include "orchestrator/cli/network/network_files.h"
 #include "orchestrator/cli/network/template.h"
+#include "orchestrator/cli/sound.h"
 #include <dirent.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,6 +26,7 @@ static const char help[] =
     "\n"
     "  --from SPEC.yaml   nodes, owners, devices and policy; else four HSM nodes and a configuration server on\n"
     "                     127.0.0.10 to 127.0.0.14. The format stands in deploy/manual/configuration.md\n"
+    "                     Without `policy` in it, only workloads on this machine are admitted\n"
     "  --set NAME=VALUE   what to put for @NAME@ in the policy (several times)\n"
     "  --tcti TCTI        the TPM of the first device: it is proved and enrolled, and becomes the client's "
     "attester\n" PROVE_HELP "  --module FILE      PKCS#11 module (default /usr/lib/softhsm/libsofthsm2.so)\n"
@@ -48,7 +49,8 @@ static const char default_policy[] = "enfilade: policy/v1\n"
                                      "  - name: gate\n"
                                      "    need: 1\n"
                                      "    audit: confirmed\n"
-                                     "    factors: {all: [{device: enrolled}, {network: {cidrs: [\"127.0.0.0/8\"]}}]}\n"
+                                     "    factors: {all: [{device: enrolled}, "
+                                     "{network: {cidrs: [\"127.0.0.0/8\", \"::1/128\"]}}]}\n"
                                      "  - name: vault\n"
                                      "    need: 1\n"
                                      "    audit: confirmed\n"
@@ -274,9 +276,9 @@ static int issue_policy(struct init *in, struct document **ret, struct err *err)
     buf_init(&filled, DOCUMENT_MAX);
     int rc = fill_policy(in, &filled, err);
     if (rc == 0)
-        rc = typed_document(buf_view(&filled), source, &text, said, ret, err);
+        rc = sound_read(buf_view(&filled), source, &text, said, ret, err);
     if (rc == 0)
-        rc = cli_check_policy(*ret, err);
+        rc = sound_check(*ret, source, err);
     if (rc == 0)
         rc = ceremony_issue(&in->c, buf_view(&text), roles, in->spec.owner_count + 1, err);
     buf_done(&filled);

@@ -1,1 +1,4 @@
-target_sources(enfilade PRIVATE list.c)
+# enfilade policy, enfilade list
+target_sources(enfilade PRIVATE ../places.c ../sound.c ../zones.c
+    cases.c diff.c diff_envelopes.c diff_rules.c lint.c lint_factors.c lint_nodes.c list.c new.c outlook.c
+    phrase.c policy.c remarks.c scene.c test.c)

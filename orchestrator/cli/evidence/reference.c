@@ -1,4 +1,5 @@
-/* policy: the verb `policy`, with `reference`. */
+/* reference: `enfilade policy reference`. */
+#include "orchestrator/cli/evidence/reference.h"
 #include "common/evidence/suggest.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/evidence/wanted.h"
@@ -7,11 +8,7 @@
 #include <jansson.h>
 #include <string.h>
 
-static const char help[] = "enfilade policy reference\n"
-                           "\n"
-                           "  reference   write the reference values of evidence or of an image as a factor\n";
-
-static const char reference_help[] =
+static const char help[] =
     "enfilade policy reference --from FILE [--format F] [--at UNIX] [--trust-given]\n"
     "\n"
     "Prints a factor `evidence:` for a policy. Nothing is allowed that is refused by default:\n"
@@ -117,7 +114,7 @@ static int write_reference(struct request *r, struct err *err)
     return write_factor(r, f, suggest_of_text(f, text), err);
 }
 
-static int reference(int argc, char **argv)
+int policy_reference(int argc, char **argv)
 {
     struct request r = {.format = NULL};
     struct cli_list words = {.count = 0};
@@ -128,7 +125,7 @@ static int reference(int argc, char **argv)
         {"at", .value = &r.at},
         {"trust-given", .flag = &r.trust_given},
     };
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), reference_help, &words);
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (code != CLI_GO)
         return code;
     if (r.from.count == 0 || words.count > 0)
@@ -138,10 +135,4 @@ static int reference(int argc, char **argv)
     buf_done(&r.out);
     exhibit_close(&r.x);
     return code;
-}
-
-int verb_policy(int argc, char **argv)
-{
-    static const struct cli_sub subs[] = {{"reference", reference}};
-    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
 }

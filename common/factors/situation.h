@@ -1,0 +1,32 @@
+/* situation: a workload that is made up, as the facts that a node would have of it. */
+#ifndef ENFILADE_FACTORS_SITUATION_H
+#define ENFILADE_FACTORS_SITUATION_H
+
+#include "common/factors/approvals.h"
+#include "common/factors/presented.h"
+
+#define SITUATION_APPROVERS_MAX 64
+
+struct situation { /* zeroed: a guest at ::, in 1970, who shows nothing */
+    uint64_t at_ms;
+    uint8_t address[16];
+    struct device device; /* id "": not enrolled */
+    bool has_ca;
+    uint8_t ca[HASH_LEN];
+    struct appraise_evidence evidence[PRESENTED_MAX];
+    size_t evidence_count;
+    const struct approver *approvers[SITUATION_APPROVERS_MAX]; /* borrowed; their keys signed */
+    size_t approver_count;
+
+    name_text names[SITUATION_APPROVERS_MAX]; /* situation_facts' own */
+};
+
+/* It shows genuine evidence that just meets `want`, and if possible none of `others`
+ * (compare_example). ERR_FULL, ERR_NOMEM. */
+MUST_CHECK int situation_show(struct situation *s, const struct reference *want,
+                              const struct reference *const *others, size_t other_count);
+/* As a node of the stage with this tree has them; they borrow from s until the next call. */
+struct appraise_facts situation_facts(struct situation *s, const struct factor *tree);
+void situation_done(struct situation *s);
+
+#endif

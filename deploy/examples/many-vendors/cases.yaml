@@ -1,0 +1,74 @@
+enfilade: cases/v1
+usual:
+  device: gpu-1
+  shows:
+    - evidence:
+        format: tpm2
+        pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+    - evidence:
+        format: snp
+        measurement: [0e3c3da027597df821093fdaac0b0d10efa79bfd5bea9e92d90f4ff912aec726f54bfe31be62569c52f82373f6c9eb84]
+        min_ucode: 84
+cases:
+  - {name: TPM and SEV-SNP, expect: released}
+  - {name: a machine of another group, device: web-1, expect: refused, stage: vault, reason: device}
+  - name: TPM and TDX
+    shows:
+      - evidence:
+          format: tpm2
+          pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+      - evidence:
+          format: tdx
+          mrtd: [32b32ad3fd171fc3cc810462aedd32b5dea125cbcd21869595529fb783b461f0267e443208c1f9710802045c2016f9db]
+          rtmr2: [ac488e57b2dd7ca461da6fa119a7c922615240a0163a79d7e7f5e96343817917478d11a520b769ec568f2b76f9e8444c]
+    expect: released
+  - name: a TPM alone
+    shows:
+      - evidence:
+          format: tpm2
+          pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+    expect: refused
+    reason: evidence
+  - name: a TEE alone
+    shows:
+      - evidence:
+          format: snp
+          measurement: [0e3c3da027597df821093fdaac0b0d10efa79bfd5bea9e92d90f4ff912aec726f54bfe31be62569c52f82373f6c9eb84]
+          min_ucode: 84
+    expect: refused
+    reason: evidence
+  - name: old microcode
+    shows:
+      - evidence:
+          format: tpm2
+          pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+      - evidence:
+          format: snp
+          measurement: [0e3c3da027597df821093fdaac0b0d10efa79bfd5bea9e92d90f4ff912aec726f54bfe31be62569c52f82373f6c9eb84]
+          min_ucode: 83
+    expect: refused
+    reason: evidence
+  - name: a guest that can be debugged
+    shows:
+      - evidence:
+          format: tpm2
+          pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+      - evidence:
+          format: snp
+          measurement: [0e3c3da027597df821093fdaac0b0d10efa79bfd5bea9e92d90f4ff912aec726f54bfe31be62569c52f82373f6c9eb84]
+          min_ucode: 84
+          allow: [debug]
+    expect: refused
+    reason: evidence
+  - name: a TDX platform that lacks a patch
+    shows:
+      - evidence:
+          format: tpm2
+          pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+      - evidence:
+          format: tdx
+          mrtd: [32b32ad3fd171fc3cc810462aedd32b5dea125cbcd21869595529fb783b461f0267e443208c1f9710802045c2016f9db]
+          rtmr2: [ac488e57b2dd7ca461da6fa119a7c922615240a0163a79d7e7f5e96343817917478d11a520b769ec568f2b76f9e8444c]
+          tcb_status: [OutOfDate]
+    expect: refused
+    reason: evidence

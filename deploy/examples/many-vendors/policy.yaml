@@ -1,0 +1,49 @@
+enfilade: policy/v1
+network: @network@
+name: models
+version: 1
+issued: @issued@
+expires: @expires@
+operations: [load-model]
+owners: ["@owner:models@"]
+chain_lifetime_s: 86400
+shares: in_token
+stages:
+  - name: gate
+    need: 2
+    min_vendors: 2
+    min_operators: 2
+    min_regions: 2
+    audit: confirmed
+    factors:
+      all:
+        - evidence:
+            format: tpm2
+            pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+        - any:
+            - evidence:
+                format: snp
+                measurement: [0e3c3da027597df821093fdaac0b0d10efa79bfd5bea9e92d90f4ff912aec726f54bfe31be62569c52f82373f6c9eb84]
+                min_ucode: 84
+            - evidence:
+                format: tdx
+                mrtd: [32b32ad3fd171fc3cc810462aedd32b5dea125cbcd21869595529fb783b461f0267e443208c1f9710802045c2016f9db]
+                rtmr2: [ac488e57b2dd7ca461da6fa119a7c922615240a0163a79d7e7f5e96343817917478d11a520b769ec568f2b76f9e8444c]
+  - name: vault
+    need: 2
+    min_vendors: 2
+    min_operators: 2
+    min_regions: 2
+    audit: confirmed
+    factors:
+      all:
+        - device_name: {patterns: ["gpu-*"]}
+        - any:
+            - evidence:
+                format: snp
+                measurement: [0e3c3da027597df821093fdaac0b0d10efa79bfd5bea9e92d90f4ff912aec726f54bfe31be62569c52f82373f6c9eb84]
+                min_ucode: 84
+            - evidence:
+                format: tdx
+                mrtd: [32b32ad3fd171fc3cc810462aedd32b5dea125cbcd21869595529fb783b461f0267e443208c1f9710802045c2016f9db]
+                rtmr2: [ac488e57b2dd7ca461da6fa119a7c922615240a0163a79d7e7f5e96343817917478d11a520b769ec568f2b76f9e8444c]
