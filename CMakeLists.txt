@@ -49,6 +49,9 @@ if(SUBPROJECT OR NOT CMAKE_BUILD_TYPE STREQUAL "None") # None: whoever builds na
   add_compile_options(-ffunction-sections -fdata-sections) # so that the linker leaves out what nobody calls
 endif()
 add_link_options(LINKER:-z,relro,-z,now LINKER:--as-needed)
+if(CMAKE_BUILD_TYPE STREQUAL "MinSizeRel" AND NOT SUBPROJECT) # an eighth of the library; binutils 2.38 and glibc 2.36 have it
+  add_link_options(LINKER:-z,pack-relative-relocs)
+endif()
 if(WERROR)
   add_compile_options(-Werror)
 endif()
