@@ -11,7 +11,7 @@ target_link_libraries(enf_orchestrator PUBLIC enf_attest enf_admission enf_dial 
 
 add_library(enf_api OBJECT api.c)
 target_link_libraries(enf_api PUBLIC enf_orchestrator)
-include(api/CMakeLists.txt OPTIONAL)
+include(api/CMakeLists.txt)
 include(linking/targets.cmake)
 if(SUBPROJECT)
   return()

@@ -21,3 +21,7 @@ configure_file(${here}/enfiladeConfig.cmake.in enfiladeConfig.cmake @ONLY)
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/enfilade)
 install(FILES ${made}/enfiladeConfig.cmake ${made}/enfiladeConfigVersion.cmake ${made}/enfiladeInterfaceVersion.cmake DESTINATION ${package})
 install(EXPORT enfilade NAMESPACE enfilade:: FILE enfiladeTargets.cmake DESTINATION ${package})
+
+# As sources, for pip and go.
+install(DIRECTORY go python DESTINATION ${CMAKE_INSTALL_DATADIR}/enfilade/bindings
+        REGEX "/(python/build|__pycache__|[^/]*[.]egg-info|[.]gitignore|[.]mypy_cache|README[.]md)$" EXCLUDE)

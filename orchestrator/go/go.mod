@@ -1,0 +1,3 @@
+module enfilade
+
+go 1.19

@@ -1,0 +1,50 @@
+// A secret that stays in the library's locked memory.
+
+package enfilade
+
+// #include <enfilade.h>
+import "C"
+
+import (
+	"fmt"
+	"runtime"
+	"sync"
+	"unsafe"
+)
+
+// A Secret is wiped by Close, or some time after nothing refers to it. Goroutines may share one.
+type Secret struct {
+	Result
+	mutex   sync.RWMutex
+	pointer *C.struct_enf_secret
+}
+
+func takeSecret(r *request) *Secret {
+	s := &Secret{Result: r.result(), pointer: C.enf_take_secret(r.pointer)}
+	runtime.SetFinalizer(s, (*Secret).Close)
+	return s
+}
+
+// Use lends the bytes to f, which must neither keep nor change them, nor call Close. A copy is neither locked nor wiped.
+func (s *Secret) Use(f func(data []byte) error) error {
+	s.mutex.RLock()
+	defer s.mutex.RUnlock()
+	if s.pointer == nil {
+		return newError(C.ENF_ERR_USAGE, "this secret is closed")
+	}
+	return f(unsafe.Slice((*byte)(C.enf_secret_data(s.pointer)), C.enf_secret_len(s.pointer)))
+}
+
+// Close waits for those who Use it, and wipes it. It may be called again, and never fails.
+func (s *Secret) Close() error {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	C.enf_secret_free(s.pointer)
+	s.pointer = nil
+	return nil
+}
+
+// String does not tell it.
+func (s *Secret) String() string {
+	return fmt.Sprintf("enfilade.Secret of %d bytes", s.Length)
+}

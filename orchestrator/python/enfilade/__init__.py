@@ -1,0 +1,15 @@
+"""Secrets released by a chain of attesting HSM nodes: libenfilade for Python.
+
+    with enfilade.Client("/etc/enfilade/client.yaml") as client, client.unseal("unlock-db") as secret:
+        use(secret.data)
+
+AsyncClient is the same for asyncio. The manual's page "python" has the rest.
+"""
+from ._client import AsyncClient, Client, library_version, setup
+from ._errors import Cancelled, Denied, Error, IntegrityError, InternalError, Unavailable, UsageError
+from ._request import Cancel, Options
+from ._secret import Secret
+from ._values import Changed, Notice, Result, Severity, Visit
+
+__all__ = ["AsyncClient", "Cancel", "Cancelled", "Changed", "Client", "Denied", "Error", "IntegrityError", "InternalError", "Notice",
+           "Options", "Result", "Secret", "Severity", "Unavailable", "UsageError", "Visit", "library_version", "setup"]

@@ -1,0 +1,96 @@
+"""enfilade.h for ctypes."""
+import ctypes
+import os
+from ctypes import POINTER, c_char_p, c_double, c_int, c_int64, c_size_t, c_uint, c_uint64, c_void_p
+from typing import Any
+
+SONAME = "libenfilade.so.0"
+LEAST_VERSION = 200
+
+PENDING = 1
+FOREVER = 2**64 - 1
+ALLOW_DEBUGGERS = 1
+ALLOW_CORE_DUMPS = 2
+ALLOW_SWAP = 4
+ERR_USAGE = -4
+ERR_CANCELLED = -53
+
+
+class enf_visit(ctypes.Structure):
+    _fields_ = [("stage", c_char_p), ("node", c_char_p), ("stage_number", c_uint), ("slot", c_uint), ("result", c_int),
+                ("detail", c_char_p), ("denial_id", c_char_p), ("milliseconds", c_double), ("entry_index", c_uint64),
+                ("link_body", c_void_p), ("link_body_len", c_size_t), ("entry", c_void_p), ("entry_len", c_size_t),
+                ("receipt", c_void_p), ("receipt_len", c_size_t), ("retry_after_ms", c_uint64)]
+
+
+class enf_notice(ctypes.Structure):
+    _fields_ = [("severity", c_int), ("what", c_char_p), ("name", c_char_p), ("when_s", c_int64), ("text", c_char_p)]
+
+
+class enf_result(ctypes.Structure):
+    _fields_ = [("code", c_int), ("text", c_char_p), ("retry", c_int), ("retry_after_ms", c_uint64), ("stage", c_char_p),
+                ("node", c_char_p), ("denial_id", c_char_p), ("explanation", c_char_p), ("generation", c_uint64),
+                ("expires_s", c_int64), ("len", c_uint64), ("changed", c_uint)]
+
+
+# name: (what it returns, its arguments…)
+FUNCTIONS: dict[str, tuple[Any, ...]] = {
+    "enf_setup": (c_int, c_uint, c_size_t),
+    "enf_open": (c_int, c_char_p, POINTER(c_void_p)),
+    "enf_close": (None, c_void_p),
+    "enf_name": (c_char_p, c_void_p, c_size_t),
+    "enf_secret_data": (c_void_p, c_void_p),
+    "enf_secret_len": (c_size_t, c_void_p),
+    "enf_secret_free": (None, c_void_p),
+    "enf_request_unseal": (c_int, c_void_p, c_char_p, POINTER(c_void_p)),
+    "enf_request_watch": (c_int, c_void_p, c_char_p, POINTER(c_void_p)),
+    "enf_request_free": (None, c_void_p),
+    "enf_set_need": (c_int, c_void_p, c_char_p, c_char_p),
+    "enf_set_chain": (c_int, c_void_p, c_char_p),
+    "enf_set_deadline": (c_int, c_void_p, c_uint64),
+    "enf_set_wait": (c_int, c_void_p, c_uint64),
+    "enf_set_output": (c_int, c_void_p, c_int),
+    "enf_set_reason": (c_int, c_void_p, c_char_p),
+    "enf_set_approval_wait": (c_int, c_void_p, c_uint64),
+    "enf_set_warm": (c_int, c_void_p),
+    "enf_start": (c_int, c_void_p),
+    "enf_fd": (c_int, c_void_p),
+    "enf_step": (c_int, c_void_p),
+    "enf_cancel": (None, c_void_p),
+    "enf_result_of": (POINTER(enf_result), c_void_p),
+    "enf_take_secret": (c_void_p, c_void_p),
+    "enf_visit_at": (POINTER(enf_visit), c_void_p, c_size_t),
+    "enf_notice_at": (POINTER(enf_notice), c_void_p, c_size_t),
+    "enf_error": (c_char_p, c_void_p),
+    "enf_error_name": (c_char_p, c_int),
+    "enf_exit_code": (c_int, c_int),
+}
+
+
+def load() -> ctypes.CDLL:
+    try:
+        library = ctypes.CDLL(SONAME)
+    except OSError as error:
+        raise ImportError(f"{error}: install the package libenfilade0, or name the library's folder in LD_LIBRARY_PATH") from None
+    if not hasattr(library, "enf_version") or library.enf_version() < LEAST_VERSION:
+        raise ImportError(f"{SONAME} is of release 0.1: install 0.2 or a later one")
+    for name, (returned, *arguments) in FUNCTIONS.items():
+        function = getattr(library, name)
+        function.restype, function.argtypes = returned, arguments
+    return library
+
+
+lib = load()
+
+
+def string(value: str | bytes | os.PathLike[str]) -> bytes:
+    """For C, which would silently end it at a NUL."""
+    encoded = os.fsencode(value)
+    if b"\0" in encoded:
+        raise ValueError(f"embedded null byte in {value!r}")
+    return encoded
+
+
+def text(value: bytes | None) -> str:
+    """From C. File names and the words of a node need not be UTF-8."""
+    return (value or b"").decode("utf-8", "replace")

@@ -1,0 +1,137 @@
+"""A struct enf: for code that blocks, and for asyncio."""
+import asyncio
+import ctypes
+import os
+import threading
+import weakref
+from collections.abc import Callable
+from typing import Protocol
+
+from . import _c
+from ._c import lib, string, text
+from ._errors import check, error_of
+from ._request import Options, Request
+from ._secret import Secret
+from ._values import Changed, Result
+
+
+class File(Protocol):
+    def fileno(self) -> int: ...
+
+
+def library_version() -> tuple[int, int, int]:
+    number: int = lib.enf_version()
+    return number // 10000, number // 100 % 100, number % 100
+
+
+def setup(*, allow_debuggers: bool = False, allow_core_dumps: bool = False, allow_swap: bool = False, locked_bytes: int = 0) -> None:
+    """Before the first client, which otherwise forbids debuggers and core dumps for the whole process, and locks 4 MiB."""
+    if not 0 <= locked_bytes < 2**31:
+        raise ValueError(f"locked_bytes cannot be {locked_bytes}")
+    allow = allow_debuggers * _c.ALLOW_DEBUGGERS | allow_core_dumps * _c.ALLOW_CORE_DUMPS | allow_swap * _c.ALLOW_SWAP
+    check(lib.enf_setup(allow, locked_bytes))
+
+
+class Handle:
+    """What both kinds of client are."""
+
+    def __init__(self, config: str | os.PathLike[str] | None = None) -> None:
+        """config: client.yaml; by default $ENFILADE_CONFIG, else /etc/enfilade/client.yaml. Reads files and asks nobody."""
+        if config is None:
+            config = os.environ.get("ENFILADE_CONFIG") or "/etc/enfilade/client.yaml"
+        self._pointer, self._pid = ctypes.c_void_p(), os.getpid()
+        self._lock = threading.RLock()  # no request is begun while it is closed
+        check(lib.enf_open(string(config), ctypes.byref(self._pointer)))
+        self._free = weakref.finalize(self, lib.enf_close, self._pointer)
+        names: list[str] = []
+        while name := lib.enf_name(self._pointer, len(names)):
+            names.append(text(name))
+        self.names = tuple(names)  # of the secrets in client.yaml
+
+    def _start(self, request: Request, make: Callable[..., int], name: str, output: int | File | None = None) -> None:
+        if self._pid != os.getpid():  # a thread that is not here may hold the lock
+            raise error_of(_c.ERR_USAGE, "this client belongs to the parent process: make one after the fork")
+        with self._lock:
+            if not self._free.alive:
+                raise error_of(_c.ERR_USAGE, "this client is closed")
+            check(make(self._pointer, string(name), ctypes.byref(request.pointer)))
+            if output is not None:
+                lib.enf_set_output(request.pointer, descriptor(output))
+            request.start()
+
+    def _close(self) -> None:
+        if self._pid == os.getpid():
+            with self._lock:
+                was_open = self._free.detach()
+            if was_open:
+                lib.enf_close(self._pointer)
+
+
+def descriptor(output: int | File) -> int:
+    """What Python has buffered for it goes first."""
+    if hasattr(output, "flush"):
+        output.flush()
+    fd = output if isinstance(output, int) else output.fileno()
+    if not 0 <= fd < 2**31:
+        raise ValueError(f"{fd} is not a file descriptor")
+    return fd
+
+
+class Client(Handle):
+    """Keeps documents and connections for later calls. Threads may share one; it makes one walk at a time."""
+
+    def unseal(self, name: str, options: Options | None = None) -> Secret:
+        """The secret that client.yaml calls so, of at most 256 KiB."""
+        with Request(options) as request:
+            self._start(request, lib.enf_request_unseal, name)
+            return request.secret(request.finish())
+
+    def unseal_to(self, name: str, output: int | File, options: Options | None = None) -> Result:
+        """Writes a secret of any length to a file, pipe or socket. After an exception a part of it may be there."""
+        with Request(options) as request:
+            self._start(request, lib.enf_request_unseal, name, output)
+            return request.finish()
+
+    def watch(self, name: str, options: Options | None = None) -> Changed:
+        """Waits until the secret, its policy or the device's certificate is no longer what the last call for it found."""
+        with Request(options) as request:
+            self._start(request, lib.enf_request_watch, name)
+            return request.finish().changed
+
+    def close(self) -> None:
+        """Calls that are under way raise Cancelled. Secrets stay."""
+        self._close()
+
+    def __enter__(self) -> "Client":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+class AsyncClient(Handle):
+    """Client for asyncio: no thread waits for a call, and cancelling a task ends its walk."""
+
+    async def unseal(self, name: str, options: Options | None = None) -> Secret:
+        with Request(options) as request:
+            self._start(request, lib.enf_request_unseal, name)
+            return request.secret(await request.finish_async())
+
+    async def unseal_to(self, name: str, output: int | File, options: Options | None = None) -> Result:
+        with Request(options) as request:
+            self._start(request, lib.enf_request_unseal, name, output)
+            return await request.finish_async()
+
+    async def watch(self, name: str, options: Options | None = None) -> Changed:
+        with Request(options) as request:
+            self._start(request, lib.enf_request_watch, name)
+            return (await request.finish_async()).changed
+
+    async def close(self) -> None:
+        await asyncio.to_thread(self._close)  # it may take half a second
+
+    async def __aenter__(self) -> "AsyncClient":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()

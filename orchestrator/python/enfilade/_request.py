@@ -1,0 +1,139 @@
+"""One request from its start to its end. Python waits for its descriptor and fetches its news, so no Python code runs below C:
+signals arrive, and exceptions of callbacks travel as any others do."""
+import asyncio
+import ctypes
+import dataclasses
+import math
+import os
+import select
+import threading
+from collections.abc import Callable, Mapping, Sequence
+
+from . import _c
+from ._c import lib, string
+from ._errors import error_from
+from ._secret import Secret
+from ._values import Notice, Result, Visit, notice_from, result_from, visit_from
+
+
+class Cancel:
+    """Ends the requests that have it in their Options, now and later. For any thread, callback or signal handler."""
+
+    def __init__(self) -> None:
+        self._lock = threading.RLock()  # no request is freed while it is cancelled
+        self._requests: set[int] = set()
+        self._is_set = False
+
+    def cancel(self) -> None:
+        with self._lock:
+            self._is_set = True
+            for request in list(self._requests):
+                lib.enf_cancel(request)
+
+    def _add(self, request: int) -> None:
+        with self._lock:
+            self._requests.add(request)
+            if self._is_set:
+                lib.enf_cancel(request)
+
+    def _remove(self, request: int) -> None:
+        with self._lock:
+            self._requests.discard(request)
+
+
+@dataclasses.dataclass(frozen=True, kw_only=True)
+class Options:
+    """Times are seconds; math.inf is for ever. Callbacks run where the request is waited for; an exception of theirs ends it."""
+    needs: Mapping[str, str | int | Sequence[str]] = dataclasses.field(default_factory=dict)
+    chain: str | os.PathLike[str] | None = None  # a file
+    deadline: float | None = None  # of one try, in place of client.yaml's deadline_s
+    wait: float | None = None  # try again for so long after failures that may pass
+    reason: str | None = None  # what approvers read
+    approval_wait: float | None = None  # how long each stage waits for them, beyond the deadline
+    warm: bool = False  # a watch also keeps the connections of the next walk open
+    cancel: Cancel | None = None
+    on_visit: Callable[[Visit], object] | None = None
+    on_notice: Callable[[Notice], object] | None = None
+
+
+def milliseconds(seconds: float) -> int:
+    """ctypes would wrap what does not fit."""
+    if not seconds >= 0:
+        raise ValueError(f"{seconds} is not a number of seconds")
+    return _c.FOREVER if seconds * 1000 >= _c.FOREVER else math.ceil(seconds * 1000)
+
+
+class Request:
+    """Leaving its `with` cancels and frees it, whatever the reason is."""
+
+    def __init__(self, options: Options | None) -> None:
+        self.pointer = ctypes.c_void_p()
+        self.options = options or Options()
+        self.visits = self.notices = 0  # told so far
+
+    def __enter__(self) -> "Request":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        if self.options.cancel and self.pointer.value:
+            self.options.cancel._remove(self.pointer.value)
+        lib.enf_request_free(self.pointer)
+
+    def start(self) -> None:
+        """A setter that fails makes the request fail."""
+        options, pointer = self.options, self.pointer
+        for key, value in options.needs.items():
+            lib.enf_set_need(pointer, string(key), string(str(value) if isinstance(value, (str, int)) else ",".join(value)))
+        if options.chain is not None:
+            lib.enf_set_chain(pointer, string(options.chain))
+        if options.deadline is not None:
+            lib.enf_set_deadline(pointer, milliseconds(options.deadline))
+        if options.wait is not None:
+            lib.enf_set_wait(pointer, milliseconds(options.wait))
+        if options.reason is not None:
+            lib.enf_set_reason(pointer, string(options.reason))
+        if options.approval_wait is not None:
+            lib.enf_set_approval_wait(pointer, milliseconds(options.approval_wait))
+        if options.warm:
+            lib.enf_set_warm(pointer)
+        if options.cancel and pointer.value:
+            options.cancel._add(pointer.value)
+        lib.enf_start(pointer)
+
+    def is_pending(self) -> bool:
+        """Tells the news. A callback that cancels is obeyed at the next step."""
+        code: int = lib.enf_step(self.pointer)
+        while self.options.on_notice and (notice := lib.enf_notice_at(self.pointer, self.notices)):
+            self.notices += 1
+            self.options.on_notice(notice_from(notice.contents))
+        while self.options.on_visit and (visit := lib.enf_visit_at(self.pointer, self.visits)):
+            self.visits += 1
+            self.options.on_visit(visit_from(visit.contents))
+        return code == _c.PENDING
+
+    def finish(self) -> Result:
+        poll = select.poll()
+        while self.is_pending():
+            poll.register(lib.enf_fd(self.pointer), select.POLLIN)
+            poll.poll()
+        return self.result()
+
+    async def finish_async(self) -> Result:
+        loop, fd, news = asyncio.get_running_loop(), lib.enf_fd(self.pointer), asyncio.Event()
+        loop.add_reader(fd, news.set)
+        try:
+            while self.is_pending():
+                await news.wait()
+                news.clear()
+        finally:
+            loop.remove_reader(fd)
+        return self.result()
+
+    def result(self) -> Result:
+        result = lib.enf_result_of(self.pointer).contents
+        if result.code != 0:
+            raise error_from(result)
+        return result_from(result)
+
+    def secret(self, result: Result) -> Secret:
+        return Secret(lib.enf_take_secret(self.pointer), result)
