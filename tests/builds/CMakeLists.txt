@@ -1,0 +1,20 @@
+# The library's interface once more, with the debug information from which abidiff reads its types.
+get_target_property(sources enf_api SOURCES)
+list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/orchestrator/ REGEX "^[^/]")
+add_library(typed_library SHARED ${sources})
+enf_shared(typed_library)
+target_compile_options(typed_library PRIVATE -g -O0)
+target_link_libraries(typed_library PRIVATE enf_orchestrator)
+
+function(enf_builds name seconds)
+  add_test(NAME builds.${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+  set(environment ENFILADE_BIN=${PROJECT_BINARY_DIR}/bin ENFILADE_SHIFT=$<TARGET_FILE:shift> ENFILADE_TYPE=${CMAKE_BUILD_TYPE}
+                  ENFILADE_LONG=${LONG} ENFILADE_TYPED_LIBRARY=$<TARGET_FILE:typed_library>)
+  set_tests_properties(builds.${name} PROPERTIES LABELS embedding TIMEOUT ${seconds} ENVIRONMENT "${environment}")
+endfunction()
+enf_builds(linking 400)
+enf_builds(python 400)
+enf_builds(go 900)
+if(LONG)
+  enf_builds(whole 3600)
+endif()

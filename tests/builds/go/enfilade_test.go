@@ -1,0 +1,266 @@
+// The Go package in the situations in which bindings break. ../go_test.py makes the network and sets the environment.
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"runtime"
+	"runtime/pprof"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"enfilade"
+)
+
+const plain = "open sesame"
+
+var background = context.Background()
+var patiently = enfilade.Wait(time.Minute)
+
+func init() {
+	if err := enfilade.Setup(enfilade.Process{AllowDebuggers: true}); err != nil { // or /proc/self would be root's
+		panic(err)
+	}
+}
+
+func open(t *testing.T, variable string) *enfilade.Client {
+	t.Helper()
+	client, err := enfilade.Open(os.Getenv(variable))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { client.Close() })
+	return client
+}
+
+func opens(t *testing.T, client *enfilade.Client, options ...enfilade.Option) enfilade.Result {
+	t.Helper()
+	secret, err := client.Unseal(background, "unlock", append(options, patiently)...)
+	if err != nil {
+		t.Error(err)
+		return enfilade.Result{}
+	}
+	defer secret.Close()
+	got := ""
+	if err := secret.Use(func(data []byte) error { got = string(data); return nil }); err != nil || got != plain {
+		t.Errorf("opened %q, %v", got, err)
+	}
+	return secret.Result
+}
+
+func is(t *testing.T, err error, kinds ...error) *enfilade.Error {
+	t.Helper()
+	var failure *enfilade.Error
+	if !errors.As(err, &failure) {
+		t.Fatalf("%v is no Error", err)
+	}
+	for _, kind := range kinds {
+		if !errors.Is(err, kind) {
+			t.Fatalf("%q is not %q", err, kind)
+		}
+	}
+	return failure
+}
+
+// hang stops the only node of the last stage, so that no walk ends by itself.
+func hang(t *testing.T) (thaw func()) {
+	pid, err := strconv.Atoi(os.Getenv("LAST_NODE"))
+	if err != nil || pid <= 1 || syscall.Kill(pid, syscall.SIGSTOP) != nil {
+		t.Fatal("LAST_NODE names no process")
+	}
+	thaw = func() { syscall.Kill(pid, syscall.SIGCONT) }
+	t.Cleanup(thaw)
+	return thaw
+}
+
+func descriptors() int {
+	entries, _ := os.ReadDir("/proc/self/fd")
+	return len(entries)
+}
+
+func until(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); !condition(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("never: " + what)
+		}
+	}
+}
+
+func TestASecretWithItsVisits(t *testing.T) {
+	client := open(t, "CONFIG")
+	var last enfilade.Visit
+	result := opens(t, client, enfilade.OnVisit(func(v enfilade.Visit) { last = v }))
+	got := fmt.Sprintln(client.Names(), result.Length, result.Generation, result.Expires.After(time.Now()), last.Stage, last.Node,
+		last.StageNumber, last.Result, strings.HasPrefix(last.Receipt, "c2sp.org/tlog-proof"), len(last.Entry) > 0)
+	if got != "[unlock] 11 1 true final n3 2 ok true true\n" {
+		t.Fatal(got)
+	}
+}
+
+func TestASecretOutlivesItsClientButNotClose(t *testing.T) {
+	client := open(t, "CONFIG")
+	secret, err := client.Unseal(background, "unlock", patiently)
+	if err != nil {
+		t.Fatal(err)
+	}
+	client.Close()
+	if said := fmt.Sprintf("%v %+v %#v %s", secret, secret, secret, secret); strings.Contains(said, "sesame") {
+		t.Fatal(said)
+	}
+	if err := secret.Use(func(data []byte) error { return errors.New(string(data)) }); err.Error() != plain {
+		t.Fatal(err)
+	}
+	secret.Close()
+	secret.Close()
+	is(t, secret.Use(func([]byte) error { return nil }), enfilade.ErrUsage)
+	_, err = client.Unseal(background, "unlock")
+	is(t, err, enfilade.ErrUsage)
+}
+
+func TestIntoAPipe(t *testing.T) {
+	reading, writing, _ := os.Pipe()
+	defer reading.Close()
+	result, err := open(t, "CONFIG").UnsealTo(background, "unlock", writing, patiently)
+	writing.Close()
+	if got, _ := io.ReadAll(reading); err != nil || string(got) != plain || result.Length != 11 {
+		t.Fatal(got, result, err)
+	}
+	_, err = open(t, "CONFIG").UnsealTo(background, "unlock", writing)
+	is(t, err, enfilade.ErrUsage)
+}
+
+func TestADenialHasItsFields(t *testing.T) {
+	_, err := open(t, "STRANGER").Unseal(background, "unlock")
+	e := is(t, err, enfilade.ErrDenied)
+	got := fmt.Sprintln(e.Name, e.ExitCode, e.Retry, e.Stage, e.Node, e.DenialID, errors.Is(err, enfilade.ErrUnavailable))
+	if !regexp.MustCompile(`^device 3 false gate n[12] [0-9a-f]{32} false\n$`).MatchString(got) {
+		t.Fatal(got)
+	}
+}
+
+func TestNeeds(t *testing.T) {
+	client, nodes := open(t, "CONFIG"), ""
+	opens(t, client, enfilade.Need("avoid_regions", "west", "south"), enfilade.OnVisit(func(v enfilade.Visit) { nodes += v.Node }))
+	if strings.Contains(nodes, "n1") || !strings.Contains(nodes, "n2") {
+		t.Fatal(nodes)
+	}
+	for _, wrong := range []enfilade.Option{
+		enfilade.Need("colour", "blue"), enfilade.Reason("a\x00b"), enfilade.Chain("a\x00b"),
+		enfilade.Need("avoid_regions", "west\x00east"),
+	} {
+		_, err := client.Unseal(background, "unlock", wrong)
+		is(t, err, enfilade.ErrUsage)
+	}
+}
+
+func TestEachGoroutineGetsItsOwnWords(t *testing.T) {
+	var all sync.WaitGroup
+	for i := 0; i < 200; i++ {
+		all.Add(1)
+		go func(path string) {
+			defer all.Done()
+			if _, err := enfilade.Open(path); err == nil || !strings.Contains(err.Error(), path) {
+				t.Error(path, err)
+			}
+		}(fmt.Sprintf("/nonexistent/%d.yaml", i))
+	}
+	all.Wait()
+}
+
+func TestADeadlineNamesWhoHangs(t *testing.T) {
+	client := open(t, "CONFIG")
+	opens(t, client)
+	hang(t)
+	patience, _ := strconv.ParseFloat(os.Getenv("PATIENCE"), 64)
+	ctx, cancel := context.WithTimeout(background, time.Duration(2000*patience)*time.Millisecond)
+	defer cancel()
+	_, err := client.Unseal(ctx, "unlock")
+	if e := is(t, err, enfilade.ErrUnavailable); !strings.Contains(e.Text, "n3") || !e.Retry {
+		t.Fatalf("%#v", e)
+	}
+	if ctx.Err() != nil {
+		is(t, err, context.DeadlineExceeded)
+	}
+	ctx, cancel = context.WithTimeout(background, 100*time.Millisecond)
+	defer cancel()
+	_, err = client.Unseal(ctx, "unlock", enfilade.Wait(enfilade.Forever))
+	is(t, err, context.DeadlineExceeded)
+}
+
+func TestCancel(t *testing.T) {
+	client, thaw := open(t, "CONFIG"), hang(t)
+	ctx, cancel := context.WithCancel(background)
+	defer cancel()
+	for i := 0; i < 2; i++ { // during, and before
+		_, err := client.Unseal(ctx, "unlock", enfilade.OnVisit(func(enfilade.Visit) { cancel() }))
+		is(t, err, context.Canceled, enfilade.ErrCancelled)
+	}
+	thaw()
+	opens(t, client)
+}
+
+func TestAPanicOfACallbackArrives(t *testing.T) {
+	client, thaw := open(t, "CONFIG"), hang(t)
+	defer func() {
+		if got := recover(); got != "mine" {
+			t.Fatal(got)
+		}
+		thaw()
+		opens(t, client)
+	}()
+	client.Unseal(background, "unlock", enfilade.OnVisit(func(enfilade.Visit) { panic("mine") }))
+}
+
+func TestCallsWaitWithoutThreadsUntilClose(t *testing.T) {
+	const count = 100
+	files, threads := descriptors(), pprof.Lookup("threadcreate").Count()
+	client, ends := open(t, "CONFIG"), make(chan error)
+	hang(t)
+	stacks := make([]byte, 1<<20)
+	for i := 1; i <= count; i++ {
+		go func() { _, err := client.Unseal(background, "unlock", patiently); ends <- err }()
+		if i%5 == 0 { // in small groups: a call into C that is held up for a moment gets a thread too
+			until(t, "they wait in Go's poller", func() bool { return strings.Count(string(stacks[:runtime.Stack(stacks, true)]), "[IO wait") >= i })
+		}
+	}
+	if more := pprof.Lookup("threadcreate").Count() - threads; more > count/4 {
+		t.Errorf("%d more threads", more)
+	}
+	client.Close()
+	for i := 0; i < count; i++ {
+		is(t, <-ends, enfilade.ErrCancelled)
+	}
+	until(t, "no descriptor stays open", func() bool { return descriptors() <= files })
+}
+
+func TestGoroutinesShareAClient(t *testing.T) {
+	client := open(t, "CONFIG")
+	var all sync.WaitGroup
+	for i := 0; i < 8; i++ {
+		all.Add(1)
+		go func() { defer all.Done(); opens(t, client, enfilade.ApprovalWait(0)); runtime.GC() }()
+	}
+	all.Wait()
+}
+
+func TestANewGenerationIsAnnounced(t *testing.T) { // the last one: it changes the network
+	client := open(t, "CONFIG")
+	opens(t, client)
+	if err := os.Rename(os.Getenv("NEXT_ENVELOPE"), os.Getenv("ITS_PLACE")); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(background, time.Minute)
+	defer cancel()
+	if changed, err := client.Watch(ctx, "unlock", enfilade.Warm()); changed != enfilade.ChangedSecret || opens(t, client).Generation != 2 {
+		t.Fatal(changed, err)
+	}
+}

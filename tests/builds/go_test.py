@@ -1,0 +1,31 @@
+#!/usr/bin/python3
+# go_test: gives go/enfilade_test.go a network and the installed package; with ENFILADE_LONG under the race detector.
+import os
+import shutil
+import unittest
+
+import scene
+from scene import HERE, must, world
+
+
+class Go(scene.Scene):
+    def test_the_package(self):
+        package, = self.pkg_config("--variable=bindings")
+        module, (envelope, place) = self.tmp / "module", self.next_generation()
+        shutil.copytree(HERE / "go", module)
+        env = {**self.env, "GOFLAGS": "-mod=mod -buildvcs=false", "GOPROXY": "off", "GOCACHE": str(self.tmp / "cache"),
+               "GOPATH": str(self.tmp / "go"), "GO111MODULE": "on",
+               "CONFIG": str(self.w.config()), "STRANGER": str(self.stranger()), "LAST_NODE": str(self.w.pid("n3")),
+               "NEXT_ENVELOPE": str(envelope), "ITS_PLACE": str(place), "PATIENCE": str(round(world.promised(1), 2))}
+        must("go", "mod", "edit", f"-replace=enfilade={package}/go", env=env, cwd=module)
+        self.assertEqual(must("gofmt", "-l", package, module), "")
+        race = ["-race"] if os.environ.get("ENFILADE_LONG") == "ON" else []
+        if race:
+            must("go", "vet", "enfilade/...", env=env, cwd=module)
+        said = must("go", "test", "-v", "-vet=off", *race, env=env, cwd=module, seconds=120)
+        print(said)
+        self.assertEqual(said.count("--- PASS: "), (module / "enfilade_test.go").read_text().count("\nfunc Test"))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
