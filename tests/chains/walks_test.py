@@ -138,14 +138,18 @@ class Walks(unittest.TestCase):
 
     def test_a_walk_goes_around_a_failure_and_keeps_what_it_has_passed(self):
         with self.w.without("n3"):  # n3 and n4 have one operator, and both are listed
-            self.assertEqual(self.opens("class=secret")[0], ["n1", "n4", "n5", "n7"])
+            served, why = self.opens("class=secret")
+        self.assertEqual(served, ["n1", "n5", "n4", "n7"])
+        self.assertNotIn("once more", why)
         with self.w.without("n1"):  # after n2 the final stage must have another operator than n7's
-            self.assertEqual(self.opens("class=secret")[0], ["n2", "n3", "n5", "n6"])
+            served, why = self.opens("class=secret")
+        self.assertEqual(served, ["n2", "n3", "n5", "n6"])
+        self.assertNotIn("once more", why)
 
     def test_another_template_when_one_has_lost_a_stage(self):
         with self.w.without("n7"):
             served, why = self.opens()
-        self.assertEqual(served, ["n1", "n1", "n3", "n5", "n6"])
+        self.assertEqual(served, ["n1", "n3", "n5", "n6"])
         self.assertIn("too few members answered", why)
 
     def test_reseal_keeps_the_templates(self):
