@@ -164,6 +164,21 @@ void consent_add(const struct consent_case *c, const struct document *status, ui
         tally->yes[tally->count++] = a;
 }
 
+void consent_id(const struct approval *a, char ret[CONSENT_ID_LEN + 1])
+{
+    uint8_t hash[HASH_LEN];
+    memcpy(hash, a->subject, HASH_LEN);
+    if (a->kind == APPROVAL_YES || a->kind == APPROVAL_NO) {
+        struct th *t = th_begin("request-id");
+        th_add(t, BYTES_OF(a->subject));
+        th_add_str(t, a->stage);
+        th_add_str(t, a->device);
+        th_add_str(t, a->reason);
+        th_finish(t, hash);
+    }
+    hex_encode(BYTES(hash, CONSENT_ID_LEN / 2), ret);
+}
+
 uint64_t consent_share(const struct approval *standing, const char *node)
 {
     for (size_t i = 0; i < standing->share_count; i++)

@@ -7,7 +7,7 @@
 #include "common/documents/approval.h"
 #include "common/documents/shelf.h"
 
-#define CONSENT_ID_LEN 6u /* bytes of its subject by which people name a request or a standing approval */
+#define CONSENT_ID_LEN 16u /* hex digits */
 
 struct consent_case {
     const struct approvals_terms *terms; /* the policy's */
@@ -39,6 +39,8 @@ struct consent_tally { /* zeroed at first; borrows what it is given */
 void consent_add(const struct consent_case *c, const struct document *status, uint64_t now_ms, const struct approval *a,
                  struct consent_tally *tally);
 
+/* By which people name a request (it covers all that a yes says of it, but `from`), or a standing approval. */
+void consent_id(const struct approval *a, char ret[CONSENT_ID_LEN + 1]);
 uint64_t consent_share(const struct approval *standing, const char *node); /* of its uses; 0: none */
 /* That key's person in any set of the policy, or NULL. */
 const struct approver *consent_approver(const struct document *policy, const uint8_t key[ED25519_PUBLIC_LEN]);

@@ -149,7 +149,7 @@ int request_announce(struct board *b, struct request *r)
     struct row_key key = key_of(r);
     struct err err = {.code = 0};
     struct buf packed;
-    char id[2 * CONSENT_ID_LEN + 1];
+    char id[CONSENT_ID_LEN + 1];
     TRY(check_bounds(b, r));
     int rc = pack(&r->record->request, &packed, &err);
     if (rc == 0)
@@ -157,7 +157,7 @@ int request_announce(struct board *b, struct request *r)
     buf_done(&packed);
     TRY(rc);
     r->is_announced = true;
-    hex_encode(BYTES(asked->subject, CONSENT_ID_LEN), id);
+    consent_id(asked, id);
     log_info("request %s waits for %u of %s: operation %s, device %s", id, r->c.terms->count, r->c.terms->of,
              asked->operation, asked->device[0] != '\0' ? asked->device : "(not enrolled)");
     return 0;

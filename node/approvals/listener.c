@@ -286,7 +286,7 @@ static int post(struct listener *l, struct bytes note, struct err *err)
     struct approval a;
     const struct approval *pinned = NULL;
     uint64_t now_ms = 0;
-    char id[2 * CONSENT_ID_LEN + 1];
+    char id[CONSENT_ID_LEN + 1];
     TRY(check_approver(b, l->key, l->expires_ms));
     TRY(node_now(b->node, &now_ms, err));
     TRY(approval_open(note, l->key, &a, err));
@@ -295,7 +295,7 @@ static int post(struct listener *l, struct bytes note, struct err *err)
     int rc = pinned_save(b, &a, on_posted, l, &l->post);
     if (pinned == NULL)
         return rc;
-    hex_encode(BYTES(a.subject, CONSENT_ID_LEN), id);
+    consent_id(&a, id);
     log_info("%s %s %s", consent_approver(shelf_policy_in_force(b->node->shelf, bytes_str(a.policy)), l->key)->key.name,
              deeds[a.kind], id);
     requests_hear(b, pinned, now_ms);

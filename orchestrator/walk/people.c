@@ -315,9 +315,9 @@ static void people_step(uv_timer_t *timer)
     struct people *p = timer->data;
     struct consent_tally tally = tally_of(p);
     struct err err = {0};
-    char id[2 * CONSENT_ID_LEN + 1];
+    char id[CONSENT_ID_LEN + 1];
     uint64_t now = uv_now(p->order.loop), wake_ms = p->end_ms;
-    hex_encode(BYTES(p->order.sid, CONSENT_ID_LEN), id);
+    consent_id(&p->c.asked, id);
     if (tally.no == NULL)
         tell(p, &tally, id);
     if (is_over(p, &tally, id, &err)) {
