@@ -8,7 +8,8 @@
  *   2   release 0.2: NeedDocuments.refused, GossipSession.release, Entry.release;
  *       Pieces, Collateral*; every key of `evidence` in a policy but tpm2's `pcrs`;
  *       profile 4, a policy's `shares`, TokenPublic.tag_profile;
- *       a policy's `approvers`, their messages, Entry.approvers
+ *       a policy's `approvers`, their messages, Entry.approvers;
+ *       an envelope's `key` and `pin`, a chain's `sign` and `decrypt`, Answer.result, TokenRelease.pin
  *
  * A level is frozen with its release. proto/README.md says how to add to the next. */
 #ifndef ENFILADE_PROTO_LEVEL_H

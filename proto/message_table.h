@@ -104,6 +104,7 @@ struct msg_answer {
         struct msg_wrapped_tag *at;
         size_t count;
     } tags;
+    struct bytes result;
 };
 struct msg_link_body {
     struct bytes network, sid, eid, chain_hash, policy_hash, envelope_hash;
@@ -306,6 +307,7 @@ struct msg_token_release {
         size_t count;
     } next;
     uint64_t tag_profile;
+    struct bytes pin;
 };
 struct msg_token_answer {
     uint64_t id;

@@ -73,7 +73,8 @@ DEFINE(busy, U(busy, retry_after_ms))
 DEFINE(release, M(release, link, link), B(release, answer, ANSWER_MAX))
 DEFINE(deny, U(deny, code), B(deny, denial_id, ID_MAX), U(deny, retry_after_ms))
 DEFINE(wrapped_tag, U(wrapped_tag, slot), B(wrapped_tag, tag, TAG_MAX))
-DEFINE(answer, B(answer, share, SEALED_MAX), L(answer, tags, wrapped_tag, 16))
+DEFINE(answer, B(answer, share, SEALED_MAX), L(answer, tags, wrapped_tag, 16),
+       SINCE(2, answer, result, BYTES, SEALED_MAX, NULL))
 DEFINE(link_body, S(link_body, network, WORD_MAX), B(link_body, sid, HASH_MAX), B(link_body, eid, HASH_MAX),
        B(link_body, chain_hash, HASH_MAX), B(link_body, policy_hash, HASH_MAX), B(link_body, envelope_hash, HASH_MAX),
        U(link_body, generation), U(link_body, stage), U(link_body, slot), S(link_body, node, WORD_MAX),
@@ -128,7 +129,8 @@ DEFINE(token_release, U(token_release, id), B(token_release, owner, KEY_MAX), S(
        B(token_release, point, POINT_MAX), B(token_release, sealed, SEALED_MAX), B(token_release, session_key, POINT_MAX),
        B(token_release, client_key_hash, HASH_MAX), B(token_release, client_nonce, NONCE_MAX),
        B(token_release, chain, CHAIN_MAX), B(token_release, prevhash, HASH_MAX), B(token_release, link_hash, HASH_MAX),
-       L(token_release, previous, token_peer, 16), L(token_release, next, token_peer, 16), U(token_release, tag_profile))
+       L(token_release, previous, token_peer, 16), L(token_release, next, token_peer, 16), U(token_release, tag_profile),
+       SINCE(2, token_release, pin, BYTES, HASH_MAX, NULL))
 DEFINE(grant_record, B(grant_record, prevhash, HASH_MAX), U(grant_record, entry_index), U(grant_record, not_after_ms),
        U(grant_record, reissues), B(grant_record, link_body, BODY_MAX), B(grant_record, answer, ANSWER_MAX))
 DEFINE(token_answer, U(token_answer, id), B(token_answer, answer, ANSWER_MAX))
