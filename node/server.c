@@ -166,6 +166,8 @@ static void on_tick(uv_timer_t *timer)
     if (s->node.config->metrics_listen != NULL)
         pulse_tick(&s->pulse);
     saying_refusal(s);
+    if (s->opened)
+        witnessing_tick(&s->witnessing);
     if (s->ticks % TICKS_PER_MINUTE == 0)
         denials_tick(s->visits.denials);
 }
@@ -369,6 +371,8 @@ static void start_service(struct server *s)
     }
     if (rc == 0 && n->config->metrics_listen != NULL)
         rc = start_metrics(s, &err);
+    if (rc == 0)
+        rc = witnessing_start(&s->witnessing, n, &s->loop, &err);
     if (rc != 0)
         stopping_fail(s, &err);
 }
@@ -392,9 +396,13 @@ int server_check(const struct node_config *config, struct err *err)
 {
     struct node n = {.config = config, .clock = clock_system()};
     struct papers papers = {.node = &n};
+    struct leaf *leaf = NULL;
     int rc = check_files(config, err);
     if (rc == 0)
         rc = load_papers(&papers, true, err);
+    if (rc == 0) /* judges the identity and its key */
+        rc = leaf_new(&n, NULL, NULL, &leaf, err);
+    leaf_free(leaf);
     papers_forget(&papers);
     shelf_free(n.shelf);
     return rc;

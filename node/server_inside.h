@@ -12,6 +12,7 @@
 #include "node/release/session.h"
 #include "node/release/sweep.h"
 #include "node/replication/mesh.h"
+#include "node/witness/witnessing.h"
 #include <uv.h>
 
 struct server {
@@ -26,6 +27,7 @@ struct server {
     struct control *control;
     struct metrics metrics;
     struct pulse pulse;
+    struct witnessing witnessing;
     uv_tcp_t listener[NODE_LISTEN_MAX]; /* of the configuration's addresses */
     bool serves[NODE_LISTEN_MAX];
     size_t listener_count; /* that were begun */
