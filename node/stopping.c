@@ -94,6 +94,7 @@ static void on_drain(uv_timer_t *timer)
         return;
     (void)uv_timer_stop(timer);
     metrics_stop(&s->metrics);
+    witnessing_stop(&s->witnessing);
     stop_control(s);
 }
 
