@@ -16,7 +16,8 @@ class Go(scene.Scene):
         env = {**self.env, "GOFLAGS": "-mod=mod -buildvcs=false", "GOPROXY": "off", "GOCACHE": str(self.tmp / "cache"),
                "GOPATH": str(self.tmp / "go"), "GO111MODULE": "on",
                "CONFIG": str(self.w.config()), "STRANGER": str(self.stranger()), "LAST_NODE": str(self.w.pid("n3")),
-               "NEXT_ENVELOPE": str(envelope), "ITS_PLACE": str(place), "PATIENCE": str(round(world.promised(1), 2))}
+               "FORGETFUL": str(self.forgetful()), "NEXT_ENVELOPE": str(envelope), "ITS_PLACE": str(place),
+               "PATIENCE": str(round(world.promised(1), 2))}
         must("go", "mod", "edit", f"-replace=enfilade={package}/go", env=env, cwd=module)
         self.assertEqual(must("gofmt", "-l", package, module), "")
         race = ["-race"] if os.environ.get("ENFILADE_LONG") == "ON" else []

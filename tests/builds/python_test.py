@@ -102,6 +102,12 @@ class Python(scene.Scene):
         self.assertEqual([(v.stage, v.stage_number) for v in visits if v.result == "ok"], [("gate", 1), ("final", 2)])
         self.assertTrue(visits[-1].receipt.startswith("c2sp.org/tlog-proof") and visits[-1].entry and visits[-1].link_body)
 
+    def test_a_notice(self):
+        notices = []
+        with enfilade.Client(self.forgetful()) as client:
+            client.unseal("unlock", enfilade.Options(on_notice=notices.append))
+        self.assertEqual([(n.when, "client.yaml/state" in n.text) for n in notices if n.what == "state"], [(None, True)], notices)
+
     def test_a_secret_does_not_get_out_by_accident(self):
         secret = self.unseal()
         view = secret.data
@@ -219,6 +225,10 @@ class Python(scene.Scene):
                         await task
                 secrets = await asyncio.gather(*(client.unseal("unlock", enfilade.Options(wait=world.LONG_S)) for _ in range(3)))
                 self.assertEqual([secret.data for secret in secrets], [SECRET] * 3)
+                with open(self.tmp / "async", "wb") as file:
+                    self.assertEqual((await client.unseal_to("unlock", file)).length, 11)
+                with self.assertRaises(TimeoutError):
+                    await asyncio.wait_for(client.watch("unlock"), 0.05)
         before = descriptors()
         asyncio.run(main())
         world.until(lambda: descriptors() <= before, 2, "no descriptor stays open")

@@ -81,6 +81,13 @@ class Scene(unittest.TestCase):
         return config
 
     @classmethod
+    def forgetful(cls):
+        """-> a client.yaml whose state cannot be written, which is worth a notice"""
+        config = cls.w.config("forgetful")
+        config.write_text(cls.w.config().read_text().replace("\nstate: state\n", "\nstate: client.yaml/state\n"))
+        return config
+
+    @classmethod
     def next_generation(cls):
         """-> (an envelope that nobody has seen yet, where the workload would find it)"""
         first, = cls.w.net.glob("config/envelope-*.note")

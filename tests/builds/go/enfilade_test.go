@@ -126,6 +126,14 @@ func TestASecretOutlivesItsClientButNotClose(t *testing.T) {
 	is(t, err, enfilade.ErrUsage)
 }
 
+func TestANotice(t *testing.T) {
+	notices := map[string]enfilade.Notice{}
+	opens(t, open(t, "FORGETFUL"), enfilade.OnNotice(func(n enfilade.Notice) { notices[n.What] = n }))
+	if n := notices["state"]; !strings.Contains(n.Text, "client.yaml/state") || !n.When.IsZero() || n.Severity < enfilade.Note {
+		t.Fatal(notices)
+	}
+}
+
 func TestIntoAPipe(t *testing.T) {
 	reading, writing, _ := os.Pipe()
 	defer reading.Close()
