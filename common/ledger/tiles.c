@@ -71,7 +71,7 @@ static int make_folders(char *path, size_t from, struct err *err)
         *slash = '\0';
         int rc = file_make_folder(path, FOLDER_MODE, err);
         if (rc == 0) /* not ours, or a link: as its owner wants it */
-            (void)fchmodat(AT_FDCWD, path, FOLDER_MODE, AT_SYMLINK_NOFOLLOW);
+            (void)!fchmodat(AT_FDCWD, path, FOLDER_MODE, AT_SYMLINK_NOFOLLOW);
         *slash = '/';
         TRY(rc);
     }
@@ -111,7 +111,7 @@ static int put_file(const char *folder, const char *name, struct bytes data, str
     int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, FILE_MODE);
     if (fd < 0)
         return io_error(fresh, err);
-    (void)fchmod(fd, FILE_MODE); /* whatever the umask; some file systems have no modes */
+    (void)!fchmod(fd, FILE_MODE); /* whatever the umask; some file systems have no modes */
     int rc = write_whole(fd, data) == 0 ? 0 : io_error(fresh, err);
     if (close(fd) != 0 && rc == 0)
         rc = io_error(fresh, err);
