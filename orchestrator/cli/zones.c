@@ -176,7 +176,7 @@ int zones_write(struct buf *text, const char *source, const struct span *when, s
     TRY(document_parse(buf_view(text), source, &d, err));
     struct bytes block = find_block(d->text);
     size_t before = (size_t)(block.p - d->text.p);
-    buf_init(&out, text->max);
+    buf_init(&out, DOCUMENT_MAX);
     buf_put(&out, BYTES(d->text.p, before));
     int rc = place_each_leaf(d, source, on_leaf,
                              &(struct tour){.when = when != NULL ? *when : zones_span(d), .out = &out}, err);

@@ -1,0 +1,330 @@
+#!/usr/bin/python3
+# commands_test: what signing refuses, and what `policy lint`, `test`, `diff` and `new` say. No node runs.
+import datetime
+import itertools
+import json
+import os
+import pty
+import random
+import re
+import subprocess
+import unittest
+import zoneinfo
+
+from drafts import A, B, BIN, HEAD, Commands, policy, tpm, vkey, warnings
+from world import LONG_S, TOP
+
+ENROLLED = "{device: enrolled}"
+NET = '{network: {cidrs: ["%s"]}}'
+HOURS = '{time: {from: "%s", to: "%s"%s}}'
+BERLIN = HOURS % ("08:00", "18:00", ", zone: Europe/Berlin")
+NAMES = "{device_name: {patterns: [%s]}}"
+CA = "{device_ca: {sha256: [%s]}}"
+ASK = "{approvals: {count: %d, of: people, text: t, within_s: 60}}"
+
+
+def both(*factors, word="all"):
+    return f"{{{word}: [{', '.join(factors)}]}}"
+
+
+def people(*names):
+    return "approvers:\n  - name: people\n    people:\n" + "".join(f"      - {{key: {vkey(name)}}}\n" for name in names)
+
+
+class Signing(Commands):
+    def sign(self, path, code=0, env=None):
+        if not (self.dir / "key").exists():
+            self.call("document", "key", "--name", "k", self.dir / "key")
+        return self.call("document", "sign", "--key", self.dir / "key", "--name", "k", path, path, code=code, env=env)
+
+    def test_refusals_point_at_the_mistake(self):
+        for text, at, words in (
+                (policy("{device: enrolled, colour: red}"), "colour", "unknown key"),
+                (policy("{device: enrolled} x"), "x\n", "not YAML"),
+                (policy(both(NET % "10.0.0.0/8", ENROLLED, NET % "11.0.0.0/8")), NET % "11.0.0.0/8", r"together with all\[0\]"),
+                (policy(both(NET % "10.0.0.0/8", NET % "fd00::/8")), NET % "fd00::/8", "nobody can meet"),
+                (policy(both(BERLIN, HOURS % ("17:00", "06:00", ""))), '{time: {from: "17', "nobody can meet"),
+                (policy(both(NAMES % '"web-*"', NAMES % '"db-*"')), NAMES % '"db-*"', "nobody can meet"),
+                (policy(both(CA % A, CA % B)), CA % B, "nobody can meet"),
+                (policy(both(tpm(A), tpm(B))), tpm(B), "nobody can meet"),
+                (policy(f"{{at_least: {{count: 2, of: [{CA % A}, {CA % B}]}}}}"), "factors:", "nobody can meet 2 of these"),
+                (policy(BERLIN.replace("Berlin", "Bonn")), "zone:", "has no time zone Europe/Bonn"),
+                (policy(BERLIN.replace("Europe", "X/../Europe")), "zone:", "must be a time zone's name"),
+                (policy(NAMES % '"a*b*"'), '"a*b*"', r"at most one \*"),
+                (policy(NET % "::ffff:10.0.0.0/104"), '"::ffff', "write it as IPv4"),
+                (policy(ASK % 1), "of:", "people"),
+                (policy(ENROLLED, "    min_regions: 2\n    regions: [west]\n"), "regions: [", "2 different regions, and it allows 1"),
+                (policy(ENROLLED, f"    vendors: [v]\n  - {{name: b, need: 1, audit: local, factors: {ENROLLED}, vendors: [\"v\"]}}\n"
+                        "apart: [{stages: [gate, b], by: vendor}]\n"), 'vendors: ["', "2 different vendors"),
+                (HEAD + f"templates:\n  - {{name: t, stages: [{{name: s, need: 1, audit: local, factors: {both(CA % A, CA % B)}}}]}}\n",
+                 CA % B, r"templates\[0\].stages\[0\].factors.all\[1\]")):
+            with self.subTest(words):
+                before = text[:text.rindex(at)].split("\n")
+                path = self.file(text)
+                self.assertRegex(self.sign(path, code=2).err, rf"line {len(before)}, column {len(before[-1]) + 1}: .*{words}")
+                self.assertEqual(path.read_text(), text)
+
+    def test_near_misses_are_signed(self):
+        for factors in (both(NET % "10.0.0.0/8", NET % "10.255.255.255/32"), both(BERLIN, HOURS % ("16:59", "06:00", "")),
+                        both(NAMES % '"web-*"', NAMES % '"*-eu"'), both(tpm(A, B), tpm(B)), both(tpm(A), tpm(B, index=8))):
+            with self.subTest(factors):
+                self.sign(self.file(policy(factors)))
+
+    def test_zones_are_signed_and_checked_by_each_signer(self):
+        path = self.file(policy(BERLIN))
+        self.assertIn("install tzdata", self.sign(path, code=2, env={"TZDIR": str(self.dir)}).err)
+        self.sign(path)
+        self.assertIn('{since: 2027-03-28T01:00:00Z, utc: "+02:00"}', path.read_text())
+        self.call("document", "show", path, env={"TZDIR": str(self.dir)})
+        forged = self.file(path.read_text().replace('"+02:00"', '"+09:00"'))
+        self.assertIn("at 2027-03-28T01:00:00Z `zones` does not say", self.sign(forged, code=2).err)
+        self.assertEqual(self.said("policy", "diff", path, forged, code=3)["verdict"], "weaker")
+        self.assertIn(("unknown", "zones", ""), warnings(self.said("policy", "diff", forged, path, code=3)))
+        bare = self.file(forged.read_text().partition("\n\n")[0] + "\n# the end\n")
+        self.sign(bare)
+        self.assertEqual(bare.read_text().partition("# the end")[0], path.read_text().partition("\n\n")[0] + "\n")
+
+
+class Cases(Commands):
+    def cases(self, *rows, usual=""):
+        return self.file(f"enfilade: cases/v1\n{usual}cases:\n" + "".join(f"  - {{name: c, {row}}}\n" for row in rows))
+
+    def test_windows_follow_the_wall_clock_as_zoneinfo_has_it(self):
+        begin = datetime.datetime(2027, 1, 4, tzinfo=datetime.timezone.utc)
+        days = [begin + datetime.timedelta(days=n) for n in range(364)]
+        for name in ("Europe/Berlin", "America/St_Johns", "Australia/Lord_Howe", "Asia/Kathmandu", "Pacific/Kiritimati", "Africa/Casablanca"):
+            zone = zoneinfo.ZoneInfo(name)
+            eves = [a for a, b in zip(days, days[1:]) if a.astimezone(zone).utcoffset() != b.astimezone(zone).utcoffset()] or days[5:6]
+            times = [eve + datetime.timedelta(minutes=15 * n, seconds=-early) for eve in eves[:2] for n in range(120) for early in (0, 1)]
+            walls = [time.astimezone(zone) for time in times]
+            inside = [(w.weekday() == 5 and w.hour == 23) or (w.weekday() == 6 and (w.hour, w.minute) < (2, 30)) for w in walls]
+            self.assertEqual(set(inside), {True, False})
+            rows = [f"time: {t:%Y-%m-%dT%H:%M:%SZ}, expect: {'released' if i else 'refused'}" for t, i in zip(times, inside)]
+            with self.subTest(name):
+                self.call("policy", "test", self.file(policy(HOURS % ("23:00", "02:30", f", days: [sat], zone: {name}"))), self.cases(*rows))
+
+    def test_a_wrong_expectation_fails_with_the_judges_words(self):
+        rules = self.file(policy(both(NET % "10.0.0.0/8", CA % A)))
+        usual = f"usual: {{address: 11.0.0.1, ca: {A}}}\n"
+        done = self.call("policy", "test", rules, self.cases("expect: released", usual=usual), code=3)
+        self.assertIn("network: wanted 10.0.0.0/8, got 11.0.0.1", done.out)
+        self.assertRegex(done.out, "No case fails these factors\n.*a certificate of the CA aaaa")
+        rows = ("expect: refused, reason: network", "expect: refused, reason: time", "address: 10.0.0.1, expect: refused",
+                "address: 10.0.0.1, expect: released", f"address: 10.0.0.1, ca: {B}, expect: refused", 'address: 10.0.0.1, ca: "", expect: refused')
+        report = self.said("policy", "test", rules, self.cases(*rows, usual=usual), code=3)
+        self.assertEqual([case["passed"] for case in report["cases"]], [True, False, False, True, True, True])
+
+    def test_mistakes_in_cases_are_no_verdicts(self):
+        rules = self.file(policy(both(BERLIN, ASK % 1)) + people("alice"))
+        for row, words in (("", "time: missing"), ("time: 2020-01-01T00:00:00Z, ", "not valid then"), ("time: tue 24:00, ", "must be like"),
+                           ("time: tue 10:00 Mars/Base, ", "no time zone"), ("time: tue 10:00, approvers: [alica], ", "no approver 'alica'"),
+                           ("stage: vault, ", "stage: the policy has none"), ("adress: 10.0.0.1, ", "unknown key"),
+                           (f"time: tue 10:00, shows: [{tpm(A).replace('tpm2', 'tmp2')}], ", "no format tmp2")):
+            with self.subTest(words):
+                self.assertRegex(self.call("policy", "test", rules, self.cases(row + "expect: refused"), code=2).err, f"line 3: .*{words}")
+
+
+M = "cc" * 48
+FULL = HEAD + f"""shares: in_token
+approvers:
+  - name: people
+    people: [{{key: {vkey("alice")}, devices: [laptop]}}, {{key: {vkey("bob")}}}]
+classes: [{{name: high, templates: [strong]}}]
+templates:
+  - name: weak
+    distinct: [region]
+    apart: [{{stages: [gate, vault], by: operator}}]
+    stages:
+      - name: gate
+        need: 2
+        regions: [west, east]
+        operators: [one, two]
+        vendors: [v, w]
+        min_regions: 2
+        min_operators: 2
+        min_vendors: 2
+        order: in_turn
+        audit: confirmed
+        factors:
+          all:
+            - device_name: {{patterns: ["web-*"]}}
+            - device_ca: {{sha256: [{A}]}}
+            - network: {{cidrs: ["10.0.0.0/16"]}}
+            - time: {{days: [mon], from: "08:00", to: "18:00", zone: Europe/Berlin}}
+            - quota: {{count: 5, window_s: 3600, per: device}}
+            - evidence: {{format: tpm2, max_boot_age_s: 60, pcrs: [{{index: 7, values: [{A}]}}, {{index: 8, values: [{B}]}}]}}
+            - evidence: {{format: snp, measurement: [{M}], min_ucode: 84, mitigations: 3}}
+            - evidence: {{format: tdx, mrtd: [{M}]}}
+      - name: vault
+        need: 1
+        audit: local
+        factors: {{approvals: {{count: 1, of: people, text: Opens, within_s: 60, standing: {{uses: 5, lifetime_s: 600}}}}}}
+      - {{name: last, need: 1, audit: local, factors: {{device: enrolled}}}}
+  - {{name: strong, stages: [{{name: only, need: 9, audit: local, factors: {{device: enrolled}}}}]}}
+"""
+WEAKER = (  # what stands there, what takes its place, the remark's code
+    ("[unlock]", "[unlock, more]", "operation"), (vkey("dba"), f"{vkey('dba')}, {vkey('dba', 1)}", "owner"),
+    ("chain_lifetime_s: 3600", "chain_lifetime_s: 3601", "chain_lifetime_s"), ("2028-01-04", "2028-01-05", "days-valid"),
+    ("shares: in_token\n", "", "shares"), ("[strong]", "[weak, strong]", "class"), ("    distinct: [region]\n", "", "distinct"),
+    ("    apart: [{stages: [gate, vault], by: operator}]\n", "", "apart"), ("need: 9", "need: 8", "need"),
+    ("[west, east]", "[west, east, north]", "region"), ("        operators: [one, two]\n", "", "operator"), ("[v, w]", "[x, v, w]", "vendor"),
+    *((f"min_{trait}: 2", f"min_{trait}: 1", f"min_{trait}") for trait in ("regions", "operators", "vendors")),
+    ("in_turn", "at_once", "order"), ("confirmed", "local", "audit"), ("count: 5", "count: 6", "quota"),
+    ("            - quota: {count: 5, window_s: 3600, per: device}\n", "", "quota"), ("within_s: 60", "within_s: 61", "within_s"),
+    ("uses: 5", "uses: 6", "standing.uses"), ("lifetime_s: 600", "lifetime_s: 601", "standing.lifetime_s"),
+    ("      - {name: last, need: 1, audit: local, factors: {device: enrolled}}\n", "", "stage"),
+    *((old, new, "factors") for old, new in (
+        ("web-*", "web*"), (f"sha256: [{A}", f"sha256: [{B}, {A}"), ("0/16", "0/15"), ("[mon]", "[mon, sun]"), ('"18:00"', '"18:01"'),
+        ("max_boot_age_s: 60", "max_boot_age_s: 61"), ("max_boot_age_s: 60, ", ""), (f"values: [{A}", f"values: [{A}, {B}"),
+        (f", {{index: 8, values: [{B}]}}", ""), ("min_ucode: 84", "min_ucode: 83"), ("mitigations: 3", "mitigations: 1"),
+        ("format: snp,", "format: snp, allow: [debug],"), ("format: snp,", "format: snp, max_vmpl: 1,"),
+        ("format: tdx,", "format: tdx, tcb_status: [OutOfDate],"), ("format: tdx,", "format: tdx, advisories: [INTEL-SA-00615],"),
+        (", devices: [laptop]", ""), ("people: [", f"people: [{{key: {vkey('eve')}}}, "))))
+NOT_HARMLESS = (  # in either direction
+    ("Europe/Berlin", "Europe/London"), (vkey("bob"), vkey("bob", 1)), ("text: Opens", "text: Closes"), ("window_s: 3600", "window_s: 7200"),
+    ("per: device", "per: policy"), ("name: weak", "name: other"), ("name: p\n", "name: q\n"), ("name: last", "name: end"),
+    (f"mrtd: [{M}", "mrtd: [" + "dd" * 48), ("format: tpm2,", f"format: tpm2, ak_roots: [{A}],"))
+
+
+class Diff(Commands):
+    def diff(self, old, new):
+        self.assertNotEqual(old, new)
+        done = self.call("policy", "diff", self.file(old), self.file(new), "--json", code=None)
+        report = json.loads(done.out or done.err)
+        self.assertEqual(done.code, 0 if report.get("verdict") == "not weaker" else 3, report)
+        return report
+
+    def test_each_key_weakens_one_way_only(self):
+        for old, new, code in WEAKER:
+            with self.subTest(f"{old} -> {new}"):
+                report = self.diff(FULL, FULL.replace(old, new))
+                self.assertEqual({(topic, found) for topic, found, _ in warnings(report)}, {("weaker", code)})
+                report = self.diff(FULL.replace(old, new), FULL)
+                self.assertEqual((report["verdict"], {r["code"] for r in report["remarks"] if r["topic"] == "stricter"}), ("not weaker", {code}))
+
+    def test_a_key_that_policies_gain_needs_a_row_above(self):
+        """Else diff may be blind to it."""
+        sources = [TOP / "common/documents" / name for name in ("policy.c", "approvers.c")] + list(TOP.glob("common/factors/*.c"))
+        keys = {key for file in sources for key in re.findall(r'FIELD\w*\(\s*"(\w+)"', file.read_text())}
+        elsewhere = {"any", "at_least", "zones", "until", "offsets", "since", "utc"}  # search_test; Signing
+        self.assertEqual(keys - set(re.findall(r"(\w+):", FULL)) - elsewhere, set())
+
+    def test_exchanges_are_never_harmless(self):
+        for old, new in NOT_HARMLESS:
+            for texts in itertools.permutations((FULL, FULL.replace(old, new))):
+                with self.subTest(f"{old} <-> {new}"):
+                    self.assertNotEqual(self.diff(*texts)["verdict"], "not weaker")
+        stage = "  - {name: %s, need: 1, audit: local, factors: {device: enrolled}}\n"
+        template = "  - {name: %s, stages: [{name: s, need: 1, audit: local, factors: {device: enrolled}}]}\n"
+        for key, row in (("stages", stage), ("templates", template)):
+            report = self.diff(f"{HEAD}{key}:\n" + row % "a" + row % "b", f"{HEAD}{key}:\n" + row % "b" + row % "a")
+            self.assertEqual(warnings(report), {("unknown", key, "")})
+        tee = f"{{evidence: {{format: snp, measurement: [{M}]}}}}"
+        report = self.diff(policy(both(tee, both(tee, ENROLLED, word="any"))), policy(tee))
+        self.assertEqual(warnings(report), {("weaker", "guests", "")})
+
+    def test_other_spellings_and_renewals_are_harmless(self):
+        wide = both(*(f"{{at_least: {{count: 8, of: [{', '.join(tpm(f'{i:032x}{j:032x}') for j in range(16))}]}}}}" for i in range(4)))
+        for old, new in ((FULL, FULL.replace("2027-01", "2029-07").replace("2028-01", "2030-07")),
+                         (policy(both(NET % "10.0.0.0/9", NET % "10.128.0.0/9", word="any")), policy(NET % "10.0.0.0/8")),
+                         (policy(both(ENROLLED, tpm(A))), policy(tpm(A))), (policy(wide), policy(wide) + "# comment\n")):
+            self.assertEqual(self.diff(old, new)["verdict"], "not weaker")
+
+    def test_it_gives_an_example_or_says_that_it_cannot_tell(self):
+        done = self.call("policy", "diff", self.file(policy(NET % "10.0.0.0/16")), self.file(policy(NET % "10.0.0.0/15")), code=3)
+        self.assertIn("stage gate: now admits, for example, an enrolled device, from 10.1.0.0", done.out)
+        self.assertEqual(self.diff(policy(both(tpm(A), tpm(B), word="any")), policy(tpm(A, B)))["verdict"], "cannot tell")
+
+
+def lineups(nodes, stages, has_rules):
+    """Is there one? nodes: [(name, region, operator)]; stages: [(need, regions, min_operators)]"""
+    if not stages:
+        return True
+    need, regions, least = stages[0]
+    return any(lineups([node for node in nodes if node not in some], stages[1:], has_rules)
+               for some in itertools.combinations([node for node in nodes if node[1] in regions], need)
+               if not has_rules or len({node[2] for node in some}) >= least)
+
+
+class Lint(Commands):
+    def test_who_could_open_alone_and_whose_loss_shuts_as_by_brute_force(self):
+        seen = set()
+        for seed in range(40):
+            dice = random.Random(seed)
+            nodes = [(f"n{i}", "xyz"[i] if i < 3 else dice.choice("xxyz"), dice.choice("ooopq")) for i in range(dice.randint(4, 8))]
+            stages = [(need, dice.sample("xyz", dice.randint(2, 3)), dice.randint(1, need)) for need in dice.choices((1, 2), k=2)]
+            spec = "enfilade: spec/v1\nnetwork: test.example\nnodes:\n" + "".join(
+                f'  - {{name: {n}, role: hsm, address: "127.0.0.1{n[1]}:7600", region: {r}, operator: {o}}}\n' for n, r, o in nodes)
+            text = HEAD + "stages:\n" + "".join(
+                f"  - {{name: s{i}, need: {need}, regions: [{', '.join(regions)}], min_operators: {least}, audit: local, factors: {tpm(A)}}}\n"
+                for i, (need, regions, least) in enumerate(stages))
+            parties = {(kind, node[i]): [n for n in nodes if n[i] == node[i]] for i, kind in enumerate(("node", "region", "operator"))
+                       for node in nodes} | {("vendor", "softhsm"): nodes}
+            wanted = {("alone", *party) for party, own in parties.items() if lineups(own, stages, False)}
+            wanted |= ({("failure", *party) for party, own in parties.items() if not lineups([n for n in nodes if n not in own], stages, True)}
+                       if lineups(nodes, stages, True) else {("failure", "shut", "")})
+            self.assertEqual(warnings(self.said("policy", "lint", self.file(text), "--spec", self.file(spec)), "alone", "failure"), wanted, seed)
+            seen |= {row[:2] for row in wanted}
+        self.assertLessEqual({("alone", "region"), ("alone", "operator"), ("failure", "node"), ("failure", "shut")}, seen)
+
+    def test_each_warning_comes_for_its_cause_alone(self):
+        second = "  - {name: vault, need: 1, audit: local, factors: %s}\n"
+        template = "  - {name: %s, stages: [{name: s, need: %d, audit: confirmed, factors: %s}]}\n"
+        for text, wanted in (
+                (policy(tpm(A)), set()),
+                (policy(both(tpm(A), ENROLLED, word="any")), {("weakest", "no-evidence", "")}),
+                (policy(both(CA % A, tpm(A, more=f"ak_roots: [{A}], "))), {("weakest", "not-enrolled", "")}),
+                (policy(tpm(A), second % BERLIN), {("factors", "anybody", "")}),
+                (policy(tpm(A)).replace("confirmed", "local"), {("factors", "unconfirmed", "")}),
+                (policy(tpm(A), second % tpm(B)), {("factors", "clash", "gate")}),
+                (policy(both(tpm(A), NET % "::/0")), {("factors", "any-address", "")}),
+                (policy(both(tpm(A), both(tpm(A), tpm(B)), word="any")), {("factors", "dead", "stages[0].factors.any[1]")}),
+                (policy(f"{{evidence: {{format: snp, measurement: [{M}], allow: [debug]}}}}"), {("factors", "caveat", "debug")}),
+                (policy(both(tpm(A), ASK % 1)) + people("al", "bo"), {("alone", "approver", "al"), ("alone", "approver", "bo")}),
+                (policy(both(tpm(A), ASK % 2)) + people("al", "bo"), {("failure", "approver", "al"), ("failure", "approver", "bo")}),
+                (policy(both(tpm(A), ASK % 2)) + people("al", "bo", "cy"), set()),
+                (HEAD + "templates:\n" + template % ("a", 2, tpm(A)) + template % ("b", 1, tpm(A)), {("weakest", "order", "a")})):
+            with self.subTest(str(wanted)):
+                self.assertEqual(warnings(self.said("policy", "lint", self.file(text), "--strict", code=3 if wanted else 0)), wanted)
+
+    def test_the_weakest_way_and_what_signing_would_refuse(self):
+        text = policy(f"{{at_least: {{count: 2, of: [{tpm(A)}, {NET % '10.0.0.0/8'}, {ENROLLED}]}}}}")
+        self.assertIn("stage gate: 1 node asks for an address in 10.0.0.0/8; a device of the inventory\n",
+                      self.call("policy", "lint", self.file(text)).out)
+        self.assertFalse(self.said("policy", "lint", self.file(policy(both(CA % A, CA % B))), code=2)["signable"])
+
+
+class New(Commands):
+    NEEDED = ("--network", "test.example", "--name", "p", "--operations", "a, b", "--owners", vkey("dba"))
+
+    def test_answers_make_a_policy_that_judges_by_them(self):
+        factor = self.file(f"# from an image\nevidence:\n  format: tpm2\n  pcrs:\n    - {{index: 7, values: [{A}]}}")
+        answers = ["", "web-*", factor, "10.0.0.0/8 fd00::/8", "08:00-18:00", "", "Asia/Tokyo", f"{vkey('al')},{vkey('bo')}", "2", "5"]
+        out = self.dir / "new.yaml"
+        self.call("policy", "new", *self.NEEDED, "--out", out, stdin="".join(f"{answer}\r\n" for answer in answers).encode())
+        refused = ("device: db-1", "address: 11.0.0.1", "time: fri 18:00 Asia/Tokyo", "time: sat 12:00 Asia/Tokyo", "shows: []", "approvers: [al]")
+        cases = (f"enfilade: cases/v1\nusual: {{device: web-1, address: 'fd00::1', time: fri 17:59 Asia/Tokyo, shows: [{tpm(A)}], "
+                 "approvers: [al, bo]}\ncases:\n  - {name: c, expect: released}\n")
+        self.call("policy", "test", out, self.file(cases + "".join(f"  - {{name: c, {fact}, expect: refused}}\n" for fact in refused)))
+        self.assertIn("at most 5 in 86400 s per device", self.call("policy", "lint", out).out)
+        self.assertIn("exists", self.call("policy", "new", *self.NEEDED, "--defaults", "--out", out, code=2).err)
+
+    def test_wrong_and_missing_answers_name_their_option(self):
+        for more, words in ((("--networks", "10.0.0.1/8"), "--networks: '10.0.0.1/8' is not a network"), (("--zone", "UTC"), "goes with --hours"),
+                            (("--hours", "8-18"), "--hours: must be"), (("--needs", "0"), "--needs: "), (("--name", "a\nb: c"), "--name: ")):
+            self.assertIn(words, self.call("policy", "new", *self.NEEDED, "--defaults", *more, code=2).err)
+        self.assertIn("--needs: no answer", self.call("policy", "new", *self.NEEDED, code=2).err)
+
+    def test_a_terminal_is_asked_again(self):
+        ours, theirs = pty.openpty()
+        os.write(ours, b"\nNot A Name\ntest.example\n")
+        done = subprocess.run([BIN / "enfilade", "policy", "new", *self.NEEDED[2:], "--defaults"], stdin=theirs, capture_output=True, text=True,
+                              timeout=LONG_S, check=True)
+        os.close(ours)
+        os.close(theirs)
+        self.assertEqual(done.stderr.count("The network's name"), 3)
+        self.assertIn("network: test.example\n", done.stdout)
+
+
+if __name__ == "__main__":
+    unittest.main()
