@@ -219,7 +219,8 @@ static int read_pieces(struct reading *g, struct situation *to)
 /* Sets may know a person under different keys: all of them sign. */
 static int read_approvers(struct reading *g, struct situation *to)
 {
-    const struct raw_case *from = source_of(g, g->usual->approvers_count == 0 || has_list(g, "approvers", g->own->approvers_count));
+    const struct raw_case *from =
+        source_of(g, g->usual->approvers_count == 0 || has_list(g, "approvers", g->own->approvers_count));
     const struct policy *p = &g->policy->policy;
     for (size_t i = 0; i < from->approvers_count; i++) {
         size_t before = to->approver_count;
