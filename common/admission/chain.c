@@ -1,5 +1,6 @@
 /* chain: judges a chain by the signed documents, rule by rule. */
 #include "common/admission/chain.h"
+#include "common/admission/pin.h"
 #include "common/admission/rules.h"
 #include "common/base/mutant.h"
 #include <assert.h>
@@ -209,6 +210,33 @@ static int check_stages(const struct judged *j)
     return lineup_check_listing(&pool, j->chain->lineup, j->err);
 }
 
+/* ---- keys and pins */
+
+static int check_input(const struct judged *j)
+{
+    enum key_use has = j->envelope->key.use, asked = j->chain->input.use;
+    if (has != KEY_USE_NONE && j->status->level < LEVEL_KEYS)
+        return err_set(j->err, ERR_POLICY, "an envelope with a key needs a network of level %u", LEVEL_KEYS);
+    if (asked != KEY_USE_NONE && asked != has && !mutant("KEY_USE"))
+        return err_set(j->err, ERR_CHAIN, "the envelope has no key to %s with", context_use_name(asked));
+    return 0;
+}
+
+/* A stage that could be passed without a measurement would give a pinned share to anybody. */
+static int check_pins(const struct judged *j)
+{
+    for (size_t s = 0; s < j->sharing->stage_count; s++) {
+        const struct envelope_stage *e = &j->sharing->stages[s];
+        if (e->pin.count > 0 && j->status->level < LEVEL_KEYS)
+            return err_set(j->err, ERR_POLICY, "an envelope with a pin needs a network of level %u", LEVEL_KEYS);
+        if (e->pin.count > 0 && !pin_holds_in(&j->template->stages[s].factors) && !mutant("PIN_STAGE"))
+            return err_set(j->err, ERR_POLICY,
+                           "stage %s is pinned to a measurement, and policy %s lets it be passed without one", e->name,
+                           j->policy->name);
+    }
+    return 0;
+}
+
 static struct judged gather(const struct chain_world *w, const struct document *chain, uint64_t now_ms, struct err *err)
 {
     assert(w->policy->type == DOCUMENT_POLICY && w->envelope->type == DOCUMENT_ENVELOPE);
@@ -230,8 +258,8 @@ static struct judged gather(const struct chain_world *w, const struct document *
 int chain_check(const struct chain_world *w, const struct document *chain, uint64_t now_ms, struct err *err)
 {
     static int (*const rules[])(const struct judged *j) = {
-        check_network,   check_names,  check_policy_in_force, check_policy_opens,
-        check_operation, check_expiry, check_stages,          check_revoked,
+        check_network, check_names,  check_policy_in_force, check_policy_opens, check_operation,
+        check_expiry,  check_stages, check_revoked,         check_input,        check_pins,
     };
     const struct judged j = gather(w, chain, now_ms, err);
     for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)

@@ -16,9 +16,9 @@ struct chain_world {
  * list the operation and have the chain's template, which its class may use; stage names and order are equal in all
  * three, members are the envelope's (slot and node), `need` equals the envelope's and is not below the policy's, at
  * least `need` members, member filters, lineup_check_listing, roster seal key and profile equal the envelope's, nobody
- * revoked, generation not withdrawn, no halt, not_after in (now, now + chain_lifetime]. Errors: ERR_CHAIN, ERR_STALE
- * (the status names another version of the policy), ERR_POLICY, ERR_REVOKED, ERR_HALTED, ERR_EXPIRED; text says which
- * rule. */
+ * revoked, generation not withdrawn, no halt, not_after in (now, now + chain_lifetime], an input only for the use of
+ * the envelope's key, every pinned stage demands a measurement. Errors: ERR_CHAIN, ERR_STALE (the status names another
+ * version of the policy), ERR_POLICY, ERR_REVOKED, ERR_HALTED, ERR_EXPIRED; text says which rule. */
 MUST_CHECK int chain_check(const struct chain_world *w, const struct document *chain, uint64_t now_ms, struct err *err);
 
 /* Its members as the roster knows them, in its order. Errors: chain_check's for template and stages. */

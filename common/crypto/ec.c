@@ -8,6 +8,7 @@
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/param_build.h>
 #include <pthread.h>
@@ -171,6 +172,39 @@ int ec_ecdh(const struct ec_key *key, struct bytes point, struct secret **ret_z)
     }
     *ret_z = z;
     return 0;
+}
+
+size_t ec_signature_der(const uint8_t sig[EC_SIGNATURE_LEN], uint8_t ret[EC_SIGNATURE_DER_MAX])
+{
+    const int half = EC_SIGNATURE_LEN / 2;
+    ECDSA_SIG *pair = ECDSA_SIG_new();
+    BIGNUM *r = BN_bin2bn(sig, half, NULL), *s = BN_bin2bn(sig + half, half, NULL);
+    int len = 0;
+    if (pair != NULL && ECDSA_SIG_set0(pair, r, s) == 1) {
+        r = s = NULL;
+        len = i2d_ECDSA_SIG(pair, &ret);
+    }
+    BN_free(r);
+    BN_free(s);
+    ECDSA_SIG_free(pair);
+    return len > 0 ? (size_t)len : 0;
+}
+
+int ec_verify(const uint8_t point[EC_POINT_LEN], const uint8_t digest[32], const uint8_t sig[EC_SIGNATURE_LEN])
+{
+    uint8_t der[EC_SIGNATURE_DER_MAX];
+    size_t len = ec_signature_der(sig, der);
+    EVP_PKEY *key = NULL;
+    TRY(ec_point_check(BYTES(point, EC_POINT_LEN)));
+    TRY(pkey_make(NULL, point, &key));
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
+    int rc = len > 0 && ctx != NULL && EVP_PKEY_verify_init(ctx) == 1 ? 0 : ERR_NOMEM;
+    if (rc == 0 && EVP_PKEY_verify(ctx, der, len, digest, 32) != 1)
+        rc = ERR_SIGNATURE;
+    ERR_clear_error();
+    EVP_PKEY_CTX_free(ctx);
+    EVP_PKEY_free(key);
+    return rc;
 }
 
 /* SEQUENCE { SEQUENCE { OID id-ecPublicKey, OID prime256v1 }, BIT STRING (0 unused bits) }: RFC 5480. */

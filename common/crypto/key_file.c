@@ -2,7 +2,10 @@
 #include "common/crypto/key_file.h"
 #include "common/base/file.h"
 #include "common/base/plain.h"
+#include "common/base/yaml.h"
+#include "common/crypto/ec.h"
 #include <openssl/asn1t.h>
+#include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -12,6 +15,7 @@
 #include <string.h>
 
 #define CHAIN_MOST 16
+#define PUBLIC_FILE_MAX (64u * 1024u)
 
 static const struct {
     const char *name, *make;
@@ -174,6 +178,44 @@ int key_file_load(const char *path, enum key_file_kind kind, void **ret_pkey, un
     else
         EVP_PKEY_free(key);
     return rc;
+}
+
+/* ---- public keys */
+
+static EVP_PKEY *parse_public(struct bytes file, enum content *ret_content)
+{
+    struct buf text;
+    bool asked = false;
+    *ret_content = content_of_der(file);
+    if (*ret_content != NOTHING)
+        return d2i_PUBKEY(NULL, &file.p, (long)file.len);
+    bool is_text = plain_text(file, &text, NULL, NULL) == 0 && text.len > 0;
+    *ret_content = is_text ? content_of_pem(buf_view(&text)) : NOTHING;
+    BIO *bio = *ret_content == PUBLIC_KEY ? BIO_new_mem_buf(text.p, (int)text.len) : NULL;
+    EVP_PKEY *key = bio != NULL ? PEM_read_bio_PUBKEY(bio, NULL, no_passphrase, &asked) : NULL;
+    BIO_free(bio);
+    buf_done(&text);
+    return key;
+}
+
+int key_file_public(const char *path, uint8_t *ret_point, struct err *err)
+{
+    struct buf file = {0};
+    enum content content = NOTHING;
+    size_t len = 0;
+    int rc = file_read(path, PUBLIC_FILE_MAX, &file, err);
+    EVP_PKEY *key = rc == 0 ? parse_public(buf_view(&file), &content) : NULL;
+    bool fits =
+        key != NULL && check_kind(path, KEY_FILE_P256, key, NULL) == 0 &&
+        EVP_PKEY_get_octet_string_param(key, OSSL_PKEY_PARAM_ENCODED_PUBLIC_KEY, ret_point, EC_POINT_LEN, &len) == 1 &&
+        ec_point_check(BYTES(ret_point, len)) == 0;
+    EVP_PKEY_free(key);
+    buf_done(&file);
+    ERR_clear_error();
+    if (rc != 0 || fits)
+        return rc;
+    return err_set(err, ERR_CONFIG, "%s: %s, where a public key (P-256, PEM) is expected", path,
+                   content == PUBLIC_KEY ? "a damaged public key, or one of another type" : content_names[content]);
 }
 
 /* ---- certificates */

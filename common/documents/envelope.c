@@ -15,10 +15,20 @@ struct raw_member {
     char *slot, *node, *profile, *seal, *point, *sealed, *commitment;
 };
 
+struct raw_pinned {
+    char *format, *claim, *value;
+};
+
 struct raw_stage {
     char *template, *name, *need;
     struct raw_member *members;
-    unsigned members_count;
+    struct raw_pinned *pin;
+    unsigned members_count, pin_count;
+};
+
+struct raw_key {
+    enum key_use use;
+    char *public;
 };
 
 struct raw_template {
@@ -29,6 +39,7 @@ struct raw_envelope {
     struct head head;
     char *id, *owner, *generation, *operation, *policy, *policy_hash, *commitment, *payload_hash, *payload_length,
         *payload;
+    struct raw_key *key;
     struct raw_template *templates;
     struct raw_stage *stages;
     unsigned templates_count, stages_count;
@@ -46,10 +57,20 @@ static const cyaml_schema_field_t member_fields[] = {
 };
 static const cyaml_schema_value_t member_value = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_member, member_fields)};
+static const cyaml_schema_field_t pinned_fields[] = {
+    FIELD_TEXT("format", struct raw_pinned, format),
+    FIELD_TEXT("claim", struct raw_pinned, claim),
+    FIELD_TEXT("value", struct raw_pinned, value),
+    CYAML_FIELD_END,
+};
+static const cyaml_schema_value_t pinned_value = {
+    CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_pinned, pinned_fields)};
 static const cyaml_schema_field_t stage_fields[] = {
     FIELD_TEXT_OPTIONAL("template", struct raw_stage, template),
     FIELD_TEXT("name", struct raw_stage, name),
     FIELD_TEXT("need", struct raw_stage, need),
+    CYAML_FIELD_SEQUENCE("pin", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_stage, pin, &pinned_value, 1,
+                         PIN_VALUES_MAX),
     CYAML_FIELD_SEQUENCE("members", CYAML_FLAG_POINTER, struct raw_stage, members, &member_value, 1, SLOT_MAX),
     CYAML_FIELD_END,
 };
@@ -62,6 +83,12 @@ static const cyaml_schema_field_t template_fields[] = {
 };
 static const cyaml_schema_value_t template_value = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_template, template_fields)};
+static const cyaml_strval_t use_words[] = {{"sign", KEY_USE_SIGN}, {"decrypt", KEY_USE_DECRYPT}};
+static const cyaml_schema_field_t key_fields[] = {
+    CYAML_FIELD_ENUM("use", CYAML_FLAG_STRICT, struct raw_key, use, use_words, 2),
+    FIELD_TEXT("public", struct raw_key, public),
+    CYAML_FIELD_END,
+};
 static const cyaml_schema_field_t envelope_fields[] = {
     FIELDS_HEAD(struct raw_envelope),
     FIELD_TEXT("id", struct raw_envelope, id),
@@ -75,6 +102,7 @@ static const cyaml_schema_field_t envelope_fields[] = {
     FIELD_TEXT("payload_length", struct raw_envelope, payload_length),
     CYAML_FIELD_STRING_PTR("payload", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_envelope, payload, 1,
                            BASE64_MAX(PAYLOAD_INLINE_MAX)),
+    CYAML_FIELD_MAPPING_PTR("key", CYAML_FLAG_OPTIONAL, struct raw_envelope, key, key_fields),
     CYAML_FIELD_SEQUENCE("templates", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_envelope, templates,
                          &template_value, 1, TEMPLATES_MAX),
     CYAML_FIELD_SEQUENCE("stages", CYAML_FLAG_POINTER, struct raw_envelope, stages, &stage_value, 1, STAGES_ALL_MAX),
@@ -107,6 +135,32 @@ static int read_member(struct reader *r, const struct raw_member *raw, const str
     return 0;
 }
 
+static int read_word(struct reader *r, const char *key, const char *text, const char *letters, char *ret, size_t size)
+{
+    size_t len = strlen(text);
+    if (len >= size || strspn(text, letters) != len)
+        return read_fail(r, ERR_FORMAT, key, "must be at most %zu of the characters %s", size - 1, letters);
+    memcpy(ret, text, len + 1);
+    return 0;
+}
+
+static int read_pin(struct reader *r, size_t stage, const struct raw_stage *raw, struct pin *pin)
+{
+    static const char letters[] = "abcdefghijklmnopqrstuvwxyz0123456789_.-";
+    TRY(read_array(r, raw->pin_count, sizeof(*pin->values), &pin->values));
+    for (; pin->count < raw->pin_count; pin->count++) {
+        const struct raw_pinned *from = &raw->pin[pin->count];
+        struct pin_value *v = &pin->values[pin->count];
+        reader_at(r, "stages[%zu].pin[%zu]", stage, pin->count);
+        TRY(read_word(r, "format", from->format, letters, v->format, sizeof(v->format)));
+        TRY(read_word(r, "claim", from->claim, letters, v->claim, sizeof(v->claim)));
+        TRY(read_word(r, "value", from->value, "0123456789abcdef", v->value, sizeof(v->value)));
+    }
+    if (pin->count > 0)
+        context_pin(pin->values, pin->count, pin->hash);
+    return 0;
+}
+
 static int read_stage(struct reader *r, size_t i, const struct raw_stage *raw, struct envelope *e,
                       const struct envelope_sharing *of)
 {
@@ -125,7 +179,7 @@ static int read_stage(struct reader *r, size_t i, const struct raw_stage *raw, s
         TRY(read_member(r, &raw->members[j], s, j));
     }
     s->count = raw->members_count;
-    return 0;
+    return read_pin(r, i, raw, &s->pin);
 }
 
 /* The stages of each template stand together, in the order of the templates. */
@@ -175,6 +229,22 @@ static int read_payload(struct reader *r, const struct raw_envelope *raw, struct
     return 0;
 }
 
+/* A pin would promise too much: the key's id has none, so its owner could seal another envelope for it. */
+static int read_key(struct reader *r, const struct raw_key *raw, struct envelope *e)
+{
+    reader_at(r, "key");
+    TRY(read_point(r, "public", raw->public, e->key.public));
+    e->key.use = raw->use;
+    for (const struct envelope_sharing *s = e->sharings; s < e->sharings + e->sharing_count; s++)
+        if (s->stages[s->stage_count - 1].need != 1)
+            return read_fail(r, ERR_FORMAT, NULL, "one token uses it, so the last stage, %s, must have need 1",
+                             s->stages[s->stage_count - 1].name);
+    for (size_t i = 0; i < e->stage_count; i++)
+        if (e->stages[i].pin.count > 0)
+            return read_fail(r, ERR_FORMAT, NULL, "cannot be pinned to a measurement; its policy says who may use it");
+    return 0;
+}
+
 static int read_envelope(struct reader *r, const void *raw_, struct document *d)
 {
     const struct raw_envelope *raw = raw_;
@@ -189,7 +259,8 @@ static int read_envelope(struct reader *r, const void *raw_, struct document *d)
     TRY(read_name(r, "policy", raw->policy, e->policy_name));
     TRY(read_hex(r, "policy_hash", raw->policy_hash, e->policy_hash, HASH_LEN));
     TRY(read_payload(r, raw, e));
-    return read_sharings(r, raw, e);
+    TRY(read_sharings(r, raw, e));
+    return raw->key != NULL ? read_key(r, raw->key, e) : 0;
 }
 
 static void write_member(const struct envelope_member *m, struct buf *out)
@@ -207,7 +278,11 @@ static void write_stage(const struct envelope_stage *s, const char *template, st
     buf_printf(out, "  - name: %s\n", s->name);
     if (template[0] != '\0')
         buf_printf(out, "    template: %s\n", template);
-    buf_printf(out, "    need: %u\n    members:\n", s->need);
+    buf_printf(out, "    need: %u\n", s->need);
+    for (size_t i = 0; i < s->pin.count; i++)
+        buf_printf(out, "%s      - {format: %s, claim: %s, value: %s}\n", i == 0 ? "    pin:\n" : "",
+                   s->pin.values[i].format, s->pin.values[i].claim, s->pin.values[i].value);
+    buf_str(out, "    members:\n");
     for (size_t i = 0; i < s->count; i++)
         write_member(&s->members[i], out);
 }
@@ -228,6 +303,10 @@ static void write_envelope(const struct document *d, struct buf *out)
     buf_printf(out, "payload_length: %llu\n", (unsigned long long)e->payload_len);
     if (e->payload.len > 0)
         write_base64(out, "payload: ", e->payload);
+    if (e->key.use != KEY_USE_NONE) {
+        buf_printf(out, "key:\n  use: %s\n", context_use_name(e->key.use));
+        write_base64(out, "  public: ", BYTES_OF(e->key.public));
+    }
     for (size_t i = 0; i < e->sharing_count && e->sharings[i].template[0] != '\0'; i++) {
         buf_printf(out, "%s  - name: %s\n", i == 0 ? "templates:\n" : "", e->sharings[i].template);
         write_base64(out, "    key: ", BYTES_OF(e->sharings[i].wrapped));

@@ -13,7 +13,7 @@ struct raw_stage {
 };
 
 struct raw_chain {
-    char *enfilade, *network, *operation, *policy, *envelope, *not_after, *template, *class;
+    char *enfilade, *network, *operation, *policy, *envelope, *not_after, *template, *class, *sign, *decrypt;
     enum chain_lineup lineup;
     struct raw_stage *stages;
     unsigned stages_count;
@@ -45,6 +45,8 @@ static const cyaml_schema_field_t chain_fields[] = {
     FIELD_TEXT_OPTIONAL("template", struct raw_chain, template),
     FIELD_TEXT_OPTIONAL("class", struct raw_chain, class),
     CYAML_FIELD_ENUM("lineup", CYAML_FLAG_STRICT | CYAML_FLAG_OPTIONAL, struct raw_chain, lineup, lineup_words, 1),
+    FIELD_TEXT_OPTIONAL("sign", struct raw_chain, sign),
+    FIELD_TEXT_OPTIONAL("decrypt", struct raw_chain, decrypt),
     CYAML_FIELD_SEQUENCE("stages", CYAML_FLAG_POINTER, struct raw_chain, stages, &stage_value, 1, STAGE_MAX),
     CYAML_FIELD_END,
 };
@@ -66,6 +68,16 @@ static int read_stage(struct reader *r, size_t i, const struct raw_stage *raw, s
     return 0;
 }
 
+static int read_input(struct reader *r, const struct raw_chain *raw, struct chain_input *input)
+{
+    if (raw->sign != NULL && raw->decrypt != NULL)
+        return read_fail(r, ERR_FORMAT, "decrypt", "stands beside `sign`: a key has one use");
+    input->use = raw->sign != NULL ? KEY_USE_SIGN : raw->decrypt != NULL ? KEY_USE_DECRYPT : KEY_USE_NONE;
+    if (raw->sign != NULL)
+        return read_hex(r, "sign", raw->sign, input->digest, HASH_LEN);
+    return raw->decrypt != NULL ? read_point(r, "decrypt", raw->decrypt, input->point) : 0;
+}
+
 static int read_chain(struct reader *r, const void *raw_, struct document *d)
 {
     const struct raw_chain *raw = raw_;
@@ -82,6 +94,7 @@ static int read_chain(struct reader *r, const void *raw_, struct document *d)
     if (raw->class != NULL)
         TRY(read_name(r, "class", raw->class, c->class));
     c->lineup = raw->lineup;
+    TRY(read_input(r, raw, &c->input));
     TRY(read_array(r, raw->stages_count, sizeof(*c->stages), &c->stages));
     for (size_t i = 0; i < raw->stages_count; i++)
         TRY(read_stage(r, i, &raw->stages[i], &c->stages[i]));
@@ -103,6 +116,10 @@ static void write_chain(const struct document *d, struct buf *out)
         buf_printf(out, "class: %s\n", c->class);
     if (c->lineup == LINEUP_JUDGED)
         buf_str(out, "lineup: judged\n");
+    if (c->input.use == KEY_USE_SIGN)
+        write_hex(out, "sign: ", BYTES_OF(c->input.digest));
+    if (c->input.use == KEY_USE_DECRYPT)
+        write_base64(out, "decrypt: ", BYTES_OF(c->input.point));
     buf_str(out, "stages:\n");
     for (size_t i = 0; i < c->stage_count; i++) {
         buf_printf(out, "  - name: %s\n    need: %u\n    members: [", c->stages[i].name, c->stages[i].need);

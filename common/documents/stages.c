@@ -26,6 +26,11 @@ const struct envelope_sharing *envelope_sharing(const struct envelope *e, const 
     return NULL;
 }
 
+const struct envelope_stage *envelope_stage_of(const struct envelope *e, const struct chain *c, uint64_t stage)
+{
+    return &envelope_sharing(e, c->template)->stages[stage - 1];
+}
+
 const char *envelope_template_of(const struct envelope *e, size_t stage)
 {
     for (size_t i = 0; i < e->sharing_count; i++) {
@@ -34,6 +39,11 @@ const char *envelope_template_of(const struct envelope *e, size_t stage)
         stage -= e->sharings[i].stage_count;
     }
     return "";
+}
+
+struct bytes envelope_pin_hash(const struct envelope_stage *s)
+{
+    return s->pin.count > 0 ? BYTES_OF(s->pin.hash) : BYTES_NONE;
 }
 
 const char *trait_name(enum trait trait)

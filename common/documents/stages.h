@@ -9,6 +9,7 @@
 #define STAGES_ALL_MAX 32 /* of all templates together */
 #define WRAPPED_DEK_LEN 40
 #define LEVEL_TEMPLATES 2u /* of a network with templates, distinct, apart, order and judged lineups */
+#define LEVEL_KEYS 2u      /* of a network whose envelopes may have `key` and `pin` */
 
 /* ---- policy: what must hold at which stage */
 enum audit_level { AUDIT_LOCAL, AUDIT_CONFIRMED };
@@ -71,11 +72,17 @@ struct envelope_member {
     uint8_t seal[EC_POINT_LEN]; /* the node's seal key when it was sealed */
     uint8_t point[EC_POINT_LEN], sealed[SEALED_LEN], commitment[HASH_LEN];
 };
+struct pin { /* a measurement: no other workload gets the stage's shares */
+    struct pin_value *values;
+    size_t count;           /* 0: none */
+    uint8_t hash[HASH_LEN]; /* context_pin */
+};
 struct envelope_stage {
     name_text name;
     unsigned need;
     struct envelope_member *members;
     size_t count;
+    struct pin pin;
 };
 /* The shares for one template. Each sharing has stage secrets of its own, so shares of two never combine. */
 struct envelope_sharing {
@@ -83,6 +90,10 @@ struct envelope_sharing {
     struct envelope_stage *stages; /* a part of the envelope's */
     size_t stage_count;
     uint8_t wrapped[WRAPPED_DEK_LEN]; /* with a template: the data key, under the key that these stages make */
+};
+struct envelope_key { /* in the tokens of the last stage's members */
+    enum key_use use; /* KEY_USE_NONE: the envelope has none */
+    uint8_t public[EC_POINT_LEN];
 };
 struct envelope {
     uint8_t id[ENVELOPE_ID_LEN];
@@ -98,6 +109,7 @@ struct envelope {
     size_t stage_count;
     struct envelope_sharing *sharings; /* the weakest that its owner allows first; one at least */
     size_t sharing_count;
+    struct envelope_key key;
 };
 
 /* ---- chain: an attestation chain definition; nobody signs it */
@@ -115,11 +127,17 @@ enum chain_lineup {
     LINEUP_ANY,    /* whichever `need` of a stage's members answer, the policy is met */
     LINEUP_JUDGED, /* not every choice is admissible: each node judges the one that the links show */
 };
+struct chain_input {             /* for the envelope's key */
+    enum key_use use;            /* KEY_USE_NONE: the chain only opens the envelope */
+    uint8_t digest[HASH_LEN];    /* to sign */
+    uint8_t point[EC_POINT_LEN]; /* to decrypt: the sender's */
+};
 struct chain {
     name_text operation;
     uint8_t policy_hash[HASH_LEN], envelope_hash[HASH_LEN];
     name_text template, class; /* "": none */
     enum chain_lineup lineup;
+    struct chain_input input;
     struct chain_stage *stages;
     size_t stage_count;
 };
@@ -128,7 +146,10 @@ struct chain {
 const struct policy_template *policy_template(const struct policy *p, const char *name);
 const struct policy_class *policy_class(const struct policy *p, const char *name);
 const struct envelope_sharing *envelope_sharing(const struct envelope *e, const char *template);
+/* Of a chain that chain_check has passed; stage from 1. */
+const struct envelope_stage *envelope_stage_of(const struct envelope *e, const struct chain *c, uint64_t stage);
 const char *envelope_template_of(const struct envelope *e, size_t stage); /* index in e->stages; "": none */
+struct bytes envelope_pin_hash(const struct envelope_stage *s);           /* empty: it has no pin */
 const char *trait_name(enum trait trait);                                 /* "region" */
 
 #endif

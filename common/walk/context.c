@@ -56,7 +56,7 @@ void context_prevhash(const uint8_t (*link_hash)[HASH_LEN], size_t count, uint8_
 
 void context_share(const struct share_fields *f, uint8_t ret[HASH_LEN])
 {
-    struct th *t = th_begin("share");
+    struct th *t = th_begin(f->pin.len > 0 ? "pinned-share" : "share");
     th_add_u64(t, f->profile);
     th_add(t, f->network);
     ADD(t, f->owner);
@@ -65,6 +65,37 @@ void context_share(const struct share_fields *f, uint8_t ret[HASH_LEN])
     th_add_u64(t, f->generation);
     th_add_u64(t, f->stage);
     th_add_u64(t, f->slot);
+    if (f->pin.len > 0)
+        th_add(t, f->pin);
+    th_finish(t, ret);
+}
+
+void context_pin(const struct pin_value *values, size_t count, uint8_t ret[HASH_LEN])
+{
+    assert(count <= PIN_VALUES_MAX);
+    struct th *t = th_begin("pin");
+    for (size_t i = 0; i < count; i++) {
+        th_add_str(t, values[i].format);
+        th_add_str(t, values[i].claim);
+        th_add_str(t, values[i].value);
+    }
+    th_finish(t, ret);
+}
+
+const char *context_use_name(enum key_use use)
+{
+    assert(use != KEY_USE_NONE);
+    return use == KEY_USE_SIGN ? "sign" : "decrypt";
+}
+
+void context_key(const struct share_fields *f, enum key_use use, uint8_t ret[HASH_LEN])
+{
+    struct th *t = th_begin("key");
+    th_add(t, f->network);
+    ADD(t, f->owner);
+    th_add(t, f->policy_name);
+    ADD(t, f->envelope_id);
+    th_add_str(t, context_use_name(use));
     th_finish(t, ret);
 }
 
@@ -114,6 +145,13 @@ void context_session(const struct session_fields *f, uint8_t ret[HASH_LEN])
     ADD(t, f->prevhash);
     for (size_t i = 0; i < f->lock_count; i++)
         ADD(t, f->lock[i]);
+    th_finish(t, ret);
+}
+
+void context_signature(const uint8_t ctx_session[HASH_LEN], uint8_t ret[HASH_LEN])
+{
+    struct th *t = th_begin("signature");
+    add(t, ctx_session, HASH_LEN);
     th_finish(t, ret);
 }
 

@@ -53,7 +53,8 @@ void context_bind(const struct bind_fields *f, uint8_t ret[BIND_LEN]);
 /* TH("prev", SHA-256(link body) of each link, by stage, then slot); no fields at stage 1. The caller sorts. */
 void context_prevhash(const uint8_t (*link_hash)[HASH_LEN], size_t count, uint8_t ret[HASH_LEN]);
 
-/* TH("share", profile, network, owner key, policy name, envelope id, generation, stage, slot) */
+/* TH("share", profile, network, owner key, policy name, envelope id, generation, stage, slot);
+ * of a stage with a pin TH("pinned-share", the same, pin hash) */
 struct share_fields {
     uint64_t profile;
     struct bytes network;
@@ -61,8 +62,22 @@ struct share_fields {
     struct bytes policy_name;
     uint8_t envelope_id[ENVELOPE_ID_LEN];
     uint64_t generation, stage, slot;
+    struct bytes pin; /* context_pin's; empty: none */
 };
 void context_share(const struct share_fields *f, uint8_t ret[HASH_LEN]);
+
+/* TH("pin", format, claim, value of each in the envelope's order): the measurement that a stage is sealed to */
+#define PIN_VALUES_MAX 80
+struct pin_value {
+    char format[32], claim[64], value[2 * HASH512_LEN + 1]; /* texts; the value in hex */
+};
+void context_pin(const struct pin_value *values, size_t count, uint8_t ret[HASH_LEN]);
+
+/* TH("key", network, owner key, policy name, envelope id, "sign" or "decrypt"): the CKA_ID of a key that is used in a
+ * token. Of f, no other field counts. */
+enum key_use { KEY_USE_NONE, KEY_USE_SIGN, KEY_USE_DECRYPT };
+const char *context_use_name(enum key_use use);
+void context_key(const struct share_fields *f, enum key_use use, uint8_t ret[HASH_LEN]);
 
 /* TH("commitment", envelope id, generation, stage, slot, share, salt) */
 void context_commitment(const uint8_t envelope_id[ENVELOPE_ID_LEN], uint64_t generation, uint64_t stage, uint64_t slot,
@@ -88,6 +103,8 @@ struct session_fields {
     uint8_t lock[SLOT_MAX][32];
 };
 void context_session(const struct session_fields *f, uint8_t ret[HASH_LEN]);
+/* TH("signature", ctx_session): for the key that a signature travels under (result.h) */
+void context_signature(const uint8_t ctx_session[HASH_LEN], uint8_t ret[HASH_LEN]);
 
 /* TH("dek-salt", envelope id, generation) and TH("payload", owner key, envelope id, generation) */
 void context_dek_salt(const uint8_t envelope_id[ENVELOPE_ID_LEN], uint64_t generation, uint8_t ret[HASH_LEN]);

@@ -3,7 +3,7 @@ add_library(enf_token STATIC ask.c ids.c)
 target_link_libraries(enf_token PUBLIC enf_proto enf_crypto enf_base PkgConfig::UV)
 
 # enf_tokend: what enfilade-tokend is made of, the only code that loads a PKCS#11 module.
-add_library(enf_tokend STATIC accept.c canary.c config.c door.c init.c keys.c leaf.c make.c master.c pin.c
+add_library(enf_tokend STATIC accept.c canary.c ceremony.c config.c door.c init.c keys.c leaf.c make.c master.c pin.c
                               pkcs11.c probe.c probe_report.c release.c request.c serve.c signer.c slots.c
                               softhsm.c steps_host.c steps_token.c vault.c)
 # The headers of pkcs11 and libp11 are system headers to us.

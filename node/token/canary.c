@@ -1,6 +1,7 @@
 /* canary: one release and two signatures against our own software. */
 #include "node/token/canary.h"
 #include "common/base/mutant.h"
+#include "common/walk/result.h"
 #include "common/walk/share.h"
 #include "node/token/release.h"
 #include <string.h>
@@ -11,6 +12,7 @@ struct canary {
     struct share_fields fields;
     struct sealed_share sealed;
     struct release release;
+    const struct kept_key *key; /* NULL, or the one that it uses */
 };
 
 static void canary_done(struct canary *c)
@@ -58,22 +60,27 @@ static int canary_init(struct canary *c, const struct vault *v)
     r->previous_count = r->next_count = 1;
     neighbour_init(&r->previous[0], c->before, "canary-before", r->session.sid, v->p.dialect.tag_profile, true);
     neighbour_init(&r->next[0], c->after, "canary-after", r->session.sid, v->p.dialect.tag_profile, false);
+    if (c->key == NULL)
+        return 0;
+    r->input.use = c->key->use;
+    memcpy(r->key_id, c->key->id, HASH_LEN);
+    ec_key_point(c->after, r->input.point);
+    sha256(BYTES_OF(r->input.point), r->input.digest);
     return 0;
 }
 
 /* The workload's side: the tag of the member before, its lock, KEK. */
-static int software_kek(const struct canary *c, const struct vault *v, struct secret **ret_kek)
+static int software_kek(const struct canary *c, const struct vault *v, struct session_fields *f,
+                        struct secret **ret_kek)
 {
-    struct session_fields f = c->release.session;
     struct secret *tag = NULL;
     struct bytes peer = BYTES(v->keys.public[KEY_PEER], EC_POINT_LEN);
     TRY(derive(v->p.dialect.tag_profile, c->before, peer, c->release.previous[0].ctx_tag, &tag));
-    f.lock_count = mutant("LOCKS") ? 0 : 1; /* else this very check refuses the mutant's start */
-    int rc = derive_lock(tag, c->release.previous[0].node, f.node, f.lock[0]);
+    f->lock_count = mutant("LOCKS") ? 0 : 1; /* else this very check refuses the mutant's start */
+    int rc = derive_lock(tag, c->release.previous[0].node, f->node, f->lock[0]);
     if (rc == 0)
-        rc = share_kek(c->e, v->keys.public[KEY_KEM], &f, ret_kek);
+        rc = share_kek(c->e, v->keys.public[KEY_KEM], f, ret_kek);
     secret_free(tag);
-    wipe(&f, sizeof(f));
     return rc;
 }
 
@@ -102,12 +109,28 @@ static int compare_tag(const struct canary *c, const struct vault *v, const stru
     return rc;
 }
 
+static int compare_result(const struct canary *c, const struct result_session *s, struct bytes wrapped, struct err *err)
+{
+    struct secret *got = NULL, *want = NULL;
+    int rc = result_open(s, c->key->use, wrapped, &got);
+    if (rc == 0 && c->key->use == KEY_USE_SIGN)
+        rc = ec_verify(c->key->public, c->release.input.digest, secret_borrow(got).p);
+    else if (rc == 0)
+        rc = ec_ecdh(c->after, BYTES_OF(c->key->public), &want);
+    if (rc != 0 || (want != NULL && !secret_equal(got, want)))
+        rc = err_set(err, ERR_KEYS, "canary: what the key makes does not belong to its public half");
+    secret_free(got);
+    secret_free(want);
+    return rc;
+}
+
 static int compare(const struct canary *c, const struct vault *v, struct bytes answer, struct err *err)
 {
     struct message *m = NULL;
     struct secret *kek = NULL;
     TRY(message_unpack(MESSAGE_ANSWER, answer, &m, err));
-    int rc = software_kek(c, v, &kek);
+    struct session_fields f = c->release.session;
+    int rc = software_kek(c, v, &f, &kek);
     if (rc != 0)
         rc = err_set(err, rc, "canary: no session key in software");
     else if (m->answer.tags.count != 1)
@@ -116,17 +139,17 @@ static int compare(const struct canary *c, const struct vault *v, struct bytes a
         rc = compare_share(c, kek, m->answer.share, err);
     if (rc == 0)
         rc = compare_tag(c, v, kek, m->answer.tags.at[0].tag, err);
+    if (rc == 0 && c->key != NULL)
+        rc = compare_result(c, &(struct result_session){c->e, v->keys.public[KEY_KEM], &f, kek}, m->answer.result, err);
+    wipe(&f, sizeof(f));
     secret_free(kek);
     message_free(m);
     return rc;
 }
 
-int canary_release(struct vault *v, struct err *err)
+int canary_use(struct vault *v, const struct kept_key *key, struct err *err)
 {
-    if (release_steps(v) == &steps_token)
-        TRY(steps_token_check(v, err));
-    struct canary c;
-    memset(&c, 0, sizeof(c));
+    struct canary c = {.key = key};
     struct buf answer;
     buf_init(&answer, message_max(MESSAGE_ANSWER));
     int rc = canary_init(&c, v);
@@ -139,6 +162,13 @@ int canary_release(struct vault *v, struct err *err)
     canary_done(&c);
     buf_done(&answer);
     return rc;
+}
+
+int canary_release(struct vault *v, struct err *err)
+{
+    if (release_steps(v) == &steps_token)
+        TRY(steps_token_check(v, err));
+    return canary_use(v, NULL, err);
 }
 
 static int check_signature(struct vault *v, enum key key, const char *label, struct err *err)

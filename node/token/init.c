@@ -135,7 +135,7 @@ static int write_files(const struct tokend_config *c, const char *public, const 
     return write_identity(c, &v.keys, identity, err);
 }
 
-static int open_to_write(const struct tokend_config *c, struct pkcs11 *p, struct err *err)
+int init_open_to_write(const struct tokend_config *c, struct pkcs11 *p, struct err *err)
 {
     struct secret *pin = NULL;
     TRY(pkcs11_load(c, p, err));
@@ -153,7 +153,7 @@ static int complete_keys(const struct tokend_config *c, struct err *err)
     if (access(c->pin_file, F_OK) != 0)
         return err_set(err, ERR_CONFIG, "pin_file: write the token's PIN into %s, with mode 0400", c->pin_file);
     TRY(softhsm_lock(c, true, &lock, err));
-    int rc = open_to_write(c, &v.p, err);
+    int rc = init_open_to_write(c, &v.p, err);
     if (rc == 0)
         rc = keys_create(&v.p, err);
     rc = make_check(&v, rc, &keys, err);
@@ -188,7 +188,7 @@ static int replace_key(const struct tokend_config *c, enum key key, struct keys 
                        struct err *err)
 {
     struct vault v = {.stuck = false};
-    int rc = open_to_write(c, &v.p, err);
+    int rc = init_open_to_write(c, &v.p, err);
     *ret_is_elsewhere = c->log_module[0] != '\0' && !v.p.token[key == KEY_MIRROR ? PKCS11_LOG : PKCS11_MAIN].is_softhsm;
     if (rc == 0)
         rc = keys_replace(&v.p, key, err);

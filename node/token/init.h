@@ -19,4 +19,7 @@ MUST_CHECK int init_run(const struct tokend_config *c, const char *out, bool is_
  */
 MUST_CHECK int init_replace(const struct tokend_config *c, enum key key, const char *out, struct err *err);
 
+/* Loads the module and logs in, with sessions that may change keys. */
+MUST_CHECK int init_open_to_write(const struct tokend_config *c, struct pkcs11 *p, struct err *err);
+
 #endif

@@ -57,12 +57,15 @@ static const struct flag in_use = FLAG(MODIFIABLE, NO, true); /* of the copy, wh
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define LABEL_MAX 64
 #define VALUE_MAX 128
+#define KEPT_LABEL_ID_LEN 8 /* bytes of the id that its label repeats */
+#define SHARED_KEYS_MAX 4096
 
 struct pair { /* one key, where it lives */
     const struct row *row;
     const struct partition *token;
     CK_MECHANISM_TYPE mechanism;
     char label[LABEL_MAX];
+    struct bytes id; /* of a kept key; else empty */
 };
 
 struct lacks { /* the rules that keys break and `accept` could name */
@@ -131,6 +134,8 @@ static int find_half(const struct pair *k, CK_OBJECT_CLASS class, CK_OBJECT_HAND
     struct template t = {.count = 0};
     template_number(&t, CKA_CLASS, class);
     template_bytes(&t, CKA_LABEL, bytes_str(k->label));
+    if (k->id.len > 0)
+        template_bytes(&t, CKA_ID, k->id);
     return find(k->token, &t, ret, 2, ret_count, err);
 }
 
@@ -203,7 +208,7 @@ static int create_one(const struct pair *k, bool is_stored, struct err *err)
     private_template(&half[1], k);
     for (size_t i = 0; i < 2; i++) {
         template_bytes(&half[i], CKA_LABEL, bytes_str(k->label));
-        template_bytes(&half[i], CKA_ID, BYTES(id, token->is_softhsm ? 1 : 2));
+        template_bytes(&half[i], CKA_ID, k->id.len > 0 ? k->id : BYTES(id, token->is_softhsm ? 1 : 2));
         template_flag(&half[i], CKA_TOKEN, is_stored);
         if ((token->accept & ACCEPT_BIT(MODIFIABLE)) == 0) /* last: SoftHSM refuses what follows FALSE */
             template_flag(&half[i], CKA_MODIFIABLE, i == 1 && token->is_softhsm);
@@ -326,16 +331,22 @@ static bool copy_one(const struct partition *token, CK_OBJECT_HANDLE *o)
     return true;
 }
 
+static int load_pair(const struct pair *k, CK_OBJECT_HANDLE *ret, bool *ret_is_copy, uint8_t *ret_public,
+                     struct lacks *lacks, struct err *err)
+{
+    TRY(find_one(k, CKO_PRIVATE_KEY, ret, err));
+    TRY(compare_private(k, *ret, lacks, err));
+    TRY(read_public(k, ret_public, err));
+    *ret_is_copy = copy_one(k->token, ret);
+    if (*ret_is_copy)
+        TRY(compare_private(k, *ret, lacks, err));
+    return compare_flag(k, *ret, &in_use, lacks, err);
+}
+
 static int load_one(struct pkcs11 *p, size_t key, struct keys *keys, struct lacks *lacks, struct err *err)
 {
     struct pair k = pair_of(p, key, keys->prefix);
-    TRY(find_one(&k, CKO_PRIVATE_KEY, &keys->private[key], err));
-    TRY(compare_private(&k, keys->private[key], lacks, err));
-    TRY(read_public(&k, keys->public[key], err));
-    keys->is_copy[key] = copy_one(k.token, &keys->private[key]);
-    if (keys->is_copy[key])
-        TRY(compare_private(&k, keys->private[key], lacks, err));
-    return compare_flag(&k, keys->private[key], &in_use, lacks, err);
+    return load_pair(&k, &keys->private[key], &keys -> is_copy[key], keys -> public[key], lacks, err);
 }
 
 static const char *accept_field(enum pkcs11_token token)
@@ -357,13 +368,18 @@ static enum pkcs11_token home(const struct pkcs11 *p, size_t key)
     return p->is_one_token ? PKCS11_MAIN : rows[key].token;
 }
 
+static bool is_kept(const struct value *label)
+{
+    return label->len >= strlen(KEYS_KEPT) && memcmp(label->at, KEYS_KEPT, strlen(KEYS_KEPT)) == 0;
+}
+
 /* Labels are any bytes: "kem", a NUL and more is not "kem". */
 static bool is_ours(const struct pkcs11 *p, enum pkcs11_token token, const struct value *label)
 {
     for (size_t k = 0; k < KEY_COUNT; k++)
         if (home(p, k) == token && is_value(label, bytes_str(rows[k].label)))
             return true;
-    return false;
+    return token == PKCS11_MAIN && is_kept(label);
 }
 
 /* Nothing that can use or be used as a key may stand beside ours. Other workers' session objects do not count. */
@@ -372,9 +388,9 @@ static int refuse_strangers(struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT
     struct template t = {.count = 0};
     template_number(&t, CKA_CLASS, class);
     template_flag(&t, CKA_TOKEN, true);
-    CK_OBJECT_HANDLE at[KEY_COUNT + 1];
+    CK_OBJECT_HANDLE at[KEY_COUNT + KEYS_KEPT_MAX + 1];
     CK_ULONG count = 0;
-    TRY(find(&p->token[token], &t, at, KEY_COUNT + 1, &count, err));
+    TRY(find(&p->token[token], &t, at, COUNT(at), &count, err));
     for (CK_ULONG i = 0; i < count; i++) {
         struct value label;
         TRY(read_value(&p->token[token], at[i], CKA_LABEL, &label, err));
@@ -426,6 +442,83 @@ int keys_confirm(struct pkcs11 *p, const struct keys *k, enum key key, struct er
     if (!is_value(&label, bytes_str(pair.label)))
         return err_set(err, ERR_TOKEN, "key %s: its handle is another object's now", pair.label);
     return 0;
+}
+
+/* ---- kept keys */
+
+static struct pair kept_pair(const struct pkcs11 *p, const struct kept_key *key)
+{
+    struct pair k = pair_of(p, key->use == KEY_USE_SIGN ? KEY_IDENTITY : KEY_KEM, "");
+    char hex[2 * KEPT_LABEL_ID_LEN + 1];
+    hex_encode(BYTES(key->id, KEPT_LABEL_ID_LEN), hex);
+    (void)snprintf(k.label, sizeof(k.label), KEYS_KEPT "%s-%s", context_use_name(key->use), hex);
+    k.id = BYTES_OF(key->id);
+    return k;
+}
+
+static int name_kept(struct pkcs11 *p, CK_OBJECT_HANDLE o, const struct value *label, struct kept_key *ret,
+                     struct err *err)
+{
+    struct value id;
+    TRY(read_value(&p->token[PKCS11_MAIN], o, CKA_ID, &id, err));
+    for (enum key_use use = KEY_USE_SIGN; use <= KEY_USE_DECRYPT && id.len == HASH_LEN; use++) {
+        *ret = (struct kept_key){.use = use};
+        memcpy(ret->id, id.at, HASH_LEN);
+        struct pair k = kept_pair(p, ret);
+        if (is_value(label, bytes_str(k.label)))
+            return 0;
+    }
+    return err_set(err, ERR_KEYS,
+                   "the main token holds a key " KEYS_KEPT "... that `enfilade-tokend key` did not make");
+}
+
+int keys_kept_list(struct pkcs11 *p, struct kept_key ret[KEYS_KEPT_MAX], size_t *ret_count, struct err *err)
+{
+    struct template t = {.count = 0};
+    CK_OBJECT_HANDLE at[SHARED_KEYS_MAX];
+    CK_ULONG count = 0;
+    template_number(&t, CKA_CLASS, CKO_PRIVATE_KEY);
+    template_flag(&t, CKA_TOKEN, true);
+    TRY(find(&p->token[PKCS11_MAIN], &t, at, COUNT(at), &count, err));
+    *ret_count = 0;
+    for (CK_ULONG i = 0; i < count; i++) {
+        struct value label;
+        TRY(read_value(&p->token[PKCS11_MAIN], at[i], CKA_LABEL, &label, err));
+        if (is_kept(&label) && *ret_count == KEYS_KEPT_MAX)
+            return err_set(err, ERR_KEYS, "the main token holds more than %d keys of owners", KEYS_KEPT_MAX);
+        if (is_kept(&label))
+            TRY(name_kept(p, at[i], &label, &ret[(*ret_count)++], err));
+    }
+    return 0;
+}
+
+int keys_kept_create(struct pkcs11 *p, const struct kept_key *k, struct err *err)
+{
+    struct pair pair = kept_pair(p, k);
+    TRY(remove_half(&pair, CKO_PUBLIC_KEY, err)); /* what an interrupted removal left */
+    return create_one(&pair, true, err);
+}
+
+int keys_kept_remove(struct pkcs11 *p, const struct kept_key *k, struct err *err)
+{
+    struct pair pair = kept_pair(p, k);
+    return remove_one(&pair, err);
+}
+
+int keys_kept_load(struct pkcs11 *p, struct kept_key *k, struct err *err)
+{
+    struct pair pair = kept_pair(p, k);
+    struct lacks lacks = {.set = 0};
+    TRY(load_pair(&pair, &k->private, &k->is_copy, k->public, &lacks, err));
+    return refuse_lacks(&lacks, PKCS11_MAIN, err);
+}
+
+bool keys_kept_confirm(struct pkcs11 *p, const struct kept_key *k)
+{
+    struct value id;
+    struct err ignored = {0};
+    return k->is_copy || (read_value(&p->token[PKCS11_MAIN], k->private, CKA_ID, &id, &ignored) == 0 &&
+                          is_value(&id, BYTES_OF(k->id)));
 }
 
 /* ---- trials */

@@ -7,6 +7,7 @@
 #define ENFILADE_NODE_TOKEN_KEYS_H
 
 #include "common/crypto/ec.h"
+#include "common/walk/context.h"
 #include "node/token/pkcs11.h"
 
 /* X(name, label, token, usage, mechanism, public key length) */
@@ -44,6 +45,24 @@ MUST_CHECK int keys_alone(struct pkcs11 *p, struct err *err);
 MUST_CHECK int keys_load(struct pkcs11 *p, struct keys *ret, struct err *err);
 /* Before each use: a module that has connected anew may have given the handle to another key. ERR_TOKEN. */
 MUST_CHECK int keys_confirm(struct pkcs11 *p, const struct keys *k, enum key key, struct err *err);
+
+/* ---- Keys beside the table, which owners have asked for (ceremony.h). Their labels begin with this. */
+#define KEYS_KEPT "enf-kept-"
+#define KEYS_KEPT_MAX 256
+struct kept_key {
+    enum key_use use;
+    uint8_t id[HASH_LEN]; /* CKA_ID */
+    CK_OBJECT_HANDLE private;
+    bool is_copy;
+    uint8_t public[EC_POINT_LEN];
+};
+/* Use and id of each that the token holds. ERR_KEYS: too many, or one with such a label is not what it says. */
+MUST_CHECK int keys_kept_list(struct pkcs11 *p, struct kept_key ret[KEYS_KEPT_MAX], size_t *ret_count, struct err *err);
+/* Of use and id; with the attributes of `identity` or `kem`, and errors as for those. */
+MUST_CHECK int keys_kept_create(struct pkcs11 *p, const struct kept_key *k, struct err *err);
+MUST_CHECK int keys_kept_remove(struct pkcs11 *p, const struct kept_key *k, struct err *err);
+MUST_CHECK int keys_kept_load(struct pkcs11 *p, struct kept_key *k, struct err *err); /* fills in the rest */
+bool keys_kept_confirm(struct pkcs11 *p, const struct kept_key *k);
 
 /* For probe: a key under another label, made and compared like the real one. Errors as above. */
 #define KEYS_TRIAL "enfilade-probe-"

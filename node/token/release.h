@@ -5,8 +5,9 @@
  *   Z    = ECDH(kem, E)      KEK = CBC(Z, ctx_session)   answer = wrap(KEK, share), wrap(KEK, tag)…   members after
  *
  * Keys have exactly one use each, and none can leave but the share and the tags, wrapped under KEK. Locks are secret:
- * they live in wiped memory and enter ctx_session only. Deterministic: the same release gives the same bytes. Source:
- * proto/PROTOCOL.md; PKCS#11 2.40 §2.3, §2.8. */
+ * they live in wiped memory and enter ctx_session only. Deterministic: the same release gives the same bytes, but for
+ * the signature that a chain with an input may ask of a kept key (common/walk/result.h). Source: proto/PROTOCOL.md;
+ * PKCS#11 2.40 §2.3, §2.8. */
 #ifndef ENFILADE_NODE_TOKEN_RELEASE_H
 #define ENFILADE_NODE_TOKEN_RELEASE_H
 
@@ -16,6 +17,7 @@ const struct steps *release_steps(const struct vault *v); /* those of its profil
 
 /* r: from request_check. ret_answer gets the bytes of an Answer. ERR_TOKEN says which step the token refused: SoftHSM
  * answers a sealed share that does not open with CKR_GENERAL_ERROR, so the code says nothing about the token's health.
+ * ERR_KEYS: it has no key for the input.
  */
 MUST_CHECK int release_make(struct vault *v, const struct release *r, struct buf *ret_answer, struct err *err);
 

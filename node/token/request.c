@@ -129,6 +129,7 @@ static int take_session_key(const struct msg_token_release *m, const struct requ
     return 0;
 }
 
+/* The key's id is made of the share's own fields: no envelope reaches the key of another. */
 static int take_share(const struct msg_token_release *m, const struct request_self *self, struct release *r,
                       struct err *err)
 {
@@ -139,7 +140,10 @@ static int take_share(const struct msg_token_release *m, const struct request_se
         .generation = m->generation,
         .stage = m->stage,
         .slot = m->slot,
+        .pin = m->pin,
     };
+    if (m->pin.len != 0 && m->pin.len != HASH_LEN)
+        return err_set(err, ERR_FORMAT, "pin has %zu bytes instead of %d", m->pin.len, HASH_LEN);
     TRY(take(m->owner, share.owner, ED25519_PUBLIC_LEN, "owner", err));
     TRY(take(m->envelope_id, share.envelope_id, ENVELOPE_ID_LEN, "envelope_id", err));
     if (!name_ok(m->policy_name))
@@ -147,6 +151,8 @@ static int take_share(const struct msg_token_release *m, const struct request_se
     TRY(take_point(m->point, r->point, ERR_FORMAT, "the point of the sealed share", err));
     TRY(take(m->sealed, r->sealed, SEALED_LEN, "sealed", err));
     context_share(&share, r->ctx_share);
+    if (r->input.use != KEY_USE_NONE)
+        context_key(&share, r->input.use, r->key_id);
     return 0;
 }
 
@@ -169,6 +175,8 @@ static int check(const struct msg_token_release *m, const struct document *chain
                  struct release *r, struct err *err)
 {
     TRY(check_place(m, chain, self, err));
+    if (m->stage == chain->chain.stage_count)
+        r->input = chain->chain.input;
     TRY(take_session_key(m, self, r, err));
     TRY(take_share(m, self, r, err));
     TRY(take_session(m, self, r, err));

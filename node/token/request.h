@@ -8,7 +8,7 @@
 #ifndef ENFILADE_NODE_TOKEN_REQUEST_H
 #define ENFILADE_NODE_TOKEN_REQUEST_H
 
-#include "common/walk/context.h"
+#include "common/documents/stages.h"
 #include "proto/message.h"
 
 struct neighbour {
@@ -26,6 +26,8 @@ struct release {
     struct session_fields session; /* all but the locks */
     size_t previous_count, next_count;
     struct neighbour previous[SLOT_MAX], next[SLOT_MAX]; /* in slot order */
+    struct chain_input input;                            /* the chain's, in its last stage; else none */
+    uint8_t key_id[HASH_LEN];                            /* of the key for it */
 };
 
 struct request_self { /* who this tokend is */

@@ -92,11 +92,22 @@ static int complain(int rc, const struct err *err)
 
 /* ---- requests: each fills *reply but its id; views may point into s->scratch */
 
+/* The key may have been made since this worker logged in. */
+static int look_again(struct server *s, struct err *err)
+{
+    vault_close(s->config, &s->vault);
+    int rc = vault_open(s->config, &s->vault, err);
+    s->vault.stuck = rc != 0;
+    return rc == 0 ? 0 : err_wrap(err, ERR_UNAVAILABLE, "the token cannot be opened again");
+}
+
 static int on_release(struct server *s, const struct message *m, struct message *reply, struct err *err)
 {
     struct request_self self = vault_self(&s->vault, s->config);
     struct release r;
     TRY(request_check(&m->token_release, &self, &r, err));
+    if (r.input.use != KEY_USE_NONE && vault_kept(&s->vault, r.input.use, r.key_id) == NULL)
+        TRY(look_again(s, err));
     TRY(release_make(&s->vault, &r, &s->scratch, err));
     reply->type = MESSAGE_TOKEN_ANSWER;
     reply->token_answer.answer = buf_view(&s->scratch);
@@ -245,7 +256,8 @@ static int answer(struct server *s, struct message *m, struct err *err)
         *ids_of(&reply) = id;
         TRY(send_message(s->fd, &reply, err));
     }
-    return s->vault.stuck ? err_set(err, ERR_TOKEN, "a session object could not be destroyed") : 0;
+    return s->vault.stuck ? err_set(err, ERR_TOKEN, "a session object could not be destroyed, or the token was lost")
+                          : 0;
 }
 
 static int serve(struct server *s, struct err *err, int *ret_exit)

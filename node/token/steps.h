@@ -23,6 +23,8 @@ struct steps { /* errors as pkcs11_ok */
     int (*unwrap)(struct vault *v, struct held key, struct bytes sealed, struct held *ret, struct err *err);
     int (*wrap)(struct vault *v, struct held kek, struct held what, uint8_t *ret, size_t len, struct err *err);
     int (*lock)(struct vault *v, struct held tag, struct bytes a, struct bytes node, uint8_t ret[32], struct err *err);
+    /* The x of the ECDH with a kept key, to be wrapped. */
+    int (*agree)(struct vault *v, const struct kept_key *key, const uint8_t *point, struct held *ret, struct err *err);
     void (*drop)(struct vault *v, struct held *h);
 };
 extern const struct steps steps_token, steps_host;

@@ -11,34 +11,56 @@ static int said(int rc, struct err *err)
     return rc == 0 ? 0 : err_set(err, rc, "profile 4: out of locked memory, or OpenSSL failed");
 }
 
-static int read_z(struct vault *v, const struct derivation *d, struct secret *z, struct err *err)
+static void z_template(struct template *t)
+{
+    template_number(t, CKA_CLASS, CKO_SECRET_KEY);
+    template_number(t, CKA_KEY_TYPE, CKK_GENERIC_SECRET);
+    template_number(t, CKA_VALUE_LEN, Z_LEN);
+    template_flag(t, CKA_TOKEN, false);
+    template_flag(t, CKA_SENSITIVE, false);
+    template_flag(t, CKA_EXTRACTABLE, true);
+}
+
+static int read_z(struct vault *v, CK_OBJECT_HANDLE o, struct secret *z, struct err *err)
 {
     const struct partition *token = &v->p.token[PKCS11_MAIN];
-    struct template t = {.count = 0};
-    CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
     CK_ATTRIBUTE value = {CKA_VALUE, secret_write(z), Z_LEN};
-    template_number(&t, CKA_CLASS, CKO_SECRET_KEY);
-    template_number(&t, CKA_KEY_TYPE, CKK_GENERIC_SECRET);
-    template_number(&t, CKA_VALUE_LEN, Z_LEN);
-    template_flag(&t, CKA_TOKEN, false);
-    template_flag(&t, CKA_SENSITIVE, false);
-    template_flag(&t, CKA_EXTRACTABLE, true);
-    TRY(vault_ecdh(v, d->key, d->point, BYTES_NONE, &t, &o, err));
     CK_RV rv = token->call->C_GetAttributeValue(token->session, o, &value, 1);
-    vault_destroy(v, &o);
     TRY(pkcs11_ok(rv, err, "C_GetAttributeValue (the result of ECDH)"));
     return value.ulValueLen == Z_LEN ? 0 : err_set(err, ERR_TOKEN, "ECDH made %lu bytes", value.ulValueLen);
 }
 
+/* Destroys the object. *ret is the caller's, also after an error. */
+static int take_z(struct vault *v, CK_OBJECT_HANDLE o, struct secret **ret, struct err *err)
+{
+    int rc = said(secret_new(Z_LEN, ret), err);
+    if (rc == 0)
+        rc = read_z(v, o, *ret, err);
+    vault_destroy(v, &o);
+    return rc;
+}
+
 static int derive_key(struct vault *v, const struct derivation *d, struct held *ret, struct err *err)
 {
+    struct template t = {.count = 0};
+    CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
     struct secret *z = NULL;
-    TRY(said(secret_new(Z_LEN, &z), err));
-    int rc = read_z(v, d, z, err);
+    z_template(&t);
+    TRY(vault_ecdh(v, d->key, d->point, BYTES_NONE, &t, &o, err));
+    int rc = take_z(v, o, &z, err);
     if (rc == 0)
         rc = said(derive_expand(d->profile, z, d->ctx, &ret->secret), err);
     secret_free(z);
     return rc;
+}
+
+static int agree(struct vault *v, const struct kept_key *key, const uint8_t *point, struct held *ret, struct err *err)
+{
+    struct template t = {.count = 0};
+    CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
+    z_template(&t);
+    TRY(vault_kept_ecdh(v, key, point, &t, &o, err));
+    return take_z(v, o, &ret->secret, err);
 }
 
 static int unwrap(struct vault *v, struct held key, struct bytes sealed, struct held *ret, struct err *err)
@@ -70,4 +92,4 @@ static void drop(struct vault *v, struct held *h)
     h->secret = NULL;
 }
 
-const struct steps steps_host = {derive_key, unwrap, wrap, lock, drop};
+const struct steps steps_host = {derive_key, unwrap, wrap, lock, agree, drop};

@@ -169,12 +169,19 @@ static int lock(struct vault *v, struct held tag, struct bytes a, struct bytes n
     return len == sizeof(data) ? 0 : err_set(err, ERR_TOKEN, "C_Encrypt made %lu bytes", len);
 }
 
+static int agree(struct vault *v, const struct kept_key *key, const uint8_t *point, struct held *ret, struct err *err)
+{
+    struct template t = {.count = 0};
+    derived_template(v, &t, USE_LEAVE);
+    return vault_kept_ecdh(v, key, point, &t, &ret->object, err);
+}
+
 static void drop(struct vault *v, struct held *h)
 {
     vault_destroy(v, &h->object);
 }
 
-const struct steps steps_token = {derive_key, unwrap, wrap, lock, drop};
+const struct steps steps_token = {derive_key, unwrap, wrap, lock, agree, drop};
 
 int steps_token_check(struct vault *v, struct err *err)
 {

@@ -1,6 +1,7 @@
 /* tokend: the command line of enfilade-tokend, the only program that loads a PKCS#11 module. */
 #include "common/base/file.h"
 #include "common/base/log.h"
+#include "node/token/ceremony.h"
 #include "node/token/init.h"
 #include "node/token/master.h"
 #include "node/token/pin.h"
@@ -22,7 +23,14 @@ static const char usage[] =
     "       enfilade-tokend mirror --config tokend.yaml [--out FOLDER]  make another mirror key, while nothing is "
     "served\n"
     "       enfilade-tokend identity --config tokend.yaml --out FOLDER  likewise another identity\n"
+    "       enfilade-tokend key --config tokend.yaml OPTIONS            make an owner's key, or show it again, as PEM\n"
     "       enfilade-tokend --version | --help\n"
+    "Options of key:\n"
+    "  --use USE          sign or decrypt\n"
+    "  --owner KEY        of the envelope, as it stands in the policy\n"
+    "  --policy NAME      of the envelope\n"
+    "  --id HEX           of the envelope, 16 bytes\n"
+    "  --remove           destroy the key for good, while nothing is served\n"
     "Options of probe:\n"
     "  --pin-file FILE    log in with the PIN in FILE, and try the token\n"
     "  --token NAME       a label or a pkcs11: URI, where there are several\n"
@@ -37,12 +45,13 @@ static const char usage[] =
 struct arguments { /* NULL: not given */
     const char *verb, *config, *out, *existing, *tag_profile, *stored_keys, *json;
     struct probe_order probe;
+    struct ceremony_order key;
 };
 
 static int take_arguments(int argc, char **argv, struct arguments *a)
 {
     a->verb = argv[1];
-    bool is_probe = strcmp(a->verb, "probe") == 0;
+    bool is_probe = strcmp(a->verb, "probe") == 0, is_key = strcmp(a->verb, "key") == 0;
     const struct {
         const char *name, **value;
         bool is_allowed, has_value;
@@ -56,6 +65,11 @@ static int take_arguments(int argc, char **argv, struct arguments *a)
         {"--tag-profile", &a->tag_profile, is_probe, true},
         {"--stored-keys", &a->stored_keys, is_probe, false},
         {"--json", &a->json, is_probe, false},
+        {"--use", &a->key.use, is_key, true},
+        {"--owner", &a->key.owner, is_key, true},
+        {"--policy", &a->key.policy, is_key, true},
+        {"--id", &a->key.id, is_key, true},
+        {"--remove", &a->key.remove, is_key, false},
         {NULL, &a->probe.module, is_probe, false},
     };
     for (int i = 2; i < argc; i++) {
@@ -122,6 +136,13 @@ static _Noreturn void run_pin(const struct tokend_config *c)
     _exit(EXIT_DONE);
 }
 
+static _Noreturn void run_key(const struct tokend_config *c, const struct arguments *a)
+{
+    struct err err = {0};
+    int rc = ceremony_run(c, &a->key, &err);
+    _exit(rc == 0 ? EXIT_DONE : fail(rc, &err));
+}
+
 static void on_alarm(int number)
 {
     static const char text[] = "tokend: the module does not answer: is the way to the HSM open?\n";
@@ -180,6 +201,8 @@ int main(int argc, char **argv)
         run_replace(&c, KEY_MIRROR, &a);
     if (strcmp(a.verb, "identity") == 0)
         run_replace(&c, KEY_IDENTITY, &a);
+    if (strcmp(a.verb, "key") == 0 && a.out == NULL)
+        run_key(&c, &a);
     if (strcmp(a.verb, "pin") == 0 && a.out == NULL)
         run_pin(&c);
     (void)fputs(usage, stderr);

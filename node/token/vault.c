@@ -10,6 +10,23 @@ static int enter(const struct tokend_config *c, const struct secret *pin, struct
     return pkcs11_login(&v->p, c, pin, false, err);
 }
 
+int vault_load(struct vault *v, struct err *err)
+{
+    TRY(keys_load(&v->p, &v->keys, err));
+    TRY(keys_kept_list(&v->p, v->kept, &v->kept_count, err));
+    for (size_t i = 0; i < v->kept_count; i++)
+        TRY(keys_kept_load(&v->p, &v->kept[i], err));
+    return 0;
+}
+
+const struct kept_key *vault_kept(struct vault *v, enum key_use use, const uint8_t id[HASH_LEN])
+{
+    for (const struct kept_key *k = v->kept; k < v->kept + v->kept_count; k++)
+        if (k->use == use && memcmp(k->id, id, HASH_LEN) == 0)
+            return keys_kept_confirm(&v->p, k) ? k : NULL;
+    return NULL;
+}
+
 int vault_open(const struct tokend_config *c, struct vault *ret, struct err *err)
 {
     memset(ret, 0, sizeof(*ret));
@@ -21,7 +38,7 @@ int vault_open(const struct tokend_config *c, struct vault *ret, struct err *err
         rc = enter(&mine, pin, ret, err);
     secret_free(pin);
     if (rc == 0)
-        rc = keys_load(&ret->p, &ret->keys, err);
+        rc = vault_load(ret, err);
     if (rc != 0 || keys_are_copies(&ret->keys))
         softhsm_drop(c, getpid()); /* from here on there are session objects only */
     return rc;
@@ -41,8 +58,8 @@ void vault_destroy(struct vault *v, CK_OBJECT_HANDLE *o)
     *o = CK_INVALID_HANDLE;
 }
 
-int vault_ecdh(struct vault *v, enum key key, const uint8_t point[EC_POINT_LEN], struct bytes kdf_data,
-               struct template *t, CK_OBJECT_HANDLE *ret, struct err *err)
+static int ecdh(struct vault *v, CK_OBJECT_HANDLE key, const uint8_t point[EC_POINT_LEN], struct bytes kdf_data,
+                struct template *t, CK_OBJECT_HANDLE *ret, struct err *err)
 {
     const struct partition *token = &v->p.token[PKCS11_MAIN];
     uint8_t der[2 + EC_POINT_LEN] = {0x04, EC_POINT_LEN};
@@ -52,27 +69,51 @@ int vault_ecdh(struct vault *v, enum key key, const uint8_t point[EC_POINT_LEN],
     CK_ECDH1_DERIVE_PARAMS params = {kdf_data.len > 0 ? CKD_SHA256_KDF : CKD_NULL, kdf_data.len,
                                      (CK_BYTE *)(uintptr_t)kdf_data.p, sizeof(der) - skip, der + skip};
     CK_MECHANISM m = {v->p.dialect.ecdh, &params, sizeof(params)};
-    TRY(keys_confirm(&v->p, &v->keys, key, err));
-    TRY(pkcs11_ok(token->call->C_DeriveKey(token->session, &m, v->keys.private[key], t -> at, t -> count, &made), err,
+    TRY(pkcs11_ok(token->call->C_DeriveKey(token->session, &m, key, t->at, t->count, &made), err,
                   "C_DeriveKey (ECDH)"));
     *ret = made;
+    return 0;
+}
+
+int vault_ecdh(struct vault *v, enum key key, const uint8_t point[EC_POINT_LEN], struct bytes kdf_data,
+               struct template *t, CK_OBJECT_HANDLE *ret, struct err *err)
+{
+    TRY(keys_confirm(&v->p, &v->keys, key, err));
+    return ecdh(v, v->keys.private[key], point, kdf_data, t, ret, err);
+}
+
+int vault_kept_ecdh(struct vault *v, const struct kept_key *key, const uint8_t point[EC_POINT_LEN], struct template *t,
+                    CK_OBJECT_HANDLE *ret, struct err *err)
+{
+    return ecdh(v, key->private, point, BYTES_NONE, t, ret, err);
+}
+
+static int sign(const struct partition *t, CK_MECHANISM_TYPE mechanism, CK_OBJECT_HANDLE key, struct bytes data,
+                uint8_t ret_sig[ED25519_SIGNATURE_LEN], struct err *err)
+{
+    CK_MECHANISM m = {mechanism, NULL, 0};
+    uint8_t sig[ED25519_SIGNATURE_LEN];
+    CK_ULONG len = sizeof(sig);
+    TRY(pkcs11_ok(t->call->C_SignInit(t->session, &m, key), err, "C_SignInit"));
+    TRY(pkcs11_ok(t->call->C_Sign(t->session, (CK_BYTE *)(uintptr_t)data.p, data.len, sig, &len), err, "C_Sign"));
+    if (len != sizeof(sig))
+        return err_set(err, ERR_TOKEN, "C_Sign made %lu bytes", len);
+    memcpy(ret_sig, sig, sizeof(sig));
     return 0;
 }
 
 int vault_sign(struct vault *v, enum key key, struct bytes data, uint8_t ret_sig[ED25519_SIGNATURE_LEN],
                struct err *err)
 {
-    CK_MECHANISM m = {key == KEY_IDENTITY ? CKM_ECDSA : v->p.dialect.eddsa, NULL, 0};
     const struct partition *t = &v->p.token[key == KEY_IDENTITY ? PKCS11_MAIN : PKCS11_LOG];
-    uint8_t sig[ED25519_SIGNATURE_LEN];
-    CK_ULONG len = sizeof(sig);
     TRY(keys_confirm(&v->p, &v->keys, key, err));
-    TRY(pkcs11_ok(t->call->C_SignInit(t->session, &m, v->keys.private[key]), err, "C_SignInit"));
-    TRY(pkcs11_ok(t->call->C_Sign(t->session, (CK_BYTE *)(uintptr_t)data.p, data.len, sig, &len), err, "C_Sign"));
-    if (len != sizeof(sig))
-        return err_set(err, ERR_TOKEN, "C_Sign made %lu bytes", len);
-    memcpy(ret_sig, sig, sizeof(sig));
-    return 0;
+    return sign(t, key == KEY_IDENTITY ? CKM_ECDSA : v->p.dialect.eddsa, v->keys.private[key], data, ret_sig, err);
+}
+
+int vault_kept_sign(struct vault *v, const struct kept_key *key, const uint8_t digest[HASH_LEN],
+                    uint8_t ret_sig[EC_SIGNATURE_LEN], struct err *err)
+{
+    return sign(&v->p.token[PKCS11_MAIN], CKM_ECDSA, key->private, BYTES(digest, HASH_LEN), ret_sig, err);
 }
 
 struct request_self vault_self(const struct vault *v, const struct tokend_config *c)

@@ -1,6 +1,6 @@
 # enfilade: the command; a folder for each family of verbs.
-target_sources(enfilade PRIVATE cli.c control.c json.c main.c open.c run.c seal.c staffing.c
-    walk_call.c walk_report.c
+target_sources(enfilade PRIVATE cli.c control.c json.c main.c open.c run.c seal.c self.c staffing.c
+    places.c sound.c walk_call.c walk_report.c zones.c
     device/device.c device/enroll.c
     device/device_evidence.c device/enroll_file.c device/prove.c
     document/bears.c document/ceremony.c

@@ -1,6 +1,8 @@
 /* seal: enfilade seal: a secret into a signed envelope. */
 #include "orchestrator/seal/seal.h"
+#include "common/crypto/key_file.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/self.h"
 #include "orchestrator/cli/staffing.h"
 #include "orchestrator/seal/payload_file.h"
 #include <errno.h>
@@ -23,6 +25,11 @@ static const char help[] =
     "                            higher; TEMPLATE/NAME serves that one alone\n"
     "  --owner-key FILE          Ed25519 key (PEM) of an owner that the policy names\n"
     "  --in FILE|-               the secret\n"
+    "  --self                    inside a workload: only its own measurement opens it again, whatever else the policy\n"
+    "                            allows\n"
+    "  --pcr N                   with --self: pin this PCR beside those that the policy reads (several times)\n"
+    "  --use sign|decrypt        no secret, but a key in the token of the last stage: `enfilade-tokend key` makes it\n"
+    "  --public-key FILE         with --use, in place of --in: what that command has printed\n"
     "  --out FILE                the envelope (a signed note); printed on stdout when absent\n"
     "  --payload FILE|DIR        detach the payload: needed above 255 KiB. In a folder it gets the name that clients "
     "look\n"
@@ -45,6 +52,8 @@ struct work { /* files of one sealing */
     char made[PATH_MAX]; /* the payload's path, once there is a file of ours */
     char id[2 * ENVELOPE_ID_LEN + 1];
     uint64_t generation;
+    struct envelope_key key;
+    struct self *self;
 };
 
 static int read_piece(void *arg, struct secret *room, size_t *ret_len, struct err *err)
@@ -69,6 +78,16 @@ static int read_piece(void *arg, struct secret *room, size_t *ret_len, struct er
     return 0;
 }
 
+/* What the envelope of a key opens to. */
+static int read_public_half(void *arg, struct secret *room, size_t *ret_len, struct err *err)
+{
+    const struct work *w = arg;
+    (void)err;
+    ec_point_spki(w->key.public, secret_write(room));
+    *ret_len = EC_SPKI_LEN;
+    return 0;
+}
+
 static int write_chunk(void *arg, struct bytes chunk, struct err *err)
 {
     const struct work *w = arg;
@@ -79,8 +98,9 @@ static int write_chunk(void *arg, struct bytes chunk, struct err *err)
 
 struct given {
     const char *operation, *policy, *owner_key, *in, *out, *payload, *id, *generation, *expires, *config, *weakest;
-    struct cli_list stages, documents;
-    bool json;
+    const char *use, *public_key;
+    struct cli_list stages, documents, pcrs;
+    bool json, self;
 };
 
 static int fill_order(const struct given *g, struct cli_shelf *shelf, struct seal_order *o, struct err *err)
@@ -117,6 +137,25 @@ static int offer_policy(const char *path, struct cli_shelf *shelf, const struct 
     if (rc == 0 && (*ret)->type != DOCUMENT_POLICY)
         rc = err_set(err, ERR_USAGE, "%s is not a policy", path);
     return rc != 0 ? err_wrap(err, rc, "--policy") : 0;
+}
+
+static int take_key(const struct given *g, struct seal_order *o, struct work *w, struct err *err)
+{
+    w->key.use = strcmp(g->use, "sign") == 0 ? KEY_USE_SIGN : KEY_USE_DECRYPT;
+    int rc = key_file_public(g->public_key, w->key.public, err);
+    o->key = w->key;
+    o->read = read_public_half;
+    return rc != 0 ? err_wrap(err, rc, "--public-key") : 0;
+}
+
+static int take_pins(const struct given *g, const struct cli_shelf *shelf, struct seal_order *o, struct work *w,
+                     struct err *err)
+{
+    w->self = calloc(1, sizeof(*w->self));
+    if (w->self == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    o->pins = w->self->pins;
+    return self_measure(shelf->config, o, &g->pcrs, w->self, err);
 }
 
 static int open_files(const struct given *g, const struct seal_order *o, struct work *w, struct err *err)
@@ -169,8 +208,10 @@ static int seal_given(const struct given *g, struct cli_shelf *shelf, struct wor
         rc = offer_policy(g->policy, shelf, &o.policy, err);
     if (rc == 0)
         rc = staffing_read(&g->stages, g->weakest, &o.policy->policy, stages, &o.stage_count, err);
+    if (rc == 0 && g->self)
+        rc = take_pins(g, shelf, &o, w, err);
     if (rc == 0)
-        rc = open_files(g, &o, w, err);
+        rc = g->use != NULL ? take_key(g, &o, w, err) : open_files(g, &o, w, err);
     o.write = w->payload != NULL ? write_chunk : NULL;
     if (rc == 0)
         rc = seal(&o, note, err);
@@ -184,6 +225,7 @@ static int seal_given(const struct given *g, struct cli_shelf *shelf, struct wor
     w->generation = o.generation;
     ed25519_key_free(owner);
     free(stages);
+    free(w->self);
     return rc;
 }
 
@@ -212,6 +254,20 @@ static int seal_out(const struct given *g)
     return exit_code;
 }
 
+static const char *misuse(const struct given *g)
+{
+    if (g->operation == NULL || g->policy == NULL || g->owner_key == NULL || g->stages.count == 0 ||
+        (g->in == NULL && g->use == NULL && g->public_key == NULL))
+        return "--operation, --policy, --stage, --owner-key and --in are needed";
+    if (g->pcrs.count > 0 && !g->self)
+        return "--pcr goes with --self";
+    if (g->use == NULL && g->public_key == NULL)
+        return NULL;
+    if (g->use == NULL || g->public_key == NULL || (strcmp(g->use, "sign") != 0 && strcmp(g->use, "decrypt") != 0))
+        return "a key needs --use sign or --use decrypt, and --public-key";
+    return g->in != NULL || g->payload != NULL || g->self ? "a key has no --in, --payload or --self" : NULL;
+}
+
 int verb_seal(int argc, char **argv)
 {
     struct given g = {0};
@@ -222,6 +278,10 @@ int verb_seal(int argc, char **argv)
                                          {"weakest", &g.weakest, NULL, NULL},
                                          {"owner-key", &g.owner_key, NULL, NULL},
                                          {"in", &g.in, NULL, NULL},
+                                         {"self", NULL, &g.self, NULL},
+                                         {"pcr", NULL, NULL, &g.pcrs},
+                                         {"use", &g.use, NULL, NULL},
+                                         {"public-key", &g.public_key, NULL, NULL},
                                          {"out", &g.out, NULL, NULL},
                                          {"payload", &g.payload, NULL, NULL},
                                          {"id", &g.id, NULL, NULL},
@@ -233,8 +293,9 @@ int verb_seal(int argc, char **argv)
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
-    if (words.count > 0 || g.operation == NULL || g.policy == NULL || g.owner_key == NULL || g.in == NULL ||
-        g.stages.count == 0)
-        return cli_usage("seal: --operation, --policy, --stage, --owner-key and --in are needed");
+    if (words.count > 0)
+        return cli_usage("seal: '%s' is no option", words.at[0]);
+    if (misuse(&g) != NULL)
+        return cli_usage("seal: %s", misuse(&g));
     return seal_out(&g);
 }

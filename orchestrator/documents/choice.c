@@ -39,6 +39,9 @@ static int check_chain(const struct papers_search *s, struct document *chain, st
 {
     struct shelf *shelf = depot_shelf(s->depot);
     struct document *policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
+    if (chain->chain.input.use != KEY_USE_NONE) /* else a server could choose what is signed */
+        return err_set(err, ERR_CHAIN, "the chain says what to %s: that is for the caller to say",
+                       context_use_name(chain->chain.input.use));
     if (policy == NULL)
         return err_set(err, ERR_DOCUMENTS, "the policy that the chain names is not here");
     const struct chain_world w = world_of(s, policy, envelope);

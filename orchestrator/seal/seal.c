@@ -82,6 +82,10 @@ static int check_order(const struct seal_order *o, struct err *err)
             return err_set(err, ERR_POLICY, "policy %s has no template '%s' at this place", p->name, name);
         if (check_stages(p, t, o->stages + i, run_of(o, i), err) != 0)
             return name[0] != '\0' ? err_wrap(err, ERR_POLICY, "template %s", name) : ERR_POLICY;
+        const struct seal_stage *last = &o->stages[i + t->stage_count - 1];
+        if (o->key.use != KEY_USE_NONE && last->need != 1)
+            return err_set(err, ERR_POLICY, "one token uses the key, so the last stage, %s, must have need 1",
+                           last->name);
         before = t;
     }
     return 0;
@@ -107,7 +111,8 @@ static int seal_member(struct sealing *s, size_t stage, size_t i, const struct s
                              .policy_name = bytes_str(o->policy->policy.name),
                              .generation = o->generation,
                              .stage = place + 1,
-                             .slot = i + 1};
+                             .slot = i + 1,
+                             .pin = envelope_pin_hash(&s->stages[stage])};
     memcpy(f.owner, s->owner->public, sizeof(f.owner));
     memcpy(f.envelope_id, o->id, sizeof(f.envelope_id));
     int rc = share_seal(&f, node->seal, share, &sealed);
@@ -131,6 +136,8 @@ static int seal_stage(struct sealing *s, size_t stage, struct err *err)
     struct secret *y[SLOT_MAX] = {NULL};
     memcpy(s->stages[stage].name, g->name, sizeof(g->name));
     s->stages[stage].need = g->need;
+    if (s->o->pins != NULL)
+        s->stages[stage].pin = s->o->pins[stage];
     s->stages[stage].members = calloc(g->count, sizeof(struct envelope_member));
     for (size_t i = 0; i < g->count; i++)
         x[i] = (uint8_t)(i + 1);
@@ -250,6 +257,7 @@ static int fill(struct sealing *s, struct err *err)
     memcpy(e->id, o->id, sizeof(e->id));
     memcpy(e->owner, s->owner->public, sizeof(e->owner));
     e->generation = o->generation;
+    e->key = o->key;
     if (strlen(o->operation) > NAME_MAX_LEN)
         return err_set(err, ERR_FORMAT, "operation: name too long");
     snprintf(e->operation, sizeof(e->operation), "%s", o->operation);

@@ -1,7 +1,9 @@
 /* harvest: a Release judged and opened. */
 #include "orchestrator/walk/harvest.h"
 #include "common/base/clock.h"
+#include "common/base/mutant.h"
 #include "common/ledger/entry.h"
+#include "common/walk/result.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -18,7 +20,8 @@ void harvest_init(struct harvested *g)
 void harvest_forget(struct harvested *g)
 {
     secret_free(g->share);
-    g->share = NULL;
+    secret_free(g->result);
+    g->share = g->result = NULL;
     for (unsigned i = 0; i <= SLOT_MAX; i++) {
         secret_free(g->tag[i]);
         g->tag[i] = NULL;
@@ -47,26 +50,20 @@ const struct envelope_member *harvest_member(const struct envelope_sharing *shar
 
 /* ---- the key of the answer */
 
-static int make_kek(const struct harvest_order *o, const uint8_t sid[HASH_LEN], struct secret **ret_kek,
-                    struct err *err)
+static int fill_session(const struct harvest_order *o, struct session_fields *f, struct err *err)
 {
-    struct session_fields f = {
+    *f = (struct session_fields){
         .profile = o->node->profile, .node = bytes_str(o->node->name), .stage = o->stage, .slot = o->slot};
-    ec_point_spki_hash(o->node->kem, f.kem_hash);
-    memcpy(f.sid, sid, HASH_LEN);
-    memcpy(f.prevhash, o->prevhash, HASH_LEN);
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < o->previous_count; i++) {
+    ec_point_spki_hash(o->node->kem, f->kem_hash);
+    memcpy(f->sid, o->expect->sid, HASH_LEN);
+    memcpy(f->prevhash, o->prevhash, HASH_LEN);
+    for (size_t i = 0; i < o->previous_count; i++) {
         const struct harvested *a = &o->previous[i];
         if (a->tag[o->slot] == NULL)
-            rc = err_set(err, ERR_INTERNAL, "no tag from %s for slot %u", a->node, o->slot);
-        else
-            rc = derive_lock(a->tag[o->slot], bytes_str(a->node), f.node, f.lock[f.lock_count++]);
+            return err_set(err, ERR_INTERNAL, "no tag from %s for slot %u", a->node, o->slot);
+        TRY(derive_lock(a->tag[o->slot], bytes_str(a->node), f->node, f->lock[f->lock_count++]));
     }
-    if (rc == 0)
-        rc = share_kek(o->e, o->node->kem, &f, ret_kek);
-    wipe(&f, sizeof(f));
-    return rc;
+    return 0;
 }
 
 /* ---- what is in it */
@@ -119,16 +116,36 @@ static int open_tags(const struct harvest_order *o, const struct secret *kek, co
     return 0;
 }
 
+static int open_result(const struct harvest_order *o, const struct result_session *s, struct bytes wrapped,
+                       struct harvested *g, struct err *err)
+{
+    const struct chain *c = &o->chain->chain;
+    if (o->stage < c->stage_count || c->input.use == KEY_USE_NONE)
+        return wrapped.len == 0 ? 0 : err_set(err, ERR_FORMAT, "its answer has a result that nobody asked for");
+    int rc = result_open(s, c->input.use, wrapped, &g->result);
+    if (rc != 0)
+        return err_set(err, rc, "the result of its key does not open under this session's key");
+    if (c->input.use == KEY_USE_SIGN && !mutant("KEY_SIGNATURE"))
+        rc = ec_verify(o->envelope->envelope.key.public, c->input.digest, secret_borrow(g->result).p);
+    return rc != 0 ? err_set(err, rc, "its signature is not by the key that the envelope names") : 0;
+}
+
 static int open_answer(const struct harvest_order *o, struct bytes answer, struct harvested *g, struct err *err)
 {
     struct message *m = NULL;
     struct secret *kek = NULL;
     TRY(message_unpack(MESSAGE_ANSWER, answer, &m, err));
-    int rc = make_kek(o, o->expect->sid, &kek, err);
+    struct session_fields f;
+    int rc = fill_session(o, &f, err);
+    if (rc == 0)
+        rc = share_kek(o->e, o->node->kem, &f, &kek);
     if (rc == 0)
         rc = open_share(o, kek, &m->answer, g, err);
     if (rc == 0)
         rc = open_tags(o, kek, &m->answer, g, err);
+    if (rc == 0)
+        rc = open_result(o, &(struct result_session){o->e, o->node->kem, &f, kek}, m->answer.result, g, err);
+    wipe(&f, sizeof(f));
     secret_free(kek);
     message_free(m);
     return rc;

@@ -3,7 +3,7 @@
  *
  * Link, entry and receipt are judged as the next node would (common/ledger/links.h), the last stage's too, since nobody
  * does it after us. Then the share must match its commitment, and there must be one tag for every listed member of the
- * next stage. Pure: no I/O, time is passed in. */
+ * next stage; a signature must be the envelope's key's. Pure: no I/O, time is passed in. */
 #ifndef ENFILADE_ORCHESTRATOR_HARVEST_H
 #define ENFILADE_ORCHESTRATOR_HARVEST_H
 
@@ -23,11 +23,12 @@ struct harvested {
     bool is_oddly_dated;                     /* its link holds now and by this clock, but perhaps not at a later node */
     bool is_shut; /* after an error: the share did not unwrap, for which a wrong tag before it is enough */
     struct secret *share;
+    struct secret *result; /* of the envelope's key (common/walk/result.h), at the end of a chain with an input */
     struct secret
         *tag[SLOT_MAX + 1]; /* for the next stage's member in this slot; NULL for others and in the last stage */
 };
 void harvest_init(struct harvested *g);
-void harvest_forget(struct harvested *g); /* wipes share and tags, keeps the link */
+void harvest_forget(struct harvested *g); /* wipes share, result and tags, keeps the link */
 void harvest_done(struct harvested *g);
 
 struct harvest_order {

@@ -71,8 +71,13 @@ int key_walk(const struct walk_inputs *in, struct walk **last, struct secret **r
 {
     struct secret *secrets[STAGE_MAX] = {NULL};
     int rc = walk_routes(in, last, secrets, err);
-    if (rc == 0)
+    const struct chain *c = &in->chain->chain;
+    if (rc == 0 && c->input.use != KEY_USE_NONE) {
+        *ret_key = secrets[c->stage_count - 1];
+        secrets[c->stage_count - 1] = NULL;
+    } else if (rc == 0) {
         rc = open_dek(in, secrets, ret_key, err);
+    }
     for (size_t i = 0; i < STAGE_MAX; i++)
         secret_free(secrets[i]);
     return rc;

@@ -5,7 +5,8 @@
 #include "orchestrator/walk/walk.h"
 
 /* in's route and earlier are set here. *last: the walk before, or NULL; afterwards the newest, which holds those
- * before it, also after an error. Errors: walk_run's, ERR_COMMITMENT. */
+ * before it, also after an error. Of a chain with an input, *ret_key is the result of the envelope's key. Errors:
+ * walk_run's, ERR_COMMITMENT. */
 MUST_CHECK int key_walk(const struct walk_inputs *in, struct walk **last, struct secret **ret_key, struct err *err);
 
 #endif

@@ -117,7 +117,7 @@ static void context_of_prevhash(struct run *r)
 
 static void take_share_fields(struct run *r, struct share_fields *ret)
 {
-    ret->profile = vec_take_number(r, "profile");
+    *ret = (struct share_fields){.profile = vec_take_number(r, "profile")};
     ret->network = vec_take_text(r, "network");
     TAKE(r, "owner", ret->owner);
     ret->policy_name = vec_take_text(r, "policy_name");

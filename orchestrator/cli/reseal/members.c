@@ -85,6 +85,14 @@ static const char *find_successor(const struct choosing *c, size_t stage,
     return fitting;
 }
 
+/* Its members have the envelope's key in their tokens, and no reseal moves that. */
+static bool holds_key(const struct choosing *c, size_t stage)
+{
+    const struct envelope *e = &c->w->envelope->envelope;
+    const struct envelope_sharing *s = envelope_sharing(e, envelope_template_of(e, stage));
+    return e->key.use != KEY_USE_NONE && &e->stages[stage] == &s->stages[s->stage_count - 1];
+}
+
 static int replace(const struct choosing *c, size_t stage, const struct envelope_member *old,
                    struct err *err)
 {
@@ -97,6 +105,12 @@ static int replace(const struct choosing *c, size_t stage, const struct envelope
         return 0;
     }
     bool is_named = wish != NULL && wish->successor[0] != '\0';
+    if (!is_named && holds_key(c, stage))
+        return err_set(err, ERR_POLICY,
+                       "stage %s: the key is in the token of %s and cannot be moved: make a new "
+                       "one, or name a "
+                       "node whose HSM has a replica: --replace %s=NODE",
+                       s->name, node, node);
     const char *successor = is_named ? wish->successor : find_successor(c, stage, old);
     if (successor == NULL)
         return err_set(err, ERR_POLICY,
@@ -132,9 +146,17 @@ static void keep(const struct choosing *c, size_t stage)
 static int refill(const struct choosing *c, size_t stage, struct err *err)
 {
     const struct envelope_stage *old = &c->w->envelope->envelope.stages[stage];
-    for (size_t i = 0; i < old->count; i++)
-        if (may_hold(c, stage, old->members[i].node, NULL) != 0)
-            TRY(replace(c, stage, &old->members[i], err));
+    for (const struct envelope_member *m = old->members; m < old->members + old->count; m++) {
+        const struct roster_node *n = roster_find(c->w->roster, bytes_str(m->node));
+        if (may_hold(c, stage, m->node, NULL) != 0)
+            TRY(replace(c, stage, m, err));
+        else if (holds_key(c, stage) && memcmp(n->seal, m->seal, EC_POINT_LEN) != 0)
+            return err_set(
+                err, ERR_POLICY,
+                "stage %s: %s has other tokens now, and the key was in the old ones: make "
+                "a new one, or --drop %s",
+                old->name, m->node, m->node);
+    }
     if (c->m->stages[stage].count < old->need)
         return err_set(err, ERR_POLICY, "stage %s needs %u members: use --replace, not --drop",
                        old->name, old->need);

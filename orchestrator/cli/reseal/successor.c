@@ -128,6 +128,9 @@ static int seal_anew(struct making *m, struct err *err)
 {
     const struct document *old = m->papers.envelope;
     uint64_t issued_ms = now_ms() / 1000 * 1000, span_ms = m->terms->span_ms;
+    struct pin pins[STAGES_ALL_MAX];
+    for (size_t i = 0; i < old->envelope.stage_count; i++)
+        pins[i] = old->envelope.stages[i].pin;
     struct seal_order o = {.operation = old->envelope.operation,
                            .policy = m->papers.policy,
                            .roster = m->world.roster,
@@ -137,6 +140,8 @@ static int seal_anew(struct making *m, struct err *err)
                            .expires_ms = span_ms > 0 ? issued_ms + span_ms : old->expires_ms,
                            .stages = m->result->members.stages,
                            .stage_count = m->result->members.stage_count,
+                           .pins = pins,
+                           .key = old->envelope.key,
                            .owner = m->terms->owner,
                            .read = read_piece,
                            .write = m->old_payload.file != NULL ? write_chunk : NULL,

@@ -1,0 +1,17 @@
+/* ceremony: makes or removes a key that an owner's envelope uses in this token.
+ *
+ * Both can be cut off anywhere and given again. A key can be made while the node serves: a worker that misses one logs
+ * in anew. For a removal nothing may be served, since workers hold copies. */
+#ifndef ENFILADE_NODE_TOKEN_CEREMONY_H
+#define ENFILADE_NODE_TOKEN_CEREMONY_H
+
+#include "node/token/config.h"
+
+struct ceremony_order { /* as typed; NULL: not given */
+    const char *use, *owner, *policy, *id, *remove;
+};
+
+/* Prints the public key as PEM, and on stderr what was done. ERR_USAGE, ERR_BUSY, ERR_FULL, and vault_open's. */
+MUST_CHECK int ceremony_run(const struct tokend_config *c, const struct ceremony_order *o, struct err *err);
+
+#endif
