@@ -5,14 +5,16 @@
 
 struct warm {
     struct fetch *asked[DIAL_POOL_MAX];
-    size_t count;
+    size_t count, answered;
+    bool busy;
 };
 
 static void on_answer(void *arg, const struct msg_documents *documents, const struct err *err)
 {
-    (void)arg;
+    struct warm *w = arg;
     (void)documents;
     (void)err;
+    w->busy = ++w->answered < w->count;
 }
 
 struct warm *warm_start(uv_loop_t *loop, struct tls_context *tls, struct dial_pool *pool, const char *source,
@@ -26,11 +28,18 @@ struct warm *warm_start(uv_loop_t *loop, struct tls_context *tls, struct dial_po
             const struct dial_target to = {
                 .node = roster_find(roster, bytes_str(stage->members[k].node)), .source = source, .pool = pool};
             if (to.node != NULL &&
-                fetch_start(loop, tls, &to, &nothing, 1, on_answer, NULL, &w->asked[w->count], NULL) == 0)
+                fetch_start(loop, tls, &to, &nothing, 1, on_answer, w, &w->asked[w->count], NULL) == 0)
                 w->count++;
         }
     }
+    if (w != NULL)
+        w->busy = w->count > 0;
     return w;
+}
+
+const bool *warm_busy(const struct warm *w)
+{
+    return &w->busy;
 }
 
 void warm_free(struct warm *w)

@@ -15,6 +15,7 @@ struct warm;
  * The first DIAL_POOL_MAX members are asked. NULL: out of memory. */
 struct warm *warm_start(uv_loop_t *loop, struct tls_context *tls, struct dial_pool *pool, const char *source,
                         const struct document *roster, const struct document *chain);
+const bool *warm_busy(const struct warm *w); /* true until every member has answered or failed */
 void warm_free(struct warm *w); /* before the pool goes; cancels what has not been answered; NULL is fine */
 
 #endif
