@@ -1,7 +1,13 @@
-/* agent: the verb `agent`. */
+/* agent: the verb `agent` and its subverbs. */
+#include "orchestrator/cli/agent/verbs.h"
 #include "orchestrator/cli/cli.h"
+#include <string.h>
 
 int verb_agent(int argc, char **argv)
 {
-    return cli_dispatch(argc, argv, NULL, 0, "enfilade agent\n");
+    if (argc > 0 && strcmp(argv[0], "get") == 0)
+        return agent_get(argc - 1, argv + 1);
+    if (argc > 0 && strcmp(argv[0], "files") == 0)
+        return agent_files(argc - 1, argv + 1);
+    return agent_serve(argc, argv);
 }

@@ -1,0 +1,49 @@
+/* access: agent.yaml, which says who may have which secret. Whoever is not named gets nothing.
+ *
+ * Every key stands in deploy/manual/booting.md. */
+#ifndef ENFILADE_CLI_AGENT_ACCESS_H
+#define ENFILADE_CLI_AGENT_ACCESS_H
+
+#include "common/base/err.h"
+#include <limits.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#define ACCESS_CONFIG "/etc/enfilade/agent.yaml"
+#define ACCESS_SOCKETS "/run/enfilade-agent"
+#define ACCESS_SECRETS_MAX 64
+#define ACCESS_NAMES_MAX 32 /* in one list */
+#define ACCESS_WAIT_S 60    /* less than systemd gives a unit to start */
+
+struct access_names {
+    char **at;
+    unsigned count;
+};
+struct access_ids {
+    unsigned at[ACCESS_NAMES_MAX], count;
+};
+struct access_secret {
+    const char *name;                 /* as in client.yaml */
+    struct access_names units, disks; /* patterns of fnmatch(3) */
+    struct access_ids users, groups;
+    uint64_t wait_ms;
+};
+struct access {
+    char client[PATH_MAX], sockets[PATH_MAX];
+    bool is_warm;
+    struct access_secret secrets[ACCESS_SECRETS_MAX];
+    size_t count;
+    void *text; /* owns the strings */
+};
+
+/* A user or group that this host does not know is left out, and told to `unknown` (NULL: to nobody): an initramfs has
+ * the same file and none of the users. ERR_CONFIG, ERR_NOMEM. */
+typedef void (*access_unknown)(const char *secret, const char *kind, const char *name);
+MUST_CHECK int access_load(const char *path, access_unknown unknown, struct access **ret, struct err *err);
+void access_free(struct access *a);
+
+const struct access_secret *access_find(const struct access *a, const char *name); /* NULL */
+bool access_is_named(const struct access_names *patterns, const char *name);
+bool access_has_id(const struct access_ids *ids, unsigned id);
+
+#endif

@@ -1,0 +1,173 @@
+/* files: enfilade agent files: what a walk needs beside this program and what ldd shows of it. */
+#include "common/base/file.h"
+#include "orchestrator/attest/settings.h"
+#include "orchestrator/cli/agent/access.h"
+#include "orchestrator/cli/agent/verbs.h"
+#include "orchestrator/cli/cli.h"
+#include <dirent.h>
+#include <dlfcn.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static const char help[] =
+    "enfilade agent files: list what an initramfs needs for a walk, for the hooks that make one\n"
+    "\n"
+    "  --config FILE    client.yaml (default: $ENFILADE_CONFIG, else /etc/enfilade/client.yaml); or\n"
+    "  --agent FILE     agent.yaml, with the client.yaml that it names\n"
+    "\n"
+    "Each line is `folder PATH`, `file PATH`, `program PATH` (with the libraries that ldd shows) or `module NAME` (of\n"
+    "the kernel, if it has one). Documents and device key are checked first. Nothing is listed after an error.\n"
+    "\n"
+    "Exit codes: 0 done, 2 usage or configuration, 5 a document is damaged.\n";
+
+#define LIST_MAX ((size_t)4 << 20)
+#define TPM_MODULES "module tpm_tis\nmodule tpm_crb\n"
+#define TSM_MODULES "module configfs\nmodule sev-guest\nmodule tdx-guest\nmodule arm-cca-guest\n"
+#define NITRO_MODULES "module nsm\n"
+
+static const struct {
+    const char *kind, *modules;
+    bool has_tpm;
+} kinds[] = {{"auto", TPM_MODULES TSM_MODULES NITRO_MODULES, true},
+             {"tpm2", TPM_MODULES, true},
+             {"azure", TPM_MODULES, true},
+             {"gcp", TPM_MODULES, true},
+             {"tsm", TSM_MODULES, false},
+             {"nitro", NITRO_MODULES, false}};
+
+static int put(struct buf *out, const char *kind, const char *path, struct err *err)
+{
+    char here[PATH_MAX] = "";
+    if (strchr(path, '\n') != NULL)
+        return err_set(err, ERR_CONFIG, "a path has a newline: rename it");
+    if (path[0] != '/' && getcwd(here, sizeof(here)) == NULL)
+        return file_fault(".", errno, "found", err);
+    buf_printf(out, "%s %s%s%s\n", kind, here, path[0] != '/' ? "/" : "", path);
+    return 0;
+}
+
+static int put_folder(struct buf *out, const char *path, struct err *err)
+{
+    struct dirent **names;
+    int count = scandir(path, &names, NULL, alphasort);
+    if (count < 0)
+        return file_fault(path, errno, "read", err);
+    int rc = put(out, "folder", path, err);
+    for (int i = 0; i < count; i++) {
+        char file[PATH_MAX];
+        struct stat st;
+        int n = snprintf(file, sizeof(file), "%s/%s", path, names[i]->d_name);
+        if (rc == 0 && n < PATH_MAX && names[i]->d_name[0] != '.' && stat(file, &st) == 0 && S_ISREG(st.st_mode))
+            rc = put(out, "file", file, err);
+        free(names[i]);
+    }
+    free((void *)names);
+    return rc;
+}
+
+/* A file, or a folder with its files; NULL is nothing. */
+static int put_path(struct buf *out, const char *path, struct err *err)
+{
+    struct stat st;
+    if (path == NULL)
+        return 0;
+    if (stat(path, &st) != 0)
+        return file_fault(path, errno, "read", err);
+    return S_ISDIR(st.st_mode) ? put_folder(out, path, err) : put(out, "file", path, err);
+}
+
+/* tpm2-tss loads it by the name in front of the colon. */
+static int put_tcti(struct buf *out, const char *device, struct err *err)
+{
+    char name[PATH_MAX];
+    Dl_info found;
+    if (device[0] == '/')
+        device = "device";
+    (void)snprintf(name, sizeof(name), "libtss2-tcti-%.*s.so.0", (int)strcspn(device, ":"), device);
+    void *library = dlopen(name, RTLD_LAZY);
+    const void *entry = library != NULL ? dlsym(library, "Tss2_Tcti_Info") : NULL;
+    int rc = entry != NULL && dladdr(entry, &found) != 0
+                 ? put(out, "program", found.dli_fname, err)
+                 : err_set(err, ERR_CONFIG, "attester: device: there is no %s on this host: install it", name);
+    if (library != NULL)
+        (void)dlclose(library);
+    return rc;
+}
+
+static int put_attester(struct buf *out, const char *const *settings, struct err *err)
+{
+    const char *command = settings_at(settings, "command", 0);
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        if (strcmp(kinds[i].kind, settings_text(settings, "kind", "")) != 0)
+            continue;
+        buf_str(out, kinds[i].modules);
+        if (kinds[i].has_tpm)
+            TRY(put_tcti(out, settings_text(settings, "device", "device"), err));
+    }
+    if (command != NULL && strchr(command, '/') == NULL)
+        return err_set(err, ERR_CONFIG, "attester: command: an initramfs has another PATH: give the path of '%s'",
+                       command);
+    if (command != NULL)
+        TRY(put(out, "program", command, err));
+    TRY(put_path(out, settings_at(settings, "certificate", 0), err));
+    return put_path(out, settings_at(settings, "chain", 0), err);
+}
+
+/* Only in the state folder does a roster outlive its end, and without one no node can be asked for the next. */
+static int put_client(struct buf *out, const char *path, const struct client_config *c, struct err *err)
+{
+    const char *const paths[] = {path,         c->root, c->documents, c->state, c->payload, c->device_certificate,
+                                 c->device_key};
+    if (c->state == NULL)
+        return err_set(err, ERR_CONFIG,
+                       "%s has no `state`: an initramfs would open nothing once its roster has ended. Add "
+                       "`state: /var/lib/enfilade-agent`",
+                       path);
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+        TRY(put_path(out, paths[i], err));
+    for (size_t i = 0; i < c->attester_count; i++)
+        TRY(put_attester(out, (const char *const *)c->attesters[i], err));
+    return 0;
+}
+
+static int list(struct buf *out, const char *path, struct err *err)
+{
+    struct enf *e = NULL;
+    struct client_config *c = NULL;
+    int rc = enf_open(path, &e); /* which also brings the state folder up to date */
+    if (rc != 0)
+        return err_set(err, rc, "%s", enf_error(NULL));
+    enf_close(e);
+    TRY(config_load(path, &c, err));
+    rc = put_client(out, path, c, err);
+    config_free(c);
+    return rc;
+}
+
+int agent_files(int argc, char **argv)
+{
+    const char *config = NULL, *agent = NULL;
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {{"config", &config, NULL, NULL}, {"agent", &agent, NULL, NULL}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count > 0 || (config != NULL && agent != NULL))
+        return cli_usage("agent files: it takes --config or --agent, and nothing else");
+    struct access *access = NULL;
+    struct err err = {0};
+    struct buf out;
+    buf_init(&out, LIST_MAX);
+    int rc = agent != NULL ? access_load(agent, NULL, &access, &err) : 0;
+    if (rc == 0)
+        rc = put_path(&out, agent, &err);
+    if (rc == 0)
+        rc = list(&out, access != NULL ? access->client : cli_config(config), &err);
+    exit_code = rc == 0 ? cli_print(&out) : cli_fail(&err, false);
+    buf_done(&out);
+    access_free(access);
+    return exit_code;
+}

@@ -1,0 +1,124 @@
+/* get: enfilade agent get: a secret from the agent to stdout, all of it or nothing. */
+#include "common/base/file.h"
+#include "orchestrator/cli/agent/callers.h"
+#include "orchestrator/cli/agent/verbs.h"
+#include "orchestrator/cli/cli.h"
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+static const char help[] = "enfilade agent get NAME: ask the agent for a secret, and write it to stdout\n"
+                           "\n"
+                           "  --sockets DIR    where the agent serves (default: " ACCESS_SOCKETS ")\n"
+                           "  --json           errors as JSON on stderr\n"
+                           "\n"
+                           "Exit codes: 0 done, 1 internal, 2 usage, 3 denied, 4 unavailable, 5 integrity.\n";
+
+#define SLOW_MS 1000
+
+static int call(int fd, const char *sockets, const char *name, struct err *err)
+{
+    struct sockaddr_un to;
+    struct ucred peer;
+    socklen_t len = sizeof(peer);
+    char line[NAME_MAX_LEN + 2];
+    TRY(cli_value(text_name(name, "agent get", err), err));
+    TRY(serving_address(sockets, CALLERS_SOCKET, &to, err));
+    if (fd < 0 || connect(fd, (const struct sockaddr *)&to, sizeof(to)) != 0)
+        return err_set(err, ERR_UNAVAILABLE, "%s: %s: does the agent run? (systemctl status enfilade-agent)",
+                       to.sun_path, strerror(errno));
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0 || (peer.uid != 0 && peer.uid != geteuid()))
+        return err_set(err, ERR_IDENTITY, "%s is served by neither root nor this user", to.sun_path);
+    (void)snprintf(line, sizeof(line), "%s\n", name);
+    (void)serving_send(fd, bytes_str(line)); /* a stranger has his answer before he asks */
+    return 0;
+}
+
+static int receive(int fd, void *room, size_t len, struct err *err)
+{
+    for (size_t got = 0; got < len;) {
+        ssize_t n = recv(fd, (uint8_t *)room + got, len - got, 0);
+        if (n <= 0 && (n == 0 || errno != EINTR))
+            return err_set(err, ERR_CLOSED, "the agent ended before it had answered");
+        got += n > 0 ? (size_t)n : 0;
+    }
+    return 0;
+}
+
+/* Byte by byte: what follows it belongs into locked memory. */
+static int receive_line(int fd, char line[CALLERS_LINE_MAX], struct err *err)
+{
+    for (size_t len = 0; len < CALLERS_LINE_MAX; len++) {
+        TRY(receive(fd, line + len, 1, err));
+        if (line[len] == '\n') {
+            line[len] = '\0';
+            return 0;
+        }
+        if (line[len] < ' ' || line[len] > '~')
+            break;
+    }
+    return err_set(err, ERR_FORMAT, "the agent's answer is malformed");
+}
+
+static int receive_secret(int fd, struct secret **ret, struct err *err)
+{
+    char line[CALLERS_LINE_MAX];
+    uint64_t number;
+    TRY(receive_line(fd, line, err));
+    char *text = strncmp(line, "error ", 6) == 0 ? strchr(line + 6, ' ') : NULL;
+    if (text != NULL) {
+        *text++ = '\0';
+        TRY(text_u64(line + 6, "the agent's error", 1, UINT16_MAX, &number, err));
+        return err_set(err, err_from_wire((unsigned)number), "%s", text);
+    }
+    if (strncmp(line, "ok ", 3) != 0)
+        return err_set(err, ERR_FORMAT, "the agent's answer is malformed");
+    TRY(text_u64(line + 3, "the agent's length", 1, (uint64_t)SECRET_MAX, &number, err));
+    if (secret_new((size_t)number, ret) != 0)
+        return err_set(err, ERR_NOMEM, "out of locked memory");
+    return receive(fd, secret_write(*ret), (size_t)number, err);
+}
+
+static int print(struct bytes left, struct err *err)
+{
+    while (left.len > 0) {
+        ssize_t n = write(STDOUT_FILENO, left.p, left.len);
+        if (n < 0 && errno != EINTR)
+            return err_set(err, ERR_IO, "the secret cannot be written: %s", strerror(errno));
+        if (n > 0)
+            left = BYTES(left.p + n, left.len - (size_t)n);
+    }
+    return 0;
+}
+
+int agent_get(int argc, char **argv)
+{
+    const char *sockets = NULL;
+    bool json = false;
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {{"sockets", &sockets, NULL, NULL}, {"json", NULL, &json, NULL}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count != 1)
+        return cli_usage("agent get: name exactly one secret");
+    struct err err = {0};
+    struct secret *secret = NULL;
+    (void)signal(SIGPIPE, SIG_IGN);
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int rc = secret_setup(&err);
+    if (rc == 0)
+        rc = call(fd, sockets != NULL ? sockets : ACCESS_SOCKETS, words.at[0], &err);
+    if (rc == 0 && !json && poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, SLOW_MS) == 0)
+        (void)fputs("enfilade: the agent is waiting; its log says for what\n", stderr);
+    if (rc == 0)
+        rc = receive_secret(fd, &secret, &err);
+    if (rc == 0)
+        rc = print(secret_borrow(secret), &err);
+    secret_free(secret);
+    if (fd >= 0)
+        (void)close(fd);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, json);
+}

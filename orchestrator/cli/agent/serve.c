@@ -1,0 +1,246 @@
+/* serve: enfilade agent: the loop around doors, callers and one watch for each secret. */
+#include "common/base/file.h"
+#include "common/base/log.h"
+#include "common/base/notify.h"
+#include "orchestrator/cli/agent/callers.h"
+#include "orchestrator/cli/agent/doors.h"
+#include "orchestrator/cli/agent/verbs.h"
+#include "orchestrator/cli/cli.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define ROUND_MS 1000
+#define WATCH_AGAIN_MS 10000 /* after one that failed */
+
+static const char help[] =
+    "enfilade agent: serve secrets to systemd's units, to encrypted disks and to local programs\n"
+    "\n"
+    "  --config FILE    agent.yaml: who may have which secret (default: " ACCESS_CONFIG ")\n"
+    "  --json           log lines and errors as JSON\n"
+    "\n"
+    "It keeps documents fresh and connections to the nodes open. For each reader it walks the chain anew, and waits\n"
+    "for network, clock, TPM and nodes. A unit reads a secret with\n"
+    "LoadCredential=ID:" ACCESS_SOCKETS "/credentials/NAME, and does not start without all of it.\n"
+    "\n"
+    "enfilade agent get NAME: ask the agent for a secret\n"
+    "enfilade agent files: what an initramfs needs for a walk\n"
+    "\n"
+    "Exit codes: 0 stopped by SIGTERM or SIGINT, 1 internal, 2 usage or configuration, 5 integrity.\n";
+
+struct watch {
+    const char *name;
+    struct enf_request *request;
+    uint64_t again_ms;
+    int failure; /* that was told last */
+};
+
+struct agent {
+    struct access *access;
+    struct enf *e;
+    struct doors *doors;
+    struct callers *callers;
+    struct watch watches[ACCESS_SECRETS_MAX];
+    int folder, signals;
+    bool is_stopping;
+};
+
+/* ---- what the library tells */
+
+static void on_unknown(const char *secret, const char *kind, const char *name)
+{
+    log_warn("secret '%s': this host has no %s '%s'; restart the agent when it has", secret, kind, name);
+}
+
+static void on_notice(void *arg, const struct enf_notice *n)
+{
+    (void)arg;
+    log_line(n->severity == ENF_NOTE      ? LOG_LEVEL_INFO
+             : n->severity == ENF_WARNING ? LOG_LEVEL_WARN
+                                          : LOG_LEVEL_ERROR,
+             "%s", n->text);
+}
+
+static void watch_end(struct watch *w, int rc)
+{
+    const struct enf_result *r = enf_result_of(w->request);
+    if (rc == 0)
+        log_info("secret '%s' has changed:%s%s%s", w->name, (r->changed & ENF_CHANGED_SECRET) != 0 ? " envelope" : "",
+                 (r->changed & ENF_CHANGED_POLICY) != 0 ? " policy" : "",
+                 (r->changed & ENF_CHANGED_DEVICE) != 0 ? " device certificate" : "");
+    else if (rc != w->failure)
+        log_warn("secret '%s' could not be opened now: %s", w->name, r->text);
+    w->failure = rc;
+    w->again_ms = serving_now_ms() + (rc == 0 ? ROUND_MS : WATCH_AGAIN_MS);
+    enf_request_free(w->request);
+    w->request = NULL;
+}
+
+static void watch_step(void *arg)
+{
+    struct watch *w = arg;
+    int rc = enf_step(w->request);
+    if (rc != ENF_PENDING)
+        watch_end(w, rc);
+}
+
+static void watch_poll(const struct agent *a, struct watch *w, struct serving_round *r)
+{
+    if (w->request == NULL && serving_now_ms() >= w->again_ms && enf_request_watch(a->e, w->name, &w->request) == 0) {
+        if (a->access->is_warm)
+            (void)enf_set_warm(w->request);
+        int rc = enf_start(w->request);
+        if (rc != ENF_PENDING)
+            watch_end(w, rc);
+    }
+    if (w->request != NULL)
+        serving_poll(r, enf_fd(w->request), POLLIN, watch_step, w);
+}
+
+/* ---- start */
+
+/* Signals come between two steps, never inside a delivery. */
+static int take_signals(struct agent *a, struct err *err)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGTERM);
+    sigaddset(&set, SIGINT);
+    sigaddset(&set, SIGHUP);
+    (void)signal(SIGPIPE, SIG_IGN);
+    (void)sigprocmask(SIG_BLOCK, &set, NULL);
+    a->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+    return a->signals >= 0 ? 0 : err_set(err, ERR_IO, "signalfd: %s", strerror(errno));
+}
+
+/* Who can write there could put a socket of his own in the place of ours. */
+static int take_folder(struct agent *a, struct err *err)
+{
+    const char *path = a->access->sockets;
+    struct stat st;
+    TRY(file_make_folder(path, 0755, err));
+    a->folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (a->folder < 0 || fstat(a->folder, &st) != 0)
+        return file_fault(path, errno, "opened", err);
+    if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
+        return err_set(err, ERR_CONFIG, "sockets: %s must be the agent's own, and writable by nobody else", path);
+    if (flock(a->folder, LOCK_EX | LOCK_NB) != 0)
+        return err_set(err, ERR_CONFIG, "sockets: another agent serves in %s", path);
+    return 0;
+}
+
+static int open_client(struct agent *a, const char *config, struct err *err)
+{
+    int rc = enf_open(a->access->client, &a->e);
+    if (rc != 0)
+        return err_set(err, rc, "%s", enf_error(NULL));
+    for (size_t i = 0; i < a->access->count; i++) {
+        const char *wanted = a->access->secrets[i].name, *known;
+        size_t k = 0;
+        while ((known = enf_name(a->e, k)) != NULL && strcmp(known, wanted) != 0)
+            k++;
+        if (known == NULL)
+            return err_set(err, ERR_CONFIG, "%s: secrets[%zu].name: %s has no secret '%s'", config, i,
+                           a->access->client, wanted);
+        a->watches[i].name = wanted;
+    }
+    enf_observe_notices(a->e, on_notice, NULL);
+    return 0;
+}
+
+static int agent_open(struct agent *a, const char *config, struct err *err)
+{
+    TRY(take_signals(a, err));
+    TRY(access_load(config, on_unknown, &a->access, err));
+    TRY(open_client(a, config, err));
+    TRY(take_folder(a, err));
+    TRY(doors_open(a->e, a->access, &a->doors, err));
+    return callers_open(a->e, a->access, &a->callers, err);
+}
+
+static void agent_close(struct agent *a)
+{
+    doors_close(a->doors);
+    callers_close(a->callers);
+    for (size_t i = 0; i < ACCESS_SECRETS_MAX; i++)
+        enf_request_free(a->watches[i].request);
+    enf_close(a->e);
+    access_free(a->access);
+    if (a->folder >= 0)
+        (void)close(a->folder);
+    if (a->signals >= 0)
+        (void)close(a->signals);
+}
+
+/* ---- the loop */
+
+static void on_signal(void *arg)
+{
+    struct agent *a = arg;
+    struct signalfd_siginfo info;
+    if (read(a->signals, &info, sizeof(info)) != (ssize_t)sizeof(info))
+        return;
+    if (info.ssi_signo == SIGHUP)
+        log_warn("SIGHUP does nothing: documents and certificate are watched, agent.yaml needs a restart");
+    else
+        a->is_stopping = true;
+}
+
+static int serve_round(struct agent *a, struct err *err)
+{
+    struct serving_round r;
+    r.count = 0;
+    serving_poll(&r, a->signals, POLLIN, on_signal, a);
+    TRY(doors_poll(a->doors, &r, err));
+    callers_poll(a->callers, &r);
+    for (size_t i = 0; i < a->access->count; i++)
+        watch_poll(a, &a->watches[i], &r);
+    if (poll(r.fds, r.count, ROUND_MS) < 0 && errno != EINTR)
+        return err_set(err, ERR_IO, "poll: %s", strerror(errno));
+    for (size_t i = 0; i < r.count; i++)
+        if (r.fds[i].revents != 0)
+            r.steps[i](r.args[i]);
+    return 0;
+}
+
+static int serve(struct agent *a, struct err *err)
+{
+    uint64_t alive_ms = 0;
+    log_info("ready in %s", a->access->sockets);
+    notify_ready("serving");
+    while (!a->is_stopping) {
+        TRY(serve_round(a, err));
+        if (serving_now_ms() >= alive_ms) {
+            notify_alive();
+            alive_ms = serving_now_ms() + ROUND_MS;
+        }
+    }
+    notify_stopping();
+    return 0;
+}
+
+int agent_serve(int argc, char **argv)
+{
+    const char *config = NULL;
+    bool json = false;
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {{"config", &config, NULL, NULL}, {"json", NULL, &json, NULL}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count > 0)
+        return cli_usage("agent: unknown subverb '%s'", words.at[0]);
+    log_setup("enfilade", json, LOG_LEVEL_INFO);
+    struct agent a = {.folder = -1, .signals = -1};
+    struct err err = {0};
+    int rc = agent_open(&a, config != NULL ? config : ACCESS_CONFIG, &err);
+    if (rc == 0)
+        rc = serve(&a, &err);
+    agent_close(&a);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, json);
+}
