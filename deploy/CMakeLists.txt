@@ -53,6 +53,7 @@ if(LOWDOWN)
     from_manual(enfilade-spec.yaml 5 "specification of a network for tests" configuration.md spec.yaml)
   endif()
   from_manual(enfilade-client.yaml 5 "configuration of workloads and operators" configuration.md client.yaml)
+  from_manual(enfilade-agent.yaml 5 "who may have which secret of the agent" booting.md agent.yaml)
   from_manual(enfilade-documents 5 "the signed documents of a network" documents.md)
   from_manual(libenfilade 3 "open secrets in a workload" embedding.md)
 else()
@@ -66,3 +67,4 @@ foreach(file ${examples}) # the first example in its section
 endforeach()
 
 install(DIRECTORY manual/ DESTINATION ${doc})
+add_subdirectory(boot)

@@ -1,0 +1,17 @@
+# What unlocks disks; the component `boot` has the agent's unit too. clevis, cryptsetup, initramfs-tools and dracut look below /usr.
+set(tools ${CMAKE_INSTALL_DATADIR}/initramfs-tools)
+set(dracut lib/dracut/modules.d/91enfilade) # after crypt, which writes the image's crypttab
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME boot)
+
+install(FILES ../systemd/enfilade-agent.service DESTINATION lib/systemd/system)
+install(PROGRAMS clevis/clevis-encrypt-enfilade clevis/clevis-decrypt-enfilade DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(PROGRAMS decrypt_enfilade DESTINATION lib/cryptsetup/scripts)
+install(FILES initramfs-tools/conf DESTINATION ${tools}/conf-hooks.d RENAME enfilade)
+install(PROGRAMS initramfs-tools/hook DESTINATION ${tools}/hooks RENAME enfilade)
+install(PROGRAMS initramfs-tools/premount DESTINATION ${tools}/scripts/init-premount RENAME enfilade)
+install(PROGRAMS initramfs-tools/bottom DESTINATION ${tools}/scripts/init-bottom RENAME enfilade)
+install(PROGRAMS dracut/module-setup.sh DESTINATION ${dracut})
+install(FILES dracut/enfilade-initrd.service DESTINATION ${dracut})
+foreach(name encrypt decrypt)
+  install(FILES clevis/clevis-encrypt-enfilade.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 RENAME clevis-${name}-enfilade.1)
+endforeach()

@@ -1,0 +1,56 @@
+#!/bin/bash
+# module-setup.sh: dracut's module `enfilade`: the agent, which hands systemd-cryptsetup its keys,
+# and the pin where clevis is in the image.
+# shellcheck disable=SC2154 # dracut's variables
+
+enfilade_disks() { # the lines of crypttab that the agent must serve in the image
+    grep -s '^[^#]*/run/enfilade-agent/disks/.*x-initrd\.attach' "$dracutsysrootdir/etc/crypttab"
+}
+
+enfilade_has_disks() { enfilade_disks >/dev/null; }
+
+enfilade_needs() {
+    if enfilade_has_disks; then
+        enfilade agent files --agent /etc/enfilade/agent.yaml
+    else
+        enfilade agent files --config /etc/enfilade/client.yaml
+    fi
+}
+
+check() {
+    require_binaries enfilade || return 1
+    enfilade_has_disks || return 255 # only with --add
+}
+
+depends() { echo crypt network systemd; }
+
+installkernel() {
+    local kind what
+    while read -r kind what; do
+        [ "$kind" != module ] || hostonly='' instmods "$what"
+    done < <(enfilade_needs 2>/dev/null)
+}
+
+install() {
+    local needs kind what name rest pin=clevis-decrypt-enfilade
+    # dracut would go on without us, and replace an image that works.
+    needs=$(enfilade_needs) || { dfatal "enfilade: mend its configuration first"; exit 1; }
+    inst_binary "$(find_binary enfilade)" /usr/bin/enfilade
+    inst_multiple -o /etc/hosts
+    while read -r kind what; do
+        case $kind in
+        folder) inst_dir "$what" ;;
+        file) inst_simple "$what" ;;
+        program) inst "$what" ;;
+        esac
+    done <<<"$needs"
+    mkdir -p "$initdir/etc/cmdline.d"
+    echo rd.neednet=1 >"$initdir/etc/cmdline.d/60enfilade.conf"
+    ! dracut_module_included clevis || inst_script "$(find_binary $pin)" /usr/bin/$pin
+    enfilade_has_disks || return 0
+    enfilade_disks | while read -r name rest; do # only a host-only image has them already
+        grep -qs "^$name " "$initdir/etc/crypttab" || echo "$name $rest" >>"$initdir/etc/crypttab"
+    done
+    inst_simple "$moddir/enfilade-initrd.service" "$systemdsystemunitdir/enfilade-initrd.service"
+    $SYSTEMCTL -q --root "$initdir" add-wants cryptsetup.target enfilade-initrd.service
+}
