@@ -6,6 +6,14 @@ on fresh <<'S'
 apt-get install ./enfilade_*.deb
 for program in /usr/bin/enfilade*; do "$program" --help >/dev/null; done
 test -z "$(getent group enfilade)"
+test "$(systemctl is-enabled enfilade-agent) $(systemctl is-active enfilade-agent)" = 'disabled inactive'
+systemctl start enfilade-agent || : # its confinement lets it come as far as its configuration
+eventually sh -c 'journalctl -u enfilade-agent | grep /etc/enfilade/agent.yaml'
+systemctl reset-failed enfilade-agent
+rmdir /var/lib/enfilade-agent
+apt-get install ./enfilade-disks_*.deb
+clevis-encrypt-enfilade '{"secret": "disk"}' 2>&1 | grep client.yaml || test "${PIPESTATUS[*]}" = '2 0'
+test -x /lib/cryptsetup/scripts/decrypt_enfilade
 S
 blocks packages Install | on fresh
 on fresh <<'S'
@@ -23,7 +31,7 @@ for file in {node,tokend,client,spec}.yaml; do
     ls /usr/share/man/man5/enfilade-$file.5.gz /usr/share/doc/enfilade/examples/$file
 done
 ls /usr/share/enfilade/monitoring/{alerts.yml,prometheus.yml,dashboard.json}
-apt-get purge enfilade-node enfilade
+apt-get purge enfilade-node enfilade-disks enfilade
 test -z "$(find /etc /usr /var/lib -name '*enfilade*')"
 S
 
