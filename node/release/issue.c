@@ -172,21 +172,23 @@ int issue_question(struct visit *v, struct issue_question *ret)
     const struct msg_begin *b = &v->begin->begin;
     TRY(make_link(v));
     ret->message = (struct message){.type = MESSAGE_TOKEN_RELEASE};
-    *r = (struct msg_token_release){.owner = BYTES_OF(v->envelope->envelope.owner),
-                                    .policy_name = bytes_str(v->policy->name),
-                                    .envelope_id = BYTES_OF(v->envelope->envelope.id),
-                                    .generation = v->envelope->envelope.generation,
-                                    .stage = b->stage,
-                                    .slot = b->slot,
-                                    .point = BYTES_OF(v->member->point),
-                                    .sealed = BYTES_OF(v->member->sealed),
-                                    .session_key = b->session_key,
-                                    .client_key_hash = h(v->peer.key_hash),
-                                    .client_nonce = b->client_nonce,
-                                    .chain = v->chain->text,
-                                    .prevhash = h(v->seen->prevhash),
-                                    .link_hash = h(v->link_hash),
-                                    .tag_profile = v->root->root.tag_profile};
+    *r = (struct msg_token_release){
+        .owner = BYTES_OF(v->envelope->envelope.owner),
+        .policy_name = bytes_str(v->policy->name),
+        .envelope_id = BYTES_OF(v->envelope->envelope.id),
+        .generation = v->envelope->envelope.generation,
+        .stage = b->stage,
+        .slot = b->slot,
+        .point = BYTES_OF(v->member->point),
+        .sealed = BYTES_OF(v->member->sealed),
+        .session_key = b->session_key,
+        .client_key_hash = h(v->peer.key_hash),
+        .client_nonce = b->client_nonce,
+        .chain = v->chain->text,
+        .prevhash = h(v->seen->prevhash),
+        .link_hash = h(v->link_hash),
+        .tag_profile = v->root->root.tag_profile,
+        .pin = envelope_pin_hash(envelope_stage_of(&v->envelope->envelope, &v->chain->chain, b->stage))};
     if (mutant("LIE_TAGS"))
         r->link_hash = h(v->sid);
     r->previous.at = ret->previous;

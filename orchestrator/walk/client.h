@@ -31,6 +31,7 @@ struct client_order {
     struct dial_pool *pool;        /* connections kept warm between visits; NULL: none */
     const struct message *begin;   /* MESSAGE_BEGIN, complete */
     const struct factor *factors;  /* of the policy's stage */
+    const struct pin *pin;         /* of the envelope's stage; NULL: none */
     struct people *people;         /* of that stage (people.h); NULL: it asks nobody */
     const uint8_t *sid, *prevhash; /* [32] each */
 };
