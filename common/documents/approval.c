@@ -30,6 +30,7 @@ static void write_words(struct buf *out, const char *key, const char *words)
 
 static void write_session(const struct approval *a, struct buf *out)
 {
+    write_words(out, "input", a->input);
     if (a->device[0] != '\0')
         buf_printf(out, "device: %s\n", a->device);
     write_words(out, "from", a->from);
@@ -87,7 +88,7 @@ struct raw_share {
 };
 struct raw_approval {
     char *enfilade, *network, *policy, *issued, *expires, *comment, *standing;
-    char *operation, *secret, *stage, *text, *device, *from, *reason, *session, *uses;
+    char *operation, *secret, *stage, *text, *input, *device, *from, *reason, *session, *uses;
     char **devices;
     struct raw_share *counted_by;
     unsigned devices_count, counted_by_count;
@@ -111,6 +112,7 @@ static const cyaml_schema_field_t approval_fields[] = {
     FIELD_TEXT_OPTIONAL("secret", struct raw_approval, secret),
     FIELD_TEXT_OPTIONAL("stage", struct raw_approval, stage),
     FIELD_TEXT_OPTIONAL("text", struct raw_approval, text),
+    FIELD_TEXT_OPTIONAL("input", struct raw_approval, input),
     FIELD_TEXT_OPTIONAL("device", struct raw_approval, device),
     FIELD_TEXT_OPTIONAL("from", struct raw_approval, from),
     FIELD_TEXT_OPTIONAL("reason", struct raw_approval, reason),
@@ -137,6 +139,7 @@ static int read_session(struct reader *r, const struct raw_approval *raw, struct
 {
     if (raw->device != NULL)
         TRY(read_name(r, "device", raw->device, a->device));
+    TRY(read_words(r, "input", raw->input, APPROVALS_WORDS_MAX, a->input));
     TRY(read_words(r, "from", raw->from, APPROVAL_FROM_MAX, a->from));
     TRY(read_words(r, "reason", raw->reason, APPROVALS_WORDS_MAX, a->reason));
     return read_hex(r, "session", raw->session, a->subject, HASH_LEN);

@@ -36,7 +36,8 @@ struct approval {
     approval_words text; /* the policy's */
 
     /* yes, no */
-    name_text device; /* "": not enrolled */
+    name_text device;     /* "": not enrolled */
+    approval_words input; /* what the secret's key is to sign or decrypt; empty: the secret is opened */
     char from[APPROVAL_FROM_MAX + 1];
     approval_words reason; /* the workload's; may be empty */
 

@@ -6,6 +6,16 @@
 
 /* ---- the case */
 
+static void describe_input(const struct chain_input *input, approval_words ret)
+{
+    bool signs = input->use == KEY_USE_SIGN;
+    const char *head = signs ? "signs the digest " : "decrypts for the sender key ";
+    if (input->use == KEY_USE_NONE)
+        return;
+    memcpy(ret, head, strlen(head) + 1);
+    hex_encode(signs ? BYTES_OF(input->digest) : BYTES_OF(input->point), ret + strlen(head));
+}
+
 int consent_case(const struct consent_session *s, struct consent_case *ret)
 {
     const struct chain *chain = &s->chain->chain;
@@ -27,6 +37,7 @@ int consent_case(const struct consent_session *s, struct consent_case *ret)
     memcpy(a->secret, s->envelope->envelope.id, sizeof(a->secret));
     memcpy(a->text, terms->text, sizeof(a->text));
     memcpy(a->subject, s->sid, HASH_LEN);
+    describe_input(&chain->input, a->input);
     if (s->device.len > 0)
         memcpy(a->device, s->device.p, s->device.len);
     if (s->reason.len > 0)
@@ -108,7 +119,8 @@ static const char *fault_of_answer(const struct consent_case *c, const struct ap
     if (memcmp(a->subject, c->asked.subject, HASH_LEN) != 0 && !mutant("APPROVAL_SESSION"))
         return "signed for another session";
     bool is_same =
-        a->kind == APPROVAL_NO || (strcmp(a->device, c->asked.device) == 0 && strcmp(a->reason, c->asked.reason) == 0);
+        a->kind == APPROVAL_NO || (strcmp(a->input, c->asked.input) == 0 && strcmp(a->device, c->asked.device) == 0 &&
+                                   strcmp(a->reason, c->asked.reason) == 0);
     return (is_same && is_same_matter(a, &c->asked)) || mutant("APPROVAL_TEXT") ? NULL : "signed another text";
 }
 

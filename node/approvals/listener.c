@@ -113,6 +113,8 @@ static void send_board(struct listener *l, struct shown *s, uint64_t now_ms)
         if (!r->is_announced || approver_by_key(r->c.terms->set, l->key) == NULL)
             continue;
         requests[board->requests.count] = r->record->request;
+        if (mutant("LIE_REQUEST"))
+            requests[board->requests.count].device = bytes_str("another");
         requests[board->requests.count++].is_awaited = r->waiter != NULL;
         show_answers(s, l->board, r, now_ms);
     }

@@ -57,6 +57,7 @@ static void print_until(uint64_t until_ms)
 static void print_request(const struct matter *m)
 {
     const struct approval *a = &m->c.asked;
+    print_quote("its key", a->input);
     label("who");
     (void)printf("%s%s\n", a->device[0] != '\0' ? "device " : "a workload that is not enrolled", a->device);
     label("from");
@@ -149,6 +150,7 @@ static void json_kind(const struct matter *m, struct json *j)
     json_text(j, "kind", matter_is_standing(m) ? "standing" : "request");
     json_hex(j, matter_is_standing(m) ? "hash" : "session", BYTES_OF(a->subject));
     if (!matter_is_standing(m)) {
+        json_text(j, "input", a->input);
         json_text(j, "device", a->device);
         json_text(j, "from", card_from(m));
         json_text(j, "reason", a->reason);

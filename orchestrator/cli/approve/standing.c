@@ -59,16 +59,16 @@ static int find_stage(const struct standing_wishes *w, const struct document *en
             const char *name = sharing->stages[k].name;
             if (terms == NULL || terms->standing_uses == 0 || (w->stage != NULL && strcmp(w->stage, name) != 0))
                 continue;
-            if (m->c.terms != NULL && strcmp((*ret)->name, name) != 0)
+            if (*ret != NULL && strcmp((*ret)->name, name) != 0)
                 return err_set(err, ERR_USAGE, "stages %s and %s both ask people: name one with --stage", (*ret)->name,
                                name);
-            if (m->c.terms == NULL) {
+            if (*ret == NULL) {
                 m->c.terms = terms;
                 *ret = &sharing->stages[k];
             }
         }
     }
-    if (m->c.terms == NULL)
+    if (*ret == NULL)
         return err_set(err, ERR_USAGE,
                        "policy %s allows no standing approval at %s stage: its factor approvals has no key `standing`",
                        envelope->envelope.policy_name, w->stage != NULL ? "that" : "any");
