@@ -219,6 +219,8 @@ class Diff(Commands):
         for key, row in (("stages", stage), ("templates", template)):
             report = self.diff(f"{HEAD}{key}:\n" + row % "a" + row % "b", f"{HEAD}{key}:\n" + row % "b" + row % "a")
             self.assertEqual(warnings(report), {("unknown", key, "")})
+        cloud = policy(tpm(A, more=f'ak_roots: [{A}], gce_project: ["a@b"], '))
+        self.assertEqual(self.diff(cloud, cloud.replace("a@b", "a@@b") + "# was: @issued@\n")["verdict"], "weaker")
         tee = f"{{evidence: {{format: snp, measurement: [{M}]}}}}"
         report = self.diff(policy(both(tee, both(tee, ENROLLED, word="any"))), policy(tee))
         self.assertEqual(warnings(report), {("weaker", "guests", "")})

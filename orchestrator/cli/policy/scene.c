@@ -67,6 +67,20 @@ static int add_values(struct draft *d, const struct scene *s, const char *text, 
     return add_stand_ins(d, text, "@approver:", err);
 }
 
+/* What nodes could read as it stands is no draft, whatever its comments say. */
+static bool is_draft(const char *text)
+{
+    struct buf file;
+    struct document *d = NULL;
+    char said[TYPED_SAID_MAX];
+    if (text == NULL || (strstr(text, "@network@") == NULL && strstr(text, "@issued@") == NULL))
+        return false;
+    int rc = typed_document(bytes_str(text), "", &file, said, &d, &(struct err){.code = 0});
+    document_unref(d);
+    buf_done(&file);
+    return rc != 0;
+}
+
 /* Other files stay as they are. */
 static int fill_draft(const struct scene *s, struct buf *file, struct err *err)
 {
@@ -74,7 +88,7 @@ static int fill_draft(const struct scene *s, struct buf *file, struct err *err)
     struct buf plain;
     const char *text = plain_text(buf_view(file), &plain, NULL, NULL) == 0 ? buf_cstr(&plain) : NULL;
     int rc = 0;
-    if (text != NULL && (strstr(text, ": @network@") != NULL || strstr(text, ": @issued@") != NULL)) {
+    if (is_draft(text)) {
         file->len = 0;
         rc = add_values(&d, s, text, err);
         if (rc == 0)
