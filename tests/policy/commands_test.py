@@ -235,6 +235,8 @@ class Diff(Commands):
     def test_it_gives_an_example_or_says_that_it_cannot_tell(self):
         done = self.call("policy", "diff", self.file(policy(NET % "10.0.0.0/16")), self.file(policy(NET % "10.0.0.0/15")), code=3)
         self.assertIn("stage gate: now admits, for example, an enrolled device, from 10.1.0.0", done.out)
+        overlap = self.diff(policy(NAMES % '"ab*ba"'), policy(both(NAMES % '"ab*"', NAMES % '"*ba"')))
+        self.assertIn("now admits, for example, device aba", [r["text"] for r in overlap["remarks"]])
         self.assertEqual(self.diff(policy(both(tpm(A), tpm(B), word="any")), policy(tpm(A, B)))["verdict"], "cannot tell")
 
 
