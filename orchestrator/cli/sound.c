@@ -74,9 +74,11 @@ static int check_tree(struct place at, struct span when, struct err *err)
 
 bool sound_keeps_apart(const struct policy_template *t, size_t a, size_t b, enum trait trait)
 {
-    for (const struct policy_apart *p = t->apart; p < t->apart + t->apart_count; p++)
+    for (size_t i = 0; i < t->apart_count; i++) {
+        const struct policy_apart *p = &t->apart[i];
         if (p->by == trait && ((p->stage[0] == a && p->stage[1] == b) || (p->stage[0] == b && p->stage[1] == a)))
             return true;
+    }
     return (t->distinct & 1u << trait) != 0;
 }
 
