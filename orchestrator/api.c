@@ -3,6 +3,8 @@
 #include "orchestrator/api/engine.h"
 #include "orchestrator/api/plain.h"
 #include "orchestrator/api/process.h"
+#include <stdlib.h>
+#include <string.h>
 
 #define FORKED "this struct enf belongs to the parent process: call enf_open after fork"
 
@@ -160,6 +162,41 @@ int enf_request_unseal(struct enf *e, const char *name, struct enf_request **ret
 int enf_request_watch(struct enf *e, const char *name, struct enf_request **ret)
 {
     return make_request(e, REQUEST_WATCH, name, ret);
+}
+
+static int request_usage(struct enf *e, const char *name, struct usage usage, struct enf_request **ret)
+{
+    if ((usage.input.p == NULL && usage.input.len > 0) || usage.input.len > USAGE_INPUT_MAX)
+        return err_set(&early, ERR_USAGE, "no request can be made: the input is NULL, or longer than 512 KiB");
+    void *copy = malloc(usage.input.len + 1);
+    int rc = copy != NULL ? make_request(e, REQUEST_UNSEAL, name, ret) : err_set(&early, ERR_NOMEM, "out of memory");
+    if (rc != 0) {
+        free(copy);
+        return rc;
+    }
+    if (usage.input.len > 0)
+        memcpy(copy, usage.input.p, usage.input.len);
+    usage.input.p = (*ret)->input = copy;
+    (*ret)->order.usage = usage;
+    return 0;
+}
+
+int enf_request_sign(struct enf *e, const char *name, const void *digest, size_t len, struct enf_request **ret)
+{
+    return request_usage(e, name, (struct usage){.use = KEY_USE_SIGN, .input = BYTES(digest, len)}, ret);
+}
+
+int enf_request_decrypt(struct enf *e, const char *name, const void *jwe, size_t len, struct enf_request **ret)
+{
+    return request_usage(e, name, (struct usage){.use = KEY_USE_DECRYPT, .input = BYTES(jwe, len)}, ret);
+}
+
+int enf_request_public_key(struct enf *e, const char *name, int use, struct enf_request **ret)
+{
+    if (use != ENF_KEY_SIGN && use != ENF_KEY_DECRYPT)
+        return err_set(&early, ERR_USAGE, "no request can be made: use is neither ENF_KEY_SIGN nor ENF_KEY_DECRYPT");
+    const struct usage usage = {.use = use == ENF_KEY_SIGN ? KEY_USE_SIGN : KEY_USE_DECRYPT, .is_public_only = true};
+    return request_usage(e, name, usage, ret);
 }
 
 static bool is_usable(const struct enf_request *r)

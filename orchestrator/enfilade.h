@@ -24,7 +24,7 @@
  *
  * The process. It must be allowed to lock 8 MiB (ulimit -l, LimitMEMLOCK=). An enf_open that succeeds forbids core
  * dumps and ptrace for good. enf_setup changes both. Descriptors 0, 1 and 2 that are closed are opened on /dev/null, so
- * that no connection gets their number; reading from 0 and writing to 1 and 2 fail as before. With a TPM in client.yaml
+ * that no connection gets their number; reading from 0 and writing to 1 and 2 fail as before. With an attester
  * TSS2_LOG is set to "all+NONE", unless it is set: tpm2-tss would write to stderr.
  *
  * fork. Handles and requests stay the parent's: in a child they return ENF_ERR_USAGE, and closing or freeing them does
@@ -164,12 +164,24 @@ ENF_API void enf_observe_notices(struct enf *e, enf_notice_observer observer, vo
 
 struct enf_request;
 
-/* Fail only for NULL, a parent's handle, or lack of memory or descriptors: enf_error(NULL) says which. */
+/* These fail only for wrong arguments, a parent's handle, or lack of memory or descriptors: enf_error(NULL) says which.
+ */
 ENF_API int enf_request_unseal(struct enf *e, const char *name, struct enf_request **ret);
 /* Ends with 0 when something that this secret rests on is no longer what the handle's last request for it found:
  * `changed` says what. It looks at the files every second, asks the configuration servers every minute, walks no chain
  * and keeps no other request waiting. It has no deadline unless you set one. */
 ENF_API int enf_request_watch(struct enf *e, const char *name, struct enf_request **ret);
+/* For a name whose envelope holds no secret, but names a P-256 key that stays in an HSM; else they end with
+ * ENF_ERR_USAGE. Each use is one walk. The input, 512 KiB at most, is copied; the result comes as a secret does.
+ *
+ *   sign         digest: 32 bytes. Gives r and s of ECDSA, 32 bytes each, already verified
+ *   decrypt      jwe: compact, with alg ECDH-ES or ECDH-ES+A256KW and enc A256GCM or A128GCM. Gives the plaintext
+ *   public_key   gives the SubjectPublicKeyInfo (DER) of a key for that use, from the envelope, without a walk */
+#define ENF_KEY_SIGN 1
+#define ENF_KEY_DECRYPT 2
+ENF_API int enf_request_sign(struct enf *e, const char *name, const void *digest, size_t len, struct enf_request **ret);
+ENF_API int enf_request_decrypt(struct enf *e, const char *name, const void *jwe, size_t len, struct enf_request **ret);
+ENF_API int enf_request_public_key(struct enf *e, const char *name, int use, struct enf_request **ret);
 /* Cancels it, if it is under way, and does not wait. NULL is fine. */
 ENF_API void enf_request_free(struct enf_request *r);
 

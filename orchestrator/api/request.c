@@ -75,5 +75,6 @@ void request_destroy(struct enf_request *r)
     outcome_done(&r->outcome);
     free(r->chain_path);
     free(r->reason);
+    free(r->input);
     free(r);
 }

@@ -59,6 +59,7 @@ struct enf_request {
     name_text name;
     struct open_order order; /* its observer is the caller's; its strings are the two below */
     char *chain_path, *reason;
+    void *input; /* of its usage */
     bool has_deadline, is_blocking, is_warm;
     uint64_t wait_ms, began_ms, end_ms; /* of all tries; times are request_now_ms */
     int fd;

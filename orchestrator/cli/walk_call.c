@@ -23,6 +23,7 @@ static int set_options(const struct walk_call *c, struct open_order *o, struct e
 {
     o->chain_path = c->chain;
     o->reason = c->reason;
+    o->usage = c->usage;
     if (c->approval_wait != NULL && strcmp(c->approval_wait, "0") == 0)
         o->approval_wait_ms = 0;
     else if (c->approval_wait != NULL)

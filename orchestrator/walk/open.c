@@ -12,7 +12,7 @@
 
 #define ATTEMPTS_MAX 2        /* documents may change under a walk */
 #define CHAINS_MAX 4          /* that are walked for one set of documents */
-#define WARM_MS 1000          /* for members to answer that are only kept warm */
+#define WARM_MS 3000          /* for members to answer that are only kept warm */
 #define ATTESTER_RETRY_MS 250 /* pause before a TPM that is not there is looked for again */
 
 /* ---- life */
@@ -191,7 +191,8 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct p
                        struct err *err)
 {
     document_unref(e->chain);
-    e->chain = document_ref(p->chain);
+    e->chain = NULL;
+    TRY(usage_chain(&o->usage, p->chain, &e->chain, err));
     if (loop_is_cancelled(e->loop))
         return err_set(err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
     e->doing = "the attester";
@@ -204,7 +205,7 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct p
         .pool = e->pool,
         .network = e->config->network,
         .source = e->config->source,
-        .chain = p->chain,
+        .chain = e->chain,
         .policy = p->policy,
         .envelope = p->envelope,
         .until_ms = e->until_ms,
@@ -245,9 +246,8 @@ int open_key(struct enf *e, const struct papers *p, struct secret **ret_key, str
     return walk_to_key(e, &o, p, ret_key, err);
 }
 
-static int tell_length(const struct document *envelope, open_begin begin, void *arg, struct err *err)
+static int tell_length(uint64_t len, open_begin begin, void *arg, struct err *err)
 {
-    uint64_t len = payload_plain_len(envelope->envelope.payload_len);
     int rc = begin != NULL ? begin(arg, len) : 0;
     return rc == ERR_TOO_LONG ? err_set(err, ERR_USAGE,
                                         "the secret has %llu bytes, more than can be returned at once; "
@@ -315,7 +315,8 @@ static void warm_up(struct enf *e, const struct document *chain)
         return;
     const struct document *roster = shelf_find(depot_shelf(e->depot), DOCUMENT_ROSTER, BYTES_NONE);
     struct warm *w = warm_start(e->loop, tls, e->pool, e->config->source, roster, chain);
-    loop_pause(e->loop, WARM_MS);
+    if (w != NULL)
+        (void)!loop_run_while(e->loop, warm_busy(w), loop_now_ms(e->loop) + WARM_MS);
     warm_free(w);
 }
 
@@ -351,31 +352,51 @@ static int walk_chains(struct enf *e, const struct open_order *o, struct papers 
     }
 }
 
+static int open_payload(struct enf *e, const struct open_order *o, struct papers *p, struct err *err)
+{
+    struct secret *key = NULL;
+    struct payload_source source = {0};
+    /* Before anything is asked for: a payload that is missing, or too long for the caller, must not cost a walk. */
+    e->doing = "reading the payload";
+    int rc = payload_find(p->envelope, e->config->payload, &source, err);
+    if (rc == 0)
+        rc = tell_length(payload_plain_len(p->envelope->envelope.payload_len), o->begin, o->arg, err);
+    if (rc == 0)
+        rc = walk_chains(e, o, p, &key, err);
+    e->doing = "handing out the payload";
+    if (rc == 0)
+        rc = payload_deliver(p->envelope, &source, key, o->sink, o->arg, err);
+    secret_free(key);
+    payload_source_done(&source);
+    return rc;
+}
+
+static int use_key(struct enf *e, const struct open_order *o, struct papers *p, struct err *err)
+{
+    struct secret *result = NULL;
+    uint64_t len = 0;
+    TRY(usage_check(&o->usage, p->envelope, &len, err));
+    TRY(tell_length(len, o->begin, o->arg, err));
+    if (!o->usage.is_public_only)
+        TRY(walk_chains(e, o, p, &result, err));
+    e->doing = "handing out the result";
+    int rc = usage_deliver(&o->usage, p->envelope, result, o->sink, o->arg, err);
+    secret_free(result);
+    return rc;
+}
+
 static int unseal_once(struct enf *e, const struct open_order *o, struct err *err)
 {
     struct papers p = {0};
-    struct secret *key = NULL;
-    struct payload_source source = {0};
     TRY(find_papers(e, o, &p, err));
     remember(e, &p);
-    /* Before anything is asked for: a payload that is missing, or too long for the caller, must not cost a walk. */
-    e->doing = "reading the payload";
-    int rc = payload_find(p.envelope, e->config->payload, &source, err);
-    if (rc == 0)
-        rc = tell_length(p.envelope, o->begin, o->arg, err);
-    if (rc == 0)
-        rc = walk_chains(e, o, &p, &key, err);
-    e->doing = "handing out the payload";
-    if (rc == 0)
-        rc = payload_deliver(p.envelope, &source, key, o->sink, o->arg, err);
+    int rc = o->usage.use != KEY_USE_NONE ? use_key(e, o, &p, err) : open_payload(e, o, &p, err);
     if (rc != 0 && err != NULL && err->code == 0)
         err_set(err, rc, "%s", err_advice_text(rc));
     if (rc == ERR_DEADLINE && p.unheard.code != 0)
         err_wrap(err, rc, "%s; then", p.unheard.text);
     if (rc == ERR_CLOCK) /* signed documents say best which clock is wrong */
         (void)!depot_clock(e->depot, now_ms(), err);
-    secret_free(key);
-    payload_source_done(&source);
     papers_done(&p);
     return rc;
 }

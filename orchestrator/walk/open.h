@@ -7,6 +7,7 @@
 
 #include "orchestrator/base/notices.h"
 #include "orchestrator/documents/papers.h"
+#include "orchestrator/seal/usage.h"
 #include "orchestrator/walk/walk.h"
 
 struct queue;
@@ -42,8 +43,9 @@ struct open_order { /* borrowed */
     const struct client_operation *wanted;
     const char *chain_path; /* NULL: the configuration server's, else a generated one */
     struct needs needs;
-    uint64_t deadline_ms;      /* how long it may take */
-    const char *reason;        /* for approvers to read; NULL: none */
+    struct usage usage;   /* zeroed: the secret is opened; else its key is used, and the sink gets what that gives */
+    uint64_t deadline_ms; /* how long it may take */
+    const char *reason;   /* for approvers to read; NULL: none */
     uint64_t approval_wait_ms; /* beyond the deadline, at each stage; UINT64_MAX: as long as the policy allows */
     struct buf *explanation;   /* NULL, or where lines are appended that say why this chain */
     enf_observer observer;
