@@ -36,7 +36,7 @@ static const char help[] =
     "    the same where the CA's key is: bring CERTIFICATE there (it is no secret), and the new\n"
     "    one, written over it or to --out, back. When the CA is another than the one that made\n"
     "    it, --inventory FILE names the inventory in force.\n"
-    "A workload reads its certificate when it starts.\n"
+    "A workload reads the new certificate before its next walk.\n"
     "\n"
     "enfilade device evidence --out DIR\n"
     "    writes this machine's evidence into folders; it has a --help of its own\n"
