@@ -259,8 +259,7 @@ static bool asks_all(const struct plan *p, uint64_t now_ms)
         ours =
             ours || (p->members[i].state == PLAN_RUNNING && p->members[i].since_ms > now_ms); /* our attester works */
     }
-    return (late && now_ms >= p->started_ms + 2 * p->hedge_ms) || (!ours && now_ms >= p->started_ms + PLAN_LIMIT_MS) ||
-           count_in(p, PLAN_PENDING) > 0;
+    return (late && now_ms >= p->started_ms + 2 * p->hedge_ms) || (!ours && now_ms >= p->started_ms + PLAN_LIMIT_MS);
 }
 
 /* The member to start now, or -1. */

@@ -17,7 +17,8 @@
  *                  v |                 v
  *                WAITING -----------> FAILED
  *
- * A member that waits for approvals is PENDING. The others are asked too; then the stage waits for people, and resumes.
+ * A member that waits for approvals is PENDING. Its alternates are asked too; then the stage waits for people, and
+ * resumes.
  */
 #ifndef ENFILADE_ORCHESTRATOR_PLAN_H
 #define ENFILADE_ORCHESTRATOR_PLAN_H

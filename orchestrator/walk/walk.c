@@ -118,6 +118,8 @@ static int start_client(struct attempt *a, struct err *err)
                                  .begin = &a->begin,
                                  .factors = &rules_of(w)->factors,
                                  .people = w->people,
+                                 .pin =
+                                     &envelope_stage_of(&w->in.envelope->envelope, &w->in.chain->chain, w->stage)->pin,
                                  .sid = w->session.sid,
                                  .prevhash = w->prevhash};
     return client_start(&order, &client_events, a, &a->client, err);
@@ -452,6 +454,11 @@ static int stage_end(struct walk *w)
     int rc = shamir_combine(x, y, (unsigned)count, &w->secrets[w->stage - 1]);
     if (rc != 0)
         return err_set(&w->err, rc, "stage %s: the shares do not combine", stage_of(w)->name);
+    if (g->result != NULL) { /* of the envelope's key: it stands for the last stage's secret */
+        secret_free(w->secrets[w->stage - 1]);
+        w->secrets[w->stage - 1] = g->result;
+        g->result = NULL;
+    }
     for (size_t i = 0; i < count; i++) {
         secret_free(g[i].share);
         g[i].share = NULL;
