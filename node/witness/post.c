@@ -128,9 +128,11 @@ static int send_request(const struct exchange *x, const char *path, struct bytes
                x->to->url.prefix, path, x->to->url.authority, body.len);
     buf_put(&request, body);
     int rc = buf_ok(&request) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
-    for (size_t sent = 0, len = 0; rc == 0 && sent < request.len; sent += len, len = 0) {
+    for (size_t sent = 0, len = 0; rc == 0 && sent < request.len;) {
         ERR_clear_error();
-        if (BIO_write_ex(x->bio, request.p + sent, request.len - sent, &len) != 1)
+        if (BIO_write_ex(x->bio, request.p + sent, request.len - sent, &len) == 1)
+            sent += len; /* after a failure len is anything */
+        else
             rc = go_on(x, err);
     }
     buf_done(&request);
@@ -156,12 +158,13 @@ static int receive(struct exchange *x, unsigned *ret_status, struct err *err)
     static const http_parser_settings settings = {.on_body = on_body, .on_message_complete = on_complete};
     http_parser parser = {.data = x};
     http_parser_init(&parser, HTTP_RESPONSE);
-    for (size_t total = 0, len = 0; parser.http_errno == HPE_OK; total += len, len = 0) {
+    for (size_t total = 0, len = 0; parser.http_errno == HPE_OK; total += len) {
         char block[4096];
         if (total > POST_ANSWER_MAX)
             return err_set(err, ERR_UNAVAILABLE, "its answer is too long");
         ERR_clear_error();
         bool has_read = BIO_read_ex(x->bio, block, sizeof(block), &len) == 1;
+        len = has_read ? len : 0;
         if (has_read || !BIO_should_retry(x->bio)) /* no bytes: the end, at which a body without a length ends too */
             (void)http_parser_execute(&parser, &settings, block, len);
         if (!has_read && parser.http_errno != HPE_PAUSED)
