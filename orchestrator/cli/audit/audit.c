@@ -45,7 +45,7 @@ const char audit_help[] =
     "                                     one HTML page: who was given what and why not, newest first (20000 at most,\n"
     "                                     or N), figures, mirrors, forks. TIME: 2026-12-24, 2026-12-24T19:00:00Z, or\n"
     "                                     7d for seven days ago. With --json, --out may be left out.\n"
-    "                                     Exit code 5 when a log is altered: its line says at whom\n"
+    "                                     Exit code 5 when a log is altered, or an approval in it is false\n"
     "enfilade audit export NODE DIR [--until signed|confirmed|witnessed] [--policy FILE]\n"
     "                                     a ledger as C2SP tlog-tiles for a web server, with its policy (or FILE) and\n"
     "                                     a page that finds and verifies entries. --until ends it at the newest\n"

@@ -70,7 +70,7 @@ static void put_passage(struct json *j, const struct chronicle *c, const struct 
         json_open(j, NULL, '{');
         json_text(j, "name", a->name);
         json_flag(j, "approved", !a->has_refused);
-        json_text(j, "signature", !a->is_checked ? "unchecked" : a->is_false ? "wrong" : "ok");
+        json_text(j, "signature", a->is_false ? "wrong" : a->is_checked ? "ok" : "unchecked");
         put_known(j, "comment", a->comment);
         json_close(j, '}');
     }
@@ -118,6 +118,15 @@ static bool is_missing(const struct chronicle *c, size_t node)
     return (c->roster->roster.nodes[node].roles & NODE_HSM) != 0 && c->source[node].holder == NULL;
 }
 
+static size_t count_false_approvals(const struct chronicle *c)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < c->passage_count; i++)
+        for (const struct approver_seen *a = c->passages[i].approvers; a != NULL; a = a->next)
+            count += a->is_false;
+    return count;
+}
+
 /* What nobody should have to scroll for. */
 static void put_verdict(const struct chronicle *c, size_t fork_count, struct buf *out)
 {
@@ -125,13 +134,16 @@ static void put_verdict(const struct chronicle *c, size_t fork_count, struct buf
     size_t before = out->len;
     for (size_t i = 0; i < c->roster->roster.count; i++) {
         const char *name = c->roster->roster.nodes[i].name;
-        entry_count += c->source[i].size;
+        entry_count += c->source[i].read_count;
         if (chronicle_is_altered(&c->source[i]))
             buf_printf(out, "<p class=\"alarm\">A copy of the log of %s was altered: see Nodes, below.</p>\n", name);
         if (is_missing(c, i))
             buf_printf(out, "<p class=\"alarm\">The log of %s could not be read: its entries are missing here.</p>\n",
                        name);
     }
+    if (count_false_approvals(c) > 0)
+        buf_str(out, "<p class=\"alarm\">An entry names an approver whose SIGNATURE DOES NOT HOLD: search for these "
+                     "words.</p>\n");
     if (fork_count > 0)
         buf_str(out, "<p class=\"alarm\">A node has shown two logs: see Evidence of forks, below.</p>\n");
     if (out->len > before)
@@ -196,6 +208,10 @@ static int judge_logs(const struct chronicle *c, size_t most)
             (void)fprintf(stderr, "enfilade: the log of %s: %s %s\n", c->roster->roster.nodes[i].name,
                           chronicle_is_altered(s) ? "ALTERED" : "NOT READ", s->err.text);
         exit_code = chronicle_is_altered(s) ? EXIT_INTEGRITY : exit_code;
+    }
+    if (count_false_approvals(c) > 0) {
+        (void)fprintf(stderr, "enfilade: an entry names an approver whose signature does not hold\n");
+        exit_code = EXIT_INTEGRITY;
     }
     if (c->passage_count > most)
         (void)fprintf(stderr, "enfilade: the newest %zu of %zu walks are listed; see --count\n", most,

@@ -11,6 +11,7 @@
 struct reading {
     struct chronicle *chronicle;
     size_t node;
+    uint64_t count;
     struct merkle_range range;
 };
 
@@ -90,6 +91,7 @@ static int on_entry(void *arg, uint64_t index, struct bytes entry, struct err *e
     struct reading *r = arg;
     uint8_t leaf[HASH_LEN];
     struct message *m = NULL;
+    r->count++;
     merkle_leaf(entry, leaf);
     merkle_range_append(&r->range, leaf, NULL, NULL);
     chronicle_progress(r->chronicle, "reading the log of", r->node, index);
@@ -144,6 +146,7 @@ static int read_log(struct chronicle *c, size_t node, const struct client_node *
     if (rc == 0) {
         s->holder = holder->node;
         s->size = r.range.size;
+        s->read_count = r.count;
         s->count = c->event_count - s->first;
         return 0;
     }

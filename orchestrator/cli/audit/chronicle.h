@@ -33,7 +33,7 @@ struct event {   /* one entry; FRONTIERs make none */
 struct approver_seen {
     const char *name, *comment; /* comment: may be NULL */
     bool has_refused;
-    bool is_checked, is_false; /* against the text that the node kept */
+    bool is_checked, is_false; /* the key against the policy, the signature against the text that the node kept */
     struct approver_seen *next;
 };
 
@@ -49,11 +49,11 @@ struct passage {           /* a walk, or denials that name none */
     bool is_opened; /* a salt of it was tried */
 };
 
-struct source {         /* where a log was read */
-    const char *holder; /* NULL: nobody had it */
-    uint64_t size;
-    size_t first, count; /* its events */
-    struct err err;      /* of who did not have it, or had it altered */
+struct source {                /* where a log was read */
+    const char *holder;        /* NULL: nobody had it */
+    uint64_t size, read_count; /* less, if it is pruned */
+    size_t first, count;       /* its events */
+    struct err err;            /* of who did not have it, or had it altered */
 };
 
 struct chronicle_filter {

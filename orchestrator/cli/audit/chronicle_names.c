@@ -103,6 +103,16 @@ static struct approver_seen *approver_of(struct chronicle *c, const struct event
     return *at;
 }
 
+static bool is_approver(const struct policy *policy, const struct msg_approver *named)
+{
+    for (size_t i = 0; i < policy->approver_set_count && named->key.len == ED25519_PUBLIC_LEN; i++) {
+        const struct approver *person = approver_by_key(&policy->approver_sets[i], named->key.p);
+        if (person != NULL && bytes_is(named->name, person->key.name))
+            return true;
+    }
+    return false;
+}
+
 /* notes: what they signed, or nothing. */
 static void name_approvers(struct chronicle *c, const struct event *e, struct bytes notes)
 {
@@ -113,13 +123,14 @@ static void name_approvers(struct chronicle *c, const struct event *e, struct by
         struct approver_seen *who = approver_of(c, e, m->entry.approvers.at[i].name);
         struct approval a;
         struct err why = {0};
-        if (who == NULL || notes.len == 0)
+        if (who == NULL)
             continue;
-        who->is_checked = true;
-        if (approval_proves(notes, &m->entry, i, &a, &why) != 0) {
+        if ((e->policy != NULL && !is_approver(&e->policy->policy, &m->entry.approvers.at[i])) ||
+            (notes.len > 0 && approval_proves(notes, &m->entry, i, &a, &why) != 0))
             who->is_false = true;
+        if (who->is_false || notes.len == 0)
             continue;
-        }
+        who->is_checked = who->is_checked || e->policy != NULL;
         who->comment = who->comment != NULL ? who->comment : chronicle_keep(c, bytes_str(a.comment));
         if (e->passage->reason == NULL)
             e->passage->reason = chronicle_keep(c, bytes_str(a.reason));

@@ -1,14 +1,14 @@
 /* page_walks: the list of walks, newest first, folded by day.
  *
- * Choices work by style rules alone: each row and each fold has a class for what is in it ("d3": the device with
- * number 3), and a chosen option hides all that lacks its class. */
+ * Choices work by style rules alone: each row has classes for what is in it ("d3": the device with number 3), and a
+ * chosen option hides all rows that lack its class. */
 #include "common/ledger/entry.h"
 #include "orchestrator/cli/audit/page.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define CHOICES_MAX 64u /* of one kind: the bits of a set */
+#define CHOICES_MAX 64u /* of one kind: a browser tries each rule on each row */
 #define FOLD_MAX 200u   /* rows */
 #define OPEN_ROWS 20u   /* folds are open until so many are shown */
 #define UNKNOWN "not known"
@@ -81,7 +81,7 @@ static void put_choices(const struct listing *l)
         for (size_t i = 0; i < l->choice_count[k]; i++)
             buf_printf(out, ".choices:has(#%c%zu:checked)+.list .w:not(.%c%zu){display:none}\n", kinds[k].letter, i,
                        kinds[k].letter, i);
-    buf_str(out, "</style><div class=\"choices\">");
+    buf_str(out, "</style><section><div class=\"choices\">");
     for (enum kind k = 0; k < KIND_COUNT; k++) {
         buf_printf(out, "<label>%s <select id=\"%s\"><option>all</option>", kinds[k].name, kinds[k].name);
         for (size_t i = 0; i < l->choice_count[k]; i++) {
@@ -94,23 +94,18 @@ static void put_choices(const struct listing *l)
         buf_str(out, "</select></label>\n");
     }
     if (l->is_cut)
-        buf_printf(out, "<span class=\"dim\">the %u most frequent; others: --device, --operation</span>", CHOICES_MAX);
+        buf_printf(out, "<span class=\"dim\">Only the %u most frequent are offered.</span>", CHOICES_MAX);
     buf_str(out, "</div>\n");
 }
 
-static void put_classes(const struct listing *l, const struct passage *first, size_t count)
+static void put_classes(const struct listing *l, const struct passage *p)
 {
     buf_str(l->out, " class=\"w");
     for (enum kind k = 0; k < KIND_COUNT; k++) {
-        uint64_t seen = 0;
-        for (const struct passage *p = first; p < first + count; p++) {
-            const struct choice key = {name_of(p, k), 0};
-            const struct choice *found = bsearch(&key, l->choice[k], l->choice_count[k], sizeof(key), by_name);
-            uint64_t bit = found != NULL ? UINT64_C(1) << (found - l->choice[k]) : 0;
-            if ((bit & ~seen) != 0)
-                buf_printf(l->out, " %c%td", kinds[k].letter, found - l->choice[k]);
-            seen |= bit;
-        }
+        const struct choice key = {name_of(p, k), 0};
+        const struct choice *found = bsearch(&key, l->choice[k], l->choice_count[k], sizeof(key), by_name);
+        if (found != NULL)
+            buf_printf(l->out, " %c%td", kinds[k].letter, found - l->choice[k]);
     }
     buf_str(l->out, "\"");
 }
@@ -140,11 +135,6 @@ static void put_denial(const struct chronicle *c, const struct passage *p, struc
     page_text(out, p->words != NULL ? p->words : err_advice_text(err_from_wire((unsigned)e->code)));
     if (e->count > 1)
         buf_printf(out, " (%" PRIu64 " requests, counted together)", e->count);
-    if (p->address != NULL) {
-        buf_str(out, " <span class=\"dim\">from&nbsp;");
-        page_text(out, p->address);
-        buf_str(out, "</span>");
-    }
     buf_str(out, "</p>");
 }
 
@@ -156,7 +146,10 @@ static void put_approvers(const struct passage *p, struct buf *out)
         buf_printf(out, "%s%s by <b>", a != p->approvers || p->reason != NULL ? "; " : "",
                    a->has_refused ? "refused" : "approved");
         page_text(out, a->name);
-        buf_printf(out, "</b>%s", a->is_false ? " <b class=\"bad\">SIGNATURE DOES NOT HOLD</b>" : "");
+        buf_printf(out, "</b>%s",
+                   a->is_false     ? " <b class=\"bad\">SIGNATURE DOES NOT HOLD</b>"
+                   : a->is_checked ? ""
+                                   : " <span class=\"dim\">(the node's word)</span>");
         put_quote(out, " ", a->comment);
     }
     buf_str(out, "</p>");
@@ -176,6 +169,10 @@ static void put_doors(const struct chronicle *c, const struct passage *p, struct
                    chronicle_node(c, e), e->index, e->type == ENTRY_DENY ? "bad" : "good", entry_type_name(e->type),
                    e->code != 0 ? " " : "", e->code != 0 ? err_name(err_from_wire((unsigned)e->code)) : "");
     }
+    if (p->address != NULL) {
+        buf_str(out, ", asked from ");
+        page_text(out, p->address);
+    }
     buf_str(out, "</small>");
 }
 
@@ -184,8 +181,10 @@ static void put_row(const struct listing *l, const struct passage *p)
     struct buf *out = l->out;
     const char *outcome = chronicle_outcome_name(p->outcome);
     buf_str(out, "<tr");
-    put_classes(l, p, 1);
-    buf_str(out, "><td>");
+    put_classes(l, p);
+    buf_str(out, "><td><time>");
+    page_time(out, PAGE_DAY, p->events[0]->time_ms);
+    buf_str(out, " </time>");
     page_time(out, PAGE_CLOCK, p->events[0]->time_ms);
     buf_str(out, "</td>");
     put_name(out, p->device);
@@ -217,9 +216,7 @@ static size_t put_fold(const struct listing *l, size_t first)
     size_t count = 0;
     for (; count < FOLD_MAX && first + count < l->count && day_of(&p[count]) == day_of(p); count++)
         tally[p[count].outcome]++;
-    buf_str(out, first < OPEN_ROWS ? "<details open" : "<details");
-    put_classes(l, p, count);
-    buf_str(out, "><summary><b>");
+    buf_printf(out, "<details%s><summary><b>", first < OPEN_ROWS ? " open" : "");
     page_time(out, PAGE_LONG_DAY, p->events[0]->time_ms);
     buf_str(out, "</b><span class=\"dim\">");
     page_time(out, PAGE_CLOCK, p[count - 1].events[0]->time_ms);
@@ -227,8 +224,7 @@ static size_t put_fold(const struct listing *l, size_t first)
     page_time(out, PAGE_CLOCK, p->events[0]->time_ms);
     buf_str(out, "</span><span class=\"tally\">");
     page_tally(out, tally);
-    buf_str(out, "</span></summary>\n<table><tr><th>time</th><th>device</th><th>operation</th><th>outcome</th>"
-                 "<th>why; the walk's id, and each node with its entry</th></tr>\n");
+    buf_str(out, "</span></summary>\n<table>\n");
     for (size_t i = 0; i < count; i++)
         put_row(l, &p[i]);
     buf_str(out, "</table></details>\n");
@@ -255,12 +251,15 @@ int page_walks(const struct chronicle *c, size_t most, struct buf *out, struct e
         buf_str(out, " are listed. For others, use --count, --until or another filter.</p>\n");
     }
     put_choices(&l);
-    buf_str(out, "<div class=\"list\">");
+    buf_str(out, "<div class=\"list\"><table><tr><th>time</th><th>device</th><th>operation</th><th>outcome</th>"
+                 "<th>why; the walk's id; each node with its entry</th></tr></table>\n");
     for (size_t i = 0; i < l.count;)
         i += put_fold(&l, i);
-    buf_str(out, "</div>\n<p class=\"dim\">Names come from the salts that nodes on this host have kept. A device is "
-                 "not known if it is a "
-                 "guest or no longer in the inventory with that key. Without a grant, the operation is known only if "
-                 "its policy has just one.</p>\n");
+    buf_str(
+        out,
+        "</div></section>\n<p class=\"dim\">Names come from the salts that nodes on this host have kept. A device is "
+        "not known if it is a "
+        "guest or no longer in the inventory with that key. Without a grant, the operation is known only if "
+        "its policy has just one.</p>\n");
     return 0;
 }
