@@ -217,7 +217,7 @@ static int check_input(const struct judged *j)
     enum key_use has = j->envelope->key.use, asked = j->chain->input.use;
     if (has != KEY_USE_NONE && j->status->level < LEVEL_KEYS)
         return err_set(j->err, ERR_POLICY, "an envelope with a key needs a network of level %u", LEVEL_KEYS);
-    if (asked != KEY_USE_NONE && asked != has && !mutant("KEY_USE"))
+    if (asked != KEY_USE_NONE && asked != has)
         return err_set(j->err, ERR_CHAIN, "the envelope has no key to %s with", context_use_name(asked));
     return 0;
 }
@@ -229,7 +229,7 @@ static int check_pins(const struct judged *j)
         const struct envelope_stage *e = &j->sharing->stages[s];
         if (e->pin.count > 0 && j->status->level < LEVEL_KEYS)
             return err_set(j->err, ERR_POLICY, "an envelope with a pin needs a network of level %u", LEVEL_KEYS);
-        if (e->pin.count > 0 && !pin_holds_in(&j->template->stages[s].factors) && !mutant("PIN_STAGE"))
+        if (e->pin.count > 0 && !pin_holds_in(&j->template->stages[s].factors))
             return err_set(j->err, ERR_POLICY,
                            "stage %s is pinned to a measurement, and policy %s lets it be passed without one", e->name,
                            j->policy->name);

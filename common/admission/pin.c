@@ -1,6 +1,5 @@
 /* pin: measurements by the rules of the formats. */
 #include "common/admission/pin.h"
-#include "common/base/mutant.h"
 #include "common/factors/evidence.h"
 #include <jansson.h>
 #include <stdio.h>
@@ -75,7 +74,7 @@ static bool matches(const struct pin *pin, struct appraise_evidence *e)
 
 void pin_sift(const struct pin *pin, struct appraise_evidence *all, size_t count)
 {
-    for (size_t i = 0; i < count && pin->count > 0 && !mutant("PIN"); i++)
+    for (size_t i = 0; i < count && pin->count > 0; i++)
         if (all[i].code == 0 && pin_suits(all[i].format) && !matches(pin, &all[i]))
             all[i].code = ERR_EVIDENCE;
 }

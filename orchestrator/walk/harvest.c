@@ -1,7 +1,6 @@
 /* harvest: a Release judged and opened. */
 #include "orchestrator/walk/harvest.h"
 #include "common/base/clock.h"
-#include "common/base/mutant.h"
 #include "common/ledger/entry.h"
 #include "common/walk/result.h"
 #include <stdio.h>
@@ -125,7 +124,7 @@ static int open_result(const struct harvest_order *o, const struct result_sessio
     int rc = result_open(s, c->input.use, wrapped, &g->result);
     if (rc != 0)
         return err_set(err, rc, "the result of its key does not open under this session's key");
-    if (c->input.use == KEY_USE_SIGN && !mutant("KEY_SIGNATURE"))
+    if (c->input.use == KEY_USE_SIGN)
         rc = ec_verify(o->envelope->envelope.key.public, c->input.digest, secret_borrow(g->result).p);
     return rc != 0 ? err_set(err, rc, "its signature is not by the key that the envelope names") : 0;
 }

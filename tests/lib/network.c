@@ -271,7 +271,8 @@ static void make_envelope(struct network *n)
     struct document d = frame(DOCUMENT_ENVELOPE);
     struct envelope *e = &d.envelope;
     struct envelope_member members[NETWORK_NODES] = {{.slot = 0}};
-    struct envelope_stage stages[2] = {{"gate", 1, members, 3}, {"vault", 2, members + 3, 3}};
+    struct envelope_stage stages[2] = {{"gate", 1, members, 3, .pin.count = 0},
+                                       {"vault", 2, members + 3, 3, .pin.count = 0}};
     for (size_t i = 0; i < NETWORK_NODES; i++) {
         const struct roster_node *v = &n->roster->roster.nodes[i];
         members[i].slot = (unsigned)(i % 3 + 1);

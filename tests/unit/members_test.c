@@ -12,7 +12,7 @@
 
 static struct roster_node nodes[5];
 static struct envelope_member sealed[3];
-static struct envelope_stage stage = {"gate", 2, sealed, 3};
+static struct envelope_stage stage = {"gate", 2, sealed, 3, .pin.count = 0};
 static struct policy_stage rules;
 static struct document roster, policy, envelope, status;
 static struct wishes wishes;
