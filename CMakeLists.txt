@@ -86,6 +86,8 @@ if(NOT CLIENT_ONLY)
   pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
   pkg_check_modules(P11 REQUIRED IMPORTED_TARGET libp11)
   pkg_check_modules(P11KIT REQUIRED IMPORTED_TARGET p11-kit-1)
+elseif(NOT SUBPROJECT)
+  pkg_check_modules(P11KIT IMPORTED_TARGET p11-kit-1) # without its header the workload's PKCS#11 module is left out
 endif()
 if(HELPERS)
   pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.85)
