@@ -3,7 +3,8 @@
 //
 //	verify note FILE VKEY…            a signed note that carries a signature of every VKEY
 //	verify receipt FILE ENTRY VKEY    a C2SP tlog-proof of the entry in file ENTRY
-//	verify log DIR VKEY [RECEIPT…]    a C2SP tlog-tiles export; the receipts' checkpoints are heads of this very log
+//	verify log DIR VKEY [RECEIPT…]    a C2SP tlog-tiles export; cosignatures are judged by DIR/policy; the receipts' checkpoints
+//	                                  are heads of this very log
 //	verify confirmed FILE ENTRY POLICY   a receipt, and the C2SP cosignatures on its checkpoint that the tlog-policy demands
 //	verify many DIR COUNT FLIPS       so many confirmed receipts (DIR/<n>.receipt, .entry, DIR/policy), and flips of single bits
 //	                                  spread over all of them: not one is accepted
@@ -184,6 +185,11 @@ func checkConfirmed(receipt, entry []byte, p policy) (*note.Note, error) {
 		return nil, err
 	}
 	_, checkpoint, _ := bytes.Cut(receipt, []byte("\n\n"))
+	return p.open(checkpoint)
+}
+
+// open wants the log's signature and the quorum.
+func (p policy) open(checkpoint []byte) (*note.Note, error) {
 	log, err := note.NewVerifier(p.log)
 	if err != nil {
 		return nil, err
@@ -388,12 +394,33 @@ func (dir tiles) checkEntries(size int64, hashes tlog.HashReader) error {
 	return nil
 }
 
+// checkCosigned wants every line of the checkpoint to be of the policy beside it, and its quorum met.
+func (dir tiles) checkCosigned(checkpoint []byte, vkey string) (*note.Note, error) {
+	trusted, err := os.ReadFile(filepath.Join(string(dir), "policy"))
+	if err != nil {
+		return nil, err
+	}
+	p, err := readPolicy(trusted)
+	if err != nil {
+		return nil, err
+	}
+	p.log = vkey
+	n, err := p.open(checkpoint)
+	if err == nil && len(n.UnverifiedSigs) > 0 {
+		err = fmt.Errorf("checkpoint: %s is not in the policy", n.UnverifiedSigs[0].Name)
+	}
+	return n, err
+}
+
 func checkLog(dir tiles, vkey string, receipts []string) (*note.Note, error) {
 	data, err := read(filepath.Join(string(dir), "checkpoint"))
 	if err != nil {
 		return nil, err
 	}
 	tree, n, err := openCheckpoint(data, vkey)
+	if err == nil && len(n.UnverifiedSigs) > 0 {
+		n, err = dir.checkCosigned(data, vkey)
+	}
 	if err != nil {
 		return nil, err
 	}
