@@ -180,6 +180,13 @@ class ConfigTest(unittest.TestCase):
     def test_1_node_yaml_checked(self):
         self.check_table(NODE, self.n1 / "node.yaml", lambda file: self.node(file, "check"))
 
+    def test_1_a_servers_key_that_is_anothers(self):
+        original = self.w.net / "nodes/c1/node.yaml"
+        file = original.with_name("case.yaml")
+        file.write_text(original.read_text().replace(": identity.key", ": ../../ca/device-ca.key"))
+        for verb in ("check", "run"):
+            self.refused_after_start(self.node(file, verb), "device-ca.key is not the key of .*c1/identity.pem")
+
     def test_1_node_without_a_file(self):
         self.refused(self.node("/no/such.yaml"), "no such file; check the path", "/no/such.yaml")
         check = world.execute([world.BIN / "enfilade-node", "check", "--config", self.n1 / "node.yaml"], self.w.env)
