@@ -145,7 +145,7 @@ class StrangersTest(unittest.TestCase):
 
     def test_4_a_log_of_several_tiles(self):
         log = "log", self.tiles["n1"], self.keys["n1"]
-        files = [p for p in sorted(self.tiles["n1"].rglob("*")) if p.is_file()]
+        files = [self.tiles["n1"] / "checkpoint", *(p for p in sorted((self.tiles["n1"] / "tile").rglob("*")) if p.is_file())]
         self.assertGreaterEqual(len(files), 6, "checkpoint, two bundles, two leaf tiles, one tile above")
         self.assertTrue((self.tiles["n1"] / "tile/1/000.p/1").exists())
         for path in files:
