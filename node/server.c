@@ -160,8 +160,10 @@ static void on_tick(uv_timer_t *timer)
         return;
     if (s->opened) /* before that the store thread may be loading for long */
         sweep_tick(&s->sweep);
-    if (s->listening)
+    if (s->listening) {
+        listeners_tick(s->visits.board);
         board_tick(s->visits.board);
+    }
     session_disk(&s->host, sweep_is_hung(&s->sweep));
     if (s->node.config->metrics_listen != NULL)
         pulse_tick(&s->pulse);

@@ -183,6 +183,16 @@ void requests_hear(struct board *b, const struct approval *a, uint64_t now_ms)
     listeners_tell_approvers(b);
 }
 
+void board_used(struct board *b, const struct approval *standing, uint64_t count)
+{
+    for (struct pinned *p = b->notes; p != NULL; p = p->next)
+        if (p->a.kind == APPROVAL_STANDING && memcmp(p->a.subject, standing->subject, HASH_LEN) == 0 &&
+            p->used < count) {
+            p->used = count;
+            listeners_tell_approvers(b);
+        }
+}
+
 void board_granted(struct board *b, const struct consent_case *c)
 {
     struct request *r = b->requests;
@@ -208,7 +218,6 @@ static void lapse(struct board *b, struct request *r, uint64_t now_ms, const cha
 void board_tick(struct board *b)
 {
     uint64_t now_ms = 0;
-    listeners_tick(b);
     if (node_now(b->node, &now_ms, NULL) != 0)
         return; /* nothing leaves by a clock that is not believed */
     for (struct request *r = b->requests, *next = NULL; r != NULL; r = next) {
@@ -219,7 +228,7 @@ void board_tick(struct board *b)
             lapse(b, r, now_ms, "the workload had left");
     }
     pinned_expire(b, now_ms);
-    if (b->ticks % TICKS_PER_SWEEP == 0)
+    if (++b->ticks % TICKS_PER_SWEEP == 0)
         rows_sweep(b->node);
 }
 

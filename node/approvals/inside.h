@@ -1,4 +1,6 @@
-/* inside: what the files of the board share. Private to this folder. */
+/* inside: what the files of the board share. Private to this folder.
+ *
+ * Calls go one way: listener.c, board.c, news.c, pinned.c, rows.c. */
 #ifndef ENFILADE_NODE_APPROVALS_INSIDE_H
 #define ENFILADE_NODE_APPROVALS_INSIDE_H
 
@@ -57,11 +59,12 @@ MUST_CHECK int pinned_save(struct board *b, const struct approval *a, rows_done 
 MUST_CHECK int pinned_load(struct board *b, struct bytes value); /* ERR_INTEGRITY, ERR_NOMEM */
 void pinned_expire(struct board *b, uint64_t now_ms);
 
-/* ---- listener.c: who is connected hears of it, now or at the next tick */
+/* ---- news.c: who is connected hears of it, now or at the next tick */
 
 void listener_tell(struct listener *l); /* NULL is fine */
 void listeners_tell_approvers(struct board *b);
-void listener_end(struct listener *l, int code); /* with a Deny; NULL is fine */
-void listeners_tick(struct board *b);
+void listener_end(struct listener *l, int code);                   /* with a Deny; NULL is fine */
+void listener_part(struct listener *l);                            /* without a word */
+bool listener_is_of(const struct listener *l, const char *policy); /* an approver of it */
 
 #endif

@@ -44,6 +44,7 @@ MUST_CHECK int listener_watch(struct board *b, struct listener *l, const struct 
 bool listener_is_approver(const struct listener *l);
 bool listener_may_post(const struct listener *l); /* an approver, whose last Post is answered */
 void listener_post(struct listener *l, struct bytes note);
+void listeners_tick(struct board *b);    /* about once a second */
 void listener_leave(struct listener *l); /* the connection is gone; a zeroed one is fine */
 
 #endif

@@ -79,15 +79,6 @@ bool board_standing(const struct board *b, const struct consent_case *c, uint64_
     return found;
 }
 
-void board_used(struct board *b, const struct approval *standing, uint64_t count)
-{
-    for (struct pinned *p = b->notes; p != NULL; p = p->next)
-        if (is_about(&p->a, APPROVAL_STANDING, standing->subject) && p->used < count) {
-            p->used = count;
-            listeners_tell_approvers(b);
-        }
-}
-
 /* ---- coming and going */
 
 /* One that could not be written for want of room would leave a standing approval in force. */
