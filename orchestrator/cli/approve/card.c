@@ -72,7 +72,7 @@ static void print_request(const struct matter *m)
     for (size_t i = 0; i < m->member_count; i++)
         if (m->members[i].shows)
             (void)printf("%s ", m->members[i].node);
-    (void)printf("(%zu of the stage's %zu members)\n", matter_shown_by(m), m->member_count);
+    (void)printf("(%zu of the stage's %zu)\n", matter_shown_by(m), m->member_count);
     if (!m->is_awaited) {
         label("");
         (void)puts("its workload is not connected at the moment");

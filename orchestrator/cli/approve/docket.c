@@ -168,7 +168,7 @@ static int read_request(const struct shelf *shelf, const struct msg_request *req
     else {
         const struct chain_stage *stage = &chain->chain.stages[request->stage - 1];
         ret->policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
-        ret->until_ms = chain->expires_ms;
+        ret->until_ms = request->until_ms < chain->expires_ms ? request->until_ms : chain->expires_ms;
         for (; ret->member_count < stage->count; ret->member_count++)
             memcpy(ret->members[ret->member_count].node, stage->members[ret->member_count].node, sizeof(name_text));
         rc = mutant("DOCKET") ? 0 : check_request(shelf, request, chain, ret, err);
@@ -191,7 +191,7 @@ static void take_request(struct docket *d, const struct stop *s, const struct ms
     member->shows = true;
     (void)snprintf(member->from, sizeof(member->from), "%.*s", (int)request->from.len,
                    request->from.len > 0 ? (const char *)request->from.p : "");
-    m->until_ms = request->until_ms < m->until_ms ? request->until_ms : m->until_ms;
+    m->until_ms = new.until_ms > m->until_ms ? new.until_ms : m->until_ms; /* so that no member can say it is over */
     m->is_awaited = m->is_awaited || request->is_awaited != 0;
 }
 
