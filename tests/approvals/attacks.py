@@ -1,0 +1,282 @@
+# attacks: a workload and approvers who write their own messages and notes, against the nodes of the scene.
+"""Written from proto/PROTOCOL.md. `must` states what a defence promises; `assert`, that the honest form of the same is granted."""
+import calendar
+import hashlib
+import os
+import re
+import time
+
+from cryptography import x509
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import load_pem_private_key
+
+from scene import NETWORK, NODES, TEXT, case, moment
+from attacker import flip, must
+from enfilade_ref import note, walk, wire, wrap
+from enfilade_ref.client import Denied
+
+REASON = "restore of last night's backup"
+
+
+def quoted(words):
+    return "'" + words.replace("'", "''") + "'"
+
+
+def word(node, name, answer):
+    """"Release", "Pending", or the code of a Deny"""
+    return Denied(node, answer).code if name == "Deny" else name
+
+
+class Session:
+    """One session under policy `bare`, whose first stage asks people."""
+    chains = {}
+
+    def __init__(self, scene, operation="single", device="web-1", source=2):
+        self.scene, self.operation, self.device, self.source = scene, operation, device, f"{scene.subnet}.{source}"
+        self.certificate = x509.load_pem_x509_certificate((scene.net / f"devices/{device}/device.pem").read_bytes())
+        self.key = load_pem_private_key((scene.net / f"devices/{device}/device.key").read_bytes(), None)
+        if operation not in self.chains:
+            self.chains[operation] = scene.run("chain", "generate", "--config", scene.config(), "--operation", operation).out.encode()
+        self.chain = self.chains[operation]
+        self.point, self.nonce = wrap.key_point(ec.generate_private_key(ec.SECP256R1())), os.urandom(32)
+        self.sid = walk.sid(NETWORK, walk.eid(self.point), wire.spki_hash(self.certificate), self.nonce, hashlib.sha256(self.chain).digest())
+
+    def connect(self, node):
+        entry = self.scene.roster[node]
+        return wire.Connection(entry["addresses"][0], entry["identity"], self.certificate, self.key, self.source)
+
+    def visit(self, node, *notes, wait_ms=0, reason=REASON):
+        slot = int(re.search(rb"slot: (\d+), node: %s\b" % node.encode(), self.chain)[1])
+        begin = {"network": NETWORK, "node": node, "chain": self.chain, "stage": 1, "slot": slot, "session_key": self.point,
+                 "client_nonce": self.nonce}
+        with self.connect(node) as connection:
+            connection.send("Begin", begin)
+            name, answer = connection.receive()
+            if name == "NeedDocuments":
+                envelope = self.scene.net / f"config/envelope-{self.scene.secrets[self.operation]}.note"
+                connection.send("Documents", {"notes": [{"text": envelope.read_bytes()}]})
+                connection.send("Begin", begin)
+                name, answer = connection.receive()
+            assert name == "Challenge", f"{name} {answer}"
+            connection.send("Attest", {"approvals": [{"text": text} for text in notes], "reason": reason, "wait_ms": wait_ms})
+            return word(node, *connection.receive())
+
+    def announce(self, node):
+        with self.connect(node) as connection:
+            connection.send("Await", {"sid": self.sid, "stage": 1})
+            return word(node, *connection.receive())
+
+    def matter(self):
+        return {"network": NETWORK, "policy": "bare", "operation": self.operation, "secret": self.scene.secrets[self.operation],
+                "stage": "vault", "text": quoted(TEXT)}
+
+    def sign(self, who, kind, fields):
+        text = f"enfilade: {kind}/v1\n" + "".join(f"{key}:{'' if value[0] == chr(10) else ' '}{value}\n" for key, value in fields.items())
+        return note.sign(text.encode(), self.scene.signer(who))
+
+    def yes(self, who, kind="approval", **changes):
+        return self.sign(who, kind, {**self.matter(), "device": self.device, "from": quoted(self.source), "reason": quoted(REASON),
+                                     "session": self.sid.hex(), "issued": moment(-5), "expires": moment(600), **changes})
+
+    def standing(self, uses, shares, people=("bob", "carol")):
+        fields = {**self.matter(), "uses": str(uses), "counted_by": "".join(f"\n  - {{node: {n}, uses: {u}}}" for n, u in shares.items()),
+                  "issued": moment(-5), "expires": moment(600), "comment": quoted(os.urandom(8).hex())}
+        return {who: self.sign(who, "standing-approval", fields) for who in people}
+
+    def watch(self, connection, who, bearer=None):
+        expires = moment(600)
+        text = f"enfilade: pass/v1\nnetwork: {NETWORK}\nbearer: {(bearer or wire.spki_hash(self.certificate)).hex()}\nexpires: {expires}\n"
+        private, key = self.scene.signer(who)
+        connection.send("Watch", {"key": key.public, "expires_ms": time_ms(expires), "signature": private.sign(text.encode())})
+        return word("", *connection.receive())
+
+    def post(self, notes, nodes=NODES):
+        """notes: {who: note}"""
+        for node in nodes:
+            for who, text in notes.items():
+                with self.connect(node) as connection:
+                    assert self.watch(connection, who) == "Board"
+                    connection.send("Post", {"note": text})
+                    while (answer := connection.receive())[0] == "Board":
+                        pass
+                    assert answer[0] == "Posted" and answer[1]["code"] == 0, answer
+
+    def withdraw(self, notes, who="alice"):
+        text = note.parse(notes["bob"])[0]
+        self.post({who: self.sign(who, "withdrawal", {"network": NETWORK, "policy": "bare", "standing": hashlib.sha256(text).hexdigest(),
+                                                      "issued": moment(-5), "expires": moment(600)})})
+
+
+def time_ms(text):
+    return calendar.timegm(time.strptime(text, "%Y-%m-%dT%H:%M:%SZ")) * 1000
+
+
+def is_not_enough(s, *notes):
+    """Beside carol's honest yes these make no second one; bob's does."""
+    for i, text in enumerate(notes):
+        got = s.visit("n1", s.yes("carol"), text)
+        must(got == "approvals", f"note {i}: {got}")
+    got = s.visit("n1", s.yes("carol"), s.yes("bob"))
+    assert got == "Release", f"honestly: {got}"
+
+
+# ---- row 40
+
+@case("APPROVAL_SESSION")
+def another_session(scene):
+    is_not_enough(Session(scene), Session(scene).yes("bob"))
+
+
+@case("APPROVAL_EXPIRY")
+def expired(scene):
+    s = Session(scene)
+    is_not_enough(s, s.yes("bob", issued=moment(-600), expires=moment(-1)), s.yes("bob", expires=moment(3600)),
+                  s.yes("bob", issued=moment(600), expires=moment(900)))
+
+
+@case("APPROVAL_DISTINCT")
+def one_key_many_times(scene):
+    s = Session(scene)
+    is_not_enough(s, s.yes("carol", comment="'once more'"), s.yes("carol"))
+
+
+@case("APPROVAL_REQUESTER")
+def requesters_own(scene):
+    s = Session(scene, device="laptop")
+    is_not_enough(s, s.yes("alice"))
+    other = Session(scene)
+    assert other.visit("n1", other.yes("alice"), other.yes("bob")) == "Release"
+
+
+@case("APPROVAL_TEXT")
+def another_text(scene):
+    s = Session(scene)
+    changes = {"reason": "'a routine check'", "text": "'Opens the test database'", "device": "laptop", "operation": "pair", "stage": "gate",
+               "policy": "guarded", "secret": scene.secrets["pair"], "network": "other.example"}
+    is_not_enough(s, *(s.yes("bob", **{key: value}) for key, value in changes.items()))
+
+
+@case("APPROVAL_SIGNATURE")
+def forged_signature(scene):
+    s = Session(scene)
+    text, (private, _), (_, key) = note.parse(s.yes("bob"))[0], scene.signer("stranger"), scene.signer("bob")
+    is_not_enough(s, note.sign(text, (private, key)), s.yes("stranger"), note.sign(text + b"# and all else\n", scene.signer("bob")),
+                  flip(s.yes("bob"), 200), s.standing(5, {"n1": 5})["bob"], b"x")
+
+
+@case("APPROVAL_REVOKED")
+def revoked_approver(scene):
+    s = Session(scene)
+    if b"revoked-approver" not in (scene.net / "config/status.note").read_bytes():
+        assert s.visit("n2", s.yes("carol"), s.yes("dave")) == "Release"
+        scene.revoke("--revoke-approver", "dave")
+    is_not_enough(s, s.yes("dave"))
+    assert "your key is revoked" in scene.approve("dave", code=3).err
+
+
+@case("REFUSAL")
+def refusal_stands(scene):
+    """Also at a member that the workload had not asked, against two approvals and under another reason."""
+    s = Session(scene)
+    s.post({"alice": s.yes("alice", "refusal", comment="'not today'")})
+    got = s.visit("n3", s.yes("bob"), s.yes("carol")), s.visit("n2", wait_ms=60000, reason="something else")
+    must(got == ("refused", "refused"), got)
+
+
+# ---- row 41
+
+def openings(scene, operation, lineups):
+    """A new session at each lineup. -> how many were granted by all its members"""
+    return sum(all([s.visit(node) == "Release" for node in lineup]) for s, lineup in ((Session(scene, operation), n) for n in lineups))
+
+
+@case("STANDING_USES", "STANDING_COUNTERS")
+def standing_beyond_its_uses(scene):
+    """Whatever members the workload picks."""
+    for operation, uses, shares, lineups in (("single", 3, {"n1": 2, "n2": 1}, [[node] for node in NODES]),
+                                             ("pair", 3, dict.fromkeys(NODES, 2), [("n1", "n2"), ("n2", "n3"), ("n1", "n3")])):
+        s = Session(scene, operation)
+        notes = s.standing(uses, shares)
+        s.post(notes)
+        count = openings(scene, operation, lineups * 3)
+        s.withdraw(notes)
+        must(count == uses, f"{operation}: {count} openings by a standing approval for {uses}")
+
+
+@case("STANDING_SHARES")
+def standing_with_inflated_shares(scene):
+    """Nor one for more than the policy allows, nor with too few signatures."""
+    s = Session(scene)
+    for notes in (s.standing(2, dict.fromkeys(NODES, 2)), s.standing(11, {"n1": 11}), s.standing(2, {"n1": 2}, ["bob"])):
+        s.post(notes, ["n1"])
+        count = openings(scene, "single", [["n1"]])
+        s.withdraw(notes)
+        must(count == 0, "it was granted")
+
+
+@case("STANDING_WITHDRAWN")
+def standing_withdrawn(scene):
+    """Handing it in again does not bring it back. Its signer's own device never had it."""
+    s = Session(scene)
+    notes = s.standing(2, {"n1": 2}, ["alice", "bob"])
+    s.post(notes, ["n1"])
+    assert Session(scene, device="laptop").visit("n1") == "approvals"
+    assert openings(scene, "single", [["n1"]]) == 1
+    s.withdraw(notes, "carol")
+    s.post(notes, ["n1"])
+    must(openings(scene, "single", [["n1"]]) == 0, "it was granted")
+
+
+# ---- who may page people, and who may look
+
+@case("ASK_UNATTESTED")
+def paging_without_the_other_factors(scene):
+    s = Session(scene, source=200)
+    got = s.visit("n1", wait_ms=60000), s.announce("n1")
+    must(got == ("network", "not-found"), got)
+    s = Session(scene)
+    assert s.visit("n1", wait_ms=1) == "Pending"
+    thief = Session(scene, device="laptop")
+    thief.sid = s.sid
+    assert thief.announce("n1") == "not-found"
+
+
+@case()
+def nobody_is_asked_where_the_rest_is_enough(scene):
+    s = Session(scene, source=100)
+    assert s.visit("n1", wait_ms=60000) == "Release"
+    assert [entry["approvers"] for entry in scene.entries("n1", walk.walk_id(s.sid))] == [[]]
+
+
+@case("REQUESTS_BOUND")
+def paging_without_end(scene):
+    sessions = [Session(scene, device="noisy") for _ in range(9)]
+    got = [(s.visit("n1", wait_ms=900000), s.announce("n1"))[1] for s in sessions]
+    must(got[-1] == "rate" and set(got) <= {"Pending", "rate"}, got)
+    s = Session(scene)
+    assert (s.visit("n1", wait_ms=60000), s.announce("n1")) == ("Pending", "Pending")
+    assert s.visit("n1", s.yes("bob"), s.yes("carol")) == "Release"
+
+
+@case("APPROVER_PASS")
+def watching_with_anothers_pass(scene):
+    s = Session(scene)
+    with s.connect("n1") as connection:
+        got = s.watch(connection, "bob", bearer=os.urandom(32))
+        must(got == "signature", got)
+        assert s.watch(connection, "stranger") == "approvals"
+        assert s.watch(connection, "bob") == "Board"
+    assert "no policy in force has your key" in scene.approve("stranger", code=3).err
+
+
+@case("DOCKET")
+def node_lies_about_the_device(scene):
+    """Only the mutants' nodes can lie: of the others, this shows that the truth is listed."""
+    workload = scene.waiting("single")
+    assert scene.shown(workload.id, 3)["device"] == "web-1"
+    if scene.mutants is not None:
+        scene.leave_out(f"LIE_REQUEST,{scene.mutants}")
+        must(not any(matter.get("device") == "another" for matter in scene.listed().values()), "the lie is shown")
+        assert "the inventory does not give its key the name 'another'" in scene.approve("carol").err
+        scene.leave_out(scene.mutants)
+    scene.approve("bob", "no", workload.id, "--comment", "enough")
