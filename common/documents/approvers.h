@@ -13,10 +13,6 @@ struct raw_approver_set {
     unsigned people_count;
 };
 extern const cyaml_schema_value_t approver_set_schema;
-/* struct_ has `struct raw_approver_set *approvers; unsigned approvers_count;` */
-#define FIELD_APPROVERS(struct_)                                                                                       \
-    CYAML_FIELD_SEQUENCE("approvers", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct_, approvers,                    \
-                         &approver_set_schema, 1, APPROVER_SETS_MAX)
 
 /* After p's stages and chain_lifetime_ms were read: reads the sets, gives each factor `approvals` its own, and raises
  * p->level. Refuses a name without a set, a count that the set cannot reach, a wait that would outlast every chain, and
