@@ -99,8 +99,12 @@ func (c *Client) Names() []string {
 
 // Unseal opens the secret that client.yaml calls name, of at most 256 KiB.
 func (c *Client) Unseal(ctx context.Context, name string, options ...Option) (*Secret, error) {
+	return c.secret(ctx, name, options, makeUnseal)
+}
+
+func (c *Client) secret(ctx context.Context, name string, options []Option, create maker) (*Secret, error) {
 	var secret *Secret
-	err := c.perform(ctx, name, options, makeUnseal, func(r *request) { secret = takeSecret(r) })
+	err := c.perform(ctx, name, options, create, func(r *request) { secret = takeSecret(r) })
 	return secret, err
 }
 

@@ -5,6 +5,7 @@ import asyncio
 import copy
 import ctypes
 import gc
+import hashlib
 import importlib
 import math
 import os
@@ -19,6 +20,9 @@ import time
 import unittest
 import weakref
 from concurrent.futures import ThreadPoolExecutor
+
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec, utils
 
 import scene
 from scene import must, world
@@ -81,6 +85,7 @@ class Python(scene.Scene):
                       if name.isupper() and type(value) is int and name != "LEAST_VERSION"]
             claims += [f"ENF_{one.name} == {one.value}" for one in enfilade.Severity]
             claims += [f"ENF_CHANGED_{one.name} == {one.value}" for one in enfilade.Changed]
+            claims += [f"ENF_KEY_{one.name} == {one.value}" for one in enfilade.Key]
             for name, struct in structs.items():
                 for field, kind in struct._fields_:
                     claims += [f"offsetof(struct {name}, {field}) == {getattr(struct, field).offset}",
@@ -132,6 +137,24 @@ class Python(scene.Scene):
             file.write(b"buffered, ")
             self.assertEqual(self.client.unseal_to("unlock", file).length, 11)
         self.assertEqual((self.tmp / "out").read_bytes(), b"buffered, " + SECRET)
+
+    def test_keys_that_stay_in_the_hsm(self):
+        config, publics = self.keys()
+        digest, jwe = hashlib.sha256(b"a release").digest(), scene.jwe_for(publics["decrypt"], b"for the HSM")
+
+        async def awaited():
+            async with enfilade.AsyncClient(config) as client:
+                return (await client.sign("sign", digest), await client.decrypt("decrypt", jwe.encode()),
+                        await client.public_key("sign", enfilade.Key.SIGN))
+        with enfilade.Client(config) as client:
+            blocking = client.sign("sign", digest), client.decrypt("decrypt", jwe), client.public_key("sign", enfilade.Key.SIGN)
+            self.assertRaises(enfilade.UsageError, client.sign, "sign", b"short")
+            self.assertRaises(TypeError, client.sign, "sign", 32)
+        for signature, plain, public in (blocking, asyncio.run(awaited())):
+            der = utils.encode_dss_signature(int.from_bytes(signature[:32]), int.from_bytes(signature[32:]))
+            publics["sign"].verify(der, b"a release", ec.ECDSA(hashes.SHA256()))
+            self.assertEqual(plain.data, b"for the HSM")
+            self.assertEqual(serialization.load_der_public_key(public).public_numbers(), publics["sign"].public_numbers())
 
     def test_z_a_new_generation_is_announced(self):
         self.assertEqual(self.unseal().result.generation, 1)

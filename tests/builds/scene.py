@@ -1,10 +1,17 @@
 # scene: what a developer starts from: an installation that was moved after it was made, and a small network.
+import base64
 import contextlib
+import json
 import os
 import pathlib
 import re
 import sys
 import unittest
+
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from cryptography.hazmat.primitives.kdf.concatkdf import ConcatKDFHash
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import small
@@ -43,6 +50,18 @@ def without_the_nodes_packages(folder):
             if file.stem not in NOT_FOR_CLIENTS and not (folder / file.name).exists():
                 (folder / file.name).symlink_to(file)
     return {**os.environ, "PKG_CONFIG_LIBDIR": str(folder)}
+
+
+def jwe_for(public_key, plain):
+    """RFC 7518, section 4.6: ECDH-ES with A256GCM."""
+    def spelled(data):
+        return base64.urlsafe_b64encode(data).decode().rstrip("=")
+    sender, nonce = ec.generate_private_key(ec.SECP256R1()), os.urandom(12)
+    point = {name: spelled(getattr(sender.public_key().public_numbers(), name).to_bytes(32, "big")) for name in "xy"}
+    header = spelled(json.dumps({"alg": "ECDH-ES", "enc": "A256GCM", "epk": {"kty": "EC", "crv": "P-256", **point}}).encode())
+    key = ConcatKDFHash(hashes.SHA256(), 32, b"\0\0\0\7A256GCM" + bytes(8) + b"\0\0\1\0").derive(sender.exchange(ec.ECDH(), public_key))
+    sealed = AESGCM(key).encrypt(nonce, plain, header.encode())
+    return ".".join([header, "", spelled(nonce), spelled(sealed[:-16]), spelled(sealed[-16:])])
 
 
 class Scene(unittest.TestCase):
@@ -88,12 +107,31 @@ class Scene(unittest.TestCase):
         return config
 
     @classmethod
+    def keys(cls):
+        """-> (a client.yaml that knows the keys "sign" and "decrypt" in n3's token, {name: its public half})"""
+        net, text, publics = cls.w.net, cls.w.config().read_text(), {}
+        owner = re.search(r"owner: (\S+)", text)[1]
+        cls.w.run("document", "status", "--network", net, "--level", 2)
+        for use in ("sign", "decrypt"):
+            id_, public = os.urandom(16).hex(), cls.tmp / f"{use}.pem"
+            public.write_text(must(world.BIN / "enfilade-tokend", "key", "--config", net / "nodes/n3/tokend.yaml", "--use", use, "--owner", owner,
+                                   "--policy", "plain", "--id", id_, env=cls.w.env))
+            cls.seal(id_, net / f"client/documents/envelope-{id_}.note", "--use", use, "--public-key", public)
+            text = re.sub(r"(?m)^operations:.*\n", rf"\g<0>  - {{name: {use}, operation: unlock, envelope: '{id_}', owner: {owner}}}\n", text)
+            publics[use] = serialization.load_pem_public_key(public.read_bytes())
+        cls.w.config("keys").write_text(text)
+        return cls.w.config("keys"), publics
+
+    @classmethod
+    def seal(cls, id_, out, *what):
+        cls.w.run("seal", "--config", cls.w.config(), "--operation", "unlock", "--policy", cls.w.net / "config/policy-plain.note", "--id", id_,
+                  "--stage", "gate:1:n1,n2", "--stage", "final:1:n3", "--owner-key", cls.w.net / "keys/owner-dba.pem", "--out", out, *what)
+
+    @classmethod
     def next_generation(cls):
         """-> (an envelope that nobody has seen yet, where the workload would find it)"""
         first, = cls.w.net.glob("config/envelope-*.note")
-        cls.w.run("seal", "--config", cls.w.config(), "--operation", "unlock", "--policy", cls.w.net / "config/policy-plain.note", "--id",
-                  first.stem.removeprefix("envelope-"), "--generation", 2, "--stage", "gate:1:n1,n2", "--stage", "final:1:n3", "--owner-key",
-                  cls.w.net / "keys/owner-dba.pem", "--in", cls.w.dir / "secret", "--out", cls.tmp / first.name)
+        cls.seal(first.stem.removeprefix("envelope-"), cls.tmp / first.name, "--generation", 2, "--in", cls.w.dir / "secret")
         return cls.tmp / first.name, cls.w.net / "client/documents" / first.name
 
     @contextlib.contextmanager

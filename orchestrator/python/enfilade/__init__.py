@@ -9,7 +9,7 @@ from ._client import AsyncClient, Client, library_version, setup
 from ._errors import Cancelled, Denied, Error, IntegrityError, InternalError, Unavailable, UsageError
 from ._request import Cancel, Options
 from ._secret import Secret
-from ._values import Changed, Notice, Result, Severity, Visit
+from ._values import Changed, Key, Notice, Result, Severity, Visit
 
-__all__ = ["AsyncClient", "Cancel", "Cancelled", "Changed", "Client", "Denied", "Error", "IntegrityError", "InternalError", "Notice",
-           "Options", "Result", "Secret", "Severity", "Unavailable", "UsageError", "Visit", "library_version", "setup"]
+__all__ = ["AsyncClient", "Cancel", "Cancelled", "Changed", "Client", "Denied", "Error", "IntegrityError", "InternalError", "Key",
+           "Notice", "Options", "Result", "Secret", "Severity", "Unavailable", "UsageError", "Visit", "library_version", "setup"]

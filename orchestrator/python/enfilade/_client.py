@@ -12,7 +12,7 @@ from ._c import lib, string, text
 from ._errors import check, error_of
 from ._request import Options, Request
 from ._secret import Secret
-from ._values import Changed, Result
+from ._values import Changed, Key, Result
 
 
 class File(Protocol):
@@ -48,13 +48,13 @@ class Handle:
             names.append(text(name))
         self.names = tuple(names)  # of the secrets in client.yaml
 
-    def _start(self, request: Request, make: Callable[..., int], name: str, output: int | File | None = None) -> None:
+    def _start(self, request: Request, make: Callable[..., int], name: str, *more: bytes | int, output: int | File | None = None) -> None:
         if self._pid != os.getpid():  # a thread that is not here may hold the lock
             raise error_of(_c.ERR_USAGE, "this client belongs to the parent process: make one after the fork")
         with self._lock:
             if not self._free.alive:
                 raise error_of(_c.ERR_USAGE, "this client is closed")
-            check(make(self._pointer, string(name), ctypes.byref(request.pointer)))
+            check(make(self._pointer, string(name), *more, ctypes.byref(request.pointer)))
             if output is not None:
                 lib.enf_set_output(request.pointer, descriptor(output))
             request.start()
@@ -65,6 +65,12 @@ class Handle:
                 was_open = self._free.detach()
             if was_open:
                 lib.enf_close(self._pointer)
+
+
+def sized(data: bytes | str) -> tuple[bytes, int]:
+    """ctypes would take a number for an address."""
+    copy = data.encode() if isinstance(data, str) else memoryview(data).tobytes()
+    return copy, len(copy)
 
 
 def descriptor(output: int | File) -> int:
@@ -89,7 +95,7 @@ class Client(Handle):
     def unseal_to(self, name: str, output: int | File, options: Options | None = None) -> Result:
         """Writes a secret of any length to a file, pipe or socket. After an exception a part of it may be there."""
         with Request(options) as request:
-            self._start(request, lib.enf_request_unseal, name, output)
+            self._start(request, lib.enf_request_unseal, name, output=output)
             return request.finish()
 
     def watch(self, name: str, options: Options | None = None) -> Changed:
@@ -97,6 +103,24 @@ class Client(Handle):
         with Request(options) as request:
             self._start(request, lib.enf_request_watch, name)
             return request.finish().changed
+
+    def sign(self, name: str, digest: bytes, options: Options | None = None) -> bytes:
+        """Has the HSM at the end of the chain sign 32 bytes with its P-256 key. Returns r and s of ECDSA, 32 bytes each."""
+        with Request(options) as request:
+            self._start(request, lib.enf_request_sign, name, *sized(digest))
+            return request.public(request.finish())
+
+    def decrypt(self, name: str, jwe: str | bytes, options: Options | None = None) -> Secret:
+        """Has that HSM open a compact JWE."""
+        with Request(options) as request:
+            self._start(request, lib.enf_request_decrypt, name, *sized(jwe))
+            return request.secret(request.finish())
+
+    def public_key(self, name: str, use: Key, options: Options | None = None) -> bytes:
+        """The SubjectPublicKeyInfo (DER) of such a key. No chain is walked."""
+        with Request(options) as request:
+            self._start(request, lib.enf_request_public_key, name, Key(use))
+            return request.public(request.finish())
 
     def close(self) -> None:
         """Calls that are under way raise Cancelled. Secrets stay."""
@@ -119,13 +143,28 @@ class AsyncClient(Handle):
 
     async def unseal_to(self, name: str, output: int | File, options: Options | None = None) -> Result:
         with Request(options) as request:
-            self._start(request, lib.enf_request_unseal, name, output)
+            self._start(request, lib.enf_request_unseal, name, output=output)
             return await request.finish_async()
 
     async def watch(self, name: str, options: Options | None = None) -> Changed:
         with Request(options) as request:
             self._start(request, lib.enf_request_watch, name)
             return (await request.finish_async()).changed
+
+    async def sign(self, name: str, digest: bytes, options: Options | None = None) -> bytes:
+        with Request(options) as request:
+            self._start(request, lib.enf_request_sign, name, *sized(digest))
+            return request.public(await request.finish_async())
+
+    async def decrypt(self, name: str, jwe: str | bytes, options: Options | None = None) -> Secret:
+        with Request(options) as request:
+            self._start(request, lib.enf_request_decrypt, name, *sized(jwe))
+            return request.secret(await request.finish_async())
+
+    async def public_key(self, name: str, use: Key, options: Options | None = None) -> bytes:
+        with Request(options) as request:
+            self._start(request, lib.enf_request_public_key, name, Key(use))
+            return request.public(await request.finish_async())
 
     async def close(self) -> None:
         await asyncio.to_thread(self._close)  # it may take half a second

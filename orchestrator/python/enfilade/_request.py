@@ -137,3 +137,7 @@ class Request:
 
     def secret(self, result: Result) -> Secret:
         return Secret(lib.enf_take_secret(self.pointer), result)
+
+    def public(self, result: Result) -> bytes:
+        with self.secret(result) as secret:
+            return bytes(secret.data)

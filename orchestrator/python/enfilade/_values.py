@@ -20,6 +20,12 @@ class Changed(enum.IntFlag):
     DEVICE = 4
 
 
+class Key(enum.IntEnum):
+    """What a key in an HSM is for."""
+    SIGN = 1
+    DECRYPT = 2
+
+
 @dataclasses.dataclass(frozen=True)
 class Visit:
     """What happened at one member of one stage."""

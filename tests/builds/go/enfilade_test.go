@@ -3,9 +3,12 @@ package workload
 
 import (
 	"context"
+	"crypto/rand"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
+	"math/big"
 	"os"
 	"regexp"
 	"runtime"
@@ -144,6 +147,32 @@ func TestIntoAPipe(t *testing.T) {
 	}
 	_, err = open(t, "CONFIG").UnsealTo(background, "unlock", writing)
 	is(t, err, enfilade.ErrUsage)
+}
+
+func TestKeysThatStayInTheHSM(t *testing.T) {
+	client := open(t, "KEYS")
+	signer, err := client.Signer(background, "sign", patiently)
+	if err != nil {
+		t.Fatal(err)
+	}
+	draft := &x509.Certificate{SerialNumber: big.NewInt(1), IsCA: true, BasicConstraintsValid: true}
+	der, err := x509.CreateCertificate(rand.Reader, draft, draft, signer.Public(), signer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if certificate, err := x509.ParseCertificate(der); err != nil || certificate.CheckSignatureFrom(certificate) != nil {
+		t.Fatal("the certificate does not hold", err)
+	}
+	_, err = client.Sign(background, "sign", nil)
+	is(t, err, enfilade.ErrUsage)
+	secret, err := client.Decrypt(background, "decrypt", []byte(os.Getenv("JWE")), patiently)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer secret.Close()
+	if err := secret.Use(func(data []byte) error { return errors.New(string(data)) }); err.Error() != "for the HSM" {
+		t.Fatal(err)
+	}
 }
 
 func TestADenialHasItsFields(t *testing.T) {
