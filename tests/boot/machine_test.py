@@ -6,7 +6,10 @@ import hashlib
 import os
 import re
 import shutil
+import socket
 import subprocess
+import threading
+import time
 import unittest
 
 from network import SECRETS, Network, extended
@@ -14,6 +17,7 @@ from system import System, libraries, sh
 from world import until
 
 SUBNET = "10.77.0"
+N2 = "n2.boot.example"
 UUID = "5c0ffee0-0000-4000-8000-00000000b007"
 PASSPHRASE = b"the way out"
 PCR7 = extended(hashlib.sha256(b"\xff" * 4).digest())  # SeaBIOS's separator
@@ -25,25 +29,37 @@ busybox sleep 1000
 QUICK = ("--pbkdf", "pbkdf2", "--pbkdf-force-iterations", "1000")
 
 
+def serve_names(server):
+    """Every name has n2's address, and none of IPv6. QEMU hands the guest's questions on to here."""
+    while True:
+        question, asker = server.recvfrom(512)
+        end = question.index(0, 12) + 5
+        record = b"\xc0\x0c\0\1\0\1\0\0\0\0\0\4" + socket.inet_aton(f"{SUBNET}.12") if question[end - 4:end - 2] == b"\0\1" else b""
+        server.sendto(question[:2] + b"\x81\x80\0\1\0" + bytes([bool(record)]) + bytes(4) + question[12:end] + record, asker)
+
+
 class Machine(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         for host in (11, 12, 18):
             sh("ip", "address", "add", f"{SUBNET}.{host}/24", "dev", "lo")
-        cls.w = w = Network("machine", ["disk"], PCR7, SUBNET)
+        names = socket.socket(type=socket.SOCK_DGRAM)
+        names.bind((f"{SUBNET}.18", 53))
+        threading.Thread(target=serve_names, args=(names,), daemon=True).start()
+        sh("sh", "-c", f"echo nameserver {SUBNET}.18 >/run/resolv.conf && mount --bind /run/resolv.conf /etc/resolv.conf")
+        cls.w = w = Network("machine", ["disk"], PCR7, SUBNET, N2)
         cls.addClassCleanup(w.close)
         w.tpm("stop")
         cls.disk = w.dir / "disk"
-        cls.make_disk(System("tools").root)
+        cls.make_disk(System("tools"))
 
     @classmethod
     def make_disk(cls, tools):
         tree, key = cls.w.dir / "tree", cls.w.dir / "key"
         for folder in ("bin", "sbin", "dev", "proc", "sys", "run", "etc"):
             (tree / folder).mkdir(parents=True)
-        for file in ("/bin/busybox", *libraries(tools / "usr/bin/busybox")):
-            (tree / file[1:]).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(tools / "usr/bin/busybox" if file == "/bin/busybox" else file, tree / file[1:])
+        tools.run(f"mkdir /tree; cp -L --parents /bin/busybox {' '.join(libraries(tools.run('ldd /bin/busybox')))} /tree")
+        shutil.copytree(tools.root / "tree", tree, dirs_exist_ok=True)
         (tree / "etc/os-release").write_text("ID=test\n")
         (tree / "sbin/init").write_text(INIT)
         (tree / "sbin/init").chmod(0o755)
@@ -89,7 +105,7 @@ class Machine(unittest.TestCase):
                  "-drive", f"file={self.image},format=raw,if=virtio", "-netdev", "user,id=net,ipv6=off", "-device",
                  "virtio-net-pci,netdev=net,romfile=", "-chardev", f"socket,id=chip,path={control}", "-tpmdev",
                  "emulator,id=tpm,chardev=chip", "-device", "tpm-tis,tpmdev=tpm"], stdin=subprocess.PIPE, stdout=console, stderr=console)
-        self.running = (self.qemu, chip)
+        self.running, self.began = (self.qemu, chip), time.monotonic()
         self.addCleanup(self.power_off)
 
     def power_off(self):
@@ -106,18 +122,29 @@ class Machine(unittest.TestCase):
             until(lambda: re.search(pattern, self.said()) or self.qemu.poll() is not None, 60, pattern)
         finally:
             self.assertTrue(re.search(pattern, self.said()), f"no '{pattern}' in:\n{self.said()[-6000:]}")
+        print(f"  {time.monotonic() - self.began:3.0f} s: {pattern!r}", flush=True)
 
     def type(self, line):
         self.qemu.stdin.write(line + b"\n")
         self.qemu.stdin.flush()
 
     def test_keyscript(self):
-        self.add_key()
         (self.system.root / "usr/share/initramfs-tools/hooks/clevis").unlink()
         for script in self.system.root.glob("usr/share/initramfs-tools/scripts/*/clevis"):
             script.unlink()
         self.make_with_tools("disk luks,initramfs,keyscript=decrypt_enfilade")
 
+        self.w.localnet("start")
+        self.power_on()  # a disk that does not know the secret: two tries of three are left
+        self.see("(?s)the secret 'disk' does not open root.*Please unlock disk root")
+        self.type(b"a slip")
+        self.see("(?s)does not open root.*does not open root.*Please unlock disk root")
+        self.type(PASSPHRASE)
+        self.see("the root runs")
+        self.power_off()
+
+        self.add_key()
+        self.w.localnet("kill")
         self.power_on()  # the nodes come late
         self.see(r"enfilade: .*refused")
         self.assertNotIn("set up successfully", self.said())
@@ -127,8 +154,6 @@ class Machine(unittest.TestCase):
 
         self.power_on("another tpm")  # the disk in another machine
         self.see(r"enfilade: .*denial [0-9a-f]{32}")
-        self.type(b"a slip")
-        self.see(r"(?s)bad password.*Please unlock disk root")
         self.type(PASSPHRASE)
         self.see("left over: 0 processes, 0 addresses\r?\nthe root runs")
 
@@ -147,6 +172,7 @@ class Machine(unittest.TestCase):
     def test_dracut(self):
         self.add_key()
         self.system.write("/etc/crypttab", f"root UUID={UUID} /run/enfilade-agent/disks/disk luks,x-initrd.attach\n")
+        self.system.write("/etc/hosts", f"{SUBNET}.12 {N2}\n")
         self.system.write("/etc/enfilade/agent.yaml", "enfilade: agent/v1\nsecrets: [{name: disk, disks: [root], users: [postgres]}]\n")
         self.system.run("dracut --no-hostonly --no-compress --nostrip --no-early-microcode --nofscks --no-hostonly-i18n "
                         "--drivers 'virtio_pci virtio_blk virtio_net dm_crypt xts ecb' --omit 'i18n terminfo nfs cifs iscsi nbd lvm btrfs' "

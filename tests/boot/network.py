@@ -19,7 +19,7 @@ owners: [ops]
 devices: [web-1]
 nodes:
   - {{name: n1, role: hsm, mirror: no, address: "{0}.11:7600", region: west, operator: op1}}
-  - {{name: n2, role: hsm, mirror: no, address: "{0}.12:7600", region: east, operator: op2}}
+  - {{name: n2, role: hsm, mirror: no, address: "{1}:7600", listen: "{0}.12:7600", gossip: "{0}.12:7700", region: east, operator: op2}}
   - {{name: c1, role: config, address: "{0}.18:7600", region: west, operator: op1}}
 """
 POLICY = """enfilade: policy/v1
@@ -44,16 +44,17 @@ def extended(digest):
 
 
 class Network(World):
-    """pcr7: what the gate wants of a TPM, in hex; None: no TPM. subnet: one that the caller has made. Nothing is started but the TPM."""
+    """pcr7: what the gate wants of a TPM, in hex; None: no TPM. subnet: one that the caller has made. n2: that node's host name.
+    Nothing is started but the TPM."""
 
-    def __init__(self, name, secrets, pcr7=None, subnet=None):  # not World's: another network
+    def __init__(self, name, secrets, pcr7=None, subnet=None, n2=None):  # not World's: another network
         self.prepare(name)
         self.subnet = subnet or self.subnet
         self.clock = self.dir / "clock"
         self.clock.write_bytes(b"0 0".ljust(32))
         self.shifted = {"LD_PRELOAD": os.environ.get("ENFILADE_SHIFT", ""), "ENFILADE_SHIFT_FILE": str(self.clock)}
         try:
-            (self.dir / "spec.yaml").write_text(SPEC.format(self.subnet))
+            (self.dir / "spec.yaml").write_text(SPEC.format(self.subnet, n2 or f"{self.subnet}.12"))
             (self.dir / "policy.yaml").write_text(POLICY.replace("FACTORS", MEASURED % pcr7 if pcr7 else "{device: enrolled}"))
             tpm = ["--tcti", self.tpm("start").strip()] if pcr7 else []
             self.run("network", "init", self.net, "--from", self.dir / "spec.yaml", *tpm)

@@ -16,8 +16,8 @@ def sh(*words, stdin=None):
     return done.stdout.decode(errors="replace")
 
 
-def libraries(program):
-    return re.findall(r"(/\S+) \(0x", sh("ldd", program))
+def libraries(ldd_said):
+    return re.findall(r"(/\S+) \(0x", ldd_said)
 
 
 class System:
@@ -30,7 +30,7 @@ class System:
            self.root)
         sh("cmake", "--install", BIN.parent, "--component", "boot", "--prefix", self.root / "usr")
         sh("strip", "-o", self.root / "usr/bin/enfilade", BIN / "enfilade")
-        for library in libraries(BIN / "enfilade"):  # as the package's dependencies would come
+        for library in libraries(sh("ldd", BIN / "enfilade")):  # as the package's dependencies would come
             if not (self.root / "usr" / library.removeprefix("/usr").lstrip("/")).exists() and "ld-linux" not in library:
                 shutil.copy(library, self.root / "usr" / library.removeprefix("/usr").lstrip("/"))
 

@@ -56,7 +56,7 @@ class Systemd(unittest.TestCase):
         system.write("/etc/systemd/system/enfilade-agent.service.d/clock.conf",  # a container has its host's
                      "[Service]\nEnvironment=LD_PRELOAD=/usr/lib/shift.so ENFILADE_SHIFT_FILE=/srv/clock\n")
         system.write("/srv/started", "")
-        for unit, path in (("db", "db"), ("big", "big"), ("other", "db"), ("closed", "/srv/closes")):
+        for unit, path in (("db", "db"), ("big", "big"), ("other", "db"), ("typo", "bd"), ("closed", "/srv/closes")):
             system.write(f"/etc/systemd/system/{unit}.service", SERVICE.format(pathlib.Path("/run/enfilade-agent/credentials") / path))
         (system.root / "etc/systemd/system/multi-user.target.wants/db.service").symlink_to("../db.service")
         cls.boot()
@@ -142,6 +142,8 @@ class Systemd(unittest.TestCase):
     def test_3_a_unit_that_is_not_named(self):
         self.on("systemctl start other")
         self.fails("other", "refused to other.service: it is not among")
+        self.on("systemctl start typo")
+        self.fails("typo")
 
     def test_4_a_denial(self):
         self.w.tpm("measure", 7, MEASURED.hex())
