@@ -21,6 +21,10 @@ struct ec_key {
     uint8_t point[EC_POINT_LEN];
 };
 
+/* "EC" by its OID. Under its name OpenSSL would hand the work to any engine that the host program has loaded, and an
+ * engine makes no key from parameters. */
+#define ALGORITHM "1.2.840.10045.2.1"
+
 static EC_GROUP *group; /* made once, only read afterwards */
 static pthread_once_t made = PTHREAD_ONCE_INIT;
 
@@ -56,7 +60,7 @@ static int pkey_make(const BIGNUM *priv, const uint8_t point[EC_POINT_LEN], EVP_
 {
     EVP_PKEY *pkey = NULL;
     OSSL_PARAM *params = NULL;
-    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, "EC", NULL);
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, ALGORITHM, NULL);
     OSSL_PARAM_BLD *bld = OSSL_PARAM_BLD_new();
     bool good = ctx != NULL && bld != NULL &&
                 OSSL_PARAM_BLD_push_utf8_string(bld, OSSL_PKEY_PARAM_GROUP_NAME, "P-256", 0) &&
@@ -86,11 +90,21 @@ static int wrap_key(EVP_PKEY *pkey, const uint8_t point[EC_POINT_LEN], struct ec
     return 0;
 }
 
+void *ec_pkey_new(void)
+{
+    EVP_PKEY *pkey = NULL;
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, ALGORITHM, NULL);
+    if (ctx != NULL && EVP_PKEY_keygen_init(ctx) == 1 && EVP_PKEY_CTX_set_group_name(ctx, "P-256") == 1)
+        (void)EVP_PKEY_generate(ctx, &pkey);
+    EVP_PKEY_CTX_free(ctx);
+    return pkey;
+}
+
 int ec_key_new(struct ec_key **ret_key)
 {
     uint8_t point[EC_POINT_LEN];
     size_t len = 0;
-    EVP_PKEY *pkey = EVP_EC_gen("P-256");
+    EVP_PKEY *pkey = ec_pkey_new();
     int rc = ERR_INTERNAL;
     if (pkey != NULL &&
         EVP_PKEY_get_octet_string_param(pkey, OSSL_PKEY_PARAM_ENCODED_PUBLIC_KEY, point, sizeof(point), &len) == 1 &&

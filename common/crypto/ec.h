@@ -15,6 +15,7 @@ struct ec_key; /* a P-256 key pair in memory: E, r; wiped by ec_key_free */
 
 MUST_CHECK int ec_key_new(struct ec_key **ret_key);                                      /* fresh */
 MUST_CHECK int ec_key_from_scalar(const struct secret *scalar, struct ec_key **ret_key); /* 32 bytes, for vectors */
+void *ec_pkey_new(void); /* a fresh one as an EVP_PKEY *, or NULL */
 void ec_key_free(struct ec_key *key);
 void ec_key_point(const struct ec_key *key, uint8_t ret_point[EC_POINT_LEN]);
 MUST_CHECK int ec_point_check(struct bytes point); /* ERR_FORMAT */

@@ -2,6 +2,7 @@
 #include "common/net/identity.h"
 #include "common/base/file.h"
 #include "common/base/yaml.h"
+#include "common/crypto/ec.h"
 #include "common/crypto/key_file.h"
 #include <arpa/inet.h>
 #include <assert.h>
@@ -57,7 +58,7 @@ bool identity_key_is_p256(const void *pkey)
 
 int identity_key_new(void **ret_pkey)
 {
-    EVP_PKEY *k = EVP_EC_gen("P-256");
+    EVP_PKEY *k = ec_pkey_new();
     if (k == NULL) {
         ERR_clear_error();
         return ERR_INTERNAL;
