@@ -80,9 +80,23 @@ static int change_in_copy(const struct tokend_config *c, struct ceremony *y, str
     if (rc == 0)
         rc = change(y, err);
     pkcs11_unload(&y->vault.p);
-    if (rc == 0 && y->has_changed && !is_elsewhere)
+    if (rc == 0 && y->has_changed) {
         rc = softhsm_exchange(c, &copy, err);
+        if (rc == ERR_INTEGRITY && is_elsewhere) /* only the log token is in that folder */
+            rc = 0;
+    }
     softhsm_drop_beside(c);
+    return rc;
+}
+
+/* A public key that is printed will be encrypted to: it must be what a worker finds. */
+static int find_again(const struct tokend_config *c, struct ceremony *y, struct err *err)
+{
+    int rc = vault_open(c, &y->vault, err);
+    const struct kept_key *key = rc == 0 ? vault_kept(&y->vault, y->key.use, y->key.id) : NULL;
+    if (rc == 0 && (key == NULL || memcmp(key->public, y->key.public, EC_POINT_LEN) != 0))
+        rc = err_set(err, ERR_KEYS, "the token has not stored the key that it has made");
+    vault_close(c, &y->vault);
     return rc;
 }
 
@@ -108,6 +122,8 @@ int ceremony_run(const struct tokend_config *c, const struct ceremony_order *o, 
     TRY(secret_setup(err));
     TRY(softhsm_lock(c, true, &lock, err));
     int rc = change_in_copy(c, &y, err);
+    if (rc == 0 && y.has_changed && !y.removes)
+        rc = find_again(c, &y, err);
     (void)close(lock);
     return rc == 0 ? tell(c, &y, err) : rc;
 }
