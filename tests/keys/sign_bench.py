@@ -1,0 +1,35 @@
+#!/usr/bin/python3
+# sign_bench: opening, signing and decrypting in turn, through one warm handle of the library: sign_bench.py LIBENFILADE.SO [ROUNDS]
+import statistics
+import sys
+import time
+
+import keyed
+
+
+def measure(w, library, rounds):
+    w.make()
+    w.key("tls", "sign")
+    w.key("mail", "decrypt")
+    w.name("secret")
+    assert w.seal("secret", "--in", "-", stdin=b"a secret").code == 0
+    jwe = w.sh("""enfilade decrypt mail --jwk >jwk; echo a | jose jwe enc -c -k jwk -i '{"protected": {"enc": "A256GCM"}}' -I-""").out.encode()
+    asks = {"unseal": (b"secret",), "sign": (b"tls", *keyed.counted(bytes(32))), "decrypt": (b"mail", *keyed.counted(jwe))}
+    times = {kind: [] for kind in asks}
+    with w.library(library) as ask:
+        for _ in range(rounds):
+            for kind, arguments in asks.items():
+                began = time.monotonic()
+                assert ask(kind, *arguments)[0] == 0
+                times[kind].append(1000 * (time.monotonic() - began))
+    median = {kind: statistics.median(each) for kind, each in times.items()}
+    for kind, ms in median.items():
+        print(f"{kind:8} {ms:6.1f} ms   {ms / median['unseal']:.2f} of unseal")
+
+
+if __name__ == "__main__":
+    network = keyed.Keyed()
+    try:
+        measure(network, sys.argv[1], int(sys.argv[2]) if len(sys.argv) > 2 else 50)
+    finally:
+        network.close()

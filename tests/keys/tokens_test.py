@@ -1,0 +1,87 @@
+#!/usr/bin/python3
+# tokens_test: `enfilade-tokend key` in tokens of each profile. It signs or derives through a whole release before it prints a key.
+import pathlib
+import re
+import sys
+import tempfile
+import unittest
+
+TESTS = pathlib.Path(__file__).resolve().parents[1]
+sys.path[:0] = [str(TESTS / "hsm"), str(TESTS / "lib")]
+import modules
+from world import BIN, execute
+from enfilade_ref import note
+from enfilade_ref.th import th
+
+OWNER = note.seed_key(bytes(32), "keys.example/owner/dba")[1]
+ID = bytes(range(16))
+
+
+class Ceremony(unittest.TestCase):
+    def node(self, kind, profile):
+        folder = tempfile.TemporaryDirectory(prefix="enf-ceremony-")
+        self.addCleanup(folder.cleanup)
+        self.token = modules.Token(kind, pathlib.Path(folder.name))
+        self.config = self.token.dir / "tokend.yaml"
+        lines = re.sub(r"(?m)^profile: \d", f"profile: {profile}", self.token.configuration(2 if kind == "like-luna" else 1))
+        self.config.write_text(f"enfilade: tokend/v1\nnetwork: keys.example\nnode: n1\nidentity: identity.pem\nsocket: token.sock\n{lines}")
+        done = execute([BIN / "enfilade-tokend", "init", "--existing", "--config", self.config], self.token.env)
+        self.assertEqual(done.code, 0, done.err)
+
+    def key(self, use, *more, owner=note.vkey_text(OWNER), policy="keys", envelope=ID.hex()):
+        return execute([BIN / "enfilade-tokend", "key", "--config", self.config, "--use", use, "--owner", owner, "--policy", policy,
+                        "--id", envelope, *more], self.token.env)
+
+    def makes(self, use):
+        done = self.key(use)
+        self.assertEqual(done.code, 0, done.err)
+        self.assertIn("has made", done.err)
+        return done.out
+
+    def kept(self):
+        """{CKA_ID: what another program says of that private key}"""
+        listed = self.token.vendor_tool("--list-objects", "--type", "privkey").split("Private Key Object")
+        return {re.search(r"ID: +(\w+)", text)[1]: text for text in listed if "enf-kept-" in text}
+
+    def test_a_key_has_one_use_never_leaves_and_is_made_once(self):
+        self.node("softhsm", 1)
+        public = {use: self.makes(use) for use in ("sign", "decrypt")}
+        again = self.key("sign")
+        self.assertEqual(again.out, public["sign"])
+        self.assertIn("already has", again.err)
+        kept = self.kept()
+        for use, usage in (("sign", "sign"), ("decrypt", "derive")):
+            text = kept.pop(th("key", "keys.example", OWNER.public, "keys", ID, use).hex())
+            self.assertRegex(text, rf"Usage: +{usage}\n")
+            self.assertIn("never extractable", text)
+        self.assertEqual(kept, {})
+        self.assertIn("has removed", self.key("sign", "--remove").err)
+        self.assertIn("does not have", self.key("sign", "--remove").err)
+        self.assertEqual(self.key("decrypt").out, public["decrypt"])
+        self.assertNotEqual(self.makes("sign"), public["sign"])
+
+        for done, words in ((self.key("encrypt"), "--use"), (self.key("sign", owner="dba"), "--owner"),
+                            (self.key("sign", policy="config/policy.note"), "not its file"), (self.key("sign", envelope="00"), "--id")):
+            self.assertEqual((done.code, done.out), (2, ""))
+            self.assertIn(words, done.err)
+
+        self.token.vendor_tool("--keypairgen", "--key-type", "EC:prime256v1", "--label", "enf-kept-mine", "--id", "77")
+        self.assertIn("did not make", self.key("sign").err)
+
+    def test_the_other_profiles(self):
+        for kind, profile in (("nss", 2), ("nss", 3), ("like-yubihsm", 4)):
+            with self.subTest(profile=profile):
+                self.node(kind, profile)
+                self.assertNotEqual(self.makes("sign"), self.makes("decrypt"))
+
+    def test_a_token_without_plain_ecdh_signs_and_cannot_decrypt(self):
+        self.node("like-luna", 2)
+        self.makes("sign")
+        done = self.key("decrypt")
+        self.assertEqual((done.code, done.out), (2, ""), done.err)
+        self.assertIn("this token cannot decrypt", done.err)
+        self.assertEqual(len(self.kept()), 1)
+
+
+if __name__ == "__main__":
+    unittest.main()

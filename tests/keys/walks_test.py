@@ -1,0 +1,303 @@
+#!/usr/bin/python3
+# walks_test: keys and pins with real nodes, against openssl, jose and nginx. It begins with the commands of deploy/manual/keys.md.
+import hashlib
+import json
+import os
+import pathlib
+import re
+import shutil
+import socket
+import ssl
+import subprocess
+import unittest
+
+import keyed
+from world import LONG_S, TOP, denial_ids, until
+
+MODULE = os.environ["ENFILADE_MODULE"]
+PAGE = (TOP / "deploy/manual/keys.md").read_text()
+STATE = "what only this image may read\n"
+w = keyed.Keyed()
+
+
+def succeeds(script):
+    done = w.sh(script)
+    assert done.code == 0, f"{script[-200:]}\nexit {done.code}: {done.out}{done.err}"
+    return done.out
+
+
+def setUpModule():
+    unittest.addModuleCleanup(w.close)
+    w.make()
+    given = {f"{name.upper()}_ID": w.name(name) for name in ("tls", "mail", "state")} | {"OWNER": w.owner, "MODULE": MODULE}
+    said = succeeds("".join(f"{key}='{value}'\n" for key, value in given.items()) + "".join(re.findall(r"(?s)```sh host\n(.*?)```", PAGE)))
+    assert "Verified OK" in said and said.endswith(STATE), said
+
+
+class Case(unittest.TestCase):
+    def fails(self, done, code, words):
+        self.assertEqual((done.code, done.out), (code, ""), done.err)
+        self.assertIn(words, done.err)
+        return done.err
+
+    def reason(self, done):
+        return json.dumps(w.explain(denial_ids(done.err)[0]))
+
+
+class Sign(Case):
+    def test_the_walk_is_bound_to_its_digest(self):
+        digest = hashlib.sha256((w.dir / "message").read_bytes()).hexdigest()
+        succeeds(f"""enfilade sign tls --digest {digest} --raw --report report.json >raw.sig
+            enfilade sign tls --jwk >tls.jwk
+            signed=$(printf '{{"alg":"ES256"}}' | jose b64 enc -I-).$(jose b64 enc -I message)
+            printf %s "$signed.$(printf %s "$signed" | enfilade sign tls --raw | jose b64 enc -I-)" | jose jws ver -i- -k tls.jwk""")
+        report = (w.dir / "report.json").read_text()
+        self.assertEqual([v["node"] for v in json.loads(report)["walk"]["visits"] if v["result"] == "ok"][1:], ["n3"])
+        self.assertIn(f"sign: {digest}", report)
+        self.assertEqual(len((w.dir / "raw.sig").read_bytes()), 64)
+
+    def test_the_policy_decides(self):
+        self.addCleanup(w.boot)
+        w.boot(steps=2)
+        self.fails(w.sh("enfilade sign tls --in message"), 3, "stage gate")
+        self.fails(w.sh("enfilade decrypt mail --in message.jwe"), 3, "stage gate")
+        self.assertEqual(succeeds("enfilade sign tls --public --table --report public.json"), (w.dir / "tls.pem").read_text())
+
+    def test_no_other_envelope_reaches_a_key(self):
+        w.name("thief")
+        self.assertEqual(w.seal("thief", "--use", "sign", "--public-key", w.dir / "tls.pem").code, 0)
+        done = w.sh("enfilade sign thief --in message")
+        self.fails(done, 2, "n3")
+        self.assertIn("no key to sign with", self.reason(done))
+        self.assertEqual(w.ceremony("thief", "sign").code, 0)  # its own, which is not the one that it names
+        self.fails(w.sh("enfilade sign thief --in message"), 5, "its signature is not by the key")
+
+    def test_a_member_without_the_key_is_passed_over(self):
+        public = w.key("second", "sign")
+        self.assertEqual(w.seal("second", "--use", "sign", "--public-key", public, "--generation", 2, final="n4,n3").code, 0)
+        done = w.sh("enfilade sign second --in message --table | openssl dgst -sha256 -verify second.pem -signature /dev/stdin message")
+        self.assertEqual(done.code, 0, done.err)
+        self.assertRegex(done.err, r"n4.*keys")
+
+    def test_only_the_caller_says_what_is_signed(self):
+        w.key("own", "sign")
+        chain = succeeds("enfilade chain generate --operation own")
+        (w.dir / "plain.chain").write_text(chain)
+        (w.dir / "filled.chain").write_text(chain.replace("stages:", f"sign: {'00' * 32}\nstages:"))
+        succeeds("enfilade sign own --in message --chain plain.chain | openssl dgst -sha256 -verify own.pem -signature /dev/stdin message")
+        self.fails(w.sh("enfilade open own --chain filled.chain"), 3, "for the caller to say")
+
+    def test_wrong_use_is_named(self):
+        w.name("wrong")
+        use = ("--use", "sign", "--public-key")
+        for done, code, words in (
+                (w.sh("enfilade sign mail --in message"), 2, "may only decrypt"),
+                (w.sh("enfilade decrypt tls --public"), 2, "may only sign"),
+                (w.sh("enfilade sign state --in message"), 2, "holds a secret to open"),
+                (w.sh("enfilade sign tls --digest 00"), 2, "--digest"),
+                (w.sh("enfilade sign tls --in nowhere"), 2, "--in nowhere"),
+                (w.seal("wrong", *use, w.owner_key), 2, "a private key"),
+                (w.seal("wrong", *use, w.dir / "tls.pem", "--self"), 2, "a key has no"),
+                (w.ceremony("tls", "sign", "--remove"), 2, "stop it first")):
+            with self.subTest(words):
+                self.fails(done, code, words)
+
+    def test_reseal_keeps_the_key_where_it_is(self):
+        w.key("moved", "sign")
+        reseal = f"enfilade reseal --owner-key {w.owner_key} --out resealed {w.envelope('moved')} --replace "
+        done = w.sh(reseal + "n3")
+        self.assertEqual(done.code, 3, done.err)
+        self.assertIn("the key is in the token of n3", done.out)
+        succeeds(f"""{reseal} n1=n4; cp resealed/{w.envelope('moved').name} {w.envelope('moved')}
+            enfilade sign moved --in message | openssl dgst -sha256 -verify moved.pem -signature /dev/stdin message""")
+        self.assertIn("generation: 2", w.envelope("moved").read_text())
+
+
+class Decrypt(Case):
+    def encrypt(self, header, plain="message", key="mail.jwk"):
+        jwk = json.loads((w.dir / key).read_text())
+        (w.dir / "any.jwk").write_text(json.dumps({name: jwk[name] for name in ("kty", "crv", "x", "y")}))
+        return succeeds(f"jose jwe enc -c -k any.jwk -i '{json.dumps({'protected': header})}' -I {plain}").strip()
+
+    def decrypt(self, text):
+        return w.sh("enfilade decrypt mail", stdin=text.encode())
+
+    def test_what_jose_writes(self):
+        for header, size in (({"alg": "ECDH-ES", "enc": "A128GCM", "apu": "QWxpY2U", "apv": "Qm9i"}, 0),
+                             ({"alg": "ECDH-ES+A256KW", "enc": "A256GCM"}, 256 * 1024), ({"alg": "ECDH-ES+A256KW", "enc": "A128GCM"}, 7)):
+            with self.subTest(header):
+                plain = os.urandom(size).hex()[:size]
+                (w.dir / "plain").write_text(plain)
+                done = self.decrypt(f"\ufeff{self.encrypt(header, 'plain')}\r\n")
+                self.assertEqual((done.code, done.out), (0, plain), done.err)
+
+    def test_what_was_altered_or_is_for_another_key(self):
+        parts = (w.dir / "message.jwe").read_text().split(".")
+        parts[3] = ("B" if parts[3][0] == "A" else "A") + parts[3][1:]
+        self.fails(self.decrypt(".".join(parts)), 5, "does not decrypt")
+        succeeds("enfilade sign tls --jwk >tls.jwk")
+        self.fails(self.decrypt(self.encrypt({"alg": "ECDH-ES", "enc": "A256GCM"}, key="tls.jwk")), 5, "does not decrypt")
+
+    def test_what_cannot_be_read_costs_no_walk(self):
+        good = (w.dir / "message.jwe").read_text()
+        (w.dir / "long").write_bytes(bytes(256 * 1024 + 1))
+        succeeds("""jose jwk gen -i '{"kty": "EC", "crv": "P-384"}' >p384.jwk""")
+        direct = {"alg": "ECDH-ES", "enc": "A256GCM"}
+        before = w.entries()
+        for text, words in (("", "is empty"), ('{"ciphertext": ""}', "compact form"), (good + ".", "has 6"), (good.strip()[:-2], "a tag of 16"),
+                            (self.encrypt({**direct, "enc": "A128CBC-HS256"}), "must be A256GCM"),
+                            (self.encrypt({**direct, "alg": "ECDH-ES+A128KW"}), "must be ECDH-ES"),
+                            (self.encrypt({**direct, "zip": "DEF"}), "zip"), (self.encrypt(direct, key="p384.jwk"), "no point on P-256"),
+                            (self.encrypt(direct, "long"), "more than 256 KiB")):
+            with self.subTest(words):
+                self.fails(self.decrypt(text), 2, words)
+        self.assertEqual(w.entries(), before)
+
+
+class Library(Case):
+    def test_its_three_requests(self):
+        usage = -4
+        succeeds("""openssl pkey -pubin -in mail.pem -outform DER -out mail.der
+            jose jwe enc -c -k mail.jwk -i '{"protected": {"enc": "A256GCM"}}' -I /dev/null >empty.jwe""")
+        with w.library(os.environ["ENFILADE_LIBRARY"]) as ask:
+            self.assertEqual(ask("decrypt", b"mail", *keyed.counted((w.dir / "message.jwe").read_bytes())), (0, (w.dir / "message").read_bytes()))
+            self.assertEqual(ask("decrypt", b"mail", *keyed.counted((w.dir / "empty.jwe").read_bytes())), (0, b""))
+            for request in (ask("public_key", b"mail", 2), ask("unseal", b"mail")):
+                self.assertEqual(request, (0, (w.dir / "mail.der").read_bytes()))
+            self.assertEqual(ask("public_key", b"mail", 1), (usage, None))
+            self.assertEqual(ask("sign", b"tls", *keyed.counted(bytes(31))), (usage, None))
+
+
+class Module(Case):
+    def test_it_shows_the_keys_that_sign(self):
+        listed = succeeds(f"pkcs11-tool --module {MODULE} --list-objects --type privkey")
+        self.assertIn("tls", re.findall(r"label: +(\w+)", listed))
+        self.assertFalse({"mail", "state"} & set(re.findall(r"label: +(\w+)", listed)))
+        succeeds(f"""openssl dgst -sha384 -binary message >digest
+            pkcs11-tool --module {MODULE} --sign -m ECDSA --id {b'tls'.hex()} -i digest -o long.sig --signature-format openssl
+            openssl dgst -sha384 -verify tls.pem -signature long.sig message""")
+
+    def serve(self, *command):
+        env = {**w.env, "ENFILADE_CONFIG": str(w.config()), "OPENSSL_CONF": str(w.dir / "openssl.cnf")}
+        with open(w.dir / "server.log", "wb") as log:
+            server = subprocess.Popen(command, env=env, cwd=w.dir, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.addCleanup(server.wait, LONG_S)
+        self.addCleanup(server.terminate)
+
+        def listens():
+            assert server.poll() is None, (w.dir / "server.log").read_text()
+            with socket.socket() as probe:
+                return probe.connect_ex((w.address("n9"), 8443)) == 0
+        until(listens, 10, f"{command[0]} listens")
+
+    def get(self, version=ssl.TLSVersion.TLSv1_3):
+        context = ssl.create_default_context(cafile=w.dir / "tls.crt")
+        context.maximum_version = version
+        with socket.create_connection((w.address("n9"), 8443), LONG_S) as plain, context.wrap_socket(plain, server_hostname="www.example") as s:
+            s.sendall(b"GET / HTTP/1.0\r\n\r\n")
+            return s.recv(4096)
+
+    def handshakes(self):
+        """Each is a walk; none is made under another measurement, and the server gets over that."""
+        before = w.entries()
+        self.assertIn(b" 200 ", self.get())
+        self.assertIn(b" 200 ", self.get(ssl.TLSVersion.TLSv1_2))
+        self.assertEqual(w.entries(), before + 4)
+        self.addCleanup(w.boot)
+        w.boot(steps=2)
+        self.assertRaises(OSError, self.get)
+        self.assertIn("enfilade-pkcs11: tls: stage gate", (w.dir / "server.log").read_text())
+        w.boot()
+        self.assertIn(b" 200 ", self.get())
+
+    def test_openssl_s_server(self):
+        self.serve("openssl", "s_server", "-www", "-accept", f"{w.address('n9')}:8443", "-cert", "tls.crt",
+                   "-key", "org.openssl.engine:pkcs11:pkcs11:token=enfilade;object=tls")
+        self.handshakes()
+
+    @unittest.skipUnless(shutil.which("nginx", path="/usr/sbin"), "nginx is not installed")
+    def test_nginx_loads_the_key_and_then_forks(self):
+        shown = re.search(r"(?s)```nginx\n(.*?)```", PAGE)[1]
+        folders = "".join(f"{kind}_temp_path tmp;\n" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        shown = shown.replace("listen 443 ssl;", f"listen {w.address('n9')}:8443 ssl; ssl_protocols TLSv1.2 TLSv1.3; return 200 $pid;")
+        head = f"daemon off; worker_processes 2; pid nginx.pid; error_log stderr; user {pathlib.Path(w.dir).owner()}; events {{}}\n"
+        (w.dir / "nginx.conf").write_text(head + shown.replace("http {", f"http {{ access_log off;\n{folders}"))
+        self.serve("/usr/sbin/nginx", "-p", w.dir, "-c", "nginx.conf", "-e", "stderr")
+        self.handshakes()
+
+
+class Self(Case):
+    def sealed(self, name, *options, config="client"):
+        w.name(name)
+        done = w.seal(name, "--in", "-", *options, config=config, stdin=name.encode())
+        self.assertEqual(done.code, 0, done.err)
+        return w.envelope(name).read_text()
+
+    def opens(self, name, config="client"):
+        self.assertEqual(w.run("open", name, config=config).out, name)
+
+    def is_shut(self, name, words, config="client"):
+        done = w.enfilade("open", name, config=config)
+        self.fails(done, 3, "stage gate")
+        self.assertIn(words, self.reason(done))
+
+    def test_a_tpm_with_another_measurement_that_the_policy_allows(self):
+        self.addCleanup(w.boot)
+        self.sealed("anybody")
+        self.sealed("more", "--self", "--pcr", "9")
+        self.opens("more")
+        w.tool("deploy/examples/tpm", "measure", w.dir / "tpm", 9, keyed.STEP.hex())
+        self.is_shut("more", "pcrs.sha256.9")
+        self.assertEqual(w.run("open", "state").out, STATE)
+        w.boot(steps=1)
+        self.opens("anybody")
+        self.is_shut("state", f"pinned to another measurement: pcrs.sha256.14 = {keyed.PCR14[1].hex()}")
+
+    def test_a_tee_with_another_measurement_that_the_policy_allows(self):
+        w.add_tee()
+        self.sealed("any-tee")
+        self.assertIn(keyed.IMAGES[0], self.sealed("tee", "--self", config="snp0"))
+        self.opens("tee", "snp0")
+        self.opens("any-tee", "snp1")
+        self.is_shut("tee", "pinned to another measurement: measurement", "snp1")
+        self.is_shut("tee", "another format")
+        self.fails(w.seal("tee", "--in", w.policy, "--self", "--pcr", "9", config="snp0"), 2, "--pcr")
+
+    def test_the_owner_cannot_take_the_pin_off(self):
+        self.addCleanup(w.boot)
+        pin = rf"    pin:\n      - .*{keyed.PCR14[0].hex()}}}\n"
+        texts = {"bare": re.sub(pin, "", self.sealed("bare", "--self")),
+                 "other": self.sealed("other", "--self").replace(keyed.PCR14[0].hex() + "}", keyed.PCR14[1].hex() + "}")}
+        w.boot(steps=1)
+        for name, text in texts.items():
+            self.assertNotEqual(text, w.envelope(name).read_text())
+            w.envelope(name).write_text(text.partition("\n\n")[0] + "\n")
+            w.sign_as("owner/dba", w.owner_key, w.envelope(name))
+        shutil.rmtree(w.net / "client/state")  # it remembers the true ones, which no node has seen
+        for name in texts:
+            done = w.enfilade("open", name)
+            self.fails(done, 4, "stage gate")
+            self.assertIn("the sealed share does not open", self.reason(done))
+
+    def test_reseal_keeps_the_pin(self):
+        self.addCleanup(w.boot)
+        self.sealed("kept", "--self")
+        reseal = f"enfilade reseal --owner-key {w.owner_key} --all --out again {w.envelope('kept')}"
+        w.boot(steps=1)
+        self.assertEqual(w.sh(reseal).code, 3)
+        w.boot()
+        succeeds(f"{reseal}; cp again/{w.envelope('kept').name} {w.envelope('kept')}")
+        self.assertIn("generation: 2", w.envelope("kept").read_text())
+        self.opens("kept")
+        w.boot(steps=1)
+        self.is_shut("kept", "pinned to another measurement")
+
+    def test_a_policy_that_can_do_without_a_measurement(self):
+        self.addCleanup(w.put_in_force, keyed.GATE)
+        w.put_in_force(f"{{any: [{keyed.TPM}, {{device: enrolled}}]}}")
+        self.fails(w.enfilade("open", "state"), 3, "lets it be passed without one")
+        self.fails(w.seal("state", "--in", w.policy, "--self"), 3, "can be passed without a measurement")
+
+
+if __name__ == "__main__":
+    unittest.main()
