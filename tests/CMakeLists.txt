@@ -97,7 +97,7 @@ if(BUILDS)
     set_tests_properties(released PROPERTIES LABELS integration
                          ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;LOCALNET_SECONDS=120")
   endif()
-  foreach(harness tpm frame prescan link receipt note cosign fork segment documents approval)
+  foreach(harness tpm frame prescan link receipt note cosign fork segment documents approval jwe)
     add_test(NAME fuzz.${harness} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/run ${harness} ${BUILDS}/asan/tests/fuzz)
     set_tests_properties(fuzz.${harness} PROPERTIES LABELS fuzz)
     if(LONG)
