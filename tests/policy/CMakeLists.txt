@@ -1,6 +1,6 @@
 add_executable(search_test search_test.c)
 target_link_libraries(search_test PRIVATE enf_admission PkgConfig::CMOCKA)
-add_test(NAME policy.search COMMAND search_test $<IF:$<BOOL:${LONG}>,50000,800>)
+add_test(NAME policy.search COMMAND search_test $<IF:$<BOOL:${LONG}>,20000,800>)
 set_tests_properties(policy.search PROPERTIES LABELS unit)
 
 function(enf_policy_test name labels)

@@ -271,6 +271,13 @@ class Lint(Commands):
             seen |= {row[:2] for row in wanted}
         self.assertLessEqual({("alone", "region"), ("alone", "operator"), ("failure", "node"), ("failure", "shut")}, seen)
 
+    def test_a_roster_of_more_nodes_than_a_stage_can_have(self):
+        spec = "enfilade: spec/v1\nnetwork: test.example\nnodes:\n" + "".join(
+            f'  - {{name: n{i}, role: hsm, address: "127.0.1.{i + 1}:7600", region: r{i % 5}, operator: o{i // 13}}}\n' for i in range(64))
+        text = policy(tpm(A), "    min_operators: 4\n").replace("need: 1", "need: 4")
+        report = self.said("policy", "lint", self.file(text), "--spec", self.file(spec))
+        self.assertEqual(warnings(report, "failure"), {("failure", "vendor", "softhsm")})
+
     def test_each_warning_comes_for_its_cause_alone(self):
         second = "  - {name: vault, need: 1, audit: local, factors: %s}\n"
         template = "  - {name: %s, stages: [{name: s, need: %d, audit: confirmed, factors: %s}]}\n"
@@ -302,7 +309,7 @@ class New(Commands):
     NEEDED = ("--network", "test.example", "--name", "p", "--operations", "a, b", "--owners", vkey("dba"))
 
     def test_answers_make_a_policy_that_judges_by_them(self):
-        factor = self.file(f"# from an image\nevidence:\n  format: tpm2\n  pcrs:\n    - {{index: 7, values: [{A}]}}")
+        factor = self.file(f"---\n# from an image\nevidence:\n  format: tpm2\n  pcrs:\n    - {{index: 7, values: [{A}]}}")
         answers = ["", "web-*", factor, "10.0.0.0/8 fd00::/8", "08:00-18:00", "", "Asia/Tokyo", f"{vkey('al')},{vkey('bo')}", "2", "5"]
         out = self.dir / "new.yaml"
         self.call("policy", "new", *self.NEEDED, "--out", out, stdin="".join(f"{answer}\r\n" for answer in answers).encode())

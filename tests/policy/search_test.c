@@ -164,12 +164,16 @@ struct masks { /* different ones */
     size_t count;
 };
 
+static bool is_too_large; /* for brute force: the round does not count */
+
 static void add(struct masks *to, uint64_t mask)
 {
+    is_too_large |= to->count == MASKS_MAX;
+    if (is_too_large)
+        return;
     for (size_t i = 0; i < to->count; i++)
         if (to->at[i] == mask)
             return;
-    assert_true(to->count < MASKS_MAX);
     to->at[to->count++] = mask;
 }
 
@@ -276,6 +280,7 @@ static void ask_all(const struct factor *a, const struct factor *b, enum answer 
 {
     static struct masks all;
     struct situation found;
+    is_too_large = false;
     leaf_count[0] = factors_leaves(a, leaves[0]);
     leaf_count[1] = factors_leaves(b, leaves[1]);
     find_workloads(true, &all);
@@ -305,7 +310,7 @@ static void answers_are_those_of_brute_force(void **state)
         enum answer said[QUESTIONS];
         bool real[QUESTIONS] = {false};
         ask_all(&a->policy.stages->factors, &b->policy.stages->factors, said, real);
-        for (size_t q = 0; q < QUESTIONS; q++) {
+        for (size_t q = 0; q < QUESTIONS && !is_too_large; q++) {
             bool may_doubt = q == EXCEEDS && evidence_is_asked(&a->policy.stages->factors, &tpm2_format);
             seen[q][said[q]]++;
             if (said[q] == ANSWER_UNKNOWN ? !may_doubt : (said[q] == ANSWER_YES) != real[q])

@@ -9,7 +9,7 @@ import ssl
 import unittest
 import zoneinfo
 
-from drafts import A, tpm, warnings
+from drafts import A, tpm, vkey, warnings
 from world import BIN, World, execute, until
 
 SPEC = """enfilade: spec/v1
@@ -50,7 +50,8 @@ class Network(World):
         good = [f"{{device_ca: {{sha256: [{ca}]}}}}", '{device_name: {patterns: ["web-*"]}}', window(-1, 1), tpm(ZERO, more="max_boot_age_s: 3600, ")]
         self.secrets = {"good": (f"{{all: [{', '.join(good)}]}}", None), "ca": (f"{{device_ca: {{sha256: [{A}]}}}}", "device"),
                         "name": ('{device_name: {patterns: ["*-2"]}}', "device"), "zone": (window(-15, -13), "time"),
-                        "boot": (tpm(ZERO, more="max_boot_age_s: 0, "), "evidence"), "pcr": (tpm(A), "evidence")}
+                        "boot": (tpm(ZERO, more="max_boot_age_s: 0, "), "evidence"), "pcr": (tpm(A), "evidence"),
+                        "people": ("{approvals: {count: 1, of: people, text: t, within_s: 60}}", "approvals")}
         notes = [self.sign(name, self.text(name, factors)) for name, (factors, _) in self.secrets.items()]
         self.run("network", "publish", self.net, notes[1])
         self.too_early = self.run("document", "status", "--network", self.net, code=3).err
@@ -72,6 +73,8 @@ class Network(World):
     def text(self, name, factors):
         head = (self.net / "config/policy-default.note").read_text().partition("stages:")[0]
         head = re.sub("operations: .*", f"operations: [{name}]", head.replace("name: default", f"name: {name}"))
+        if "approvals" in factors:
+            head += f"approvers: [{{name: people, people: [{{key: {vkey('alice')}}}]}}]\n"
         return head + f"stages:\n  - {{name: gate, need: 1, audit: local, factors: {factors}}}\n"
 
     def sign(self, name, text, *more, keys=("policy", "owner-owner"), code=0):
@@ -98,7 +101,8 @@ class Walks(unittest.TestCase):
     def test_nodes_judge_as_list_says(self):
         until(lambda: self.listed("boot")["boot"]["state"] == "missing", 5, "the TPM has run for a second")
         listed = self.listed()
-        for name, (_, error) in self.w.secrets.items():
+        self.assertEqual(listed["people"]["state"], "approval")
+        for name, (_, error) in list(self.w.secrets.items())[:-1]:  # the last one would wait
             with self.subTest(name):
                 done = self.w.enfilade("open", name)
                 self.assertEqual((listed[name]["state"], done.code, done.out), ("missing", 3, "") if error else ("ready", 0, "open sesame"), done.err)

@@ -11,6 +11,7 @@
 #include "orchestrator/cli/sound.h"
 #include <string.h>
 
+#define NODES_MAX 1000 /* of a roster */
 #define BY_NAME TRAIT_COUNT
 
 struct party { /* the nodes with this value of a trait, or the one of this name */
@@ -52,23 +53,40 @@ static bool is_member(const struct envelope_stage *stage, const struct roster_no
     return false;
 }
 
-/* Of more nodes than a stage can have, each stage gets others. False: some were left out. */
+/* Again and again the one that has least in common with those taken. */
+static void take_varied(const struct roster_node **some, size_t count, struct pool_stage *to)
+{
+    unsigned shared[NODES_MAX] = {0};
+    while (to->count < SLOT_MAX && to->count < count) {
+        size_t best = 0;
+        for (size_t i = 1; i < count; i++)
+            best = shared[i] < shared[best] ? i : best;
+        to->node[to->count++] = some[best];
+        shared[best] = SLOT_MAX * TRAIT_COUNT; /* more than any other can reach */
+        for (size_t i = 0; i < count; i++)
+            for (enum trait t = 0; t < TRAIT_COUNT; t++)
+                shared[i] += strcmp(rules_trait(some[i], t), rules_trait(some[best], t)) == 0;
+    }
+}
+
+/* Each stage begins elsewhere in the roster, so that they get different nodes of a large one. False: some were left
+ * out. */
 static bool fill_stage(const struct question *q, size_t index, const struct envelope_stage *sealed,
                        struct pool_stage *to)
 {
     const struct roster *all = q->scene->roster;
     const struct policy_stage *stage = &q->template->stages[index];
+    const struct roster_node *some[NODES_MAX];
+    size_t count = 0;
     to->need = sealed != NULL ? sealed->need : stage->need;
-    for (size_t i = 0; i < all->count; i++) {
+    for (size_t i = 0; i < all->count && count < NODES_MAX; i++) {
         const struct roster_node *n = &all->nodes[(i + index * all->count / q->template->stage_count) % all->count];
         bool is_admitted = (sealed != NULL && q->is_alone) || rules_filters(stage, n, NULL) == 0;
-        if ((n->roles & NODE_HSM) == 0 || !is_admitted || !is_there(q, n) || (sealed != NULL && !is_member(sealed, n)))
-            continue;
-        if (to->count == SLOT_MAX)
-            return false;
-        to->node[to->count++] = n;
+        if ((n->roles & NODE_HSM) != 0 && is_admitted && is_there(q, n) && (sealed == NULL || is_member(sealed, n)))
+            some[count++] = n;
     }
-    return true;
+    take_varied(some, count, to);
+    return count <= SLOT_MAX;
 }
 
 /* Of a larger network every node has a committee of its own, which is not judged here. */
@@ -205,7 +223,7 @@ static bool is_first_with(const struct roster *all, size_t index, unsigned by)
 static void tell_lost_nodes(const struct phrase groups[3], bool is_sealed, struct remarks *r)
 {
     if (groups[0].text[0] != '\0')
-        remarks_note(r, TOPIC_LOST, "shuts", "", "%s: secrets stay shut", groups[0].text);
+        remarks_note(r, TOPIC_LOST, "shuts", "", "%s: secrets may stay shut, see above", groups[0].text);
     if (groups[1].text[0] != '\0')
         remarks_note(r, TOPIC_LOST, "tight", "", "%s: all opens, but a stage has no member to spare", groups[1].text);
     if (groups[2].text[0] != '\0')

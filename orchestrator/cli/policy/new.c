@@ -116,7 +116,7 @@ static void write_evidence(struct bytes text, struct buf *out)
     struct cursor c = {text};
     struct bytes line;
     for (bool is_first = true; cursor_line(&c, &line) == 0;) {
-        if (line.len == 0 || (is_first && line.p[0] == '#'))
+        if (line.len == 0 || bytes_is(line, "---") || (is_first && line.p[0] == '#'))
             continue;
         buf_printf(out, "        %s %.*s\n", is_first ? "-" : " ", (int)line.len, (const char *)line.p);
         is_first = false;
@@ -212,10 +212,13 @@ static int read_evidence(struct answers *a, struct err *err)
     return rc;
 }
 
-/* The user has seen no text yet: of "SOURCE: line 3, column 1: KEY: what" only the end helps. */
+/* The user has seen no text yet: of "SOURCE: line 3, column 1: KEY: what" only the end helps, and of a
+ * file's factor its key. */
 static int without_place(const struct err *why, struct err *err)
 {
-    const char *text = why->text;
+    const char *text = why->text, *key = strstr(text, "].evidence.");
+    if (key != NULL)
+        return err_set(err, ERR_USAGE, "%s", key + 2);
     for (int i = 0; i < 3 && strncmp(why->text, SOURCE ": line ", strlen(SOURCE ": line ")) == 0; i++)
         text = strstr(text, ": ") != NULL ? strstr(text, ": ") + 2 : text;
     return err_set(err, ERR_USAGE, "%s", text);
