@@ -313,6 +313,8 @@ class DeskTest(unittest.TestCase):
             head = b"POST /add-checkpoint HTTP/1.1\r\nContent-Length: 999999999\r\n\r\n"
             idle[-1].sendall(head.ljust(128 * 1024, b"x"))
             self.assertIn(b" 400 ", idle[-1].recv(100))
+            w.localnet("stop", "c1")
+            w.localnet("start", "c1")
         finally:
             for line in idle:
                 line.close()
