@@ -130,9 +130,9 @@ class Keyed(world.World):
         env = {**self.env, "ENFILADE_CONFIG": str(self.config())}
         return execute(["bash", "-euo", "pipefail", "-c", script], env, stdin=stdin, cwd=self.dir)
 
-    def entries(self):
-        """In all nodes' logs."""
-        return sum(row["tree_size"] for name, row in self.status().items() if name in NODES)
+    def releases(self):
+        """Of all nodes."""
+        return sum(row["counters"]["releases"] for name, row in self.status().items() if name in NODES)
 
     @contextlib.contextmanager
     def library(self, path):

@@ -143,7 +143,7 @@ class Decrypt(Case):
         (w.dir / "long").write_bytes(bytes(256 * 1024 + 1))
         succeeds("""jose jwk gen -i '{"kty": "EC", "crv": "P-384"}' >p384.jwk""")
         direct = {"alg": "ECDH-ES", "enc": "A256GCM"}
-        before = w.entries()
+        before = w.releases()
         for text, words in (("", "is empty"), ('{"ciphertext": ""}', "compact form"), (good + ".", "has 6"), (good.strip()[:-2], "a tag of 16"),
                             (self.encrypt({**direct, "enc": "A128CBC-HS256"}), "must be A256GCM"),
                             (self.encrypt({**direct, "alg": "ECDH-ES+A128KW"}), "must be ECDH-ES"),
@@ -151,7 +151,7 @@ class Decrypt(Case):
                             (self.encrypt(direct, "long"), "more than 256 KiB")):
             with self.subTest(words):
                 self.fails(self.decrypt(text), 2, words)
-        self.assertEqual(w.entries(), before)
+        self.assertEqual(w.releases(), before)
 
 
 class Library(Case):
@@ -199,10 +199,10 @@ class Module(Case):
 
     def handshakes(self):
         """Each is a walk; none is made under another measurement, and the server gets over that."""
-        before = w.entries()
+        before = w.releases()
         self.assertIn(b" 200 ", self.get())
         self.assertIn(b" 200 ", self.get(ssl.TLSVersion.TLSv1_2))
-        self.assertEqual(w.entries(), before + 4)
+        self.assertEqual(w.releases(), before + 4)
         self.addCleanup(w.boot)
         w.boot(steps=2)
         self.assertRaises(OSError, self.get)
