@@ -41,7 +41,7 @@ def main(arguments):
                 scene.leave_out(mutant)
                 is_good, words = verdict(scene, function, mutant)
                 failed += not is_good
-                print(f"{name:36} {mutant or '':20} {time.monotonic() - started:5.2f} s  {words}", flush=True)
+                print(f"{name:42} {mutant or '':20} {time.monotonic() - started:5.2f} s  {words}", flush=True)
     finally:
         scene.close()
     return 1 if failed else 0

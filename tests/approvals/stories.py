@@ -192,7 +192,8 @@ def a_watcher_is_told(scene):
     before, first = guests(), scene.waiting("single")
     told(first)
     assert guests() == before
-    scene.restart("n2", "n3")
+    scene.localnet("stop", "n2", "n3")
+    scene.localnet("start", "n2", "n3")
     second = scene.waiting("unlock")
     told(second)
     for workload in (first, second):
@@ -256,16 +257,21 @@ def what_cannot_be_signed(scene):
 
 @case()
 def time_passes(scene):
-    """Last, since the clocks jump. A wait outlasts the workload's deadline; a request that was left ends, and the ledger says so."""
+    """Last, since the clocks jump. A wait outlasts the workload's deadline, a thought the approver's connections; a request
+    that was left ends, and the ledger says so."""
     stays, leaves = scene.waiting("unlock"), scene.waiting("single")
     matter = scene.shown(leaves.id, 3)
+    scene.shown(stays.id, 2)
     leaves.close()
     until(lambda: not scene.listed()[leaves.id]["awaited"], 5, "the nodes miss the workload")
+    slow = scene.start(Terminal, "approve", "yes", stays.id, *scene.keys["alice"], config="approver")
+    slow.shows("Approve it")
     scene.jump(100)
     until(lambda: leaves.id not in scene.listed(), 5, "the request is gone")
     for node in NODES:
         entry, = until(lambda n=node: scene.entries(n, walk_id(matter)), 5, "its entry")
         assert (entry["type"], entry["code"]) == (DENY, APPROVALS)
-    for who in ("alice", "bob"):
-        scene.approve(who, "yes", stays.id)
+    slow.types("y\n")
+    assert slow.ends() == 0, slow.seen
+    scene.approve("bob", "yes", stays.id)
     stays.opens()

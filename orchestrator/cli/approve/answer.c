@@ -80,7 +80,7 @@ int answer_give(struct rounds *r, const struct matter *m, bool is_yes, const cha
     char hash[2 * HASH_LEN + 1];
     answer_draft(m, is_yes, comment, &a);
     TRY(sign(r->pen, m->me, &a, err));
-    TRY(rounds_gather(r, true, err));
+    TRY(rounds_gather(r, false, err)); /* a person may have thought for longer than a connection lasts */
     for (size_t i = 0; i < m->member_count; i++)
         count += (to[count] = rounds_find(r, m->members[i].node)) != NULL;
     size_t taken = rounds_post(r, &a, to, count);

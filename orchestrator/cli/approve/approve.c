@@ -296,7 +296,7 @@ static int do_watch(struct desk *d, struct err *err)
         else if (!present(d, m))
             return 0;
         trouble = (struct err){0};
-        (void)!look(d, true, &trouble);
+        (void)!look(d, m == NULL, &trouble);
     }
     return err_set(err, trouble.code, "%s", trouble.text);
 }

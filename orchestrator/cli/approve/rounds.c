@@ -10,6 +10,7 @@
 #define ANSWER_MS 8000u
 #define PATIENCE_MS 1000u /* after that the user hears whom we wait for */
 #define SILENCE_MS 60000u /* a node says something every 20 s */
+#define TOGETHER_MS 250u  /* for the other members to tell the same news */
 #define PAUSE_MIN_MS 500u
 #define PAUSE_MAX_MS 15000u
 
@@ -234,7 +235,8 @@ void rounds_wait(struct rounds *r)
     for (size_t i = 0; i < r->count; i++)
         if (r->stops[i]->dial == NULL && r->stops[i]->due_ms > now && r->stops[i]->due_ms < until_ms)
             until_ms = r->stops[i]->due_ms;
-    (void)!loop_run_while(r->loop, &r->is_quiet, until_ms);
+    if (loop_run_while(r->loop, &r->is_quiet, until_ms))
+        loop_pause(r->loop, TOGETHER_MS);
 }
 
 void rounds_close(struct rounds *r)
