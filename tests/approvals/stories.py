@@ -3,11 +3,12 @@ import hashlib
 import json
 import re
 import signal
+import sys
 
 from scene import NODES, PASSPHRASE, PIN, SECRET, SOFTHSM, TEXT, Running, Terminal, case, moment
 from attacker import DENY, GRANT, must
 from enfilade_ref import note, walk, wire
-from world import BIN, execute, promised, read_line, until
+from world import BIN, TOP, execute, promised, read_line, until
 
 REFUSED, APPROVALS = 52, 38  # wire codes
 
@@ -232,6 +233,27 @@ def a_release_train(scene):
     assert opens() and scene.listed()[id_]["ended_by"] == "alice"  # n1 has not heard of it
     scene.revoke("--revoke-standing", hash_)
     assert not opens()
+
+
+@case()
+def the_library_waits_beyond_its_deadline(scene):
+    sys.path.append(str(TOP / "tests/library"))
+    import handle
+    h = handle.Handle(scene.config())
+    r = handle.Request(h, "single", "unseal")
+    deadline_s = promised(1)
+    try:
+        assert (r.set("reason", "ticket 8"), r.set("deadline", int(1000 * deadline_s)), r.start()) == ("ok", "ok", "pending")
+        text = until(lambda: r.step() and r.notices("approvals"), 5, "it tells that it waits")[0]
+        id_ = re.search(r"request ([0-9a-f]{16})", text)[1]
+        assert until(lambda: scene.listed().get(id_), 5, "it is shown")["reason"] == "ticket 8"
+        assert r.finish(deadline_s + 0.5) == "silent", r.result.text
+        for who in ("alice", "bob"):
+            scene.approve(who, "yes", id_)
+        assert (r.finish(), r.take()[0]) == ("ok", SECRET.encode())
+    finally:
+        r.free()
+        h.close()
 
 
 @case()
