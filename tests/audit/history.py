@@ -92,10 +92,9 @@ class History:
         for log in self.logs.values():
             log.append(type=START, time_ms=first_ms)
         weights = [(1 + day / days) * (0.3 if time.gmtime(first_ms // 1000 + day * 86400).tm_wday > 4 else 1) for day in range(days)]
-        times = sorted(first_ms + day * DAY_MS + self.random.randrange(DAY_MS // 100) * 100
-                       for day in self.random.choices(range(days), weights, k=count))
-        for number, time_ms in enumerate(dict.fromkeys(times)):
-            self.walks.append(self.make_walk(len(set(times)) - number if number > count - 40 else None, time_ms))
+        times = sorted({first_ms + day * DAY_MS + self.random.randrange(DAY_MS // 100) * 100
+                        for day in self.random.choices(range(days), weights, k=count)})
+        self.walks = [self.make_walk(len(times) - number, time_ms) for number, time_ms in enumerate(times)]
         for log in self.logs.values():
             log.append(type=PRUNE, time_ms=times[-1] + 100, minimum=256, size=256, root=digest("any"))
             log.close()
