@@ -1,7 +1,7 @@
 // page: finds entries in the export beside it and shows what tlog.js says of them. Text gets into the page as text only.
 "use strict";
 (() => {
-  const SHOWN_MAX = 200, NEWEST = 20, PRUNE = 9;
+  const LISTED_MAX = 200, NEWEST = 20, PRUNE = 9;
   const HAPPENED = [null, "the node started", "share released", "the same share sent again", "refused", "a document came into force",
                     "halted", "noted other nodes' logs", "proof of a fork", "older entries pruned"];
   const $ = id => document.getElementById(id);
@@ -156,9 +156,9 @@
     if (!isIndex && !isWalk && !isTime) return show(mine, [], "warn", "Give a walk id (six digits of it or more), an entry's number, or a day.");
     const day = query.replace("t", " ").replace("z", "");
     const found = await collect(mine, entry => isIndex && entry.index === +query || isWalk && entry.walk.startsWith(query) ||
-                                isTime && entry.walk && entry.time.startsWith(day), isIndex && !isWalk ? 1 : SHOWN_MAX);
+                                isTime && entry.walk && entry.time.startsWith(day), isIndex && !isWalk ? 1 : LISTED_MAX);
     if (found.length === 0) return show(mine, [], "warn", `Nothing in this log matches ${query}.${lack()}`);
-    return show(mine, found, "", found.length === SHOWN_MAX ? `The newest ${SHOWN_MAX} that match; add an hour to see others:` : `${found.length} found:`);
+    return show(mine, found, "", found.length === LISTED_MAX ? `The newest ${LISTED_MAX} that match; add an hour to see others:` : `${found.length} found:`);
   }
 
   async function findReport(mine, file) {
