@@ -1,9 +1,7 @@
 /* walk: stages in order, and attempts at their members. */
-#include "common/base/clock.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/walk/walk_inside.h"
-#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -237,19 +235,6 @@ static void on_pending(void *arg)
     walk_step(a->walk);
 }
 
-static void expect_link(const struct walk *w, struct links_expect *ret)
-{
-    *ret = (struct links_expect){.network = bytes_str(w->in.network),
-                                 .generation = w->in.envelope->envelope.generation,
-                                 .now_ms = now_ms(),
-                                 .skew_ms = CLOCK_SKEW_MS};
-    memcpy(ret->sid, w->session.sid, HASH_LEN);
-    memcpy(ret->eid, w->session.eid, HASH_LEN);
-    memcpy(ret->chain_hash, w->session.chain_hash, HASH_LEN);
-    memcpy(ret->policy_hash, w->in.policy->hash, HASH_LEN);
-    memcpy(ret->envelope_hash, w->in.envelope->hash, HASH_LEN);
-}
-
 /* The next stage's nodes would ask us for documents that this link names and we lack. */
 static bool names_newer(struct attempt *a, const struct harvested *g, char *what, size_t what_len)
 {
@@ -265,27 +250,6 @@ static bool names_newer(struct attempt *a, const struct harvested *g, char *what
     return false;
 }
 
-static int take_release(struct attempt *a, const struct msg_release *release, struct harvested *g, struct err *err)
-{
-    struct walk *w = a->walk;
-    struct links_expect expect;
-    expect_link(w, &expect);
-    struct harvest_order order = {.expect = &expect,
-                                  .e = w->e,
-                                  .chain = w->in.chain,
-                                  .envelope = w->in.envelope,
-                                  .policy = w->in.policy,
-                                  .roster = w->roster,
-                                  .node = roster_find(w->roster, bytes_str(member_of(a)->node)),
-                                  .stage = w->stage,
-                                  .slot = member_of(a)->slot,
-                                  .prevhash = w->prevhash,
-                                  .previous = w->stage > 1 ? w->grants[w->stage - 2] : NULL,
-                                  .previous_count = w->stage > 1 ? w->grant_count[w->stage - 2] : 0};
-    return order.node != NULL ? harvest(&order, &release->link, release->answer, g, err)
-                              : err_set(err, ERR_NOT_FOUND, "it is no longer in the roster");
-}
-
 static void on_release(void *arg, const struct msg_release *release)
 {
     struct attempt *a = arg;
@@ -294,7 +258,7 @@ static void on_release(void *arg, const struct msg_release *release)
     char what[64];
     struct harvested *g = &w->grants[w->stage - 1][w->grant_count[w->stage - 1]];
     harvest_init(g);
-    int rc = take_release(a, release, g, &err);
+    int rc = walk_grants_take(a, release, g, &err);
     if (rc == 0 && names_newer(a, g, what, sizeof(what))) {
         harvest_done(g);
         on_behind(a, what);
@@ -391,12 +355,6 @@ static void people_await(struct walk *w)
 
 /* ---- stages */
 
-static int compare_grants(const void *a, const void *b)
-{
-    const struct harvested *x = a, *y = b;
-    return (x->slot > y->slot) - (x->slot < y->slot);
-}
-
 static void stage_begin(struct walk *w)
 {
     const struct chain_stage *s = stage_of(w);
@@ -414,67 +372,11 @@ static void stage_begin(struct walk *w)
         walk_finish(w, w->err.code);
 }
 
-/* Links of the stage that is done go to all later ones. */
-static void stage_links(struct walk *w)
-{
-    for (size_t i = 0; i < w->grant_count[w->stage - 1]; i++) {
-        const struct harvested *g = &w->grants[w->stage - 1][i];
-        w->links[w->link_count] = (struct msg_link){buf_view(&g->body), buf_view(&g->entry), buf_view(&g->receipt)};
-        memcpy(w->link_hashes[w->link_count], g->link_hash, HASH_LEN);
-        w->link_count++;
-    }
-}
-
-/* A share that came from a member who may not serve with the others. */
-static void drop_surplus(struct walk *w)
-{
-    struct harvested *g = w->grants[w->stage - 1];
-    size_t *count = &w->grant_count[w->stage - 1];
-    for (unsigned m = 0; m < w->plan.count; m++)
-        for (size_t i = 0; w->plan.members[m].state != PLAN_GOT && i < *count; i++)
-            if (g[i].slot == stage_of(w)->members[m].slot) {
-                harvest_done(&g[i]);
-                g[i] = g[--*count];
-            }
-}
-
-/* `need` shares into the stage's secret; then nobody needs the shares, nor the tags that led here. */
-static int stage_end(struct walk *w)
-{
-    struct harvested *g = w->grants[w->stage - 1];
-    size_t count = w->grant_count[w->stage - 1];
-    uint8_t x[SLOT_MAX];
-    struct secret *y[SLOT_MAX];
-    assert(count == w->plan.need);
-    qsort(g, count, sizeof(*g), compare_grants);
-    for (size_t i = 0; i < count; i++) {
-        x[i] = (uint8_t)g[i].slot;
-        y[i] = g[i].share;
-    }
-    int rc = shamir_combine(x, y, (unsigned)count, &w->secrets[w->stage - 1]);
-    if (rc != 0)
-        return err_set(&w->err, rc, "stage %s: the shares do not combine", stage_of(w)->name);
-    if (g->result != NULL) { /* of the envelope's key: it stands for the last stage's secret */
-        secret_free(w->secrets[w->stage - 1]);
-        w->secrets[w->stage - 1] = g->result;
-        g->result = NULL;
-    }
-    for (size_t i = 0; i < count; i++) {
-        secret_free(g[i].share);
-        g[i].share = NULL;
-    }
-    for (size_t i = 0; w->stage > 1 && i < w->grant_count[w->stage - 2]; i++)
-        harvest_forget(&w->grants[w->stage - 2][i]);
-    stage_links(w);
-    return 0;
-}
-
 static void stage_done(struct walk *w)
 {
     route_passed(w->in.route, w->stage - 1, &w->plan);
     stop_all(w, "no longer needed");
-    drop_surplus(w);
-    int rc = stage_end(w);
+    int rc = walk_grants_combine(w);
     if (rc != 0 || w->stage == w->in.chain->chain.stage_count) {
         walk_finish(w, rc);
         return;
@@ -538,29 +440,6 @@ static void walk_step(struct walk *w)
 
 /* ---- life */
 
-static int make_session(struct walk *w, struct err *err)
-{
-    struct tls_context *tls;
-    struct rng rng = rng_system();
-    struct sid_fields f = {.network = bytes_str(w->in.network)};
-    TRY(depot_tls(w->in.depot, &tls, err));
-    int rc = ec_key_new(&w->e);
-    if (rc == 0)
-        rc = rng.fill(rng.arg, w->session.client_nonce, NONCE_LEN);
-    if (rc != 0)
-        return err_set(err, rc, "cannot make a session key");
-    ec_key_point(w->e, w->point);
-    ec_point_spki_hash(w->point, w->session.eid);
-    tls_own_key_hash(tls, w->session.client_key_hash);
-    memcpy(w->session.chain_hash, w->in.chain->hash, HASH_LEN);
-    memcpy(f.eid, w->session.eid, HASH_LEN);
-    memcpy(f.client_key_hash, w->session.client_key_hash, HASH_LEN);
-    memcpy(f.client_nonce, w->session.client_nonce, NONCE_LEN);
-    memcpy(f.chain_hash, w->session.chain_hash, HASH_LEN);
-    context_sid(&f, w->session.sid);
-    return 0;
-}
-
 int walk_new(const struct walk_inputs *in, struct walk **ret, struct err *err)
 {
     struct document *roster = shelf_find(depot_shelf(in->depot), DOCUMENT_ROSTER, BYTES_NONE);
@@ -577,7 +456,7 @@ int walk_new(const struct walk_inputs *in, struct walk **ret, struct err *err)
     report_init(&w->report, in->observer, in->observer_arg);
     int rc = walk_lineup_init(w, err);
     if (rc == 0)
-        rc = make_session(w, err);
+        rc = walk_begin_session(w, err);
     if (rc != 0) {
         w->in.earlier = NULL;
         walk_free(w);

@@ -1,7 +1,30 @@
-/* walk_begin: the Begin for one member. */
+/* walk_begin: the session, and its Begin for one member. */
 #include "orchestrator/walk/walk_inside.h"
 #include <assert.h>
 #include <string.h>
+
+int walk_begin_session(struct walk *w, struct err *err)
+{
+    struct tls_context *tls;
+    struct rng rng = rng_system();
+    struct sid_fields f = {.network = bytes_str(w->in.network)};
+    TRY(depot_tls(w->in.depot, &tls, err));
+    int rc = ec_key_new(&w->e);
+    if (rc == 0)
+        rc = rng.fill(rng.arg, w->session.client_nonce, NONCE_LEN);
+    if (rc != 0)
+        return err_set(err, rc, "cannot make a session key");
+    ec_key_point(w->e, w->point);
+    ec_point_spki_hash(w->point, w->session.eid);
+    tls_own_key_hash(tls, w->session.client_key_hash);
+    memcpy(w->session.chain_hash, w->in.chain->hash, HASH_LEN);
+    memcpy(f.eid, w->session.eid, HASH_LEN);
+    memcpy(f.client_key_hash, w->session.client_key_hash, HASH_LEN);
+    memcpy(f.client_nonce, w->session.client_nonce, NONCE_LEN);
+    memcpy(f.chain_hash, w->session.chain_hash, HASH_LEN);
+    context_sid(&f, w->session.sid);
+    return 0;
+}
 
 static void add_version(struct attempt *a, const struct document *d)
 {

@@ -78,7 +78,14 @@ void walk_words_suspects(const struct walk *w, const struct route_set *suspects,
 MUST_CHECK int walk_lineup_init(struct walk *w, struct err *err);
 void walk_lineup_plan(struct walk *w); /* tells the new plan of the stage what policy and needs allow */
 
+/* walk_grants.c */
+MUST_CHECK int walk_grants_take(struct attempt *a, const struct msg_release *release, struct harvested *g,
+                                struct err *err);
+/* `need` shares into the stage's secret; then nobody needs the shares, nor the tags that led here. Words in w->err. */
+MUST_CHECK int walk_grants_combine(struct walk *w);
+
 /* walk_begin.c */
+MUST_CHECK int walk_begin_session(struct walk *w, struct err *err);
 void walk_begin_fill(struct attempt *a);
 
 /* walk_documents.c */

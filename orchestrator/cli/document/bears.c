@@ -7,8 +7,13 @@
 static size_t nodes_to_bear_one(const struct document *policy)
 {
     size_t nodes = 0;
-    for (size_t i = 0; i < policy->policy.stage_count; i++)
-        nodes += policy->policy.stages[i].need + 1;
+    for (size_t i = 0; i < policy->policy.template_count; i++) {
+        const struct policy_template *t = &policy->policy.templates[i];
+        size_t own = 0;
+        for (size_t s = 0; s < t->stage_count; s++)
+            own += t->stages[s].need + 1;
+        nodes = own > nodes ? own : nodes;
+    }
     while (losses_asks_mirrors(policy) && committee_quorum(nodes - 1) + 2 > nodes)
         nodes++;
     return nodes;

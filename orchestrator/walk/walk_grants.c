@@ -1,0 +1,101 @@
+/* walk_grants: what members gave, from a Release to the stage's secret. */
+#include "common/base/clock.h"
+#include "orchestrator/walk/walk_inside.h"
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+static void expect_link(const struct walk *w, struct links_expect *ret)
+{
+    *ret = (struct links_expect){.network = bytes_str(w->in.network),
+                                 .generation = w->in.envelope->envelope.generation,
+                                 .now_ms = now_ms(),
+                                 .skew_ms = CLOCK_SKEW_MS};
+    memcpy(ret->sid, w->session.sid, HASH_LEN);
+    memcpy(ret->eid, w->session.eid, HASH_LEN);
+    memcpy(ret->chain_hash, w->session.chain_hash, HASH_LEN);
+    memcpy(ret->policy_hash, w->in.policy->hash, HASH_LEN);
+    memcpy(ret->envelope_hash, w->in.envelope->hash, HASH_LEN);
+}
+
+int walk_grants_take(struct attempt *a, const struct msg_release *release, struct harvested *g, struct err *err)
+{
+    struct walk *w = a->walk;
+    struct links_expect expect;
+    expect_link(w, &expect);
+    struct harvest_order order = {.expect = &expect,
+                                  .e = w->e,
+                                  .chain = w->in.chain,
+                                  .envelope = w->in.envelope,
+                                  .policy = w->in.policy,
+                                  .roster = w->roster,
+                                  .node = roster_find(w->roster, bytes_str(member_of(a)->node)),
+                                  .stage = w->stage,
+                                  .slot = member_of(a)->slot,
+                                  .prevhash = w->prevhash,
+                                  .previous = w->stage > 1 ? w->grants[w->stage - 2] : NULL,
+                                  .previous_count = w->stage > 1 ? w->grant_count[w->stage - 2] : 0};
+    return order.node != NULL ? harvest(&order, &release->link, release->answer, g, err)
+                              : err_set(err, ERR_NOT_FOUND, "it is no longer in the roster");
+}
+
+static int compare_grants(const void *a, const void *b)
+{
+    const struct harvested *x = a, *y = b;
+    return (x->slot > y->slot) - (x->slot < y->slot);
+}
+
+/* Links of the stage that is done go to all later ones. */
+static void stage_links(struct walk *w)
+{
+    for (size_t i = 0; i < w->grant_count[w->stage - 1]; i++) {
+        const struct harvested *g = &w->grants[w->stage - 1][i];
+        w->links[w->link_count] = (struct msg_link){buf_view(&g->body), buf_view(&g->entry), buf_view(&g->receipt)};
+        memcpy(w->link_hashes[w->link_count], g->link_hash, HASH_LEN);
+        w->link_count++;
+    }
+}
+
+/* A share that came from a member who may not serve with the others. */
+static void drop_surplus(struct walk *w)
+{
+    struct harvested *g = w->grants[w->stage - 1];
+    size_t *count = &w->grant_count[w->stage - 1];
+    for (unsigned m = 0; m < w->plan.count; m++)
+        for (size_t i = 0; w->plan.members[m].state != PLAN_GOT && i < *count; i++)
+            if (g[i].slot == stage_of(w)->members[m].slot) {
+                harvest_done(&g[i]);
+                g[i] = g[--*count];
+            }
+}
+
+int walk_grants_combine(struct walk *w)
+{
+    drop_surplus(w);
+    struct harvested *g = w->grants[w->stage - 1];
+    size_t count = w->grant_count[w->stage - 1];
+    uint8_t x[SLOT_MAX];
+    struct secret *y[SLOT_MAX];
+    assert(count == w->plan.need);
+    qsort(g, count, sizeof(*g), compare_grants);
+    for (size_t i = 0; i < count; i++) {
+        x[i] = (uint8_t)g[i].slot;
+        y[i] = g[i].share;
+    }
+    int rc = shamir_combine(x, y, (unsigned)count, &w->secrets[w->stage - 1]);
+    if (rc != 0)
+        return err_set(&w->err, rc, "stage %s: the shares do not combine", stage_of(w)->name);
+    if (g->result != NULL) { /* of the envelope's key: it stands for the last stage's secret */
+        secret_free(w->secrets[w->stage - 1]);
+        w->secrets[w->stage - 1] = g->result;
+        g->result = NULL;
+    }
+    for (size_t i = 0; i < count; i++) {
+        secret_free(g[i].share);
+        g[i].share = NULL;
+    }
+    for (size_t i = 0; w->stage > 1 && i < w->grant_count[w->stage - 2]; i++)
+        harvest_forget(&w->grants[w->stage - 2][i]);
+    stage_links(w);
+    return 0;
+}
