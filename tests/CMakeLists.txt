@@ -29,6 +29,9 @@ add_subdirectory(python)
 add_subdirectory(models)
 if(FUZZ)
   add_subdirectory(fuzz)
+else() # never built: lint reads here how they are compiled
+  add_library(fuzz_linted OBJECT EXCLUDE_FROM_ALL fuzz/approval_fuzz.c fuzz/jwe_fuzz.c)
+  target_link_libraries(fuzz_linted PRIVATE enf_documents PkgConfig::JANSSON)
 endif()
 
 # The house's directions, read from the #include lines; and that this check can fail.

@@ -66,11 +66,11 @@ struct plan {
 enum plan_verb {
     PLAN_START,  /* ask `member` */
     PLAN_STOP,   /* give `member` up; the plan knows already */
-    PLAN_RECALL, /* `member` is not needed after all, and has not connected; the plan knows already */
-    PLAN_PEOPLE, /* nothing but approvals will help; stop whoever runs, and plan_resume when they have come */
     PLAN_WAIT,   /* nothing to do before wake_ms or the next event */
     PLAN_DONE,   /* `need` members gave their share; no others count as GOT any more */
     PLAN_OVER,   /* the stage cannot be completed; `code` says why */
+    PLAN_RECALL, /* `member` is not needed after all, and has not connected; the plan knows already */
+    PLAN_PEOPLE, /* nothing but approvals will help; stop whoever runs, and plan_resume when they have come */
 };
 struct plan_action {
     enum plan_verb verb;

@@ -22,6 +22,28 @@
 c_decl {
 \#include "orchestrator/walk/plan.h"
 \#include <string.h>
+/* States that differ only in times which the plan will not read again are one. */
+static void forget_the_past(struct plan *p)
+{
+    unsigned i;
+    for (i = 0; i < p->count; i++) {
+        struct plan_member *m = &p->members[i];
+        if (m->state != PLAN_RUNNING && m->state != PLAN_WAITING)
+            m->since_ms = 0;
+        if (!m->busy || (m->state != PLAN_RUNNING && m->state != PLAN_WAITING))
+            m->busy_from_ms = 0;
+    }
+}
+/* Nor does it matter when a stage began anew: all clocks are set back by as much. */
+static void turn_back(struct plan *p, unsigned long ms)
+{
+    unsigned i;
+    p->started_ms -= ms;
+    for (i = 0; i < p->count; i++) {
+        p->members[i].since_ms -= ms;
+        p->members[i].busy_from_ms -= ms;
+    }
+}
 }
 c_state "struct plan plan" "Global"
 c_state "unsigned long at_ms" "Global"
@@ -39,6 +61,7 @@ c_state "unsigned long from_ms" "Global" /* when the stage began, or began anew 
 #define WAIT 2
 #define DONE 3
 #define OVER 4
+#define RECALL 5
 
 byte verb, member, got, starts[MEMBERS];
 byte refusals; /* that hold everywhere, if they are right */
@@ -68,6 +91,7 @@ inline next()
         now.verb = a.verb;
         now.member = a.member;
         now.wake_ms = a.verb == PLAN_WAIT ? a.wake_ms : 0;
+        forget_the_past(&now.plan);
     }
 }
 
@@ -84,7 +108,7 @@ inline event(m)
 #if MEMBERS > 2
           starts[2] = asked[2];
 #endif
-          c_code { now.from_ms = now.at_ms; }
+          c_code { turn_back(&now.plan, now.at_ms - now.from_ms); now.at_ms = now.from_ms; }
        :: else
        fi
     :: seen[m] = A_SIGN; asked[m] = false;
@@ -104,9 +128,8 @@ active proctype stage()
 {
     c_code {
         memset(&now.plan, 0, sizeof(now.plan));
-        plan_init(&now.plan, NEED, MEMBERS, 0);
-        now.at_ms = 0;
-        now.from_ms = 0;
+        now.at_ms = now.from_ms = 100000; /* room for turn_back */
+        plan_init(&now.plan, NEED, MEMBERS, now.at_ms);
     };
     do
     :: atomic {
@@ -127,6 +150,12 @@ active proctype stage()
                assert(asked[member]);
                asked[member] = false;
                seen[member] = A_SIGN
+           :: verb == RECALL -> /* as if it had never been asked */
+               assert(asked[member]);
+               assert(c_expr { now.plan.members[now.member].state == PLAN_IDLE });
+               asked[member] = false;
+               starts[member]--;
+               seen[member] = NOTHING
            :: verb == DONE ->
                assert(got == NEED);
                ended = true; break
@@ -154,6 +183,7 @@ active proctype stage()
 #endif
                fi;
                member = 0
+           :: else -> assert(false) /* a verb that this model does not know */
            fi
        }
     od
