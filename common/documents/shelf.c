@@ -152,6 +152,17 @@ struct document *shelf_find_envelope(const struct shelf *s, const uint8_t owner[
     return best;
 }
 
+void shelf_forget_before(struct shelf *s, const struct document *envelope)
+{
+    const struct envelope *e = &envelope->envelope;
+    for (size_t i = s->envelopes.count; i-- > 0;) {
+        const struct document *d = s->envelopes.at[i];
+        if (memcmp(d->envelope.owner, e->owner, ED25519_PUBLIC_LEN) == 0 &&
+            memcmp(d->envelope.id, e->id, ENVELOPE_ID_LEN) == 0 && is_newer(envelope, d))
+            shelf_row_remove(&s->envelopes, i);
+    }
+}
+
 static void each_row(const struct row *r, void (*visit)(void *arg, struct document *d), void *arg)
 {
     for (size_t i = 0; i < r->count; i++)

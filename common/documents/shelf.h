@@ -63,6 +63,9 @@ struct document *shelf_find_hash(const struct shelf *s, enum document_type type,
 /* That owner's newest generation, or NULL: an id alone may be another owner's. */
 struct document *shelf_find_envelope(const struct shelf *s, const uint8_t owner[ED25519_PUBLIC_LEN],
                                      const uint8_t id[ENVELOPE_ID_LEN]);
+/* Drops the envelopes that this one, which shelf_find_envelope gave, has superseded. For a workload, which opens no
+ * others; a node keeps them for workloads that lag behind. */
+void shelf_forget_before(struct shelf *s, const struct document *envelope);
 /* The newest status ever accepted, even if its signers have lost their role since, or NULL: the next one may not take
  * back what it says. */
 const struct document *shelf_last_status(const struct shelf *s);

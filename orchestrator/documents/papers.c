@@ -185,6 +185,7 @@ static int find_envelope(const struct papers_search *s, const struct client_oper
     if (strcmp(d->envelope.operation, op->name) != 0)
         return err_set(err, ERR_CHAIN, "envelope %s is for operation '%s', not '%s'", hex, d->envelope.operation,
                        op->name);
+    shelf_forget_before(depot_shelf(s->depot), d);
     *ret = d;
     return 0;
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# soak_test: two threads on one handle while nodes are killed and the secret is sealed anew: nothing grows with the walks.
+# soak_test: two threads on one handle while nodes are killed and the secret is sealed anew: the process stays flat.
 """soak_test.py SECONDS [PAUSE_S]: a round is three walks, one of them cancelled; the pause between rounds is only to spare the machine.
 
 Control: without news_done in request_destroy the heap grows with every round."""
@@ -11,8 +11,7 @@ import time
 from stage import HOSTS, Stage, world
 
 VICTIMS = ["n1", "n3", "n6", "c1", "n2", "n4", "n7", "n5"]
-GENERATION_KB = 8  # the shelf keeps each generation's envelope, up to its limit
-FIGURES = {"heap kB": 128, "resident kB": 1024, "descriptors": 2, "threads": 0}  # how much each may differ
+FIGURES = {"heap kB": 256, "resident kB": 1024, "descriptors": 2, "threads": 0}  # how much each may differ
 
 
 def soak(w, seconds, pause_s):
@@ -55,8 +54,7 @@ def main(seconds, pause_s="2"):
     for column, (name, allowed) in enumerate(FIGURES.items(), 3):
         early, late = (statistics.median(row[column] for row in part) for part in (rows[quarter:2 * quarter], rows[-quarter:]))
         print(f"{name}: {early:.0f} in the second quarter, {late:.0f} in the last")
-        kept = GENERATION_KB * generation / 2 if name.endswith("kB") else 0
-        assert late - early <= allowed + kept, f"{name} grow"
+        assert late - early <= allowed, f"{name} grow"
 
 
 if __name__ == "__main__":

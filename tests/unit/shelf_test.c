@@ -796,6 +796,10 @@ static void generations_stand_beside_one_another(void **state)
                      ERR_SIGNATURE);
     assert_int_equal(offer_changed(net.envelope_text, "policy: db-policy\n", "policy: web-policy\n", key),
                      ERR_DOCUMENTS);
+    const struct document *newest = shelf_find_envelope(shelf, net.envelope->envelope.owner, net.envelope->envelope.id);
+    shelf_forget_before(shelf, newest);
+    assert_null(shelf_find_hash(shelf, DOCUMENT_ENVELOPE, net.envelope->hash));
+    assert_ptr_equal(shelf_find(shelf, DOCUMENT_ENVELOPE, bytes_str(net.envelope->name)), newest);
 }
 
 /* Only the dates move: what is sealed stays as it was, and chains that name the older text still find it. */
