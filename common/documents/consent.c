@@ -2,6 +2,7 @@
 #include "common/documents/consent.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
+#include "common/documents/shelf_archive.h"
 #include <string.h>
 
 /* ---- the case */
@@ -56,6 +57,7 @@ int consent_request(const struct shelf *shelf, const struct msg_request *request
     *ret_chain = chain;
     if (chain->type != DOCUMENT_CHAIN)
         return ERR_FORMAT;
+    shelf_recall(shelf, DOCUMENT_ENVELOPE, BYTES_NONE, chain->chain.envelope_hash);
     struct consent_session s = {.chain = chain,
                                 .policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash),
                                 .envelope = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, chain->chain.envelope_hash),

@@ -24,7 +24,7 @@ struct offer {
     struct bytes note;
     const char *source;
     uint64_t now_ms;
-    bool restore;
+    bool restore, is_recalled; /* is_recalled: from the archive; with restore */
     struct document_claim claim;
     struct document *taken;  /* set on acceptance, borrowed from the shelf */
     struct document *known;  /* set when it is there already */
@@ -96,6 +96,7 @@ static bool is_disposable(const struct offer *o, const struct document *d)
 /* Takes ownership of d on success. */
 static int row_add(struct offer *o, struct row *r, struct document *d)
 {
+    shelf_make_room(o->s, d);
     for (size_t i = 0; d->type != DOCUMENT_ROOT && r->count == r->max && i < r->count; i++)
         if (is_disposable(o, r->at[i])) {
             shelf_row_remove(r, i);
@@ -369,7 +370,8 @@ static int place_policy(struct offer *o, struct document *d)
         return equivocation(o, same);
     TRY(check_time(o, d));
     if (same == NULL) {
-        if (newest != NULL && d->version < newest->version && !status_names(o->s, d) && !envelope_names(o->s, d))
+        if (newest != NULL && d->version < newest->version && !o->is_recalled && !status_names(o->s, d) &&
+            !envelope_names(o->s, d))
             return stale(o, newest->version);
         return row_add(o, r, d);
     }
@@ -420,6 +422,13 @@ static int open_envelope(const struct offer *o, struct document **ret)
 static int place_envelope(struct offer *o, struct document *d)
 {
     const struct row *r = &o->s->envelopes;
+    const struct shelf_archive *a = &o->s->archive;
+    int rc = a->admit != NULL && !o->restore ? a->admit(a->arg, d, o->err) : 0;
+    if (rc != 0)
+        return err_wrap(o->err, rc, "%s", o->source);
+    o->known = shelf_find_hash(o->s, DOCUMENT_ENVELOPE, d->hash); /* the archive had it */
+    if (o->known != NULL)
+        return 0;
     for (size_t i = 0; i < r->count; i++)
         if (memcmp(r->at[i]->envelope.owner, d->envelope.owner, ED25519_PUBLIC_LEN) == 0 &&
             memcmp(r->at[i]->envelope.id, d->envelope.id, ENVELOPE_ID_LEN) == 0 && r->at[i]->version == d->version &&
@@ -437,7 +446,7 @@ static int offer_envelope(struct offer *o)
     struct document *d = NULL;
     TRY(open_envelope(o, &d));
     int rc = place_envelope(o, d);
-    if (rc != 0)
+    if (o->taken != d)
         document_unref(d);
     return rc;
 }
@@ -533,6 +542,12 @@ int shelf_restore(struct shelf *s, struct bytes note, const char *source, enum s
     TRY(rc);
     outcome(&o, ret_outcome, ret_document);
     return 0;
+}
+
+int shelf_bring_back(struct shelf *s, struct bytes note, struct err *err)
+{
+    struct offer o = {.s = s, .note = note, .source = "store", .restore = true, .is_recalled = true, .err = err};
+    return take(&o);
 }
 
 /* ---- opening elsewhere */

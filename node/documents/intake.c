@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define UNWRITTEN_MAX 256u /* only what is written can make room on the shelf */
+
 struct intake {
     struct worker_job job;
     struct papers *papers;
@@ -15,6 +17,7 @@ struct intake {
     const char *folder;        /* of the configuration, or NULL */
     struct left_out *left_out; /* with a folder */
     struct notes notes;
+    bool lent; /* the notes are still the caller's */
     size_t next_note, offered_bytes;
     struct shelf_judges judges; /* of the note that is being opened */
     struct document *opened;
@@ -31,7 +34,8 @@ static int start(struct intake *i);
 
 static void intake_free(struct intake *i)
 {
-    notes_done(&i->notes);
+    if (!i->lent)
+        notes_done(&i->notes);
     free(i->left_out);
     free(i);
 }
@@ -83,6 +87,8 @@ static void open_done(struct worker_job *job, bool cancelled)
         note_error(i, &i->open_err);
     if (i->open_err.code == ERR_FULL && i->folder == NULL)
         left_out_add(&i->papers->of_peers, item->claim.type, i->open_err.text);
+    if (i->papers->unwritten_count >= UNWRITTEN_MAX)
+        papers_flush(i->papers);
     shelf_judges_done(&i->judges);
     document_unref(i->opened);
     i->opened = NULL;
@@ -112,7 +118,8 @@ static void step(struct intake *i)
             note_error(i, &i->open_err);
             continue;
         }
-        if (is_held(i, item) || !shelf_judges(i->node->shelf, &item->claim, item->hash, &i->judges))
+        if (is_held(i, item) || papers_has_put_away(i->papers, item) ||
+            !shelf_judges(i->node->shelf, &item->claim, item->hash, &i->judges))
             continue; /* we have it, or a newer one */
         i->job = (struct worker_job){.run = open_run, .done = open_done};
         if (worker_submit(i->node->workers, &i->job) == 0)
@@ -221,6 +228,22 @@ int intake_offer(struct papers *p, const struct msg_note *notes, size_t count, c
         return rc;
     }
     TRY(enqueue(i));
+    *ret = i;
+    return 0;
+}
+
+int intake_notes(struct papers *p, struct notes *notes, void (*refused)(void *arg, const struct err *err),
+                 intake_done done, void *arg, struct intake **ret)
+{
+    struct intake *i = intake_new(p, done, arg);
+    if (i == NULL)
+        return ERR_NOMEM;
+    i->refused = refused;
+    i->notes = *notes;
+    i->lent = true;
+    TRY(enqueue(i));
+    i->lent = false;
+    *notes = (struct notes){.count = 0};
     *ret = i;
     return 0;
 }

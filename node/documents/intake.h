@@ -23,6 +23,10 @@ MUST_CHECK int intake_folder(struct papers *p, intake_done done, void *arg);
 /* The same; refused hears of every document that is not accepted, on the loop and before done. */
 MUST_CHECK int intake_folder_each(struct papers *p, void (*refused)(void *arg, const struct err *err), intake_done done,
                                   void *arg, struct intake **ret);
+/* The same for notes that the caller has read; on success they are the intake's, and *notes is empty. */
+struct notes;
+MUST_CHECK int intake_notes(struct papers *p, struct notes *notes, void (*refused)(void *arg, const struct err *err),
+                            intake_done done, void *arg, struct intake **ret);
 size_t intake_count(const struct papers *p); /* at work or waiting */
 /* Nothing will be called; the documents are judged all the same. */
 void intake_detach(struct intake *i);

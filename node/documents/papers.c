@@ -1,7 +1,10 @@
 /* papers: loading, accepting and persisting documents. */
 #include "node/documents/papers.h"
 #include "common/base/log.h"
+#include "common/documents/shelf_archive.h"
+#include "node/documents/archive.h"
 #include "node/documents/notes.h"
+#include "node/documents/recall.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +15,7 @@ struct paper { /* one accepted document on its way to the disk */
     struct papers *owner;
     struct document *document;
     bool is_held, is_step; /* it is on the shelf; as a step (shelf_step), too */
+    struct paper *next;    /* role config: in the same transaction */
     struct err err;
 };
 
@@ -47,6 +51,8 @@ static int put_document(struct store_txn *t, const struct paper *p, struct err *
 {
     const struct document *d = p->document;
     struct buf key;
+    if (d->type == DOCUMENT_ENVELOPE)
+        return archive_put(t, d, err);
     put_key(&key, d->type, d->name, d->version, d->hash);
     int rc = buf_ok(&key) ? 0 : ERR_NOMEM;
     if (rc == 0 && p->is_held)
@@ -61,6 +67,8 @@ static int put_document(struct store_txn *t, const struct paper *p, struct err *
 static int delete_document(struct store_txn *t, const struct note_item *item)
 {
     struct buf key;
+    if (item->claim.type == DOCUMENT_ENVELOPE)
+        return archive_delete(t, item->text, NULL);
     put_key(&key, item->claim.type, item->claim.name, item->claim.version, item->hash);
     int rc = buf_ok(&key) ? store_delete(t, STORE_DOCUMENTS, buf_view(&key)) : ERR_NOMEM;
     buf_done(&key);
@@ -105,10 +113,24 @@ static void put_run(struct worker_job *job)
     struct store_txn *t = NULL;
     if (store_begin(p->owner->node->store, true, &t, &p->err) != 0)
         return;
-    if (put_document(t, p, &p->err) != 0)
-        store_abort(t);
-    else
+    int rc = 0;
+    for (const struct paper *each = p; each != NULL && rc == 0; each = each->next)
+        rc = put_document(t, each, &p->err);
+    if (rc == 0) {
         (void)!store_commit(t, &p->err);
+        return;
+    }
+    store_abort(t);
+    if (p->err.code == 0)
+        (void)err_set(&p->err, rc, "%s", err_advice_text(rc));
+}
+
+static void group_done(struct paper *first, bool written)
+{
+    for (struct paper *p = first, *next; p != NULL; p = next) {
+        next = p->next;
+        paper_done(p, written);
+    }
 }
 
 static void put_done(struct worker_job *job, bool cancelled)
@@ -116,7 +138,7 @@ static void put_done(struct worker_job *job, bool cancelled)
     struct paper *p = (struct paper *)((char *)job - offsetof(struct paper, job));
     if (p->err.code != 0)
         log_warn("an accepted document is not on the disk yet: %s", p->err.text);
-    paper_done(p, !cancelled && p->err.code == 0);
+    group_done(p, !cancelled && p->err.code == 0);
 }
 
 /* What has been replaced meanwhile is not written over what replaced it. */
@@ -125,7 +147,8 @@ static bool is_on_shelf(const struct node *n, const struct document *d)
     return shelf_find_hash(n->shelf, d->type, d->hash) == d;
 }
 
-static void write_one(struct papers *owner, struct document *d)
+/* Without a log it joins the group. */
+static void write_one(struct papers *owner, struct document *d, struct paper **group)
 {
     const struct node *n = owner->node;
     struct paper *p = calloc(1, sizeof(*p));
@@ -143,7 +166,10 @@ static void write_one(struct papers *owner, struct document *d)
                                     .arg = p};
     p->job = (struct worker_job){.run = put_run, .done = put_done};
     owner->writing++;
-    if ((n->config->hsm ? node_log_append(n->log, &p->append) : worker_submit(n->store_thread, &p->job)) != 0)
+    if (!n->config->hsm) {
+        p->next = *group;
+        *group = p;
+    } else if (node_log_append(n->log, &p->append) != 0)
         paper_done(p, false);
 }
 
@@ -151,15 +177,18 @@ void papers_flush(struct papers *p)
 {
     const struct node *n = p->node;
     size_t count = p->unwritten_count;
+    struct paper *group = NULL;
     if ((n->config->hsm && n->log == NULL) || count == 0)
         return;
     p->unwritten_count = 0;
     for (size_t i = 0; i < count; i++) { /* what fails at once goes to the front, behind i */
         struct document *d = p->unwritten[i];
         if (is_on_shelf(n, d) || shelf_step(n->shelf, d->type) == d)
-            write_one(p, d);
+            write_one(p, d, &group);
         document_unref(d);
     }
+    if (group != NULL && worker_submit(n->store_thread, &group->job) != 0)
+        group_done(group, false);
 }
 
 void papers_forget(struct papers *p)
@@ -174,6 +203,17 @@ bool papers_take_trust_changed(struct papers *p)
     bool changed = p->trust_changed;
     p->trust_changed = false;
     return changed;
+}
+
+bool papers_has_put_away(const struct papers *p, const struct note_item *item)
+{
+    struct store_txn *t = NULL;
+    struct bytes stored;
+    bool has = item->claim.type == DOCUMENT_ENVELOPE && shelf_is_partial(p->node->shelf, DOCUMENT_ENVELOPE) &&
+               store_begin(p->node->store, false, &t, NULL) == 0 && archive_note(t, item->hash, &stored) == 0 &&
+               bytes_equal(stored, item->text);
+    store_abort(t);
+    return has;
 }
 
 /* ---- accepting */
@@ -277,6 +317,7 @@ unsigned papers_shelve(struct papers *p, struct document *d, const struct shelf_
 struct stored {
     const char *type;
     struct notes *notes;
+    size_t max;
     int rc;
 };
 
@@ -286,7 +327,7 @@ static bool on_stored(void *arg, struct bytes key, struct bytes value)
     size_t len = strlen(s->type);
     if (key.len <= len || memcmp(key.p, s->type, len) != 0 || key.p[len] != '/')
         return false; /* here the next type begins */
-    s->rc = notes_add(s->notes, value, "store");
+    s->rc = s->notes->count < s->max ? notes_add(s->notes, value, "store") : ERR_FULL;
     return s->rc == 0;
 }
 
@@ -301,15 +342,20 @@ static void say_unread(struct papers *p, enum document_type type, int code, cons
     left_out_add(&p->of_store, type, words);
 }
 
-/* Too many are no reason to stay away: what is not read now is offered again by those who need it. */
+/* Too many are no reason to stay away. Of more envelopes than fit none is read now: each is recalled when it is needed.
+ */
 static int read_stored(struct papers *p, enum document_type type, struct notes *notes, struct err *err)
 {
     struct store_txn *t = NULL;
     struct stored s = {.type = document_type_name(type), .notes = notes};
+    s.max = type == DOCUMENT_ENVELOPE ? SHELF_ENVELOPES_MAX : NOTES_MAX;
     TRY(store_begin(p->node->store, false, &t, err));
     int rc = store_scan(t, STORE_DOCUMENTS, bytes_str(s.type), on_stored, &s);
     store_abort(t);
-    if (s.rc == ERR_FULL)
+    if (s.rc == ERR_FULL && type == DOCUMENT_ENVELOPE) {
+        notes_done(notes);
+        shelf_set_partial(p->node->shelf, type);
+    } else if (s.rc == ERR_FULL)
         say_unread(p, type, ERR_FULL, "so are all that follow it");
     else if (rc == 0)
         rc = s.rc;
@@ -352,6 +398,18 @@ static int restore_one(struct papers *p, struct bytes note, struct err *err)
     return rc == ERR_EXPIRED ? ERR_STALE : rc;
 }
 
+/* Where they do not all fit, only the newest of each name is restored. The notes are in the order of versions. */
+static bool stays_stored(struct papers *p, const struct notes *notes, size_t i)
+{
+    if (notes->at[i].claim.type != DOCUMENT_POLICY || notes->count <= SHELF_VERSIONS_MAX)
+        return false;
+    shelf_set_partial(p->node->shelf, DOCUMENT_POLICY);
+    for (size_t k = i + 1; k < notes->count; k++)
+        if (strcmp(notes->at[k].claim.name, notes->at[i].claim.name) == 0)
+            return true;
+    return false;
+}
+
 /* What cannot be restored is offered again by others. Withdrawn envelopes, which would gather for ever, and chains,
  * which are not stored any more, are marked by their type; all others get DOCUMENT_NONE. */
 static void restore_all(struct papers *p, enum document_type type, struct notes *notes)
@@ -363,7 +421,9 @@ static void restore_all(struct papers *p, enum document_type type, struct notes 
     for (size_t i = 0; i < notes->count; i++) {
         struct note_item *item = &notes->at[i];
         struct err why = {.code = 0};
-        int rc = item->claim.type == DOCUMENT_CHAIN ? ERR_STALE : restore_one(p, item->text, &why);
+        int rc = item->claim.type == DOCUMENT_CHAIN ? ERR_STALE
+                 : stays_stored(p, notes, i)        ? 0
+                                                    : restore_one(p, item->text, &why);
         if (rc != 0 && !is_outlived(p->node, item, rc))
             say_unread(p, type, rc, why.text);
         if (!is_kept_by_hash(item->claim.type) || rc != ERR_STALE)
@@ -390,12 +450,26 @@ static int delete_dead(struct node *n, const struct notes *notes, struct err *er
     return err_set(err, rc, "expired documents cannot be deleted from the store");
 }
 
+/* What the status says of documents that were not restored. */
+static void follow_status(struct node *n)
+{
+    const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    struct err why = {.code = 0};
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
+        if (status->status.documents[i].type == DOCUMENT_POLICY)
+            shelf_recall(n->shelf, DOCUMENT_POLICY, BYTES_NONE, status->status.documents[i].hash);
+    if (shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE) && archive_prune(n->store, status, &why) != 0)
+        log_warn("%s", why.text);
+}
+
 /* Each type finds on the shelf what judges it. */
 static int load_stored(struct papers *p, struct err *err)
 {
     static const enum document_type order[] = {DOCUMENT_ROOT,   DOCUMENT_ROSTER,   DOCUMENT_INVENTORY, DOCUMENT_POLICY,
                                                DOCUMENT_STATUS, DOCUMENT_ENVELOPE, DOCUMENT_CHAIN};
-    int rc = 0;
+    if (recall_attach(p->node) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    int rc = archive_catch_up(p->node->store, err);
     for (size_t i = 0; i < sizeof(order) / sizeof(order[0]) && rc == 0; i++) {
         struct notes notes = {.count = 0};
         rc = read_stored(p, order[i], &notes, err);
@@ -405,6 +479,8 @@ static int load_stored(struct papers *p, struct err *err)
         }
         notes_done(&notes);
     }
+    if (rc == 0)
+        follow_status(p->node);
     return rc;
 }
 
@@ -436,6 +512,8 @@ static int load_folder(struct papers *p, struct err *err)
         leave_out(p, &notes.wrong[i], true);
     for (size_t i = 0; i < notes.count; i++) {
         struct err why = {.code = 0};
+        if (papers_has_put_away(p, &notes.at[i]))
+            continue;
         int code = offer_one(p, notes.at[i].text, notes.at[i].source, OFFERED, &why);
         bool waits = code == ERR_EXPIRED || (code == ERR_THRESHOLD && has_missed_one(n, notes.at[i].claim.type));
         if (code != 0 && code != ERR_STALE)

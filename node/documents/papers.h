@@ -10,6 +10,7 @@
 #include "node/documents/left_out.h"
 
 struct intake;
+struct note_item;
 
 #define PAPERS_UNWRITTEN_MAX 2048u /* more than a shelf holds */
 struct papers {
@@ -23,15 +24,17 @@ struct papers {
     struct intake *intakes; /* intake.c's: the first one works, the others wait */
 };
 
-/* The pinned root, then everything stored (without a store nothing), then the folder of the configuration. Before the
- * loop runs. Only the root, or a store or folder that cannot be read at all, is an error: any other
- * document that cannot be taken is logged and left out, as while the node runs. */
+/* The pinned root, then what is stored (envelopes only if all fit on the shelf: recall.h), then the folder of the
+ * configuration. Before the loop runs. Only the root, or a store or folder that cannot be read at all, is an error: any
+ * other document that cannot be taken is logged and left out, as while the node runs. */
 MUST_CHECK int papers_load(struct papers *p, struct err *err);
 /* Puts a document that was opened in a worker on the shelf. How many were new: 0 or 1; an error, where it is the first,
  * is in *err (an older version is none). One that has expired counts as new where nothing better is in force: its
  * version and its revocations hold, nothing opens by it; *err says so. */
 unsigned papers_shelve(struct papers *p, struct document *d, const struct shelf_judges *judges,
                        const struct document *policy, const char *source, struct err *err);
+/* Is this an envelope that has left the shelf for the store? Then it need not be judged again. */
+bool papers_has_put_away(const struct papers *p, const struct note_item *item);
 /* Writes entries and records of what was accepted and is not on the disk yet; what fails is tried again with the next
  * call. On the loop, about every second and after each acceptance. Role hsm: nothing happens before the log runs. */
 void papers_flush(struct papers *p);

@@ -1,8 +1,10 @@
 /* papers_find: which documents answer a question. */
 #include "common/admission/guest.h"
+#include "common/documents/shelf_archive.h"
 #include "node/documents/papers.h"
 
 #define REPLY_BYTES_MAX (3u * 1024u * 1024u)
+#define RECALLS_MAX 16u /* for one question: each may cost a signature's check, on the loop */
 
 struct reply {
     const struct shelf *shelf;
@@ -59,10 +61,25 @@ static bool is_repeated(const struct msg_document_want *wants, size_t i)
     return false;
 }
 
+/* Before any view is taken: what comes back pushes others off the shelf. */
+static void recall_all(const struct shelf *s, const struct msg_document_want *wants, size_t count)
+{
+    unsigned recalls = 0;
+    for (const struct msg_document_want *w = wants; w < wants + count && recalls < RECALLS_MAX; w++) {
+        enum document_type type = document_type_from(w->type);
+        const uint8_t *hash = w->hash.len == HASH_LEN ? w->hash.p : NULL;
+        if (!shelf_is_partial(s, type) || (hash == NULL && type != DOCUMENT_ENVELOPE))
+            continue;
+        recalls += hash == NULL || shelf_find_hash(s, type, hash) == NULL;
+        shelf_recall(s, type, w->name, hash);
+    }
+}
+
 void papers_find(const struct shelf *s, bool for_guest, const struct msg_document_want *wants, size_t count,
                  struct msg_note ret[PAPERS_REPLY_MAX], size_t *ret_count)
 {
     struct reply r = {.shelf = s, .for_guest = for_guest, .notes = ret};
+    recall_all(s, wants, count);
     for (size_t i = 0; i < count; i++) {
         enum document_type type = document_type_from(wants[i].type);
         r.want = &wants[i];

@@ -4,6 +4,7 @@
 #include "node/documents/intake.h"
 #include "node/documents/said.h"
 #include "node/documents/supply_ask.h"
+#include "node/documents/supply_bulk.h"
 #include "node/documents/supply_folder.h"
 #include <stdlib.h>
 
@@ -15,6 +16,7 @@ struct supply {
     void (*changed)(void *arg);
     void *arg;
     struct supply_ask *ask;
+    struct supply_bulk *bulk;
     unsigned ticks;
     bool looking, stopped;
     struct worker_job job;
@@ -33,7 +35,8 @@ int supply_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg), vo
     s->node = p->node;
     s->changed = changed;
     s->arg = arg;
-    if (supply_ask_new(p, loop, changed, arg, &s->ask) != 0) {
+    if (supply_bulk_new(p, changed, arg, &s->bulk) != 0 || supply_ask_new(p, loop, changed, arg, &s->ask) != 0) {
+        supply_bulk_free(s->bulk);
         free(s);
         return ERR_NOMEM;
     }
@@ -91,6 +94,7 @@ void supply_tick(struct supply *s, const struct leaf *l)
     bool can_look = s->node->config->documents != NULL && !s->looking && s->intake == NULL;
     if (++s->ticks % LOOK_TICKS == 0 && can_look)
         look(s);
+    supply_bulk_tick(s->bulk);
     supply_ask_tick(s->ask, l);
 }
 
@@ -100,6 +104,7 @@ void supply_stop(struct supply *s)
     if (s->intake != NULL)
         intake_detach(s->intake);
     s->intake = NULL;
+    supply_bulk_stop(s->bulk);
     supply_ask_stop(s->ask);
 }
 
@@ -107,6 +112,7 @@ void supply_free(struct supply *s)
 {
     if (s == NULL)
         return;
+    supply_bulk_free(s->bulk);
     supply_ask_free(s->ask);
     free(s);
 }

@@ -3,6 +3,7 @@
 #include "common/admission/guest.h"
 #include "common/admission/rules.h"
 #include "common/base/mutant.h"
+#include "common/documents/shelf_archive.h"
 #include "node/release/visit_inside.h"
 #include <stdlib.h>
 #include <string.h>
@@ -45,6 +46,8 @@ static int take_documents(struct visit *v, struct wants *w)
     if (!mutant("NEWER_NAMED"))
         want_newer(v, w);
     const struct chain *c = &v->chain->chain;
+    shelf_recall(n->shelf, DOCUMENT_POLICY, BYTES_NONE, c->policy_hash);
+    shelf_recall(n->shelf, DOCUMENT_ENVELOPE, BYTES_NONE, c->envelope_hash);
     struct document *policy = shelf_find_hash(n->shelf, DOCUMENT_POLICY, c->policy_hash);
     struct document *envelope = shelf_find_hash(n->shelf, DOCUMENT_ENVELOPE, c->envelope_hash);
     if (policy == NULL)

@@ -1,8 +1,6 @@
 #!/usr/bin/python3
-# crowds: too many documents, strangers and losses, and a disk that hangs: what three nodes do, and what they say.
-import base64
+# crowds: bad files, too many strangers and losses, and a disk that hangs: what three nodes do, and what they say.
 import contextlib
-import hashlib
 import pathlib
 import re
 import socket
@@ -12,22 +10,12 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
-from cryptography.hazmat.primitives import serialization
-
 import failing
 import small
 import world
 from enfilade_ref import wire
 
-ENVELOPES_MAX, HANDSHAKES, LINES = 1024, 600, 10
-
-
-def signer(key_file, name):
-    """-> what makes a note of a text; a thousand calls of `enfilade document sign` would take too long"""
-    key = serialization.load_pem_private_key(key_file.read_bytes(), None)
-    public = key.public_key().public_bytes(serialization.Encoding.Raw, serialization.PublicFormat.Raw)
-    key_id = hashlib.sha256(f"{name}\n\x01".encode() + public).digest()[:4]
-    return lambda text: f"{text}\n— {name} {base64.b64encode(key_id + key.sign(text.encode())).decode()}\n"
+HANDSHAKES, LINES = 600, 10
 
 
 class Crowds(unittest.TestCase):
@@ -36,7 +24,7 @@ class Crowds(unittest.TestCase):
         self.addCleanup(self.w.close)
         self.folder = self.w.net / "nodes/n3/documents"  # every walk needs n3
         self.envelope = next(self.w.net.glob("config/envelope-*.note")).read_text().partition("\n\n")[0] + "\n"
-        self.sign = signer(self.w.net / "keys/owner-dba.pem", "year.example/owner/dba")
+        self.sign = small.signer(self.w.net / "keys/owner-dba.pem", "year.example/owner/dba")
 
     def opens(self):
         world.until(lambda: self.w.enfilade("open", "unlock").out == "open sesame", 10, "the secret opens")
@@ -65,25 +53,6 @@ class Crowds(unittest.TestCase):
         for name in files:
             (self.folder / name).unlink()
         world.until(lambda: self.w.status()["n3"]["left_out"] == [], 10, "nothing is left out any more")
-
-    def test_a_full_table_refuses_the_newcomer_and_keeps_the_rest(self):
-        def held():
-            return {d["hash"] for d in self.w.status()["n3"]["documents"] if d["type"] == "envelope"}
-        self.w.localnet("start")
-        self.opens()
-        for i in range(ENVELOPES_MAX):
-            (self.folder / f"e{i}.note").write_text(self.sign(re.sub(r"\nid: \w+", f"\nid: a{i:031x}", self.envelope)))
-        self.logs("n3", "no more fit")
-        before = held()
-        self.assertEqual(len(before), ENVELOPES_MAX)
-        self.w.localnet("stop", "n3")
-        self.w.localnet("start", "n3")
-        self.assertEqual(held(), before)
-        self.assertRegex("".join(self.w.status()["n3"]["left_out"]), r"/e\d+.note: envelope a\w+, version 1: 1024 documents")
-        self.opens()
-        self.w.seal(2, "gate:1:n1,n2", "final:1:n3")
-        world.until(lambda: "refuses ours: a bounded table is full" in self.w.enfilade("open", "unlock").err, 10, "the workload hears why")
-        self.assertRegex("".join(self.w.status()["n3"]["left_out"]), r"version 2: 1024 documents")
 
     def test_losses_are_told_beforehand(self):
         bears_none = "policy plain bears no lost node: a confirmed entry needs 2 of its node's mirrors and has 2"

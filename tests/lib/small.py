@@ -1,8 +1,12 @@
 # small: a network of three HSM nodes that asks for no TPM, and whose clocks are its own.
 """Its processes, and all that `run` and `enfilade` start, live at a time that `jump` sets ahead (tests/integration/shift.c, whose library
 ENFILADE_SHIFT names). Nothing is started yet."""
+import base64
+import hashlib
 import os
 import re
+
+from cryptography.hazmat.primitives import serialization
 
 import world
 from world import BIN, execute, until
@@ -33,6 +37,14 @@ stages:
   - {name: gate, need: 1, audit: confirmed, factors: {device: enrolled}}
   - {name: final, need: 1, audit: confirmed, factors: {device: enrolled}}
 """
+
+
+def signer(key_file, name):
+    """-> what makes a note of a text; a thousand calls of `enfilade document sign` would take too long"""
+    key = serialization.load_pem_private_key(key_file.read_bytes(), None)
+    public = key.public_key().public_bytes(serialization.Encoding.Raw, serialization.PublicFormat.Raw)
+    key_id = hashlib.sha256(f"{name}\n\x01".encode() + public).digest()[:4]
+    return lambda text: f"{text}\n— {name} {base64.b64encode(key_id + key.sign(text.encode())).decode()}\n"
 
 
 class Small(world.World):

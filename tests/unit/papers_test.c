@@ -6,9 +6,12 @@
 
 #include <cmocka.h>
 
+#include "common/documents/shelf_archive.h"
+#include "node/documents/archive.h"
 #include "node/documents/intake.h"
 #include "node/documents/notes.h"
 #include "node/documents/papers.h"
+#include "node/documents/recall.h"
 #include "tests/lib/scratch.h"
 #include "tests/lib/visit_world.h"
 #include <stdio.h>
@@ -776,6 +779,127 @@ static void no_owner_displaces_another(void **state)
     free(huge);
 }
 
+/* ---- more than the shelf holds */
+
+static void store_record(struct bytes key, struct bytes value)
+{
+    struct store_txn *t = NULL;
+    assert_int_equal(store_begin(world.log.store, true, &t, NULL), 0);
+    assert_int_equal(store_put(t, STORE_DOCUMENTS, key, value, false, NULL), 0);
+    assert_int_equal(store_commit(t, NULL), 0);
+}
+
+static uint64_t bytes_of_owner(void)
+{
+    struct store_txn *t = NULL;
+    uint64_t bytes = 0;
+    assert_int_equal(store_begin(world.log.store, false, &t, NULL), 0);
+    assert_int_equal(archive_bytes(t, net->vkey[KEY_OWNER].public, &bytes), 0);
+    store_abort(t);
+    return bytes;
+}
+
+static void an_owner_who_sends_too_much_shuts_out_nobody_else(void **state)
+{
+    (void)state;
+    struct err err;
+    char one[256], other[256], both[520];
+    uint8_t key[6 + ED25519_PUBLIC_LEN] = {'b', 'y', 't', 'e', 's', '/'}, share[8];
+    key_text(KEY_OWNER, one);
+    key_text(KEY_OTHER, other);
+    (void)snprintf(both, sizeof(both), "%s, %s", one, other);
+    char *policy = network_replace(world.policy_text, one, both);
+    char *others = network_owned_by(net, world.envelope_text, KEY_OTHER);
+    world.config.store_gib = 1;
+    visit_world_start(&world);
+    assert_int_equal(load(&err), 0);
+    offer(policy, KEY_BIT(KEY_POLICY));
+    flush_all();
+    memcpy(key + 6, net->vkey[KEY_OWNER].public, ED25519_PUBLIC_LEN);
+    u64be_put((1u << 30) / RECALL_OWNER_PART - 100, share);
+    store_record(BYTES_OF(key), BYTES_OF(share));
+    offer(world.envelope_text, KEY_BIT(KEY_OWNER));
+    assert_int_equal(told.code, ERR_FULL);
+    assert_non_null(strstr(told.text, "its owner's envelopes have used their 64 MiB"));
+    offer(others, KEY_BIT(KEY_OTHER));
+    assert_int_equal(told.accepted, 1);
+    free(policy);
+    free(others);
+}
+
+/* Release 0.1 stored the notes alone, here more than a shelf holds. */
+static void an_old_store_is_indexed_and_pruned(void **state)
+{
+    (void)state;
+    struct err err;
+    struct msg_note notes[PAPERS_REPLY_MAX];
+    char id[2 * ENVELOPE_ID_LEN + 1], hash[2 * HASH_LEN + 1], key[128], withdrawn[256], owner[256];
+    uint8_t digest[HASH_LEN];
+    char *note = network_sign(net, world.envelope_text, KEY_BIT(KEY_OWNER));
+    visit_world_start(&world);
+    assert_int_equal(load(&err), 0);
+    offer(world.policy_text, KEY_BIT(KEY_POLICY));
+    flush_all();
+    sha256(bytes_str(world.envelope_text), digest);
+    hex_encode(BYTES_OF(digest), hash);
+    hex_encode(BYTES_OF(net->envelope->envelope.id), id);
+    (void)snprintf(key, sizeof(key), "envelope/%s/%s", id, hash);
+    store_record(bytes_str(key), bytes_str(note));
+    store_many("envelope", "damaged");
+    assert_int_equal(load(&err), 0);
+    assert_int_equal(bytes_of_owner(), strlen(note));
+    assert_null(shelf_find_hash(world.node.shelf, DOCUMENT_ENVELOPE, digest));
+    assert_int_equal(find("envelope", id, notes), 1);
+
+    hex_encode(BYTES_OF(net->vkey[KEY_OWNER].public), owner);
+    (void)snprintf(withdrawn, sizeof(withdrawn), "withdrawn:\n  - {owner: %.64s, envelope: %s, least_generation: 2}\n",
+                   owner, id);
+    char *status = network_replace(world.status_text, "withdrawn:\n", withdrawn);
+    offer(status, KEY_BIT(KEY_STATUS));
+    assert_string_equal(told.text, "");
+    flush_all();
+    assert_int_equal(load(&err), 0);
+    assert_int_equal(bytes_of_owner(), 0);
+    assert_int_equal(find("envelope", id, notes), 0);
+    free(status);
+    free(note);
+}
+
+static void older_policies_come_back_by_hash(void **state)
+{
+    (void)state;
+    struct err err;
+    struct msg_note notes[PAPERS_REPLY_MAX];
+    uint8_t second[HASH_LEN];
+    const struct msg_document_want want = {.type = bytes_str("policy"), .hash = BYTES_OF(second)};
+    visit_world_start(&world);
+    assert_int_equal(load(&err), 0);
+    offer(world.status_text, KEY_BIT(KEY_STATUS));
+    for (unsigned version = 1; version <= SHELF_VERSIONS_MAX + 2; version++) {
+        char to[32];
+        (void)snprintf(to, sizeof(to), "\nversion: %u\n", version);
+        char *text = network_replace(world.policy_text, "\nversion: 1\n", to);
+        offer(text, KEY_BIT(KEY_POLICY));
+        assert_int_equal(told.accepted, 1);
+        if (version == 2)
+            sha256(bytes_str(text), second);
+        if (version % 64 == 0)
+            flush_all();
+        free(text);
+    }
+    flush_all();
+    for (int starts = 0; starts < 2; starts++) {
+        size_t count = 0;
+        assert_non_null(shelf_policy_in_force(world.node.shelf, bytes_str("db-policy")));
+        assert_null(shelf_find_hash(world.node.shelf, DOCUMENT_POLICY, second));
+        papers_find(world.node.shelf, false, &want, 1, notes, &count);
+        assert_int_equal(count, 1);
+        assert_int_equal(shelf_find(world.node.shelf, DOCUMENT_POLICY, bytes_str("db-policy"))->version,
+                         SHELF_VERSIONS_MAX + 2);
+        assert_int_equal(load(&err), 0);
+    }
+}
+
 static unsigned looks;
 struct document *__real_shelf_find(const struct shelf *s, enum document_type type, struct bytes name);
 struct document *__wrap_shelf_find(const struct shelf *s, enum document_type type, struct bytes name);
@@ -834,6 +958,9 @@ int main(void)
         STORY(chains_of_strangers_are_not_taken),
         STORY(a_stored_chain_leaves),
         STORY(too_many_stored_ones_do_not_stop_the_start),
+        STORY(an_owner_who_sends_too_much_shuts_out_nobody_else),
+        STORY(an_old_store_is_indexed_and_pruned),
+        STORY(older_policies_come_back_by_hash),
         STORY(age_is_no_mistake),
         STORY(an_expired_revocation_holds),
         STORY(an_expired_status_from_others),

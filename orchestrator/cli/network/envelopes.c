@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#define ANSWER_MAX 1024 /* a node that has more names the worst */
 #define SHOWN 5
 #define JSON_MAX ((size_t)64 * 1024 * 1024)
 
@@ -118,6 +119,14 @@ static int take_survey(const struct client_config *c, const struct cli_list *los
     return merge(s, err);
 }
 
+static bool is_cut(const struct survey *s)
+{
+    for (size_t i = 0; i < s->answer_count; i++)
+        if (s->answers[i]->margins.margins.count >= ANSWER_MAX)
+            return true;
+    return false;
+}
+
 static void print_one(const struct msg_margin *m)
 {
     char id[2 * ENVELOPE_ID_LEN + 1];
@@ -167,7 +176,11 @@ void envelopes_sum_up(const struct client_config *c, const struct cli_list *lost
     for (size_t i = 0; i < count; i++)
         if (s.at[i].lost.count > 0 && leaning++ < SHOWN)
             print_one(&s.at[i]);
-    if (leaning > 0)
+    if (leaning > 0 && is_cut(&s))
+        printf("at least %zu envelopes lack a member (--envelopes lists the worst); if it is lost for good: "
+               "enfilade reseal\n",
+               leaning);
+    else if (leaning > 0)
         printf("%zu of %zu envelopes lack a member (--envelopes lists all); if it is lost for good: "
                "enfilade reseal\n",
                leaning, count);
@@ -181,6 +194,8 @@ int envelopes_list(const struct client_config *c, const struct cli_list *lost, b
     int code = take_survey(c, lost, &s, &err) != 0 ? cli_fail(&err, json) : json ? put_all(&s) : EXIT_DONE;
     for (size_t i = 0; !json && i < s.count; i++)
         print_one(&s.at[i]);
+    if (is_cut(&s))
+        fprintf(stderr, "note: each node names only its %d worst envelopes\n", ANSWER_MAX);
     if (code == EXIT_DONE && s.count > 0 && s.at[0].lacks > 0)
         code = EXIT_UNAVAILABLE;
     forget(&s);

@@ -1,0 +1,88 @@
+/* shelf_archive: what leaves a full shelf for the archive, and how it is asked back. */
+#include "common/documents/shelf_inside.h"
+#include <stdlib.h>
+#include <string.h>
+
+int shelf_set_archive(struct shelf *s, const struct shelf_archive *a)
+{
+    struct document **at = realloc(s->policies.at, (size_t)SHELF_VERSIONS_MAX * sizeof(*at));
+    if (at == NULL)
+        return ERR_NOMEM;
+    s->policies.at = at;
+    s->policies.max = SHELF_VERSIONS_MAX;
+    s->archive = *a;
+    return 0;
+}
+
+bool shelf_is_partial(const struct shelf *s, enum document_type type)
+{
+    const struct row *r = shelf_row(s, type);
+    return r != NULL && r->is_partial;
+}
+
+void shelf_set_partial(struct shelf *s, enum document_type type)
+{
+    shelf_row(s, type)->is_partial = true;
+}
+
+/* A row is in the order of last use. */
+static void touch(struct row *r, struct document *d)
+{
+    for (size_t i = 0; i < r->count; i++)
+        if (r->at[i] == d) {
+            memmove(&r->at[i], &r->at[i + 1], (r->count - i - 1) * sizeof(*r->at));
+            r->at[r->count - 1] = d;
+            return;
+        }
+}
+
+void shelf_recall(const struct shelf *s, enum document_type type, struct bytes name, const uint8_t *hash)
+{
+    if (!shelf_is_partial(s, type))
+        return;
+    struct document *held = hash != NULL ? shelf_find_hash(s, type, hash) : NULL;
+    if (held == NULL)
+        s->archive.recall(s->archive.arg, type, name, hash);
+    else if (type == DOCUMENT_ENVELOPE)
+        touch(shelf_row(s, type), held);
+}
+
+static bool is_same_secret(const struct document *a, const struct document *b)
+{
+    return memcmp(a->envelope.id, b->envelope.id, ENVELOPE_ID_LEN) == 0 &&
+           memcmp(a->envelope.owner, b->envelope.owner, ED25519_PUBLIC_LEN) == 0;
+}
+
+/* The newest generation leaves last, and nothing leaves that the newcomer is compared with. */
+static bool is_spare_envelope(const struct shelf *s, const struct document *d, const struct document *newcomer)
+{
+    bool is_newest = shelf_find_envelope(s, d->envelope.owner, d->envelope.id) == d;
+    if (is_same_secret(d, newcomer))
+        return !is_newest && d->version != newcomer->version;
+    for (size_t i = 0; is_newest && i < s->envelopes.count; i++)
+        if (s->envelopes.at[i] != d && is_same_secret(s->envelopes.at[i], d))
+            return false;
+    return true;
+}
+
+static bool is_spare_policy(const struct shelf *s, const struct document *d)
+{
+    return d != shelf_find(s, DOCUMENT_POLICY, bytes_str(d->name)) && d != shelf_policy_in_force(s, bytes_str(d->name));
+}
+
+void shelf_make_room(struct shelf *s, const struct document *newcomer)
+{
+    struct row *r = shelf_row(s, newcomer->type);
+    bool is_envelope = newcomer->type == DOCUMENT_ENVELOPE;
+    if (s->archive.holds == NULL || r->count < r->max || (!is_envelope && newcomer->type != DOCUMENT_POLICY))
+        return;
+    r->is_partial = true;
+    for (size_t i = 0; i < r->count; i++) {
+        const struct document *d = r->at[i];
+        if ((is_envelope ? is_spare_envelope(s, d, newcomer) : is_spare_policy(s, d)) &&
+            s->archive.holds(s->archive.arg, d)) {
+            shelf_row_remove(r, i);
+            return;
+        }
+    }
+}

@@ -1,0 +1,366 @@
+/* archive: records and cards of envelopes. */
+#include "node/documents/archive.h"
+#include "node/documents/outline.h"
+#include <string.h>
+
+#define NOTE_PREFIX "envelope/"
+#define CARD_PREFIX "card/"
+
+struct key {
+    uint8_t at[128];
+    size_t len;
+};
+
+/* ---- keys */
+
+static void key_add(struct key *k, struct bytes part)
+{
+    if (part.len > 0)
+        memcpy(k->at + k->len, part.p, part.len);
+    k->len += part.len;
+}
+
+static struct key key_of(const char *prefix, struct bytes rest)
+{
+    struct key k = {.len = 0};
+    key_add(&k, bytes_str(prefix));
+    key_add(&k, rest);
+    return k;
+}
+
+static struct bytes view(const struct key *k)
+{
+    return BYTES(k->at, k->len);
+}
+
+static bool starts_with(struct bytes key, const char *prefix)
+{
+    return key.len >= strlen(prefix) && memcmp(key.p, prefix, strlen(prefix)) == 0;
+}
+
+static struct key note_key(const uint8_t id[ENVELOPE_ID_LEN], const uint8_t hash[HASH_LEN])
+{
+    char hex[2 * HASH_LEN + 1];
+    hex_encode(BYTES(id, ENVELOPE_ID_LEN), hex);
+    struct key k = key_of(NOTE_PREFIX, bytes_str(hex));
+    key_add(&k, bytes_str("/"));
+    hex_encode(BYTES(hash, HASH_LEN), hex);
+    key_add(&k, bytes_str(hex));
+    return k;
+}
+
+static struct key card_key(const struct card *c)
+{
+    uint8_t numbers[16];
+    struct key k = key_of(CARD_PREFIX, BYTES_OF(c->id));
+    key_add(&k, BYTES_OF(c->owner));
+    u64be_put(~c->generation, numbers);
+    u64be_put(~c->issued_ms, numbers + 8);
+    key_add(&k, BYTES_OF(numbers));
+    return k;
+}
+
+static struct key bytes_key(const uint8_t *owner)
+{
+    return key_of("bytes/", BYTES(owner, owner != NULL ? ED25519_PUBLIC_LEN : 0));
+}
+
+static int get(struct store_txn *t, struct key k, struct bytes *ret)
+{
+    return store_get(t, STORE_DOCUMENTS, view(&k), ret);
+}
+
+static int put(struct store_txn *t, struct key k, struct bytes value, struct err *err)
+{
+    return store_put(t, STORE_DOCUMENTS, view(&k), value, false, err);
+}
+
+static int drop(struct store_txn *t, struct key k)
+{
+    int rc = store_delete(t, STORE_DOCUMENTS, view(&k));
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* ---- cards */
+
+struct card card_of(const struct document *envelope)
+{
+    struct card c = {
+        .generation = envelope->version, .issued_ms = envelope->issued_ms, .expires_ms = envelope->expires_ms};
+    memcpy(c.id, envelope->envelope.id, ENVELOPE_ID_LEN);
+    memcpy(c.owner, envelope->envelope.owner, ED25519_PUBLIC_LEN);
+    memcpy(c.hash, envelope->hash, HASH_LEN);
+    return c;
+}
+
+bool card_is_same_secret(const struct card *a, const struct card *b)
+{
+    return memcmp(a->id, b->id, ENVELOPE_ID_LEN) == 0 && memcmp(a->owner, b->owner, ED25519_PUBLIC_LEN) == 0;
+}
+
+static int take(struct cursor *c, void *ret, size_t len)
+{
+    struct bytes part;
+    TRY(cursor_take(c, len, &part));
+    memcpy(ret, part.p, len);
+    return 0;
+}
+
+static int card_read(struct bytes key, struct bytes value, struct card *ret)
+{
+    struct cursor k = {BYTES(key.p + strlen(CARD_PREFIX), key.len - strlen(CARD_PREFIX))}, v = {value};
+    TRY(take(&k, ret->id, ENVELOPE_ID_LEN));
+    TRY(take(&k, ret->owner, ED25519_PUBLIC_LEN));
+    TRY(cursor_u64be(&k, &ret->generation));
+    TRY(cursor_u64be(&k, &ret->issued_ms));
+    ret->generation = ~ret->generation;
+    ret->issued_ms = ~ret->issued_ms;
+    TRY(take(&v, ret->hash, HASH_LEN));
+    TRY(cursor_u64be(&v, &ret->expires_ms));
+    TRY(take(&v, ret->outline, HASH_LEN));
+    if (v.left.len >= sizeof(ret->operation))
+        return ERR_FORMAT;
+    ret->operation[v.left.len] = '\0';
+    return take(&v, ret->operation, v.left.len);
+}
+
+struct scan {
+    struct card card;
+    int rc;
+    void (*visit)(void *arg, const struct card *c); /* NULL: the first is wanted */
+    void *arg;
+};
+
+static bool on_card(void *arg, struct bytes key, struct bytes value)
+{
+    struct scan *s = arg;
+    struct card c;
+    if (!starts_with(key, CARD_PREFIX))
+        return false;
+    if (card_read(key, value, &c) != 0) {
+        s->rc = ERR_STORAGE;
+        return false;
+    }
+    if (s->visit != NULL && (s->rc != 0 || !card_is_same_secret(&c, &s->card)))
+        s->visit(s->arg, &c);
+    s->card = c;
+    s->rc = 0;
+    return s->visit != NULL;
+}
+
+int archive_seek(struct store_txn *t, const struct card *from, struct card *ret)
+{
+    struct scan s = {.rc = ERR_NOT_FOUND};
+    struct key k = card_key(from);
+    TRY(store_scan(t, STORE_DOCUMENTS, view(&k), on_card, &s));
+    TRY(s.rc);
+    *ret = s.card;
+    return 0;
+}
+
+int archive_each(struct store_txn *t, void (*visit)(void *arg, const struct card *c), void *arg)
+{
+    struct scan s = {.rc = ERR_NOT_FOUND, .visit = visit, .arg = arg};
+    TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(CARD_PREFIX), on_card, &s));
+    return s.rc == ERR_NOT_FOUND ? 0 : s.rc;
+}
+
+/* ---- reading */
+
+bool archive_has(struct store_txn *t, const uint8_t hash[HASH_LEN])
+{
+    struct bytes id;
+    return get(t, key_of("hash/", BYTES(hash, HASH_LEN)), &id) == 0;
+}
+
+int archive_note(struct store_txn *t, const uint8_t hash[HASH_LEN], struct bytes *ret)
+{
+    struct bytes id;
+    TRY(get(t, key_of("hash/", BYTES(hash, HASH_LEN)), &id));
+    return id.len == ENVELOPE_ID_LEN ? get(t, note_key(id.p, hash), ret) : ERR_STORAGE;
+}
+
+int archive_outline(struct store_txn *t, const struct card *c, struct bytes *ret)
+{
+    return get(t, key_of("outline/", BYTES_OF(c->outline)), ret);
+}
+
+int archive_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret)
+{
+    struct cursor c = {BYTES_NONE};
+    int rc = get(t, bytes_key(owner), &c.left);
+    *ret = 0;
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    return cursor_u64be(&c, ret) == 0 ? 0 : ERR_STORAGE;
+}
+
+/* ---- writing */
+
+static int count(struct store_txn *t, const uint8_t *owner, size_t more, size_t less, struct err *err)
+{
+    const uint8_t *accounts[] = {owner, NULL};
+    for (size_t i = 0; i < 2; i++) {
+        uint64_t bytes = 0;
+        uint8_t value[8];
+        TRY(archive_bytes(t, accounts[i], &bytes));
+        u64be_put(bytes + more > less ? bytes + more - less : 0, value);
+        TRY(put(t, bytes_key(accounts[i]), BYTES_OF(value), err));
+    }
+    return 0;
+}
+
+static int put_card(struct store_txn *t, const struct document *d, struct err *err)
+{
+    struct card c = card_of(d);
+    struct buf outline, value;
+    buf_init(&outline, OUTLINE_MAX);
+    buf_init(&value, 256);
+    outline_write(&d->envelope, &outline);
+    sha256(buf_view(&outline), c.outline);
+    buf_put(&value, BYTES_OF(c.hash));
+    buf_u64be(&value, c.expires_ms);
+    buf_put(&value, BYTES_OF(c.outline));
+    buf_str(&value, d->envelope.operation);
+    int rc = buf_ok(&outline) && buf_ok(&value) ? put(t, card_key(&c), buf_view(&value), err) : ERR_NOMEM;
+    if (rc == 0)
+        rc = put(t, key_of("outline/", BYTES_OF(c.outline)), buf_view(&outline), err);
+    buf_done(&outline);
+    buf_done(&value);
+    return rc;
+}
+
+int archive_put(struct store_txn *t, const struct document *envelope, struct err *err)
+{
+    const struct envelope *e = &envelope->envelope;
+    struct bytes before = BYTES_NONE;
+    size_t replaced = archive_note(t, envelope->hash, &before) == 0 ? before.len : 0;
+    TRY(put(t, note_key(e->id, envelope->hash), envelope->note, err));
+    TRY(put(t, key_of("hash/", BYTES_OF(envelope->hash)), BYTES_OF(e->id), err));
+    TRY(put_card(t, envelope, err));
+    return count(t, e->owner, envelope->note.len, replaced, err);
+}
+
+static int delete_card(struct store_txn *t, const struct card *c, struct err *err)
+{
+    struct bytes note = BYTES_NONE;
+    if (archive_note(t, c->hash, &note) == 0)
+        TRY(count(t, c->owner, 0, note.len, err));
+    TRY(drop(t, note_key(c->id, c->hash)));
+    TRY(drop(t, key_of("hash/", BYTES_OF(c->hash))));
+    return drop(t, card_key(c));
+}
+
+/* Unverified: what this node stored itself. */
+static int parse(struct bytes note, struct document **ret)
+{
+    struct bytes text;
+    struct document *d = NULL;
+    TRY(note_text(note, &text, NULL));
+    TRY(document_parse(text, "store", &d, NULL));
+    if (d->type != DOCUMENT_ENVELOPE) {
+        document_unref(d);
+        return ERR_FORMAT;
+    }
+    *ret = d;
+    return 0;
+}
+
+int archive_delete(struct store_txn *t, struct bytes note, struct err *err)
+{
+    struct document *d = NULL;
+    TRY(parse(note, &d));
+    struct card c = card_of(d);
+    document_unref(d);
+    return delete_card(t, &c, err);
+}
+
+static int finish(struct store_txn *t, int rc, const char *what, struct err *err)
+{
+    if (rc == 0)
+        return store_commit(t, err);
+    store_abort(t);
+    return err_set(err, rc, "the stored envelopes cannot be %s: %s", what, err_advice_text(rc));
+}
+
+static int prune_one(struct store_txn *t, const struct withdrawal *w, struct err *err)
+{
+    struct card from = {.generation = w->least_generation - 1, .issued_ms = UINT64_MAX}, c;
+    memcpy(from.id, w->envelope, ENVELOPE_ID_LEN);
+    memcpy(from.owner, w->owner, ED25519_PUBLIC_LEN);
+    int rc = 0;
+    while (w->least_generation > 0 && (rc = archive_seek(t, &from, &c)) == 0 && card_is_same_secret(&c, &from))
+        TRY(delete_card(t, &c, err));
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int archive_prune(struct store *s, const struct document *status, struct err *err)
+{
+    struct store_txn *t = NULL;
+    if (status == NULL || status->status.withdrawal_count == 0)
+        return 0;
+    TRY(store_begin(s, true, &t, err));
+    int rc = 0;
+    for (size_t i = 0; i < status->status.withdrawal_count && rc == 0; i++)
+        rc = prune_one(t, &status->status.withdrawals[i], err);
+    return finish(t, rc, "pruned", err);
+}
+
+/* ---- a store of release 0.1 */
+
+struct record {
+    struct key key;
+    struct bytes note; /* empty: there is none */
+};
+
+static bool on_record(void *arg, struct bytes key, struct bytes value)
+{
+    struct record *r = arg;
+    if (!starts_with(key, NOTE_PREFIX) || key.len >= sizeof(r->key.at))
+        return false;
+    r->key = key_of("", key);
+    r->note = value;
+    return false;
+}
+
+static int next_record(struct store_txn *t, struct record *r)
+{
+    struct key after = r->key;
+    key_add(&after, BYTES("", 1));
+    r->note = BYTES_NONE;
+    return store_scan(t, STORE_DOCUMENTS, view(&after), on_record, r);
+}
+
+/* A damaged one stays as it is: loading names it. */
+static int add_cards(struct store_txn *t, struct bytes note, struct err *err)
+{
+    struct document *d = NULL;
+    int rc = parse(note, &d);
+    if (rc != 0)
+        return rc == ERR_NOMEM ? rc : 0;
+    if (!archive_has(t, d->hash)) {
+        rc = put(t, key_of("hash/", BYTES_OF(d->hash)), BYTES_OF(d->envelope.id), err);
+        rc = rc != 0 ? rc : put_card(t, d, err);
+        rc = rc != 0 ? rc : count(t, d->envelope.owner, note.len, 0, err);
+    }
+    document_unref(d);
+    return rc;
+}
+
+int archive_catch_up(struct store *s, struct err *err)
+{
+    struct store_txn *t = NULL;
+    struct record r = {.key = key_of(NOTE_PREFIX, BYTES_NONE)};
+    struct bytes all;
+    TRY(store_begin(s, false, &t, err));
+    bool is_due = get(t, bytes_key(NULL), &all) == ERR_NOT_FOUND && next_record(t, &r) == 0 && r.note.len > 0;
+    store_abort(t);
+    if (!is_due)
+        return 0;
+    r.key = key_of(NOTE_PREFIX, BYTES_NONE);
+    TRY(store_begin(s, true, &t, err));
+    int rc = 0;
+    while (rc == 0 && (rc = next_record(t, &r)) == 0 && r.note.len > 0)
+        rc = add_cards(t, r.note, err);
+    return finish(t, rc, "indexed", err);
+}

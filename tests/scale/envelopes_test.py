@@ -1,0 +1,150 @@
+#!/usr/bin/python3
+# envelopes: a network with more envelopes than a shelf holds. Usage: envelopes_test.py ENVELOPES POLICIES
+import json
+import os
+import pathlib
+import re
+import sys
+import time
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+
+import small
+import world
+from enfilade_ref import proto, wire
+
+ENVELOPES, POLICIES = int(sys.argv.pop(1)), int(sys.argv.pop(1))
+FILLED = ("c1", "n3")  # every walk needs n3
+RESEALED, FRAIL = (f"f{i:031x}" for i in range(2))
+
+
+class Envelopes(unittest.TestCase):
+    """One story: each step builds on the one before."""
+
+    def setUp(self):
+        self.w = small.Small("scale")
+        self.addCleanup(self.w.close)
+        self.file = next(self.w.net.glob("config/envelope-*.note"))
+        self.text = self.file.read_text().partition("\n\n")[0] + "\n"
+        self.sign = small.signer(self.w.net / "keys/owner-dba.pem", "year.example/owner/dba")
+        self.bulk = self.w.net / "config/envelopes"
+        self.bulk.mkdir()
+        (self.w.net / "nodes/n3/documents/envelopes").symlink_to(self.bulk)
+
+    def copy(self, name, generation=1, old="", new=""):
+        """Well signed, but its shares are another envelope's."""
+        text = re.sub(r"\nid: \w+", f"\nid: {name}", self.text).replace("generation: 1\n", f"generation: {generation}\n")
+        self.assertIn(old, text)
+        return self.sign(text.replace(old, new))
+
+    def publish(self, name, note):
+        (self.bulk / ".new").write_text(note)
+        (self.bulk / ".new").rename(self.bulk / f"{name}.note")
+
+    def logged(self, words, seconds=10):
+        for node in FILLED:
+            world.until(lambda node=node: re.search(words, self.w.log(node)), seconds, f"{node} logs '{words}'")
+
+    def served(self, node, name):
+        line = world.Line(self.w, node)
+        try:
+            line.socket.sendall(wire.frame("GetDocuments", {"wants": [{"type": "envelope", "name": name}]}))
+            answer = line.read(int.from_bytes(line.read(4), "big"))
+        finally:
+            line.close()
+        return [note["text"].decode() for note in proto.unpack("Documents", answer[1:])["notes"]]
+
+    def opens(self):
+        for file in self.w.net.glob("client/**/envelope-*.note"):  # it must come from the server
+            file.unlink()
+        world.until(lambda: self.w.enfilade("open", "unlock").out == "open sesame", 10, "the secret opens")
+
+    def make_policies(self):
+        text, _, signatures = (self.w.net / "config/policy-plain.note").read_text().partition("\n\n")
+        name = next(word for word in signatures.split() if "/policy" in word)
+        sign = small.signer(self.w.net / "keys/policy.pem", name)
+        for i in range(POLICIES):
+            for folder in ("config", "nodes/n3/documents"):
+                (self.w.net / folder / f"policy-p{i}.note").write_text(sign(text.replace("name: plain", f"name: p{i}") + "\n"))
+        self.w.run("document", "status", "--network", self.w.net)
+
+    def fill(self):
+        self.publish("resealed-2", self.copy(RESEALED, 2))
+        self.publish("frail", self.copy(FRAIL, 1, "node: n3", "node: gone"))
+        self.w.localnet("start")
+        self.opens()
+        self.logged("2 new documents from .*/envelopes")
+        began = time.monotonic()
+        many = self.w.dir / "many"
+        many.mkdir()
+        for i in range(ENVELOPES):
+            (many / f"e{i}.note").write_text(self.copy(f"a{i:031x}", 1, "policy: plain", f"policy: p{i % POLICIES}"))
+        self.bulk.rename(self.w.dir / "few")  # the first two are in the stores alone from now on
+        many.rename(self.bulk)
+        self.logged(f"{ENVELOPES} new documents from", 20 + ENVELOPES // 100)
+        print(f"{ENVELOPES} envelopes signed and taken in {time.monotonic() - began:.0f} s", flush=True)
+
+    def cost(self, node, when):
+        proc = pathlib.Path(f"/proc/{self.w.pid(node)}")
+        ticks = sum(int(n) for n in (proc / "stat").read_text().rpartition(")")[2].split()[11:13])
+        kib = {key: int(value) for key, value in re.findall(r"(VmRSS|RssAnon):\s+(\d+)", (proc / "status").read_text())}
+        print(f"{node} {when}: {ticks / os.sysconf('SC_CLK_TCK'):.2f} s of processor time, {kib['VmRSS'] // 1024} MiB resident, "
+              f"{kib['RssAnon'] // 1024} MiB of it no file's", flush=True)
+
+    def restart(self):
+        self.publish("last", self.copy("b" * 32))
+        self.logged(r"\b1 new documents from .*/envelopes", 20)
+        for node in FILLED:
+            self.w.localnet("stop", node)
+            self.w.localnet("start", node)
+            self.cost(node, "when ready")
+            self.assertEqual([d for d in self.w.status()[node]["documents"] if d["type"] == "envelope"], [])
+
+    def check_recall(self):
+        before = self.w.status()["n3"]["counters"]["documents"]
+        self.opens()
+        self.assertEqual(self.w.status()["n3"]["counters"]["documents"], before, "n3 took its own envelope for a new one")
+        for i in range(0, ENVELOPES, ENVELOPES // 4):
+            self.assertEqual(self.served("c1", f"a{i:031x}"), [(self.bulk / f"e{i}.note").read_text()])
+
+    def check_margins(self):
+        done = self.w.enfilade("network", "status", "--envelopes", "--json")
+        worst = json.loads(done.out)[0]
+        self.assertEqual((done.code, worst["id"], worst["lacks"], worst["lost"]), (4, FRAIL, 1, ["gone"]))
+        self.assertIn("only its 1024 worst", done.err)
+        self.assertIn("the network has lost 1 more than it bears", self.w.enfilade("network", "status").out)
+
+    def check_generations(self):
+        self.publish("rival", self.copy("a" + "0" * 30 + "1", 1, "operation: unlock", "operation: other"))
+        self.logged("another envelope of version 1 is held already", 30)
+        self.publish("resealed-1", self.copy(RESEALED, 1))
+        for node in FILLED:
+            world.until(lambda node=node: any((d["name"], d["version"]) == (RESEALED, 1) for d in self.w.status()[node]["documents"]),
+                        30, f"{node} takes the older generation")
+            self.assertIn((RESEALED, 2), [(d["name"], d["version"]) for d in self.w.status()[node]["documents"]])
+            self.assertEqual(self.served(node, RESEALED), [self.copy(RESEALED, 2)])
+
+    def check_reseal(self):
+        out = self.w.tmp / "resealed"
+        self.w.run("reseal", "--config", self.w.config(), "--owner-key", self.w.net / "keys/owner-dba.pem", "--out", out, "--all", self.file)
+        second = next(out.glob("*.note"))
+        self.publish("second", second.read_text())
+        name = re.search(r"\nid: (\w+)", self.text)[1]
+        world.until(lambda: self.served("c1", name) == [second.read_text()], 30, "c1 hands out generation 2")
+        self.opens()
+
+    def test_story(self):
+        self.make_policies()
+        self.fill()
+        self.restart()
+        self.check_recall()
+        self.check_margins()
+        self.check_generations()
+        self.check_reseal()
+        for node in FILLED:
+            self.cost(node, "at the end")
+
+
+if __name__ == "__main__":
+    unittest.main()
