@@ -109,6 +109,8 @@ static int keep(void *arg, const char *path, struct bytes text, const struct err
     struct folder_file *file = NULL;
     if (unread != NULL)
         return err_set(r->err, unread->code, "%s", unread->text);
+    if (r->folder->leaves_out != NULL && r->folder->leaves_out(text))
+        return 0;
     TRY(add_file(r->folder, path, &file, r->err));
     buf_put(&file->note, text);
     if (!buf_ok(&file->note))

@@ -28,6 +28,7 @@ struct folder_file {
 struct folder {
     struct folder_file **at;
     size_t count;
+    bool (*leaves_out)(struct bytes text); /* NULL, or set before folder_read: asked before a text is looked into */
 };
 /* Stops at the first file that cannot be read, or is no document. ret is empty before (= {0}), or has what other
  * folders had; folder_done after a failure too. ERR_NOT_FOUND: no such folder. ERR_IO, ERR_CONFIG, ERR_FULL,

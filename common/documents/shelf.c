@@ -260,9 +260,25 @@ int shelf_fresh(const struct shelf *s, uint64_t now_ms, struct err *err)
                        (unsigned long long)status->version);
     TRY(check_fresh(status, shelf_root(s), DOCUMENT_ROOT, now_ms, err));
     TRY(check_fresh(status, s->in_force[IN_FORCE_ROSTER], DOCUMENT_ROSTER, now_ms, err));
-    if (s->forgoes_inventory)
+    if (s->forgoes_inventory || (s->postpones_inventory && shelf_missing_inventory(s) != NULL))
         return 0;
     return check_fresh(status, s->in_force[IN_FORCE_INVENTORY], DOCUMENT_INVENTORY, now_ms, err);
+}
+
+const struct status_entry *shelf_missing_inventory(const struct shelf *s)
+{
+    const struct document *status = s->in_force[IN_FORCE_STATUS], *held = s->in_force[IN_FORCE_INVENTORY];
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+        const struct status_entry *e = &status->status.documents[i];
+        if (e->type == DOCUMENT_INVENTORY && (held == NULL || held->version < e->version))
+            return e;
+    }
+    return NULL;
+}
+
+void shelf_postpone_inventory(struct shelf *s, bool postpones)
+{
+    s->postpones_inventory = postpones;
 }
 
 void shelf_forgo_inventory(struct shelf *s)

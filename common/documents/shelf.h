@@ -87,5 +87,12 @@ void shelf_each(const struct shelf *s, void (*visit)(void *arg, struct document 
 MUST_CHECK int shelf_fresh(const struct shelf *s, uint64_t now_ms, struct err *err);
 /* For a guest, who is given none: from now on shelf_fresh does not ask for the inventory. */
 void shelf_forgo_inventory(struct shelf *s);
+/* For a workload, which can do without: while this is set, shelf_fresh judges the inventory only if it is not behind
+ * the status. Nodes hand out one of up to INVENTORY_SHORT_MAX bytes, and no other, by the name INVENTORY_SHORT. */
+#define INVENTORY_SHORT "short"
+#define INVENTORY_SHORT_MAX 8192u /* some forty devices */
+void shelf_postpone_inventory(struct shelf *s, bool postpones);
+/* What the status in force says of the inventory, if that one or a newer is not here; else NULL. */
+const struct status_entry *shelf_missing_inventory(const struct shelf *s);
 
 #endif

@@ -39,8 +39,9 @@ bool papers_has_put_away(const struct papers *p, const struct note_item *item);
  * call. On the loop, about every second and after each acceptance. Role hsm: nothing happens before the log runs. */
 void papers_flush(struct papers *p);
 /* Answers GetDocuments: those that we have, as many as fit into one frame; without a hash the newest of that type and
- * name (by the name SHELF_STEP of a status or inventory the last one that the root role signed too), but all roots in
- * order, and each owner's newest envelope of that id. Views into documents, valid until the loop goes on. */
+ * name (by the name SHELF_STEP of a status or inventory the last one that the root role signed too), by INVENTORY_SHORT
+ * no long inventory; but all roots in order, and each owner's newest envelope of that id. Views into documents, valid
+ * until the loop goes on. */
 #define PAPERS_REPLY_MAX (SHELF_ROOTS_MAX + 64)
 void papers_find(const struct shelf *s, bool for_guest, const struct msg_document_want *wants, size_t count,
                  struct msg_note ret[PAPERS_REPLY_MAX], size_t *ret_count);

@@ -44,6 +44,14 @@ static void put_each(void *arg, struct document *d)
         put_note(r, d);
 }
 
+static void put_newest(struct reply *r, enum document_type type)
+{
+    const struct document *d = shelf_find(r->shelf, type, r->want->name);
+    bool wants_short = type == DOCUMENT_INVENTORY && bytes_is(r->want->name, INVENTORY_SHORT);
+    if (d != NULL && !(wants_short && d->note.len > INVENTORY_SHORT_MAX))
+        put_note(r, d);
+}
+
 /* A part of a hash counts for nothing. */
 static bool is_same(const struct msg_document_want *a, const struct msg_document_want *b)
 {
@@ -92,7 +100,7 @@ void papers_find(const struct shelf *s, bool for_guest, const struct msg_documen
         else if (bytes_is(wants[i].name, SHELF_STEP))
             put_note(&r, shelf_step(s, type));
         else
-            put_note(&r, shelf_find(s, type, wants[i].name));
+            put_newest(&r, type);
     }
     *ret_count = r.count;
 }

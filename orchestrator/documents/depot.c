@@ -31,7 +31,7 @@ struct depot {
     bool strict;            /* a document that no longer fits is an error, unless it is an envelope */
     struct err passed_over; /* else: why the last such one was left out */
     bool keeps;             /* there is a state folder */
-    bool saves_no_envelopes;
+    bool saves_no_envelopes, postpones_inventory;
     uint64_t documents_stamp, device_stamp; /* before they were read last */
     bool has_untimely;                      /* the folder had a document that was not valid then ... */
     uint64_t read_ms;                       /* ... by this time */
@@ -199,10 +199,16 @@ static int check_folder(const char *field, const char *path, struct err *err)
                : err_set(err, ERR_CONFIG, "%s: %s is a file, not a folder", field, path);
 }
 
+static bool is_long_inventory(struct bytes text)
+{
+    static const char first[] = "enfilade: inventory/v1\n";
+    return text.len > INVENTORY_SHORT_MAX && memcmp(text.p, first, strlen(first)) == 0;
+}
+
 /* state: our own folder, whose documents count whatever their age is. */
 static int load_folder(struct depot *d, const char *path, bool state, struct err *err)
 {
-    struct folder folder = {0};
+    struct folder folder = {.leaves_out = d->postpones_inventory ? is_long_inventory : NULL};
     int rc = folder_read(path, &folder, err);
     while (rc == 0 && !state && d->chain_count > 0) /* of an earlier reading */
         document_unref(d->chains[--d->chain_count]);
@@ -310,7 +316,8 @@ static int load_all(struct depot *d, bool device, struct err *err)
     return device ? load_device(d, err) : 0;
 }
 
-int depot_open(const struct client_config *config, uv_loop_t *loop, bool device, struct depot **ret, struct err *err)
+static int open_depot(const struct client_config *config, uv_loop_t *loop, bool device, bool postpones,
+                      struct depot **ret, struct err *err)
 {
     struct depot *d = calloc(1, sizeof(*d));
     if (d == NULL)
@@ -323,14 +330,27 @@ int depot_open(const struct client_config *config, uv_loop_t *loop, bool device,
     int rc = shelf_new(config->network, config->root_hash, &d->shelf);
     if (rc != 0)
         err_set(err, rc, "%s", err_advice_text(rc));
-    else
+    else {
+        d->postpones_inventory = postpones;
+        shelf_postpone_inventory(d->shelf, postpones);
         rc = load_all(d, device, err);
+    }
     if (rc != 0) {
         depot_close(d);
         return rc;
     }
     *ret = d;
     return 0;
+}
+
+int depot_open(const struct client_config *config, uv_loop_t *loop, bool device, struct depot **ret, struct err *err)
+{
+    return open_depot(config, loop, device, false, ret, err);
+}
+
+int depot_open_workload(const struct client_config *config, uv_loop_t *loop, struct depot **ret, struct err *err)
+{
+    return open_depot(config, loop, true, true, ret, err);
 }
 
 void depot_close(struct depot *d)
@@ -348,6 +368,76 @@ void depot_close(struct depot *d)
     shelf_free(d->shelf);
     free(d);
 }
+
+/* ---- the inventory */
+
+static bool is_no_long_inventory(struct bytes text)
+{
+    return !is_long_inventory(text);
+}
+
+/* What cannot be taken is fetched. */
+static void load_long_inventories(struct depot *d, const char *path, bool state)
+{
+    struct folder folder = {.leaves_out = is_no_long_inventory};
+    (void)!folder_read(path, &folder, NULL);
+    for (size_t i = 0; i < folder.count; i++)
+        if (folder.at[i]->claim.type == DOCUMENT_INVENTORY)
+            (void)load_one(d, folder.at[i], state, NULL);
+    folder_done(&folder);
+}
+
+void depot_read_inventory(struct depot *d)
+{
+    if (d->keeps && shelf_missing_inventory(d->shelf) != NULL)
+        load_long_inventories(d, d->config->state, true);
+    if (d->config->documents != NULL && shelf_missing_inventory(d->shelf) != NULL)
+        load_long_inventories(d, d->config->documents, false);
+}
+
+bool depot_need_inventory(struct depot *d)
+{
+    if (!d->postpones_inventory || depot_is_guest(d))
+        return false;
+    d->postpones_inventory = false;
+    shelf_postpone_inventory(d->shelf, false);
+    depot_read_inventory(d);
+    return true;
+}
+
+struct fetch_want depot_inventory_want(const struct depot *d)
+{
+    return d->postpones_inventory ? (struct fetch_want){.type = DOCUMENT_INVENTORY, .name = INVENTORY_SHORT}
+                                  : (struct fetch_want){.type = DOCUMENT_INVENTORY};
+}
+
+bool depot_follows_inventory(const struct depot *d)
+{
+    const struct document *held = shelf_find(d->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    return !d->postpones_inventory ||
+           (held != NULL && held->note.len <= INVENTORY_SHORT_MAX && shelf_missing_inventory(d->shelf) == NULL);
+}
+
+bool depot_other_source(const struct depot *d, const char *node, unsigned turn, struct client_server *ret)
+{
+    const struct document *roster = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    for (size_t i = 0; i < d->config->server_count; i++)
+        if (strcmp(d->config->servers[i].node, node) != 0 && turn-- == 0) {
+            *ret = d->config->servers[i];
+            return true;
+        }
+    for (size_t i = 0; roster != NULL && i < roster->roster.count; i++) {
+        const struct roster_node *n = &roster->roster.nodes[i];
+        if ((n->roles & NODE_HSM) != 0 && strcmp(n->name, node) != 0 && turn-- == 0) {
+            *ret = (struct client_server){.address = ""};
+            memcpy(ret->node, n->name, sizeof(ret->node));
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- while it is open */
 
 /* What was not valid may be now: when the clock has been set, or has caught up with it. */
 static bool is_time_to_read(const struct depot *d)

@@ -21,6 +21,17 @@ struct depot;
  * those of the root document. */
 MUST_CHECK int depot_open(const struct client_config *config, uv_loop_t *loop, bool device, struct depot **ret,
                           struct err *err);
+/* The same for a workload, which leaves a long inventory alone, in folders and at servers, until it needs one. */
+MUST_CHECK int depot_open_workload(const struct client_config *config, uv_loop_t *loop, struct depot **ret,
+                                   struct err *err);
+/* From now on the inventory is read, fetched and judged whatever its length. True: until now it was not. */
+bool depot_need_inventory(struct depot *d);
+void depot_read_inventory(struct depot *d); /* from the folders, this once, if it is missing */
+struct fetch_want depot_inventory_want(const struct depot *d);
+/* Is it worth fetching one that is newer still than the status says? */
+bool depot_follows_inventory(const struct depot *d);
+/* Who may have what this node lacks: by turns the configuration servers, then the other nodes. False: nobody. */
+bool depot_other_source(const struct depot *d, const char *node, unsigned turn, struct client_server *ret);
 void depot_close(struct depot *d);
 /* Reads the documents folder and the device's files again, if they or the clock have changed; not while a fetch runs.
  * An error is told once for each change, and what could not be replaced stays in use. */

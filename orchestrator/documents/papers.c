@@ -66,7 +66,7 @@ static int fetch_all(const struct papers_search *s, const char *operation, const
     uint64_t now = loop_now_ms(s->loop), until_ms = now + (s->until_ms > now ? s->until_ms - now : 0) / ASK_PART;
     want(wants, &count, DOCUMENT_ROOT, "", NULL);
     want(wants, &count, DOCUMENT_ROSTER, "", NULL);
-    want(wants, &count, DOCUMENT_INVENTORY, "", NULL);
+    wants[count++] = depot_inventory_want(s->depot);
     want(wants, &count, DOCUMENT_STATUS, "", NULL);
     want(wants, &count, DOCUMENT_ENVELOPE, envelope_hex, NULL);
     want(wants, &count, DOCUMENT_CHAIN, operation, NULL);
@@ -190,6 +190,16 @@ static int find_envelope(const struct papers_search *s, const struct client_oper
     return 0;
 }
 
+/* Approvers sign the device's name, which only the inventory has. */
+static bool asks_people(const struct papers_search *s, const struct client_operation *op)
+{
+    const struct shelf *shelf = depot_shelf(s->depot);
+    const struct document *envelope = shelf_find_envelope(shelf, op->owner.public, op->envelope);
+    const struct document *policy =
+        envelope != NULL ? shelf_policy_in_force(shelf, bytes_str(envelope->envelope.policy_name)) : NULL;
+    return policy != NULL && policy->policy.approver_set_count > 0;
+}
+
 /* ---- both */
 
 static bool is_lack(int rc)
@@ -225,6 +235,8 @@ int papers_gather(const struct papers_search *s, const char *operation, const ch
     hex_encode(BYTES_OF(op->envelope), hex);
     depot_refusal_forget(s->depot);
     struct answers answers = fetch(s, op, hex); /* what we hold may do without */
+    if (asks_people(s, op) && depot_need_inventory(s->depot) && !has_enough(s, op))
+        answers = fetch(s, op, hex);
     struct document *envelope = NULL;
     int rc = shelf_fresh(depot_shelf(s->depot), now_ms(), err);
     if (rc == 0)

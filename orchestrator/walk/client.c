@@ -138,6 +138,9 @@ static void on_need_documents(struct client *c, const struct msg_need_documents 
         fail_documents(c, m->refused);
         return;
     }
+    for (size_t i = 0; i < m->wants.count; i++)
+        if (bytes_is(m->wants.at[i].type, document_type_name(DOCUMENT_INVENTORY)) && c->events->on_inventory(c->arg))
+            return;
     size_t *count = &out.documents.notes.count;
     for (size_t i = 0; i < m->wants.count; i++)
         *count += c->events->find(c->arg, &m->wants.at[i], notes + *count, DOCUMENTS_SENT_MAX - *count);

@@ -44,6 +44,8 @@ struct client_events {
     void (*on_busy)(void *arg, uint64_t retry_after_ms);
     void (*on_pending)(void *arg);                  /* nothing but approvals is missing; only with order.people */
     void (*on_behind)(void *arg, const char *what); /* the node has a newer document than we: fetch, then start again */
+    /* The node wants the inventory. False: `find` has it, or nobody. True: the client has been freed. */
+    bool (*on_inventory)(void *arg);
     void (*on_failed)(void *arg, const struct err *why, bool denied, struct bytes denial_id);
     /* The notes that a node wants, borrowed, at most max; and whether v is newer than what we hold. */
     size_t (*find)(void *arg, const struct msg_document_want *want, struct msg_note *ret, size_t max);

@@ -35,7 +35,7 @@ int open_load(const char *config_path, struct enf **ret, struct err *err)
     if (rc == 0 && dial_pool_new(&e->pool) != 0)
         rc = err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0)
-        rc = depot_open(e->config, e->loop, true, &e->depot, err);
+        rc = depot_open_workload(e->config, e->loop, &e->depot, err);
     if (rc != 0) {
         open_free(e);
         return rc;

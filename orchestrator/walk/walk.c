@@ -167,6 +167,8 @@ static int start_refresh(struct attempt *a, struct err *err)
     struct fetch_want wants[VERSIONS_MAX] = {{.type = DOCUMENT_ROOT},      {.type = DOCUMENT_ROSTER},
                                              {.type = DOCUMENT_INVENTORY}, {.type = DOCUMENT_STATUS},
                                              {.type = DOCUMENT_POLICY},    {.type = DOCUMENT_ENVELOPE}};
+    if (!depot_follows_inventory(w->in.depot))
+        wants[2] = depot_inventory_want(w->in.depot);
     memcpy(wants[4].name, w->in.policy->name, sizeof(wants[4].name));
     memcpy(wants[5].name, w->in.envelope->name, sizeof(wants[5].name));
     struct client_server at = {.address = ""};
@@ -175,6 +177,36 @@ static int start_refresh(struct attempt *a, struct err *err)
     w->refreshes++;
     w->refreshing = a->asked = true;
     return 0;
+}
+
+/* We bring a node the inventory that our status names, from whoever has it. */
+static int start_errand(struct attempt *a, struct err *err)
+{
+    struct walk *w = a->walk;
+    const struct fetch_want want = {.type = DOCUMENT_INVENTORY};
+    struct client_server at;
+    if (w->errands == WALK_REFRESHES_MAX || !depot_other_source(w->in.depot, member_of(a)->node, w->errands++, &at))
+        return ERR_NOT_FOUND;
+    TRY(depot_fetch(w->in.depot, &want, 1, &at, on_refreshed, w, err));
+    w->refreshing = true;
+    return 0;
+}
+
+static bool on_inventory(void *arg)
+{
+    struct attempt *a = arg;
+    struct walk *w = a->walk;
+    struct err err = {0};
+    depot_read_inventory(w->in.depot);
+    if (depot_is_guest(w->in.depot) || shelf_missing_inventory(depot_shelf(w->in.depot)) == NULL)
+        return false;
+    attempt_stop(a);
+    a->behind = w->refreshing || start_errand(a, &err) == 0;
+    if (!a->behind) {
+        attempt_failed_with(a, ERR_DOCUMENTS, "it lacks the inventory that the status names, and we could fetch none");
+        walk_step(w);
+    }
+    return true;
 }
 
 static void on_behind(void *arg, const char *what)
@@ -286,6 +318,7 @@ static const struct client_events client_events = {.on_alive = on_alive,
                                                    .on_busy = on_busy,
                                                    .on_pending = on_pending,
                                                    .on_behind = on_behind,
+                                                   .on_inventory = on_inventory,
                                                    .on_failed = on_failed,
                                                    .find = documents_find,
                                                    .is_newer = documents_newer};
@@ -333,7 +366,7 @@ static void on_people(void *arg, const struct err *err)
         walk_finish(w, err->code);
         return;
     }
-    w->refreshes = 0;
+    w->refreshes = w->errands = 0;
     for (unsigned i = 0; i < w->plan.count; i++)
         w->attempts[i].asked = false;
     start_deadline(w);

@@ -40,6 +40,18 @@ static void add_version(struct attempt *a, const struct document *d)
     a->begin.begin.versions.count++;
 }
 
+/* A node that took our status without its inventory would refuse everybody: so it is named even if we lack it. */
+static void add_inventory(struct attempt *a, struct depot *depot)
+{
+    const struct status_entry *e = depot_is_guest(depot) ? NULL : shelf_missing_inventory(depot_shelf(depot));
+    struct document named = {.type = DOCUMENT_INVENTORY};
+    if (e != NULL) {
+        named.version = e->version;
+        memcpy(named.hash, e->hash, HASH_LEN);
+    }
+    add_version(a, e != NULL ? &named : shelf_find(depot_shelf(depot), DOCUMENT_INVENTORY, BYTES_NONE));
+}
+
 void walk_begin_fill(struct attempt *a)
 {
     struct walk *w = a->walk;
@@ -58,7 +70,7 @@ void walk_begin_fill(struct attempt *a)
     b->versions.at = a->versions;
     add_version(a, shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE));
     add_version(a, w->roster);
-    add_version(a, shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE));
+    add_inventory(a, w->in.depot);
     add_version(a, shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE));
     add_version(a, w->in.policy);
     add_version(a, w->in.envelope);

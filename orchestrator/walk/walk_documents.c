@@ -33,6 +33,8 @@ bool documents_newer(void *arg, const struct msg_document_version *v)
     struct shelf *shelf = depot_shelf(w->in.depot);
     const struct document *ours = NULL;
     enum document_type type = document_type_from(v->type);
+    if (type == DOCUMENT_INVENTORY && !depot_follows_inventory(w->in.depot))
+        return false;
     switch (type) {
     case DOCUMENT_ROOT:
     case DOCUMENT_ROSTER:

@@ -46,7 +46,7 @@ struct walk {
     uint8_t prevhash[HASH_LEN];
     struct secret *secrets[STAGE_MAX];
 
-    unsigned refreshes;
+    unsigned refreshes, errands;
     bool refreshing, over, has_other_route;
     uv_timer_t deadline, wake;
     unsigned open_timers;

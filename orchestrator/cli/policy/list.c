@@ -30,6 +30,7 @@ struct listing {
 static enum outlook look_at(struct listing *l, const struct client_operation *op, struct papers *p, struct remarks *r)
 {
     struct err why = {.code = 0};
+    (void)depot_need_inventory(l->e->depot); /* it says whether this device is enrolled */
     if (open_papers(l->e, config_secret_name(op), NULL, p, &why) != 0 ||
         (depot_is_guest(l->e->depot) && guest_check_policy(p->policy, &why) != 0)) {
         remarks_warn(r, TOPIC_OUTLOOK, err_name(why.code), "", "%s", why.text);

@@ -1,0 +1,88 @@
+#!/usr/bin/python3
+# inventory: a workload opens without a long inventory, and fetches it only for a node that lacks it.
+import os
+import pathlib
+import re
+import resource
+import statistics
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+
+import small
+import world
+
+DEVICES, ROUNDS = 4000, int(sys.argv.pop(1))
+
+
+class Inventory(unittest.TestCase):
+    def network(self, name):
+        w = small.Small(name)
+        self.addCleanup(w.close)
+        self.state = pathlib.Path(w.config().parent, re.search(r"(?m)^state: (\S+)", w.config().read_text())[1])
+        return w
+
+    def enrol(self, w, count):
+        """So many more devices, at the configuration server alone."""
+        file = w.net / "config/inventory.note"
+        text, _, signatures = file.read_text().partition("\n\n")
+        sign = small.signer(w.net / "keys/inventory.pem", signatures.split()[1])
+        text = re.sub(r"\nversion: (\d+)\n", lambda found: f"\nversion: {int(found[1]) + 1}\n", text, 1) + "\n"
+        file.write_text(sign(text + "".join(f"  - id: d{os.urandom(8).hex()}\n    key: {os.urandom(32).hex()}\n" for _ in range(count))))
+        w.run("document", "status", "--network", w.net)
+
+    def versions(self, w, node):
+        return {d["type"]: d["version"] for d in w.status()[node]["documents"]}
+
+    def opens(self, w):
+        world.until(lambda: w.enfilade("open", "unlock").out == "open sesame", 10, "the secret opens")
+
+    def long_ones(self):
+        return [file for file in self.state.glob("inventory*.note") if file.stat().st_size > 8192]
+
+    def test_fetched_only_for_a_node_that_lacks_it(self):
+        w = self.network("inventory")
+        self.enrol(w, DEVICES)
+        for node in small.NODES:
+            for name in ("inventory.note", "status.note"):
+                (w.net / "nodes" / node / "documents" / name).write_bytes((w.net / "config" / name).read_bytes())
+        w.localnet("start")
+        self.opens(w)
+        self.assertTrue((self.state / "status.note").exists())
+        self.assertEqual(self.long_ones(), [])
+
+        self.enrol(w, 1)  # nodes ask once a minute: the workload is faster
+        world.until(lambda: self.versions(w, "c1")["status"] == 3, 10, "c1 has the next status")
+        is_behind = self.versions(w, "n3")["inventory"] == 2
+        done = world.patiently(lambda: w.enfilade("open", "unlock"), lambda done: "too few cosignatures" in done.err)
+        self.assertEqual((done.code, done.out), (0, "open sesame"), done.err)
+        self.assertEqual(self.versions(w, "n3")["inventory"], 3)
+        if not is_behind:
+            print("n3 had asked by itself")
+
+        for file in self.long_ones():  # not even looked into
+            file.write_text(file.read_text().replace("devices:", "devices: ["))
+        self.opens(w)
+
+    @unittest.skipIf(ROUNDS == 0, "a measurement")
+    def test_cost(self):
+        nets = self.network("one"), self.network("many")
+        self.enrol(nets[1], DEVICES)
+        for w in nets:
+            w.localnet("start")
+            self.opens(w)
+        spent = [], []
+        for _ in range(ROUNDS):
+            for w, seconds in zip(nets, spent):
+                before = resource.getrusage(resource.RUSAGE_CHILDREN)
+                self.assertEqual(w.enfilade("open", "unlock").code, 0)
+                after = resource.getrusage(resource.RUSAGE_CHILDREN)
+                seconds.append(after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime)
+        one, many = map(statistics.median, spent)
+        print(f"a cold open, processor time of the client:\n"
+              f"{1000 * one:.0f} ms with 1 device, {1000 * many:.0f} ms with {DEVICES + 1}: {many / one:.2f}")
+
+
+if __name__ == "__main__":
+    unittest.main()
