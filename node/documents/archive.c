@@ -173,6 +173,19 @@ bool archive_has(struct store_txn *t, const uint8_t hash[HASH_LEN])
     return get(t, key_of("hash/", BYTES(hash, HASH_LEN)), &id) == 0;
 }
 
+static bool on_hash(void *arg, struct bytes key, struct bytes value)
+{
+    size_t *left = arg;
+    (void)value;
+    return starts_with(key, "hash/") && --*left > 0;
+}
+
+bool archive_exceeds(struct store_txn *t, size_t count)
+{
+    size_t left = count + 1;
+    return store_scan(t, STORE_DOCUMENTS, bytes_str("hash/"), on_hash, &left) == 0 && left == 0;
+}
+
 int archive_note(struct store_txn *t, const uint8_t hash[HASH_LEN], struct bytes *ret)
 {
     struct bytes id;

@@ -36,6 +36,7 @@ MUST_CHECK int archive_outline(struct store_txn *t, const struct card *c, struct
 /* The first card that does not come before `from`, by id, owner, generation and time; it may be another envelope's. */
 MUST_CHECK int archive_seek(struct store_txn *t, const struct card *from, struct card *ret);
 bool archive_has(struct store_txn *t, const uint8_t hash[HASH_LEN]);
+bool archive_exceeds(struct store_txn *t, size_t count); /* are there more? Touches no note. */
 /* Of each id and owner the newest. visit may read. */
 MUST_CHECK int archive_each(struct store_txn *t, void (*visit)(void *arg, const struct card *c), void *arg);
 /* owner NULL: of all. 0 where there is none. */

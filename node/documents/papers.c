@@ -350,7 +350,8 @@ static int read_stored(struct papers *p, enum document_type type, struct notes *
     struct stored s = {.type = document_type_name(type), .notes = notes};
     s.max = type == DOCUMENT_ENVELOPE ? SHELF_ENVELOPES_MAX : NOTES_MAX;
     TRY(store_begin(p->node->store, false, &t, err));
-    int rc = store_scan(t, STORE_DOCUMENTS, bytes_str(s.type), on_stored, &s);
+    s.rc = type == DOCUMENT_ENVELOPE && archive_exceeds(t, s.max) ? ERR_FULL : 0;
+    int rc = s.rc == 0 ? store_scan(t, STORE_DOCUMENTS, bytes_str(s.type), on_stored, &s) : 0;
     store_abort(t);
     if (s.rc == ERR_FULL && type == DOCUMENT_ENVELOPE) {
         notes_done(notes);
