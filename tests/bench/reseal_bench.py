@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """reseal_bench: a batch under the nodes' default limits, beside single walks.
 
-Every 1,000 envelopes get two nodes of their own, since a node holds 1,024.
+Every 1,000 envelopes get two nodes of their own, since a batch holds 1,024.
 ENFILADE_BIN names a build's programs, ENFILADE_SHIFT its libshift.so."""
 import argparse
 import pathlib
