@@ -1,5 +1,8 @@
 # enf_orchestrator: the walk as a static library for our programs and tests; enf_api: enfilade.h over it; enfilade: the command.
 include(GNUInstallDirs)
+if(NOT SANITIZE) # here size matters; the node keeps whole objects, which tests/sim/same_code compares
+  add_link_options(LINKER:--gc-sections)
+endif()
 add_subdirectory(attest)
 
 add_library(enf_orchestrator STATIC base/config.c base/loop.c base/notices.c)
