@@ -9,6 +9,8 @@
  *       Pieces, Collateral*; every key of `evidence` in a policy but tpm2's `pcrs`;
  *       profile 4, a policy's `shares`, TokenPublic.tag_profile;
  *       a policy's `approvers`, their messages, Entry.approvers;
+ *       a policy's `templates`, `classes`, `distinct`, `apart`, `order`, `zones`, `device_ca`, `device_name`;
+ *       an envelope's `templates`; a chain's `template`, `class`, `lineup`;
  *       an envelope's `key` and `pin`, a chain's `sign` and `decrypt`, Answer.result, TokenRelease.pin
  *
  * A level is frozen with its release. proto/README.md says how to add to the next. */
@@ -22,6 +24,8 @@
 #define LEVEL_EVIDENCE 2u      /* the network's, from which on policies may ask for any evidence */
 #define LEVEL_SHARES 2u        /* the network's, from which on there are profile 4 and `shares` */
 #define LEVEL_APPROVALS 2u     /* the network's, from which on policies may ask people */
+#define LEVEL_TEMPLATES 2u     /* the network's, from which on there are templates and judged lineups */
+#define LEVEL_KEYS 2u          /* the network's, from which on envelopes may have `key` and `pin` */
 #define LEVEL_COLLATERAL 2u    /* a connection's, from which on collateral may be asked for */
 
 #endif

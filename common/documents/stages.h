@@ -4,12 +4,11 @@
 
 #include "common/factors/factor.h"
 #include "common/walk/committee.h"
+#include "proto/level.h"
 
 #define TEMPLATES_MAX 8
 #define STAGES_ALL_MAX 32 /* of all templates together */
 #define WRAPPED_DEK_LEN 40
-#define LEVEL_TEMPLATES 2u /* of a network with templates, distinct, apart, order and judged lineups */
-#define LEVEL_KEYS 2u      /* of a network whose envelopes may have `key` and `pin` */
 
 /* ---- policy: what must hold at which stage */
 enum audit_level { AUDIT_LOCAL, AUDIT_CONFIRMED };

@@ -149,7 +149,7 @@ static int read_limits(const struct raw_limits *raw, struct node_config *c, stru
 
 static int read_role(const struct raw *raw, struct node_config *c, struct err *err)
 {
-    if (strcmp(raw->role, "hsm") == 0) {
+    if (strcasecmp(raw->role, "hsm") == 0) {
         c->hsm = true;
         if (raw->token == NULL)
             return err_set(err, ERR_CONFIG, "field token: role hsm needs it (socket of enfilade-tokend)");
@@ -161,7 +161,7 @@ static int read_role(const struct raw *raw, struct node_config *c, struct err *e
         c->token_uid = (unsigned)uid;
         return 0;
     }
-    if (strcmp(raw->role, "config") != 0)
+    if (strcasecmp(raw->role, "config") != 0)
         return err_set(err, ERR_CONFIG, "field role: '%s' is neither hsm nor config", raw->role);
     if (raw->token != NULL)
         return err_set(err, ERR_CONFIG, "field token: role config has no token; remove it");

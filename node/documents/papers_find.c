@@ -73,7 +73,8 @@ static bool is_repeated(const struct msg_document_want *wants, size_t i)
 static void recall_all(const struct shelf *s, const struct msg_document_want *wants, size_t count)
 {
     unsigned recalls = 0;
-    for (const struct msg_document_want *w = wants; w < wants + count && recalls < RECALLS_MAX; w++) {
+    for (size_t i = 0; i < count && recalls < RECALLS_MAX; i++) {
+        const struct msg_document_want *w = &wants[i];
         enum document_type type = document_type_from(w->type);
         const uint8_t *hash = w->hash.len == HASH_LEN ? w->hash.p : NULL;
         if (!shelf_is_partial(s, type) || (hash == NULL && type != DOCUMENT_ENVELOPE))

@@ -130,8 +130,8 @@ static int take_dialect(const struct raw *raw, struct dialect *d, struct err *er
     if (raw->tag_profile != NULL)
         TRY(text_u64(raw->tag_profile, "tag_profile", DERIVE_PROFILE_MIN, DERIVE_TAG_PROFILE_MAX, &d->tag_profile,
                      err));
-    d->is_point_der = raw->ecdh_point != NULL && strcmp(raw->ecdh_point, "raw") != 0;
-    if (d->is_point_der && strcmp(raw->ecdh_point, "der") != 0)
+    d->is_point_der = raw->ecdh_point != NULL && strcasecmp(raw->ecdh_point, "raw") != 0;
+    if (d->is_point_der && strcasecmp(raw->ecdh_point, "der") != 0)
         return err_set(err, ERR_CONFIG, "ecdh_point: must be raw or der");
     TRY(take_mechanism(raw->ecdh_mechanism, "ecdh_mechanism", &d->ecdh, err));
     TRY(take_mechanism(raw->eddsa_mechanism, "eddsa_mechanism", &d->eddsa, err));

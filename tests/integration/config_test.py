@@ -125,6 +125,7 @@ SAVED = (
     ("UTF-16", lambda text: text.replace("\n", "\r\n").encode("utf-16")),
     ("blanks, a marker, no last line end", lambda text: ("---\n" + text.replace("\n", " \t\n")).rstrip().encode()),
     ("capital hex", lambda text: re.sub("(?<=root_hash: )[0-9a-f]+", lambda m: m[0].upper(), text).encode()),
+    ("capital words", lambda text: text.replace("role: hsm", "role: HSM").encode()),
     ("accents", lambda text: ("# für Zürich – “ja”\n" + re.sub("(?m)^root: .*", "root: Schlüssel/root.note", text)).encode()),
 )
 

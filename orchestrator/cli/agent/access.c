@@ -114,8 +114,8 @@ static int convert(const char *path, access_unknown unknown, struct access *a, s
         return err_set(err, ERR_CONFIG, "enfilade: must be agent/v1 here, not '%s'", raw->enfilade);
     TRY(beside(path, "client", raw->client != NULL ? raw->client : "client.yaml", a->client, err));
     TRY(beside(path, "sockets", raw->sockets != NULL ? raw->sockets : ACCESS_SOCKETS, a->sockets, err));
-    a->is_warm = raw->warm == NULL || strcmp(raw->warm, "yes") == 0;
-    if (!a->is_warm && strcmp(raw->warm, "no") != 0)
+    a->is_warm = raw->warm == NULL || strcasecmp(raw->warm, "yes") == 0;
+    if (!a->is_warm && strcasecmp(raw->warm, "no") != 0)
         return err_set(err, ERR_CONFIG, "warm: must be yes or no, not '%s'", raw->warm);
     for (unsigned i = 0; i < raw->secrets_count; i++)
         TRY(convert_secret(&raw->secrets[i], unknown, a, err));

@@ -82,8 +82,8 @@ static int convert_node(const struct raw_node *from, struct spec_node *to, struc
         words_copy(to->gossip, sizeof(to->gossip), from->gossip);
     else
         gossip_address(to->address, to->gossip, sizeof(to->gossip));
-    to->hsm = strcmp(from->role, "hsm") == 0;
-    if (!to->hsm && strcmp(from->role, "config") != 0)
+    to->hsm = strcasecmp(from->role, "hsm") == 0;
+    if (!to->hsm && strcasecmp(from->role, "config") != 0)
         return err_set(err, ERR_CONFIG, "nodes: role '%s' of %s is neither hsm nor config", from->role, from->name);
     if ((from->token != NULL) != (from->vendor != NULL) || (from->token != NULL && !to->hsm))
         return err_set(err, ERR_CONFIG, "nodes: token and vendor of %s go together, with the role hsm", from->name);
@@ -91,8 +91,8 @@ static int convert_node(const struct raw_node *from, struct spec_node *to, struc
         TRY(text_name(from->vendor, "nodes: vendor", err));
         words_copy(to->vendor, sizeof(to->vendor), from->vendor);
     }
-    to->mirror = to->hsm && (from->mirror == NULL || strcmp(from->mirror, "yes") == 0);
-    if (from->mirror != NULL && !to->mirror && strcmp(from->mirror, "no") != 0)
+    to->mirror = to->hsm && (from->mirror == NULL || strcasecmp(from->mirror, "yes") == 0);
+    if (from->mirror != NULL && !to->mirror && strcasecmp(from->mirror, "no") != 0)
         return err_set(err, ERR_CONFIG, "nodes: mirror of %s is yes or no, and only an HSM node's", from->name);
     return 0;
 }

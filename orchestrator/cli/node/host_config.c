@@ -110,7 +110,7 @@ int host_config_identify(struct host *h, const char *path, struct err *err)
     const struct yaml_claim claims[] = {CLAIM("network", h->network), CLAIM("name", h->name),
                                         CLAIM("role", role), CLAIM("root_hash", hash)};
     TRY(read_keys(path, claims, sizeof(claims) / sizeof(claims[0]), err));
-    h->is_hsm = strcmp(role, "hsm") == 0;
+    h->is_hsm = strcasecmp(role, "hsm") == 0;
     if (text_name(h->name, "name", err) != 0 ||
         text_hex(hash, "root_hash", h->root_hash, HASH_LEN, err) != 0)
         return cli_value(err_wrap(err, ERR_FORMAT, "%s", path), err);
