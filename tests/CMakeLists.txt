@@ -82,8 +82,8 @@ if(BUILDS)
   # simulations the seeded ones of whole nodes, since gossip's core has its unit tests here.
   set(left_networks "|^integration[.](audit|cli|config|documents|mirror|roster)$|^attack[.]documents$")
   set(left_simulations "|^sim[.](gossip|stories)")
-  # Of the unit tests all but the seven longest.
-  set(left_units "|^unit[.](log|log_mirrored|retention|segment|chain|clock|merkle)$")
+  # Of the unit tests all but the longest.
+  set(left_units "|^unit[.](log|log_mirrored|retention|segment|chain|clock|merkle|evidence|export|log_crash|mirror_crash)$")
   if(LONG)
     set(left_units)
     set(left_networks)
