@@ -41,7 +41,8 @@ struct node {
     struct shelf *shelf;
     struct stock *stock; /* the collateral in force; replaced, never changed */
     struct store *store;
-    struct worker_pool *workers;      /* appraisal */
+    const struct census *census; /* of the stored envelopes (node/documents/census.h); NULL until they are counted */
+    struct worker_pool *workers; /* appraisal */
     struct worker_pool *guest_worker; /* one thread: appraisal of guests, for which no device waits */
     struct worker_pool *store_thread; /* one thread */
     struct token *token;              /* role hsm; else NULL */
