@@ -3,6 +3,7 @@
  * Private scalars live in BIGNUMs of the secure heap: OpenSSL allocates them there in key generation and in
  * EVP_PKEY_fromdata. */
 #include "common/crypto/ec.h"
+#include "common/crypto/curve.h"
 #include "common/crypto/hash.h"
 #include <assert.h>
 #include <openssl/bn.h>
@@ -20,10 +21,6 @@ struct ec_key {
     EVP_PKEY *pkey;
     uint8_t point[EC_POINT_LEN];
 };
-
-/* "EC" by its OID. Under its name OpenSSL would hand the work to any engine that the host program has loaded, and an
- * engine makes no key from parameters. */
-#define ALGORITHM "1.2.840.10045.2.1"
 
 static EC_GROUP *group; /* made once, only read afterwards */
 static pthread_once_t made = PTHREAD_ONCE_INIT;
@@ -55,19 +52,18 @@ int ec_point_check(struct bytes point)
     return good ? 0 : ERR_FORMAT;
 }
 
-/* priv may be NULL: a public key */
 static int pkey_make(const BIGNUM *priv, const uint8_t point[EC_POINT_LEN], EVP_PKEY **ret_pkey)
 {
     EVP_PKEY *pkey = NULL;
     OSSL_PARAM *params = NULL;
-    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, ALGORITHM, NULL);
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, CURVE_ALGORITHM, NULL);
     OSSL_PARAM_BLD *bld = OSSL_PARAM_BLD_new();
     bool good = ctx != NULL && bld != NULL &&
                 OSSL_PARAM_BLD_push_utf8_string(bld, OSSL_PKEY_PARAM_GROUP_NAME, "P-256", 0) &&
                 OSSL_PARAM_BLD_push_octet_string(bld, OSSL_PKEY_PARAM_PUB_KEY, point, EC_POINT_LEN) &&
-                (priv == NULL || OSSL_PARAM_BLD_push_BN(bld, OSSL_PKEY_PARAM_PRIV_KEY, priv)) &&
+                OSSL_PARAM_BLD_push_BN(bld, OSSL_PKEY_PARAM_PRIV_KEY, priv) &&
                 (params = OSSL_PARAM_BLD_to_param(bld)) != NULL && EVP_PKEY_fromdata_init(ctx) == 1 &&
-                EVP_PKEY_fromdata(ctx, &pkey, priv != NULL ? EVP_PKEY_KEYPAIR : EVP_PKEY_PUBLIC_KEY, params) == 1;
+                EVP_PKEY_fromdata(ctx, &pkey, EVP_PKEY_KEYPAIR, params) == 1;
     OSSL_PARAM_free(params); /* wipes its secure part */
     OSSL_PARAM_BLD_free(bld);
     EVP_PKEY_CTX_free(ctx);
@@ -93,7 +89,7 @@ static int wrap_key(EVP_PKEY *pkey, const uint8_t point[EC_POINT_LEN], struct ec
 void *ec_pkey_new(void)
 {
     EVP_PKEY *pkey = NULL;
-    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, ALGORITHM, NULL);
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_name(NULL, CURVE_ALGORITHM, NULL);
     if (ctx != NULL && EVP_PKEY_keygen_init(ctx) == 1 && EVP_PKEY_CTX_set_group_name(ctx, "P-256") == 1)
         (void)EVP_PKEY_generate(ctx, &pkey);
     EVP_PKEY_CTX_free(ctx);
@@ -169,8 +165,9 @@ void ec_key_point(const struct ec_key *key, uint8_t ret_point[EC_POINT_LEN])
 int ec_ecdh(const struct ec_key *key, struct bytes point, struct secret **ret_z)
 {
     TRY(ec_point_check(point));
-    EVP_PKEY *peer = NULL;
-    TRY(pkey_make(NULL, point.p, &peer));
+    EVP_PKEY *peer = curve_key(point);
+    if (peer == NULL)
+        return ERR_INTERNAL;
     struct secret *z = NULL;
     EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, key->pkey, NULL);
     size_t len = SCALAR_LEN;
@@ -208,9 +205,10 @@ int ec_verify(const uint8_t point[EC_POINT_LEN], const uint8_t digest[32], const
 {
     uint8_t der[EC_SIGNATURE_DER_MAX];
     size_t len = ec_signature_der(sig, der);
-    EVP_PKEY *key = NULL;
     TRY(ec_point_check(BYTES(point, EC_POINT_LEN)));
-    TRY(pkey_make(NULL, point, &key));
+    EVP_PKEY *key = curve_key(BYTES(point, EC_POINT_LEN));
+    if (key == NULL)
+        return ERR_INTERNAL;
     EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
     int rc = len > 0 && ctx != NULL && EVP_PKEY_verify_init(ctx) == 1 ? 0 : ERR_NOMEM;
     if (rc == 0 && EVP_PKEY_verify(ctx, der, len, digest, 32) != 1)

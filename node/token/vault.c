@@ -1,5 +1,6 @@
 /* vault: open a token for serving, and sign with it. */
 #include "node/token/vault.h"
+#include "common/crypto/narrow.h"
 #include "node/token/softhsm.h"
 #include <string.h>
 #include <unistd.h>
@@ -95,7 +96,11 @@ static int sign(const struct partition *t, CK_MECHANISM_TYPE mechanism, CK_OBJEC
     uint8_t sig[ED25519_SIGNATURE_LEN];
     CK_ULONG len = sizeof(sig);
     TRY(pkcs11_ok(t->call->C_SignInit(t->session, &m, key), err, "C_SignInit"));
-    TRY(pkcs11_ok(t->call->C_Sign(t->session, (CK_BYTE *)(uintptr_t)data.p, data.len, sig, &len), err, "C_Sign"));
+    /* SoftHSM has OpenSSL decode its Ed25519 key for every signature, and PKCS#11 keeps no operation beyond one. */
+    void *entered = t->is_softhsm && mechanism == CKM_EDDSA ? narrow_enter() : NULL;
+    CK_RV rv = t->call->C_Sign(t->session, (CK_BYTE *)(uintptr_t)data.p, data.len, sig, &len);
+    narrow_leave(entered);
+    TRY(pkcs11_ok(rv, err, "C_Sign"));
     if (len != sizeof(sig))
         return err_set(err, ERR_TOKEN, "C_Sign made %lu bytes", len);
     memcpy(ret_sig, sig, sizeof(sig));

@@ -1,5 +1,7 @@
 /* key: OpenSSL's keys and verifiers behind byte strings. */
 #include "common/evidence/kit/key.h"
+#include "common/crypto/curve.h"
+#include "common/crypto/ec.h"
 #include "common/evidence/kit/field.h"
 #include <openssl/core_names.h>
 #include <openssl/ecdsa.h>
@@ -42,25 +44,14 @@ static EVP_PKEY *from_params(const char *type, OSSL_PARAM_BLD *build)
     return key;
 }
 
-/* OpenSSL decodes no point that is off the curve, and these curves have no small subgroups. */
 EVP_PKEY *key_ec(struct bytes x, struct bytes y)
 {
     uint8_t point[1 + 2 * COORDINATE_MAX] = {0x04};
-    size_t i = 0;
-    while (i < CURVE_COUNT && curves[i].len != x.len)
-        i++;
-    if (i == CURVE_COUNT || x.len != y.len)
+    if (x.len == 0 || x.len > COORDINATE_MAX || x.len != y.len)
         return NULL;
     memcpy(point + 1, x.p, x.len);
     memcpy(point + 1 + x.len, y.p, y.len);
-    EVP_PKEY *key = NULL;
-    OSSL_PARAM_BLD *b = OSSL_PARAM_BLD_new();
-    if (b != NULL &&
-        OSSL_PARAM_BLD_push_utf8_string(b, OSSL_PKEY_PARAM_GROUP_NAME, curves[i].group, 0) == 1 &&
-        OSSL_PARAM_BLD_push_octet_string(b, OSSL_PKEY_PARAM_PUB_KEY, point, 1 + 2 * x.len) == 1)
-        key = from_params("EC", b);
-    OSSL_PARAM_BLD_free(b);
-    return key;
+    return curve_key(BYTES(point, 1 + 2 * x.len));
 }
 
 EVP_PKEY *key_rsa(struct bytes n, struct bytes e)
@@ -81,20 +72,33 @@ EVP_PKEY *key_rsa(struct bytes n, struct bytes e)
     return key;
 }
 
+/* OpenSSL's decoders take three times as long as a verification: the commonest form needs none. */
+static EVP_PKEY *from_der(struct bytes der)
+{
+    uint8_t usual[EC_SPKI_LEN];
+    if (der.len == EC_SPKI_LEN) {
+        struct bytes point = field_at(der, EC_SPKI_LEN - EC_POINT_LEN, EC_POINT_LEN);
+        ec_point_spki(point.p, usual);
+        if (point.p[0] == 0x04 && bytes_equal(der, BYTES_OF(usual)))
+            return curve_key(point);
+    }
+    return d2i_PUBKEY(NULL, &der.p, (long)der.len);
+}
+
 EVP_PKEY *key_read(struct bytes spki)
 {
     char no_password[] = ""; /* or OpenSSL might ask for one at the terminal */
     if (spki.len == 0)
         return NULL;
     if (spki.p[0] == 0x30)
-        return d2i_PUBKEY(NULL, &spki.p, (long)spki.len);
+        return from_der(spki);
     BIO *in = BIO_new_mem_buf(spki.p, (int)spki.len);
     uint8_t *der = NULL;
     long len = 0;
     EVP_PKEY *key = NULL;
     if (in != NULL &&
         PEM_bytes_read_bio(&der, &len, NULL, PEM_STRING_PUBLIC, in, NULL, no_password) == 1)
-        key = d2i_PUBKEY(NULL, &(const uint8_t *){der}, len);
+        key = from_der(BYTES(der, (size_t)len));
     OPENSSL_free(der);
     BIO_free(in);
     return key;
