@@ -67,8 +67,8 @@ static struct worker_job *take(struct worker_pool *p)
     return job;
 }
 
-/* job NULL: this thread ends. The send stays under the lock: once the loop has seen alive == 0 it may close the handle.
- */
+/* job NULL: this thread ends. The loop is woken outside the lock, for which it would wait at once. The handle is still
+ * there: the loop joins the threads before it closes it. */
 static void hand_back(struct worker_pool *p, struct worker_job *job)
 {
     must(pthread_mutex_lock(&p->lock));
@@ -76,8 +76,8 @@ static void hand_back(struct worker_pool *p, struct worker_job *job)
         push(&p->finished, job);
     else
         p->alive--;
-    must(uv_async_send(&p->async));
     must(pthread_mutex_unlock(&p->lock));
+    must(uv_async_send(&p->async));
 }
 
 static void *thread_main(void *arg)
@@ -187,9 +187,10 @@ int worker_submit(struct worker_pool *p, struct worker_job *job)
     if (rc == 0) {
         push(&p->waiting, job);
         p->waiting_count++;
-        must(pthread_cond_signal(&p->more));
     }
     must(pthread_mutex_unlock(&p->lock));
+    if (rc == 0) /* outside the lock, or the thread would wake only to wait for it */
+        must(pthread_cond_signal(&p->more));
     return rc;
 }
 
