@@ -24,67 +24,84 @@ static int write_bytes(struct node_log *l, struct item *item, struct store_txn *
     return tree_write(&l->tree, txn, buf_view(&item->entry), &item->err);
 }
 
-/* A refused append leaves nothing behind; only a storage error ends the group. */
-static int write_item(struct node_log *l, struct item *item, struct store_txn *group, uint64_t time_ms)
+/* In a transaction of its own: a refused append leaves nothing behind. */
+static int write_apart(struct node_log *l, struct item *item, struct store_txn *group, uint64_t time_ms)
 {
     struct store_txn *txn = NULL;
     struct merkle_range before = l->tree.range;
-    int rc = store_begin_nested(group, &txn, &item->err);
-    if (rc == 0) {
-        rc = write_bytes(l, item, txn, time_ms);
-        if (rc == 0)
-            rc = store_commit(txn, &item->err);
-        else
-            store_abort(txn);
-    }
-    if (rc == 0) {
-        item->state = ITEM_WRITTEN;
-        return 0;
-    }
-    l->tree.range = before;
-    l->reload = l->reload || rc == ERR_INTEGRITY; /* the disk may hold more than this process knows */
-    item_fail(item, rc, NULL);
-    return store_is_dead(group) ? ERR_STORAGE : 0;
+    TRY(store_begin_nested(group, &txn, &item->err));
+    int rc = write_bytes(l, item, txn, time_ms);
+    if (rc == 0)
+        rc = store_commit(txn, &item->err);
+    else
+        store_abort(txn);
+    if (rc != 0)
+        l->tree.range = before;
+    return rc;
 }
 
-static int write_all(struct node_log *l, struct store_txn *txn, uint64_t time_ms, size_t *ret_written, struct err *err)
+struct attempt {
+    uint64_t time_ms;
+    bool is_apart;   /* each append has a transaction of its own within the group's */
+    bool is_spoiled; /* otherwise: one was refused, and may have left something behind */
+    size_t written;
+};
+
+/* Only a storage error ends the group. */
+static int write_all(struct node_log *l, struct store_txn *txn, struct attempt *a, struct err *err)
 {
     struct log_job *j = &l->job;
     if (j->save)
         TRY(tree_put_checkpoint(txn, j->head.size, buf_view(&j->note), err));
-    for (struct item *item = j->group.first; item != NULL; item = item->next) {
-        if (item->receipt_only)
+    for (struct item *item = j->group.first; item != NULL && !a->is_spoiled; item = item->next) {
+        if (item->receipt_only || item->state == ITEM_FAILED)
             continue;
-        if (write_item(l, item, txn, time_ms) != 0) {
+        item->entry.len = 0;
+        int rc = a->is_apart ? write_apart(l, item, txn, a->time_ms) : write_bytes(l, item, txn, a->time_ms);
+        if (rc == 0) {
+            item->state = ITEM_WRITTEN;
+            a->written++;
+            continue;
+        }
+        l->reload = l->reload || rc == ERR_INTEGRITY; /* the disk may hold more than this process knows */
+        item_fail(item, rc, NULL);
+        if (store_is_dead(txn)) {
             *err = item->err;
             return ERR_STORAGE;
         }
-        *ret_written += item->state == ITEM_WRITTEN;
+        a->is_spoiled = !a->is_apart;
     }
     return 0;
 }
 
 /* One transaction for the whole group. On failure nothing counts as written and the disk is asked what it holds. */
-static int write_group(struct node_log *l, struct err *err)
+static int attempt_group(struct node_log *l, struct attempt *a, struct err *err)
 {
-    struct log_job *j = &l->job;
     struct store_txn *txn = NULL;
     struct merkle_range before = l->tree.range;
-    uint64_t time_ms = j->now_ms > l->tree.last_ms ? j->now_ms : l->tree.last_ms;
-    size_t written = 0;
     TRY(store_begin(l->store, true, &txn, err));
-    int rc = write_all(l, txn, time_ms, &written, err);
-    if (rc == 0 && (written > 0 || j->save))
+    int rc = write_all(l, txn, a, err);
+    if (rc == 0 && !a->is_spoiled && (a->written > 0 || l->job.save))
         rc = store_commit(txn, err);
     else
         store_abort(txn);
-    if (rc == 0 && written > 0)
-        l->tree.last_ms = time_ms;
-    if (rc != 0) {
+    if (rc != 0 || a->is_spoiled)
         l->tree.range = before;
-        l->reload = true;
-    }
+    else if (a->written > 0)
+        l->tree.last_ms = a->time_ms;
+    l->reload = l->reload || rc != 0;
     return rc;
+}
+
+/* For a transaction within another LMDB maps and unmaps 3 MiB, which costs as much as a visit's cryptography, and
+ * hardly an append is refused. So the group is first written without them. After a refusal it is thrown away, and the
+ * others are written again, apart: none more than twice. */
+static int write_group(struct node_log *l, struct err *err)
+{
+    uint64_t time_ms = l->job.now_ms > l->tree.last_ms ? l->job.now_ms : l->tree.last_ms;
+    struct attempt together = {.time_ms = time_ms}, apart = {.time_ms = time_ms, .is_apart = true};
+    TRY(attempt_group(l, &together, err));
+    return together.is_spoiled ? attempt_group(l, &apart, err) : 0;
 }
 
 static int prove(struct store_txn *txn, struct item *item, uint64_t size)
