@@ -51,6 +51,20 @@ $by_hand" $failed
 $by_hand" $failed
 }
 
+# packages_need_for_tests KIND…: the same; servers that come only for their programs would listen to everybody, and are switched off
+packages_need_for_tests() {
+    local server new=()
+    for server in /usr/bin/prometheus:prometheus /usr/sbin/nginx:nginx /usr/libexec/tangd:tangd.socket; do # program:unit
+        [ -e "${server%:*}" ] || new+=("$server")
+    done
+    packages_need "$@"
+    for server in "${new[@]}"; do
+        if [ -d /run/systemd/system ] && [ -e "${server%:*}" ]; then
+            as_root systemctl disable --now "${server#*:}" || say "${server#*:} may still listen: systemctl disable --now ${server#*:}"
+        fi
+    done
+}
+
 # The user who called sudo, or who runs this; but root where that user cannot write the sources (a clone of root's).
 invoking_user() {
     local user=${SUDO_USER:-$(id -un)}

@@ -1,0 +1,108 @@
+# measure: runs the subjects' programs one after the other, and keeps what each said as RESULTS/SUBJECT.json.
+"""measure.py BIN RESULTS FORM ROUNDS SUBJECT…   tests/bench/run calls it, and has checked the words."""
+import contextlib
+import ctypes
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Iterable
+from typing import Any
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+
+import figures
+import machine
+
+PR_SET_CHILD_SUBREAPER = 36
+ROUND_S = {"small": 120, "normal": 240, "long": 720}  # a subject that needs longer for each round hangs
+CLEAN_UP_S = 30
+BEGAN = time.monotonic()
+
+
+def adopt_orphans() -> None:
+    """Nodes outlive the script that starts them. As our children their time counts as ours, and none is left behind."""
+    if ctypes.CDLL(None, use_errno=True).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0:
+        raise OSError(ctypes.get_errno(), "prctl")
+
+
+def reap_until(pid: int, seconds: float) -> int | None:
+    """-> its exit code; None when it still runs"""
+    end = time.monotonic() + seconds
+    while (left := end - time.monotonic()) > 0:
+        ended, status = os.waitpid(-1, os.WNOHANG)
+        if ended == pid:
+            return os.waitstatus_to_exitcode(status)
+        if ended == 0:
+            signal.sigtimedwait([signal.SIGCHLD], min(left, 0.25))  # or the pause, if the signal came before
+    return None
+
+
+def end_descendants() -> None:
+    while left := figures.tree(os.getpid())[1:]:
+        for pid in left:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        os.wait()
+
+
+def relay(subject: str, lines: Iterable[str], said: list[str]) -> None:
+    for line in filter(None, map(str.rstrip, lines)):
+        said[:] = [line]
+        figures.progress(f"[{time.monotonic() - BEGAN:.0f} s] {subject}: {line}")
+
+
+def attend(subject: str, command: list[str], env: dict[str, str], seconds: float) -> tuple[list[str], str | None]:
+    """-> the lines that it printed, and why it failed"""
+    said: list[str] = []
+    with tempfile.TemporaryFile("w+", errors="replace") as out:
+        try:
+            child = subprocess.Popen(command, env=env, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.PIPE, errors="replace",
+                                     start_new_session=True)  # so that it hears of an interrupt once, from us
+        except OSError as error:
+            return [], f"{command[0]}: {error.strerror}"
+        reader = threading.Thread(target=relay, args=(subject, child.stderr, said))
+        reader.start()
+        code = None
+        try:
+            code = reap_until(child.pid, seconds)
+        finally:
+            if code is None:
+                os.kill(child.pid, signal.SIGTERM)
+                reap_until(child.pid, CLEAN_UP_S)
+            end_descendants()
+            reader.join()
+        out.seek(0)
+        how = f"not done after {seconds:.0f} s" if code is None else f"exit code {code}" if code > 0 else f"signal {-code}"
+        return out.read().splitlines(), None if code == 0 else ": ".join([how, *said])
+
+
+def measure(program: pathlib.Path, programs: pathlib.Path, form: str, rounds: int) -> dict[str, Any]:
+    subject, began, before = program.parent.name, time.monotonic(), machine.reading()
+    with tempfile.TemporaryDirectory(prefix="enf-") as scratch:
+        os.chmod(scratch, 0o1777)  # some servers drop root
+        env = {"ENFILADE_SHIFT": str(programs.parent / "tests/integration/libshift.so"), **os.environ, "ENFILADE_BIN": str(programs),
+               "TMPDIR": scratch, "PYTHONDONTWRITEBYTECODE": "1"}
+        lines, failure = attend(subject, [str(program), "--form", form, "--rounds", str(rounds)], env, ROUND_S[form] * max(rounds, 5))
+    return {"subject": subject, "form": form, "rounds": rounds, "lines": lines, "failure": failure,
+            "seconds": round(time.monotonic() - began), **machine.disturbance(before, machine.reading()), "machine": machine.described()}
+
+
+def main(programs: str, results: str, form: str, rounds: str, *subjects: str) -> None:
+    adopt_orphans()
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda which, _: sys.exit(128 + which))
+    for place, subject in enumerate(subjects, 1):
+        figures.progress(f"[{time.monotonic() - BEGAN:.0f} s] {subject}: subject {place} of {len(subjects)}")
+        draft = pathlib.Path(results, f"{subject}.draft")
+        draft.write_text(json.dumps(measure(machine.TOP / "tests" / subject / "figures", pathlib.Path(programs), form, int(rounds)), indent=1))
+        draft.rename(draft.with_suffix(".json"))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

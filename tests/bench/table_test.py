@@ -1,0 +1,157 @@
+#!/usr/bin/python3
+# table_test: medians, verdicts, noise and failures of the table, from made-up subjects; and the clocks that subjects measure with.
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+import xml.etree.ElementTree
+
+import curves
+import machine
+import measure
+import page
+import report
+import table
+
+figures = measure.figures
+HERE = pathlib.Path(__file__).resolve().parent
+BURN = "import time\nwhile time.process_time() < 0.06: pass\n"
+
+
+def figure(values, peers=(), name="f", **more):
+    rounds = [{"value": v, "peer": p} for v, p in zip(values, peers)] or [{"value": v} for v in values]
+    return json.dumps({"figure": name, "what": f"the {name}", "unit": "ms", "rounds": rounds, **more})
+
+
+def curve(series="cold", y="ms", name="devices"):
+    return json.dumps({"curve": name, "series": series, "x": "devices", "y": y, "points": [[50000, 21], [1, 20]]})
+
+
+def result(*lines, subject="scale", **more):
+    return {"subject": subject, "form": "long", "rounds": 5, "lines": lines, "failure": None, "steal": 0, "others": 0, "machine": "m", **more}
+
+
+def judged(*lines, **more):
+    return table.judge({"scale": result(*lines, **more)})
+
+
+class Folder(unittest.TestCase):
+    def setUp(self):
+        self.dir = pathlib.Path(tempfile.mkdtemp(prefix="enf-table-"))
+        self.addCleanup(shutil.rmtree, self.dir)
+
+
+class Arithmetic(unittest.TestCase):
+    def test_each_round_is_divided_by_its_own_peer(self):
+        row = judged(figure([2, 30, 8], [1, 10, 16])).rows[0]
+        self.assertEqual((row.measured, row.value, row.peer_value), (2, 8, 10))
+        self.assertEqual(report.cells(row)[2], "2 (8 / 10 ms)")
+
+    def test_verdicts_and_exit_codes(self):
+        for value, bounds, words, code in [
+                (3, dict(must=5, goal=3), "meets goal", 0), (3.01, dict(must=5, goal=3), "meets must", 0), (5, dict(must=5), "meets must", 0),
+                (5.01, dict(must=5, goal=3), "misses must", 3), (4, dict(goal=3), "misses goal", 0), (4, {}, "", 0),
+                (1, dict(must=0), "misses must", 3), (0, dict(must=0), "meets must", 0),
+                (0.9, dict(must=0.9, goal=1, at_least=True), "meets must", 0), (0.8, dict(must=0.9, at_least=True), "misses must", 3)]:
+            with self.subTest(value=value, **bounds):
+                got = judged(figure([value] * 5, **bounds))
+                self.assertEqual((got.rows[0].verdict, got.exit_code()), (words, code))
+        self.assertEqual(judged(figure([9], must=5), form="small").exit_code(), 0)
+
+    def test_noise_is_named_and_is_no_verdict(self):
+        self.assertEqual(judged(figure([10, 1, 11, 90, 10]), steal=0.05, others=0.1).noise, [])
+        for values, more, words in [([10, 7, 11, 13, 6], {}, "f: its rounds lie 40% apart"), ([10] * 5, dict(steal=0.06), "withheld 6%"),
+                                    ([10] * 5, dict(others=0.3), "other processes took 30%"), ([0, 0, 0, 3, 3], {}, "100% apart")]:
+            for must in (-1, 50):
+                got = judged(figure(values, must=must), **more)
+                self.assertEqual(got.exit_code(), table.NOISY)
+                self.assertIn(words, report.notes(got)[-1])
+        self.assertEqual(judged(figure([1, 9], must=50), figure([9], must=5)).exit_code(), table.MISSED)
+
+    def test_our_own_load_is_no_noise(self):
+        self.assertEqual(machine.disturbance(machine.Reading(100, 10, 1, 5), machine.Reading(300, 190, 11, 165)), {"steal": 0.05, "others": 0.1})
+
+    def test_the_first_rows_stand_first_and_none_may_lack(self):
+        names = [name for name, whose in table.FIRST.items() if whose == "opens"]
+        lines = [figure([1], name=name) for name in names]
+        got = table.judge({"scale": result(figure([1])), "opens": result(*reversed(lines), subject="opens")})
+        self.assertEqual(([row.figure for row in got.rows], got.failures), ([*names, "f"], []))
+        got = table.judge({"opens": result(*lines[1:], subject="opens")})
+        self.assertEqual(got.failures, [{"subject": "opens", "why": f"it did not give {names[0]}"}])
+
+    def test_failures_have_a_row(self):
+        mixed = json.dumps({**json.loads(figure([1])), "rounds": [{"value": 1, "peer": 1}, {"value": 1}]})
+        wrong = ["words", "7", "[]", "{}", figure([]), figure([1], [0]), figure(["1"]), figure([float("nan")]), mixed, curve(name="../x")]
+        for got in [judged(), table.judge({"scale": None}), judged(figure([1]), failure="why"), *(judged(figure([1]), one) for one in wrong)]:
+            self.assertEqual((got.exit_code(), report.grid(got)[-1][::5]), (table.FAILED, ["subject scale", "FAILED"]))
+
+    def test_numbers_are_short(self):
+        self.assertEqual([page.short(n) for n in (0, 0.04561, 0.05, 1.15, 10, 99.97, 123456.7, -2.5)],
+                         ["0", "0.0456", "0.05", "1.15", "10", "100", "123,457", "-2.5"])
+
+
+class Output(Folder):
+    def test_kept_results_are_shown_again(self):
+        (self.dir / "scale.json").write_text(json.dumps(result(figure([6] * 5, [1] * 5, must=5))))
+        command = [HERE / "run", "--kept", "--results", self.dir, "--only", "scale"]
+        env = {key: value for key, value in os.environ.items() if key != "SUDO_USER"}  # the folder is ours alone
+        done = subprocess.run([*command, "--json"], capture_output=True, check=False, env=env)
+        self.assertEqual((done.returncode, json.loads(done.stdout)["rows"][0]["measured"]), (3, 6))
+        for words in (["--only", "x"], ["--form", "x"], ["--rounds", "0"], ["--manual"], ["--bin"], ["x"]):
+            self.assertEqual(subprocess.run([*command, *words], capture_output=True, check=False).returncode, 2, words)
+
+    def test_the_manual_takes_only_whole_and_long_measurements(self):
+        file = pathlib.Path(shutil.copy(page.PAGE, self.dir))
+        for more in (dict(form="normal"), dict(rounds=4), dict(failure="why")):
+            with self.assertRaisesRegex(ValueError, "--only scale"):
+                report.into_manual(judged(figure([1]), **more), [], file)
+        self.assertEqual(file.read_text(), page.PAGE.read_text())
+        (self.dir / "devices.svg").write_text("picture")
+        for name in ("former", "a|b"):
+            report.into_manual(judged(figure([1], name=name, must=2)), [self.dir / "devices.svg"], file)
+        self.assertIn("| the a\\|b |  | 1 ms | 2 ms |  | meets must |\n", file.read_text())
+        self.assertNotIn("the former", file.read_text())
+        self.assertEqual((self.dir / "curves/devices.svg").read_text(), "picture")
+
+    @unittest.skipUnless(shutil.which("gnuplot"), "gnuplot comes with tests/bench/run")
+    def test_labels_are_drawn_as_they_are(self):
+        odd = "a node's `echo x` <µs> p_99 @x"
+        files = curves.draw(judged(curve(odd), curve("disk", "MiB")).curves, self.dir)
+        self.assertLessEqual({odd, "disk", "ms", "MiB"}, {text.strip() for text in xml.etree.ElementTree.parse(files[0]).getroot().itertext()})
+
+
+class Measuring(Folder):
+    def attend(self, script, seconds=60):
+        measure.adopt_orphans()
+        return measure.attend("s", ["sh", "-c", script], dict(os.environ), seconds)
+
+    def test_a_subject_that_fails_keeps_its_lines_and_leaves_no_process(self):
+        lines, failure = self.attend("setsid sleep 600 & echo $!; echo why >&2; exit 7")
+        self.assertEqual(failure, "exit code 7: why")
+        self.assertFalse(os.path.exists(f"/proc/{int(lines[0])}"))
+        self.assertEqual(self.attend("exec sleep 600", 0.01)[1], "not done after 0 s")
+        self.assertIn("No such file", measure.measure(self.dir / "figures", self.dir, "small", 1)["failure"])
+
+    def test_sides_take_turns(self):
+        calls = iter(range(6))
+        self.assertEqual(figures.in_turn(3, "turns", lambda: next(calls), lambda: next(calls)), [[0, 1], [3, 2], [4, 5]])
+
+    def test_living_and_reaped_descendants_count(self):
+        lives = BURN + "print(flush=True); input()"
+        with subprocess.Popen(["sh", "-c", '"$0" -Sc "$1"; "$0" -Sc "$2"; :', sys.executable, BURN, lives], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE) as shell:
+            shell.stdout.readline()
+            own, reaped, whole = figures.own_seconds(shell.pid), figures.reaped_seconds(shell.pid), figures.processor_seconds(shell.pid)
+            shell.communicate(b"\n")
+        self.assertGreater(own, 0, "less than a tick is not nothing")
+        self.assertGreaterEqual(reaped, 0.04)
+        self.assertGreaterEqual(whole - own - reaped, 0.059)
+        self.assertGreaterEqual(figures.command([sys.executable, "-Sc", BURN]).processor_s, 0.059)
+
+
+if __name__ == "__main__":
+    unittest.main(buffer=True)
