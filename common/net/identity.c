@@ -7,6 +7,8 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <openssl/bio.h>
+#include <openssl/core_names.h>
+#include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -114,10 +116,33 @@ static int put_der(struct buf *b, int len, const uint8_t *der)
     return buf_ok(b) ? 0 : ERR_TOO_LONG;
 }
 
+/* P-256 by name, its point uncompressed: the one form that has a fixed SPKI. */
+static bool usual_point(const EVP_PKEY *k, uint8_t ret[EC_POINT_LEN])
+{
+    char group[32] = "", encoding[32] = "", form[32] = "";
+    OSSL_PARAM asked[] = {OSSL_PARAM_octet_string(OSSL_PKEY_PARAM_ENCODED_PUBLIC_KEY, ret, EC_POINT_LEN),
+                          OSSL_PARAM_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, group, sizeof(group)),
+                          OSSL_PARAM_utf8_string(OSSL_PKEY_PARAM_EC_ENCODING, encoding, sizeof(encoding)),
+                          OSSL_PARAM_utf8_string(OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, form, sizeof(form)),
+                          OSSL_PARAM_END};
+    ERR_set_mark();
+    bool is_usual = EVP_PKEY_get_params(k, asked) == 1 && asked[0].return_size == EC_POINT_LEN &&
+                    ret[0] == POINT_CONVERSION_UNCOMPRESSED && strcmp(group, SN_X9_62_prime256v1) == 0 &&
+                    strcmp(encoding, OSSL_PKEY_EC_ENCODING_GROUP) == 0 &&
+                    strcmp(form, OSSL_PKEY_EC_POINT_CONVERSION_FORMAT_UNCOMPRESSED) == 0;
+    ERR_pop_to_mark();
+    return is_usual;
+}
+
+/* OpenSSL 3.0 sets up all its encoders for each i2d_PUBKEY, which costs more than to verify a signature. */
 int identity_spki(const void *pkey, struct buf *ret_der)
 {
-    uint8_t *der = NULL;
+    uint8_t *der = NULL, point[EC_POINT_LEN], usual[EC_SPKI_LEN];
     buf_init(ret_der, IDENTITY_CERT_MAX);
+    if (usual_point(pkey, point)) {
+        ec_point_spki(point, usual);
+        return put_der(ret_der, sizeof(usual), usual);
+    }
     int len = i2d_PUBKEY(pkey, &der);
     int rc = put_der(ret_der, len, der);
     OPENSSL_free(der);

@@ -1,6 +1,6 @@
 /* tls: one SSL object between two memory BIOs, with our one set of parameters.
  *
- * OpenSSL builds the chain: a verify callback of our own is no faster and loses the checks of
+ * OpenSSL builds the chain (anchors.h): a verification of our own is no faster and loses the checks of
  * key usage and EKU. An anchor ends the chain even if it is not self-signed, so a device CA may
  * be a company's intermediate without the company's root being trusted.
  *
@@ -10,10 +10,13 @@
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
 #include "common/net/alpn.h"
+#include "common/net/anchors.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
+#include "common/net/narrow.h"
 #include "common/walk/context.h"
 #include <assert.h>
+#include <openssl/buffer.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -21,12 +24,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ANCHORS_MAX 4096
 #define KEY_UPDATES_MAX 16  /* of the peer on one connection: ours live for a few requests and need none */
 #define PEER_CHAIN_MAX 8192 /* bytes of certificates a peer may send: one is expected */
 
 struct tls_context {
     SSL_CTX *ssl;
+    struct anchors *anchors;
     bool server, also_1_2;
     atomic_uint references;
     uint8_t key_hash[HASH_LEN], leaf_hash[HASH_LEN];
@@ -248,22 +251,6 @@ static int use_leaf(struct tls_context *c, const struct tls_settings *s, struct 
     return 0;
 }
 
-static int add_anchors(struct tls_context *c, const struct tls_settings *s, struct err *err)
-{
-    if (s->anchor_count > ANCHORS_MAX)
-        return err_set(err, ERR_TOO_LONG, "%zu trusted certificates, at most %d", s->anchor_count, ANCHORS_MAX);
-    X509_STORE *store = SSL_CTX_get_cert_store(c->ssl);
-    for (size_t i = 0; i < s->anchor_count; i++) {
-        X509 *x = identity_cert(s->anchors[i]);
-        bool ok = x != NULL && X509_STORE_add_cert(store, x) == 1;
-        X509_free(x);
-        ERR_clear_error();
-        if (!ok)
-            return err_set(err, ERR_TLS, "trusted certificate %zu is not a DER certificate", i);
-    }
-    return 0;
-}
-
 int tls_context_new(const struct tls_settings *s, struct tls_context **ret, struct err *err)
 {
     struct tls_context *c = calloc(1, sizeof(*c));
@@ -272,7 +259,7 @@ int tls_context_new(const struct tls_settings *s, struct tls_context **ret, stru
     atomic_init(&c->references, 1);
     c->server = s->server;
     c->also_1_2 = s->also_1_2;
-    c->ssl = SSL_CTX_new(s->server ? TLS_server_method() : TLS_client_method());
+    c->ssl = s->server ? SSL_CTX_new_ex(narrow_context(), NULL, TLS_server_method()) : SSL_CTX_new(TLS_client_method());
     int rc = 0;
     if (c->ssl == NULL || !set_parameters(c->ssl, s->server) || !negotiate_levels(c->ssl) ||
         (s->also_1_2 && !allow_1_2(c->ssl)))
@@ -281,7 +268,7 @@ int tls_context_new(const struct tls_settings *s, struct tls_context **ret, stru
     if (rc == 0 && !s->anonymous)
         rc = use_leaf(c, s, err);
     if (rc == 0)
-        rc = add_anchors(c, s, err);
+        rc = anchors_new(c->ssl, s->server, s->anchors, s->anchor_count, &c->anchors, err);
     if (rc != 0) {
         tls_context_unref(c);
         return rc;
@@ -319,6 +306,7 @@ void tls_context_unref(struct tls_context *c)
     if (c == NULL || atomic_fetch_sub(&c->references, 1) != 1)
         return;
     SSL_CTX_free(c->ssl);
+    anchors_free(c->anchors);
     free(c);
 }
 
@@ -340,6 +328,17 @@ static BIO *new_bio(void)
     if (b != NULL)
         (void)BIO_set_mem_eof_return(b, -1); /* empty means "later", not "end" */
     return b;
+}
+
+/* A memory BIO keeps room for the longest message that ever went through it, which an idle connection does not need. */
+static void shrink(BIO *b)
+{
+    BUF_MEM *room = NULL;
+    if (BIO_ctrl_pending(b) > 0 || BIO_get_mem_ptr(b, &room) != 1 || room->max == 0)
+        return;
+    BUF_MEM *none = BUF_MEM_new();
+    if (none != NULL)
+        (void)BIO_set_mem_buf(b, none, BIO_CLOSE);
 }
 
 /* Each key update costs its receiver a derivation, and an answer if the sender likes: a peer that floods us is cut off.
@@ -439,7 +438,11 @@ int tls_read(struct tls *t, uint8_t *out, size_t out_len, size_t *ret_len, struc
         ERR_clear_error();
         return err_set(err, ERR_TLS, "we refused %s: it changes its keys too often", peer_word(t));
     }
-    return rc == 1 ? 0 : outcome(t, rc, err);
+    if (rc == 1)
+        return 0;
+    rc = outcome(t, rc, err);
+    shrink(t->in);
+    return rc;
 }
 
 /* The outgoing BIO takes everything, so a write never waits. */
@@ -472,6 +475,7 @@ void tls_sent(struct tls *t, size_t n)
     char drop[4096];
     if (n == tls_outgoing(t).len) {
         (void)BIO_reset(t->out);
+        shrink(t->out);
         return;
     }
     while (n > 0) {
