@@ -8,6 +8,7 @@
 #include "common/net/address.h"
 #include "common/net/resolve.h"
 #include <arpa/inet.h>
+#include <assert.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -72,6 +73,12 @@ static void dial_free(struct dial *d)
     free(d);
 }
 
+static void drop_parked(struct dial *d)
+{
+    pool_remove(d);
+    dial_close(d);
+}
+
 static int dial_next(struct dial *d);
 
 static void on_ready(struct conn *c, void *arg)
@@ -90,7 +97,8 @@ static void on_ready(struct conn *c, void *arg)
         return;
     }
     d->ready = true;
-    d->events->on_ready(d->arg, c, &peer);
+    if (!d->parked)
+        d->events->on_ready(d->arg, c, &peer);
 }
 
 static void on_message(struct conn *c, void *arg, struct message *m)
@@ -147,7 +155,11 @@ static void on_resolved(void *arg, const struct sockaddr_storage *found, size_t 
         failed(d, err);
     resolve_free(d->resolve);
     d->resolve = NULL;
-    if (dial_next(d) != 0)
+    if (dial_next(d) == 0)
+        return;
+    if (d->parked)
+        drop_parked(d);
+    else
         d->events->on_close(d->arg, &d->why);
 }
 
@@ -259,20 +271,27 @@ static bool same_target(const struct dial *a, const struct dial *b)
            memcmp(a->addresses, b->addresses, sizeof(a->addresses)) == 0;
 }
 
-/* A parked connection to the same node, under the same certificate and anchors; it takes over events and arg of `d`. */
-static struct dial *take_warm(const struct dial *d)
+/* A parked connection to the same node, under the same certificate and anchors. */
+static struct dial *find_parked(const struct dial *d)
 {
-    struct wake *w = calloc(1, sizeof(*w));
-    struct dial *p = w != NULL && d->pool != NULL ? d->pool->first : NULL;
+    struct dial *p = d->pool != NULL ? d->pool->first : NULL;
     while (p != NULL && !same_target(p, d))
         p = p->next_parked;
-    if (p == NULL) {
-        free(w);
+    return p;
+}
+
+/* It takes over events and arg of `d`. One that is not ready yet goes on as if `d` had begun it. */
+static struct dial *take_warm(const struct dial *d)
+{
+    struct dial *p = find_parked(d);
+    struct wake *w = p != NULL && p->ready ? calloc(1, sizeof(*w)) : NULL;
+    if (p == NULL || (p->ready && w == NULL))
         return NULL;
-    }
     pool_remove(p);
     p->events = d->events;
     p->arg = d->arg;
+    if (!p->ready)
+        return p;
     p->warm = true;
     p->wake = w;
     w->dial = p;
@@ -290,17 +309,37 @@ int dial_pool_new(struct dial_pool **ret)
 
 void dial_pool_free(struct dial_pool *p)
 {
-    while (p != NULL && p->first != NULL) {
-        struct dial *d = p->first;
-        pool_remove(d);
-        dial_close(d);
-    }
+    while (p != NULL && p->first != NULL)
+        drop_parked(p->first);
     free(p);
+}
+
+void dial_pool_settle(struct dial_pool *p)
+{
+    for (struct dial *d = p != NULL ? p->first : NULL, *next; d != NULL; d = next) {
+        next = d->next_parked;
+        if (!d->ready)
+            drop_parked(d);
+    }
 }
 
 bool dial_was_warm(const struct dial *d)
 {
     return d->warm;
+}
+
+static void pool_add(struct dial *d)
+{
+    struct dial_pool *p = d->pool;
+    d->parked = true;
+    d->next_parked = p->first;
+    p->first = d;
+    if (++p->count > DIAL_POOL_MAX) {
+        struct dial *oldest = p->first;
+        while (oldest->next_parked != NULL)
+            oldest = oldest->next_parked;
+        drop_parked(oldest);
+    }
 }
 
 void dial_park(struct dial *d)
@@ -309,18 +348,8 @@ void dial_park(struct dial *d)
         dial_close(d);
         return;
     }
-    struct dial_pool *p = d->pool;
     conn_deadline(d->conn, 0, "");
-    d->parked = true;
-    d->next_parked = p->first;
-    p->first = d;
-    if (++p->count > DIAL_POOL_MAX) {
-        struct dial *oldest = p->first;
-        while (oldest->next_parked != NULL)
-            oldest = oldest->next_parked;
-        pool_remove(oldest);
-        dial_close(oldest);
-    }
+    pool_add(d);
 }
 
 /* ---- */
@@ -344,6 +373,35 @@ int dial_start(uv_loop_t *loop, struct tls_context *tls, const struct dial_targe
         dial_free(d);
     if (rc == 0)
         *ret = warm != NULL ? warm : d;
+    return rc;
+}
+
+void dial_ahead(uv_loop_t *loop, struct tls_context *tls, const struct dial_target *to)
+{
+    struct dial *d = to->pool != NULL ? calloc(1, sizeof(*d)) : NULL;
+    if (d == NULL)
+        return;
+    d->loop = loop;
+    d->tls = tls_context_ref(tls);
+    d->pool = to->pool;
+    if (dial_fill(d, to, NULL) == 0 && find_parked(d) == NULL && dial_next(d) == 0)
+        pool_add(d);
+    else
+        dial_free(d);
+}
+
+int dial_again(struct dial *d, struct err *err)
+{
+    assert(d->warm && d->conn == NULL);
+    if (d->wake != NULL)
+        d->wake->dial = NULL;
+    d->wake = NULL;
+    d->warm = d->ready = false;
+    d->next = d->found_next = d->found_count = 0;
+    d->why = (struct err){0};
+    int rc = dial_next(d);
+    if (rc != 0 && err != NULL)
+        *err = d->why;
     return rc;
 }
 

@@ -42,6 +42,14 @@ struct dial_target {
 /* events is borrowed and must live as long as the dial. ERR_FORMAT, ERR_UNAVAILABLE, ERR_NOMEM: nothing was started. */
 MUST_CHECK int dial_start(uv_loop_t *loop, struct tls_context *tls, const struct dial_target *to,
                           const struct dial_events *events, void *arg, struct dial **ret, struct err *err);
+/* Begins a connection for to->pool, unless one is there: a later dial_start takes it over, ready or not. Nobody hears
+ * of its failure; that dial_start will find out. */
+void dial_ahead(uv_loop_t *loop, struct tls_context *tls, const struct dial_target *to);
+/* Ends those of dial_ahead that are not ready: before the loop rests, when their nodes would wait for us in vain. */
+void dial_pool_settle(struct dial_pool *p);
+/* After on_close of one that was warm: a new connection to the same node, with the same events. Errors as dial_start.
+ */
+MUST_CHECK int dial_again(struct dial *d, struct err *err);
 struct conn *dial_conn(struct dial *d); /* NULL after on_close */
 /* It came from the pool: the node may have closed it while nobody looked, so its loss says nothing about the node. */
 bool dial_was_warm(const struct dial *d);

@@ -47,11 +47,13 @@ static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
     want_steps(f, wants, &count);
     struct message m = {.type = MESSAGE_GET_DOCUMENTS, .get_documents = {.wants = {wants, count}}};
     struct err err = {0};
-    if (conn_send(c, &m, &err) != 0) {
+    int rc = conn_send(c, &m, &err);
+    if (rc == ERR_CLOSED && dial_was_warm(f->dial))
+        conn_abort(c, rc, err.text); /* on_close follows */
+    else if (rc != 0)
         finish(f, NULL, &err);
-        return;
-    }
-    conn_deadline(c, FETCH_ANSWER_MS, "waiting for documents");
+    else
+        conn_deadline(c, FETCH_ANSWER_MS, "waiting for documents");
 }
 
 static void on_message(void *arg, struct message *m)
@@ -68,10 +70,13 @@ static void on_message(void *arg, struct message *m)
     message_free(m);
 }
 
+/* One that had been kept warm may have been closed long ago: that is no answer at all. */
 static void on_close(void *arg, const struct err *why)
 {
+    struct fetch *f = arg;
     struct err copy = *why; /* it belongs to the dial that finish() ends */
-    finish(arg, NULL, &copy);
+    if (!dial_was_warm(f->dial) || dial_again(f->dial, &copy) != 0)
+        finish(f, NULL, &copy);
 }
 
 static bool allowed(void *arg, enum message_type type)
