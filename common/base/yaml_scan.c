@@ -10,6 +10,7 @@
 /* ---- the walk over libyaml's events; every check of the pre-scan happens here */
 
 #define PATH_MAX_LEN 256
+#define INPUT_PIECE 256
 
 struct level {
     bool mapping, key_next;
@@ -37,6 +38,10 @@ static int check_bytes(struct bytes text, bool typed, struct err *err)
     bool comment = false;
     while (c.left.len > 0) {
         const uint8_t *at = c.left.p;
+        if (*at > '#' && *at < 0x7f) { /* nearly always */
+            c.left = BYTES(at + 1, c.left.len - 1);
+            continue;
+        }
         enum plain_kind kind = plain_next(&c);
         if (*at == '\n')
             comment = false;
@@ -267,6 +272,19 @@ static int check_begin(struct bytes text, struct err *err)
     return 0;
 }
 
+/* In small pieces: libyaml decodes all that it is given, and who asks for claims stops after a few lines. */
+static int on_input(void *arg, unsigned char *out, size_t room, size_t *ret_len)
+{
+    struct bytes *left = arg;
+    size_t len = left->len < INPUT_PIECE ? left->len : INPUT_PIECE;
+    *ret_len = len < room ? len : room;
+    if (*ret_len > 0) {
+        memcpy(out, left->p, *ret_len);
+        *left = BYTES(left->p + *ret_len, left->len - *ret_len);
+    }
+    return 1;
+}
+
 /* ret_column: NULL, or the one at which the walk failed; written only then. */
 static int walk_text(struct bytes text, bool typed, walk_visit visit, void *arg, size_t *ret_column, struct err *err)
 {
@@ -281,7 +299,8 @@ static int walk_text(struct bytes text, bool typed, walk_visit visit, void *arg,
     w->typed = typed;
     w->depth = w->nodes = w->documents = 0;
     yaml_parser_set_encoding(&parser, YAML_UTF8_ENCODING);
-    yaml_parser_set_input_string(&parser, text.p != NULL ? text.p : (const uint8_t *)"", text.len);
+    struct bytes left = text;
+    yaml_parser_set_input(&parser, on_input, &left);
     bool end = false;
     int rc = 0;
     while (rc == 0 && !end)
