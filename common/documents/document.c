@@ -94,19 +94,21 @@ static int check_text(struct bytes text, enum document_type type, struct err *er
     return 0;
 }
 
-static int fill(struct document *d, const char *source, struct err *err)
+static int fill(struct document *d, bool spares_certificates, const char *source, struct err *err)
 {
     const struct schema *schema = schema_find(d->type);
     void *raw = NULL;
     TRY(yaml_load_signed(d->text, source, schema->raw, &raw, err));
     struct reader r = {.text = d->text, .source = source, .err = err, .memory = &d->memory};
+    r.spares_certificates = spares_certificates;
     int rc = schema->read(&r, raw, d);
     yaml_release(schema->raw, raw);
     return rc;
 }
 
 /* A document from the text within note; note is copied, source names it in errors. */
-static int parse(struct bytes note, struct bytes text, const char *source, struct document **ret, struct err *err)
+static int parse(struct bytes note, struct bytes text, bool spares_certificates, const char *source,
+                 struct document **ret, struct err *err)
 {
     enum document_type type;
     int rc = find_type(text, &type, err);
@@ -123,7 +125,7 @@ static int parse(struct bytes note, struct bytes text, const char *source, struc
         d->note = BYTES(copy, note.len);
         d->text = BYTES(copy + (text.p - note.p), text.len);
         sha256(d->text, d->hash);
-        rc = fill(d, source, err);
+        rc = fill(d, spares_certificates, source, err);
     }
     if (rc == 0)
         *ret = d;
@@ -134,7 +136,7 @@ static int parse(struct bytes note, struct bytes text, const char *source, struc
 
 int document_parse(struct bytes text, const char *source, struct document **ret, struct err *err)
 {
-    return parse(text, text, source, ret, err);
+    return parse(text, text, false, source, ret, err);
 }
 
 /* ---- signatures */
@@ -238,8 +240,8 @@ static int check_network(const struct document *d, struct document_trust trust, 
     return 0;
 }
 
-static int open_signed(struct bytes note, enum document_type type, struct document_trust trust, const char *source,
-                       struct document **ret, struct err *err)
+static int open_signed(struct bytes note, enum document_type type, struct document_trust trust,
+                       bool spares_certificates, const char *source, struct document **ret, struct err *err)
 {
     struct bytes text;
     struct document *d = NULL;
@@ -250,7 +252,7 @@ static int open_signed(struct bytes note, enum document_type type, struct docume
         rc = check_before(note, type, trust, err);
     if (rc != 0)
         return err_wrap(err, rc, "%s", source);
-    TRY(parse(note, text, source, &d, err));
+    TRY(parse(note, text, spares_certificates, source, &d, err));
     rc = check_network(d, trust, err);
     if (rc == 0 && rules[type].after != NULL)
         rc = rules[type].after(d, trust, err);
@@ -263,8 +265,8 @@ static int open_signed(struct bytes note, enum document_type type, struct docume
     return 0;
 }
 
-int document_open(struct bytes note, struct document_trust trust, const char *source, struct document **ret,
-                  struct err *err)
+static int open_any(struct bytes note, struct document_trust trust, bool spares_certificates, const char *source,
+                    struct document **ret, struct err *err)
 {
     enum document_type type;
     struct err inner = {0};
@@ -273,8 +275,20 @@ int document_open(struct bytes note, struct document_trust trust, const char *so
     if (rc != 0)
         return err_set(err, rc, "%s: %s", source, inner.text);
     if (type == DOCUMENT_CHAIN)
-        return parse(note, note, source, ret, err);
-    return open_signed(note, type, trust, source, ret, err);
+        return parse(note, note, false, source, ret, err);
+    return open_signed(note, type, trust, spares_certificates, source, ret, err);
+}
+
+int document_open(struct bytes note, struct document_trust trust, const char *source, struct document **ret,
+                  struct err *err)
+{
+    return open_any(note, trust, false, source, ret, err);
+}
+
+int document_open_sparing(struct bytes note, struct document_trust trust, const char *source, struct document **ret,
+                          struct err *err)
+{
+    return open_any(note, trust, true, source, ret, err);
 }
 
 /* ---- what a text claims to be */

@@ -18,6 +18,10 @@ static int parse_certificate(struct reader *r, const char *key, const char *text
 {
     struct bytes der;
     TRY(read_base64(r, key, text, CERTIFICATE_MAX, &der));
+    if (r->spares_certificates && der.len > 0) {
+        *ret = (struct certificate){(uint8_t *)der.p, der.len};
+        return 0;
+    }
     const uint8_t *p = der.p;
     X509 *x = der.len > 0 ? d2i_X509(NULL, &p, (long)der.len) : NULL;
     bool whole = x != NULL && p == der.p + der.len;
@@ -46,6 +50,10 @@ int read_identity(struct reader *r, const char *key, const char *text, const cha
 {
     X509 *x = NULL;
     TRY(parse_certificate(r, key, text, ret, &x));
+    if (r->spares_certificates) {
+        sha256(BYTES(ret->der, ret->len), ret_key);
+        return 0;
+    }
     bool own = X509_self_signed(x, 1) == 1 && X509_pubkey_digest(x, EVP_sha256(), ret_key, NULL) == 1;
     bool named = is_named(x, name);
     X509_free(x);

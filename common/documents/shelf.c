@@ -276,6 +276,11 @@ const struct status_entry *shelf_missing_inventory(const struct shelf *s)
     return NULL;
 }
 
+void shelf_spare_certificates(struct shelf *s)
+{
+    s->spares_certificates = true;
+}
+
 void shelf_postpone_inventory(struct shelf *s, bool postpones)
 {
     s->postpones_inventory = postpones;

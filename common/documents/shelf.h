@@ -85,6 +85,8 @@ void shelf_each(const struct shelf *s, void (*visit)(void *arg, struct document 
 /* Is everything there and fresh: root, roster, inventory, status unexpired, and not older than the status says?
  * ERR_STATUS, ERR_EXPIRED, ERR_STALE, ERR_DOCUMENTS. */
 MUST_CHECK int shelf_fresh(const struct shelf *s, uint64_t now_ms, struct err *err);
+/* For a workload: what is offered from now on is opened by document_open_sparing. */
+void shelf_spare_certificates(struct shelf *s);
 /* For a guest, who is given none: from now on shelf_fresh does not ask for the inventory. */
 void shelf_forgo_inventory(struct shelf *s);
 /* For a workload, which can do without: while this is set, shelf_fresh judges the inventory only if it is not behind

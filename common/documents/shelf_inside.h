@@ -14,7 +14,7 @@ enum { IN_FORCE_ROSTER, IN_FORCE_INVENTORY, IN_FORCE_STATUS, IN_FORCE_COUNT };
 
 struct shelf {
     name_text network;
-    bool pinned, forgoes_inventory, postpones_inventory;
+    bool pinned, forgoes_inventory, postpones_inventory, spares_certificates;
     uint8_t root_hash[HASH_LEN];
     struct row roots, policies, envelopes, chains; /* roots: the last one is in force */
     struct document *in_force[IN_FORCE_COUNT];

@@ -116,7 +116,8 @@ static int row_add(struct offer *o, struct row *r, struct document *d)
 static int open_note(const struct offer *o, struct document_trust trust, struct document **ret)
 {
     if (o->opened == NULL || o->by.root != trust.root || o->by.policy != trust.policy)
-        return document_open(o->note, trust, o->source, ret, o->err);
+        return (o->s->spares_certificates ? document_open_sparing : document_open)(o->note, trust, o->source, ret,
+                                                                                   o->err);
     *ret = document_ref(o->opened);
     return 0;
 }

@@ -41,7 +41,8 @@ struct depot {
     struct buf chain, envelope;             /* fetched */
     /* the running fetch */
     struct fetch *fetch;
-    name_text asked; /* who is being asked, for messages */
+    struct dial_pool *pool; /* a workload's: it asks the same server again, twice in each walk */
+    name_text asked;        /* who is being asked, for messages */
     depot_done done;
     void *arg;
     struct err why; /* the last document that was refused */
@@ -112,18 +113,21 @@ static int keep_chain(struct depot *d, const struct folder_file *f, struct err *
 }
 
 /* What was accepted once is taken again whatever the time is now, so that floors survive: shelf_fresh judges its age.
- */
-static uint64_t offer_time(const struct folder_file *f, bool state)
+ * Only one that is not valid now is parsed for its dates. */
+static int offer_timeless(struct depot *d, struct bytes note, const char *source, bool save, struct err *err)
 {
     struct document *doc = NULL;
-    uint64_t now = now_ms();
     struct bytes text;
-    if (!state || note_text(buf_view(&f->note), &text, NULL) != 0 || document_parse(text, f->path, &doc, NULL) != 0)
-        return now;
+    uint64_t now = now_ms();
+    int rc = offer(d, note, source, now, save, err);
+    if (rc != ERR_EXPIRED || note_text(note, &text, NULL) != 0 || document_parse(text, source, &doc, NULL) != 0)
+        return rc;
     uint64_t at = now < doc->expires_ms ? now : doc->expires_ms - 1;
     at = at < doc->issued_ms ? doc->issued_ms : at;
     document_unref(doc);
-    return at;
+    if (err != NULL)
+        *err = (struct err){0};
+    return offer(d, note, source, at, save, err);
 }
 
 struct judging {
@@ -174,7 +178,8 @@ static int load_one(struct depot *d, const struct folder_file *f, bool state, st
     struct err why = {0};
     if (f->claim.type == DOCUMENT_CHAIN)
         return keep_chain(d, f, err);
-    int rc = offer(d, buf_view(&f->note), f->path, offer_time(f, state), !state, &why);
+    int rc = state ? offer_timeless(d, buf_view(&f->note), f->path, false, &why)
+                   : depot_offer(d, buf_view(&f->note), f->path, &why);
     d->has_untimely = d->has_untimely || rc == ERR_EXPIRED;
     if (rc == 0 || rc == ERR_EXPIRED)
         return 0;
@@ -298,10 +303,8 @@ static int load_all(struct depot *d, bool device, struct err *err)
     if (c->state != NULL && !d->keeps)
         err_set(&d->unsaved, ERR_IO, "%s: cannot be made: %s", c->state, strerror(errno));
     int rc = file_read(c->root, NOTE_MAX, &root, err);
-    if (rc == 0) {
-        struct folder_file f = {.note = root};
-        rc = offer(d, buf_view(&root), c->root, offer_time(&f, true), true, err);
-    }
+    if (rc == 0)
+        rc = offer_timeless(d, buf_view(&root), c->root, true, err);
     buf_done(&root);
     if (rc != 0) {
         (void)err_wrap(err, rc, "root");
@@ -328,6 +331,10 @@ static int open_depot(const struct client_config *config, uv_loop_t *loop, bool 
     buf_init(&d->chain, CHAIN_MAX);
     buf_init(&d->envelope, NOTE_MAX);
     int rc = shelf_new(config->network, config->root_hash, &d->shelf);
+    if (rc == 0 && postpones) {
+        shelf_spare_certificates(d->shelf);
+        rc = dial_pool_new(&d->pool);
+    }
     if (rc != 0)
         err_set(err, rc, "%s", err_advice_text(rc));
     else {
@@ -358,6 +365,7 @@ void depot_close(struct depot *d)
     if (d == NULL)
         return;
     depot_cancel(d);
+    dial_pool_free(d->pool);
     for (size_t i = 0; i < d->chain_count; i++)
         document_unref(d->chains[i]);
     tls_context_unref(d->tls);
@@ -609,6 +617,14 @@ static int take(struct depot *d, struct bytes note, const char *source, struct e
     return keep(&d->envelope, note, err);
 }
 
+/* By its first line, which costs nothing to read. */
+static bool is_of_type(struct bytes note, enum document_type type)
+{
+    char first[64];
+    size_t len = (size_t)snprintf(first, sizeof(first), "enfilade: %s/", document_type_name(type));
+    return note.len > len && memcmp(note.p, first, len) == 0;
+}
+
 /* Of one type. What is refused at first may be accepted with the note that comes after it: a status that lifts a halt,
  * once the one that the root role signed is here. */
 static void take_type(struct depot *d, enum document_type type, const struct msg_documents *docs, const char *source)
@@ -617,7 +633,7 @@ static void take_type(struct depot *d, enum document_type type, const struct msg
     struct err why = {0};
     for (size_t i = 0; i < docs->notes.count; i++) {
         struct err err = {0};
-        if (document_peek(docs->notes.at[i].text, &claim, NULL) != 0 || claim.type != type ||
+        if (!is_of_type(docs->notes.at[i].text, type) || document_peek(docs->notes.at[i].text, &claim, NULL) != 0 ||
             take(d, docs->notes.at[i].text, source, &err) == 0)
             continue;
         err_set(&why, err.code, "%s sent a document that is refused: %s", source, err.text);
@@ -654,7 +670,8 @@ int depot_fetch(struct depot *d, const struct fetch_want *wants, size_t count, c
     struct dial_target to = {.node =
                                  roster_find(shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE), bytes_str(at->node)),
                              .address = at->address,
-                             .source = d->config->source};
+                             .source = d->config->source,
+                             .pool = d->pool};
     int rc = to.node != NULL ? fetch_start(d->loop, tls, &to, wants, count, on_fetched, d, &d->fetch, err)
                              : err_set(err, ERR_NOT_FOUND, "it is not in the roster");
     return rc == 0 ? 0 : err_wrap(err, rc, "documents from %s", at->node);
