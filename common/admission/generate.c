@@ -2,6 +2,7 @@
  * chain_check judges the result. */
 #include "common/admission/generate.h"
 #include "common/admission/explain.h"
+#include "common/admission/preference.h"
 #include "common/admission/rules.h"
 #include "common/documents/write.h"
 #include "common/factors/approvals.h"
@@ -12,38 +13,22 @@
 
 static const struct needs no_needs;
 
-static struct chain_hint hint_for(const struct chain_wish *wish, const struct roster_node *node)
-{
-    struct chain_hint found = {.down = false};
-    for (size_t i = 0; i < wish->hint_count; i++)
-        if (strcmp(wish->hints[i].node, node->name) == 0)
-            found = wish->hints[i];
-    return found;
-}
-
 /* ---- one template's members */
 
-static bool is_better(const struct chain_wish *wish, const struct roster_node *a, const struct roster_node *b)
+static void list(struct pool_stage *to, const struct pool_stage *from, unsigned member)
 {
-    struct chain_hint x = hint_for(wish, a), y = hint_for(wish, b);
-    bool a_near = strcmp(a->region, wish->needs->near) == 0, b_near = strcmp(b->region, wish->needs->near) == 0;
-    if (x.down != y.down)
-        return y.down;
-    return a_near != b_near ? a_near : x.latency_ms < y.latency_ms;
+    to->node[to->count] = from->node[member];
+    to->slot[to->count++] = from->slot[member];
 }
 
-static void rank_in(const struct chain_wish *wish, struct pool_stage *s, const struct roster_node *node, unsigned slot)
+static void rank(const struct chain_wish *wish, struct pool_stage *s)
 {
-    unsigned at = s->count++;
-    for (; at > 0; at--) {
-        const struct roster_node *other = s->node[at - 1];
-        if (!is_better(wish, node, other) && (is_better(wish, other, node) || s->slot[at - 1] < slot))
-            break;
-        s->node[at] = other;
-        s->slot[at] = s->slot[at - 1];
-    }
-    s->node[at] = node;
-    s->slot[at] = slot;
+    const struct pool_stage all = *s;
+    uint8_t order[SLOT_MAX];
+    preference_order(wish, &all, order);
+    s->count = 0;
+    for (unsigned i = 0; i < all.count; i++)
+        list(s, &all, order[i]);
 }
 
 static int gather_stage(const struct chain_world *w, const struct chain_wish *wish, const struct policy_stage *p,
@@ -56,9 +41,12 @@ static int gather_stage(const struct chain_world *w, const struct chain_wish *wi
                        e->need, e->name, p->need, p->name);
     for (const struct envelope_member *m = e->members; m < e->members + e->count; m++) {
         const struct roster_node *node = NULL;
-        if (rules_node(p, m, w->roster, &node, &why) == 0 && rules_in_service(w->status, p->name, m->node, &why) == 0)
-            rank_in(wish, ret, node, m->slot);
+        if (rules_node(p, m, w->roster, &node, &why) == 0 && rules_in_service(w->status, p->name, m->node, &why) == 0) {
+            ret->node[ret->count] = node;
+            ret->slot[ret->count++] = m->slot;
+        }
     }
+    rank(wish, ret);
     bool forbidden = why.code == ERR_HALTED || why.code == ERR_REVOKED;
     if (ret->count < e->need)
         return err_set(err, forbidden ? why.code : ERR_UNAVAILABLE,
@@ -97,7 +85,7 @@ static int find(const struct chain_wish *wish, const struct needs *needs, bool o
         struct lineup_offer *offer = &offers[s];
         unsigned allowed = 0;
         for (unsigned m = 0; m < from->count; m++) {
-            struct chain_hint hint = hint_for(wish, from->node[m]);
+            struct chain_hint hint = preference_hint(wish, from->node[m]);
             allowed += needs_allow(needs, from->node[m]);
             if (!needs_allow(needs, from->node[m]) || (only_up && hint.down))
                 continue;
@@ -146,7 +134,7 @@ static void price(const struct chain_wish *wish, struct candidate *c)
         uint64_t ms = 0;
         for (unsigned m = 0; m < c->pool.stages[s].count; m++)
             if (lineup_has(&c->lineup, s, m))
-                ms = lineup_latency(p, ms, hint_for(wish, c->pool.stages[s].node[m]).latency_ms);
+                ms = lineup_latency(p, ms, preference_hint(wish, c->pool.stages[s].node[m]).latency_ms);
         c->cost[COST_PEOPLE] += approvals_in(&p->factors) != NULL;
         c->cost[COST_VISITS] += c->pool.stages[s].need;
         c->cost[COST_LATENCY] += ms;
@@ -200,13 +188,6 @@ static int refuse(const struct candidate *all, size_t count, struct err *err)
 
 /* ---- the chain */
 
-static void list(struct pool *listed, size_t stage, const struct pool_stage *from, unsigned member)
-{
-    struct pool_stage *to = &listed->stages[stage];
-    to->node[to->count] = from->node[member];
-    to->slot[to->count++] = from->slot[member];
-}
-
 /* The lineup, and behind it whoever else a chain of that kind may list. Returns how many of those. */
 static unsigned list_all(const struct candidate *c, const struct needs *needs, enum chain_lineup kind, struct pool *ret)
 {
@@ -216,13 +197,13 @@ static unsigned list_all(const struct candidate *c, const struct needs *needs, e
         ret->stages[s].count = 0;
         for (unsigned m = 0; m < c->pool.stages[s].count; m++)
             if (lineup_has(&c->lineup, s, m))
-                list(ret, s, &c->pool.stages[s], m);
+                list(&ret->stages[s], &c->pool.stages[s], m);
     }
     for (size_t s = 0; s < c->pool.stage_count; s++)
         for (unsigned m = 0; m < c->pool.stages[s].count; m++) {
             if (lineup_has(&c->lineup, s, m) || !needs_allow(needs, c->pool.stages[s].node[m]))
                 continue;
-            list(ret, s, &c->pool.stages[s], m);
+            list(&ret->stages[s], &c->pool.stages[s], m);
             bool fits = lineup_check_listing(ret, kind, NULL) == 0;
             ret->stages[s].count -= !fits;
             more += fits;

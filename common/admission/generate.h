@@ -21,12 +21,13 @@ struct chain_wish {
     const char *template;      /* NULL: whichever is the cheapest */
     const struct chain_hint *hints;
     size_t hint_count;
+    uint64_t spread;         /* 0: equal members stand by slot; else by a hash of this (preference.h) */
     bool only_up;            /* fail rather than count on a node that is down */
     struct buf *explanation; /* NULL, or where lines are appended that say why this chain, or why none */
 };
 
-/* Each template that envelope and class allow gets a lineup, if it has one: of members that are up if possible, of
- * those the ones in the region `near`, then the quickest, then by slot. Under a latency budget the hints'
+/* Each template that envelope and class allow gets a lineup, if it has one: the first in the order of
+ * preference.h. Under a latency budget the hints'
  * latencies must add up to no more, and a member that is down is not taken. The cheapest template wins: the one that
  * counts on no member that is down, then with the fewest stages that can ask people, the fewest visits, the least
  * latency, the weakest. Its chain lists the lineup first, and then every other member that may stand in.

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 /* ---- the file as libcyaml sees it: strings only */
 
@@ -45,7 +46,7 @@ struct raw_attester {
 };
 struct raw {
     char *enfilade, *network, *root, *root_hash, *documents, *state, *payload, *source, *deadline_s, *hedge_ms,
-        *approval_wait_s;
+        *approval_wait_s, *spread;
     struct raw_operation *operations;
     unsigned operations_count;
     struct raw_server *config_servers;
@@ -117,6 +118,7 @@ static const cyaml_schema_field_t fields[] = {
     OPTIONAL(source, raw),
     OPTIONAL(deadline_s, raw),
     OPTIONAL(hedge_ms, raw),
+    OPTIONAL(spread, raw),
     OPTIONAL(approval_wait_s, raw),
     CYAML_FIELD_SEQUENCE("operations", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, operations,
                          &operation_schema, 0, CONFIG_OPERATIONS_MAX),
@@ -256,6 +258,19 @@ static int convert_source(const char *source, struct client_config *c, struct er
     return 0;
 }
 
+/* The environment may have a say: the order of members is nothing that trust rests on. */
+static int convert_spread(const char *given, struct client_config *c, struct err *err)
+{
+    const char *word = given != NULL ? given : secure_getenv("ENFILADE_SPREAD");
+    if (word == NULL || word[0] == '\0')
+        return 0;
+    c->keeps_order = strcasecmp(word, "no") == 0 || strcasecmp(word, "false") == 0;
+    if (!c->keeps_order && strcasecmp(word, "yes") != 0 && strcasecmp(word, "true") != 0)
+        return err_set(err, ERR_CONFIG, "%s: write yes or no, not '%s'", given != NULL ? "spread" : "ENFILADE_SPREAD",
+                       word);
+    return 0;
+}
+
 /* base is "" for a value that is no path. */
 static int add_setting(char **settings, const char *key, const char *value, const char *base)
 {
@@ -314,6 +329,7 @@ static int convert(const char *path, const struct raw *raw, struct client_config
     if (raw->approval_wait_s != NULL)
         TRY(text_u64(raw->approval_wait_s, "approval_wait_s", 0, CONFIG_APPROVAL_WAIT_S_MAX, &seconds, err));
     c->approval_wait_ms = raw->approval_wait_s != NULL ? seconds * 1000 : UINT64_MAX;
+    TRY(convert_spread(raw->spread, c, err));
     TRY(convert_source(raw->source, c, err));
     if (raw->device != NULL) {
         TRY(path_beside(path, raw->device->certificate, &c->device_certificate));

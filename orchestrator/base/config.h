@@ -49,6 +49,7 @@ struct client_config {
     char source[64]; /* numeric source address, "" for any */
     uint64_t deadline_ms;
     uint64_t hedge_ms;         /* 0: the usual */
+    bool keeps_order;          /* `spread: no`: equal members are asked by slot, or as their chain lists them */
     uint64_t approval_wait_ms; /* UINT64_MAX: as long as the policy allows */
     struct client_node *nodes;
     size_t node_count;

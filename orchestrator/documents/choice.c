@@ -1,5 +1,6 @@
 /* choice: a chain from a file, from the configuration server, or from the generator. */
 #include "orchestrator/documents/choice.h"
+#include "common/admission/preference.h"
 #include "common/documents/typed.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/survey.h"
@@ -89,6 +90,41 @@ static int generate_chain(const struct papers_search *s, const struct chain_wish
     return rc;
 }
 
+/* All members of the envelope are listed, and any of them may serve together. */
+static bool leaves_free_choice(const struct papers *p)
+{
+    const struct chain *c = &p->chain->chain;
+    for (size_t i = 0; i < c->stage_count; i++)
+        if (c->stages[i].count != envelope_stage_of(&p->envelope->envelope, c, i + 1)->count)
+            return false;
+    return c->lineup == LINEUP_ANY;
+}
+
+/* Where it can, the walk chooses among equal members: then the chain's text is the same from walk to walk, and nodes
+ * need not parse it again. Where one member's choice narrows another's, the generator must draw the lots. */
+static int generate_spread(const struct papers_search *s, const char *operation, struct document *envelope,
+                           struct papers *ret, struct err *err)
+{
+    struct chain_wish wish = wish_of(s, operation);
+    size_t said_len = s->explanation != NULL ? s->explanation->len : 0;
+    if (s->spread != 0 && !preference_binds(s->needs)) {
+        TRY(generate_chain(s, &wish, envelope, ret, err));
+        ret->is_spread = leaves_free_choice(ret);
+        if (ret->is_spread) {
+            say(s, "equal members take turns: ", "another may be asked in the place of one that is named here");
+            return 0;
+        }
+        document_unref(ret->chain);
+        document_unref(ret->policy);
+        document_unref(ret->envelope);
+        ret->chain = ret->policy = ret->envelope = NULL;
+        if (s->explanation != NULL)
+            s->explanation->len = said_len;
+    }
+    wish.spread = s->spread;
+    return generate_chain(s, &wish, envelope, ret, err);
+}
+
 static int chain_from_file(const struct papers_search *s, const char *operation, const char *path,
                            struct document *envelope, struct papers *ret, struct err *err)
 {
@@ -139,13 +175,13 @@ int choice_make(const struct papers_search *s, const char *operation, const char
     struct err given = {0};
     if (text.len > 0 && try_chain(s, operation, text, "the configured chain", envelope, ret, &given) == 0) {
         say(s, "chosen: the chain that the operators have written for ", operation);
+        ret->is_spread = s->spread != 0 && preference_is_left_open(ret->chain);
         return 0;
     }
     if (given.code != 0)
         say(s, "the chain that the operators have written: no: ", given.text);
     /* A chain that is not admissible (any more) is no reason to stop: the policy says which others are. */
-    const struct chain_wish wish = wish_of(s, operation);
-    int rc = generate_chain(s, &wish, envelope, ret, err);
+    int rc = generate_spread(s, operation, envelope, ret, err);
     if (rc == ERR_HALTED && given.code == rc) /* the same words */
         return rc;
     return rc != 0 && given.code != 0 ? err_wrap(err, rc, "%s; and no other", given.text) : rc;
@@ -177,6 +213,7 @@ bool choice_again(const struct papers_search *s, struct papers *p)
         return false;
     buf_init(&words, CHAIN_MAX);
     wish.only_up = true;
+    wish.spread = s->spread;
     wish.explanation = &words;
     bool found = generate_chain(s, &wish, p->envelope, &other, NULL) == 0 && other.policy == p->policy &&
                  is_new_way(&p->chain->chain, &other.chain->chain);
@@ -187,6 +224,7 @@ bool choice_again(const struct papers_search *s, struct papers *p)
     document_unref(found ? p->chain : other.chain);
     document_unref(other.policy);
     document_unref(other.envelope);
+    p->is_spread = p->is_spread && !found;
     p->chain = found ? other.chain : p->chain;
     return found;
 }

@@ -15,12 +15,14 @@ struct papers_search { /* borrowed */
     const struct client_operation *wanted; /* one of several secrets of the operation; NULL: config_operation's */
     const struct needs *needs;             /* NULL: none */
     struct health *health;                 /* NULL, or what is known of nodes; a latency budget needs it */
+    uint64_t spread;                       /* random, for chain_wish; 0: equal members stay in order */
     struct buf *explanation;               /* NULL, or where lines are appended that say why this chain */
 };
 struct papers { /* references are the caller's */
     struct document *chain, *policy, *envelope;
     struct err unheard; /* who was asked for documents in vain, and why; code 0: nobody */
     bool is_generated;  /* the chain */
+    bool is_spread;     /* its order says nothing: each walk has its own */
     bool is_confirmed;  /* a configuration server has answered */
 };
 

@@ -1,5 +1,6 @@
 /* open: papers found, their chain walked, payload opened. */
 #include "orchestrator/walk/open.h"
+#include "common/base/rng.h"
 #include "common/dial/warm.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/seal/payload_file.h"
@@ -213,6 +214,7 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct p
         .hedge_ms = e->config->hedge_ms,
         .needs = &o->needs,
         .health = &e->health,
+        .spreads = p->is_spread,
         .wishes = {.reason = o->reason, .wait_ms = o->approval_wait_ms, .notices = &e->notices},
         .observer = o->observer,
         .observer_arg = o->observer_arg};
@@ -256,6 +258,14 @@ static int tell_length(uint64_t len, open_begin begin, void *arg, struct err *er
                               : rc;
 }
 
+/* For a chain that is generated: the session's id covers the chain, so it comes too late to choose by. */
+static uint64_t draw_spread(const struct enf *e)
+{
+    const struct rng rng = rng_system();
+    uint64_t spread = 0;
+    return !e->config->keeps_order && rng.fill(rng.arg, (uint8_t *)&spread, sizeof(spread)) == 0 ? spread : 0;
+}
+
 static struct papers_search search_for(struct enf *e, const struct open_order *o)
 {
     return (struct papers_search){.config = e->config,
@@ -266,6 +276,7 @@ static struct papers_search search_for(struct enf *e, const struct open_order *o
                                   .wanted = o->wanted,
                                   .needs = &o->needs,
                                   .health = &e->health,
+                                  .spread = draw_spread(e),
                                   .explanation = o->explanation};
 }
 

@@ -119,7 +119,8 @@ void plan_resume(struct plan *p, uint64_t now_ms)
     p->started_ms = now_ms;
     for (struct plan_member *m = p->members; m < p->members + p->count; m++)
         if (m->state != PLAN_GOT && m->state != PLAN_LEFT_OUT)
-            *m = (struct plan_member){.state = PLAN_IDLE, .rank = m->rank + (m->state != PLAN_PENDING)};
+            *m = (struct plan_member){
+                .state = PLAN_IDLE, .rank = m->rank + (m->state != PLAN_PENDING), .place = m->place};
 }
 
 static unsigned count_in(const struct plan *p, enum plan_state state)
@@ -209,6 +210,12 @@ static enum standing standing_of(const struct plan *p, unsigned i, uint64_t now_
     }
 }
 
+static bool goes_before(const struct plan *p, unsigned a, unsigned b)
+{
+    const struct plan_member *x = &p->members[a], *y = &p->members[b];
+    return x->rank != y->rank ? x->rank < y->rank : x->place < y->place;
+}
+
 /* The best members that complete the stage, among those that stand no worse than `worst`; 0: there are none. */
 static uint16_t team(const struct plan *p, enum standing worst, uint64_t now_ms)
 {
@@ -220,7 +227,7 @@ static uint16_t team(const struct plan *p, enum standing worst, uint64_t now_ms)
             if (standing_of(p, i, now_ms) != s)
                 continue;
             unsigned at = count++;
-            for (; at > first && p->members[order[at - 1]].rank > p->members[i].rank; at--)
+            for (; at > first && goes_before(p, i, order[at - 1]); at--)
                 order[at] = order[at - 1];
             order[at] = (uint8_t)i;
         }
@@ -240,7 +247,7 @@ static int first_of(const struct plan *p, unsigned members, enum standing standi
     int first = -1;
     for (unsigned i = 0; i < p->count; i++)
         if ((members & 1u << i) != 0 && standing_of(p, i, now_ms) == standing &&
-            (first < 0 || p->members[i].rank < p->members[first].rank))
+            (first < 0 || goes_before(p, i, (unsigned)first)))
             first = (int)i;
     return first;
 }
@@ -351,7 +358,8 @@ struct plan_action plan_next(struct plan *p, uint64_t now_ms)
     if (i >= 0)
         return start(p, (unsigned)i, now_ms);
     if ((i = surplus(p, now_ms)) >= 0) {
-        p->members[i] = (struct plan_member){.state = PLAN_IDLE, .rank = p->members[i].rank};
+        p->members[i] =
+            (struct plan_member){.state = PLAN_IDLE, .rank = p->members[i].rank, .place = p->members[i].place};
         return (struct plan_action){.verb = PLAN_RECALL, .member = (unsigned)i};
     }
     if (count_in(p, PLAN_PENDING) > 0 && !is_under_way(p, now_ms) && team(p, PENDING, now_ms) != 0)

@@ -40,7 +40,8 @@ enum plan_state { PLAN_IDLE, PLAN_RUNNING, PLAN_WAITING, PLAN_GOT, PLAN_FAILED, 
 
 struct plan_member {
     enum plan_state state;
-    unsigned rank;     /* the least is asked first, of equal ones the first */
+    unsigned rank;     /* the least is asked first; of equal ones ... */
+    unsigned place;    /* ... the one with the least of this, below SLOT_MAX; then the first */
     uint64_t since_ms; /* RUNNING: last sign of life; WAITING: when it may start again */
     unsigned tries;
     bool connected;

@@ -26,6 +26,7 @@ struct walk_inputs { /* borrowed until walk_free */
     uint64_t hedge_ms;              /* 0: PLAN_HEDGE_MS */
     const struct needs *needs;      /* NULL: none */
     struct health *health;          /* NULL, or what learns who answers */
+    bool spreads;                   /* the chain's order says nothing: the walk has its own (preference.h) */
     struct people_wishes wishes;    /* for stages that ask approvers */
     struct route *route;            /* of this chain; borrowed until walk_run returns */
     struct walk *earlier; /* of the same call, or NULL: freed with the new one, so that its visits stay on show */

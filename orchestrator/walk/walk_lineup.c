@@ -1,4 +1,5 @@
 /* walk_lineup: which of a stage's members may complete it, after those who served and with a way left to the end. */
+#include "common/admission/preference.h"
 #include "common/base/mutant.h"
 #include "orchestrator/walk/walk_inside.h"
 #include <string.h>
@@ -37,6 +38,22 @@ int walk_lineup_init(struct walk *w, struct err *err)
     return chain_pool(&world, w->in.chain, &w->listed, err);
 }
 
+/* The chain's text stays the operators', one for all workloads: it is the session that says who is asked first. */
+static void spread(struct walk *w)
+{
+    static const struct needs none;
+    struct chain_wish wish = {.needs = w->in.needs != NULL ? w->in.needs : &none};
+    uint8_t order[SLOT_MAX];
+    memcpy(&wish.spread, w->session.sid, sizeof(wish.spread));
+    if (w->in.health != NULL) {
+        wish.hints = w->in.health->hints;
+        wish.hint_count = w->in.health->count;
+    }
+    preference_order(&wish, &w->listed.stages[w->stage - 1], order);
+    for (unsigned i = 0; i < w->plan.count; i++)
+        w->plan.members[order[i]].place = i;
+}
+
 void walk_lineup_plan(struct walk *w)
 {
     const struct needs *n = w->in.needs;
@@ -45,6 +62,8 @@ void walk_lineup_plan(struct walk *w)
         w->plan.rule = complete;
         w->plan.rule_arg = w;
     }
+    if (w->in.spreads)
+        spread(w);
     w->plan.in_turn = rules_of(w)->order == ORDER_IN_TURN;
     for (unsigned m = 0; m < w->plan.count; m++)
         if (is_barred(w, w->stage - 1, m))

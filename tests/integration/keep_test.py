@@ -32,6 +32,7 @@ def invoking_user(sources, **env):
 USER = invoking_user(world.TOP)  # who plays with the network, too
 AS_USER = ["runuser", "-u", USER, "--"] if os.geteuid() == 0 and USER != "root" else []
 ENVIRONMENT = {key: value for key, value in os.environ.items() if not key.startswith("ENFILADE_")}  # as a newcomer's
+ENVIRONMENT["ENFILADE_SPREAD"] = "no"  # but n1 is asked first: its log is looked at
 
 # What each printed command must show, by its beginning; all of them end with exit code 0.
 SHOWS = (

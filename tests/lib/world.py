@@ -28,6 +28,8 @@ from enfilade_ref.refuse import Refused  # noqa: E402
 
 BIN = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin"))
 FLIP = os.environ.get("ENFILADE_FLIP", str(BIN.parent / "flip-entry"))
+# Tests that stop or watch a member must know that it is asked: equal members go by slot, unless the caller of the tests says otherwise.
+os.environ.setdefault("ENFILADE_SPREAD", "no")
 HSM = [f"n{i}" for i in range(1, 8)]
 PORT = 7600
 PATIENCE = 6  # a wait that ends when its condition holds costs nothing, so it may be long: two cores may have ten other things to do
@@ -275,7 +277,7 @@ class World:
         self.tmp.mkdir()
         self.env = {"PATH": f"{BIN}:{os.environ['PATH']}", "ENFILADE_BIN": str(BIN), "HOME": str(self.tmp), "LC_ALL": "C.UTF-8",
                     "TMPDIR": str(self.tmp), "LOCALNET_SECONDS": str(START_S * PATIENCE)}
-        for variable in ("ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", "GLIBC_TUNABLES"):
+        for variable in ("ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", "GLIBC_TUNABLES", "ENFILADE_SPREAD"):
             if variable in os.environ:
                 self.env[variable] = os.environ[variable]
 

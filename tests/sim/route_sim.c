@@ -159,6 +159,8 @@ static void pass_time(struct world *w, uint64_t wake_ms)
 static enum plan_verb walk_stage(struct world *w)
 {
     route_plan(&w->route, w->stage, w->now_ms, &w->plan);
+    for (unsigned i = 0; w->seed % 2 == 0 && i < w->plan.count; i++) /* each session has an order of its own */
+        w->plan.members[i].place = below(w, SLOT_MAX);
     while (w->now_ms < DEADLINE_MS) {
         struct plan_action a = plan_next(&w->plan, w->now_ms);
         if (a.verb == PLAN_START)

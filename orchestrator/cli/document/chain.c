@@ -1,5 +1,6 @@
 /* chain: enfilade chain: show, generate and check attestation chain definitions. */
 #include "common/admission/generate.h"
+#include "common/admission/preference.h"
 #include "common/base/clock.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/cli/cli.h"
@@ -45,6 +46,8 @@ static void print_chain(const struct document *d)
         printf("template %s%s%s\n", c->template, c->class[0] != '\0' ? ", class " : "", c->class);
     if (c->lineup == LINEUP_JUDGED)
         puts("not all of these may serve together: each node judges those who did");
+    if (preference_is_left_open(d))
+        puts("workloads that get it from a configuration server ask the members of a stage in any order");
     for (size_t i = 0; i < c->stage_count; i++) {
         printf("stage %zu %s: %u of", i + 1, c->stages[i].name, c->stages[i].need);
         for (size_t j = 0; j < c->stages[i].count; j++)
@@ -144,6 +147,14 @@ static int take_needs(const struct request *r, const struct client_operation *kn
     return 0;
 }
 
+/* Else all workloads that get this chain from a configuration server would ask its first members. */
+static int leave_open(const struct client_config *config, const struct chain_wish *wish, struct buf *text)
+{
+    if (preference_is_none(wish) && (config == NULL || !config->keeps_order))
+        buf_put(text, bytes_str(PREFERENCE_SPREAD_LINE));
+    return buf_ok(text) ? 0 : ERR_NOMEM;
+}
+
 static int generate(struct cli_shelf *s, struct request *r, struct buf *text, struct err *err)
 {
     struct chain_hint hints[CLI_LIST_MAX] = {0};
@@ -175,7 +186,8 @@ static int generate(struct cli_shelf *s, struct request *r, struct buf *text, st
     if (w.policy == NULL)
         return err_set(err, ERR_DOCUMENTS,
                        "policy %s is not in force, or its version that the status names is not here", policy);
-    return chain_choose(&w, &wish, text, err);
+    TRY(chain_choose(&w, &wish, text, err));
+    return leave_open(s->config, &wish, text);
 }
 
 static int generate_offline(struct request *r, struct buf *text, struct err *err)
@@ -213,6 +225,8 @@ static int generate_online(struct request *r, struct buf *text, struct err *err)
     }
     if (rc == 0)
         buf_put(text, p.chain->text);
+    if (rc == 0 && p.is_generated)
+        rc = leave_open(e->config, &(struct chain_wish){.needs = &order.needs}, text);
     papers_done(&p);
     open_free(e);
     return rc;

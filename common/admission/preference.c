@@ -1,0 +1,97 @@
+/* preference: members sorted by what is known of them, and then each run of equal ones by lot. */
+#include "common/admission/preference.h"
+#include <stdlib.h>
+#include <string.h>
+
+struct entrant {
+    uint8_t member;
+    bool is_down, is_far;
+    uint64_t latency_ms, lot;
+};
+
+struct chain_hint preference_hint(const struct chain_wish *wish, const struct roster_node *node)
+{
+    struct chain_hint found = {.down = false};
+    for (size_t i = 0; i < wish->hint_count; i++)
+        if (strcmp(wish->hints[i].node, node->name) == 0)
+            found = wish->hints[i];
+    return found;
+}
+
+static uint64_t lot_of(uint64_t spread, const char *node)
+{
+    uint8_t drawn[8 + sizeof(name_text)], hash[HASH_LEN];
+    size_t len = strnlen(node, sizeof(name_text));
+    uint64_t lot = 0;
+    for (unsigned i = 0; i < 8; i++)
+        drawn[i] = (uint8_t)(spread >> 8 * i);
+    memcpy(drawn + 8, node, len);
+    sha256(BYTES(drawn, 8 + len), hash);
+    for (unsigned i = 0; i < 8; i++)
+        lot = lot << 8 | hash[i];
+    return lot;
+}
+
+static int compare(const void *a, const void *b)
+{
+    const struct entrant *x = a, *y = b;
+    if (x->is_down != y->is_down)
+        return x->is_down ? 1 : -1;
+    if (x->is_far != y->is_far)
+        return x->is_far ? 1 : -1;
+    if (x->latency_ms != y->latency_ms)
+        return x->latency_ms > y->latency_ms ? 1 : -1;
+    return (x->lot > y->lot) - (x->lot < y->lot);
+}
+
+/* Each is compared with the quickest of its run, not with its neighbour: small steps do not add up. */
+static void level_latencies(struct entrant *sorted, unsigned count)
+{
+    for (const struct entrant *first = sorted, *end = sorted + count; sorted < end; sorted++) {
+        bool is_same = sorted->is_down == first->is_down && sorted->is_far == first->is_far &&
+                       sorted->latency_ms - first->latency_ms <= first->latency_ms / 2 + PREFERENCE_SAME_MS;
+        if (is_same)
+            sorted->latency_ms = first->latency_ms;
+        else
+            first = sorted;
+    }
+}
+
+void preference_order(const struct chain_wish *wish, const struct pool_stage *s, uint8_t ret[SLOT_MAX])
+{
+    struct entrant all[SLOT_MAX];
+    for (unsigned m = 0; m < s->count; m++) {
+        struct chain_hint hint = preference_hint(wish, s->node[m]);
+        all[m] = (struct entrant){.member = (uint8_t)m,
+                                  .is_down = hint.down,
+                                  .is_far = strcmp(s->node[m]->region, wish->needs->near) != 0,
+                                  .latency_ms = hint.latency_ms,
+                                  .lot = wish->spread != 0 ? lot_of(wish->spread, s->node[m]->name) : s->slot[m]};
+    }
+    qsort(all, s->count, sizeof(all[0]), compare);
+    if (wish->spread != 0) {
+        level_latencies(all, s->count);
+        qsort(all, s->count, sizeof(all[0]), compare);
+    }
+    for (unsigned m = 0; m < s->count; m++)
+        ret[m] = all[m].member;
+}
+
+bool preference_binds(const struct needs *n)
+{
+    for (size_t t = 0; n != NULL && t < TRAIT_COUNT; t++)
+        if (n->least[t] > 0)
+            return true;
+    return n != NULL && n->latency_ms > 0;
+}
+
+bool preference_is_none(const struct chain_wish *wish)
+{
+    return wish->hint_count == 0 && wish->needs->near[0] == '\0' && !preference_binds(wish->needs);
+}
+
+bool preference_is_left_open(const struct document *chain)
+{
+    static const char start[] = "\n# spread:";
+    return memmem(chain->text.p, chain->text.len, start, sizeof(start) - 1) != NULL;
+}
