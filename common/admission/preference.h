@@ -6,8 +6,8 @@
 #ifndef ENFILADE_ADMISSION_PREFERENCE_H
 #define ENFILADE_ADMISSION_PREFERENCE_H
 
-#include "common/admission/generate.h"
 #include "common/admission/lineup.h"
+#include "common/admission/wish.h"
 
 #define PREFERENCE_SAME_MS 5 /* as quick as another: no slower than it by half, and by so much more */
 

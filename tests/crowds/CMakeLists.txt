@@ -1,1 +1,10 @@
-# The tests of this folder.
+set(python /usr/bin/python3 -B)
+add_executable(spread_test spread_test.c)
+target_link_libraries(spread_test PRIVATE enf_admission enf_test_network PkgConfig::CMOCKA)
+add_test(NAME crowds.spread COMMAND spread_test)
+set_tests_properties(crowds.spread PROPERTIES LABELS unit)
+
+add_executable(walkers walkers.c)
+target_link_libraries(walkers PRIVATE libenfilade Threads::Threads)
+add_test(NAME crowds.rack COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rack_test.py)
+set_tests_properties(crowds.rack PROPERTIES LABELS integration TIMEOUT 400 ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin")

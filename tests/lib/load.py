@@ -37,31 +37,33 @@ def policy_text(network, owner, operation, factors, audit):
 MEMBERS = ("gate:1:n1,n2", "vault:2:n3,n4,n5", "final:1:n6,n7")
 
 
-def add_operation(world, factors, operation=OPERATION, audit=None, members=MEMBERS):
+def add_operation(world, factors, operation=OPERATION, audit=None, members=MEMBERS, owner_name="dba"):
     """Signs a policy with these factors at every stage, seals a secret under it, writes client/OPERATION.yaml. Before the start.
     Entries must be confirmed where the network has mirrors, unless `audit` says another thing."""
     net, keys, network = world.net, world.net / "keys", "quickstart.example"
+    key = keys / f"owner-{owner_name}.pem"
     tool = ["env", f"PATH={world.env['PATH']}", "enfilade"]
 
     def run(*arguments, stdin=None):
         done = worlds.execute([*tool, *arguments], world.env, 60, stdin)
         assert done.code == 0, f"{arguments}: {done.err}"
         return done.out.strip()
-    owner = run("document", "vkey", "--key", keys / "owner-dba.pem", "--name", f"{network}/owner/dba")
+    owner = run("document", "vkey", "--key", key, "--name", f"{network}/owner/{owner_name}")
     text, signed = world.tmp / f"{operation}.yaml", world.tmp / f"{operation}.note"
     text.write_text(policy_text(network, owner, operation, factors, audit or ("confirmed" if world.mirrors else "local")))
     run("document", "sign", "--key", keys / "policy.pem", "--name", f"{network}/policy", text, signed)
-    run("document", "sign", "--key", keys / "owner-dba.pem", "--name", f"{network}/owner/dba", signed, signed)
+    run("document", "sign", "--key", key, "--name", f"{network}/owner/{owner_name}", signed, signed)
     for folder in ("config", "client/documents"):
         (net / folder / f"policy-{operation}-policy.note").write_bytes(signed.read_bytes())
     run("document", "status", "--network", net)
     old, new = re.search(r"envelope: ([0-9a-f]{32})", world.config().read_text())[1], os.urandom(16).hex()
     config = world.config(operation)
-    config.write_text(world.config().read_text().replace("name: unlock-db\n", f"name: {operation}\n").replace(old, new))
+    mine = world.config().read_text().replace("name: unlock-db\n", f"name: {operation}\n").replace(old, new)
+    config.write_text(re.sub(r"(?m)^( +owner: ).*", lambda found: f'{found[1]}"{owner}"', mine))
     secret = world.tmp / f"{operation}.secret"
     secret.write_bytes(f"the secret of {operation}".encode())
     run("seal", "--config", config, "--operation", operation, "--policy", signed, "--id", new,
-        *(word for stage in members for word in ("--stage", stage)), "--owner-key", keys / "owner-dba.pem", "--in", secret, "--out",
+        *(word for stage in members for word in ("--stage", stage)), "--owner-key", key, "--in", secret, "--out",
         net / f"config/envelope-{new}.note")
     (net / f"client/documents/envelope-{new}.note").write_bytes((net / f"config/envelope-{new}.note").read_bytes())
     run("chain", "generate", "--offline", "--config", config, "--operation", operation, "--lifetime", "24h", "--out",
