@@ -1,3 +1,8 @@
-# The tests of this folder.
+# What one visit costs: counts as a test, times by `figures`.
 add_executable(visits_walker walker.c)
 target_link_libraries(visits_walker PRIVATE libenfilade)
+add_executable(visits_floor floor.c)
+target_link_libraries(visits_floor PRIVATE enf_tokend)
+add_library(visits_counter MODULE counter.c)
+target_include_directories(visits_counter SYSTEM PRIVATE ${P11KIT_INCLUDE_DIRS})
+target_link_libraries(visits_counter PRIVATE ${CMAKE_DL_LIBS})

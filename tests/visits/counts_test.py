@@ -1,0 +1,91 @@
+# counts_test: what one warm visit asks of token, disk, OpenSSL and the allocator, at each place of a walk of four.
+"""A node also works by its clock (sweeps, the token's canary), which only ever adds: so a visit's count is the least of many."""
+import ssl
+import struct
+import time
+
+from rig import PROGRAMS, Rig
+
+NAMES = ("allocations", "bytes", "syncs", "parses", "yaml", "verified", "signed", "token calls")  # counter.c
+COUNTER = PROGRAMS / "libvisits_counter.so"
+WALKS = 20
+TICK_S = 0.1  # node/server.c: a checkpoint that no entry has taken along is stored then
+
+
+def start(rig):
+    (rig.dir / "counts").mkdir()
+    for file in rig.net.glob("nodes/*/tokend.yaml"):
+        file.write_text(file.read_text().replace("/usr/lib/softhsm/libsofthsm2.so", str(COUNTER)))
+    rig.localnet("start", env={"LD_PRELOAD": str(COUNTER), "ENFILADE_COUNTS": str(rig.dir / "counts")})
+
+
+def read(rig):
+    """{(node, program, name): count}"""
+    return {(node, program, name): count for node in rig.nodes for program in ("node", "tokend") for name, count in
+            zip(NAMES, struct.unpack(f"{len(NAMES)}Q", (rig.dir / "counts" / str(rig.pid(node, program))).read_bytes()))}
+
+
+def expected(links, before, after):
+    """{(program, name): (at least, at most)}"""
+    # Two keys from ECDH at three calls each with their halves' end, unwrap, wrap, three objects destroyed, a signature's two calls.
+    # A lock: derive, encrypt in two calls, destroy. A tag: derive, wrap, destroy.
+    calls = 13 + 4 * before + 3 * after
+    verified = 2 + links  # the quote, the token's signature, the receipts
+    return {
+        ("tokend", "token calls"): (calls, calls),
+        ("tokend", "signed"): (1, 1),
+        ("tokend", "verified"): (0, 0),
+        ("tokend", "syncs"): (0, 0),
+        ("tokend", "parses"): (0, 0),
+        ("tokend", "yaml"): (0, 0),
+        ("tokend", "allocations"): (1, 100000),  # nearly all SoftHSM's
+        ("node", "signed"): (0, 0),
+        ("node", "verified"): (verified, verified),
+        ("node", "syncs"): (1, 2),  # see check_syncs
+        ("node", "parses"): (0, 0),
+        ("node", "yaml"): (0, 0),
+        ("node", "allocations"): (1, 100000),
+        ("node", "bytes"): (1, 512 * 1024),
+    }
+
+
+def check_visits(rig, readings):
+    for node, shape in rig.shapes().items():
+        for (program, name), (least, most) in expected(*shape).items():
+            key = node, program, name
+            count = min(after[key] - before[key] for before, after in zip(readings, readings[1:]))
+            print(f"{node} {program:6} {name:11} {count:7} (at most {most})")
+            if not least <= count <= most:
+                yield f"{node}'s {program}: {name}: {count} for a visit, must be {least} to {most}"
+
+
+def check_syncs(rig, readings, seconds):
+    """One commit for a visit, and at most one for each tick. (LMDB's commit is one fdatasync, and a synchronous write of its head.)"""
+    most = WALKS + int(seconds / TICK_S) + 2
+    for node in rig.nodes:
+        count = readings[-1][node, "node", "syncs"] - readings[0][node, "node", "syncs"]
+        print(f"{node} node   syncs of {WALKS} visits {count} (at most {most})")
+        if count > most:
+            yield f"{node}: {count} syncs for {WALKS} visits in {seconds:.1f} s, must be at most {most}"
+
+
+def check_session(rig):
+    kib = rig.session_bytes("n1", 200) / 1024
+    print(f"an idle session: {kib:.1f} KiB")
+    if kib > 32:
+        yield f"an idle session takes {kib:.1f} KiB, must be at most 32"
+
+
+def main():
+    with Rig(1, 2, 1) as rig:
+        start(rig)
+        rig.walks(8)  # each of a tokend's two workers has met its neighbours and the chain
+        began, readings = time.monotonic(), [read(rig)]
+        for _ in range(WALKS):
+            rig.walks(1)
+            readings.append(read(rig))
+        wrong = [*check_syncs(rig, readings, time.monotonic() - began), *check_visits(rig, readings), *check_session(rig)]
+    assert not wrong, "\n".join(wrong)
+
+
+main()
