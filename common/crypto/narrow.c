@@ -1,88 +1,161 @@
-/* narrow: a provider that passes on the default provider's algorithms, but for the keys of other types. */
+/* narrow: built-in providers that hand out the tables of the default one, some of them sifted. */
 #include "common/crypto/narrow.h"
 #include <openssl/core_dispatch.h>
 #include <openssl/crypto.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/provider.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <string.h>
 
-#define NAME "enfilade-narrow"
-#define KEY_TYPE "ED25519"
-#define KEPT_MAX 4 /* of one operation; the default provider has a key manager and two decoders */
+#define NAME "narrow"
+#define KEPT_MAX 8 /* algorithms of one operation: one for each kind of key */
 
-static OSSL_PROVIDER *whole;
-static OSSL_ALGORITHM managers[KEPT_MAX + 1], decoders[KEPT_MAX + 1];
-static OSSL_LIB_CTX *context; /* lives as long as the process; NULL: there is none */
+struct purpose {
+    const char *kinds[KEPT_MAX];                                   /* of keys */
+    const char *structure;                                         /* that they are decoded from */
+    bool has_all_managers;                                         /* TLS agrees on keys of other kinds */
+    OSSL_ALGORITHM managers[KEPT_MAX + 1], decoders[KEPT_MAX + 1]; /* the last one ends a table */
+    OSSL_PROVIDER *whole;
+    OSSL_LIB_CTX *context;
+};
+static struct purpose handshakes = {.kinds = {"EC", "RSA", "RSA-PSS", "ED25519", "ED448"},
+                                    .structure = "structure=SubjectPublicKeyInfo",
+                                    .has_all_managers = true};
+static struct purpose signing = {.kinds = {"ED25519"}, .structure = "structure=PrivateKeyInfo"};
+
+/* ---- the tables */
 
 /* An algorithm's names are separated by colons. */
-static bool is_wanted(const OSSL_ALGORITHM *a)
+static bool is_of_kind(const struct purpose *p, const OSSL_ALGORITHM *a)
 {
-    return strcspn(a->algorithm_names, ":") == strlen(KEY_TYPE) &&
-           strncmp(a->algorithm_names, KEY_TYPE, strlen(KEY_TYPE)) == 0;
+    size_t len = strcspn(a->algorithm_names, ":");
+    for (size_t i = 0; i < KEPT_MAX && p->kinds[i] != NULL; i++)
+        if (strlen(p->kinds[i]) == len && memcmp(a->algorithm_names, p->kinds[i], len) == 0)
+            return true;
+    return false;
 }
 
-static bool sift(int operation, OSSL_ALGORITHM ret[KEPT_MAX + 1])
+static bool decodes(const struct purpose *p, const OSSL_ALGORITHM *a)
+{
+    return strstr(a->property_definition, p->structure) != NULL && strstr(a->property_definition, "input=der") != NULL;
+}
+
+static bool sift(const struct purpose *p, int operation, OSSL_ALGORITHM ret[KEPT_MAX + 1])
 {
     int no_cache = 0;
     size_t count = 0;
-    const OSSL_ALGORITHM *a = OSSL_PROVIDER_query_operation(whole, operation, &no_cache);
+    const OSSL_ALGORITHM *a = OSSL_PROVIDER_query_operation(p->whole, operation, &no_cache);
     for (; a != NULL && a->algorithm_names != NULL && count < KEPT_MAX; a++)
-        if (is_wanted(a))
+        if (is_of_kind(p, a) && (operation != OSSL_OP_DECODER || decodes(p, a)))
             ret[count++] = *a;
     return count > 0;
 }
 
-static const OSSL_ALGORITHM *on_query(void *provider, int operation, int *ret_no_cache)
+static const OSSL_ALGORITHM *query(const struct purpose *p, int operation, int *ret_no_cache)
 {
-    (void)provider;
     *ret_no_cache = 0;
-    if (operation == OSSL_OP_KEYMGMT)
-        return managers;
-    return operation == OSSL_OP_DECODER ? decoders : OSSL_PROVIDER_query_operation(whole, operation, ret_no_cache);
+    if (operation == OSSL_OP_DECODER)
+        return p->decoders;
+    if (operation == OSSL_OP_KEYMGMT && !p->has_all_managers)
+        return p->managers;
+    return OSSL_PROVIDER_query_operation(p->whole, operation, ret_no_cache);
 }
 
-static int on_init(const OSSL_CORE_HANDLE *core, const OSSL_DISPATCH *in, const OSSL_DISPATCH **ret_functions,
-                   void **ret_provider)
+/* ---- the providers. Their argument must be the default provider's own, which its algorithms expect: so it cannot tell
+ * the purpose, and each has its own functions. */
+
+static const OSSL_ALGORITHM *on_handshakes_query(void *own, int operation, int *ret_no_cache)
 {
-    static const OSSL_DISPATCH functions[] = {{OSSL_FUNC_PROVIDER_QUERY_OPERATION, (void (*)(void))on_query},
+    (void)own;
+    return query(&handshakes, operation, ret_no_cache);
+}
+
+static int on_handshakes_capabilities(void *own, const char *capability, OSSL_CALLBACK *tell, void *arg)
+{
+    (void)own;
+    return OSSL_PROVIDER_get_capabilities(handshakes.whole, capability, tell, arg);
+}
+
+static int on_handshakes_load(const OSSL_CORE_HANDLE *core, const OSSL_DISPATCH *in,
+                              const OSSL_DISPATCH **ret_functions, void **ret_own)
+{
+    static const OSSL_DISPATCH functions[] = {
+        {OSSL_FUNC_PROVIDER_QUERY_OPERATION, (void (*)(void))on_handshakes_query},
+        {OSSL_FUNC_PROVIDER_GET_CAPABILITIES, (void (*)(void))on_handshakes_capabilities},
+        {0, NULL}};
+    (void)core;
+    (void)in;
+    *ret_functions = functions;
+    *ret_own = OSSL_PROVIDER_get0_provider_ctx(handshakes.whole);
+    return 1;
+}
+
+static const OSSL_ALGORITHM *on_signing_query(void *own, int operation, int *ret_no_cache)
+{
+    (void)own;
+    return query(&signing, operation, ret_no_cache);
+}
+
+static int on_signing_load(const OSSL_CORE_HANDLE *core, const OSSL_DISPATCH *in, const OSSL_DISPATCH **ret_functions,
+                           void **ret_own)
+{
+    static const OSSL_DISPATCH functions[] = {{OSSL_FUNC_PROVIDER_QUERY_OPERATION, (void (*)(void))on_signing_query},
                                               {0, NULL}};
     (void)core;
     (void)in;
     *ret_functions = functions;
-    *ret_provider = OSSL_PROVIDER_get0_provider_ctx(whole);
+    *ret_own = OSSL_PROVIDER_get0_provider_ctx(signing.whole);
     return 1;
 }
 
-/* Whoever would sign without us must be the one who signs with us. */
-static OSSL_PROVIDER *default_provider(void)
+/* ---- the contexts */
+
+static int on_provider(OSSL_PROVIDER *provider, void *arg)
 {
-    EVP_SIGNATURE *s = EVP_SIGNATURE_fetch(NULL, KEY_TYPE, NULL);
-    OSSL_PROVIDER *p = s != NULL ? EVP_SIGNATURE_get0_provider(s) : NULL;
-    EVP_SIGNATURE_free(s);
-    return p != NULL && strcmp(OSSL_PROVIDER_get0_name(p), "default") == 0 ? p : NULL;
+    struct purpose *p = arg;
+    p->whole = provider;
+    return strcmp(OSSL_PROVIDER_get0_name(provider), "default") == 0; /* 0 ends the search as failed */
 }
 
-static void make(void)
+static void make(struct purpose *p, OSSL_provider_init_fn *on_load)
 {
-    if (OPENSSL_version_major() > 3 || OPENSSL_version_minor() >= 2)
-        return;
-    whole = default_provider();
-    if (whole == NULL || !sift(OSSL_OP_KEYMGMT, managers) || !sift(OSSL_OP_DECODER, decoders))
+    bool is_slow = OPENSSL_version_major() == 3 && OPENSSL_version_minor() < 2;
+    if (!is_slow || OSSL_PROVIDER_do_all(NULL, on_provider, p) != 1 || p->whole == NULL ||
+        EVP_default_properties_is_fips_enabled(NULL) == 1 || !sift(p, OSSL_OP_DECODER, p->decoders) ||
+        !sift(p, OSSL_OP_KEYMGMT, p->managers))
         return;
     OSSL_LIB_CTX *made = OSSL_LIB_CTX_new();
-    if (made != NULL && OSSL_PROVIDER_add_builtin(made, NAME, on_init) == 1 && OSSL_PROVIDER_load(made, NAME) != NULL)
-        context = made;
+    if (made != NULL && OSSL_PROVIDER_add_builtin(made, NAME, on_load) == 1 && OSSL_PROVIDER_load(made, NAME) != NULL)
+        p->context = made;
     else
         OSSL_LIB_CTX_free(made);
+    ERR_clear_error();
+}
+
+static void make_handshakes(void)
+{
+    make(&handshakes, on_handshakes_load);
+}
+
+static void make_signing(void)
+{
+    make(&signing, on_signing_load);
+}
+
+void *narrow_context(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    return pthread_once(&once, make_handshakes) == 0 ? handshakes.context : NULL;
 }
 
 void *narrow_enter(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    (void)pthread_once(&once, make);
-    return context != NULL ? OSSL_LIB_CTX_set0_default(context) : NULL;
+    return pthread_once(&once, make_signing) == 0 && signing.context != NULL
+               ? OSSL_LIB_CTX_set0_default(signing.context)
+               : NULL;
 }
 
 void narrow_leave(void *entered)
