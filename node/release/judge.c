@@ -1,5 +1,6 @@
 /* judge: the checks of a Begin, cheap ones first, and those that are made again when documents have changed. */
 #include "common/admission/chain.h"
+#include "common/admission/chains.h"
 #include "common/admission/guest.h"
 #include "common/admission/rules.h"
 #include "common/base/mutant.h"
@@ -7,6 +8,8 @@
 #include "node/release/visit_inside.h"
 #include <stdlib.h>
 #include <string.h>
+
+static struct chains known_chains; /* the loop's; lives as long as the process */
 
 static struct bytes h(const uint8_t hash[HASH_LEN])
 {
@@ -394,6 +397,7 @@ int judge_begin(struct visit *v)
         return err_set(&v->err, ERR_CONFIG, "the request is for another network");
     if (!bytes_is(b->node, n->config->name) && !mutant("NODE_NAME"))
         return err_set(&v->err, ERR_IDENTITY, "the request is for another node");
+    v->chain = chains_find(&known_chains, b->chain);
     return 0;
 }
 
@@ -413,6 +417,7 @@ int judge_documents(struct visit *v, struct wants *w)
     TRY(check_in_force(v));
     TRY(find_place(v));
     TRY(check_session_key(v));
+    chains_keep(&known_chains, v->chain);
     return make_sid(v);
 }
 

@@ -330,7 +330,9 @@ static int go_on(struct visit *v)
     switch (v->state) {
     case ARRIVED: /* with a Begin */
         TRY(judge_begin(v));
-        return begin_work(v, PARSING, workers, judge_parse);
+        if (v->chain == NULL)
+            return begin_work(v, PARSING, workers, judge_parse);
+        __attribute__((fallthrough));
     case PARSING: /* the chain can be read */
         TRY(judge_documents(v, &w));
         return w.count > 0 ? need_documents(v, &w) : begin_work(v, JUDGING, workers, judge_walk);

@@ -8,7 +8,7 @@ add_library(enf_tokend STATIC accept.c canary.c ceremony.c config.c door.c init.
                               softhsm.c steps_host.c steps_token.c vault.c)
 # The headers of pkcs11 and libp11 are system headers to us.
 target_include_directories(enf_tokend SYSTEM PUBLIC ${P11KIT_INCLUDE_DIRS} ${P11_INCLUDE_DIRS})
-target_link_libraries(enf_tokend PUBLIC enf_token enf_documents enf_ledger enf_net enf_walk enf_crypto enf_proto enf_base
+target_link_libraries(enf_tokend PUBLIC enf_token enf_admission enf_documents enf_ledger enf_net enf_walk enf_crypto enf_proto enf_base
                                         PkgConfig::P11 PkgConfig::P11KIT PkgConfig::JANSSON ${CMAKE_DL_LIBS})
 
 add_executable(enfilade-tokend tokend.c)

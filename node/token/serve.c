@@ -25,6 +25,7 @@ struct server {
     const struct tokend_config *config;
     int fd;
     struct vault vault;
+    struct chains chains;
     uint64_t proven_ms;  /* of the last canary; monotonic */
     struct buf identity; /* DER */
     struct buf scratch;  /* what a reply's views point to */
@@ -105,6 +106,7 @@ static int on_release(struct server *s, const struct message *m, struct message 
 {
     struct request_self self = vault_self(&s->vault, s->config);
     struct release r;
+    self.chains = &s->chains;
     TRY(request_check(&m->token_release, &self, &r, err));
     if (r.input.use != KEY_USE_NONE && vault_kept(&s->vault, r.input.use, r.key_id) == NULL)
         TRY(look_again(s, err));
