@@ -1,6 +1,7 @@
 /* held: leaves and nodes of any log that this node holds. */
 #include "node/ledger/held.h"
 #include "node/ledger/tree_rows.h"
+#include "node/store/store_fence.h"
 #include <assert.h>
 #include <inttypes.h>
 #include <string.h>
@@ -142,7 +143,8 @@ int held_append(const struct held_log *l, struct merkle_range *range, struct byt
     TRY(store_put(l->txn, STORE_MIRROR_ENTRIES, BYTES(key, len), entry, true, err));
     merkle_leaf(entry, leaf);
     merkle_range_append(range, leaf, put_node, &p);
-    return p.rc;
+    TRY(p.rc);
+    return range->size % PRUNED_TILE == 0 ? store_fence(l->txn, STORE_MIRROR_ENTRIES, BYTES(key, len - 8), err) : 0;
 }
 
 int held_put_range(const struct held_log *l, const struct merkle_range *range, struct err *err)

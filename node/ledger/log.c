@@ -163,7 +163,8 @@ void log_step(struct node_log *l)
     bool prepares = sign_may_ask(l) ? has_queue || l->waiting.count > 0 || is_behind
                                     : has_queue && l->asking && l->queue.count + l->waiting.count <= PREPARE_AHEAD_MAX;
     bool tells = l->on_head != NULL && l->state == LOG_OPEN && log_monotonic(l) >= l->save_at_ms;
-    bool saves = l->head_unsaved && (tells || group_has_writes(&l->queue));
+    bool saves = l->head_unsaved &&
+                 (group_has_writes(&l->queue) || (tells && (l->is_awaited == NULL || l->is_awaited(l->head_arg))));
     if (has_queue || prepares || saves)
         (void)submit(l, prepares, saves); /* when full, node_log_tick tries again */
 }
@@ -318,6 +319,7 @@ int node_log_start(const struct node_log_settings *s, void (*ready)(void *arg, c
                            .closed = s->closed,
                            .on_head = s->on_head,
                            .on_entry = s->on_entry,
+                           .is_awaited = s->is_awaited,
                            .head_arg = s->head_arg,
                            .stamp = s->stamp,
                            .stamp_arg = s->stamp_arg,

@@ -52,7 +52,8 @@
 struct log_append {
     struct msg_entry entry; /* index and time_ms are filled in by the log; views must live until done */
     /* On the store thread, inside the transaction, before the entry is written; entry_index is the one it will get. May
-     * change nothing of the log. Non-zero refuses this append. NULL: nothing to do. */
+     * change nothing of the log. Non-zero refuses this append. When another append of the group is refused, the
+     * transaction is thrown away and this is called once more. NULL: nothing to do. */
     int (*with)(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms, struct err *err);
     /* err NULL: entry_bytes and receipt are set (valid during the call). */
     void (*done)(struct log_append *a, const struct err *err);
@@ -76,14 +77,17 @@ struct node_log_settings {
     void (*on_head)(void *arg, uint64_t size, const uint8_t root[HASH_LEN]);
     /* On the loop, just before done: this entry is signed, and was asked for then (monotonic). NULL: nobody asks. */
     void (*on_entry)(void *arg, uint64_t index, uint64_t since_ms);
-    void *head_arg; /* of both */
+    /* On the loop: does anybody wait for on_head? If not, a checkpoint gets no transaction of its own before the next
+     * tick, which halves the syncs of a log without mirrors. NULL: always. */
+    bool (*is_awaited)(void *arg);
+    void *head_arg; /* of these three */
     /* On the loop: the time of the next entries. An error: the clock is not believed, and *ret_ms (always set) is a
      * time that has passed. NULL: the clock's. */
     int (*stamp)(void *arg, uint64_t *ret_ms, struct err *err);
     void *stamp_arg;
     bool closed;
 };
-/* Recomputes every stored leaf and node (ERR_INTEGRITY names the index), signs what is unsigned (ERR_TOKEN when that
+/* Recomputes the log's tail (doubt.h; ERR_INTEGRITY names the index), signs what is unsigned (ERR_TOKEN when that
  * takes longer than LOG_SIGN_WAIT_MS). ready on the loop, with err when the log cannot be used (at once when it breaks
  * or is halted meanwhile); node_log_stop frees it then too. The names, the key and the store are copied or borrowed
  * until `stopped`. */

@@ -88,6 +88,7 @@ struct node_log {
 
     void (*on_head)(void *arg, uint64_t size, const uint8_t root[HASH_LEN]);
     void (*on_entry)(void *arg, uint64_t index, uint64_t since_ms);
+    bool (*is_awaited)(void *arg);
     void *head_arg;
     int (*stamp)(void *arg, uint64_t *ret_ms, struct err *err);
     void *stamp_arg;

@@ -20,8 +20,8 @@ struct read {
 static bool read_one(void *arg, struct bytes key, struct bytes value)
 {
     struct read *r = arg;
-    (void)key; /* indexes have no gaps: checked at start */
-    if (r->entry_count == r->count || value.len > LOG_READ_MAX - r->data.len)
+    if (tree_index(key) != r->from + r->entry_count || r->entry_count == r->count ||
+        value.len > LOG_READ_MAX - r->data.len)
         return false;
     buf_put(&r->data, value);
     r->end[r->entry_count++] = r->data.len;
@@ -43,6 +43,8 @@ static void read_run(struct worker_job *worker)
         rc = ERR_NOMEM;
     if (rc != 0 && r->err.code == 0)
         (void)err_set(&r->err, rc, "the entries cannot be read");
+    if (r->entry_count >= DOUBT_LET_GO / 2)
+        store_let_go(txn); /* an audit reads all */
     store_abort(txn);
 }
 

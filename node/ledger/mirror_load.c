@@ -1,8 +1,7 @@
 /* mirror_load: what is held of one log, recomputed from its entries up, compared with everything that says what it is.
  */
+#include "node/ledger/mirror_load.h"
 #include "common/ledger/entry.h"
-#include "node/ledger/held.h"
-#include "node/ledger/mirror.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -11,6 +10,7 @@ struct load {
     const struct note_key *key;
     struct mirror_record record;
     struct merkle_range range; /* as recomputed */
+    uint64_t end;              /* where it stops */
     size_t prefix_len;
     struct err *err;
     int rc;
@@ -84,7 +84,9 @@ static bool load_entry(void *arg, struct bytes key, struct bytes value)
     merkle_leaf(value, leaf);
     merkle_range_append(&l->range, leaf, compare_node, l);
     compare_notes(l);
-    return l->rc == 0;
+    if (index % DOUBT_LET_GO == 0)
+        store_let_go(l->log.txn);
+    return l->rc == 0 && l->range.size < l->end;
 }
 
 static int compare_signatures(struct load *l)
@@ -181,22 +183,38 @@ static int compare_forks(struct load *l)
     return rc == 0 ? 0 : err_set(l->err, rc, "the forks cannot be read");
 }
 
-static int load_all(struct load *l)
+static int load_entries(struct load *l)
 {
     uint8_t key[HELD_KEY_MAX];
-    TRY(record_get(l->log.txn, l->log.author, &l->record, l->err));
-    TRY(compare_forks(l));
-    TRY(load_low(l));
     size_t len = held_entry_key(l->log.author, l->range.size, key);
     l->prefix_len = len - 8;
     int rc = store_scan(l->log.txn, STORE_MIRROR_ENTRIES, BYTES(key, len), load_entry, l);
+    store_let_go(l->log.txn);
     if (rc != 0)
         return err_set(l->err, rc, "%.*s: its entries cannot be read", (int)l->log.author.len, l->log.author.p);
     TRY(l->rc);
     if (!l->record.exists)
         return err_set(l->err, ERR_NOT_FOUND, "%.*s: nothing is held of its log", (int)l->log.author.len,
                        l->log.author.p);
-    TRY(compare_range(l));
+    bool has_more = l->range.size == l->end && l->end < l->record.held.size;
+    return has_more ? 0 : compare_range(l);
+}
+
+static int skip_to_tail(struct load *l)
+{
+    uint64_t tail = doubt_tail(l->log.author, l->range.size, l->record.held.size);
+    int rc = held_read_range(&l->log, tail, &l->range, l->err);
+    return rc == 0 ? 0 : err_wrap(l->err, rc, "%.*s", (int)l->log.author.len, l->log.author.p);
+}
+
+static int load_copy(struct load *l, bool is_doubted)
+{
+    TRY(record_get(l->log.txn, l->log.author, &l->record, l->err));
+    TRY(compare_forks(l));
+    TRY(load_low(l));
+    if (!is_doubted && DOUBT_HAS_SCRUB)
+        TRY(skip_to_tail(l));
+    TRY(load_entries(l));
     TRY(compare_last(l));
     return compare_signatures(l);
 }
@@ -204,13 +222,34 @@ static int load_all(struct load *l)
 int mirror_load(struct store *s, struct bytes author, const struct note_key *log_key, struct mirror_state *ret,
                 struct err *err)
 {
-    struct load l = {.log.author = author, .key = log_key, .err = err};
+    struct load l = {.log.author = author, .key = log_key, .end = UINT64_MAX, .err = err};
     if (author.len == 0 || !author_is_good(author))
         return err_set(err, ERR_NOT_FOUND, "no such author");
     TRY(store_begin(s, false, &l.log.txn, err));
-    int rc = load_all(&l);
+    bool is_doubted = doubt_is_marked(&l.log);
+    int rc = load_copy(&l, is_doubted);
     if (rc == 0)
         rc = mirror_state(l.log.txn, author, ret, err);
+    record_done(&l.record);
+    store_abort(l.log.txn);
+    if ((rc == 0 || rc == ERR_NOT_FOUND) && is_doubted)
+        (void)!doubt_mark(s, author, false, NULL); /* else the next start is slow too */
+    return rc;
+}
+
+int mirror_scrub(struct store *s, struct bytes author, uint64_t count, struct scrubbed *io, struct err *err)
+{
+    struct load l = {.log.author = author, .err = err};
+    TRY(store_begin(s, false, &l.log.txn, err));
+    int rc = record_get(l.log.txn, author, &l.record, err);
+    if (rc == 0)
+        rc = load_low(&l);
+    if (io->range.size > l.range.size)
+        l.range = io->range;
+    l.end = l.range.size + count;
+    if (rc == 0)
+        rc = load_entries(&l);
+    *io = (struct scrubbed){l.range, rc == 0 ? l.record.held.size - l.range.size : 0};
     record_done(&l.record);
     store_abort(l.log.txn);
     return rc;

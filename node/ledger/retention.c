@@ -8,6 +8,19 @@
 
 #define TILE (UINT64_C(1) << MIRROR_NODE_LEVEL)
 
+unsigned retention_percent(const struct store_fill *fill)
+{
+    return fill->used < fill->limit ? (unsigned)(100 * fill->used / fill->limit) : 100;
+}
+
+uint64_t retention_default_ms(const struct store_fill *fill)
+{
+    unsigned percent = retention_percent(fill);
+    if (percent < RETENTION_LONG_PERCENT)
+        return 0;
+    return (percent < RETENTION_SHORT_PERCENT ? RETENTION_LONG_DAYS : RETENTION_SHORT_DAYS) * RETENTION_DAY_MS;
+}
+
 /* Times never decrease, so the tiles that are old enough come first: by halves. */
 int retention_minimum(uint64_t minimum, uint64_t confirmed, uint64_t keep_ms, uint64_t now_ms, retention_time read,
                       void *arg, uint64_t *ret)
@@ -155,6 +168,7 @@ int retention_next(struct store *s, struct bytes author, uint64_t keep_ms, uint6
     if (rc == 0 && keep_ms > 0 && l.record.forks == 0 && l.size > l.record.low.size)
         rc = decide(&l, keep_ms, now_ms, io, ret);
     record_done(&l.record);
+    store_let_go(l.log.txn);
     store_abort(l.log.txn);
     return rc;
 }

@@ -18,6 +18,17 @@
 #define RETENTION_SCAN 4096u /* entries that one call looks at */
 #define RETENTION_STEP 8192u /* entries that leave at once */
 
+/* Where the roster sets no retention, entries stay until the store needs their room. An age is still the limit, so
+ * nobody can flush recent entries out by writing many. Only from this level of the network on: release 0.1 would not
+ * take the pruned logs, and its users were told that nothing is pruned. */
+#define RETENTION_DEFAULT_LEVEL 2u
+#define RETENTION_LONG_PERCENT 75u /* of the store */
+#define RETENTION_LONG_DAYS 400u   /* a yearly audit finds its year */
+#define RETENTION_SHORT_PERCENT 80u
+#define RETENTION_SHORT_DAYS 90u
+unsigned retention_percent(const struct store_fill *fill);
+uint64_t retention_default_ms(const struct store_fill *fill); /* a keep_ms */
+
 /* An entry's time; never decreasing from entry to entry. 0 or an error. */
 typedef int (*retention_time)(void *arg, uint64_t index, uint64_t *ret_ms);
 /* The largest multiple of 256, at least `minimum` (one too), below which every entry is older than keep_ms at now_ms

@@ -1,8 +1,8 @@
 /* segment: what is given to others of a log that is held here, the own one or another's: pieces of it, and proofs.
  *
  * For the gossip core a snapshot is a segment from 0 on. A peer could begin one later than the
- * author pruned; then only the newcomer holds less, and only where the roster allows pruning. */
-#include "node/ledger/held.h"
+ * author pruned; then only the newcomer holds less, and only where pruning is allowed. */
+#include "node/ledger/doubt.h"
 #include "node/ledger/mirror.h"
 #include "node/ledger/tree_rows.h"
 #include <inttypes.h>
@@ -134,6 +134,9 @@ static int make_segment(struct source *s, uint64_t from, struct segment_out *o, 
     m->range.at = o->range;
     TRY(take_entries(s, from, o, err));
     TRY(take_proof(s, from + m->entries.count, o, err));
+    int rc = doubt_vouch(&s->log, from, from + m->entries.count, &s->head);
+    if (rc != 0)
+        return say(err, rc, s->log.author, "not what was signed: the entries from", from);
     buf_put(&o->note, s->note);
     buf_put(&o->confirmed, s->record.confirmed.note);
     if (!buf_ok(&o->bytes) || !buf_ok(&o->note) || !buf_ok(&o->confirmed))

@@ -14,7 +14,13 @@ static int read_node(void *arg, unsigned level, uint64_t index, uint8_t ret[HASH
 int tree_prove(struct store_txn *txn, uint64_t index, uint64_t size, uint8_t ret_proof[MERKLE_PROOF_MAX][HASH_LEN],
                unsigned *ret_count)
 {
-    return merkle_inclusion(index, size, read_node, txn, ret_proof, ret_count);
+    const struct held_log own = {txn, OWN_LOG};
+    struct tree_head head = {.size = size};
+    TRY(merkle_inclusion(index, size, read_node, txn, ret_proof, ret_count));
+    if (index >= doubt_tail(OWN_LOG, 0, size))
+        return 0;
+    TRY(held_root(&own, size, head.root));
+    return doubt_vouch(&own, index, index + 1, &head);
 }
 
 /* ---- writing */
@@ -129,10 +135,11 @@ int tree_reload(struct tree *t, struct err *err)
     return rc;
 }
 
-/* ---- everything, at start */
+/* ---- recomputing: the tail at start, the rest later */
 
 struct load {
-    struct tree *tree;
+    struct merkle_range *range; /* as recomputed */
+    uint64_t end;               /* where it stops */
     struct store_txn *txn;
     const struct note_key *key;
     struct tree_head confirmed; /* of the newest confirmed checkpoint; size 0: none */
@@ -172,14 +179,16 @@ static void compare_checkpoint(struct load *l)
     uint8_t key[8], root[HASH_LEN];
     struct bytes note;
     struct checkpoint c;
-    uint64_t size = l->tree->range.size;
+    uint64_t size = l->range->size;
     tree_key(size, key);
-    merkle_range_root(&l->tree->range, root);
+    int rc = store_get(l->txn, STORE_CHECKPOINTS, BYTES_OF(key), &note);
+    if (rc == ERR_NOT_FOUND && l->confirmed.size != size)
+        return;
+    merkle_range_root(l->range, root);
     if (l->confirmed.size == size && !head_is(&l->confirmed, size, root)) {
         l->rc = err_set(l->err, ERR_INTEGRITY, "the first %" PRIu64 " entries are not those that were confirmed", size);
         return;
     }
-    int rc = store_get(l->txn, STORE_CHECKPOINTS, BYTES_OF(key), &note);
     if (rc == ERR_NOT_FOUND)
         return;
     if (rc == 0 && (checkpoint_open(note, l->key, &c, l->err) != 0 || c.size != size)) {
@@ -198,16 +207,18 @@ static bool load_entry(void *arg, struct bytes key, struct bytes value)
 {
     struct load *l = arg;
     uint8_t leaf[HASH_LEN];
-    uint64_t index = l->tree->range.size;
+    uint64_t index = l->range->size;
     if (tree_index(key) != index) {
         l->rc = err_set(l->err, ERR_INTEGRITY, "entry %" PRIu64 " is missing", index);
         return false;
     }
     merkle_leaf(value, leaf);
-    merkle_range_append(&l->tree->range, leaf, compare_node, l);
+    merkle_range_append(l->range, leaf, compare_node, l);
     if (l->rc == 0)
         compare_checkpoint(l);
-    return l->rc == 0;
+    if (index % DOUBT_LET_GO == 0)
+        store_let_go(l->txn);
+    return l->rc == 0 && l->range->size < l->end;
 }
 
 static int read_head(struct load *l, struct checkpoint *ret_head, struct buf *ret_note)
@@ -219,10 +230,10 @@ static int read_head(struct load *l, struct checkpoint *ret_head, struct buf *re
         return 0;
     if (rc != 0)
         return err_set(l->err, rc, "the checkpoints cannot be read");
-    if (tree_index(key) > l->tree->range.size)
+    if (tree_index(key) > l->range->size)
         return err_set(l->err, ERR_INTEGRITY,
                        "the store holds %" PRIu64 " entries, but a checkpoint of %" PRIu64 " was signed",
-                       l->tree->range.size, tree_index(key));
+                       l->range->size, tree_index(key));
     TRY(checkpoint_open(note, l->key, ret_head, l->err));
     buf_put(ret_note, note);
     return buf_ok(ret_note) ? 0 : err_set(l->err, ERR_NOMEM, "no memory for the checkpoint");
@@ -235,13 +246,13 @@ static int load_low(struct load *l)
     struct merkle_range stored;
     int rc = record_get(l->txn, OWN_LOG, &r, l->err);
     if (rc == 0) {
-        l->tree->range = r.low;
+        *l->range = r.low;
         l->confirmed = r.confirmed.head;
         rc = held_read_range(&(struct held_log){l->txn, OWN_LOG}, r.low.size, &stored, l->err);
     }
     record_done(&r);
     TRY(rc);
-    if (!range_is(&stored, &l->tree->range))
+    if (!range_is(&stored, l->range))
         return err_set(l->err, ERR_INTEGRITY, "the hashes of what was pruned below entry %" PRIu64 " were altered",
                        stored.size);
     if (stored.size > 0)
@@ -249,28 +260,67 @@ static int load_low(struct load *l)
     return l->rc;
 }
 
-static int load_all(struct load *l, struct checkpoint *ret_head, struct buf *ret_note)
+static int load_entries(struct load *l)
 {
     uint8_t key[8];
-    TRY(load_low(l));
-    tree_key(l->tree->range.size, key);
+    tree_key(l->range->size, key);
     int rc = store_scan(l->txn, STORE_ENTRIES, BYTES_OF(key), load_entry, l);
-    if (rc != 0)
-        return err_set(l->err, rc, "the entries cannot be read");
-    TRY(l->rc);
-    TRY(read_head(l, ret_head, ret_note));
-    return read_last_time(l->txn, l->tree->range.size, &l->tree->last_ms, l->err);
+    store_let_go(l->txn);
+    return rc == 0 ? l->rc : err_set(l->err, rc, "the entries cannot be read");
+}
+
+/* The tail is counted from the newest checkpoint: its root vouches for the hashes that are taken here. */
+static int skip_to_tail(struct load *l)
+{
+    struct bytes key, note;
+    uint64_t size = 0;
+    if (store_last(l->txn, STORE_CHECKPOINTS, &key, &note) != 0 || tree_size(l->txn, &size, NULL) != 0 ||
+        tree_index(key) > size)
+        return 0; /* nothing vouches */
+    uint64_t tail = doubt_tail(OWN_LOG, l->range->size, tree_index(key));
+    return held_read_range(&(struct held_log){l->txn, OWN_LOG}, tail, l->range, l->err);
 }
 
 int tree_load(struct tree *t, struct store *store, const struct note_key *key, struct checkpoint *ret_head,
               struct buf *ret_note, struct err *err)
 {
     *t = (struct tree){.store = store};
-    struct load l = {.tree = t, .key = key, .err = err};
+    struct load l = {.range = &t->range, .end = UINT64_MAX, .key = key, .err = err};
     merkle_range_init(&t->range);
     TRY(store_begin(store, false, &l.txn, err));
-    int rc = load_all(&l, ret_head, ret_note);
+    bool is_doubted = doubt_is_marked(&(struct held_log){l.txn, OWN_LOG});
+    int rc = load_low(&l);
+    if (rc == 0 && !is_doubted && DOUBT_HAS_SCRUB)
+        rc = skip_to_tail(&l);
+    if (rc == 0)
+        rc = load_entries(&l);
+    if (rc == 0)
+        rc = read_head(&l, ret_head, ret_note);
+    if (rc == 0)
+        rc = read_last_time(l.txn, t->range.size, &t->last_ms, err);
     t->verified = t->range;
     store_abort(l.txn);
+    if (rc == 0 && is_doubted)
+        (void)!doubt_mark(store, OWN_LOG, false, NULL); /* else the next start is slow too */
+    return rc;
+}
+
+int tree_scrub(struct store *store, const struct note_key *key, uint64_t count, struct scrubbed *io, struct err *err)
+{
+    struct merkle_range range;
+    struct load l = {.range = &range, .key = key, .err = err};
+    uint64_t size = 0;
+    merkle_range_init(&range);
+    TRY(store_begin(store, false, &l.txn, err));
+    int rc = load_low(&l);
+    if (io->range.size > range.size)
+        range = io->range;
+    l.end = range.size + count;
+    if (rc == 0)
+        rc = load_entries(&l);
+    if (rc == 0)
+        rc = tree_size(l.txn, &size, err);
+    store_abort(l.txn);
+    *io = (struct scrubbed){range, size > range.size ? size - range.size : 0};
     return rc;
 }

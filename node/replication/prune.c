@@ -3,6 +3,7 @@
  * Soon after the start, once an hour, and when somebody's PRUNE entry came. One that is not confirmed yet is looked at
  * again a little later; when it is, the log is pruned. The salts of own entries go before them: what is gone stays
  * closed. */
+#include "node/replication/prune.h"
 #include "common/base/log.h"
 #include "node/replication/inside.h"
 #include "node/store/salts.h"
@@ -29,6 +30,12 @@ struct pruning { /* while a job or an append is under way, it owns this */
 void prune_done(struct mesh *m)
 {
     free(m->pruning);
+}
+
+bool prune_allows(const struct mesh *m, const struct msg_segment *snapshot)
+{
+    (void)snapshot;
+    return m->roster->roster.retention_days > 0;
 }
 
 static void prune_run(struct worker_job *worker)

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -46,7 +47,8 @@ struct store {
     size_t map_bytes;
     uint64_t version;
     atomic_bool stuck;
-    atomic_int damage; /* why LMDB could not make sense of what it read; 0: it could */
+    atomic_int damage;               /* why LMDB could not make sense of what it read; 0: it could */
+    _Atomic(char *) lowest, highest; /* addresses in the map, as far as store_let_go knows it */
     char path[];
 };
 
@@ -54,7 +56,8 @@ struct store_txn {
     struct store *store;
     struct store_txn *parent;
     MDB_txn *txn;
-    bool write, dead; /* dead: something failed in it; it can only be given up */
+    bool write, dead;       /* dead: something failed in it; it can only be given up */
+    char *lowest, *highest; /* of the values that were read; NULL: none */
 };
 
 static void note_damage(struct store *s, int mdb_rc)
@@ -322,6 +325,32 @@ static int outcome(struct store_txn *t, int mdb_rc)
     return ERR_STORAGE;
 }
 
+/* LMDB does not say where its map is; but all that a reader is given lies in it. */
+static struct bytes seen(struct store_txn *t, MDB_val v)
+{
+    if (t->lowest == NULL || (uintptr_t)v.mv_data < (uintptr_t)t->lowest)
+        t->lowest = v.mv_data;
+    if ((uintptr_t)v.mv_data > (uintptr_t)t->highest)
+        t->highest = v.mv_data;
+    return to_bytes(v);
+}
+
+/* The kernel maps the neighbours of each page too, so all goes that was ever read like this. When
+ * two threads race here, a few pages stay until the next call. */
+void store_let_go(struct store_txn *t)
+{
+    struct store *s = t->store;
+    if (t->write || t->lowest == NULL)
+        return; /* a writer's pages may be on the heap, where this would erase them */
+    char *low = atomic_load(&s->lowest), *high = atomic_load(&s->highest);
+    low = low != NULL && low < t->lowest ? low : t->lowest;
+    high = high != NULL && high > t->highest ? high : t->highest;
+    atomic_store(&s->lowest, low);
+    atomic_store(&s->highest, high);
+    low -= (uintptr_t)low % (uintptr_t)sysconf(_SC_PAGESIZE);
+    (void)madvise(low, (size_t)(high - low), MADV_DONTNEED);
+}
+
 int store_get(struct store_txn *t, enum store_table table, struct bytes key, struct bytes *ret_value)
 {
     MDB_val k = to_val(key), v;
@@ -330,7 +359,7 @@ int store_get(struct store_txn *t, enum store_table table, struct bytes key, str
     if (key.len == 0 || key.len > KEY_MAX)
         return ERR_NOT_FOUND; /* no such key can have been put */
     TRY(outcome(t, GUARDED(mdb_get(t->txn, *database_of(t, table, key), &k, &v))));
-    *ret_value = to_bytes(v);
+    *ret_value = seen(t, v);
     return 0;
 }
 
@@ -365,7 +394,7 @@ static int scan(struct store_txn *t, MDB_dbi database, struct bytes from,
     MDB_val k = to_val(from), v;
     TRY(outcome(t, GUARDED(mdb_cursor_open(t->txn, database, &cursor))));
     int rc = GUARDED(mdb_cursor_get(cursor, &k, &v, from.len > 0 ? MDB_SET_RANGE : MDB_FIRST));
-    while (rc == 0 && (*more = visit(arg, to_bytes(k), to_bytes(v))))
+    while (rc == 0 && (*more = visit(arg, to_bytes(k), seen(t, v))))
         rc = GUARDED(mdb_cursor_get(cursor, &k, &v, MDB_NEXT));
     mdb_cursor_close(cursor);
     rc = outcome(t, rc);
@@ -399,6 +428,22 @@ int store_check_reserve(struct store_txn *t, struct err *err)
                   t->store->path, map / MIB);
     store_room_say(&room, err);
     return ERR_STORAGE;
+}
+
+int store_fill(struct store *s, struct store_fill *ret, struct err *err)
+{
+    struct store_room room;
+    struct statvfs fs;
+    int rc = GUARDED(store_room_look(s->env, UINT64_MAX, &room));
+    if (rc != 0)
+        return storage_error(s, rc, "its free pages", err);
+    if (fstatvfs(s->folder, &fs) != 0)
+        return err_set(err, ERR_STORAGE, "%s: %s", s->path, strerror(errno));
+    uint64_t disk = room.file + (uint64_t)fs.f_bavail * fs.f_frsize;
+    *ret = (struct store_fill){.used = room.map - room.free - room.kept,
+                               .limit = disk < room.map ? disk : room.map,
+                               .is_disk = disk < room.map};
+    return 0;
 }
 
 int store_last(struct store_txn *t, enum store_table table, struct bytes *ret_key, struct bytes *ret_value)

@@ -70,6 +70,12 @@ MUST_CHECK int store_begin_nested(struct store_txn *t, struct store_txn **ret, s
  * another process keeps does not count, and it is named), or of the disk less than twice STORE_FREE_MIN: that is for
  * the own log, denials and documents. */
 MUST_CHECK int store_check_reserve(struct store_txn *t, struct err *err);
+struct store_fill {
+    uint64_t used, limit; /* bytes. limit: the map, or what the disk leaves of it */
+    bool is_disk;         /* the disk sets the limit */
+};
+/* By the last commit; any thread of the process that writes. ERR_STORAGE. */
+MUST_CHECK int store_fill(struct store *s, struct store_fill *ret, struct err *err);
 bool store_is_dead(const struct store_txn *t); /* a storage error happened in it: only store_abort is left */
 /* Views are valid until the transaction ends or writes. ERR_NOT_FOUND, ERR_STORAGE. */
 MUST_CHECK int store_get(struct store_txn *t, enum store_table table, struct bytes key, struct bytes *ret_value);
@@ -81,5 +87,9 @@ MUST_CHECK int store_scan(struct store_txn *t, enum store_table table, struct by
                           bool (*visit)(void *arg, struct bytes key, struct bytes value), void *arg);
 MUST_CHECK int store_last(struct store_txn *t, enum store_table table, struct bytes *ret_key, struct bytes *ret_value);
 MUST_CHECK int store_count(struct store_txn *t, enum store_table table, uint64_t *ret);
+/* For who reads much, once: the pages that were read stop counting as this process's memory. The
+ * kernel's cache keeps them while it has room, and views stay valid. Does nothing in a transaction
+ * that writes. */
+void store_let_go(struct store_txn *t);
 
 #endif

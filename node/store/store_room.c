@@ -60,8 +60,9 @@ int store_room_look(struct MDB_env *env, uint64_t enough, struct store_room *ret
         rc = mdb_env_stat(env, &st);
     if (rc != 0)
         return rc;
-    uint64_t used = (uint64_t)(info.me_last_pgno + 1) * st.ms_psize;
-    ret->free = info.me_mapsize > used ? info.me_mapsize - used : 0;
+    ret->map = info.me_mapsize;
+    ret->file = (uint64_t)(info.me_last_pgno + 1) * st.ms_psize;
+    ret->free = ret->map > ret->file ? ret->map - ret->file : 0;
     if (ret->free >= enough)
         return 0;
     struct readers r = {info.me_last_txnid, info.me_last_txnid, 0};

@@ -9,6 +9,7 @@
 
 struct MDB_env;
 struct store_room {
+    uint64_t map, file;  /* bytes */
     uint64_t free, kept; /* bytes; kept: free, but for readers of an old state */
     int reader;          /* the process with the oldest of these; 0: there is none, or it is this one */
 };

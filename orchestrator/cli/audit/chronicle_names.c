@@ -1,90 +1,20 @@
 /* chronicle_names: who asked for what, who approved, and why it was refused, from the nodes' salts and records. */
 #include "common/documents/approval.h"
 #include "common/ledger/entry.h"
+#include "orchestrator/cli/audit/candidates.h"
 #include "orchestrator/cli/audit/chronicle.h"
 #include "orchestrator/cli/control.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define CANDIDATES_MAX 8192u
 #define DENIAL_ID_LEN 16
 #define WORDS_MAX 2048u
 
-/* What a commitment may be to: TH(label, salt, a, b), see node/store/salts.h. */
-struct candidate {
-    struct bytes a, b;
-    const char *name;
-};
-struct candidates {
-    const char *label;
-    struct candidate at[CANDIDATES_MAX];
-    size_t count;
-};
-
 struct naming {
     struct chronicle *chronicle;
-    struct candidates devices, secrets;
+    struct candidates *candidates;
     size_t node; /* that is being asked */
 };
-
-/* ---- candidates */
-
-static void add_secret(struct naming *n, struct bytes owner, struct bytes id, struct bytes operation)
-{
-    struct candidates *all = &n->secrets;
-    struct chronicle *c = n->chronicle;
-    for (size_t i = 0; i < all->count; i++)
-        if (bytes_equal(all->at[i].b, id) && bytes_equal(all->at[i].a, owner))
-            return;
-    if (all->count == CANDIDATES_MAX || owner.len != ED25519_PUBLIC_LEN || id.len != ENVELOPE_ID_LEN)
-        return;
-    struct candidate one = {BYTES(chronicle_keep(c, owner), owner.len), BYTES(chronicle_keep(c, id), id.len),
-                            chronicle_keep(c, operation)};
-    if (one.a.p != NULL && one.b.p != NULL)
-        all->at[all->count++] = one;
-}
-
-static void add_document(void *arg, struct document *d)
-{
-    struct naming *n = arg;
-    if (d->type == DOCUMENT_ENVELOPE)
-        add_secret(n, BYTES_OF(d->envelope.owner), BYTES_OF(d->envelope.id), bytes_str(d->envelope.operation));
-    for (size_t i = 0; d->type == DOCUMENT_INVENTORY && i < d->inventory.count && n->devices.count < CANDIDATES_MAX;
-         i++) {
-        const struct device *one = &d->inventory.devices[i];
-        n->devices.at[n->devices.count++] = (struct candidate){bytes_str(one->id), BYTES_OF(one->key_hash), one->id};
-    }
-}
-
-static void add_held_secrets(struct naming *n, const char *socket)
-{
-    struct message *m = control_get(socket, MESSAGE_MARGINS_GET, MESSAGE_MARGINS, NULL);
-    for (size_t i = 0; m != NULL && i < m->margins.margins.count; i++) {
-        const struct msg_margin *one = &m->margins.margins.at[i];
-        add_secret(n, one->owner, one->id, one->operation);
-    }
-    message_free(m);
-}
-
-/* Who came once comes again: a hit moves to the front. */
-static const struct candidate *open_commitment(struct candidates *all, struct bytes salt, const uint8_t hash[HASH_LEN])
-{
-    for (size_t i = 0; i < all->count; i++) {
-        const struct candidate one = all->at[i];
-        uint8_t tried[HASH_LEN];
-        struct th *t = th_begin(all->label);
-        th_add(t, salt);
-        th_add(t, one.a);
-        th_add(t, one.b);
-        th_finish(t, tried);
-        if (memcmp(tried, hash, HASH_LEN) != 0)
-            continue;
-        memmove(&all->at[1], &all->at[0], i * sizeof(one));
-        all->at[0] = one;
-        return &all->at[0];
-    }
-    return NULL;
-}
 
 /* ---- approvers */
 
@@ -162,8 +92,8 @@ static void take_salt(struct naming *n, const struct msg_salt *salt)
     name_approvers(n->chronicle, e, salt->approvals);
     if (p->is_opened || salt->salt.len == 0)
         return;
-    const struct candidate *device = open_commitment(&n->devices, salt->salt, e->subject);
-    const struct candidate *secret = open_commitment(&n->secrets, salt->salt, e->secret);
+    const struct candidate *device = candidates_device(n->candidates, salt->salt, e->subject);
+    const struct candidate *secret = candidates_secret(n->candidates, salt->salt, e->secret);
     p->is_opened = device != NULL || secret != NULL; /* else the salt may be wrong, and another node's right */
     if (device != NULL)
         p->device = device->name;
@@ -250,7 +180,7 @@ static void ask_node(struct naming *n)
     uint8_t after[DENIAL_ID_LEN] = {0};
     if (own == NULL || own->control == NULL || c->source[n->node].count == 0)
         return;
-    add_held_secrets(n, own->control);
+    candidates_ask(n->candidates, own->control);
     read_salts(n, own->control);
     while (read_records(n, own->control, after))
         continue;
@@ -258,20 +188,13 @@ static void ask_node(struct naming *n)
 
 int chronicle_name(struct chronicle *c, struct err *err)
 {
-    const struct client_config *config = c->shelf->config;
-    struct naming *n = calloc(1, sizeof(*n));
-    if (n == NULL)
+    struct naming n = {c, candidates_new(c->shelf), 0};
+    if (n.candidates == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    n->chronicle = c;
-    n->devices.label = "commit-subject";
-    n->secrets.label = "commit-secret";
-    shelf_each(c->shelf->shelf, add_document, n);
-    for (const struct client_operation *o = config->operations; o < config->operations + config->operation_count; o++)
-        add_secret(n, BYTES_OF(o->owner.public), BYTES_OF(o->envelope), bytes_str(o->name));
     for (size_t i = 0; i < c->event_count; i++)
         name_approvers(c, &c->events[i], BYTES_NONE);
-    for (; n->node < c->roster->roster.count; n->node++)
-        ask_node(n);
-    free(n);
+    for (; n.node < c->roster->roster.count; n.node++)
+        ask_node(&n);
+    candidates_free(n.candidates);
     return 0;
 }

@@ -1,0 +1,37 @@
+/* doubt: which entries of a log a start recomputes, and which it leaves to the scrub that follows.
+ *
+ * A start takes the stored hashes of all that is older than the log's tail, recomputes the tail on
+ * top of them, and must arrive at the signed root. That vouches for these hashes, which are all
+ * that the next checkpoint or cosignature is built on. The entries below them are recomputed while
+ * the node serves (node/replication/scrub.h), and are proven one by one if somebody wants them
+ * sooner. A log in which the scrub has found damage is recomputed whole by every start until it
+ * holds again, so a restart does not make the node forget.
+ *
+ *   table STORE_META   "doubted/" ‖ author (nothing for the own log)   no value */
+#ifndef ENFILADE_NODE_LEDGER_DOUBT_H
+#define ENFILADE_NODE_LEDGER_DOUBT_H
+
+#include "node/ledger/held.h"
+
+#define DOUBT_HAS_SCRUB false /* until the mesh runs it, a start recomputes everything */
+#define DOUBT_OWN_TAIL 4096u  /* entries; and back to the beginning of their tile */
+#define DOUBT_COPY_TAIL 1024u /* shorter, since a node holds hundreds of copies */
+#define DOUBT_LET_GO 1024u    /* entries between two store_let_go */
+
+/* The first entry of the tail of a log that is kept from `low` on. author empty: the own log. */
+uint64_t doubt_tail(struct bytes author, uint64_t low, uint64_t size);
+bool doubt_is_marked(const struct held_log *l); /* also when that cannot be read */
+/* Store thread only. ERR_STORAGE. */
+MUST_CHECK int doubt_mark(struct store *s, struct bytes author, bool is_doubted, struct err *err);
+
+/* Before entries [from, end) are given out: if they are older than the tail, they must lead to this
+ * head. ERR_INTEGRITY, ERR_STORAGE. */
+MUST_CHECK int doubt_vouch(const struct held_log *l, uint64_t from, uint64_t end, const struct tree_head *head);
+
+/* How far the scrub of one log has come; zero at first. */
+struct scrubbed {
+    struct merkle_range range; /* recomputed so far */
+    uint64_t left;             /* entries, after the last step */
+};
+
+#endif

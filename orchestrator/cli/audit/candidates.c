@@ -1,0 +1,112 @@
+/* candidates: two lists, each tried from its front. */
+#include "orchestrator/cli/audit/candidates.h"
+#include "common/reader/arena.h"
+#include "orchestrator/base/config.h"
+#include "orchestrator/cli/control.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define CANDIDATES_MAX 8192u
+
+struct kind {
+    const char *label;
+    struct candidate at[CANDIDATES_MAX];
+    size_t count;
+};
+
+struct candidates {
+    struct kind devices, secrets;
+    struct arena memory;
+};
+
+static const char *keep(struct candidates *c, struct bytes text)
+{
+    char *copy = text.len > 0 ? arena_alloc(&c->memory, text.len + 1, 1) : NULL;
+    return copy != NULL ? memcpy(copy, text.p, text.len) : NULL;
+}
+
+static void add_secret(struct candidates *c, struct bytes owner, struct bytes id, struct bytes operation)
+{
+    struct kind *all = &c->secrets;
+    for (size_t i = 0; i < all->count; i++)
+        if (bytes_equal(all->at[i].b, id) && bytes_equal(all->at[i].a, owner))
+            return;
+    if (all->count == CANDIDATES_MAX || owner.len != ED25519_PUBLIC_LEN || id.len != ENVELOPE_ID_LEN)
+        return;
+    struct candidate one = {BYTES(keep(c, owner), owner.len), BYTES(keep(c, id), id.len), keep(c, operation)};
+    if (one.a.p != NULL && one.b.p != NULL)
+        all->at[all->count++] = one;
+}
+
+static void add_document(void *arg, struct document *d)
+{
+    struct candidates *c = arg;
+    if (d->type == DOCUMENT_ENVELOPE)
+        add_secret(c, BYTES_OF(d->envelope.owner), BYTES_OF(d->envelope.id), bytes_str(d->envelope.operation));
+    for (size_t i = 0; d->type == DOCUMENT_INVENTORY && i < d->inventory.count && c->devices.count < CANDIDATES_MAX;
+         i++) {
+        const struct device *one = &d->inventory.devices[i];
+        c->devices.at[c->devices.count++] = (struct candidate){bytes_str(one->id), BYTES_OF(one->key_hash), one->id};
+    }
+}
+
+void candidates_ask(struct candidates *c, const char *socket)
+{
+    struct message *m = control_get(socket, MESSAGE_MARGINS_GET, MESSAGE_MARGINS, NULL);
+    for (size_t i = 0; m != NULL && i < m->margins.margins.count; i++) {
+        const struct msg_margin *one = &m->margins.margins.at[i];
+        add_secret(c, one->owner, one->id, one->operation);
+    }
+    message_free(m);
+}
+
+/* Who came once comes again: a hit moves to the front. */
+static const struct candidate *open_commitment(struct kind *all, struct bytes salt, const uint8_t hash[HASH_LEN])
+{
+    for (size_t i = 0; i < all->count; i++) {
+        const struct candidate one = all->at[i];
+        uint8_t tried[HASH_LEN];
+        struct th *t = th_begin(all->label);
+        th_add(t, salt);
+        th_add(t, one.a);
+        th_add(t, one.b);
+        th_finish(t, tried);
+        if (memcmp(tried, hash, HASH_LEN) != 0)
+            continue;
+        memmove(&all->at[1], &all->at[0], i * sizeof(one));
+        all->at[0] = one;
+        return &all->at[0];
+    }
+    return NULL;
+}
+
+const struct candidate *candidates_device(struct candidates *c, struct bytes salt, const uint8_t hash[HASH_LEN])
+{
+    return open_commitment(&c->devices, salt, hash);
+}
+
+const struct candidate *candidates_secret(struct candidates *c, struct bytes salt, const uint8_t hash[HASH_LEN])
+{
+    return open_commitment(&c->secrets, salt, hash);
+}
+
+struct candidates *candidates_new(const struct cli_shelf *shelf)
+{
+    const struct client_config *config = shelf->config;
+    struct candidates *c = calloc(1, sizeof(*c));
+    if (c == NULL)
+        return NULL;
+    c->devices.label = "commit-subject";
+    c->secrets.label = "commit-secret";
+    shelf_each(shelf->shelf, add_document, c);
+    for (const struct client_operation *o = config->operations; o < config->operations + config->operation_count; o++)
+        add_secret(c, BYTES_OF(o->owner.public), BYTES_OF(o->envelope), bytes_str(o->name));
+    return c;
+}
+
+void candidates_free(struct candidates *c)
+{
+    if (c != NULL)
+        arena_done(&c->memory);
+    free(c);
+}
