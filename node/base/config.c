@@ -144,7 +144,7 @@ static int read_limits(const struct raw_limits *raw, struct node_config *c, stru
     TRY(read_limit(l->frontier_s, "limits.frontier_s", 1, 3600, 60, &c->frontier_s, err));
     TRY(read_limit(l->witness_s, "limits.witness_s", 1, 86400, 60, &c->witness_s, err));
     TRY(read_limit(l->leaf_hours, "limits.leaf_hours", 1, 168, 24, &c->leaf_hours, err));
-    return read_limit(l->store_gib, "limits.store_gib", 1, 4096, 64, &c->store_gib, err);
+    return read_limit(l->store_gib, "limits.store_gib", 1, 4096, 256, &c->store_gib, err);
 }
 
 static int read_role(const struct raw *raw, struct node_config *c, struct err *err)
