@@ -2,6 +2,7 @@
 #include "common/base/log.h"
 #include "common/ledger/entry.h"
 #include "node/replication/inside.h"
+#include "node/replication/prune.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -71,12 +72,11 @@ static void count_growth(const struct mesh *m, const struct mesh_job *j)
 
 /* ---- a peer's segment */
 
-/* Only where the roster lets logs be pruned, and nothing is held: then it is as good as one from 0 on. */
+/* Only where logs may be pruned, and nothing is held: then it is as good as one from 0 on. */
 uint64_t copies_from(const struct mesh *m, uint32_t author, const struct msg_segment *s)
 {
-    const struct document *roster = m->roster;
     struct gossip_author a;
-    if (s->range.count == 0 || roster->roster.retention_days == 0)
+    if (s->range.count == 0 || !prune_allows(m, s))
         return s->from;
     gossip_author(m->gossip, author, &a);
     return a.held.size == 0 ? 0 : s->from;
@@ -120,15 +120,15 @@ static void say_storage(struct mesh *m, const struct err *err)
  *
  * It accuses nobody, and it is not fetched anew, which would hide what happened: `audit verify`
  * names the entry by comparison with the other copies. */
-static void say_damage(struct mesh *m, const struct mesh_job *j)
+void copies_damaged(struct mesh *m, uint32_t author, const struct err *err)
 {
-    struct member *o = m->members[j->author];
-    if (j->err.code != ERR_INTEGRITY || o->damaged)
+    struct member *o = m->members[author];
+    if (err->code != ERR_INTEGRITY || o->damaged)
         return;
     o->damaged = true;
-    (void)snprintf(o->words, sizeof(o->words), "%.256s", j->err.text);
-    log_error("the copy of %s's log on this node does not hold: %s", o->name, j->err.text);
-    gossip_damaged(m->gossip, j->author);
+    (void)snprintf(o->words, sizeof(o->words), "%.256s", err->text);
+    log_error("the copy of %s's log on this node does not hold: %s", o->name, err->text);
+    gossip_damaged(m->gossip, author);
 }
 
 /* Stored and cosigned all the same: what a log has signed it cannot take back. */
@@ -156,7 +156,7 @@ static void on_stored(struct mesh_job *j)
     if (m->stopping)
         return;
     say_storage(m, &j->err);
-    say_damage(m, j);
+    copies_damaged(m, j->author, &j->err);
     if (j->err.code != 0) { /* nothing changed: the peer may come again */
         not_stored(m, j->number);
         return;
@@ -300,7 +300,7 @@ static void on_recorded(struct mesh_job *j)
     if (m->stopping)
         return;
     say_storage(m, &j->err);
-    say_damage(m, j);
+    copies_damaged(m, j->author, &j->err);
     if (j->err.code != 0 || !j->flag || !head_equal(&j->state.cosigned, &j->head)) {
         gossip_cosigned(m->gossip, j->number, false, mesh_now(m));
         return;

@@ -220,10 +220,12 @@ struct mesh {
     uint64_t frontier_ms;                 /* no FRONTIER entry before */
     uint64_t news_count, news_ms;         /* entries of others since the last one, and when the first came */
     char frontier_last[NAME_MAX_LEN + 1]; /* the last that was named in a FRONTIER entry */
+    struct scrub *scrub;
     struct pruning *pruning;
     bool prune_busy, prune_said; /* said: in this round, so that the next one comes soon */
     uint32_t prune_author;
-    uint64_t prune_at;
+    uint64_t prune_at, fill_at; /* the next round; the next look at how full the store is */
+    bool is_store_new;          /* store_is_new, as of that look */
     struct forgetting forgetting;
 };
 
@@ -327,6 +329,7 @@ void forget_tick(struct mesh *m);
 void copies_store(struct mesh *m, const struct gossip_action *a);
 /* Where a segment begins, for the core: 0 for a snapshot that may be taken. */
 uint64_t copies_from(const struct mesh *m, uint32_t author, const struct msg_segment *s);
+void copies_damaged(struct mesh *m, uint32_t author, const struct err *err); /* nothing unless ERR_INTEGRITY */
 void copies_cosign(struct mesh *m, const struct gossip_action *a);
 /* The segment that `call` brought, for the STORE that may follow; owned from here on. False: no memory, not taken. */
 MUST_CHECK bool copies_offer(struct mesh *m, uint64_t call, struct message *segment);

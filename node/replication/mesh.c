@@ -2,6 +2,7 @@
 #include "node/replication/mesh.h"
 #include "common/base/log.h"
 #include "node/replication/inside.h"
+#include "node/replication/scrub.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -253,6 +254,7 @@ static void free_mesh(struct mesh *m)
     search_done(m);
     recover_done(m);
     frontier_done(m);
+    scrub_done(m);
     prune_done(m);
     members_done(m);
     hello_free(m->hello);
@@ -346,6 +348,7 @@ void mesh_tick(struct mesh *m)
     search_tick(m);
     recover_tick(m);
     frontier_tick(m);
+    scrub_tick(m);
     prune_tick(m);
     forget_tick(m);
     say_waiting(m);

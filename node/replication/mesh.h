@@ -19,7 +19,7 @@ struct mesh;
  * With no other mirror in the roster it is ready as soon as the store was looked at. ready may also say that the node
  * cannot begin: ERR_CONFIG (the gossip address), ERR_TLS, ERR_STORAGE, ERR_INTEGRITY, ERR_NOMEM. At once, and then
  * ready is not called: ERR_NOMEM, ERR_FULL (nodes, or jobs of the store thread), ERR_TOO_LONG (names), ERR_CLOSED. n
- * and leaf live until `stopped`. */
+ * and leaf live until `stopped`. ready comes once more, with ERR_INTEGRITY, if the scrub finds the own log altered. */
 MUST_CHECK int mesh_start(struct node *n, const struct leaf *leaf, uv_loop_t *loop,
                           void (*ready)(void *arg, const struct err *err), void *arg, struct mesh **ret,
                           struct err *err);
