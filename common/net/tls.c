@@ -9,11 +9,11 @@
 #include "common/net/tls.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
+#include "common/crypto/narrow.h"
 #include "common/net/alpn.h"
 #include "common/net/anchors.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
-#include "common/net/narrow.h"
 #include "common/walk/context.h"
 #include <assert.h>
 #include <openssl/buffer.h>
