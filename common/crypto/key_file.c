@@ -6,6 +6,7 @@
 #include "common/crypto/ec.h"
 #include <openssl/asn1t.h>
 #include <openssl/core_names.h>
+#include <openssl/decoder.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -18,10 +19,10 @@
 #define PUBLIC_FILE_MAX (64u * 1024u)
 
 static const struct {
-    const char *name, *make;
+    const char *name, *type, *make;
 } kinds[] = {
-    [KEY_FILE_P256] = {"P-256", "openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out NEW"},
-    [KEY_FILE_ED25519] = {"Ed25519", "openssl genpkey -algorithm ed25519 -out NEW"},
+    [KEY_FILE_P256] = {"P-256", "EC", "openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out NEW"},
+    [KEY_FILE_ED25519] = {"Ed25519", "ED25519", "openssl genpkey -algorithm ed25519 -out NEW"},
 };
 
 /* ---- what a file holds instead */
@@ -52,6 +53,7 @@ static enum content content_of_pem(struct bytes text)
         enum content content;
     } rows[] = {
         {"-----BEGIN ENCRYPTED PRIVATE KEY-----", LOCKED_KEY},
+        {"Proc-Type: 4,ENCRYPTED", LOCKED_KEY},
         {"-----BEGIN OPENSSH PRIVATE KEY-----", OPENSSH_KEY},
         {"PRIVATE KEY-----", KEY},
         {"-----BEGIN CERTIFICATE REQUEST-----", REQUEST},
@@ -108,11 +110,35 @@ static EVP_PKEY *parse_der(struct bytes der)
     return der.len > 0 && der.p[0] == 0x30 ? d2i_AutoPrivateKey(NULL, &p, (long)der.len) : NULL;
 }
 
-static EVP_PKEY *parse_key(const struct secret *file, enum content *ret_content)
+/* The form in which we write keys. Told what to expect, OpenSSL 3.0 needs a third of the time. */
+static EVP_PKEY *parse_usual(struct bytes file, enum key_file_kind kind)
+{
+    static const char first[] = "-----BEGIN " PEM_STRING_PKCS8INF "-----\n";
+    if (file.len < strlen(first) || memcmp(file.p, first, strlen(first)) != 0)
+        return NULL;
+    EVP_PKEY *key = NULL;
+    uint8_t *der = NULL;
+    long len = 0;
+    bool asked = false;
+    BIO *bio = BIO_new_mem_buf(file.p, (int)file.len);
+    OSSL_DECODER_CTX *decoder =
+        OSSL_DECODER_CTX_new_for_pkey(&key, "DER", "PrivateKeyInfo", kinds[kind].type, EVP_PKEY_KEYPAIR, NULL, NULL);
+    if (bio != NULL && decoder != NULL &&
+        PEM_bytes_read_bio_secmem(&der, &len, NULL, PEM_STRING_PKCS8INF, bio, no_passphrase, &asked) == 1)
+        (void)OSSL_DECODER_from_data(decoder, &(const uint8_t *){der}, &(size_t){(size_t)len});
+    OPENSSL_secure_clear_free(der, (size_t)len);
+    OSSL_DECODER_CTX_free(decoder);
+    BIO_free(bio);
+    return key;
+}
+
+static EVP_PKEY *parse_key(const struct secret *file, enum key_file_kind kind, enum content *ret_content)
 {
     struct secret *text = NULL;
     bool asked = false;
-    EVP_PKEY *key = parse_der(secret_borrow(file));
+    EVP_PKEY *key = parse_usual(secret_borrow(file), kind);
+    if (key == NULL)
+        key = parse_der(secret_borrow(file));
     if (key != NULL)
         return key;
     *ret_content = content_of_der(secret_borrow(file));
@@ -169,7 +195,7 @@ int key_file_load(const char *path, enum key_file_kind kind, void **ret_pkey, un
     struct secret *file = NULL;
     enum content content = NOTHING;
     TRY(file_read_private(path, &file, ret_uid, err));
-    EVP_PKEY *key = parse_key(file, &content);
+    EVP_PKEY *key = parse_key(file, kind, &content);
     secret_free(file);
     ERR_clear_error();
     int rc = key != NULL ? check_kind(path, kind, key, err) : refuse_key(path, kind, content, err);

@@ -421,9 +421,10 @@ int identity_cert_from_pem(struct bytes file, struct buf *ret_der, struct err *e
     buf_init(ret_der, IDENTITY_CERT_MAX);
     TRY(key_file_certificate(file, &found, err));
     X509_OWNED *x = found;
-    return cert_to_der(x, ret_der) == 0
-               ? 0
-               : err_set(err, ERR_CONFIG, "a certificate of more than %d bytes", IDENTITY_CERT_MAX);
+    if (cert_to_der(x, ret_der) != 0)
+        return err_set(err, ERR_CONFIG, "a certificate of more than %d bytes", IDENTITY_CERT_MAX);
+    identity_cert_keep(x, buf_view(ret_der));
+    return 0;
 }
 
 int identity_cert_load(const char *path, struct buf *ret_der, struct err *err)

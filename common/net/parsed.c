@@ -42,6 +42,23 @@ static X509 *through(struct place *at, const uint8_t hash[HASH_LEN], struct byte
     return X509_up_ref(at->x) == 1 ? at->x : NULL;
 }
 
+void identity_cert_keep(void *x509, struct bytes der)
+{
+    uint8_t hash[HASH_LEN];
+    sha256(der, hash);
+    struct place *at = &places[hash[0] % PLACES];
+    if (X509_get0_pubkey(x509) == NULL || atomic_exchange(&at->is_taken, true)) {
+        ERR_clear_error();
+        return;
+    }
+    if (X509_up_ref(x509) == 1) {
+        X509_free(at->x);
+        at->x = x509;
+        memcpy(at->hash, hash, HASH_LEN);
+    }
+    atomic_store(&at->is_taken, false);
+}
+
 void *identity_cert(struct bytes der)
 {
     uint8_t hash[HASH_LEN];

@@ -1,5 +1,5 @@
 # enfilade: the command; a folder for each family of verbs.
-target_sources(enfilade PRIVATE cli.c control.c json.c main.c open.c run.c seal.c self.c staffing.c
+target_sources(enfilade PRIVATE brief.c cli.c control.c json.c main.c open.c run.c seal.c self.c staffing.c
     places.c sound.c walk_call.c walk_report.c zones.c
     device/device.c device/enroll.c
     device/device_evidence.c device/enroll_file.c device/prove.c

@@ -1,0 +1,18 @@
+/* brief: OpenSSL's start and end, and the heap's. Together a tenth of an open. */
+#include "orchestrator/cli/brief.h"
+#include <malloc.h>
+#include <openssl/crypto.h>
+
+#define HEAP_SLACK (4 << 20) /* bytes that may stay free at the heap's end */
+
+void brief_setup(void)
+{
+    /* The table of some 200 ciphers by their old names is copied into every library context, also into the one that
+     * the TPM's stack makes for each hash; we ask the providers for ours. And at the end OpenSSL would free its tables
+     * piece by piece; our keys have been wiped by then. */
+    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ADD_ALL_CIPHERS | OPENSSL_INIT_NO_ATEXIT, NULL);
+#ifdef M_TRIM_THRESHOLD
+    /* Else the buffers for each document are given back to the kernel, and faulted in again for the next. */
+    (void)mallopt(M_TRIM_THRESHOLD, HEAP_SLACK);
+#endif
+}
