@@ -3,24 +3,36 @@
 #include "common/base/clock.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/documents/choice.h"
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
 #define NODES_ASKED_MAX 3
+#define WANTS_MAX 14    /* six documents, and twice four policies */
 #define ASK_PART 4      /* whoever is asked may use up this part of the time that is left */
 #define NO_WAY_MS 250   /* pause before this host's way to the network is looked for again */
 #define UNHEARD_MAX 400 /* characters */
 
 /* ---- documents */
 
-static void want(struct fetch_want *wants, size_t *count, enum document_type type, const char *name,
-                 const uint8_t *hash)
+struct wants {
+    struct fetch_want at[WANTS_MAX];
+    size_t count;
+};
+
+/* Unless it is wanted already. */
+static void want(struct wants *all, enum document_type type, const char *name, const uint8_t *hash)
 {
-    struct fetch_want *w = &wants[(*count)++];
-    *w = (struct fetch_want){.type = type, .by_hash = hash != NULL};
-    snprintf(w->name, sizeof(w->name), "%s", name);
+    struct fetch_want w = {.type = type, .by_hash = hash != NULL};
+    snprintf(w.name, sizeof(w.name), "%s", name);
     if (hash != NULL)
-        memcpy(w->hash, hash, HASH_LEN);
+        memcpy(w.hash, hash, HASH_LEN);
+    for (const struct fetch_want *o = all->at; o < all->at + all->count; o++)
+        if (o->type == type && o->by_hash == w.by_hash && strcmp(o->name, w.name) == 0 &&
+            memcmp(o->hash, w.hash, HASH_LEN) == 0)
+            return;
+    assert(all->count < WANTS_MAX);
+    all->at[all->count++] = w;
 }
 
 /* What the status says of this policy, or NULL. */
@@ -33,55 +45,72 @@ static const struct status_entry *named_policy(const struct shelf *shelf, const 
     return NULL;
 }
 
-/* The policies that the fetched envelope and chain lean on, as far as their unverified texts say. */
-static int fetch_policies(const struct papers_search *s, const char *operation, const struct client_server *at,
-                          uint64_t until_ms, struct err *err)
-{
-    struct fetch_want wants[4];
-    size_t count = 0;
-    struct document *envelope = NULL, *chain = NULL;
-    struct bytes text;
-    if (note_text(depot_envelope(s->depot), &text, NULL) == 0 &&
-        document_parse(text, "envelope", &envelope, NULL) == 0 && envelope->type == DOCUMENT_ENVELOPE) {
-        want(wants, &count, DOCUMENT_POLICY, envelope->envelope.policy_name, NULL);
-        want(wants, &count, DOCUMENT_POLICY, envelope->envelope.policy_name, envelope->envelope.policy_hash);
-        const struct status_entry *named = named_policy(depot_shelf(s->depot), envelope->envelope.policy_name);
-        if (named != NULL) /* the newest may not be in force yet */
-            want(wants, &count, DOCUMENT_POLICY, named->name, named->hash);
-    }
-    struct bytes chain_text = depot_chain(s->depot, operation);
-    if (envelope != NULL && chain_text.len > 0 && document_parse(chain_text, "chain", &chain, NULL) == 0 &&
-        chain->type == DOCUMENT_CHAIN)
-        want(wants, &count, DOCUMENT_POLICY, envelope->envelope.policy_name, chain->chain.policy_hash);
-    document_unref(envelope);
-    document_unref(chain);
-    return count > 0 ? depot_fetch_now(s->depot, wants, count, at, until_ms, err) : 0;
-}
-
-static int fetch_all(const struct papers_search *s, const char *operation, const char *envelope_hex,
-                     const struct client_server *at, struct err *err)
-{
-    struct fetch_want wants[6];
-    size_t count = 0;
-    uint64_t now = loop_now_ms(s->loop), until_ms = now + (s->until_ms > now ? s->until_ms - now : 0) / ASK_PART;
-    want(wants, &count, DOCUMENT_ROOT, "", NULL);
-    want(wants, &count, DOCUMENT_ROSTER, "", NULL);
-    wants[count++] = depot_inventory_want(s->depot);
-    want(wants, &count, DOCUMENT_STATUS, "", NULL);
-    want(wants, &count, DOCUMENT_ENVELOPE, envelope_hex, NULL);
-    want(wants, &count, DOCUMENT_CHAIN, operation, NULL);
-    TRY(depot_fetch_now(s->depot, wants, count, at, until_ms, err));
-    TRY(fetch_policies(s, operation, at, until_ms, err));
-    if (depot_envelope(s->depot).len == 0)
-        return 0;
-    return depot_offer(s->depot, depot_envelope(s->depot), "the fetched envelope", err);
-}
-
 /* The version of the envelope's policy that the status names; without one nobody can help. */
 static bool has_policy(const struct shelf *shelf, const struct document *envelope)
 {
     const char *name = envelope->envelope.policy_name;
     return named_policy(shelf, name) == NULL || shelf_policy_in_force(shelf, bytes_str(name)) != NULL;
+}
+
+/* The policies that an envelope and the operation's chain lean on, as far as their texts say. */
+static void want_policies(const struct papers_search *s, const char *operation, const struct envelope *e,
+                          struct wants *w)
+{
+    const struct status_entry *named = named_policy(depot_shelf(s->depot), e->policy_name);
+    struct bytes chain_text = depot_chain(s->depot, operation);
+    struct document *chain = NULL;
+    want(w, DOCUMENT_POLICY, e->policy_name, NULL);
+    want(w, DOCUMENT_POLICY, e->policy_name, e->policy_hash);
+    if (named != NULL) /* the newest may not be in force yet */
+        want(w, DOCUMENT_POLICY, named->name, named->hash);
+    if (chain_text.len > 0 && document_parse(chain_text, "chain", &chain, NULL) == 0 && chain->type == DOCUMENT_CHAIN)
+        want(w, DOCUMENT_POLICY, e->policy_name, chain->chain.policy_hash);
+    document_unref(chain);
+}
+
+/* Not verified, unless it is the one that we hold. NULL: there is none. */
+static struct document *fetched_envelope(const struct papers_search *s, const struct client_operation *op)
+{
+    struct document *d = shelf_find_envelope(depot_shelf(s->depot), op->owner.public, op->envelope);
+    struct bytes text;
+    if (d != NULL && bytes_equal(d->note, depot_envelope(s->depot)))
+        return document_ref(d);
+    if (note_text(depot_envelope(s->depot), &text, NULL) != 0 || document_parse(text, "envelope", &d, NULL) != 0)
+        return NULL;
+    if (d->type == DOCUMENT_ENVELOPE)
+        return d;
+    document_unref(d);
+    return NULL;
+}
+
+/* One question, with the policies of the envelope that we hold; a second only if the answer names others. */
+static int fetch_all(const struct papers_search *s, const struct client_operation *op, const char *envelope_hex,
+                     const struct client_server *at, struct err *err)
+{
+    const struct document *held = shelf_find_envelope(depot_shelf(s->depot), op->owner.public, op->envelope);
+    struct wants w = {.count = 0};
+    uint64_t now = loop_now_ms(s->loop), until_ms = now + (s->until_ms > now ? s->until_ms - now : 0) / ASK_PART;
+    want(&w, DOCUMENT_ROOT, "", NULL);
+    want(&w, DOCUMENT_ROSTER, "", NULL);
+    w.at[w.count++] = depot_inventory_want(s->depot);
+    want(&w, DOCUMENT_STATUS, "", NULL);
+    want(&w, DOCUMENT_ENVELOPE, envelope_hex, NULL);
+    want(&w, DOCUMENT_CHAIN, op->name, NULL);
+    if (held != NULL)
+        want_policies(s, op->name, &held->envelope, &w);
+    TRY(depot_fetch_now(s->depot, w.at, w.count, at, until_ms, err));
+    struct document *envelope = fetched_envelope(s, op);
+    if (envelope != NULL && !has_policy(depot_shelf(s->depot), envelope))
+        w.count = 0; /* it may have come before the status that lets it in: ask for all again */
+    size_t asked = w.count;
+    if (envelope != NULL)
+        want_policies(s, op->name, &envelope->envelope, &w);
+    document_unref(envelope);
+    if (w.count > asked)
+        TRY(depot_fetch_now(s->depot, w.at + asked, w.count - asked, at, until_ms, err));
+    if (depot_envelope(s->depot).len == 0)
+        return 0;
+    return depot_offer(s->depot, depot_envelope(s->depot), "the fetched envelope", err);
 }
 
 /* Do we hold what a walk starts from? Whether all of it is the newest, the nodes will tell. */
@@ -117,7 +146,7 @@ static void ask(const struct papers_search *s, const struct client_operation *op
                 const struct client_server *at, struct answers *a)
 {
     struct err why = {0};
-    int rc = fetch_all(s, op->name, envelope_hex, at, &why);
+    int rc = fetch_all(s, op, envelope_hex, at, &why);
     count_answer(a, at->node, rc, &why);
 }
 
