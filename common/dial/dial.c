@@ -43,7 +43,7 @@ struct dial {
     size_t found_count, found_next;
     struct resolve *resolve;
     struct sockaddr_storage from;
-    bool has_from, ready, orphan, warm;
+    bool has_from, ready, orphan, warm, was_turned_away;
     struct dial_pool *pool; /* where it may be parked, or is: then `parked` */
     bool parked;
     struct dial *next_parked;
@@ -121,8 +121,8 @@ static void failed(struct dial *d, const struct err *why)
 static void on_close(struct conn *c, void *arg, const struct err *why)
 {
     struct dial *d = arg;
-    (void)c;
     d->conn = NULL;
+    d->was_turned_away = d->was_turned_away || (why->code == ERR_CLOSED && conn_was_reached(c) && !d->ready);
     if (d->parked || d->orphan) {
         if (d->parked)
             pool_remove(d);
@@ -321,6 +321,11 @@ void dial_pool_settle(struct dial_pool *p)
         if (!d->ready)
             drop_parked(d);
     }
+}
+
+bool dial_was_turned_away(const struct dial *d)
+{
+    return d->was_turned_away && !d->ready;
 }
 
 bool dial_was_warm(const struct dial *d)

@@ -53,6 +53,9 @@ MUST_CHECK int dial_again(struct dial *d, struct err *err);
 struct conn *dial_conn(struct dial *d); /* NULL after on_close */
 /* It came from the pool: the node may have closed it while nobody looked, so its loss says nothing about the node. */
 bool dial_was_warm(const struct dial *d);
+/* After on_close: the connection was accepted, and closed before the handshake was over. So a node without room does.
+ */
+bool dial_was_turned_away(const struct dial *d);
 /* Like dial_close, but the connection goes back to the pool it was dialled with, if it is still good for another visit.
  */
 void dial_park(struct dial *d);

@@ -8,6 +8,7 @@ struct fetch {
     struct dial *dial;
     struct fetch_want wants[FETCH_WANTS_MAX];
     size_t count;
+    uint64_t retry_after_ms;
     fetch_done done;
     void *arg;
 };
@@ -64,6 +65,8 @@ static void on_message(void *arg, struct message *m)
         finish(f, &m->documents, NULL);
     } else {
         int code = m->type == MESSAGE_DENY ? err_from_wire((unsigned)m->deny.code) : ERR_BUSY;
+        if (m->type == MESSAGE_BUSY)
+            f->retry_after_ms = m->busy.retry_after_ms < FETCH_ANSWER_MS ? m->busy.retry_after_ms : FETCH_ANSWER_MS;
         err_set(&err, code, "the configuration server refused: %s", err_advice_text(code));
         finish(f, NULL, &err);
     }
@@ -75,6 +78,8 @@ static void on_close(void *arg, const struct err *why)
 {
     struct fetch *f = arg;
     struct err copy = *why; /* it belongs to the dial that finish() ends */
+    if (dial_was_turned_away(f->dial))
+        copy.code = ERR_BUSY;
     if (!dial_was_warm(f->dial) || dial_again(f->dial, &copy) != 0)
         finish(f, NULL, &copy);
 }
@@ -108,6 +113,11 @@ int fetch_start(uv_loop_t *loop, struct tls_context *tls, const struct dial_targ
     }
     *ret = f;
     return 0;
+}
+
+uint64_t fetch_retry_after_ms(const struct fetch *f)
+{
+    return f->retry_after_ms;
 }
 
 void fetch_free(struct fetch *f)

@@ -19,12 +19,14 @@ struct fetch_want { /* newest of type and name, or the one with this hash */
     uint8_t hash[HASH_LEN];
 };
 
-/* documents: a DOCUMENTS message, valid during the call; NULL when err says why not. Once, from the loop. */
+/* documents: a DOCUMENTS message, valid during the call; NULL when err says why not (ERR_BUSY: the server said so,
+ * or turned us away). Once, from the loop. */
 typedef void (*fetch_done)(void *arg, const struct msg_documents *documents, const struct err *err);
 
 MUST_CHECK int fetch_start(uv_loop_t *loop, struct tls_context *tls, const struct dial_target *server,
                            const struct fetch_want *wants, size_t count, fetch_done done, void *arg, struct fetch **ret,
                            struct err *err);
-void fetch_free(struct fetch *f); /* cancels; NULL is fine; also needed after done */
+uint64_t fetch_retry_after_ms(const struct fetch *f); /* what a Busy named, FETCH_ANSWER_MS at most; else 0 */
+void fetch_free(struct fetch *f);                     /* cancels; NULL is fine; also needed after done */
 
 #endif

@@ -49,7 +49,7 @@ struct conn {
     uv_shutdown_t shutdown;
     int not_begun; /* why no connection could be asked for: libuv's error */
     enum state state;
-    bool accepted, is_tcp;
+    bool accepted, is_tcp, was_reached;
     bool silent; /* the owner never got this conn: tell nothing */
     bool told_ready, paused, reading;
     unsigned handles;  /* not closed yet */
@@ -655,6 +655,7 @@ static void on_connect(uv_connect_t *req, int status)
     struct conn *c = req->data;
     if (c->state != STATE_CONNECTING)
         return; /* closed meanwhile */
+    c->was_reached = status == 0 || status == UV_ECONNRESET || status == UV_EPIPE;
     if (status != 0 || connected(c) != 0) {
         struct err why = {0};
         (void)err_set(&why, is_no_way(status) ? ERR_UNAVAILABLE : ERR_CLOSED, "cannot connect to %s: %s",
@@ -711,6 +712,11 @@ void conn_pause(struct conn *c, bool paused)
         settle(c);
     else
         (void)uv_idle_start(&c->kick, on_kick);
+}
+
+bool conn_was_reached(const struct conn *c)
+{
+    return c->was_reached;
 }
 
 bool conn_is_sending(const struct conn *c)
