@@ -15,14 +15,12 @@
 struct purpose {
     const char *kinds[KEPT_MAX];                                   /* of keys */
     const char *structure;                                         /* that they are decoded from */
-    bool has_all_managers;                                         /* TLS agrees on keys of other kinds */
     OSSL_ALGORITHM managers[KEPT_MAX + 1], decoders[KEPT_MAX + 1]; /* the last one ends a table */
     OSSL_PROVIDER *whole;
     OSSL_LIB_CTX *context;
 };
-static struct purpose handshakes = {.kinds = {"EC", "RSA", "RSA-PSS", "ED25519", "ED448"},
-                                    .structure = "structure=SubjectPublicKeyInfo",
-                                    .has_all_managers = true};
+static struct purpose handshakes = {.kinds = {"EC", "RSA", "RSA-PSS", "ED25519", "ED448", "X25519"},
+                                    .structure = "structure=SubjectPublicKeyInfo"};
 static struct purpose signing = {.kinds = {"ED25519"}, .structure = "structure=PrivateKeyInfo"};
 
 /* ---- the tables */
@@ -58,7 +56,7 @@ static const OSSL_ALGORITHM *query(const struct purpose *p, int operation, int *
     *ret_no_cache = 0;
     if (operation == OSSL_OP_DECODER)
         return p->decoders;
-    if (operation == OSSL_OP_KEYMGMT && !p->has_all_managers)
+    if (operation == OSSL_OP_KEYMGMT)
         return p->managers;
     return OSSL_PROVIDER_query_operation(p->whole, operation, ret_no_cache);
 }
