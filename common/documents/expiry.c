@@ -31,14 +31,13 @@ struct search {
     void *arg;
 };
 
-static bool is_withdrawn(const struct shelf *s, const struct document *d)
+bool status_withdraws(const struct document *status, const uint8_t owner[ED25519_PUBLIC_LEN],
+                      const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation)
 {
-    const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     for (size_t i = 0; status != NULL && i < status->status.withdrawal_count; i++) {
         const struct withdrawal *w = &status->status.withdrawals[i];
-        if (memcmp(w->owner, d->envelope.owner, ED25519_PUBLIC_LEN) == 0 &&
-            memcmp(w->envelope, d->envelope.id, ENVELOPE_ID_LEN) == 0)
-            return d->version < w->least_generation;
+        if (memcmp(w->envelope, id, ENVELOPE_ID_LEN) == 0 && memcmp(w->owner, owner, ED25519_PUBLIC_LEN) == 0)
+            return generation < w->least_generation;
     }
     return false;
 }
@@ -46,7 +45,9 @@ static bool is_withdrawn(const struct shelf *s, const struct document *d)
 static bool is_in_use(const struct shelf *s, const struct document *d)
 {
     if (d->type == DOCUMENT_ENVELOPE)
-        return shelf_find_envelope(s, d->envelope.owner, d->envelope.id) == d && !is_withdrawn(s, d);
+        return shelf_find_envelope(s, d->envelope.owner, d->envelope.id) == d &&
+               !status_withdraws(shelf_find(s, DOCUMENT_STATUS, BYTES_NONE), d->envelope.owner, d->envelope.id,
+                                 d->version);
     if (d->type == DOCUMENT_POLICY)
         return shelf_policy_in_force(s, bytes_str(d->name)) == d;
     return d->type != DOCUMENT_CHAIN && shelf_find(s, d->type, BYTES_NONE) == d;
@@ -82,6 +83,7 @@ static const struct manner manners[] = {
     {"status", "status document", "enfilade document status", "", true},
     {"policy", "policy document", NULL, "", false},
     {"envelope", "envelope document", NULL, "", false},
+    {EXPIRY_ENVELOPE_MORE, "", "enfilade renew --keys DIR", "", false},
     {"device", "certificate of device", "enfilade device renew", "", false},
     {"device-ca", "device CA", "", "name another one in the next root document", false},
     {"identity", "identity certificate of node", "", "set up another node in its place", false},
@@ -131,6 +133,12 @@ void expiry_words(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_
         (void)snprintf(ret, EXPIRY_WORDS_MAX,
                        "%llu more items of collateral %s, the first at %s: see `enfilade collateral list`",
                        (unsigned long long)i->version, is_over ? "have expired" : "expire", at);
+        return;
+    }
+    if (strcmp(i->type, EXPIRY_ENVELOPE_MORE) == 0) {
+        (void)snprintf(ret, EXPIRY_WORDS_MAX,
+                       "%llu more envelopes %s, the first at %s: their owners renew them with `%s`",
+                       (unsigned long long)i->version, is_over ? "have expired" : "expire", at, command);
         return;
     }
     if (i->version > 0)

@@ -1,15 +1,22 @@
 /* shelf_archive: what leaves a full shelf for the archive, and how it is asked back. */
+#include "common/documents/expiry.h"
 #include "common/documents/shelf_inside.h"
 #include <stdlib.h>
 #include <string.h>
 
-int shelf_set_archive(struct shelf *s, const struct shelf_archive *a)
+static int widen_policies(struct shelf *s)
 {
     struct document **at = realloc(s->policies.at, (size_t)SHELF_VERSIONS_MAX * sizeof(*at));
     if (at == NULL)
         return ERR_NOMEM;
     s->policies.at = at;
     s->policies.max = SHELF_VERSIONS_MAX;
+    return 0;
+}
+
+int shelf_set_archive(struct shelf *s, const struct shelf_archive *a)
+{
+    TRY(widen_policies(s));
     s->archive = *a;
     return 0;
 }
@@ -70,17 +77,39 @@ static bool is_spare_policy(const struct shelf *s, const struct document *d)
     return d != shelf_find(s, DOCUMENT_POLICY, bytes_str(d->name)) && d != shelf_policy_in_force(s, bytes_str(d->name));
 }
 
+/* The archive deletes these, so it cannot be asked for them. */
+static bool is_dead_envelope(const struct shelf *s, const struct document *d)
+{
+    const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
+    const struct document *newest = shelf_find_envelope(s, d->envelope.owner, d->envelope.id);
+    return (newest != d && newest->version == d->version) ||
+           (status != NULL && status_withdraws(status, d->envelope.owner, d->envelope.id, d->version));
+}
+
+/* Is the row full of versions, rather than of policies? A renewal of all has two of each, until the next status. */
+static bool is_within_names(const struct shelf *s, const struct document *newcomer)
+{
+    size_t others = 0;
+    for (size_t i = 0; i < s->policies.count; i++) {
+        const struct document *d = s->policies.at[i];
+        others += strcmp(d->name, newcomer->name) != 0 && d == shelf_find(s, DOCUMENT_POLICY, bytes_str(d->name));
+    }
+    return others < SHELF_POLICIES_MAX;
+}
+
 void shelf_make_room(struct shelf *s, const struct document *newcomer)
 {
     struct row *r = shelf_row(s, newcomer->type);
     bool is_envelope = newcomer->type == DOCUMENT_ENVELOPE;
+    if (r == &s->policies && r->count == r->max && r->max < SHELF_VERSIONS_MAX && is_within_names(s, newcomer))
+        (void)widen_policies(s); /* else it stays full */
     if (s->archive.holds == NULL || r->count < r->max || (!is_envelope && newcomer->type != DOCUMENT_POLICY))
         return;
     r->is_partial = true;
     for (size_t i = 0; i < r->count; i++) {
         const struct document *d = r->at[i];
         if ((is_envelope ? is_spare_envelope(s, d, newcomer) : is_spare_policy(s, d)) &&
-            s->archive.holds(s->archive.arg, d)) {
+            (s->archive.holds(s->archive.arg, d) || (is_envelope && is_dead_envelope(s, d)))) {
             shelf_row_remove(r, i);
             return;
         }

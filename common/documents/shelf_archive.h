@@ -8,9 +8,8 @@
 
 #include "common/documents/shelf.h"
 
-#define SHELF_VERSIONS_MAX                                                                                             \
-    (2u * SHELF_POLICIES_MAX) /* with an archive: of each policy the one in force and the next                         \
-                               */
+/* On any shelf: of each policy the one in force and the next. */
+#define SHELF_VERSIONS_MAX (2u * SHELF_POLICIES_MAX)
 
 struct shelf_archive {
     bool (*holds)(void *arg, const struct document *d); /* these very bytes, for good */

@@ -882,18 +882,19 @@ static void policies_that_live_make_no_room(void **state)
     assert_int_equal(offer_changed(net.policy_text, "name: db-policy\n", "name: late\n", KEY_BIT(KEY_POLICY)),
                      ERR_FULL);
     assert_non_null(shelf_find_hash(shelf, DOCUMENT_POLICY, net.policy->hash));
-    /* a superseded version that nobody names does */
+    /* each of them can be renewed */
     assert_int_equal(offer_changed(net.policy_text, "name: db-policy\nversion: 1\n", "name: policy-7\nversion: 2\n",
                                    KEY_BIT(KEY_POLICY)),
-                     ERR_FULL);
+                     0);
+    /* a superseded version that nobody names makes room */
     shelf_free(shelf);
     assert_int_equal(shelf_new(NETWORK_NAME, net.root->hash, &shelf), 0);
     accept_all();
-    for (unsigned i = 2; i <= SHELF_POLICIES_MAX + 8; i++) {
+    for (unsigned i = 2; i <= 2 * SHELF_POLICIES_MAX + 8; i++) {
         (void)snprintf(to, sizeof(to), "name: web-policy\nversion: %u\n", i);
         assert_int_equal(offer_changed(net.policy_text, "name: db-policy\nversion: 1\n", to, KEY_BIT(KEY_POLICY)), 0);
     }
-    assert_int_equal(shelf_find(shelf, DOCUMENT_POLICY, bytes_str("web-policy"))->version, SHELF_POLICIES_MAX + 8);
+    assert_int_equal(shelf_find(shelf, DOCUMENT_POLICY, bytes_str("web-policy"))->version, 2 * SHELF_POLICIES_MAX + 8);
     assert_non_null(shelf_find_hash(shelf, DOCUMENT_POLICY, net.policy->hash));
 }
 
