@@ -151,6 +151,7 @@ static void on_tick(uv_timer_t *timer)
         session_accept_again(&s->host, leaf_context(s->leaf));
     control_accept_again(s->control);
     on_papers_changed(s);
+    stocktake_tick(&s->stocktaker, &s->node, s->visits.mesh);
     calendar_tick(&s->calendar, &s->node);
     supply_tick(s->supply, s->leaf);
     restock_tick(s->restock, s->leaf);

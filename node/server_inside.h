@@ -9,6 +9,7 @@
 #include "node/documents/calendar.h"
 #include "node/documents/supply.h"
 #include "node/metrics/metrics.h"
+#include "node/operator/stocktake.h"
 #include "node/release/session.h"
 #include "node/release/sweep.h"
 #include "node/replication/mesh.h"
@@ -46,6 +47,7 @@ struct server {
     char serving[ERR_TEXT_MAX];   /* the same when all is well; empty: not yet */
     size_t late_said;             /* so many addresses do not exist yet */
     struct calendar calendar;
+    struct stocktaker stocktaker;
     struct supply *supply;
     struct deliveries deliveries;
     struct restock *restock;

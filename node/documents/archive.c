@@ -125,11 +125,18 @@ static int card_read(struct bytes key, struct bytes value, struct card *ret)
 }
 
 struct scan {
-    struct card card;
+    struct archive_place *place;
     int rc;
-    void (*visit)(void *arg, const struct card *c); /* NULL: the first is wanted */
+    bool (*visit)(void *arg, const struct card *c, enum archive_rank rank); /* NULL: the first is wanted */
     void *arg;
 };
+
+static enum archive_rank rank_after(const struct archive_place *p, const struct card *c)
+{
+    return !p->has_begun || !card_is_same_secret(c, &p->last) ? ARCHIVE_NEWEST
+           : c->generation != p->last.generation              ? ARCHIVE_OLDER
+                                                              : ARCHIVE_RENEWED;
+}
 
 static bool on_card(void *arg, struct bytes key, struct bytes value)
 {
@@ -141,28 +148,34 @@ static bool on_card(void *arg, struct bytes key, struct bytes value)
         s->rc = ERR_STORAGE;
         return false;
     }
-    if (s->visit != NULL && (s->rc != 0 || !card_is_same_secret(&c, &s->card)))
-        s->visit(s->arg, &c);
-    s->card = c;
-    s->rc = 0;
-    return s->visit != NULL;
+    bool goes_on = s->visit != NULL && s->visit(s->arg, &c, rank_after(s->place, &c));
+    *s->place = (struct archive_place){.has_begun = true, .is_at_end = goes_on, .last = c}; /* unless another comes */
+    return goes_on;
 }
 
 int archive_seek(struct store_txn *t, const struct card *from, struct card *ret)
 {
-    struct scan s = {.rc = ERR_NOT_FOUND};
+    struct archive_place place = {.has_begun = false};
+    struct scan s = {.place = &place};
     struct key k = card_key(from);
     TRY(store_scan(t, STORE_DOCUMENTS, view(&k), on_card, &s));
     TRY(s.rc);
-    *ret = s.card;
+    if (!place.has_begun)
+        return ERR_NOT_FOUND;
+    *ret = place.last;
     return 0;
 }
 
-int archive_each(struct store_txn *t, void (*visit)(void *arg, const struct card *c), void *arg)
+int archive_each(struct store_txn *t, struct archive_place *place,
+                 bool (*visit)(void *arg, const struct card *c, enum archive_rank rank), void *arg)
 {
-    struct scan s = {.rc = ERR_NOT_FOUND, .visit = visit, .arg = arg};
-    TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(CARD_PREFIX), on_card, &s));
-    return s.rc == ERR_NOT_FOUND ? 0 : s.rc;
+    struct scan s = {.place = place, .visit = visit, .arg = arg};
+    struct key from = place->has_begun ? card_key(&place->last) : key_of(CARD_PREFIX, BYTES_NONE);
+    if (place->has_begun)
+        key_add(&from, BYTES("", 1));
+    place->is_at_end = true;
+    TRY(store_scan(t, STORE_DOCUMENTS, view(&from), on_card, &s));
+    return s.rc;
 }
 
 /* ---- reading */
@@ -294,6 +307,16 @@ static int finish(struct store_txn *t, int rc, const char *what, struct err *err
         return store_commit(t, err);
     store_abort(t);
     return err_set(err, rc, "the stored envelopes cannot be %s: %s", what, err_advice_text(rc));
+}
+
+int archive_delete_cards(struct store *s, const struct card *cards, size_t count, struct err *err)
+{
+    struct store_txn *t = NULL;
+    TRY(store_begin(s, true, &t, err));
+    int rc = 0;
+    for (size_t i = 0; i < count && rc == 0; i++)
+        rc = delete_card(t, &cards[i], err);
+    return finish(t, rc, "deleted", err);
 }
 
 static int prune_one(struct store_txn *t, const struct withdrawal *w, struct err *err)

@@ -22,11 +22,24 @@ struct card {
     name_text operation;
 };
 
+enum archive_rank {
+    ARCHIVE_NEWEST,  /* of its id and owner */
+    ARCHIVE_OLDER,   /* the newest text of an older generation */
+    ARCHIVE_RENEWED, /* its generation has a later text */
+};
+
+struct archive_place { /* zeroed: the beginning */
+    bool has_begun, is_at_end;
+    struct card last;
+};
+
 /* What is there already is not counted twice. */
 MUST_CHECK int archive_put(struct store_txn *t, const struct document *envelope, struct err *err);
 MUST_CHECK int archive_delete(struct store_txn *t, struct bytes note, struct err *err);
 /* The generations that the status withdraws. */
 MUST_CHECK int archive_prune(struct store *s, const struct document *status, struct err *err);
+/* With their notes, in one commit. */
+MUST_CHECK int archive_delete_cards(struct store *s, const struct card *cards, size_t count, struct err *err);
 /* Release 0.1 stored the notes alone: adds the rest, once. */
 MUST_CHECK int archive_catch_up(struct store *s, struct err *err);
 
@@ -37,8 +50,9 @@ MUST_CHECK int archive_outline(struct store_txn *t, const struct card *c, struct
 MUST_CHECK int archive_seek(struct store_txn *t, const struct card *from, struct card *ret);
 bool archive_has(struct store_txn *t, const uint8_t hash[HASH_LEN]);
 bool archive_exceeds(struct store_txn *t, size_t count); /* are there more? Touches no note. */
-/* Of each id and owner the newest. visit may read. */
-MUST_CHECK int archive_each(struct store_txn *t, void (*visit)(void *arg, const struct card *c), void *arg);
+/* The cards from `place` on, until visit, which may read, returns false. Another transaction can go on from there. */
+MUST_CHECK int archive_each(struct store_txn *t, struct archive_place *place,
+                            bool (*visit)(void *arg, const struct card *c, enum archive_rank rank), void *arg);
 /* owner NULL: of all. 0 where there is none. */
 MUST_CHECK int archive_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret);
 

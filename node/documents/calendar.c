@@ -3,6 +3,7 @@
 #include "common/base/log.h"
 #include "common/collateral/needs.h"
 #include "common/net/certificate.h"
+#include "node/documents/census.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -12,6 +13,7 @@ struct look {
     uint64_t now_ms;
     void (*ending)(void *arg, const struct expiry_item *i, enum expiry_step step);
     void *arg;
+    bool is_counted; /* the census speaks for the envelopes */
 };
 
 /* ---- what there is */
@@ -20,7 +22,8 @@ static void on_document(void *arg, const struct document *d, enum expiry_step st
 {
     const struct look *l = arg;
     struct expiry_item i = {document_type_name(d->type), d->name, d->version, d->expires_ms};
-    l->ending(l->arg, &i, step);
+    if (d->type != DOCUMENT_ENVELOPE || !l->is_counted)
+        l->ending(l->arg, &i, step);
 }
 
 static void look_at_times(const struct look *l, const char *type, const char *name, uint64_t from_ms, uint64_t to_ms)
@@ -53,11 +56,13 @@ static void look_at_device(const struct look *l, const struct node *n, const str
 void calendar_each(const struct calendar *c, const struct node *n,
                    void (*ending)(void *arg, const struct expiry_item *i, enum expiry_step step), void *arg)
 {
-    struct look l = {n->clock.now_ms(n->clock.arg), ending, arg};
+    struct look l = {n->clock.now_ms(n->clock.arg), ending, arg, census_has_endings(n->census)};
     const struct document *root = shelf_find(n->shelf, DOCUMENT_ROOT, BYTES_NONE);
     const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     const struct roster_node *me = roster != NULL ? roster_find(roster, bytes_str(n->config->name)) : NULL;
     expiry_each(n->shelf, l.now_ms, on_document, &l);
+    if (l.is_counted)
+        census_each_ending(n->census, ending, arg);
     needs_each(n->shelf, n->stock, l.now_ms, ending, arg);
     if (me != NULL)
         look_at_certificate(&l, "identity", me->name, &me->identity);
@@ -135,6 +140,6 @@ void calendar_saw(struct calendar *c, const struct node *n, const struct tls_pee
     known->from_ms = peer->not_before_ms;
     known->expires_ms = peer->not_after_ms;
     struct speaker s = {c, now_ms};
-    struct look l = {now_ms, say, &s};
+    struct look l = {now_ms, say, &s, false};
     look_at_device(&l, n, known);
 }

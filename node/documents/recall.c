@@ -11,9 +11,10 @@ struct search {
     struct bytes note;
 };
 
+static const char prefix[] = "policy/";
+
 static bool on_policy(void *arg, struct bytes key, struct bytes value)
 {
-    static const char prefix[] = "policy/";
     struct search *s = arg;
     size_t len = strlen(s->hash);
     if (key.len < len + strlen(prefix) || memcmp(key.p, prefix, strlen(prefix)) != 0)
@@ -29,9 +30,51 @@ static int find_note(struct store_txn *t, enum document_type type, const uint8_t
     if (type == DOCUMENT_ENVELOPE)
         return archive_note(t, hash, ret);
     hex_encode(BYTES(hash, HASH_LEN), s.hash);
-    TRY(store_scan(t, STORE_DOCUMENTS, bytes_str("policy/"), on_policy, &s));
+    TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(prefix), on_policy, &s));
     *ret = s.note;
     return s.note.len > 0 ? 0 : ERR_NOT_FOUND;
+}
+
+struct newest {
+    struct notes *notes;
+    struct document_claim claim; /* the highest so far, of the name that is being read */
+    struct bytes note;
+    int rc;
+};
+
+static void keep_newest(struct newest *n)
+{
+    if (n->rc == 0 && n->note.len > 0)
+        n->rc = notes_add(n->notes, n->note, "store");
+    n->note = BYTES_NONE;
+}
+
+static bool on_version(void *arg, struct bytes key, struct bytes value)
+{
+    struct newest *n = arg;
+    struct document_claim claim;
+    if (key.len < strlen(prefix) || memcmp(key.p, prefix, strlen(prefix)) != 0)
+        return false;
+    if (document_peek(value, &claim, NULL) != 0) {
+        n->rc = notes_add(n->notes, value, "store");
+        return n->rc == 0;
+    }
+    if (strcmp(claim.name, n->claim.name) != 0)
+        keep_newest(n);
+    if (n->note.len == 0 || claim.version > n->claim.version) {
+        n->claim = claim;
+        n->note = value;
+    }
+    return n->rc == 0;
+}
+
+int recall_newest_policies(struct store_txn *t, struct notes *ret)
+{
+    struct newest n = {.notes = ret};
+    TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(prefix), on_version, &n));
+    keep_newest(&n);
+    store_let_go(t);
+    return n.rc;
 }
 
 static bool holds(void *arg, const struct document *d)

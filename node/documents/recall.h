@@ -5,6 +5,7 @@
 #define ENFILADE_NODE_RECALL_H
 
 #include "node/base/node.h"
+#include "node/documents/notes.h"
 
 /* Parts of limits.store_gib that envelopes may take: an owner who sends without end shuts out only itself. */
 #define RECALL_OWNER_PART 16u
@@ -12,5 +13,8 @@
 #define RECALL_OWNERS_MAX 16u /* of one id, in one answer */
 
 MUST_CHECK int recall_attach(struct node *n); /* to its shelf, which is new. ERR_NOMEM. */
+/* For a start with more stored versions than a shelf holds: of each policy the newest, and what is damaged.
+ * notes_add's errors, ERR_STORAGE. */
+MUST_CHECK int recall_newest_policies(struct store_txn *t, struct notes *ret);
 
 #endif

@@ -112,6 +112,8 @@ static void read_run(struct worker_job *job)
         if (e != NULL && folder_takes(e->d_name) && !is_done(b, e))
             read_file(b, t, e->d_name);
     }
+    if (t != NULL)
+        store_let_go(t); /* hashes lie all over the store */
     store_abort(t);
 }
 

@@ -2,8 +2,10 @@
  *
  * Label values are constants or names of nodes and networks, whose alphabet needs no escaping. */
 #include "node/metrics/series.h"
+#include "node/documents/census.h"
 #include "node/metrics/ready.h"
 #include "node/operator/health.h"
+#include "node/replication/scrub.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -84,22 +86,23 @@ static void write_node(const struct watched *w, struct buf *out)
 
 static void note_end(void *arg, const struct document *d, enum expiry_step step)
 {
-    const struct document **first = arg;
+    uint64_t *first_ms = arg;
     (void)step;
-    if (first[d->type] == NULL || d->expires_ms < first[d->type]->expires_ms)
-        first[d->type] = d;
+    if (first_ms[d->type] == 0 || d->expires_ms < first_ms[d->type])
+        first_ms[d->type] = d->expires_ms;
 }
 
 static void write_documents(const struct node *n, const struct msg_health *health, struct buf *out)
 {
-    const struct document *first[DOCUMENT_TYPE_COUNT] = {NULL};
+    uint64_t first_ms[DOCUMENT_TYPE_COUNT] = {0};
     double now_ms = (double)n->clock.now_ms(n->clock.arg);
-    expiry_each(n->shelf, UINT64_MAX, note_end, first); /* by then all have ended */
+    expiry_each(n->shelf, UINT64_MAX, note_end, first_ms); /* by then all have ended */
+    if (census_has_endings(n->census))
+        first_ms[DOCUMENT_ENVELOPE] = n->census->first_end_ms;
     struct family f = gauge(out, "document_remaining_seconds", "Until the first of a type ends.");
-    for (size_t i = 0; i < COUNT(first); i++)
-        if (first[i] != NULL)
-            put_by(f, "type", document_type_name(first[i]->type),
-                   ((double)first[i]->expires_ms - now_ms) / 1000);
+    for (enum document_type type = 0; type < DOCUMENT_TYPE_COUNT; type++)
+        if (first_ms[type] != 0)
+            put_by(f, "type", document_type_name(type), ((double)first_ms[type] - now_ms) / 1000);
     put(gauge(out, "documents_left_out", "Documents that the node cannot take."),
         (double)health->left_out_count);
 }
@@ -107,7 +110,9 @@ static void write_documents(const struct node *n, const struct msg_health *healt
 static void count_ending(void *arg, const struct expiry_item *i, enum expiry_step step)
 {
     uint64_t *count = arg;
-    count[step] += strcmp(i->type, EXPIRY_COLLATERAL_MORE) == 0 ? i->version : 1;
+    bool is_many =
+        strcmp(i->type, EXPIRY_COLLATERAL_MORE) == 0 || strcmp(i->type, EXPIRY_ENVELOPE_MORE) == 0;
+    count[step] += is_many ? i->version : 1;
 }
 
 static void write_endings(const struct watched *w, struct buf *out)
@@ -152,6 +157,15 @@ static void write_token(const struct watched *w, struct buf *out)
     put_by(f, "process", "worker", (double)a.worker_restarts);
 }
 
+static void write_store(struct store *s, struct buf *out)
+{
+    struct store_fill fill;
+    if (store_fill(s, &fill, NULL) != 0)
+        return;
+    put(gauge(out, "store_used_bytes", "What the store holds."), (double)fill.used);
+    put(gauge(out, "store_limit_bytes", "What store_gib and the disk allow."), (double)fill.limit);
+}
+
 static void write_peers(const struct msg_audit *a, struct buf *out)
 {
     static const char *const states[] = {"connected", "lost",    "unseen",
@@ -176,6 +190,8 @@ static void write_ledger(const struct mesh *m, const struct losses *losses, stru
     mesh_audit(m, &a);
     write_peers(&a, out);
     put(gauge(out, "log_entries", "Signed entries of the own log."), (double)a.signed_size);
+    put(gauge(out, "unverified_entries", "Stored entries that are still to be verified."),
+        (double)scrub_left(m));
     if (losses->why[0] != '\0')
         put(gauge(out, "spare_nodes", "Further lost nodes that every secret bears."),
             losses->bears);
@@ -201,6 +217,7 @@ int series_write(const struct watched *w, struct buf *out)
     if (w->node->config->hsm) {
         write_visits(w->visits, out);
         write_token(w, out);
+        write_store(w->node->store, out);
     }
     if (w->visits->mesh != NULL)
         write_ledger(w->visits->mesh, &health->losses, out);

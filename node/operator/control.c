@@ -6,10 +6,11 @@
 #include "node/collateral/catalogue.h"
 #include "node/documents/calendar.h"
 #include "node/operator/health.h"
-#include "node/operator/margins.h"
 #include "node/operator/records.h"
+#include "node/operator/stocktake.h"
 #include "node/release/denial.h"
 #include "node/replication/mesh.h"
+#include "node/replication/scrub.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -115,6 +116,7 @@ static void send_status(struct client *c)
 #define NODE_COUNTER(name) {bytes_str(#name), n->counters.name},
         NODE_COUNTERS(NODE_COUNTER)
 #undef NODE_COUNTER
+            {bytes_str("unverified"), scrub_left(mesh_of(c))},
     };
     uint8_t root[HASH_LEN] = {0};
     struct message m = {.type = MESSAGE_STATUS,
@@ -205,18 +207,6 @@ static void on_health(struct client *c, const struct message *in)
     free(h);
 }
 
-static void on_margins(struct client *c, const struct message *in)
-{
-    struct margins *m = calloc(1, sizeof(*m));
-    if (m == NULL) {
-        reply_error(c, ERR_NOMEM);
-        return;
-    }
-    margins_fill(c->control->parts.node, mesh_of(c), &in->margins_get, m);
-    reply(c, &m->message);
-    free(m);
-}
-
 static void explain_run(struct worker_job *job)
 {
     struct client *c = (struct client *)((char *)job - offsetof(struct client, job));
@@ -281,6 +271,13 @@ static void on_entries(struct client *c, const struct message *in)
 static void on_records(struct client *c, const struct message *in)
 {
     int rc = records_read(c->control->parts.node, in, on_entries_read, c);
+    if (rc != 0)
+        reply_error(c, rc);
+}
+
+static void on_margins(struct client *c, const struct message *in)
+{
+    int rc = stocktake_margins(c->control->parts.node, mesh_of(c), &in->margins_get, on_entries_read, c);
     if (rc != 0)
         reply_error(c, rc);
 }

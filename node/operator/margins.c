@@ -2,21 +2,77 @@
 #include "node/operator/margins.h"
 #include "common/admission/rules.h"
 #include "common/documents/shelf_archive.h"
+#include "node/documents/census.h"
 #include "node/documents/outline.h"
 #include <stdlib.h>
 #include <string.h>
 
-struct outlook {
-    const struct node *node;
-    const struct mesh *mesh;
-    struct msg_margins_get question;
+#define VERDICTS 4096u
+
+struct stored { /* for cards: each outline is judged once for all that were sealed alike */
+    struct outline outline;
+    struct verdict {
+        bool is_set;
+        uint8_t outline[HASH_LEN];
+        int rank;
+    } verdicts[VERDICTS];
+};
+
+struct margins_judge {
     struct losses *least;
     struct margins *all;
     size_t best; /* of all, once it is full */
     uint64_t now_ms;
-    const struct document *roster, *status;
+    struct document *roster;
+    const struct shelf *shelf;       /* while its envelopes are judged */
     const struct envelope *envelope; /* that is being judged */
+    struct stored *stored;           /* NULL: the shelf holds all */
+    bool is_lost[];                  /* as the roster has them */
 };
+
+/* As far as this node knows: of who takes no part in gossip, nothing bad. */
+static bool is_lost(const struct document *status, const struct mesh *mesh, const struct msg_margins_get *question,
+                    const char *node)
+{
+    for (size_t i = 0; question != NULL && i < question->lost.count; i++)
+        if (bytes_is(question->lost.at[i].text, node))
+            return true;
+    return rules_in_service(status, "", node, NULL) != 0 || (mesh != NULL && mesh_misses(mesh, node));
+}
+
+int margins_judge_new(const struct node *n, const struct mesh *mesh, const struct msg_margins_get *question,
+                      struct margins *all, struct losses *least, struct margins_judge **ret)
+{
+    struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    if (roster == NULL || status == NULL)
+        return ERR_DOCUMENTS;
+    struct margins_judge *o = calloc(1, sizeof(*o) + roster->roster.count * sizeof(bool));
+    bool is_partial = shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE);
+    if (o == NULL || (is_partial && (o->stored = calloc(1, sizeof(*o->stored))) == NULL)) {
+        free(o);
+        return ERR_NOMEM;
+    }
+    o->least = least;
+    o->all = all;
+    o->now_ms = n->clock.now_ms(n->clock.arg);
+    o->roster = document_ref(roster);
+    for (size_t i = 0; i < roster->roster.count; i++)
+        o->is_lost[i] = is_lost(status, mesh, question, roster->roster.nodes[i].name);
+    if (all != NULL)
+        all->message.margins.margins.at = all->at;
+    *ret = o;
+    return 0;
+}
+
+void margins_judge_free(struct margins_judge *j)
+{
+    if (j == NULL)
+        return;
+    document_unref(j->roster);
+    free(j->stored);
+    free(j);
+}
 
 static bool is_sealed_to(const struct envelope *e, const struct roster_node *n)
 {
@@ -27,16 +83,11 @@ static bool is_sealed_to(const struct envelope *e, const struct roster_node *n)
     return false;
 }
 
-/* As far as this node knows: of who takes no part in gossip, nothing bad. */
 static bool is_there(const void *arg, const char *node)
 {
-    const struct outlook *o = arg;
+    const struct margins_judge *o = arg;
     const struct roster_node *n = roster_find(o->roster, bytes_str(node));
-    for (size_t i = 0; i < o->question.lost.count; i++)
-        if (bytes_is(o->question.lost.at[i].text, node))
-            return false;
-    return n != NULL && is_sealed_to(o->envelope, n) && rules_in_service(o->status, "", node, NULL) == 0 &&
-           (o->mesh == NULL || !mesh_misses(o->mesh, node));
+    return n != NULL && !o->is_lost[n - o->roster->roster.nodes] && is_sealed_to(o->envelope, n);
 }
 
 /* ---- the worst */
@@ -52,14 +103,14 @@ static int rank_of(const struct msg_margin *m)
     return rank((int)m->bears - (int)m->lacks, m->lost.count > 0);
 }
 
-static bool is_wanted(const struct outlook *o, int its_rank)
+static bool is_wanted(const struct margins_judge *o, int its_rank)
 {
     if (o->all == NULL)
         return o->least->why[0] == '\0' || its_rank < rank(o->least->bears, true);
     return o->all->message.margins.margins.count < MARGINS_MAX || its_rank < rank_of(&o->all->at[o->best]);
 }
 
-static size_t name_lost(const struct outlook *o, name_text ret[MARGINS_NAMED])
+static size_t name_lost(const struct margins_judge *o, name_text ret[MARGINS_NAMED])
 {
     const struct envelope *e = o->envelope;
     size_t count = 0;
@@ -71,7 +122,7 @@ static size_t name_lost(const struct outlook *o, name_text ret[MARGINS_NAMED])
 }
 
 /* Where the answer is full, in the place of its best. */
-static void add_margin(struct outlook *o, const struct card *c, int bears)
+static void add_margin(struct margins_judge *o, const struct card *c, int bears)
 {
     size_t *count = &o->all->message.margins.margins.count, index = *count < MARGINS_MAX ? (*count)++ : o->best;
     struct margin_words *w = &o->all->words[index];
@@ -92,7 +143,7 @@ static void add_margin(struct outlook *o, const struct card *c, int bears)
             o->best = i;
 }
 
-static void judge(struct outlook *o, const struct document *d, const struct card *c)
+static void judge(struct margins_judge *o, const struct document *d, const struct card *c)
 {
     struct losses own = {0};
     o->envelope = &d->envelope;
@@ -103,99 +154,59 @@ static void judge(struct outlook *o, const struct document *d, const struct card
 
 static void judge_held(void *arg, struct document *d)
 {
-    struct outlook *o = arg;
+    struct margins_judge *o = arg;
     if (d->type != DOCUMENT_ENVELOPE || d->expires_ms <= o->now_ms ||
-        d != shelf_find_envelope(o->node->shelf, d->envelope.owner, d->envelope.id))
+        d != shelf_find_envelope(o->shelf, d->envelope.owner, d->envelope.id))
         return;
     struct card c = card_of(d);
     judge(o, d, &c);
 }
 
-/* ---- more than the shelf holds: by their cards, and once for all that were sealed alike */
-
-#define VERDICTS 4096u
-
-struct census {
-    struct outlook *outlook;
-    struct store_txn *txn;
-    struct outline outline;
-    struct verdict {
-        bool is_set;
-        uint8_t outline[HASH_LEN];
-        int rank;
-    } verdicts[VERDICTS];
-};
-
-static bool read_outline(struct census *s, const struct card *c)
+void margins_judge_shelf(struct margins_judge *j, const struct shelf *s)
 {
+    j->shelf = s;
+    shelf_each(s, judge_held, j);
+}
+
+/* ---- more than the shelf holds */
+
+static bool read_outline(struct margins_judge *j, struct store_txn *t, const struct card *c)
+{
+    struct outline *outline = &j->stored->outline;
     struct bytes text;
-    if (archive_outline(s->txn, c, &text) != 0 || outline_read(text, &s->outline) != 0)
+    if (archive_outline(t, c, &text) != 0 || outline_read(text, outline) != 0)
         return false;
-    memcpy(s->outline.document.envelope.operation, c->operation, sizeof(name_text));
-    s->outlook->envelope = &s->outline.document.envelope;
+    memcpy(outline->document.envelope.operation, c->operation, sizeof(name_text));
+    j->envelope = &outline->document.envelope;
     return true;
 }
 
-static bool is_withdrawn(const struct status *s, const struct card *c)
+void margins_judge_card(struct margins_judge *j, struct store_txn *t, const struct card *newest)
 {
-    for (const struct withdrawal *w = s->withdrawals; w < s->withdrawals + s->withdrawal_count; w++)
-        if (memcmp(w->envelope, c->id, ENVELOPE_ID_LEN) == 0 && memcmp(w->owner, c->owner, ED25519_PUBLIC_LEN) == 0)
-            return c->generation < w->least_generation;
-    return false;
-}
-
-static void judge_stored(void *arg, const struct card *c)
-{
-    struct census *s = arg;
-    struct outlook *o = s->outlook;
-    struct verdict *v = &s->verdicts[((unsigned)c->outline[0] << 8 | c->outline[1]) % VERDICTS];
-    if (c->expires_ms <= o->now_ms)
+    if (j->stored == NULL || newest->expires_ms <= j->now_ms)
         return;
-    if (!v->is_set || memcmp(v->outline, c->outline, HASH_LEN) != 0) {
+    const struct document *sealed = &j->stored->outline.document;
+    struct verdict *v = &j->stored->verdicts[((unsigned)newest->outline[0] << 8 | newest->outline[1]) % VERDICTS];
+    if (!v->is_set || memcmp(v->outline, newest->outline, HASH_LEN) != 0) {
         struct losses own = {0};
         name_text lost[MARGINS_NAMED];
-        if (!read_outline(s, c))
+        if (!read_outline(j, t, newest))
             return;
-        losses_envelope(&own, &s->outline.document, is_there, o);
-        *v = (struct verdict){.is_set = true, .rank = rank(own.bears, name_lost(o, lost) > 0)};
-        memcpy(v->outline, c->outline, HASH_LEN);
+        losses_envelope(&own, sealed, is_there, j);
+        *v = (struct verdict){.is_set = true, .rank = rank(own.bears, name_lost(j, lost) > 0)};
+        memcpy(v->outline, newest->outline, HASH_LEN);
     }
-    if (is_wanted(o, v->rank) && !is_withdrawn(&o->status->status, c) && read_outline(s, c))
-        judge(o, &s->outline.document, c);
-}
-
-static bool take_census(struct outlook *o)
-{
-    struct census *s = calloc(1, sizeof(*s));
-    bool can = s != NULL && store_begin(o->node->store, false, &s->txn, NULL) == 0;
-    if (can) {
-        s->outlook = o;
-        (void)!archive_each(s->txn, judge_stored, s); /* a store that fails is named by health */
-        store_abort(s->txn);
-    }
-    free(s);
-    return can;
-}
-
-static void judge_all(struct outlook o)
-{
-    const struct node *n = o.node;
-    o.roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
-    o.status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
-    o.now_ms = n->clock.now_ms(n->clock.arg);
-    if (o.roster != NULL && o.status != NULL && !(shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE) && take_census(&o)))
-        shelf_each(n->shelf, judge_held, &o);
-}
-
-void margins_fill(const struct node *n, const struct mesh *mesh, const struct msg_margins_get *question,
-                  struct margins *ret)
-{
-    ret->message.type = MESSAGE_MARGINS;
-    ret->message.margins.margins.at = ret->at;
-    judge_all((struct outlook){.node = n, .mesh = mesh, .question = *question, .all = ret});
+    if (is_wanted(j, v->rank) && read_outline(j, t, newest))
+        judge(j, sealed, newest);
 }
 
 void margins_limit(const struct node *n, const struct mesh *mesh, struct losses *l)
 {
-    judge_all((struct outlook){.node = n, .mesh = mesh, .least = l});
+    const struct losses *stored = n->census != NULL ? &n->census->least : NULL;
+    struct margins_judge *j = NULL;
+    if (stored != NULL && stored->why[0] != '\0' && (l->why[0] == '\0' || stored->bears < l->bears))
+        *l = *stored;
+    if (stored == NULL && margins_judge_new(n, mesh, NULL, NULL, l, &j) == 0)
+        margins_judge_shelf(j, n->shelf);
+    margins_judge_free(j);
 }

@@ -1,4 +1,7 @@
-/* margins: how many more lost nodes each envelope that this node has stored can bear. */
+/* margins: how many more lost nodes each envelope that this node has stored can bear.
+ *
+ * Judged are the newest generations that have not expired. Lost is a member that has left the roster or has another
+ * key there, is revoked or halted, is missed by the mesh (which may be NULL), or is named in the question. */
 #ifndef ENFILADE_OPERATOR_MARGINS_H
 #define ENFILADE_OPERATOR_MARGINS_H
 
@@ -19,12 +22,18 @@ struct margins {
     } words[MARGINS_MAX];
 };
 
-/* Of the newest generations that have not expired. Lost is a member that has left the roster or has
- * another key there, is revoked or halted, is missed by the mesh (which may be NULL), or is named
- * in the question. *ret is zero before. */
-void margins_fill(const struct node *n, const struct mesh *mesh, const struct msg_margins_get *question,
-                  struct margins *ret);
-/* Shows all of them to l. */
+/* Who was lost when it was made, and where its verdicts go: the worst into `all` (zero before) or, if that is NULL,
+ * the tightest into `least`. Made and freed on the loop. question may be NULL. ERR_NOMEM; ERR_DOCUMENTS: the node has
+ * no roster or no status. */
+struct margins_judge;
+MUST_CHECK int margins_judge_new(const struct node *n, const struct mesh *mesh, const struct msg_margins_get *question,
+                                 struct margins *all, struct losses *least, struct margins_judge **ret);
+void margins_judge_free(struct margins_judge *j);
+void margins_judge_shelf(struct margins_judge *j, const struct shelf *s);
+/* Any thread, one at a time. Only if the shelf was partial. */
+void margins_judge_card(struct margins_judge *j, struct store_txn *t, const struct card *newest);
+
+/* Shows l the shelf's envelopes or, where the store has more, what its last census found. */
 void margins_limit(const struct node *n, const struct mesh *mesh, struct losses *l);
 
 #endif

@@ -12,6 +12,7 @@
 #include "node/documents/notes.h"
 #include "node/documents/papers.h"
 #include "node/documents/recall.h"
+#include "node/operator/stocktake.h"
 #include "tests/lib/scratch.h"
 #include "tests/lib/visit_world.h"
 #include <stdio.h>
@@ -827,6 +828,16 @@ static void an_owner_who_sends_too_much_shuts_out_nobody_else(void **state)
     free(others);
 }
 
+static void take_stock(void)
+{
+    struct stocktaker taker = {.is_taking = false};
+    stocktake_tick(&taker, &world.node, NULL);
+    assert_true(taker.is_taking);
+    while (taker.is_taking)
+        uv_run(&world.log.loop, UV_RUN_ONCE);
+    world.node.census = NULL;
+}
+
 /* Release 0.1 stored the notes alone, here more than a shelf holds. */
 static void an_old_store_is_indexed_and_pruned(void **state)
 {
@@ -838,6 +849,7 @@ static void an_old_store_is_indexed_and_pruned(void **state)
     char *note = network_sign(net, world.envelope_text, KEY_BIT(KEY_OWNER));
     visit_world_start(&world);
     assert_int_equal(load(&err), 0);
+    offer(net->roster_text, KEY_BIT(KEY_ROSTER));
     offer(world.policy_text, KEY_BIT(KEY_POLICY));
     flush_all();
     sha256(bytes_str(world.envelope_text), digest);
@@ -859,6 +871,7 @@ static void an_old_store_is_indexed_and_pruned(void **state)
     assert_string_equal(told.text, "");
     flush_all();
     assert_int_equal(load(&err), 0);
+    take_stock();
     assert_int_equal(bytes_of_owner(), 0);
     assert_int_equal(find("envelope", id, notes), 0);
     free(status);

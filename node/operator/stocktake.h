@@ -1,0 +1,27 @@
+/* stocktake: looks through all stored envelopes, off the loop: for the node's census, and for who asks for margins.
+ *
+ * The one for the census also deletes what is withdrawn, and expired texts of envelopes that were renewed. */
+#ifndef ENFILADE_OPERATOR_STOCKTAKE_H
+#define ENFILADE_OPERATOR_STOCKTAKE_H
+
+#include "node/documents/census.h"
+#include "node/operator/margins.h"
+
+struct stocktaker { /* zeroed at the start; lives until the node's threads have stopped */
+    struct node *node;
+    struct census census; /* the last one; node->census points here if the shelf is partial */
+    bool is_taking;
+    unsigned rest_ticks;
+    uint8_t grounds[HASH_LEN]; /* of the last one: while they stay, another would find the same */
+};
+
+/* Once a second. Begins one when documents or connections have changed, and as time passes. mesh may be NULL. */
+void stocktake_tick(struct stocktaker *t, struct node *n, const struct mesh *mesh);
+
+/* Answers with a message MARGINS, or an error; once, and never from inside this call. Where the shelf holds all
+ * envelopes they are judged there. ERR_NOMEM, ERR_BUSY. */
+typedef void (*stocktake_done)(void *arg, const struct message *margins, const struct err *err);
+MUST_CHECK int stocktake_margins(const struct node *n, const struct mesh *mesh, const struct msg_margins_get *question,
+                                 stocktake_done done, void *arg);
+
+#endif
