@@ -12,3 +12,4 @@ target_sources(enfilade PRIVATE brief.c cli.c control.c json.c main.c open.c run
 foreach(family agent approve audit keys node policy reseal)
   add_subdirectory(${family})
 endforeach()
+target_sources(enfilade PRIVATE pile.c document/renew_bulk.c)

@@ -1,8 +1,9 @@
-/* candidates: two lists, each tried from its front. */
+/* candidates: two lists, each tried from its front; behind the secrets, the folder `envelopes`. */
 #include "orchestrator/cli/audit/candidates.h"
 #include "common/reader/arena.h"
 #include "orchestrator/base/config.h"
 #include "orchestrator/cli/control.h"
+#include "orchestrator/cli/pile.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,6 +18,10 @@ struct kind {
 struct candidates {
     struct kind devices, secrets;
     struct arena memory;
+    const struct cli_shelf *shelf;
+    size_t envelope_count; /* on it */
+    struct pile bulk;
+    bool has_bulk; /* it is read when the first secret is missed */
 };
 
 static const char *keep(struct candidates *c, struct bytes text)
@@ -41,6 +46,7 @@ static void add_secret(struct candidates *c, struct bytes owner, struct bytes id
 static void add_document(void *arg, struct document *d)
 {
     struct candidates *c = arg;
+    c->envelope_count += d->type == DOCUMENT_ENVELOPE;
     if (d->type == DOCUMENT_ENVELOPE)
         add_secret(c, BYTES_OF(d->envelope.owner), BYTES_OF(d->envelope.id), bytes_str(d->envelope.operation));
     for (size_t i = 0; d->type == DOCUMENT_INVENTORY && i < d->inventory.count && c->devices.count < CANDIDATES_MAX;
@@ -60,18 +66,23 @@ void candidates_ask(struct candidates *c, const char *socket)
     message_free(m);
 }
 
+static bool opens(const char *label, struct bytes salt, struct bytes a, struct bytes b, const uint8_t hash[HASH_LEN])
+{
+    uint8_t tried[HASH_LEN];
+    struct th *t = th_begin(label);
+    th_add(t, salt);
+    th_add(t, a);
+    th_add(t, b);
+    th_finish(t, tried);
+    return memcmp(tried, hash, HASH_LEN) == 0;
+}
+
 /* Who came once comes again: a hit moves to the front. */
 static const struct candidate *open_commitment(struct kind *all, struct bytes salt, const uint8_t hash[HASH_LEN])
 {
     for (size_t i = 0; i < all->count; i++) {
         const struct candidate one = all->at[i];
-        uint8_t tried[HASH_LEN];
-        struct th *t = th_begin(all->label);
-        th_add(t, salt);
-        th_add(t, one.a);
-        th_add(t, one.b);
-        th_finish(t, tried);
-        if (memcmp(tried, hash, HASH_LEN) != 0)
+        if (!opens(all->label, salt, one.a, one.b, hash))
             continue;
         memmove(&all->at[1], &all->at[0], i * sizeof(one));
         all->at[0] = one;
@@ -85,9 +96,45 @@ const struct candidate *candidates_device(struct candidates *c, struct bytes sal
     return open_commitment(&c->devices, salt, hash);
 }
 
+struct trial {
+    struct candidates *candidates;
+    struct bytes salt;
+    const uint8_t *hash;
+};
+
+static bool card_opens(void *arg, const struct pile_card *card)
+{
+    const struct trial *t = arg;
+    return opens(t->candidates->secrets.label, t->salt, BYTES_OF(card->owner), BYTES_OF(card->id), t->hash);
+}
+
+/* The shelf, which tells a walk's stages, is never filled so far that it lets go of any: walks point to them. */
+static int take_found(void *arg, const struct pile_envelope *e, struct err *err)
+{
+    struct candidates *c = ((const struct trial *)arg)->candidates;
+    const struct envelope *found = &e->document->envelope;
+    enum shelf_outcome outcome;
+    const struct document *held = NULL;
+    (void)err;
+    c->secrets.count -= c->secrets.count == CANDIDATES_MAX; /* the one that was met longest ago */
+    add_secret(c, BYTES_OF(found->owner), BYTES_OF(found->id), bytes_str(found->operation));
+    if (c->envelope_count < SHELF_ENVELOPES_MAX)
+        c->envelope_count += shelf_restore(c->shelf->shelf, e->note, e->path, &outcome, &held, NULL) == 0;
+    return 1;
+}
+
 const struct candidate *candidates_secret(struct candidates *c, struct bytes salt, const uint8_t hash[HASH_LEN])
 {
-    return open_commitment(&c->secrets, salt, hash);
+    const struct candidate *known = open_commitment(&c->secrets, salt, hash);
+    struct trial trial = {c, salt, hash};
+    struct err why = {.code = 0};
+    if (known != NULL)
+        return known;
+    if (!c->has_bulk && pile_add_bulk(&c->bulk, c->shelf->config->documents, &why) != 0)
+        (void)fprintf(stderr, "enfilade: some secrets stay without a name: %s\n", why.text);
+    c->has_bulk = c->bulk.is_quiet = true; /* from now on the report tells the progress */
+    bool is_found = pile_each(&c->bulk, NULL, card_opens, take_found, &trial, &why) > 0;
+    return is_found ? open_commitment(&c->secrets, salt, hash) : NULL;
 }
 
 struct candidates *candidates_new(const struct cli_shelf *shelf)
@@ -96,6 +143,7 @@ struct candidates *candidates_new(const struct cli_shelf *shelf)
     struct candidates *c = calloc(1, sizeof(*c));
     if (c == NULL)
         return NULL;
+    c->shelf = shelf;
     c->devices.label = "commit-subject";
     c->secrets.label = "commit-secret";
     shelf_each(shelf->shelf, add_document, c);
@@ -106,7 +154,9 @@ struct candidates *candidates_new(const struct cli_shelf *shelf)
 
 void candidates_free(struct candidates *c)
 {
-    if (c != NULL)
-        arena_done(&c->memory);
+    if (c == NULL)
+        return;
+    pile_done(&c->bulk);
+    arena_done(&c->memory);
     free(c);
 }

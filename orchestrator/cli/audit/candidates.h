@@ -12,7 +12,7 @@ struct candidate {
 };
 
 struct candidates;
-/* Those of the documents and of client.yaml. NULL: no memory. */
+/* Those of the documents, their folder `envelopes`, and client.yaml. NULL: no memory. */
 struct candidates *candidates_new(const struct cli_shelf *shelf);
 /* Adds those that the node at this control socket holds. */
 void candidates_ask(struct candidates *c, const char *socket);

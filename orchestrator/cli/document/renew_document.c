@@ -3,9 +3,12 @@
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/document/ceremony.h"
 #include "orchestrator/cli/document/desk.h"
+#include "orchestrator/cli/document/renew_bulk.h"
 #include "orchestrator/cli/document/signing.h"
+#include "orchestrator/cli/pile.h"
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 
 int document_renew(int argc, char **argv);
 
@@ -22,7 +25,7 @@ static const char help[] =
     "  --config FILE     client.yaml, when FILE does not lie among the network's documents: they judge it\n"
     "or\n"
     "  --network DIR     of a network made by `network init`: renews and publishes all that is past half of its time,\n"
-    "                    and the status. DIR has all keys. Running nodes take it by themselves\n"
+    "                    the status, and config/envelopes. DIR has all keys. Running nodes take it by themselves\n"
     "\n"
     "An envelope keeps generation and secret; only its dates move. A version is in force when a status names it:\n"
     "`enfilade document status` makes the next one. Renew at half time, and there is as much left for delays.\n";
@@ -60,6 +63,34 @@ static void desk_close(struct desk *k)
     cli_shelf_close(&k->config);
 }
 
+struct sifting {
+    struct desk *desk;
+    struct err *err;
+};
+
+/* Envelopes that do not even mention the file's id cannot be its rivals, and there may be any number of them. */
+static int add_unless_other(void *arg, const char *path, struct bytes text, const struct err *unread)
+{
+    const struct sifting *s = arg;
+    const char *id = s->desk->file->claim.name;
+    if (unread == NULL && pile_is_envelope(text) && memmem(text.p, text.len, id, strlen(id)) == NULL)
+        return 0;
+    return folder_add(&s->desk->found, path, s->err);
+}
+
+/* What judges those of a folder `envelopes` lies one folder up. */
+static int read_around_envelope(struct desk *k, struct err *err)
+{
+    char real[PATH_MAX], above[PATH_MAX + 4];
+    struct sifting s = {k, err};
+    TRY(folder_each(k->folder, add_unless_other, &s, err));
+    (void)snprintf(above, sizeof(above), "%s/..", k->folder);
+    if (realpath(k->folder, real) != NULL && strcmp(strrchr(real, '/'), "/envelopes") == 0)
+        TRY(folder_each(above, add_unless_other, &s, err));
+    folder_sort(&k->found);
+    return 0;
+}
+
 /* The folder where the file lies, and client.yaml's documents. */
 static int desk_open(const struct given *g, struct desk *k, struct err *err)
 {
@@ -69,7 +100,8 @@ static int desk_open(const struct given *g, struct desk *k, struct err *err)
              slash == NULL ? "." : g->file);
     TRY(folder_add(&k->found, g->file, err));
     k->file = k->found.at[0];
-    TRY(folder_read(k->folder, &k->found, err));
+    TRY(k->file->claim.type == DOCUMENT_ENVELOPE ? read_around_envelope(k, err)
+                                                 : folder_read(k->folder, &k->found, err));
     if (g->config != NULL) {
         TRY(cli_shelf_open(g->config, NULL, &k->config, err));
         k->shelf = k->config.shelf;
@@ -260,6 +292,24 @@ static int renew_due(struct ceremony *c, struct err *err)
     return rc;
 }
 
+static int renew_the_bulk(const struct ceremony *c, struct err *err)
+{
+    char documents[PATH_MAX], keys[PATH_MAX];
+    struct keyring ring;
+    struct renew_bulk_counts counts;
+    TRY(ceremony_path(c, documents, err, "config"));
+    TRY(ceremony_path(c, keys, err, "keys"));
+    if (!renew_bulk_is_there(documents))
+        return 0;
+    TRY(keyring_open(keys, &ring, err));
+    (void)flock(dirfd(c->lock), LOCK_UN);
+    int rc = renew_bulk(c->shelf, documents, &ring, now_ms(), &counts, err);
+    keyring_close(&ring);
+    if (rc == 0 && counts.urgent > 0)
+        rc = err_set(err, counts.urgent_code, "could not be renewed, and end soon: %zu; see above", counts.urgent);
+    return rc;
+}
+
 static int renew_network(const char *folder, struct err *err)
 {
     static const struct renew_changes none;
@@ -268,8 +318,10 @@ static int renew_network(const char *folder, struct err *err)
     int rc = renew_due(&c, err);
     if (rc == 0)
         rc = ceremony_status(&c, &none, STATUS_SPAN_MS, err);
-    if (rc == 0)
+    if (rc == 0) {
         say(shelf_find(c.shelf, DOCUMENT_STATUS, BYTES_NONE), NULL);
+        rc = renew_the_bulk(&c, err);
+    }
     ceremony_close(&c);
     return rc;
 }

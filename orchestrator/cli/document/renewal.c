@@ -4,7 +4,7 @@
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/document/ceremony.h"
 #include "orchestrator/cli/document/desk.h"
-#include "orchestrator/cli/document/keyring.h"
+#include "orchestrator/cli/document/renew_bulk.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -25,6 +25,7 @@ static const char help[] =
     "  --status SPAN   how long a new status holds; default 3d\n"
     "  --every SPAN    go on, once in SPAN (12h, say); SIGHUP: now; SIGTERM: ends. Without it: once, as from a timer\n"
     "\n"
+    "The envelopes of the folder `envelopes` come last, after the status.\n"
     "Nothing is written that lacks a signature: what would need a key that is not here is named, with the command for\n"
     "whoever holds it. Exit code 4 when such a document ends soon.\n";
 
@@ -286,6 +287,18 @@ static int renew_the_status(struct renewal *r, struct err *err)
     return rc;
 }
 
+static int renew_the_bulk(struct renewal *r, struct err *err)
+{
+    struct renew_bulk_counts counts;
+    (void)flock(dirfd(r->lock), LOCK_UN);
+    TRY(renew_bulk(r->shelf, r->documents, &r->ring, now_ms(), &counts, err));
+    r->round_count += counts.renewed;
+    r->urgent_count += counts.urgent;
+    if (counts.urgent > 0)
+        r->urgent_code = counts.urgent_code;
+    return 0;
+}
+
 static int renew_round(struct renewal *r, struct err *err)
 {
     r->urgent_count = r->round_count = 0;
@@ -296,6 +309,8 @@ static int renew_round(struct renewal *r, struct err *err)
         rc = renew_due(r, err);
     if (rc == 0)
         rc = renew_the_status(r, err);
+    if (rc == 0 && renew_bulk_is_there(r->documents))
+        rc = renew_the_bulk(r, err);
     if (rc == 0 && r->round_count == 0)
         say("nothing is due;", shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE));
     close_round(r);

@@ -1,7 +1,9 @@
 /* admit: who may come into the roster, and who may leave it. */
+#include "common/admission/losses.h"
 #include "common/walk/derive.h"
 #include "orchestrator/cli/node/reach.h"
 #include "orchestrator/cli/node/verbs.h"
+#include "orchestrator/cli/pile.h"
 #include "proto/level.h"
 #include <string.h>
 
@@ -21,29 +23,49 @@ static bool is_revoked(const struct shelf *s, const char *name)
     return status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(name));
 }
 
-static void count_envelope(void *arg, struct document *d)
+static bool stays(const void *arg, const char *name)
+{
+    const struct loss *l = arg;
+    return strcmp(name, l->node) != 0 && listing_in_force(l->shelf, name) != NULL &&
+           !is_revoked(l->shelf, name);
+}
+
+/* It is closed when the node is one of those that a stage lacks, and no other template is left. */
+static int count_envelope(void *arg, const struct pile_envelope *e, struct err *err)
 {
     struct loss *l = arg;
-    bool leans = false, closes = false;
-    if (d->type != DOCUMENT_ENVELOPE ||
-        d != shelf_find_envelope(l->shelf, d->envelope.owner, d->envelope.id))
-        return;
-    for (size_t i = 0; i < d->envelope.stage_count; i++) {
-        const struct envelope_stage *stage = &d->envelope.stages[i];
+    const struct envelope *sealed = &e->document->envelope;
+    struct losses without = {.bears = 0};
+    bool leans = false, is_missed = false;
+    (void)err;
+    for (size_t i = 0; i < sealed->stage_count; i++) {
+        const struct envelope_stage *stage = &sealed->stages[i];
         size_t left = 0;
         bool is_member = false;
         for (size_t k = 0; k < stage->count; k++) {
-            const char *name = stage->members[k].node;
-            if (strcmp(name, l->node) == 0)
-                is_member = true;
-            else if (listing_in_force(l->shelf, name) != NULL && !is_revoked(l->shelf, name))
-                left++;
+            is_member = is_member || strcmp(stage->members[k].node, l->node) == 0;
+            left += stays(l, stage->members[k].node);
         }
         leans = leans || is_member;
-        closes = closes || (is_member && left < stage->need);
+        is_missed = is_missed || (is_member && left < stage->need);
     }
+    if (is_missed)
+        losses_envelope(&without, e->document, stays, l);
     l->leaning_count += leans;
-    l->closed_count += closes;
+    l->closed_count += without.bears < 0;
+    return 0;
+}
+
+static int count_envelopes(const struct amend *a, struct loss *l, struct err *err)
+{
+    struct pile pile = {.is_quiet = a->order->json};
+    int rc = pile_add_shelf(&pile, a->shelf, err);
+    if (rc == 0)
+        rc = pile_add_bulk(&pile, a->folder.text, err);
+    if (rc == 0)
+        rc = pile_each(&pile, a->shelf, NULL, count_envelope, l, err);
+    pile_done(&pile);
+    return rc;
 }
 
 /* ret_goes: the name, or NULL when it has left already. */
@@ -56,7 +78,7 @@ static int check_leaving(const struct amend *a, const char *name, const char **r
         return is_revoked(a->shelf, name)
                    ? 0
                    : err_set(err, ERR_NOT_FOUND, "the roster has no node %s", name);
-    shelf_each(a->shelf, count_envelope, &loss);
+    TRY(count_envelopes(a, &loss, err));
     if (loss.closed_count > 0 && !a->order->lose_secrets)
         return err_set(
             err, ERR_USAGE,

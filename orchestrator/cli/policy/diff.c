@@ -35,25 +35,20 @@ static int report(const struct document *was, const struct document *now, const 
     const char *verdict = r->count[TOPIC_WEAKER] > 0    ? "weaker"
                           : r->count[TOPIC_UNKNOWN] > 0 ? "cannot tell"
                                                         : "not weaker";
-    struct buf out;
-    struct json j;
-    buf_init(&out, REMARKS_OUTPUT_MAX);
+    struct output o;
+    output_begin(&o, json);
     if (json) {
-        json_start(&j, &out);
-        json_open(&j, NULL, '{');
-        json_text(&j, "policy", now->name);
-        json_number(&j, "old", was->version);
-        json_number(&j, "new", now->version);
-        json_text(&j, "verdict", verdict);
-        remarks_write_json(r, &j);
-        json_close(&j, '}');
-        buf_str(&out, "\n");
+        json_text(o.json, "policy", now->name);
+        json_number(o.json, "old", was->version);
+        json_number(o.json, "new", now->version);
+        json_text(o.json, "verdict", verdict);
+        remarks_write_json(r, o.json);
     } else {
-        buf_printf(&out, "policy %s, version %" PRIu64 " to %" PRIu64 ": %s\n", now->name, was->version, now->version,
+        buf_printf(&o.out, "policy %s, version %" PRIu64 " to %" PRIu64 ": %s\n", now->name, was->version, now->version,
                    verdict);
-        remarks_write(r, &out);
+        remarks_write(r, &o.out);
     }
-    int code = cli_print(&out);
+    int code = output_print(&o);
     return code == EXIT_DONE && r->count[TOPIC_WEAKER] + r->count[TOPIC_UNKNOWN] > 0 ? EXIT_DENIED : code;
 }
 
@@ -87,14 +82,13 @@ int policy_diff(int argc, char **argv)
 {
     struct scene s = {.config = NULL};
     struct cli_list words = {.count = 0};
-    bool json = false;
-    const struct cli_option options[] = {SCENE_OPTIONS(&s), {"json", .flag = &json}};
+    const struct cli_option options[] = {SCENE_OPTIONS(&s), {"json", .flag = &s.json}};
     int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (code != CLI_GO)
         return code;
     if (words.count != 2)
         return cli_usage("policy diff: name the old policy and the new one");
-    code = compare(&s, words.at[0], words.at[1], json);
+    code = compare(&s, words.at[0], words.at[1], s.json);
     scene_done(&s);
     return code;
 }

@@ -2,6 +2,7 @@
 #include "common/admission/rules.h"
 #include "orchestrator/cli/policy/diff_inside.h"
 #include "orchestrator/cli/policy/lint_inside.h"
+#include "orchestrator/cli/policy/phrase.h"
 #include "orchestrator/cli/sound.h"
 #include <string.h>
 
@@ -52,38 +53,43 @@ static int check_sharing(const struct scene *s, const struct envelope_sharing *s
                : 0;
 }
 
-static void tell_envelope(const struct scene *s, const struct document *d, struct bytes file, struct remarks *r)
+static void tell_envelope(const struct scene *s, const struct scene_kind *kind, struct bytes file, struct remarks *r)
 {
+    const struct document *d = kind->envelope;
     const struct policy *p = &s->policy->policy;
     const struct envelope *e = &d->envelope;
     const struct note_key *owner = find_owner(p, e->owner);
     struct err why = {.code = 0};
+    struct phrase who = {""};
     size_t fitting = 0;
+    phrase_add(&who, "", "%s (%s)", d->name, e->operation);
+    if (kind->count > 1)
+        phrase_add(&who, ", ", "like %zu more,", kind->count - 1);
     for (size_t i = 0; i < e->sharing_count; i++)
         fitting += check_sharing(s, &e->sharings[i], &why) == 0;
     if (owner == NULL || !sound_filter_allows((struct filter){p->operations, p->operation_count}, e->operation)) {
-        remarks_warn(r, TOPIC_ENVELOPES, "shut", d->name, "%s (%s) no longer opens: its %s is not listed", d->name,
-                     e->operation, owner == NULL ? "owner" : "operation");
+        remarks_warn(r, TOPIC_ENVELOPES, "shut", d->name, "%s no longer opens: its %s is not listed", who.text,
+                     owner == NULL ? "owner" : "operation");
         return;
     }
     if (fitting < e->sharing_count)
-        remarks_warn(r, TOPIC_ENVELOPES, "reseal", d->name, "%s (%s) must be sealed again%s: %s", d->name, e->operation,
+        remarks_warn(r, TOPIC_ENVELOPES, "reseal", d->name, "%s must be sealed again%s: %s", who.text,
                      fitting > 0 ? " to open in every way" : "", why.text);
     if (fitting == 0)
         return;
     if (memcmp(e->policy_hash, s->policy->hash, HASH_LEN) == 0 || has_signed(file, owner))
-        remarks_note(r, TOPIC_ENVELOPES, "opens", d->name, "%s (%s) opens under it", d->name, e->operation);
+        remarks_note(r, TOPIC_ENVELOPES, "opens", d->name, "%s opens under it", who.text);
     else
-        remarks_warn(r, TOPIC_ENVELOPES, "sign", d->name,
-                     "%s (%s) opens only when its owner %s has signed this version", d->name, e->operation,
-                     owner->name);
+        remarks_warn(r, TOPIC_ENVELOPES, "sign", d->name, "%s opens only when its owner %s has signed this version",
+                     who.text, owner->name);
 }
 
 void diff_envelopes(const struct scene *s, const struct document *was, struct bytes file, struct remarks *r)
 {
     const struct policy *old = &was->policy;
-    for (size_t i = 0; i < s->envelope_count; i++)
-        tell_envelope(s, s->envelopes[i], file, r);
+    for (size_t i = 0; i < s->kind_count; i++)
+        tell_envelope(s, &s->kinds[i], file, r);
+    scene_tell_unjudged(s, TOPIC_ENVELOPES, r);
     if (s->envelope_count > 0 || memcmp(was->hash, s->policy->hash, HASH_LEN) == 0)
         return;
     remarks_note(r, TOPIC_ENVELOPES, "none", "", "none is known: --documents names their folder");

@@ -29,27 +29,22 @@ static void write_text(const struct scene *s, const struct remarks *r, struct bu
     remarks_write(r, out);
 }
 
-static void write_json(const struct scene *s, const struct remarks *r, struct buf *out)
+static void write_json(const struct scene *s, const struct remarks *r, struct json *j)
 {
-    struct json j;
-    json_start(&j, out);
-    json_open(&j, NULL, '{');
-    json_text(&j, "policy", s->policy->name);
-    json_number(&j, "version", s->policy->version);
-    json_flag(&j, "signable", r->count[TOPIC_SIGNING] == 0);
-    json_number(&j, "warnings", r->warning_count);
-    json_number(&j, "nodes", s->roster != NULL ? s->roster->count : 0);
-    json_number(&j, "envelopes", s->envelope_count);
-    remarks_write_json(r, &j);
-    json_close(&j, '}');
-    buf_str(out, "\n");
+    json_text(j, "policy", s->policy->name);
+    json_number(j, "version", s->policy->version);
+    json_flag(j, "signable", r->count[TOPIC_SIGNING] == 0);
+    json_number(j, "warnings", r->warning_count);
+    json_number(j, "nodes", s->roster != NULL ? s->roster->count : 0);
+    json_number(j, "envelopes", s->envelope_count);
+    remarks_write_json(r, j);
 }
 
 static int report(const struct scene *s, const char *path, bool is_strict, bool json)
 {
     struct remarks r = {.first = NULL};
     struct err why = {.code = 0};
-    struct buf out;
+    struct output o;
     bool is_sound = sound_check(s->policy, path, &why) == 0;
     if (!is_sound)
         remarks_warn(&r, TOPIC_SIGNING, "unsound", "", "%s", why.text);
@@ -59,9 +54,12 @@ static int report(const struct scene *s, const char *path, bool is_strict, bool 
         lint_factors(s, &r);
         lint_nodes(s, &r);
     }
-    buf_init(&out, REMARKS_OUTPUT_MAX);
-    (json ? write_json : write_text)(s, &r, &out);
-    int code = cli_print(&out);
+    output_begin(&o, json);
+    if (json)
+        write_json(s, &r, o.json);
+    else
+        write_text(s, &r, &o.out);
+    int code = output_print(&o);
     remarks_done(&r);
     if (code == EXIT_DONE && r.count[TOPIC_SIGNING] > 0)
         return EXIT_USAGE;
@@ -74,15 +72,15 @@ int policy_lint(int argc, char **argv)
     struct cli_list words = {.count = 0};
     struct document *policy = NULL;
     struct err err = {.code = 0};
-    bool is_strict = false, json = false;
-    const struct cli_option options[] = {SCENE_OPTIONS(&s), {"strict", .flag = &is_strict}, {"json", .flag = &json}};
+    bool is_strict = false;
+    const struct cli_option options[] = {SCENE_OPTIONS(&s), {"strict", .flag = &is_strict}, {"json", .flag = &s.json}};
     int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (code != CLI_GO)
         return code;
     if (words.count != 1)
         return cli_usage("policy lint: name one policy");
     bool is_read = scene_read_policy(&s, words.at[0], NULL, &policy, &err) == 0 && scene_gather(&s, policy, &err) == 0;
-    code = is_read ? report(&s, words.at[0], is_strict, json) : cli_fail(&err, json);
+    code = is_read ? report(&s, words.at[0], is_strict, s.json) : cli_fail(&err, s.json);
     scene_done(&s);
     document_unref(policy);
     return code;

@@ -157,19 +157,23 @@ struct tally {              /* over the envelopes that are sealed for the templa
 static struct tally ask(const struct question *q)
 {
     struct tally t = {.is_tight = false};
-    for (size_t i = 0; i < q->scene->envelope_count; i++) {
-        const struct document *d = q->scene->envelopes[i];
+    size_t named[3] = {0};
+    for (size_t i = 0; i < q->scene->kind_count; i++) {
+        const struct document *d = q->scene->kinds[i].envelope;
         const struct envelope_sharing *sharing = envelope_sharing(&d->envelope, q->template->name);
         if (sharing == NULL || sharing->stage_count != q->template->stage_count)
             continue;
         enum answer a = has_lineup(q, sharing, &t.is_tight);
-        if (++t.count[a] <= 3)
+        t.count[a] += q->scene->kinds[i].count;
+        if (named[a] < 3) {
             phrase_add(&t.which[a], ", ", "envelope %s (%s)", d->name, d->envelope.operation);
+            named[a]++;
+        }
         t.is_sealed = true;
     }
     for (size_t a = 0; a < 3; a++)
-        if (t.count[a] > 3)
-            phrase_add(&t.which[a], " ", "and %zu more", t.count[a] - 3);
+        if (t.count[a] > named[a])
+            phrase_add(&t.which[a], " ", "and %zu more", t.count[a] - named[a]);
     if (!t.is_sealed)
         t.count[has_lineup(q, NULL, &t.is_tight)]++;
     return t;
@@ -295,6 +299,7 @@ void lint_nodes(const struct scene *s, struct remarks *r)
             tell_filters(r->template, trait, r);
     }
     r->template = NULL;
+    scene_tell_unjudged(s, TOPIC_FAILURE, r);
     if (s->roster != NULL && s->envelope_count == 0) {
         struct losses l = {.bears = 0};
         losses_policy(&l, s->policy, &(struct document){.roster = *s->roster});

@@ -88,26 +88,19 @@ static int prepare(struct listing *l, const char *config, const struct cli_list 
 static int list_all(struct listing *l, const struct cli_list *names, bool json)
 {
     const struct client_config *c = l->e->config;
-    struct buf out;
-    struct json j;
-    buf_init(&out, REMARKS_OUTPUT_MAX);
-    if (json) {
-        json_start(&j, &out);
-        json_open(&j, NULL, '{');
-        json_open(&j, "secrets", '[');
-        l->json = &j;
-    }
+    struct output o;
+    output_begin(&o, json);
+    l->json = o.json;
+    if (json)
+        json_open(o.json, "secrets", '[');
     for (size_t i = 0; i < (names->count > 0 ? names->count : c->operation_count); i++) {
         const struct client_operation *op = names->count > 0 ? config_secret(c, names->at[i]) : &c->operations[i];
         list_one(l, op);
     }
-    if (json) {
-        json_close(&j, ']');
-        json_close(&j, '}');
-        buf_str(&out, "\n");
-        l->json = NULL;
-    }
-    int code = cli_print(&out);
+    if (json)
+        json_close(o.json, ']');
+    l->json = NULL;
+    int code = output_print(&o);
     return code == EXIT_DONE && names->count > 0 && l->has_missing ? EXIT_DENIED : code;
 }
 

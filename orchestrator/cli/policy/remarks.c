@@ -1,6 +1,7 @@
 /* remarks: a list of sentences, sorted by topic when it is written. */
 #include "orchestrator/cli/policy/remarks.h"
 #include "orchestrator/base/words.h"
+#include "orchestrator/cli/cli.h"
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -101,4 +102,23 @@ void remarks_write_json(const struct remarks *r, struct json *j)
 void remarks_done(struct remarks *r)
 {
     arena_done(&r->memory);
+}
+
+void output_begin(struct output *o, bool json)
+{
+    buf_init(&o->out, REMARKS_OUTPUT_MAX);
+    o->json = json ? &o->room : NULL;
+    if (!json)
+        return;
+    json_start(o->json, &o->out);
+    json_open(o->json, NULL, '{');
+}
+
+int output_print(struct output *o)
+{
+    if (o->json != NULL) {
+        json_close(o->json, '}');
+        buf_str(&o->out, "\n");
+    }
+    return cli_print(&o->out);
 }

@@ -46,4 +46,14 @@ void remarks_write(const struct remarks *r, struct buf *out);
 void remarks_write_json(const struct remarks *r, struct json *j); /* the key "remarks" */
 void remarks_done(struct remarks *r);
 
+/* ---- a command's whole output: text in `out`, or one object through `json` */
+
+struct output {
+    struct buf out;
+    struct json *json; /* NULL: text */
+    struct json room;
+};
+void output_begin(struct output *o, bool json);
+int output_print(struct output *o); /* ends the object; returns the exit code */
+
 #endif

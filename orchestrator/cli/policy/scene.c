@@ -140,17 +140,53 @@ static void keep_newer(struct document **place, struct document *d)
     *place = document_ref(d);
 }
 
-static void keep_envelope(struct scene *s, struct document *d)
+static void shape_of(const struct envelope *e, uint8_t ret[HASH_LEN])
 {
-    size_t i = 0;
-    while (i < s->envelope_count &&
-           (strcmp(s->envelopes[i]->name, d->name) != 0 ||
-            memcmp(s->envelopes[i]->envelope.owner, d->envelope.owner, ED25519_PUBLIC_LEN) != 0))
+    struct buf words;
+    buf_init(&words, DOCUMENT_MAX);
+    buf_printf(&words, "%s ", e->operation);
+    buf_put(&words, BYTES_OF(e->owner));
+    buf_put(&words, BYTES_OF(e->policy_hash));
+    for (size_t i = 0; i < e->stage_count; i++) {
+        const struct envelope_stage *stage = &e->stages[i];
+        buf_printf(&words, "%s/%s %u %zu ", envelope_template_of(e, i), stage->name, stage->need, stage->count);
+        for (const struct envelope_member *m = stage->members; m < stage->members + stage->count; m++) {
+            buf_printf(&words, "%s ", m->node);
+            buf_u64be(&words, m->profile);
+            buf_put(&words, BYTES_OF(m->seal));
+        }
+    }
+    sha256(buf_ok(&words) ? buf_view(&words) : BYTES_OF(e->id), ret); /* without memory it is like no other */
+    buf_done(&words);
+}
+
+static int of_other_network(const struct scene *s, const char *path, const char *network, struct err *err)
+{
+    return err_set(err, ERR_USAGE, "%s is of network %s, the policy of %s", path, network, s->policy->network);
+}
+
+static int keep_envelope(void *arg, const struct pile_envelope *e, struct err *err)
+{
+    struct scene *s = arg;
+    struct scene_kind own = {.count = 1};
+    if (e->path != NULL && !is_wanted(s, e->document->network))
+        return of_other_network(s, e->path, e->document->network, err);
+    shape_of(&e->document->envelope, own.shape);
+    size_t i = s->kind_count < SCENE_KINDS_MAX / 4 ? s->kind_count : 0;
+    while (i < s->kind_count && memcmp(s->kinds[i].shape, own.shape, HASH_LEN) != 0)
         i++;
-    if (i == FOLDER_FILES_MAX)
-        return;
-    s->envelope_count += i == s->envelope_count;
-    keep_newer(&s->envelopes[i], d);
+    if (i == SCENE_KINDS_MAX) {
+        s->unjudged_count++;
+        return 0;
+    }
+    s->envelope_count++;
+    if (i < s->kind_count) {
+        s->kinds[i].count++;
+        return 0;
+    }
+    own.envelope = document_ref(e->document);
+    s->kinds[s->kind_count++] = own;
+    return 0;
 }
 
 static void keep(void *arg, struct document *d)
@@ -162,13 +198,6 @@ static void keep(void *arg, struct document *d)
                                                            [DOCUMENT_STATUS] = &s->status};
     if (places[d->type] != NULL)
         keep_newer(places[d->type], d);
-    if (d->type == DOCUMENT_ENVELOPE && strcmp(d->envelope.policy_name, s->policy->name) == 0)
-        keep_envelope(s, d);
-}
-
-static int of_other_network(const struct scene *s, const char *path, const char *network, struct err *err)
-{
-    return err_set(err, ERR_USAGE, "%s is of network %s, the policy of %s", path, network, s->policy->network);
 }
 
 static int add_config(struct scene *s, struct err *err)
@@ -178,7 +207,11 @@ static int add_config(struct scene *s, struct err *err)
     TRY(cli_shelf_open(path, NULL, &shelf, err));
     int rc = is_wanted(s, shelf.config->network) ? 0 : of_other_network(s, path, shelf.config->network, err);
     if (rc == 0)
+        rc = pile_add_shelf(&s->pile, shelf.shelf, err);
+    if (rc == 0) {
         shelf_each(shelf.shelf, keep, s);
+        rc = pile_add_bulk(&s->pile, shelf.config->documents, err);
+    }
     cli_shelf_close(&shelf);
     return rc;
 }
@@ -201,12 +234,14 @@ static int add_file(struct scene *s, const struct folder_file *file, struct err 
 
 static int add_documents(struct scene *s, struct err *err)
 {
-    struct folder all = {.count = 0};
+    struct folder all = {.leaves_out = pile_is_envelope};
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < s->documents.count; i++) {
         struct stat st;
         const char *path = s->documents.at[i];
         rc = stat(path, &st) == 0 && S_ISDIR(st.st_mode) ? folder_read(path, &all, err) : folder_add(&all, path, err);
+        if (rc == 0)
+            rc = pile_add_path(&s->pile, path, err);
     }
     for (size_t i = 0; rc == 0 && i < all.count; i++)
         rc = add_file(s, all.at[i], err);
@@ -238,15 +273,29 @@ static int add_spec(struct scene *s, struct err *err)
 int scene_gather(struct scene *s, const struct document *policy, struct err *err)
 {
     s->policy = policy;
+    s->pile = (struct pile){.policy = policy->name, .is_quiet = s->json};
+    s->kinds = calloc(SCENE_KINDS_MAX, sizeof(*s->kinds));
+    if (s->kinds == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
     if (s->config != NULL)
         TRY(add_config(s, err));
     else if (s->spec == NULL && s->documents.count == 0)
         (void)!add_config(s, &(struct err){.code = 0});
     TRY(add_documents(s, err));
+    TRY(pile_each(&s->pile, NULL, NULL, keep_envelope, s, err));
     if (s->spec != NULL)
         TRY(add_spec(s, err));
     s->roster = s->spec != NULL ? &s->planned : s->roster_document != NULL ? &s->roster_document->roster : NULL;
     return 0;
+}
+
+void scene_tell_unjudged(const struct scene *s, enum topic topic, struct remarks *r)
+{
+    if (s->unjudged_count > 0)
+        remarks_warn(r, topic, "unjudged", "",
+                     "%zu envelopes are not judged: the policy's are sealed in more than %u ways; name them in parts, "
+                     "with --documents",
+                     s->unjudged_count, SCENE_KINDS_MAX);
 }
 
 void scene_done(struct scene *s)
@@ -255,7 +304,9 @@ void scene_done(struct scene *s)
     document_unref(s->inventory);
     document_unref(s->status);
     document_unref(s->roster_document);
-    while (s->envelope_count > 0)
-        document_unref(s->envelopes[--s->envelope_count]);
+    while (s->kind_count > 0)
+        document_unref(s->kinds[--s->kind_count].envelope);
+    free(s->kinds);
+    pile_done(&s->pile);
     free(s->planned.nodes);
 }

@@ -6,6 +6,10 @@
 
 #include "common/documents/folder.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/pile.h"
+#include "orchestrator/cli/policy/remarks.h"
+
+#define SCENE_KINDS_MAX 4096u
 
 #define SCENE_HELP                                                                                                     \
     "  --config FILE      the network's documents, as this client.yaml has them\n"                                     \
@@ -18,19 +22,30 @@
         "set", .list = &(s_)->set                                                                                      \
     }
 
+/* Of a policy's envelopes the first SCENE_KINDS_MAX / 4 stand for themselves; later ones join one that differs from
+ * them in nothing that a policy judges. */
+struct scene_kind {
+    struct document *envelope;
+    size_t count; /* with this one */
+    uint8_t shape[HASH_LEN];
+};
+
 struct scene { /* zeroed, then the options */
     const char *config, *spec;
     struct cli_list documents, set;
+    bool json;
 
     uint64_t now_ms;             /* of drafts */
     const struct roster *roster; /* these four: NULL where not known */
     struct document *root, *inventory, *status;
-    struct document *envelopes[FOLDER_FILES_MAX]; /* of this policy; the newest generation of each */
-    size_t envelope_count;
+    struct scene_kind *kinds; /* of this policy's envelopes; the newest generation of each */
+    size_t kind_count, envelope_count;
+    size_t unjudged_count; /* envelopes for whose kind there was no room */
 
     const struct document *policy;
     struct document *roster_document;
     struct roster planned;
+    struct pile pile;
 };
 
 /* A signed policy, a text, or a draft for `network init`, in which dates and keys get stand-ins. ret_file is NULL, or
@@ -39,6 +54,7 @@ MUST_CHECK int scene_read_policy(struct scene *s, const char *path, struct buf *
                                  struct err *err);
 /* Without any option: by the usual client.yaml, if it is of the policy's network. */
 MUST_CHECK int scene_gather(struct scene *s, const struct document *policy, struct err *err);
+void scene_tell_unjudged(const struct scene *s, enum topic topic, struct remarks *r); /* if there are any */
 void scene_done(struct scene *s);
 
 #endif

@@ -1,16 +1,15 @@
 /* reseal: enfilade reseal: a batch of envelopes, one after the other. */
 #include "common/base/file.h"
-#include "common/documents/folder.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/pile.h"
 #include "orchestrator/cli/reseal/successor.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 static const char help[] =
@@ -20,12 +19,15 @@ static const char help[] =
     "its\n"
     "next generation. Members that left or were revoked are replaced; rotated ones get their new\n"
     "key. Run it where the policies let a workload open them. To resume, run it again.\n"
+    "A DIR may hold any number of them; its folder `envelopes` belongs to it.\n"
     "\n"
     "  --owner-key FILE     Ed25519 key (PEM) that signed them\n"
     "  --out DIR            for the new envelopes and payloads; publish them from there\n"
     "  --replace OLD[=NEW]  replace this node too; by NEW, or by any that fits. Several times\n"
     "  --drop NODE          leave its place empty. Several times\n"
     "  --all                also envelopes whose members stay\n"
+    "  --newest             these are the newest generations, as in a server's own folder: ask no\n"
+    "                       server about those that stay. For thousands of envelopes\n"
     "  --expires SPAN       default: when the old envelope does\n"
     "  --dry-run            say what would change; open and write nothing\n"
     "  --config FILE        client.yaml; its list of operations is not used\n"
@@ -34,6 +36,7 @@ static const char help[] =
     "It goes on after a failure. Exit code: 0, or the highest of the envelopes that failed.\n";
 
 #define PER_CLIENT 256 /* envelopes, then its shelf is emptied */
+#define MANY 1000      /* envelopes: more questions than a server answers in a minute */
 #define TRIES 8        /* the pauses double: a minute in all, which nodes count their rates by */
 #define PAUSE_MS 500u
 
@@ -45,17 +48,14 @@ static const char *const outcomes[] = {[SUCCESSOR_NEEDLESS] = "unchanged",
 struct batch {
     const char *config, *owner_key, *expires;
     struct cli_list inputs, replace, drop;
-    bool json;
+    bool json, is_newest;
 
     struct successor_terms terms;
     struct ed25519_key *owner;
     int lock;
-    struct folder files;
-    struct job {
-        struct bytes note;
-        struct document *envelope;
-    } jobs[FOLDER_FILES_MAX];
-    size_t count, others, failed, had[SUCCESSOR_MADE + 1];
+    struct pile pile;
+    bool is_member[MEMBERS_WISHES_MAX]; /* of any of them: the node that this wish names */
+    size_t count, done, others, failed, had[SUCCESSOR_MADE + 1];
     struct enf *e;
     int exit_code;
 };
@@ -78,59 +78,52 @@ static int add_wish(struct wishes *all, const char *text, bool drop, struct err 
     return 0;
 }
 
-/* The folder is sorted by generation, so a later file takes an earlier one's place. */
-static int add_job(struct batch *b, const struct folder_file *f, struct err *err)
+static bool is_own(void *arg, const struct pile_card *c)
 {
-    struct job job = {.note = buf_view(&f->note)};
+    const struct batch *b = arg;
     uint8_t owner[ED25519_PUBLIC_LEN];
-    struct bytes text;
-    int rc = note_text(job.note, &text, err);
-    if (rc != 0)
-        return err_wrap(err, rc, "%s", f->path);
-    TRY(document_parse(text, f->path, &job.envelope, err));
     ed25519_key_public(b->owner, owner);
-    if (memcmp(job.envelope->envelope.owner, owner, sizeof(owner)) != 0) {
-        document_unref(job.envelope);
-        b->others++;
-        return 0;
-    }
-    size_t at = 0;
-    while (at < b->count && strcmp(b->jobs[at].envelope->name, job.envelope->name) != 0)
-        at++;
-    b->count += at == b->count;
-    document_unref(b->jobs[at].envelope);
-    b->jobs[at] = job;
+    return memcmp(c->owner, owner, sizeof(owner)) == 0;
+}
+
+static bool count_other(void *arg, const struct pile_card *c)
+{
+    struct batch *b = arg;
+    bool is_other = !is_own(b, c);
+    b->others += is_other;
+    return !is_other;
+}
+
+static bool is_member(const struct envelope *e, const char *node)
+{
+    for (size_t s = 0; s < e->stage_count; s++)
+        for (size_t m = 0; m < e->stages[s].count; m++)
+            if (strcmp(e->stages[s].members[m].node, node) == 0)
+                return true;
+    return false;
+}
+
+static int count_job(void *arg, const struct pile_envelope *e, struct err *err)
+{
+    struct batch *b = arg;
+    (void)err;
+    b->count++;
+    for (size_t i = 0; i < b->terms.wishes.count; i++)
+        b->is_member[i] |= is_member(&e->document->envelope, b->terms.wishes.at[i].node);
     return 0;
 }
 
+/* All are read once before the first is opened: a mistake shows now, not after hours. */
 static int read_jobs(struct batch *b, struct err *err)
 {
-    for (size_t i = 0; i < b->inputs.count; i++) {
-        const char *path = b->inputs.at[i];
-        struct stat st;
-        bool is_folder = stat(path, &st) == 0 && S_ISDIR(st.st_mode);
-        TRY(is_folder ? folder_read(path, &b->files, err) : folder_add(&b->files, path, err));
-    }
-    folder_sort(&b->files);
-    for (size_t i = 0; i < b->files.count; i++)
-        if (b->files.at[i]->claim.type == DOCUMENT_ENVELOPE)
-            TRY(add_job(b, b->files.at[i], err));
+    b->pile.is_quiet = b->json;
+    for (size_t i = 0; i < b->inputs.count; i++)
+        TRY(pile_add_path(&b->pile, b->inputs.at[i], err));
+    TRY(pile_each(&b->pile, NULL, count_other, count_job, b, err));
     if (b->count == 0)
         return err_set(err, ERR_USAGE, "of the %zu envelopes there, none is signed by %s",
                        b->others, b->owner_key);
     return 0;
-}
-
-static bool is_member(const struct batch *b, const char *node)
-{
-    for (size_t i = 0; i < b->count; i++) {
-        const struct envelope *e = &b->jobs[i].envelope->envelope;
-        for (size_t s = 0; s < e->stage_count; s++)
-            for (size_t m = 0; m < e->stages[s].count; m++)
-                if (strcmp(e->stages[s].members[m].node, node) == 0)
-                    return true;
-    }
-    return false;
 }
 
 /* Two runs would make two envelopes of one generation. */
@@ -160,8 +153,12 @@ static int prepare(struct batch *b, struct err *err)
     b->terms.owner = b->owner;
     TRY(read_jobs(b, err));
     for (size_t i = 0; i < wishes->count; i++)
-        if (!is_member(b, wishes->at[i].node))
+        if (!b->is_member[i])
             (void)fprintf(stderr, "enfilade: none of these is sealed to %s\n", wishes->at[i].node);
+    if (b->count > MANY && !b->is_newest && !b->terms.all && !b->json)
+        (void)fprintf(stderr,
+                      "enfilade: a server is asked about each of the %zu; --newest is faster\n",
+                      b->count);
     return b->terms.dry_run ? 0 : lock_folder(b, err);
 }
 
@@ -187,15 +184,14 @@ static void put_line(const struct document *d, const struct successor *s, const 
     (void)cli_print(&line);
 }
 
-static void report(const struct batch *b, size_t i, const struct successor *s,
+static void report(const struct batch *b, const struct document *d, const struct successor *s,
                    const struct err *failure)
 {
-    const struct document *d = b->jobs[i].envelope;
     if (b->json) {
         put_line(d, s, failure);
         return;
     }
-    printf("%zu/%zu %s %s: ", i + 1, b->count, d->name, d->envelope.operation);
+    printf("%zu/%zu %s %s: ", b->done, b->count, d->name, d->envelope.operation);
     if (failure != NULL)
         printf("failed: %s\n", failure->text);
     else
@@ -203,22 +199,23 @@ static void report(const struct batch *b, size_t i, const struct successor *s,
                s->members.changes[0] != '\0' ? ": " : "", s->members.changes);
 }
 
-static void run_job(struct batch *b, size_t i)
+static void run_job(struct batch *b, const struct pile_envelope *job)
 {
     struct successor s;
     struct err why;
     for (unsigned tries = 1;; tries++) {
         why = (struct err){0};
-        int rc = successor_make(b->e, &b->terms, b->jobs[i].note, b->jobs[i].envelope, &s, &why);
+        int rc = successor_make(b->e, &b->terms, job->note, job->document, &s, &why);
         why.code = rc;
         if (tries == TRIES || (rc != ERR_RATE && rc != ERR_BUSY && (rc != ERR_STALE || tries > 1)))
             break;
         loop_pause(b->e->loop, PAUSE_MS << (tries - 1));
     }
-    report(b, i, &s, why.code != 0 ? &why : NULL);
+    report(b, job->document, &s, why.code != 0 ? &why : NULL);
     (void)fflush(stdout);
     if (why.code == 0) {
         b->had[s.outcome]++;
+        b->terms.is_newest = b->is_newest; /* now this client has roster and status from a server */
         return;
     }
     b->failed++;
@@ -226,18 +223,25 @@ static void run_job(struct batch *b, size_t i)
         b->exit_code = (int)err_exit(why.code);
 }
 
+static int on_job(void *arg, const struct pile_envelope *job, struct err *err)
+{
+    struct batch *b = arg;
+    if (b->done++ % PER_CLIENT == 0) {
+        open_free(b->e);
+        b->e = NULL;
+        b->terms.is_newest = false;
+        TRY(open_new(cli_config(b->config), &b->e, err));
+        depot_save_no_envelopes(b->e->depot);
+    }
+    run_job(b, job);
+    return 0;
+}
+
 static int run(struct batch *b, struct err *err)
 {
     TRY(prepare(b, err));
-    for (size_t i = 0; i < b->count; i++) {
-        if (i % PER_CLIENT == 0) {
-            open_free(b->e);
-            b->e = NULL;
-            TRY(open_new(cli_config(b->config), &b->e, err));
-            depot_save_no_envelopes(b->e->depot);
-        }
-        run_job(b, i);
-    }
+    b->pile.is_quiet = true; /* each has its line */
+    TRY(pile_each(&b->pile, NULL, is_own, on_job, b, err));
     enum successor_outcome work = b->terms.dry_run ? SUCCESSOR_DUE : SUCCESSOR_MADE;
     (void)fprintf(
         stderr,
@@ -254,15 +258,11 @@ int verb_reseal(int argc, char **argv)
     struct batch b = {.lock = -1};
     struct err err = {0};
     const struct cli_option options[] = {
-        {"owner-key", .value = &b.owner_key},
-        {"out", .value = &b.terms.folder},
-        {"replace", .list = &b.replace},
-        {"drop", .list = &b.drop},
-        {"all", .flag = &b.terms.all},
-        {"expires", .value = &b.expires},
-        {"dry-run", .flag = &b.terms.dry_run},
-        {"config", .value = &b.config},
-        {"json", .flag = &b.json},
+        {"owner-key", .value = &b.owner_key}, {"out", .value = &b.terms.folder},
+        {"replace", .list = &b.replace},      {"drop", .list = &b.drop},
+        {"all", .flag = &b.terms.all},        {"newest", .flag = &b.is_newest},
+        {"expires", .value = &b.expires},     {"dry-run", .flag = &b.terms.dry_run},
+        {"config", .value = &b.config},       {"json", .flag = &b.json},
     };
     int code =
         cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &b.inputs);
@@ -272,9 +272,7 @@ int verb_reseal(int argc, char **argv)
         return cli_usage("reseal: --owner-key, --out and envelopes or their folder are needed");
     code = run(&b, &err) == 0 ? b.exit_code : cli_fail(&err, b.json);
     open_free(b.e);
-    for (size_t i = 0; i < b.count; i++)
-        document_unref(b.jobs[i].envelope);
-    folder_done(&b.files);
+    pile_done(&b.pile);
     ed25519_key_free(b.owner);
     if (b.lock >= 0)
         (void)close(b.lock);

@@ -159,7 +159,10 @@ static int seal_anew(struct making *m, struct err *err)
 static int make(struct making *m, struct bytes note, struct err *err)
 {
     /* Twice: the servers may lack the note, or this client the policy that judges it. */
-    (void)!depot_offer(m->e->depot, note, "the file", NULL);
+    bool is_taken = depot_offer(m->e->depot, note, "the file", NULL) == 0;
+    if (is_taken && m->terms->is_newest && plan(m, &(struct err){0}) == 0 &&
+        (m->result->outcome != SUCCESSOR_DUE || m->terms->dry_run))
+        return 0;
     TRY(ask_servers(m, err));
     int rc = depot_offer(m->e->depot, note, "the file", err);
     if (rc != 0 && rc != ERR_EXPIRED) /* they may have it renewed */

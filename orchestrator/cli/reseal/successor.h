@@ -15,6 +15,7 @@ struct successor_terms {
     uint64_t span_ms; /* 0: it ends when the old one does */
     bool all;         /* also where no member changes */
     bool dry_run;
+    bool is_newest; /* the given one is: no server is asked about it, unless it is to be opened */
 };
 
 enum successor_outcome { SUCCESSOR_NEEDLESS, SUCCESSOR_THERE, SUCCESSOR_DUE, SUCCESSOR_MADE };
