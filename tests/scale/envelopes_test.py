@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import sys
 import time
 import unittest
@@ -16,6 +17,7 @@ from enfilade_ref import proto, wire
 
 ENVELOPES, POLICIES = int(sys.argv.pop(1)), int(sys.argv.pop(1))
 FILLED = ("c1", "n3")  # every walk needs n3
+BRIEF = 7  # envelopes that end tomorrow
 RESEALED, FRAIL = (f"f{i:031x}" for i in range(2))
 
 
@@ -72,15 +74,19 @@ class Envelopes(unittest.TestCase):
     def fill(self):
         self.publish("resealed-2", self.copy(RESEALED, 2))
         self.publish("frail", self.copy(FRAIL, 1, "node: n3", "node: gone"))
+        issued, expires = (time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + days * small.DAY)) for days in (-9, 0.9))
+        for i in range(BRIEF):
+            self.publish(f"brief-{i}", self.copy(f"e{i:031x}", 1, re.search(r"issued: .*\nexpires: .*", self.text)[0],
+                                                 f"issued: {issued}\nexpires: {expires}"))
         self.w.localnet("start")
         self.opens()
-        self.logged("2 new documents from .*/envelopes")
+        self.logged(f"{2 + BRIEF} new documents from .*/envelopes")
         began = time.monotonic()
         many = self.w.dir / "many"
         many.mkdir()
         for i in range(ENVELOPES):
             (many / f"e{i}.note").write_text(self.copy(f"a{i:031x}", 1, "policy: plain", f"policy: p{i % POLICIES}"))
-        self.bulk.rename(self.w.dir / "few")  # the first two are in the stores alone from now on
+        self.bulk.rename(self.w.dir / "few")  # the first ones are in the stores alone from now on
         many.rename(self.bulk)
         self.logged(f"{ENVELOPES} new documents from", 20 + ENVELOPES // 100)
         print(f"{ENVELOPES} envelopes signed and taken in {time.monotonic() - began:.0f} s", flush=True)
@@ -113,7 +119,7 @@ class Envelopes(unittest.TestCase):
         worst = json.loads(done.out)[0]
         self.assertEqual((done.code, worst["id"], worst["lacks"], worst["lost"]), (4, FRAIL, 1, ["gone"]))
         self.assertIn("only its 1024 worst", done.err)
-        self.assertIn("the network has lost 1 more than it bears", self.w.enfilade("network", "status").out)
+        world.until(lambda: "the network has lost 1 more than it bears" in self.w.enfilade("network", "status").out, 10, "the census knows it")
 
     def check_generations(self):
         self.publish("rival", self.copy("a" + "0" * 30 + "1", 1, "operation: unlock", "operation: other"))
@@ -134,14 +140,53 @@ class Envelopes(unittest.TestCase):
         world.until(lambda: self.served("c1", name) == [second.read_text()], 30, "c1 hands out generation 2")
         self.opens()
 
+    def check_unasked(self):
+        """With --newest a server is asked about the first alone: it has a newer generation of the last."""
+        files = [self.w.tmp / name for name in ("first.note", "last.note")]
+        files[0].write_text(self.copy("b" * 32))
+        files[1].write_text(self.copy(RESEALED, 1))
+        for options, generation in ((["--newest"], 1), ([], 2)):
+            done = self.w.enfilade("reseal", "--owner-key", self.w.net / "keys/owner-dba.pem", "--out", self.w.tmp, "--json", *options, *files)
+            self.assertEqual([json.loads(line).get("generation") for line in done.out.splitlines()], [1, generation], done.out)
+
+    def check_endings(self):
+        """Of envelopes that are in the stores alone."""
+        def endings():
+            return [[(e["type"], e["version"]) for e in row["endings"] if "envelope" in e["type"]] for row in map(self.w.status().get, FILLED)]
+        world.until(lambda: endings() == 2 * [4 * [("envelope", 1)] + [("envelope-more", BRIEF - 4)]], 10, "both know what ends")
+        self.assertIn(f"{BRIEF - 4} more envelopes expire, the first at", self.w.enfilade("network", "status").out)
+
+    def check_names(self):
+        """For an auditor who has the envelope in the folder of envelopes alone."""
+        documents = self.w.tmp / "audited"
+        shutil.copytree(self.w.net / "config", documents, ignore=shutil.ignore_patterns("envelope*"))
+        (documents / "envelopes").symlink_to(self.bulk)
+        text = re.sub(r"(?m)^documents: .*", f"documents: {documents}", re.sub(r"(?m)^state: .*\n", "", self.w.config().read_text()))
+        self.w.config("auditor").write_text(re.sub(r"envelope: \w+", "envelope: " + "0" * 32, text))
+        report = json.loads(self.w.enfilade("audit", "report", "--json", config="auditor").out)
+        self.assertEqual((report[0]["operation"], report[0]["outcome"]), ("unlock", "granted"))
+
+    def check_withdrawal(self):
+        self.publish("resealed-2", self.copy(RESEALED, 2))
+        for name in ("resealed-2.note", "second.note"):
+            (self.bulk / name).rename(self.w.net / "config" / name)
+        self.w.run("document", "status", "--network", self.w.net, "--withdraw-older")
+        self.logged(r"\b2 withdrawn or renewed envelopes are deleted", 20)
+        self.assertEqual(self.served("c1", RESEALED), [self.copy(RESEALED, 2)])
+        self.opens()
+
     def test_story(self):
         self.make_policies()
         self.fill()
         self.restart()
         self.check_recall()
         self.check_margins()
+        self.check_endings()
         self.check_generations()
+        self.check_unasked()
         self.check_reseal()
+        self.check_names()
+        self.check_withdrawal()
         for node in FILLED:
             self.cost(node, "at the end")
 
