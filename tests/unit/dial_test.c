@@ -25,7 +25,8 @@ static union {
     uv_stream_t stream;
     uv_tcp_t tcp;
 } listener;
-static unsigned port;
+static unsigned port, accepted;
+static struct dial_pool *pool; /* NULL, but for those who dial ahead */
 
 /* ---- the node */
 
@@ -42,6 +43,7 @@ static void on_connection(uv_stream_t *s, int status)
 {
     struct conn *c = NULL;
     assert_int_equal(status, 0);
+    accepted++;
     assert_int_equal(conn_accept(&loop, s, server_tls, PLENTY_MS, &server_events, NULL, &c), 0);
 }
 
@@ -65,7 +67,7 @@ static int setup(void **state)
     server_tls = make_context(true, &net.node, &net.device_ca);
     client_tls = make_context(false, &net.device, &net.identity);
     assert_int_equal(uv_loop_init(&loop), 0);
-    port = 0;
+    port = accepted = 0;
     listen_at("127.0.0.1");
     return 0;
 }
@@ -73,6 +75,8 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     (void)state;
+    dial_pool_free(pool);
+    pool = NULL;
     uv_close(&listener.handle, NULL);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&loop), 0);
@@ -122,16 +126,20 @@ static bool allowed(void *arg, enum message_type type)
 
 static const struct dial_events events = {on_ready, on_message, on_close, allowed};
 
-/* "%u" in the addresses is the node's port. */
+/* "%u" in the addresses is the node's port. x NULL: ahead. */
 static void begin(struct caller *x, const char *first, const char *second, const char *source)
 {
     char addresses[2][64];
     struct roster_node node = {.name = "n1", .addresses = addresses, .address_count = second != NULL ? 2 : 1};
-    struct dial_target to = {.node = &node, .source = source};
+    struct dial_target to = {.node = &node, .source = source, .pool = pool};
     node.identity.der = net.identity.cert.p;
     node.identity.len = net.identity.cert.len;
     (void)snprintf(addresses[0], sizeof(addresses[0]), "%s:%u", first, port);
     (void)snprintf(addresses[1], sizeof(addresses[1]), "%s:%u", second != NULL ? second : "", port);
+    if (x == NULL) {
+        dial_ahead(&loop, client_tls, &to);
+        return;
+    }
     *x = (struct caller){.ready = 0};
     x->closed = dial_start(&loop, client_tls, &to, &events, x, &x->dial, &x->why) != 0;
 }
@@ -230,10 +238,65 @@ static void without_a_way_is_another_thing_than_refused(void **state)
     check_lost(&x, ERR_CLOSED, "cannot connect to 127.0.0.3: connection refused");
 }
 
+/* Both ends are on this loop, and loopback delivers at once: a handshake takes a few rounds. */
+static void let_it_run(void)
+{
+    for (int i = 0; i < 100; i++)
+        (void)uv_run(&loop, UV_RUN_NOWAIT);
+}
+
+static void what_was_dialled_ahead_is_taken_over(void **state)
+{
+    (void)state;
+    assert_int_equal(dial_pool_new(&pool), 0);
+    for (unsigned is_ready = 0; is_ready < 2; is_ready++) {
+        begin(NULL, "127.0.0.1", NULL, NULL);
+        begin(NULL, "127.0.0.1", NULL, NULL);
+        if (is_ready)
+            let_it_run();
+        struct caller x = call("127.0.0.1", NULL, NULL);
+        check_found(&x, "127.0.0.1");
+        let_it_run();
+        assert_int_equal(accepted, is_ready + 1);
+    }
+}
+
+static void a_failure_ahead_is_met_by_who_dials(void **state)
+{
+    (void)state;
+    assert_int_equal(dial_pool_new(&pool), 0);
+    for (unsigned has_failed = 0; has_failed < 2; has_failed++) {
+        begin(NULL, "127.0.0.3", NULL, NULL);
+        begin(NULL, "nobody.test", NULL, NULL);
+        if (has_failed)
+            let_it_run();
+        struct caller x = call("127.0.0.3", NULL, NULL);
+        check_lost(&x, ERR_CLOSED, "connection refused");
+        x = call("nobody.test", NULL, NULL);
+        check_lost(&x, ERR_UNAVAILABLE, "'nobody.test'");
+    }
+}
+
+static void a_settled_pool_has_no_half_handshake(void **state)
+{
+    (void)state;
+    assert_int_equal(dial_pool_new(&pool), 0);
+    begin(NULL, "127.0.0.1", NULL, NULL);
+    dial_pool_settle(pool);
+    let_it_run();
+    unsigned before = accepted;
+    struct caller x = call("127.0.0.1", NULL, NULL);
+    check_found(&x, "127.0.0.1");
+    assert_int_equal(accepted, before + 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(both_versions_are_tried, setup, teardown),
+        cmocka_unit_test_setup_teardown(what_was_dialled_ahead_is_taken_over, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_failure_ahead_is_met_by_who_dials, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_settled_pool_has_no_half_handshake, setup, teardown),
         cmocka_unit_test_setup_teardown(a_node_that_moved_is_found, setup, teardown),
         cmocka_unit_test_setup_teardown(an_unknown_name_may_be_known_later, setup, teardown),
         cmocka_unit_test_setup_teardown(a_silent_name_server_is_passed_by, setup, speak),
