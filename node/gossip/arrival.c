@@ -120,8 +120,6 @@ void author_grew(struct gossip *g, struct author *a, const struct tree_head *new
         a->held = *newest;
         a->recent[a->recent_at] = *newest;
         a->recent_at = (uint8_t)((a->recent_at + 1) % RECENT_MAX);
-        if (a->node != ME)
-            push_author(g, a);
         frontier_changed(g, a);
     }
     doubts_check(g, a);
@@ -283,7 +281,11 @@ void arrival_stored(struct gossip *g, uint64_t id, enum gossip_result result, ui
     else
         answer(g, &j, result, a->held.size, false);
     next_waiting(g, a);
-    if (result == GOSSIP_STORED || result == GOSSIP_KNOWN)
+    if (!j.has_request)
+        pull_stored(g, a);
+    if (result == GOSSIP_STORED && j.has_request && !a->whole) /* the rest is on its way: it need not come twice */
+        pull_soon(g, a, GRACE_MS);
+    else if (result == GOSSIP_STORED || result == GOSSIP_KNOWN)
         pull_try(g, a);
     else
         pull_soon(g, a, jittered(g, GOSSIP_CHANGES_MS));

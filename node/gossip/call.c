@@ -136,15 +136,20 @@ int peers_choose(struct gossip *g)
     return 0;
 }
 
+void peer_later(struct gossip *g, struct peer *p, uint64_t at_ms)
+{
+    if (at_ms < p->wake_at)
+        p->wake_at = at_ms;
+    wake_at(g, p->wake_at);
+}
+
 bool peer_can_call(struct gossip *g, struct peer *p)
 {
     if (p->flags == 0 || p->call_count >= GOSSIP_CALLS_PER_PEER)
         return false;
     if (g->now >= p->retry_at)
         return true;
-    if (p->retry_at < p->wake_at)
-        p->wake_at = p->retry_at;
-    wake_at(g, p->wake_at);
+    peer_later(g, p, p->retry_at);
     return false;
 }
 
@@ -153,7 +158,8 @@ struct gossip_call *call_begin(struct gossip *g, struct peer *p, enum call_type 
     struct gossip_call *c = p->calls;
     while (c->type != CALL_NONE)
         c++;
-    *c = (struct gossip_call){.id = ++g->last_id << NODE_BITS | p->node, .type = type, .author = author};
+    *c = (struct gossip_call){
+        .id = ++g->last_id << NODE_BITS | p->node, .type = type, .author = author, .began_ms = g->now};
     p->call_count++;
     return c;
 }
@@ -193,15 +199,13 @@ void peer_failed(struct gossip *g, struct peer *p)
     if (p->retry_at <= g->now) /* the calls that were under way together fail together: once */
         p->retry_ms = doubled(p->retry_ms);
     p->retry_at = g->now + jittered(g, p->retry_ms);
-    p->wake_at = p->retry_at < p->wake_at ? p->retry_at : p->wake_at;
-    wake_at(g, p->wake_at);
+    peer_later(g, p, p->retry_at);
 }
 
 void edge_later(struct gossip *g, struct peer *p, struct edge *e, uint64_t ms)
 {
     e->retry_at = g->now + (ms < 1 ? 1 : ms > GOSSIP_RETRY_MAX_MS ? GOSSIP_RETRY_MAX_MS : ms);
-    p->wake_at = e->retry_at < p->wake_at ? e->retry_at : p->wake_at;
-    wake_at(g, p->wake_at);
+    peer_later(g, p, e->retry_at);
 }
 
 void edge_failed(struct gossip *g, struct peer *p, struct edge *e)

@@ -13,6 +13,7 @@ int gossip_new(const struct gossip_settings *s, struct gossip **ret)
     g->wake_at = NEVER;
     g->recover_at = NEVER;
     g->round_ms = GOSSIP_ROUND_MS;
+    g->late_ms = GOSSIP_LATE_MS;
     int rc = 0;
     if (s->like != NULL)
         g->registry = registry_ref(s->like->registry);
@@ -52,17 +53,16 @@ void gossip_free(struct gossip *g)
 
 /* ---- who gets what first */
 
-/* Forks before everything, then the questions at start, the own log, what is passed on, frontiers. */
+/* Forks before everything, then the questions at start, the own log, frontiers. */
 static void peer_serve(struct gossip *g, struct peer *p)
 {
     if (g->stage == STAGE_IDLE || p->flags == 0)
         return;
     fork_send(g, p);
     boot_ask(g, p);
-    for (uint32_t i = 0; i < g->author_count && peer_can_call(g, p); i++) {
-        struct author *a = g->authors[i];
-        push_peer(g, p, a);
-        struct edge *e = edge_find(a, p);
+    push_peer(g, p);
+    for (uint32_t i = 0; i < g->author_count; i++) {
+        struct edge *e = edge_find(g->authors[i], p);
         if (e != NULL && e->retry_at > g->now)
             edge_later(g, p, e, e->retry_at - g->now); /* not forgotten */
     }
@@ -194,6 +194,7 @@ void gossip_start(struct gossip *g, uint64_t now_ms)
     if (g->stage != STAGE_IDLE)
         return;
     g->stage = STAGE_ASKING;
+    g->batch_phase_ms = 2 * jittered(g, GOSSIP_BATCH_MS);
     if (g->halted)
         ACT(g, .type = GOSSIP_HALT, .author = ME);
     start_check(g);
@@ -211,6 +212,12 @@ void gossip_own(struct gossip *g, const struct tree_head *head, uint64_t now_ms)
     round_check(g);
 }
 
+void gossip_hurry(struct gossip *g, uint64_t now_ms)
+{
+    enter(g, now_ms);
+    round_wake(g, NEVER);
+}
+
 void gossip_connected(struct gossip *g, uint32_t node, uint64_t now_ms)
 {
     enter(g, now_ms);
@@ -218,7 +225,7 @@ void gossip_connected(struct gossip *g, uint32_t node, uint64_t now_ms)
     if (p == NULL)
         return;
     p->connected = true;
-    p->retry_at = p->retry_ms = 0;
+    p->rests_until = p->retry_at = p->retry_ms = 0;
     p->full_at = g->now;
     peer_forget(g, p);
     for (uint32_t i = 0; i < g->author_count; i++) {
@@ -266,7 +273,6 @@ void gossip_on_get(struct gossip *g, uint32_t peer, uint64_t request, uint32_t a
 {
     enter(g, now_ms);
     struct author *a = author_find(g, author);
-    struct peer *p = peer_find(g, peer);
     bool is_held = a != NULL && (a->held.size > from || author == peer); /* the asker's own: the store knows */
     if (!is_held || a->frozen) {
         enum gossip_result why = a == NULL ? GOSSIP_UNKNOWN : a->frozen ? GOSSIP_FROZEN : GOSSIP_KNOWN;
@@ -274,9 +280,6 @@ void gossip_on_get(struct gossip *g, uint32_t peer, uint64_t request, uint32_t a
             .size = a != NULL ? a->held.size : 0);
         return;
     }
-    struct edge *e = p != NULL ? edge_get(a, p) : NULL;
-    if (e != NULL)
-        e->flags &= (uint8_t)~EDGE_LAZY; /* it missed something: this edge brings it the next one */
     ACT(g, .type = GOSSIP_ANSWER_GET, .request = request, .peer = peer, .author = author, .from = from);
 }
 
@@ -318,8 +321,7 @@ static void is_busy(struct gossip *g, struct peer *p, const struct gossip_call *
     peer_answered(g, p);
     without_answer(g, p, c);
     *at = g->now + ms + 1;
-    p->wake_at = *at < p->wake_at ? *at : p->wake_at;
-    wake_at(g, *at);
+    peer_later(g, p, *at);
 }
 
 void gossip_answered(struct gossip *g, uint64_t number, enum gossip_result result, uint64_t size, bool cosigned,
@@ -453,6 +455,11 @@ void gossip_peer(const struct gossip *g, uint32_t peer, struct gossip_peer *ret)
     const struct author *me = author_find(g, ME);
     const struct edge *e = me != NULL ? edge_find(me, p) : NULL;
     *ret = (struct gossip_peer){.connected = p->connected, .acked = e != NULL ? e->acked : 0, .seen_ms = p->seen_ms};
+}
+
+uint64_t gossip_due_ms(const struct gossip *g)
+{
+    return g->stage == STAGE_IDLE ? NEVER : g->wake_at;
 }
 
 bool gossip_is_ready(const struct gossip *g)

@@ -8,8 +8,8 @@
  *
  * A log is known by its size and root. Nodes are numbered by the core (gossip_roster) in a table that only grows.
  *
- *   own log:  own head ──► SEND_SEGMENT to every mirror ──► cosignatures ──► q of them: CONFIRMED, next round
- *   others':  segment ──► STORE ──► stored ──► COSIGN ──► cosigned ──► ANSWER_SEGMENT (and relay, above 17 nodes)
+ *   own log:  own head ──► SEND_SEGMENT to the mirrors ──► cosignatures ──► q of them: CONFIRMED, next round
+ *   others':  segment ──► STORE ──► stored ──► COSIGN ──► cosigned ──► ANSWER_SEGMENT
  *   repair:   FRONTIER at a (re)connection, every 30 s, and after changes; who is behind asks with SEND_GET
  *   start:    FRONTIER with notes to all mirrors ──► q answers: READY, or RECOVER first; before, nothing is signed
  *   fork:     two roots for one size, or a segment that does not continue what is stored: SEARCH ──► fork found
@@ -20,8 +20,12 @@
  * the note that goes with SEND_SEGMENT is head's, never a newer one. At most GOSSIP_CALLS_PER_PEER calls to a peer are
  * unanswered; a slow peer is a cursor (what it has acknowledged), never a queue. A peer that fails is tried again after
  * a time that doubles from GOSSIP_RETRY_MIN_MS to GOSSIP_RETRY_MAX_MS, with jitter. A frozen author's log is neither
- * stored further nor cosigned. Above GOSSIP_DIRECT_MAX nodes a head goes to the author's mirrors and the overlay's
- * neighbours (gossip_neighbours), who pass it on; an edge that only brought what was known becomes lazy. */
+ * stored further nor cosigned.
+ *
+ * A segment costs much the same with one entry as with a hundred, so only a quorum gets each head at once. A mirror
+ * whose cosignature was not needed rests for GOSSIP_REST_MS and then gets all in one segment; sooner when a round is
+ * late. Above GOSSIP_DIRECT_MAX nodes not everybody is a mirror of every log. There the others hear of news from their
+ * neighbours (gossip_neighbours) and fetch it; telling, fetching and resting all go by GOSSIP_BATCH_MS. */
 #ifndef ENFILADE_NODE_GOSSIP_GOSSIP_H
 #define ENFILADE_NODE_GOSSIP_GOSSIP_H
 
@@ -33,6 +37,9 @@
 #define GOSSIP_DIRECT_MAX 17u
 #define GOSSIP_DEGREE 8u
 #define GOSSIP_ROUND_MS 100u
+#define GOSSIP_LATE_MS 20u /* a round is late when it takes so much longer than the last one */
+#define GOSSIP_REST_MS 150u
+#define GOSSIP_BATCH_MS 4000u
 #define GOSSIP_FRONTIER_MS 30000u
 #define GOSSIP_CHANGES_MS 1000u
 #define GOSSIP_PAGE_MAX 128u /* items of one frontier message, so that it fits with notes of 16 cosignatures */
@@ -139,8 +146,9 @@ void gossip_damaged(struct gossip *g, uint32_t author);
 void gossip_forget(struct gossip *g, uint32_t author);
 /* Begins the questions; with no other mirror in the roster: READY at once. Without a roster: never. */
 void gossip_start(struct gossip *g, uint64_t now_ms);
-void gossip_tick(struct gossip *g, uint64_t now_ms);                              /* about every 20 ms */
+void gossip_tick(struct gossip *g, uint64_t now_ms); /* within about 20 ms of gossip_due_ms; sooner does no harm */
 void gossip_own(struct gossip *g, const struct tree_head *head, uint64_t now_ms); /* the own log has signed this */
+void gossip_hurry(struct gossip *g, uint64_t now_ms); /* the node is about to stop: its mirrors' rests end now */
 void gossip_connected(struct gossip *g, uint32_t peer, uint64_t now_ms); /* a session with peer begins (again) */
 /* A checkpoint of author was shown somewhere (a receipt at the door) and verified. */
 void gossip_shown(struct gossip *g, uint32_t author, const struct tree_head *head, uint64_t now_ms);
@@ -189,6 +197,7 @@ struct gossip_peer {
     uint64_t seen_ms; /* last answer; 0: never */
 };
 void gossip_peer(const struct gossip *g, uint32_t peer, struct gossip_peer *ret);
+uint64_t gossip_due_ms(const struct gossip *g); /* when a tick has something to do; UINT64_MAX: never */
 bool gossip_is_ready(const struct gossip *g);
 unsigned gossip_ready_count(const struct gossip *g, unsigned *ret_needed); /* mirrors that answered at start */
 const struct tree_head *gossip_confirmed(const struct gossip *g);          /* size 0: none yet */

@@ -7,7 +7,7 @@
  *   state.c    finds authors, edges, roles; when to look again
  *   call.c     peers and what is under way to them; back-off
  *   fork.c     heads that do not fit: SEARCH, frozen authors, the flood
- *   round.c    the own log's rounds; segments pushed, own and relayed
+ *   round.c    the own log's rounds; segments pushed to its mirrors
  *   pull.c     frontiers, claims, GET
  *   arrival.c  segments that came: stored, cosigned, answered
  *   boot.c     the questions at start, recovery, READY
@@ -62,11 +62,10 @@ size_t sheet_mirrors(const struct sheet *s, uint32_t *ret, size_t max); /* nodes
 /* ---- state */
 enum {
     EDGE_ACKED = 1,    /* `acked` is what the peer said, not a guess */
-    EDGE_LAZY = 2,     /* overlay: this edge only brought what was known */
-    EDGE_SENDING = 4,  /* a segment is on its way */
-    EDGE_FORK = 8,     /* the peer has acknowledged the fork */
-    EDGE_FORKING = 16, /* the fork is on its way */
-    EDGE_DIFFERS = 32, /* the peer says another root for our size */
+    EDGE_SENDING = 2,  /* a segment is on its way */
+    EDGE_FORK = 4,     /* the peer has acknowledged the fork */
+    EDGE_FORKING = 8,  /* the fork is on its way */
+    EDGE_DIFFERS = 16, /* the peer says another root for our size */
 };
 struct edge {
     uint64_t acked;         /* the peer holds this much */
@@ -103,6 +102,8 @@ struct author {
     uint64_t pulling[2];                 /* calls: the second when the first is silent */
     uint64_t second_at;
     uint64_t pull_at;
+    uint64_t wanted;   /* what the peer that was asked last had claimed */
+    uint64_t batch_at; /* no GET before: the last one brought all that was wanted */
 };
 
 enum { PEER_USED = 1, PEER_NEIGHBOUR = 2, PEER_MIRROR = 4 };
@@ -111,7 +112,7 @@ struct gossip_call {
     uint64_t id;
     enum call_type type;
     uint32_t author;
-    uint64_t from;
+    uint64_t from, began_ms;
     struct tree_head head;
 };
 struct peer {
@@ -125,6 +126,7 @@ struct peer {
     uint64_t boot_size; /* of the own log, by its answer */
     uint32_t boot_after, mine_after, theirs_after;
     uint64_t seen_ms, retry_at, wake_at, full_at, changes_at, changed_ms;
+    uint64_t rests_until; /* a mirror is sent no head before; 0: it does not rest */
     uint32_t retry_ms;
     struct gossip_call calls[GOSSIP_CALLS_PER_PEER];
 };
@@ -162,7 +164,8 @@ struct gossip {
     struct peer *peers[SLOTS_MAX];
     struct round rounds[ROUNDS_MAX]; /* oldest first */
     unsigned round_count;
-    uint64_t round_ms;
+    uint64_t round_ms, late_ms;
+    uint64_t batch_phase_ms; /* where this node's batches begin, so that not all nodes fetch at once */
     struct tree_head confirmed;
     struct tree_head best; /* of the own log, by the answers at start */
     uint32_t best_peer;
@@ -200,6 +203,7 @@ struct gossip_call *call_begin(struct gossip *g, struct peer *p, enum call_type 
 bool call_end(struct gossip *g, uint64_t id, struct peer **ret_peer, struct gossip_call *ret);
 void peer_answered(struct gossip *g, struct peer *p);
 void peer_failed(struct gossip *g, struct peer *p);
+void peer_later(struct gossip *g, struct peer *p, uint64_t at_ms); /* it is served again then */
 void edge_failed(struct gossip *g, struct peer *p, struct edge *e);
 void edge_later(struct gossip *g, struct peer *p, struct edge *e, uint64_t ms);
 
@@ -215,11 +219,12 @@ bool fork_found(struct gossip *g, struct author *a); /* true: it is the own log,
 void fork_send(struct gossip *g, struct peer *p);
 
 /* ---- round.c */
+void round_wake(struct gossip *g,
+                uint64_t by_ms); /* rests that would end by then end now; all who are due are sent the newest round */
 void round_check(struct gossip *g); /* begin one? confirmed? */
 void round_roster(struct gossip *g, struct sheet *former);
 void rounds_free(struct gossip *g);
-void push_author(struct gossip *g, struct author *a); /* to everybody who is due */
-void push_peer(struct gossip *g, struct peer *p, struct author *a);
+void push_peer(struct gossip *g, struct peer *p); /* the own log, if it is due */
 void push_answered(struct gossip *g, struct peer *p, const struct gossip_call *c, enum gossip_result result,
                    uint64_t size, bool cosigned, uint64_t retry_after_ms);
 void push_failed(struct gossip *g, struct peer *p, const struct gossip_call *c);
@@ -236,6 +241,7 @@ void peer_forget(struct gossip *g, struct peer *p); /* what it said it holds */
 void claim(struct gossip *g, struct peer *p, uint32_t node, const struct tree_head *head, bool is_signed);
 void pull_soon(struct gossip *g, struct author *a, uint64_t ms);
 void pull_try(struct gossip *g, struct author *a);
+void pull_stored(struct gossip *g, struct author *a); /* what a GET brought is stored */
 void pull_over(struct author *a, const struct gossip_call *c);
 void pull_answered(struct gossip *g, struct peer *p, const struct gossip_call *c, enum gossip_result result,
                    uint64_t size, uint64_t retry_after_ms);

@@ -2,8 +2,13 @@
  *
  * A full exchange goes page by page, ours and theirs in the same calls: at a (re)connection and every
  * GOSSIP_FRONTIER_MS; it forgets first what the peer said, so a peer that lost its disk is not believed for long. In
- * between, what a peer does not know yet is told it at most every GOSSIP_CHANGES_MS. */
+ * between, what a peer does not know yet is told it at most every GOSSIP_CHANGES_MS.
+ *
+ * In an overlay this is how a log reaches those who are not its mirrors. What it costs a node is bounded by time, not
+ * by entries: in GOSSIP_BATCH_MS two exchanges with each neighbour and one GET for each log that has grown. */
 #include "node/gossip/inside.h"
+
+#define TELL_MS (GOSSIP_BATCH_MS / 2)
 
 /* ---- what a peer says */
 
@@ -48,6 +53,14 @@ void pull_soon(struct gossip *g, struct author *a, uint64_t ms)
     if (g->now + ms < a->pull_at)
         a->pull_at = g->now + ms;
     wake_at(g, a->pull_at);
+}
+
+/* All logs wait for the same moment, and so share a commit. A peer that brings less than it claimed earns no pause: it
+ * could keep this node behind for ever, one old head at a time. */
+void pull_stored(struct gossip *g, struct author *a)
+{
+    if (sheet_is_overlay(g->sheet) && a->whole && a->held.size >= a->wanted)
+        a->batch_at = g->now + GOSSIP_BATCH_MS - (g->now + g->batch_phase_ms) % GOSSIP_BATCH_MS;
 }
 
 static bool is_asked(const struct author *a, const struct peer *p)
@@ -98,12 +111,18 @@ void pull_try(struct gossip *g, struct author *a)
         return;
     }
     struct peer *p = best_source(g, a, &later);
+    if (later && g->now < a->batch_at &&
+        a->doubt_count == 0) { /* a head that waits to be compared does not wait long */
+        pull_soon(g, a, a->batch_at - g->now);
+        return;
+    }
     if (p == NULL && later)
         pull_soon(g, a, GRACE_MS);
     if (p == NULL)
         return;
     struct gossip_call *c = call_begin(g, p, CALL_GET, a->node);
     c->from = a->held.size;
+    a->wanted = edge_find(a, p)->claimed;
     a->pulling[a->pulling[0] != 0] = c->id;
     a->second_at = g->now + SECOND_MS;
     if (!is_second)
@@ -253,7 +272,7 @@ void frontier_changed(struct gossip *g, const struct author *a)
         struct peer *p = g->peers[i];
         if (p == NULL || (p->flags & PEER_NEIGHBOUR) == 0 || is_told(a, edge_find(a, p)))
             continue;
-        uint64_t due = p->changed_ms + GOSSIP_CHANGES_MS;
+        uint64_t due = p->changed_ms + (sheet_is_overlay(g->sheet) ? TELL_MS : GOSSIP_CHANGES_MS);
         due = due > g->now + GRACE_MS ? due : g->now + GRACE_MS;
         p->changes_at = due < p->changes_at ? due : p->changes_at;
         wake_at(g, p->changes_at);
@@ -276,6 +295,14 @@ static size_t page_end(const struct gossip *g, const struct gossip_item *items, 
     while (count > 0 && !is_author(g, items[count - 1].node))
         count--;
     return count;
+}
+
+/* The answer tells the news as well as a call would. While the peer keeps asking, it is not called. */
+static void told_by_answer(const struct gossip *g, struct peer *p)
+{
+    p->changed_ms = g->now + 2 * GRACE_MS; /* its next call comes first */
+    if (p->changes_at < p->changed_ms + TELL_MS)
+        p->changes_at = p->changed_ms + TELL_MS;
 }
 
 void frontier_request(struct gossip *g, uint32_t peer, uint64_t request, const struct gossip_item *items, size_t count,
@@ -312,6 +339,8 @@ void frontier_request(struct gossip *g, uint32_t peer, uint64_t request, const s
         }
         out[n++] = (struct gossip_item){.node = a->node, .head = *head};
     }
+    if (p != NULL && sheet_is_overlay(g->sheet) && !with_notes)
+        told_by_answer(g, p);
     ACT(g, .type = GOSSIP_ANSWER_FRONTIER, .request = request, .peer = peer, .items = out, .item_count = n,
         .after = after, .next = next, .with_notes = with_notes);
 }

@@ -1,5 +1,27 @@
-/* gossip_round: the own log's rounds, and segments pushed: the own ones to the mirrors, others' along the overlay. */
+/* gossip_round: the own log's rounds, and the segments that take them to its mirrors. */
 #include "node/gossip/inside.h"
+
+/* ---- rests
+ *
+ * Only a mirror whose cosignature came after the quorum rests. So those who made the last quorum never do, and they are
+ * the quickest without anybody keeping times. One that is dead or behind does not rest either; it backs off. */
+
+static uint64_t rest_ms(const struct gossip *g)
+{
+    return sheet_is_overlay(g->sheet) ? GOSSIP_BATCH_MS : GOSSIP_REST_MS;
+}
+
+void round_wake(struct gossip *g, uint64_t by_ms)
+{
+    for (unsigned i = 0; i < SLOTS_MAX; i++) {
+        struct peer *p = g->peers[i];
+        if (p == NULL)
+            continue;
+        if (p->rests_until <= by_ms)
+            p->rests_until = 0;
+        push_peer(g, p);
+    }
+}
 
 /* ---- rounds */
 
@@ -37,10 +59,8 @@ static void round_begin(struct gossip *g, const struct tree_head *head)
     if (g->round_count == ROUNDS_MAX)
         rounds_drop(g, 1);
     g->rounds[g->round_count++] = (struct round){.head = *head, .began_ms = g->now};
-    struct author *me = author_find(g, ME);
-    if (me != NULL)
-        push_author(g, me);
-    wake_at(g, g->now + g->round_ms);
+    round_wake(g, g->now + rest_ms(g) / 4); /* who begins with the others can win its place back */
+    wake_at(g, g->now + g->late_ms);
 }
 
 static bool has_quorum(const struct gossip *g, const struct sheet *s, uint64_t signed_by)
@@ -67,9 +87,10 @@ static bool is_confirmed(const struct gossip *g, const struct round *r)
 static void confirm(struct gossip *g, unsigned at)
 {
     struct round *r = &g->rounds[at];
-    uint64_t took = (g->now - r->began_ms) * 2;
+    uint64_t took = g->now - r->began_ms, twice = 2 * took;
     r->confirmed = true;
-    g->round_ms = took < GOSSIP_ROUND_MS ? GOSSIP_ROUND_MS : took < ROUND_LONGEST_MS ? took : ROUND_LONGEST_MS;
+    g->round_ms = twice < GOSSIP_ROUND_MS ? GOSSIP_ROUND_MS : twice < ROUND_LONGEST_MS ? twice : ROUND_LONGEST_MS;
+    g->late_ms = GOSSIP_LATE_MS + (took < GOSSIP_ROUND_MS ? took : GOSSIP_ROUND_MS);
     for (unsigned i = 0; i < r->former_count; i++)
         sheet_unref(r->former[i]);
     r->former_count = 0;
@@ -95,6 +116,10 @@ void round_check(struct gossip *g)
         }
     const struct author *me = author_find(g, ME);
     const struct round *r = newest(g);
+    if (r != NULL && !r->confirmed && g->now >= r->began_ms + g->late_ms)
+        round_wake(g, NEVER);
+    else if (r != NULL && !r->confirmed)
+        wake_at(g, r->began_ms + g->late_ms);
     if (me == NULL || me->held.size == 0 || (r != NULL && me->held.size <= r->head.size))
         return;
     if (r != NULL && !r->confirmed && g->now < r->began_ms + g->round_ms) {
@@ -121,67 +146,61 @@ void round_roster(struct gossip *g, struct sheet *former)
             r->former[r->former_count++] = sheet_ref(former);
     }
     rounds_drop(g, over);
+    for (unsigned i = 0; i < SLOTS_MAX; i++)
+        if (g->peers[i] != NULL)
+            g->peers[i]->rests_until = 0;
 }
 
 /* ---- pushes */
 
-/* What peer p is to get of author a now, if anything. */
-static bool is_due(const struct gossip *g, const struct peer *p, const struct author *a, const struct edge *e,
-                   struct tree_head *ret)
+/* Does the mirror lack the round's head, or the round its cosignature? */
+static bool lacks(const struct peer *p, const struct edge *e, const struct round *r)
 {
-    if (a->frozen || (e->flags & EDGE_SENDING) != 0 || g->now < e->retry_at)
-        return false;
-    bool passes_on = sheet_is_overlay(g->sheet) && (p->flags & PEER_NEIGHBOUR) != 0 && (e->flags & EDGE_LAZY) == 0;
-    if (a->node != ME) {
-        *ret = a->held;
-        return passes_on && is_author(g, a->node) && a->whole && a->previous < a->held.size &&
-               e->acked < a->held.size && e->claimed < a->held.size;
+    return e->acked < r->head.size || (e->acked == r->head.size && (r->signed_by >> p->slot & 1) == 0);
+}
+
+void push_peer(struct gossip *g, struct peer *p)
+{
+    const struct round *r = newest(g); /* NULL: not READY yet */
+    struct author *me = author_find(g, ME);
+    if (r == NULL || me == NULL || me->frozen || (p->flags & PEER_MIRROR) == 0 || !peer_can_call(g, p))
+        return;
+    struct edge *e = edge_get(me, p);
+    if (e == NULL || (e->flags & EDGE_SENDING) != 0 || g->now < e->retry_at || !lacks(p, e, r))
+        return;
+    if (g->now < p->rests_until) {
+        peer_later(g, p, p->rests_until);
+        return;
     }
-    const struct round *r = g->round_count > 0 ? &g->rounds[g->round_count - 1] : NULL;
-    if (r == NULL) /* not READY yet */
-        return false;
-    *ret = r->head;
-    if ((p->flags & PEER_MIRROR) != 0)
-        return e->acked < r->head.size || (e->acked == r->head.size && (r->signed_by >> p->slot & 1) == 0);
-    return passes_on && e->acked < r->head.size;
-}
-
-/* In the overlay only news is passed on, or a restart or one new node would have all neighbours
- * push the same history. A lazy edge is told by frontier, and is eager again when its peer has
- * to ask. */
-void push_peer(struct gossip *g, struct peer *p, struct author *a)
-{
-    struct tree_head head;
-    bool is_relay = a->node != ME; /* no edge is made where none is needed */
-    if ((is_relay && (!sheet_is_overlay(g->sheet) || (p->flags & PEER_NEIGHBOUR) == 0)) || !peer_can_call(g, p))
-        return;
-    struct edge *e = edge_get(a, p);
-    if (e == NULL || !is_due(g, p, a, e, &head))
-        return;
-    struct gossip_call *c = call_begin(g, p, CALL_SEGMENT, a->node);
-    uint64_t from = (e->flags & EDGE_ACKED) != 0 ? e->acked : a->previous;
-    if (a->node != ME && from < a->previous)
-        from = a->previous; /* only news is passed on; whoever lacks more asks for it */
-    c->head = head;
-    c->from = from < head.size ? from : head.size;
+    struct gossip_call *c = call_begin(g, p, CALL_SEGMENT, ME);
+    uint64_t from = (e->flags & EDGE_ACKED) != 0 ? e->acked : me->previous;
+    c->head = r->head;
+    c->from = from < r->head.size ? from : r->head.size;
     e->flags |= EDGE_SENDING;
-    ACT(g, .type = GOSSIP_SEND_SEGMENT, .peer = p->node, .author = a->node, .call = c->id, .from = c->from,
-        .head = head);
+    ACT(g, .type = GOSSIP_SEND_SEGMENT, .peer = p->node, .author = ME, .call = c->id, .from = c->from, .head = c->head);
 }
 
-void push_author(struct gossip *g, struct author *a)
+static void count_cosignature(struct gossip *g, struct peer *p, const struct gossip_call *c)
 {
-    for (unsigned i = 0; i < SLOTS_MAX; i++)
-        if (g->peers[i] != NULL)
-            push_peer(g, g->peers[i], a);
-}
-
-static void count_cosignature(struct gossip *g, const struct peer *p, const struct tree_head *head)
-{
-    for (unsigned i = 0; i < g->round_count; i++)
-        if (head_equal(&g->rounds[i].head, head))
-            g->rounds[i].signed_by |= UINT64_C(1) << p->slot;
+    bool is_needed = false;
+    for (unsigned i = 0; i < g->round_count; i++) {
+        struct round *r = &g->rounds[i];
+        if (!head_equal(&r->head, &c->head))
+            continue;
+        r->signed_by |= UINT64_C(1) << p->slot;
+        is_needed = !r->confirmed;
+    }
+    if (!is_needed && c->head.size <= g->confirmed.size)
+        p->rests_until = c->began_ms + rest_ms(g);
     round_check(g);
+}
+
+/* A round that has lost a mirror need not wait until it is late. */
+static void miss_cosignature(struct gossip *g)
+{
+    const struct round *r = newest(g);
+    if (r != NULL && !r->confirmed)
+        round_wake(g, NEVER);
 }
 
 /* The peer says it holds `size`. Whoever takes segments without getting on is given time. */
@@ -189,12 +208,12 @@ static void advance(struct gossip *g, struct peer *p, const struct gossip_call *
                     bool cosigned)
 {
     bool is_further = size > c->from || size >= c->head.size;
-    const struct author *a = author_find(g, c->author);
+    const struct author *a = author_find(g, ME);
     uint64_t held = a != NULL ? a->held.size : 0;
     e->acked = size < held ? size : held;
     e->flags |= EDGE_ACKED;
     e->strikes = is_further ? 0 : (uint8_t)(e->strikes + 1);
-    bool owes = size == c->head.size && !cosigned && c->author == ME && (p->flags & PEER_MIRROR) != 0;
+    bool owes = size == c->head.size && !cosigned && (p->flags & PEER_MIRROR) != 0;
     if (owes || e->strikes > 1) { /* one GAP is news, the second in a row is not */
         e->strikes = 1;
         edge_failed(g, p, e);
@@ -229,17 +248,11 @@ void push_answered(struct gossip *g, struct peer *p, const struct gossip_call *c
     e->flags &= (uint8_t)~EDGE_SENDING;
     switch (result) {
     case GOSSIP_KNOWN:
-        e->flags |= size >= c->head.size ? EDGE_LAZY : 0;
-        advance(g, p, c, e, size, cosigned);
-        break;
     case GOSSIP_STORED:
-        e->flags &= (uint8_t)~EDGE_LAZY;
         advance(g, p, c, e, size, cosigned);
         break;
     case GOSSIP_GAP:
         advance(g, p, c, e, size, false);
-        if (c->author != ME)
-            edge_later(g, p, e, GOSSIP_CHANGES_MS); /* it asks */
         break;
     case GOSSIP_BUSY:
         edge_later(g, p, e, retry_after_ms);
@@ -253,8 +266,10 @@ void push_answered(struct gossip *g, struct peer *p, const struct gossip_call *c
         edge_failed(g, p, e);
         break;
     }
-    if (cosigned && c->author == ME) /* last: the next round may begin, with edges that move e */
-        count_cosignature(g, p, &c->head);
+    if (cosigned) /* last: the next round may begin, with edges that move e */
+        count_cosignature(g, p, c);
+    else
+        miss_cosignature(g);
 }
 
 void push_failed(struct gossip *g, struct peer *p, const struct gossip_call *c)
@@ -266,4 +281,6 @@ void push_failed(struct gossip *g, struct peer *p, const struct gossip_call *c)
     e->flags &= (uint8_t) ~(c->type == CALL_FORK ? EDGE_FORKING : EDGE_SENDING);
     if (c->type == CALL_FORK) /* it goes before all else, but must not keep all else away */
         edge_failed(g, p, e);
+    else
+        miss_cosignature(g);
 }

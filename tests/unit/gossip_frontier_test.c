@@ -421,48 +421,62 @@ static void the_overlay_is_the_same_for_everybody(void **state)
         done(&o[k]);
 }
 
-static void heads_are_passed_on_and_edges_become_lazy(void **state)
+/* Ready among 24, with its neighbours in n. ret: an author that is none of them. */
+static uint32_t make_overlay(struct one *o, uint32_t n[GOSSIP_DEGREE])
 {
-    (void)state;
-    struct one o;
-    struct got f;
-    make(&o, 24);
-    gossip_start(o.g, o.now);
-    uint32_t n[GOSSIP_DEGREE], author = GOSSIP_NONE;
-    size_t count = gossip_neighbours(o.g, 0, n);
-    while (find(&o, GOSSIP_SEND_FRONTIER, GOSSIP_NONE, &f))
-        gossip_frontier(o.g, f.a.call, NULL, 0, true, GOSSIP_NONE, o.now);
-    assert_true(gossip_is_ready(o.g));
-    forget_decided(&o);
-    for (uint32_t a = 1; a < 24 && author == GOSSIP_NONE; a++) { /* an author that is no neighbour */
+    uint32_t author = GOSSIP_NONE;
+    make_ready(o, 24);
+    size_t count = gossip_neighbours(o->g, 0, n);
+    for (uint32_t a = 1; a < 24 && author == GOSSIP_NONE; a++) {
         author = a;
         for (size_t i = 0; i < count; i++)
             author = n[i] == a ? GOSSIP_NONE : author;
     }
-    struct tree_head h = head_of(author, 7, 0);
-    struct gossip_action st = push(&o, n[0], 1, author, 0, 7, h, GOSSIP_STORE);
-    gossip_stored(o.g, st.job, GOSSIP_STORED, 7, &h, o.now);
-    assert_false(find(&o, GOSSIP_SEND_SEGMENT, n[0], &f)); /* not back */
-    for (size_t i = 1; i < count; i++) {
-        struct gossip_action s = expect(&o, GOSSIP_SEND_SEGMENT, n[i]);
-        assert_int_equal(s.author, author);
-        assert_int_equal(s.from, 0);
-        gossip_answered(o.g, s.call, i == 1 ? GOSSIP_KNOWN : GOSSIP_STORED, 7, false, 0, o.now);
-    }
+    return author;
+}
+
+/* The GET that has been decided brings the log up to `to`. */
+static void bring(struct one *o, uint32_t peer, uint64_t to)
+{
+    struct gossip_action get = expect(o, GOSSIP_SEND_GET, peer);
+    struct tree_head h = head_of(get.author, to, 0);
+    gossip_got(o->g, get.call, get.from, to, &h, o->now);
+    gossip_stored(o->g, expect(o, GOSSIP_STORE, GOSSIP_NONE).job, GOSSIP_STORED, to, &h, o->now);
+}
+
+static void an_overlay_tells_and_fetches_in_batches(void **state)
+{
+    (void)state;
+    struct one o;
+    uint32_t n[GOSSIP_DEGREE], author = make_overlay(&o, n);
+    claims(&o, n[0], author, head_of(author, 7, 0));
+    tick(&o, 120);
+    bring(&o, n[0], 7); /* after a quiet time at once */
+    claims(&o, n[0], author, head_of(author, 9, 0));
+    claims(&o, n[0], author, head_of(author, 11, 0));
+    tick(&o, GOSSIP_BATCH_MS / 2);
+    assert_int_equal(expect(&o, GOSSIP_SEND_FRONTIER, n[1]).items[0].head.size, 7); /* told, not sent */
     expect_none(&o, GOSSIP_SEND_SEGMENT);
-    h = head_of(author, 9, 0);
-    st = push(&o, n[0], 2, author, 7, 9, h, GOSSIP_STORE);
-    gossip_stored(o.g, st.job, GOSSIP_STORED, 9, &h, o.now);
-    assert_false(find(&o, GOSSIP_SEND_SEGMENT, n[1], &f)); /* lazy: told, not sent */
-    assert_int_equal(expect(&o, GOSSIP_SEND_SEGMENT, n[2]).from, 7);
-    tick(&o, 1200);
-    struct gossip_action told = expect(&o, GOSSIP_SEND_FRONTIER, n[1]);
-    assert_int_equal(told.items[0].head.size, 9);
-    gossip_on_get(o.g, n[1], 3, author, 7, o.now); /* it lacked it: eager again */
-    h = head_of(author, 11, 0);
-    st = push(&o, n[0], 4, author, 9, 11, h, GOSSIP_STORE);
-    gossip_stored(o.g, st.job, GOSSIP_STORED, 11, &h, o.now);
-    expect(&o, GOSSIP_SEND_SEGMENT, n[1]);
+    expect_none(&o, GOSSIP_SEND_GET);
+    tick(&o, GOSSIP_BATCH_MS / 2);
+    bring(&o, n[0], 11);
+    struct tree_head shown = head_of(author, 12, 0); /* at a door: it is to be compared */
+    gossip_shown(o.g, author, &shown, o.now);
+    claims(&o, n[0], author, shown);
+    tick(&o, 120);
+    bring(&o, n[0], 12);
+    done(&o);
+}
+
+static void a_peer_that_brings_less_than_it_claimed_earns_no_pause(void **state)
+{
+    (void)state;
+    struct one o;
+    uint32_t n[GOSSIP_DEGREE], author = make_overlay(&o, n);
+    claims(&o, n[0], author, head_of(author, 100, 0));
+    tick(&o, 120);
+    for (uint64_t size = 1; size < 5; size++)
+        bring(&o, n[0], size);
     done(&o);
 }
 
@@ -481,7 +495,8 @@ int main(void)
         cmocka_unit_test(a_page_ends_with_a_node_of_the_roster),
         cmocka_unit_test(circles_of_pages_end),
         cmocka_unit_test(the_overlay_is_the_same_for_everybody),
-        cmocka_unit_test(heads_are_passed_on_and_edges_become_lazy),
+        cmocka_unit_test(an_overlay_tells_and_fetches_in_batches),
+        cmocka_unit_test(a_peer_that_brings_less_than_it_claimed_earns_no_pause),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

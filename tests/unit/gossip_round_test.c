@@ -221,6 +221,80 @@ static void never_more_than_four_calls_to_a_peer(void **state)
     done(&o);
 }
 
+/* ---- rests */
+
+static void cosign(struct one *o, uint32_t first, uint32_t last)
+{
+    for (uint32_t p = first; p <= last; p++) {
+        struct gossip_action s = expect(o, GOSSIP_SEND_SEGMENT, p);
+        gossip_answered(o->g, s.call, GOSSIP_STORED, s.head.size, true, 0, o->now);
+    }
+}
+
+/* Of seven; n5 and n6 came after the quorum of the first head, and the second is on its way. */
+static void make_two_rest(struct one *o)
+{
+    make_ready(o, 7);
+    own(o, 1);
+    cosign(o, 1, 6);
+    own(o, 2);
+}
+
+static void mirrors_beyond_the_quorum_get_batches(void **state)
+{
+    (void)state;
+    struct one o;
+    make_two_rest(&o);
+    cosign(&o, 1, 4);
+    own(&o, 3);
+    cosign(&o, 1, 4);
+    assert_int_equal(gossip_confirmed(o.g)->size, 3);
+    tick(&o, GOSSIP_REST_MS - 20);
+    expect_none(&o, GOSSIP_SEND_SEGMENT);
+    tick(&o, 20);
+    struct gossip_action s = expect(&o, GOSSIP_SEND_SEGMENT, 5);
+    assert_int_equal(s.from, 1);
+    assert_int_equal(s.head.size, 3);
+    done(&o);
+}
+
+static void a_slow_mirror_delays_one_round_and_loses_its_place(void **state)
+{
+    (void)state;
+    struct one o;
+    make_two_rest(&o);
+    struct gossip_action slow = expect(&o, GOSSIP_SEND_SEGMENT, 1);
+    cosign(&o, 2, 4);
+    expect_none(&o, GOSSIP_SEND_SEGMENT);
+    tick(&o, GOSSIP_LATE_MS);
+    cosign(&o, 5, 6);
+    assert_int_equal(gossip_confirmed(o.g)->size, 2);
+    gossip_answered(o.g, slow.call, GOSSIP_STORED, 2, true, 0, o.now);
+    own(&o, 3);
+    cosign(&o, 2, 5);
+    assert_int_equal(gossip_confirmed(o.g)->size, 3);
+    expect_none(&o, GOSSIP_SEND_SEGMENT);
+    done(&o);
+}
+
+static void rests_end_at_once_when_a_mirror_fails_or_the_node_stops(void **state)
+{
+    (void)state;
+    for (unsigned how = 0; how < 3; how++) {
+        struct one o;
+        make_two_rest(&o);
+        uint64_t call = expect(&o, GOSSIP_SEND_SEGMENT, 1).call;
+        if (how == 0)
+            gossip_failed(o.g, call, o.now);
+        if (how == 1)
+            gossip_answered(o.g, call, GOSSIP_STORED, 2, false, 0, o.now);
+        if (how == 2)
+            gossip_hurry(o.g, o.now);
+        cosign(&o, 2, 6);
+        done(&o);
+    }
+}
+
 /* ---- rosters */
 
 /* n0 … n3, then n1 leaves and n4 comes: the round under way needs both sets of mirrors. */
@@ -375,6 +449,9 @@ int main(void)
         cmocka_unit_test(gap_after_gap_is_slowed_down),
         cmocka_unit_test(failures_back_off_to_ten_seconds),
         cmocka_unit_test(never_more_than_four_calls_to_a_peer),
+        cmocka_unit_test(mirrors_beyond_the_quorum_get_batches),
+        cmocka_unit_test(a_slow_mirror_delays_one_round_and_loses_its_place),
+        cmocka_unit_test(rests_end_at_once_when_a_mirror_fails_or_the_node_stops),
         cmocka_unit_test(a_round_needs_the_mirrors_of_before_and_of_now),
         cmocka_unit_test(the_fifth_roster_within_a_round_ends_it),
         cmocka_unit_test(what_was_confirmed_is_confirmed_by_the_new_mirrors_too),

@@ -1,5 +1,5 @@
 # Many gossip cores in one process, in virtual time.
-add_executable(gossip_sim actors.c chaos.c content.c main.c members.c oracle.c owner.c rosters.c scenario.c world.c)
+add_executable(gossip_sim actors.c chaos.c content.c cost.c main.c members.c oracle.c owner.c rosters.c scenario.c world.c)
 target_link_libraries(gossip_sim PRIVATE enf_gossip)
 
 set(GOSSIP_CHAOS 200)
@@ -20,7 +20,8 @@ add_test(NAME sim.gossip.outages COMMAND gossip_sim outages)
 add_test(NAME sim.gossip.peers COMMAND gossip_sim peers)
 add_test(NAME sim.gossip.rosters COMMAND gossip_sim rosters ${GOSSIP_LONG})
 add_test(NAME sim.gossip.chaos COMMAND gossip_sim chaos --count ${GOSSIP_CHAOS})
-set(GOSSIP_TESTS convergence partitions outages peers rosters chaos)
+add_test(NAME sim.gossip.cost COMMAND gossip_sim cost ${GOSSIP_LONG})
+set(GOSSIP_TESTS cost convergence partitions outages peers rosters chaos)
 if(NOT SANITIZE) # 500 nodes need their time
   add_test(NAME sim.gossip.chaos50 COMMAND gossip_sim chaos --nodes 50 --count ${GOSSIP_CHAOS50})
   # seed 6 has liars and a fork

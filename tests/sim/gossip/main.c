@@ -2,8 +2,8 @@
  *
  *   gossip_sim SCENARIO [--nodes N] [--count N] [--seed N] [--trace] [--json] [--long]
  *
- * SCENARIO: convergence, rollbacks, forks, liars, partitions, outages, peers, rosters, chaos, broken. --trace: one
- * world, all that it records, signs, confirms and appends, on stdout (check_trace reads it). */
+ * SCENARIO: convergence, rollbacks, forks, liars, partitions, outages, peers, rosters, chaos, broken, cost. --trace:
+ * one world, all that it records, signs, confirms and appends, on stdout (check_trace reads it). */
 #include "tests/sim/gossip/scenario.h"
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +22,7 @@ static const struct {
     {"rosters", scenario_rosters},
     {"chaos", scenario_chaos},
     {"broken", scenario_broken},
+    {"cost", scenario_cost},
 };
 
 static bool parse(int argc, char **argv, struct order *o)
@@ -55,7 +56,7 @@ int main(int argc, char **argv)
             return scenarios[i].run(&o);
     (void)fprintf(
         stderr,
-        "usage: gossip_sim convergence|rollbacks|forks|liars|partitions|outages|peers|rosters|chaos|broken [--nodes N] "
-        "[--count N] [--seed N] [--trace] [--json] [--long]\n");
+        "usage: gossip_sim convergence|rollbacks|forks|liars|partitions|outages|peers|rosters|chaos|broken|cost "
+        "[--nodes N] [--count N] [--seed N] [--trace] [--json] [--long]\n");
     return 2;
 }

@@ -207,6 +207,7 @@ static void on_store(struct world *w, struct node *n, const struct msg *m)
     struct hold *h = &n->disk.holds[m->author];
     const struct log_tree *t = &w->logs[m->author];
     enum gossip_result result = store_result(w, h, m);
+    w->stores++;
     if (result == GOSSIP_STORED) {
         struct head end = {m->head.branch, m->end};
         oracle_stored(w, m->author, h->held.size, m->end);
@@ -233,6 +234,7 @@ static void on_cosign(struct world *w, struct node *n, struct msg *m, uint64_t a
         return;
     }
     struct job *j = &n->jobs[n->job_next++ % 64];
+    w->cosignatures++;
     *j = (struct job){m->call, cosign_tag(w, n->roster, n->id, m->author, m->head)};
     oracle_cosigned(w, n, m->author, m->head);
     gossip_cosigned(n->g, m->call, true, clock_of(w, n));

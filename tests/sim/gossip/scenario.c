@@ -131,9 +131,9 @@ static int converge(const struct converge_row *r, const struct order *o)
 int scenario_convergence(const struct order *o)
 {
     static const struct converge_row rows[] = {
-        {5, 0, 0, 250, 2.0},      {5, 500, 0, 250 + 200, 2.0}, {5, 0, 500, 3000, 2.0}, {50, 0, 0, 1000, 2.0},
-        {50, 500, 0, 1000, 2.0},  {50, 0, 500, 3000, 3.0},     {500, 0, 0, 2000, 2.0}, {500, 500, 0, 2000, 2.0},
-        {500, 0, 500, 4000, 3.0}, {5000, 500, 0, 2000, 3.0},
+        {5, 0, 0, 250, 2.0},       {5, 500, 0, 250 + 200, 2.0}, {5, 0, 500, 3000, 2.0},  {50, 0, 0, 6000, 1.1},
+        {50, 500, 0, 6000, 1.1},   {50, 0, 500, 8000, 1.2},     {500, 0, 0, 10000, 1.1}, {500, 500, 0, 10000, 1.1},
+        {500, 0, 500, 12000, 1.2}, {5000, 500, 0, 15000, 1.1},
     };
     int failed = 0;
     if (!o->is_json)
@@ -306,6 +306,7 @@ static int forks(uint32_t nodes, uint32_t liars, uint64_t count, const struct or
     (void)fflush(stdout);
     bool is_beyond = liars > (nodes - 2) / 3;
     uint64_t limit = PROOF_MS + (liars > 0 ? GOSSIP_CALL_MS : 0); /* a liar may leave one call unanswered */
+    limit += nodes > GOSSIP_DIRECT_MAX ? GOSSIP_BATCH_MS : 0;
     return failed | (c.both_sides < count) | (c.proven < c.both_sides) | (!is_beyond && c.worst_ms > limit) |
            (count >= 20 && is_beyond != (c.two > 0));
 }
@@ -313,7 +314,8 @@ static int forks(uint32_t nodes, uint32_t liars, uint64_t count, const struct or
 int scenario_forks(const struct order *o)
 {
     uint64_t count = o->count > 0 ? o->count : 1000;
-    return forks(5, 0, count - count / 2, o) | forks(7, 0, count / 2, o);
+    int failed = forks(5, 0, count - count / 2, o) | forks(7, 0, count / 2, o);
+    return count < 200 ? failed : failed | forks(40, 0, count / 100, o);
 }
 
 int scenario_liars(const struct order *o)

@@ -22,6 +22,7 @@ int scenario_peers(const struct order *o);
 int scenario_rosters(const struct order *o);
 int scenario_chaos(const struct order *o);
 int scenario_broken(const struct order *o);
+int scenario_cost(const struct order *o);
 
 /* ---- what they share */
 #define READY_MS 20000u

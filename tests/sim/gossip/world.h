@@ -234,7 +234,7 @@ struct world {
     uint64_t write_every_ms; /* per author; 0: nobody writes */
     struct oracle oracle;
     struct lag lag, confirm; /* from the author's signature to each other node's disk; to its quorum */
-    uint64_t messages, bytes, copies, entries, crashes;
+    uint64_t messages, bytes, copies, entries, crashes, stores, cosignatures;
     uint64_t next_request;
 };
 
