@@ -194,8 +194,10 @@ static void on_mesh_tick(uv_timer_t *timer)
 static void on_turn(uv_prepare_t *turn)
 {
     struct server *s = turn->data;
-    if (s->visits.mesh != NULL)
-        mesh_act(s->visits.mesh);
+    if (s->visits.mesh == NULL)
+        return;
+    mesh_act(s->visits.mesh);
+    (void)uv_timer_start(&s->mesh_tick, on_mesh_tick, mesh_rest_ms(s->visits.mesh), 0);
 }
 
 static void on_signal(uv_signal_t *handle, int number)
@@ -328,7 +330,6 @@ static void start_handles(struct server *s)
     signals_allow_reload();
     (void)uv_timer_start(&s->tick, on_tick, TICK_MS, TICK_MS);
     (void)uv_timer_start(&s->log_tick, on_log_tick, LOG_TICK_MS, LOG_TICK_MS);
-    (void)uv_timer_start(&s->mesh_tick, on_mesh_tick, MESH_TICK_MS, MESH_TICK_MS);
     (void)uv_prepare_start(&s->turn, on_turn);
 }
 

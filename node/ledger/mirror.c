@@ -29,7 +29,8 @@ struct work {
     /* of the store */
     struct held_log log;
     struct mirror_record record;
-    bool changed;
+    bool changed; /* the record is to be written */
+    bool touched; /* rows were written, perhaps before the segment was refused */
     enum gossip_result result;
 };
 
@@ -177,6 +178,7 @@ static int accept(struct work *w)
     bool same = true;
     if (w->end > r->held.size) {
         TRY(store_check_reserve(w->log.txn, w->err));
+        w->touched = true;
         TRY(write_entries(w, &same));
         r->last_ms = w->last_ms;
     }
@@ -236,6 +238,7 @@ static int judge_snapshot(struct work *w)
         return 0;
     if (r->newest.head.size == low.size && !head_is(&r->newest.head, low.size, root))
         return conflict(w);
+    w->touched = true;
     TRY(held_put_range(&w->log, &low, w->err));
     r->low = r->held = low;
     return judge_new(w);
@@ -327,6 +330,7 @@ static void fill_state(const struct mirror_record *r, struct mirror_state *ret)
                                  .cosigned = r->cosigned.head,
                                  .minimum = r->low.size,
                                  .last_ms = r->last_ms,
+                                 .confirmed = r->confirmed.head.size,
                                  .frozen = r->forks > 0};
     merkle_range_root(&r->held, ret->held.root);
 }
@@ -344,32 +348,93 @@ static int finish(struct work *w, bool write, struct mirror_state *ret_state)
     return rc;
 }
 
+/* Judges o and writes it into w->log.txn. Unless w->changed is set then, what it has touched must not be committed. */
+static int write_segment(struct work *w, struct mirror_storing *o, bool holds)
+{
+    int rc = record_get(w->log.txn, w->log.author, &w->record, w->err);
+    if (rc == 0)
+        fill_state(&w->record, &o->state);
+    if (rc == 0 && holds)
+        rc = judge(w);
+    if (rc == 0 && is_good(w) && o->cosign)
+        rc = record_cosigned(w, o->floor, &o->recorded);
+    w->changed = w->changed && rc == 0 && is_good(w);
+    if (w->changed && (rc = record_put(w->log.txn, w->log.author, &w->record, w->err)) == 0)
+        fill_state(&w->record, &o->state);
+    record_done(&w->record);
+    o->result = w->result;
+    return rc;
+}
+
+static struct work work_for(struct mirror_storing *o)
+{
+    o->result = GOSSIP_BAD;
+    o->state = (struct mirror_state){.minimum = 0};
+    o->recorded = false;
+    o->err.code = 0;
+    return (struct work){.s = &o->segment,
+                         .key = o->log_key,
+                         .mirrors = o->mirrors,
+                         .err = &o->err,
+                         .log.author = o->segment.author,
+                         .result = GOSSIP_BAD};
+}
+
+static int store_alone(struct store *s, struct mirror_storing *o)
+{
+    struct work w = work_for(o);
+    bool holds = segment_holds(&w);
+    if (w.log.author.len == 0 || !author_is_good(w.log.author))
+        return 0;
+    TRY(store_begin(s, holds, &w.log.txn, w.err));
+    int rc = write_segment(&w, o, holds);
+    if (rc == 0 && w.changed)
+        return store_commit(w.log.txn, w.err);
+    store_abort(w.log.txn);
+    return rc;
+}
+
+/* False: nothing was stored. A nested transaction for each would cost nearly as much as its commit. */
+static bool store_together(struct store *s, struct mirror_storing *first)
+{
+    struct store_txn *txn = NULL;
+    struct err err;
+    bool is_clean = store_begin(s, true, &txn, &err) == 0, changed = false;
+    for (struct mirror_storing *o = first; o != NULL && is_clean; o = o->next) {
+        struct work w = work_for(o);
+        w.log.txn = txn;
+        is_clean = segment_holds(&w) && write_segment(&w, o, true) == 0 && (w.changed || !w.touched);
+        changed = changed || w.changed;
+    }
+    if (is_clean && changed)
+        return store_commit(txn, &err) == 0;
+    store_abort(txn);
+    return is_clean;
+}
+
+void mirror_store_all(struct store *s, struct mirror_storing *first)
+{
+    if (first != NULL && first->next != NULL && store_together(s, first))
+        return;
+    for (struct mirror_storing *o = first; o != NULL; o = o->next) {
+        int rc = store_alone(s, o);
+        if (rc != 0 && o->err.code != rc)
+            (void)err_set(&o->err, rc, "%s", err_advice_text(rc));
+    }
+}
+
 int mirror_store(struct store *s, const struct mirror_segment *segment, const struct note_key *log_key,
                  const struct mirrors *mirrors, bool cosign, const struct tree_head *floor,
                  enum gossip_result *ret_result, struct mirror_state *ret_state, bool *ret_cosign, struct err *err)
 {
-    struct work w = {.s = segment, .key = log_key, .mirrors = mirrors, .err = err, .log.author = segment->author};
-    struct mirror_state state = {.minimum = 0};
-    bool recorded = false, holds = segment_holds(&w);
-    int rc = 0;
-    w.result = GOSSIP_BAD;
-    if (segment->author.len > 0 && author_is_good(segment->author)) {
-        TRY(store_begin(s, holds, &w.log.txn, err));
-        rc = record_get(w.log.txn, segment->author, &w.record, err);
-        if (rc == 0)
-            fill_state(&w.record, &state);
-        if (rc == 0 && holds)
-            rc = judge(&w);
-        if (rc == 0 && is_good(&w) && cosign)
-            rc = record_cosigned(&w, floor, &recorded);
-        int ended = finish(&w, rc == 0 && is_good(&w) && w.changed, &state);
-        rc = rc != 0 ? rc : ended;
-        record_done(&w.record);
-    }
-    TRY(rc);
-    *ret_result = w.result;
-    *ret_state = state;
-    *ret_cosign = recorded;
+    struct mirror_storing o = {
+        .segment = *segment, .log_key = log_key, .mirrors = mirrors, .cosign = cosign, .floor = floor};
+    mirror_store_all(s, &o);
+    if (o.err.code != 0)
+        return err_set(err, o.err.code, "%s", o.err.text);
+    *ret_result = o.result;
+    *ret_state = o.state;
+    *ret_cosign = o.recorded;
     return 0;
 }
 

@@ -34,6 +34,7 @@ struct mirror_state {
     struct tree_head cosigned; /* largest that was recorded as cosigned; size 0: none */
     uint64_t minimum;          /* first index that is kept */
     uint64_t last_ms;          /* time of the last entry */
+    uint64_t confirmed;        /* size of the newest confirmed note */
     bool frozen;               /* a fork of this author is stored */
 };
 
@@ -72,6 +73,21 @@ MUST_CHECK int mirror_store(struct store *s, const struct mirror_segment *segmen
                             const struct mirrors *mirrors, bool cosign, const struct tree_head *floor,
                             enum gossip_result *ret_result, struct mirror_state *ret_state, bool *ret_cosign,
                             struct err *err);
+/* mirror_store for a list of segments, with one commit for all. When one of them is bad or fails, each is stored
+ * alone instead: none has another's result. */
+struct mirror_storing {
+    struct mirror_storing *next;
+    struct mirror_segment segment; /* this and the next four: as for mirror_store */
+    const struct note_key *log_key;
+    const struct mirrors *mirrors;
+    bool cosign;
+    const struct tree_head *floor;
+    struct err err; /* code 0: the next three are set */
+    enum gossip_result result;
+    struct mirror_state state;
+    bool recorded;
+};
+void mirror_store_all(struct store *s, struct mirror_storing *first);
 /* Records that what is held up to its newest note is cosigned (again): the same rules. For a head whose cosignature
  * was lost on its way, or that was stored before READY. */
 MUST_CHECK int mirror_cosign(struct store *s, struct bytes author, const struct tree_head *floor,

@@ -103,22 +103,19 @@ bool mesh_is_held(const struct mesh *m)
 static int make_note(const struct mesh *m, const struct cosigning *r, struct buf *ret, struct err *err)
 {
     struct mirrors mirrors;
-    struct checkpoint c;
+    struct checkpoint c = {.size = r->head.size};
     buf_init(ret, CHECKPOINT_MAX);
     buf_put(ret, buf_view(&r->note));
     size_t count = r->enough > 0 ? r->enough : r->count;
-    for (size_t i = 0; i < count; i++) {
-        struct buf next;
-        buf_init(&next, CHECKPOINT_MAX);
-        int rc = cosign_add(buf_view(ret), &m->members[r->from[i]]->mirror, r->cosignature[i], &next, err);
-        if (rc == ERR_SIGNATURE) { /* it held when it came: the mirror has another key since */
-            buf_done(&next);
-            continue;
-        }
-        buf_done(ret);
-        *ret = next;
-        TRY(rc);
+    memcpy(c.origin, m->members[MESH_ME]->log.name, sizeof(c.origin));
+    memcpy(c.root, r->head.root, HASH_LEN);
+    for (size_t i = 0; i < count; i++) { /* each held when it came, but its mirror may have another key since */
+        const struct note_key *key = &m->members[r->from[i]]->mirror;
+        if (cosign_verify(&c, key, r->cosignature[i], NULL) == 0)
+            cosign_line(key, r->cosignature[i], ret);
     }
+    if (!buf_ok(ret))
+        return err_set(err, ERR_TOO_LONG, "checkpoint: no room for its cosignatures");
     members_mirrors(m, MESH_ME, &mirrors);
     return checkpoint_confirmed(buf_view(ret), &m->members[MESH_ME]->log, &mirrors, &c, err);
 }
@@ -134,13 +131,22 @@ static void on_kept(struct mesh_job *j)
         log_warn("a confirmed checkpoint is not kept: %s", j->err.text);
 }
 
-static void keep(struct mesh *m)
+void confirm_keep(struct mesh *m)
 {
-    struct mesh_job *j = job_new(m, MESH_ME, keep_run, on_kept);
+    struct mesh_job *j = m->is_unkept ? job_new(m, MESH_ME, keep_run, on_kept) : NULL;
     if (j == NULL)
-        return; /* the next one will be */
+        return;
+    m->is_unkept = false;
+    m->keep_ms = mesh_now(m) + MESH_KEEP_MS;
     buf_put(&j->confirmed, buf_view(&m->confirmed_note));
     job_submit(j, m->node->store_thread);
+}
+
+/* No receipt waits for this commit, and what a crash loses of it the mirrors confirm again at the start. */
+static void keep_when_due(struct mesh *m)
+{
+    if (mesh_now(m) >= m->keep_ms)
+        confirm_keep(m);
 }
 
 /* ---- those who wait */
@@ -211,8 +217,9 @@ void confirm_reached(struct mesh *m, const struct gossip_action *a)
     m->confirmed_ms = m->node->clock.monotonic_ms(m->node->clock.arg);
     m->figures.rounds++;
     figures_confirmed(&m->figures, r->head.size, mesh_now(m));
-    keep(m);
+    m->is_unkept = true;
     give_all(m);
+    keep_when_due(m);
 }
 
 /* Also by the mirrors of now? The roster may have given one another key, and the next door judges by that. If not, a
@@ -302,6 +309,7 @@ static void give_up(struct mesh *m, struct mesh_wait *w)
 void confirm_tick(struct mesh *m)
 {
     uint64_t now = mesh_now(m);
+    keep_when_due(m);
     for (struct mesh_wait *w = take_all(m), *next; w != NULL; w = next) {
         next = w->next;
         if (w->code == 0 && now < w->until_ms)

@@ -59,7 +59,7 @@ static void count_growth(const struct mesh *m, const struct mesh_job *j)
     const struct msg_segment *s = &j->message->segment;
     struct member *o = m->members[j->author];
     struct gossip_author before;
-    uint64_t time_ms = j->state.last_ms;
+    uint64_t time_ms = j->storing.state.last_ms;
     gossip_author(m->gossip, j->author, &before);
     uint64_t caught_up = caught_up_ms(m, o, &time_ms);
     o->grown = grown_after(m, o, caught_up);
@@ -82,25 +82,37 @@ uint64_t copies_from(const struct mesh *m, uint32_t author, const struct msg_seg
     return a.held.size == 0 ? 0 : s->from;
 }
 
-static void store_run(struct mesh_job *j)
+/* Another log's confirmed note costs a quorum of signatures to verify, and serves retention only. So it is passed over,
+ * except now and then, and while a PRUNE entry waits for one. */
+static bool wants_confirmed(const struct mesh *m, struct member *o, const struct msg_segment *s)
 {
+    for (size_t i = 0; i < s->entries.count; i++)
+        if (pruned_is_said(s->entries.at[i].entry) && s->from + i >= o->prune_size)
+            o->prune_size = s->from + i + 1;
+    return s->confirmed.len > 0 && (o->prune_size > o->quorum_size || mesh_now(m) >= o->quorum_at_ms);
+}
+
+static void prepare_storing(struct mesh_job *j, bool cosign)
+{
+    struct mesh *m = j->mesh;
     const struct msg_segment *s = &j->message->segment;
     struct mirror_segment in = {.author = bytes_str(j->name),
                                 .note = s->note,
-                                .confirmed = s->confirmed,
                                 .from = s->from,
                                 .entries = s->entries.at,
                                 .count = s->entries.count,
                                 .proof = s->proof.at,
                                 .proof_count = s->proof.count};
-    if (j->pruned) {
+    if (copies_from(m, j->author, s) < s->from) {
         in.range = s->range.at;
         in.range_count = s->range.count;
     }
-    int rc = mirror_store(j->mesh->node->store, &in, &j->log, &j->mirrors, j->cosign, &j->floor, &j->result, &j->state,
-                          &j->flag, &j->err);
-    if (rc != 0 && j->err.code == 0)
-        (void)err_set(&j->err, rc, "%s", err_advice_text(rc));
+    if (wants_confirmed(m, m->members[j->author], s)) {
+        in.confirmed = s->confirmed;
+        members_mirrors(m, j->author, &j->mirrors);
+    }
+    j->storing = (struct mirror_storing){
+        .segment = in, .log_key = &j->log, .mirrors = &j->mirrors, .cosign = cosign, .floor = &j->floor};
 }
 
 /* A mirror that cannot store falls behind without anybody asking: the operator is told, once for each reason. What goes
@@ -153,6 +165,7 @@ static void on_stored(struct mesh_job *j)
 {
     struct mesh *m = j->mesh;
     struct member *o = m->members[j->author];
+    const struct mirror_storing *s = &j->storing;
     if (m->stopping)
         return;
     say_storage(m, &j->err);
@@ -161,14 +174,17 @@ static void on_stored(struct mesh_job *j)
         not_stored(m, j->number);
         return;
     }
-    if (j->flag)
-        o->recorded = j->state.cosigned;
-    if (j->result == GOSSIP_STORED) {
+    if (s->recorded)
+        o->recorded = s->state.cosigned;
+    if (s->segment.confirmed.len > 0 && s->state.confirmed > o->quorum_size)
+        o->quorum_at_ms = mesh_now(m) + MESH_QUORUM_MS;
+    o->quorum_size = s->state.confirmed;
+    if (s->result == GOSSIP_STORED) {
         count_growth(m, j);
-        say_ahead(m, o, j->state.last_ms);
+        say_ahead(m, o, s->state.last_ms);
         frontier_news(m, j->author, j->message);
     }
-    gossip_stored(m->gossip, j->number, j->result, j->state.held.size, &j->state.head, mesh_now(m));
+    gossip_stored(m->gossip, j->number, s->result, s->state.held.size, &s->state.head, mesh_now(m));
 }
 
 bool copies_offer(struct mesh *m, uint64_t call, struct message *segment)
@@ -205,54 +221,56 @@ void copies_store(struct mesh *m, const struct gossip_action *a)
     struct message **at = offered(m, a), *segment = at != NULL ? *at : NULL;
     struct mesh_job *j = NULL;
     if (segment != NULL && a->author != MESH_ME && may_grow(m, m->members[a->author], &segment->segment))
-        j = job_new(m, a->author, store_run, on_stored);
+        j = job_new(m, a->author, NULL, on_stored);
     if (j == NULL) {
         not_stored(m, a->job);
         return;
     }
     j->number = a->job;
-    j->cosign = a->cosigned;
     j->floor = a->floor;
     j->message = segment;
-    j->pruned = copies_from(m, a->author, &segment->segment) < segment->segment.from;
     *at = NULL;
-    job_submit(j, m->node->store_thread);
+    prepare_storing(j, a->cosigned);
+    job_join_group(j);
 }
 
 /* ---- cosignatures: recorded first, then the token */
 
 struct asking { /* of the token */
     struct mesh *mesh;
+    uint32_t author;
     uint64_t job, request, time_s;
-    struct checkpoint checkpoint;
+    struct tree_head head;
 };
 
-static bool keep_cosignature(struct asking *q, struct bytes signature)
+/* The author's last cosignature goes with the answer to `request`. */
+static bool give_cosignature(struct mesh *m, const struct member *o, uint64_t request)
 {
-    struct mesh *m = q->mesh;
-    struct incoming *in = answer_find(m, q->request);
-    uint8_t bytes[COSIGN_LEN];
-    if (in == NULL || signature.len != ED25519_SIGNATURE_LEN)
+    struct incoming *in = answer_find(m, request);
+    if (in == NULL)
         return false;
-    for (size_t i = 0; i < 8; i++)
-        bytes[i] = (uint8_t)(q->time_s >> (56 - 8 * i));
-    memcpy(bytes + 8, signature.p, ED25519_SIGNATURE_LEN);
-    if (cosign_verify(&q->checkpoint, &m->members[MESH_ME]->mirror, bytes, NULL) != 0)
-        return false;
-    memcpy(in->cosignature, bytes, COSIGN_LEN);
+    memcpy(in->cosignature, o->cosignature, COSIGN_LEN);
     in->cosigned = true;
     return true;
 }
 
+/* Not verified here: the author does that before it counts. */
 static void on_signature(void *arg, const struct message *reply, const struct err *err)
 {
     struct asking *q = arg;
     struct mesh *m = q->mesh;
+    struct member *o = m->members[q->author];
     (void)err;
     bool ok = reply != NULL && reply->type == MESSAGE_TOKEN_SIGNATURE &&
-              keep_cosignature(q, reply->token_signature.signature);
+              reply->token_signature.signature.len == ED25519_SIGNATURE_LEN;
+    if (ok) {
+        o->cosigned = q->head;
+        u64be_put(q->time_s, o->cosignature);
+        memcpy(o->cosignature + COSIGN_LEN - ED25519_SIGNATURE_LEN, reply->token_signature.signature.p,
+               ED25519_SIGNATURE_LEN);
+    }
     if (!m->stopping)
-        gossip_cosigned(m->gossip, q->job, ok, mesh_now(m));
+        gossip_cosigned(m->gossip, q->job, ok && give_cosignature(m, o, q->request), mesh_now(m));
     free(q);
     mesh_leave(m);
 }
@@ -260,24 +278,36 @@ static void on_signature(void *arg, const struct message *reply, const struct er
 static int ask_for_signature(struct asking *q)
 {
     struct message ask = {.type = MESSAGE_TOKEN_COSIGN,
-                          .token_cosign = {.origin = bytes_str(q->checkpoint.origin),
-                                           .size = q->checkpoint.size,
-                                           .root = BYTES_OF(q->checkpoint.root),
+                          .token_cosign = {.origin = bytes_str(q->mesh->members[q->author]->log.name),
+                                           .size = q->head.size,
+                                           .root = BYTES_OF(q->head.root),
                                            .time_s = q->time_s}};
     struct token *token = q->mesh->node->token;
     return token->ask(token, &ask, MESH_TOKEN_MS, on_signature, q);
+}
+
+/* The token is not asked for the same bytes twice. Ed25519 is deterministic: a signature that a fault has spoiled,
+ * beside a good one of the same bytes, gives away the key. */
+static bool is_signed_already(const struct member *o, const struct tree_head *head, uint64_t time_s)
+{
+    uint8_t time[COSIGN_LEN - ED25519_SIGNATURE_LEN];
+    u64be_put(time_s, time);
+    return head_equal(&o->cosigned, head) && memcmp(o->cosignature, time, sizeof(time)) == 0;
 }
 
 /* job, request and head are of a GOSSIP_COSIGN whose head stands in the record. */
 static void ask_mirror_key(struct mesh *m, uint32_t author, uint64_t job, uint64_t request,
                            const struct tree_head *head)
 {
-    struct asking *q = calloc(1, sizeof(*q));
     uint64_t now_ms = 0;
-    if (q != NULL && node_now_for_others(m->node, &now_ms, NULL) == 0) {
-        *q = (struct asking){m, job, request, now_ms / 1000, {.size = head->size}};
-        memcpy(q->checkpoint.origin, m->members[author]->log.name, sizeof(q->checkpoint.origin));
-        memcpy(q->checkpoint.root, head->root, HASH_LEN);
+    bool has_time = node_now_for_others(m->node, &now_ms, NULL) == 0;
+    if (has_time && is_signed_already(m->members[author], head, now_ms / 1000)) {
+        gossip_cosigned(m->gossip, job, give_cosignature(m, m->members[author], request), mesh_now(m));
+        return;
+    }
+    struct asking *q = has_time ? calloc(1, sizeof(*q)) : NULL;
+    if (q != NULL) {
+        *q = (struct asking){m, author, job, request, now_ms / 1000, *head};
         if (ask_for_signature(q) == 0) {
             m->busy++;
             return;
@@ -329,15 +359,13 @@ void copies_cosign(struct mesh *m, const struct gossip_action *a)
 
 /* ---- out of the store */
 
-/* The own log towards one very head: all mirrors are to cosign the same. What is confirmed by now goes with it, stored
- * or not. */
+/* The own log towards one very head: all mirrors are to cosign the same. */
 static int read_own(struct mesh_job *j)
 {
     struct checkpoint c;
     int rc = segment_read_at(j->mesh->node->store, j->from, &j->head, &j->segment, &j->err);
     j->pruned = rc == ERR_NOT_FOUND;
     TRY(rc);
-    j->segment.message.segment.confirmed = buf_view(&j->confirmed);
     return checkpoint_open(j->segment.message.segment.note, &j->log, &c, &j->err);
 }
 

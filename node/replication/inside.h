@@ -17,9 +17,11 @@
 #include "proto/frame.h"
 #include <assert.h>
 
-#define MESH_ME 0u          /* this node's number: the core puts it first */
-#define MESH_NOTES_SEEN 4u  /* notes of one author that peers showed */
-#define MESH_NOTES_SHOWN 4u /* those that workloads showed and that are in doubt: peers cannot push these out */
+#define MESH_ME 0u         /* this node's number: the core puts it first */
+#define MESH_NOTES_SEEN 4u /* notes of one author that peers showed */
+/* Those that workloads showed and that are in doubt: peers cannot push these out. Enough for the walks of a few
+ * seconds, which the log may take to get here. */
+#define MESH_NOTES_SHOWN 32u
 #define MESH_ROUNDS 4u
 #define MESH_WAITS_MAX 4096u
 #define MESH_SERVING_MAX 8u                         /* requests of one peer at a time; then Busy */
@@ -33,6 +35,9 @@
 #define MESH_GROWTH_MAX (UINT64_C(1) << 30)         /* and so many more at once */
 #define MESH_GROWTH_ENTRY 64u                       /* what an entry takes in the store besides its bytes */
 #define MESH_CONFIRMED_MS 250u                      /* between two confirmed notes for one mirror */
+#define MESH_KEEP_MS 1000u                          /* between two commits of the own confirmed note */
+#define MESH_QUORUM_MS 600000u                      /* between two confirmed notes of another log that are verified */
+#define MESH_GROUP_MAX 64u                          /* segments in one commit */
 #define MESH_SAID_MS 60000u                         /* before the operator is told the same of the store again */
 #define MESH_EVIDENCE_MAX 64u                       /* EVIDENCE entries that wait to be written */
 #define MESH_FRONTIER_MS 1000u                      /* before what a FRONTIER entry left over */
@@ -69,15 +74,19 @@ struct member { /* by the core's number; numbers and names stay */
     uint8_t checked_hash[HASH_LEN]; /* the last note that was verified, and what it says */
     struct tree_head checked;
     bool checked_ok;
-    struct buf fork;            /* the first that is known, as bytes of Fork */
-    bool fork_told;             /* the node itself was, since it or we connected last */
-    bool damaged;               /* what is stored of it does not hold: neither stored nor cosigned */
-    char words[257];            /* about that; as long as AuditPeer.text may be */
-    struct tree_head recorded;  /* last head that was recorded as cosigned */
-    bool news;                  /* an entry that is no FRONTIER came since the last FRONTIER entry */
-    struct retention_said said; /* by PRUNE entries of its log */
-    uint64_t grown, grown_ms;   /* bytes of its log beyond what it may grow by, at the time of its entry grown_ms */
-    uint64_t grown_at_ms;       /* when that was counted, by mesh_now */
+    struct buf fork;                    /* the first that is known, as bytes of Fork */
+    bool fork_told;                     /* the node itself was, since it or we connected last */
+    bool damaged;                       /* what is stored of it does not hold: neither stored nor cosigned */
+    char words[257];                    /* about that; as long as AuditPeer.text may be */
+    struct tree_head recorded;          /* last head that was recorded as cosigned */
+    struct tree_head cosigned;          /* last head that the token signed, */
+    uint8_t cosignature[COSIGN_LEN];    /* and what it gave */
+    uint64_t quorum_size, quorum_at_ms; /* its confirmed note that is stored here; when another one is wanted */
+    uint64_t prune_size;                /* its log up to the last PRUNE entry that came */
+    bool news;                          /* an entry that is no FRONTIER came since the last FRONTIER entry */
+    struct retention_said said;         /* by PRUNE entries of its log */
+    uint64_t grown, grown_ms; /* bytes of its log beyond what it may grow by, at the time of its entry grown_ms */
+    uint64_t grown_at_ms;     /* when that was counted, by mesh_now */
     uint64_t missed_ms; /* of the time before this node started, what its log has not used up; 0 for who joined since */
     bool grown_said;    /* that it grows too fast */
     bool ahead_said;    /* that its entries are dated in the future */
@@ -109,7 +118,7 @@ struct mesh_call { /* to a peer; call_send takes it over */
     struct search *search;
     /* Once, never from inside call_send. answer NULL: none came, or one of no sense. */
     void (*done)(struct mesh_call *c, struct message *answer);
-    struct mesh_call *next; /* late */
+    struct mesh_call *next; /* late, or waiting for the same read */
 };
 
 struct mesh_job { /* on a pool's thread; job_submit takes it over */
@@ -130,14 +139,20 @@ struct mesh_job { /* on a pool's thread; job_submit takes it over */
     uint64_t from, to, index;
     struct tree_head floor;
     struct tree_head head;
-    bool cosign, flag;
-    bool pruned; /* in: begins where its author pruned the log; out: the peer lacks what is not kept any more */
+    bool flag;
+    bool pruned; /* the peer lacks what is not kept any more */
     struct buf note, confirmed, bytes;
     struct segment_out segment;
     struct proof_out proof;
-    enum gossip_result result;
     struct mirror_state state;
-    struct mesh_job *next; /* late */
+    struct mirror_storing storing;
+    struct mesh_job *next; /* late, or in a group */
+};
+
+struct store_group { /* segments for one commit: all that came while the last one was written */
+    struct worker_job worker;
+    struct mesh *mesh;
+    struct mesh_job *waiting, *writing; /* oldest first; `writing` is the store thread's */
 };
 
 struct got { /* a segment that a peer gave, until the core has decided what becomes of it */
@@ -176,6 +191,8 @@ struct mesh {
     uint8_t carrier_has[HASH_LEN]; /* SHA-256 of certificate and anchors */
     enum mesh_phase phase;
     bool stopping, carrier_gone;
+    bool is_eager; /* the last tick began something, and the next may go on with it */
+    uint64_t ticked_ms;
     uint64_t looked_ms;  /* at what was shown */
     uint64_t connect_ms; /* when carrier and peers are set next; 0: nothing changed and nothing failed */
     uint64_t roster_ms;  /* when the shelf's roster is tried again; 0: it was taken over */
@@ -187,7 +204,7 @@ struct mesh {
     void *stopped_arg;
     bool told; /* ready was called */
     struct err halted;
-    uint64_t started_ms, said_ms;
+    uint64_t said_ms;
     char said[ERR_TEXT_MAX];
     char storage_said[ERR_TEXT_MAX]; /* what is wrong with storing others' logs, until it goes well again */
     uint64_t storage_said_ms;
@@ -197,6 +214,8 @@ struct mesh {
     struct incoming *incoming;
     struct mesh_call *late_calls;
     struct mesh_job *late_jobs;
+    struct store_group group;
+    struct mesh_job *reading; /* the newest read of the own log for mirrors, until it is done */
     struct got *got;
     struct stranger strangers[MESH_STRANGERS_MAX];
 
@@ -205,6 +224,8 @@ struct mesh {
     struct tree_head confirmed;
     uint64_t confirmed_ms; /* monotonic; 0: nothing since the start */
     struct buf confirmed_note;
+    bool is_unkept;   /* the store has an older one */
+    uint64_t keep_ms; /* it gets no other before */
     struct mesh_wait *waits, *waits_last;
     size_t wait_count;
     struct figures figures;
@@ -266,7 +287,9 @@ bool rate_peer_may(struct mesh *m, struct member *o, size_t len, unsigned cost);
 struct mesh_job *job_new(struct mesh *m, uint32_t author, void (*run)(struct mesh_job *j),
                          void (*done)(struct mesh_job *j)); /* NULL */
 void job_submit(struct mesh_job *j, struct worker_pool *pool);
-void job_end_late(struct mesh *m); /* those that no pool took */
+void job_end_late(struct mesh *m);       /* those that no pool took */
+void job_join_group(struct mesh_job *j); /* instead of job_submit: j->storing is stored, with others */
+void job_submit_group(struct mesh *m);   /* at the end of each turn */
 
 /* ---- call.c */
 struct mesh_call *call_new(struct mesh *m, uint32_t peer,
@@ -295,6 +318,7 @@ void confirm_enough(struct mesh *m);
 void confirm_held(struct mesh *m);
 void confirm_figures(const struct mesh *m, struct msg_audit *ret); /* views live until the next call */
 void confirm_reached(struct mesh *m, const struct gossip_action *a);
+void confirm_keep(struct mesh *m); /* the newest confirmed note goes to the store now */
 void confirm_tick(struct mesh *m);
 void confirm_done(struct mesh *m, const struct err *why);
 
@@ -355,6 +379,7 @@ void serve_request(void *mesh, uint64_t guest, uint64_t request, struct bytes re
  * that cannot be set keeps nobody else from it. What failed is tried again with a tick. */
 MUST_CHECK int peers_connect(struct mesh *m, struct err *err);
 void peers_connect_failed(struct mesh *m, const struct err *err); /* said once; code 0: it did not */
+bool peers_are_waiting(const struct mesh *m);                     /* for a tick */
 void peers_tick(struct mesh *m);
 
 #endif

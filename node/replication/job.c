@@ -49,20 +49,23 @@ struct mesh_job *job_new(struct mesh *m, uint32_t author, void (*run)(struct mes
     if (author < m->member_count) {
         memcpy(j->name, m->members[author]->name, sizeof(j->name));
         j->log = m->members[author]->log;
-        members_mirrors(m, author, &j->mirrors);
     }
     m->busy++;
     return j;
 }
 
+static void fail_later(struct mesh_job *j, int code)
+{
+    (void)err_set(&j->err, code, "%s", err_advice_text(code));
+    j->next = j->mesh->late_jobs;
+    j->mesh->late_jobs = j;
+}
+
 void job_submit(struct mesh_job *j, struct worker_pool *pool)
 {
     int rc = worker_submit(pool, &j->worker);
-    if (rc == 0)
-        return;
-    (void)err_set(&j->err, rc, "%s", err_advice_text(rc));
-    j->next = j->mesh->late_jobs;
-    j->mesh->late_jobs = j;
+    if (rc != 0)
+        fail_later(j, rc);
 }
 
 void job_end_late(struct mesh *m)
@@ -72,5 +75,53 @@ void job_end_late(struct mesh *m)
     for (struct mesh_job *j; (j = jobs) != NULL;) {
         jobs = j->next;
         end_job(j);
+    }
+}
+
+/* ---- segments that share a commit */
+
+void job_join_group(struct mesh_job *j)
+{
+    struct mesh_job **at = &j->mesh->group.waiting; /* the core has at most GOSSIP_STORES_MAX under way */
+    while (*at != NULL)
+        at = &(*at)->next;
+    *at = j;
+}
+
+static void on_group_run(struct worker_job *worker)
+{
+    struct store_group *g = (struct store_group *)worker;
+    mirror_store_all(g->mesh->node->store, &g->writing->storing);
+    for (struct mesh_job *j = g->writing; j != NULL; j = j->next)
+        j->err = j->storing.err;
+}
+
+static void on_group_done(struct worker_job *worker, bool cancelled)
+{
+    struct store_group *g = (struct store_group *)worker;
+    for (struct mesh_job *j; (j = g->writing) != NULL;) {
+        g->writing = j->next;
+        on_job_done(&j->worker, cancelled);
+    }
+}
+
+/* No timer: a lone segment goes at once, and groups grow by themselves with the load. */
+void job_submit_group(struct mesh *m)
+{
+    struct store_group *g = &m->group;
+    if (g->writing != NULL || g->waiting == NULL)
+        return;
+    struct mesh_job *last = g->waiting;
+    for (unsigned count = 1; count < MESH_GROUP_MAX && last->next != NULL; count++, last = last->next)
+        last->storing.next = &last->next->storing;
+    *g = (struct store_group){.worker = {.run = on_group_run, .done = on_group_done},
+                              .mesh = m,
+                              .waiting = last->next,
+                              .writing = g->waiting};
+    last->next = NULL;
+    int rc = worker_submit(m->node->store_thread, &g->worker);
+    for (struct mesh_job *j; rc != 0 && (j = g->writing) != NULL;) {
+        g->writing = j->next;
+        fail_later(j, rc);
     }
 }

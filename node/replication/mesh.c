@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SAY_AFTER_MS 1500u /* a start that takes longer says what it waits for */
+#define SAY_AFTER_MS 1500u /* a start that takes longer says what it waits for, and again so much later */
 
 /* ---- the core's decisions */
 
@@ -73,6 +73,7 @@ void mesh_act(struct mesh *m)
     for (size_t i = 0; i < batch.count && !m->stopping; i++)
         table[batch.at[i].type](m, &batch.at[i]);
     gossip_batch_done(&batch);
+    job_submit_group(m);
     copies_drop_offers(m);
 }
 
@@ -277,7 +278,7 @@ int mesh_start(struct node *n, const struct leaf *leaf, uv_loop_t *loop,
     m->loop = loop;
     m->ready = ready;
     m->ready_arg = arg;
-    m->started_ms = m->news_ms = mesh_now(m);
+    m->said_ms = m->news_ms = mesh_now(m);
     for (size_t i = 0; i < MESH_ROUNDS; i++)
         buf_init(&m->rounds[i].note, CHECKPOINT_MAX);
     buf_init(&m->confirmed_note, CHECKPOINT_MAX);
@@ -311,12 +312,13 @@ static void tell_ready(struct mesh *m)
 static void say_waiting(struct mesh *m)
 {
     char words[ERR_TEXT_MAX];
-    if (m->phase != MESH_STARTING || mesh_now(m) - m->started_ms < SAY_AFTER_MS)
+    if (m->phase != MESH_STARTING || mesh_now(m) - m->said_ms < SAY_AFTER_MS)
         return;
     mesh_words(m, words);
     if (strcmp(words, m->said) == 0)
         return;
     memcpy(m->said, words, sizeof(words));
+    m->said_ms = mesh_now(m);
     log_warn("%s", words);
 }
 
@@ -328,8 +330,25 @@ static void finish_stop(struct mesh *m)
     stopped(arg);
 }
 
+/* Does anything but the core wait for a tick? */
+static bool is_restless(const struct mesh *m)
+{
+    return m->stopping || m->node->draining || !m->told || m->is_eager || m->prune_busy || m->late_calls != NULL ||
+           m->late_jobs != NULL || m->waits != NULL || m->searches != NULL || m->evidence_count > 0 ||
+           scrub_is_running(m) || peers_are_waiting(m);
+}
+
+uint64_t mesh_rest_ms(const struct mesh *m)
+{
+    uint64_t now = mesh_now(m), due = is_restless(m) ? 0 : gossip_due_ms(m->gossip);
+    uint64_t first = m->ticked_ms + MESH_TICK_MS, last = m->ticked_ms + MESH_REST_MS;
+    due = due < first ? first : due < last ? due : last;
+    return due > now ? due - now : 0;
+}
+
 void mesh_tick(struct mesh *m)
 {
+    m->ticked_ms = mesh_now(m);
     call_end_late(m);
     job_end_late(m);
     if (m->stopping) {
@@ -341,6 +360,9 @@ void mesh_tick(struct mesh *m)
     }
     if (m->phase == MESH_LOADING)
         return;
+    size_t busy = m->busy;
+    if (m->node->draining)
+        gossip_hurry(m->gossip, mesh_now(m));
     gossip_tick(m->gossip, mesh_now(m));
     peers_tick(m);
     seen_tick(m);
@@ -351,6 +373,7 @@ void mesh_tick(struct mesh *m)
     scrub_tick(m);
     prune_tick(m);
     forget_tick(m);
+    m->is_eager = m->busy > busy;
     say_waiting(m);
     tell_ready(m);
 }
@@ -382,6 +405,7 @@ void mesh_stop(struct mesh *m, void (*stopped)(void *arg), void *arg)
 {
     const struct err closed = {ERR_CLOSED, "the node is stopping"};
     struct carrier *carrier = m->carrier;
+    confirm_keep(m);
     m->stopping = true;
     m->stopped = stopped;
     m->stopped_arg = arg;

@@ -11,6 +11,7 @@
 #define MESH_CONFIRM_MS 2000u /* how long a release waits for its quorum */
 #define MESH_STALLED_MS 10000u
 #define MESH_TICK_MS 20u
+#define MESH_REST_MS 250u
 
 struct leaf; /* node/base/leaf.h */
 struct mesh;
@@ -23,7 +24,10 @@ struct mesh;
 MUST_CHECK int mesh_start(struct node *n, const struct leaf *leaf, uv_loop_t *loop,
                           void (*ready)(void *arg, const struct err *err), void *arg, struct mesh **ret,
                           struct err *err);
-void mesh_tick(struct mesh *m); /* every MESH_TICK_MS */
+void mesh_tick(struct mesh *m); /* when mesh_rest_ms says so; sooner does no harm */
+/* How long the next tick may wait; to be asked after each mesh_act. Ticks are MESH_TICK_MS to MESH_REST_MS apart:
+ * waking up is most of what an idle node costs. */
+uint64_t mesh_rest_ms(const struct mesh *m);
 /* In each turn of the loop, before it waits: carries out what the core has decided since the last time. */
 void mesh_act(struct mesh *m);
 /* The log's on_head. */

@@ -276,6 +276,20 @@ static void say_hello(struct mesh *m, uint32_t peer)
 
 /* ---- time */
 
+static bool wants_hello(const struct member *o)
+{
+    return o->active && o->up && o->session_state == SESSION_NONE;
+}
+
+bool peers_are_waiting(const struct mesh *m)
+{
+    uint64_t now = mesh_now(m);
+    for (uint32_t i = 1; i < m->member_count && m->carrier != NULL; i++)
+        if (m->members[i]->greeted || (wants_hello(m->members[i]) && now >= m->members[i]->hello_at_ms))
+            return true;
+    return m->connect_ms != 0 && now >= m->connect_ms;
+}
+
 void peers_tick(struct mesh *m)
 {
     uint64_t now = mesh_now(m);
@@ -290,7 +304,7 @@ void peers_tick(struct mesh *m)
         const struct member *o = m->members[i];
         if (o->greeted)
             call_again(m, i);
-        if (o->active && o->up && o->session_state == SESSION_NONE && now >= o->hello_at_ms)
+        if (wants_hello(o) && now >= o->hello_at_ms)
             say_hello(m, i);
     }
 }

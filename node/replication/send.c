@@ -67,11 +67,19 @@ static void on_segment_answer(struct mesh_call *c, struct message *answer)
         confirm_held(m);
 }
 
-/* Read; now it goes out. The head that it carries may be a newer one than the core asked for, but for the own log. */
-static void on_segment_read(struct mesh_job *j)
+/* A mirror wants it for its retention only, and one of release 0.1 verifies every one before it cosigns. */
+static struct bytes confirmed_for(const struct mesh *m, struct member *o)
+{
+    if (m->confirmed.size <= o->told || mesh_now(m) - o->told_ms < MESH_CONFIRMED_MS)
+        return BYTES_NONE;
+    o->told = m->confirmed.size;
+    o->told_ms = mesh_now(m);
+    return buf_view(&m->confirmed_note);
+}
+
+static void send_read(struct mesh_job *j, struct mesh_call *c)
 {
     struct mesh *m = j->mesh;
-    struct mesh_call *c = j->call;
     if (j->err.code != 0 && j->pruned && !m->stopping) { /* nothing is wrong with the connection */
         gossip_answered(m->gossip, c->number, GOSSIP_UNKNOWN, 0, false, 0, mesh_now(m));
         free(c);
@@ -82,37 +90,44 @@ static void on_segment_read(struct mesh_job *j)
         call_fail_later(c);
         return;
     }
-    if (j->own)
-        confirm_round(m, &j->head, buf_view(&j->segment.note));
+    confirm_round(m, &j->head, buf_view(&j->segment.note));
     j->segment.message.segment.author = bytes_str(j->name);
+    j->segment.message.segment.confirmed = confirmed_for(m, m->members[c->peer]);
     call_send(c, &j->segment.message);
 }
 
-/* A mirror wants it for its retention only, and judges it before it cosigns: a quorum of signatures, more than all the
- * rest of a segment. */
-static void add_confirmed(const struct mesh *m, struct member *o, struct buf *ret)
+static void on_segment_read(struct mesh_job *j)
 {
-    if (m->confirmed.size <= o->told || mesh_now(m) - o->told_ms < MESH_CONFIRMED_MS)
-        return;
-    o->told = m->confirmed.size;
-    o->told_ms = mesh_now(m);
-    buf_put(ret, buf_view(&m->confirmed_note));
+    if (j->mesh->reading == j)
+        j->mesh->reading = NULL;
+    for (struct mesh_call *c; (c = j->call) != NULL;) {
+        j->call = c->next;
+        send_read(j, c);
+    }
 }
 
+/* The mirrors of a quorum lack the same, and share one read. */
 void send_segment(struct mesh *m, const struct gossip_action *a)
 {
     struct mesh_call *c = core_call(m, a, on_segment_answer);
-    struct mesh_job *j = c != NULL ? job_new(m, a->author, copies_read_run, on_segment_read) : NULL;
+    struct mesh_job *j = m->reading;
+    if (c == NULL)
+        return;
+    if (j != NULL && j->from == a->from && head_equal(&j->head, &a->head)) {
+        struct mesh_call *last = j->call;
+        while (last->next != NULL)
+            last = last->next;
+        last->next = c;
+        return;
+    }
+    j = m->reading = job_new(m, MESH_ME, copies_read_run, on_segment_read);
     if (j == NULL) {
-        if (c != NULL)
-            call_fail_later(c);
+        call_fail_later(c);
         return;
     }
     j->call = c;
     j->from = a->from;
     j->head = a->head;
-    if (j->own)
-        add_confirmed(m, m->members[a->peer], &j->confirmed);
     job_submit(j, m->node->store_thread);
 }
 

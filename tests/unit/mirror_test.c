@@ -662,11 +662,61 @@ static void test_disk_per_entry(void **state)
     assert_in_range(st.st_size / (AUTHORS * EACH), ENTRY, MOST);
 }
 
+/* ---- several in one commit */
+
+/* n4's first ten entries, and a segment of n3's after them in the list. */
+static void store_two(const struct mirror_segment *second, struct mirror_storing ret[2])
+{
+    struct made_log other;
+    struct made_segment first;
+    made_log_new(&other, "n4", 4, 10, NEVER);
+    made_segment(&other, 0, 10, 10, &first);
+    ret[0] = (struct mirror_storing){.next = &ret[1], .segment = first.segment, .log_key = &other.key, .cosign = true};
+    ret[1] = (struct mirror_storing){.segment = *second, .log_key = &a.key, .cosign = true};
+    mirror_store_all(s.store, ret);
+    logs_fail_at = 0;
+    if (ret[0].err.code == 0)
+        logs_hold(&s, &other, 10);
+    made_segment_done(&first);
+    made_log_done(&other);
+}
+
+/* The conflict shows only when entries up to 50 are written: the note of before said otherwise of them. */
+static void test_refused_in_a_group_leaves_nothing(void **state)
+{
+    struct mirror_storing o[2];
+    struct made_segment m;
+    (void)state;
+    assert_int_equal(logs_store(&s, &a, 0, 30, 50), GOSSIP_STORED);
+    made_segment(&b, 30, 60, 60, &m);
+    store_two(&m.segment, o);
+    made_segment_done(&m);
+    assert_true(o[0].err.code == 0 && o[0].result == GOSSIP_STORED && o[0].recorded);
+    assert_true(o[1].err.code == 0 && o[1].result == GOSSIP_CONFLICT && !o[1].recorded);
+    assert_int_equal(logs_count(&s, STORE_MIRROR_ENTRIES), 10 + 30);
+}
+
+static void test_failed_group_is_stored_one_by_one(void **state)
+{
+    struct mirror_storing o[2];
+    struct made_segment m;
+    (void)state;
+    made_segment(&a, 0, 20, 20, &m);
+    logs_fail_at = 1;
+    store_two(&m.segment, o);
+    made_segment_done(&m);
+    assert_true(o[0].err.code == 0 && o[0].recorded && o[1].err.code == 0 && o[1].recorded);
+    logs_reopen(&s);
+    logs_hold(&s, &a, 20);
+}
+
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, logs_setup, logs_teardown)
     const struct CMUnitTest tests[] = {
         T(test_grows),
+        T(test_refused_in_a_group_leaves_nothing),
+        T(test_failed_group_is_stored_one_by_one),
         T(test_gap),
         T(test_spoilt),
         T(test_another_key),

@@ -282,7 +282,7 @@ void carrier_answer(struct carrier *c, uint64_t request, struct bytes record)
     if (g != NULL && (record.len == 0 || c->stopping || !answer_send(g, s->number, record)))
         g->in_hand--;
     room_made(c);
-    carrier_plan(c);
+    carrier_plan_by(c, UINT64_MAX);
 }
 
 static void on_guest_ended(void *arg, int code, const char *why)

@@ -98,6 +98,7 @@ struct slot {
 struct carrier {
     struct mailbox box;
     uv_timer_t timer;
+    uint64_t planned_ms; /* when it fires */
     struct carrier_handlers h;
     struct rng rng;
     struct tls_context *tls; /* a server's: leaf and anchors of connections from now on */
@@ -152,6 +153,8 @@ static inline bool peer_is_idle(const struct peer *p)
 /* ---- timer.c */
 
 void carrier_plan(struct carrier *c); /* the timer, after anything that has a time has changed */
+/* The same without looking at every connection, where only due_ms and the times of open links can be new. */
+void carrier_plan_by(struct carrier *c, uint64_t due_ms);
 
 /* ---- words.c */
 

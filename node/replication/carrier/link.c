@@ -21,11 +21,13 @@ static void on_async(uv_async_t *a)
     b->first = NULL;
     b->last = &b->first;
     (void)pthread_mutex_unlock(&b->lock);
+    b->is_routine = true;
     while (m != NULL) {
         (void)pthread_mutex_lock(&b->lock);
         struct mail *next = m->next;
         m->posted = false;
         (void)pthread_mutex_unlock(&b->lock);
+        b->is_routine = b->is_routine && m->is_routine;
         m->on(m->arg); /* may free m */
         m = next;
     }
@@ -34,7 +36,7 @@ static void on_async(uv_async_t *a)
 
 int mailbox_init(struct mailbox *b, uv_loop_t *loop, void (*after)(void *arg), void *arg)
 {
-    *b = (struct mailbox){.after = after, .arg = arg};
+    *b = (struct mailbox){.due_ms = UINT64_MAX, .after = after, .arg = arg};
     b->last = &b->first;
     if (pthread_mutex_init(&b->lock, NULL) != 0)
         return ERR_NOMEM;
@@ -118,6 +120,19 @@ static uint64_t now_of(const struct link *l)
     return uv_now(l->box->async.loop);
 }
 
+static uint64_t due_in(const struct link *l, unsigned ms)
+{
+    uint64_t due = now_of(l) + ms;
+    l->box->due_ms = due < l->box->due_ms ? due : l->box->due_ms;
+    return due;
+}
+
+/* The same moment for all links, so that an idle node wakes once for them. */
+static uint64_t next_look_ms(const struct link *l)
+{
+    return (now_of(l) / LINK_LOOK_MS + 1) * LINK_LOOK_MS;
+}
+
 static void free_parts(struct link *l)
 {
     if (l->receive != NULL)
@@ -153,6 +168,7 @@ void link_end(struct link *l, int code, const char *why)
     if (l->over)
         return;
     l->over = true;
+    l->on_receive.is_routine = l->on_send.is_routine = false;
     l->code = code;
     l->why = why;
     nng_stream_close(l->stream);
@@ -209,7 +225,7 @@ static void start_send(struct link *l)
     if (l->over)
         return;
     if (o != NULL && l->send_until == 0)
-        l->send_until = now_of(l) + l->times->send_ms;
+        l->send_until = due_in(l, l->times->send_ms);
     if (o != NULL && !l->sending && tls_ready(l->tls)) {
         size_t left = o->bytes.len - l->sent;
         l->piece = left < CHUNK ? left : CHUNK;
@@ -255,7 +271,7 @@ static void take_head(struct link *l)
             link_end(l, ERR_VERSION, "the other side speaks something else");
             return;
         }
-        l->opened = true;
+        l->opened = l->on_receive.is_routine = l->on_send.is_routine = true;
         l->open_until = 0;
         l->h.opened(l->arg);
         return;
@@ -276,7 +292,7 @@ static void take_record(struct link *l)
             return;
         }
         l->begun = true;
-        l->record_until = now_of(l) + l->times->record_ms;
+        l->record_until = due_in(l, l->times->record_ms);
     }
     if (l->record.len < l->want) {
         buf_put(&l->record, take_bytes(l, l->want - l->record.len));
@@ -455,7 +471,7 @@ int link_new(struct mailbox *box, void *stream, struct tls_context *tls, const s
     nng_aio_set_timeout(l->receive, NNG_DURATION_INFINITE); /* times are the loop's: see link_watch */
     nng_aio_set_timeout(l->send, NNG_DURATION_INFINITE);
     l->open_until = now_of(l) + times->open_ms;
-    l->look_ms = now_of(l) + LINK_LOOK_MS;
+    l->look_ms = next_look_ms(l);
     link_send(l, &l->preface);
     feed(l, BYTES_NONE); /* a client begins its handshake */
     *ret = l;
@@ -511,5 +527,5 @@ void link_watch(struct link *l)
     else if (due <= now && is_gone(l))
         link_end(l, ERR_CLOSED, "the connection is gone");
     if (due <= now)
-        l->look_ms = now + LINK_LOOK_MS;
+        l->look_ms = next_look_ms(l);
 }

@@ -17,6 +17,7 @@ struct mailbox;
 struct mail {
     struct mail *next;
     bool posted;
+    bool is_routine;       /* it sets no time but the mailbox's due_ms */
     void (*on)(void *arg); /* on the loop */
     void *arg;
     struct mailbox *box;
@@ -26,6 +27,8 @@ struct mailbox {
     pthread_mutex_t lock;
     struct mail *first, **last;
     bool deaf;                /* nobody reads it any more: posting does nothing */
+    bool is_routine;          /* all of the last batch was */
+    uint64_t due_ms;          /* the earliest time that an open link has set since the owner reset this */
     void (*after)(void *arg); /* on the loop, after each batch */
     void *arg;
 };

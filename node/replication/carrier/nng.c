@@ -121,7 +121,10 @@ static void after_mail(void *arg)
     if (c->over)
         return;
     stop_when_quiet(c);
-    carrier_plan(c);
+    if (c->box.is_routine)
+        carrier_plan_by(c, UINT64_MAX);
+    else
+        carrier_plan(c);
 }
 
 /* ---- start and stop */

@@ -20,6 +20,15 @@ static uint64_t guest_due(const struct guest *g)
     return !g->left && g->name_until != 0 && g->name_until < due ? g->name_until : due;
 }
 
+void carrier_plan_by(struct carrier *c, uint64_t due_ms)
+{
+    uint64_t now = carrier_now(c), due = due_ms < c->box.due_ms ? due_ms : c->box.due_ms;
+    if (c->over || due >= c->planned_ms)
+        return;
+    c->planned_ms = due;
+    (void)uv_timer_start(&c->timer, c->timer.timer_cb, due > now ? due - now : 0, 0);
+}
+
 void carrier_plan(struct carrier *c)
 {
     uint64_t due = c->accept_ms != 0 ? c->accept_ms : UINT64_MAX;
@@ -33,9 +42,7 @@ void carrier_plan(struct carrier *c)
     for (const struct guest *g = c->guests; g != NULL; g = g->next)
         if (guest_due(g) < due)
             due = guest_due(g);
-    uint64_t now = carrier_now(c);
-    if (due == UINT64_MAX)
-        (void)uv_timer_stop(&c->timer);
-    else
-        (void)uv_timer_start(&c->timer, c->timer.timer_cb, due > now ? due - now : 0, 0);
+    (void)uv_timer_stop(&c->timer);
+    c->planned_ms = c->box.due_ms = UINT64_MAX;
+    carrier_plan_by(c, due);
 }
