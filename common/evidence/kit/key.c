@@ -1,16 +1,21 @@
 /* key: OpenSSL's keys and verifiers behind byte strings. */
 #include "common/evidence/kit/key.h"
 #include "common/crypto/curve.h"
-#include "common/crypto/ec.h"
+#include "common/crypto/hash.h"
 #include "common/evidence/kit/field.h"
 #include <openssl/core_names.h>
 #include <openssl/ecdsa.h>
 #include <openssl/param_build.h>
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
+#include <stdatomic.h>
 #include <string.h>
 
 #define COORDINATE_MAX 66
+#define EXPONENT_LEN 4
+#define MODULUS_MAX 512
+#define PLACES 64 /* of a few KB; a newer key takes the place of one whose hash begins alike */
+#define KEPT_DER_MAX 1024
 
 static const struct curve {
     const char *group, *alg;
@@ -44,6 +49,39 @@ static EVP_PKEY *from_params(const char *type, OSSL_PARAM_BLD *build)
     return key;
 }
 
+/* The keys that were met lately, by the bytes that they were made of. A device quotes with the same
+ * key each time, and to decode one takes longer than to verify with it. Nobody changes a key, so
+ * threads share them. */
+static struct place {
+    atomic_bool is_taken; /* nobody waits for it */
+    uint8_t hash[HASH_LEN];
+    EVP_PKEY *(*make)(struct bytes);
+    EVP_PKEY *key;
+} places[PLACES];
+
+static EVP_PKEY *recall(EVP_PKEY *(*make)(struct bytes), struct bytes from)
+{
+    uint8_t hash[HASH_LEN];
+    sha256(from, hash);
+    struct place *at = &places[hash[0] % PLACES];
+    if (atomic_exchange(&at->is_taken, true))
+        return make(from);
+    if (at->key == NULL || at->make != make || memcmp(at->hash, hash, HASH_LEN) != 0) {
+        EVP_PKEY_free(at->key);
+        at->key = make(from);
+        at->make = make;
+        memcpy(at->hash, hash, HASH_LEN);
+    }
+    EVP_PKEY *key = at->key != NULL && EVP_PKEY_up_ref(at->key) == 1 ? at->key : NULL;
+    atomic_store(&at->is_taken, false);
+    return key;
+}
+
+static EVP_PKEY *from_point(struct bytes point)
+{
+    return curve_key(point);
+}
+
 EVP_PKEY *key_ec(struct bytes x, struct bytes y)
 {
     uint8_t point[1 + 2 * COORDINATE_MAX] = {0x04};
@@ -51,16 +89,15 @@ EVP_PKEY *key_ec(struct bytes x, struct bytes y)
         return NULL;
     memcpy(point + 1, x.p, x.len);
     memcpy(point + 1 + x.len, y.p, y.len);
-    return curve_key(BYTES(point, 1 + 2 * x.len));
+    return recall(from_point, BYTES(point, 1 + 2 * x.len));
 }
 
-EVP_PKEY *key_rsa(struct bytes n, struct bytes e)
+/* The exponent in EXPONENT_LEN bytes, then the modulus. */
+static EVP_PKEY *from_numbers(struct bytes both)
 {
-    if (n.len < 256 || n.len > 512 || n.p[0] == 0 || e.len == 0 || e.len > 4)
-        return NULL;
     EVP_PKEY *key = NULL;
-    BIGNUM *modulus = BN_bin2bn(n.p, (int)n.len, NULL);
-    BIGNUM *exponent = BN_bin2bn(e.p, (int)e.len, NULL);
+    BIGNUM *exponent = BN_bin2bn(both.p, EXPONENT_LEN, NULL);
+    BIGNUM *modulus = BN_bin2bn(both.p + EXPONENT_LEN, (int)both.len - EXPONENT_LEN, NULL);
     OSSL_PARAM_BLD *b = OSSL_PARAM_BLD_new();
     if (b != NULL && modulus != NULL && exponent != NULL && BN_is_odd(exponent) &&
         !BN_is_one(exponent) && OSSL_PARAM_BLD_push_BN(b, OSSL_PKEY_PARAM_RSA_N, modulus) == 1 &&
@@ -72,17 +109,24 @@ EVP_PKEY *key_rsa(struct bytes n, struct bytes e)
     return key;
 }
 
-/* OpenSSL's decoders take three times as long as a verification: the commonest form needs none. */
+EVP_PKEY *key_rsa(struct bytes n, struct bytes e)
+{
+    uint8_t both[EXPONENT_LEN + MODULUS_MAX] = {0};
+    if (n.len < 256 || n.len > MODULUS_MAX || n.p[0] == 0 || e.len == 0 || e.len > EXPONENT_LEN)
+        return NULL;
+    memcpy(both + EXPONENT_LEN - e.len, e.p, e.len);
+    memcpy(both + EXPONENT_LEN, n.p, n.len);
+    return recall(from_numbers, BYTES(both, EXPONENT_LEN + n.len));
+}
+
+static EVP_PKEY *decode(struct bytes der)
+{
+    return d2i_PUBKEY(NULL, &der.p, (long)der.len);
+}
+
 static EVP_PKEY *from_der(struct bytes der)
 {
-    uint8_t usual[EC_SPKI_LEN];
-    if (der.len == EC_SPKI_LEN) {
-        struct bytes point = field_at(der, EC_SPKI_LEN - EC_POINT_LEN, EC_POINT_LEN);
-        ec_point_spki(point.p, usual);
-        if (point.p[0] == 0x04 && bytes_equal(der, BYTES_OF(usual)))
-            return curve_key(point);
-    }
-    return d2i_PUBKEY(NULL, &der.p, (long)der.len);
+    return der.len <= KEPT_DER_MAX ? recall(decode, der) : decode(der);
 }
 
 EVP_PKEY *key_read(struct bytes spki)
