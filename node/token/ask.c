@@ -147,11 +147,15 @@ static void on_written(uv_write_t *request, int status)
     free(request->data);
 }
 
-/* libuv gets a copy: the request may be over before the record is written. After a failure the deadline tells. */
+/* The socket takes a record whole or not at all. Where it must wait, libuv gets a copy: the request may be over before
+ * it is written. After a failure the deadline tells. */
 static bool send_record(struct link *l, struct pending *p)
 {
-    struct write *w = malloc(sizeof(*w) + p->record.len);
+    uv_buf_t whole = uv_buf_init((char *)p->record.p, (unsigned)p->record.len);
     p->is_sent = true;
+    if (uv_try_write((uv_stream_t *)&l->pipe, &whole, 1) > 0)
+        return true;
+    struct write *w = malloc(sizeof(*w) + p->record.len);
     if (w == NULL)
         return false;
     *w = (struct write){.len = p->record.len};
