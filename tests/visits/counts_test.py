@@ -9,6 +9,7 @@ from rig import PROGRAMS, Rig
 NAMES = ("allocations", "bytes", "syncs", "parses", "yaml", "verified", "signed", "token calls")  # counter.c
 COUNTER = PROGRAMS / "libvisits_counter.so"
 WALKS = 20
+LEEWAY = 1 if ssl.OPENSSL_VERSION_INFO[:2] == (3, 0) else 2  # allocations were counted with OpenSSL 3.0
 TICK_S = 0.1  # node/server.c: a checkpoint that no entry has taken along is stored then
 
 
@@ -38,13 +39,13 @@ def expected(links, before, after):
         ("tokend", "syncs"): (0, 0),
         ("tokend", "parses"): (0, 0),
         ("tokend", "yaml"): (0, 0),
-        ("tokend", "allocations"): (1, 100000),  # nearly all SoftHSM's
+        ("tokend", "allocations"): (1, LEEWAY * 4700),  # nearly all SoftHSM's
         ("node", "signed"): (0, 0),
         ("node", "verified"): (verified, verified),
         ("node", "syncs"): (1, 2),  # see check_syncs
         ("node", "parses"): (0, 0),
         ("node", "yaml"): (0, 0),
-        ("node", "allocations"): (1, 100000),
+        ("node", "allocations"): (1, LEEWAY * (600 + 80 * links)),
         ("node", "bytes"): (1, 512 * 1024),
     }
 
