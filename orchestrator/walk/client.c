@@ -163,7 +163,8 @@ static void send_attest(struct client *c, const struct attest_result *result)
     people_attest(c->order.people, &m.attest);
     wants_unmet(c->order.factors, result, c->unmet);
     c->state = ATTESTED;
-    (void)send_or_fail(c, &m, "waiting for Release");
+    if (send_or_fail(c, &m, "waiting for Release") && c->events->on_attested != NULL)
+        c->events->on_attested(c->arg);
 }
 
 static void on_quote(void *arg, const struct attest_result *result, const struct err *why)

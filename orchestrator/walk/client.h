@@ -40,6 +40,7 @@ struct client_order {
  * client is over: free it. */
 struct client_events {
     void (*on_alive)(void *arg, uint64_t quiet_until_ms); /* monotonic: uv_now of the loop */
+    void (*on_attested)(void *arg);                       /* the node has our evidence: we only wait now. May be NULL */
     void (*on_release)(void *arg, const struct msg_release *release);
     void (*on_busy)(void *arg, uint64_t retry_after_ms);
     void (*on_pending)(void *arg);                  /* nothing but approvals is missing; only with order.people */

@@ -60,6 +60,7 @@ static void walk_finish(struct walk *w, int rc)
     w->refreshing = false;
     people_free(w->people);
     w->people = NULL;
+    dial_pool_settle(w->in.pool);
     w->over = true;
     w->rc = rc;
 }
@@ -236,6 +237,28 @@ static void on_alive(void *arg, uint64_t quiet_until_ms)
     plan_alive(&a->walk->plan, a->member, quiet_until_ms);
 }
 
+/* While a node writes its entry and has it confirmed, we shake hands with those whom the next stage will ask first: two
+ * round trips less for each stage. Not earlier, so that a walk which is turned away costs the others nothing. */
+static void on_attested(void *arg)
+{
+    struct walk *w = ((struct attempt *)arg)->walk;
+    const struct chain *chain = &w->in.chain->chain;
+    struct tls_context *tls;
+    if (w->stage == chain->stage_count || w->dialled_after == w->stage || depot_tls(w->in.depot, &tls, NULL) != 0)
+        return;
+    w->dialled_after = w->stage;
+    const struct chain_stage *next = &chain->stages[w->stage];
+    for (unsigned m = 0, dialled = 0; m < next->count && dialled < next->need; m++) {
+        const struct dial_target to = {.node = roster_find(w->roster, bytes_str(next->members[m].node)),
+                                       .source = w->in.source,
+                                       .pool = w->in.pool};
+        if (to.node == NULL || walk_lineup_bars(w, w->stage, m))
+            continue;
+        dial_ahead(w->in.loop, tls, &to);
+        dialled++;
+    }
+}
+
 static void on_failed(void *arg, const struct err *why, bool denied, struct bytes denial_id)
 {
     struct attempt *a = arg;
@@ -314,6 +337,7 @@ static void on_release(void *arg, const struct msg_release *release)
 }
 
 static const struct client_events client_events = {.on_alive = on_alive,
+                                                   .on_attested = on_attested,
                                                    .on_release = on_release,
                                                    .on_busy = on_busy,
                                                    .on_pending = on_pending,

@@ -47,6 +47,7 @@ struct walk {
     struct secret *secrets[STAGE_MAX];
 
     unsigned refreshes, errands;
+    unsigned dialled_after; /* the last stage whose successor was dialled ahead */
     bool refreshing, over, has_other_route;
     uv_timer_t deadline, wake;
     unsigned open_timers;
@@ -77,6 +78,7 @@ void walk_words_suspects(const struct walk *w, const struct route_set *suspects,
 /* walk_lineup.c */
 MUST_CHECK int walk_lineup_init(struct walk *w, struct err *err);
 void walk_lineup_plan(struct walk *w); /* tells the new plan of the stage what policy and needs allow */
+bool walk_lineup_bars(const struct walk *w, unsigned stage, unsigned member); /* both from 0 */
 
 /* walk_grants.c */
 MUST_CHECK int walk_grants_take(struct attempt *a, const struct msg_release *release, struct harvested *g,

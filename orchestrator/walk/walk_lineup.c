@@ -4,7 +4,7 @@
 #include "orchestrator/walk/walk_inside.h"
 #include <string.h>
 
-static bool is_barred(const struct walk *w, unsigned stage, unsigned member)
+bool walk_lineup_bars(const struct walk *w, unsigned stage, unsigned member)
 {
     return route_has(&w->in.route->left_out, stage, member) ||
            (w->in.needs != NULL && !needs_allow(w->in.needs, w->listed.stages[stage].node[member]));
@@ -19,7 +19,7 @@ static uint16_t complete(void *arg, const uint8_t *members, unsigned count)
     unsigned now = w->stage - 1;
     for (unsigned s = 0; s < w->listed.stage_count; s++)
         for (unsigned m = 0; s != now && m < w->listed.stages[s].count; m++)
-            if (s < now ? route_has(&w->in.route->used, s, m) : !is_barred(w, s, m))
+            if (s < now ? route_has(&w->in.route->used, s, m) : !walk_lineup_bars(w, s, m))
                 offers[s].member[offers[s].count++] = (uint8_t)m;
     offers[now].count = count;
     memcpy(offers[now].member, members, count);
@@ -66,6 +66,6 @@ void walk_lineup_plan(struct walk *w)
         spread(w);
     w->plan.in_turn = rules_of(w)->order == ORDER_IN_TURN;
     for (unsigned m = 0; m < w->plan.count; m++)
-        if (is_barred(w, w->stage - 1, m))
+        if (walk_lineup_bars(w, w->stage - 1, m))
             w->plan.members[m].state = PLAN_LEFT_OUT;
 }
