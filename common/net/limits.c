@@ -14,6 +14,7 @@ struct bucket {               /* of one minute's size; zero: full */
 struct source {
     uint8_t prefix[16];
     unsigned connections;
+    uint64_t booked_ms; /* when the last one who was refused may come again */
     struct bucket buckets[USES];
 };
 
@@ -136,15 +137,32 @@ static bool spend(struct limits *l, const uint8_t address[16], enum use use, uin
     return a != NULL && take(&a->buckets[use], l->per_minute[use], now_ms);
 }
 
+/* Each who is refused is told of a later token than the one before: else all would come again for the next. */
+static uint64_t book(struct limits *l, const uint8_t address[16], enum use use, uint64_t now_ms)
+{
+    struct source *a = find(l, address, false, 0);
+    uint64_t ahead_ms = a != NULL && a->booked_ms > now_ms ? a->booked_ms - now_ms : 0;
+    uint64_t ms = (ahead_ms < LIMITS_BOOKED_MS ? ahead_ms : LIMITS_BOOKED_MS) + MINUTE_MS / l->per_minute[use] + 1;
+    if (a != NULL)
+        a->booked_ms = now_ms + ms;
+    return ms;
+}
+
 bool limits_begin(struct limits *l, const uint8_t address[16], uint64_t now_ms, uint64_t *ret_retry_ms)
 {
-    *ret_retry_ms = MINUTE_MS / l->per_minute[BEGINS] + 1;
-    return spend(l, address, BEGINS, now_ms);
+    bool is_within = spend(l, address, BEGINS, now_ms);
+    *ret_retry_ms = is_within ? MINUTE_MS / l->per_minute[BEGINS] + 1 : book(l, address, BEGINS, now_ms);
+    return is_within;
 }
 
 bool limits_documents(struct limits *l, const uint8_t address[16], uint64_t now_ms)
 {
     return spend(l, address, DOCUMENTS, now_ms);
+}
+
+uint64_t limits_documents_retry_ms(struct limits *l, const uint8_t address[16], uint64_t now_ms)
+{
+    return book(l, address, DOCUMENTS, now_ms);
 }
 
 bool limits_arrival(struct limits *l, const uint8_t address[16], uint64_t now_ms)

@@ -10,6 +10,7 @@
 
 #define LIMITS_ADDRESSES_MAX 4096u
 #define LIMITS_HANDSHAKES 600u /* that fail, a minute */
+#define LIMITS_BOOKED_MS 2000u /* so far ahead tokens are promised to those who were refused */
 
 struct limits;
 struct limits *limits_new(unsigned connections, unsigned per_address,
@@ -19,10 +20,11 @@ bool limits_connect(struct limits *l, const uint8_t address[16], uint64_t now_ms
 /* Would it be let in if another connection ended? */
 bool limits_lack_room(struct limits *l, const uint8_t address[16], uint64_t now_ms);
 void limits_disconnect(struct limits *l, const uint8_t address[16]);
-/* A token bucket of one minute's size. false: *ret_retry_ms says when the next token comes. */
+/* A token bucket of one minute's size. false: *ret_retry_ms says when a token comes that nobody was told of yet. */
 bool limits_begin(struct limits *l, const uint8_t address[16], uint64_t now_ms, uint64_t *ret_retry_ms);
 /* Likewise for documents, asked for or offered: a bucket of its own, of the same size. */
 bool limits_documents(struct limits *l, const uint8_t address[16], uint64_t now_ms);
+uint64_t limits_documents_retry_ms(struct limits *l, const uint8_t address[16], uint64_t now_ms); /* after false */
 /* Likewise for handshakes that succeed, where anybody's do. */
 bool limits_arrival(struct limits *l, const uint8_t address[16], uint64_t now_ms);
 

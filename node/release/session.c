@@ -310,6 +310,17 @@ static bool may_exchange(struct session *s)
     return limits_documents(limits_of(s), s->peer.address, monotonic_ms(s));
 }
 
+/* It has asked for documents too often. */
+static void send_away(struct session *s)
+{
+    struct message busy = {.type = MESSAGE_BUSY};
+    busy.busy.retry_after_ms = limits_documents_retry_ms(limits_of(s), s->peer.address, monotonic_ms(s));
+    s->host->visits->node->counters.busy++;
+    send_message(s, &busy);
+    s->closing = true;
+    conn_close(s->conn);
+}
+
 static void on_message(struct conn *c, void *arg, struct message *m)
 {
     struct session *s = arg;
@@ -336,8 +347,12 @@ static void on_message(struct conn *c, void *arg, struct message *m)
         handlers[i].handle(s, m);
         return;
     }
+    bool is_question = m->type == MESSAGE_GET_DOCUMENTS && s->listener.board == NULL;
     message_free(m);
-    conn_abort(c, expected ? ERR_RATE : ERR_ORDER, expected ? "documents too often" : "a message out of order");
+    if (expected && is_question)
+        send_away(s);
+    else
+        conn_abort(c, expected ? ERR_RATE : ERR_ORDER, expected ? "documents too often" : "a message out of order");
 }
 
 /* ---- connection */

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RETRY_AFTER_MS 250u
+#define RETRY_AFTER_MS 250u /* for a twin, or a table that is full */
 #define REFUSED_RETRY_MS 1000u
 #define TOKEN_DEADLINE_MS 3000u
 
@@ -17,6 +17,11 @@ static void visit_step(struct visit *v);
 static struct bytes h(const uint8_t hash[HASH_LEN])
 {
     return BYTES(hash, HASH_LEN);
+}
+
+static uint64_t monotonic_ms(const struct node *n)
+{
+    return n->clock.monotonic_ms(n->clock.arg);
 }
 
 /* ---- life */
@@ -42,6 +47,7 @@ static void unlink_it(struct visit *v)
 static void visit_free(struct visit *v)
 {
     unlink_it(v);
+    turns_end(&v->visits->turns, &v->turn);
     struct document *held[] = {v->chain, v->root, v->roster, v->inventory, v->status, v->policy, v->envelope};
     for (size_t i = 0; i < sizeof(held) / sizeof(held[0]); i++)
         document_unref(held[i]);
@@ -78,6 +84,8 @@ static void answer(struct visit *v, const struct message *m)
 static void say_busy(struct visit *v)
 {
     struct message m = {.type = MESSAGE_BUSY, .busy = {.retry_after_ms = RETRY_AFTER_MS}};
+    if (v->turn.state == TURN_NONE)
+        m.busy.retry_after_ms = turns_retry_ms(&v->visits->turns, monotonic_ms(v->node));
     v->node->counters.busy++;
     answer(v, &m);
 }
@@ -104,6 +112,7 @@ static void on_denial(void *arg, struct bytes denial_id)
 static void refuse(struct visit *v, int code)
 {
     v->state = REFUSING;
+    turns_end(&v->visits->turns, &v->turn);
     if (v->err.code == 0) /* some checks give a code alone */
         (void)err_set(&v->err, code, "%s", err_advice_text(code));
     struct denial_facts f = {.why = &v->err,
@@ -228,6 +237,33 @@ static int begin_work(struct visit *v, enum visit_state state, struct worker_poo
     return worker_submit(pool, &v->job) == 0 ? 0 : ERR_BUSY;
 }
 
+/* A guest's work has a thread of its own, for which no device waits. */
+static int await_worker(struct visit *v, enum visit_state state, int (*work)(struct visit *v))
+{
+    if (v->peer.is_guest)
+        return begin_work(v, state, v->node->guest_worker, work);
+    v->state = state;
+    v->work = work;
+    turns_join(&v->visits->turns, &v->turn, LANE_WORK, monotonic_ms(v->node));
+    return 0;
+}
+
+static int await_token(struct visit *v)
+{
+    v->state = ASKING;
+    turns_join(&v->visits->turns, &v->turn, LANE_TOKEN, monotonic_ms(v->node));
+    return 0;
+}
+
+static int admit(struct visit *v)
+{
+    const uint8_t *owner = v->peer.is_guest ? NULL : v->envelope->envelope.owner;
+    v->visits->turns.threads = v->node->config->workers;
+    if (!turns_admit(&v->visits->turns, &v->turn, owner, monotonic_ms(v->node)))
+        return ERR_BUSY;
+    return await_worker(v, JUDGING, judge_walk);
+}
+
 static int send_challenge(struct visit *v)
 {
     struct node *n = v->node;
@@ -252,7 +288,8 @@ static int send_challenge(struct visit *v)
     m.challenge.factors.count = count;
     m.challenge.versions.at = versions;
     v->state = CHALLENGED;
-    v->challenged_ms = n->clock.monotonic_ms(n->clock.arg);
+    v->challenged_ms = monotonic_ms(n);
+    turns_set(&v->visits->turns, &v->turn, TURN_CHALLENGED, v->challenged_ms);
     n->counters.challenges++;
     v->io->send(v->arg, &m);
     return 0;
@@ -262,7 +299,6 @@ static int ask_release(struct visit *v)
 {
     struct issue_question q;
     struct token *token = v->node->token;
-    v->state = ASKING;
     TRY(issue_question(v, &q));
     int rc = token->ask(token, &q.message, TOKEN_DEADLINE_MS, on_token, v);
     return rc == 0 || rc == ERR_BUSY ? rc : err_set(&v->err, rc, "the token cannot be asked: %s", token->health(token));
@@ -288,6 +324,7 @@ static int write_entry(struct visit *v, enum visit_state state)
 static int await_mirrors(struct visit *v)
 {
     v->state = CONFIRMING;
+    turns_set(&v->visits->turns, &v->turn, TURN_CONFIRMING, monotonic_ms(v->node));
     v->wait = (struct mesh_wait){.done = on_confirmed, .arg = v};
     mesh_confirm(v->visits->mesh, &v->wait, v->grant.entry_index);
     return 0;
@@ -335,21 +372,21 @@ static int go_on(struct visit *v)
         __attribute__((fallthrough));
     case PARSING: /* the chain can be read */
         TRY(judge_documents(v, &w));
-        return w.count > 0 ? need_documents(v, &w) : begin_work(v, JUDGING, workers, judge_walk);
+        return w.count > 0 ? need_documents(v, &w) : admit(v);
     case JUDGING: /* the chain is admissible, and the links of the earlier stages hold */
         show_links(v);
         judge_newer(v, &w);
         return w.count > 0 ? need_documents(v, &w) : send_challenge(v);
     case CHALLENGED: /* Attest has come */
         TRY(judge_attest(v));
-        return begin_work(v, APPRAISING, workers, attested_judge);
+        return await_worker(v, APPRAISING, attested_judge);
     case APPRAISING: /* the evidence is verified, and meets the policy, perhaps but for approvals */
         TRY(approved_judge(v));
         return has_twin(v) ? ERR_BUSY : begin_work(v, LOOKING, v->node->store_thread, issue_look);
     case LOOKING: /* there is a grant that may be issued again, or none and a unit of each quota */
         if (approved_lacks(v))
             return say_pending(v);
-        return v->grant_found ? write_entry(v, REISSUING) : ask_release(v);
+        return v->grant_found ? write_entry(v, REISSUING) : await_token(v);
     case ASKING: /* the token has answered */
         return write_entry(v, WRITING);
     case WRITING: /* entry, grant and quota are on the disk */
@@ -372,10 +409,11 @@ static bool keeps_place(const struct visit *v)
     return v->state == WRITING && v->err.code == 0 && judge_asks_mirrors(v);
 }
 
-static void visit_step(struct visit *v)
+static void step(struct visit *v)
 {
     bool is_granted = v->state == CONFIRMING || v->state == FETCHING; /* then a refusal is one, also for being busy */
     trace_step(v);
+    turns_set(&v->visits->turns, &v->turn, TURN_ACTIVE, monotonic_ms(v->node));
     if (v->detached && !keeps_place(v)) {
         if (is_granted || (v->state >= WRITING && v->err.code == 0))
             trace_grant(v);
@@ -387,6 +425,30 @@ static void visit_step(struct visit *v)
         say_busy(v);
     else if (rc != 0)
         refuse(v, rc);
+}
+
+/* v has a place in its lane, or has waited too long for one. */
+static void take_turn(struct visit *v)
+{
+    int rc = ERR_BUSY;
+    if (v->turn.state == TURN_SERVED && !v->detached)
+        rc = v->state == ASKING ? ask_release(v) : begin_work(v, v->state, v->node->workers, v->work);
+    if (rc == 0)
+        return;
+    turns_end(&v->visits->turns, &v->turn);
+    if (rc == ERR_BUSY)
+        say_busy(v);
+    else
+        refuse(v, rc);
+}
+
+/* On an idle node v's own turn comes here, at once. */
+static void visit_step(struct visit *v)
+{
+    struct visits *all = v->visits;
+    step(v);
+    for (struct turn *t; (t = turns_next(&all->turns, monotonic_ms(all->node))) != NULL;)
+        take_turn((struct visit *)((char *)t - offsetof(struct visit, turn)));
 }
 
 /* ---- for the connection */

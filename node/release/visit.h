@@ -15,6 +15,9 @@
  *
  *   LOOKING ── Pending: nothing but approvals is missing. The request is filed (node/approvals), and the visit is over.
  *
+ * JUDGING, APPRAISING and ASKING first wait for their turn; a Begin for which there is no time hears Busy before
+ * JUDGING (turns.h).
+ *
  * Below each state stands what it waits for; when that has come, visit_step (visit.c) says what
  * follows. Nothing leaves before its entry stands. When a confirmation is too late the visit is
  * refused; the grant stays, and the workload may come back for it.

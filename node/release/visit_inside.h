@@ -56,6 +56,7 @@ struct visit {
     struct collateral collateral; /* as it was when the Attest came: a worker reads it */
     struct stock *stock;          /* held for that */
 
+    struct turn turn;
     struct worker_job job;
     int (*work)(struct visit *v); /* of job */
     struct grant grant;           /* found, or being made */

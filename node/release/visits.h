@@ -4,6 +4,7 @@
 
 #include "node/base/node.h"
 #include "node/release/tally.h"
+#include "node/release/turns.h"
 
 struct visit;
 struct board;
@@ -16,6 +17,7 @@ struct visits {
     struct board *board; /* NULL: role config */
     struct mesh *mesh;   /* NULL: not started yet, or role config */
     struct visit *first; /* all that are under way, linked by visit.c: twins are found here */
+    struct turns turns;
     struct tally tally;
     size_t unsaid_denials; /* that got no line in the log, this minute */
 };

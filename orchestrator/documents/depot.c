@@ -45,7 +45,8 @@ struct depot {
     name_text asked;        /* who is being asked, for messages */
     depot_done done;
     void *arg;
-    struct err why; /* the last document that was refused */
+    uint64_t again_ms; /* when the last server that said Busy wants to be asked again (loop.h) */
+    struct err why;    /* the last document that was refused */
 };
 
 uint64_t now_ms(void)
@@ -485,6 +486,12 @@ const struct err *depot_refusal(const struct depot *d)
     return &d->why;
 }
 
+uint64_t depot_retry_after_ms(const struct depot *d)
+{
+    uint64_t now = loop_now_ms(d->loop);
+    return d->again_ms > now ? d->again_ms - now : 0;
+}
+
 void depot_refusal_forget(struct depot *d)
 {
     d->why = (struct err){0};
@@ -652,6 +659,8 @@ static void on_fetched(void *arg, const struct msg_documents *docs, const struct
         take_type(d, type, docs, d->asked);
     if (docs == NULL)
         err_set(&failed, err->code, "documents from %s: %s", d->asked, err->text);
+    if (fetch_retry_after_ms(d->fetch) > 0)
+        d->again_ms = loop_now_ms(d->loop) + fetch_retry_after_ms(d->fetch);
     fetch_free(d->fetch);
     d->fetch = NULL;
     d->done(d->arg, docs == NULL ? &failed : NULL);

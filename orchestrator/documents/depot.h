@@ -69,6 +69,7 @@ struct bytes depot_envelope(const struct depot *d);
 /* The last document that a server sent and the shelf refused (code 0: none since depot_refusal_forget). */
 const struct err *depot_refusal(const struct depot *d);
 void depot_refusal_forget(struct depot *d);
+uint64_t depot_retry_after_ms(const struct depot *d); /* what is left of the time that the last Busy named */
 /* Why the last document that depot_open passed over is refused today (code 0: none was). */
 const struct err *depot_passed_over(const struct depot *d);
 /* Why the state folder does not hold what was accepted last (code 0: it does): after a restart older versions count. */

@@ -1,7 +1,9 @@
 /* papers: documents gathered from whoever has them. */
 #include "orchestrator/documents/papers.h"
 #include "common/base/clock.h"
+#include "common/base/rng.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/base/retry.h"
 #include "orchestrator/documents/choice.h"
 #include <assert.h>
 #include <stdio.h>
@@ -122,7 +124,7 @@ static bool has_enough(const struct papers_search *s, const struct client_operat
 }
 
 struct answers { /* to one round of questions */
-    unsigned asked, failed, no_way;
+    unsigned asked, failed, no_way, busy;
     bool is_confirmed;
     struct err unheard;
 };
@@ -134,6 +136,7 @@ static void count_answer(struct answers *a, const char *who, int rc, const struc
     if (rc == 0)
         return;
     a->failed++;
+    a->busy += rc == ERR_BUSY;
     a->no_way += rc == ERR_UNAVAILABLE;
     size_t used = strlen(a->unheard.text);
     if (a->unheard.code != 0 && rc != ERR_CLOCK && used < UNHEARD_MAX)
@@ -177,11 +180,26 @@ static struct answers ask_round(const struct papers_search *s, const struct clie
     return a;
 }
 
-/* At boot the network may come later than we. */
+/* False: there is no time for another round. */
+static bool wait_for_room(const struct papers_search *s, uint64_t began_ms)
+{
+    const struct rng rng = rng_system();
+    uint64_t now = loop_now_ms(s->loop), chance = 0;
+    (void)rng.fill(rng.arg, (uint8_t *)&chance, sizeof(chance));
+    uint64_t pause_ms = retry_pause_ms(now - began_ms, depot_retry_after_ms(s->depot), chance);
+    if (now + pause_ms >= s->until_ms)
+        return false;
+    loop_pause(s->loop, (unsigned)pause_ms);
+    return true;
+}
+
+/* At boot the network may come later than we, and the whole rack may ask at once. */
 static struct answers fetch(const struct papers_search *s, const struct client_operation *op, const char *envelope_hex)
 {
-    for (;;) {
+    for (uint64_t began_ms = loop_now_ms(s->loop);;) {
         struct answers a = ask_round(s, op, envelope_hex);
+        if (a.busy > 0 && !has_enough(s, op) && wait_for_room(s, began_ms))
+            continue;
         if (a.asked == 0 || a.no_way < a.asked || has_enough(s, op) || loop_now_ms(s->loop) >= s->until_ms)
             return a;
         char text[ERR_TEXT_MAX];

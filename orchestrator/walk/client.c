@@ -29,6 +29,7 @@ struct client {
     name_text unmet;     /* formats that were asked for and not sent */
     struct quote *quote; /* being made */
     uint64_t retry_after_ms;
+    bool was_turned_away;
 };
 
 /* ---- factors */
@@ -268,8 +269,8 @@ static void on_message(void *arg, struct message *m)
     case MESSAGE_NEED_DOCUMENTS:
         on_need_documents(c, &m->need_documents);
         break;
-    case MESSAGE_BUSY:
-        end(c);
+    case MESSAGE_BUSY: /* a new handshake would cost a busy node more than half a visit */
+        end_warm(c);
         c->events->on_busy(c->arg, m->busy.retry_after_ms);
         break;
     case MESSAGE_DENY:
@@ -337,6 +338,7 @@ static void on_close(void *arg, const struct err *why)
     struct err copy = *why;
     bool again =
         (c->state == ATTESTED || dial_was_warm(c->dial)) && why->code != ERR_IDENTITY && c->dials < CLIENT_DIALS_MAX;
+    c->was_turned_away = dial_was_turned_away(c->dial);
     dial_close(c->dial);
     c->dial = NULL;
     if (again && dial_node(c, &copy) == 0)
@@ -403,6 +405,11 @@ const char *client_awaits(const struct client *c)
                                         [ATTESTED] = "got our evidence, but has not answered",
                                         [OVER] = "over"};
     return words[c->state];
+}
+
+bool client_was_turned_away(const struct client *c)
+{
+    return c->was_turned_away;
 }
 
 uint64_t client_retry_after_ms(const struct client *c)

@@ -57,6 +57,7 @@ MUST_CHECK int client_start(const struct client_order *order, const struct clien
                             struct client **ret, struct err *err);
 void client_free(struct client *c);                     /* ends the conversation; NULL is fine */
 const char *client_awaits(const struct client *c);      /* what it waits for now, in words */
+bool client_was_turned_away(const struct client *c);    /* that is why it failed (dial.h) */
 uint64_t client_retry_after_ms(const struct client *c); /* what its Deny named; 0: nothing */
 
 #endif

@@ -58,6 +58,13 @@ void plan_busy(struct plan *p, unsigned member, uint64_t retry_after_ms, uint64_
     m->tries--; /* starting again is not another try */
 }
 
+void plan_postpone(struct plan *p, unsigned member, int code, uint64_t pause_ms, uint64_t now_ms)
+{
+    plan_busy(p, member, pause_ms, now_ms);
+    p->members[member].code = code;
+    p->members[member].busy_from_ms = now_ms - p->hedge_ms;
+}
+
 /* It was never reached: this host has no way there. */
 static bool is_out_of_reach(const struct plan_member *m)
 {
@@ -133,7 +140,7 @@ static unsigned count_in(const struct plan *p, enum plan_state state)
 
 static uint64_t late_at(const struct plan *p, const struct plan_member *m)
 {
-    return m->since_ms + (m->connected ? p->hedge_ms * 2 / 3 : p->hedge_ms / 3);
+    return m->since_ms + (m->connected ? p->hedge_ms * 2 : p->hedge_ms) / (p->is_crowded ? 1 : 3);
 }
 
 bool plan_is_late(const struct plan *p, unsigned member, uint64_t now_ms)
@@ -174,7 +181,8 @@ static int stage_code(const struct plan *p)
 static bool is_given_up(const struct plan *p, const struct plan_member *m, uint64_t now_ms)
 {
     uint64_t patience = m->connected ? PLAN_PATIENCE_MS : p->hedge_ms;
-    return m->state == PLAN_RUNNING && now_ms >= p->started_ms + PLAN_LIMIT_MS && now_ms >= m->since_ms + patience;
+    return m->state == PLAN_RUNNING && now_ms >= p->started_ms + PLAN_LIMIT_MS && now_ms >= m->since_ms + patience &&
+           (now_ms >= p->patient_until_ms || p->is_impatient);
 }
 
 static struct plan_action start(struct plan *p, unsigned i, uint64_t now_ms)
@@ -261,6 +269,8 @@ static bool is_under_way(const struct plan *p, uint64_t now_ms)
 static bool asks_all(const struct plan *p, uint64_t now_ms)
 {
     bool late = false, ours = false;
+    if (p->is_crowded && now_ms < p->started_ms + 2 * PLAN_LIMIT_MS)
+        return false;
     for (unsigned i = 0; i < p->count; i++) {
         late = late || plan_is_late(p, i, now_ms);
         ours =
@@ -279,7 +289,7 @@ static int choose(const struct plan *p, uint64_t now_ms)
         return next;
     for (unsigned i = 0; i < p->count; i++) {
         const struct plan_member *m = &p->members[i];
-        if (m->state == PLAN_WAITING && now_ms >= m->since_ms && (m->busy || (may_add && (wanted & 1u << i) != 0)))
+        if (m->state == PLAN_WAITING && now_ms >= m->since_ms && (m->busy || may_add) && (wanted & 1u << i) != 0)
             return (int)i;
     }
     return -1;
@@ -308,6 +318,7 @@ static uint64_t next_wake(const struct plan *p, uint64_t now_ms)
     sooner(&wake_ms, p->started_ms + 2 * p->hedge_ms, now_ms);
     sooner(&wake_ms, p->started_ms + PLAN_LAST_RETRY_MS, now_ms);
     sooner(&wake_ms, p->started_ms + PLAN_LIMIT_MS, now_ms);
+    sooner(&wake_ms, p->patient_until_ms, now_ms);
     for (unsigned i = 0; i < p->count; i++) {
         const struct plan_member *m = &p->members[i];
         if (m->state == PLAN_WAITING) {

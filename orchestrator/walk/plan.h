@@ -10,6 +10,10 @@
  * that lacks members ends within five seconds. While this host has no way to any of them (ERR_UNAVAILABLE from all: no
  * network yet) the stage begins anew each time: only the walk's deadline ends that.
  *
+ * Where the network is crowded a second question only adds to the load. So a member that said Busy is asked again only
+ * while too few others are under way, a crowded plan takes nobody for late before a whole interval (connected: two),
+ * and a patient one gives nobody up.
+ *
  *         start            alive*           got
  *   IDLE ------> RUNNING ---------> RUNNING -----> GOT
  *                  | ^                 |
@@ -61,6 +65,8 @@ struct plan {
     bool in_turn;
     uint64_t started_ms, hedge_ms;
     bool is_impatient; /* another walk may do better: Busy is waited for no longer than other failures */
+    bool is_crowded;
+    uint64_t patient_until_ms;
     struct plan_member members[SLOT_MAX]; /* in order of preference */
 };
 
@@ -89,6 +95,8 @@ void plan_alive(struct plan *p, unsigned member, uint64_t quiet_until_ms);
 void plan_got(struct plan *p, unsigned member);
 /* The node asks us to come again; that counts as a sign of life, not as a try. Bounded by the walk's deadline only. */
 void plan_busy(struct plan *p, unsigned member, uint64_t retry_after_ms, uint64_t now_ms);
+/* Likewise when it failed for what looks like load. Its alternate is asked at once. */
+void plan_postpone(struct plan *p, unsigned member, int code, uint64_t pause_ms, uint64_t now_ms);
 void plan_failed(struct plan *p, unsigned member, int code, bool denied, uint64_t now_ms);
 void plan_pending(struct plan *p, unsigned member);
 void plan_resume(struct plan *p, uint64_t now_ms); /* the stage begins anew, but for those that gave their share */

@@ -69,11 +69,17 @@ static void attempt_failed(struct attempt *a, const struct err *why, bool denied
 {
     struct walk *w = a->walk;
     char before[sizeof(a->why)];
+    bool turned_away = a->client != NULL && client_was_turned_away(a->client);
     attempt_stop(a);
     memcpy(before, a->why, sizeof(before));
     words_copy(a->why, sizeof(a->why), why->text);
-    if (why->code != ERR_UNAVAILABLE || denied || strcmp(before, a->why) != 0) /* no network yet: that is said once */
+    bool is_again =
+        turned_away ? a->was_turned_away : why->code == ERR_UNAVAILABLE && !denied && strcmp(before, a->why) == 0;
+    a->was_turned_away = turned_away;
+    if (!is_again) /* no room, or no network yet: that is said once */
         tell(a, why->code, why->text, denial_id, NULL);
+    if (patience_postpones(a, why->code, turned_away))
+        return;
     if (err_exit(why->code) == EXIT_UNAVAILABLE)
         note_health(a, true);
     plan_failed(&w->plan, a->member, why->code, denied, uv_now(w->in.loop));
@@ -234,6 +240,7 @@ static void on_behind(void *arg, const char *what)
 static void on_alive(void *arg, uint64_t quiet_until_ms)
 {
     struct attempt *a = arg;
+    patience_answered(a, false);
     plan_alive(&a->walk->plan, a->member, quiet_until_ms);
 }
 
@@ -242,21 +249,10 @@ static void on_alive(void *arg, uint64_t quiet_until_ms)
 static void on_attested(void *arg)
 {
     struct walk *w = ((struct attempt *)arg)->walk;
-    const struct chain *chain = &w->in.chain->chain;
-    struct tls_context *tls;
-    if (w->stage == chain->stage_count || w->dialled_after == w->stage || depot_tls(w->in.depot, &tls, NULL) != 0)
+    if (w->stage == w->in.chain->chain.stage_count || w->dialled_after == w->stage)
         return;
     w->dialled_after = w->stage;
-    const struct chain_stage *next = &chain->stages[w->stage];
-    for (unsigned m = 0, dialled = 0; m < next->count && dialled < next->need; m++) {
-        const struct dial_target to = {.node = roster_find(w->roster, bytes_str(next->members[m].node)),
-                                       .source = w->in.source,
-                                       .pool = w->in.pool};
-        if (to.node == NULL || walk_lineup_bars(w, w->stage, m))
-            continue;
-        dial_ahead(w->in.loop, tls, &to);
-        dialled++;
-    }
+    walk_lineup_dial_next(w);
 }
 
 static void on_failed(void *arg, const struct err *why, bool denied, struct bytes denial_id)
@@ -277,7 +273,7 @@ static void on_busy(void *arg, uint64_t retry_after_ms)
     struct walk *w = a->walk;
     attempt_stop(a);
     snprintf(a->why, sizeof(a->why), "busy");
-    plan_busy(&w->plan, a->member, retry_after_ms, uv_now(w->in.loop));
+    patience_busy(a, retry_after_ms);
     walk_step(w);
 }
 
@@ -330,6 +326,7 @@ static void on_release(void *arg, const struct msg_release *release)
         if (g->is_oddly_dated)
             route_oddly_dated(w->in.route, w->stage - 1, a->member);
         note_health(a, false);
+        patience_answered(a, true);
         plan_got(&w->plan, a->member);
         tell(a, 0, g->factors, BYTES_NONE, g);
     }
@@ -421,6 +418,7 @@ static void stage_begin(struct walk *w)
     if (w->in.hedge_ms > 0)
         w->plan.hedge_ms = w->in.hedge_ms;
     walk_lineup_plan(w);
+    patience_plan(w);
     plan_hasten(&w->plan, w->in.until_ms > now ? w->in.until_ms - now : 0);
     for (unsigned i = 0; i < s->count; i++)
         w->attempts[i] = (struct attempt){.walk = w, .member = i};

@@ -19,6 +19,7 @@ struct attempt { /* at one member of the stage under way */
     uint64_t started_us;
     bool behind;             /* waits for newer documents */
     bool asked;              /* for those that it named */
+    bool was_turned_away;    /* the last time */
     uint64_t retry_after_ms; /* as its refusal said */
     char why[256];           /* of the last failure */
 };
@@ -46,6 +47,8 @@ struct walk {
     uint8_t prevhash[HASH_LEN];
     struct secret *secrets[STAGE_MAX];
 
+    uint64_t patient_until_ms; /* walk_patience.c's, with the next */
+    bool heard_busy;
     unsigned refreshes, errands;
     unsigned dialled_after; /* the last stage whose successor was dialled ahead */
     bool refreshing, over, has_other_route;
@@ -77,8 +80,14 @@ void walk_words_suspects(const struct walk *w, const struct route_set *suspects,
 
 /* walk_lineup.c */
 MUST_CHECK int walk_lineup_init(struct walk *w, struct err *err);
-void walk_lineup_plan(struct walk *w); /* tells the new plan of the stage what policy and needs allow */
-bool walk_lineup_bars(const struct walk *w, unsigned stage, unsigned member); /* both from 0 */
+void walk_lineup_plan(struct walk *w);            /* tells the new plan of the stage what policy and needs allow */
+void walk_lineup_dial_next(const struct walk *w); /* those whom the next stage will ask first */
+
+/* walk_patience.c */
+void patience_plan(struct walk *w); /* tells the new plan of the stage what earlier ones have seen */
+void patience_answered(const struct attempt *a, bool is_release); /* before the plan hears of it */
+void patience_busy(const struct attempt *a, uint64_t named_ms);
+bool patience_postpones(const struct attempt *a, int code, bool was_turned_away); /* else the member has failed */
 
 /* walk_grants.c */
 MUST_CHECK int walk_grants_take(struct attempt *a, const struct msg_release *release, struct harvested *g,

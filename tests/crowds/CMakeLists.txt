@@ -6,5 +6,8 @@ set_tests_properties(crowds.spread PROPERTIES LABELS unit)
 
 add_executable(walkers walkers.c)
 target_link_libraries(walkers PRIVATE libenfilade Threads::Threads)
+add_library(slow MODULE slow.c)
+target_include_directories(slow SYSTEM PRIVATE ${P11KIT_INCLUDE_DIRS})
+target_link_libraries(slow PRIVATE ${CMAKE_DL_LIBS})
 add_test(NAME crowds.rack COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/rack_test.py)
 set_tests_properties(crowds.rack PROPERTIES LABELS integration TIMEOUT 400 ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin")

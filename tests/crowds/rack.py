@@ -19,7 +19,7 @@ import world  # noqa: E402
 
 STAGES = (("n1", "n2"), ("n3", "n4", "n5"), ("n6", "n7"))
 NETWORK = "quickstart.example"
-WALKERS = os.environ.get("ENFILADE_WALKERS", world.BIN.parent / "tests/crowds/walkers")
+BUILT = pathlib.Path(os.environ.get("ENFILADE_CROWDS", world.BIN.parent / "tests/crowds")).resolve()  # where walkers and libslow.so are
 Open = collections.namedtuple("Open", "began_ms ended_ms result")
 
 
@@ -63,7 +63,7 @@ class Walkers:
     machines, and take only the processor time that the nodes leave."""
 
     def __init__(self, w, kind, operation, configs, seconds, per_second=0.0, most=10**9, nice=False):
-        words = [WALKERS, kind, operation, seconds, per_second, most, *configs]
+        words = [BUILT / "walkers", kind, operation, seconds, per_second, most, *configs]
         self.process = subprocess.Popen(["nice", "-n", "19" if nice else "0", *map(str, words)], env=w.env, stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, bufsize=0)
 
@@ -92,7 +92,7 @@ class Walkers:
 class Rack(world.World):
     """Not started. Beside unlock-db it has a secret for each of `owners`, named like its owner, that asks for no TPM."""
 
-    def __init__(self, name, owners=(), mirrors=True, members=load.MEMBERS):
+    def __init__(self, name, owners=(), mirrors=True):
         self.tpms = []
         super().__init__(name, start=False, mirrors=mirrors)
         try:
@@ -100,7 +100,7 @@ class Rack(world.World):
                 key = self.net / f"keys/owner-{owner}.pem"
                 assert world.execute(["openssl", "genpkey", "-algorithm", "ed25519", "-out", key]).code == 0
                 key.chmod(0o600)
-                load.add_operation(self, ["device: enrolled"], owner, members=members, owner_name=owner)
+                load.add_operation(self, ["device: enrolled"], owner, owner_name=owner)
         except BaseException:
             self.close()
             raise
@@ -114,6 +114,13 @@ class Rack(world.World):
             tpm.kill()
             tpm.wait()
         super().close()
+
+    def slow_down(self, ms, *nodes):
+        """Their tokens take so long for a share. Before they start."""
+        self.env["ENFILADE_SLOW_MS"] = str(ms)
+        for node in nodes:
+            file = self.net / f"nodes/{node}/tokend.yaml"
+            file.write_text(re.sub(r"(?m)^module:.*", f"module: {BUILT}/libslow.so", file.read_text()))
 
     def give_tpms(self, configs):
         """Each gets a copy of the example's TPM, with the workload measured: one serves one client at a time."""

@@ -1,0 +1,231 @@
+/* turns: a list of visits for each party, and what the lanes have been seen to bear. */
+#include "node/release/turns.h"
+#include <string.h>
+
+#define SPARED 2u       /* places */
+#define PROBE_EVERY 512 /* turns at the token */
+#define MANY 4u         /* times a party's limit: then nobody is admitted */
+
+/* ---- what the lanes bear */
+
+static void blend(double *mean, double sample, double weight)
+{
+    *mean = *mean == 0 ? sample : *mean + (sample - *mean) * weight;
+}
+
+/* Clocks count milliseconds and a turn may take less: on average they are right all the same. */
+static void measure(struct lane_figures *l, const struct turn *t, uint64_t now_ms)
+{
+    double ms = (double)(now_ms - t->since_ms) + 0.01;
+    if (t->company == 1)
+        blend(&l->alone_ms, ms, 1.0 / 8);
+    blend(&l->mean_ms, ms, 1.0 / 16);
+    blend(&l->company, t->company, 1.0 / 16);
+}
+
+/* From one turn's end to the next while the lane is in use (Little's law). */
+static double pace_ms(const struct lane_figures *l)
+{
+    return l->company > 0 ? l->mean_ms / l->company : 0;
+}
+
+static double visit_pace_ms(const struct turns *all)
+{
+    double work_ms = 2 * pace_ms(&all->lanes[LANE_WORK]), token_ms = pace_ms(&all->lanes[LANE_TOKEN]);
+    return work_ms > token_ms ? work_ms : token_ms;
+}
+
+/* One more than are served at a time, so that no server waits for the loop. Nobody tells a node how many operations its
+ * token does at a time: it is the time of one alone over the pace. Under a load that never ends the lane is emptied now
+ * and then, or a token that has become slower would be taken for a narrower one. */
+unsigned turns_places(const struct turns *all, enum turn_lane lane)
+{
+    const struct lane_figures *l = &all->lanes[lane];
+    if (lane == LANE_WORK)
+        return all->threads + 1;
+    if (l->alone_ms == 0)
+        return TURNS_TOKEN_PLACES_MAX;
+    if (l->given - l->alone_at >= PROBE_EVERY)
+        return 1;
+    double width = l->alone_ms / pace_ms(l), places = width + 1.5;
+    if (l->company - width < 0.5) /* nobody queues there, so it may be wider */
+        places += SPARED;
+    return places < 3 ? 3 : places < TURNS_TOKEN_PLACES_MAX ? (unsigned)places : TURNS_TOKEN_PLACES_MAX;
+}
+
+/* ---- states */
+
+static void count(struct turns *all, const struct turn *t, unsigned by)
+{
+    struct turn_party *p = t->party;
+    if (t->state == TURN_ACTIVE || t->state == TURN_WAITS || t->state == TURN_SERVED) {
+        p->active += by;
+        all->active += p->is_guests ? 0 : by;
+    }
+    if (t->state == TURN_WAITS) {
+        p->waiting[t->lane] += by;
+        all->lanes[t->lane].waiting += by;
+    }
+    if (t->state == TURN_SERVED) {
+        p->served[t->lane] += by;
+        all->lanes[t->lane].served += by;
+    }
+}
+
+static void move(struct turns *all, struct turn *t, enum turn_state state, enum turn_lane lane, uint64_t now_ms)
+{
+    if (t->state == TURN_SERVED)
+        measure(&all->lanes[t->lane], t, now_ms);
+    count(all, t, -1u);
+    t->state = state;
+    t->lane = lane;
+    t->since_ms = now_ms;
+    count(all, t, 1);
+}
+
+void turns_join(struct turns *all, struct turn *t, enum turn_lane lane, uint64_t now_ms)
+{
+    move(all, t, TURN_WAITS, lane, now_ms);
+}
+
+void turns_set(struct turns *all, struct turn *t, enum turn_state state, uint64_t now_ms)
+{
+    if (t->state != TURN_NONE)
+        move(all, t, state, t->lane, now_ms);
+}
+
+void turns_end(struct turns *all, struct turn *t)
+{
+    if (t->state == TURN_NONE)
+        return;
+    count(all, t, -1u);
+    *(t->previous != NULL ? &t->previous->next : &t->party->first) = t->next;
+    *(t->next != NULL ? &t->next->previous : &t->party->last) = t->previous;
+    *t = (struct turn){.state = TURN_NONE};
+}
+
+/* ---- who is let in */
+
+static struct turn_party *party_of(struct turns *all, const uint8_t *owner)
+{
+    struct turn_party *unused = NULL;
+    if (owner == NULL) {
+        all->parties[0].is_guests = true;
+        return &all->parties[0];
+    }
+    for (struct turn_party *p = all->parties + 1; p < all->parties + TURNS_PARTIES; p++) {
+        if (memcmp(p->owner, owner, sizeof(p->owner)) == 0)
+            return p;
+        if (p->first == NULL && (unused == NULL || p->had_turn[LANE_WORK] < unused->had_turn[LANE_WORK]))
+            unused = p;
+    }
+    if (unused == NULL)
+        return &all->parties[TURNS_PARTIES - 1];
+    *unused = (struct turn_party){.is_guests = false};
+    memcpy(unused->owner, owner, sizeof(unused->owner));
+    return unused;
+}
+
+static unsigned backlog(const struct turn_party *p, uint64_t now_ms)
+{
+    unsigned visits = 0;
+    for (const struct turn *t = p->first; t != NULL; t = t->next)
+        visits += t->state != TURN_CHALLENGED || now_ms < t->since_ms + TURNS_CHALLENGED_MS;
+    return visits;
+}
+
+static unsigned admitted_max(const struct turns *all)
+{
+    double pace = visit_pace_ms(all);
+    if (pace == 0 || pace * TURNS_ADMITTED_MIN >= TURNS_WAIT_MS)
+        return TURNS_ADMITTED_MIN;
+    return pace * TURNS_ADMITTED_MAX <= TURNS_WAIT_MS ? TURNS_ADMITTED_MAX : (unsigned)(TURNS_WAIT_MS / pace);
+}
+
+/* A party may have what the others leave, and its equal share whatever they have. */
+static bool has_room(const struct turns *all, const struct turn_party *own, uint64_t now_ms)
+{
+    unsigned most = admitted_max(all), mine = backlog(own, now_ms), total = mine, parties = 1;
+    for (const struct turn_party *p = all->parties + 1; p < all->parties + TURNS_PARTIES; p++) {
+        unsigned visits = p != own ? backlog(p, now_ms) : 0;
+        total += visits;
+        parties += visits > 0;
+    }
+    return total < most || (mine * parties < most && total < MANY * most);
+}
+
+bool turns_admit(struct turns *all, struct turn *t, const uint8_t *owner, uint64_t now_ms)
+{
+    struct turn_party *p = party_of(all, owner);
+    if (owner != NULL && !has_room(all, p, now_ms))
+        return false;
+    *t = (struct turn){.party = p, .previous = p->last};
+    *(p->last != NULL ? &p->last->next : &p->first) = t;
+    p->last = t;
+    move(all, t, TURN_ACTIVE, LANE_WORK, now_ms);
+    return true;
+}
+
+uint64_t turns_retry_ms(struct turns *all, uint64_t now_ms)
+{
+    double pace = visit_pace_ms(all);
+    uint64_t half_done_ms = now_ms + TURNS_RETRY_MIN_MS + (uint64_t)(pace * all->active / 2);
+    uint64_t at_ms = all->booked_ms + (uint64_t)pace + 1;
+    at_ms = at_ms > half_done_ms ? at_ms : half_done_ms;
+    all->booked_ms = at_ms < now_ms + TURNS_RETRY_MAX_MS ? at_ms : now_ms + TURNS_RETRY_MAX_MS;
+    return all->booked_ms - now_ms;
+}
+
+/* ---- who is next */
+
+/* A party's first visit does not wait for the loop to see another's end, while there are few such. */
+static bool may_have_place(const struct turns *all, const struct turn_party *p, enum turn_lane lane, unsigned places)
+{
+    unsigned served = all->lanes[lane].served;
+    bool is_alone = all->active == (p->is_guests ? 0 : p->active);
+    if (p->served[lane] == 0)
+        return served < places || (!is_alone && served == places);
+    return served < places && (is_alone || p->served[lane] + SPARED < places);
+}
+
+static struct turn_party *next_party(struct turns *all, enum turn_lane lane)
+{
+    struct turn_party *next = NULL;
+    unsigned places = turns_places(all, lane);
+    for (struct turn_party *p = all->parties; p < all->parties + TURNS_PARTIES; p++) {
+        if (p->waiting[lane] == 0 || !may_have_place(all, p, lane, places))
+            continue;
+        if (next == NULL || p->served[lane] < next->served[lane] ||
+            (p->served[lane] == next->served[lane] && p->had_turn[lane] < next->had_turn[lane]))
+            next = p;
+    }
+    return next;
+}
+
+/* Of a party's visits the one that was admitted first: so what is half done comes before what is new. */
+static struct turn *serve(struct turns *all, struct turn_party *p, enum turn_lane lane, uint64_t now_ms)
+{
+    struct lane_figures *l = &all->lanes[lane];
+    struct turn *t = p->first;
+    while (t->state != TURN_WAITS || t->lane != lane)
+        t = t->next;
+    if (now_ms > t->since_ms + TURNS_STALE_MS) {
+        move(all, t, TURN_ACTIVE, lane, now_ms);
+        return t;
+    }
+    move(all, t, TURN_SERVED, lane, now_ms);
+    t->company = l->served;
+    p->had_turn[lane] = ++l->given;
+    l->alone_at = l->served == 1 ? l->given : l->alone_at;
+    return t;
+}
+
+struct turn *turns_next(struct turns *all, uint64_t now_ms)
+{
+    for (enum turn_lane lane = 0; lane < LANE_COUNT; lane++) {
+        struct turn_party *p = all->lanes[lane].waiting > 0 ? next_party(all, lane) : NULL;
+        if (p != NULL)
+            return serve(all, p, lane, now_ms);
+    }
+    return NULL;
+}
