@@ -163,13 +163,41 @@ static int open_once(struct enf *e, const struct attest_order *order, struct err
     return o.err.code;
 }
 
+static struct attest_order order_to_open(const struct policy_template *t)
+{
+    struct attest_order order = {.bound = false};
+    for (size_t i = 0; i < t->stage_count; i++)
+        wants_add(&t->stages[i].factors, &order);
+    return order;
+}
+
+static void on_woken(void *arg, const struct attest_result *result, const struct err *why)
+{
+    (void)arg, (void)result, (void)why; /* open_attester will ask again */
+}
+
+/* A TPM takes its time to make its key. It can do that while we ask for documents, if those that we hold leave no doubt
+ * that it will be needed. */
+static void wake_attester(struct enf *e, const struct open_order *o)
+{
+    const struct shelf *shelf = depot_shelf(e->depot);
+    if (e->quoter != NULL || o->usage.is_public_only)
+        return;
+    const struct document *envelope = shelf_find_envelope(shelf, o->wanted->owner.public, o->wanted->envelope);
+    const struct document *policy =
+        envelope != NULL ? shelf_policy_in_force(shelf, bytes_str(envelope->envelope.policy_name)) : NULL;
+    if (policy == NULL || policy->policy.template_count != 1)
+        return;
+    const struct attest_order order = order_to_open(&policy->policy.templates[0]);
+    struct quote *quote = NULL;
+    if (need_quoter(e, &order, &(struct err){0}) == 0 && e->quoter != NULL)
+        (void)!quoter_ask(e->quoter, &order, on_woken, NULL, &quote, NULL);
+}
+
 /* Before any node is asked for anything. At boot a TPM may come later than we. */
 static int open_attester(struct enf *e, const struct papers *p, struct err *err)
 {
-    struct attest_order order = {.bound = false};
-    const struct policy_template *t = policy_template(&p->policy->policy, p->chain->chain.template);
-    for (size_t i = 0; i < t->stage_count; i++)
-        wants_add(&t->stages[i].factors, &order);
+    const struct attest_order order = order_to_open(policy_template(&p->policy->policy, p->chain->chain.template));
     TRY(need_quoter(e, &order, err));
     if (e->quoter == NULL || !attesters_may_make(quoter_attesters(e->quoter), &order))
         return 0;
@@ -420,6 +448,7 @@ int open_unseal(struct enf *e, const struct open_order *order, struct err *err)
     remember(e, NULL);
     e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
     open_refresh(e);
+    wake_attester(e, order);
     for (int i = 0; rc == ERR_STALE && i < ATTEMPTS_MAX; i++) {
         if (err != NULL)
             *err = (struct err){0};
