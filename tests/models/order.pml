@@ -8,7 +8,7 @@
  * Asserted: the plan ends; a member that shows no life costs five seconds at most; one
  * conversation per member, none after its share; no start once too many have refused for good;
  * no end while enough are left; tries are bounded; a wake-up lies in the future. Cases: one of three, two of two,
- * one of two with patience. Mutants are edits to a copy of plan.c, each aimed at one assertion. */
+ * one of two with patience, and in a crowd. Mutants are edits to a copy of plan.c, each aimed at one assertion. */
 #ifndef MEMBERS
 #define MEMBERS 3
 #endif
@@ -52,6 +52,12 @@ c_state "unsigned long from_ms" "Global" /* when the stage began, or began anew 
 
 #ifndef CUTS
 #define CUTS 0
+#endif
+
+#ifdef CROWD /* ms for which a sign of a crowd makes the plan patient */
+#define CALM CROWD
+#else
+#define CALM 0
 #endif
 
 #define LATEST 5000 /* ms: plan.h's five seconds */
@@ -121,6 +127,12 @@ inline event(m)
        c_code { plan_alive(&now.plan, now.member, now.at_ms); }
     :: patient[m] > 0 -> patient[m]--; stirred = true; seen[m] = A_SIGN; asked[m] = false;
        c_code { plan_busy(&now.plan, now.member, 250, now.at_ms); }
+#ifdef CROWD /* as walk_patience.c does it */
+    :: patient[m] > 0 -> patient[m]--; stirred = true; seen[m] = A_SIGN; asked[m] = false;
+       c_code { now.plan.is_crowded = 1; now.plan.patient_until_ms = now.at_ms + CROWD; plan_busy(&now.plan, now.member, 250, now.at_ms); }
+    :: patient[m] > 0 -> patient[m]--; stirred = true; seen[m] = A_SIGN; asked[m] = false;
+       c_code { now.plan.patient_until_ms = now.at_ms + CROWD; plan_postpone(&now.plan, now.member, ERR_CLOSED, 250, now.at_ms); }
+#endif
     fi
 }
 
@@ -148,6 +160,7 @@ active proctype stage()
                assert(c_expr { now.starts[now.member] <= PLAN_TRIES_MAX + PATIENT }) /* and as often as it asked for it */
            :: verb == STOP ->
                assert(asked[member]);
+               assert(c_expr { now.at_ms >= now.plan.patient_until_ms }); /* a crowd is waited out */
                asked[member] = false;
                seen[member] = A_SIGN
            :: verb == RECALL -> /* as if it had never been asked */
@@ -163,7 +176,7 @@ active proctype stage()
                assert(got < NEED);
                assert(MEMBERS - LOST < NEED || TOO_LATE);
                assert(stirred || c_expr { now.at_ms <= now.from_ms + LATEST }); /* who never shows life costs that much at most */
-               assert(c_expr { now.at_ms <= now.from_ms + PLAN_LIMIT_MS + PLAN_PATIENCE_MS + PLAN_BUSY_MAX_MS * PATIENT * MEMBERS });
+               assert(c_expr { now.at_ms <= now.from_ms + PLAN_LIMIT_MS + PLAN_PATIENCE_MS + (PLAN_BUSY_MAX_MS + CALM) * PATIENT * MEMBERS });
                ended = true; break
            :: verb == WAIT ->
                assert(c_expr { now.wake_ms > now.at_ms });

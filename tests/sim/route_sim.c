@@ -18,6 +18,7 @@
 #define MEMBERS 5u
 #define DEADLINE_MS 600000u
 #define USUAL_DEADLINE_MS 30000u
+#define PATIENT_MS 10000u
 #define NEVER UINT64_MAX
 
 enum kind {
@@ -117,13 +118,25 @@ static void release(struct world *w, unsigned member, enum kind acts)
     plan_got(&w->plan, member);
 }
 
+/* As walk_patience.c tells the plan of it. */
+static void crowd(struct world *w, unsigned member)
+{
+    w->plan.patient_until_ms = w->now_ms + PATIENT_MS;
+    if (below(w, 4) == 0) {
+        plan_postpone(&w->plan, member, ERR_CLOSED, below(w, 5000), w->now_ms);
+        return;
+    }
+    w->plan.is_crowded = true;
+    plan_busy(&w->plan, member, below(w, 5000), w->now_ms);
+}
+
 static void answer(struct world *w, unsigned member, enum kind acts)
 {
     static const int lies[] = {ERR_REISSUE, ERR_EVIDENCE, ERR_REVOKED, ERR_QUORUM, ERR_TOKEN, ERR_QUOTA};
     if (acts == DOWN || acts == TRICKLES || acts == WRONG_SHARE)
         plan_failed(&w->plan, member, acts == WRONG_SHARE ? ERR_COMMITMENT : ERR_CLOSED, false, w->now_ms);
     else if (acts == BUSY)
-        plan_busy(&w->plan, member, below(w, 5000), w->now_ms);
+        crowd(w, member);
     else if (acts == DENIES && below(w, 4) > 0)
         plan_failed(&w->plan, member, lies[below(w, sizeof(lies) / sizeof(lies[0]))], true, w->now_ms);
     else if (acts == DENIES || w->misdated < w->stage)

@@ -340,6 +340,44 @@ static void test_busy_too_long_asks_somebody_else(void **state)
     assert_string_equal(story, "0 start 1\n1510 start 2\n");
 }
 
+static void test_of_two_busy_members_one_is_asked_at_a_time(void **state)
+{
+    (void)state;
+    begin(1, 2);
+    plan.is_crowded = true;
+    at(0);
+    plan_busy(&plan, 0, 2000, T0 + 10);
+    until(10, 1600);
+    plan_alive(&plan, 1, T0 + 1600);
+    assert_int_equal(until(1600, 4500), PLAN_WAIT); /* the first is due at 2010 */
+    assert_string_equal(story, "0 start 1\n1510 start 2\n");
+    until(4500, 4700);
+    assert_string_equal(story, "0 start 1\n1510 start 2\n4600 start 1\n");
+}
+
+static void test_a_crowd_is_waited_out(void **state)
+{
+    (void)state;
+    begin(1, 2);
+    plan.patient_until_ms = T0 + 10000;
+    at(0);
+    plan_postpone(&plan, 0, ERR_CLOSED, 300, T0 + 10);
+    assert_int_equal(until(10, 9999), PLAN_WAIT);
+    assert_string_equal(story, "0 start 1\n10 start 2\n510 start 1\n");
+    assert_int_equal(until(9999, 10000), PLAN_OVER);
+}
+
+static void test_equal_members_are_asked_by_their_place(void **state)
+{
+    (void)state;
+    begin(1, 3);
+    plan.members[0].place = 2;
+    plan.members[1].place = 1;
+    plan.members[2].rank = 1;
+    until(0, 1100);
+    assert_string_equal(story, "0 start 2\n500 start 1\n1000 start 3\n");
+}
+
 static void test_an_alternate_that_is_not_needed_is_called_back(void **state)
 {
     (void)state;
@@ -440,6 +478,9 @@ int main(void)
         cmocka_unit_test(test_a_wrong_answer_is_graver_than_silence),
         cmocka_unit_test(test_busy_members_are_waited_for),
         cmocka_unit_test(test_busy_too_long_asks_somebody_else),
+        cmocka_unit_test(test_of_two_busy_members_one_is_asked_at_a_time),
+        cmocka_unit_test(test_a_crowd_is_waited_out),
+        cmocka_unit_test(test_equal_members_are_asked_by_their_place),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
