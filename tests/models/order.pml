@@ -123,14 +123,15 @@ inline event(m)
        c_code { plan_failed(&now.plan, now.member, ERR_COMMITMENT, false, now.at_ms); }
     :: seen[m] = A_SIGN; asked[m] = false; refusals++;
        c_code { plan_failed(&now.plan, now.member, ERR_EVIDENCE, true, now.at_ms); }
+#ifndef CROWD
     :: patient[m] > 0 -> patient[m]--; stirred = true; seen[m] = A_SIGN;
        c_code { plan_alive(&now.plan, now.member, now.at_ms); }
     :: patient[m] > 0 -> patient[m]--; stirred = true; seen[m] = A_SIGN; asked[m] = false;
        c_code { plan_busy(&now.plan, now.member, 250, now.at_ms); }
-#ifdef CROWD /* as walk_patience.c does it */
-    :: patient[m] > 0 -> patient[m]--; stirred = true; seen[m] = A_SIGN; asked[m] = false;
+#else /* as walk_patience.c does it; of the first member only, or the search would take minutes */
+    :: m == 0 && patient[m] > 0 -> patient[m]--; stirred = true; seen[m] = A_SIGN; asked[m] = false;
        c_code { now.plan.is_crowded = 1; now.plan.patient_until_ms = now.at_ms + CROWD; plan_busy(&now.plan, now.member, 250, now.at_ms); }
-    :: patient[m] > 0 -> patient[m]--; stirred = true; seen[m] = A_SIGN; asked[m] = false;
+    :: m == 0 && patient[m] > 0 -> patient[m]--; stirred = true; seen[m] = A_SIGN; asked[m] = false;
        c_code { now.plan.patient_until_ms = now.at_ms + CROWD; plan_postpone(&now.plan, now.member, ERR_CLOSED, 250, now.at_ms); }
 #endif
     fi
