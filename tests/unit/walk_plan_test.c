@@ -345,6 +345,7 @@ static void test_of_two_busy_members_one_is_asked_at_a_time(void **state)
     (void)state;
     begin(1, 2);
     plan.is_crowded = true;
+    plan.patient_until_ms = T0 + 10000;
     at(0);
     plan_busy(&plan, 0, 2000, T0 + 10);
     until(10, 1600);
