@@ -161,6 +161,21 @@ static int get_file(const char *folder, const char *name, size_t max, struct buf
 
 /* ---- writing */
 
+/* One that is there already stays untouched, so that a check can resume, and a web server's caches hold. */
+static int put_tile(const char *folder, const char *name, struct bytes data, struct err *err)
+{
+    char path[PATH_MAX];
+    struct stat st;
+    struct buf there;
+    TRY(join(folder, name, path, err));
+    if (lstat(path, &st) != 0 || st.st_mode != (S_IFREG | FILE_MODE) ||
+        get_file(folder, name, data.len, &there, NULL) != 0)
+        return put_file(folder, name, data, err);
+    bool is_same = bytes_equal(buf_view(&there), data);
+    buf_done(&there);
+    return is_same ? make_folders(path, strlen(folder) + 1, err) : put_file(folder, name, data, err);
+}
+
 static int write_tile(const char *folder, const struct tiles_source *source, unsigned level, uint64_t index,
                       unsigned width, struct err *err)
 {
@@ -173,7 +188,7 @@ static int write_tile(const char *folder, const struct tiles_source *source, uns
             return err_set(err, rc, "node %" PRIu64 " of level %u cannot be read", index * TILE_HASHES + i,
                            level * LEVEL_BITS);
     }
-    return put_file(folder, name, BYTES(hash, (size_t)width * HASH_LEN), err);
+    return put_tile(folder, name, BYTES(hash, (size_t)width * HASH_LEN), err);
 }
 
 static int write_bundle(const char *folder, const struct tiles_source *source, uint64_t index, unsigned width,
@@ -197,7 +212,7 @@ static int write_bundle(const char *folder, const struct tiles_source *source, u
         buf_put(&data, entry);
     }
     if (rc == 0)
-        rc = buf_ok(&data) ? put_file(folder, name, buf_view(&data), err) : err_set(err, ERR_NOMEM, "%s", name);
+        rc = buf_ok(&data) ? put_tile(folder, name, buf_view(&data), err) : err_set(err, ERR_NOMEM, "%s", name);
     buf_done(&data);
     return rc;
 }
@@ -225,7 +240,12 @@ int tiles_write(const char *folder, const struct tiles_source *source, uint64_t 
 
 struct check {
     const char *folder;
-    uint64_t size, said; /* said: the largest minimum of the PRUNE entries so far */
+    uint64_t size;
+    struct tiles_place at;
+    const struct tiles_place *from; /* or NULL, as are the next two */
+    int (*visit)(void *arg, uint64_t index, struct bytes entry, struct err *err);
+    void (*tell)(void *arg, const struct tiles_place *place, bool is_first);
+    void *arg;
     struct tiles_report *report;
     struct err *err;
     int rc;
@@ -289,13 +309,32 @@ static void compare_node(void *arg, unsigned level, uint64_t index, const uint8_
     c->rc = differs(c, &d);
 }
 
-static int check_bundle(struct check *c, uint64_t index, struct merkle_range *range,
-                        int (*visit)(void *arg, uint64_t index, struct bytes entry, struct err *err), void *arg)
+/* Before they are read. The time of change is the kernel's: no writer can set it back. */
+static void note_files(const struct check *c, uint64_t index, uint8_t io_files[HASH_LEN])
 {
+    for (int level = ENTRIES; level <= 0; level++) {
+        char path[PATH_MAX], name[TILES_PATH_MAX];
+        struct stat st = {.st_ino = 0};
+        uint8_t all[HASH_LEN + 4 * 8];
+        tiles_path(level, index, TILE_HASHES, name);
+        if (join(c->folder, name, path, NULL) == 0)
+            (void)!stat(path, &st); /* reading it will say what is wrong */
+        const uint64_t facts[] = {st.st_ino, (uint64_t)st.st_size, (uint64_t)st.st_ctim.tv_sec,
+                                  (uint64_t)st.st_ctim.tv_nsec};
+        memcpy(all, io_files, HASH_LEN);
+        memcpy(all + HASH_LEN, facts, sizeof(facts));
+        sha256(BYTES_OF(all), io_files);
+    }
+}
+
+static int check_bundle(struct check *c, uint64_t index)
+{
+    struct merkle_range *range = &c->at.range;
     unsigned width = width_of(c->size, 0, index);
     char name[TILES_PATH_MAX];
     struct buf data;
     tiles_path(ENTRIES, index, width, name);
+    note_files(c, index, c->at.files);
     TRY(get_file(c->folder, name, BUNDLE_MAX, &data, c->err));
     struct cursor cursor = {buf_view(&data)};
     for (unsigned i = 0; i < width && c->rc == 0; i++) {
@@ -309,9 +348,11 @@ static int check_bundle(struct check *c, uint64_t index, struct merkle_range *ra
         merkle_leaf(entry, leaf);
         merkle_range_append(range, leaf, compare_node, c);
         if (c->rc == 0)
-            c->rc = pruned_said(entry, &c->said, c->err);
-        if (c->rc == 0 && visit != NULL)
-            c->rc = visit(arg, range->size - 1, entry, c->err);
+            c->rc = pruned_said(entry, &c->at.said, c->err);
+        if (c->rc == 0 && c->visit != NULL)
+            c->rc = c->visit(c->arg, range->size - 1, entry, c->err);
+        if (c->rc == 0 && c->tell != NULL)
+            c->tell(c->arg, &c->at, false);
     }
     if (c->rc == 0 && cursor.left.len != 0)
         c->rc = err_set(c->err, ERR_INTEGRITY, "%s/%s holds more than its entries", c->folder, name);
@@ -325,28 +366,48 @@ static void compare_upper(void *arg, unsigned level, uint64_t index, const uint8
         compare_node(arg, level + LEVEL_BITS, index, hash);
 }
 
-/* What was pruned is a tree over the hashes of level 8, and these are in the tiles of level 1. */
-static int check_pruned(struct check *c, struct merkle_range *range)
+/* What is not read is a tree over the hashes of level 8, and these are in the tiles of level 1. */
+static int skip_tile(struct check *c, struct merkle_range *tiles)
 {
-    uint64_t tiles = 0;
+    TRY(open_tile(c, 1, tiles->size / TILE_HASHES)); /* so the work is bounded by the files, not by the size claimed */
+    merkle_range_append(tiles, c->tile[1].hashes.p + (tiles->size % TILE_HASHES) * HASH_LEN, compare_upper, c);
+    return c->rc;
+}
+
+static int skip_pruned(struct check *c, struct merkle_range *tiles)
+{
     char path[PATH_MAX], name[TILES_PATH_MAX];
-    for (; (tiles + 1) * TILE_HASHES < c->size && c->rc == 0; tiles++) {
-        tiles_path(ENTRIES, tiles, TILE_HASHES, name);
+    while ((tiles->size + 1) * TILE_HASHES < c->size) {
+        tiles_path(ENTRIES, tiles->size, TILE_HASHES, name);
         TRY(join(c->folder, name, path, c->err));
         if (access(path, F_OK) == 0)
             break;
-        TRY(open_tile(c, 1, tiles / TILE_HASHES)); /* so the work is bounded by the files, not by the size claimed */
-        merkle_range_append(range, c->tile[1].hashes.p + (tiles % TILE_HASHES) * HASH_LEN, compare_upper, c);
+        TRY(skip_tile(c, tiles));
     }
-    range->size *= TILE_HASHES; /* the same hashes, of so many leaves */
-    c->report->minimum = range->size;
-    return c->rc;
+    c->report->minimum = tiles->size * TILE_HASHES;
+    return 0;
+}
+
+static int skip_known(struct check *c, struct merkle_range *tiles)
+{
+    const struct tiles_place *from = c->from;
+    if (from == NULL || from->range.size <= c->report->minimum || from->range.size >= c->size)
+        return 0;
+    c->report->resumed = from->range.size;
+    while (tiles->size < from->range.size / TILE_HASHES) {
+        note_files(c, tiles->size, c->at.files);
+        TRY(skip_tile(c, tiles));
+    }
+    c->at.said = from->said;
+    bool is_same = memcmp(c->at.files, from->files, HASH_LEN) == 0 &&
+                   memcmp(tiles->hash, from->range.hash, (size_t)tiles->count * HASH_LEN) == 0;
+    return is_same ? 0 : ERR_INTEGRITY;
 }
 
 static int check_said(struct check *c)
 {
     char name[TILES_PATH_MAX];
-    if (c->report->minimum <= c->said)
+    if (c->report->minimum <= c->at.said)
         return 0;
     tiles_path(ENTRIES, 0, TILE_HASHES, name);
     return err_set(c->err, ERR_INTEGRITY,
@@ -362,29 +423,52 @@ static int check_root(struct check *c, const struct merkle_range *range)
     return memcmp(d.stored, d.recomputed, HASH_LEN) == 0 ? 0 : differs(c, &d);
 }
 
-int tiles_verify(const char *folder, const struct note_key *log_key,
-                 int (*visit)(void *arg, uint64_t index, struct bytes entry, struct err *err), void *arg,
-                 struct tiles_report *ret, struct err *err)
+static int check_entries(struct check *c)
 {
-    struct check c = {.folder = folder, .report = ret, .err = err};
-    struct merkle_range range;
+    TRY(skip_pruned(c, &c->at.range));
+    TRY(skip_known(c, &c->at.range));
+    c->at.range.size *= TILE_HASHES; /* the same hashes, of so many leaves */
+    if (c->tell != NULL)
+        c->tell(c->arg, &c->at, true);
+    for (uint64_t i = c->at.range.size / TILE_HASHES; i <= (c->size - 1) / TILE_HASHES && c->size > 0; i++)
+        TRY(check_bundle(c, i));
+    TRY(check_root(c, &c->at.range));
+    return check_said(c);
+}
+
+static int check_folder(struct check c, const struct note_key *log_key)
+{
     struct buf note;
-    *ret = (struct tiles_report){.is_difference = false};
-    TRY(get_file(folder, CHECKPOINT, CHECKPOINT_ANY_MAX, &note, err));
-    int rc = checkpoint_open_any(buf_view(&note), log_key, log_key->name, &ret->checkpoint, err);
+    *c.report = (struct tiles_report){.is_difference = false};
+    TRY(get_file(c.folder, CHECKPOINT, CHECKPOINT_ANY_MAX, &note, c.err));
+    int rc = checkpoint_open_any(buf_view(&note), log_key, log_key->name, &c.report->checkpoint, c.err);
     buf_done(&note);
     TRY(rc);
-    c.size = ret->checkpoint.size;
-    merkle_range_init(&range);
-    rc = check_pruned(&c, &range);
-    for (uint64_t i = range.size / TILE_HASHES; rc == 0 && i <= (c.size - 1) / TILE_HASHES && c.size > 0; i++)
-        rc = check_bundle(&c, i, &range, visit, arg);
-    if (rc == 0)
-        rc = check_root(&c, &range);
-    if (rc == 0)
-        rc = check_said(&c);
+    c.size = c.report->checkpoint.size;
+    rc = check_entries(&c);
     for (unsigned level = 0; level < TILE_LEVELS; level++)
         if (c.tile[level].is_open)
             buf_done(&c.tile[level].hashes);
     return rc;
+}
+
+int tiles_verify(const char *folder, const struct note_key *log_key,
+                 int (*visit)(void *arg, uint64_t index, struct bytes entry, struct err *err), void *arg,
+                 struct tiles_report *ret, struct err *err)
+{
+    return check_folder((struct check){.folder = folder, .visit = visit, .arg = arg, .report = ret, .err = err},
+                        log_key);
+}
+
+int tiles_resume(const char *folder, const struct note_key *log_key, const struct tiles_place *from,
+                 void (*tell)(void *arg, const struct tiles_place *place, bool is_first), void *arg,
+                 struct tiles_report *ret, struct err *err)
+{
+    struct check c = {.folder = folder, .from = from, .tell = tell, .arg = arg, .report = ret, .err = err};
+    int rc = check_folder(c, log_key);
+    if (rc == 0 || ret->resumed == 0)
+        return rc;
+    *err = (struct err){.code = 0};
+    c.from = NULL;
+    return check_folder(c, log_key);
 }

@@ -30,7 +30,7 @@ struct tiles_source {
 MUST_CHECK int tiles_make_folder(const char *folder, struct err *err);
 /* Another file in it; no data removes it. ERR_IO. */
 MUST_CHECK int tiles_put(const char *folder, const char *name, struct bytes data, struct err *err);
-/* Makes the folder when it is not there; files of an older export of the same log are written over or left.
+/* Makes the folder when it is not there; tiles of an older export that are the same are not touched.
  * ERR_IO names the file; errors of the source. */
 MUST_CHECK int tiles_write(const char *folder, const struct tiles_source *source, uint64_t size,
                            struct bytes checkpoint, struct err *err);
@@ -51,11 +51,25 @@ struct tiles_difference {
 struct tiles_report {
     struct checkpoint checkpoint;
     uint64_t minimum; /* the first entry that is there */
+    uint64_t resumed; /* tiles_resume: the first entry that was read; 0: all were */
     bool is_difference;
     struct tiles_difference difference;
 };
 MUST_CHECK int tiles_verify(const char *folder, const struct note_key *log_key,
                             int (*visit)(void *arg, uint64_t index, struct bytes entry, struct err *err), void *arg,
+                            struct tiles_report *ret, struct err *err);
+
+/* How far a check has come. */
+struct tiles_place {
+    struct merkle_range range;
+    uint64_t said;           /* the largest minimum of the PRUNE entries so far */
+    uint8_t files[HASH_LEN]; /* over inode, length and time of change of the files with these entries and leaves */
+};
+/* The same from a place at the end of a tile that an earlier check was told of, if none of the files before it has been
+ * touched and the tiles above still say the same; else from the beginning. tell hears where it begins (perhaps twice),
+ * and of every entry. ret->checkpoint and ret->minimum are set by then. */
+MUST_CHECK int tiles_resume(const char *folder, const struct note_key *log_key, const struct tiles_place *from,
+                            void (*tell)(void *arg, const struct tiles_place *place, bool is_first), void *arg,
                             struct tiles_report *ret, struct err *err);
 
 #endif

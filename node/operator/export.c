@@ -1,5 +1,6 @@
 /* export: a node's ledger, read piece by piece. */
 #include "node/operator/export.h"
+#include "common/base/clock.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/policy_file.h"
 #include "common/ledger/tiles.h"
@@ -14,6 +15,8 @@
 #include <unistd.h>
 
 #define SALTS_AT_ONCE 1024u
+#define ROWS_AT_ONCE 4096u
+#define PROGRESS_MS 1000u
 
 struct reading {
     struct store *store;
@@ -23,8 +26,25 @@ struct reading {
     struct bytes note; /* the checkpoint at which it ends */
     struct checkpoint head;
     uint64_t minimum;
-    uint8_t entry[ENTRY_MAX]; /* the last one */
+    uint64_t read_count, say_ms; /* rows; when the next line of progress is due */
+    uint8_t entry[ENTRY_MAX];    /* the last one */
 };
+
+/* A long log is neither kept in memory nor exported in silence. */
+static void end_read(struct reading *r, struct store_txn *t, const char *what, uint64_t index)
+{
+    const struct clock clock = clock_system();
+    bool is_step = ++r->read_count % ROWS_AT_ONCE == 0;
+    if (is_step)
+        store_let_go(t);
+    store_abort(t);
+    if (!is_step || clock.monotonic_ms(clock.arg) < r->say_ms)
+        return;
+    if (r->say_ms > 0)
+        (void)fprintf(stderr, "exporting %s: %s %llu of %llu\n", r->config->name, what, (unsigned long long)index,
+                      (unsigned long long)r->head.size);
+    r->say_ms = clock.monotonic_ms(clock.arg) + PROGRESS_MS;
+}
 
 /* As stored, right or wrong: the verifier is the one to judge. */
 static int read_node(void *arg, unsigned level, uint64_t index, uint8_t ret[HASH_LEN])
@@ -33,7 +53,7 @@ static int read_node(void *arg, unsigned level, uint64_t index, uint8_t ret[HASH
     struct store_txn *t = NULL;
     TRY(store_begin(r->store, false, &t, NULL));
     int rc = tree_node(t, level, index, ret);
-    store_abort(t);
+    end_read(r, t, "hash", index << level);
     return rc;
 }
 
@@ -50,7 +70,7 @@ static int read_entry(void *arg, uint64_t index, struct bytes *ret_view)
         memcpy(r->entry, entry.p, entry.len);
         *ret_view = BYTES(r->entry, entry.len);
     }
-    store_abort(t);
+    end_read(r, t, "entry", index);
     return rc;
 }
 
@@ -214,6 +234,7 @@ static int read_salts(struct store *store, struct salts *s, struct err *err)
     s->count = 0;
     TRY(store_begin(store, false, &t, err));
     int rc = store_scan(t, STORE_SALTS, BYTES_OF(from), take_salt, s);
+    store_let_go(t);
     store_abort(t);
     return rc != 0 || s->is_damaged ? err_set(err, ERR_INTEGRITY, "the table of salts is damaged") : 0;
 }

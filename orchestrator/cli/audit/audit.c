@@ -3,9 +3,11 @@
 #include "common/base/clock.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/pruned.h"
+#include "orchestrator/cli/audit/progress.h"
 #include "orchestrator/cli/control.h"
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 #define JSON_MAX (64u * 1024u * 1024u)
 #define READ_COUNT 1000u
@@ -13,7 +15,7 @@
 const char audit_help[] =
     "enfilade audit status [--pairs]      a line a node: what is confirmed, who is lost or frozen; --pairs adds who\n"
     "                                     holds how much of whose log\n"
-    "enfilade audit verify [DIR...] [--policy FILE...]\n"
+    "enfilade audit verify [DIR...] [--policy FILE...] [--all] [--state DIR]\n"
     "                                     recompute every tile of exported ledgers and compare with their "
     "checkpoints;\n"
     "                                     with --policy offline, and its quorum is demanded. No DIR:\n"
@@ -21,7 +23,10 @@ const char audit_help[] =
     "that\n"
     "                                     any node holds. Exit code 5 names node, index, old and new hash; a copy "
     "that ends\n"
-    "                                     too soon is INCOMPLETE, and exit code 4 when every copy does\n"
+    "                                     too soon is INCOMPLETE, and exit code 4 when every copy does.\n"
+    "                                     A long log resumes where the last run ended or was interrupted, and\n"
+    "                                     older entries are not read again for 30 days; --all reads them all.\n"
+    "                                     This is remembered in client.yaml's state folder, or in --state DIR\n"
     "enfilade audit show NODE [--author A] [--from N] [--count N]\n"
     "                                     entries of a running node; with --author, of A's log as NODE holds it\n"
     "enfilade audit tail NODE [--count N] the last N entries (10), then every new one until it is interrupted\n"
@@ -60,6 +65,7 @@ static int parse(int argc, char **argv, struct audit_given *g)
     const struct cli_option options[] = {AUDIT_VALUES(VALUE){"config", &g->config, NULL, NULL},
                                          {"policy", NULL, NULL, &g->policies},
                                          {"pairs", NULL, &g->pairs, NULL},
+                                         {"all", NULL, &g->all, NULL},
                                          {"json", NULL, &g->json, NULL}};
 #undef VALUE
     return cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), audit_help, &g->words);
@@ -76,6 +82,7 @@ static int refuse_options(const struct audit_given *g, const struct audit_frame 
 #define ROW(option, bit) {#option, g->option != NULL, bit},
         AUDIT_VALUES(ROW){"policy", g->policies.count > 0, AUDIT_policies},
         {"pairs", g->pairs, AUDIT_pairs},
+        {"all", g->all, AUDIT_all},
 #undef ROW
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
@@ -118,6 +125,8 @@ int audit_run(int argc, char **argv, const struct audit_frame *f)
         return cli_usage("%s", f->usage);
     if (load(&g, f, &shelf, &err) != 0)
         return cli_fail(&err, g.json);
+    if (!g.json || isatty(STDERR_FILENO))
+        progress_begin();
     buf_init(&b, JSON_MAX);
     json_start(&j, &b);
     json_open(&j, NULL, '[');
@@ -178,40 +187,46 @@ static int take_low(const struct client_node *holder, const char *author, const 
 
 /* The first page's checkpoint says how far to read: what comes later does not matter. */
 static int take_first(const struct client_node *holder, const char *author, const struct msg_entries *e,
-                      struct merkle_range *ret_low, uint64_t *ret_end, struct buf *ret_note, struct err *err)
+                      struct audit_copy *io, struct err *err)
 {
     struct checkpoint c = {.size = UINT64_MAX};
+    struct merkle_range low;
     struct bytes text;
-    buf_put(ret_note, e->checkpoint);
-    TRY(take_low(holder, author, e, ret_low, err));
+    buf_put(&io->note, e->checkpoint);
+    TRY(take_low(holder, author, e, &low, err));
     if (e->checkpoint.len > 0) {
         TRY(note_text(e->checkpoint, &text, err));
         TRY(checkpoint_parse(text, &c, err));
     }
-    *ret_end = c.size;
+    io->minimum = low.size;
+    io->size = c.size;
+    if (io->range->size <= low.size || io->range->size >= c.size || e->checkpoint.len == 0 || e->entries.count == 0)
+        *io->range = low;
     return 0;
 }
 
 int audit_read(const struct client_node *holder, const char *author, audit_visit visit, void *arg,
-               struct merkle_range *ret_low, struct buf *ret_note, struct err *err)
+               struct audit_copy *io, struct err *err)
 {
-    uint64_t from = 0, end = UINT64_MAX;
-    while (from < end) {
-        struct message *m = NULL;
-        TRY(read_page(holder, author, from, &m, err));
-        int rc = 0;
-        if (from == 0) {
-            rc = take_first(holder, author, &m->entries, ret_low, &end, ret_note, err);
-            from = rc == 0 ? ret_low->size : from;
+    struct message *m = NULL;
+    buf_init(&io->note, CHECKPOINT_MAX);
+    TRY(read_page(holder, author, 0, &m, err));
+    int rc = take_first(holder, author, &m->entries, io, err);
+    uint64_t from = io->range->size;
+    for (bool has_page = from == io->minimum; rc == 0 && from < io->size; has_page = false) {
+        if (!has_page) {
+            message_free(m);
+            m = NULL;
+            TRY(read_page(holder, author, from, &m, err));
         }
         size_t count = m->entries.entries.count;
-        for (size_t i = 0; rc == 0 && i < count && from < end; i++, from++)
+        if (count == 0)
+            break;
+        for (size_t i = 0; rc == 0 && i < count && from < io->size; i++, from++)
             rc = visit(arg, from, m->entries.entries.at[i].entry, err);
-        message_free(m);
-        if (rc != 0 || count == 0)
-            return rc;
     }
-    return 0;
+    message_free(m);
+    return rc;
 }
 
 void audit_put_entry(struct json *j, const struct msg_entry *e)

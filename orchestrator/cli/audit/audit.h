@@ -22,20 +22,22 @@
     X(until, 0x400)                                                                                                    \
     X(device, 0x800)                                                                                                   \
     X(operation, 0x1000)                                                                                               \
-    X(outcome, 0x2000)
+    X(outcome, 0x2000)                                                                                                 \
+    X(state, 0x4000)
 enum audit_option {
 #define AUDIT_BIT(option, bit) AUDIT_##option = (bit),
     AUDIT_VALUES(AUDIT_BIT)
 #undef AUDIT_BIT
         AUDIT_policies = 0x40,
-    AUDIT_pairs = 0x100
+    AUDIT_pairs = 0x100,
+    AUDIT_all = 0x8000
 };
 
 struct audit_given {
     const char *config, *from, *count, *node, *author, *entry, *out, *roster;
-    const char *since, *until, *device, *operation, *outcome;
+    const char *since, *until, *device, *operation, *outcome, *state;
     struct cli_list policies;
-    bool json, pairs;
+    bool json, pairs, all;
     struct cli_list words;
 };
 
@@ -64,14 +66,21 @@ int audit_export(int argc, char **argv);
 const struct client_node *audit_node(const struct client_config *c, const char *name); /* NULL */
 const struct document *audit_roster(const struct cli_shelf *shelf, struct err *err);   /* NULL and ERR_DOCUMENTS */
 
-/* A log as one node holds it. visit is told every entry in order, with its index; non-zero ends with that error. A
- * pruned log begins later than with entry 0: *ret_low is the range of what was before, else an empty one, before the
- * first visit. *ret_note: the newest checkpoint the node has of it, unverified (empty: none); entries beyond it are not
+/* A log as one node holds it; all is set before the first visit. */
+struct audit_copy {
+    /* Before: what the caller has already, or an empty one. Then: of all before the first entry that is visited. That
+     * is the caller's if the copy can go on from there, else the range of what was pruned. */
+    struct merkle_range *range;
+    uint64_t minimum; /* the first entry that the node has */
+    uint64_t size;    /* of the note; UINT64_MAX without one */
+    struct buf note;  /* the newest checkpoint the node has of it, unverified (empty: none); buf_done */
+};
+/* visit is told every entry in order, with its index; non-zero ends with that error. Entries beyond the note are not
  * visited, and a node that ends before it is not refused here: compare. ERR_INTEGRITY: the node skips an entry; errors
  * of control_ask and visit. */
 typedef int (*audit_visit)(void *arg, uint64_t index, struct bytes entry, struct err *err);
 MUST_CHECK int audit_read(const struct client_node *holder, const char *author, audit_visit visit, void *arg,
-                          struct merkle_range *ret_low, struct buf *ret_note, struct err *err);
+                          struct audit_copy *io, struct err *err);
 
 void audit_put_entry(struct json *j, const struct msg_entry *e);
 void audit_print_entry(const struct msg_entry *e);

@@ -3,6 +3,7 @@
 #include "common/ledger/entry.h"
 #include "orchestrator/cli/audit/assets.h"
 #include "orchestrator/cli/audit/page.h"
+#include <inttypes.h>
 #include <string.h>
 
 #define PAGE_MAX ((size_t)256 * 1024 * 1024)
@@ -118,15 +119,6 @@ static bool is_missing(const struct chronicle *c, size_t node)
     return (c->roster->roster.nodes[node].roles & NODE_HSM) != 0 && c->source[node].holder == NULL;
 }
 
-static size_t count_false_approvals(const struct chronicle *c)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < c->passage_count; i++)
-        for (const struct approver_seen *a = c->passages[i].approvers; a != NULL; a = a->next)
-            count += a->is_false;
-    return count;
-}
-
 /* What nobody should have to scroll for. */
 static void put_verdict(const struct chronicle *c, size_t fork_count, struct buf *out)
 {
@@ -141,7 +133,7 @@ static void put_verdict(const struct chronicle *c, size_t fork_count, struct buf
             buf_printf(out, "<p class=\"alarm\">The log of %s could not be read: its entries are missing here.</p>\n",
                        name);
     }
-    if (count_false_approvals(c) > 0)
+    if (c->figures.false_approval_count > 0)
         buf_str(out, "<p class=\"alarm\">An entry names an approver whose SIGNATURE DOES NOT HOLD: search for these "
                      "words.</p>\n");
     if (fork_count > 0)
@@ -171,7 +163,7 @@ static void put_head(const struct chronicle *c, struct buf *out)
     buf_str(out, " from the nodes' logs. All times are UTC.</p>\n");
 }
 
-static int write_page(const struct audit_given *g, const struct chronicle *c, size_t most, struct err *err)
+static int write_page(const struct audit_given *g, const struct chronicle *c, struct err *err)
 {
     struct audit_trust trust;
     struct buf out, nodes;
@@ -183,7 +175,7 @@ static int write_page(const struct audit_given *g, const struct chronicle *c, si
     put_verdict(c, fork_count, &out);
     put_filter(g, &c->filter, &out);
     page_figures(c, &out);
-    int rc = page_walks(c, most, &out, err);
+    int rc = page_walks(c, &out, err);
     buf_put(&out, buf_view(&nodes));
     buf_str(&out, "</body></html>\n");
     if (rc == 0)
@@ -199,7 +191,7 @@ static int write_page(const struct audit_given *g, const struct chronicle *c, si
 /* ---- the command */
 
 /* JSON has only walks, so what is amiss with a log, and a list that is cut, is said beside it. */
-static int judge_logs(const struct chronicle *c, size_t most)
+static int judge_logs(const struct chronicle *c)
 {
     int exit_code = EXIT_DONE;
     for (size_t i = 0; i < c->roster->roster.count; i++) {
@@ -209,13 +201,13 @@ static int judge_logs(const struct chronicle *c, size_t most)
                           chronicle_is_altered(s) ? "ALTERED" : "NOT READ", s->err.text);
         exit_code = chronicle_is_altered(s) ? EXIT_INTEGRITY : exit_code;
     }
-    if (count_false_approvals(c) > 0) {
+    if (c->figures.false_approval_count > 0) {
         (void)fprintf(stderr, "enfilade: an entry names an approver whose signature does not hold\n");
         exit_code = EXIT_INTEGRITY;
     }
-    if (c->passage_count > most)
-        (void)fprintf(stderr, "enfilade: the newest %zu of %zu walks are listed; see --count\n", most,
-                      c->passage_count);
+    if (c->figures.total.all > c->most)
+        (void)fprintf(stderr, "enfilade: the newest %zu of %" PRIu64 " walks are listed; see --count\n", c->most,
+                      c->figures.total.all);
     return exit_code;
 }
 
@@ -225,21 +217,19 @@ static int report(const struct audit_given *g, struct chronicle *c, struct json 
     if (g->count != NULL)
         TRY(cli_value(text_u64(g->count, "--count", 1, LISTED_MAX, &most, err), err));
     TRY(read_filter(g, &c->filter, err));
+    c->most = (size_t)most;
     TRY(chronicle_read(c, err));
-    TRY(chronicle_group(c, err));
-    TRY(chronicle_name(c, err));
-    chronicle_judge(c);
-    *ret_exit = judge_logs(c, most);
-    for (size_t i = 0; j != NULL && i < c->passage_count && i < most; i++)
+    TRY(chronicle_tell(c, err));
+    *ret_exit = judge_logs(c);
+    for (size_t i = 0; j != NULL && i < c->passage_count; i++)
         put_passage(j, c, &c->passages[i]);
-    return g->out != NULL ? write_page(g, c, most, err) : 0;
+    return g->out != NULL ? write_page(g, c, err) : 0;
 }
 
 static int report_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
-    struct chronicle c = {
-        .roster = audit_roster(shelf, err), .shelf = shelf, .progress_ms = j != NULL ? UINT64_MAX : 0};
+    struct chronicle c = {.roster = audit_roster(shelf, err), .shelf = shelf};
     if (g->out == NULL && j == NULL)
         return err_set(err, ERR_USAGE, "audit report: --out FILE says where the page goes; --json prints the walks");
     if (c.roster == NULL)

@@ -1,40 +1,14 @@
-/* audit_verify: enfilade audit verify: exported ledgers recomputed, and every copy of a log compared with every other.
- *
- * A copy is whole, altered (exit 5, which no later error hides) or incomplete. A mirror's note
- * may briefly run ahead of its entries, so a missing end is read again before it is reported. An
- * incomplete copy accuses nobody and is not compared; if no copy is whole, that is exit 4. */
-#include "common/ledger/entry.h"
-#include "common/ledger/pruned.h"
-#include "common/ledger/tiles.h"
-#include "orchestrator/cli/audit/audit_trust.h"
-#include "orchestrator/cli/audit/leaves.h"
+/* audit_verify: enfilade audit verify: exported ledgers recomputed, and the nodes' own logs before their copies. */
+#include "common/base/clock.h"
 #include "orchestrator/cli/audit/ledger_export.h"
-#include <inttypes.h>
-#include <limits.h>
+#include "orchestrator/cli/audit/progress.h"
+#include "orchestrator/cli/audit/verifying.h"
+#include "orchestrator/cli/control.h"
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
-#define READS_MAX 5 /* of a copy whose end is missing */
-#define PAUSE_NS 200000000L
-
 /* ---- one exported ledger */
-
-struct verifying {
-    const struct document *roster; /* NULL: policy files judge */
-    struct audit_trust trust;
-    struct json *json; /* NULL: plain */
-    int exit_code;
-    bool *silent; /* nodes of the configuration that did not answer: said once, and not asked again */
-};
-
-/* An altered ledger stays the verdict, whatever else went wrong; else the first thing that did. */
-static void worse(struct verifying *v, int exit_code)
-{
-    if (v->exit_code == EXIT_DONE || exit_code == EXIT_INTEGRITY)
-        v->exit_code = exit_code;
-}
 
 /* Whose log a folder holds: its checkpoint's origin. buf_done(ret_note), also after an error. */
 static int log_owner(const struct verifying *v, const char *folder, struct buf *ret_note, const struct audit_log **ret,
@@ -54,24 +28,13 @@ static int log_owner(const struct verifying *v, const char *folder, struct buf *
 }
 
 /* The folder may have been exported anew between the two readings of its checkpoint. */
-static int check_quorum(const struct audit_log *log, struct bytes note, const struct checkpoint *verified,
-                        struct err *err)
+static int check_same(struct bytes note, const struct checkpoint *verified, struct err *err)
 {
     struct checkpoint c;
-    unsigned count = 0;
     TRY(checkpoint_peek(note, &c, err));
     if (c.size != verified->size || memcmp(c.root, verified->root, HASH_LEN) != 0)
         return err_set(err, ERR_IO, "its checkpoint changed meanwhile: verify it again");
-    return quorum_judge(&log->quorum, note, &count, err);
-}
-
-/* "1000 entries", or where a pruned log begins. */
-static void print_count(uint64_t size, uint64_t minimum)
-{
-    if (minimum == 0)
-        printf("%" PRIu64 " entries\n", size);
-    else
-        printf("%" PRIu64 " entries, from entry %" PRIu64 " on\n", size, minimum);
+    return 0;
 }
 
 static void tell_verdict(struct verifying *v, const char *node, const struct tiles_report *r, const struct err *err)
@@ -87,6 +50,8 @@ static void tell_verdict(struct verifying *v, const char *node, const struct til
         json_number(v->json, "entries", r->checkpoint.size);
         json_number(v->json, "minimum", r->minimum);
         json_hex(v->json, "root", BYTES_OF(r->checkpoint.root));
+        if (r->resumed > 0)
+            json_number(v->json, "resumed", r->resumed);
         if (err->code != 0)
             json_text(v->json, "text", err->text);
         if (r->is_difference) {
@@ -98,7 +63,7 @@ static void tell_verdict(struct verifying *v, const char *node, const struct til
         json_close(v->json, '}');
     } else if (err->code == 0) {
         printf("%s: ok, ", node);
-        print_count(r->checkpoint.size, r->minimum);
+        verifying_print_count(r->checkpoint.size, r->minimum);
     } else if (r->is_difference) {
         printf("%s: ALTERED: %s %" PRIu64 ": stored hash %s, recomputed %s\n", node,
                d->is_root      ? "root at size"
@@ -110,7 +75,43 @@ static void tell_verdict(struct verifying *v, const char *node, const struct til
     }
 }
 
-static void verify_folder(struct verifying *v, const char *folder)
+struct following {
+    struct resumed resumed;
+    const struct tiles_report *report;
+    const char *name;
+};
+
+static void on_place(void *arg, const struct tiles_place *place, bool is_first)
+{
+    struct following *f = arg;
+    if (is_first)
+        resumed_begin(&f->resumed, place, f->report->minimum);
+    else
+        resumed_step(&f->resumed, place, f->report->checkpoint.size);
+    progress_say("verifying", f->name, place->range.size, f->report->checkpoint.size);
+}
+
+/* is_kept false: the folder is gone after this run. */
+static int verify_tiles(struct verifying *v, const char *folder, bool is_kept, const struct audit_log *log,
+                        struct bytes note, struct tiles_report *ret, struct err *err)
+{
+    char path[PATH_MAX];
+    struct verified nothing = {.skipped = 0};
+    struct following f = {.report = ret, .name = is_kept ? folder : log->log.name};
+    struct tiles_place from;
+    is_kept = is_kept && realpath(folder, path) != NULL;
+    resumed_open(&f.resumed, is_kept ? &v->verified : &nothing, &log->log, is_kept ? path : "", &from);
+    int rc = tiles_resume(folder, &log->log, &from, on_place, &f, ret, err);
+    if (rc == 0 && (log->demanded || verified_is_kept(f.resumed.verified)))
+        rc = check_same(note, &ret->checkpoint, err);
+    if (rc == 0)
+        rc = resumed_holds(&f.resumed, note, ret->minimum, err);
+    if (rc != 0)
+        resumed_forget(&f.resumed);
+    return rc;
+}
+
+static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
 {
     const struct audit_log *log = NULL;
     struct tiles_report *r = calloc(1, sizeof(*r));
@@ -118,15 +119,16 @@ static void verify_folder(struct verifying *v, const char *folder)
     struct bytes network, node;
     struct err err = {0};
     char name[NOTE_NAME_MAX + 1];
+    unsigned cosigned = 0;
     if (r == NULL) {
-        worse(v, EXIT_INTERNAL);
+        verifying_worse(v, EXIT_INTERNAL);
         return;
     }
     int rc = log_owner(v, folder, &note, &log, &err);
     if (rc == 0)
-        rc = tiles_verify(folder, &log->log, NULL, NULL, r, &err);
+        rc = verify_tiles(v, folder, is_kept, log, buf_view(&note), r, &err);
     if (rc == 0 && log->demanded)
-        rc = check_quorum(log, buf_view(&note), &r->checkpoint, &err);
+        rc = quorum_judge(&log->quorum, buf_view(&note), &cosigned, &err);
     buf_done(&note);
     if (rc != 0 && err.code == 0)
         err_set(&err, rc, "%s", err_advice_text(rc));
@@ -135,8 +137,26 @@ static void verify_folder(struct verifying *v, const char *folder)
     (void)snprintf(name, sizeof(name), "%.*s", AUDIT_STR(node));
     tell_verdict(v, log != NULL ? name : folder, r, &err);
     if (rc != 0)
-        worse(v, rc == ERR_IO || rc == ERR_NOT_FOUND || rc == ERR_CONFIG ? (int)err_exit(rc) : EXIT_INTEGRITY);
+        verifying_worse(v,
+                        rc == ERR_IO || rc == ERR_NOT_FOUND || rc == ERR_CONFIG ? (int)err_exit(rc) : EXIT_INTEGRITY);
     free(r);
+}
+
+/* An export cannot be resumed, so a long log is read from its running node. If that finds anything amiss, the export
+ * follows: it names the entry. */
+static bool verify_long(struct verifying *v, const struct client_node *n, const struct roster_node *author)
+{
+    const struct err none = {0};
+    struct tiles_report report;
+    if (author == NULL || n->control == NULL || !verified_is_kept(&v->verified) || v->verified.is_anew)
+        return false;
+    struct message *status = control_get(n->control, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL);
+    bool is_long = status != NULL && status->status.tree_size >= VERIFIED_LONG;
+    message_free(status);
+    if (!is_long || !verify_running(v, n, author, &report))
+        return false;
+    tell_verdict(v, n->node, &report, &none);
+    return true;
 }
 
 static void verify_node(struct verifying *v, const struct client_node *n)
@@ -147,205 +167,17 @@ static void verify_node(struct verifying *v, const struct client_node *n)
     snprintf(folder, sizeof(folder), "%.4000s/enfilade-audit-XXXXXX", tmp != NULL ? tmp : "/tmp");
     if (mkdtemp(folder) == NULL) {
         fprintf(stderr, "enfilade: no folder for the export of %s\n", n->node);
-        worse(v, EXIT_INTERNAL);
+        verifying_worse(v, EXIT_INTERNAL);
         return;
     }
     if (ledger_export(n, folder, "signed", &err) == 0) {
-        verify_folder(v, folder);
+        verify_folder(v, folder, false);
     } else if (err.code != ERR_NOT_FOUND || n->config != NULL) { /* pruned: its copy is read below */
         struct tiles_report none = {.is_difference = false};
         tell_verdict(v, n->node, &none, &err);
-        worse(v, (int)err_exit(err.code));
+        verifying_worse(v, (int)err_exit(err.code));
     }
     cli_remove_folder(folder);
-}
-
-/* ---- copies: the same log as several nodes hold it */
-
-struct copies {
-    const struct roster_node *author;
-    struct leaves leaf; /* of the copy that was read first, from entry `base` on */
-    uint64_t base, count;
-    const char *first; /* who holds that one; NULL: none yet */
-    bool some;         /* somebody gave less of it than is signed */
-};
-
-struct reading {
-    struct copies *copies;
-    struct merkle_range range;
-    uint64_t minimum, said; /* the first entry that is there; where it says that it is pruned */
-    uint64_t signed_size;   /* by the newest note that came along */
-    bool incomplete;        /* fewer entries than that, or none of them signed: nothing is known of them */
-    bool differs;
-    uint64_t index; /* where */
-    uint8_t here[HASH_LEN];
-};
-
-static int read_leaf(void *arg, uint64_t index, struct bytes entry, struct err *err)
-{
-    struct reading *r = arg;
-    struct copies *c = r->copies;
-    uint8_t leaf[HASH_LEN];
-    if (r->range.size == index && r->minimum == UINT64_MAX)
-        r->minimum = index;
-    merkle_leaf(entry, leaf);
-    merkle_range_append(&r->range, leaf, NULL, NULL);
-    TRY(pruned_said(entry, &r->said, err));
-    if (c->count == 0)
-        c->base = c->count = index;
-    if (index < c->base)
-        return 0;            /* the root covers it */
-    if (index == c->count) { /* further than any copy before */
-        TRY(leaves_reserve(&c->leaf, index - c->base + 1, err));
-        memcpy(c->leaf.at[index - c->base], leaf, HASH_LEN);
-        c->count = index + 1;
-    } else if (index < c->count && !r->differs && memcmp(c->leaf.at[index - c->base], leaf, HASH_LEN) != 0) {
-        r->differs = true;
-        r->index = index;
-        memcpy(r->here, leaf, HASH_LEN);
-    }
-    return 0;
-}
-
-static int judge_copy(struct reading *r, struct bytes note, struct err *err)
-{
-    struct checkpoint c = {.size = 0};
-    uint8_t root[HASH_LEN];
-    char a[2 * HASH_LEN + 1], b[2 * HASH_LEN + 1];
-    const struct copies *o = r->copies;
-    if (r->differs) {
-        hex_encode(BYTES_OF(o->leaf.at[r->index - o->base]), a);
-        hex_encode(BYTES_OF(r->here), b);
-        return err_set(err, ERR_INTEGRITY, "entry %" PRIu64 " is not what %s holds: leaf hash %s here, %s there",
-                       r->index, o->first, b, a);
-    }
-    if (note.len > 0)
-        TRY(checkpoint_open(note, &o->author->log, &c, err));
-    r->signed_size = c.size;
-    r->incomplete = note.len > 0 ? r->range.size < c.size : r->range.size > 0;
-    if (r->incomplete || note.len == 0)
-        return 0;
-    merkle_range_root(&r->range, root);
-    if (memcmp(root, c.root, HASH_LEN) == 0)
-        return r->minimum == UINT64_MAX || r->minimum <= r->said
-                   ? 0
-                   : err_set(err, ERR_INTEGRITY,
-                             "entries 0 to %" PRIu64 " are missing, and no PRUNE entry of this log says so",
-                             r->minimum - 1);
-    hex_encode(BYTES_OF(c.root), a);
-    hex_encode(BYTES_OF(root), b);
-    return err_set(err, ERR_INTEGRITY, "root at size %" PRIu64 ": signed %s, recomputed %s", c.size, a, b);
-}
-
-static void tell_copy(struct verifying *v, const char *holder, const struct reading *r, const struct err *err)
-{
-    const struct copies *c = r->copies;
-    uint64_t size = r->range.size, minimum = r->minimum == UINT64_MAX ? 0 : r->minimum;
-    if (v->json != NULL) {
-        json_open(v->json, NULL, '{');
-        json_text(v->json, "node", c->author->name);
-        json_text(v->json, "holder", holder);
-        json_text(v->json, "result", err->code == 0 && r->incomplete ? "incomplete" : enf_error_name(err->code));
-        json_number(v->json, "entries", size);
-        json_number(v->json, "minimum", minimum);
-        if (r->incomplete)
-            json_number(v->json, "signed", r->signed_size);
-        if (err->code != 0)
-            json_text(v->json, "text", err->text);
-        json_close(v->json, '}');
-    } else if (err->code == 0 && r->incomplete) {
-        printf("%s at %s: INCOMPLETE: %" PRIu64 " of %" PRIu64 " entries\n", c->author->name, holder, size,
-               r->signed_size);
-    } else if (err->code == 0) {
-        printf("%s at %s: ok, ", c->author->name, holder);
-        print_count(size, minimum);
-    } else {
-        printf("%s at %s: %s: %s\n", c->author->name, holder, err->code == ERR_INTEGRITY ? "ALTERED" : "NOT READ",
-               err->text);
-    }
-}
-
-static void tell_silent(struct verifying *v, const char *holder, const struct err *err)
-{
-    if (v->json == NULL) {
-        printf("copies at %s: NOT READ: %s\n", holder, err->text);
-        return;
-    }
-    json_open(v->json, NULL, '{');
-    json_text(v->json, "holder", holder);
-    json_text(v->json, "result", enf_error_name(err->code));
-    json_text(v->json, "text", err->text);
-    json_close(v->json, '}');
-}
-
-/* Reads and judges one copy. What does not hold, or not whole, is compared with nothing that comes after it. */
-static int read_copy(struct copies *c, const struct client_node *holder, struct reading *r, struct err *err)
-{
-    struct buf note;
-    uint64_t base = c->base, count = c->count;
-    buf_init(&note, CHECKPOINT_MAX);
-    int rc = audit_read(holder, c->author->name, read_leaf, r, &r->range, &note, err);
-    if (rc == 0)
-        rc = judge_copy(r, buf_view(&note), err);
-    buf_done(&note);
-    if (rc != 0 || r->incomplete) {
-        c->base = base;
-        c->count = count;
-    } else if (c->first == NULL && r->range.size > 0) {
-        c->first = holder->node;
-    }
-    return rc;
-}
-
-/* A mirror's newest note may run ahead of its entries for a moment: those that are on their way are waited for. */
-static int read_patiently(struct copies *c, const struct client_node *holder, struct reading *ret, struct err *err)
-{
-    const struct timespec pause = {.tv_nsec = PAUSE_NS};
-    for (unsigned reads = 1;; reads++) {
-        *ret = (struct reading){.copies = c, .minimum = UINT64_MAX};
-        int rc = read_copy(c, holder, ret, err);
-        if (rc != 0 || !ret->incomplete || reads == READS_MAX) {
-            c->some = c->some || (rc == 0 && ret->incomplete);
-            return rc;
-        }
-        (void)nanosleep(&pause, NULL);
-    }
-}
-
-static void verify_copy(struct verifying *v, const struct client_config *config, const struct client_node *holder,
-                        struct copies *c)
-{
-    bool *silent = &v->silent[holder - config->nodes];
-    if (*silent)
-        return;
-    struct reading r;
-    struct err err = {0};
-    int rc = read_patiently(c, holder, &r, &err);
-    *silent = rc != 0 && rc != ERR_NOT_FOUND && err_exit(rc) != EXIT_INTEGRITY;
-    if (*silent)
-        tell_silent(v, holder->node, &err);
-    else if (rc != ERR_NOT_FOUND) /* holds no logs: a configuration server, or nothing of this one yet */
-        tell_copy(v, holder->node, &r, &err);
-    if (rc != 0 && rc != ERR_NOT_FOUND)
-        worse(v, (int)err_exit(rc));
-}
-
-/* The author's own copy first; a node that does not answer has no say. */
-static void verify_copies(struct verifying *v, const struct client_config *config, const struct roster_node *author)
-{
-    struct copies c = {.author = author};
-    const struct client_node *own = audit_node(config, author->name);
-    if (own != NULL && own->control != NULL)
-        verify_copy(v, config, own, &c);
-    for (size_t i = 0; i < config->node_count; i++) {
-        const struct client_node *n = &config->nodes[i];
-        const struct roster_node *r = roster_find(v->roster, bytes_str(n->node));
-        if (n != own && n->control != NULL && (r == NULL || (r->roles & NODE_MIRROR) != 0))
-            verify_copy(v, config, n, &c);
-    }
-    if (c.first == NULL && c.some)
-        worse(v, EXIT_UNAVAILABLE); /* nobody gave this log whole */
-    leaves_done(&c.leaf);
 }
 
 static int verify_nodes(struct verifying *v, const struct client_config *config, struct err *err)
@@ -357,13 +189,25 @@ static int verify_nodes(struct verifying *v, const struct client_config *config,
         const struct roster_node *r = roster_find(v->roster, bytes_str(config->nodes[i].node));
         if (r != NULL && (r->roles & NODE_HSM) == 0)
             continue; /* no ledger */
-        verify_node(v, &config->nodes[i]);
+        if (!verify_long(v, &config->nodes[i], r))
+            verify_node(v, &config->nodes[i]);
     }
     for (size_t i = 0; i < v->roster->roster.count; i++)
         if ((v->roster->roster.nodes[i].roles & NODE_HSM) != 0)
             verify_copies(v, config, &v->roster->roster.nodes[i]);
     free(v->silent);
     return 0;
+}
+
+static void tell_skipped(const struct verified *v)
+{
+    char since[CLOCK_TEXT_LEN + 1];
+    if (v->skipped == 0)
+        return;
+    clock_text(v->oldest_ms, since);
+    printf("resumed: %" PRIu64 " entries that earlier runs have read, the first at %s, were not read again.\n"
+           "  The checkpoints continue them, but a change to them since then is not seen: --all reads everything.\n",
+           v->skipped, since);
 }
 
 static int verify_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
@@ -373,9 +217,13 @@ static int verify_work(const struct audit_given *g, struct cli_shelf *shelf, str
     if (g->policies.count > 0 && g->words.count == 0)
         return err_set(err, ERR_USAGE, "audit verify: --policy judges exported folders: name one");
     TRY(audit_trust_load(g, shelf, &v.trust, err));
+    const char *state = g->state != NULL || shelf->config == NULL ? g->state : shelf->config->state;
+    verified_open(&v.verified, state, g->all);
     for (size_t i = 0; i < g->words.count; i++)
-        verify_folder(&v, g->words.at[i]);
+        verify_folder(&v, g->words.at[i], true);
     int rc = g->words.count == 0 && v.roster != NULL ? verify_nodes(&v, shelf->config, err) : 0;
+    if (j == NULL)
+        tell_skipped(&v.verified);
     audit_trust_done(&v.trust);
     *ret_exit = v.exit_code;
     return rc;
@@ -383,7 +231,12 @@ static int verify_work(const struct audit_given *g, struct cli_shelf *shelf, str
 
 int audit_verify(int argc, char **argv)
 {
-    static const struct audit_frame frame = {
-        0, CLI_LIST_MAX, "audit verify: name exported folders, or nothing", AUDIT_policies, true, true, verify_work};
+    static const struct audit_frame frame = {0,
+                                             CLI_LIST_MAX,
+                                             "audit verify: name exported folders, or nothing",
+                                             AUDIT_policies | AUDIT_all | AUDIT_state,
+                                             true,
+                                             true,
+                                             verify_work};
     return audit_run(argc, argv, &frame);
 }

@@ -1,40 +1,24 @@
 /* chronicle: reads each log from the first node that has it whole, and keeps what is to be told of its entries. */
 #include "orchestrator/cli/audit/chronicle.h"
-#include "common/base/clock.h"
 #include "common/ledger/entry.h"
+#include "orchestrator/cli/audit/candidates.h"
+#include "orchestrator/cli/audit/progress.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define PROGRESS_MS 1000u
-
 struct reading {
     struct chronicle *chronicle;
     size_t node;
-    uint64_t count;
+    struct audit_copy copy;
     struct merkle_range range;
+    struct span span;
+    bool is_stuck; /* the chronicle cannot go on, whatever the log is like */
 };
 
 const char *chronicle_node(const struct chronicle *c, const struct event *e)
 {
     return c->roster->roster.nodes[e->node].name;
-}
-
-const char *chronicle_keep(struct chronicle *c, struct bytes text)
-{
-    char *copy = text.len > 0 ? arena_alloc(&c->memory, text.len + 1, 1) : NULL;
-    return copy != NULL ? memcpy(copy, text.p, text.len) : NULL;
-}
-
-void chronicle_progress(struct chronicle *c, const char *doing, size_t node, uint64_t index)
-{
-    struct clock clock = clock_system();
-    uint64_t now_ms = clock.monotonic_ms(clock.arg);
-    if (now_ms < c->progress_ms)
-        return;
-    if (c->progress_ms > 0)
-        (void)fprintf(stderr, "%s %s: entry %" PRIu64 "\n", doing, c->roster->roster.nodes[node].name, index);
-    c->progress_ms = now_ms + PROGRESS_MS;
 }
 
 /* With a day to spare, so that no walk is cut in two. */
@@ -44,46 +28,40 @@ static bool is_wanted(const struct chronicle *c, const struct msg_entry *e)
            (e->time_ms < DAY_MS || e->time_ms - DAY_MS < c->filter.until_ms);
 }
 
-static int make_room(struct chronicle *c, struct err *err)
+static void widen(struct span *s, uint64_t from_ms, uint64_t to_ms)
 {
-    if (c->event_count < c->event_room)
-        return 0;
-    size_t room = c->event_room > 0 ? 2 * c->event_room : 1024;
-    if (room > CHRONICLE_EVENTS_MAX)
-        return err_set(err, ERR_TOO_LONG, "more than %u entries: choose a shorter time with --since and --until",
-                       CHRONICLE_EVENTS_MAX);
-    struct event *grown = realloc(c->events, room * sizeof(*grown));
-    if (grown == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
-    c->events = grown;
-    c->event_room = room;
-    return 0;
+    s->from_ms = from_ms < s->from_ms ? from_ms : s->from_ms;
+    s->to_ms = to_ms > s->to_ms ? to_ms : s->to_ms;
 }
 
 static int add_event(struct reading *r, uint64_t index, const struct msg_entry *e, struct bytes entry, struct err *err)
 {
     struct chronicle *c = r->chronicle;
-    TRY(make_room(c, err));
-    struct event *v = &c->events[c->event_count++];
-    *v = (struct event){.node = r->node,
-                        .index = index,
-                        .time_ms = e->time_ms,
-                        .type = e->type,
-                        .code = e->code,
-                        .count = e->count > 0 ? e->count : 1,
-                        .has_walk = e->walk_id.len == WALK_ID_LEN};
-    if (v->has_walk)
-        memcpy(v->walk_id, e->walk_id.p, WALK_ID_LEN);
+    struct event v;
+    memset(&v, 0, sizeof(v)); /* its padding is written too */
+    v.node = r->node;
+    v.index = index;
+    v.time_ms = e->time_ms;
+    v.type = e->type;
+    v.code = e->code;
+    v.count = e->count > 0 ? e->count : 1;
+    v.has_walk = e->walk_id.len == WALK_ID_LEN;
+    if (v.has_walk)
+        memcpy(v.walk_id, e->walk_id.p, WALK_ID_LEN);
     if (e->policy_hash.len == HASH_LEN)
-        v->policy = shelf_find_hash(c->shelf->shelf, DOCUMENT_POLICY, e->policy_hash.p);
+        v.policy = shelf_find_hash(c->shelf->shelf, DOCUMENT_POLICY, e->policy_hash.p);
     if (e->subject.len == HASH_LEN && e->secret.len == HASH_LEN) {
-        memcpy(v->subject, e->subject.p, HASH_LEN);
-        memcpy(v->secret, e->secret.p, HASH_LEN);
+        memcpy(v.subject, e->subject.p, HASH_LEN);
+        memcpy(v.secret, e->secret.p, HASH_LEN);
     }
-    if (e->approvers.count == 0)
-        return 0;
-    v->entry = BYTES(chronicle_keep(c, entry), entry.len);
-    return v->entry.p != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (v.time_ms >= c->filter.since_ms && v.time_ms < c->filter.until_ms)
+        widen(&r->span, v.time_ms, v.time_ms);
+    if (e->approvers.count > 0) {
+        v.entry_at = c->entries.len;
+        v.entry_len = entry.len;
+        TRY(spool_put(&c->entries, entry, err));
+    }
+    return spool_put(&c->spooled, BYTES(&v, sizeof(v)), err);
 }
 
 static int on_entry(void *arg, uint64_t index, struct bytes entry, struct err *err)
@@ -91,12 +69,12 @@ static int on_entry(void *arg, uint64_t index, struct bytes entry, struct err *e
     struct reading *r = arg;
     uint8_t leaf[HASH_LEN];
     struct message *m = NULL;
-    r->count++;
     merkle_leaf(entry, leaf);
     merkle_range_append(&r->range, leaf, NULL, NULL);
-    chronicle_progress(r->chronicle, "reading the log of", r->node, index);
+    progress_say("reading the log of", r->chronicle->roster->roster.nodes[r->node].name, index, r->copy.size);
     TRY(entry_parse(entry, &m, err));
     int rc = is_wanted(r->chronicle, &m->entry) ? add_event(r, index, &m->entry, entry, err) : 0;
+    r->is_stuck = rc != 0;
     message_free(m);
     return rc;
 }
@@ -132,27 +110,26 @@ bool chronicle_is_altered(const struct source *s)
 static int read_log(struct chronicle *c, size_t node, const struct client_node *holder, struct err *err)
 {
     struct source *s = &c->source[node];
-    struct reading r = {.chronicle = c, .node = node};
-    struct buf note;
+    struct reading r = {.chronicle = c, .node = node, .copy.range = &r.range, .span = {UINT64_MAX, 0}};
     struct err why = {0};
     if (s->holder != NULL || holder == NULL || holder->control == NULL)
         return 0;
-    s->first = c->event_count;
-    buf_init(&note, CHECKPOINT_MAX);
-    int rc = audit_read(holder, c->roster->roster.nodes[node].name, on_entry, &r, &r.range, &note, &why);
+    s->at = c->spooled.len;
+    int rc = audit_read(holder, c->roster->roster.nodes[node].name, on_entry, &r, &r.copy, &why);
     if (rc == 0)
-        rc = judge_log(&r, buf_view(&note), &why);
-    buf_done(&note);
+        rc = judge_log(&r, buf_view(&r.copy.note), &why);
+    buf_done(&r.copy.note);
     if (rc == 0) {
         s->holder = holder->node;
         s->size = r.range.size;
-        s->read_count = r.count;
-        s->count = c->event_count - s->first;
+        s->read_count = r.range.size - r.copy.minimum;
+        s->count = (c->spooled.len - s->at) / sizeof(struct event);
+        widen(&c->span, r.span.from_ms, r.span.to_ms);
         return 0;
     }
-    if (c->event_count == c->event_room && (rc == ERR_TOO_LONG || rc == ERR_NOMEM))
-        return err_set(err, rc == ERR_TOO_LONG ? ERR_USAGE : rc, "%s", why.text);
-    c->event_count = s->first;
+    if (r.is_stuck)
+        return err_set(err, rc, "%s", why.text);
+    spool_cut(&c->spooled, s->at);
     if (s->err.code == 0 || (is_altered(rc) && !is_altered(s->err.code))) {
         s->err = why;
         (void)err_wrap(&s->err, rc, "at %s", holder->node);
@@ -163,6 +140,7 @@ static int read_log(struct chronicle *c, size_t node, const struct client_node *
 int chronicle_read(struct chronicle *c, struct err *err)
 {
     const struct client_config *config = c->shelf->config;
+    c->span = (struct span){UINT64_MAX, 0};
     c->source = arena_alloc(&c->memory, c->roster->roster.count + 1, sizeof(*c->source));
     if (c->source == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -180,6 +158,10 @@ int chronicle_read(struct chronicle *c, struct err *err)
 
 void chronicle_done(struct chronicle *c)
 {
-    free(c->events);
+    free(c->passages);
+    spool_done(&c->spooled);
+    spool_done(&c->entries);
+    candidates_free(c->candidates);
+    arena_done(&c->batch_memory);
     arena_done(&c->memory);
 }

@@ -3,6 +3,7 @@
 #include "common/ledger/entry.h"
 #include "orchestrator/cli/audit/candidates.h"
 #include "orchestrator/cli/audit/chronicle.h"
+#include "orchestrator/cli/audit/progress.h"
 #include "orchestrator/cli/control.h"
 #include <stdlib.h>
 #include <string.h>
@@ -10,11 +11,18 @@
 #define DENIAL_ID_LEN 16
 #define WORDS_MAX 2048u
 
-struct naming {
+struct naming { /* at one node */
     struct chronicle *chronicle;
-    struct candidates *candidates;
-    size_t node; /* that is being asked */
+    struct event **events; /* its own that want something, by index */
+    size_t count;
 };
+
+/* NULL: it is empty, or there is no memory. */
+static const char *keep(struct chronicle *c, struct bytes text)
+{
+    char *copy = text.len > 0 ? arena_alloc(&c->batch_memory, text.len + 1, 1) : NULL;
+    return copy != NULL ? memcpy(copy, text.p, text.len) : NULL;
+}
 
 /* ---- approvers */
 
@@ -26,8 +34,8 @@ static struct approver_seen *approver_of(struct chronicle *c, const struct event
         at = &(*at)->next;
     if (*at != NULL)
         return *at;
-    const char *kept = chronicle_keep(c, name);
-    *at = kept != NULL ? arena_alloc(&c->memory, 1, sizeof(**at)) : NULL;
+    const char *kept = keep(c, name);
+    *at = kept != NULL ? arena_alloc(&c->batch_memory, 1, sizeof(**at)) : NULL;
     if (*at != NULL)
         **at = (struct approver_seen){.name = kept, .has_refused = has_refused};
     return *at;
@@ -44,11 +52,14 @@ static bool is_approver(const struct policy *policy, const struct msg_approver *
 }
 
 /* notes: what they signed, or nothing. */
-static void name_approvers(struct chronicle *c, const struct event *e, struct bytes notes)
+static int name_approvers(struct chronicle *c, const struct event *e, struct bytes notes, struct err *err)
 {
     struct message *m = NULL;
-    if (e->entry.len == 0 || e->passage == NULL || entry_parse(e->entry, &m, NULL) != 0)
-        return;
+    uint8_t entry[ENTRY_MAX];
+    if (e->entry_len == 0 || e->entry_len > sizeof(entry))
+        return 0;
+    TRY(spool_get(&c->entries, e->entry_at, entry, e->entry_len, err));
+    TRY(entry_parse(BYTES(entry, e->entry_len), &m, err));
     for (size_t i = 0; i < m->entry.approvers.count; i++) {
         struct approver_seen *who = approver_of(c, e, m->entry.approvers.at[i].name);
         struct approval a;
@@ -61,39 +72,39 @@ static void name_approvers(struct chronicle *c, const struct event *e, struct by
         if (who->is_false || notes.len == 0)
             continue;
         who->is_checked = who->is_checked || e->policy != NULL;
-        who->comment = who->comment != NULL ? who->comment : chronicle_keep(c, bytes_str(a.comment));
+        who->comment = who->comment != NULL ? who->comment : keep(c, bytes_str(a.comment));
         if (e->passage->reason == NULL)
-            e->passage->reason = chronicle_keep(c, bytes_str(a.reason));
+            e->passage->reason = keep(c, bytes_str(a.reason));
     }
     message_free(m);
+    return 0;
 }
 
 /* ---- one node's salts and records */
 
 static int by_index(const void *key, const void *event)
 {
-    uint64_t index = *(const uint64_t *)key, other = ((const struct event *)event)->index;
+    uint64_t index = *(const uint64_t *)key, other = (*(struct event *const *)event)->index;
     return index < other ? -1 : index > other;
 }
 
 static struct event *event_at(const struct naming *n, uint64_t index)
 {
-    const struct source *s = &n->chronicle->source[n->node];
-    struct event *e = bsearch(&index, n->chronicle->events + s->first, s->count, sizeof(*e), by_index);
-    return e != NULL && e->passage != NULL ? e : NULL;
+    struct event **e = (struct event **)bsearch(&index, (void *)n->events, n->count, sizeof(struct event *), by_index);
+    return e != NULL ? *e : NULL;
 }
 
-static void take_salt(struct naming *n, const struct msg_salt *salt)
+static int take_salt(struct naming *n, const struct msg_salt *salt, struct err *err)
 {
     const struct event *e = event_at(n, salt->index);
     if (e == NULL)
-        return;
+        return 0;
     struct passage *p = e->passage;
-    name_approvers(n->chronicle, e, salt->approvals);
-    if (p->is_opened || salt->salt.len == 0)
-        return;
-    const struct candidate *device = candidates_device(n->candidates, salt->salt, e->subject);
-    const struct candidate *secret = candidates_secret(n->candidates, salt->salt, e->secret);
+    TRY(name_approvers(n->chronicle, e, salt->approvals, err));
+    if (!p->wants_names || p->is_opened || salt->salt.len == 0)
+        return 0;
+    const struct candidate *device = candidates_device(n->chronicle->candidates, salt->salt, e->subject);
+    const struct candidate *secret = candidates_secret(n->chronicle->candidates, salt->salt, e->secret);
     p->is_opened = device != NULL || secret != NULL; /* else the salt may be wrong, and another node's right */
     if (device != NULL)
         p->device = device->name;
@@ -101,25 +112,29 @@ static void take_salt(struct naming *n, const struct msg_salt *salt)
         p->operation = secret->name;
         p->envelope = shelf_find_envelope(n->chronicle->shelf->shelf, secret->a.p, secret->b.p);
     }
-    chronicle_progress(n->chronicle, "finding names at", n->node, e->index);
+    progress_say_slow("finding names at", chronicle_node(n->chronicle, e), e->index,
+                      n->chronicle->source[e->node].size);
+    return 0;
 }
 
-static void read_salts(struct naming *n, const char *socket)
+static int read_salts(struct naming *n, const char *socket, struct err *err)
 {
-    const struct source *s = &n->chronicle->source[n->node];
-    const struct event *events = n->chronicle->events + s->first;
-    for (uint64_t from = events[0].index, before = UINT64_MAX; from != before && from <= events[s->count - 1].index;) {
-        struct message question = {.type = MESSAGE_SALTS_GET, .salts_get = {.from = from}}, *answer = NULL;
+    int rc = 0;
+    for (size_t next = 0, before = SIZE_MAX; rc == 0 && next != before && next < n->count;) {
+        struct message question = {.type = MESSAGE_SALTS_GET, .salts_get = {.from = n->events[next]->index}};
+        struct message *answer = NULL;
         if (control_ask(socket, &question, MESSAGE_SALTS, &answer, NULL) != 0)
-            return;
-        before = from;
-        for (size_t i = 0; i < answer->salts.salts.count; i++) {
+            return 0;
+        before = next;
+        for (size_t i = 0; rc == 0 && i < answer->salts.salts.count; i++) {
             const struct msg_salt *salt = &answer->salts.salts.at[i];
-            take_salt(n, salt);
-            from = salt->index >= from && salt->index < UINT64_MAX ? salt->index + 1 : from;
+            rc = take_salt(n, salt, err);
+            while (next < n->count && n->events[next]->index <= salt->index)
+                next++;
         }
         message_free(answer);
     }
+    return rc;
 }
 
 static const char *words_of(struct chronicle *c, const struct msg_explain *x)
@@ -132,7 +147,7 @@ static const char *words_of(struct chronicle *c, const struct msg_explain *x)
         if (f->met == 0)
             buf_printf(&words, "%s%.*s: expected %.*s, got %.*s", words.len > 0 ? "; " : "", AUDIT_STR(f->name),
                        AUDIT_STR(f->expected), AUDIT_STR(f->actual));
-    const char *kept = chronicle_keep(c, buf_view(&words));
+    const char *kept = keep(c, buf_view(&words));
     buf_done(&words);
     return kept;
 }
@@ -144,9 +159,9 @@ static void take_record(struct naming *n, const struct msg_explain *x)
         return;
     struct passage *p = e->passage;
     p->words = words_of(n->chronicle, x);
-    p->address = chronicle_keep(n->chronicle, x->address);
+    p->address = keep(n->chronicle, x->address);
     if (p->device == NULL)
-        p->device = chronicle_keep(n->chronicle, x->device);
+        p->device = keep(n->chronicle, x->device);
 }
 
 /* False: that was the last page. */
@@ -173,28 +188,49 @@ static bool read_records(struct naming *n, const char *socket, uint8_t after[DEN
     return has_moved;
 }
 
-static void ask_node(struct naming *n)
+static int ask_node(struct naming *n, size_t node, struct err *err)
 {
-    const struct chronicle *c = n->chronicle;
-    const struct client_node *own = audit_node(c->shelf->config, c->roster->roster.nodes[n->node].name);
+    struct chronicle *c = n->chronicle;
+    const struct client_node *own = audit_node(c->shelf->config, c->roster->roster.nodes[node].name);
     uint8_t after[DENIAL_ID_LEN] = {0};
-    if (own == NULL || own->control == NULL || c->source[n->node].count == 0)
-        return;
-    candidates_ask(n->candidates, own->control);
-    read_salts(n, own->control);
-    while (read_records(n, own->control, after))
+    bool has_denial = false;
+    if (own == NULL || own->control == NULL)
+        return 0;
+    if (!c->source[node].is_asked)
+        candidates_ask(c->candidates, own->control);
+    c->source[node].is_asked = true;
+    TRY(read_salts(n, own->control, err));
+    for (size_t i = 0; i < n->count; i++)
+        has_denial = has_denial || (n->events[i]->type == ENTRY_DENY && n->events[i]->passage->wants_names);
+    while (has_denial && read_records(n, own->control, after))
         continue;
+    return 0;
+}
+
+static int by_node(const void *a, const void *b)
+{
+    const struct event *x = *(struct event *const *)a, *y = *(struct event *const *)b;
+    return x->node != y->node ? (x->node < y->node ? -1 : 1) : by_index(&x->index, b);
 }
 
 int chronicle_name(struct chronicle *c, struct err *err)
 {
-    struct naming n = {c, candidates_new(c->shelf), 0};
-    if (n.candidates == NULL)
+    struct event **all = (struct event **)arena_alloc(&c->batch_memory, c->event_count + 1, sizeof(struct event *));
+    size_t count = 0;
+    if (c->candidates == NULL)
+        c->candidates = candidates_new(c->shelf);
+    if (all == NULL || c->candidates == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    for (size_t i = 0; i < c->event_count; i++)
-        name_approvers(c, &c->events[i], BYTES_NONE);
-    for (; n.node < c->roster->roster.count; n.node++)
-        ask_node(&n);
-    candidates_free(n.candidates);
+    for (struct event *e = c->events; e < c->events + c->event_count; e++)
+        if (e->passage->wants_names || (e->passage->is_wanted && e->entry_len > 0))
+            all[count++] = e;
+    qsort((void *)all, count, sizeof(struct event *), by_node);
+    for (size_t i = 0; i < count; i++)
+        TRY(name_approvers(c, all[i], BYTES_NONE, err));
+    for (size_t first = 0, end = 0; first < count; first = end) {
+        while (end < count && all[end]->node == all[first]->node)
+            end++;
+        TRY(ask_node(&(struct naming){c, all + first, end - first}, all[first]->node, err));
+    }
     return 0;
 }

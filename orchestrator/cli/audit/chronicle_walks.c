@@ -16,7 +16,9 @@ static int by_time(const struct event *x, const struct event *y)
 {
     if (x->time_ms != y->time_ms)
         return x->time_ms < y->time_ms ? -1 : 1;
-    return x < y ? -1 : x > y;
+    if (x->node != y->node)
+        return x->node < y->node ? -1 : 1;
+    return x->index < y->index ? -1 : x->index > y->index;
 }
 
 static int by_walk(const void *a, const void *b)
@@ -31,26 +33,30 @@ static bool is_same_walk(const struct event *x, const struct event *y)
     return x->has_walk && y->has_walk && memcmp(x->walk_id, y->walk_id, WALK_ID_LEN) == 0;
 }
 
-int chronicle_group(struct chronicle *c, struct err *err)
+int chronicle_newest_first(const void *a, const void *b)
 {
-    struct event **sorted = (struct event **)arena_alloc(&c->memory, c->event_count + 1, sizeof(struct event *));
-    size_t count = 0;
-    c->passages = arena_alloc(&c->memory, c->event_count + 1, sizeof(*c->passages));
-    if (sorted == NULL || c->passages == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
+    const struct passage *x = a, *y = b;
+    return by_time(y->events[0], x->events[0]);
+}
+
+void chronicle_group(struct chronicle *c)
+{
+    struct event **sorted = c->by_walk;
     for (size_t i = 0; i < c->event_count; i++)
-        if (c->events[i].has_walk || c->events[i].type == ENTRY_DENY)
-            sorted[count++] = &c->events[i];
-    qsort((void *)sorted, count, sizeof(struct event *), by_walk);
-    for (size_t i = 0; i < count; i++) {
+        sorted[i] = &c->events[i];
+    qsort((void *)sorted, c->event_count, sizeof(struct event *), by_walk);
+    c->found_count = 0;
+    for (size_t i = 0; i < c->event_count; i++) {
         if (i == 0 || !is_same_walk(sorted[i - 1], sorted[i]))
-            c->passages[c->passage_count++].events = &sorted[i];
-        struct passage *p = &c->passages[c->passage_count - 1];
+            c->found[c->found_count++] = (struct passage){.events = &sorted[i]};
+        struct passage *p = &c->found[c->found_count - 1];
         p->event_count++;
         p->denial = sorted[i]->type == ENTRY_DENY ? sorted[i] : p->denial;
-        sorted[i]->passage = p;
     }
-    return 0;
+    qsort(c->found, c->found_count, sizeof(*c->found), chronicle_newest_first);
+    for (struct passage *p = c->found; p < c->found + c->found_count; p++)
+        for (size_t i = 0; i < p->event_count; i++)
+            p->events[i]->passage = p;
 }
 
 /* ---- outcomes */
@@ -88,7 +94,7 @@ static bool has_enough(const struct chronicle *c, const struct passage *p, bool 
 }
 
 /* Without the envelope: are the grants fewer than the cheapest way through the policy takes? */
-static bool has_too_few(const struct chronicle *c, const struct passage *p)
+bool chronicle_lacks_grants(const struct chronicle *c, const struct passage *p)
 {
     const struct document *policy = p->events[0]->policy;
     size_t count = 0;
@@ -114,7 +120,7 @@ static enum outcome outcome_of(const struct chronicle *c, const struct passage *
                         (p->envelope->envelope.generation == 1 || p->envelope->issued_ms <= p->events[0]->time_ms);
     if (knows_stages && has_enough(c, p, false))
         return OUTCOME_GRANTED;
-    if (knows_stages ? !has_enough(c, p, true) : has_too_few(c, p))
+    if (knows_stages ? !has_enough(c, p, true) : chronicle_lacks_grants(c, p))
         return p->denial != NULL ? OUTCOME_REFUSED : OUTCOME_UNFINISHED;
     return p->denial == p->events[p->event_count - 1] ? OUTCOME_REFUSED : OUTCOME_GRANTED;
 }
@@ -126,36 +132,23 @@ static bool fits(const char *pattern, const char *name)
     return pattern == NULL || (name != NULL && fnmatch(pattern, name, 0) == 0);
 }
 
-static bool passes(const struct chronicle *c, const struct passage *p)
+bool chronicle_may_pass(const struct chronicle *c, const struct passage *p)
 {
     const struct chronicle_filter *f = &c->filter;
     bool has_node = false;
     for (size_t i = 0; i < p->event_count; i++)
         has_node = has_node || fits(f->node, chronicle_node(c, p->events[i]));
     return has_node && p->events[0]->time_ms >= f->since_ms && p->events[0]->time_ms < f->until_ms &&
-           fits(f->device, p->device) && fits(f->operation, p->operation) &&
+           f->outcome != (p->denial == NULL ? OUTCOME_REFUSED : OUTCOME_UNFINISHED);
+}
+
+bool chronicle_judge(const struct chronicle *c, struct passage *p)
+{
+    const struct chronicle_filter *f = &c->filter;
+    const struct document *policy = p->events[0]->policy;
+    if (p->operation == NULL && policy != NULL && policy->policy.operation_count == 1)
+        p->operation = policy->policy.operations[0];
+    p->outcome = outcome_of(c, p);
+    return fits(f->device, p->device) && fits(f->operation, p->operation) &&
            (f->outcome == OUTCOME_COUNT || f->outcome == p->outcome);
-}
-
-static int newest_first(const void *a, const void *b)
-{
-    const struct passage *x = a, *y = b;
-    return by_time(y->events[0], x->events[0]);
-}
-
-void chronicle_judge(struct chronicle *c)
-{
-    size_t count = 0;
-    for (struct passage *p = c->passages; p < c->passages + c->passage_count; p++) {
-        const struct document *policy = p->events[0]->policy;
-        if (p->operation == NULL && policy != NULL && policy->policy.operation_count == 1)
-            p->operation = policy->policy.operations[0];
-        p->outcome = outcome_of(c, p);
-        for (size_t i = 0; i < p->event_count; i++)
-            p->events[i]->passage = NULL; /* it moves */
-        if (passes(c, p))
-            c->passages[count++] = *p;
-    }
-    c->passage_count = count;
-    qsort(c->passages, count, sizeof(*c->passages), newest_first);
 }

@@ -4,8 +4,6 @@
 
 #include "orchestrator/base/config.h"
 
-#define LEDGER_ENTRIES_MAX (4u * 1024u * 1024u) /* of one export from a running node */
-
 /* `enfilade-node export` reads tiles as they are stored, so that a check can say which one was altered: it is tried
  * first where node.yaml is known. Else, or when that fails, the entries are fetched over the control socket and the
  * tiles made from them. until: a word of newest_kind, or NULL. ERR_UNAVAILABLE: neither way works. */

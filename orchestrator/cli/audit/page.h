@@ -15,8 +15,8 @@ void page_tally(struct buf *out, const uint64_t count[OUTCOME_COUNT]); /* "7 gra
 
 /* page_figures.c: totals, time line, weeks, reasons. */
 void page_figures(const struct chronicle *c, struct buf *out);
-/* page_walks.c: the newest `most`, and the choices that hide some of them. ERR_NOMEM. */
-MUST_CHECK int page_walks(const struct chronicle *c, size_t most, struct buf *out, struct err *err);
+/* page_walks.c: the list, and the choices that hide some of them. ERR_NOMEM. */
+MUST_CHECK int page_walks(const struct chronicle *c, struct buf *out, struct err *err);
 /* page_nodes.c: logs, mirrors and forks; asks the nodes. Returns how many proofs of forks they keep. */
 size_t page_nodes(const struct chronicle *c, const struct audit_trust *trust, struct buf *out);
 

@@ -4,20 +4,7 @@
 #include "orchestrator/cli/control.h"
 #include <inttypes.h>
 
-#define LANE_SLOTS 300u
-
 /* ---- logs */
-
-enum mark { MARK_GRANT, MARK_DENY, MARK_OTHER, MARK_COUNT };
-
-struct span {
-    uint64_t from_ms, to_ms;
-};
-
-static bool is_within(const struct chronicle *c, const struct event *e)
-{
-    return e->time_ms >= c->filter.since_ms && e->time_ms < c->filter.until_ms;
-}
 
 static void wrong(struct buf *o, const char *what, const struct err *err)
 {
@@ -27,24 +14,14 @@ static void wrong(struct buf *o, const char *what, const struct err *err)
 }
 
 /* A row for each kind of entry, and a mark in each slot that has one. */
-static void draw(const struct chronicle *c, const struct source *s, struct span span, struct buf *o)
+static void draw(const struct source *s, struct buf *o)
 {
     static const char *const classes[MARK_COUNT] = {"grant", "deny", "other"};
-    bool has[MARK_COUNT][LANE_SLOTS] = {0};
-    for (size_t i = 0; i < s->count; i++) {
-        const struct event *e = &c->events[s->first + i];
-        if (!is_within(c, e))
-            continue;
-        double part = (double)(e->time_ms - span.from_ms) / (double)(span.to_ms - span.from_ms + 1);
-        has[e->type == ENTRY_DENY ? MARK_DENY
-            : e->has_walk         ? MARK_GRANT
-                                  : MARK_OTHER][(size_t)(part * (LANE_SLOTS - 1))] = true;
-    }
     buf_printf(o, "<svg class=\"lane\" viewBox=\"0 0 %u 11\" preserveAspectRatio=\"none\">", LANE_SLOTS);
     for (unsigned mark = 0; mark < MARK_COUNT; mark++) {
         buf_printf(o, "<path class=\"%s\" d=\"", classes[mark]);
         for (unsigned slot = 0; slot < LANE_SLOTS; slot++)
-            if (has[mark][slot])
+            if (s->has[mark][slot])
                 buf_printf(o, "M%u %uh1v3h-1z", slot, 4 * mark);
         buf_str(o, "\"/>");
     }
@@ -53,12 +30,7 @@ static void draw(const struct chronicle *c, const struct source *s, struct span 
 
 static void lanes(const struct chronicle *c, struct buf *o)
 {
-    struct span span = {UINT64_MAX, 0};
-    for (size_t i = 0; i < c->event_count; i++) {
-        const struct event *e = &c->events[i];
-        span.from_ms = is_within(c, e) && e->time_ms < span.from_ms ? e->time_ms : span.from_ms;
-        span.to_ms = is_within(c, e) && e->time_ms > span.to_ms ? e->time_ms : span.to_ms;
-    }
+    const struct span span = c->span;
     buf_str(o, "<h2 id=\"nodes\">Nodes</h2>\n");
     if (span.from_ms <= span.to_ms) {
         buf_str(o, "<p class=\"dim\">");
@@ -78,7 +50,7 @@ static void lanes(const struct chronicle *c, struct buf *o)
         if (chronicle_is_altered(s) || s->holder == NULL)
             wrong(o, chronicle_is_altered(s) ? "ALTERED" : "not read:", &s->err);
         if (s->holder != NULL)
-            draw(c, s, span, o);
+            draw(s, o);
         buf_str(o, "</td></tr>\n");
     }
     buf_str(o, "</table>\n");

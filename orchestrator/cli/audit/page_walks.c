@@ -231,9 +231,9 @@ static size_t put_fold(const struct listing *l, size_t first)
     return count;
 }
 
-int page_walks(const struct chronicle *c, size_t most, struct buf *out, struct err *err)
+int page_walks(const struct chronicle *c, struct buf *out, struct err *err)
 {
-    struct listing l = {.chronicle = c, .count = c->passage_count < most ? c->passage_count : most, .out = out};
+    struct listing l = {.chronicle = c, .count = c->passage_count, .out = out};
     buf_str(out, "<h2 id=\"walks\">Walks</h2>\n");
     if (l.count == 0) {
         buf_str(out, "<p class=\"dim\">None.</p>\n");
@@ -245,7 +245,7 @@ int page_walks(const struct chronicle *c, size_t most, struct buf *out, struct e
     for (enum kind k = 0; k < KIND_COUNT; k++)
         find_choices(&l, k, all);
     free(all);
-    if (l.count < c->passage_count) {
+    if (l.count < c->figures.total.all) {
         buf_str(out, "<p class=\"unfinished\">Only the newest ");
         page_number(out, l.count);
         buf_str(out, " are listed. For others, use --count, --until or another filter.</p>\n");
