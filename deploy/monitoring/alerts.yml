@@ -137,6 +137,24 @@ groups:
           summary: "{{ $labels.instance }} holds an altered copy of a log"
           runbook: runbook.md#enfiladecopydamaged
 
+      - alert: EnfiladeStoreFilling
+        expr: |
+          0.5 < enfilade_store_used_bytes / enfilade_store_limit_bytes < 0.75 and
+          predict_linear(enfilade_store_used_bytes[1d], 30 * 86400) > 0.75 * enfilade_store_limit_bytes
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The store of {{ $labels.instance }} will be three quarters full within 30 days"
+          runbook: runbook.md#enfiladestorefilling
+
+      - alert: EnfiladeStoreNearlyFull
+        expr: enfilade_store_used_bytes / enfilade_store_limit_bytes > 0.83
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "The store of {{ $labels.instance }} is nearly full, and pruning does not help"
+          runbook: runbook.md#enfiladestorenearlyfull
+
       - alert: EnfiladeRenewSoon
         expr: enfilade_endings{within=~"14d|3d"} > 0
         for: 15m

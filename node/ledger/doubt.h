@@ -13,7 +13,6 @@
 
 #include "node/ledger/held.h"
 
-#define DOUBT_HAS_SCRUB false /* until the mesh runs it, a start recomputes everything */
 #define DOUBT_OWN_TAIL 4096u  /* entries; and back to the beginning of their tile */
 #define DOUBT_COPY_TAIL 1024u /* shorter, since a node holds hundreds of copies */
 #define DOUBT_LET_GO 1024u    /* entries between two store_let_go */

@@ -212,7 +212,7 @@ static int load_copy(struct load *l, bool is_doubted)
     TRY(record_get(l->log.txn, l->log.author, &l->record, l->err));
     TRY(compare_forks(l));
     TRY(load_low(l));
-    if (!is_doubted && DOUBT_HAS_SCRUB)
+    if (!is_doubted)
         TRY(skip_to_tail(l));
     TRY(load_entries(l));
     TRY(compare_last(l));

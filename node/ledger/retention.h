@@ -19,8 +19,8 @@
 #define RETENTION_STEP 8192u /* entries that leave at once */
 
 /* Where the roster sets no retention, entries stay until the store needs their room. An age is still the limit, so
- * nobody can flush recent entries out by writing many. Only from this level of the network on: release 0.1 would not
- * take the pruned logs, and its users were told that nothing is pruned. */
+ * nobody can flush recent entries out by writing many. Release 0.1 promised that nothing is pruned: in a store that it
+ * wrote, this holds until the operator raises the network to this level. */
 #define RETENTION_DEFAULT_LEVEL 2u
 #define RETENTION_LONG_PERCENT 75u /* of the store */
 #define RETENTION_LONG_DAYS 400u   /* a yearly audit finds its year */

@@ -290,7 +290,7 @@ int tree_load(struct tree *t, struct store *store, const struct note_key *key, s
     TRY(store_begin(store, false, &l.txn, err));
     bool is_doubted = doubt_is_marked(&(struct held_log){l.txn, OWN_LOG});
     int rc = load_low(&l);
-    if (rc == 0 && !is_doubted && DOUBT_HAS_SCRUB)
+    if (rc == 0 && !is_doubted)
         rc = skip_to_tail(&l);
     if (rc == 0)
         rc = load_entries(&l);

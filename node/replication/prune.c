@@ -1,24 +1,30 @@
-/* mesh_prune: what the roster's retention lets go leaves, one log after the other, a few thousand entries at a time.
+/* mesh_prune: what the retention lets go leaves, one log after the other, a few thousand entries at a time.
  *
  * Soon after the start, once an hour, and when somebody's PRUNE entry came. One that is not confirmed yet is looked at
  * again a little later; when it is, the log is pruned. The salts of own entries go before them: what is gone stays
  * closed. */
 #include "node/replication/prune.h"
 #include "common/base/log.h"
+#include "common/ledger/entry.h"
 #include "node/replication/inside.h"
+#include "node/replication/scrub.h"
 #include "node/store/salts.h"
+#include "node/store/store_migrate.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define PRUNE_FIRST_MS 5000u
 #define PRUNE_EVERY_MS (3600u * 1000u)
+#define FILL_WARN_PERCENT 50u
 
 struct pruning { /* while a job or an append is under way, it owns this */
     struct worker_job worker;
     struct mesh *mesh;
     char name[NAME_MAX_LEN + 1];
     bool own;
+    bool is_default; /* keep_ms follows from how full the store is, at each step anew */
     uint64_t keep_ms, now_ms;
     struct retention_said said;
     struct retention_next next;
@@ -32,10 +38,24 @@ void prune_done(struct mesh *m)
     free(m->pruning);
 }
 
+static bool has_default(const struct mesh *m, const struct document *roster)
+{
+    return roster->roster.retention_days == 0 &&
+           (m->is_store_new || shelf_level(m->node->shelf) >= RETENTION_DEFAULT_LEVEL);
+}
+
+/* By default only old entries leave, so a peer that begins a log with young ones is holding some
+ * back. Half the age, since the first that stays is younger than the last that left. */
 bool prune_allows(const struct mesh *m, const struct msg_segment *snapshot)
 {
-    (void)snapshot;
-    return m->roster->roster.retention_days > 0;
+    struct message *first = NULL;
+    if (m->roster->roster.retention_days > 0)
+        return true;
+    if (snapshot->entries.count == 0 || entry_parse(snapshot->entries.at[0].entry, &first, NULL) != 0)
+        return false;
+    uint64_t old_at_ms = first->entry.time_ms + RETENTION_SHORT_DAYS * RETENTION_DAY_MS / 2;
+    message_free(first);
+    return old_at_ms < m->node->clock.now_ms(m->node->clock.arg);
 }
 
 static void prune_run(struct worker_job *worker)
@@ -44,7 +64,12 @@ static void prune_run(struct worker_job *worker)
     struct store *s = p->mesh->node->store;
     struct bytes author = p->own ? BYTES_NONE : bytes_str(p->name);
     uint64_t erased = 0;
-    int rc = retention_next(s, author, p->keep_ms, p->now_ms, &p->said, &p->next, &p->err);
+    struct store_fill fill;
+    int rc = p->is_default ? store_fill(s, &fill, &p->err) : 0;
+    if (rc == 0 && p->is_default)
+        p->keep_ms = retention_default_ms(&fill);
+    if (rc == 0)
+        rc = retention_next(s, author, p->keep_ms, p->now_ms, &p->said, &p->next, &p->err);
     if (rc == 0 && p->next.step == RETENTION_REMOVE && p->own)
         rc = salts_erase(s, 0, p->next.minimum, &erased, &p->err);
     if (rc == 0 && p->next.step == RETENTION_REMOVE)
@@ -101,7 +126,10 @@ static void pruned(struct pruning *p)
         log_warn("%s", p->err.text);
     else
         m->members[m->prune_author]->said = p->said;
-    if (p->err.code == 0 && p->next.step == RETENTION_REMOVE)
+    if (p->err.code == 0 && p->next.step == RETENTION_REMOVE && p->is_default)
+        log_info("%s: entries below %" PRIu64 " are older than %" PRIu64 " days and gone, for the store needs room",
+                 p->name, p->next.minimum, p->keep_ms / RETENTION_DAY_MS);
+    else if (p->err.code == 0 && p->next.step == RETENTION_REMOVE)
         log_info("%s: entries below %" PRIu64 " are older than the roster's retention and gone", p->name,
                  p->next.minimum);
     bool goes_on = p->err.code == 0 && (p->next.step == RETENTION_AGAIN || p->next.step == RETENTION_REMOVE);
@@ -131,6 +159,7 @@ static void start(struct mesh *m, const struct document *roster, uint64_t now_ms
     *p = (struct pruning){.worker = {.run = prune_run, .done = prune_ended},
                           .mesh = m,
                           .own = m->prune_author == MESH_ME,
+                          .is_default = has_default(m, roster),
                           .keep_ms = roster->roster.retention_days * RETENTION_DAY_MS,
                           .now_ms = now_ms,
                           .said = o->said};
@@ -140,16 +169,37 @@ static void start(struct mesh *m, const struct document *roster, uint64_t now_ms
     m->busy += m->prune_busy;
 }
 
+/* Once a day from half full on, with what will happen. */
+static void say_fill(struct mesh *m, const struct document *roster)
+{
+    struct store_fill fill;
+    char then[160] = "Near the limit this node stops mirroring, unless the roster's retention_days lets entries go";
+    m->fill_at = mesh_now(m) + PRUNE_EVERY_MS;
+    m->is_store_new = store_is_new(m->node->store);
+    if (store_fill(m->node->store, &fill, NULL) != 0 || retention_percent(&fill) < FILL_WARN_PERCENT)
+        return;
+    m->fill_at = mesh_now(m) + RETENTION_DAY_MS;
+    if (has_default(m, roster))
+        (void)snprintf(then, sizeof(then),
+                       "From %u %% on, entries older than %u days are pruned; from %u %% on, those older than %u",
+                       RETENTION_LONG_PERCENT, RETENTION_LONG_DAYS, RETENTION_SHORT_PERCENT, RETENTION_SHORT_DAYS);
+    log_warn("the store is %u %% full (%" PRIu64 " of %" PRIu64 " MiB). %s. For more room, %s",
+             retention_percent(&fill), fill.used >> 20, fill.limit >> 20, then,
+             fill.is_disk ? "enlarge the disk" : "raise store_gib in the limits of node.yaml and restart");
+}
+
 void prune_tick(struct mesh *m)
 {
     /* What is pruned does not come back: only by a roster that the root in force vouches for. */
     const struct document *roster = shelf_find(m->node->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     uint64_t now_ms = 0;
-    if (m->phase != MESH_OPEN || !m->told || m->prune_busy)
-        return;
+    if (roster != NULL && mesh_now(m) >= m->fill_at)
+        say_fill(m, roster);
+    if (m->phase != MESH_OPEN || !m->told || m->prune_busy || scrub_is_running(m))
+        return; /* nothing is decided by unverified entries, and no damage is swept away */
     if (m->prune_at == 0)
         m->prune_at = mesh_now(m) + PRUNE_FIRST_MS;
-    if (mesh_now(m) < m->prune_at || roster == NULL || roster->roster.retention_days == 0)
+    if (mesh_now(m) < m->prune_at || roster == NULL || (roster->roster.retention_days == 0 && !has_default(m, roster)))
         return; /* no policy, no pruning */
     if (node_now(m->node, &now_ms, NULL) != 0 || shelf_fresh(m->node->shelf, now_ms, NULL) != 0)
         m->prune_at = mesh_now(m) + PRUNE_FIRST_MS; /* nothing leaves by a clock that is not believed */

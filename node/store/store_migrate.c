@@ -4,12 +4,16 @@
 #include <inttypes.h>
 
 #define BOOKMARK_KEY bytes_str("migrating")
+#define NEW_KEY bytes_str("new")
 #define BOOKMARK_MAX 1024u
 
 static int finish(struct store_txn *t, uint64_t version, struct err *err)
 {
     uint8_t value[8];
+    uint64_t entry_count = 0;
     u64be_put(version, value);
+    if (version == 2 && store_count(t, STORE_ENTRIES, &entry_count) == 0 && entry_count == 0)
+        TRY(store_put(t, STORE_META, NEW_KEY, BYTES_OF(value), false, err));
     (void)!store_delete(t, STORE_META, BOOKMARK_KEY); /* there may be none; a failure ends the put */
     return store_put(t, STORE_META, bytes_str(STORE_VERSION_KEY), BYTES_OF(value), false, err);
 }
@@ -51,6 +55,15 @@ static int migrate(struct store *s, store_batch batch, uint64_t to, struct err *
         TRY(store_commit(t, err));
     }
     return 0;
+}
+
+bool store_is_new(struct store *s)
+{
+    struct store_txn *t = NULL;
+    struct bytes value;
+    bool is_new = store_begin(s, false, &t, NULL) == 0 && store_get(t, STORE_META, NEW_KEY, &value) == 0;
+    store_abort(t);
+    return is_new;
 }
 
 int store_migrate(struct store *s, const store_batch migrations[STORE_VERSION - 1], struct err *err)

@@ -19,4 +19,8 @@ typedef int (*store_batch)(struct store_txn *t, struct bytes from, struct buf *r
 /* Once, after store_open. migrations[v - 1] leads from version v to v + 1. Their errors, ERR_STORAGE. */
 MUST_CHECK int store_migrate(struct store *s, const store_batch migrations[STORE_VERSION - 1], struct err *err);
 
+/* Had the own log no entry yet when this release first opened the store? Then it holds nothing that release 0.1 stored.
+ * Any thread. */
+bool store_is_new(struct store *s);
+
 #endif

@@ -3,7 +3,8 @@
  *   fill-ledger STATE COUNT FROM_MS TO_MS POLICY_HASH DEVICE KEY_HASH OWNER_KEY ENVELOPE_ID
  *
  * They are left unsigned, as after a crash: the node signs them when it starts, and its mirrors fetch
- * them. Nodes that are filled with the same times have granted the same walks. */
+ * them. Nodes that are filled with the same FROM_MS have granted the same walks. No entry is dated
+ * before the log's last one. */
 #include "common/base/yaml.h"
 #include "common/ledger/entry.h"
 #include "node/ledger/tree.h"
@@ -35,6 +36,7 @@ static void commit_to(const char *label, const uint8_t salt[SALT_LEN], struct by
 static int append(struct tree *tree, struct store_txn *t, const struct given *g, uint64_t number, struct err *err)
 {
     uint8_t seed[16], salt[HASH_LEN], subject[HASH_LEN], secret[HASH_LEN];
+    const uint64_t time_ms = g->from_ms + (g->to_ms - g->from_ms) * number / g->count;
     struct buf entry;
     u64be_put(g->from_ms, seed);
     u64be_put(number, seed + 8);
@@ -43,7 +45,7 @@ static int append(struct tree *tree, struct store_txn *t, const struct given *g,
     commit_to("commit-secret", salt, BYTES_OF(g->owner), BYTES_OF(g->envelope), secret);
     const struct msg_entry e = {.type = ENTRY_GRANT,
                                 .index = tree->range.size,
-                                .time_ms = g->from_ms + (g->to_ms - g->from_ms) * number / g->count,
+                                .time_ms = time_ms > tree->last_ms ? time_ms : tree->last_ms,
                                 .walk_id = BYTES(subject, WALK_ID_LEN),
                                 .policy_hash = BYTES_OF(g->policy),
                                 .evidence = BYTES_OF(secret),
@@ -65,8 +67,6 @@ static int fill(struct store *s, const struct given *g, struct err *err)
 {
     struct tree tree = {.store = s};
     TRY(tree_reload(&tree, err));
-    if (tree.last_ms > g->from_ms)
-        return err_set(err, ERR_USAGE, "the log's last entry is younger than FROM_MS");
     for (uint64_t done = 0; done < g->count;) {
         struct store_txn *t = NULL;
         int rc = store_begin(s, true, &t, err);

@@ -213,6 +213,10 @@ class WatchTest(unittest.TestCase):
             "releases_total": "0+500x20", 'denials_total{code="evidence"}': "0+100x20"}))
         self.scenes.is_quiet(but({"up": "1 0 1x18", "ready": "1 _ 0 1x17", "uptime_seconds": "900 _ 0+60x18"}))
         self.scenes.fires(but({"token_queue": "33x20"}), "TokenQueue")
+        self.scenes.is_quiet(but({"store_used_bytes": "79000+1x20", "store_limit_bytes": "100000x20"}))  # it prunes
+        self.scenes.is_quiet(but({"store_used_bytes": "60000x20", "store_limit_bytes": "100000x20"}))
+        self.scenes.fires(but({"store_used_bytes": "60000+1x20", "store_limit_bytes": "100000x20"}), "StoreFilling")
+        self.scenes.fires(but({"store_used_bytes": "84000x20", "store_limit_bytes": "100000x20"}), "StoreNearlyFull")
         self.scenes.fires(but({"uptime_seconds": "10 70 " * 10 + "10"}), "NodeRestarting")
         self.scenes.fires(but({'peers{state="frozen"}': "1x20"}), "Fork")
 
