@@ -51,7 +51,7 @@ struct conn {
     enum state state;
     bool accepted, is_tcp, was_reached;
     bool silent; /* the owner never got this conn: tell nothing */
-    bool told_ready, paused, reading;
+    bool told_ready, paused, reading, has_peer_ended;
     unsigned handles;  /* not closed yet */
     unsigned frame_ms; /* how long a frame may take */
     size_t queued;     /* bytes that uv_write holds */
@@ -186,13 +186,14 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 }
 
 /* Everything is written and our end is sent. A socket that is closed with unread data answers with a reset, which can
- * destroy our last message on its way; so an accepted connection reads on for a moment. */
+ * destroy our last message on its way; so an accepted connection reads on for a moment, if more may come. */
 static void on_shutdown(uv_shutdown_t *req, int status)
 {
     struct conn *c = req->data;
     if (c->state != STATE_CLOSING)
         return;
-    if (status != 0 || !c->accepted || !c->is_tcp || uv_read_start(&c->u.stream, on_alloc, on_discard) != 0) {
+    if (status != 0 || !c->accepted || !c->is_tcp || c->has_peer_ended ||
+        uv_read_start(&c->u.stream, on_alloc, on_discard) != 0) {
         close_now(c);
         return;
     }
@@ -362,6 +363,7 @@ int conn_send(struct conn *c, const struct message *m, struct err *err)
 static void peer_ended(struct conn *c)
 {
     struct err why = {0};
+    c->has_peer_ended = true;
     if (frame_reader_idle(c->reader))
         (void)err_set(&why, ERR_CLOSED, "the peer closed the connection");
     else

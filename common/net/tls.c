@@ -237,11 +237,20 @@ static bool allow_1_2(SSL_CTX *c)
     return SSL_CTX_set_cipher_list(c, "ECDHE+ECDSA+AESGCM:ECDHE+ECDSA+CHACHA20") == 1;
 }
 
+/* In the narrow context a key keeps a copy of itself: in one of our own, that goes when the context goes. */
+static bool use_key(struct tls_context *c, EVP_PKEY *key)
+{
+    EVP_PKEY *own = c->server ? EVP_PKEY_dup(key) : NULL;
+    bool ok = SSL_CTX_use_PrivateKey(c->ssl, own != NULL ? own : key) == 1;
+    EVP_PKEY_free(own);
+    return ok;
+}
+
 static int use_leaf(struct tls_context *c, const struct tls_settings *s, struct err *err)
 {
     X509 *leaf = identity_cert(s->leaf_der);
     bool ok = leaf != NULL && s->leaf_key != NULL && SSL_CTX_use_certificate(c->ssl, leaf) == 1 &&
-              SSL_CTX_use_PrivateKey(c->ssl, s->leaf_key) == 1 && SSL_CTX_check_private_key(c->ssl) == 1;
+              use_key(c, s->leaf_key) && SSL_CTX_check_private_key(c->ssl) == 1;
     X509_free(leaf);
     ERR_clear_error();
     if (!ok)
