@@ -103,6 +103,12 @@ void payload_source_done(struct payload_source *s)
     *s = (struct payload_source){.left = 0};
 }
 
+/* Most secrets are far shorter than a chunk, whose room would be locked and wiped page by page. */
+static size_t at_most(const struct payload_source *s, size_t len)
+{
+    return s->left < len ? (size_t)s->left : len;
+}
+
 int payload_unlock(const struct document *envelope, struct payload_source *s, const struct secret *key, struct err *err)
 {
     const struct envelope *v = &envelope->envelope;
@@ -110,13 +116,13 @@ int payload_unlock(const struct document *envelope, struct payload_source *s, co
     context_payload(v->owner, v->id, v->generation, aad);
     int rc = payload_new(key, BYTES_OF(aad), false, &s->cipher);
     if (rc == 0)
-        rc = secret_new(SEALED_CHUNK, &s->room);
+        rc = secret_new(at_most(s, SEALED_CHUNK), &s->room);
     return rc != 0 ? err_set(err, rc, "%s", err_advice_text(rc)) : 0;
 }
 
 int payload_read(struct payload_source *s, struct secret *plain, size_t *ret_len, struct err *err)
 {
-    size_t len = s->left < SEALED_CHUNK ? (size_t)s->left : SEALED_CHUNK;
+    size_t len = at_most(s, SEALED_CHUNK);
     struct bytes sealed = BYTES_NONE;
     if (len < PAYLOAD_TAG)
         return err_set(err, ERR_PAYLOAD, "the payload ends inside a chunk");
@@ -133,7 +139,7 @@ int payload_deliver(const struct document *envelope, struct payload_source *s, c
 {
     struct secret *plain = NULL;
     TRY(payload_unlock(envelope, s, key, err));
-    int rc = secret_new(PAYLOAD_CHUNK, &plain);
+    int rc = secret_new(at_most(s, PAYLOAD_CHUNK), &plain);
     if (rc != 0)
         return err_set(err, rc, "%s", err_advice_text(rc));
     do {
