@@ -11,6 +11,7 @@
  *       a policy's `approvers`, their messages, Entry.approvers;
  *       a policy's `templates`, `classes`, `distinct`, `apart`, `order`, `zones`, `device_ca`, `device_name`;
  *       an envelope's `templates`; a chain's `template`, `class`, `lineup`;
+ *       the parts of an inventory and of a status;
  *       an envelope's `key` and `pin`, a chain's `sign` and `decrypt`, Answer.result, TokenRelease.pin
  *
  * A level is frozen with its release. proto/README.md says how to add to the next. */
@@ -26,6 +27,7 @@
 #define LEVEL_APPROVALS 2u     /* the network's, from which on policies may ask people */
 #define LEVEL_TEMPLATES 2u     /* the network's, from which on there are templates and judged lineups */
 #define LEVEL_KEYS 2u          /* the network's, from which on envelopes may have `key` and `pin` */
+#define LEVEL_PARTS 2u         /* the network's, from which on inventory and status may have parts */
 #define LEVEL_COLLATERAL 2u    /* a connection's, from which on collateral may be asked for */
 
 #endif

@@ -3,6 +3,7 @@
 #include "common/admission/pin.h"
 #include "common/admission/rules.h"
 #include "common/base/mutant.h"
+#include "common/documents/revoked.h"
 #include <assert.h>
 #include <string.h>
 
@@ -120,13 +121,11 @@ static int check_template(const struct judged *j)
 
 static int check_withdrawn(const struct judged *j)
 {
-    for (size_t i = 0; i < j->status->withdrawal_count; i++) {
-        const struct withdrawal *w = &j->status->withdrawals[i];
-        if (memcmp(w->owner, j->envelope->owner, ED25519_PUBLIC_LEN) == 0 &&
-            memcmp(w->envelope, j->envelope->id, ENVELOPE_ID_LEN) == 0 && j->envelope->generation < w->least_generation)
-            return err_set(j->err, ERR_REVOKED, "generation %llu of the envelope is withdrawn, the least one is %llu",
-                           (unsigned long long)j->envelope->generation, (unsigned long long)w->least_generation);
-    }
+    uint64_t least = 0;
+    TRY(revoked_least_generation(j->w->status, j->envelope->owner, j->envelope->id, &least, j->err));
+    if (j->envelope->generation < least)
+        return err_set(j->err, ERR_REVOKED, "generation %llu of the envelope is withdrawn, the least one is %llu",
+                       (unsigned long long)j->envelope->generation, (unsigned long long)least);
     return 0;
 }
 

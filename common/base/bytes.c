@@ -269,13 +269,13 @@ int cursor_utf8(struct cursor *c, uint32_t *ret_c)
     return 0;
 }
 
+/* By a table: whether a digit of a hash is a letter cannot be predicted, and an inventory has millions. */
 static int nibble(uint8_t c)
 {
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return -1;
+    static const uint8_t above[256] = {
+        ['0'] = 1, ['1'] = 2,  ['2'] = 3,  ['3'] = 4,  ['4'] = 5,  ['5'] = 6,  ['6'] = 7,  ['7'] = 8,
+        ['8'] = 9, ['9'] = 10, ['a'] = 11, ['b'] = 12, ['c'] = 13, ['d'] = 14, ['e'] = 15, ['f'] = 16};
+    return above[c] - 1;
 }
 
 int hex_decode(struct bytes text, uint8_t *ret_out, size_t out_len)

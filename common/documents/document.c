@@ -2,6 +2,7 @@
 #include "common/documents/document.h"
 #include "common/base/mutant.h"
 #include "common/documents/blame.h"
+#include "common/documents/parts.h"
 #include "common/documents/schema.h"
 #include "common/factors/tree.h"
 #include <assert.h>
@@ -78,6 +79,7 @@ void document_unref(struct document *d)
     assert(d->refs > 0);
     if (--d->refs > 0)
         return;
+    parts_unref(d->parts);
     arena_done(&d->memory);
     free(d);
 }
@@ -98,6 +100,7 @@ static int fill(struct document *d, bool spares_certificates, const char *source
 {
     const struct schema *schema = schema_find(d->type);
     void *raw = NULL;
+    TRY(parts_named(d->text, source, &d->parts, err));
     TRY(yaml_load_signed(d->text, source, schema->raw, &raw, err));
     struct reader r = {.text = d->text, .source = source, .err = err, .memory = &d->memory};
     r.spares_certificates = spares_certificates;

@@ -1,6 +1,7 @@
 /* expiry: how soon a document ends, in the steps at which it is said. */
 #include "common/documents/expiry.h"
 #include "common/base/clock.h"
+#include "common/documents/revoked.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -31,23 +32,12 @@ struct search {
     void *arg;
 };
 
-bool status_withdraws(const struct document *status, const uint8_t owner[ED25519_PUBLIC_LEN],
-                      const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation)
-{
-    for (size_t i = 0; status != NULL && i < status->status.withdrawal_count; i++) {
-        const struct withdrawal *w = &status->status.withdrawals[i];
-        if (memcmp(w->envelope, id, ENVELOPE_ID_LEN) == 0 && memcmp(w->owner, owner, ED25519_PUBLIC_LEN) == 0)
-            return generation < w->least_generation;
-    }
-    return false;
-}
-
 static bool is_in_use(const struct shelf *s, const struct document *d)
 {
     if (d->type == DOCUMENT_ENVELOPE)
         return shelf_find_envelope(s, d->envelope.owner, d->envelope.id) == d &&
-               !status_withdraws(shelf_find(s, DOCUMENT_STATUS, BYTES_NONE), d->envelope.owner, d->envelope.id,
-                                 d->version);
+               !revoked_is_withdrawn(shelf_find(s, DOCUMENT_STATUS, BYTES_NONE), d->envelope.owner, d->envelope.id,
+                                     d->version);
     if (d->type == DOCUMENT_POLICY)
         return shelf_policy_in_force(s, bytes_str(d->name)) == d;
     return d->type != DOCUMENT_CHAIN && shelf_find(s, d->type, BYTES_NONE) == d;

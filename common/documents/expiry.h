@@ -12,10 +12,6 @@ enum expiry_step { EXPIRY_FAR, EXPIRY_DAYS_14, EXPIRY_DAYS_3, EXPIRY_DAY_1, EXPI
 
 enum expiry_step expiry_step(uint64_t issued_ms, uint64_t expires_ms, uint64_t now_ms);
 
-/* status may be NULL. */
-bool status_withdraws(const struct document *status, const uint8_t owner[ED25519_PUBLIC_LEN],
-                      const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation);
-
 /* Calls `ending` for every document that is in use and no longer EXPIRY_FAR: root, roster, inventory, status, policies
  * in force, the newest of each owner's envelopes unless it is withdrawn. d is borrowed. */
 void expiry_each(const struct shelf *s, uint64_t now_ms,

@@ -1,9 +1,9 @@
 /* inventory: the schema of the document that says which devices exist. */
+#include "common/documents/devices.h"
 #include "common/documents/schema.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define DEVICES_MAX 4096
 #define VALUES_PER_DEVICE 5 /* id, key, ak, ek, chip */
 
 struct raw_device {
@@ -29,7 +29,8 @@ static const cyaml_schema_value_t device_value = {
 static const cyaml_schema_field_t inventory_fields[] = {
     FIELDS_HEAD(struct raw_inventory),
     FIELD_TEXT("version", struct raw_inventory, head.version),
-    CYAML_FIELD_SEQUENCE("devices", CYAML_FLAG_POINTER, struct raw_inventory, devices, &device_value, 0, DEVICES_MAX),
+    CYAML_FIELD_SEQUENCE("devices", CYAML_FLAG_POINTER, struct raw_inventory, devices, &device_value, 0,
+                         INVENTORY_LISTED_MAX),
     CYAML_FIELD_END,
 };
 static const cyaml_schema_value_t inventory_value = {
@@ -108,6 +109,7 @@ static void write_inventory(const struct document *d, struct buf *out)
     write_head(d, true, out);
     write_time(out, "issued: ", d->issued_ms);
     write_time(out, "expires: ", d->expires_ms);
+    write_parts(d, out);
     buf_str(out, d->inventory.count > 0 ? "devices:\n" : "devices: []\n");
     for (size_t i = 0; i < d->inventory.count; i++) {
         const struct device *v = &d->inventory.devices[i];

@@ -1,6 +1,7 @@
 /* schema: what the document types share: certificates, the head, the lines of writers. */
 #include "common/documents/schema.h"
 #include "common/base/clock.h"
+#include "common/documents/parts.h"
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <string.h>
@@ -92,6 +93,12 @@ void write_hex(struct buf *out, const char *key, struct bytes data)
     buf_str(out, key);
     buf_hex(out, data);
     buf_str(out, "\n");
+}
+
+void write_parts(const struct document *d, struct buf *out)
+{
+    if (d->parts != NULL)
+        write_hex(out, PARTS_LINE, BYTES_OF(d->parts->hash));
 }
 
 void write_base64(struct buf *out, const char *key, struct bytes data)

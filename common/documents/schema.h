@@ -42,6 +42,7 @@ MUST_CHECK int document_check_role(struct bytes note, const struct root *root, e
 
 /* For write functions. */
 void write_head(const struct document *d, bool version, struct buf *out);
+void write_parts(const struct document *d, struct buf *out); /* the line that names them, if there are any */
 void write_time(struct buf *out, const char *key, uint64_t ms);
 void write_hex(struct buf *out, const char *key, struct bytes data); /* key is text up to the value: "  ak: " */
 void write_base64(struct buf *out, const char *key, struct bytes data);

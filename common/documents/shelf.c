@@ -78,7 +78,11 @@ void shelf_free(struct shelf *s)
         document_unref(s->last[i]);
         document_unref(s->step[i]);
         document_unref(s->waiting[i]);
+        document_unref(s->incomplete[i]);
+        parts_unref(s->lent[i]);
     }
+    parts_folders_done(&s->folders);
+    arena_done(&s->part_texts);
     free(s);
 }
 
@@ -253,6 +257,11 @@ static int check_fresh(const struct document *status, const struct document *d, 
 int shelf_fresh(const struct shelf *s, uint64_t now_ms, struct err *err)
 {
     const struct document *status = s->in_force[IN_FORCE_STATUS];
+    if (s->incomplete[IN_FORCE_STATUS] != NULL)
+        return err_set(err, ERR_STATUS,
+                       "parts of the status document, version %llu, are missing here; put the folder `" PARTS_FOLDER
+                       "` beside it on the configuration servers",
+                       (unsigned long long)s->incomplete[IN_FORCE_STATUS]->version);
     if (status == NULL)
         return err_set(err, ERR_STATUS, "the status document is missing here");
     if (status->expires_ms <= now_ms)

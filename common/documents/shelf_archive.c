@@ -1,5 +1,5 @@
 /* shelf_archive: what leaves a full shelf for the archive, and how it is asked back. */
-#include "common/documents/expiry.h"
+#include "common/documents/revoked.h"
 #include "common/documents/shelf_inside.h"
 #include <stdlib.h>
 #include <string.h>
@@ -83,7 +83,7 @@ static bool is_dead_envelope(const struct shelf *s, const struct document *d)
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     const struct document *newest = shelf_find_envelope(s, d->envelope.owner, d->envelope.id);
     return (newest != d && newest->version == d->version) ||
-           (status != NULL && status_withdraws(status, d->envelope.owner, d->envelope.id, d->version));
+           revoked_is_withdrawn(status, d->envelope.owner, d->envelope.id, d->version);
 }
 
 /* Is the row full of versions, rather than of policies? A renewal of all has two of each, until the next status. */

@@ -3,6 +3,7 @@
 #define ENFILADE_DOCUMENTS_SHELF_INSIDE_H
 
 #include "common/documents/shelf_archive.h"
+#include "common/documents/shelf_parts.h"
 
 struct row { /* documents of one type that stand beside one another */
     struct document **at;
@@ -21,7 +22,13 @@ struct shelf {
     struct document *last[IN_FORCE_COUNT];    /* the newest ever accepted: what is sticky outlives a change of keys */
     struct document *step[IN_FORCE_COUNT];    /* status, inventory: shelf_step */
     struct document *waiting[IN_FORCE_COUNT]; /* the newest that was refused for want of a step */
-    struct shelf_archive archive;             /* all zero: there is none */
+    /* shelf_parts.h */
+    bool needs_whole;
+    struct document *incomplete[IN_FORCE_COUNT];
+    struct parts *lent[IN_FORCE_COUNT];
+    struct parts_folders folders;
+    struct arena part_texts;
+    struct shelf_archive archive; /* all zero: there is none */
 };
 
 int shelf_slot(enum document_type type); /* IN_FORCE_*, or -1 */

@@ -10,7 +10,9 @@
  * carry the root threshold. */
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
+#include "common/documents/devices.h"
 #include "common/documents/merge.h"
+#include "common/documents/revoked.h"
 #include "common/documents/schema.h"
 #include "common/documents/shelf_inside.h"
 #include "common/documents/succession.h"
@@ -66,14 +68,7 @@ static bool envelope_names(const struct shelf *s, const struct document *policy)
 
 static bool is_withdrawn(const struct shelf *s, const struct document *d)
 {
-    const struct document *status = s->in_force[IN_FORCE_STATUS];
-    for (size_t i = 0; status != NULL && i < status->status.withdrawal_count; i++) {
-        const struct withdrawal *w = &status->status.withdrawals[i];
-        if (memcmp(w->owner, d->envelope.owner, ED25519_PUBLIC_LEN) == 0 &&
-            memcmp(w->envelope, d->envelope.id, ENVELOPE_ID_LEN) == 0 && d->version < w->least_generation)
-            return true;
-    }
-    return false;
+    return revoked_is_withdrawn(s->in_force[IN_FORCE_STATUS], d->envelope.owner, d->envelope.id, d->version);
 }
 
 static bool is_renewed(const struct shelf *s, const struct document *d)
@@ -139,6 +134,7 @@ static void judge_again(struct shelf *s, const struct document *root)
     for (size_t i = 0; i < IN_FORCE_COUNT; i++) {
         leave_unless_signed(&s->in_force[i], &root->root, roles[i]);
         leave_unless_signed(&s->waiting[i], &root->root, roles[i]);
+        leave_unless_signed(&s->incomplete[i], &root->root, roles[i]);
         leave_unless_signed(&s->step[i], &root->root, roles[i]);
         leave_unless_signed(&s->step[i], &root->root, ROLE_ROOT);
     }
@@ -231,6 +227,12 @@ static int check_succession(const struct offer *o, const struct document *d)
     return rc != 0 ? err_set(o->err, rc, "%s: %s", o->source, why.text) : 0;
 }
 
+static void forget(struct document **place)
+{
+    document_unref(*place);
+    *place = NULL;
+}
+
 /* Takes the place of an older one. */
 static bool keep_newest(struct document **place, struct document *d)
 {
@@ -244,7 +246,30 @@ static bool keep_newest(struct document **place, struct document *d)
 /* Rosters are only compared with their neighbours: who missed one takes the next. */
 static bool keep_step(struct shelf *s, struct document *d)
 {
-    return d->type != DOCUMENT_ROSTER && is_signed_by_root(s, d) && keep_newest(&s->step[shelf_slot(d->type)], d);
+    return d->type != DOCUMENT_ROSTER && (!s->needs_whole || parts_is_whole(d->parts)) && is_signed_by_root(s, d) &&
+           keep_newest(&s->step[shelf_slot(d->type)], d);
+}
+
+/* After the rules of succession as far as its parts tell: what is refused anyway shall not stop a node. */
+static int check_whole(const struct offer *o, struct document *d)
+{
+    struct shelf *s = o->s;
+    struct document **incomplete = &s->incomplete[shelf_slot(d->type)];
+    struct err why = {0};
+    if (!s->needs_whole)
+        return 0;
+    if (!parts_is_whole(d->parts)) {
+        if (*incomplete == NULL || (*incomplete)->version <= d->version) { /* the same again may have more by now */
+            struct document *earlier = *incomplete;
+            *incomplete = document_ref(d);
+            document_unref(earlier);
+        }
+        return err_set(o->err, ERR_DOCUMENTS,
+                       "%s: parts of this %s, version %llu, are missing; put the folder `" PARTS_FOLDER "` beside it",
+                       o->source, document_type_name(d->type), (unsigned long long)d->version);
+    }
+    int rc = d->type == DOCUMENT_INVENTORY ? devices_check_distinct(d, s->in_force[IN_FORCE_INVENTORY], &why) : 0;
+    return rc != 0 ? err_set(o->err, rc, "%s: %s", o->source, why.text) : 0;
 }
 
 static int put_in_force(struct offer *o, struct document *d);
@@ -289,6 +314,12 @@ static int put_in_force(struct offer *o, struct document *d)
         return offer_expired(o, d);
     if (rc == 0)
         rc = check_succession(o, d);
+    if (rc == 0)
+        rc = check_whole(o, d);
+    struct document **incomplete = &o->s->incomplete[slot];
+    if (*incomplete != NULL && rc != ERR_DOCUMENTS &&
+        (rc == 0 ? (*incomplete)->version <= d->version : memcmp((*incomplete)->hash, d->hash, HASH_LEN) == 0))
+        forget(incomplete); /* overtaken, or judged at last */
     if (rc == ERR_THRESHOLD && d->type != DOCUMENT_ROSTER)
         (void)keep_newest(&o->s->waiting[slot], d);
     TRY(rc);
@@ -318,6 +349,7 @@ static int offer_in_force(struct offer *o)
     if (held != NULL && o->claim.version < held->version && !may_be_step(o->s, &o->claim) && !mutant("ROLLBACK"))
         return stale(o, held->version);
     TRY(open_note(o, trust, &d));
+    shelf_share_parts(o->s, d->parts);
     int rc = put_in_force(o, d);
     document_unref(d);
     return rc;
@@ -529,6 +561,8 @@ static void remember(struct shelf *s, struct bytes note, const char *source, str
         struct document_trust trust = {.root = s->roots.at[i]};
         if (document_open(note, trust, source, last, NULL) != 0)
             *last = NULL;
+        else
+            shelf_share_parts(s, (*last)->parts);
     }
 }
 

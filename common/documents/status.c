@@ -1,4 +1,5 @@
 /* status: the schema of the document that says what is in force now. */
+#include "common/documents/revoked.h"
 #include "common/documents/schema.h"
 #include "proto/level.h"
 #include <stdio.h>
@@ -9,9 +10,9 @@
 #define REVOKED_LINE "# revoked-"
 #define LEVEL_MAX 9999
 #define ENTRIES_MAX 512
-#define REVOCATIONS_MAX 4096
+#define REVOCATIONS_MAX STATUS_LISTED_MAX
 #define HALTS_MAX 1024
-#define WITHDRAWN_MAX 4096
+#define WITHDRAWN_MAX STATUS_LISTED_MAX
 
 struct raw_entry {
     enum document_type type;
@@ -279,6 +280,8 @@ static int read_status(struct reader *r, const void *raw_, struct document *d)
     struct status *s = &d->status;
     TRY(read_head(r, &raw->head, d));
     TRY(read_level(r, s));
+    if (d->parts != NULL && s->level < LEVEL_PARTS) /* a node of release 0.1 would pass over what they revoke */
+        return read_fail(r, ERR_FORMAT, NULL, "a status has parts only in a network of level %u", LEVEL_PARTS);
     TRY(read_entries(r, raw, s));
     TRY(read_revocations(r, raw, s));
     TRY(read_halts(r, raw, s));
@@ -350,6 +353,7 @@ static void write_status(const struct document *d, struct buf *out)
     write_time(out, "expires: ", d->expires_ms);
     if (d->status.level > LEVEL_FIRST)
         buf_printf(out, LEVEL_LINE "%u\n", d->status.level);
+    write_parts(d, out);
     buf_str(out, "documents:\n");
     for (size_t i = 0; i < d->status.document_count; i++) {
         const struct status_entry *e = &d->status.documents[i];
@@ -368,17 +372,6 @@ bool status_entry_names(const struct status_entry *e, const struct document *d)
 {
     return e->type == d->type && strcmp(e->name, d->name) == 0 && e->version == d->version &&
            memcmp(e->hash, d->hash, HASH_LEN) == 0;
-}
-
-bool status_revokes(const struct document *status, enum revoked_kind kind, struct bytes id_or_hash)
-{
-    for (size_t i = 0; i < status->status.revocation_count; i++) {
-        const struct revocation *v = &status->status.revocations[i];
-        if (v->kind == kind &&
-            (kind >= REVOKED_CHAIN ? bytes_equal(id_or_hash, BYTES_OF(v->hash)) : bytes_is(id_or_hash, v->id)))
-            return true;
-    }
-    return false;
 }
 
 bool status_halts(const struct document *status, struct bytes node, struct bytes policy)

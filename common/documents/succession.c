@@ -10,9 +10,14 @@
  * Inventory: a revocation names an id, and only the inventory maps that to a certificate.
  * Dropping or re-keying a revoked device would undo the revocation, so it takes the root
  * threshold, also from new holders of the role. Rejected: refusing every unlisted certificate,
- * which breaks stages that ask for no device; remembering every key that was ever listed. */
+ * which breaks stages that ask for no device; remembering every key that was ever listed.
+ *
+ * Parts: those that both versions name have not changed, and are not looked into. One that is not
+ * at hand is passed over: a node has all, and its word decides. */
 #include "common/documents/succession.h"
 #include "common/base/mutant.h"
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
 #include <string.h>
 
 #define ONLY_ROOT "only with the signatures of the root role's threshold"
@@ -35,17 +40,6 @@ static bool has_halt(const struct status *s, const struct halt *h)
         const struct halt *o = &s->halts[i];
         if (o->network == h->network && strcmp(o->node, h->node) == 0 && strcmp(o->policy, h->policy) == 0)
             return true;
-    }
-    return false;
-}
-
-static bool has_withdrawal(const struct status *s, const struct withdrawal *w)
-{
-    for (size_t i = 0; i < s->withdrawal_count; i++) {
-        const struct withdrawal *o = &s->withdrawals[i];
-        if (memcmp(o->owner, w->owner, ED25519_PUBLIC_LEN) == 0 &&
-            memcmp(o->envelope, w->envelope, ENVELOPE_ID_LEN) == 0)
-            return o->least_generation >= w->least_generation;
     }
     return false;
 }
@@ -86,17 +80,54 @@ static int check_entry(const struct document *next, const struct status_entry *e
     return 0;
 }
 
+struct keeping {
+    const struct document *next;
+    struct err *err;
+};
+
+static int keeps_device(void *arg, const char *id)
+{
+    const struct keeping *k = arg;
+    if (revoked_check_device(k->next, bytes_str(id), NULL) != 0)
+        return 0;
+    return err_set(k->err, ERR_THRESHOLD, "drops the revocation of device %s: " ONLY_ROOT, id);
+}
+
+static int keeps_withdrawal(void *arg, const struct withdrawal *w)
+{
+    const struct keeping *k = arg;
+    char id[2 * ENVELOPE_ID_LEN + 1];
+    uint64_t least = 0;
+    if (revoked_least_generation(k->next, w->owner, w->envelope, &least, NULL) != 0 || least >= w->least_generation)
+        return 0;
+    hex_encode(BYTES_OF(w->envelope), id);
+    return err_set(k->err, ERR_THRESHOLD, "takes back the withdrawal of envelope %s: " ONLY_ROOT, id);
+}
+
+static int check_parts(const struct document *last, struct keeping *k)
+{
+    const struct revoked_visits visits = {keeps_device, keeps_withdrawal, k};
+    int rc = revoked_each_in_parts(last, k->next, &visits, NULL);
+    if (rc == ERR_DOCUMENTS && k->next->parts == NULL)
+        return err_set(k->err, ERR_THRESHOLD, "drops the parts with revocations and withdrawals: " ONLY_ROOT);
+    return rc == ERR_DOCUMENTS ? 0 : rc;
+}
+
 static int check_lists(const struct document *last, const struct document *next, struct err *err)
 {
     const struct status *a = &last->status, *b = &next->status;
-    for (size_t i = 0; i < a->revocation_count; i++)
-        if (!has_revocation(b, &a->revocations[i])) {
-            char hash[2 * HASH_LEN + 1];
-            const struct revocation *v = &a->revocations[i];
-            hex_encode(BYTES_OF(v->hash), hash);
-            return err_set(err, ERR_THRESHOLD, "drops the revocation of %s %s: " ONLY_ROOT, revoked_kind_name(v->kind),
-                           v->kind >= REVOKED_CHAIN ? hash : v->id);
-        }
+    struct keeping k = {next, err};
+    for (size_t i = 0; i < a->revocation_count; i++) {
+        const struct revocation *v = &a->revocations[i];
+        char hash[2 * HASH_LEN + 1];
+        if (v->kind == REVOKED_DEVICE)
+            TRY(keeps_device(&k, v->id));
+        if (v->kind == REVOKED_DEVICE || has_revocation(b, v))
+            continue;
+        hex_encode(BYTES_OF(v->hash), hash);
+        return err_set(err, ERR_THRESHOLD, "drops the revocation of %s %s: " ONLY_ROOT, revoked_kind_name(v->kind),
+                       v->kind >= REVOKED_CHAIN ? hash : v->id);
+    }
     for (size_t i = 0; i < a->halt_count; i++)
         if (!has_halt(b, &a->halts[i]) && !mutant("STICKY_HALTS")) {
             const struct halt *h = &a->halts[i];
@@ -109,12 +140,8 @@ static int check_lists(const struct document *last, const struct document *next,
                                                 : h->policy);
         }
     for (size_t i = 0; i < a->withdrawal_count; i++)
-        if (!has_withdrawal(b, &a->withdrawals[i])) {
-            char id[2 * ENVELOPE_ID_LEN + 1];
-            hex_encode(BYTES_OF(a->withdrawals[i].envelope), id);
-            return err_set(err, ERR_THRESHOLD, "takes back the withdrawal of envelope %s: " ONLY_ROOT, id);
-        }
-    return 0;
+        TRY(keeps_withdrawal(&k, &a->withdrawals[i]));
+    return check_parts(last, &k);
 }
 
 int succession_status(const struct document *last, const struct document *next, const struct root *then,
@@ -203,21 +230,33 @@ static bool same_device(const struct device *was, const struct device *is)
            (has_hardware(was) || memcmp(was->key_hash, is->key_hash, HASH_LEN) == 0);
 }
 
+struct following { /* the devices of one inventory into the next */
+    const struct document *last, *next, *status;
+    struct row_set ids; /* of next's parts that changed */
+    bool has_all;       /* of them */
+    int step_rc;
+    struct err *err;
+};
+
 /* A revocation names an id: without its key in the inventory, nobody would know the device by its certificate. */
+static int keeps_revoked(void *arg, const struct device *was)
+{
+    const struct following *f = arg;
+    struct device is;
+    int rc = devices_by_key(f->next, was->key_hash, &is, NULL);
+    if (rc == ERR_DOCUMENTS || (rc == 0 && strcmp(was->id, is.id) == 0) ||
+        revoked_check_device(f->status, bytes_str(was->id), NULL) != ERR_REVOKED)
+        return 0;
+    return err_set(f->err, ERR_THRESHOLD,
+                   "device %s is revoked and must stay in the inventory with its key: it leaves " ONLY_ROOT, was->id);
+}
+
 int succession_revoked(const struct document *last, const struct document *next, const struct document *status,
                        struct err *err)
 {
-    for (size_t i = 0; i < last->inventory.count; i++) {
-        const struct device *a = &last->inventory.devices[i];
-        if (!status_revokes(status, REVOKED_DEVICE, bytes_str(a->id)))
-            continue;
-        const struct device *b = inventory_find_key(next, a->key_hash);
-        if (b == NULL || strcmp(a->id, b->id) != 0)
-            return err_set(err, ERR_THRESHOLD,
-                           "device %s is revoked and must stay in the inventory with its key: it leaves " ONLY_ROOT,
-                           a->id);
-    }
-    return 0;
+    struct following f = {.next = next, .status = status, .err = err};
+    int rc = devices_each_changed(last, next, keeps_revoked, &f, NULL);
+    return rc == ERR_DOCUMENTS ? 0 : rc;
 }
 
 /* What would let the version after the next one take an id over. */
@@ -233,20 +272,30 @@ static int check_steps(const struct device *was, const struct device *is, struct
     return 0;
 }
 
+static int follow(void *arg, const struct device *was)
+{
+    struct following *f = arg;
+    struct device is;
+    bool is_there = devices_in_index(f->next, &f->ids, was->id, &is);
+    if (is_there && !same_device(was, &is) && !mutant("SAME_DEVICE"))
+        return err_set(
+            f->err, ERR_EQUIVOCATION,
+            "device %s is another device than in version %llu; an id is never taken over, enrol it under a new one",
+            was->id, (unsigned long long)f->last->version);
+    if (f->step_rc == 0 && (is_there || f->has_all))
+        f->step_rc = check_steps(was, is_there ? &is : NULL, f->err);
+    return 0;
+}
+
+/* An id of a part that changed stands in none that stayed: it would have stood twice in `last`. */
 int succession_inventory(const struct document *last, const struct document *next, struct err *err)
 {
-    int rc = 0;
-    for (size_t i = 0; i < last->inventory.count; i++) {
-        const struct device *was = &last->inventory.devices[i], *is = inventory_find(next, bytes_str(was->id));
-        if (is != NULL && !same_device(was, is) && !mutant("SAME_DEVICE"))
-            return err_set(
-                err, ERR_EQUIVOCATION,
-                "device %s is another device than in version %llu; an id is never taken over, enrol it under a new one",
-                was->id, (unsigned long long)last->version);
-        if (rc == 0)
-            rc = check_steps(was, is, err);
-    }
-    return rc;
+    struct following f = {.last = last, .next = next, .ids = {.column = DEVICE_ID}, .err = err};
+    int rc = devices_index(next, last, &f.ids, NULL);
+    f.has_all = rc == 0;
+    rc = rc == ERR_NOMEM ? err_set(err, rc, "out of memory") : devices_each_changed(last, next, follow, &f, NULL);
+    row_set_done(&f.ids);
+    return rc != 0 && rc != ERR_DOCUMENTS ? rc : f.step_rc;
 }
 
 /* ---- envelope */

@@ -62,7 +62,7 @@ struct roster {
 };                           /* at most 1000, names and every key distinct */
 
 /* ---- inventory: which devices exist */
-struct inventory {
+struct inventory { /* those that its text lists; devices.h finds all */
     struct device *devices;
     size_t count;
 }; /* at most 4096; ids and every non-zero hash distinct */
@@ -89,7 +89,7 @@ struct withdrawal {
     uint8_t envelope[ENVELOPE_ID_LEN];
     uint64_t least_generation;
 };
-struct status {
+struct status {     /* what its text lists; revoked.h finds all devices and withdrawals */
     unsigned level; /* the network's (proto/level.h); may be above this release's */
     struct status_entry *documents;
     size_t document_count;
@@ -118,6 +118,7 @@ struct document {
         struct status status;
         struct chain chain;
     };
+    struct parts *parts; /* inventory, status: NULL, or more of their lists (parts.h); referenced */
     size_t refs;         /* document_ref, document_unref; one thread at a time */
     struct arena memory; /* owned: everything that the fields above point to */
 };
@@ -129,6 +130,7 @@ bool roster_shares_in_token(const struct roster_node *node);
  * (common/walk/committee.h). Revoked ones count too: a quorum never shrinks by a revocation. */
 #define ROSTER_MIRRORS_MAX COMMITTEE_MAX
 size_t roster_mirrors(const struct document *roster, struct bytes author, struct note_key ret[ROSTER_MIRRORS_MAX]);
+/* Among those that the text lists. Whoever asks whether a device is enrolled uses devices.h. */
 const struct device *inventory_find(const struct document *inventory, struct bytes id); /* NULL */
 const struct device *inventory_find_key(const struct document *inventory, const uint8_t key_hash[HASH_LEN]);
 /* Is this the document that the entry means: type, name, version and hash? An entry's hash alone could be an older

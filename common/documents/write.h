@@ -2,8 +2,8 @@
  *
  * For signers (seal, network init, device enroll, status): fill a struct document, write it, sign the text as a note.
  * Fill in: type, network, version (not envelope: generation counts; not chain), issued_ms and expires_ms (whole
- * seconds; chain: expires_ms is not_after, issued_ms is ignored) and the member of the union. Ignored: name, hash,
- * note, text, refs, memory and, in an envelope, owner. Everything else is borrowed and unchanged.
+ * seconds; chain: expires_ms is not_after, issued_ms is ignored), the member of the union and parts. Ignored: name,
+ * hash, note, text, refs, memory and, in an envelope, owner. Everything else is borrowed and unchanged.
  *
  * document_parse(document_write(x)) == x: the text is parsed before it is returned, so what a parser would refuse is
  * refused here with the parser's words. Pure. */

@@ -319,29 +319,6 @@ int archive_delete_cards(struct store *s, const struct card *cards, size_t count
     return finish(t, rc, "deleted", err);
 }
 
-static int prune_one(struct store_txn *t, const struct withdrawal *w, struct err *err)
-{
-    struct card from = {.generation = w->least_generation - 1, .issued_ms = UINT64_MAX}, c;
-    memcpy(from.id, w->envelope, ENVELOPE_ID_LEN);
-    memcpy(from.owner, w->owner, ED25519_PUBLIC_LEN);
-    int rc = 0;
-    while (w->least_generation > 0 && (rc = archive_seek(t, &from, &c)) == 0 && card_is_same_secret(&c, &from))
-        TRY(delete_card(t, &c, err));
-    return rc == ERR_NOT_FOUND ? 0 : rc;
-}
-
-int archive_prune(struct store *s, const struct document *status, struct err *err)
-{
-    struct store_txn *t = NULL;
-    if (status == NULL || status->status.withdrawal_count == 0)
-        return 0;
-    TRY(store_begin(s, true, &t, err));
-    int rc = 0;
-    for (size_t i = 0; i < status->status.withdrawal_count && rc == 0; i++)
-        rc = prune_one(t, &status->status.withdrawals[i], err);
-    return finish(t, rc, "pruned", err);
-}
-
 /* ---- a store of release 0.1 */
 
 struct record {

@@ -36,8 +36,6 @@ struct archive_place { /* zeroed: the beginning */
 /* What is there already is not counted twice. */
 MUST_CHECK int archive_put(struct store_txn *t, const struct document *envelope, struct err *err);
 MUST_CHECK int archive_delete(struct store_txn *t, struct bytes note, struct err *err);
-/* The generations that the status withdraws. */
-MUST_CHECK int archive_prune(struct store *s, const struct document *status, struct err *err);
 /* With their notes, in one commit. */
 MUST_CHECK int archive_delete_cards(struct store *s, const struct card *cards, size_t count, struct err *err);
 /* Release 0.1 stored the notes alone: adds the rest, once. */

@@ -2,6 +2,8 @@
 #include "node/documents/calendar.h"
 #include "common/base/log.h"
 #include "common/collateral/needs.h"
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
 #include "common/net/certificate.h"
 #include "node/documents/census.h"
 #include <stdio.h>
@@ -48,9 +50,10 @@ static void look_at_device(const struct look *l, const struct node *n, const str
         return;
     const struct document *inventory = shelf_find(n->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
-    const struct device *known = inventory != NULL ? inventory_find_key(inventory, d->key_hash) : NULL;
-    if (known != NULL && (status == NULL || !status_revokes(status, REVOKED_DEVICE, bytes_str(known->id))))
-        look_at_times(l, "device", known->id, d->from_ms, d->expires_ms);
+    struct device known;
+    if (devices_by_key(inventory, d->key_hash, &known, NULL) == 0 &&
+        revoked_check_device(status, bytes_str(known.id), NULL) == 0)
+        look_at_times(l, "device", known.id, d->from_ms, d->expires_ms);
 }
 
 void calendar_each(const struct calendar *c, const struct node *n,
@@ -127,7 +130,8 @@ void calendar_saw(struct calendar *c, const struct node *n, const struct tls_pee
             known = &c->devices[i];
     bool ends = expiry_step(peer->not_before_ms, peer->not_after_ms, now_ms) != EXPIRY_FAR;
     const struct document *inventory = shelf_find(n->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
-    if (known == NULL && (!ends || inventory == NULL || inventory_find_key(inventory, peer->key_hash) == NULL))
+    struct device enrolled;
+    if (known == NULL && (!ends || devices_by_key(inventory, peer->key_hash, &enrolled, NULL) != 0))
         return;
     if (known == NULL) {
         known = &c->devices[c->next_device];

@@ -1,10 +1,11 @@
 /* intake: reads, opens and shelves documents without holding up the loop.
  *
- *   waiting ── READING ──┬── OPENING ──┐   for each: judges from the shelf, opened in a worker, offered to the shelf
- *              a worker  │   a worker  │
- *                        └─────◄───────┘── done */
+ *   waiting ── READING ──┬── OPENING ── GATHERING ──┐   for each: judges from the shelf, opened in a worker, given its
+ *              a worker  │   a worker   its parts   │   parts if it names any, offered to the shelf
+ *                        └────────────◄─────────────┘── done */
 #include "node/documents/intake.h"
 #include "node/documents/notes.h"
+#include "node/documents/supply_parts.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -77,9 +78,8 @@ static void open_run(struct worker_job *job)
         (void)err_set(&i->open_err, rc, "%s: %s", item->source, err_advice_text(rc));
 }
 
-static void open_done(struct worker_job *job, bool cancelled)
+static void shelve(struct intake *i, bool cancelled)
 {
-    struct intake *i = (struct intake *)job;
     const struct note_item *item = &i->notes.at[i->next_note];
     if (i->open_err.code == 0 && !cancelled)
         i->accepted += papers_shelve(i->papers, i->opened, &i->judges, i->opened_by, item->source, &i->open_err);
@@ -97,6 +97,20 @@ static void open_done(struct worker_job *job, bool cancelled)
         finish(i);
     else
         step(i);
+}
+
+static void on_gathered(void *arg)
+{
+    shelve(arg, false);
+}
+
+static void open_done(struct worker_job *job, bool cancelled)
+{
+    struct intake *i = (struct intake *)job;
+    struct supply_parts *gatherer = i->papers->gatherer;
+    if (cancelled || i->open_err.code != 0 || gatherer == NULL ||
+        !supply_parts_gather(gatherer, i->opened, on_gathered, i))
+        shelve(i, cancelled);
 }
 
 /* The very same bytes. */

@@ -2,9 +2,11 @@
 #include "node/documents/papers.h"
 #include "common/base/log.h"
 #include "common/documents/shelf_archive.h"
+#include "common/documents/shelf_parts.h"
 #include "node/documents/archive.h"
 #include "node/documents/notes.h"
 #include "node/documents/recall.h"
+#include "node/documents/stored_parts.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +17,8 @@ struct paper { /* one accepted document on its way to the disk */
     struct papers *owner;
     struct document *document;
     bool is_held, is_step; /* it is on the shelf; as a step (shelf_step), too */
-    struct paper *next;    /* role config: in the same transaction */
+    bool mends_parts;
+    struct paper *next; /* role config: in the same transaction */
     struct err err;
 };
 
@@ -61,7 +64,9 @@ static int put_document(struct store_txn *t, const struct paper *p, struct err *
     if (rc == 0 && p->is_step)
         rc = buf_ok(&key) ? store_put(t, STORE_DOCUMENTS, buf_view(&key), d->note, false, err) : ERR_NOMEM;
     buf_done(&key);
-    return rc;
+    if (rc == 0 && p->is_held)
+        rc = stored_parts_put(t, d, false, p->mends_parts, err);
+    return rc == 0 && p->is_step ? stored_parts_put(t, d, true, p->mends_parts && !p->is_held, err) : rc;
 }
 
 static int delete_document(struct store_txn *t, const struct note_item *item)
@@ -85,6 +90,8 @@ static void add_unwritten(struct papers *p, struct document *d)
 static void paper_done(struct paper *p, bool written)
 {
     p->owner->writing--;
+    if (written && p->mends_parts && p->is_held)
+        p->owner->damaged_parts &= ~(1u << p->document->type);
     if (!written)
         add_unwritten(p->owner, p->document);
     document_unref(p->document);
@@ -160,6 +167,7 @@ static void write_one(struct papers *owner, struct document *d, struct paper **g
     p->document = document_ref(d);
     p->is_held = is_on_shelf(n, d);
     p->is_step = shelf_step(n->shelf, d->type) == d;
+    p->mends_parts = (owner->damaged_parts & 1u << d->type) != 0;
     p->append = (struct log_append){.entry = {.type = ENTRY_DOCUMENT, .document_hash = BYTES_OF(p->document->hash)},
                                     .with = with_entry,
                                     .done = on_appended,
@@ -280,6 +288,8 @@ static int offer_one(struct papers *p, struct bytes note, const char *source, en
     struct document_claim claim = {.type = DOCUMENT_NONE};
     const struct document *step = document_peek(note, &claim, NULL) == 0 ? shelf_step(n->shelf, claim.type) : NULL;
     uint64_t now_ms = n->clock.now_ms(n->clock.arg);
+    if (!stored_parts_lend(n, note) && origin == STORED)
+        p->damaged_parts |= 1u << claim.type;
     int rc = origin == STORED ? shelf_restore(n->shelf, note, source, &outcome, &d, err)
                               : shelf_offer(n->shelf, note, source, now_ms, &outcome, &d, err);
     if (rc == 0 && outcome == SHELF_ACCEPTED)
@@ -301,6 +311,7 @@ unsigned papers_shelve(struct papers *p, struct document *d, const struct shelf_
     const struct document *mine = NULL, *step = shelf_step(n->shelf, d->type);
     struct err why = {.code = 0};
     uint64_t now_ms = n->clock.now_ms(n->clock.arg);
+    shelf_lend_parts(n->shelf, d->parts); /* in case it is opened again */
     int rc = shelf_offer_opened(n->shelf, d, judges, policy, source, now_ms, &outcome, &mine, &why);
     if (rc == 0 && outcome == SHELF_ACCEPTED)
         took(p, mine, OFFERED);
@@ -348,10 +359,15 @@ static int read_stored(struct papers *p, enum document_type type, struct notes *
 {
     struct store_txn *t = NULL;
     struct stored s = {.type = document_type_name(type), .notes = notes};
-    s.max = type == DOCUMENT_ENVELOPE ? SHELF_ENVELOPES_MAX : NOTES_MAX;
+    s.max = type == DOCUMENT_ENVELOPE ? SHELF_ENVELOPES_MAX : type == DOCUMENT_POLICY ? SHELF_VERSIONS_MAX : NOTES_MAX;
     TRY(store_begin(p->node->store, false, &t, err));
     s.rc = type == DOCUMENT_ENVELOPE && archive_exceeds(t, s.max) ? ERR_FULL : 0;
     int rc = s.rc == 0 ? store_scan(t, STORE_DOCUMENTS, bytes_str(s.type), on_stored, &s) : 0;
+    if (s.rc == ERR_FULL && type == DOCUMENT_POLICY) {
+        notes_done(notes);
+        shelf_set_partial(p->node->shelf, type);
+        s.rc = recall_newest_policies(t, notes);
+    }
     store_abort(t);
     if (s.rc == ERR_FULL && type == DOCUMENT_ENVELOPE) {
         notes_done(notes);
@@ -399,18 +415,6 @@ static int restore_one(struct papers *p, struct bytes note, struct err *err)
     return rc == ERR_EXPIRED ? ERR_STALE : rc;
 }
 
-/* Where they do not all fit, only the newest of each name is restored. The notes are in the order of versions. */
-static bool stays_stored(struct papers *p, const struct notes *notes, size_t i)
-{
-    if (notes->at[i].claim.type != DOCUMENT_POLICY || notes->count <= SHELF_VERSIONS_MAX)
-        return false;
-    shelf_set_partial(p->node->shelf, DOCUMENT_POLICY);
-    for (size_t k = i + 1; k < notes->count; k++)
-        if (strcmp(notes->at[k].claim.name, notes->at[i].claim.name) == 0)
-            return true;
-    return false;
-}
-
 /* What cannot be restored is offered again by others. Withdrawn envelopes, which would gather for ever, and chains,
  * which are not stored any more, are marked by their type; all others get DOCUMENT_NONE. */
 static void restore_all(struct papers *p, enum document_type type, struct notes *notes)
@@ -422,9 +426,7 @@ static void restore_all(struct papers *p, enum document_type type, struct notes 
     for (size_t i = 0; i < notes->count; i++) {
         struct note_item *item = &notes->at[i];
         struct err why = {.code = 0};
-        int rc = item->claim.type == DOCUMENT_CHAIN ? ERR_STALE
-                 : stays_stored(p, notes, i)        ? 0
-                                                    : restore_one(p, item->text, &why);
+        int rc = item->claim.type == DOCUMENT_CHAIN ? ERR_STALE : restore_one(p, item->text, &why);
         if (rc != 0 && !is_outlived(p->node, item, rc))
             say_unread(p, type, rc, why.text);
         if (!is_kept_by_hash(item->claim.type) || rc != ERR_STALE)
@@ -455,12 +457,9 @@ static int delete_dead(struct node *n, const struct notes *notes, struct err *er
 static void follow_status(struct node *n)
 {
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
-    struct err why = {.code = 0};
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
         if (status->status.documents[i].type == DOCUMENT_POLICY)
             shelf_recall(n->shelf, DOCUMENT_POLICY, BYTES_NONE, status->status.documents[i].hash);
-    if (shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE) && archive_prune(n->store, status, &why) != 0)
-        log_warn("%s", why.text);
 }
 
 /* Each type finds on the shelf what judges it. */
@@ -516,7 +515,9 @@ static int load_folder(struct papers *p, struct err *err)
         if (papers_has_put_away(p, &notes.at[i]))
             continue;
         int code = offer_one(p, notes.at[i].text, notes.at[i].source, OFFERED, &why);
-        bool waits = code == ERR_EXPIRED || (code == ERR_THRESHOLD && has_missed_one(n, notes.at[i].claim.type));
+        bool lacks_parts = code == ERR_DOCUMENTS && shelf_incomplete(n->shelf, notes.at[i].claim.type) != NULL;
+        bool waits =
+            code == ERR_EXPIRED || lacks_parts || (code == ERR_THRESHOLD && has_missed_one(n, notes.at[i].claim.type));
         if (code != 0 && code != ERR_STALE)
             leave_out(p, &why, !waits);
     }
@@ -529,6 +530,7 @@ int papers_load(struct papers *p, struct err *err)
     const struct node *n = p->node;
     struct buf root;
     p->mistake = (struct err){.code = 0};
+    shelf_need_whole(n->shelf);
     buf_init(&root, NOTE_MAX);
     int rc = file_read(n->config->root, NOTE_MAX, &root, err);
     if (rc == 0) {

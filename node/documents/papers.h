@@ -11,6 +11,7 @@
 
 struct intake;
 struct note_item;
+struct supply_parts;
 
 #define PAPERS_UNWRITTEN_MAX 2048u /* more than a shelf holds */
 struct papers {
@@ -20,8 +21,10 @@ struct papers {
     bool trust_changed;
     /* What was not taken: of the store at the start, of the folder at its last reading, of peers for want of room. */
     struct left_out of_store, of_folder, of_peers;
-    struct err mistake;     /* the folder's first at the start, for the caller to say; code 0: none */
-    struct intake *intakes; /* intake.c's: the first one works, the others wait */
+    struct err mistake;            /* the folder's first at the start, for the caller to say; code 0: none */
+    unsigned damaged_parts;        /* a bit for each type of which the store lacks a part */
+    struct supply_parts *gatherer; /* supply.c's, for the intakes; or NULL */
+    struct intake *intakes;        /* intake.c's: the first one works, the others wait */
 };
 
 /* The pinned root, then what is stored (envelopes only if all fit on the shelf: recall.h), then the folder of the
@@ -40,8 +43,8 @@ bool papers_has_put_away(const struct papers *p, const struct note_item *item);
 void papers_flush(struct papers *p);
 /* Answers GetDocuments: those that we have, as many as fit into one frame; without a hash the newest of that type and
  * name (by the name SHELF_STEP of a status or inventory the last one that the root role signed too), by INVENTORY_SHORT
- * no long inventory; but all roots in order, and each owner's newest envelope of that id. Views into documents, valid
- * until the loop goes on. */
+ * no long inventory; but all roots in order, and each owner's newest envelope of that id; by PARTS_WANT parts. Views
+ * into documents, valid until the loop goes on or this is called again. */
 #define PAPERS_REPLY_MAX (SHELF_ROOTS_MAX + 64)
 void papers_find(const struct shelf *s, bool for_guest, const struct msg_document_want *wants, size_t count,
                  struct msg_note ret[PAPERS_REPLY_MAX], size_t *ret_count);

@@ -1,10 +1,14 @@
 /* papers_find: which documents answer a question. */
 #include "common/admission/guest.h"
 #include "common/documents/shelf_archive.h"
+#include "common/documents/shelf_parts.h"
 #include "node/documents/papers.h"
+#include <string.h>
 
 #define REPLY_BYTES_MAX (3u * 1024u * 1024u)
 #define RECALLS_MAX 16u /* for one question: each may cost a signature's check, on the loop */
+
+#define GUEST_PARTS_MAX 4u /* for one question, with the index: each is written out on the loop */
 
 struct reply {
     const struct shelf *shelf;
@@ -12,6 +16,9 @@ struct reply {
     const struct msg_document_want *want; /* by name */
     struct msg_note *notes;
     size_t count, bytes;
+    bool is_full, wants_short;
+    size_t part_count;
+    const uint8_t *parts[PAPERS_REPLY_MAX]; /* their hashes */
 };
 
 /* Who asks for one document many times gets it once. */
@@ -44,12 +51,55 @@ static void put_each(void *arg, struct document *d)
         put_note(r, d);
 }
 
-static void put_newest(struct reply *r, enum document_type type)
+/* Who wants no long inventory wants no long step either. */
+static void put_in_force(struct reply *r, enum document_type type)
 {
-    const struct document *d = shelf_find(r->shelf, type, r->want->name);
-    bool wants_short = type == DOCUMENT_INVENTORY && bytes_is(r->want->name, INVENTORY_SHORT);
-    if (d != NULL && !(wants_short && d->note.len > INVENTORY_SHORT_MAX))
+    bool is_step = bytes_is(r->want->name, SHELF_STEP);
+    const struct document *d = is_step ? shelf_step(r->shelf, type) : shelf_find(r->shelf, type, r->want->name);
+    if (type == DOCUMENT_INVENTORY && !is_step)
+        r->wants_short = bytes_is(r->want->name, INVENTORY_SHORT);
+    if (d != NULL && !(type == DOCUMENT_INVENTORY && r->wants_short && d->note.len > INVENTORY_SHORT_MAX))
         put_note(r, d);
+}
+
+static void put_part(struct reply *r, enum document_type type, const uint8_t hash[HASH_LEN])
+{
+    if (r->is_full || r->count == PAPERS_REPLY_MAX ||
+        (r->for_guest && (type != DOCUMENT_STATUS || r->part_count == GUEST_PARTS_MAX)))
+        return;
+    for (size_t i = 0; i < r->part_count; i++)
+        if (memcmp(r->parts[i], hash, HASH_LEN) == 0)
+            return;
+    struct bytes text = shelf_part_text(r->shelf, type, hash);
+    r->is_full = r->bytes + text.len > REPLY_BYTES_MAX;
+    if (text.len == 0 || r->is_full)
+        return;
+    r->bytes += text.len;
+    r->parts[r->part_count++] = hash;
+    r->notes[r->count++] = (struct msg_note){text};
+}
+
+/* False: no part is wanted. */
+static bool put_parts(struct reply *r, enum document_type type)
+{
+    const size_t head = strlen(PARTS_WANT "-");
+    struct bytes name = r->want->name;
+    uint8_t place[2];
+    if (type != DOCUMENT_STATUS && type != DOCUMENT_INVENTORY)
+        return false;
+    if (bytes_is(name, PARTS_WANT) && r->want->hash.len == HASH_LEN) {
+        put_part(r, type, r->want->hash.p);
+        return true;
+    }
+    if (name.len <= head || memcmp(name.p, PARTS_WANT "-", head) != 0 ||
+        hex_decode(BYTES(name.p + head, name.len - head), place, sizeof(place)) != 0)
+        return false;
+    const struct document *d = shelf_find(r->shelf, type, BYTES_NONE);
+    if (d != NULL && d->parts != NULL && d->parts->count > 0) {
+        put_part(r, type, d->parts->hash);
+        put_part(r, type, d->parts->hashes[part_number((uint16_t)(place[0] << 8 | place[1]), d->parts->count)]);
+    }
+    return true;
 }
 
 /* A part of a hash counts for nothing. */
@@ -88,20 +138,19 @@ void papers_find(const struct shelf *s, bool for_guest, const struct msg_documen
                  struct msg_note ret[PAPERS_REPLY_MAX], size_t *ret_count)
 {
     struct reply r = {.shelf = s, .for_guest = for_guest, .notes = ret};
+    shelf_forget_part_texts(s);
     recall_all(s, wants, count);
     for (size_t i = 0; i < count; i++) {
         enum document_type type = document_type_from(wants[i].type);
         r.want = &wants[i];
-        if (type == DOCUMENT_NONE || is_repeated(wants, i))
+        if (type == DOCUMENT_NONE || is_repeated(wants, i) || put_parts(&r, type))
             continue;
         if (wants[i].hash.len == HASH_LEN)
             put_note(&r, shelf_find_hash(s, type, wants[i].hash.p));
         else if (type == DOCUMENT_ROOT || type == DOCUMENT_ENVELOPE)
             shelf_each(s, put_each, &r);
-        else if (bytes_is(wants[i].name, SHELF_STEP))
-            put_note(&r, shelf_step(s, type));
         else
-            put_newest(&r, type);
+            put_in_force(&r, type);
     }
     *ret_count = r.count;
 }

@@ -6,6 +6,7 @@
 #include "node/documents/supply_ask.h"
 #include "node/documents/supply_bulk.h"
 #include "node/documents/supply_folder.h"
+#include "node/documents/supply_parts.h"
 #include <stdlib.h>
 
 #define LOOK_TICKS 2u
@@ -17,6 +18,7 @@ struct supply {
     void *arg;
     struct supply_ask *ask;
     struct supply_bulk *bulk;
+    struct supply_parts *parts;
     unsigned ticks;
     bool looking, stopped;
     struct worker_job job;
@@ -35,11 +37,14 @@ int supply_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg), vo
     s->node = p->node;
     s->changed = changed;
     s->arg = arg;
-    if (supply_bulk_new(p, changed, arg, &s->bulk) != 0 || supply_ask_new(p, loop, changed, arg, &s->ask) != 0) {
+    if (supply_parts_new(p->node, loop, &s->parts) != 0 || supply_bulk_new(p, changed, arg, &s->bulk) != 0 ||
+        supply_ask_new(p, loop, changed, arg, &s->ask) != 0) {
         supply_bulk_free(s->bulk);
+        supply_parts_free(s->parts);
         free(s);
         return ERR_NOMEM;
     }
+    p->gatherer = s->parts;
     *ret = s;
     return 0;
 }
@@ -95,6 +100,7 @@ void supply_tick(struct supply *s, const struct leaf *l)
     if (++s->ticks % LOOK_TICKS == 0 && can_look)
         look(s);
     supply_bulk_tick(s->bulk);
+    supply_parts_tick(s->parts, l);
     supply_ask_tick(s->ask, l);
 }
 
@@ -106,6 +112,7 @@ void supply_stop(struct supply *s)
     s->intake = NULL;
     supply_bulk_stop(s->bulk);
     supply_ask_stop(s->ask);
+    supply_parts_stop(s->parts);
 }
 
 void supply_free(struct supply *s)
@@ -114,5 +121,7 @@ void supply_free(struct supply *s)
         return;
     supply_bulk_free(s->bulk);
     supply_ask_free(s->ask);
+    supply_parts_free(s->parts);
+    s->papers->gatherer = NULL;
     free(s);
 }

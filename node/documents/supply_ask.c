@@ -8,6 +8,7 @@
  * everybody until the rest is here. */
 #include "node/documents/supply_ask.h"
 #include "common/base/log.h"
+#include "common/documents/shelf_parts.h"
 #include "node/documents/intake.h"
 #include "node/documents/said.h"
 #include "node/documents/supply_plan.h"
@@ -17,6 +18,7 @@
 #include <string.h>
 
 #define FIRST_MS 4000u      /* after the first TLS certificate, at most: all nodes may have started together */
+#define LACKING_MS 5000u    /* at most, while nothing is released for want of parts */
 #define FIRST_OVER_MS 1000u /* while nothing can be released anyway */
 
 struct supply_ask {
@@ -250,6 +252,12 @@ int supply_ask_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg)
     return 0;
 }
 
+static bool lacks_parts(const struct shelf *s)
+{
+    return shelf_incomplete(s, DOCUMENT_STATUS) != NULL ||
+           (shelf_incomplete(s, DOCUMENT_INVENTORY) != NULL && shelf_missing_inventory(s) != NULL);
+}
+
 void supply_ask_tick(struct supply_ask *a, const struct leaf *l)
 {
     if (a->stopped || a->state != RESTING || l == NULL || leaf_key(l) == NULL)
@@ -260,6 +268,8 @@ void supply_ask_tick(struct supply_ask *a, const struct leaf *l)
         uint64_t first_ms = status_age(a) == PLAN_OVER ? FIRST_OVER_MS : FIRST_MS;
         a->next_ms = monotonic_ms(a) + first_ms * chance(a) / 65536;
     }
+    if (lacks_parts(a->node->shelf) && a->next_ms > monotonic_ms(a) + LACKING_MS)
+        a->next_ms = monotonic_ms(a) + LACKING_MS;
     if (monotonic_ms(a) >= a->next_ms)
         begin(a, l);
 }

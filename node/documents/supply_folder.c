@@ -1,6 +1,7 @@
 /* supply_folder: what a folder looks like from outside, and when that is reason enough to read it. */
 #include "node/documents/supply_folder.h"
 #include "common/documents/folder.h"
+#include "common/documents/parts.h"
 #include <dirent.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -27,7 +28,8 @@ void folder_look(const char *path, struct folder_view *ret)
     if (dir == NULL)
         return;
     for (struct dirent *e = readdir(dir); e != NULL; e = readdir(dir))
-        if (folder_takes(e->d_name) && fstatat(dirfd(dir), e->d_name, &st, 0) == 0)
+        if ((folder_takes(e->d_name) || strcmp(e->d_name, PARTS_FOLDER) == 0) &&
+            fstatat(dirfd(dir), e->d_name, &st, 0) == 0)
             add_file(ret, e->d_name, &st);
     (void)closedir(dir);
 }

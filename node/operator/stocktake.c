@@ -6,6 +6,7 @@
 #include "node/operator/stocktake.h"
 #include "common/base/log.h"
 #include "common/documents/expiry.h"
+#include "common/documents/revoked.h"
 #include "common/documents/shelf_archive.h"
 #include <limits.h>
 #include <stdio.h>
@@ -54,7 +55,7 @@ static void stocktake_free(struct stocktake *s)
 static bool on_card(void *arg, const struct card *c, enum archive_rank rank)
 {
     struct stocktake *s = arg;
-    bool is_withdrawn = status_withdraws(s->status, c->owner, c->id, c->generation);
+    bool is_withdrawn = revoked_is_withdrawn(s->status, c->owner, c->id, c->generation);
     if (s->taker != NULL && (is_withdrawn || (rank == ARCHIVE_RENEWED && c->expires_ms <= s->census.now_ms)))
         s->dead[s->dead_count++] = *c;
     if (rank == ARCHIVE_NEWEST && !is_withdrawn) {

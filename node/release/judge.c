@@ -4,6 +4,7 @@
 #include "common/admission/guest.h"
 #include "common/admission/rules.h"
 #include "common/base/mutant.h"
+#include "common/documents/devices.h"
 #include "common/documents/shelf_archive.h"
 #include "node/release/visit_inside.h"
 #include <stdlib.h>
@@ -98,20 +99,22 @@ static int check_device_ca(struct visit *v)
 static int check_guest(struct visit *v)
 {
     TRY(guest_check_policy(v->policy, &v->err));
-    const struct device *owner = inventory_find_key(v->inventory, v->peer.key_hash);
-    if (owner != NULL)
+    struct device owner;
+    int rc = devices_by_key(v->inventory, v->peer.key_hash, &owner, &v->err);
+    if (rc == 0)
         return err_set(&v->err, ERR_DEVICE, "a self-signed certificate for the key of device %s: use the device's own",
-                       owner->id);
-    return 0;
+                       owner.id);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 /* A revoked device is refused also where the policy asks for no device at all. */
 static int check_device_revoked(struct visit *v)
 {
-    v->device = inventory_find_key(v->inventory, v->peer.key_hash);
+    int rc = devices_by_key(v->inventory, v->peer.key_hash, &v->enrolled, &v->err);
+    v->device = rc == 0 ? &v->enrolled : NULL;
     if (v->device != NULL && status_revokes(v->status, REVOKED_DEVICE, bytes_str(v->device->id)))
         return err_set(&v->err, ERR_REVOKED, "device %s is revoked by the status document", v->device->id);
-    return 0;
+    return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 /* Current, unrevoked, not halted: by the documents that v holds. */
@@ -131,7 +134,7 @@ static int check_in_force(struct visit *v)
     return check_device_revoked(v);
 }
 
-/* Puts the newest documents in the place of those that v holds, and finds the device in the newest inventory. */
+/* Puts the newest documents in the place of those that v holds. */
 static void renew(struct visit *v)
 {
     const struct {
@@ -149,8 +152,6 @@ static void renew(struct visit *v)
         *held[i].place = document_ref(newest);
         v->changed = true;
     }
-    if (!v->peer.is_guest)
-        v->device = inventory_find_key(v->inventory, v->peer.key_hash); /* the old one went with its inventory */
 }
 
 /* Documents may have changed since Begin. Before anything is granted, and once more where the bytes are handed over,

@@ -47,7 +47,8 @@ struct visit {
     struct document *chain, *root, *roster, *inventory, *status, *policy, *envelope;
     const struct policy_stage *stage;     /* of policy */
     const struct envelope_member *member; /* of envelope: this node */
-    const struct device *device;          /* of inventory, or NULL */
+    const struct device *device;          /* &enrolled, or NULL */
+    struct device enrolled;
     uint8_t sid[HASH_LEN], eid[HASH_LEN], walk_id[WALK_ID_LEN];
     uint8_t nonce[NONCE_LEN], exporter[32];
     struct links_seen *seen;

@@ -1,6 +1,7 @@
 /* cli: options, errors and files for all verbs. */
 #include "orchestrator/cli/cli.h"
 #include "common/base/clock.h"
+#include "common/documents/shelf_parts.h"
 #include "common/documents/typed.h"
 #include "common/evidence/evidence.h"
 #include "common/factors/evidence.h"
@@ -131,7 +132,7 @@ int cli_parse(int argc, char **argv, const struct cli_option *options, size_t co
         else if (!only_words && argv[i][0] == '-' && isalpha((unsigned char)argv[i][1]) && argv[i][2] == '\0')
             rc = cli_usage("unknown option '%s': they have two dashes and a word", argv[i]);
         else if (!list_add(words, argv[i]))
-            rc = cli_usage("too many arguments");
+            rc = cli_usage("too many arguments: at most %d", CLI_LIST_MAX);
         if (rc != CLI_GO)
             return rc;
     }
@@ -276,6 +277,8 @@ static int offer_file(struct cli_shelf *s, const char *path, struct err *err)
         if (rc == 0)
             s->shelf = s->own;
     }
+    if (rc == 0)
+        shelf_look_beside(s->shelf, path);
     if (rc == 0)
         rc = shelf_offer(s->shelf, buf_view(&note), path, now_ms(), &outcome, &doc, err);
     if (rc == 0)

@@ -2,8 +2,8 @@
 #include "orchestrator/cli/pile.h"
 #include "common/base/clock.h"
 #include "common/base/yaml_scan.h"
-#include "common/documents/expiry.h"
 #include "common/documents/folder.h"
+#include "common/documents/revoked.h"
 #include "common/documents/typed.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -272,7 +272,7 @@ static bool is_wanted(const struct showing *s, struct pile_card c)
 {
     const struct document *status = s->judge != NULL ? shelf_find(s->judge, DOCUMENT_STATUS, BYTES_NONE) : NULL;
     return (s->wants == NULL || s->wants(s->arg, &c)) &&
-           (status == NULL || !status_withdraws(status, c.owner, c.id, c.generation));
+           (status == NULL || !revoked_is_withdrawn(status, c.owner, c.id, c.generation));
 }
 
 /* items: those of one secret. Which of them is the true newest shows only when it is opened. */

@@ -2,9 +2,11 @@
 #include "orchestrator/documents/depot.h"
 #include "common/base/clock.h"
 #include "common/documents/folder.h"
+#include "common/documents/shelf_parts.h"
 #include "common/net/identity.h"
 #include "orchestrator/base/loop.h"
-#include "orchestrator/base/words.h"
+#include "orchestrator/documents/aside.h"
+#include "orchestrator/documents/depot_parts.h"
 #include "orchestrator/documents/stamp.h"
 #include "orchestrator/documents/state.h"
 #include <errno.h>
@@ -28,6 +30,7 @@ struct depot {
     uint8_t tls_roster[HASH_LEN];        /* the roster that tls was made from */
     struct document *chains[CHAINS_MAX]; /* of the documents folder */
     size_t chain_count;
+    struct aside aside;     /* a workload's */
     bool strict;            /* a document that no longer fits is an error, unless it is an envelope */
     struct err passed_over; /* else: why the last such one was left out */
     bool keeps;             /* there is a state folder */
@@ -39,10 +42,12 @@ struct depot {
     uint64_t signed_ms;                     /* when the latest document that we have seen was signed ... */
     char signed_name[2 * NAME_MAX_LEN];     /* ... and which one that is */
     struct buf chain, envelope;             /* fetched */
+    struct depot_parts parts;
     /* the running fetch */
     struct fetch *fetch;
     struct dial_pool *pool; /* a workload's: it asks the same server again, twice in each walk */
-    name_text asked;        /* who is being asked, for messages */
+    struct client_server asked;
+    bool asks_for_parts; /* the answer has come, and named parts that we need */
     depot_done done;
     void *arg;
     uint64_t again_ms; /* when the last server that said Busy wants to be asked again (loop.h) */
@@ -76,11 +81,14 @@ static void see_refused(struct depot *d, struct bytes note, const char *source)
     document_unref(doc);
 }
 
+static int load_aside(void *arg, const struct folder_file *f, bool state, struct err *err);
+
 /* A document counts, whether it can be saved or not. */
 static int offer(struct depot *d, struct bytes note, const char *source, uint64_t at_ms, bool save, struct err *err)
 {
     enum shelf_outcome outcome;
     const struct document *doc = NULL;
+    TRY(aside_give(&d->aside, note, load_aside, d, err));
     int rc = shelf_offer(d->shelf, note, source, at_ms, &outcome, &doc, err);
     if (rc == ERR_STALE)
         return 0;
@@ -179,6 +187,8 @@ static int load_one(struct depot *d, const struct folder_file *f, bool state, st
     struct err why = {0};
     if (f->claim.type == DOCUMENT_CHAIN)
         return keep_chain(d, f, err);
+    if (!state)
+        shelf_look_beside(d->shelf, f->path);
     int rc = state ? offer_timeless(d, buf_view(&f->note), f->path, false, &why)
                    : depot_offer(d, buf_view(&f->note), f->path, &why);
     d->has_untimely = d->has_untimely || rc == ERR_EXPIRED;
@@ -195,6 +205,11 @@ static int load_one(struct depot *d, const struct folder_file *f, bool state, st
         (void)!shelf_restore(d->shelf, buf_view(&f->note), f->path, &outcome, &none, NULL);
     }
     return 0;
+}
+
+static int load_aside(void *arg, const struct folder_file *f, bool state, struct err *err)
+{
+    return load_one(arg, f, state, err);
 }
 
 static int check_folder(const char *field, const char *path, struct err *err)
@@ -216,6 +231,8 @@ static int load_folder(struct depot *d, const char *path, bool state, struct err
 {
     struct folder folder = {.leaves_out = d->postpones_inventory ? is_long_inventory : NULL};
     int rc = folder_read(path, &folder, err);
+    if (rc == 0 && d->pool != NULL)
+        aside_take(&d->aside, state, &folder, d->shelf);
     while (rc == 0 && !state && d->chain_count > 0) /* of an earlier reading */
         document_unref(d->chains[--d->chain_count]);
     for (size_t i = 0; rc == 0 && i < folder.count; i++)
@@ -228,6 +245,9 @@ int depot_load(struct shelf *shelf, const char *folder, struct err *err)
 {
     struct client_config config = {.state = NULL};
     struct depot d = {.config = &config, .shelf = shelf, .strict = true};
+    char inside[PATH_MAX];
+    (void)snprintf(inside, sizeof(inside), "%s/.", folder);
+    shelf_look_beside(shelf, inside);
     int rc = load_folder(&d, folder, true, err);
     for (size_t i = 0; i < d.chain_count; i++)
         document_unref(d.chains[i]);
@@ -278,6 +298,7 @@ static int load_device(struct depot *d, struct err *err)
         return rc;
     d->leaf = leaf;
     d->leaf_key = key;
+    identity_spki_hash(key, d->parts.device_key);
     tls_context_unref(d->tls);
     d->tls = NULL;
     return 0;
@@ -340,6 +361,7 @@ static int open_depot(const struct client_config *config, uv_loop_t *loop, bool 
         err_set(err, rc, "%s", err_advice_text(rc));
     else {
         d->postpones_inventory = postpones;
+        d->parts.needs_all = !postpones;
         shelf_postpone_inventory(d->shelf, postpones);
         rc = load_all(d, device, err);
     }
@@ -374,6 +396,7 @@ void depot_close(struct depot *d)
     buf_done(&d->leaf);
     buf_done(&d->chain);
     buf_done(&d->envelope);
+    aside_done(&d->aside);
     shelf_free(d->shelf);
     free(d);
 }
@@ -409,6 +432,7 @@ bool depot_need_inventory(struct depot *d)
     if (!d->postpones_inventory || depot_is_guest(d))
         return false;
     d->postpones_inventory = false;
+    d->parts.needs_device = true;
     shelf_postpone_inventory(d->shelf, false);
     depot_read_inventory(d);
     return true;
@@ -418,6 +442,12 @@ struct fetch_want depot_inventory_want(const struct depot *d)
 {
     return d->postpones_inventory ? (struct fetch_want){.type = DOCUMENT_INVENTORY, .name = INVENTORY_SHORT}
                                   : (struct fetch_want){.type = DOCUMENT_INVENTORY};
+}
+
+int depot_has_parts(struct depot *d, const uint8_t envelope[ENVELOPE_ID_LEN], struct err *err)
+{
+    depot_parts_add_envelope(&d->parts, envelope);
+    return depot_parts_check(&d->parts, d->shelf, envelope, err);
 }
 
 bool depot_follows_inventory(const struct depot *d)
@@ -651,30 +681,12 @@ static void take_type(struct depot *d, enum document_type type, const struct msg
         d->why = why;
 }
 
-static void on_fetched(void *arg, const struct msg_documents *docs, const struct err *err)
-{
-    struct depot *d = arg;
-    struct err failed = {0};
-    for (enum document_type type = DOCUMENT_ROOT; docs != NULL && type <= DOCUMENT_CHAIN; type++)
-        take_type(d, type, docs, d->asked);
-    if (docs == NULL)
-        err_set(&failed, err->code, "documents from %s: %s", d->asked, err->text);
-    if (fetch_retry_after_ms(d->fetch) > 0)
-        d->again_ms = loop_now_ms(d->loop) + fetch_retry_after_ms(d->fetch);
-    fetch_free(d->fetch);
-    d->fetch = NULL;
-    d->done(d->arg, docs == NULL ? &failed : NULL);
-}
+static void on_fetched(void *arg, const struct msg_documents *docs, const struct err *err);
 
-int depot_fetch(struct depot *d, const struct fetch_want *wants, size_t count, const struct client_server *at,
-                depot_done done, void *arg, struct err *err)
+static int ask(struct depot *d, const struct fetch_want *wants, size_t count, struct err *err)
 {
+    const struct client_server *at = &d->asked;
     struct tls_context *tls;
-    if (d->fetch != NULL)
-        return err_set(err, ERR_BUSY, "another fetch is running");
-    words_copy(d->asked, sizeof(d->asked), at->node);
-    d->done = done;
-    d->arg = arg;
     TRY(depot_tls(d, &tls, err));
     struct dial_target to = {.node =
                                  roster_find(shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE), bytes_str(at->node)),
@@ -684,6 +696,43 @@ int depot_fetch(struct depot *d, const struct fetch_want *wants, size_t count, c
     int rc = to.node != NULL ? fetch_start(d->loop, tls, &to, wants, count, on_fetched, d, &d->fetch, err)
                              : err_set(err, ERR_NOT_FOUND, "it is not in the roster");
     return rc == 0 ? 0 : err_wrap(err, rc, "documents from %s", at->node);
+}
+
+/* Whoever sent a document has its parts. It is asked for as long as its answers bring some. */
+static void on_fetched(void *arg, const struct msg_documents *docs, const struct err *err)
+{
+    struct depot *d = arg;
+    struct err failed = {0};
+    struct fetch_want wants[FETCH_WANTS_MAX];
+    for (enum document_type type = DOCUMENT_ROOT; docs != NULL && type <= DOCUMENT_CHAIN; type++)
+        take_type(d, type, docs, d->asked.node);
+    if (docs == NULL)
+        err_set(&failed, err->code, "documents from %s: %s", d->asked.node, err->text);
+    if (fetch_retry_after_ms(d->fetch) > 0)
+        d->again_ms = loop_now_ms(d->loop) + fetch_retry_after_ms(d->fetch);
+    bool goes_on = docs != NULL && (!d->asks_for_parts || depot_parts_take(d->shelf, docs));
+    size_t count = goes_on ? depot_parts_wants(&d->parts, d->shelf, wants) : 0;
+    fetch_free(d->fetch);
+    d->fetch = NULL;
+    d->asks_for_parts = count > 0 && ask(d, wants, count, &failed) == 0;
+    if (!d->asks_for_parts)
+        d->done(d->arg, failed.code != 0 ? &failed : NULL);
+}
+
+int depot_fetch(struct depot *d, const struct fetch_want *wants, size_t count, const struct client_server *at,
+                depot_done done, void *arg, struct err *err)
+{
+    uint8_t id[ENVELOPE_ID_LEN];
+    if (d->fetch != NULL)
+        return err_set(err, ERR_BUSY, "another fetch is running");
+    for (size_t i = 0; i < count; i++)
+        if (wants[i].type == DOCUMENT_ENVELOPE && hex_decode(bytes_str(wants[i].name), id, sizeof(id)) == 0)
+            depot_parts_add_envelope(&d->parts, id);
+    d->asked = *at;
+    d->asks_for_parts = false;
+    d->done = done;
+    d->arg = arg;
+    return ask(d, wants, count, err);
 }
 
 void depot_cancel(struct depot *d)

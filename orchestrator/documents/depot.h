@@ -28,6 +28,9 @@ MUST_CHECK int depot_open_workload(const struct client_config *config, uv_loop_t
 bool depot_need_inventory(struct depot *d);
 void depot_read_inventory(struct depot *d); /* from the folders, this once, if it is missing */
 struct fetch_want depot_inventory_want(const struct depot *d);
+/* Are the parts of status and inventory here that a walk for this envelope needs? depot_fetch brings them for the
+ * envelopes that it is asked for. ERR_DOCUMENTS. */
+MUST_CHECK int depot_has_parts(struct depot *d, const uint8_t envelope[ENVELOPE_ID_LEN], struct err *err);
 /* Is it worth fetching one that is newer still than the status says? */
 bool depot_follows_inventory(const struct depot *d);
 /* Who may have what this node lacks: by turns the configuration servers, then the other nodes. False: nobody. */

@@ -120,7 +120,8 @@ static bool has_enough(const struct papers_search *s, const struct client_operat
 {
     const struct shelf *shelf = depot_shelf(s->depot);
     const struct document *envelope = shelf_find_envelope(shelf, op->owner.public, op->envelope);
-    return shelf_fresh(shelf, now_ms(), NULL) == 0 && envelope != NULL && has_policy(shelf, envelope);
+    return shelf_fresh(shelf, now_ms(), NULL) == 0 && envelope != NULL && has_policy(shelf, envelope) &&
+           depot_has_parts(s->depot, op->envelope, NULL) == 0;
 }
 
 struct answers { /* to one round of questions */
@@ -288,6 +289,8 @@ int papers_gather(const struct papers_search *s, const char *operation, const ch
     int rc = shelf_fresh(depot_shelf(s->depot), now_ms(), err);
     if (rc == 0)
         rc = find_envelope(s, op, hex, &envelope, err);
+    if (rc == 0)
+        rc = depot_has_parts(s->depot, op->envelope, err);
     if (rc == 0)
         rc = choice_make(s, operation, chain_path, envelope, ret, err);
     if (rc != 0)

@@ -9,6 +9,7 @@
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
 #include "common/documents/consent.h"
+#include "common/documents/devices.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -70,13 +71,14 @@ static const struct document *status_of(const struct people *p)
 static int make_case(struct people *p)
 {
     const struct document *inventory = shelf_find(depot_shelf(p->order.depot), DOCUMENT_INVENTORY, BYTES_NONE);
-    const struct device *device = inventory != NULL ? inventory_find_key(inventory, p->order.device_key) : NULL;
+    struct device device;
+    bool is_enrolled = devices_by_key(inventory, p->order.device_key, &device, NULL) == 0;
     const struct consent_session s = {.chain = p->order.chain,
                                       .policy = p->order.policy,
                                       .envelope = p->order.envelope,
                                       .stage = p->order.stage,
                                       .sid = p->order.sid,
-                                      .device = bytes_str(device != NULL ? device->id : ""),
+                                      .device = bytes_str(is_enrolled ? device.id : ""),
                                       .reason = bytes_str(p->order.wishes.reason)};
     return consent_case(&s, &p->c);
 }

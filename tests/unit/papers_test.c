@@ -913,6 +913,28 @@ static void older_policies_come_back_by_hash(void **state)
     }
 }
 
+/* 200 policies that are renewed every 45 days have that many after three years. */
+static void the_newest_policy_is_found_behind_any_number_of_others(void **state)
+{
+    (void)state;
+    struct err err;
+    char *old = network_replace(world.policy_text, "name: db-policy", "name: a");
+    char *note = network_sign(net, old, KEY_BIT(KEY_POLICY));
+    char *last = network_replace(world.policy_text, "name: db-policy", "name: z");
+    visit_world_start(&world);
+    assert_int_equal(load(&err), 0);
+    offer(last, KEY_BIT(KEY_POLICY));
+    flush_all();
+    store_many("policy", note);
+    assert_int_equal(load(&err), 0);
+    assert_non_null(shelf_find(world.node.shelf, DOCUMENT_POLICY, bytes_str("a")));
+    assert_non_null(shelf_find(world.node.shelf, DOCUMENT_POLICY, bytes_str("z")));
+    assert_int_equal(world.papers.of_store.count, 0);
+    free(last);
+    free(note);
+    free(old);
+}
+
 static unsigned looks;
 struct document *__real_shelf_find(const struct shelf *s, enum document_type type, struct bytes name);
 struct document *__wrap_shelf_find(const struct shelf *s, enum document_type type, struct bytes name);
@@ -974,6 +996,7 @@ int main(void)
         STORY(an_owner_who_sends_too_much_shuts_out_nobody_else),
         STORY(an_old_store_is_indexed_and_pruned),
         STORY(older_policies_come_back_by_hash),
+        STORY(the_newest_policy_is_found_behind_any_number_of_others),
         STORY(age_is_no_mistake),
         STORY(an_expired_revocation_holds),
         STORY(an_expired_status_from_others),

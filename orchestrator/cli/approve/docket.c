@@ -1,6 +1,8 @@
 /* docket: fetches documents, verifies notes and requests, and merges what the members say. */
 #include "orchestrator/cli/approve/docket.h"
 #include "common/base/mutant.h"
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
 #include "orchestrator/base/loop.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -149,13 +151,14 @@ static int check_request(const struct shelf *shelf, const struct msg_request *re
                                       .roster = shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE),
                                       .status = shelf_last_status(shelf)};
     const struct document *inventory = shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE);
-    const struct device *device = inventory != NULL ? inventory_find_key(inventory, request->device_key.p) : NULL;
+    struct device device = {.id = ""};
     TRY(chain_check(&world, chain, now_ms(), err));
-    if (inventory == NULL || strcmp(m->c.asked.device, device != NULL ? device->id : "") != 0)
+    int rc = devices_by_key(inventory, request->device_key.p, &device, err);
+    if (rc == ERR_DOCUMENTS)
+        return rc;
+    if (inventory == NULL || strcmp(m->c.asked.device, device.id) != 0)
         return err_set(err, ERR_DEVICE, "the inventory does not give its key the name '%s'", m->c.asked.device);
-    if (device != NULL && status_revokes(world.status, REVOKED_DEVICE, bytes_str(device->id)))
-        return err_set(err, ERR_REVOKED, "device %s is revoked", device->id);
-    return 0;
+    return rc == 0 ? revoked_check_device(world.status, bytes_str(device.id), err) : 0;
 }
 
 static int read_request(const struct shelf *shelf, const struct msg_request *request, struct matter *ret,

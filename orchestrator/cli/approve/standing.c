@@ -1,6 +1,7 @@
 /* standing: finds secret and stage, checks the wishes against the policy, and divides the uses. */
 #include "orchestrator/cli/approve/standing.h"
 #include "common/base/clock.h"
+#include "common/documents/devices.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -100,10 +101,11 @@ static int read_devices(const struct cli_list *devices, const struct shelf *shel
         return err_set(err, ERR_USAGE, "--device: at most %u", STANDING_DEVICES_MAX);
     for (; a->device_count < devices->count; a->device_count++) {
         const char *id = devices->at[a->device_count];
-        const struct device *device = inventory != NULL ? inventory_find(inventory, bytes_str(id)) : NULL;
-        if (device == NULL)
-            return err_set(err, ERR_NOT_FOUND, "--device: the inventory has no '%.70s'", id);
-        memcpy(a->devices[a->device_count], device->id, sizeof(name_text));
+        struct device device;
+        int rc = devices_by_id(inventory, bytes_str(id), &device, err);
+        if (rc != 0)
+            return rc == ERR_NOT_FOUND ? err_set(err, rc, "--device: the inventory has no '%.70s'", id) : rc;
+        memcpy(a->devices[a->device_count], device.id, sizeof(name_text));
     }
     return 0;
 }

@@ -1,5 +1,6 @@
 /* candidates: two lists, each tried from its front; behind the secrets, the folder `envelopes`. */
 #include "orchestrator/cli/audit/candidates.h"
+#include "common/documents/devices.h"
 #include "common/reader/arena.h"
 #include "orchestrator/base/config.h"
 #include "orchestrator/cli/control.h"
@@ -7,16 +8,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CANDIDATES_MAX 8192u
+#define CANDIDATES_MAX 8192u /* secrets; the devices are as many as the inventory has */
 
 struct kind {
     const char *label;
-    struct candidate at[CANDIDATES_MAX];
+    struct candidate *at;
     size_t count;
 };
 
 struct candidates {
     struct kind devices, secrets;
+    size_t device_max;
     struct arena memory;
     const struct cli_shelf *shelf;
     size_t envelope_count; /* on it */
@@ -49,11 +51,30 @@ static void add_document(void *arg, struct document *d)
     c->envelope_count += d->type == DOCUMENT_ENVELOPE;
     if (d->type == DOCUMENT_ENVELOPE)
         add_secret(c, BYTES_OF(d->envelope.owner), BYTES_OF(d->envelope.id), bytes_str(d->envelope.operation));
-    for (size_t i = 0; d->type == DOCUMENT_INVENTORY && i < d->inventory.count && c->devices.count < CANDIDATES_MAX;
-         i++) {
-        const struct device *one = &d->inventory.devices[i];
-        c->devices.at[c->devices.count++] = (struct candidate){bytes_str(one->id), BYTES_OF(one->key_hash), one->id};
+}
+
+/* The first pass only counts. */
+static int add_device(void *arg, const struct device *d)
+{
+    struct candidates *c = arg;
+    if (c->devices.at != NULL) {
+        const char *id = keep(c, bytes_str(d->id)), *key = keep(c, BYTES_OF(d->key_hash));
+        if (id == NULL || key == NULL)
+            return ERR_NOMEM;
+        c->devices.at[c->devices.count] = (struct candidate){bytes_str(id), BYTES(key, HASH_LEN), id};
     }
+    return ++c->devices.count == c->device_max ? ERR_FULL : 0;
+}
+
+static bool add_devices(struct candidates *c, const struct document *inventory)
+{
+    struct err why = {.code = 0};
+    if (devices_each(inventory, add_device, c, &why) != 0)
+        (void)fprintf(stderr, "enfilade: some devices stay without a name: %s\n", why.text);
+    c->device_max = c->devices.count;
+    c->devices.at = arena_alloc(&c->memory, c->device_max + 1, sizeof(*c->devices.at));
+    c->devices.count = 0;
+    return c->devices.at != NULL && (c->device_max == 0 || devices_each(inventory, add_device, c, NULL) != ERR_NOMEM);
 }
 
 void candidates_ask(struct candidates *c, const char *socket)
@@ -146,6 +167,11 @@ struct candidates *candidates_new(const struct cli_shelf *shelf)
     c->shelf = shelf;
     c->devices.label = "commit-subject";
     c->secrets.label = "commit-secret";
+    c->secrets.at = arena_alloc(&c->memory, CANDIDATES_MAX, sizeof(*c->secrets.at));
+    if (c->secrets.at == NULL || !add_devices(c, shelf_find(shelf->shelf, DOCUMENT_INVENTORY, BYTES_NONE))) {
+        candidates_free(c);
+        return NULL;
+    }
     shelf_each(shelf->shelf, add_document, c);
     for (const struct client_operation *o = config->operations; o < config->operations + config->operation_count; o++)
         add_secret(c, BYTES_OF(o->owner.public), BYTES_OF(o->envelope), bytes_str(o->name));

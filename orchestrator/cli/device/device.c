@@ -5,6 +5,7 @@
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/device/device_evidence.h"
 #include "orchestrator/cli/device/enroll.h"
+#include "orchestrator/cli/device/fleet.h"
 #include "orchestrator/cli/device/prove.h"
 #include "orchestrator/cli/document/ceremony.h"
 #include <stdlib.h>
@@ -38,6 +39,12 @@ static const char help[] =
     "    it, --inventory FILE names the inventory in force.\n"
     "A workload reads the new certificate before its next walk.\n"
     "\n"
+    "enfilade device enroll many TABLE ...\n"
+    "    enrols any number of devices whose keys are known; it has a --help of its own\n"
+    "enfilade device list ...\n"
+    "    the enrolled devices, and which are revoked; likewise\n"
+    "enfilade device compact ...\n"
+    "    takes revoked devices out whose certificates have expired; likewise\n"
     "enfilade device evidence --out DIR\n"
     "    writes this machine's evidence into folders; it has a --help of its own\n"
     "\n"
@@ -71,14 +78,6 @@ static int parse(int argc, char **argv, struct given *g)
 
 /* ---- local */
 
-static bool is_enrolled(const struct document *inventory, const char *id)
-{
-    for (size_t i = 0; inventory != NULL && i < inventory->inventory.count; i++)
-        if (strcmp(inventory->inventory.devices[i].id, id) == 0)
-            return true;
-    return false;
-}
-
 /* Key and certificate in `folder`, kept when they are there. */
 static int device_identity(const char *folder, const char *ca_cert, const char *ca_key,
                            const char *id, const struct document *inventory,
@@ -93,7 +92,11 @@ static int device_identity(const char *folder, const char *ca_cert, const char *
     TRY(file_make_folder(folder, 0700, err));
     if (stat(certificate, &st) == 0)
         return enroll_key_hash(certificate, key_hash, err);
-    if (is_enrolled(inventory, id))
+    struct device known;
+    int rc = devices_by_id(inventory, bytes_str(id), &known, err);
+    if (rc == ERR_DOCUMENTS)
+        return rc;
+    if (rc == 0)
         return err_set(err, ERR_DEVICE,
                        "device %s is enrolled, and there is no %s: bring it, or choose another id",
                        id, certificate);
@@ -105,6 +108,21 @@ static int prove_and_name(const struct given *g, struct device *d, struct err *e
     TRY(cli_value(text_name(g->id, "--id", err), err));
     words_copy(d->id, sizeof(d->id), g->id);
     return prove_local(&g->tpm, d, err);
+}
+
+/* In the network c or, without one, as the text that follows `old`, in the file `out`. */
+static int enrol_one(const struct given *g, struct ceremony *c, const struct document *old,
+                     const struct device *d, const char *out, struct err *err)
+{
+    struct buf row;
+    buf_init(&row, 2 * sizeof(*d));
+    device_pack(d, &row);
+    const struct device_changes changes = {.enrolled = buf_view(&row)};
+    int rc = !buf_ok(&row) ? err_set(err, ERR_NOMEM, "out of memory")
+             : c != NULL   ? ceremony_inventory(c, changes, err)
+                           : fleet_write_next(old, g->inventory, changes, out, err);
+    buf_done(&row);
+    return rc;
 }
 
 static int local_network(const struct given *g, struct err *err)
@@ -125,18 +143,8 @@ static int local_network(const struct given *g, struct err *err)
         rc = device_identity(folder, ca_cert, ca_key, g->id,
                              shelf_find(c.shelf, DOCUMENT_INVENTORY, BYTES_NONE), d.key_hash, err);
     if (rc == 0)
-        rc = ceremony_inventory(&c, &d, err);
+        rc = enrol_one(g, &c, NULL, &d, NULL, err);
     ceremony_close(&c);
-    return rc;
-}
-
-static int write_inventory(const struct document *old, const struct device *d, const char *out,
-                           struct err *err)
-{
-    struct buf text;
-    TRY(renew_inventory(old->network, old, d, now_ms(), 30 * DAY_MS, &text, err));
-    int rc = file_write(out, buf_view(&text), 0644, err);
-    buf_done(&text);
     return rc;
 }
 
@@ -152,7 +160,7 @@ static int local_files(const struct given *g, struct err *err)
     TRY(enroll_inventory(g->inventory, &old, err));
     int rc = device_identity(g->out, g->ca_cert, g->ca_key, g->id, old, d.key_hash, err);
     if (rc == 0)
-        rc = write_inventory(old, &d, out, err);
+        rc = enrol_one(g, NULL, old, &d, out, err);
     document_unref(old);
     return rc;
 }
@@ -315,7 +323,7 @@ static int accept_files(const struct given *g, const struct enroll_file *request
     sha256(buf_view(&request->ak), d.ak_hash);
     sha256(buf_view(&request->ek), d.ek_hash);
     TRY(enroll_inventory(g->inventory, &old, err));
-    int rc = write_inventory(old, &d, g->inventory_out, err);
+    int rc = enrol_one(g, NULL, old, &d, g->inventory_out, err);
     document_unref(old);
     return rc == 0 ? enroll_certify(g->ca_cert, g->ca_key, d.id, buf_view(&request->spki),
                                     g->certificate, err)
@@ -355,11 +363,9 @@ static int enroll_accept(int argc, char **argv)
 
 static int enroll(int argc, char **argv)
 {
-    static const struct cli_sub subs[] = {{"local", enroll_local},
-                                          {"request", enroll_request},
-                                          {"challenge", enroll_challenge},
-                                          {"answer", enroll_answer},
-                                          {"accept", enroll_accept}};
+    static const struct cli_sub subs[] = {
+        {"local", enroll_local},   {"request", enroll_request}, {"challenge", enroll_challenge},
+        {"answer", enroll_answer}, {"accept", enroll_accept},   {"many", fleet_enroll}};
     return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
 }
 
@@ -409,8 +415,11 @@ static int renew(int argc, char **argv)
 
 int verb_device(int argc, char **argv)
 {
-    static const struct cli_sub subs[] = {
-        {"enroll", enroll}, {"renew", renew}, {"evidence", device_evidence}};
+    static const struct cli_sub subs[] = {{"enroll", enroll},
+                                          {"renew", renew},
+                                          {"list", fleet_list},
+                                          {"compact", fleet_compact},
+                                          {"evidence", device_evidence}};
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our error has the TPM's words */
     return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
 }

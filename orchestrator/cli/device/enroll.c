@@ -2,6 +2,8 @@
 #include "orchestrator/cli/device/enroll.h"
 #include "common/base/clock.h"
 #include "common/base/yaml.h"
+#include "common/documents/devices.h"
+#include "common/documents/parts_files.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
 #include "orchestrator/cli/cli.h"
@@ -92,10 +94,12 @@ static int check_known(struct bytes ca, struct bytes old, const char *id, const 
     uint8_t key_hash[HASH_LEN];
     if (identity_issued(ca, old) == 0)
         return 0;
-    const struct device *d = inventory != NULL ? inventory_find(inventory, bytes_str(id)) : NULL;
-    if (d != NULL && identity_cert_key_hash(old, key_hash) == 0 &&
-        memcmp(key_hash, d->key_hash, HASH_LEN) == 0)
-        return 0;
+    struct device d;
+    int rc = identity_cert_key_hash(old, key_hash) == 0
+                 ? devices_by_key(inventory, key_hash, &d, err)
+                 : ERR_NOT_FOUND;
+    if (rc == ERR_DOCUMENTS || (rc == 0 && strcmp(d.id, id) == 0))
+        return rc;
     if (inventory != NULL)
         return err_set(err, ERR_DEVICE,
                        "%s: no device %s with this key is enrolled: `enfilade device enroll`", path,
@@ -180,5 +184,7 @@ int enroll_inventory(const char *path, struct document **ret, struct err *err)
         *ret = NULL;
         rc = err_set(err, ERR_USAGE, "%s is not an inventory", path);
     }
+    if (rc == 0)
+        parts_look_beside((*ret)->parts, path);
     return rc;
 }

@@ -1,6 +1,7 @@
 /* ceremony: keys, signatures and folders of a test network. */
 #include "orchestrator/cli/document/ceremony.h"
 #include "common/base/file.h"
+#include "common/documents/parts_files.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/document/desk.h"
 #include "orchestrator/documents/depot.h"
@@ -10,8 +11,6 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-
-#define INVENTORY_SPAN_MS (30 * DAY_MS)
 
 int ceremony_path(const struct ceremony *c, char ret[PATH_MAX], struct err *err, const char *format, ...)
 {
@@ -154,6 +153,7 @@ static int each_place(const struct ceremony *c, int (*visit)(void *arg, const ch
 
 struct publishing {
     struct bytes note;
+    struct parts *parts;
     char name[NAME_MAX_LEN * 2 + 16];
 };
 
@@ -162,6 +162,7 @@ static int publish_to(void *arg, const char *folder, struct err *err)
     const struct publishing *p = arg;
     char path[PATH_MAX];
     int n = snprintf(path, sizeof(path), "%s/%s", folder, p->name);
+    TRY(parts_save(p->parts, folder, now_ms(), err));
     return n > 0 && n < PATH_MAX ? file_write(path, p->note, 0644, err)
                                  : err_set(err, ERR_USAGE, "the folder's path is too long");
 }
@@ -170,7 +171,12 @@ int ceremony_publish(const struct ceremony *c, struct bytes note, struct err *er
 {
     struct publishing p = {.note = note};
     TRY(file_name(note, p.name, err));
-    return each_place(c, publish_to, &p, err);
+    TRY(parts_named(note, p.name, &p.parts, err));
+    if (c->shelf != NULL)
+        shelf_share_parts(c->shelf, p.parts);
+    int rc = each_place(c, publish_to, &p, err);
+    parts_unref(p.parts);
+    return rc;
 }
 
 int ceremony_offer(struct ceremony *c, struct bytes note, const struct document **ret_held, struct err *err)
@@ -297,22 +303,32 @@ int ceremony_status(struct ceremony *c, const struct renew_changes *changes, uin
 {
     /* Who has missed the lifting of a halt takes no status that the root role did not sign. */
     static const char *const roles[] = {"status", "root-a", "root-b"};
+    char documents[PATH_MAX];
+    struct renew_changes here = *changes;
     struct buf text;
+    here.documents = documents;
+    TRY(ceremony_path(c, documents, err, "config"));
     TRY(recall_status(c, changes->first, err));
-    TRY(renew_status(c->shelf, changes, now_ms(), span_ms, &text, err));
+    TRY(renew_status(c->shelf, &here, now_ms(), span_ms, &text, err));
     int rc = ceremony_issue(c, buf_view(&text), roles, 1 + CEREMONY_ROOT_THRESHOLD, err);
     buf_done(&text);
     return rc;
 }
 
-int ceremony_inventory(struct ceremony *c, const struct device *device, struct err *err)
+int ceremony_inventory(struct ceremony *c, struct device_changes changes, struct err *err)
 {
     static const char *const roles[] = {"inventory", "root-a", "root-b"};
-    static const struct renew_changes none;
+    const struct renew_changes after = {.compacts = changes.leaves != NULL};
     const struct document *old = shelf_find(c->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    struct parts *parts = NULL;
     struct buf text;
-    TRY(renew_inventory(c->network, old, device, now_ms(), INVENTORY_SPAN_MS, &text, err));
+    if (old == NULL)
+        return err_set(err, ERR_DOCUMENTS, "%s/config has no inventory any more: put the newest one there", c->folder);
+    changes.level = shelf_level(c->shelf);
+    TRY(next_devices(old, &changes, now_ms(), INVENTORY_SPAN_MS, &text, &parts, err));
+    shelf_lend_parts(c->shelf, parts);
+    parts_unref(parts);
     int rc = ceremony_issue(c, buf_view(&text), roles, 1 + CEREMONY_ROOT_THRESHOLD, err);
     buf_done(&text);
-    return rc == 0 ? ceremony_status(c, &none, STATUS_SPAN_MS, err) : rc;
+    return rc == 0 ? ceremony_status(c, &after, STATUS_SPAN_MS, err) : rc;
 }

@@ -10,6 +10,7 @@
 #define ENFILADE_ORCHESTRATOR_CLI_CEREMONY_H
 
 #include "common/documents/shelf.h"
+#include "orchestrator/cli/document/next_devices.h"
 #include "orchestrator/cli/document/renew.h"
 #include <dirent.h>
 #include <limits.h>
@@ -17,6 +18,7 @@
 #define CEREMONY_ROOT_KEYS 3
 #define CEREMONY_ROOT_THRESHOLD 2
 #define DAY_MS (24ull * 3600 * 1000)
+#define INVENTORY_SPAN_MS (30 * DAY_MS)
 #define STATUS_SPAN_MS (3 * DAY_MS) /* renewed twice a day, it leaves days to mend what prevents that */
 
 struct ceremony {
@@ -43,15 +45,16 @@ bool ceremony_role(const struct ceremony *c, const struct note_key *key, char re
 /* Appends the signatures of these roles to text. ret_note is initialised here. */
 MUST_CHECK int ceremony_sign(const struct ceremony *c, struct bytes text, const char *const *roles, size_t role_count,
                              struct buf *ret_note, struct err *err);
-/* Puts a note under its own name ("policy-x.note") into DIR/config, the client's and all nodes' documents. */
+/* Puts a note under its own name ("policy-x.note") into DIR/config, the client's and all nodes' documents, after its
+ * parts. */
 MUST_CHECK int ceremony_publish(const struct ceremony *c, struct bytes note, struct err *err);
 /* Next status: makes, signs (with the root keys too: whatever its reader has missed, it is taken) and publishes it. It
  * follows the newest in any folder of documents here; without one it has to be the `first`. */
 MUST_CHECK int ceremony_status(struct ceremony *c, const struct renew_changes *changes, uint64_t span_ms,
                                struct err *err);
-/* Next inventory with this device (NULL: none), signed and published; then the status. The root keys sign too: a device
- * of `network init` may get its first TPM. */
-MUST_CHECK int ceremony_inventory(struct ceremony *c, const struct device *device, struct err *err);
+/* Next inventory, signed and published; then the status, compacted if devices may leave. The root keys sign too: a
+ * device of `network init` may get its first TPM. */
+MUST_CHECK int ceremony_inventory(struct ceremony *c, struct device_changes changes, struct err *err);
 /* Takes a note into the shelf. ret_held, borrowed from there, is what to publish: a policy's has the signatures of
  * owners that came before, too. */
 MUST_CHECK int ceremony_offer(struct ceremony *c, struct bytes note, const struct document **ret_held, struct err *err);

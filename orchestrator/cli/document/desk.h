@@ -3,7 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_CLI_DESK_H
 
 #include "common/documents/folder.h"
-#include "common/documents/shelf.h"
+#include "common/documents/shelf_parts.h"
 
 /* Puts what is of this type (DOCUMENT_NONE: everything signed) on the shelf as something that was accepted before,
  * oldest first. What the shelf refuses is left out: ret_left says why the last such one was, code 0 when none was (an
@@ -16,5 +16,11 @@ MUST_CHECK int desk_put(struct shelf *s, const struct folder *f, enum document_t
  * signed by the root role too and this one is not, it stays there as TYPE-step.note, for those who missed it
  * (shelf_step). */
 MUST_CHECK int desk_keep_step(const struct shelf *s, enum document_type type, const char *folder, struct err *err);
+/* Before a document is written to `path`: puts its parts beside that (parts_save), if it has any. */
+MUST_CHECK int desk_save_parts(struct parts *p, const char *path, struct err *err);
+/* The same for those that this note names, from the shelf (or NULL) and from beside the file `from` (or NULL). Parts
+ * that are nowhere are only warned of: the note may name what nodes have already, and must not be held up. */
+MUST_CHECK int desk_carry_parts(const struct shelf *s, struct bytes note, const char *from, const char *path,
+                                struct err *err);
 
 #endif

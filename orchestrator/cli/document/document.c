@@ -1,8 +1,10 @@
 /* document: enfilade document: sign, show and verify what people sign. */
 #include "common/documents/document.h"
 #include "common/base/clock.h"
+#include "common/documents/devices.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/document/bears.h"
+#include "orchestrator/cli/document/desk.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/cli/sound.h"
 #include <inttypes.h>
@@ -26,7 +28,8 @@ static const char help[] =
     "enfilade document renew FILE ...         the same document with the next version and new dates; --help tells "
     "more\n"
     "\n"
-    "A document is what it says: the text is checked before it is signed, and you sign what you can read.\n";
+    "A document is what it says: the text is checked before it is signed, and you sign what you can read.\n"
+    "The parts of a long inventory or status lie in the folder `parts` beside it; `sign` puts them beside OUT too.\n";
 
 /* The text of a note or a bare text. */
 static struct bytes text_of(struct bytes file)
@@ -243,6 +246,8 @@ static int sign_file(const char *in, const char *out, const char *key_path, cons
     if (rc == 0 && d->type == DOCUMENT_POLICY)
         rc = fit_network(d, in, config, err);
     if (rc == 0)
+        rc = desk_carry_parts(NULL, d->text, in, out, err);
+    if (rc == 0)
         rc = file_write(out, buf_view(&note), 0644, err);
     ed25519_key_free(key);
     document_unref(d);
@@ -269,6 +274,29 @@ static int sign(int argc, char **argv)
 
 /* ---- verify */
 
+/* The parts that these files name. */
+static int verify_parts(const struct shelf *s, const struct cli_list *files, struct err *err)
+{
+    for (size_t i = 0; i < files->count; i++) {
+        struct buf note;
+        struct document *d = NULL;
+        struct parts *named = NULL;
+        int rc = cli_read_note(files->at[i], &note, err);
+        if (rc == 0)
+            rc = parts_named(buf_view(&note), files->at[i], &named, err);
+        if (named != NULL && (rc = document_parse(text_of(buf_view(&note)), files->at[i], &d, err)) == 0) {
+            shelf_share_parts(s, d->parts);
+            rc = d->type == DOCUMENT_INVENTORY ? devices_check_distinct(d, NULL, err) : parts_need_all(d->parts, err);
+        }
+        document_unref(d);
+        parts_unref(named);
+        buf_done(&note);
+        if (rc != 0)
+            return err_wrap(err, rc, "%s", files->at[i]);
+    }
+    return 0;
+}
+
 static int verify(int argc, char **argv)
 {
     const char *config = NULL;
@@ -283,10 +311,11 @@ static int verify(int argc, char **argv)
         return cli_usage("document verify: name the files");
     if (cli_shelf_open(config, &words, &shelf, &err) != 0)
         return cli_fail(&err, false);
-    for (size_t i = 0; i < words.count; i++)
+    int rc = verify_parts(shelf.shelf, &words, &err);
+    for (size_t i = 0; rc == 0 && i < words.count; i++)
         printf("%s: ok\n", words.at[i]);
     cli_shelf_close(&shelf);
-    return EXIT_DONE;
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
 }
 
 int verb_document(int argc, char **argv)

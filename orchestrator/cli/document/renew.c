@@ -1,14 +1,17 @@
-/* renew: next versions of status and inventory. */
+/* renew: the next status. */
 #include "orchestrator/cli/document/renew.h"
+#include "common/documents/devices.h"
+#include "common/documents/shelf_parts.h"
 #include "common/documents/write.h"
 #include "common/factors/leaves.h"
 #include "common/walk/derive.h"
 #include "orchestrator/base/words.h"
+#include "orchestrator/cli/document/expired.h"
+#include "orchestrator/cli/document/next_revoked.h"
+#include "orchestrator/cli/pile.h"
 #include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
-
-#define DEVICES_MAX 4096
 
 struct filling {
     const struct shelf *shelf;
@@ -109,27 +112,10 @@ static void halt(struct status *s, struct halt h)
     s->halts[s->halt_count++] = h;
 }
 
-static void withdraw_older(void *arg, struct document *d)
-{
-    struct status *s = arg;
-    struct withdrawal *w = s->withdrawals, *end = w + s->withdrawal_count;
-    if (d->type != DOCUMENT_ENVELOPE || d->version == 1)
-        return;
-    while (w < end && (memcmp(w->envelope, d->envelope.id, sizeof(w->envelope)) != 0 ||
-                       memcmp(w->owner, d->envelope.owner, sizeof(w->owner)) != 0))
-        w++;
-    s->withdrawal_count += w == end;
-    memcpy(w->envelope, d->envelope.id, sizeof(w->envelope));
-    memcpy(w->owner, d->envelope.owner, sizeof(w->owner));
-    w->least_generation = d->version > w->least_generation ? d->version : w->least_generation;
-}
-
 static void apply(struct status *s, const struct renew_changes *c)
 {
     for (size_t i = 0; i < c->revoke_node_count; i++)
         revoke(s, REVOKED_NODE, c->revoke_nodes[i]);
-    for (size_t i = 0; i < c->revoke_device_count; i++)
-        revoke(s, REVOKED_DEVICE, c->revoke_devices[i]);
     for (size_t i = 0; i < c->revoke_hash_count; i++)
         revoke_hash(s, &c->revoke_hashes[i]);
     if (c->halt_network)
@@ -184,12 +170,16 @@ static void add_nodes(struct names *n)
         compare(n, n->last->halts[i].node);
 }
 
+static int add_device(void *arg, const struct device *d)
+{
+    struct names *n = arg;
+    add_name(n, d->id);
+    return buf_ok(&n->known) ? 0 : ERR_FULL;
+}
+
 static void add_devices(struct names *n)
 {
-    const struct document *inventory = shelf_find(n->f->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
-    for (size_t i = 0; inventory != NULL && i < inventory->inventory.count; i++)
-        add_name(n, inventory->inventory.devices[i].id);
-    compare_revoked(n, REVOKED_DEVICE);
+    (void)!devices_each(shelf_find(n->f->shelf, DOCUMENT_INVENTORY, BYTES_NONE), add_device, n, NULL);
 }
 
 static void add_policies(struct names *n)
@@ -205,6 +195,20 @@ static void add_policies(struct names *n)
         compare(n, n->last->halts[i].policy);
 }
 
+static int check_name(struct names n, const char *kind, void (*add)(struct names *n), struct err *err)
+{
+    buf_init(&n.known, 500);
+    add(&n);
+    if (!n.found)
+        err_set(err, ERR_NOT_FOUND, "the documents here name no %s '%.70s', but:%.*s%s", kind, n.wanted,
+                (int)n.known.len, (const char *)n.known.p,
+                !buf_ok(&n.known)  ? " and more"
+                : n.known.len == 0 ? " none"
+                                   : "");
+    buf_done(&n.known);
+    return n.found ? 0 : ERR_NOT_FOUND;
+}
+
 static int check_names(const struct filling *f, const struct status *last, const struct renew_changes *c,
                        struct err *err)
 {
@@ -213,52 +217,131 @@ static int check_names(const struct filling *f, const struct status *last, const
         size_t count;
         void (*add)(struct names *n);
     } rows[] = {{"node", c->revoke_nodes, c->revoke_node_count, add_nodes},
-                {"device", c->revoke_devices, c->revoke_device_count, add_devices},
                 {"node", c->halt_nodes, c->halt_node_count, add_nodes},
                 {"policy", c->halt_policies, c->halt_policy_count, add_policies}};
-    for (size_t r = 0; r < sizeof(rows) / sizeof(rows[0]); r++) {
-        for (size_t i = 0; i < rows[r].count; i++) {
-            struct names n = {.f = f, .last = last, .wanted = rows[r].names[i]};
-            buf_init(&n.known, 500);
-            rows[r].add(&n);
-            if (!n.found)
-                err_set(err, ERR_NOT_FOUND, "the documents here name no %s '%.70s', but:%.*s%s", rows[r].kind, n.wanted,
-                        (int)n.known.len, (const char *)n.known.p,
-                        !buf_ok(&n.known)  ? " and more"
-                        : n.known.len == 0 ? " none"
-                                           : "");
-            buf_done(&n.known);
-            if (!n.found)
-                return ERR_NOT_FOUND;
-        }
-    }
+    for (size_t r = 0; r < sizeof(rows) / sizeof(rows[0]); r++)
+        for (size_t i = 0; i < rows[r].count; i++)
+            TRY(check_name((struct names){.f = f, .last = last, .wanted = rows[r].names[i]}, rows[r].kind, rows[r].add,
+                           err));
     return 0;
 }
 
-/* Room for what was and what is added. */
+/* Room for what was and what is added. Devices and withdrawals are next_revoked's to fill in. */
 static int make_room(struct status *s, const struct status *old, const struct renew_changes *c)
 {
-    size_t revocations = old != NULL && !c->lift_revocations ? old->revocation_count : 0;
     size_t halts = old != NULL && !c->lift_halts ? old->halt_count : 0;
     s->documents = calloc(SHELF_POLICIES_MAX + 3, sizeof(*s->documents));
-    s->revocations = calloc(revocations + 3 * RENEW_CHANGES_MAX, sizeof(*s->revocations));
+    s->revocations = calloc(STATUS_LISTED_MAX + 2 * RENEW_CHANGES_MAX, sizeof(*s->revocations));
     s->halts = calloc(halts + 2 * RENEW_CHANGES_MAX + 1, sizeof(*s->halts));
-    if (s->documents == NULL || s->revocations == NULL || s->halts == NULL)
+    s->withdrawals = calloc(STATUS_LISTED_MAX, sizeof(*s->withdrawals));
+    if (s->documents == NULL || s->revocations == NULL || s->halts == NULL || s->withdrawals == NULL)
         return ERR_NOMEM;
-    if (revocations > 0)
-        memcpy(s->revocations, old->revocations, revocations * sizeof(*s->revocations));
+    for (size_t i = 0; old != NULL && !c->lift_revocations && i < old->revocation_count; i++)
+        if (old->revocations[i].kind != REVOKED_DEVICE)
+            s->revocations[s->revocation_count++] = old->revocations[i];
     if (halts > 0)
         memcpy(s->halts, old->halts, halts * sizeof(*s->halts));
-    s->revocation_count = revocations;
     s->halt_count = halts;
-    s->withdrawal_count = old != NULL ? old->withdrawal_count : 0;
-    s->withdrawals = calloc(s->withdrawal_count + SHELF_ENVELOPES_MAX, sizeof(*s->withdrawals));
-    if (s->withdrawals == NULL)
-        return ERR_NOMEM;
-    if (s->withdrawal_count > 0)
-        memcpy(s->withdrawals, old->withdrawals, s->withdrawal_count * sizeof(*s->withdrawals));
     return 0;
 }
+
+/* ---- devices and withdrawals */
+
+struct revoking {
+    const struct filling *f;
+    const struct renew_changes *changes;
+    const struct document *inventory;
+    struct row_set ids; /* of its parts */
+    struct next_revoked next;
+};
+
+static bool is_enrolled(const struct revoking *r, const char *id)
+{
+    struct device d;
+    return devices_in_index(r->inventory, &r->ids, id, &d);
+}
+
+/* A node knows a device's id by the inventory alone, and uses none that is older than the status says. */
+static bool drops_device(void *arg, const char *id)
+{
+    const struct revoking *r = arg;
+    return r->changes->lift_revocations || !is_enrolled(r, id);
+}
+
+/* No node opens an envelope that has expired. */
+static bool drops_withdrawal(void *arg, const struct withdrawal *w)
+{
+    static const struct expired nothing;
+    const struct renew_changes *c = ((const struct revoking *)arg)->changes;
+    return c->compacts && expired_generations(c->expired != NULL ? c->expired : &nothing, w);
+}
+
+static int check_compacting(const struct revoking *r, struct err *err)
+{
+    const struct status_entry *named = find_entry(r->f->status, &(struct status_entry){.type = DOCUMENT_INVENTORY});
+    if (r->inventory != NULL && named != NULL && status_entry_names(named, r->inventory))
+        return 0;
+    return err_set(err, ERR_DOCUMENTS, "the inventory in force is not here, and tells which revocations are over");
+}
+
+static int revoke_device(struct revoking *r, const char *id)
+{
+    static const struct status none;
+    if (!is_enrolled(r, id) && revoked_check_device(r->next.last, bytes_str(id), NULL) != ERR_REVOKED)
+        TRY(check_name((struct names){.f = r->f, .last = &none, .wanted = id}, "device", add_devices, r->next.err));
+    return next_revoked_device(&r->next, id);
+}
+
+static bool has_older(void *arg, const struct pile_card *c)
+{
+    (void)arg;
+    return c->generation > 1;
+}
+
+static int withdraw_older(void *arg, const struct pile_envelope *e, struct err *err)
+{
+    const struct document *d = e->document;
+    (void)err; /* next_revoked has it */
+    struct withdrawal w = {.least_generation = d->version};
+    memcpy(w.envelope, d->envelope.id, sizeof(w.envelope));
+    memcpy(w.owner, d->envelope.owner, sizeof(w.owner));
+    return next_revoked_withdraw(arg, &w);
+}
+
+static int revoke_all(struct revoking *r, const struct document *last, struct document *d, struct err *err)
+{
+    const struct renew_changes *c = r->changes;
+    const struct revoked_drops drops = {drops_device, drops_withdrawal, r, .moves = c->compacts};
+    struct bytes rows = c->revoke_rows;
+    struct device one;
+    if (c->compacts)
+        TRY(check_compacting(r, err));
+    if (c->compacts || c->revoke_device_count > 0 || rows.len > 0)
+        TRY(devices_index(r->inventory, NULL, &r->ids, err));
+    TRY(next_revoked_init(&r->next, last, c->compacts || c->lift_revocations ? &drops : NULL, &d->status, err));
+    for (size_t i = 0; i < c->revoke_device_count; i++)
+        TRY(revoke_device(r, c->revoke_devices[i]));
+    for (const struct part_row *row; (row = part_row_next(PART_DEVICES, &rows)) != NULL;) {
+        device_unpack(row, &one);
+        TRY(revoke_device(r, one.id));
+    }
+    if (c->withdraw_older)
+        TRY(pile_each_of(r->f->shelf, c->documents, has_older, withdraw_older, &r->next, err));
+    return next_revoked_parts(&r->next, &d->parts);
+}
+
+static int add_revoked(const struct filling *f, const struct renew_changes *changes, const struct document *last,
+                       struct document *d, struct err *err)
+{
+    struct revoking r = {.f = f, .changes = changes, .ids = {.column = DEVICE_ID}};
+    r.inventory = shelf_find(f->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    int rc = revoke_all(&r, last, d, err);
+    next_revoked_done(&r.next);
+    row_set_done(&r.ids);
+    return rc;
+}
+
+/* ---- levels */
 
 static unsigned higher(unsigned a, unsigned b)
 {
@@ -269,6 +352,8 @@ static unsigned higher(unsigned a, unsigned b)
 static unsigned level_of(const struct document *d)
 {
     unsigned level = d->type == DOCUMENT_POLICY ? higher(LEVEL_FIRST, d->policy.level) : LEVEL_FIRST;
+    if (d->parts != NULL)
+        level = higher(level, LEVEL_PARTS);
     for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.stage_count; i++) {
         level = higher(level, factors_level(&d->policy.stages[i].factors));
         if (d->policy.stages[i].shares != SHARES_ANYWHERE)
@@ -288,9 +373,13 @@ static int check_levels(const struct shelf *s, bool is_first, struct status *sta
         const struct document *d = shelf_find_hash(s, e->type, e->hash);
         unsigned level = d != NULL ? level_of(d) : LEVEL_FIRST;
         if (level > status->level && !is_first)
-            return err_set(
-                err, ERR_VERSION, "%s %s needs level %u: upgrade every node, then `document status --level %u`",
-                document_type_name(e->type), e->type == DOCUMENT_ROSTER ? "with profile 4" : e->name, level, level);
+            return err_set(err, ERR_VERSION,
+                           "%s %s needs level %u: upgrade every node, then `document status --level %u`",
+                           document_type_name(e->type),
+                           e->type == DOCUMENT_ROSTER      ? "with profile 4"
+                           : e->type == DOCUMENT_INVENTORY ? "with parts"
+                                                           : e->name,
+                           level, level);
         status->level = higher(level, status->level);
     }
     return 0;
@@ -320,71 +409,21 @@ int renew_status(const struct shelf *s, const struct renew_changes *changes, uin
     }
     if (rc == 0) {
         apply(&d.status, changes);
-        if (changes->withdraw_older)
-            shelf_each(s, withdraw_older, &d.status);
         d.status.level = changes->level != 0 ? changes->level : shelf_level(s);
         rc = last != NULL ? keep_named(&f, last, &d, err) : 0;
     }
     if (rc == 0)
         rc = check_levels(s, changes->first, &d.status, err);
     if (rc == 0)
+        rc = add_revoked(&f, changes, last, &d, err);
+    if (rc == 0)
         rc = f.full ? err_set(err, ERR_FULL, "too many policies; halt one and take its document away")
                     : document_write(&d, ret_text, err);
+    shelf_lend_parts(s, d.parts);
+    parts_unref(d.parts);
     free(d.status.documents);
     free(d.status.revocations);
     free(d.status.halts);
     free(d.status.withdrawals);
-    return rc;
-}
-
-/* ---- inventory */
-
-static bool fill_hash(uint8_t to[HASH_LEN], const uint8_t from[HASH_LEN])
-{
-    bool same = memcmp(to, from, HASH_LEN) == 0 || bytes_is_zero(BYTES(from, HASH_LEN));
-    bool empty = bytes_is_zero(BYTES(to, HASH_LEN));
-    if (empty)
-        memcpy(to, from, HASH_LEN);
-    return same || empty;
-}
-
-static int put_device(struct inventory *v, const struct device *device, struct err *err)
-{
-    for (size_t i = 0; i < v->count; i++) {
-        struct device *d = &v->devices[i];
-        if (strcmp(d->id, device->id) != 0)
-            continue;
-        bool ok = memcmp(d->key_hash, device->key_hash, HASH_LEN) == 0 && fill_hash(d->ak_hash, device->ak_hash) &&
-                  fill_hash(d->ek_hash, device->ek_hash);
-        return ok ? 0
-                  : err_set(err, ERR_DEVICE, "device %s is enrolled with other keys: an id is never taken over", d->id);
-    }
-    if (v->count == DEVICES_MAX)
-        return err_set(
-            err, ERR_FULL,
-            "the inventory is full: leave retired devices out, which the root role's threshold must sign too");
-    v->devices[v->count++] = *device;
-    return 0;
-}
-
-int renew_inventory(const char *network, const struct document *inventory, const struct device *device, uint64_t now_ms,
-                    uint64_t span_ms, struct buf *ret_text, struct err *err)
-{
-    size_t count = inventory != NULL ? inventory->inventory.count : 0;
-    struct document d = {.type = DOCUMENT_INVENTORY,
-                         .version = inventory != NULL ? inventory->version + 1 : 1,
-                         .issued_ms = now_ms / 1000 * 1000,
-                         .expires_ms = (now_ms + span_ms) / 1000 * 1000};
-    words_copy(d.network, sizeof(d.network), network);
-    d.inventory.devices = calloc(count + 1, sizeof(*d.inventory.devices));
-    if (d.inventory.devices == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
-    if (count > 0)
-        memcpy(d.inventory.devices, inventory->inventory.devices, count * sizeof(*d.inventory.devices));
-    d.inventory.count = count;
-    int rc = device != NULL ? put_device(&d.inventory, device, err) : 0;
-    if (rc == 0)
-        rc = document_write(&d, ret_text, err);
-    free(d.inventory.devices);
     return rc;
 }

@@ -177,6 +177,7 @@ static int write_next(const struct given *g, struct desk *k, const struct docume
             "%s stays as it is: the next version needs the signature of %.*s too. Give their --key as well, or "
             "collect what is signed so far with --out",
             g->file, (int)missing->len, (const char *)missing->p);
+    TRY(desk_carry_parts(k->shelf, note, g->file, out, err));
     if (missing->len > 0) {
         fprintf(stderr, "enfilade: %s still needs the signature of %.*s: `enfilade document sign` adds it\n", out,
                 (int)missing->len, (const char *)missing->p);

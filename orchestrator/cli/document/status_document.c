@@ -2,6 +2,8 @@
 #include "common/factors/approvals.h"
 #include "orchestrator/cli/document/ceremony.h"
 #include "orchestrator/cli/document/desk.h"
+#include "orchestrator/cli/document/device_table.h"
+#include "orchestrator/cli/document/expired.h"
 #include "orchestrator/cli/document/raise.h"
 #include "orchestrator/cli/document/signing.h"
 #include "proto/level.h"
@@ -24,12 +26,20 @@ static const char help[] =
     "\n"
     "  --expires SPAN           default 3d: renew it twice a day, and there are days to mend what prevents that\n"
     "  --revoke-node NAME, --revoke-device ID, --halt-node NAME, --halt-policy NAME   each several times\n"
+    "  --revoke-devices TABLE   any number: an id a line, or rows of `enfilade device list`\n"
     "  --revoke-approver NAME, --revoke-standing HASH   likewise; `enfilade approve show` tells the hash\n"
     "  --halt-network\n"
     "  --withdraw-older         of each envelope that is here, all earlier generations: nobody opens them again\n"
     "  --lift-halts, --lift-revocations    drop all of them; the root threshold must sign too: give --root-key, or "
     "add\n"
     "                                      the signatures with `document sign`. With --network it always signs\n"
+    "  --compact                drop what stops nobody: revocations of devices that have left the inventory "
+    "(`enfilade\n"
+    "                           device compact`); at level 2 also move a long text into parts. The root threshold "
+    "signs\n"
+    "  --issued DIR             with --compact: EVERY envelope that was sealed or renewed. A withdrawal is dropped "
+    "when\n"
+    "                           each generation that it withdraws is there, and has expired\n"
     "  --level N                raise the network's level, for good; refused unless every node answers and reads it\n"
     "  --first                  begin anew: version 1, without what was revoked and halted before\n"
     "\n"
@@ -41,7 +51,7 @@ static const char help[] =
     "Running nodes take it by themselves, from their own folder or a configuration server.\n";
 
 struct given {
-    const char *network, *config, *key, *name, *out, *expires, *level;
+    const char *network, *config, *key, *name, *out, *expires, *level, *table, *issued;
     struct cli_list root_keys, root_names, approvers, standings;
     struct renew_changes changes;
 };
@@ -210,6 +220,8 @@ static int sign_status(const struct given *g, struct shelf *s, const char *docum
     if (rc == 0 && is_among(g->out, documents))
         rc = desk_keep_step(s, DOCUMENT_STATUS, documents, err);
     if (rc == 0)
+        rc = desk_carry_parts(s, buf_view(&note), NULL, g->out, err);
+    if (rc == 0)
         rc = file_write(g->out, buf_view(&note), 0644, err);
     buf_done(&note);
     return rc;
@@ -225,6 +237,7 @@ static int by_config(struct given *g, uint64_t span_ms, struct err *err)
         rc = check_new(shelf.shelf, &left, err);
     if (rc == 0)
         rc = find_hashes(g, shelf.shelf, err);
+    g->changes.documents = shelf.config->documents;
     if (rc == 0)
         rc = sign_status(g, shelf.shelf, shelf.config->documents, span_ms, err);
     cli_shelf_close(&shelf);
@@ -244,6 +257,24 @@ static int by_network(struct given *g, uint64_t span_ms, struct err *err)
     return rc;
 }
 
+static int read_and_sign(struct given *g, uint64_t span_ms, struct err *err)
+{
+    struct buf rows = {0};
+    struct expired expired = {.records = {0}};
+    size_t count;
+    int rc = g->table != NULL ? device_table_read(g->table, false, &rows, &count, err) : 0;
+    if (rc == 0 && g->issued != NULL)
+        rc = expired_read(&expired, g->issued, DOCUMENT_ENVELOPE, now_ms(), err);
+    g->changes.revoke_rows = buf_view(&rows);
+    g->changes.expired = &expired;
+    if (rc == 0)
+        rc = g->network != NULL ? by_network(g, span_ms, err) : by_config(g, span_ms, err);
+    g->changes.expired = NULL;
+    expired_done(&expired);
+    buf_done(&rows);
+    return rc;
+}
+
 int document_status(int argc, char **argv)
 {
     struct given g = {.expires = "3d"};
@@ -260,6 +291,9 @@ int document_status(int argc, char **argv)
                                          {"root-name", NULL, NULL, &g.root_names},
                                          {"revoke-node", NULL, NULL, &nodes},
                                          {"revoke-device", NULL, NULL, &devices},
+                                         {"revoke-devices", &g.table, NULL, NULL},
+                                         {"compact", NULL, &c->compacts, NULL},
+                                         {"issued", &g.issued, NULL, NULL},
                                          {"revoke-approver", NULL, NULL, &g.approvers},
                                          {"revoke-standing", NULL, NULL, &g.standings},
                                          {"halt-node", NULL, NULL, &halt_nodes},
@@ -274,6 +308,8 @@ int document_status(int argc, char **argv)
         return exit_code;
     if (words.count != 0 || (g.network == NULL && (g.key == NULL || g.name == NULL || g.out == NULL)))
         return cli_usage("document status: --network, or --key, --name and --out");
+    if (g.issued != NULL && !c->compacts)
+        return cli_usage("document status: --issued goes with --compact");
     c->revoke_node_count = copy_list(c->revoke_nodes, &nodes);
     c->revoke_device_count = copy_list(c->revoke_devices, &devices);
     c->halt_node_count = copy_list(c->halt_nodes, &halt_nodes);
@@ -287,6 +323,6 @@ int document_status(int argc, char **argv)
     if (rc == 0)
         rc = cli_span(g.expires, "expires", &span_ms, &err);
     if (rc == 0)
-        rc = g.network != NULL ? by_network(&g, span_ms, &err) : by_config(&g, span_ms, &err);
+        rc = read_and_sign(&g, span_ms, &err);
     return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
 }

@@ -1,7 +1,11 @@
 /* network: enfilade network: init, status and publish. */
+#include "common/documents/devices.h"
 #include "common/documents/folder.h"
+#include "common/documents/shelf_parts.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/document/ceremony.h"
+#include <stdlib.h>
+#include <string.h>
 
 static const char help[] =
     "enfilade network init DIR ...           make the keys, documents and configuration of a whole network\n"
@@ -49,8 +53,13 @@ static int take_file(struct ceremony *c, const char *path, struct buf *ret, stru
     int rc = cli_read_note(path, ret, err);
     if (rc == 0)
         rc = document_peek(buf_view(ret), &claim, err);
+    if (rc == 0 && (claim.type == DOCUMENT_INVENTORY || claim.type == DOCUMENT_STATUS))
+        shelf_look_beside(c->shelf, path);
     if (rc == 0 && claim.type != DOCUMENT_CHAIN)
         rc = offer_newer(c, &claim, buf_view(ret), &held, err);
+    if (rc == 0 && held != NULL)
+        rc = held->type == DOCUMENT_INVENTORY ? devices_check_distinct(held, NULL, err)
+                                              : parts_need_all(held->parts, err);
     if (rc == 0 && held != NULL) {
         buf_done(ret);
         buf_init(ret, NOTE_MAX);
@@ -85,39 +94,55 @@ static int check_folder(const struct ceremony *c, struct err *err)
 }
 
 /* All of them or none. */
-static int publish_files(struct ceremony *c, const struct cli_list *files, struct buf *notes, struct err *err)
+static int publish_files(struct ceremony *c, char **files, size_t count, struct buf *notes, struct err *err)
 {
-    for (size_t i = 0; i < files->count; i++)
-        TRY(take_file(c, files->at[i], &notes[i], err));
+    for (size_t i = 0; i < count; i++)
+        TRY(take_file(c, files[i], &notes[i], err));
     TRY(check_folder(c, err));
-    for (size_t i = 0; i < files->count; i++) {
+    for (size_t i = 0; i < count; i++) {
         struct document_claim claim;
         TRY(document_peek(buf_view(&notes[i]), &claim, err));
-        TRY(check_holds(c->shelf, &claim, files->at[i], err));
+        TRY(check_holds(c->shelf, &claim, files[i], err));
     }
-    for (size_t i = 0; i < files->count; i++)
+    for (size_t i = 0; i < count; i++)
         TRY(ceremony_publish(c, buf_view(&notes[i]), err));
     return 0;
 }
 
+/* There may be more than a cli_list holds: they are moved to the front of argv. Returns as cli_parse does. */
+static int take_words(int argc, char **argv, size_t *ret_count)
+{
+    bool only_words = false;
+    *ret_count = 0;
+    for (int i = 0; i < argc; i++) {
+        struct cli_list word = {.count = only_words};
+        int exit_code = only_words ? CLI_GO : cli_parse(1, &argv[i], NULL, 0, help, &word);
+        if (exit_code != CLI_GO)
+            return exit_code;
+        only_words = only_words || strcmp(argv[i], "--") == 0;
+        if (word.count > 0)
+            argv[(*ret_count)++] = argv[i];
+    }
+    return CLI_GO;
+}
+
 static int network_publish(int argc, char **argv)
 {
-    struct cli_list words = {.count = 0}, files = words;
-    struct buf notes[CLI_LIST_MAX] = {{0}};
     struct err err = {0};
-    struct ceremony c;
-    int exit_code = cli_parse(argc, argv, NULL, 0, help, &words);
+    struct ceremony c = {.shelf = NULL};
+    size_t count;
+    int exit_code = take_words(argc, argv, &count);
     if (exit_code != CLI_GO)
         return exit_code;
-    if (words.count < 2)
+    if (count < 2)
         return cli_usage("network publish: name the network's folder and files");
-    for (size_t i = 1; i < words.count; i++)
-        files.at[files.count++] = words.at[i];
-    int rc = ceremony_open(words.at[0], &c, &err);
+    struct buf *notes = calloc(count, sizeof(*notes));
+    int rc = notes != NULL ? ceremony_open(argv[0], &c, &err) : err_set(&err, ERR_NOMEM, "out of memory");
     if (rc == 0)
-        rc = publish_files(&c, &files, notes, &err);
-    for (size_t i = 0; i < files.count; i++)
+        rc = publish_files(&c, argv + 1, count - 1, notes, &err);
+    for (size_t i = 0; notes != NULL && i < count; i++)
         buf_done(&notes[i]);
+    free(notes);
     ceremony_close(&c);
     return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
 }

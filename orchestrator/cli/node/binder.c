@@ -74,7 +74,9 @@ int binder_put(const struct binder *b, const struct document *d, const char *fol
         if (lies_in(b->files.at[i], folder) &&
             bytes_equal(buf_view(&b->files.at[i]->note), d->note))
             return 0;
-    return file_write(place_of(b, d, folder).text, d->note, 0644, err);
+    struct path place = place_of(b, d, folder);
+    TRY(desk_carry_parts(b->shelf, d->note, NULL, place.text, err));
+    return file_write(place.text, d->note, 0644, err);
 }
 
 struct saving {

@@ -1,5 +1,6 @@
 /* lint_factors: what a workload must have to get through, and whose approval. */
 #include "common/admission/guest.h"
+#include "common/documents/devices.h"
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
@@ -222,13 +223,17 @@ static void tell_networks(const struct network_terms *t, struct remarks *r)
     }
 }
 
-static void tell_patterns(const struct inventory *all, const struct device_name_terms *t, struct remarks *r)
+static int fits_pattern(void *pattern, const struct device *d)
+{
+    return device_pattern_matches(pattern, d->id);
+}
+
+static void tell_patterns(const struct document *inventory, const struct device_name_terms *t, struct remarks *r)
 {
     for (const struct device_pattern *p = t->patterns; p < t->patterns + t->count; p++) {
         struct phrase pattern = {""};
-        bool fits = false;
-        for (size_t i = 0; i < all->count && !fits; i++)
-            fits = device_pattern_matches(p, all->devices[i].id);
+        bool fits =
+            devices_each(inventory, fits_pattern, (void *)p, NULL) != 0; /* or may, in a part that is not here */
         phrase_add(&pattern, "", "%s%s%s", p->head, p->has_star ? "*" : "", p->tail);
         if (!fits)
             remarks_warn(r, TOPIC_FACTORS, "no-device", pattern.text, "no device of the inventory fits %s",
@@ -252,7 +257,7 @@ static void tell_tree(const struct scene *s, const struct factor *f, struct rema
     if (f->type == &network_factor)
         tell_networks(f->terms, r);
     if (f->type == &device_name_factor && s->inventory != NULL)
-        tell_patterns(&s->inventory->inventory, f->terms, r);
+        tell_patterns(s->inventory, f->terms, r);
 }
 
 static void tell_person(const struct scene *s, const struct approver *who, struct remarks *r)
@@ -262,7 +267,7 @@ static void tell_person(const struct scene *s, const struct approver *who, struc
                      "approver %s is revoked: fewer can approve than it seems", who->key.name);
     /* A mistyped id would let a person approve their own request. */
     for (size_t i = 0; s->inventory != NULL && i < who->device_count; i++)
-        if (inventory_find(s->inventory, bytes_str(who->devices[i])) == NULL)
+        if (devices_by_id(s->inventory, bytes_str(who->devices[i]), &(struct device){.id = ""}, NULL) == ERR_NOT_FOUND)
             remarks_warn(r, TOPIC_FACTORS, "no-device", who->devices[i],
                          "approver %s's own device %s is not in the inventory", who->key.name, who->devices[i]);
 }

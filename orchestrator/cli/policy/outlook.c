@@ -1,6 +1,7 @@
 /* outlook: the judges, with the facts that a workload has of itself. */
 #include "orchestrator/cli/policy/outlook.h"
 #include "common/base/rng.h"
+#include "common/documents/devices.h"
 #include "common/evidence/match.h"
 #include "common/factors/approvals.h"
 #include "common/factors/evidence.h"
@@ -17,6 +18,7 @@ struct self {
     struct appraise_facts facts;
     struct presented shown;
     struct err unmade; /* why an attester failed */
+    struct device device;
 };
 
 static void find_device(struct enf *e, struct self *s)
@@ -26,8 +28,8 @@ static void find_device(struct enf *e, struct self *s)
     const struct document *inventory = shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE);
     struct buf der = {.p = NULL};
     if (!depot_is_guest(e->depot) && identity_cert_load(e->config->device_certificate, &der, NULL) == 0 &&
-        identity_cert_key_hash(buf_view(&der), s->key) == 0 && inventory != NULL)
-        s->facts.device = inventory_find_key(inventory, s->key);
+        identity_cert_key_hash(buf_view(&der), s->key) == 0 && devices_by_key(inventory, s->key, &s->device, NULL) == 0)
+        s->facts.device = &s->device;
     for (size_t i = 0; der.len > 0 && i < root->root.device_ca_count && s->facts.device_ca == NULL; i++) {
         struct bytes ca = BYTES(root->root.device_cas[i].der, root->root.device_cas[i].len);
         sha256(ca, s->ca);

@@ -2,6 +2,7 @@
 #include "orchestrator/cli/policy/scene.h"
 #include "common/base/clock.h"
 #include "common/base/plain.h"
+#include "common/documents/parts_files.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/network/spec.h"
 #include "orchestrator/cli/network/template.h"
@@ -227,6 +228,7 @@ static int add_file(struct scene *s, const struct folder_file *file, struct err 
     if (note_text(buf_view(&file->note), &text, NULL) != 0)
         text = buf_view(&file->note);
     TRY(document_parse(text, file->path, &d, err));
+    parts_look_beside(d->parts, file->path);
     keep(s, d);
     document_unref(d);
     return 0;

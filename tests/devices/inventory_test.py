@@ -1,19 +1,18 @@
 #!/usr/bin/python3
-# inventory: a workload opens without a long inventory, and fetches it only for a node that lacks it.
+# inventory: at level 1 a workload opens without a long inventory, and fetches it only for a node that lacks it.
 import os
 import pathlib
 import re
-import resource
-import statistics
 import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
+import fleet
 import small
 import world
 
-DEVICES, ROUNDS = 4000, int(sys.argv.pop(1))
+DEVICES = 4000
 
 
 class Inventory(unittest.TestCase):
@@ -65,23 +64,9 @@ class Inventory(unittest.TestCase):
             file.write_text(file.read_text().replace("devices:", "devices: ["))
         self.opens(w)
 
-    @unittest.skipIf(ROUNDS == 0, "a measurement")
-    def test_cost(self):
-        nets = self.network("one"), self.network("many")
-        self.enrol(nets[1], DEVICES)
-        for w in nets:
-            w.localnet("start")
-            self.opens(w)
-        spent = [], []
-        for _ in range(ROUNDS):
-            for w, seconds in zip(nets, spent):
-                before = resource.getrusage(resource.RUSAGE_CHILDREN)
-                self.assertEqual(w.enfilade("open", "unlock").code, 0)
-                after = resource.getrusage(resource.RUSAGE_CHILDREN)
-                seconds.append(after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime)
-        one, many = map(statistics.median, spent)
-        print(f"a cold open, processor time of the client:\n"
-              f"{1000 * one:.0f} ms with 1 device, {1000 * many:.0f} ms with {DEVICES + 1}: {many / one:.2f}")
+        done = w.enfilade("device", "enroll", "many", fleet.table(w, 100)[1], "--network", w.net, config=None)
+        self.assertNotEqual(done.code, 0)
+        self.assertIn("`enfilade document status --level 2`", done.err)
 
 
 if __name__ == "__main__":

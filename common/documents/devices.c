@@ -1,0 +1,204 @@
+/* devices: looks into an inventory's text, then into its parts. */
+#include "common/documents/devices.h"
+#include <string.h>
+
+#define FOUND 1 /* ends a search */
+
+/* ---- rows */
+
+static struct bytes unless_zero(const uint8_t hash[HASH_LEN])
+{
+    return bytes_is_zero(BYTES(hash, HASH_LEN)) ? BYTES_NONE : BYTES(hash, HASH_LEN);
+}
+
+void device_pack(const struct device *d, struct buf *out)
+{
+    const struct bytes values[PART_COLUMNS_MAX] = {[DEVICE_KEY] = BYTES_OF(d->key_hash),
+                                                   [DEVICE_ID] = bytes_str(d->id),
+                                                   [DEVICE_AK] = unless_zero(d->ak_hash),
+                                                   [DEVICE_EK] = unless_zero(d->ek_hash),
+                                                   [DEVICE_CHIP] = BYTES(d->chip_id, d->chip_id_len)};
+    part_row_pack(PART_DEVICES, values, out);
+}
+
+static size_t copy_value(const struct part_row *row, unsigned column, void *ret)
+{
+    struct bytes value = part_row_value(row, column);
+    memcpy(ret, value.p, value.len);
+    return value.len;
+}
+
+void device_unpack(const struct part_row *row, struct device *ret)
+{
+    *ret = (struct device){.chip_id_len = 0};
+    (void)copy_value(row, DEVICE_KEY, ret->key_hash);
+    (void)copy_value(row, DEVICE_ID, ret->id);
+    (void)copy_value(row, DEVICE_AK, ret->ak_hash);
+    (void)copy_value(row, DEVICE_EK, ret->ek_hash);
+    ret->chip_id_len = copy_value(row, DEVICE_CHIP, ret->chip_id);
+}
+
+/* ---- finding */
+
+int devices_by_key(const struct document *inventory, const uint8_t key_hash[HASH_LEN], struct device *ret,
+                   struct err *err)
+{
+    const struct bytes values[PART_COLUMNS_MAX] = {[DEVICE_KEY] = BYTES(key_hash, HASH_LEN)};
+    const struct part_row *row = NULL;
+    if (inventory == NULL)
+        return ERR_NOT_FOUND;
+    const struct device *listed = inventory_find_key(inventory, key_hash);
+    if (listed != NULL) {
+        *ret = *listed;
+        return 0;
+    }
+    TRY(parts_find(inventory->parts, part_place(PART_DEVICES, values[DEVICE_KEY]), values, &row, err));
+    if (row == NULL)
+        return ERR_NOT_FOUND;
+    device_unpack(row, ret);
+    return 0;
+}
+
+struct search {
+    struct bytes id;
+    struct device *ret;
+};
+
+static int match_id(void *arg, const struct part_row *row)
+{
+    const struct search *s = arg;
+    if (bytes_compare(part_row_value(row, DEVICE_ID), s->id) != 0)
+        return 0;
+    device_unpack(row, s->ret);
+    return FOUND;
+}
+
+int devices_by_id(const struct document *inventory, struct bytes id, struct device *ret, struct err *err)
+{
+    struct search s = {id, ret};
+    if (inventory == NULL)
+        return ERR_NOT_FOUND;
+    const struct device *listed = inventory_find(inventory, id);
+    if (listed != NULL) {
+        *ret = *listed;
+        return 0;
+    }
+    int rc = parts_each(inventory->parts, NULL, match_id, &s, err);
+    return rc == FOUND ? 0 : rc == 0 ? ERR_NOT_FOUND : rc;
+}
+
+static int add_to_index(void *arg, const struct part_row *row)
+{
+    return row_set_add(arg, row) == ERR_NOMEM ? ERR_NOMEM : 0; /* twins are devices_check_distinct's business */
+}
+
+int devices_index(const struct document *inventory, const struct document *other, struct row_set *ids, struct err *err)
+{
+    if (inventory == NULL)
+        return 0;
+    int rc = parts_each(inventory->parts, other != NULL ? other->parts : NULL, add_to_index, ids, err);
+    return rc == ERR_NOMEM ? err_set(err, rc, "out of memory") : rc;
+}
+
+bool devices_in_index(const struct document *inventory, const struct row_set *ids, const char *id, struct device *ret)
+{
+    const struct part_row *row = row_set_find(ids, bytes_str(id));
+    const struct device *listed = row == NULL && inventory != NULL ? inventory_find(inventory, bytes_str(id)) : NULL;
+    if (row != NULL)
+        device_unpack(row, ret);
+    if (listed != NULL)
+        *ret = *listed;
+    return row != NULL || listed != NULL;
+}
+
+struct showing {
+    devices_visit visit;
+    void *arg;
+};
+
+static int show(void *arg, const struct part_row *row)
+{
+    const struct showing *s = arg;
+    struct device d;
+    device_unpack(row, &d);
+    return s->visit(s->arg, &d);
+}
+
+int devices_each_changed(const struct document *inventory, const struct document *other, devices_visit visit, void *arg,
+                         struct err *err)
+{
+    struct showing s = {visit, arg};
+    if (inventory == NULL)
+        return 0;
+    for (size_t i = 0; i < inventory->inventory.count; i++)
+        TRY(visit(arg, &inventory->inventory.devices[i]));
+    return parts_each(inventory->parts, other != NULL ? other->parts : NULL, show, &s, err);
+}
+
+int devices_each(const struct document *inventory, devices_visit visit, void *arg, struct err *err)
+{
+    return devices_each_changed(inventory, NULL, visit, arg, err);
+}
+
+/* ---- each value once */
+
+struct comparing {
+    struct row_set changed;
+    struct err *err;
+};
+
+static int refuse_twins(const struct comparing *c, const struct part_row *a, const struct part_row *b)
+{
+    static const char *const names[DEVICE_COLUMNS] = {"key", "id", "ak", "ek", "chip"};
+    struct bytes x = part_row_value(a, DEVICE_ID), y = part_row_value(b, DEVICE_ID);
+    if (c->changed.column == DEVICE_ID)
+        return err_set(c->err, ERR_FORMAT, "two devices have the id %.*s; an id is never taken over", (int)x.len,
+                       (const char *)x.p);
+    return err_set(c->err, ERR_FORMAT, "devices %.*s and %.*s have the same %s", (int)x.len, (const char *)x.p,
+                   (int)y.len, (const char *)y.p, names[c->changed.column]);
+}
+
+static int look_for_twin(const struct comparing *c, const struct part_row *row)
+{
+    const struct part_row *twin = row_set_find(&c->changed, part_row_value(row, c->changed.column));
+    return twin != NULL ? refuse_twins(c, twin, row) : 0;
+}
+
+static int add_changed(void *arg, const struct part_row *row)
+{
+    struct comparing *c = arg;
+    int rc = row_set_add(&c->changed, row);
+    return rc == ERR_EQUIVOCATION ? look_for_twin(c, row) : rc != 0 ? err_set(c->err, rc, "out of memory") : 0;
+}
+
+/* A table of the few rows that changed, and one pass over the packed others: nothing is kept between two versions. */
+static int check_column(struct comparing *c, struct bytes listed, struct parts *p, struct parts *checked)
+{
+    for (const struct part_row *row; (row = part_row_next(PART_DEVICES, &listed)) != NULL;)
+        TRY(add_changed(c, row));
+    TRY(parts_each(p, checked, add_changed, c, c->err));
+    for (unsigned i = 0; i < p->count && c->changed.count > 0; i++)
+        for (size_t k = 0, count = parts_have_in_common(p, checked, i) ? p->at[i]->count : 0; k < count; k++)
+            TRY(look_for_twin(c, part_row(p->at[i], k)));
+    return 0;
+}
+
+int devices_check_distinct(const struct document *inventory, const struct document *checked, struct err *err)
+{
+    struct parts *known = checked != NULL && parts_is_whole(checked->parts) ? checked->parts : NULL;
+    struct buf listed;
+    if (inventory->parts == NULL) /* its parser has seen to it */
+        return 0;
+    TRY(parts_need_all(inventory->parts, err));
+    buf_init(&listed, (size_t)INVENTORY_LISTED_MAX * sizeof(struct device));
+    for (size_t i = 0; i < inventory->inventory.count; i++)
+        device_pack(&inventory->inventory.devices[i], &listed);
+    int rc = buf_ok(&listed) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    for (unsigned column = 0; rc == 0 && column < DEVICE_COLUMNS; column++) {
+        struct comparing c = {.changed = {.column = column}, .err = err};
+        rc = check_column(&c, buf_view(&listed), inventory->parts, known);
+        row_set_done(&c.changed);
+    }
+    buf_done(&listed);
+    return rc;
+}

@@ -1,0 +1,322 @@
+/* parts: an index, and the parts that it names. */
+#include "common/documents/parts.h"
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define INDEX_LINE_LEN (2u * HASH_LEN + 1u)
+
+/* ---- folders */
+
+void parts_folders_add(struct parts_folders *f, struct bytes folder)
+{
+    for (size_t i = 0; i < PARTS_FOLDERS_MAX; i++)
+        if (f->at[i] != NULL && bytes_is(folder, f->at[i]))
+            return;
+    free(f->at[f->next]);
+    f->at[f->next] = strndup((const char *)folder.p, folder.len); /* without memory nothing is found there */
+    f->next = (f->next + 1) % PARTS_FOLDERS_MAX;
+}
+
+void parts_folders_done(struct parts_folders *f)
+{
+    for (size_t i = 0; i < PARTS_FOLDERS_MAX; i++)
+        free(f->at[i]);
+}
+
+struct bytes parts_folder_of(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash == NULL ? bytes_str(".") : BYTES(path, slash == path ? 1 : (size_t)(slash - path));
+}
+
+/* ---- life */
+
+int parts_new(enum part_list list, const uint8_t hash[HASH_LEN], struct parts **ret)
+{
+    struct parts *p = calloc(1, sizeof(*p));
+    if (p == NULL)
+        return ERR_NOMEM;
+    p->list = list;
+    p->refs = 1;
+    memcpy(p->hash, hash, HASH_LEN);
+    *ret = p;
+    return 0;
+}
+
+static bool begins_with(struct bytes text, const char *first)
+{
+    return text.len >= strlen(first) && memcmp(text.p, first, strlen(first)) == 0;
+}
+
+int parts_named(struct bytes text, const char *source, struct parts **ret, struct err *err)
+{
+    const size_t head = strlen(PARTS_LINE);
+    bool is_inventory = begins_with(text, "enfilade: inventory/v1\n"), is_named = false;
+    struct cursor c = {text};
+    struct bytes line;
+    uint8_t hash[HASH_LEN];
+    *ret = NULL;
+    if (!is_inventory && !begins_with(text, "enfilade: status/v1\n"))
+        return 0;
+    for (size_t number = 1; cursor_line(&c, &line) == 0; number++) {
+        if (!begins_with(line, PARTS_LINE))
+            continue;
+        if (is_named || hex_decode(BYTES(line.p + head, line.len - head), hash, HASH_LEN) != 0)
+            return err_set(err, ERR_FORMAT, "%s: line %zu: " PARTS_LINE "needs 64 hex digits, and stands once", source,
+                           number);
+        is_named = true;
+    }
+    if (is_named && parts_new(is_inventory ? PART_DEVICES : PART_REVOKED, hash, ret) != 0)
+        return err_set(err, ERR_NOMEM, "%s: out of memory", source);
+    return 0;
+}
+
+struct parts *parts_ref(struct parts *p)
+{
+    p->refs++;
+    return p;
+}
+
+void parts_unref(struct parts *p)
+{
+    if (p == NULL || --p->refs > 0)
+        return;
+    for (unsigned i = 0; i < p->count; i++)
+        part_unref(p->at[i]);
+    parts_folders_done(&p->folders);
+    free(p->hashes);
+    free(p->at);
+    free(p);
+}
+
+/* ---- gathering */
+
+bool parts_is_text(struct bytes text)
+{
+    return begins_with(text, PARTS_FIRST_LINE) || begins_with(text, PART_FIRST_LINE);
+}
+
+/* For so many parts; they count once p->count says so. */
+static bool make_room(struct parts *p, size_t count)
+{
+    free(p->hashes);
+    free(p->at);
+    p->hashes = calloc(count, sizeof(*p->hashes));
+    p->at = calloc(count, sizeof(*p->at));
+    return p->hashes != NULL && p->at != NULL;
+}
+
+static int take_index(struct parts *p, struct bytes text, const char *source, struct err *err)
+{
+    const size_t head = strlen(PARTS_FIRST_LINE);
+    size_t count = begins_with(text, PARTS_FIRST_LINE) ? (text.len - head) / INDEX_LINE_LEN : 0;
+    if (count == 0 || count > PARTS_MAX || text.len != head + count * INDEX_LINE_LEN)
+        return err_set(err, ERR_FORMAT, "%s: not an index of 1 to %u parts", source, PARTS_MAX);
+    if (!make_room(p, count))
+        return err_set(err, ERR_NOMEM, "%s: out of memory", source);
+    for (size_t i = 0; i < count; i++) {
+        const uint8_t *line = text.p + head + i * INDEX_LINE_LEN;
+        if (line[INDEX_LINE_LEN - 1] != '\n' ||
+            hex_decode(BYTES(line, INDEX_LINE_LEN - 1), p->hashes[i], HASH_LEN) != 0)
+            return err_set(err, ERR_FORMAT, "%s: line %zu: not a hash", source, i + 2);
+    }
+    p->count = (unsigned)count;
+    return 0;
+}
+
+static bool hold(struct parts *p, struct part *part)
+{
+    if (p->row_count + part->count > PARTS_ROWS_MAX)
+        return false;
+    p->at[part->number] = part_ref(part);
+    p->row_count += part->count;
+    p->held++;
+    return true;
+}
+
+int parts_take(struct parts *p, struct bytes text, const char *source, struct err *err)
+{
+    uint8_t hash[HASH_LEN];
+    enum part_list list;
+    unsigned number, of;
+    struct part *part = NULL;
+    sha256(text, hash);
+    if (p->count == 0 && memcmp(hash, p->hash, HASH_LEN) == 0)
+        return take_index(p, text, source, err);
+    if (part_peek(text, &list, &number, &of) != 0 || list != p->list || of != p->count || p->at[number] != NULL ||
+        memcmp(hash, p->hashes[number], HASH_LEN) != 0)
+        return err_set(err, ERR_NOT_FOUND, "%s: not one of the parts that are missing", source);
+    TRY(part_parse(text, source, &part, err));
+    bool fits = hold(p, part);
+    part_unref(part);
+    return fits ? 0 : err_set(err, ERR_FULL, "%s: more than %u rows in all parts", source, PARTS_ROWS_MAX);
+}
+
+bool parts_have_in_common(const struct parts *p, const struct parts *other, unsigned number)
+{
+    return other != NULL && other->list == p->list && other->count == p->count &&
+           memcmp(other->hashes[number], p->hashes[number], HASH_LEN) == 0;
+}
+
+void parts_share(struct parts *p, const struct parts *from)
+{
+    if (from == NULL || from->count == 0)
+        return;
+    if (p->count == 0 && memcmp(p->hash, from->hash, HASH_LEN) == 0 && make_room(p, from->count)) {
+        memcpy(p->hashes, from->hashes, from->count * sizeof(*p->hashes));
+        p->count = from->count;
+    }
+    for (unsigned i = 0; i < p->count; i++)
+        if (p->at[i] == NULL && parts_have_in_common(p, from, i) && from->at[i] != NULL)
+            (void)hold(p, from->at[i]); /* one too many stays missing, and is refused when it comes */
+}
+
+bool parts_is_whole(const struct parts *p)
+{
+    return p == NULL || (p->count > 0 && p->held == p->count);
+}
+
+size_t parts_missing(const struct parts *p, const uint8_t **ret, size_t max)
+{
+    size_t count = 0;
+    if (p->count == 0 && max > 0)
+        ret[count++] = p->hash;
+    for (unsigned i = 0; i < p->count && count < max; i++)
+        if (p->at[i] == NULL)
+            ret[count++] = p->hashes[i];
+    return count;
+}
+
+int parts_path(const char *folder, const uint8_t hash[HASH_LEN], struct buf *ret, struct err *err)
+{
+    buf_init(ret, PATH_MAX);
+    buf_printf(ret, "%s/" PARTS_FOLDER "/", folder);
+    buf_hex(ret, BYTES(hash, HASH_LEN));
+    buf_str(ret, ".part");
+    return buf_cstr(ret) != NULL ? 0 : err_set(err, ERR_TOO_LONG, "%.200s: the path is too long", folder);
+}
+
+int parts_take_file(struct parts *p, const char *folder, const uint8_t hash[HASH_LEN], struct err *err)
+{
+    struct buf path, text = {0};
+    struct err why = {0};
+    int rc = parts_path(folder, hash, &path, &why);
+    if (rc == 0)
+        rc = file_read(buf_cstr(&path), DOCUMENT_MAX, &text, &why);
+    if (rc == 0 && (rc = parts_take(p, buf_view(&text), buf_cstr(&path), &why)) == ERR_NOT_FOUND) {
+        why = (struct err){0};
+        rc = err_set(&why, ERR_INTEGRITY, "%s was changed: replace it by a node's or a configuration server's",
+                     buf_cstr(&path));
+    }
+    buf_done(&path);
+    buf_done(&text);
+    return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
+}
+
+/* ---- using */
+
+/* place: where the part will stand, NULL for the index. A file under its name may be another that is missing. */
+static int look_for(struct parts *p, const uint8_t hash[HASH_LEN], struct part *const *place, struct err *err)
+{
+    char hex[2 * HASH_LEN + 1];
+    struct err damaged = {0};
+    for (size_t i = 0; i < PARTS_FOLDERS_MAX; i++) {
+        struct err why = {0};
+        int rc = p->folders.at[i] != NULL ? parts_take_file(p, p->folders.at[i], hash, &why) : ERR_NOT_FOUND;
+        if (rc == 0 && (place == NULL || *place != NULL))
+            return 0;
+        if (rc != 0 && rc != ERR_NOT_FOUND)
+            damaged = why;
+    }
+    if (damaged.code != 0)
+        return err_set(err, ERR_DOCUMENTS, "%s", damaged.text);
+    hex_encode(BYTES(hash, HASH_LEN), hex);
+    return err_set(err, ERR_DOCUMENTS,
+                   "a part of the %s is missing here (" PARTS_FOLDER "/%s.part): the folder `" PARTS_FOLDER
+                   "` belongs beside it",
+                   p->list == PART_DEVICES ? "inventory" : "status", hex);
+}
+
+int parts_need_index(struct parts *p, struct err *err)
+{
+    return p->count > 0 ? 0 : look_for(p, p->hash, NULL, err);
+}
+
+int parts_need(struct parts *p, unsigned number, struct err *err)
+{
+    return p->at[number] != NULL ? 0 : look_for(p, p->hashes[number], &p->at[number], err);
+}
+
+int parts_need_place(struct parts *p, uint16_t place, struct err *err)
+{
+    TRY(parts_need_index(p, err));
+    return parts_need(p, part_number(place, p->count), err);
+}
+
+int parts_need_all(struct parts *p, struct err *err)
+{
+    int rc = 0;
+    if (parts_is_whole(p))
+        return 0;
+    TRY(parts_need_index(p, err));
+    for (unsigned i = 0; i < p->count; i++)
+        if (parts_need(p, i, rc == 0 ? err : NULL) != 0)
+            rc = ERR_DOCUMENTS;
+    return rc;
+}
+
+int parts_find(struct parts *p, uint16_t place, const struct bytes values[PART_COLUMNS_MAX],
+               const struct part_row **ret, struct err *err)
+{
+    if (p != NULL)
+        TRY(parts_need_place(p, place, err));
+    *ret = p != NULL ? part_find(p->at[part_number(place, p->count)], values) : NULL;
+    return 0;
+}
+
+int parts_each(struct parts *p, struct parts *other, parts_visit visit, void *arg, struct err *err)
+{
+    struct err lack = {0};
+    if (p == NULL || (other != NULL && memcmp(p->hash, other->hash, HASH_LEN) == 0))
+        return 0;
+    TRY(parts_need_index(p, err));
+    if (other != NULL && parts_need_index(other, NULL) != 0)
+        other = NULL;
+    for (unsigned i = 0; i < p->count; i++) {
+        if (parts_have_in_common(p, other, i) || parts_need(p, i, lack.code == 0 ? &lack : NULL) != 0)
+            continue;
+        for (size_t k = 0; k < p->at[i]->count; k++)
+            TRY(visit(arg, part_row(p->at[i], k)));
+    }
+    return lack.code == 0 ? 0 : err_set(err, lack.code, "%s", lack.text);
+}
+
+/* ---- texts */
+
+void parts_write_index(const struct parts *p, struct buf *out)
+{
+    char line[INDEX_LINE_LEN];
+    buf_str(out, PARTS_FIRST_LINE);
+    for (unsigned i = 0; i < p->count; i++) {
+        hex_encode(BYTES_OF(p->hashes[i]), line);
+        line[INDEX_LINE_LEN - 1] = '\n';
+        buf_put(out, BYTES_OF(line));
+    }
+}
+
+bool parts_write_text(const struct parts *p, const uint8_t hash[HASH_LEN], struct buf *out)
+{
+    if (p == NULL || p->count == 0)
+        return false;
+    if (memcmp(hash, p->hash, HASH_LEN) == 0) {
+        parts_write_index(p, out);
+        return true;
+    }
+    for (unsigned i = 0; i < p->count; i++)
+        if (p->at[i] != NULL && memcmp(hash, p->hashes[i], HASH_LEN) == 0) {
+            part_write(p->at[i], out);
+            return true;
+        }
+    return false;
+}

@@ -1,0 +1,137 @@
+/* parts_files: writes the files of parts, and sweeps out those that nothing names. */
+#include "common/documents/parts_files.h"
+#include "common/base/file.h"
+#include <dirent.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define NAMED_MAX ((size_t)256 * PARTS_MAX * HASH_LEN) /* bytes: with more documents in a folder nothing is swept */
+
+void parts_look_beside(struct parts *p, const char *path)
+{
+    if (p != NULL)
+        parts_folders_add(&p->folders, parts_folder_of(path));
+}
+
+/* ---- adding */
+
+static bool link_from_folders(const struct parts *p, const uint8_t hash[HASH_LEN], const char *path)
+{
+    bool is_linked = false;
+    for (size_t i = 0; i < PARTS_FOLDERS_MAX && !is_linked; i++) {
+        struct buf from = {0};
+        is_linked = p->folders.at[i] != NULL && parts_path(p->folders.at[i], hash, &from, NULL) == 0 &&
+                    link(buf_cstr(&from), path) == 0;
+        buf_done(&from);
+    }
+    return is_linked;
+}
+
+/* number: p->count for the index. */
+static int save_one(struct parts *p, unsigned number, const char *folder, struct err *err)
+{
+    const uint8_t *hash = number < p->count ? p->hashes[number] : p->hash;
+    struct buf path, text;
+    buf_init(&text, DOCUMENT_MAX);
+    int rc = parts_path(folder, hash, &path, err);
+    if (rc == 0 && access(buf_cstr(&path), F_OK) != 0 && !link_from_folders(p, hash, buf_cstr(&path))) {
+        rc = number < p->count ? parts_need(p, number, err) : 0;
+        if (rc == 0)
+            rc = parts_write_text(p, hash, &text) && buf_ok(&text)
+                     ? file_write(buf_cstr(&path), buf_view(&text), 0644, err)
+                     : err_set(err, ERR_NOMEM, "out of memory");
+    }
+    if (rc == 0 && number == p->count)
+        rc = file_sync_folder(buf_cstr(&path), err); /* for the links */
+    buf_done(&path);
+    buf_done(&text);
+    return rc;
+}
+
+/* ---- sweeping */
+
+static void add_named(const struct parts *p, struct buf *named)
+{
+    buf_put(named, BYTES_OF(p->hash));
+    buf_put(named, BYTES(p->hashes, (size_t)p->count * HASH_LEN));
+}
+
+/* A note, or a text that waits for signatures. False: it may name parts that we cannot tell. */
+static bool add_named_by_file(const char *folder, const char *name, struct buf *named)
+{
+    char path[PATH_MAX];
+    struct stat st;
+    struct buf text = {0};
+    struct parts *p = NULL;
+    int n = snprintf(path, sizeof(path), "%s/%s", folder, name);
+    if (n < 0 || n >= PATH_MAX || stat(path, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size > (off_t)NOTE_MAX ||
+        (strstr(name, ".note") == NULL && strstr(name, ".yaml") == NULL && strstr(name, ".yml") == NULL))
+        return true;
+    bool is_known = file_read(path, NOTE_MAX, &text, NULL) == 0 && parts_named(buf_view(&text), path, &p, NULL) == 0;
+    if (p != NULL && parts_take_file(p, folder, p->hash, NULL) == 0)
+        add_named(p, named);
+    parts_unref(p);
+    buf_done(&text);
+    return is_known;
+}
+
+static bool add_named_in(const char *folder, struct buf *named)
+{
+    DIR *dir = opendir(folder);
+    bool is_known = dir != NULL;
+    for (struct dirent *e; is_known && (e = readdir(dir)) != NULL;)
+        is_known = add_named_by_file(folder, e->d_name, named);
+    if (dir != NULL)
+        (void)closedir(dir);
+    return is_known && buf_ok(named);
+}
+
+static int compare_hashes(const void *a, const void *b)
+{
+    return memcmp(a, b, HASH_LEN);
+}
+
+static void remove_others(const char *parts_folder, struct buf *named, uint64_t now_ms)
+{
+    const size_t digits = (size_t)2 * HASH_LEN, count = named->len / HASH_LEN;
+    DIR *dir = opendir(parts_folder);
+    if (dir == NULL)
+        return;
+    qsort(named->p, count, HASH_LEN, compare_hashes);
+    for (struct dirent *e; (e = readdir(dir)) != NULL;) {
+        uint8_t hash[HASH_LEN];
+        struct stat st;
+        if (strlen(e->d_name) > digits && strcmp(e->d_name + digits, ".part") == 0 &&
+            hex_decode(BYTES(e->d_name, digits), hash, HASH_LEN) == 0 &&
+            bsearch(hash, named->p, count, HASH_LEN, compare_hashes) == NULL &&
+            fstatat(dirfd(dir), e->d_name, &st, 0) == 0 && (uint64_t)st.st_mtime * 1000 + PARTS_SPARED_MS < now_ms)
+            (void)unlinkat(dirfd(dir), e->d_name, 0); /* what stays is only in the way */
+    }
+    (void)closedir(dir);
+}
+
+int parts_save(struct parts *p, const char *folder, uint64_t now_ms, struct err *err)
+{
+    char inner[PATH_MAX];
+    struct buf named;
+    if (p == NULL)
+        return 0;
+    int n = snprintf(inner, sizeof(inner), "%s/" PARTS_FOLDER, folder);
+    if (n < 0 || n >= PATH_MAX)
+        return err_set(err, ERR_TOO_LONG, "%.200s: the path is too long", folder);
+    parts_folders_add(&p->folders, bytes_str(folder));
+    TRY(parts_need_index(p, err));
+    TRY(file_make_folder(inner, 0755, err));
+    for (unsigned i = 0; i <= p->count; i++)
+        TRY(save_one(p, i, folder, err));
+    buf_init(&named, NAMED_MAX);
+    add_named(p, &named);
+    if (add_named_in(folder, &named))
+        remove_others(inner, &named, now_ms);
+    buf_done(&named);
+    return 0;
+}

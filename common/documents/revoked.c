@@ -1,0 +1,171 @@
+/* revoked: looks into a status's text, then into its parts. */
+#include "common/documents/revoked.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define ID_TEXT_LEN (2 * ENVELOPE_ID_LEN)
+
+/* ---- rows */
+
+static void name_device(struct bytes id, struct bytes ret[PART_COLUMNS_MAX])
+{
+    ret[REVOKED_WHAT] = bytes_str("device");
+    ret[REVOKED_ID] = id;
+}
+
+static void name_envelope(const uint8_t owner[ED25519_PUBLIC_LEN], const uint8_t id[ENVELOPE_ID_LEN],
+                          char room[ID_TEXT_LEN + 1], struct bytes ret[PART_COLUMNS_MAX])
+{
+    hex_encode(BYTES(id, ENVELOPE_ID_LEN), room);
+    ret[REVOKED_WHAT] = bytes_str("envelope");
+    ret[REVOKED_ID] = bytes_str(room);
+    ret[REVOKED_OWNER] = BYTES(owner, ED25519_PUBLIC_LEN);
+}
+
+void revoked_pack_device(const char *id, struct buf *out)
+{
+    struct bytes values[PART_COLUMNS_MAX] = {{0}};
+    name_device(bytes_str(id), values);
+    part_row_pack(PART_REVOKED, values, out);
+}
+
+void revoked_pack_withdrawal(const struct withdrawal *w, struct buf *out)
+{
+    struct bytes values[PART_COLUMNS_MAX] = {{0}};
+    char id[ID_TEXT_LEN + 1], generation[24];
+    name_envelope(w->owner, w->envelope, id, values);
+    (void)snprintf(generation, sizeof(generation), "%" PRIu64, w->least_generation);
+    values[REVOKED_GENERATION] = bytes_str(generation);
+    part_row_pack(PART_REVOKED, values, out);
+}
+
+static uint64_t generation_of(const struct part_row *row)
+{
+    struct bytes digits = part_row_value(row, REVOKED_GENERATION);
+    uint64_t generation = 0;
+    for (size_t i = 0; i < digits.len; i++)
+        generation = generation * 10 + (uint64_t)(digits.p[i] - '0');
+    return generation;
+}
+
+uint16_t revoked_envelope_place(const uint8_t id[ENVELOPE_ID_LEN])
+{
+    char text[ID_TEXT_LEN + 1];
+    hex_encode(BYTES(id, ENVELOPE_ID_LEN), text);
+    return part_place(PART_REVOKED, bytes_str(text));
+}
+
+/* ---- finding */
+
+static int find_row(const struct document *status, const struct bytes values[PART_COLUMNS_MAX],
+                    const struct part_row **ret, struct err *err)
+{
+    *ret = NULL;
+    if (status->parts == NULL)
+        return 0;
+    return parts_find(status->parts, part_place(PART_REVOKED, values[REVOKED_ID]), values, ret, err);
+}
+
+static bool is_listed(const struct status *s, enum revoked_kind kind, struct bytes id_or_hash)
+{
+    for (size_t i = 0; i < s->revocation_count; i++) {
+        const struct revocation *v = &s->revocations[i];
+        if (v->kind == kind &&
+            (kind >= REVOKED_CHAIN ? bytes_equal(id_or_hash, BYTES_OF(v->hash)) : bytes_is(id_or_hash, v->id)))
+            return true;
+    }
+    return false;
+}
+
+int revoked_check_device(const struct document *status, struct bytes id, struct err *err)
+{
+    struct bytes values[PART_COLUMNS_MAX] = {{0}};
+    const struct part_row *row = NULL;
+    if (status == NULL)
+        return 0;
+    name_device(id, values);
+    if (!is_listed(&status->status, REVOKED_DEVICE, id)) {
+        TRY(find_row(status, values, &row, err));
+        if (row == NULL)
+            return 0;
+    }
+    return err_set(err, ERR_REVOKED, "device %.*s is revoked", (int)id.len, (const char *)id.p);
+}
+
+bool status_revokes(const struct document *status, enum revoked_kind kind, struct bytes id_or_hash)
+{
+    return kind == REVOKED_DEVICE ? revoked_check_device(status, id_or_hash, NULL) != 0
+                                  : is_listed(&status->status, kind, id_or_hash);
+}
+
+static uint64_t least_listed(const struct status *s, const uint8_t *owner, const uint8_t *id)
+{
+    for (size_t i = 0; i < s->withdrawal_count; i++) {
+        const struct withdrawal *w = &s->withdrawals[i];
+        if (memcmp(w->envelope, id, ENVELOPE_ID_LEN) == 0 && memcmp(w->owner, owner, ED25519_PUBLIC_LEN) == 0)
+            return w->least_generation;
+    }
+    return 0;
+}
+
+/* Where text and part both name an envelope, the higher generation counts. */
+int revoked_least_generation(const struct document *status, const uint8_t owner[ED25519_PUBLIC_LEN],
+                             const uint8_t id[ENVELOPE_ID_LEN], uint64_t *ret, struct err *err)
+{
+    struct bytes values[PART_COLUMNS_MAX] = {{0}};
+    char text[ID_TEXT_LEN + 1];
+    const struct part_row *row = NULL;
+    name_envelope(owner, id, text, values);
+    if (status != NULL)
+        TRY(find_row(status, values, &row, err));
+    uint64_t listed = status != NULL ? least_listed(&status->status, owner, id) : 0;
+    *ret = row != NULL && generation_of(row) > listed ? generation_of(row) : listed;
+    return 0;
+}
+
+bool revoked_is_withdrawn(const struct document *status, const uint8_t owner[ED25519_PUBLIC_LEN],
+                          const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation)
+{
+    uint64_t least = 0;
+    if (revoked_least_generation(status, owner, id, &least, NULL) != 0)
+        least = least_listed(&status->status, owner, id);
+    return generation < least;
+}
+
+/* ---- all of them */
+
+static int show(void *arg, const struct part_row *row)
+{
+    const struct revoked_visits *v = arg;
+    struct bytes id = part_row_value(row, REVOKED_ID), owner = part_row_value(row, REVOKED_OWNER);
+    if (owner.len == 0) {
+        name_text name = "";
+        memcpy(name, id.p, id.len);
+        return v->device != NULL ? v->device(v->arg, name) : 0;
+    }
+    struct withdrawal w = {.least_generation = generation_of(row)};
+    memcpy(w.owner, owner.p, sizeof(w.owner));
+    TRY(hex_decode(id, w.envelope, sizeof(w.envelope)));
+    return v->withdrawal != NULL ? v->withdrawal(v->arg, &w) : 0;
+}
+
+int revoked_each_in_parts(const struct document *status, const struct document *other, const struct revoked_visits *v,
+                          struct err *err)
+{
+    struct revoked_visits visits = *v;
+    return status != NULL ? parts_each(status->parts, other != NULL ? other->parts : NULL, show, &visits, err) : 0;
+}
+
+int revoked_each(const struct document *status, const struct revoked_visits *v, struct err *err)
+{
+    if (status == NULL)
+        return 0;
+    const struct status *s = &status->status;
+    for (size_t i = 0; v->device != NULL && i < s->revocation_count; i++)
+        if (s->revocations[i].kind == REVOKED_DEVICE)
+            TRY(v->device(v->arg, s->revocations[i].id));
+    for (size_t i = 0; v->withdrawal != NULL && i < s->withdrawal_count; i++)
+        TRY(v->withdrawal(v->arg, &s->withdrawals[i]));
+    return revoked_each_in_parts(status, NULL, v, err);
+}

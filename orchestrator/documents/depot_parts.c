@@ -1,0 +1,111 @@
+/* depot_parts: asks for a part by its place, so that it comes in one answer with the index. */
+#include "orchestrator/documents/depot_parts.h"
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
+#include "common/documents/shelf_parts.h"
+#include <stdio.h>
+#include <string.h>
+
+static const enum document_type types[] = {DOCUMENT_STATUS, DOCUMENT_INVENTORY};
+#define TYPE_COUNT (sizeof(types) / sizeof(types[0]))
+
+struct wanting {
+    const struct shelf *shelf;
+    struct fetch_want *at;
+    size_t count;
+};
+
+static struct parts *parts_in_force(const struct shelf *s, enum document_type type)
+{
+    const struct document *d = shelf_find(s, type, BYTES_NONE);
+    return d != NULL ? d->parts : NULL;
+}
+
+static size_t count_places(const struct depot_parts *n)
+{
+    return n->place_count < DEPOT_PARTS_ENVELOPES ? n->place_count : DEPOT_PARTS_ENVELOPES;
+}
+
+void depot_parts_add_envelope(struct depot_parts *n, const uint8_t id[ENVELOPE_ID_LEN])
+{
+    uint16_t place = revoked_envelope_place(id);
+    for (size_t i = 0; i < count_places(n); i++)
+        if (n->places[i] == place)
+            return;
+    n->places[n->place_count++ % DEPOT_PARTS_ENVELOPES] = place;
+}
+
+static void want_place(struct wanting *w, enum document_type type, uint16_t place)
+{
+    struct parts *p = parts_in_force(w->shelf, type);
+    if (p == NULL || parts_need_place(p, place, NULL) == 0)
+        return;
+    struct fetch_want *want = &w->at[w->count++];
+    *want = (struct fetch_want){.type = type};
+    (void)snprintf(want->name, sizeof(want->name), PARTS_WANT "-%04x", (unsigned)place);
+}
+
+static void want_all(struct wanting *w, enum document_type type)
+{
+    struct parts *p = parts_in_force(w->shelf, type);
+    const uint8_t *missing[FETCH_WANTS_MAX];
+    if (p == NULL)
+        return;
+    shelf_share_parts(w->shelf, p);
+    size_t count = parts_need_all(p, NULL) != 0 ? parts_missing(p, missing, FETCH_WANTS_MAX - w->count) : 0;
+    for (size_t i = 0; i < count; i++, w->count++) {
+        w->at[w->count] = (struct fetch_want){.type = type, .name = PARTS_WANT, .by_hash = true};
+        memcpy(w->at[w->count].hash, missing[i], HASH_LEN);
+    }
+}
+
+static int find_device(const struct depot_parts *n, const struct shelf *s, struct device *ret, struct err *err)
+{
+    return devices_by_key(shelf_find(s, DOCUMENT_INVENTORY, BYTES_NONE), n->device_key, ret, err);
+}
+
+size_t depot_parts_wants(const struct depot_parts *n, const struct shelf *s, struct fetch_want ret[FETCH_WANTS_MAX])
+{
+    _Static_assert(DEPOT_PARTS_ENVELOPES < FETCH_WANTS_MAX, "one question holds all of a workload's wants");
+    struct wanting w = {.shelf = s, .at = ret};
+    struct device own;
+    for (size_t i = 0; n->needs_all && i < TYPE_COUNT; i++)
+        want_all(&w, types[i]);
+    if (n->needs_all)
+        return w.count;
+    for (size_t i = 0; i < count_places(n); i++)
+        want_place(&w, DOCUMENT_STATUS, n->places[i]);
+    int rc = n->needs_device ? find_device(n, s, &own, NULL) : ERR_NOT_FOUND;
+    if (rc == ERR_DOCUMENTS)
+        want_place(&w, DOCUMENT_INVENTORY, part_place(PART_DEVICES, BYTES_OF(n->device_key)));
+    if (rc == 0)
+        want_place(&w, DOCUMENT_STATUS, part_place(PART_REVOKED, bytes_str(own.id)));
+    return w.count;
+}
+
+bool depot_parts_take(const struct shelf *s, const struct msg_documents *answer)
+{
+    bool has_grown = false;
+    for (size_t i = 0; i < answer->notes.count; i++) {
+        bool is_taken = false;
+        for (size_t k = 0; k < TYPE_COUNT && !is_taken && parts_is_text(answer->notes.at[i].text); k++) {
+            struct parts *p = parts_in_force(s, types[k]);
+            is_taken = !parts_is_whole(p) && parts_take(p, answer->notes.at[i].text, "", NULL) == 0;
+        }
+        has_grown = has_grown || is_taken;
+    }
+    return has_grown;
+}
+
+int depot_parts_check(const struct depot_parts *n, const struct shelf *s, const uint8_t id[ENVELOPE_ID_LEN],
+                      struct err *err)
+{
+    struct parts *revoked = parts_in_force(s, DOCUMENT_STATUS);
+    struct device own;
+    if (revoked != NULL)
+        TRY(parts_need_place(revoked, revoked_envelope_place(id), err));
+    int rc = n->needs_device ? find_device(n, s, &own, err) : ERR_NOT_FOUND;
+    if (rc == 0 && revoked != NULL)
+        return parts_need_place(revoked, part_place(PART_REVOKED, bytes_str(own.id)), err);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
