@@ -1,0 +1,110 @@
+#!/usr/bin/python3
+# limits_test: every number in the table of deploy/manual/limits.md is that of the macro which sets it.
+import pathlib
+import re
+import unittest
+
+TOP = pathlib.Path(__file__).resolve().parents[2]
+UNITS = {"": 1, "%": 1, "days": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
+# How a row begins: for each of its numbers an expression. A name that several files define has its file before it.
+ROWS = {
+    "nodes in a roster": "roster.c:NODES_MAX",
+    "nodes in a `spec.yaml`": "SPEC_NODES_MAX; CONFIG_NODES_MAX",
+    "mirrors of one log": "COMMITTEE_MAX; COMMITTEE_OPERATOR_MAX",
+    "roots": "SHELF_ROOTS_MAX",
+    "devices": "INVENTORY_LISTED_MAX; PARTS_ROWS_MAX",
+    "revocations": "STATUS_LISTED_MAX; PARTS_ROWS_MAX",
+    "revoked nodes": "STATUS_LISTED_MAX",
+    "rows in one part": "PART_ROWS_MAX",
+    "halts": "HALTS_MAX",
+    "policies in force": "SHELF_POLICIES_MAX",
+    "stages of a chain": "STAGE_MAX; SLOT_MAX",
+    "templates": "TEMPLATES_MAX; STAGES_ALL_MAX",
+    "factors": "FACTOR_LEAVES_MAX; FACTOR_DEPTH_MAX",
+    "steps of the search": "LINEUP_STEPS_MAX",
+    "written chains": "SHELF_CHAINS_MAX",
+    "text of a document": "DOCUMENT_MAX; types.h:CHAIN_MAX",
+    "a sealed payload": "SEAL_INLINE_MAX",
+    "a secret in memory": "SECRET_MAX",
+    "files in a folder": "FOLDER_FILES_MAX; SHELF_ENVELOPES_MAX",
+    "keys of owners": "KEYS_KEPT_MAX",
+    "use of `limits.store_gib`": "RETENTION_LONG_PERCENT; RETENTION_LONG_DAYS",
+    "the same when it fills on": "RETENTION_SHORT_PERCENT; RETENTION_SHORT_DAYS",
+    "envelopes' part of the store": "RECALL_OWNER_PART; RECALL_ALL_PART",
+    "visits at a time": "TURNS_ADMITTED_MAX",
+    "live grants": "GRANT_MAX",
+    "quotas": "QUOTA_MAX",
+    "answers to one walk": "GRANT_REISSUES_MAX",
+    "addresses": "LIMITS_ADDRESSES_MAX",
+    "failed handshakes": "LIMITS_HANDSHAKES",
+    "messages under way": "session.c:HELD_MAX",
+    "requests that wait for the token": "ASK_PENDING_MAX; LOG_QUEUE_MAX",
+    "entries that wait for their quorum": "MESH_WAITS_MAX",
+    "denials of one address": "DENIALS_PER_SOURCE",
+    "explanations": "DENIALS_MAX",
+    "growth of a mirrored log": "MESH_GROWTH_PER_MS * 1000; MESH_GROWTH_MAX",
+    "requests that wait for approval": "BOARD_REQUESTS_MAX; BOARD_REQUESTS_PER_DEVICE",
+    "approvals that are kept": "BOARD_NOTES_MAX; BOARD_NOTES_PER_PERSON",
+    "collateral": "STOCK_ITEM_MAX; STOCK_BYTES_MAX",
+    "names of collateral": "STOCK_NAMES_MAX",
+    "connections of monitoring": "HTTP_CLIENTS_MAX",
+    "submissions": "WITNESS_DESK_QUEUE_MAX",
+    "a file of configuration": "CONFIG_FILE_MAX; CONFIG_OPERATIONS_MAX",
+    "evidence of one visit": "ATTEST_PIECES_MAX; ATTEST_BYTES_MAX",
+    "walks for one secret": "ROUTE_WALKS_MAX",
+    "replaced rosters": "ROSTERS_KEPT_MAX",
+    "secrets of one agent": "ACCESS_SECRETS_MAX",
+    "open questions": "SERVING_CALLERS_MAX; ONE_USER_MAX",
+    "files in one command": "CLI_LIST_MAX",
+    "envelopes that a command": "PILE_MAX",
+    "envelopes of one node": "MARGINS_MAX",
+    "kinds of envelopes": "SCENE_KINDS_MAX",
+    "keys in the folder": "document/keyring.h:KEYRING_MAX",
+    "cases": "CASES_MAX",
+    "walks that `audit report` lists": "LISTED_MAX",
+}
+
+
+def macros():
+    """{name: {file: what it stands for}}"""
+    found = {}
+    for file in (file for folder in ("common", "node", "orchestrator", "proto") for file in (TOP / folder).rglob("*.[ch]")):
+        for name, text in re.findall(r"(?m)^#define (\w+) (.*)", file.read_text().replace("\\\n", " ")):
+            found.setdefault(name, {})[str(file)] = text.partition("/*")[0]
+    return found
+
+
+def value(expression, known):
+    def macro(found):
+        texts = [text for file, text in known.get(found[2], {}).items() if not found[1] or file.endswith(f"/{found[1]}")]
+        assert len(texts) == 1, f"{len(texts)} files define {found[0]}"
+        return str(value(texts[0], known))
+    plain = re.sub(r"\((size_t|uint\d+_t)\)|UINT\d+_C|(?<=\d)(u|ull)\b", "", expression)
+    plain = re.sub(r"(?:([a-z_/]+\.[ch]):)?([A-Z]\w+)", macro, plain).strip()
+    assert re.fullmatch(r"[\d\s()*/+<-]+", plain), f"{expression} is no plain number"
+    return eval(plain.replace("/", "//"))
+
+
+def table(text):
+    """{first cell: its numbers}, and no row lacks a cell"""
+    rows = {}
+    for line in re.findall(r"(?m)^\| [^*].*", text)[1:]:
+        what, numbers, happens, remedy = (cell.strip() for cell in line.strip("|").split("|"))
+        assert happens and remedy and what not in rows, line
+        amounts = (one.removeprefix("1/").partition(" ") for one in numbers.split("; "))  # of a fraction the source has the divisor
+        rows[what] = [int(digits.replace(",", "")) * UNITS[unit] for digits, _, unit in amounts]
+    return rows
+
+
+class Limits(unittest.TestCase):
+    def test_the_numbers_are_the_sources(self):
+        rows, known = table((TOP / "deploy/manual/limits.md").read_text()), macros()
+        for beginning, expressions in ROWS.items():
+            with self.subTest(beginning):
+                fitting = [rows.pop(what) for what in list(rows) if what.startswith(beginning)]
+                self.assertEqual(fitting, [[value(one, known) for one in expressions.split("; ")]], expressions)
+        self.assertEqual(list(rows), [], "rows that ROWS does not know")
+
+
+if __name__ == "__main__":
+    unittest.main()
