@@ -1,13 +1,23 @@
-# machine: what the machine is, and how much of it others took during a measurement.
+# machine: what the machine is, which of its processes are a measurement's, and how much of it the others took.
+import contextlib
+import ctypes
 import os
 import pathlib
 import re
 import resource
+import signal
 import subprocess
+import sys
 import time
 from typing import NamedTuple
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+
+import figures
+
 TOP = pathlib.Path(__file__).resolve().parents[2]
+PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
+STEAL_MAX, OTHERS_MAX = 0.05, 0.10  # above these shares it was too noisy
 
 
 def described() -> str:
@@ -18,6 +28,37 @@ def described() -> str:
                             text=True, check=False).stdout.strip()
     return (f"{time.strftime('%Y-%m-%d', time.gmtime())}, commit {commit or 'unknown'}, "
             f"{os.cpu_count()} processors ({model[1] if model else os.uname().machine}), {memory_gib:.0f} GiB")
+
+
+def prctl(option: int, value: int) -> None:
+    if ctypes.CDLL(None, use_errno=True).prctl(option, ctypes.c_ulong(value), 0, 0, 0) != 0:
+        raise OSError(ctypes.get_errno(), "prctl")
+
+
+def exit_when_asked() -> None:
+    """A signal unwinds the program once; further ones do not cut its cleaning up short."""
+    numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+
+    def on_signal(which: int, _: object) -> None:
+        for number in numbers:
+            signal.signal(number, lambda *_: None)
+        sys.exit(128 + which)
+    for number in numbers:
+        if signal.getsignal(number) != signal.SIG_IGN:  # as under nohup
+            signal.signal(number, on_signal)
+
+
+def adopt_orphans() -> None:
+    """Nodes outlive the script that starts them. As our children their time counts as ours, and none is left behind."""
+    prctl(PR_SET_CHILD_SUBREAPER, 1)
+
+
+def end_descendants() -> None:
+    while left := figures.tree(os.getpid())[1:]:
+        for pid in left:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        os.wait()
 
 
 class Reading(NamedTuple):
@@ -39,3 +80,9 @@ def disturbance(before: Reading, after: Reading) -> dict[str, float]:
     total, busy, stolen, ours = (b - a for a, b in zip(before, after))
     total = max(total, 1.0)  # a few ticks prove nothing
     return {"steal": round(stolen / total, 3), "others": round(max(0.0, busy - ours) / total, 3)}
+
+
+def noise(shares: dict[str, float]) -> list[str]:
+    """-> in words, what of a disturbance was too much"""
+    return [f"{words} {shares[key]:.0%} of the processors' time" for key, most, words in
+            (("steal", STEAL_MAX, "the host withheld"), ("others", OTHERS_MAX, "other processes took")) if shares[key] > most]

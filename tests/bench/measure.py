@@ -1,7 +1,5 @@
 # measure: runs the subjects' programs one after the other, and keeps what each said as RESULTS/SUBJECT.json.
 """measure.py BIN RESULTS FORM ROUNDS SUBJECT…   tests/bench/run calls it, and has checked the words."""
-import contextlib
-import ctypes
 import json
 import os
 import pathlib
@@ -19,16 +17,9 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import figures
 import machine
 
-PR_SET_CHILD_SUBREAPER = 36
 ROUND_S = {"small": 120, "normal": 240, "long": 720}  # a subject that needs longer for each round hangs
 CLEAN_UP_S = 30
 BEGAN = time.monotonic()
-
-
-def adopt_orphans() -> None:
-    """Nodes outlive the script that starts them. As our children their time counts as ours, and none is left behind."""
-    if ctypes.CDLL(None, use_errno=True).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0:
-        raise OSError(ctypes.get_errno(), "prctl")
 
 
 def reap_until(pid: int, seconds: float) -> int | None:
@@ -41,14 +32,6 @@ def reap_until(pid: int, seconds: float) -> int | None:
         if ended == 0:
             signal.sigtimedwait([signal.SIGCHLD], min(left, 0.25))  # or the pause, if the signal came before
     return None
-
-
-def end_descendants() -> None:
-    while left := figures.tree(os.getpid())[1:]:
-        for pid in left:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGKILL)
-        os.wait()
 
 
 def relay(subject: str, lines: Iterable[str], said: list[str]) -> None:
@@ -75,7 +58,7 @@ def attend(subject: str, command: list[str], env: dict[str, str], seconds: float
             if code is None:
                 os.kill(child.pid, signal.SIGTERM)
                 reap_until(child.pid, CLEAN_UP_S)
-            end_descendants()
+            machine.end_descendants()
             reader.join()
         out.seek(0)
         how = f"not done after {seconds:.0f} s" if code is None else f"exit code {code}" if code > 0 else f"signal {-code}"
@@ -94,9 +77,9 @@ def measure(program: pathlib.Path, programs: pathlib.Path, form: str, rounds: in
 
 
 def main(programs: str, results: str, form: str, rounds: str, *subjects: str) -> None:
-    adopt_orphans()
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda which, _: sys.exit(128 + which))
+    machine.adopt_orphans()
+    machine.exit_when_asked()
+    machine.prctl(machine.PR_SET_PDEATHSIG, signal.SIGTERM)  # run was ended
     for place, subject in enumerate(subjects, 1):
         figures.progress(f"[{time.monotonic() - BEGAN:.0f} s] {subject}: subject {place} of {len(subjects)}")
         draft = pathlib.Path(results, f"{subject}.draft")

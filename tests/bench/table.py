@@ -7,11 +7,13 @@ import statistics
 from collections.abc import Sequence
 from typing import Any
 
+import machine
+
 # The figures that stand first, and whose they are: a subject that leaves one out has failed.
 FIRST = {"open.wall": "opens", "open.client": "opens", "open.server": "opens", "walk.clevis": "opens", "visit.raw": "visits",
          "visit.mirrors": "mesh", "walk.nodes": "mesh", "tls.nginx": "opens", "snp.signatures": "visits", "idle.session": "visits",
          "idle.node": "visits"}
-SPREAD_MAX, STEAL_MAX, OTHERS_MAX = 0.25, 0.05, 0.10  # above these shares it was too noisy
+SPREAD_MAX = 0.25  # rounds that lie further apart were too noisy
 MET, FAILED, USAGE, MISSED, NOISY = range(5)  # exit codes
 
 
@@ -31,6 +33,7 @@ class Row:
     verdict: str
     spread: float
     noisy: bool
+    in_doubt: bool  # the noise may have decided about its must
     rounds: list[dict[str, float]]
 
 
@@ -50,9 +53,9 @@ class Table:
         judged = [row for row in self.rows if row.must is not None and row.subject not in small]
         if self.failures:
             return FAILED
-        if any(row.verdict == "misses must" and not row.noisy for row in judged):
+        if any(row.verdict == "misses must" and not row.in_doubt for row in judged):
             return MISSED
-        return NOISY if any(row.noisy for row in judged) else MET
+        return NOISY if any(row.in_doubt for row in judged) else MET
 
 
 def number(given: Any) -> float:
@@ -87,10 +90,11 @@ def row_of(line: dict[str, Any], subject: str, disturbed: bool) -> Row:
     each = [value / peer for value, peer in zip(values, peers)] or values
     must, goal = (None if line.get(key) is None else number(line[key]) for key in ("must", "goal"))
     measured, apart = statistics.median(each), spread(each)
+    divided = len({verdict(one, must, None, at_least) for one in each}) > 1
     return Row(figure=str(line["figure"]), subject=subject, what=str(line["what"]), peer=line.get("peer"), unit=str(line["unit"]),
                measured=measured, value=statistics.median(values), peer_value=statistics.median(peers) if peers else None, must=must,
                goal=goal, at_least=at_least, verdict=verdict(measured, must, goal, at_least), spread=apart,
-               noisy=disturbed or apart > SPREAD_MAX, rounds=rounds)
+               noisy=disturbed or apart > SPREAD_MAX, in_doubt=disturbed or (apart > SPREAD_MAX and divided), rounds=rounds)
 
 
 def curve_of(line: dict[str, Any]) -> dict[str, Any]:
@@ -102,8 +106,7 @@ def curve_of(line: dict[str, Any]) -> dict[str, Any]:
 
 def add(table: Table, result: dict[str, Any]) -> None:
     subject, failures = result["subject"], len(table.failures)
-    noise = [f"{subject}: {words} {result[key]:.0%} of the processors' time" for key, most, words in
-             (("steal", STEAL_MAX, "the host withheld"), ("others", OTHERS_MAX, "other processes took")) if result[key] > most]
+    noise = [f"{subject}: {words}" for words in machine.noise(result)]
     table.noise += noise
     table.subjects.append({key: value for key, value in result.items() if key != "lines"})
     if result["failure"]:

@@ -66,11 +66,12 @@ class Arithmetic(unittest.TestCase):
         self.assertEqual(judged(figure([10, 1, 11, 90, 10]), steal=0.05, others=0.1).noise, [])
         for values, more, words in [([10, 7, 11, 13, 6], {}, "f: its rounds lie 40% apart"), ([10] * 5, dict(steal=0.06), "withheld 6%"),
                                     ([10] * 5, dict(others=0.3), "other processes took 30%"), ([0, 0, 0, 3, 3], {}, "100% apart")]:
-            for must in (-1, 50):
+            for must in (min(values), max(values) - 1):
                 got = judged(figure(values, must=must), **more)
                 self.assertEqual(got.exit_code(), table.NOISY)
                 self.assertIn(words, report.notes(got)[-1])
-        self.assertEqual(judged(figure([1, 9], must=50), figure([9], must=5)).exit_code(), table.MISSED)
+        self.assertEqual(judged(figure([1, 9], must=5), figure([9], must=5)).exit_code(), table.MISSED)
+        self.assertEqual([judged(figure([1, 9], must=must)).exit_code() for must in (0, 9)], [table.MISSED, table.MET], "all rounds agree")
 
     def test_our_own_load_is_no_noise(self):
         self.assertEqual(machine.disturbance(machine.Reading(100, 10, 1, 5), machine.Reading(300, 190, 11, 165)), {"steal": 0.05, "others": 0.1})
@@ -126,7 +127,7 @@ class Output(Folder):
 
 class Measuring(Folder):
     def attend(self, script, seconds=60):
-        measure.adopt_orphans()
+        machine.adopt_orphans()
         return measure.attend("s", ["sh", "-c", script], dict(os.environ), seconds)
 
     def test_a_subject_that_fails_keeps_its_lines_and_leaves_no_process(self):
