@@ -38,7 +38,7 @@ static int check_bytes(struct bytes text, bool typed, struct err *err)
     bool comment = false;
     while (c.left.len > 0) {
         const uint8_t *at = c.left.p;
-        if (*at > '#' && *at < 0x7f) { /* nearly always */
+        if (*at >= ' ' && *at < 0x7f && *at != '#') { /* nearly always */
             c.left = BYTES(at + 1, c.left.len - 1);
             continue;
         }
