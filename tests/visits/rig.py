@@ -30,9 +30,15 @@ class Servant:
     def __init__(self, arguments, env):
         self.process = subprocess.Popen(arguments, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=env)
 
-    def ask(self, *words):
+    def tell(self, *words):
         self.process.stdin.write(" ".join(map(str, words)).encode() + b"\n")
         self.process.stdin.flush()
+
+    def ask(self, *words):
+        self.tell(*words)
+        return self.answer()
+
+    def answer(self):
         answer = world.read_line(self.process, 60)
         assert answer, f"{self.process.args[0]} has ended"
         return answer
@@ -47,7 +53,7 @@ class Rig(world.World):
 
     def __init__(self, *sizes, mirrors=False):  # not World's: another network
         self.prepare("visits")
-        self.servants, self.walker = [], None
+        self.servants, self.walkers, self.tpms, self.configs = [], [], [], [self.config()]
         self.nodes = [f"n{i + 1}" for i in range(sum(sizes))]
         self.stages = [self.nodes[sum(sizes[:i]):sum(sizes[:i + 1])] for i in range(len(sizes))]
         try:
@@ -62,6 +68,8 @@ class Rig(world.World):
     def __exit__(self, *_):
         for servant in self.servants:
             servant.close()
+        for tpm in self.tpms:
+            self.tool("deploy/examples/tpm", "stop", tpm)
         self.close()
 
     def run(self, *arguments):
@@ -87,14 +95,27 @@ class Rig(world.World):
                  "--id", envelope, *stages, "--owner-key", self.net / "keys/owner-dba.pem", "--in", self.dir / "secret",
                  "--out", self.net / f"config/envelope-{envelope}.note")
 
+    def add_workload(self):
+        """Another device, with a TPM of its own. Before the start."""
+        name = f"web-{len(self.configs) + 1}"
+        self.tpms.append(self.dir / name)
+        tcti = self.tool("deploy/examples/tpm", "start", self.tpms[-1]).strip()
+        self.run("device", "enroll", "local", "--id", name, "--network", self.net, "--tcti", tcti)
+        self.configs.append(self.config(name))
+        text = re.sub(r'swtpm:path=[^"]+', tcti, self.config().read_text())
+        self.configs[-1].write_text(text.replace("devices/web-1/", f"devices/{name}/").replace("state: state", f"state: {name}"))
+
     def servant(self, program, *arguments):
         self.servants.append(Servant([PROGRAMS / program, *arguments], self.env))
         return self.servants[-1]
 
     def walks(self, count):
-        """On the connections of the walks before."""
-        self.walker = self.walker or self.servant("visits_walker", self.config(), "unlock")
-        self.walker.ask(count)
+        """So many by each workload, all at once, on the connections of the walks before."""
+        self.walkers = self.walkers or [self.servant("visits_walker", config, "unlock") for config in self.configs]
+        for walker in self.walkers:
+            walker.tell(count)
+        for walker in self.walkers:
+            walker.answer()
 
     def shapes(self):
         """{node: (receipts that it is shown, those of them of the stage before, members of the stage after)}"""
