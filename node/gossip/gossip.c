@@ -459,7 +459,7 @@ void gossip_peer(const struct gossip *g, uint32_t peer, struct gossip_peer *ret)
 
 uint64_t gossip_due_ms(const struct gossip *g)
 {
-    return g->stage == STAGE_IDLE ? NEVER : g->wake_at;
+    return g->batch.count > 0 ? g->now : g->stage == STAGE_IDLE ? NEVER : g->wake_at;
 }
 
 bool gossip_is_ready(const struct gossip *g)

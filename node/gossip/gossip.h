@@ -197,7 +197,7 @@ struct gossip_peer {
     uint64_t seen_ms; /* last answer; 0: never */
 };
 void gossip_peer(const struct gossip *g, uint32_t peer, struct gossip_peer *ret);
-uint64_t gossip_due_ms(const struct gossip *g); /* when a tick has something to do; UINT64_MAX: never */
+uint64_t gossip_due_ms(const struct gossip *g); /* when there is something to tick or to take; UINT64_MAX: never */
 bool gossip_is_ready(const struct gossip *g);
 unsigned gossip_ready_count(const struct gossip *g, unsigned *ret_needed); /* mirrors that answered at start */
 const struct tree_head *gossip_confirmed(const struct gossip *g);          /* size 0: none yet */

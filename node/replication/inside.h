@@ -37,6 +37,7 @@
 #define MESH_CONFIRMED_MS 250u                      /* between two confirmed notes for one mirror */
 #define MESH_KEEP_MS 1000u                          /* between two commits of the own confirmed note */
 #define MESH_QUORUM_MS 600000u                      /* between two confirmed notes of another log that are verified */
+#define MESH_FRESH_MAX 256u                         /* the newest own entries, which the loop may read */
 #define MESH_GROUP_MAX 64u                          /* segments in one commit */
 #define MESH_SAID_MS 60000u                         /* before the operator is told the same of the store again */
 #define MESH_EVIDENCE_MAX 64u                       /* EVIDENCE entries that wait to be written */
@@ -215,7 +216,7 @@ struct mesh {
     struct mesh_call *late_calls;
     struct mesh_job *late_jobs;
     struct store_group group;
-    struct mesh_job *reading; /* the newest read of the own log for mirrors, until it is done */
+    struct mesh_job *reading; /* of the own log, for the mirrors that this turn sends the same */
     struct got *got;
     struct stranger strangers[MESH_STRANGERS_MAX];
 
@@ -287,6 +288,7 @@ bool rate_peer_may(struct mesh *m, struct member *o, size_t len, unsigned cost);
 struct mesh_job *job_new(struct mesh *m, uint32_t author, void (*run)(struct mesh_job *j),
                          void (*done)(struct mesh_job *j)); /* NULL */
 void job_submit(struct mesh_job *j, struct worker_pool *pool);
+void job_run_here(struct mesh_job *j);   /* instead of job_submit, for what does not block: run and done at once */
 void job_end_late(struct mesh *m);       /* those that no pool took */
 void job_join_group(struct mesh_job *j); /* instead of job_submit: j->storing is stored, with others */
 void job_submit_group(struct mesh *m);   /* at the end of each turn */
@@ -362,6 +364,7 @@ void copies_read_run(struct mesh_job *j); /* j->from, own: towards j->head, j->n
 
 /* ---- send.c */
 void send_segment(struct mesh *m, const struct gossip_action *a);
+void send_flush(struct mesh *m); /* after the last send_segment of a turn */
 void send_get(struct mesh *m, const struct gossip_action *a);
 void send_frontier(struct mesh *m, const struct gossip_action *a);
 void send_fork(struct mesh *m, const struct gossip_action *a);

@@ -68,6 +68,12 @@ void job_submit(struct mesh_job *j, struct worker_pool *pool)
         fail_later(j, rc);
 }
 
+void job_run_here(struct mesh_job *j)
+{
+    j->run(j);
+    end_job(j);
+}
+
 void job_end_late(struct mesh *m)
 {
     struct mesh_job *jobs = m->late_jobs;

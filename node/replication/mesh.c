@@ -73,6 +73,7 @@ void mesh_act(struct mesh *m)
     for (size_t i = 0; i < batch.count && !m->stopping; i++)
         table[batch.at[i].type](m, &batch.at[i]);
     gossip_batch_done(&batch);
+    send_flush(m);
     job_submit_group(m);
     copies_drop_offers(m);
 }

@@ -98,12 +98,26 @@ static void send_read(struct mesh_job *j, struct mesh_call *c)
 
 static void on_segment_read(struct mesh_job *j)
 {
-    if (j->mesh->reading == j)
-        j->mesh->reading = NULL;
     for (struct mesh_call *c; (c = j->call) != NULL;) {
         j->call = c->next;
         send_read(j, c);
     }
+}
+
+/* The log's newest entries were just written and are in memory, so the loop reads them itself. On the store thread a
+ * round would wait behind other logs' commits. */
+void send_flush(struct mesh *m)
+{
+    struct mesh_job *j = m->reading;
+    struct tree_head own;
+    if (j == NULL)
+        return;
+    m->reading = NULL;
+    node_log_head(m->node->log, &own.size, own.root);
+    if (own.size - j->from <= MESH_FRESH_MAX)
+        job_run_here(j);
+    else
+        job_submit(j, m->node->store_thread);
 }
 
 /* The mirrors of a quorum lack the same, and share one read. */
@@ -120,6 +134,7 @@ void send_segment(struct mesh *m, const struct gossip_action *a)
         last->next = c;
         return;
     }
+    send_flush(m);
     j = m->reading = job_new(m, MESH_ME, copies_read_run, on_segment_read);
     if (j == NULL) {
         call_fail_later(c);
@@ -128,7 +143,6 @@ void send_segment(struct mesh *m, const struct gossip_action *a)
     j->call = c;
     j->from = a->from;
     j->head = a->head;
-    job_submit(j, m->node->store_thread);
 }
 
 static void on_get_answer(struct mesh_call *c, struct message *answer)

@@ -1,7 +1,8 @@
 /* cost: what a walk, an idle hour and a node's return after a day cost networks of 7 to 200 nodes, in counts.
  *
  * Ten walks a second, each with a grant at four nodes chosen by chance; a datacenter's delays. Every segment that is
- * stored costs a real node one verification and at most one commit. */
+ * stored costs a real node one verification and at most one commit. The idle hour is
+ * extrapolated from 90 s, except with --long. */
 #include "tests/sim/gossip/scenario.h"
 
 #define WALK_MS 100u
