@@ -68,7 +68,8 @@ class Disk(unittest.TestCase):
 class Report(unittest.TestCase):
     def test_no_walk_is_cut_between_batches(self):
         page = w.tmp / "report.html"
-        done = audit("report", "--out", page, "--json", "--count", "300", "--until", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(w.filled_s - 100)))
+        before_real_walks = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(w.filled_s - 100))
+        done = audit("report", "--out", page, "--json", "--count", "300", "--until", before_real_walks)
         self.assertEqual(re.findall(r">([\d,]+)</b> (?:walks|granted|refused|unfinished)<", page.read_text())[:4],
                          [f"{WALKS + SLOW:,}", f"{WALKS + SLOW:,}", "0", "0"])
         self.assertIn(f"the newest 300 of {WALKS + SLOW} walks", done.err)
@@ -82,8 +83,7 @@ class Verify(unittest.TestCase):
 
     def setUp(self):
         self.state = w.tmp / self.id()
-        text = re.sub(r"(?m)^  - \{node: n3, .*\n", "", w.config().read_text())
-        w.config("two").write_text(re.sub(r"(?m)^    ?- node: n3\n(    .*\n)*", "", text))
+        w.only("two", "n1", "n2")
 
     def rows(self, *words, code=0):
         done = audit("verify", "--state", self.state, "--json", *words, code=code, config="two")
@@ -115,7 +115,9 @@ class Verify(unittest.TestCase):
         folder = w.tmp / "export"
         audit("export", "n1", folder)
         self.assertNotIn("resumed", self.rows(folder)["n1", None])
-        w.config("socket").write_text(re.sub(r",? *config: [^\s,}]+", "", w.config().read_text()))
+        text, count = re.subn(r", config: [^\s,}]+", "", w.config().read_text())
+        self.assertGreater(count, 0)
+        w.config("socket").write_text(text)
         audit("export", "n1", folder, config="socket")  # the same tiles, by the other way
         self.assertGreater(self.rows(folder)["n1", None]["resumed"], 65000)
         place, = self.state.glob("verified/*.place")
@@ -134,9 +136,10 @@ class Verify(unittest.TestCase):
         policy.write_text(f"log {note.vkey_text(key)}\nquorum none\n")
         for name, entries, code in (("first", [b"a", b"b"], 0), ("more", [b"a", b"b", b"c"], 0), ("other", [b"a", b"x", b"c", b"d"], 5)):
             folder, leaves = w.tmp / name, [tree.leaf_hash(entry) for entry in entries]
+            head = tree.checkpoint_text(tree.Checkpoint(key.name, len(entries), books.roots(leaves)[-1]))
             for path, data in ((f"tile/entries/000.p/{len(entries)}", b"".join(b"\0\1" + entry for entry in entries)),
                                (f"tile/0/000.p/{len(entries)}", b"".join(leaves)),
-                               ("checkpoint", note.sign(tree.checkpoint_text(tree.Checkpoint(key.name, len(entries), books.roots(leaves)[-1])), (private, key)))):
+                               ("checkpoint", note.sign(head, (private, key)))):
                 (folder / path).parent.mkdir(parents=True, exist_ok=True)
                 (folder / path).write_bytes(data)
             audit("verify", folder, "--policy", policy, config=None)

@@ -14,7 +14,6 @@ import world  # noqa: E402
 from enfilade_ref import note  # noqa: E402
 
 TOOLS = world.BIN.parent / "tests/ledgers"
-DAY_MS = 86400000
 
 
 def disk_bytes(folder, nodes, entries):
@@ -24,13 +23,21 @@ def disk_bytes(folder, nodes, entries):
     return tuple(map(float, done.out.split()))
 
 
+def resident_mb(pid):
+    """The most that it has had, with the pages of mapped files."""
+    return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) / 1000
+
+
 class Shelves(small.Small):
     """Nothing is started yet. A walk takes n1 or n2, and n3."""
 
-    def __init__(self, name, spec=small.SPEC):
+    def __init__(self, name, mirrors=True):
+        spec, policy = small.SPEC, small.POLICY
+        if not mirrors:
+            spec, policy = spec.replace("role: hsm,", "role: hsm, mirror: no,"), policy.replace("confirmed", "local")
         self.prepare(name)
         (self.dir / "spec.yaml").write_text(spec.format(subnet=self.subnet))
-        (self.dir / "policy.yaml").write_text(small.POLICY)
+        (self.dir / "policy.yaml").write_text(policy)
         try:
             self.run("network", "init", self.net, "--from", self.dir / "spec.yaml")
             self.seal(1, "gate:1:n1,n2", "final:1:n3")
@@ -60,5 +67,8 @@ class Shelves(small.Small):
         self.localnet("start", *nodes)
         copies.settle(self, small.NODES, seconds=120)
 
-    def resident_kib(self, node, kind="VmHWM"):
-        return int(re.search(rf"{kind}:\s*(\d+)", pathlib.Path(f"/proc/{self.pid(node)}/status").read_text())[1])
+    def only(self, name, *nodes):
+        """client/NAME.yaml knows the sockets of these nodes alone."""
+        def keep(found):
+            return found[0] if found[1] in nodes else ""
+        self.config(name).write_text(re.sub(r"(?m)^  - \{node: (\w+), control: .*\n", keep, self.config().read_text()))
