@@ -1,38 +1,58 @@
-/* leaves: a spool, and the piece of it that was read last. */
+/* leaves: a file that is mapped, and made anew when it is full. */
 #include "orchestrator/cli/audit/leaves.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
-int leaves_add(struct leaves *l, const uint8_t hash[HASH_LEN], struct err *err)
+#define ROOM_MIN 4096u
+
+static int make_file(uint64_t len)
 {
-    TRY(spool_put(&l->spool, BYTES(hash, HASH_LEN), err));
-    l->count++;
-    return 0;
+    const char *tmp = getenv("TMPDIR");
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%.4000s/enfilade-leaves-XXXXXX", tmp != NULL ? tmp : "/tmp");
+    int fd = mkstemp(path);
+    if (fd < 0)
+        return -1;
+    (void)unlink(path);
+    int failed = posix_fallocate(fd, 0, (off_t)len); /* a full disk is found here, not by a signal later */
+    if (failed == 0)
+        return fd;
+    (void)close(fd);
+    errno = failed;
+    return -1;
 }
 
-int leaves_get(struct leaves *l, uint64_t index, uint8_t ret[HASH_LEN], struct err *err)
+int leaves_reserve(struct leaves *l, uint64_t count, struct err *err)
 {
-    if (index >= l->count)
-        return ERR_NOT_FOUND;
-    if (index < l->ahead_from || index >= l->ahead_from + l->ahead_count) {
-        size_t count = l->count - index < LEAVES_AHEAD ? (size_t)(l->count - index) : LEAVES_AHEAD;
-        l->ahead_count = 0;
-        TRY(spool_get(&l->spool, index * HASH_LEN, l->ahead, count * HASH_LEN, err));
-        l->ahead_from = index;
-        l->ahead_count = count;
-    }
-    memcpy(ret, l->ahead[index - l->ahead_from], HASH_LEN);
+    uint64_t room = l->room > 0 ? l->room : ROOM_MIN;
+    while (room < count && room < INT64_MAX / (2 * HASH_LEN))
+        room *= 2;
+    if (l->at != NULL && room == l->room)
+        return 0;
+    int fd = make_file(room * HASH_LEN);
+    void *at = fd >= 0 ? mmap(NULL, room * HASH_LEN, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0) : MAP_FAILED;
+    int why = errno;
+    if (fd >= 0)
+        (void)close(fd);
+    if (at == MAP_FAILED)
+        return err_set(err, ERR_IO, "no room for the hashes of %llu entries: %s", (unsigned long long)count,
+                       strerror(why));
+    if (l->at != NULL)
+        memcpy(at, l->at, l->room * HASH_LEN);
+    leaves_done(l);
+    *l = (struct leaves){at, room};
     return 0;
-}
-
-void leaves_cut(struct leaves *l, uint64_t count)
-{
-    l->count = count;
-    l->ahead_count = 0;
-    spool_cut(&l->spool, count * HASH_LEN);
 }
 
 void leaves_done(struct leaves *l)
 {
-    spool_done(&l->spool);
-    l->count = l->ahead_count = 0;
+    if (l->at != NULL)
+        (void)munmap(l->at, l->room * HASH_LEN);
+    *l = (struct leaves){0};
 }

@@ -29,16 +29,18 @@ struct fetching {
 static void on_node(void *arg, unsigned level, uint64_t index, const uint8_t hash[HASH_LEN])
 {
     struct fetching *f = arg;
-    (void)index;
-    if (level % 8 == 0 && f->err.code == 0)
-        (void)!leaves_add(&f->level[level / 8], hash, &f->err);
+    struct leaves *l = &f->level[level / 8];
+    if (level % 8 == 0 && f->err.code == 0 && leaves_reserve(l, index + 1, &f->err) == 0)
+        memcpy(l->at[index], hash, HASH_LEN);
 }
 
 static int read_node(void *arg, unsigned level, uint64_t index, uint8_t ret[HASH_LEN])
 {
-    struct fetching *f = arg;
-    return level % 8 == 0 && level / 8 < TILE_LEVELS ? leaves_get(&f->level[level / 8], index, ret, &f->err)
-                                                     : ERR_NOT_FOUND;
+    const struct fetching *f = arg;
+    if (level % 8 != 0 || level / 8 >= TILE_LEVELS || index >= f->range.size >> level)
+        return ERR_NOT_FOUND;
+    memcpy(ret, f->level[level / 8].at[index], HASH_LEN);
+    return 0;
 }
 
 static int fetch_page(struct fetching *f, uint64_t from)

@@ -19,6 +19,7 @@ struct copies {
     bool is_alone;            /* nothing is compared with the one copy that is read */
     struct merkle_range base; /* of the copy that was read first: all before `leaves` */
     struct leaves leaves;
+    uint64_t leaf_count;
     const char *first; /* who holds that one; NULL: none yet */
     bool some;         /* somebody gave less of it than is signed */
 };
@@ -38,32 +39,32 @@ struct reading {
 };
 
 /* Of what was pruned or not read again, the hashes are compared. */
-static int compare_before(struct reading *r, struct err *err)
+static void compare_before(struct reading *r)
 {
     struct copies *c = r->copies;
     struct merkle_range first = c->base;
     r->has_met = true;
-    while (first.size < r->place.range.size) {
-        TRY(leaves_get(&c->leaves, first.size - c->base.size, r->there, err));
-        merkle_range_append(&first, r->there, NULL, NULL);
-    }
+    while (first.size < r->place.range.size)
+        merkle_range_append(&first, c->leaves.at[first.size - c->base.size], NULL, NULL);
     r->differs_before = memcmp(first.hash, r->place.range.hash, (size_t)first.count * HASH_LEN) != 0;
     r->index = first.size;
-    return 0;
 }
 
 static int compare_leaf(struct reading *r, uint64_t index, const uint8_t leaf[HASH_LEN], struct err *err)
 {
     struct copies *c = r->copies;
-    if (c->leaves.count == 0)
+    if (c->leaf_count == 0)
         c->base = r->place.range;
-    if (index < c->base.size || index - c->base.size > c->leaves.count || r->differs)
+    if (index < c->base.size || index - c->base.size > c->leaf_count || r->differs)
         return 0; /* the root covers it */
     if (!r->has_met)
-        TRY(compare_before(r, err));
-    if (index - c->base.size == c->leaves.count) /* further than any copy before */
-        return leaves_add(&c->leaves, leaf, err);
-    TRY(leaves_get(&c->leaves, index - c->base.size, r->there, err));
+        compare_before(r);
+    if (index - c->base.size == c->leaf_count) { /* further than any copy before */
+        TRY(leaves_reserve(&c->leaves, c->leaf_count + 1, err));
+        memcpy(c->leaves.at[c->leaf_count++], leaf, HASH_LEN);
+        return 0;
+    }
+    memcpy(r->there, c->leaves.at[index - c->base.size], HASH_LEN);
     r->differs = memcmp(r->there, leaf, HASH_LEN) != 0;
     if (r->differs) {
         r->index = index;
@@ -130,7 +131,7 @@ static int judge_copy(struct reading *r, struct err *err)
 /* Reads and judges one copy. What does not hold, or not whole, is compared with nothing that comes after it. */
 static int read_copy(struct copies *c, const struct client_node *holder, struct reading *r, struct err *err)
 {
-    const uint64_t count = c->leaves.count;
+    const uint64_t count = c->leaf_count;
     *r = (struct reading){.copies = c, .copy.range = &r->place.range};
     (void)snprintf(r->name, sizeof(r->name), "%s%s%s", c->author->name, c->is_alone ? "" : " at ",
                    c->is_alone ? "" : holder->node);
@@ -142,7 +143,7 @@ static int read_copy(struct copies *c, const struct client_node *holder, struct 
     if (rc != 0 && err_exit(rc) == EXIT_INTEGRITY)
         resumed_forget(&r->resumed);
     if (rc != 0 || r->incomplete)
-        leaves_cut(&c->leaves, count);
+        c->leaf_count = count;
     else if (c->first == NULL && r->place.range.size > 0)
         c->first = holder->node;
     return rc;
