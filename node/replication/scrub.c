@@ -82,10 +82,12 @@ static void found_damage(struct mesh *m, const struct mesh_job *found)
 {
     struct scrub *s = m->scrub;
     s->damage = found->err;
-    if (found->own)
+    if (found->own) {
+        log_error("this node's own log does not hold: %s", s->damage.text);
         node_log_halt(m->node->log, &s->damage);
-    else
+    } else {
         copies_damaged(m, found->author, &s->damage);
+    }
     struct mesh_job *j = job_new(m, found->author, mark_run, on_marked);
     s->is_busy = j != NULL; /* else the next slice finds it again */
     if (j != NULL)
