@@ -114,6 +114,16 @@ class Envelopes(unittest.TestCase):
         for i in range(0, ENVELOPES, ENVELOPES // 4):
             self.assertEqual(self.served("c1", f"a{i:031x}"), [(self.bulk / f"e{i}.note").read_text()])
 
+    def check_policies(self):
+        """n1 fetches them all. A workload that has them all in its folder judges the one that it needs."""
+        def policies():
+            return {d["name"] for d in self.w.status()["n1"]["documents"] if d["type"] == "policy"}
+        world.until(lambda: len(policies()) == POLICIES + 1, 30, "n1 has every policy")
+        for file in self.w.net.glob("config/policy-p[0-9]*.note"):
+            (self.w.net / "client/documents" / file.name).write_bytes(file.read_bytes())
+        self.opens()
+        self.assertEqual([file.name for file in self.w.net.glob("client/state/policy-*")], ["policy-plain.note"])
+
     def check_margins(self):
         done = self.w.enfilade("network", "status", "--envelopes", "--json")
         worst = json.loads(done.out)[0]
@@ -180,6 +190,7 @@ class Envelopes(unittest.TestCase):
         self.fill()
         self.restart()
         self.check_recall()
+        self.check_policies()
         self.check_margins()
         self.check_endings()
         self.check_generations()
