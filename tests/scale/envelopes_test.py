@@ -11,12 +11,14 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
+import many
 import small
 import world
 from enfilade_ref import proto, wire
 
 ENVELOPES, POLICIES = int(sys.argv.pop(1)), int(sys.argv.pop(1))
 FILLED = ("c1", "n3")  # every walk needs n3
+WITHDRAWN = 70
 BRIEF = 7  # envelopes that end tomorrow
 RESEALED, FRAIL = (f"f{i:031x}" for i in range(2))
 
@@ -82,12 +84,12 @@ class Envelopes(unittest.TestCase):
         self.opens()
         self.logged(f"{2 + BRIEF} new documents from .*/envelopes")
         began = time.monotonic()
-        many = self.w.dir / "many"
-        many.mkdir()
+        staged = self.w.dir / "staged"
+        staged.mkdir()
         for i in range(ENVELOPES):
-            (many / f"e{i}.note").write_text(self.copy(f"a{i:031x}", 1, "policy: plain", f"policy: p{i % POLICIES}"))
+            (staged / f"e{i}.note").write_text(self.copy(f"a{i:031x}", 1, "policy: plain", f"policy: p{i % POLICIES}"))
         self.bulk.rename(self.w.dir / "few")  # the first ones are in the stores alone from now on
-        many.rename(self.bulk)
+        staged.rename(self.bulk)
         self.logged(f"{ENVELOPES} new documents from", 20 + ENVELOPES // 100)
         print(f"{ENVELOPES} envelopes signed and taken in {time.monotonic() - began:.0f} s", flush=True)
 
@@ -167,23 +169,43 @@ class Envelopes(unittest.TestCase):
         self.assertIn(f"{BRIEF - 4} more envelopes expire, the first at", self.w.enfilade("network", "status").out)
 
     def check_names(self):
-        """For an auditor who has the envelope in the folder of envelopes alone."""
+        """For an auditor who has the envelope in the folder of envelopes alone: n3 tells only the first 1,024 of its own."""
+        hoard, last = many.Hoard(self.w), "f" * 32
+        hoard.policy_text = hoard.policy_text.replace("[unlock]", "[unlock, other]")  # else the policy would tell
+        hoard.policies = POLICIES * [None]
+        hoard.add_policies(1)
+        hoard.seal_real(last, POLICIES)
+        world.until(lambda: self.w.enfilade("open", "unlock", config=last).code == 0, 10, "the last of all opens")
         documents = self.w.tmp / "audited"
         shutil.copytree(self.w.net / "config", documents, ignore=shutil.ignore_patterns("envelope*"))
         (documents / "envelopes").symlink_to(self.bulk)
         text = re.sub(r"(?m)^documents: .*", f"documents: {documents}", re.sub(r"(?m)^state: .*\n", "", self.w.config().read_text()))
+        text = re.sub(r"(?m)^  - .node: n[12], control.*\n", "", text)
         self.w.config("auditor").write_text(re.sub(r"envelope: \w+", "envelope: " + "0" * 32, text))
         report = json.loads(self.w.enfilade("audit", "report", "--json", config="auditor").out)
-        self.assertEqual((report[0]["operation"], report[0]["outcome"]), ("unlock", "granted"))
+        self.assertEqual({walk.get("operation") for walk in report if walk["outcome"] == "granted"}, {"unlock"})
 
     def check_withdrawal(self):
+        """Of more than one commit deletes; and of the two that have a second generation already."""
         self.publish("resealed-2", self.copy(RESEALED, 2))
-        for name in ("resealed-2.note", "second.note"):
-            (self.bulk / name).rename(self.w.net / "config" / name)
+        for i in range(WITHDRAWN):
+            self.publish(f"next-{i}", self.copy(f"a{i:031x}", 2))
         self.w.run("document", "status", "--network", self.w.net, "--withdraw-older")
-        self.logged(r"\b2 withdrawn or renewed envelopes are deleted", 20)
+        self.logged(rf"\b{WITHDRAWN + 2} withdrawn or renewed envelopes are deleted", 20)
         self.assertEqual(self.served("c1", RESEALED), [self.copy(RESEALED, 2)])
+        self.assertEqual(self.served("c1", f"a{WITHDRAWN:031x}"), [(self.bulk / f"e{WITHDRAWN}.note").read_text()])
         self.opens()
+
+    def check_renewal(self):
+        """Of those that end, the one that was renewed loses its old text, and no other."""
+        name, renewed = f"e{0:031x}", self.copy(f"e{0:031x}")
+        self.publish("renewed", renewed)
+        for node in FILLED:
+            world.until(lambda node=node: self.served(node, name) == [renewed], 20, f"{node} has the renewed one")
+        self.w.jump(small.DAY)
+        self.logged(r"\b1 withdrawn or renewed envelopes are deleted", 20)
+        self.assertEqual(self.served("c1", name), [renewed])
+        world.until(lambda: f"{BRIEF - 5} more envelopes have expired" in self.w.enfilade("network", "status").out, 10, "the others are over")
 
     def test_story(self):
         self.make_policies()
@@ -198,6 +220,7 @@ class Envelopes(unittest.TestCase):
         self.check_reseal()
         self.check_names()
         self.check_withdrawal()
+        self.check_renewal()
         for node in FILLED:
             self.cost(node, "at the end")
 
