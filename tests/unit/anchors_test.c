@@ -7,9 +7,10 @@
 #include <cmocka.h>
 
 #include "tests/lib/parties.h"
+#include <dlfcn.h>
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
-#include <openssl/x509.h>
+#include <openssl/ssl.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -42,6 +43,17 @@ X509 *__wrap_d2i_X509(X509 **x, const unsigned char **der, long len)
 {
     certificates_parsed++;
     return __real_d2i_X509(x, der, len);
+}
+
+static const char *only_suite; /* that clients offer; NULL: the usual ones */
+
+void SSL_set_connect_state(SSL *ssl)
+{
+    void (*real)(SSL *);
+    *(void **)&real = dlsym(RTLD_NEXT, __func__);
+    if (only_suite != NULL)
+        assert_true(SSL_set_ciphersuites(ssl, only_suite) == 1 && SSL_set1_groups_list(ssl, "P-256") == 1);
+    real(ssl);
 }
 
 /* ---- a handshake in memory */
@@ -224,6 +236,24 @@ static void every_kind_of_key_may_come(void **state)
     drop_net(&n);
 }
 
+/* A peer that offers nothing else; with P-256, which needs another key manager than X25519. */
+static void every_cipher_may_be_offered(void **state)
+{
+    (void)state;
+    static const char *const suites[] = {"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384",
+                                         "TLS_CHACHA20_POLY1305_SHA256"};
+    struct net n = make_net();
+    struct tls_context *server = make_context(true, &n.node, &n.device_ca);
+    for (size_t i = 0; i < sizeof(suites) / sizeof(suites[0]); i++) {
+        only_suite = suites[i];
+        struct verdict v = come(server, &n, &n.device, false);
+        only_suite = NULL;
+        check_taken(v, &n.device, &n.device_ca);
+    }
+    tls_context_unref(server);
+    drop_net(&n);
+}
+
 static void unusual_forms_of_a_key_keep_their_hash(void **state)
 {
     (void)state;
@@ -278,6 +308,7 @@ int main(void)
         cmocka_unit_test(the_dates_of_leaf_and_anchor_are_judged_every_time),
         cmocka_unit_test(a_guest_stays_a_guest),
         cmocka_unit_test(every_kind_of_key_may_come),
+        cmocka_unit_test(every_cipher_may_be_offered),
         cmocka_unit_test(unusual_forms_of_a_key_keep_their_hash),
         cmocka_unit_test(a_client_parses_the_anchor_that_is_named),
     };
