@@ -10,17 +10,20 @@
 #include <string.h>
 
 #define NAME "narrow"
-#define KEPT_MAX 8 /* algorithms of one operation: one for each kind of key */
+#define KEPT_MAX 12 /* algorithms of one operation: one for each kind */
 
 struct purpose {
-    const char *kinds[KEPT_MAX];                                   /* of keys */
+    const char *kinds[KEPT_MAX];                                   /* of keys, and ciphers */
     const char *structure;                                         /* that they are decoded from */
     OSSL_ALGORITHM managers[KEPT_MAX + 1], decoders[KEPT_MAX + 1]; /* the last one ends a table */
-    OSSL_PROVIDER *whole;
+    OSSL_PROVIDER *whole, *own;
     OSSL_LIB_CTX *context;
 };
-static struct purpose handshakes = {.kinds = {"EC", "RSA", "RSA-PSS", "ED25519", "ED448", "X25519"},
+static struct purpose handshakes = {.kinds = {"EC", "RSA", "RSA-PSS", "ED25519", "ED448", "X25519", "AES-128-GCM",
+                                              "AES-256-GCM", "AES-128-CCM", "ChaCha20-Poly1305"},
                                     .structure = "structure=SubjectPublicKeyInfo"};
+/* To walk the key managers OpenSSL copies all the algorithms that it knows, and 130 of 200 are ciphers. */
+static OSSL_ALGORITHM record_ciphers[KEPT_MAX + 1];
 static struct purpose signing = {.kinds = {"ED25519"}, .structure = "structure=PrivateKeyInfo"};
 
 /* ---- the tables */
@@ -67,7 +70,8 @@ static const OSSL_ALGORITHM *query(const struct purpose *p, int operation, int *
 static const OSSL_ALGORITHM *on_handshakes_query(void *own, int operation, int *ret_no_cache)
 {
     (void)own;
-    return query(&handshakes, operation, ret_no_cache);
+    const OSSL_ALGORITHM *all = query(&handshakes, operation, ret_no_cache);
+    return operation == OSSL_OP_CIPHER ? record_ciphers : all;
 }
 
 static int on_handshakes_capabilities(void *own, const char *capability, OSSL_CALLBACK *tell, void *arg)
@@ -87,7 +91,7 @@ static int on_handshakes_load(const OSSL_CORE_HANDLE *core, const OSSL_DISPATCH 
     (void)in;
     *ret_functions = functions;
     *ret_own = OSSL_PROVIDER_get0_provider_ctx(handshakes.whole);
-    return 1;
+    return sift(&handshakes, OSSL_OP_CIPHER, record_ciphers);
 }
 
 static const OSSL_ALGORITHM *on_signing_query(void *own, int operation, int *ret_no_cache)
@@ -125,16 +129,28 @@ static void make(struct purpose *p, OSSL_provider_init_fn *on_load)
         !sift(p, OSSL_OP_KEYMGMT, p->managers))
         return;
     OSSL_LIB_CTX *made = OSSL_LIB_CTX_new();
-    if (made != NULL && OSSL_PROVIDER_add_builtin(made, NAME, on_load) == 1 && OSSL_PROVIDER_load(made, NAME) != NULL)
+    if (made != NULL && OSSL_PROVIDER_add_builtin(made, NAME, on_load) == 1)
+        p->own = OSSL_PROVIDER_load(made, NAME);
+    if (p->own != NULL)
         p->context = made;
     else
         OSSL_LIB_CTX_free(made);
     ERR_clear_error();
 }
 
+/* It has random generators of its own, which are wiped with it. */
+static void free_handshakes(void)
+{
+    (void)OSSL_PROVIDER_unload(handshakes.own);
+    OSSL_LIB_CTX_free(handshakes.context);
+    handshakes.context = NULL;
+}
+
 static void make_handshakes(void)
 {
     make(&handshakes, on_handshakes_load);
+    if (handshakes.context != NULL)
+        (void)OPENSSL_atexit(free_handshakes);
 }
 
 static void make_signing(void)
