@@ -117,7 +117,7 @@ int fetch_start(uv_loop_t *loop, struct tls_context *tls, const struct dial_targ
 
 uint64_t fetch_retry_after_ms(const struct fetch *f)
 {
-    return f->retry_after_ms;
+    return f != NULL ? f->retry_after_ms : 0;
 }
 
 void fetch_free(struct fetch *f)

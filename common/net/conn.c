@@ -15,59 +15,16 @@
  * The shared bound counts received bytes only, or headers alone could use it up; a connection's
  * own bytes let a Begin in beside peers that fill it. The connection that exceeds it is closed,
  * not the largest: an honest newcomer with a whole roster is the largest. */
-#include "common/net/conn.h"
 #include "common/base/mutant.h"
-#include <arpa/inet.h>
-#include <assert.h>
+#include "common/net/conn_inside.h"
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/un.h>
-#include <uv.h>
 
-#define CHUNK 65536    /* bytes read at once */
-#define HELD_MAX CHUNK /* plaintext of one chunk */
 #define CLOSE_MS 5000  /* for flushing what is queued */
 #define LINGER_MS 1000 /* for the peer's end after ours, so that no reset overtakes our last words */
-#define KEEPALIVE_S 60
-#define HANDLES 4
-
-enum state { STATE_CONNECTING, STATE_SHAKING, STATE_OPEN, STATE_CLOSING, STATE_CLOSED };
-
-struct conn {
-    union {
-        uv_handle_t handle;
-        uv_stream_t stream;
-        uv_tcp_t tcp;
-        uv_pipe_t pipe;
-    } u;
-    uv_timer_t guard, owner;
-    uv_idle_t kick;
-    uv_connect_t connect;
-    uv_shutdown_t shutdown;
-    int not_begun; /* why no connection could be asked for: libuv's error */
-    enum state state;
-    bool accepted, is_tcp, was_reached;
-    bool silent; /* the owner never got this conn: tell nothing */
-    bool told_ready, paused, reading, has_peer_ended;
-    unsigned handles;  /* not closed yet */
-    unsigned frame_ms; /* how long a frame may take */
-    size_t queued;     /* bytes that uv_write holds */
-    struct tls_context *context;
-    struct tls *tls;             /* NULL: plain */
-    struct frame_reader *reader; /* NULL: nothing is read any more */
-    struct buf held;
-    size_t arrived;             /* bytes of the frame under way, or of the message that the owner paused for */
-    size_t *shared, shared_max; /* conn_share's */
-    const struct conn_events *events;
-    void *arg;
-    struct err why;
-    char deadline_what[64];
-    uint8_t address[16];
-    char address_text[64];
-};
 
 /* Where a read puts its bytes, used up inside its callback: one for each thread that reads, gone with it. A
  * thread-local array would cost every other thread of the program as much. */
@@ -88,7 +45,7 @@ static void *thread_input(void)
     void *input = pthread_getspecific(input_key);
     if (input != NULL)
         return input;
-    input = malloc(CHUNK);
+    input = malloc(CONN_CHUNK);
     if (input == NULL || pthread_setspecific(input_key, input) == 0)
         return input;
     free(input);
@@ -133,7 +90,7 @@ static void drop_input(struct conn *c)
 
 /* ---- the end */
 
-static void conn_free(struct conn *c)
+void conn_free(struct conn *c)
 {
     tls_free(c->tls);
     tls_context_unref(c->context);
@@ -182,7 +139,7 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
     (void)handle;
     (void)suggested;
     char *input = thread_input();
-    *buf = uv_buf_init(input, input != NULL ? CHUNK : 0); /* 0: the read callback gets UV_ENOBUFS */
+    *buf = uv_buf_init(input, input != NULL ? CONN_CHUNK : 0); /* 0: the read callback gets UV_ENOBUFS */
 }
 
 /* Everything is written and our end is sent. A socket that is closed with unread data answers with a reset, which can
@@ -290,8 +247,21 @@ static void on_written(uv_write_t *req, int status)
         (void)uv_idle_start(&c->kick, on_kick);
 }
 
+/* What the socket does not take at once; of a long message, all. An error is met again by uv_write, which tells it from
+ * the loop. */
+static struct bytes try_write(struct conn *c, struct bytes data)
+{
+    const uv_buf_t buf = uv_buf_init((char *)(uintptr_t)data.p, (unsigned)data.len);
+    int n = c->queued == 0 && data.len <= CONN_OWN_BYTES ? uv_try_write(&c->u.stream, &buf, 1) : 0;
+    return n > 0 ? BYTES(data.p + n, data.len - (size_t)n) : data;
+}
+
+/* Most messages need no copy, no request and no further system call. */
 static int write_bytes(struct conn *c, struct bytes data, struct err *err)
 {
+    data = try_write(c, data);
+    if (data.len == 0)
+        return 0;
     struct write *w = malloc(sizeof(*w) + data.len);
     if (w == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -332,9 +302,7 @@ static int send_frame(struct conn *c, struct bytes frame, struct err *err)
     size_t more = beyond_own(c->queued + frame.len) - beyond_own(c->queued);
     if (c->shared != NULL && more > 0 && *c->shared + more > c->shared_max)
         return err_set(err, ERR_BUSY, "too much waits on all connections together: %zu bytes", *c->shared);
-    if (c->tls == NULL)
-        return write_bytes(c, frame, err);
-    int rc = tls_write(c->tls, frame, err);
+    int rc = c->tls != NULL ? tls_write(c->tls, frame, err) : write_bytes(c, frame, err);
     if (rc == 0)
         rc = flush(c, err);
     if (rc != 0) /* half a message may be gone: this stream is dead */
@@ -409,7 +377,7 @@ static void deliver(struct conn *c, struct bytes data)
 static void deliver_held(struct conn *c)
 {
     struct buf held = c->held;
-    buf_init(&c->held, HELD_MAX);
+    buf_init(&c->held, CONN_CHUNK);
     deliver(c, buf_view(&held));
     buf_done(&held);
 }
@@ -477,16 +445,10 @@ static void step(struct conn *c)
     settle(c);
 }
 
-static void on_connect(uv_connect_t *req, int status);
-
 static void on_kick(uv_idle_t *idle)
 {
-    struct conn *c = idle->data;
     (void)uv_idle_stop(idle);
-    if (c->not_begun != 0)
-        on_connect(&c->connect, c->not_begun);
-    else
-        step(c);
+    step(idle->data);
 }
 
 static void take_ciphertext(struct conn *c, struct bytes data)
@@ -524,97 +486,15 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     }
 }
 
-/* ---- the beginning */
+/* ---- for conn_start.c */
 
-static void watch(struct conn *c, void *handle)
+void conn_guard(struct conn *c, unsigned ms)
 {
-    ((uv_handle_t *)handle)->data = c;
-    c->handles++;
+    (void)uv_timer_start(&c->guard, on_guard, ms, 0);
 }
 
-/* No handle exists when this fails. */
-static int conn_new(uv_loop_t *loop, bool is_tcp, struct tls_context *tls, const struct conn_events *events, void *arg,
-                    struct conn **ret)
+int conn_connected(struct conn *c)
 {
-    struct conn *c = calloc(1, sizeof(*c));
-    if (c == NULL)
-        return ERR_NOMEM;
-    c->events = events;
-    c->arg = arg;
-    c->is_tcp = is_tcp;
-    c->frame_ms = CONN_FRAME_MS;
-    buf_init(&c->held, HELD_MAX);
-    int rc = frame_reader_new(events->allowed, arg, &c->reader);
-    if (rc == 0 && tls != NULL) {
-        c->context = tls_context_ref(tls);
-        rc = tls_new(tls, &c->tls);
-    }
-    if (rc == 0 && (is_tcp ? uv_tcp_init(loop, &c->u.tcp) : uv_pipe_init(loop, &c->u.pipe, 0)) != 0)
-        rc = ERR_NOMEM;
-    if (rc != 0) {
-        conn_free(c);
-        return rc;
-    }
-    (void)uv_timer_init(loop, &c->guard); /* these three cannot fail */
-    (void)uv_timer_init(loop, &c->owner);
-    (void)uv_idle_init(loop, &c->kick);
-    watch(c, &c->u.handle);
-    watch(c, &c->guard);
-    watch(c, &c->owner);
-    watch(c, &c->kick);
-    assert(c->handles == HANDLES);
-    *ret = c;
-    return 0;
-}
-
-/* For the starters: the owner never hears of this conn. */
-static int give_up(struct conn *c, int code)
-{
-    c->silent = true;
-    close_now(c);
-    return code;
-}
-
-static void set_address(struct conn *c, const struct sockaddr *sa)
-{
-    if (sa->sa_family == AF_INET) {
-        struct sockaddr_in in;
-        memcpy(&in, sa, sizeof(in));
-        c->address[10] = c->address[11] = 0xff;
-        memcpy(c->address + 12, &in.sin_addr, 4);
-    } else if (sa->sa_family == AF_INET6) {
-        struct sockaddr_in6 in6;
-        memcpy(&in6, sa, sizeof(in6));
-        memcpy(c->address, &in6.sin6_addr, 16);
-    }
-    static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
-    bool v4 = memcmp(c->address, mapped, sizeof(mapped)) == 0; /* also what a dual-stack listener gives */
-    if (inet_ntop(v4 ? AF_INET : AF_INET6, c->address + (v4 ? 12 : 0), c->address_text, sizeof(c->address_text)) ==
-        NULL)
-        c->address_text[0] = '\0';
-}
-
-static int find_peer(struct conn *c)
-{
-    if (!c->is_tcp) {
-        (void)snprintf(c->address_text, sizeof(c->address_text), "unix");
-        return 0;
-    }
-    struct sockaddr_storage peer;
-    int len = sizeof(peer);
-    if (uv_tcp_getpeername(&c->u.tcp, (struct sockaddr *)&peer, &len) != 0)
-        return ERR_CLOSED;
-    memset(c->address, 0, sizeof(c->address));
-    set_address(c, (const struct sockaddr *)&peer);
-    (void)uv_tcp_nodelay(&c->u.tcp, 1);
-    (void)uv_tcp_keepalive(&c->u.tcp, 1, KEEPALIVE_S);
-    return 0;
-}
-
-/* The socket is connected: shake hands, or be ready in the next round of the loop. */
-static int connected(struct conn *c)
-{
-    TRY(find_peer(c));
     if (c->tls == NULL) {
         c->state = STATE_OPEN;
         (void)uv_idle_start(&c->kick, on_kick);
@@ -627,75 +507,6 @@ static int connected(struct conn *c)
         TRY(flush(c, &err));
     }
     settle(c);
-    return 0;
-}
-
-int conn_accept(uv_loop_t *loop, uv_stream_t *listener, struct tls_context *tls, unsigned handshake_ms,
-                const struct conn_events *events, void *arg, struct conn **ret)
-{
-    struct conn *c = NULL;
-    TRY(conn_new(loop, listener->type == UV_TCP, tls, events, arg, &c));
-    c->accepted = true;
-    if (uv_accept(listener, &c->u.stream) != 0)
-        return give_up(c, ERR_IO);
-    (void)uv_timer_start(&c->guard, on_guard, handshake_ms, 0);
-    int rc = connected(c);
-    if (rc != 0)
-        return give_up(c, rc);
-    *ret = c;
-    return 0;
-}
-
-/* This host has no way there, or not yet: a network that is being set up. */
-static bool is_no_way(int status)
-{
-    return status == UV_ENETUNREACH || status == UV_ENETDOWN || status == UV_EHOSTUNREACH || status == UV_EADDRNOTAVAIL;
-}
-
-static void on_connect(uv_connect_t *req, int status)
-{
-    struct conn *c = req->data;
-    if (c->state != STATE_CONNECTING)
-        return; /* closed meanwhile */
-    c->was_reached = status == 0 || status == UV_ECONNRESET || status == UV_EPIPE;
-    if (status != 0 || connected(c) != 0) {
-        struct err why = {0};
-        (void)err_set(&why, is_no_way(status) ? ERR_UNAVAILABLE : ERR_CLOSED, "cannot connect to %s: %s",
-                      c->address_text, status != 0 ? uv_strerror(status) : "the connection did not hold");
-        finish(c, &why, false);
-    }
-}
-
-int conn_dial(uv_loop_t *loop, const struct sockaddr *to, const struct sockaddr *from, struct tls_context *tls,
-              unsigned handshake_ms, const struct conn_events *events, void *arg, struct conn **ret)
-{
-    struct conn *c = NULL;
-    TRY(conn_new(loop, true, tls, events, arg, &c));
-    set_address(c, to);
-    c->connect.data = c;
-    int rc = from != NULL ? uv_tcp_bind(&c->u.tcp, from, 0) : 0;
-    if (rc == 0)
-        rc = uv_tcp_connect(&c->connect, &c->u.tcp, to, on_connect);
-    if (rc != 0) { /* the loop tells it like every other failure to connect */
-        c->not_begun = rc;
-        (void)uv_idle_start(&c->kick, on_kick);
-    }
-    (void)uv_timer_start(&c->guard, on_guard, handshake_ms, 0);
-    *ret = c;
-    return 0;
-}
-
-int conn_dial_unix(uv_loop_t *loop, const char *path, const struct conn_events *events, void *arg, struct conn **ret)
-{
-    struct conn *c = NULL;
-    if (strlen(path) >= sizeof(((struct sockaddr_un *)0)->sun_path))
-        return ERR_TOO_LONG;
-    TRY(conn_new(loop, false, NULL, events, arg, &c));
-    (void)snprintf(c->address_text, sizeof(c->address_text), "%s", path);
-    c->connect.data = c;
-    uv_pipe_connect(&c->connect, &c->u.pipe, path, on_connect); /* errors come to on_connect */
-    (void)uv_timer_start(&c->guard, on_guard, CLOSE_MS, 0);
-    *ret = c;
     return 0;
 }
 
