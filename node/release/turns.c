@@ -2,7 +2,7 @@
 #include "node/release/turns.h"
 #include <string.h>
 
-#define SPARED 2u       /* places */
+#define QUICK_MS 5
 #define PROBE_EVERY 512 /* turns at the token */
 #define MANY 4u         /* times a party's limit: then nobody is admitted */
 
@@ -35,9 +35,10 @@ static double visit_pace_ms(const struct turns *all)
     return work_ms > token_ms ? work_ms : token_ms;
 }
 
-/* One more than are served at a time, so that no server waits for the loop. Nobody tells a node how many operations its
- * token does at a time: it is the time of one alone over the pace. Under a load that never ends the lane is emptied now
- * and then, or a token that has become slower would be taken for a narrower one. */
+/* As many as are served at a time; where that is quick one more, so that no server waits for the loop. Nobody tells a
+ * node how many operations its token does at a time: it is the time of one alone over the pace. A tenth more, rounded
+ * up, lets that grow while nobody queues there. Under a load that never ends the lane is emptied now and then, or a
+ * token that has become slower would be taken for a narrower one. */
 unsigned turns_places(const struct turns *all, enum turn_lane lane)
 {
     const struct lane_figures *l = &all->lanes[lane];
@@ -47,10 +48,8 @@ unsigned turns_places(const struct turns *all, enum turn_lane lane)
         return TURNS_TOKEN_PLACES_MAX;
     if (l->given - l->alone_at >= PROBE_EVERY)
         return 1;
-    double width = l->alone_ms / pace_ms(l), places = width + 1.5;
-    if (l->company - width < 0.5) /* nobody queues there, so it may be wider */
-        places += SPARED;
-    return places < 3 ? 3 : places < TURNS_TOKEN_PLACES_MAX ? (unsigned)places : TURNS_TOKEN_PLACES_MAX;
+    double places = 1.1 * l->alone_ms / pace_ms(l) + (l->alone_ms < QUICK_MS ? 2 : 1);
+    return places < 2 ? 2 : places < TURNS_TOKEN_PLACES_MAX ? (unsigned)places : TURNS_TOKEN_PLACES_MAX;
 }
 
 /* ---- states */
@@ -58,10 +57,6 @@ unsigned turns_places(const struct turns *all, enum turn_lane lane)
 static void count(struct turns *all, const struct turn *t, unsigned by)
 {
     struct turn_party *p = t->party;
-    if (t->state == TURN_ACTIVE || t->state == TURN_WAITS || t->state == TURN_SERVED) {
-        p->active += by;
-        all->active += p->is_guests ? 0 : by;
-    }
     if (t->state == TURN_WAITS) {
         p->waiting[t->lane] += by;
         all->lanes[t->lane].waiting += by;
@@ -109,10 +104,8 @@ void turns_end(struct turns *all, struct turn *t)
 static struct turn_party *party_of(struct turns *all, const uint8_t *owner)
 {
     struct turn_party *unused = NULL;
-    if (owner == NULL) {
-        all->parties[0].is_guests = true;
+    if (owner == NULL)
         return &all->parties[0];
-    }
     for (struct turn_party *p = all->parties + 1; p < all->parties + TURNS_PARTIES; p++) {
         if (memcmp(p->owner, owner, sizeof(p->owner)) == 0)
             return p;
@@ -121,7 +114,7 @@ static struct turn_party *party_of(struct turns *all, const uint8_t *owner)
     }
     if (unused == NULL)
         return &all->parties[TURNS_PARTIES - 1];
-    *unused = (struct turn_party){.is_guests = false};
+    *unused = (struct turn_party){.first = NULL};
     memcpy(unused->owner, owner, sizeof(unused->owner));
     return unused;
 }
@@ -169,7 +162,8 @@ bool turns_admit(struct turns *all, struct turn *t, const uint8_t *owner, uint64
 uint64_t turns_retry_ms(struct turns *all, uint64_t now_ms)
 {
     double pace = visit_pace_ms(all);
-    uint64_t half_done_ms = now_ms + TURNS_RETRY_MIN_MS + (uint64_t)(pace * all->active / 2);
+    uint64_t half_done_ms = now_ms + TURNS_RETRY_MIN_MS +
+                            (uint64_t)(pace * (all->lanes[LANE_WORK].waiting + all->lanes[LANE_TOKEN].waiting) / 2);
     uint64_t at_ms = all->booked_ms + (uint64_t)pace + 1;
     at_ms = at_ms > half_done_ms ? at_ms : half_done_ms;
     all->booked_ms = at_ms < now_ms + TURNS_RETRY_MAX_MS ? at_ms : now_ms + TURNS_RETRY_MAX_MS;
@@ -178,14 +172,10 @@ uint64_t turns_retry_ms(struct turns *all, uint64_t now_ms)
 
 /* ---- who is next */
 
-/* A party's first visit does not wait for the loop to see another's end, while there are few such. */
+/* A party that has no place does not wait for the loop to see another's end: it gets one more. */
 static bool may_have_place(const struct turns *all, const struct turn_party *p, enum turn_lane lane, unsigned places)
 {
-    unsigned served = all->lanes[lane].served;
-    bool is_alone = all->active == (p->is_guests ? 0 : p->active);
-    if (p->served[lane] == 0)
-        return served < places || (!is_alone && served == places);
-    return served < places && (is_alone || p->served[lane] + SPARED < places);
+    return all->lanes[lane].served < places + (p->served[lane] == 0 && places > 1);
 }
 
 static struct turn_party *next_party(struct turns *all, enum turn_lane lane)

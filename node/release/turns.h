@@ -5,10 +5,9 @@
  *
  * The threads' queue and the token's socket serve in order of arrival, so whoever floods them makes all others wait.
  * Here each is a *lane* with hardly more places than it can serve at a time, and the rest wait by *party*: the owner of
- * the envelope. A place goes to the party that has the fewest, and among those to each in turn. While the node works
- * for another party too, none gets the last two places: a token's operation cannot be interrupted, so that is what
- * keeps a worker free for the other's answer and the signature of its entry. The ledger and the mirrors are no lane:
- * they take all that waits in one group.
+ * the envelope. A place goes to the party that has the fewest, and among those to each in turn. The ledger and the
+ * mirrors are no lane: they take all that waits in one group. Rejected: a place that is kept free for other owners,
+ * which costs half of a token with two workers.
  *
  * A party whose visits would wait longer than TURNS_WAIT_MS hears Busy before any of its signatures is checked. That is
  * well below the silence after which a workload asks a second member, and doubles the work. */
@@ -19,7 +18,7 @@
 
 #define TURNS_PARTIES 64u        /* with visits under way; those who come later share the last place */
 #define TURNS_WAIT_MS 400u       /* so much work is admitted ... */
-#define TURNS_ADMITTED_MIN 16u   /* ... but so many visits at least */
+#define TURNS_ADMITTED_MIN 8u    /* ... but so many visits at least */
 #define TURNS_ADMITTED_MAX 256u  /* ... and at most; shared by the parties */
 #define TURNS_CHALLENGED_MS 250u /* a visit that owes its Attest counts so long: silence takes nobody's share */
 #define TURNS_STALE_MS 2000u     /* who has waited longer for a place hears Busy after all */
@@ -31,11 +30,10 @@ enum turn_lane { LANE_WORK, LANE_TOKEN, LANE_COUNT };
 
 enum turn_state {
     TURN_NONE,       /* not admitted, or over */
-    TURN_ACTIVE,     /* the node works on it, outside the lanes */
+    TURN_ACTIVE,     /* under way, outside the lanes */
     TURN_WAITS,      /* for a place */
     TURN_SERVED,     /* it has one */
     TURN_CHALLENGED, /* the workload has the word */
-    TURN_CONFIRMING, /* the mirrors have */
 };
 
 struct turn { /* of one visit; zero at first */
@@ -49,9 +47,7 @@ struct turn { /* of one visit; zero at first */
 
 struct turn_party {
     uint8_t owner[ED25519_PUBLIC_LEN];
-    bool is_guests;
     struct turn *first, *last; /* NULL: the place is free */
-    unsigned active;           /* ACTIVE, WAITS or SERVED */
     unsigned waiting[LANE_COUNT], served[LANE_COUNT];
     uint64_t had_turn[LANE_COUNT]; /* the lane's `given` then */
 };
@@ -64,10 +60,9 @@ struct lane_figures {
 
 struct turns {        /* zero at first */
     unsigned threads; /* that serve LANE_WORK */
-    unsigned active;  /* of all parties but the guests */
     uint64_t booked_ms;
     struct lane_figures lanes[LANE_COUNT];
-    struct turn_party parties[TURNS_PARTIES];
+    struct turn_party parties[TURNS_PARTIES]; /* the first: guests */
 };
 
 /* owner NULL: a guest. Those are one party, which has limits of its own and is always admitted.
@@ -77,7 +72,7 @@ bool turns_admit(struct turns *all, struct turn *t, const uint8_t *owner, uint64
 uint64_t turns_retry_ms(struct turns *all, uint64_t now_ms);
 /* Each of the three gives back the place that t has. Call turns_next afterwards. */
 void turns_join(struct turns *all, struct turn *t, enum turn_lane lane, uint64_t now_ms);
-/* state: ACTIVE, CHALLENGED or CONFIRMING. Nothing happens to a turn that was not admitted. */
+/* state: ACTIVE or CHALLENGED. Nothing happens to a turn that was not admitted. */
 void turns_set(struct turns *all, struct turn *t, enum turn_state state, uint64_t now_ms);
 void turns_end(struct turns *all, struct turn *t);
 /* One that waited and is SERVED now, or ACTIVE: it has waited too long. NULL: there is none. */

@@ -324,7 +324,6 @@ static int write_entry(struct visit *v, enum visit_state state)
 static int await_mirrors(struct visit *v)
 {
     v->state = CONFIRMING;
-    turns_set(&v->visits->turns, &v->turn, TURN_CONFIRMING, monotonic_ms(v->node));
     v->wait = (struct mesh_wait){.done = on_confirmed, .arg = v};
     mesh_confirm(v->visits->mesh, &v->wait, v->grant.entry_index);
     return 0;

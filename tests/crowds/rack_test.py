@@ -2,13 +2,16 @@
 # rack_test: many workloads on the example network: who gets their visits, and that all of them get their secret.
 """Lots are drawn by the system's randomness here, so shares are only asked to be more than none: that fails by chance less than once in
 a million runs. spread_test.c counts them exactly."""
+import collections
 import re
 import unittest
 
-import rack
+import rack  # sets the path for the others
+
+import load
 import world
 
-WALKS = 24
+WALKS, CROWD = 24, 36
 FIRST = {"n1", "n3", "n4", "n6"}
 
 
@@ -63,6 +66,52 @@ class Turns(unittest.TestCase):
         done = self.w.enfilade("open", "plain", config=config.stem)
         self.assertEqual(done.code, 2)
         self.assertIn("spread: write yes or no, not 'maybe'", done.err)
+
+
+class Crowds(unittest.TestCase):
+    """Small forms of a rack that boots: the gate's tokens are slow and an address has few connections, so that few are a crowd."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.w = rack.Rack("crowd", owners=["plain", "other"], mirrors=False)
+        cls.addClassCleanup(cls.w.close)
+        cls.w.slow_down(300, "n1", "n2")
+        load.raise_limits(cls.w, connections_per_address=2, begins_per_minute=60)
+        (cls.w.net / "client/documents/status.note").unlink()  # nobody gets far without a server's
+        cls.w.localnet("start")
+
+    def all_open(self, operation, configs, within_s):
+        """-> (what each counter of the nodes has grown by, the results)"""
+        def counters():
+            return sum((collections.Counter(row["counters"]) for row in self.w.status().values()), collections.Counter())
+        for config in configs:
+            config.write_text(config.read_text() + f"deadline_s: {int(world.promised(30))}\n")
+        before = counters()
+        done = rack.let_loose(self.w, operation, configs, within_s)
+        self.assertEqual(rack.failures(done), {})
+        return counters() - before, done
+
+    def test_more_than_the_tokens_bear(self):
+        configs = rack.hosts(self.w, CROWD + 1, "plain")
+        configs[-1] = rack.hosts(self.w, CROWD + 1, "other")[-1]
+        grown, done = self.all_open(["plain"] * CROWD + ["other"], configs, 0.3)
+        self.assertEqual([r.out for r in done], ["the secret of plain"] * CROWD + ["the secret of other"])
+        self.assertGreater(grown["busy"], 0)
+        if world.promised(1) <= 1:  # else it is the machine that makes members late
+            self.assertLess(grown["releases"], 4 * CROWD + CROWD // 2, "a busy gate was asked twice")
+            self.assertGreater(sum(r.seconds > done[-1].seconds for r in done), CROWD // 3, "the other owner waited for the crowd")
+
+    def test_more_than_one_address_may(self):
+        grown, _ = self.all_open("plain", rack.hosts(self.w, CROWD // 2, "plain", addresses=1), 0.1)
+        self.assertGreater(grown["refused"], 0)
+
+    def test_a_server_that_is_asked_too_often_says_when_to_come_again(self):
+        line = world.Line(self.w, "c1")
+        self.addCleanup(line.close)
+        with self.assertRaisesRegex(AssertionError, "an answer of type 0x4"):  # Busy
+            for _ in range(1000):
+                line.ask_status_document()
+        self.assertRaises(ConnectionError, line.read, 1)
 
 
 if __name__ == "__main__":

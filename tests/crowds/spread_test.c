@@ -1,5 +1,5 @@
 /* spread_test: generated chains, counted over fixed seeds: equal members get equal shares, and real preferences win. */
-#include "common/admission/preference.h"
+#include "common/admission/generate.h"
 #include "tests/lib/network.h"
 #include <setjmp.h>
 #include <stdarg.h>

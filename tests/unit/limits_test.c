@@ -64,6 +64,10 @@ static void begins_are_counted(void **state)
     assert_true(limits_begin(l, b, 1000, &retry));
     assert_true(limits_begin(l, a, 1000 + retry, &retry));
     assert_false(limits_begin(l, a, 2002, &retry));
+    for (unsigned later = 2; later <= 5; later++) { /* each is told of another token, as far as they are booked */
+        assert_false(limits_begin(l, a, 2002, &retry));
+        assert_int_equal(retry / 1000, later < 3 ? later : 3);
+    }
     limits_free(l);
 }
 

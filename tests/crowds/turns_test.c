@@ -1,0 +1,182 @@
+/* turns_test: node/release/turns in front of a simulated token, in virtual time: what a flood gets, and what it costs
+ * another owner. */
+#include "node/release/turns.h"
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#define FLOOD 300u /* workloads; the one after them is the other owner's */
+#define OTHER_PAUSE_MS 333
+
+struct workload {
+    struct turn turn;
+    uint64_t next_ms, began_ms, done_ms; /* done_ms 0: not in the token */
+};
+
+static struct turns turns;
+static struct workload all[FLOOD + 1];
+static struct {
+    unsigned workers, share_ms;
+    uint64_t free_ms[TURNS_TOKEN_PLACES_MAX];
+} token;
+static struct {
+    unsigned done, busy, stale;
+    uint64_t longest_ms;
+} seen[2]; /* flood, other */
+static uint64_t now;
+static unsigned short chance[3];
+
+static const uint8_t *owner(unsigned number)
+{
+    static uint8_t key[ED25519_PUBLIC_LEN] = {1};
+    memcpy(key + 1, &number, sizeof(number));
+    return key;
+}
+
+static void begin(unsigned workers, unsigned share_ms)
+{
+    memset(&turns, 0, sizeof(turns));
+    memset(all, 0, sizeof(all));
+    memset(&token, 0, sizeof(token));
+    token.workers = workers;
+    token.share_ms = share_ms;
+    now = 1;
+}
+
+/* In order of arrival, each for share_ms and up to a quarter more or less. */
+static void hand_to_token(struct workload *w)
+{
+    uint64_t *first = token.free_ms;
+    for (unsigned i = 1; i < token.workers; i++)
+        first = token.free_ms[i] < *first ? &token.free_ms[i] : first;
+    uint64_t ms = token.share_ms - token.share_ms / 4 + (uint64_t)nrand48(chance) % (token.share_ms / 4 * 2 + 1);
+    w->done_ms = *first = (*first > now ? *first : now) + ms;
+}
+
+static void step(struct workload *w, bool is_other)
+{
+    if (w->done_ms == now) {
+        uint64_t ms = now - w->began_ms;
+        seen[is_other].done++;
+        seen[is_other].longest_ms = ms > seen[is_other].longest_ms ? ms : seen[is_other].longest_ms;
+        turns_set(&turns, &w->turn, TURN_ACTIVE, now);
+        turns_end(&turns, &w->turn);
+        *w = (struct workload){.next_ms = now + (is_other ? OTHER_PAUSE_MS : 0)};
+    }
+    if (w->turn.state != TURN_NONE || now < w->next_ms)
+        return;
+    w->began_ms = now;
+    if (turns_admit(&turns, &w->turn, owner(is_other), now)) {
+        turns_join(&turns, &w->turn, LANE_TOKEN, now);
+    } else {
+        seen[is_other].busy++;
+        w->next_ms = now + turns_retry_ms(&turns, now);
+    }
+}
+
+/* -> the part of the token's time that was used, in percent */
+static unsigned run(unsigned ms)
+{
+    memset(seen, 0, sizeof(seen));
+    for (uint64_t end = now + ms; now < end; now++) {
+        for (unsigned i = 0; i <= FLOOD; i++)
+            step(&all[i], i == FLOOD);
+        for (struct turn *t; (t = turns_next(&turns, now)) != NULL;) {
+            if (t->state == TURN_SERVED) {
+                hand_to_token((struct workload *)t);
+            } else {
+                seen[0].stale++;
+                turns_end(&turns, t);
+            }
+        }
+    }
+    return (seen[0].done + seen[1].done) * token.share_ms * 100 / (token.workers * ms);
+}
+
+static void a_flood_fills_the_token_and_takes_nobodys_turn(void **state)
+{
+    (void)state;
+    static const unsigned tokens[][2] = {{1, 20}, {2, 2}, {2, 40}, {8, 20}, {15, 40}}; /* workers, ms */
+    for (size_t i = 0; i < sizeof(tokens) / sizeof(tokens[0]); i++) {
+        begin(tokens[i][0], tokens[i][1]);
+        (void)run(5000);
+        assert_in_range(run(10000), 90, 101);
+        assert_true(seen[0].busy > 0);
+        assert_int_equal(seen[0].stale + seen[1].busy, 0);
+        assert_in_range(seen[0].longest_ms, 0, 2 * TURNS_WAIT_MS); /* no workload would ask a second member */
+        assert_in_range(seen[1].longest_ms, 1, 4 * token.share_ms);
+    }
+}
+
+static void a_token_that_becomes_slower_is_not_taken_for_a_narrower_one(void **state)
+{
+    (void)state;
+    begin(8, 8);
+    (void)run(2000);
+    token.share_ms = 16;
+    (void)run(30000);
+    assert_in_range(run(5000), 90, 101);
+}
+
+static void busy_names_ever_later_times(void **state)
+{
+    (void)state;
+    begin(2, 40);
+    (void)run(2000);
+    now += TURNS_RETRY_MAX_MS;
+    uint64_t first = turns_retry_ms(&turns, now), second = turns_retry_ms(&turns, now), last = 0;
+    assert_in_range(first, TURNS_WAIT_MS / 3, TURNS_WAIT_MS); /* half of the queue */
+    assert_in_range(second - first, 15, 30);                  /* one share of two workers */
+    for (unsigned i = 0; i < 1000; i++)
+        last = turns_retry_ms(&turns, now);
+    assert_int_equal(last, TURNS_RETRY_MAX_MS);
+}
+
+static void who_is_silent_after_a_challenge_takes_no_share(void **state)
+{
+    (void)state;
+    begin(2, 40);
+    for (unsigned i = 0; i < TURNS_ADMITTED_MIN; i++) {
+        assert_true(turns_admit(&turns, &all[i].turn, owner(0), now));
+        turns_set(&turns, &all[i].turn, TURN_CHALLENGED, now);
+    }
+    assert_false(turns_admit(&turns, &all[FLOOD].turn, owner(0), now));
+    assert_true(turns_admit(&turns, &all[FLOOD].turn, owner(0), now + TURNS_CHALLENGED_MS));
+}
+
+static void guests_and_more_owners_than_places_are_served(void **state)
+{
+    (void)state;
+    begin(2, 40);
+    turns.threads = 2;
+    for (unsigned i = 0; i < FLOOD; i++) {
+        now += TURNS_CHALLENGED_MS;
+        assert_true(turns_admit(&turns, &all[i].turn, i % 3 == 0 ? NULL : owner(i), now));
+        turns_set(&turns, &all[i].turn, TURN_CHALLENGED, now);
+    }
+    for (unsigned i = 0; i < FLOOD; i++)
+        turns_join(&turns, &all[i].turn, LANE_WORK, now);
+    for (unsigned i = 0; i < FLOOD; i++) {
+        now += i == FLOOD / 2 ? TURNS_STALE_MS + 1 : 0;
+        struct turn *t = turns_next(&turns, now);
+        assert_non_null(t);
+        assert_int_equal(t->state, i < FLOOD / 2 ? TURN_SERVED : TURN_ACTIVE);
+        turns_end(&turns, t);
+    }
+    assert_null(turns_next(&turns, now));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_flood_fills_the_token_and_takes_nobodys_turn),
+        cmocka_unit_test(a_token_that_becomes_slower_is_not_taken_for_a_narrower_one),
+        cmocka_unit_test(busy_names_ever_later_times),
+        cmocka_unit_test(who_is_silent_after_a_challenge_takes_no_share),
+        cmocka_unit_test(guests_and_more_owners_than_places_are_served),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
