@@ -122,6 +122,13 @@ bool limits_lack_room(struct limits *l, const uint8_t address[16], uint64_t now_
     return l->connections >= l->connections_max && (a == NULL || is_welcome(l, a, now_ms));
 }
 
+bool limits_lack_own_room(struct limits *l, const uint8_t address[16], uint64_t now_ms)
+{
+    struct source *a = find(l, address, false, 0);
+    return a != NULL && a->connections >= l->per_address &&
+           refill(&a->buckets[HANDSHAKES], LIMITS_HANDSHAKES, now_ms) > 0;
+}
+
 void limits_disconnect(struct limits *l, const uint8_t address[16])
 {
     struct source *a = find(l, address, false, 0);

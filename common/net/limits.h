@@ -19,6 +19,8 @@ void limits_free(struct limits *l);
 bool limits_connect(struct limits *l, const uint8_t address[16], uint64_t now_ms); /* false: refuse */
 /* Would it be let in if another connection ended? */
 bool limits_lack_room(struct limits *l, const uint8_t address[16], uint64_t now_ms);
+/* Would it be let in if another connection of its own ended? */
+bool limits_lack_own_room(struct limits *l, const uint8_t address[16], uint64_t now_ms);
 void limits_disconnect(struct limits *l, const uint8_t address[16]);
 /* A token bucket of one minute's size. false: *ret_retry_ms says when a token comes that nobody was told of yet. */
 bool limits_begin(struct limits *l, const uint8_t address[16], uint64_t now_ms, uint64_t *ret_retry_ms);

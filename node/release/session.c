@@ -24,6 +24,7 @@
 #define HANDSHAKE_MS 5000u
 #define IDLE_MS 60000u
 #define BEGIN_MS 10000u
+#define RESTING_MS 1000u /* after so long without a request a connection makes room for another of its address */
 #define HELD_MAX ((size_t)64u * 1024u * 1024u) /* bytes of messages on all connections together, in and out */
 #define GUESTS_HELD_MAX (HELD_MAX / 4)
 #define GUEST_NOTES_MAX (SHELF_ROOTS_MAX + 16u) /* in one offer: all that a node may have asked for */
@@ -36,6 +37,7 @@ struct session {
     struct intake *intake;    /* of documents that the peer sent, or NULL */
     struct listener listener; /* to the board: then nothing else is done here */
     struct visit_peer peer;
+    uint64_t asked_ms; /* its last message; 0: none yet */
     bool counted, ready, closing;
     bool was_asked;   /* for documents, by the last answer */
     bool was_dropped; /* its offer found no room: the next Begin hears Busy */
@@ -340,6 +342,7 @@ static void on_message(struct conn *c, void *arg, struct message *m)
         {MESSAGE_COLLATERAL_GET, may_exchange, on_get_collateral},
     };
     size_t i = 0, count = sizeof(handlers) / sizeof(handlers[0]);
+    s->asked_ms = monotonic_ms(s);
     while (i < count && handlers[i].type != m->type)
         i++;
     bool expected = i < count && allowed(s, m->type);
@@ -461,6 +464,26 @@ static void make_room(const struct session_host *host, bool among_guests)
     conn_abort(found->conn, ERR_BUSY, "too many connections: a newer one has its place");
 }
 
+/* Workloads keep their connections while they wait for other nodes. Behind one address, those who hold this node's
+ * places and those who hold the others' would else wait for each other. */
+static void make_room_at_address(const struct session *newcomer)
+{
+    struct session *found = NULL;
+    uint8_t source[16], other[16];
+    limits_source(newcomer->peer.address, source);
+    for (struct session *s = newcomer->host->sessions; s != NULL; s = s->next) {
+        if (s->asked_ms == 0 || s->peer.is_guest || rank_of(s) != IDLE ||
+            (found != NULL && found->asked_ms < s->asked_ms))
+            continue;
+        limits_source(s->peer.address, other);
+        found = memcmp(source, other, sizeof(source)) == 0 ? s : found;
+    }
+    if (found == NULL || monotonic_ms(found) < found->asked_ms + RESTING_MS)
+        return;
+    uncount(found);
+    conn_abort(found->conn, ERR_CLOSED, "its address needs the place");
+}
+
 void session_accept(struct session_host *host, uv_stream_t *listener, struct tls_context *tls)
 {
     struct node *n = host->visits->node;
@@ -483,6 +506,8 @@ void session_accept(struct session_host *host, uv_stream_t *listener, struct tls
     host->sessions = s;
     n->counters.connections++;
     conn_address(s->conn, s->peer.address, s->peer.address_text);
+    if (limits_lack_own_room(host->limits, s->peer.address, monotonic_ms(s)))
+        make_room_at_address(s);
     if (limits_lack_room(host->limits, s->peer.address, monotonic_ms(s)))
         make_room(host, false);
     s->counted = limits_connect(host->limits, s->peer.address, monotonic_ms(s));

@@ -10,9 +10,9 @@
 #include "node/release/visits.h"
 
 struct session;
-/* Takes over a pending connection of `listener`. When all places are taken, who says nothing leaves; else, and above an
- * address's own limit, the newcomer is refused (closed). changed is called when documents that were offered here were
- * accepted. */
+/* Takes over a pending connection of `listener`. When all places are taken, who says nothing leaves; above an address's
+ * own limit, one of it that has rested for a second. Else the newcomer is refused (closed). changed is called when
+ * documents that were offered here were accepted. */
 struct session_host {
     struct visits *visits;
     struct papers *papers;

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #define QUICK_MS 5
-#define PROBE_EVERY 512 /* turns at the token */
+#define PROBE_EVERY 40u /* turns of each place at the token; emptying it costs each about one */
 #define MANY 4u         /* times a party's limit: then nobody is admitted */
 
 /* ---- what the lanes bear */
@@ -17,8 +17,8 @@ static void blend(double *mean, double sample, double weight)
 static void measure(struct lane_figures *l, const struct turn *t, uint64_t now_ms)
 {
     double ms = (double)(now_ms - t->since_ms) + 0.01;
-    if (t->company == 1)
-        blend(&l->alone_ms, ms, 1.0 / 8);
+    if (t->company == 1) /* upwards more readily: too few places cost throughput, too many only some waiting */
+        blend(&l->alone_ms, ms, ms > l->alone_ms ? 1.0 / 4 : 1.0 / 8);
     blend(&l->mean_ms, ms, 1.0 / 16);
     blend(&l->company, t->company, 1.0 / 16);
 }
@@ -46,10 +46,9 @@ unsigned turns_places(const struct turns *all, enum turn_lane lane)
         return all->threads + 1;
     if (l->alone_ms == 0)
         return TURNS_TOKEN_PLACES_MAX;
-    if (l->given - l->alone_at >= PROBE_EVERY)
-        return 1;
-    double places = 1.1 * l->alone_ms / pace_ms(l) + (l->alone_ms < QUICK_MS ? 2 : 1);
-    return places < 2 ? 2 : places < TURNS_TOKEN_PLACES_MAX ? (unsigned)places : TURNS_TOKEN_PLACES_MAX;
+    double wanted = 1.1 * l->alone_ms / pace_ms(l) + (l->alone_ms < QUICK_MS ? 2 : 1);
+    unsigned places = wanted < 2 ? 2 : wanted < TURNS_TOKEN_PLACES_MAX ? (unsigned)wanted : TURNS_TOKEN_PLACES_MAX;
+    return l->given - l->alone_at < PROBE_EVERY * places ? places : 1;
 }
 
 /* ---- states */
