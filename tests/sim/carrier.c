@@ -3,6 +3,7 @@
  * A simulated node takes no part in gossip (tests/sim/node.c gives it no mesh); the gossip core has a simulator of its
  * own. This keeps nng, TLS and their threads out of this process. */
 #include "node/base/leaf.h"
+#include "node/documents/supply_parts.h"
 #include "node/replication/carrier/nng.h"
 #include <assert.h>
 
@@ -11,6 +12,13 @@
         assert(false && "no simulated node takes part in gossip");                                                     \
         return result;                                                                                                 \
     }
+
+/* Nor does one ask others for the parts of a document. */
+bool supply_parts_gather(struct supply_parts *g, struct document *d, void (*done)(void *arg), void *arg)
+{
+    (void)g, (void)d, (void)done, (void)arg;
+    NEVER(false)
+}
 
 int carrier_start(uv_loop_t *loop, const char *listen, const struct carrier_identity *me,
                   struct carrier_anchors anchors, const struct carrier_handlers *h, struct carrier **ret,
