@@ -137,15 +137,16 @@ void confirm_keep(struct mesh *m)
     if (j == NULL)
         return;
     m->is_unkept = false;
-    m->keep_ms = mesh_now(m) + MESH_KEEP_MS;
+    m->keep_ms = (m->keep_ms > mesh_now(m) ? m->keep_ms : mesh_now(m)) + MESH_KEEP_MS;
     buf_put(&j->confirmed, buf_view(&m->confirmed_note));
     job_submit(j, m->node->store_thread);
 }
 
-/* No receipt waits for this commit, and what a crash loses of it the mirrors confirm again at the start. */
+/* A quiet node keeps each at once, a busy one the newest now and then. No receipt waits for this commit, and what a
+ * crash loses of it the mirrors confirm again at the start. */
 static void keep_when_due(struct mesh *m)
 {
-    if (mesh_now(m) >= m->keep_ms)
+    if (mesh_now(m) + MESH_KEEP_BURST * MESH_KEEP_MS > m->keep_ms)
         confirm_keep(m);
 }
 

@@ -35,7 +35,8 @@
 #define MESH_GROWTH_MAX (UINT64_C(1) << 30)         /* and so many more at once */
 #define MESH_GROWTH_ENTRY 64u                       /* what an entry takes in the store besides its bytes */
 #define MESH_CONFIRMED_MS 250u                      /* between two confirmed notes for one mirror */
-#define MESH_KEEP_MS 1000u                          /* between two commits of the own confirmed note */
+#define MESH_KEEP_MS 1000u                          /* between two commits of the own confirmed note, */
+#define MESH_KEEP_BURST UINT64_C(8)                 /* once so many have come faster */
 #define MESH_QUORUM_MS 600000u                      /* between two confirmed notes of another log that are verified */
 #define MESH_FRESH_MAX 256u                         /* the newest own entries, which the loop may read */
 #define MESH_GROUP_MAX 64u                          /* segments in one commit */
@@ -226,7 +227,7 @@ struct mesh {
     uint64_t confirmed_ms; /* monotonic; 0: nothing since the start */
     struct buf confirmed_note;
     bool is_unkept;   /* the store has an older one */
-    uint64_t keep_ms; /* it gets no other before */
+    uint64_t keep_ms; /* MESH_KEEP_MS further for each one that it got */
     struct mesh_wait *waits, *waits_last;
     size_t wait_count;
     struct figures figures;

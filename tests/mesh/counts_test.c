@@ -239,8 +239,7 @@ static void an_author_asks_a_quorum(void **state)
     assert_in_range(counts.segments, ENTRIES * QUORUM, ENTRIES * QUORUM + SPARE);
     assert_in_range(counts.reads, ENTRIES, ENTRIES + SPARE);
     assert_in_range(counts.verified, ENTRIES * QUORUM, ENTRIES + counts.segments + 10); /* the memo forgets a few */
-    assert_in_range(counts.synced, ENTRIES,
-                    2 * ENTRIES + 2); /* entry and checkpoint; the confirmed one once a second */
+    assert_in_range(counts.synced, ENTRIES, 2 * ENTRIES + MESH_KEEP_BURST + 1); /* entry, checkpoint; some confirmed */
     mesh_world_pass(&w, GOSSIP_REST_MS + MESH_TICK_MS);
     assert_true(mesh_is_held(w.mesh));
     mesh_world_pass(&w, MESH_KEEP_MS);

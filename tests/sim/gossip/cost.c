@@ -9,7 +9,7 @@
 #define VISITS 4u
 #define WARM_UP_MS 5000u
 #define HOUR_MS 3600000u
-#define DAY_ENTRIES (24u * HOUR_MS / WALK_MS * VISITS)
+#define DAY_ENTRIES (24u * 3600u * 10u * VISITS)
 
 struct counts {
     double messages, bytes, segments, cosignatures;
