@@ -8,6 +8,7 @@
 #include "common/ledger/entry.h"
 #include "node/ledger/tree.h"
 #include "node/store/salts.h"
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -59,6 +60,7 @@ static int write_second(struct network *n, struct store_txn *t, uint64_t second,
     const struct msg_entry frontier = {.type = ENTRY_FRONTIER, .root = hash, .items = {items, n->node_count - 1}};
     for (size_t i = 0; i < n->node_count; i++)
         items[i] = (struct msg_frontier_item){.node = bytes_str(n->name[i]), .size = 1000000, .root = hash};
+    assert(n->node_count > 0);
     for (uint64_t i = 0; i < PER_SECOND; i++)
         TRY(append(n, t, (second * PER_SECOND + i) % n->node_count, grant, err));
     for (size_t node = second % 60; node < n->node_count; node += 60)

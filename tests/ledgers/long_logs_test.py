@@ -99,6 +99,7 @@ class Verify(unittest.TestCase):
             self.assertRegex(audit("verify", "--state", self.state, config="two").out, r"resumed: \d+ entries .* not read again")
             self.assertIn("entry 300 is not what n1 holds", self.rows("--all", code=5)["n1", "n2"]["text"])
             self.assertEqual(self.rows(code=5)["n1", "n2"]["result"], "integrity", "what was found is not forgotten")
+        self.assertEqual(self.rows()["n1", "n2"]["result"], "ok", "mended")
 
     def test_it_goes_on_after_a_kill(self):
         command = [world.BIN / "enfilade", "audit", "verify", "--config", w.config("two"), "--state", self.state]
