@@ -21,6 +21,17 @@ uint64_t retention_default_ms(const struct store_fill *fill)
     return (percent < RETENTION_SHORT_PERCENT ? RETENTION_LONG_DAYS : RETENTION_SHORT_DAYS) * RETENTION_DAY_MS;
 }
 
+/* Half the least age, since the first entry that stays is younger than the last that left. */
+bool retention_default_allows(const struct msg_segment *snapshot, uint64_t now_ms)
+{
+    struct message *first = NULL;
+    if (snapshot->entries.count == 0 || entry_parse(snapshot->entries.at[0].entry, &first, NULL) != 0)
+        return false;
+    uint64_t old_at_ms = first->entry.time_ms + RETENTION_SHORT_DAYS * RETENTION_DAY_MS / 2;
+    message_free(first);
+    return old_at_ms < now_ms;
+}
+
 /* Times never decrease, so the tiles that are old enough come first: by halves. */
 int retention_minimum(uint64_t minimum, uint64_t confirmed, uint64_t keep_ms, uint64_t now_ms, retention_time read,
                       void *arg, uint64_t *ret)

@@ -3,9 +3,7 @@
  * Soon after the start, once an hour, and when somebody's PRUNE entry came. One that is not confirmed yet is looked at
  * again a little later; when it is, the log is pruned. The salts of own entries go before them: what is gone stays
  * closed. */
-#include "node/replication/prune.h"
 #include "common/base/log.h"
-#include "common/ledger/entry.h"
 #include "node/replication/inside.h"
 #include "node/replication/scrub.h"
 #include "node/store/salts.h"
@@ -42,20 +40,6 @@ static bool has_default(const struct mesh *m, const struct document *roster)
 {
     return roster->roster.retention_days == 0 &&
            (m->is_store_new || shelf_level(m->node->shelf) >= RETENTION_DEFAULT_LEVEL);
-}
-
-/* By default only old entries leave, so a peer that begins a log with young ones is holding some
- * back. Half the age, since the first that stays is younger than the last that left. */
-bool prune_allows(const struct mesh *m, const struct msg_segment *snapshot)
-{
-    struct message *first = NULL;
-    if (m->roster->roster.retention_days > 0)
-        return true;
-    if (snapshot->entries.count == 0 || entry_parse(snapshot->entries.at[0].entry, &first, NULL) != 0)
-        return false;
-    uint64_t old_at_ms = first->entry.time_ms + RETENTION_SHORT_DAYS * RETENTION_DAY_MS / 2;
-    message_free(first);
-    return old_at_ms < m->node->clock.now_ms(m->node->clock.arg);
 }
 
 static void prune_run(struct worker_job *worker)

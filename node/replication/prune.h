@@ -1,10 +1,14 @@
-/* prune: which pruned logs a node takes from its peers. The rest of prune.c is in inside.h. */
+/* prune: which pruned logs a node takes from its peers. Its own pruning is in prune.c. */
 #ifndef ENFILADE_NODE_REPLICATION_PRUNE_H
 #define ENFILADE_NODE_REPLICATION_PRUNE_H
 
-#include "proto/message.h"
+#include "node/replication/inside.h"
 
-struct mesh;
-bool prune_allows(const struct mesh *m, const struct msg_segment *snapshot); /* may a log begin with it? */
+/* May a log begin with it? */
+static inline bool prune_allows(const struct mesh *m, const struct msg_segment *snapshot)
+{
+    const struct clock *clock = &m->node->clock;
+    return m->roster->roster.retention_days > 0 || retention_default_allows(snapshot, clock->now_ms(clock->arg));
+}
 
 #endif
