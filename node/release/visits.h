@@ -2,6 +2,7 @@
 #ifndef ENFILADE_NODE_VISITS_H
 #define ENFILADE_NODE_VISITS_H
 
+#include "common/admission/chains.h"
 #include "node/base/node.h"
 #include "node/release/tally.h"
 #include "node/release/turns.h"
@@ -17,6 +18,7 @@ struct visits {
     struct board *board; /* NULL: role config */
     struct mesh *mesh;   /* NULL: not started yet, or role config */
     struct visit *first; /* all that are under way, linked by visit.c: twins are found here */
+    struct chains chains; /* that were parsed lately */
     struct turns turns;
     struct tally tally;
     size_t unsaid_denials; /* that got no line in the log, this minute */
