@@ -229,7 +229,10 @@ class DurableTest(unittest.TestCase):
         self.w.localnet("start", "n1", env={"LD_PRELOAD": NOSYNC})
         lines, syncing = self.trace("n1", self.walk)
         self.assertEqual(syncing, set())
-        self.assertRegex(self.judge(lines, "n1", syncing), "a write that no sync covers")
+        events, address = read_trace(lines), self.w.address("n1")
+        _, asked = last_answer(events, address)
+        own = [e for e in events if e.begin >= asked.begin]  # without syncs nothing parts them from the start's checkpoint
+        self.assertRegex(why_not_durable(own, address, syncing), "a write that no sync covers")
         self.w.localnet("stop", "n1")
         self.w.localnet("start", "n1")
 
