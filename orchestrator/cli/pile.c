@@ -5,6 +5,7 @@
 #include "common/documents/folder.h"
 #include "common/documents/revoked.h"
 #include "common/documents/typed.h"
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -249,6 +250,7 @@ static int turn_open(struct turn *t, const struct pile_item *item, const struct 
     TRY(file_read(t->path, NOTE_MAX, &t->note, err));
     *e = (struct pile_envelope){.note = buf_view(&t->note), .path = t->path};
     TRY(open_note(judge, e->note, t->path, &e->document, err));
+    assert(e->document != NULL);
     struct pile_card now = e->document->type == DOCUMENT_ENVELOPE ? card_of(e->document) : (struct pile_card){0};
     if (by_secret(&now, &item->card) != 0)
         return err_set(err, ERR_STALE, "%s: was replaced by another document meanwhile", t->path);
