@@ -1,4 +1,5 @@
 # curves: has gnuplot draw one SVG file for each curve; series with the same axes share a panel.
+import math
 import pathlib
 import re
 import subprocess
@@ -24,6 +25,8 @@ def axis(name: str, label: str, values: list[float]) -> list[str]:
     low, high = min(values), max(values)
     if low > 0 and high / low > WIDE:
         scale, low, high, labels = "set", low / 1.5, high * 1.5, "%.0s%c" if low >= 1 else "%.10g"
+        if name == "y":  # whole decades, so that there are labels to read by
+            low, high = 10 ** math.floor(math.log10(min(values))), 10 ** math.ceil(math.log10(max(values)))
     else:  # from 0, so that what is flat looks flat
         scale, low, high, labels = "unset", min(0, low), high * 1.1 if high > 0 else 1, "%.10g"
     return [f"{scale} logscale {name}", f"set {name}range [{low}:{high}]", f"set format {name} '{labels}'", f"set {name}label {quoted(label)}"]

@@ -125,8 +125,7 @@ class Datacenter(world.World):
             self.run("document", "sign", "--key", self.key("policy"), "--name", f"{NETWORK}/policy", text, note)
             self.run("document", "sign", "--key", self.key("owner-owner"), "--name", f"{NETWORK}/owner/owner", note, note)
             self.policies.append(note)
-        for first in range(0, count, many.PUBLISHED_AT_ONCE):
-            self.run("network", "publish", self.net, *self.policies[first:first + many.PUBLISHED_AT_ONCE])
+        self.run("network", "publish", self.net, *self.policies)
         self.run("document", "status", "--network", self.net)
 
     def seal(self) -> list[pathlib.Path]:
@@ -179,5 +178,5 @@ class Datacenter(world.World):
         ends = rack.let_loose(self, "unlock", [workload.config for workload in workloads], within_s)
         wrong = [done for done, workload in zip(ends, workloads) if (done.code, done.out) != (0, workload.secret)]
         if wrong:
-            raise Failed(f"{len(wrong)} of {len(ends)} did not get their secret: {rack.failures(wrong).most_common(3)}")
+            raise Failed(f"{len(wrong)} of {len(ends)} did not get their secret: {rack.failures(wrong).most_common(3) or 'they got another'}")
         return sorted(done.seconds for done in ends)

@@ -5,12 +5,13 @@ import re
 import unittest
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
-UNITS = {"": 1, "%": 1, "days": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
+UNITS = {"": 1, "%": 1, "days": 1, "ms": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
 # How a row begins: for each of its numbers an expression. A name that several files define has its file before it.
 ROWS = {
     "nodes in a roster": "roster.c:NODES_MAX",
     "nodes in a `spec.yaml`": "SPEC_NODES_MAX; CONFIG_NODES_MAX",
     "mirrors of one log": "COMMITTEE_MAX; COMMITTEE_OPERATOR_MAX",
+    "wait of an entry": "GOSSIP_BATCH_MS",
     "roots": "SHELF_ROOTS_MAX",
     "devices": "INVENTORY_LISTED_MAX; PARTS_ROWS_MAX",
     "revocations": "STATUS_LISTED_MAX; PARTS_ROWS_MAX",
@@ -40,6 +41,7 @@ ROWS = {
     "messages under way": "session.c:HELD_MAX",
     "requests that wait for the token": "ASK_PENDING_MAX; LOG_QUEUE_MAX",
     "entries that wait for their quorum": "MESH_WAITS_MAX",
+    "checkpoints of one log": "MESH_NOTES_SHOWN",
     "denials of one address": "DENIALS_PER_SOURCE",
     "explanations": "DENIALS_MAX",
     "growth of a mirrored log": "MESH_GROWTH_PER_MS * 1000; MESH_GROWTH_MAX",
@@ -55,7 +57,7 @@ ROWS = {
     "replaced rosters": "ROSTERS_KEPT_MAX",
     "secrets of one agent": "ACCESS_SECRETS_MAX",
     "open questions": "SERVING_CALLERS_MAX; ONE_USER_MAX",
-    "files in one command": "CLI_LIST_MAX",
+    "repeats of one option": "CLI_LIST_MAX",
     "envelopes that a command": "PILE_MAX",
     "envelopes of one node": "MARGINS_MAX",
     "kinds of envelopes": "SCENE_KINDS_MAX",

@@ -17,6 +17,7 @@ import figures
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
+ENDING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 STEAL_MAX, OTHERS_MAX = 0.05, 0.10  # above these shares it was too noisy
 
 
@@ -37,13 +38,11 @@ def prctl(option: int, value: int) -> None:
 
 def exit_when_asked() -> None:
     """A signal unwinds the program once; further ones do not cut its cleaning up short."""
-    numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
-
     def on_signal(which: int, _: object) -> None:
-        for number in numbers:
+        for number in ENDING:
             signal.signal(number, lambda *_: None)
         sys.exit(128 + which)
-    for number in numbers:
+    for number in ENDING:
         if signal.getsignal(number) != signal.SIG_IGN:  # as under nohup
             signal.signal(number, on_signal)
 
