@@ -1,4 +1,4 @@
-/* brief: OpenSSL's start and end, and the heap's. Together a tenth of an open. */
+/* brief: a shorter start of OpenSSL, and a heap that does not shrink. */
 #include "orchestrator/cli/brief.h"
 #include <malloc.h>
 #include <openssl/crypto.h>
@@ -8,9 +8,9 @@
 void brief_setup(void)
 {
     /* The table of some 200 ciphers by their old names is copied into every library context, also into the one that
-     * the TPM's stack makes for each hash; we ask the providers for ours. And at the end OpenSSL would free its tables
-     * piece by piece; our keys have been wiped by then. */
-    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ADD_ALL_CIPHERS | OPENSSL_INIT_NO_ATEXIT, NULL);
+     * the TPM's stack makes for each hash; we ask the providers for ours. Its cleanup at the end stays: it wipes the
+     * random generators. */
+    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ADD_ALL_CIPHERS, NULL);
 #ifdef M_TRIM_THRESHOLD
     /* Else the buffers for each document are given back to the kernel, and faulted in again for the next. */
     (void)mallopt(M_TRIM_THRESHOLD, HEAP_SLACK);
