@@ -114,7 +114,7 @@ static void remove_others(const char *parts_folder, struct buf *named, uint64_t 
     (void)closedir(dir);
 }
 
-int parts_save(struct parts *p, const char *folder, uint64_t now_ms, struct err *err)
+static int save(struct parts *p, bool all, const char *folder, uint64_t now_ms, struct err *err)
 {
     char inner[PATH_MAX];
     struct buf named;
@@ -127,11 +127,22 @@ int parts_save(struct parts *p, const char *folder, uint64_t now_ms, struct err 
     TRY(parts_need_index(p, err));
     TRY(file_make_folder(inner, 0755, err));
     for (unsigned i = 0; i <= p->count; i++)
-        TRY(save_one(p, i, folder, err));
+        if (all || i == p->count || p->at[i] != NULL)
+            TRY(save_one(p, i, folder, err));
     buf_init(&named, NAMED_MAX);
     add_named(p, &named);
     if (add_named_in(folder, &named))
         remove_others(inner, &named, now_ms);
     buf_done(&named);
     return 0;
+}
+
+int parts_save(struct parts *p, const char *folder, uint64_t now_ms, struct err *err)
+{
+    return save(p, true, folder, now_ms, err);
+}
+
+int parts_save_held(struct parts *p, const char *folder, uint64_t now_ms, struct err *err)
+{
+    return p != NULL && p->count > 0 ? save(p, false, folder, now_ms, err) : 0;
 }

@@ -13,5 +13,7 @@ void parts_look_beside(struct parts *p, const char *path);
  * unless it has come within PARTS_SPARED_MS. p may be NULL. ERR_DOCUMENTS: some part is nowhere; file_write's errors.
  */
 MUST_CHECK int parts_save(struct parts *p, const char *folder, uint64_t now_ms, struct err *err);
+/* The same for those that are at hand. */
+MUST_CHECK int parts_save_held(struct parts *p, const char *folder, uint64_t now_ms, struct err *err);
 
 #endif

@@ -138,7 +138,8 @@ void papers_find(const struct shelf *s, bool for_guest, const struct msg_documen
                  struct msg_note ret[PAPERS_REPLY_MAX], size_t *ret_count)
 {
     struct reply r = {.shelf = s, .for_guest = for_guest, .notes = ret};
-    shelf_forget_part_texts(s);
+    if (count > 0)
+        shelf_forget_part_texts(s);
     recall_all(s, wants, count);
     for (size_t i = 0; i < count; i++) {
         enum document_type type = document_type_from(wants[i].type);

@@ -107,14 +107,20 @@ static int check_guest(struct visit *v)
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* A revoked device is refused also where the policy asks for no device at all. */
-static int check_device_revoked(struct visit *v)
+static int find_device(struct visit *v)
 {
     int rc = devices_by_key(v->inventory, v->peer.key_hash, &v->enrolled, &v->err);
     v->device = rc == 0 ? &v->enrolled : NULL;
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* A revoked device is refused also where the policy asks for no device at all. */
+static int check_device_revoked(struct visit *v)
+{
+    TRY(find_device(v));
     if (v->device != NULL && status_revokes(v->status, REVOKED_DEVICE, bytes_str(v->device->id)))
         return err_set(&v->err, ERR_REVOKED, "device %s is revoked by the status document", v->device->id);
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    return 0;
 }
 
 /* Current, unrevoked, not halted: by the documents that v holds. */
@@ -134,8 +140,8 @@ static int check_in_force(struct visit *v)
     return check_device_revoked(v);
 }
 
-/* Puts the newest documents in the place of those that v holds. */
-static void renew(struct visit *v)
+/* Puts the newest documents in the place of those that v holds, and finds the device in the newest inventory. */
+static int renew(struct visit *v)
 {
     const struct {
         enum document_type type;
@@ -152,6 +158,7 @@ static void renew(struct visit *v)
         *held[i].place = document_ref(newest);
         v->changed = true;
     }
+    return v->peer.is_guest ? 0 : find_device(v); /* a denial names it as it is called now */
 }
 
 /* Documents may have changed since Begin. Before anything is granted, and once more where the bytes are handed over,
@@ -163,7 +170,7 @@ int judge_today(struct visit *v)
     TRY(node_now(n, &v->now_ms, &v->err));
     if (!mutant("FRESH"))
         TRY(shelf_fresh(n->shelf, v->now_ms, &v->err));
-    renew(v);
+    TRY(renew(v));
     TRY(check_in_force(v));
     if (shelf_find_hash(n->shelf, DOCUMENT_POLICY, v->policy->hash) == NULL) /* the status may be older than the root */
         return err_set(&v->err, ERR_POLICY, "policy %s is not signed by the policy keys of the root in force",

@@ -10,7 +10,7 @@ target_sources(enfilade PRIVATE brief.c cli.c control.c json.c main.c open.c run
     network/network.c network/network_files.c network/network_init.c network/network_status.c
     network/envelopes.c network/glance.c network/health.c network/spec.c network/template.c)
 target_sources(enfilade PRIVATE document/device_table.c device/fleet.c
-    document/expired.c document/next_devices.c document/next_revoked.c)
+    document/changes.c document/expired.c document/next_devices.c document/next_revoked.c)
 foreach(family agent approve audit keys node policy reseal)
   add_subdirectory(${family})
 endforeach()

@@ -187,8 +187,7 @@ static int load_one(struct depot *d, const struct folder_file *f, bool state, st
     struct err why = {0};
     if (f->claim.type == DOCUMENT_CHAIN)
         return keep_chain(d, f, err);
-    if (!state)
-        shelf_look_beside(d->shelf, f->path);
+    shelf_look_beside(d->shelf, f->path);
     int rc = state ? offer_timeless(d, buf_view(&f->note), f->path, false, &why)
                    : depot_offer(d, buf_view(&f->note), f->path, &why);
     d->has_untimely = d->has_untimely || rc == ERR_EXPIRED;
@@ -245,9 +244,6 @@ int depot_load(struct shelf *shelf, const char *folder, struct err *err)
 {
     struct client_config config = {.state = NULL};
     struct depot d = {.config = &config, .shelf = shelf, .strict = true};
-    char inside[PATH_MAX];
-    (void)snprintf(inside, sizeof(inside), "%s/.", folder);
-    shelf_look_beside(shelf, inside);
     int rc = load_folder(&d, folder, true, err);
     for (size_t i = 0; i < d.chain_count; i++)
         document_unref(d.chains[i]);
@@ -361,7 +357,6 @@ static int open_depot(const struct client_config *config, uv_loop_t *loop, bool 
         err_set(err, rc, "%s", err_advice_text(rc));
     else {
         d->postpones_inventory = postpones;
-        d->parts.needs_all = !postpones;
         shelf_postpone_inventory(d->shelf, postpones);
         rc = load_all(d, device, err);
     }
@@ -708,9 +703,11 @@ static void on_fetched(void *arg, const struct msg_documents *docs, const struct
         take_type(d, type, docs, d->asked.node);
     if (docs == NULL)
         err_set(&failed, err->code, "documents from %s: %s", d->asked.node, err->text);
-    if (fetch_retry_after_ms(d->fetch) > 0)
+    if (d->fetch != NULL && fetch_retry_after_ms(d->fetch) > 0)
         d->again_ms = loop_now_ms(d->loop) + fetch_retry_after_ms(d->fetch);
     bool goes_on = docs != NULL && (!d->asks_for_parts || depot_parts_take(d->shelf, docs));
+    if (goes_on && d->asks_for_parts && d->keeps)
+        (void)!depot_parts_save(d->shelf, d->config->state, now_ms(), NULL); /* else they are fetched again */
     size_t count = goes_on ? depot_parts_wants(&d->parts, d->shelf, wants) : 0;
     fetch_free(d->fetch);
     d->fetch = NULL;

@@ -1,6 +1,7 @@
 /* depot_parts: asks for a part by its place, so that it comes in one answer with the index. */
 #include "orchestrator/documents/depot_parts.h"
 #include "common/documents/devices.h"
+#include "common/documents/parts_files.h"
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_parts.h"
 #include <stdio.h>
@@ -38,6 +39,7 @@ void depot_parts_add_envelope(struct depot_parts *n, const uint8_t id[ENVELOPE_I
 static void want_place(struct wanting *w, enum document_type type, uint16_t place)
 {
     struct parts *p = parts_in_force(w->shelf, type);
+    shelf_share_parts(w->shelf, p);
     if (p == NULL || parts_need_place(p, place, NULL) == 0)
         return;
     struct fetch_want *want = &w->at[w->count++];
@@ -69,10 +71,10 @@ size_t depot_parts_wants(const struct depot_parts *n, const struct shelf *s, str
     _Static_assert(DEPOT_PARTS_ENVELOPES < FETCH_WANTS_MAX, "one question holds all of a workload's wants");
     struct wanting w = {.shelf = s, .at = ret};
     struct device own;
-    for (size_t i = 0; n->needs_all && i < TYPE_COUNT; i++)
-        want_all(&w, types[i]);
-    if (n->needs_all)
+    if (n->needs_all) {
+        want_all(&w, DOCUMENT_INVENTORY);
         return w.count;
+    }
     for (size_t i = 0; i < count_places(n); i++)
         want_place(&w, DOCUMENT_STATUS, n->places[i]);
     int rc = n->needs_device ? find_device(n, s, &own, NULL) : ERR_NOT_FOUND;
@@ -95,6 +97,13 @@ bool depot_parts_take(const struct shelf *s, const struct msg_documents *answer)
         has_grown = has_grown || is_taken;
     }
     return has_grown;
+}
+
+int depot_parts_save(const struct shelf *s, const char *state, uint64_t now_ms, struct err *err)
+{
+    for (size_t i = 0; i < TYPE_COUNT; i++)
+        TRY(parts_save_held(parts_in_force(s, types[i]), state, now_ms, err));
+    return 0;
 }
 
 int depot_parts_check(const struct depot_parts *n, const struct shelf *s, const uint8_t id[ENVELOPE_ID_LEN],

@@ -6,6 +6,7 @@ import signal
 import sys
 
 from scene import NODES, PASSPHRASE, PIN, SECRET, SOFTHSM, TEXT, Running, Terminal, case, moment
+import fleet
 from attacker import DENY, GRANT, must
 from enfilade_ref import note, walk, wire
 from world import BIN, TOP, execute, promised, read_line, until
@@ -275,6 +276,19 @@ def what_cannot_be_signed(scene):
                            (["--uses", "1", "--until", "1d", "--node", "n1"], "at least 2 different members"),
                            (["--uses", "1", "--until", "1d", "--device", "web-2"], "the inventory has no 'web-2'")):
         assert words in scene.approve("bob", *standing, *options, code=2).err
+
+
+@case()
+def a_device_that_stands_in_a_part(scene):
+    """Approvers have no parts in their folder: they fetch them."""
+    device = fleet.enrol(scene, 300, walking=1)[0]
+    scene.revoke()
+    workload = scene.waiting("single", config=device)
+    assert scene.shown(workload.id, 3)["device"] == device
+    for who in ("alice", "bob"):
+        scene.approve(who, "yes", workload.id)
+    workload.opens()
+    scene.standing("single", 1, "for that one", "--device", device)
 
 
 @case()

@@ -13,8 +13,10 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import fleet
 import small
 import world
+from enfilade_ref import parts
 
 DEVICES, REVOKED = 5000, 4500  # more than the text of either document holds
+LISTED = 24  # of them in the text
 
 
 def parts_of(note):
@@ -22,6 +24,11 @@ def parts_of(note):
     found = re.search(r"# more-in-parts: (\w+)", note.read_text())
     index = found and note.parent / "parts" / f"{found[1]}.part"
     return [index, *(index.with_name(f"{line}.part") for line in index.read_text().splitlines()[1:])] if found else []
+
+
+def rows_of(note):
+    """As the second implementation reads them."""
+    return parts.rows(note.read_text(), lambda name: (note.parent / "parts" / f"{name}.part").read_bytes())
 
 
 class Fleet(unittest.TestCase):
@@ -35,6 +42,7 @@ class Fleet(unittest.TestCase):
             folder.rename(folder.with_name("kept"))  # from now on only the configuration server is given anything
             config = folder.parent / ("client.yaml" if folder.parent.name == "client" else "node.yaml")
             config.write_text(re.sub(r"\bdocuments(/|$)", r"kept\1", config.read_text(), flags=re.M))
+        w.config("operator").write_text(re.sub(r"(?m)^documents: \S+", "documents: ../config", w.config().read_text()))
         cls.ids = fleet.enrol(w, DEVICES, walking=3)
         cls.old = fleet.enrol(w, 1, walking=1, prefix="old", days=-1)
         w.localnet("start")
@@ -84,8 +92,11 @@ class Fleet(unittest.TestCase):
                   "--ca-key", w.net / "ca/device-ca.key", "--inventory", self.inventory)
         signed = w.dir / "signed/inventory.note"
         signed.parent.mkdir()
-        fleet.run(w, "document", "sign", "--key", w.net / "keys/inventory.pem", "--name", "year.example/inventory",
-                  out / "inventory.yaml", signed)
+        done = fleet.run(w, "document", "sign", "--key", w.net / "keys/inventory.pem", "--name", "year.example/inventory",
+                         "--config", w.config("operator"), out / "inventory.yaml", signed)
+        self.assertRegex(done.err, r":\n\+ \w{64} apart\n# rows of its parts: 0 left, 1 came\n")
+        back = fleet.run(w, "document", "show", self.inventory, "--since", signed)
+        self.assertRegex(back.out, r"^- \w{64} apart\n# rows of its parts: 1 left, 0 came\n")
         new = next(file for file in parts_of(signed)[1:] if " apart\n" in file.read_text())
         text = new.read_text()
         new.unlink()
@@ -120,9 +131,14 @@ class Fleet(unittest.TestCase):
         fleet.revoke(self.w, [*self.ids[-REVOKED:], self.ids[1], *self.old])
         self.assertLess(self.status.stat().st_size, 4096)
         self.assertEqual(sum(row["revoked"] for row in self.listed().values()), REVOKED + 2)
+        self.assertEqual((len(rows_of(self.inventory)), len(rows_of(self.status))), (DEVICES + 3, REVOKED + 2 - LISTED))
         self.served()
         self.opens(self.ids[0])
         self.refused(self.open(self.ids[1]), "revoked")
+        self.assertEqual(len(list((self.w.net / f"client/state-{self.ids[0]}/parts").iterdir())), 2)  # the index and one part
+        done = self.w.enfilade("chain", "generate", "--operation", "unlock", config=self.ids[0])
+        self.assertEqual(done.code, 0, done.err)
+        self.assertIn("the device is revoked", self.w.enfilade("list", config=self.ids[1]).out)
 
     def test_06_a_workload_learns_that_its_envelope_is_withdrawn(self):
         w = self.w
@@ -145,9 +161,7 @@ class Fleet(unittest.TestCase):
     def test_07_a_node_that_lacks_a_part_refuses_until_it_comes(self):
         w, out = self.w, self.w.dir / "late/status.note"
         out.parent.mkdir()
-        operator = w.config("operator")
-        operator.write_text(re.sub(r"(?m)^documents: \S+", "documents: ../config", w.config().read_text()))
-        fleet.run(w, "document", "status", "--config", operator, "--key", w.net / "keys/status.pem", "--name", "year.example/status",
+        fleet.run(w, "document", "status", "--config", w.config("operator"), "--key", w.net / "keys/status.pem", "--name", "year.example/status",
                   "--out", out, "--revoke-device", self.ids[2])
         shutil.copy(out, w.net / "nodes/n3/kept")
         world.until(lambda: "parts of this status" in w.log("n3"), 15, "n3 misses a part")

@@ -1,8 +1,10 @@
 /* documents: no text or note makes peek, parse, open, check or offer do anything but answer; what parses writes and
- * parses again.
+ * parses again. Likewise for an index or a part, which must come out byte for byte.
  *
  * Seeds: documents_seeds DIR writes one good text and note of each type. */
 #include "common/admission/chain.h"
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
 #include "common/documents/shelf.h"
 #include "tests/lib/network.h"
 #include <assert.h>
@@ -63,6 +65,59 @@ static void check_offer(struct bytes note)
     shelf_free(s);
 }
 
+static void check_index(struct bytes text)
+{
+    uint8_t hash[HASH_LEN];
+    struct parts *p = NULL;
+    struct buf again;
+    sha256(text, hash);
+    int rc = parts_new(PART_DEVICES, hash, &p);
+    assert(rc == 0);
+    buf_init(&again, DOCUMENT_MAX);
+    if (parts_take(p, text, "fuzz", NULL) == 0) {
+        parts_write_index(p, &again);
+        assert(bytes_equal(buf_view(&again), text));
+    }
+    buf_done(&again);
+    parts_unref(p);
+}
+
+/* As the one part at hand of an inventory or a status. */
+static void check_rows(struct part *part)
+{
+    static struct part *at[PARTS_MAX];
+    static uint8_t hashes[PARTS_MAX][HASH_LEN];
+    struct parts p = {.list = part->list, .count = part->of, .hashes = hashes, .at = at, .held = 1};
+    const struct document d = {.parts = &p};
+    const struct revoked_visits none = {.arg = NULL};
+    at[part->number] = part;
+    for (size_t i = 0; part->list == PART_DEVICES && i < part->count; i++) {
+        struct device found;
+        int rc = devices_by_key(&d, part_row_value(part_row(part, i), DEVICE_KEY).p, &found, NULL);
+        assert(rc == 0 && bytes_is(part_row_value(part_row(part, i), DEVICE_ID), found.id));
+    }
+    int rc = part->list == PART_DEVICES ? devices_check_distinct(&d, NULL, NULL) : revoked_each(&d, &none, NULL);
+    assert(rc == 0 || rc == ERR_DOCUMENTS || (rc == ERR_FORMAT && part->list == PART_DEVICES));
+    at[part->number] = NULL;
+}
+
+static void check_part(struct bytes text)
+{
+    struct part *part = NULL;
+    struct err err = {0};
+    struct buf again;
+    int rc = part_parse(text, "fuzz", &part, &err);
+    assert(rc == 0 || (rc == err.code && err.text[0] != '\0'));
+    if (rc != 0)
+        return;
+    buf_init(&again, DOCUMENT_MAX);
+    part_write(part, &again);
+    assert(bytes_equal(buf_view(&again), text));
+    check_rows(part);
+    buf_done(&again);
+    part_unref(part);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     const struct bytes input = BYTES(data, len);
@@ -88,5 +143,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         document_unref(d);
     }
     check_offer(input);
+    check_index(input);
+    check_part(input);
     return 0;
 }

@@ -1,6 +1,10 @@
 /* documents_seeds: writes one good text and note of each document type into a folder, to begin fuzzing from. */
+#include "common/documents/devices.h"
+#include "common/documents/parts_make.h"
+#include "common/documents/revoked.h"
 #include "tests/lib/network.h"
 #include <stdio.h>
+#include <stdlib.h>
 
 static void save(const char *folder, const char *name, struct bytes data)
 {
@@ -9,6 +13,41 @@ static void save(const char *folder, const char *name, struct bytes data)
     (void)snprintf(path, sizeof(path), "%s/%s", folder, name);
     if (file_write(path, data, 0644, &err) != 0)
         (void)fprintf(stderr, "%s\n", err.text);
+}
+
+/* The document naming parts of these rows, their index, and the one part. */
+static void save_parts(const char *folder, struct document d, struct buf *rows)
+{
+    static const char *const endings[] = {"index", "part", "with-parts"};
+    if (parts_make(d.type == DOCUMENT_INVENTORY ? PART_DEVICES : PART_REVOKED, buf_view(rows), &d.parts, NULL) != 0)
+        abort();
+    for (size_t i = 0; i < 3; i++) {
+        char name[64];
+        struct buf text;
+        buf_init(&text, DOCUMENT_MAX);
+        if (i < 2 ? !parts_write_text(d.parts, i == 0 ? d.parts->hash : d.parts->hashes[0], &text)
+                  : document_write(&d, &text, NULL) != 0)
+            abort();
+        (void)snprintf(name, sizeof(name), "%s.%s", document_type_name(d.type), endings[i]);
+        save(folder, name, buf_view(&text));
+        buf_done(&text);
+    }
+    parts_unref(d.parts);
+    buf_done(rows);
+}
+
+static void save_all_parts(const char *folder, const struct network *n)
+{
+    struct document status = *n->status;
+    struct buf rows;
+    buf_init(&rows, DOCUMENT_MAX);
+    for (size_t i = 0; i < n->inventory->inventory.count; i++)
+        device_pack(&n->inventory->inventory.devices[i], &rows);
+    save_parts(folder, *n->inventory, &rows);
+    revoked_pack_device("web-1", &rows);
+    revoked_pack_withdrawal(&(struct withdrawal){.owner = {1}, .envelope = {2}, .least_generation = 3}, &rows);
+    status.status.level = 2;
+    save_parts(folder, status, &rows);
 }
 
 int main(int argc, char **argv)
@@ -27,6 +66,7 @@ int main(int argc, char **argv)
         (void)snprintf(name, sizeof(name), "%s.note", document_type_name(all[i]->type));
         save(argv[1], name, all[i]->note);
     }
+    save_all_parts(argv[1], &n);
     network_done(&n);
     return EXIT_DONE;
 }

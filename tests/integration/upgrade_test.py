@@ -5,6 +5,7 @@ one that says "not now", and each answer must have its entry in a quorum of copi
 its log reaches all mirrors, and the commands of both releases open the secret."""
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -13,6 +14,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import books
 import copies
+import fleet
 import load
 import world
 from enfilade_ref import proto
@@ -83,10 +85,33 @@ class Upgrade(unittest.TestCase):
         self.assertEqual((row["network_level"], row["peers"][0]["release"]), (2, row["version"]))
         self.assertIn(row["version"], self.releases_in_log("n7"))
         self.assertEqual(self.w.enfilade("audit", "verify").code, 0)
+        self.parts_and_the_old_release()
         self.replace("c1", self.old)
         done = self.w.enfilade("network", "status")
         self.assertEqual(done.code, 4)
         self.assertIn("c1, below the network's level", done.out)
+        fleet.run(self.w, "document", "status", "--network", self.w.net, "--halt-node", "c1")
+        done = self.w.enfilade("document", "status", "--network", self.w.net, "--lift-halts", config=None)
+        self.assertEqual(done.code, 3)
+        self.assertIn("an older release runs on c1", done.err)
+
+    def parts_and_the_old_release(self):
+        """Its workloads open from a device in a part; its next status, which names no parts, is refused."""
+        w, stray = self.w, self.w.net / "nodes/n7/documents/stray.note"
+        ids = fleet.enrol(w, 100, walking=2)
+        fleet.revoke(w, ids[:0:-1])
+        old, name = self.old / "enfilade", w.document("root")["network"] + "/status"
+
+        def opening(device):
+            w.config(device).write_text(re.sub(r"devices/[^/]+/", f"devices/{device}/", w.config(load.OPERATION).read_text()))
+            return world.execute([old, "open", load.OPERATION, "--config", w.config(device)], w.env)
+        world.until(lambda: opening(ids[0]).code == 0, 20, "a workload of the old release opens")
+        self.assertIn("revoked", opening(ids[1]).err)
+        done = world.execute([old, "document", "status", "--config", w.config(), "--key", w.net / "keys/status.pem", "--name", name,
+                              "--out", stray], w.env)
+        self.assertEqual(done.code, 0, done.err)
+        world.until(lambda: "drops the revocation of device" in w.log("n7"), 20, "n7 refuses the old command's status")
+        stray.unlink()
 
     def test_there_and_back_and_on(self):
         self.there_and_back()

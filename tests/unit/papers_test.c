@@ -6,7 +6,10 @@
 
 #include <cmocka.h>
 
+#include "common/documents/devices.h"
+#include "common/documents/parts_make.h"
 #include "common/documents/shelf_archive.h"
+#include "common/documents/shelf_parts.h"
 #include "node/documents/archive.h"
 #include "node/documents/intake.h"
 #include "node/documents/notes.h"
@@ -982,6 +985,90 @@ static void a_status_finds_a_place_among_any_number_of_files(void **state)
     assert_int_equal(status_version(), 1);
 }
 
+/* ---- parts */
+
+/* An inventory with so many more devices, whose parts are at hand. ret_last: the hash of its last part. */
+static void offer_devices(unsigned count, uint64_t version, unsigned more_keys, uint8_t ret_last[HASH_LEN])
+{
+    struct document d = *net->inventory;
+    struct buf rows;
+    buf_init(&rows, PARTS_PACKED_MAX);
+    for (unsigned i = 0; i < count; i++) {
+        struct device one = {.chip_id_len = 0};
+        (void)snprintf(one.id, sizeof(one.id), "d%u", i);
+        sha256(bytes_str(one.id), one.key_hash);
+        device_pack(&one, &rows);
+    }
+    assert_int_equal(parts_make(PART_DEVICES, buf_view(&rows), &d.parts, NULL), 0);
+    memcpy(ret_last, d.parts->hashes[d.parts->count - 1], HASH_LEN);
+    d.version = version;
+    char *text = network_write(&d), *note = network_sign(net, text, KEY_BIT(KEY_INVENTORY) | more_keys);
+    struct document *opened = NULL;
+    struct shelf_judges judges = {.root = shelf_find(world.node.shelf, DOCUMENT_ROOT, BYTES_NONE)};
+    struct err err = {.code = 0};
+    assert_int_equal(
+        document_open(bytes_str(note), (struct document_trust){.root = judges.root}, "test", &opened, &err), 0);
+    parts_share(opened->parts, d.parts);
+    assert_int_equal(papers_shelve(&world.papers, opened, &judges, NULL, "test", &err), 1);
+    flush_all();
+    document_unref(opened);
+    parts_unref(d.parts);
+    buf_done(&rows);
+    free(text);
+    free(note);
+}
+
+static bool count_part(void *arg, struct bytes key, struct bytes value)
+{
+    (void)value;
+    *(size_t *)arg += key.len > 5 && memcmp(key.p, "part/", 5) == 0;
+    return true;
+}
+
+static size_t stored_parts(void)
+{
+    struct store_txn *t = NULL;
+    size_t count = 0;
+    assert_int_equal(store_begin(world.log.store, false, &t, NULL), 0);
+    assert_int_equal(store_scan(t, STORE_DOCUMENTS, BYTES_NONE, count_part, &count), 0);
+    store_abort(t);
+    return count;
+}
+
+static void the_store_has_the_parts_of_the_newest_and_its_step(void **state)
+{
+    (void)state;
+    struct err err;
+    struct store_txn *t = NULL;
+    struct msg_note notes[PAPERS_REPLY_MAX];
+    uint8_t key[5 + HASH_LEN] = "part/";
+    const struct msg_document_want want = {bytes_str("inventory"), bytes_str(PARTS_WANT), BYTES(key + 5, HASH_LEN)};
+    size_t count = 0;
+    visit_world_start(&world);
+    assert_int_equal(load(&err), 0);
+    offer_devices(300, 10, KEYS_ROOT, key + 5);
+    assert_int_equal(stored_parts(), 1 + 2);
+    for (unsigned more = 0; more < 4; more++)
+        offer_devices(600 + more, 11 + more, 0, key + 5);
+    assert_int_equal(stored_parts(), 1 + 2 + 1 + 4);
+    assert_int_equal(load(&err), 0);
+    assert_int_equal(shelf_step(world.node.shelf, DOCUMENT_INVENTORY)->parts->row_count, 300);
+    papers_find(world.node.shelf, false, &want, 1, notes, &count);
+    assert_int_equal(count, 1);
+    papers_find(world.node.shelf, true, &want, 1, notes, &count); /* a guest is not told who is enrolled */
+    assert_int_equal(count, 0);
+
+    assert_int_equal(store_begin(world.log.store, true, &t, &err), 0);
+    assert_int_equal(store_put(t, STORE_DOCUMENTS, BYTES_OF(key), bytes_str("damaged"), false, &err), 0);
+    assert_int_equal(store_commit(t, &err), 0);
+    assert_int_equal(load(&err), 0);
+    assert_int_equal(shelf_find(world.node.shelf, DOCUMENT_INVENTORY, BYTES_NONE)->version, 10);
+    assert_non_null(strstr(world.papers.of_store.words[0], "a stored inventory is damaged"));
+    offer_devices(603, 14, 0, key + 5); /* the same again mends it */
+    assert_int_equal(load(&err), 0);
+    assert_int_equal(shelf_find(world.node.shelf, DOCUMENT_INVENTORY, BYTES_NONE)->version, 14);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -998,6 +1085,7 @@ int main(void)
         STORY(older_policies_come_back_by_hash),
         STORY(the_newest_policy_is_found_behind_any_number_of_others),
         STORY(age_is_no_mistake),
+        STORY(the_store_has_the_parts_of_the_newest_and_its_step),
         STORY(an_expired_revocation_holds),
         STORY(an_expired_status_from_others),
         STORY(a_step_is_handed_on_and_kept),

@@ -57,6 +57,24 @@ static void find_missing(const struct stop *s, struct wanted *ret)
     }
 }
 
+/* What would name its device, revoke that, and withdraw its envelope. */
+static void fetch_parts(struct stop *s, const struct msg_request *request)
+{
+    struct depot_parts needs = {.needs_device = true};
+    struct document *chain = NULL;
+    if (request->device_key.len != HASH_LEN || document_parse(request->chain, "chain", &chain, NULL) != 0)
+        return;
+    const struct document *envelope =
+        chain->type == DOCUMENT_CHAIN
+            ? shelf_find_hash(shelf_of(s->rounds), DOCUMENT_ENVELOPE, chain->chain.envelope_hash)
+            : NULL;
+    document_unref(chain);
+    memcpy(needs.device_key, request->device_key.p, HASH_LEN);
+    if (envelope != NULL)
+        depot_parts_add_envelope(&needs, envelope->envelope.id);
+    rounds_fetch_parts(s, &needs);
+}
+
 static void fetch(struct stop *s, bool with_network)
 {
     struct msg_document_want network[] = {
@@ -69,6 +87,8 @@ static void fetch(struct stop *s, bool with_network)
         rounds_fetch(s, network, sizeof(network) / sizeof(network[0]));
     for (size_t i = 0; i < FETCHES_MAX && (find_missing(s, &w), w.count > 0); i++)
         rounds_fetch(s, w.at, w.count);
+    for (size_t i = 0; i < s->board->board.requests.count; i++)
+        fetch_parts(s, &s->board->board.requests.at[i]);
 }
 
 /* ---- notes */

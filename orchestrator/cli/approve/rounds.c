@@ -72,6 +72,7 @@ static void take_documents(struct stop *s, const struct msg_documents *m)
                 if (document_peek(m->notes.at[i].text, &claim, NULL) == 0 && claim.type == type)
                     (void)!depot_offer(s->rounds->depot, m->notes.at[i].text, s->node, NULL);
             }
+    s->has_brought_parts = depot_parts_take(depot_shelf(s->rounds->depot), m);
 }
 
 static int code_of(uint64_t wire)
@@ -259,6 +260,21 @@ void rounds_fetch(struct stop *s, struct msg_document_want *wants, size_t count)
         return;
     ask(s, &m, MESSAGE_DOCUMENTS);
     await_answers(s->rounds, true);
+}
+
+void rounds_fetch_parts(struct stop *s, const struct depot_parts *needs)
+{
+    struct fetch_want missing[FETCH_WANTS_MAX];
+    struct msg_document_want wants[FETCH_WANTS_MAX];
+    do {
+        size_t count = depot_parts_wants(needs, depot_shelf(s->rounds->depot), missing);
+        for (size_t i = 0; i < count; i++)
+            wants[i] =
+                (struct msg_document_want){bytes_str(document_type_name(missing[i].type)), bytes_str(missing[i].name),
+                                           missing[i].by_hash ? BYTES_OF(missing[i].hash) : BYTES_NONE};
+        s->has_brought_parts = false;
+        rounds_fetch(s, wants, count);
+    } while (s->has_brought_parts);
 }
 
 size_t rounds_post(struct rounds *r, const struct approval *a, struct stop *const *to, size_t count)

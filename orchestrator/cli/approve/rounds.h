@@ -7,6 +7,7 @@
 #include "common/documents/approval.h"
 #include "orchestrator/cli/approve/pen.h"
 #include "orchestrator/documents/depot.h"
+#include "orchestrator/documents/depot_parts.h"
 
 #define ROUNDS_NODES_MAX 1024u
 
@@ -19,6 +20,7 @@ struct stop { /* one node */
     struct rounds *rounds;
     struct dial *dial;
     struct message *newer;
+    bool has_brought_parts;
     enum message_type awaited; /* 0: nothing */
     uint64_t due_ms, pause_ms; /* of the next dial */
 };
@@ -46,6 +48,8 @@ struct stop *rounds_find(const struct rounds *r, const char *node); /* NULL */
 
 /* What it sends is offered to the depot. */
 void rounds_fetch(struct stop *s, struct msg_document_want *wants, size_t count);
+/* Those that are needed and missing, as far as this node has them. */
+void rounds_fetch_parts(struct stop *s, const struct depot_parts *needs);
 /* To all of these at once. Returns how many have it on their disks; `why` of the others says why not. */
 size_t rounds_post(struct rounds *r, const struct approval *a, struct stop *const *to, size_t count);
 

@@ -153,6 +153,8 @@ int standing_draft(const struct standing_wishes *w, struct rounds *r, struct mat
                            .c.asked.kind = APPROVAL_STANDING};
     TRY(find_stage(w, envelope, ret, &stage, err));
     TRY(read_limits(w, ret->c.terms, a, err));
+    for (size_t i = 0; w->devices.count > 0 && i < r->count; i++)
+        rounds_fetch_parts(r->stops[i], &(struct depot_parts){.needs_all = true});
     TRY(read_devices(&w->devices, depot_shelf(r->depot), a, err));
     TRY(divide(&w->nodes, r, stage, a, err));
     memcpy(a->network, envelope->network, sizeof(a->network));

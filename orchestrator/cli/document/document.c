@@ -2,19 +2,25 @@
 #include "common/documents/document.h"
 #include "common/base/clock.h"
 #include "common/documents/devices.h"
+#include "common/documents/parts_files.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/document/bears.h"
+#include "orchestrator/cli/document/changes.h"
 #include "orchestrator/cli/document/desk.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/cli/sound.h"
 #include <inttypes.h>
 #include <string.h>
+#include <sys/stat.h>
+
+#define ROWS_SHOWN_MAX 20u /* to a signer: so many that left, and as many that came */
 
 int document_status(int argc, char **argv); /* status_document.c */
 int document_renew(int argc, char **argv);  /* renew_document.c */
 
 static const char help[] =
     "enfilade document show FILE [--json]     what a document says of itself (unverified), its hash, its signers\n"
+    "enfilade document show FILE --since OLD  the rows that left and came in the parts of an inventory or a status\n"
     "enfilade document sign --key FILE --name KEYNAME IN OUT\n"
     "                                         signs a text, or adds a signature to a note; OUT may be IN. Of a policy\n"
     "                                         it says how many lost nodes it bears, by the roster of --config, and\n"
@@ -29,7 +35,9 @@ static const char help[] =
     "more\n"
     "\n"
     "A document is what it says: the text is checked before it is signed, and you sign what you can read.\n"
-    "The parts of a long inventory or status lie in the folder `parts` beside it; `sign` puts them beside OUT too.\n";
+    "The parts of a long inventory or status lie in the folder `parts` beside it. `sign` puts them beside OUT too, "
+    "and\n"
+    "says how they differ from those of the version in OUT, or else in the documents of --config.\n";
 
 /* The text of a note or a bare text. */
 static struct bytes text_of(struct bytes file)
@@ -99,19 +107,47 @@ static int show_json(const struct document *d, struct bytes file)
     return cli_print(&b);
 }
 
+/* Unverified, or NULL. */
+static struct document *read_quietly(const char *path, struct err *err)
+{
+    struct buf file;
+    struct document *d = NULL;
+    if (file_read(path, NOTE_MAX, &file, err) == 0 && document_parse(text_of(buf_view(&file)), path, &d, err) == 0)
+        parts_look_beside(d->parts, path);
+    buf_done(&file);
+    return d;
+}
+
+static int show_since(const struct document *d, const char *path, const char *since)
+{
+    struct err err = {0};
+    struct document *old = read_quietly(since, &err);
+    parts_look_beside(d->parts, path);
+    if (old != NULL && (old->type != d->type || (d->type != DOCUMENT_INVENTORY && d->type != DOCUMENT_STATUS)))
+        (void)err_set(&err, ERR_USAGE, "--since compares two inventories, or two statuses");
+    else if (old != NULL)
+        (void)!changes_print(old->parts, d->parts, SIZE_MAX, stdout, &err);
+    document_unref(old);
+    return err.code == 0 ? EXIT_DONE : cli_fail(&err, false);
+}
+
 static int show(int argc, char **argv)
 {
     bool json = false, hash_only = false;
+    const char *since = NULL;
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"json", NULL, &json, NULL}, {"hash", NULL, &hash_only, NULL}};
+    const struct cli_option options[] = {
+        {"json", NULL, &json, NULL}, {"hash", NULL, &hash_only, NULL}, {"since", &since, NULL, NULL}};
     struct err err = {0};
     struct buf file;
     struct document *d = NULL;
-    int exit_code = cli_parse(argc, argv, options, 2, help, &words);
+    int exit_code = cli_parse(argc, argv, options, 3, help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != 1)
         return cli_usage("document show: name one file");
+    if (since != NULL && (json || hash_only))
+        return cli_usage("document show: --since goes without --json and --hash");
     if (cli_read_typed(words.at[0], &file, &d, &err) != 0) {
         buf_done(&file);
         return cli_fail(&err, json);
@@ -119,7 +155,9 @@ static int show(int argc, char **argv)
     char hex[2 * HASH_LEN + 1];
     hex_encode(BYTES_OF(d->hash), hex);
     exit_code = EXIT_DONE;
-    if (json) {
+    if (since != NULL) {
+        exit_code = show_since(d, words.at[0], since);
+    } else if (json) {
         exit_code = show_json(d, buf_view(&file));
     } else if (hash_only) {
         puts(hex);
@@ -224,6 +262,45 @@ static int fit_network(const struct document *policy, const char *source, const 
     return config != NULL ? rc : 0;
 }
 
+static bool precedes(const struct document *old, const struct document *d)
+{
+    return old != NULL && old->type == d->type && strcmp(old->network, d->network) == 0 && old->version < d->version;
+}
+
+static struct document *find_before(const struct document *d, const char *out, const char *config)
+{
+    struct stat st;
+    struct cli_shelf s;
+    struct err why = {0};
+    struct document *old = stat(out, &st) == 0 && S_ISREG(st.st_mode) ? read_quietly(out, NULL) : NULL;
+    if (precedes(old, d))
+        return old;
+    document_unref(old);
+    if (cli_shelf_open(cli_config(config), NULL, &s, &why) != 0)
+        return NULL;
+    old = shelf_find(s.shelf, d->type, BYTES_NONE);
+    old = precedes(old, d) ? document_ref(old) : NULL;
+    cli_shelf_close(&s);
+    return old;
+}
+
+/* Of its parts the text has only a hash, which nobody can read. */
+static void say_changes(const struct document *d, const char *in, const char *out, const char *config)
+{
+    struct err why = {0};
+    struct document *old = find_before(d, out, config);
+    parts_look_beside(d->parts, in);
+    if (old != NULL && (d->parts != NULL || old->parts != NULL)) {
+        fprintf(stderr, "enfilade: since version %" PRIu64 ":\n", old->version);
+        if (changes_print(old->parts, d->parts, ROWS_SHOWN_MAX, stderr, &why) != 0)
+            fprintf(stderr, "enfilade: warning: %s\n", why.text);
+    } else if (d->parts != NULL) {
+        fprintf(stderr, "enfilade: %s names parts; `enfilade document show %s --since OLD` says what changed in them\n",
+                in, in);
+    }
+    document_unref(old);
+}
+
 static int sign_file(const char *in, const char *out, const char *key_path, const char *name, const char *config,
                      struct err *err)
 {
@@ -245,6 +322,8 @@ static int sign_file(const char *in, const char *out, const char *key_path, cons
         rc = note_sign(buf_view(&file), name, key, &note, err);
     if (rc == 0 && d->type == DOCUMENT_POLICY)
         rc = fit_network(d, in, config, err);
+    if (rc == 0 && (d->type == DOCUMENT_INVENTORY || d->type == DOCUMENT_STATUS))
+        say_changes(d, in, out, config);
     if (rc == 0)
         rc = desk_carry_parts(NULL, d->text, in, out, err);
     if (rc == 0)

@@ -5,7 +5,9 @@
 #include "orchestrator/cli/document/raise.h"
 #include "common/dial/dial.h"
 #include "orchestrator/base/loop.h"
+#include "proto/level.h"
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #define SURVEY_MS 20000u
@@ -20,6 +22,7 @@ struct asked {
     struct survey *survey; /* NULL: it does not count */
     struct dial *dial;
     unsigned level; /* 0: no answer */
+    bool returns;   /* it was halted or revoked */
 };
 
 static void hang_up(struct asked *a)
@@ -58,12 +61,12 @@ static void ask(uv_loop_t *loop, const struct roster_node *node, struct asked *a
 }
 
 /* By name: a halt of the whole network excuses nobody. */
-static bool is_excused(const struct document *status, const char *node)
+static bool is_excused(const struct document *status, const char *node, bool by_halts, bool by_revocations)
 {
-    for (size_t i = 0; status != NULL && i < status->status.halt_count; i++)
+    for (size_t i = 0; by_halts && status != NULL && i < status->status.halt_count; i++)
         if (bytes_is(bytes_str(node), status->status.halts[i].node))
             return true;
-    return status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(node));
+    return by_revocations && status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(node));
 }
 
 static int judge(const struct roster *r, const struct asked *all, unsigned level, struct err *err)
@@ -75,6 +78,12 @@ static int judge(const struct roster *r, const struct asked *all, unsigned level
     for (size_t i = 0; i < r->count; i++) {
         if (all[i].survey == NULL || all[i].level >= level)
             continue;
+        if (all[i].level == 0 && all[i].returns) {
+            fprintf(stderr,
+                    "enfilade: warning: %s does not answer; it must not come back with a release below level %u\n",
+                    r->nodes[i].name, level);
+            continue;
+        }
         buf_printf(all[i].level > 0 ? &older : &silent, " %s", r->nodes[i].name);
         rc = all[i].level > 0 || rc == ERR_VERSION ? ERR_VERSION : ERR_UNAVAILABLE;
     }
@@ -90,10 +99,13 @@ static int judge(const struct roster *r, const struct asked *all, unsigned level
     return rc;
 }
 
-int raise_check(const struct shelf *s, unsigned level, struct err *err)
+int raise_check(const struct shelf *s, const struct renew_changes *changes, struct err *err)
 {
     const struct document *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
-    if (level == 0 || level == shelf_level(s))
+    const struct document *last = shelf_last_status(s);
+    const unsigned level = changes->level != 0 ? changes->level : shelf_level(s);
+    const bool lifts = level > LEVEL_FIRST && roster != NULL && (changes->lift_halts || changes->lift_revocations);
+    if (level == shelf_level(s) && !lifts)
         return 0;
     if (level < shelf_level(s))
         return err_set(err, ERR_USAGE,
@@ -111,7 +123,9 @@ int raise_check(const struct shelf *s, unsigned level, struct err *err)
     }
     (void)signal(SIGPIPE, SIG_IGN); /* nodes hang up on who has no certificate */
     for (size_t i = 0; i < r->count; i++) {
-        if (is_excused(shelf_last_status(s), r->nodes[i].name))
+        all[i].returns = is_excused(last, r->nodes[i].name, true, true);
+        if (all[i].returns ? is_excused(last, r->nodes[i].name, !changes->lift_halts, !changes->lift_revocations)
+                           : level == shelf_level(s))
             continue;
         all[i].survey = &survey;
         ask(loop, &r->nodes[i], &all[i]);

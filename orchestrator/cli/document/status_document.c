@@ -208,7 +208,7 @@ static int sign_status(const struct given *g, struct shelf *s, const char *docum
 {
     struct buf note;
     const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
-    TRY(raise_check(s, g->changes.level, err));
+    TRY(raise_check(s, &g->changes, err));
     TRY(renew_status(s, &g->changes, now_ms(), span_ms, &note, err));
     const struct role_keys *role = &root->root.role[ROLE_ROOT];
     const struct next_signers who = {.keys = role->keys, .count = role->count};
@@ -248,7 +248,7 @@ static int by_network(struct given *g, uint64_t span_ms, struct err *err)
 {
     struct ceremony c;
     TRY(ceremony_open(g->network, &c, err));
-    int rc = raise_check(c.shelf, g->changes.level, err);
+    int rc = raise_check(c.shelf, &g->changes, err);
     if (rc == 0)
         rc = find_hashes(g, c.shelf, err);
     if (rc == 0)
