@@ -10,8 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static struct chains known_chains; /* the loop's; lives as long as the process */
-
 static struct bytes h(const uint8_t hash[HASH_LEN])
 {
     return BYTES(hash, HASH_LEN);
@@ -405,7 +403,7 @@ int judge_begin(struct visit *v)
         return err_set(&v->err, ERR_CONFIG, "the request is for another network");
     if (!bytes_is(b->node, n->config->name) && !mutant("NODE_NAME"))
         return err_set(&v->err, ERR_IDENTITY, "the request is for another node");
-    v->chain = chains_find(&known_chains, b->chain);
+    v->chain = chains_find(&v->visits->chains, b->chain);
     return 0;
 }
 
@@ -425,7 +423,7 @@ int judge_documents(struct visit *v, struct wants *w)
     TRY(check_in_force(v));
     TRY(find_place(v));
     TRY(check_session_key(v));
-    chains_keep(&known_chains, v->chain);
+    chains_keep(&v->visits->chains, v->chain);
     return make_sid(v);
 }
 
