@@ -1,0 +1,204 @@
+/* depot_fetch: asks a configuration server or a node for documents, and offers the depot what comes. */
+#include "orchestrator/base/loop.h"
+#include "orchestrator/documents/depot_inside.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- TLS */
+
+static int make_tls(struct depot *d, const struct document *roster, struct err *err)
+{
+    const struct roster *r = &roster->roster;
+    struct bytes *anchors = calloc(r->count, sizeof(*anchors));
+    if (anchors == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < r->count; i++)
+        anchors[i] = BYTES(r->nodes[i].identity.der, r->nodes[i].identity.len);
+    struct tls_settings s = {.server = false,
+                             .leaf_der = buf_view(&d->leaf),
+                             .leaf_key = d->leaf_key,
+                             .anchors = anchors,
+                             .anchor_count = r->count};
+    struct tls_context *tls = NULL;
+    int rc = tls_context_new(&s, &tls, err);
+    free(anchors);
+    if (rc != 0)
+        return rc;
+    tls_context_unref(d->tls);
+    d->tls = tls;
+    memcpy(d->tls_roster, roster->hash, HASH_LEN);
+    return 0;
+}
+
+int depot_tls(struct depot *d, struct tls_context **ret, struct err *err)
+{
+    struct document *roster = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    if (roster == NULL || roster->roster.count == 0)
+        return err_set(err, ERR_DOCUMENTS, "no valid roster yet: put the current one into the documents folder");
+    if (d->tls == NULL || memcmp(d->tls_roster, roster->hash, HASH_LEN) != 0)
+        TRY(make_tls(d, roster, err));
+    *ret = d->tls;
+    return 0;
+}
+
+/* ---- fetching */
+
+/* Signed by the owner whose envelope some operation expects under this id? Others may use the id too. */
+static bool is_expected(const struct depot *d, struct bytes note, const char *id)
+{
+    for (size_t i = 0; i < d->config->operation_count; i++) {
+        const struct client_operation *op = &d->config->operations[i];
+        char hex[2 * ENVELOPE_ID_LEN + 1];
+        struct bytes text;
+        bool signed_ = false;
+        hex_encode(BYTES_OF(op->envelope), hex);
+        if (strcmp(hex, id) == 0 && note_verify(note, &op->owner, 1, &signed_, &text, NULL) == 0 && signed_)
+            return true;
+    }
+    return false;
+}
+
+static int keep(struct buf *place, struct bytes note, struct err *err)
+{
+    size_t max = place->max;
+    buf_done(place);
+    buf_init(place, max);
+    buf_put(place, note);
+    return buf_ok(place) ? 0 : err_set(err, ERR_TOO_LONG, "longer than its limit");
+}
+
+/* A note from a server: signed ones to the shelf; the chain, and the envelope that waits for its policy, as they came.
+ */
+static int take(struct depot *d, struct bytes note, const char *source, struct err *err)
+{
+    struct document_claim claim;
+    TRY(document_peek(note, &claim, err));
+    if (claim.type == DOCUMENT_CHAIN)
+        return keep(&d->chain, note, err);
+    if (claim.type != DOCUMENT_ENVELOPE)
+        return depot_offer(d, note, source, err);
+    if (d->envelope.len > 0 && !is_expected(d, note, claim.name))
+        return err_set(err, ERR_SIGNATURE, "envelope %s is not signed by the owner that client.yaml expects",
+                       claim.name);
+    return keep(&d->envelope, note, err);
+}
+
+/* By its first line, which costs nothing to read. */
+static bool is_of_type(struct bytes note, enum document_type type)
+{
+    char first[64];
+    size_t len = (size_t)snprintf(first, sizeof(first), "enfilade: %s/", document_type_name(type));
+    return note.len > len && memcmp(note.p, first, len) == 0;
+}
+
+/* Of one type. What is refused at first may be accepted with the note that comes after it: a status that lifts a halt,
+ * once the one that the root role signed is here. */
+static void take_type(struct depot *d, enum document_type type, const struct msg_documents *docs, const char *source)
+{
+    struct document_claim claim, refused = {0};
+    struct err why = {0};
+    for (size_t i = 0; i < docs->notes.count; i++) {
+        struct err err = {0};
+        if (!is_of_type(docs->notes.at[i].text, type) || document_peek(docs->notes.at[i].text, &claim, NULL) != 0 ||
+            take(d, docs->notes.at[i].text, source, &err) == 0)
+            continue;
+        err_set(&why, err.code, "%s sent a document that is refused: %s", source, err.text);
+        refused = claim;
+    }
+    const struct document *held = shelf_find(d->shelf, type, bytes_str(refused.name));
+    if (why.code != 0 && (held == NULL || held->version < refused.version))
+        d->why = why;
+}
+
+static void on_fetched(void *arg, const struct msg_documents *docs, const struct err *err);
+
+static int ask(struct depot *d, const struct fetch_want *wants, size_t count, struct err *err)
+{
+    const struct client_server *at = &d->asked;
+    struct tls_context *tls;
+    TRY(depot_tls(d, &tls, err));
+    struct dial_target to = {.node =
+                                 roster_find(shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE), bytes_str(at->node)),
+                             .address = at->address,
+                             .source = d->config->source,
+                             .pool = d->pool};
+    int rc = to.node != NULL ? fetch_start(d->loop, tls, &to, wants, count, on_fetched, d, &d->fetch, err)
+                             : err_set(err, ERR_NOT_FOUND, "it is not in the roster");
+    return rc == 0 ? 0 : err_wrap(err, rc, "documents from %s", at->node);
+}
+
+/* Whoever sent a document has its parts. It is asked for as long as its answers bring some. */
+static void on_fetched(void *arg, const struct msg_documents *docs, const struct err *err)
+{
+    struct depot *d = arg;
+    struct err failed = {0};
+    struct fetch_want wants[FETCH_WANTS_MAX];
+    for (enum document_type type = DOCUMENT_ROOT; docs != NULL && type <= DOCUMENT_CHAIN; type++)
+        take_type(d, type, docs, d->asked.node);
+    if (docs == NULL)
+        err_set(&failed, err->code, "documents from %s: %s", d->asked.node, err->text);
+    if (d->fetch != NULL && fetch_retry_after_ms(d->fetch) > 0)
+        d->again_ms = loop_now_ms(d->loop) + fetch_retry_after_ms(d->fetch);
+    bool goes_on = docs != NULL && (!d->asks_for_parts || depot_parts_take(d->shelf, docs));
+    if (goes_on && d->asks_for_parts && d->keeps)
+        (void)!depot_parts_save(d->shelf, d->config->state, now_ms(), NULL); /* else they are fetched again */
+    size_t count = goes_on ? depot_parts_wants(&d->parts, d->shelf, wants) : 0;
+    fetch_free(d->fetch);
+    d->fetch = NULL;
+    d->asks_for_parts = count > 0 && ask(d, wants, count, &failed) == 0;
+    if (!d->asks_for_parts)
+        d->done(d->arg, failed.code != 0 ? &failed : NULL);
+}
+
+int depot_fetch(struct depot *d, const struct fetch_want *wants, size_t count, const struct client_server *at,
+                depot_done done, void *arg, struct err *err)
+{
+    uint8_t id[ENVELOPE_ID_LEN];
+    if (d->fetch != NULL)
+        return err_set(err, ERR_BUSY, "another fetch is running");
+    for (size_t i = 0; i < count; i++)
+        if (wants[i].type == DOCUMENT_ENVELOPE && hex_decode(bytes_str(wants[i].name), id, sizeof(id)) == 0)
+            depot_parts_add_envelope(&d->parts, id);
+    d->asked = *at;
+    d->asks_for_parts = false;
+    d->done = done;
+    d->arg = arg;
+    return ask(d, wants, count, err);
+}
+
+void depot_cancel(struct depot *d)
+{
+    fetch_free(d->fetch);
+    d->fetch = NULL;
+}
+
+struct wait {
+    bool busy;
+    struct err err;
+};
+
+static void on_waited(void *arg, const struct err *err)
+{
+    struct wait *w = arg;
+    w->busy = false;
+    if (err != NULL)
+        w->err = *err;
+}
+
+int depot_fetch_now(struct depot *d, const struct fetch_want *wants, size_t count, const struct client_server *at,
+                    uint64_t until_ms, struct err *err)
+{
+    struct wait w = {.busy = true};
+    if (loop_is_cancelled(d->loop))
+        return err_set(err, ERR_CANCELLED, "documents from %s: not asked for", at->node);
+    TRY(depot_fetch(d, wants, count, at, on_waited, &w, err));
+    if (!loop_run_while(d->loop, &w.busy, until_ms)) {
+        depot_cancel(d);
+        return err_set(err, loop_is_cancelled(d->loop) ? ERR_CANCELLED : ERR_DEADLINE,
+                       "documents from %s: no answer in time", at->node);
+    }
+    if (w.err.code != 0 && err != NULL)
+        *err = w.err;
+    return w.err.code;
+}
