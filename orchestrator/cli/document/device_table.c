@@ -163,20 +163,28 @@ static int read_lines(struct table *t, struct bytes text, const char *path, stru
     return t->count > 0 ? 0 : err_set(err, ERR_CONFIG, "%s names no device", path);
 }
 
-int device_table_read(const char *path, bool needs_keys, struct buf *ret_rows, size_t *ret_count, struct err *err)
+int device_table_parse(struct bytes typed, const char *path, bool needs_keys, struct buf *ret_rows, size_t *ret_count,
+                       struct err *err)
 {
     struct table t = {
         .needs_keys = needs_keys, .cell_of = {ID, KEY, AK, EK, CHIP}, .width = COLUMN_COUNT, .rows = ret_rows};
-    struct buf typed, text = {0};
+    struct buf text = {0};
     struct err why = {0};
     buf_init(ret_rows, PARTS_PACKED_MAX);
-    int rc = file_read(path, PARTS_PACKED_MAX, &typed, err);
-    if (rc == 0 && plain_text(buf_view(&typed), &text, NULL, &why) != 0)
-        rc = err_set(err, ERR_CONFIG, "%s: %s", path, why.text);
-    buf_done(&typed);
-    if (rc == 0)
-        rc = read_lines(&t, buf_view(&text), path, err);
+    int rc = plain_text(typed, &text, NULL, &why) == 0 ? read_lines(&t, buf_view(&text), path, err)
+                                                       : err_set(err, ERR_CONFIG, "%s: %s", path, why.text);
     buf_done(&text);
     *ret_count = t.count;
+    return rc;
+}
+
+int device_table_read(const char *path, bool needs_keys, struct buf *ret_rows, size_t *ret_count, struct err *err)
+{
+    struct buf typed;
+    buf_init(ret_rows, PARTS_PACKED_MAX);
+    int rc = file_read(path, PARTS_PACKED_MAX, &typed, err);
+    if (rc == 0)
+        rc = device_table_parse(buf_view(&typed), path, needs_keys, ret_rows, ret_count, err);
+    buf_done(&typed);
     return rc;
 }

@@ -14,5 +14,8 @@
  * without a device; file_read's errors. */
 MUST_CHECK int device_table_read(const char *path, bool needs_keys, struct buf *ret_rows, size_t *ret_count,
                                  struct err *err);
+/* The same for the bytes of that file. */
+MUST_CHECK int device_table_parse(struct bytes typed, const char *path, bool needs_keys, struct buf *ret_rows,
+                                  size_t *ret_count, struct err *err);
 
 #endif
