@@ -17,7 +17,7 @@
 
 #define PORTION 256u    /* new files: a quarter of a shelf, which keeps them until they are written */
 #define LOOKS_MAX 4096u /* files in one job: others need the worker too */
-#define LET_GO 64u      /* looks: each touches the store somewhere else, and the kernel maps 64 KiB or more around that */
+#define LET_GO 64u /* looks: each touches the store somewhere else, and the kernel maps 64 KiB or more around that */
 #define SWEEP_TICKS 60u
 #define AGAIN_TICKS 600u
 #define PROGRESS 10000u /* accepted ones between two lines */

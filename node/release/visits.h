@@ -15,9 +15,9 @@ struct mesh;
 struct visits {
     struct node *node;
     struct denials *denials;
-    struct board *board; /* NULL: role config */
-    struct mesh *mesh;   /* NULL: not started yet, or role config */
-    struct visit *first; /* all that are under way, linked by visit.c: twins are found here */
+    struct board *board;  /* NULL: role config */
+    struct mesh *mesh;    /* NULL: not started yet, or role config */
+    struct visit *first;  /* all that are under way, linked by visit.c: twins are found here */
     struct chains chains; /* that were parsed lately */
     struct turns turns;
     struct tally tally;

@@ -10,6 +10,7 @@
 
 static void tell(struct attempt *a, int result, const char *detail, struct bytes denial_id, const struct harvested *g)
 {
+    uint64_t took_us = uv_hrtime() / 1000 - a->started_us;
     struct walk *w = a->walk;
     struct enf_visit v = {.stage = stage_of(w)->name,
                           .node = member_of(a)->node,
@@ -18,7 +19,7 @@ static void tell(struct attempt *a, int result, const char *detail, struct bytes
                           .result = result,
                           .detail = detail,
                           .retry_after_ms = a->retry_after_ms,
-                          .milliseconds = (double)(uv_hrtime() / 1000 - a->started_us) / 1000.0};
+                          .milliseconds = (double)took_us / 1000.0};
     a->retry_after_ms = 0;
     report_add(&w->report, &v, denial_id, g);
 }
