@@ -345,7 +345,7 @@ void depot_close(struct depot *d)
 {
     if (d == NULL)
         return;
-    depot_cancel(d);
+    fetch_free(d->fetch);
     dial_pool_free(d->pool);
     for (size_t i = 0; i < d->chain_count; i++)
         document_unref(d->chains[i]);
