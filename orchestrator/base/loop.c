@@ -62,26 +62,52 @@ uint64_t loop_now_ms(uv_loop_t *loop)
     return uv_now(loop);
 }
 
-static void on_late(uv_timer_t *t)
+struct wait {
+    uv_timer_t timer;
+    uv_prepare_t before_sleep;
+    const bool *busy; /* NULL: while there is anything to do. The wait itself is nothing to do then */
+    bool is_late;
+};
+
+static bool is_busy(const struct wait *w)
 {
-    *(bool *)t->data = true;
+    return w->busy != NULL ? *w->busy : uv_loop_alive(w->timer.loop) != 0;
 }
 
-/* busy NULL: while there is anything to do. The timer itself is nothing to do then. */
+static bool goes_on(const struct wait *w)
+{
+    return !w->is_late && !loop_is_cancelled(w->timer.loop) && is_busy(w);
+}
+
+static void on_late(uv_timer_t *t)
+{
+    ((struct wait *)t->data)->is_late = true;
+}
+
+/* A turn runs the timers that are due and then sleeps, also when one of them has ended the wait. */
+static void on_before_sleep(uv_prepare_t *p)
+{
+    if (!goes_on(p->data))
+        uv_stop(p->loop);
+}
+
 static bool run_while(uv_loop_t *loop, const bool *busy, uint64_t until_ms)
 {
-    bool late = false;
-    uv_timer_t timer = {.data = &late};
+    struct wait w = {.timer.data = &w, .before_sleep.data = &w, .busy = busy};
     uint64_t now = loop_now_ms(loop);
-    uv_timer_init(loop, &timer);
-    uv_timer_start(&timer, on_late, until_ms > now ? until_ms - now : 0, 0);
+    uv_timer_init(loop, &w.timer);
+    uv_timer_start(&w.timer, on_late, until_ms > now ? until_ms - now : 0, 0);
+    uv_prepare_init(loop, &w.before_sleep);
+    uv_prepare_start(&w.before_sleep, on_before_sleep);
+    uv_unref((uv_handle_t *)&w.before_sleep);
     if (busy == NULL)
-        uv_unref((uv_handle_t *)&timer);
-    while (!late && !loop_is_cancelled(loop) && (busy != NULL ? *busy : uv_loop_alive(loop) != 0))
+        uv_unref((uv_handle_t *)&w.timer);
+    while (goes_on(&w))
         uv_run(loop, UV_RUN_ONCE);
-    uv_close((uv_handle_t *)&timer, NULL);
-    uv_run(loop, UV_RUN_NOWAIT); /* the timer lives on this stack */
-    return busy != NULL ? !*busy : uv_loop_alive(loop) == 0;
+    uv_close((uv_handle_t *)&w.timer, NULL);
+    uv_close((uv_handle_t *)&w.before_sleep, NULL);
+    uv_run(loop, UV_RUN_NOWAIT); /* both live on this stack */
+    return !is_busy(&w);
 }
 
 bool loop_run_while(uv_loop_t *loop, const bool *busy, uint64_t until_ms)

@@ -8,13 +8,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define LOOP_FOR_EVER UINT64_MAX
+
 typedef struct uv_loop_s uv_loop_t;
 struct loop_bell;
 
 MUST_CHECK int loop_new(uv_loop_t **ret); /* ERR_NOMEM */
 uint64_t loop_now_ms(uv_loop_t *loop);
-/* Any thread: every wait of the call under way ends at once, and every later one until loop_resume. Whoever runs the
- * loop by itself asks after each turn. */
+/* Any thread: every wait of the call under way ends at once, and every later one until loop_resume. */
 void loop_cancel(uv_loop_t *loop);
 bool loop_is_cancelled(uv_loop_t *loop);
 void loop_resume(uv_loop_t *loop);

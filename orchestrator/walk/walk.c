@@ -53,7 +53,7 @@ static void stop_all(struct walk *w, const char *why)
 
 static void walk_finish(struct walk *w, int rc)
 {
-    if (w->over)
+    if (!w->is_running)
         return;
     stop_all(w, "the walk ended before it answered");
     if (w->refreshing)
@@ -62,7 +62,7 @@ static void walk_finish(struct walk *w, int rc)
     people_free(w->people);
     w->people = NULL;
     dial_pool_settle(w->in.pool);
-    w->over = true;
+    w->is_running = false;
     w->rc = rc;
 }
 
@@ -464,7 +464,7 @@ static void do_stop(struct walk *w, unsigned member, int code)
 
 static void walk_step(struct walk *w)
 {
-    while (!w->over && w->waits_since_ms == 0 && !loop_is_cancelled(w->in.loop)) {
+    while (w->is_running && w->waits_since_ms == 0 && !loop_is_cancelled(w->in.loop)) {
         uint64_t now = uv_now(w->in.loop);
         struct plan_action act = plan_next(&w->plan, now);
         switch (act.verb) {
@@ -573,13 +573,12 @@ int walk_run(struct walk *w, struct secret **ret_secrets, struct err *err)
     w->deadline.data = w->wake.data = w;
     w->open_timers = 2;
     w->stage = 1;
+    w->is_running = true;
     uv_update_time(w->in.loop);
     start_deadline(w);
     stage_begin(w);
     walk_step(w);
-    while (!w->over && !loop_is_cancelled(w->in.loop))
-        uv_run(w->in.loop, UV_RUN_ONCE);
-    if (!w->over)
+    if (!loop_run_while(w->in.loop, &w->is_running, LOOP_FOR_EVER))
         walk_finish(w, err_set(&w->err, ERR_CANCELLED, "stage %s: the caller ended the call", stage_of(w)->name));
     close_timers(w);
     if (w->rc == 0) {

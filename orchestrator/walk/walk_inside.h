@@ -51,7 +51,7 @@ struct walk {
     bool heard_busy;
     unsigned refreshes, errands;
     unsigned dialled_after; /* the last stage whose successor was dialled ahead */
-    bool refreshing, over, has_other_route;
+    bool refreshing, is_running, has_other_route;
     uv_timer_t deadline, wake;
     unsigned open_timers;
     int rc;

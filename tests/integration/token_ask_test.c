@@ -269,7 +269,8 @@ static void on_flood(void *arg, const struct message *reply, const struct err *e
     struct flood *f = arg;
     assert_null(reply);
     assert_int_equal(err->code, ERR_DEADLINE);
-    f->waiting--;
+    if (--f->waiting == 0)
+        uv_stop(&f->loop); /* else a turn that began with the last deadlines would sleep for ever */
 }
 
 /* Asks until it is refused, waits until all are over; returns how many were taken. */

@@ -16,6 +16,7 @@
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
+#include <uv.h>
 
 #define SOON_MS 30
 #define LATE_MS 2000 /* less than any wait of conn.c's own */
@@ -62,6 +63,30 @@ static void another_thread_rings(void **state)
     assert_int_equal(pthread_create(&thread, NULL, ring, bell), 0);
     assert_true(loop_run_while(loop, &busy, loop_now_ms(loop) + 20000));
     pthread_join(thread, NULL);
+    bell_free(bell);
+    loop_free(loop, SOON_MS);
+}
+
+static void on_due(uv_timer_t *t)
+{
+    *(bool *)t->data = false;
+}
+
+/* libuv runs due timers before it sleeps, and the bell, which nobody rings, would let it sleep for ever. */
+static void a_timer_that_is_due_at_once_ends_the_wait(void **state)
+{
+    (void)state;
+    bool busy = true;
+    struct loop_bell *bell = NULL;
+    uv_timer_t due = {.data = &busy};
+    alarm(60);
+    assert_int_equal(bell_new(loop, on_rung, &busy, &bell), 0);
+    assert_false(loop_run_while(loop, &busy, loop_now_ms(loop)));
+    loop_pause(loop, 0);
+    assert_int_equal(uv_timer_init(loop, &due) | uv_timer_start(&due, on_due, 0, 0), 0);
+    assert_true(loop_run_while(loop, &busy, LOOP_FOR_EVER));
+    alarm(0);
+    uv_close((uv_handle_t *)&due, NULL);
     bell_free(bell);
     loop_free(loop, SOON_MS);
 }
@@ -136,6 +161,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_wait_ends_with_what_it_waits_for_or_in_time, begin),
         cmocka_unit_test_setup(another_thread_rings, begin),
+        cmocka_unit_test_setup(a_timer_that_is_due_at_once_ends_the_wait, begin),
         cmocka_unit_test_setup(a_peer_that_does_not_read_holds_no_end_up, begin),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
