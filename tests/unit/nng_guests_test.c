@@ -379,16 +379,22 @@ int __wrap_nng_aio_alloc(nng_aio **ret, void (*done)(void *), void *arg)
         return __real_nng_aio_alloc(ret, done, arg);
     struct reporter *r = &reporters[reporter_count++];
     *r = (struct reporter){.done = done, .arg = arg};
-    int rc = __real_nng_aio_alloc(ret, on_reported, r);
+    int rc = __real_nng_aio_alloc(ret, done != NULL ? on_reported : NULL, r);
     r->aio = *ret;
     return rc;
 }
 
 void __wrap_nng_stream_send(nng_stream *s, nng_aio *aio)
 {
-    for (size_t i = 0; i < reporter_count; i++)
-        if (reporters[i].aio == aio)
-            atomic_store(&reporters[i].keep, atomic_load(&keeps));
+    for (size_t i = 0; i < reporter_count; i++) {
+        if (reporters[i].aio != aio)
+            continue;
+        atomic_store(&reporters[i].keep, atomic_load(&keeps));
+        if (reporters[i].done == NULL && atomic_load(&keeps) && nng_aio_begin(aio)) { /* the socket is full just now */
+            nng_aio_finish(aio, NNG_ECANCELED);
+            return;
+        }
+    }
     __real_nng_stream_send(s, aio);
 }
 

@@ -13,9 +13,9 @@
 
 /* ---- mailbox */
 
-static void on_async(uv_async_t *a)
+static void on_woken(struct wakeup *w)
 {
-    struct mailbox *b = (struct mailbox *)(void *)a; /* its first member */
+    struct mailbox *b = (struct mailbox *)(void *)w; /* its first member */
     (void)pthread_mutex_lock(&b->lock);
     struct mail *m = b->first;
     b->first = NULL;
@@ -40,25 +40,28 @@ int mailbox_init(struct mailbox *b, uv_loop_t *loop, void (*after)(void *arg), v
     b->last = &b->first;
     if (pthread_mutex_init(&b->lock, NULL) != 0)
         return ERR_NOMEM;
-    if (uv_async_init(loop, &b->async, on_async) != 0) {
+    if (wakeup_init(&b->wakeup, loop, on_woken) != 0) {
         (void)pthread_mutex_destroy(&b->lock);
         return ERR_NOMEM;
     }
     return 0;
 }
 
+/* The loop is woken outside the lock, for which it would wait at once. */
 void mail_post(struct mail *m)
 {
     struct mailbox *b = m->box;
     (void)pthread_mutex_lock(&b->lock);
-    if (!m->posted && !b->deaf) {
+    bool is_new = !m->posted && !b->deaf;
+    if (is_new) {
         m->posted = true;
         m->next = NULL;
         *b->last = m;
         b->last = &m->next;
-        (void)uv_async_send(&b->async);
     }
     (void)pthread_mutex_unlock(&b->lock);
+    if (is_new)
+        wakeup_send(&b->wakeup);
 }
 
 void mail_callback(void *mail)
@@ -75,6 +78,7 @@ void mailbox_deafen(struct mailbox *b)
 
 void mailbox_done(struct mailbox *b)
 {
+    wakeup_done(&b->wakeup);
     (void)pthread_mutex_destroy(&b->lock);
 }
 
@@ -93,6 +97,8 @@ struct link {
     nng_stream *stream;
     struct tls *tls;
     nng_aio *receive, *send;
+    nng_aio *offer; /* without a callback: see send_at_once */
+    size_t taken;   /* by the socket at once, until on_send; 0: `send` is under way, or nothing */
     struct mail on_receive, on_send, on_end;
     bool receiving, sending, opened, over, end_seen;
     bool begun;  /* the record that comes may come */
@@ -117,7 +123,7 @@ struct link {
 
 static uint64_t now_of(const struct link *l)
 {
-    return uv_now(l->box->async.loop);
+    return uv_now(l->box->wakeup.handle.loop);
 }
 
 static uint64_t due_in(const struct link *l, unsigned ms)
@@ -139,6 +145,8 @@ static void free_parts(struct link *l)
         nng_aio_free(l->receive);
     if (l->send != NULL)
         nng_aio_free(l->send);
+    if (l->offer != NULL)
+        nng_aio_free(l->offer);
     nng_stream_free(l->stream);
     buf_done(&l->record);
     buf_done(&l->wire);
@@ -182,10 +190,27 @@ static void on_end(void *arg)
     finish_when_idle(l);
 }
 
+/* How much the socket takes right now: nearly always all. nng writes within the call, and would then wake a thread of
+ * its own only to say so, and that thread the loop. An operation without a callback wakes nobody. It is cancelled
+ * before it is waited for, so the loop never waits for the other side. */
+static size_t send_at_once(struct link *l, const nng_iov *iov)
+{
+    (void)nng_aio_set_iov(l->offer, 1, iov);
+    nng_stream_send(l->stream, l->offer);
+    nng_aio_cancel(l->offer);
+    nng_aio_wait(l->offer);
+    return nng_aio_count(l->offer);
+}
+
 static void send_wire(struct link *l)
 {
     nng_iov iov = {.iov_buf = l->wire.p + l->wire_at, .iov_len = l->wire.len - l->wire_at};
     l->sending = true;
+    l->taken = send_at_once(l, &iov);
+    if (l->taken > 0) {
+        mail_post(&l->on_send);
+        return;
+    }
     (void)nng_aio_set_iov(l->send, 1, &iov);
     nng_stream_send(l->stream, l->send);
 }
@@ -380,7 +405,7 @@ void link_resume(struct link *l)
 static void on_send(void *arg)
 {
     struct link *l = arg;
-    int rc = nng_aio_result(l->send);
+    int rc = l->taken > 0 ? 0 : nng_aio_result(l->send);
     struct link_out *o = l->first;
     l->sending = false;
     if (l->over) {
@@ -391,7 +416,7 @@ static void on_send(void *arg)
         link_end(l, ERR_CLOSED, nng_strerror(rc));
         return;
     }
-    l->wire_at += nng_aio_count(l->send);
+    l->wire_at += l->taken > 0 ? l->taken : nng_aio_count(l->send);
     if (l->wire_at < l->wire.len) {
         send_wire(l);
         return;
@@ -463,13 +488,14 @@ int link_new(struct mailbox *box, void *stream, struct tls_context *tls, const s
     buf_str(&l->preface.bytes, PREFACE);
     if (!buf_ok(&l->preface.bytes) || tls_new(tls, &l->tls) != 0 ||
         nng_aio_alloc(&l->receive, mail_callback, &l->on_receive) != 0 ||
-        nng_aio_alloc(&l->send, mail_callback, &l->on_send) != 0) {
+        nng_aio_alloc(&l->send, mail_callback, &l->on_send) != 0 || nng_aio_alloc(&l->offer, NULL, NULL) != 0) {
         nng_stream_close(stream);
         free_parts(l);
         return ERR_NOMEM;
     }
     nng_aio_set_timeout(l->receive, NNG_DURATION_INFINITE); /* times are the loop's: see link_watch */
     nng_aio_set_timeout(l->send, NNG_DURATION_INFINITE);
+    nng_aio_set_timeout(l->offer, NNG_DURATION_INFINITE);
     l->open_until = now_of(l) + times->open_ms;
     l->look_ms = next_look_ms(l);
     link_send(l, &l->preface);

@@ -7,6 +7,7 @@
 #ifndef ENFILADE_NODE_CARRIER_LINK_H
 #define ENFILADE_NODE_CARRIER_LINK_H
 
+#include "common/base/wakeup.h"
 #include "common/net/tls.h"
 #include <pthread.h>
 #include <uv.h>
@@ -23,7 +24,7 @@ struct mail {
     struct mailbox *box;
 };
 struct mailbox {
-    uv_async_t async; /* data is the owner's */
+    struct wakeup wakeup;
     pthread_mutex_t lock;
     struct mail *first, **last;
     bool deaf;                /* nobody reads it any more: posting does nothing */
@@ -36,7 +37,7 @@ MUST_CHECK int mailbox_init(struct mailbox *b, uv_loop_t *loop, void (*after)(vo
 void mail_post(struct mail *m); /* from any thread; as nng's callback its argument is the mail */
 void mail_callback(void *mail);
 void mailbox_deafen(struct mailbox *b);
-void mailbox_done(struct mailbox *b); /* after the close of async */
+void mailbox_done(struct mailbox *b); /* after the close of its handle, when nng has nothing left that could post */
 
 /* ---- link */
 struct link;

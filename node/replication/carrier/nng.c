@@ -129,6 +129,7 @@ static void after_mail(void *arg)
 
 /* ---- start and stop */
 
+/* Freeing an operation waits for its callback, which may still be waking the loop: so the mailbox goes last. */
 static void carrier_free(struct carrier *c)
 {
     for (size_t i = 0; i < c->peer_top; i++) {
@@ -144,6 +145,8 @@ static void carrier_free(struct carrier *c)
         nng_stream_listener_free(c->listener);
     tls_context_unref(c->tls);
     limits_free(c->sources);
+    if (c->over)
+        mailbox_done(&c->box);
     free(c);
 }
 
@@ -154,10 +157,8 @@ static void on_closed(uv_handle_t *h)
         return;
     void (*stopped)(void *arg) = c->stopped;
     void *arg = c->stopped_arg;
-    if (!c->stuck) {
-        mailbox_done(&c->box);
+    if (!c->stuck)
         carrier_free(c);
-    }
     if (stopped != NULL)
         stopped(arg);
 }
@@ -166,7 +167,7 @@ static void close_handles(struct carrier *c)
 {
     c->over = true;
     mailbox_deafen(&c->box);
-    uv_close((uv_handle_t *)&c->box.async, on_closed);
+    uv_close((uv_handle_t *)&c->box.wakeup.handle, on_closed);
     uv_close((uv_handle_t *)&c->timer, on_closed);
 }
 
@@ -194,7 +195,7 @@ int carrier_start(uv_loop_t *loop, const char *listen, const struct carrier_iden
         carrier_free(c);
         return rc;
     }
-    c->box.async.data = c;
+    c->box.wakeup.handle.data = c;
     c->timer.data = c;
     c->on_accepted = (struct mail){.on = on_accepted, .arg = c, .box = &c->box};
     c->on_room = (struct mail){.on = guests_on_room, .arg = c, .box = &c->box};
@@ -244,7 +245,7 @@ void carrier_stop(struct carrier *c, void (*stopped)(void *arg), void *arg)
     c->stopping = true;
     c->stopped = stopped;
     c->stopped_arg = arg;
-    uv_update_time(c->box.async.loop);
+    uv_update_time(c->box.wakeup.handle.loop);
     c->stop_ms = carrier_now(c) + STOP_MS;
     c->accept_ms = 0;
     for (size_t i = 0; i < c->peer_top; i++)
