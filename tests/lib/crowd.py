@@ -18,6 +18,7 @@ from enfilade_ref import wire
 GOSSIP_PORT, SLOW_PORT = 7700, 7701
 PER_SOURCE_S = 0.9  # entries a second that one address may cause, and a little less
 BEGIN = wire.frame("Begin", {"network": "mesh.example", "node": "n1", "chain": b"enfilade: chain/v1\n", "stage": 1, "slot": 1})
+NAMES = {number: name for name, (number, _) in wire.types().items()}
 
 
 class Mesh(world.World):
@@ -192,7 +193,7 @@ class Caller:
         if len(self.data) < 4 or len(self.data) < 4 + int.from_bytes(self.data[:4], "big"):
             return None
         kind, self.data, self.asked = self.data[4], b"", None
-        return {number: name for name, (number, _) in wire.types().items()}.get(kind, "?")
+        return NAMES.get(kind, "?")
 
 
 def knock(mesh, node, number, rate, out):
@@ -205,18 +206,13 @@ def knock(mesh, node, number, rate, out):
     host = int(mesh.subnet.split(".")[2])
     callers = [Caller(context, mesh.address(node), f"127.{50 + number}.{(host + i // 250) % 256}.{1 + i % 250}") for i in range(crowd)]
     counts, stop = {"Deny": 0, "Busy": 0, "lost": 0, "late": 0}, mesh.tmp / "stop"
-    poll, by_number = select.poll(), {}
+    poll, by_number = select.epoll(), {}  # forgets a socket when it is closed; poll() would look at all of them each time
 
     def open_one(caller):
         caller.open()
         if caller.socket is not None:
             by_number[caller.socket.fileno()] = caller
-            poll.register(caller.socket.fileno(), select.POLLIN)
-
-    def forget():
-        for descriptor in [d for d, c in by_number.items() if c.socket is None]:
-            poll.unregister(descriptor)
-            del by_number[descriptor]
+            poll.register(caller.socket.fileno(), select.EPOLLIN)
 
     def tell():
         draft = out.with_suffix(".draft")
@@ -227,8 +223,13 @@ def knock(mesh, node, number, rate, out):
             open_one(caller)
     begin = told = time.monotonic()
     due = 0
-    while not stop.exists():
+    looked = 0.0
+    while True:
         now = time.monotonic()
+        if now - looked >= 0.05:
+            looked = now
+            if stop.exists():
+                break
         due = max(due, int((now - begin - 1) * rate))  # what was missed for more than a second is not made up for
         while due < (now - begin) * rate:
             caller = callers[due % crowd]
@@ -239,12 +240,10 @@ def knock(mesh, node, number, rate, out):
                 caller.ask()
             else:
                 counts["late"] += 1
-        forget()
-        for descriptor, _ in poll.poll(max(1, int((begin + due / rate - time.monotonic()) * 1000))):
+        for descriptor, _ in poll.poll(max(0.001, begin + due / rate - time.monotonic())):
             name = by_number[descriptor].answer()
             if name is not None:
                 counts[name] = counts.get(name, 0) + 1
-        forget()
         if time.monotonic() - told >= 0.5:
             told = time.monotonic()
             tell()
