@@ -216,16 +216,11 @@ static void on_entry(void *arg, uint64_t index, uint64_t since_ms)
         mesh_own_entry(s->visits.mesh, index, since_ms);
 }
 
-static bool has_mirrors(void *arg)
+static void on_signed(void *arg, uint64_t size, const uint8_t root[HASH_LEN], struct bytes note)
 {
-    const struct node *n = &((struct server *)arg)->node;
-    const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
-    for (size_t i = 0; roster != NULL && i < roster->roster.count; i++) {
-        const struct roster_node *other = &roster->roster.nodes[i];
-        if ((other->roles & NODE_MIRROR) != 0 && strcmp(other->name, n->config->name) != 0)
-            return true;
-    }
-    return false;
+    struct server *s = arg;
+    if (s->visits.mesh != NULL)
+        mesh_own_signed(s->visits.mesh, size, root, note);
 }
 
 static int stamp(void *arg, uint64_t *ret_ms, struct err *err)
@@ -247,7 +242,7 @@ static void start_log(struct server *s)
                                          .key = me->log,
                                          .on_head = on_head,
                                          .on_entry = on_entry,
-                                         .is_awaited = has_mirrors,
+                                         .on_signed = on_signed,
                                          .head_arg = s,
                                          .stamp = stamp,
                                          .stamp_arg = n,

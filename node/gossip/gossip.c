@@ -472,6 +472,19 @@ unsigned gossip_ready_count(const struct gossip *g, unsigned *ret_needed)
     return boot_count(g, ret_needed);
 }
 
+const struct tree_head *gossip_round(const struct gossip *g)
+{
+    return g->round_count > 0 ? &g->rounds[g->round_count - 1].head : NULL;
+}
+
+bool gossip_awaits_quorum(const struct gossip *g)
+{
+    const struct round *r = g->round_count > 0 ? &g->rounds[g->round_count - 1] : NULL;
+    uint32_t mirrors[COSIGN_MIRRORS_MAX];
+    return r != NULL && !r->confirmed && !g->halted && g->now < r->began_ms + g->late_ms &&
+           gossip_mirrors(g, ME, mirrors) > 0;
+}
+
 const struct tree_head *gossip_confirmed(const struct gossip *g)
 {
     return &g->confirmed;

@@ -200,7 +200,9 @@ void gossip_peer(const struct gossip *g, uint32_t peer, struct gossip_peer *ret)
 uint64_t gossip_due_ms(const struct gossip *g); /* when there is something to tick or to take; UINT64_MAX: never */
 bool gossip_is_ready(const struct gossip *g);
 unsigned gossip_ready_count(const struct gossip *g, unsigned *ret_needed); /* mirrors that answered at start */
-const struct tree_head *gossip_confirmed(const struct gossip *g);          /* size 0: none yet */
+const struct tree_head *gossip_round(const struct gossip *g); /* the head that mirrors are sent; NULL: none yet */
+bool gossip_awaits_quorum(const struct gossip *g); /* for that head; not once it is late, or without mirrors */
+const struct tree_head *gossip_confirmed(const struct gossip *g); /* size 0: none yet */
 
 /* The overlay above GOSSIP_DIRECT_MAX nodes: GOSSIP_DEGREE/2 cycles through all nodes, each in an order of its own that
  * follows from hashes of the names; a node's neighbours are those beside it. Same for everybody. */

@@ -11,7 +11,7 @@
  *
  * A job that prepares reads back what was committed, compares the root and makes the proofs for everything that the
  * signature will cover. When the token is still busy with the last question by then, this was in vain and is done again
- * later. The checkpoint is written with the next group, or, when somebody wants to hear of it, at once.
+ * later. The checkpoint is written with the next group or by a tick; at once only for an owner without on_signed.
  *
  * Writing and signing overlap, or the log would be as slow as both together. A checkpoint gets
  * no transaction of its own before the answer: that would double the syncs of every release. */
@@ -143,6 +143,18 @@ static bool restore_begin(struct node_log *l)
     return true;
 }
 
+/* Is all that is queued content with the next group? */
+static bool queue_waits(const struct node_log *l)
+{
+    const struct item *item = l->queue.first;
+    if (item == NULL || l->on_signed == NULL || l->state != LOG_OPEN || !(l->is_held || l->asking) ||
+        l->queue.count >= PREPARE_AHEAD_MAX || log_monotonic(l) - item->since_ms >= LOG_PATIENCE_MS)
+        return false;
+    while (item != NULL && item->a->is_patient && !item->receipt_only)
+        item = item->next;
+    return item == NULL;
+}
+
 static void close_log(struct node_log *l);
 
 void log_step(struct node_log *l)
@@ -160,13 +172,23 @@ void log_step(struct node_log *l)
     if (restore_begin(l))
         return;
     bool has_queue = l->queue.count > 0, is_behind = l->committed > l->head.size && !l->holds_back;
+    if (!(is_behind && sign_may_ask(l)) && l->waiting.count == 0 && queue_waits(l))
+        return;
     bool prepares = sign_may_ask(l) ? has_queue || l->waiting.count > 0 || is_behind
                                     : has_queue && l->asking && l->queue.count + l->waiting.count <= PREPARE_AHEAD_MAX;
-    bool tells = l->on_head != NULL && l->state == LOG_OPEN && log_monotonic(l) >= l->save_at_ms;
-    bool saves = l->head_unsaved &&
-                 (group_has_writes(&l->queue) || (tells && (l->is_awaited == NULL || l->is_awaited(l->head_arg))));
+    bool tells = l->on_head != NULL && (l->on_signed == NULL || l->closed) && l->state == LOG_OPEN &&
+                 log_monotonic(l) >= l->save_at_ms;
+    bool saves = l->head_unsaved && (group_has_writes(&l->queue) || tells);
     if (has_queue || prepares || saves)
         (void)submit(l, prepares, saves); /* when full, node_log_tick tries again */
+}
+
+void node_log_hold(struct node_log *l, bool is_held)
+{
+    bool ends = l->is_held && !is_held;
+    l->is_held = is_held;
+    if (ends)
+        log_step(l);
 }
 
 void node_log_tick(struct node_log *l)
@@ -183,7 +205,8 @@ void node_log_tick(struct node_log *l)
     }
     log_step(l);
     bool usable = l->state == LOG_OPEN && l->broken.code == 0;
-    if (usable && l->head_unsaved && !l->job.in_flight)
+    bool may_wait = l->on_signed != NULL && now_ms < l->signed_ms + LOG_KEEP_MS; /* for the next group */
+    if (usable && l->head_unsaved && !may_wait && !l->job.in_flight)
         (void)submit(l, false, true);
 }
 
@@ -319,7 +342,7 @@ int node_log_start(const struct node_log_settings *s, void (*ready)(void *arg, c
                            .closed = s->closed,
                            .on_head = s->on_head,
                            .on_entry = s->on_entry,
-                           .is_awaited = s->is_awaited,
+                           .on_signed = s->on_signed,
                            .head_arg = s->head_arg,
                            .stamp = s->stamp,
                            .stamp_arg = s->stamp_arg,

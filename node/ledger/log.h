@@ -45,6 +45,8 @@
 
 #define LOG_QUEUE_MAX 4096 /* waiting appends; then ERR_BUSY */
 #define LOG_RETRY_MS 200u
+#define LOG_KEEP_MS 100u
+#define LOG_PATIENCE_MS 50u
 #define LOG_SIGN_WAIT_MS 3000u
 #define LOG_READ_MAX (1024u * 1024u) /* bytes of entries in one node_log_read */
 #define LOG_READ_COUNT_MAX 4096u
@@ -57,6 +59,7 @@ struct log_append {
     int (*with)(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms, struct err *err);
     /* err NULL: entry_bytes and receipt are set (valid during the call). */
     void (*done)(struct log_append *a, const struct err *err);
+    bool is_patient; /* it gains nothing by being signed before the mirrors can take it: see node_log_hold */
     struct bytes entry_bytes, receipt;
     uint64_t entry_index;
     void *arg;
@@ -77,9 +80,11 @@ struct node_log_settings {
     void (*on_head)(void *arg, uint64_t size, const uint8_t root[HASH_LEN]);
     /* On the loop, just before done: this entry is signed, and was asked for then (monotonic). NULL: nobody asks. */
     void (*on_entry)(void *arg, uint64_t index, uint64_t since_ms);
-    /* On the loop: does anybody wait for on_head? If not, a checkpoint gets no transaction of its own before the next
-     * tick, which halves the syncs of a log without mirrors. NULL: always. */
-    bool (*is_awaited)(void *arg);
+    /* On the loop: this checkpoint is signed, and its entries are durable. It is not stored yet, but may be shown, as
+     * every receipt does: after a crash the start signs all that was committed, and that continues it. The note is
+     * valid during the call. Who hears of heads so need not hurry the store: a checkpoint then gets a transaction of
+     * its own only when no entry has followed it for LOG_KEEP_MS, or while the log is closed. NULL: nobody asks. */
+    void (*on_signed)(void *arg, uint64_t size, const uint8_t root[HASH_LEN], struct bytes note);
     void *head_arg; /* of these three */
     /* On the loop: the time of the next entries. An error: the clock is not believed, and *ret_ms (always set) is a
      * time that has passed. NULL: the clock's. */
@@ -110,6 +115,11 @@ void node_log_halt(struct node_log *l, const struct err *err);
 /* ERR_BUSY: full, not ready yet, closed, or stopping; ERR_INTEGRITY: broken; the code of node_log_halt; ERR_NOMEM. Then
  * done is not called. */
 MUST_CHECK int node_log_append(struct node_log *l, struct log_append *a);
+/* Whether the mirrors are busy with a head of this log. Meanwhile, and while the token signs, patient appends begin no
+ * group by themselves, for about LOG_PATIENCE_MS at most. A head made now would only be replaced before its round
+ * begins, and on a busy machine its commit and signature are what the round waits for. Only for an owner with
+ * on_signed. From inside a callback of the log only with true. */
+void node_log_hold(struct node_log *l, bool is_held);
 void node_log_tick(struct node_log *l); /* retries, deadlines, and the newest checkpoint onto the disk */
 /* NULL, or why the log takes no entries (broken, halted). */
 const struct err *node_log_broken(const struct node_log *l);

@@ -61,6 +61,7 @@ struct node_log {
     struct err broken; /* code 0: sound */
     bool halted;       /* broken from outside */
     bool closed;       /* for appends */
+    bool is_held;      /* node_log_hold */
 
     struct tree tree; /* the job's while it is in flight, as are the next two */
     bool reload;
@@ -83,12 +84,13 @@ struct node_log {
     struct checkpoint head;
     struct buf head_note;
     bool head_unsaved;
+    uint64_t signed_ms;             /* when the head was; monotonic */
     uint64_t save_at_ms, told_size; /* not saved before; the last size that on_head heard */
     size_t reads;
 
     void (*on_head)(void *arg, uint64_t size, const uint8_t root[HASH_LEN]);
     void (*on_entry)(void *arg, uint64_t index, uint64_t since_ms);
-    bool (*is_awaited)(void *arg);
+    void (*on_signed)(void *arg, uint64_t size, const uint8_t root[HASH_LEN], struct bytes note);
     void *head_arg;
     int (*stamp)(void *arg, uint64_t *ret_ms, struct err *err);
     void *stamp_arg;

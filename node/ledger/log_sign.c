@@ -65,7 +65,10 @@ void sign_take(struct node_log *l, const struct message *reply, const struct err
         l->head.size = l->ask_size;
         memcpy(l->head.root, l->ask_root, HASH_LEN);
         l->head_unsaved = true;
+        l->signed_ms = log_monotonic(l);
         l->sign_err = (struct err){.code = 0};
+        if (l->on_signed != NULL && l->broken.code == 0)
+            l->on_signed(l->head_arg, l->head.size, l->head.root, buf_view(&l->head_note));
         sign_finish(l);
     }
 }

@@ -121,6 +121,9 @@ MUST_CHECK int segment_read(struct store *s, struct bytes author, uint64_t from,
  * checkpoint is kept, or it does not go that far. */
 MUST_CHECK int segment_read_at(struct store *s, uint64_t from, const struct tree_head *head, struct segment_out *ret,
                                struct err *err);
+/* Likewise towards a checkpoint of the own log that need not be stored yet. Its signature is the caller's to check. */
+MUST_CHECK int segment_read_under(struct store *s, uint64_t from, struct bytes note, struct segment_out *ret,
+                                  struct err *err);
 void segment_done(struct segment_out *o);
 /* A leaf with its inclusion path in the tree of `size`, and the note of that size if one is kept (then checked against
  * it: ERR_INTEGRITY). author empty: own. ERR_NOT_FOUND: pruned, or not that much is held; ERR_PROOF: index >= size.
@@ -140,6 +143,8 @@ MUST_CHECK int mirror_notes(struct store *s, struct bytes author, struct buf *re
 /* Keeps the author's (empty: own) newest confirmed note; an older one changes nothing. The caller has verified it.
  * ERR_INTEGRITY when its root is not what is held, ERR_NOT_FOUND when less is held. */
 MUST_CHECK int mirror_put_confirmed(struct store *s, struct bytes author, struct bytes note, struct err *err);
+/* The same of the own log, whose checkpoint (the first signed_len bytes of note) is stored with it if it is not yet. */
+MUST_CHECK int mirror_put_own_confirmed(struct store *s, struct bytes note, size_t signed_len, struct err *err);
 
 /* A verified fork. Its author is frozen from now on. *ret_new: was not known, and is now stored. */
 MUST_CHECK int forks_put(struct store *s, struct bytes fork, bool *ret_new, struct err *err);

@@ -1,5 +1,6 @@
 /* own_heads: three notes from three tables, in one transaction. */
 #include "node/ledger/own_heads.h"
+#include "common/ledger/receipt.h"
 #include "node/ledger/held.h"
 #include <inttypes.h>
 
@@ -60,4 +61,29 @@ int own_heads_prove(struct store *s, uint64_t size, struct submission *ret, stru
         return err_set(err, ERR_NOT_FOUND, "it has size %" PRIu64 ", and the hashes that lead on from there are pruned",
                        ret->old_size);
     return rc == 0 ? 0 : err_set(err, rc, "no proof from size %" PRIu64 " to %" PRIu64, ret->old_size, size);
+}
+
+static int make_receipt(struct held_log *log, uint64_t index, const struct tree_head *head, struct bytes note,
+                        struct buf *ret_entry, struct buf *ret_receipt)
+{
+    uint8_t leaf[HASH_LEN], path[MERKLE_PROOF_MAX][HASH_LEN];
+    unsigned count = 0;
+    struct bytes entry;
+    TRY(held_entry(log, index, &entry));
+    TRY(merkle_inclusion(index, head->size, held_node, log, path, &count));
+    merkle_leaf(entry, leaf);
+    TRY(merkle_verify_inclusion(leaf, index, head->size, (const uint8_t(*)[HASH_LEN])path, count, head->root));
+    buf_put(ret_entry, entry);
+    receipt_make(index, (const uint8_t(*)[HASH_LEN])path, count, note, ret_receipt);
+    return buf_ok(ret_entry) && buf_ok(ret_receipt) ? 0 : ERR_NOMEM;
+}
+
+int own_heads_receipt(struct store *s, uint64_t index, const struct tree_head *head, struct bytes note,
+                      struct buf *ret_entry, struct buf *ret_receipt)
+{
+    struct held_log log = {.author = OWN_LOG};
+    TRY(store_begin(s, false, &log.txn, NULL));
+    int rc = make_receipt(&log, index, head, note, ret_entry, ret_receipt);
+    store_abort(log.txn);
+    return rc;
 }

@@ -4,6 +4,7 @@
 #ifndef ENFILADE_NODE_LEDGER_OWN_HEADS_H
 #define ENFILADE_NODE_LEDGER_OWN_HEADS_H
 
+#include "common/ledger/head.h"
 #include "common/ledger/newest.h"
 #include "common/ledger/submission.h"
 #include "node/store/store.h"
@@ -13,5 +14,9 @@ MUST_CHECK int own_heads_read(struct store *s, struct newest *ret, struct err *e
 MUST_CHECK int own_heads_put_witnessed(struct store *s, struct bytes note, struct err *err);
 /* The proof from ret->old_size to size. ERR_NOT_FOUND: the hashes for it were pruned. ERR_PROOF, ERR_STORAGE. */
 MUST_CHECK int own_heads_prove(struct store *s, uint64_t size, struct submission *ret, struct err *err);
+/* Appends entry `index` and its receipt under note, whose head is given: the proof is checked against it. Any thread.
+ * ERR_PROOF, ERR_INTEGRITY, ERR_STORAGE, ERR_NOMEM. */
+MUST_CHECK int own_heads_receipt(struct store *s, uint64_t index, const struct tree_head *head, struct bytes note,
+                                 struct buf *ret_entry, struct buf *ret_receipt);
 
 #endif

@@ -4,6 +4,7 @@
  * author pruned; then only the newcomer holds less, and only where pruning is allowed. */
 #include "node/ledger/doubt.h"
 #include "node/ledger/mirror.h"
+#include "node/ledger/tree.h"
 #include "node/ledger/tree_rows.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -198,22 +199,43 @@ static int take_head(struct source *s, const struct tree_head *head, struct err 
     return 0;
 }
 
-int segment_read_at(struct store *store, uint64_t from, const struct tree_head *head, struct segment_out *ret,
-                    struct err *err)
+static int take_note(struct source *s, struct bytes note, struct err *err)
+{
+    struct noted noted;
+    TRY(noted_make(note, &noted, err));
+    s->note = note;
+    s->head = noted.head;
+    return 0;
+}
+
+/* Towards the stored checkpoint of head; if that is NULL, towards the note. */
+static int read_own(struct store *store, uint64_t from, const struct tree_head *head, struct bytes note,
+                    struct segment_out *ret, struct err *err)
 {
     struct source s;
     segment_init(ret);
     int rc = source_open(store, BYTES_NONE, false, &s, err);
     if (rc == 0)
-        rc = take_head(&s, head, err);
-    if (rc == 0 && from > head->size)
-        rc = say(err, ERR_PROOF, BYTES_NONE, "no segment from beyond size", head->size);
+        rc = head != NULL ? take_head(&s, head, err) : take_note(&s, note, err);
+    if (rc == 0 && from > s.head.size)
+        rc = say(err, ERR_PROOF, BYTES_NONE, "no segment from beyond size", s.head.size);
     if (rc == 0)
         rc = make_segment(&s, from, ret, err);
     source_close(&s);
     if (rc != 0)
         segment_done(ret);
     return rc;
+}
+
+int segment_read_at(struct store *store, uint64_t from, const struct tree_head *head, struct segment_out *ret,
+                    struct err *err)
+{
+    return read_own(store, from, head, BYTES_NONE, ret, err);
+}
+
+int segment_read_under(struct store *store, uint64_t from, struct bytes note, struct segment_out *ret, struct err *err)
+{
+    return read_own(store, from, NULL, note, ret, err);
 }
 
 void segment_done(struct segment_out *o)
@@ -313,7 +335,7 @@ int mirror_notes(struct store *store, struct bytes author, struct buf *ret_note,
 }
 
 /* Confirmed is what was compared with what is here. */
-static int put_confirmed(struct source *s, struct bytes note, struct err *err)
+static int put_confirmed(struct source *s, struct bytes note, struct bytes own, struct err *err)
 {
     struct noted noted;
     uint8_t root[HASH_LEN];
@@ -328,20 +350,33 @@ static int put_confirmed(struct source *s, struct bytes note, struct err *err)
     if (!head_is(&noted.head, noted.head.size, root))
         return say(err, ERR_INTEGRITY, s->log.author, "another tree is confirmed than is held, at size",
                    noted.head.size);
+    if (own.len > 0 && noted.head.size > s->head.size)
+        TRY(tree_put_checkpoint(s->log.txn, noted.head.size, own, err));
     s->record.confirmed = noted;
     return record_put(s->log.txn, s->log.author, &s->record, err);
 }
 
-int mirror_put_confirmed(struct store *store, struct bytes author, struct bytes note, struct err *err)
+static int commit_confirmed(struct store *store, struct bytes author, struct bytes note, struct bytes own,
+                            struct err *err)
 {
     struct source s;
     int rc = source_open(store, author, true, &s, err);
     if (rc == 0)
-        rc = put_confirmed(&s, note, err);
+        rc = put_confirmed(&s, note, own, err);
     if (rc == 0) {
         rc = store_commit(s.log.txn, err);
         s.log.txn = NULL;
     }
     source_close(&s);
     return rc;
+}
+
+int mirror_put_confirmed(struct store *store, struct bytes author, struct bytes note, struct err *err)
+{
+    return commit_confirmed(store, author, note, BYTES_NONE, err);
+}
+
+int mirror_put_own_confirmed(struct store *store, struct bytes note, size_t signed_len, struct err *err)
+{
+    return commit_confirmed(store, OWN_LOG, note, BYTES(note.p, signed_len), err);
 }

@@ -1,5 +1,7 @@
 /* mesh_confirm: the own log's rounds: cosignatures collected, the confirmed checkpoint, and those who wait for it. */
 #include "common/base/log.h"
+#include "common/ledger/entry.h"
+#include "node/ledger/own_heads.h"
 #include "node/replication/inside.h"
 #include <string.h>
 
@@ -24,6 +26,33 @@ void confirm_round(struct mesh *m, const struct tree_head *head, struct bytes no
     *r = (struct cosigning){.head = *head};
     buf_init(&r->note, CHECKPOINT_MAX);
     buf_put(&r->note, note);
+}
+
+/* The round under way keeps the note that is replaced here: a mirror may still have to be sent it. */
+bool confirm_signed(struct mesh *m, const struct tree_head *head, struct bytes note)
+{
+    const struct tree_head *round = gossip_round(m->gossip);
+    struct buf copy;
+    buf_init(&copy, CHECKPOINT_MAX);
+    buf_put(&copy, note);
+    if (!buf_ok(&copy)) {
+        buf_done(&copy);
+        return false;
+    }
+    if (round != NULL && head_equal(round, &m->newest))
+        confirm_round(m, round, buf_view(&m->newest_note));
+    buf_done(&m->newest_note);
+    m->newest_note = copy;
+    m->newest = *head;
+    return true;
+}
+
+struct bytes confirm_note(const struct mesh *m, uint64_t size)
+{
+    for (size_t i = 0; i < MESH_ROUNDS; i++)
+        if (m->rounds[i].head.size == size && m->rounds[i].note.len > 0)
+            return buf_view(&m->rounds[i].note);
+    return m->newest.size == size ? buf_view(&m->newest_note) : BYTES_NONE;
 }
 
 static bool is_own_mirror(const struct mesh *m, uint32_t peer)
@@ -122,7 +151,8 @@ static int make_note(const struct mesh *m, const struct cosigning *r, struct buf
 
 static void keep_run(struct mesh_job *j)
 {
-    (void)!mirror_put_confirmed(j->mesh->node->store, BYTES_NONE, buf_view(&j->confirmed), &j->err);
+    if (buf_ok(&j->confirmed))
+        (void)!mirror_put_own_confirmed(j->mesh->node->store, buf_view(&j->confirmed), (size_t)j->to, &j->err);
 }
 
 static void on_kept(struct mesh_job *j)
@@ -139,6 +169,7 @@ void confirm_keep(struct mesh *m)
     m->is_unkept = false;
     m->keep_ms = (m->keep_ms > mesh_now(m) ? m->keep_ms : mesh_now(m)) + MESH_KEEP_MS;
     buf_put(&j->confirmed, buf_view(&m->confirmed_note));
+    j->to = m->confirmed_signed_len;
     job_submit(j, m->node->store_thread);
 }
 
@@ -178,6 +209,26 @@ static void give_receipt(struct mesh *m, struct mesh_wait *w)
         push(m, w, rc);
 }
 
+/* The newest entries are in memory, so the loop reads them itself; on the store thread a receipt would wait behind
+ * commits. False: not this one, or something is wrong, which the log will put into words. */
+static bool give_fresh_receipt(struct mesh *m, struct mesh_wait *w)
+{
+    struct buf entry, receipt;
+    if (m->confirmed.size - w->index > MESH_FRESH_MAX || node_log_broken(m->node->log) != NULL)
+        return false;
+    buf_init(&entry, ENTRY_MAX);
+    buf_init(&receipt, RECEIPT_MAX);
+    bool is_made =
+        own_heads_receipt(m->node->store, w->index, &m->confirmed, buf_view(&m->confirmed_note), &entry, &receipt) == 0;
+    if (is_made) {
+        w->append = (struct log_append){.entry_bytes = buf_view(&entry), .entry_index = w->index};
+        w->done(w, buf_view(&receipt), NULL);
+    }
+    buf_done(&entry);
+    buf_done(&receipt);
+    return is_made;
+}
+
 static struct mesh_wait *take_all(struct mesh *m)
 {
     struct mesh_wait *all = m->waits;
@@ -190,10 +241,10 @@ static void give_all(struct mesh *m)
 {
     for (struct mesh_wait *w = take_all(m), *next; w != NULL; w = next) {
         next = w->next;
-        if (w->code == 0 && w->index < m->confirmed.size)
-            give_receipt(m, w);
-        else
+        if (w->code != 0 || w->index >= m->confirmed.size)
             push(m, w, w->code);
+        else if (!give_fresh_receipt(m, w))
+            give_receipt(m, w);
     }
 }
 
@@ -214,6 +265,7 @@ void confirm_reached(struct mesh *m, const struct gossip_action *a)
     }
     buf_done(&m->confirmed_note);
     m->confirmed_note = note;
+    m->confirmed_signed_len = r->note.len;
     m->confirmed = r->head;
     m->confirmed_ms = m->node->clock.monotonic_ms(m->node->clock.arg);
     m->figures.rounds++;

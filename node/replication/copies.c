@@ -363,7 +363,9 @@ void copies_cosign(struct mesh *m, const struct gossip_action *a)
 static int read_own(struct mesh_job *j)
 {
     struct checkpoint c;
-    int rc = segment_read_at(j->mesh->node->store, j->from, &j->head, &j->segment, &j->err);
+    struct store *s = j->mesh->node->store;
+    int rc = j->note.len > 0 ? segment_read_under(s, j->from, buf_view(&j->note), &j->segment, &j->err)
+                             : segment_read_at(s, j->from, &j->head, &j->segment, &j->err);
     j->pruned = rc == ERR_NOT_FOUND;
     TRY(rc);
     return checkpoint_open(j->segment.message.segment.note, &j->log, &c, &j->err);

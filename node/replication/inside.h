@@ -221,13 +221,16 @@ struct mesh {
     struct got *got;
     struct stranger strangers[MESH_STRANGERS_MAX];
 
+    struct tree_head newest; /* of the own log, by mesh_own_signed: the store may not have its note yet */
+    struct buf newest_note;
     struct cosigning rounds[MESH_ROUNDS];
     unsigned rounds_next;
     struct tree_head confirmed;
     uint64_t confirmed_ms; /* monotonic; 0: nothing since the start */
     struct buf confirmed_note;
-    bool is_unkept;   /* the store has an older one */
-    uint64_t keep_ms; /* MESH_KEEP_MS further for each one that it got */
+    size_t confirmed_signed_len; /* of it, before the cosignatures */
+    bool is_unkept;              /* the store has an older one */
+    uint64_t keep_ms;            /* MESH_KEEP_MS further for each one that it got */
     struct mesh_wait *waits, *waits_last;
     size_t wait_count;
     struct figures figures;
@@ -313,6 +316,10 @@ void answer_drop_all(struct mesh *m);
 
 /* ---- confirm.c */
 void confirm_round(struct mesh *m, const struct tree_head *head, struct bytes note); /* this head is on its way now */
+/* The own log has signed this. False: no memory; then it waits until it is stored. */
+bool confirm_signed(struct mesh *m, const struct tree_head *head, struct bytes note);
+/* The own checkpoint of that size if it is the newest or a round's, which the store need not have; else empty. */
+struct bytes confirm_note(const struct mesh *m, uint64_t size);
 /* The cosignature that came back for c->head: does it hold? It is kept when it belongs to the round. */
 bool confirm_take(struct mesh *m, const struct mesh_call *c, struct bytes cosignature);
 /* The core has just seen a quorum. What else comes in this turn stays out of the receipts. */
@@ -361,7 +368,7 @@ void copies_cosign(struct mesh *m, const struct gossip_action *a);
 /* The segment that `call` brought, for the STORE that may follow; owned from here on. False: no memory, not taken. */
 MUST_CHECK bool copies_offer(struct mesh *m, uint64_t call, struct message *segment);
 void copies_drop_offers(struct mesh *m);  /* the core has decided */
-void copies_read_run(struct mesh_job *j); /* j->from, own: towards j->head, j->note; fills j->segment */
+void copies_read_run(struct mesh_job *j); /* j->from, own: towards j->note, or j->head; fills j->segment */
 
 /* ---- send.c */
 void send_segment(struct mesh *m, const struct gossip_action *a);

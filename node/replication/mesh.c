@@ -76,6 +76,8 @@ void mesh_act(struct mesh *m)
     send_flush(m);
     job_submit_group(m);
     copies_drop_offers(m);
+    if (!m->stopping)
+        node_log_hold(m->node->log, gossip_awaits_quorum(m->gossip));
 }
 
 /* ---- start: what the disk holds, then the others */
@@ -264,6 +266,7 @@ static void free_mesh(struct mesh *m)
     document_unref(m->roster);
     for (size_t i = 0; i < MESH_ROUNDS; i++)
         buf_done(&m->rounds[i].note);
+    buf_done(&m->newest_note);
     buf_done(&m->confirmed_note);
     free(m);
 }
@@ -282,6 +285,7 @@ int mesh_start(struct node *n, const struct leaf *leaf, uv_loop_t *loop,
     m->said_ms = m->news_ms = mesh_now(m);
     for (size_t i = 0; i < MESH_ROUNDS; i++)
         buf_init(&m->rounds[i].note, CHECKPOINT_MAX);
+    buf_init(&m->newest_note, CHECKPOINT_MAX);
     buf_init(&m->confirmed_note, CHECKPOINT_MAX);
     struct gossip_settings s = {.name = n->config->name, .rng = n->rng};
     int rc = gossip_new(&s, &m->gossip);
@@ -384,9 +388,23 @@ void mesh_own_head(struct mesh *m, uint64_t size, const uint8_t root[HASH_LEN])
     struct tree_head head = {.size = size};
     if (m->stopping || m->phase == MESH_LOADING || size == 0)
         return; /* it is asked for when everything is loaded */
+    if (size <= m->newest.size)
+        return; /* it was told when it was signed */
     memcpy(head.root, root, HASH_LEN);
     m->figures.heads++;
     gossip_own(m->gossip, &head, mesh_now(m));
+}
+
+void mesh_own_signed(struct mesh *m, uint64_t size, const uint8_t root[HASH_LEN], struct bytes note)
+{
+    struct tree_head head = {.size = size};
+    memcpy(head.root, root, HASH_LEN);
+    if (m->stopping || !confirm_signed(m, &head, note) || m->phase == MESH_LOADING)
+        return;
+    m->figures.heads++;
+    gossip_own(m->gossip, &head, mesh_now(m));
+    if (gossip_awaits_quorum(m->gossip))
+        node_log_hold(m->node->log, true);
 }
 
 void mesh_own_entry(struct mesh *m, uint64_t index, uint64_t since_ms)

@@ -32,6 +32,7 @@ uint64_t mesh_rest_ms(const struct mesh *m);
 void mesh_act(struct mesh *m);
 /* The log's on_head. */
 void mesh_own_head(struct mesh *m, uint64_t size, const uint8_t root[HASH_LEN]);
+void mesh_own_signed(struct mesh *m, uint64_t size, const uint8_t root[HASH_LEN], struct bytes note); /* on_signed */
 void mesh_own_entry(struct mesh *m, uint64_t index, uint64_t since_ms); /* the log's on_entry: for the figures */
 /* Peers follow with the next tick. Where this node itself listens is decided at its start. */
 void mesh_roster_changed(struct mesh *m);

@@ -42,6 +42,10 @@ void reply_get(struct mesh *m, const struct gossip_action *a)
     }
     j->request = a->request;
     j->from = a->from;
+    if (j->own && a->from < m->newest.size) { /* which the peer may have been told of before it is stored */
+        j->head = m->newest;
+        buf_put(&j->note, buf_view(&m->newest_note));
+    }
     job_submit(j, m->node->store_thread);
 }
 

@@ -226,7 +226,8 @@ static void take_note(struct mesh_job *j, const struct buf *note, uint64_t held)
 }
 
 /* The note of their very size, if there is one; else the largest whose entries are all here. j->to: their size;
- * j->from: how much the own log holds. Fills j->head and j->note. */
+ * j->from: how much the own log holds; j->bytes: its newest note, which may not be stored yet. Fills j->head and
+ * j->note. */
 static void look_run(struct mesh_job *j)
 {
     struct buf notes[3];
@@ -250,6 +251,8 @@ static void look_run(struct mesh_job *j)
             take_note(j, &notes[i], i == 0 ? UINT64_MAX : held); /* the newest may be of their size, entries or not */
         buf_done(&notes[i]);
     }
+    if (rc == 0 && j->head.size != j->to)
+        take_note(j, &j->bytes, held);
     if (j->head.size > held && j->head.size != j->to) { /* no entries to prove with */
         j->head.size = 0;
         rc = ERR_NOT_FOUND;
@@ -454,6 +457,7 @@ void search_start(struct mesh *m, const struct gossip_action *a)
     if (a->author == MESH_ME) {
         uint8_t root[HASH_LEN];
         node_log_head(m->node->log, &j->from, root);
+        buf_put(&j->bytes, buf_view(&m->newest_note));
     }
     job_submit(j, m->node->store_thread);
 }

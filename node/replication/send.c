@@ -143,6 +143,7 @@ void send_segment(struct mesh *m, const struct gossip_action *a)
     j->call = c;
     j->from = a->from;
     j->head = a->head;
+    buf_put(&j->note, confirm_note(m, a->head.size));
 }
 
 static void on_get_answer(struct mesh_call *c, struct message *answer)

@@ -96,6 +96,8 @@ static void on_proven(struct mesh_job *j)
         path[i].hash = BYTES(j->proof.path[i], HASH_LEN);
     struct message answer = {.type = MESSAGE_PROOF,
                              .proof = {.leaf = BYTES_OF(j->proof.leaf), .note = buf_view(&j->proof.note)}};
+    if (j->own && j->proof.note.len == 0)
+        answer.proof.note = confirm_note(m, j->to);
     answer.proof.path.at = path;
     answer.proof.path.count = j->proof.count;
     answer_with(m, j->request, &answer);

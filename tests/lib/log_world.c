@@ -250,6 +250,7 @@ int world_start(struct world *w, size_t map_bytes)
                                   .key = w->key,
                                   .closed = w->closed,
                                   .on_head = w->on_head,
+                                  .on_signed = w->on_signed,
                                   .head_arg = w->head_arg,
                                   .stamp = w->stamp,
                                   .stamp_arg = w->stamp_arg};

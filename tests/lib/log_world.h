@@ -30,6 +30,7 @@ struct world {
     uint64_t now_ms, monotonic_ms; /* the clock's */
     bool closed;                   /* of the log's settings, as the next four */
     void (*on_head)(void *arg, uint64_t size, const uint8_t root[HASH_LEN]);
+    void (*on_signed)(void *arg, uint64_t size, const uint8_t root[HASH_LEN], struct bytes note);
     void *head_arg;
     int (*stamp)(void *arg, uint64_t *ret_ms, struct err *err);
     void *stamp_arg;

@@ -366,6 +366,13 @@ static void on_head(void *arg, uint64_t size, const uint8_t root[HASH_LEN])
         mesh_own_head(w->mesh, size, root);
 }
 
+static void on_signed(void *arg, uint64_t size, const uint8_t root[HASH_LEN], struct bytes note)
+{
+    struct mesh_world *w = arg;
+    if (w->mesh != NULL)
+        mesh_own_signed(w->mesh, size, root, note);
+}
+
 void mesh_world_prepare(struct mesh_world *w, size_t nodes)
 {
     memset(w, 0, sizeof(*w));
@@ -377,6 +384,7 @@ void mesh_world_prepare(struct mesh_world *w, size_t nodes)
     w->log.now_ms = NETWORK_NOW_MS;
     w->log.closed = true;
     w->log.on_head = on_head;
+    w->log.on_signed = on_signed;
     w->log.head_arg = w;
     w->config = (struct node_config){.network = NETWORK_NAME, .name = "n1", .hsm = true};
     w->node =

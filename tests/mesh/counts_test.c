@@ -1,6 +1,7 @@
 /* counts_test: what an entry costs its author and a mirror, in verifications, signatures, commits and messages.
  *
  * One real node among six that the test plays, in the test's time: the counts are the same on every machine. */
+#include "node/ledger/own_heads.h"
 #include "tests/lib/mesh_world.h"
 #include <setjmp.h>
 #include <stdarg.h>
@@ -44,12 +45,12 @@ int counted_commit(void *txn)
     return real_commit(txn);
 }
 
-__typeof__(segment_read_at) real_read __asm__("__real_segment_read_at");
-__typeof__(segment_read_at) counted_read __asm__("__wrap_segment_read_at");
-int counted_read(struct store *s, uint64_t from, const struct tree_head *head, struct segment_out *ret, struct err *err)
+__typeof__(segment_read_under) real_read __asm__("__real_segment_read_under");
+__typeof__(segment_read_under) counted_read __asm__("__wrap_segment_read_under");
+int counted_read(struct store *s, uint64_t from, struct bytes note, struct segment_out *ret, struct err *err)
 {
     counts.reads++;
-    return real_read(s, from, head, ret, err);
+    return real_read(s, from, note, ret, err);
 }
 
 static void count_anew(void)
@@ -67,7 +68,7 @@ struct signing {
     uint8_t signature[ED25519_SIGNATURE_LEN];
 };
 
-static void signing_run(struct worker_job *job)
+static void nothing(struct worker_job *job)
 {
     (void)job;
 }
@@ -89,7 +90,7 @@ static int sign_later(struct token *t, struct message *m, unsigned deadline_ms, 
     struct signing *s = malloc(sizeof(*s));
     (void)t, (void)m, (void)deadline_ms;
     assert_non_null(s);
-    *s = (struct signing){{.run = signing_run, .done = signing_done}, done, arg, {(uint8_t)++counts.signed_}};
+    *s = (struct signing){{.run = nothing, .done = signing_done}, done, arg, {(uint8_t)++counts.signed_}};
     return worker_submit(w.log.pool, &s->job);
 }
 
@@ -239,11 +240,193 @@ static void an_author_asks_a_quorum(void **state)
     assert_in_range(counts.segments, ENTRIES * QUORUM, ENTRIES * QUORUM + SPARE);
     assert_in_range(counts.reads, ENTRIES, ENTRIES + SPARE);
     assert_in_range(counts.verified, ENTRIES * QUORUM, ENTRIES + counts.segments + 10); /* the memo forgets a few */
-    assert_in_range(counts.synced, ENTRIES, 2 * ENTRIES + MESH_KEEP_BURST + 1); /* entry, checkpoint; some confirmed */
+    assert_in_range(counts.synced, ENTRIES, ENTRIES + MESH_KEEP_BURST + 1); /* the entry's; some confirmed notes */
     mesh_world_pass(&w, GOSSIP_REST_MS + MESH_TICK_MS);
     assert_true(mesh_is_held(w.mesh));
     mesh_world_pass(&w, MESH_KEEP_MS);
     assert_int_equal(stored_as_confirmed(BYTES_NONE), ENTRIES);
+}
+
+static uint64_t stored_as_signed(void)
+{
+    struct newest n;
+    struct checkpoint c = {.size = 0};
+    newest_init(&n);
+    assert_int_equal(own_heads_read(w.log.store, &n, NULL), 0);
+    assert_int_equal(checkpoint_open(buf_view(&n.note[NEWEST_SIGNED]), &w.log.key, &c, NULL), 0);
+    assert_true(n.note[NEWEST_CONFIRMED].len > 0); /* which is left out if it is beyond the signed one */
+    newest_done(&n);
+    return c.size;
+}
+
+static uint64_t size_of(struct bytes note)
+{
+    struct checkpoint c = {.size = 0};
+    assert_int_equal(checkpoint_open(note, &w.log.key, &c, NULL), 0);
+    return c.size;
+}
+
+static const struct message *answer_to(const struct message *m)
+{
+    uint64_t request = mesh_world_ask(&w, m);
+    mesh_world_settle(&w);
+    assert_non_null(w.answer[request]);
+    return w.answer[request];
+}
+
+static void a_head_is_served_before_it_is_stored(void **state)
+{
+    enum { ENTRIES = MESH_KEEP_BURST + 3 };
+    const struct bytes me = bytes_str("n1"), from = BYTES_OF(session[1]);
+    (void)state;
+    for (uint64_t i = 0; i < ENTRIES; i++) {
+        world_append(&w.log, i, 1, 1);
+        mesh_world_settle(&w);
+        assert_in_range(stored_as_signed(), i, i + 1);
+    }
+    assert_int_equal(w.mesh->confirmed.size, ENTRIES);
+    assert_int_equal(stored_as_signed(), ENTRIES - 1);
+    const struct message *m = answer_to(&(const struct message){
+        .type = MESSAGE_SEGMENT_GET, .segment_get = {.session = from, .author = me, .from = ENTRIES - 1}});
+    assert_int_equal(m->type, MESSAGE_SEGMENT);
+    assert_int_equal(size_of(m->segment.note), ENTRIES);
+    m = answer_to(&(const struct message){.type = MESSAGE_PROOF_GET,
+                                          .proof_get = {.session = from, .author = me, .size = ENTRIES}});
+    assert_int_equal(size_of(m->proof.note), ENTRIES);
+    mesh_world_pass(&w, LOG_KEEP_MS);
+    assert_int_equal(stored_as_signed(), ENTRIES);
+}
+
+/* The second head is signed before the first one's round was sent to anybody. */
+static void a_round_keeps_its_note(void **state)
+{
+    struct buf notes[2];
+    struct checkpoint c[2];
+    (void)state;
+    w.mesh->stopping = true; /* it does not listen */
+    for (uint64_t i = 0; i < 2; i++) {
+        struct visit_entry v;
+        size_t done = 0;
+        struct bytes note;
+        world_entry(&w.log, &v, i, &done);
+        assert_int_equal(node_log_append(w.log.log, &v.append), 0);
+        world_until(&w.log, &v.done);
+        assert_int_equal(receipt_note(buf_view(&v.receipt), &note, NULL), 0);
+        assert_int_equal(checkpoint_open(note, &w.log.key, &c[i], NULL), 0);
+        buf_init(&notes[i], CHECKPOINT_MAX);
+        buf_put(&notes[i], note);
+        world_entry_done(&v);
+    }
+    w.mesh->stopping = false;
+    for (size_t i = 0; i < 2; i++)
+        mesh_own_signed(w.mesh, c[i].size, c[i].root, buf_view(&notes[i]));
+    for (size_t i = 0; i < 2; i++) {
+        assert_true(bytes_equal(confirm_note(w.mesh, i + 1), buf_view(&notes[i])));
+        buf_done(&notes[i]);
+    }
+}
+
+static bool is_through;
+
+static void on_through(struct worker_job *job, bool cancelled)
+{
+    (void)job, (void)cancelled;
+    is_through = true;
+}
+
+/* -> the commits since count_anew, once the store thread has done all that it was given */
+static unsigned commits(void)
+{
+    struct worker_job job = {.run = nothing, .done = on_through};
+    is_through = false;
+    assert_int_equal(worker_submit(w.log.pool, &job), 0);
+    world_until(&w.log, &is_through);
+    return counts.synced;
+}
+
+/* A round begins, and nobody has answered yet when these come. */
+static void append_during_a_round(struct visit_entry *v, size_t count, size_t *done)
+{
+    mesh_world_settle(&w);
+    world_append(&w.log, 0, 1, 1);
+    (void)commits();
+    count_anew();
+    *done = 0;
+    for (size_t i = 0; i < count; i++) {
+        world_entry(&w.log, &v[i], i, done);
+        v[i].append.is_patient = true;
+        assert_int_equal(node_log_append(w.log.log, &v[i].append), 0);
+        assert_int_equal(commits(), 0);
+    }
+}
+
+static void all_share_a_head(struct visit_entry *v, size_t count, const size_t *done)
+{
+    world_until_count(&w.log, done, count);
+    for (size_t i = 0; i < count; i++) {
+        assert_int_equal(v[i].err.code, 0);
+        assert_int_equal(v[i].checkpoint_size, world_head_size(&w.log));
+        world_entry_done(&v[i]);
+    }
+}
+
+static void patient_entries_wait_for_the_round(void **state)
+{
+    enum { COUNT = 5 };
+    struct visit_entry v[COUNT];
+    size_t done = 0;
+    (void)state;
+    append_during_a_round(v, COUNT, &done);
+    mesh_world_settle(&w); /* its quorum */
+    all_share_a_head(v, COUNT, &done);
+
+    append_during_a_round(v, COUNT, &done);
+    world_append(&w.log, 0, 1, 1); /* one that is not patient takes them along */
+    assert_int_equal(commits(), 1);
+    all_share_a_head(v, COUNT, &done);
+
+    append_during_a_round(v, COUNT, &done);
+    w.log.monotonic_ms += LOG_PATIENCE_MS;
+    node_log_tick(w.log.log);
+    all_share_a_head(v, COUNT, &done);
+
+    append_during_a_round(v, COUNT, &done);
+    w.log.monotonic_ms += GOSSIP_LATE_MS;
+    mesh_tick(w.mesh);
+    mesh_act(w.mesh);
+    assert_int_equal(commits(), 1);
+    all_share_a_head(v, COUNT, &done);
+}
+
+static void on_confirmed(struct mesh_wait *wait, struct bytes receipt, const struct err *err)
+{
+    struct checkpoint c;
+    struct mirrors mirrors;
+    struct bytes note;
+    uint64_t index = 0;
+    assert_null(err);
+    assert_int_equal(receipt_verify(receipt, wait->append.entry_bytes, &w.log.key, &index, &c, NULL), 0);
+    assert_int_equal(index, wait->index);
+    assert_int_equal(receipt_note(receipt, &note, NULL), 0);
+    members_mirrors(w.mesh, MESH_ME, &mirrors);
+    assert_int_equal(checkpoint_confirmed(note, &w.log.key, &mirrors, &c, NULL), 0);
+    assert_null(wait->append.done); /* the log was not asked */
+    ++*(size_t *)wait->arg;
+}
+
+static void fresh_receipts_need_no_other_thread(void **state)
+{
+    enum { COUNT = 7 };
+    struct mesh_wait waits[COUNT];
+    size_t done = 0;
+    (void)state;
+    world_append(&w.log, 0, COUNT, COUNT);
+    for (size_t i = 0; i < COUNT; i++) {
+        waits[i] = (struct mesh_wait){.done = on_confirmed, .arg = &done};
+        mesh_confirm(w.mesh, &waits[i], i);
+    }
+    mesh_world_settle(&w);
+    assert_int_equal(done, COUNT);
 }
 
 static void an_idle_node_sleeps(void **state)
@@ -302,6 +485,10 @@ int main(void)
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {
         T(an_author_asks_a_quorum),
+        T(a_head_is_served_before_it_is_stored),
+        T(a_round_keeps_its_note),
+        T(patient_entries_wait_for_the_round),
+        T(fresh_receipts_need_no_other_thread),
         T(an_idle_node_sleeps),
         T(a_mirror_verifies_one_signature_for_a_segment),
         T(segments_that_come_during_a_commit_share_the_next),
