@@ -35,6 +35,7 @@ struct pending {
     struct link *leaf;
     token_done done;
     void *arg;
+    struct pending *next;
 };
 
 struct ask {
@@ -46,7 +47,8 @@ struct ask {
     struct link *link;
     unsigned handles, reconnect_ms;
     uint64_t counter, connections, deaths;
-    struct pending *pending[ASK_PENDING_MAX]; /* by id % ASK_PENDING_MAX */
+    struct pending *first; /* the oldest; seldom more than a few */
+    size_t pending_count;
     uint64_t
         window[ASK_WINDOW]; /* ids that tokend may not have taken yet, oldest first; also of requests that are over */
     size_t window_count;
@@ -66,10 +68,24 @@ struct write {
 static void connect_main(struct ask *a);
 static void set_deadline(struct ask *a);
 
+/* What points to this request; without one, the end of the list. */
+static struct pending **place_of(struct ask *a, uint64_t id)
+{
+    struct pending **at = &a->first;
+    while (*at != NULL && (*at)->id != id)
+        at = &(*at)->next;
+    return at;
+}
+
 static struct pending *find(struct ask *a, uint64_t id)
 {
-    struct pending *p = a->pending[id % ASK_PENDING_MAX];
-    return p != NULL && p->id == id ? p : NULL;
+    return *place_of(a, id);
+}
+
+static void take_out(struct ask *a, struct pending *p)
+{
+    *place_of(a, p->id) = p->next;
+    a->pending_count--;
 }
 
 static void pending_free(struct pending *p)
@@ -85,11 +101,9 @@ static void finish(struct ask *a)
 {
     struct err err = {0};
     (void)err_set(&err, ERR_CLOSED, "token: stopping");
-    for (size_t i = 0; i < ASK_PENDING_MAX; i++) {
-        struct pending *p = a->pending[i];
-        a->pending[i] = NULL;
-        if (p != NULL)
-            p->done(p->arg, NULL, &err);
+    for (struct pending *p; (p = a->first) != NULL;) {
+        take_out(a, p);
+        p->done(p->arg, NULL, &err);
         pending_free(p);
     }
     void (*stopped)(void *arg) = a->stopped;
@@ -127,9 +141,10 @@ static void link_close(struct link *l)
         uv_close((uv_handle_t *)&l->pipe, on_link_closed);
 }
 
+/* done may add requests, but ends none. */
 static void complete(struct ask *a, struct pending *p, const struct message *reply, const struct err *err)
 {
-    a->pending[p->id % ASK_PENDING_MAX] = NULL;
+    take_out(a, p);
     if (p->leaf != NULL)
         link_close(p->leaf);
     if (!a->stopping)
@@ -170,18 +185,9 @@ static bool send_record(struct link *l, struct pending *p)
 
 static void fill_window(struct ask *a)
 {
-    while (a->link != NULL && a->window_count < ASK_WINDOW) {
-        struct pending *oldest = NULL;
-        for (size_t i = 0; i < ASK_PENDING_MAX; i++) {
-            struct pending *p = a->pending[i];
-            if (p != NULL && !p->is_sent && (oldest == NULL || p->id < oldest->id))
-                oldest = p;
-        }
-        if (oldest == NULL)
-            return;
-        if (send_record(a->link, oldest))
-            a->window[a->window_count++] = oldest->id;
-    }
+    for (struct pending *p = a->first; p != NULL && a->link != NULL && a->window_count < ASK_WINDOW; p = p->next)
+        if (!p->is_sent && send_record(a->link, p))
+            a->window[a->window_count++] = p->id;
 }
 
 /* Workers take requests in order: an answer shows that all before it were taken, too. A record without an id is of a
@@ -202,9 +208,9 @@ static void send_again(struct ask *a)
 {
     struct err err = {0};
     (void)err_set(&err, ERR_TOKEN, "token: workers died %d times over this request", ASK_RESEND_MAX);
-    for (size_t i = 0; i < ASK_PENDING_MAX && a->link != NULL; i++) {
-        struct pending *p = a->pending[i];
-        if (p == NULL || p->leaf != NULL || !p->is_sent)
+    for (struct pending *p = a->first, *next; p != NULL && a->link != NULL; p = next) {
+        next = p->next;
+        if (p->leaf != NULL || !p->is_sent)
             continue;
         if (p->resends++ < ASK_RESEND_MAX && !mutant("RESEND"))
             p->is_sent = false;
@@ -372,9 +378,11 @@ static void on_deadline(uv_timer_t *t)
     struct err err = {0};
     uint64_t now = uv_now(a->loop);
     (void)err_set(&err, ERR_DEADLINE, "token: no answer in time");
-    for (size_t i = 0; i < ASK_PENDING_MAX && !a->stopping; i++)
-        if (a->pending[i] != NULL && a->pending[i]->deadline_ms <= now)
-            complete(a, a->pending[i], NULL, &err);
+    for (struct pending *p = a->first, *next; p != NULL && !a->stopping; p = next) {
+        next = p->next;
+        if (p->deadline_ms <= now)
+            complete(a, p, NULL, &err);
+    }
     if (!a->stopping)
         set_deadline(a);
 }
@@ -382,9 +390,9 @@ static void on_deadline(uv_timer_t *t)
 static void set_deadline(struct ask *a)
 {
     uint64_t next = UINT64_MAX, now = uv_now(a->loop);
-    for (size_t i = 0; i < ASK_PENDING_MAX; i++)
-        if (a->pending[i] != NULL && a->pending[i]->deadline_ms < next)
-            next = a->pending[i]->deadline_ms;
+    for (const struct pending *p = a->first; p != NULL; p = p->next)
+        if (p->deadline_ms < next)
+            next = p->deadline_ms;
     if (next == UINT64_MAX)
         (void)uv_timer_stop(&a->deadline);
     else
@@ -411,23 +419,12 @@ static enum message_type reply_to(enum message_type request)
     }
 }
 
-static bool next_id(struct ask *a, uint64_t *ret_id)
-{
-    for (size_t i = 0; i < ASK_PENDING_MAX; i++) {
-        uint64_t id = ++a->counter; /* starts at 1; 0 is nobody's */
-        if (a->pending[id % ASK_PENDING_MAX] == NULL) {
-            *ret_id = id;
-            return true;
-        }
-    }
-    return false;
-}
-
 static int submit(struct ask *a, struct pending *p)
 {
     if (p->reply == MESSAGE_TOKEN_CERTIFICATE)
         TRY(link_open(a, a->leaf_path, p->id, &p->leaf, NULL));
-    a->pending[p->id % ASK_PENDING_MAX] = p;
+    *place_of(a, p->id) = p;
+    a->pending_count++;
     if (p->leaf != NULL)
         (void)send_record(p->leaf, p);
     fill_window(a);
@@ -438,14 +435,14 @@ static int submit(struct ask *a, struct pending *p)
 static int on_ask(struct token *t, struct message *m, unsigned deadline_ms, token_done done, void *arg)
 {
     struct ask *a = t->self;
-    uint64_t id = 0;
     enum message_type reply = reply_to(m->type);
     if (a->stopping)
         return ERR_CLOSED;
     if (a->link == NULL && reply != MESSAGE_TOKEN_CERTIFICATE)
         return ERR_TOKEN;
-    if (!next_id(a, &id))
+    if (a->pending_count == ASK_PENDING_MAX)
         return ERR_BUSY;
+    uint64_t id = ++a->counter; /* starts at 1; 0 is nobody's */
     struct pending *p = calloc(1, sizeof(*p));
     if (p == NULL)
         return ERR_NOMEM;
@@ -477,11 +474,9 @@ struct token *ask_token(struct ask *a)
 
 struct ask_figures ask_figures(const struct ask *a)
 {
-    struct ask_figures f = {.tokend_restarts = a->connections > 0 ? a->connections - 1 : 0,
-                            .worker_restarts = a->deaths};
-    for (size_t i = 0; i < ASK_PENDING_MAX; i++)
-        f.queue += a->pending[i] != NULL;
-    return f;
+    return (struct ask_figures){.queue = a->pending_count,
+                                .tokend_restarts = a->connections > 0 ? a->connections - 1 : 0,
+                                .worker_restarts = a->deaths};
 }
 
 int ask_start(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask **ret, struct err *err)
@@ -513,9 +508,9 @@ void ask_stop(struct ask *a, void (*stopped)(void *arg), void *arg)
     a->stopping = true;
     a->stopped = stopped;
     a->stopped_arg = arg;
-    for (size_t i = 0; i < ASK_PENDING_MAX; i++)
-        if (a->pending[i] != NULL && a->pending[i]->leaf != NULL)
-            link_close(a->pending[i]->leaf);
+    for (struct pending *p = a->first; p != NULL; p = p->next)
+        if (p->leaf != NULL)
+            link_close(p->leaf);
     if (a->link != NULL)
         link_close(a->link);
     uv_close((uv_handle_t *)&a->deadline, on_timer_closed);
