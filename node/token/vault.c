@@ -1,6 +1,6 @@
 /* vault: open a token for serving, and sign with it. */
 #include "node/token/vault.h"
-#include "common/crypto/narrow.h"
+#include "node/token/shortcuts.h"
 #include "node/token/softhsm.h"
 #include <string.h>
 #include <unistd.h>
@@ -70,8 +70,10 @@ static int ecdh(struct vault *v, CK_OBJECT_HANDLE key, const uint8_t point[EC_PO
     CK_ECDH1_DERIVE_PARAMS params = {kdf_data.len > 0 ? CKD_SHA256_KDF : CKD_NULL, kdf_data.len,
                                      (CK_BYTE *)(uintptr_t)kdf_data.p, sizeof(der) - skip, der + skip};
     CK_MECHANISM m = {v->p.dialect.ecdh, &params, sizeof(params)};
-    TRY(pkcs11_ok(token->call->C_DeriveKey(token->session, &m, key, t->at, t->count, &made), err,
-                  "C_DeriveKey (ECDH)"));
+    shortcuts_open(token->is_softhsm);
+    CK_RV rv = token->call->C_DeriveKey(token->session, &m, key, t->at, t->count, &made);
+    shortcuts_open(false);
+    TRY(pkcs11_ok(rv, err, "C_DeriveKey (ECDH)"));
     *ret = made;
     return 0;
 }
@@ -96,10 +98,9 @@ static int sign(const struct partition *t, CK_MECHANISM_TYPE mechanism, CK_OBJEC
     uint8_t sig[ED25519_SIGNATURE_LEN];
     CK_ULONG len = sizeof(sig);
     TRY(pkcs11_ok(t->call->C_SignInit(t->session, &m, key), err, "C_SignInit"));
-    /* SoftHSM has OpenSSL decode its Ed25519 key for every signature, and PKCS#11 keeps no operation beyond one. */
-    void *entered = t->is_softhsm && mechanism == CKM_EDDSA ? narrow_enter() : NULL;
+    shortcuts_open(t->is_softhsm);
     CK_RV rv = t->call->C_Sign(t->session, (CK_BYTE *)(uintptr_t)data.p, data.len, sig, &len);
-    narrow_leave(entered);
+    shortcuts_open(false);
     TRY(pkcs11_ok(rv, err, "C_Sign"));
     if (len != sizeof(sig))
         return err_set(err, ERR_TOKEN, "C_Sign made %lu bytes", len);

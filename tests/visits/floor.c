@@ -16,8 +16,8 @@
  *   | the entry: appended to a file, and fdatasync         | 1              |             |                     |
  *
  * Keys and contexts are made beforehand and the processor's caches are warm, as no visit finds them. The token is used
- * as cheaply as tokend knows how, which lowers that floor: with session copies of its keys, and signing in the narrow
- * context (common/crypto/narrow.h). What is derived is destroyed again. */
+ * as cheaply as tokend knows how, which lowers that floor: with session copies of its keys, without locks, and with
+ * node/token/shortcuts.h. What is derived is destroyed again. */
 #include "node/token/steps.h"
 #include <fcntl.h>
 #include <openssl/evp.h>
