@@ -14,7 +14,8 @@
 #define COORDINATE_MAX 66
 #define EXPONENT_LEN 4
 #define MODULUS_MAX 512
-#define PLACES 64 /* of a few KB; a newer key takes the place of one whose hash begins alike */
+#define PLACES 64    /* of a few KB; a newer key takes the place of one whose hash begins alike */
+#define VERIFIERS 61 /* a prime: they are found by addresses */
 #define KEPT_DER_MAX 1024
 
 static const struct curve {
@@ -214,12 +215,46 @@ static bool verify(EVP_PKEY *key, const EVP_MD *md, bool is_pss, struct bytes da
     return ok;
 }
 
+/* To set OpenSSL up for a key takes half as long as to verify with it, so that is kept too. Each
+ * holds its key, whose address therefore names no other. */
+static struct verifier {
+    atomic_bool is_taken;
+    EVP_PKEY_CTX *ctx;
+} verifiers[VERIFIERS];
+
+/* NULL: it is not on one of the curves. */
+static EVP_PKEY_CTX *verifier_new(EVP_PKEY *key)
+{
+    EVP_PKEY_CTX *ctx = curve_of(key) != NULL ? EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL) : NULL;
+    if (ctx != NULL && EVP_PKEY_verify_init(ctx) == 1)
+        return ctx;
+    EVP_PKEY_CTX_free(ctx);
+    return NULL;
+}
+
+static bool verify_digest(EVP_PKEY *key, struct bytes digest, struct bytes der)
+{
+    struct verifier own = {.ctx = NULL}, *at = &verifiers[(uintptr_t)key % VERIFIERS];
+    if (atomic_exchange(&at->is_taken, true))
+        at = &own;
+    if (at->ctx == NULL || EVP_PKEY_CTX_get0_pkey(at->ctx) != key) {
+        EVP_PKEY_CTX_free(at->ctx);
+        at->ctx = verifier_new(key);
+    }
+    bool ok =
+        at->ctx != NULL && EVP_PKEY_verify(at->ctx, der.p, der.len, digest.p, digest.len) == 1;
+    atomic_store(&at->is_taken, false);
+    EVP_PKEY_CTX_free(own.ctx);
+    return ok;
+}
+
 bool key_verify_ecdsa(EVP_PKEY *key, const EVP_MD *md, struct bytes data, struct bytes r,
                       struct bytes s)
 {
-    uint8_t *der = NULL;
+    uint8_t *der = NULL, digest[EVP_MAX_MD_SIZE];
+    unsigned digest_len = 0;
     int len = 0;
-    if (curve_of(key) == NULL)
+    if (key == NULL || EVP_Digest(data.p, data.len, digest, &digest_len, md, NULL) != 1)
         return false;
     ECDSA_SIG *both = ECDSA_SIG_new();
     BIGNUM *big_r = BN_bin2bn(r.p, (int)r.len, NULL), *big_s = BN_bin2bn(s.p, (int)s.len, NULL);
@@ -227,7 +262,7 @@ bool key_verify_ecdsa(EVP_PKEY *key, const EVP_MD *md, struct bytes data, struct
         big_r = big_s = NULL; /* both owns them */
         len = i2d_ECDSA_SIG(both, &der);
     }
-    bool ok = len > 0 && verify(key, md, false, data, BYTES(der, (size_t)len));
+    bool ok = len > 0 && verify_digest(key, BYTES(digest, digest_len), BYTES(der, (size_t)len));
     BN_free(big_r);
     BN_free(big_s);
     ECDSA_SIG_free(both);
