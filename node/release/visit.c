@@ -13,6 +13,7 @@
 
 /* What v->state waited for is there: v->err says how it went. v may be gone afterwards. */
 static void visit_step(struct visit *v);
+static void step(struct visit *v); /* the same, without the turns of other visits */
 
 static struct bytes h(const uint8_t hash[HASH_LEN])
 {
@@ -237,15 +238,34 @@ static int begin_work(struct visit *v, enum visit_state state, struct worker_poo
     return worker_submit(pool, &v->job) == 0 ? 0 : ERR_BUSY;
 }
 
+/* Of light work (light.c): the event follows at once. */
+static int work_here(struct visit *v, enum visit_state state, int (*work)(struct visit *v))
+{
+    v->state = state;
+    v->work = work;
+    run(&v->job);
+    step(v);
+    return 0;
+}
+
 /* A guest's work has a thread of its own, for which no device waits. */
 static int await_worker(struct visit *v, enum visit_state state, int (*work)(struct visit *v))
 {
     if (v->peer.is_guest)
         return begin_work(v, state, v->node->guest_worker, work);
+    if (light_is(v, state))
+        return work_here(v, state, work);
     v->state = state;
     v->work = work;
     turns_join(&v->visits->turns, &v->turn, LANE_WORK, monotonic_ms(v->node));
     return 0;
+}
+
+static int await_look(struct visit *v)
+{
+    if (light_is(v, LOOKING))
+        return work_here(v, LOOKING, issue_look);
+    return begin_work(v, LOOKING, v->node->store_thread, issue_look);
 }
 
 static int await_token(struct visit *v)
@@ -381,7 +401,7 @@ static int go_on(struct visit *v)
         return await_worker(v, APPRAISING, attested_judge);
     case APPRAISING: /* the evidence is verified, and meets the policy, perhaps but for approvals */
         TRY(approved_judge(v));
-        return has_twin(v) ? ERR_BUSY : begin_work(v, LOOKING, v->node->store_thread, issue_look);
+        return has_twin(v) ? ERR_BUSY : await_look(v);
     case LOOKING: /* there is a grant that may be issued again, or none and a unit of each quota */
         if (approved_lacks(v))
             return say_pending(v);

@@ -16,7 +16,7 @@
  *   LOOKING ── Pending: nothing but approvals is missing. The request is filed (node/approvals), and the visit is over.
  *
  * JUDGING, APPRAISING and ASKING first wait for their turn; a Begin for which there is no time hears Busy before
- * JUDGING (turns.h).
+ * JUDGING (turns.h). Work that costs less than handing it to a thread is done on the loop (light.c).
  *
  * Below each state stands what it waits for; when that has come, visit_step (visit.c) says what
  * follows. Nothing leaves before its entry stands. When a confirmation is too late the visit is

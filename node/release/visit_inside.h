@@ -1,7 +1,8 @@
 /* visit_inside: what the files of a visit share: the struct, and what visit.c asks of the others. Private to them.
  *
  * visit.c moves from state to state. judge.c judges documents, attested.c evidence, approved.c approvals, issue.c makes
- * the grant; none of them calls back. All on the loop, but for what says worker. */
+ * the grant; none of them calls back. All on the loop, but for what says worker or store thread
+ * and is not light. */
 #ifndef ENFILADE_NODE_VISIT_INSIDE_H
 #define ENFILADE_NODE_VISIT_INSIDE_H
 
@@ -92,6 +93,11 @@ MUST_CHECK int judge_chain(struct visit *v);                        /* loop or w
 bool judge_asks_mirrors(const struct visit *v); /* does the policy want this stage's entries confirmed? */
 /* Also of a visit that is refused early. False: its Begin was not read that far, or is malformed. */
 bool judge_walk_id(const struct visit *v, uint8_t ret[WALK_ID_LEN]);
+
+/* ---- light.c */
+
+/* Is the work of this state (JUDGING, APPRAISING, LOOKING) done on the loop? */
+bool light_is(const struct visit *v, enum visit_state state);
 
 /* ---- trace.c */
 

@@ -8,6 +8,7 @@
 #include <openssl/evp.h>
 #include <openssl/x509.h>
 #include <p11-kit/pkcs11.h>
+#include <pthread.h>
 #include <sodium/crypto_sign_ed25519.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -19,7 +20,7 @@
 
 #define REAL "/usr/lib/softhsm/libsofthsm2.so"
 
-enum count { ALLOCATIONS, BYTES, SYNCS, PARSES, YAML, VERIFIED, SIGNED, TOKEN_CALLS, COUNTS };
+enum count { ALLOCATIONS, BYTES, SYNCS, PARSES, YAML, VERIFIED, SIGNED, TOKEN_CALLS, HANDOVERS, COUNTS };
 
 static _Atomic uint64_t early[COUNTS], *counts = early;
 
@@ -87,6 +88,9 @@ COUNTED(SYNCS, int, fsync, (int fd), (fd))
 COUNTED(SYNCS, int, fdatasync, (int fildes), (fildes))
 COUNTED(PARSES, X509 *, d2i_X509, (X509 * *a, data *in, long len), (a, in, len))
 COUNTED(PARSES, EVP_PKEY *, d2i_PUBKEY, (EVP_PKEY * *a, data *in, long len), (a, in, len))
+COUNTED(PARSES, EVP_PKEY *, d2i_PrivateKey, (int type, EVP_PKEY **a, data *pp, long length), (type, a, pp, length))
+COUNTED(PARSES, EC_GROUP *, d2i_ECPKParameters, (EC_GROUP * *group, data *in, long len), (group, in, len))
+COUNTED(HANDOVERS, int, pthread_cond_signal, (pthread_cond_t * cond), (cond))
 COUNTED(YAML, int, yaml_parser_initialize, (yaml_parser_t * parser), (parser))
 COUNTED(VERIFIED, int, X509_verify_cert, (X509_STORE_CTX * ctx), (ctx))
 COUNTED(VERIFIED, int, EVP_DigestVerify, (EVP_MD_CTX * ctx, data sigret, size_t siglen, data tbs, size_t tbslen),

@@ -6,7 +6,7 @@ import time
 
 from rig import PROGRAMS, Rig
 
-NAMES = ("allocations", "bytes", "syncs", "parses", "yaml", "verified", "signed", "token calls")  # counter.c
+NAMES = ("allocations", "bytes", "syncs", "parses", "yaml", "verified", "signed", "token calls", "hand-overs")  # counter.c
 COUNTER = PROGRAMS / "libvisits_counter.so"
 WALKS = 20
 LEEWAY = 1 if ssl.OPENSSL_VERSION_INFO[:2] == (3, 0) else 2  # allocations were counted with OpenSSL 3.0
@@ -43,6 +43,7 @@ def expected(links, before, after):
         ("node", "signed"): (0, 0),
         ("node", "verified"): (verified, verified),
         ("node", "syncs"): (1, 2),  # see check_syncs
+        ("node", "hand-overs"): (1, 1),  # to a thread: the commit
         ("node", "parses"): (0, 0),
         ("node", "yaml"): (0, 0),
         ("node", "allocations"): (1, LEEWAY * (600 + 80 * links)),
