@@ -1,4 +1,4 @@
-/* narrow: built-in providers that hand out the tables of the default one, some of them sifted. */
+/* narrow: a built-in provider that hands out the tables of the default one, sifted. */
 #include "common/crypto/narrow.h"
 #include <openssl/core_dispatch.h>
 #include <openssl/crypto.h>
@@ -10,170 +10,179 @@
 #include <string.h>
 
 #define NAME "narrow"
-#define KEPT_MAX 12 /* algorithms of one operation: one for each kind */
+#define KEPT_MAX 8                                      /* algorithms of one operation */
+#define KEYS "EC", "RSA", "RSA-PSS", "ED25519", "ED448" /* that can sign a handshake */
 
-struct purpose {
-    const char *kinds[KEPT_MAX];                                   /* of keys, and ciphers */
-    const char *structure;                                         /* that they are decoded from */
-    OSSL_ALGORITHM managers[KEPT_MAX + 1], decoders[KEPT_MAX + 1]; /* the last one ends a table */
+/* What TLS needs, the random generator, and shares and payloads. Other operations keep all that they have. */
+static const struct sieve {
+    int operation;
+    const char *names[KEPT_MAX + 1];
+} sieves[] = {
+    {OSSL_OP_DECODER, {KEYS}},
+    {OSSL_OP_KEYMGMT, {KEYS, "X25519"}},
+    {OSSL_OP_SIGNATURE, {"ECDSA", "RSA", "ED25519", "ED448"}},
+    {OSSL_OP_KEYEXCH, {"ECDH", "X25519"}},
+    {OSSL_OP_DIGEST, {"SHA1", "SHA2-224", "SHA2-256", "SHA2-384", "SHA2-512", "SHAKE-256"}},
+    {OSSL_OP_MAC, {"HMAC"}},
+    {OSSL_OP_KDF, {"HKDF", "TLS13-KDF", "TLS1-PRF", "X963KDF"}},
+    {OSSL_OP_CIPHER,
+     {"AES-128-GCM", "AES-256-GCM", "AES-128-CCM", "ChaCha20-Poly1305", "AES-256-CTR", "AES-256-ECB", "AES-256-CBC",
+      "AES-256-WRAP"}},
+};
+#define SIEVES (sizeof(sieves) / sizeof(sieves[0]))
+
+static struct {
+    OSSL_ALGORITHM kept[SIEVES][KEPT_MAX + 1]; /* an empty one ends each row */
     OSSL_PROVIDER *whole, *own;
     OSSL_LIB_CTX *context;
-};
-static struct purpose handshakes = {.kinds = {"EC", "RSA", "RSA-PSS", "ED25519", "ED448", "X25519", "AES-128-GCM",
-                                              "AES-256-GCM", "AES-128-CCM", "ChaCha20-Poly1305"},
-                                    .structure = "structure=SubjectPublicKeyInfo"};
-/* To walk the key managers OpenSSL copies all the algorithms that it knows, and 130 of 200 are ciphers. */
-static OSSL_ALGORITHM record_ciphers[KEPT_MAX + 1];
-static struct purpose signing = {.kinds = {"ED25519"}, .structure = "structure=PrivateKeyInfo"};
+    bool is_adopted;
+} narrow;
 
 /* ---- the tables */
 
 /* An algorithm's names are separated by colons. */
-static bool is_of_kind(const struct purpose *p, const OSSL_ALGORITHM *a)
+static bool is_among(const OSSL_ALGORITHM *a, const char *const *names)
 {
     size_t len = strcspn(a->algorithm_names, ":");
-    for (size_t i = 0; i < KEPT_MAX && p->kinds[i] != NULL; i++)
-        if (strlen(p->kinds[i]) == len && memcmp(a->algorithm_names, p->kinds[i], len) == 0)
+    for (; *names != NULL; names++)
+        if (strlen(*names) == len && memcmp(a->algorithm_names, *names, len) == 0)
             return true;
     return false;
 }
 
-static bool decodes(const struct purpose *p, const OSSL_ALGORITHM *a)
+/* Certificates' keys, and a device's as we write it. Other private keys OpenSSL reads in its older way. */
+static bool is_needed_decoder(const OSSL_ALGORITHM *a)
 {
-    return strstr(a->property_definition, p->structure) != NULL && strstr(a->property_definition, "input=der") != NULL;
+    static const char *const ours[] = {"EC", NULL};
+    const char *says = a->property_definition;
+    return strstr(says, "input=der") != NULL &&
+           (strstr(says, "structure=SubjectPublicKeyInfo") != NULL ||
+            (strstr(says, "structure=PrivateKeyInfo") != NULL && is_among(a, ours)));
 }
 
-static bool sift(const struct purpose *p, int operation, OSSL_ALGORITHM ret[KEPT_MAX + 1])
+static bool sift(void)
 {
-    int no_cache = 0;
-    size_t count = 0;
-    const OSSL_ALGORITHM *a = OSSL_PROVIDER_query_operation(p->whole, operation, &no_cache);
-    for (; a != NULL && a->algorithm_names != NULL && count < KEPT_MAX; a++)
-        if (is_of_kind(p, a) && (operation != OSSL_OP_DECODER || decodes(p, a)))
-            ret[count++] = *a;
-    return count > 0;
+    for (size_t i = 0; i < SIEVES; i++) {
+        const struct sieve *s = &sieves[i];
+        size_t count = 0;
+        const OSSL_ALGORITHM *a = OSSL_PROVIDER_query_operation(narrow.whole, s->operation, &(int){0});
+        for (; a != NULL && a->algorithm_names != NULL && count < KEPT_MAX; a++)
+            if (is_among(a, s->names) && (s->operation != OSSL_OP_DECODER || is_needed_decoder(a)))
+                narrow.kept[i][count++] = *a;
+        if (count == 0)
+            return false;
+    }
+    return true;
 }
 
-static const OSSL_ALGORITHM *query(const struct purpose *p, int operation, int *ret_no_cache)
+/* ---- the provider */
+
+static const OSSL_ALGORITHM *on_query(void *own, int operation, int *ret_no_cache)
 {
+    (void)own;
     *ret_no_cache = 0;
-    if (operation == OSSL_OP_DECODER)
-        return p->decoders;
-    if (operation == OSSL_OP_KEYMGMT)
-        return p->managers;
-    return OSSL_PROVIDER_query_operation(p->whole, operation, ret_no_cache);
+    for (size_t i = 0; i < SIEVES; i++)
+        if (sieves[i].operation == operation)
+            return narrow.kept[i];
+    return OSSL_PROVIDER_query_operation(narrow.whole, operation, ret_no_cache);
 }
 
-/* ---- the providers. Their argument must be the default provider's own, which its algorithms expect: so it cannot tell
- * the purpose, and each has its own functions. */
-
-static const OSSL_ALGORITHM *on_handshakes_query(void *own, int operation, int *ret_no_cache)
+static int on_capabilities(void *own, const char *capability, OSSL_CALLBACK *tell, void *arg)
 {
     (void)own;
-    const OSSL_ALGORITHM *all = query(&handshakes, operation, ret_no_cache);
-    return operation == OSSL_OP_CIPHER ? record_ciphers : all;
+    return OSSL_PROVIDER_get_capabilities(narrow.whole, capability, tell, arg);
 }
 
-static int on_handshakes_capabilities(void *own, const char *capability, OSSL_CALLBACK *tell, void *arg)
+/* Its argument is the default provider's own, which the algorithms expect. */
+static int on_load(const OSSL_CORE_HANDLE *core, const OSSL_DISPATCH *in, const OSSL_DISPATCH **ret_functions,
+                   void **ret_own)
 {
-    (void)own;
-    return OSSL_PROVIDER_get_capabilities(handshakes.whole, capability, tell, arg);
-}
-
-static int on_handshakes_load(const OSSL_CORE_HANDLE *core, const OSSL_DISPATCH *in,
-                              const OSSL_DISPATCH **ret_functions, void **ret_own)
-{
-    static const OSSL_DISPATCH functions[] = {
-        {OSSL_FUNC_PROVIDER_QUERY_OPERATION, (void (*)(void))on_handshakes_query},
-        {OSSL_FUNC_PROVIDER_GET_CAPABILITIES, (void (*)(void))on_handshakes_capabilities},
-        {0, NULL}};
-    (void)core;
-    (void)in;
-    *ret_functions = functions;
-    *ret_own = OSSL_PROVIDER_get0_provider_ctx(handshakes.whole);
-    return sift(&handshakes, OSSL_OP_CIPHER, record_ciphers);
-}
-
-static const OSSL_ALGORITHM *on_signing_query(void *own, int operation, int *ret_no_cache)
-{
-    (void)own;
-    return query(&signing, operation, ret_no_cache);
-}
-
-static int on_signing_load(const OSSL_CORE_HANDLE *core, const OSSL_DISPATCH *in, const OSSL_DISPATCH **ret_functions,
-                           void **ret_own)
-{
-    static const OSSL_DISPATCH functions[] = {{OSSL_FUNC_PROVIDER_QUERY_OPERATION, (void (*)(void))on_signing_query},
+    static const OSSL_DISPATCH functions[] = {{OSSL_FUNC_PROVIDER_QUERY_OPERATION, (void (*)(void))on_query},
+                                              {OSSL_FUNC_PROVIDER_GET_CAPABILITIES, (void (*)(void))on_capabilities},
                                               {0, NULL}};
     (void)core;
     (void)in;
     *ret_functions = functions;
-    *ret_own = OSSL_PROVIDER_get0_provider_ctx(signing.whole);
+    *ret_own = OSSL_PROVIDER_get0_provider_ctx(narrow.whole);
     return 1;
 }
 
-/* ---- the contexts */
+/* ---- the context */
+
+static bool is_slow(void)
+{
+    return OPENSSL_version_major() == 3 && OPENSSL_version_minor() < 2;
+}
 
 static int on_provider(OSSL_PROVIDER *provider, void *arg)
 {
-    struct purpose *p = arg;
-    p->whole = provider;
+    (void)arg;
+    narrow.whole = provider;
     return strcmp(OSSL_PROVIDER_get0_name(provider), "default") == 0; /* 0 ends the search as failed */
 }
 
-static void make(struct purpose *p, OSSL_provider_init_fn *on_load)
+static bool is_default_alone(void)
 {
-    bool is_slow = OPENSSL_version_major() == 3 && OPENSSL_version_minor() < 2;
-    if (!is_slow || OSSL_PROVIDER_do_all(NULL, on_provider, p) != 1 || p->whole == NULL ||
-        EVP_default_properties_is_fips_enabled(NULL) == 1 || !sift(p, OSSL_OP_DECODER, p->decoders) ||
-        !sift(p, OSSL_OP_KEYMGMT, p->managers))
-        return;
-    OSSL_LIB_CTX *made = OSSL_LIB_CTX_new();
-    if (made != NULL && OSSL_PROVIDER_add_builtin(made, NAME, on_load) == 1)
-        p->own = OSSL_PROVIDER_load(made, NAME);
-    if (p->own != NULL)
-        p->context = made;
-    else
-        OSSL_LIB_CTX_free(made);
-    ERR_clear_error();
+    return OSSL_PROVIDER_do_all(NULL, on_provider, NULL) == 1 && narrow.whole != NULL &&
+           EVP_default_properties_is_fips_enabled(NULL) != 1;
 }
 
 /* It has random generators of its own, which are wiped with it. */
-static void free_handshakes(void)
+static void free_context(void)
 {
-    (void)OSSL_PROVIDER_unload(handshakes.own);
-    OSSL_LIB_CTX_free(handshakes.context);
-    handshakes.context = NULL;
+    (void)OSSL_PROVIDER_unload(narrow.own);
+    OSSL_LIB_CTX_free(narrow.context);
+    narrow.context = NULL;
 }
 
-static void make_handshakes(void)
+static void make_context(void)
 {
-    make(&handshakes, on_handshakes_load);
-    if (handshakes.context != NULL)
-        (void)OPENSSL_atexit(free_handshakes);
-}
-
-static void make_signing(void)
-{
-    make(&signing, on_signing_load);
+    if (!is_slow() || !is_default_alone() || !sift())
+        return;
+    OSSL_LIB_CTX *made = OSSL_LIB_CTX_new();
+    if (made != NULL && OSSL_PROVIDER_add_builtin(made, NAME, on_load) == 1)
+        narrow.own = OSSL_PROVIDER_load(made, NAME);
+    if (narrow.own != NULL) {
+        narrow.context = made;
+        (void)OPENSSL_atexit(free_context);
+    } else {
+        OSSL_LIB_CTX_free(made);
+    }
+    ERR_clear_error();
 }
 
 void *narrow_context(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    return pthread_once(&once, make_handshakes) == 0 ? handshakes.context : NULL;
+    return pthread_once(&once, make_context) == 0 ? narrow.context : NULL;
 }
 
-void *narrow_enter(void)
+/* ---- as the default */
+
+/* The last to register runs first: so before free_context. */
+static void give_back(void)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    return pthread_once(&once, make_signing) == 0 && signing.context != NULL
-               ? OSSL_LIB_CTX_set0_default(signing.context)
-               : NULL;
+    (void)OSSL_LIB_CTX_set0_default(OSSL_LIB_CTX_get0_global_default());
+    (void)OSSL_PROVIDER_unload(narrow.whole);
 }
 
-void narrow_leave(void *entered)
+/* Algorithms fetch one another from their provider's context. Loaded by name into "the default" context, the provider
+ * means by that each thread's default, and so the narrow one; loaded by OpenSSL on demand, it means the whole one. */
+void narrow_adopt(void)
 {
-    if (entered != NULL)
-        (void)OSSL_LIB_CTX_set0_default(entered);
+    if (narrow.is_adopted || !is_slow() || OPENSSL_init_crypto(OPENSSL_INIT_LOAD_CONFIG, NULL) != 1)
+        return;
+    OSSL_PROVIDER *whole = OSSL_PROVIDER_load(NULL, "default");
+    if (whole != NULL && !is_default_alone()) {
+        (void)OSSL_PROVIDER_unload(whole); /* what openssl.cnf chose remains */
+        return;
+    }
+    narrow.is_adopted = whole != NULL && narrow_context() != NULL && OPENSSL_atexit(give_back) == 1;
+    narrow_follow();
+}
+
+void narrow_follow(void)
+{
+    if (narrow.is_adopted)
+        (void)OSSL_LIB_CTX_set0_default(narrow.context);
 }

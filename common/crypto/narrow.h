@@ -1,22 +1,23 @@
-/* narrow: library contexts in which OpenSSL 3.0 decodes keys quickly.
+/* narrow: a library context in which OpenSSL 3.0 starts and decodes keys quickly.
  *
- * For every key that it reads from DER, OpenSSL before 3.2 walks all its key managers and compares each of its forty
- * decoders with each other one by name, which costs more than a signature. These contexts have the default provider's
- * own algorithms, but of its decoders only those that one purpose needs. Where there is nothing to gain, and where
- * openssl.cnf chooses other providers (FIPS), there are none: that choice holds.
+ * For every key that it reads from DER, OpenSSL before 3.2 copies the list of all its 200 algorithms and compares each
+ * of its forty decoders with each other one by name, which costs more than a signature. For its first cipher it builds
+ * all 130. This context has the default provider's own algorithms, but only those that a handshake and a walk need.
+ * Where there is nothing to gain, and where openssl.cnf chooses other providers (FIPS), there is none: that choice
+ * holds.
  *
- * A context lives as long as the process and points into this code, so only our own programs use them, never the
- * library in another's. Any thread. Source: OpenSSL's issue 17950; provider-base(7). */
+ * The context lives as long as the process and points into this code, so only our own programs use it, never the
+ * library in another's. Source: OpenSSL's issue 17950; provider-base(7). */
 #ifndef ENFILADE_CRYPTO_NARROW_H
 #define ENFILADE_CRYPTO_NARROW_H
 
-/* An OSSL_LIB_CTX * for a TLS server: it decodes the keys of certificates that can sign a handshake. Making it costs as
- * much as it saves in three handshakes. NULL: the default context. */
+/* The OSSL_LIB_CTX *, for a TLS server. Beside the default context, making it costs as much as it saves in three
+ * handshakes. NULL: the default context. Any thread. */
 void *narrow_context(void);
 
-/* From narrow_enter to narrow_leave, this thread's default context knows no other keys than Ed25519's, and decodes the
- * private ones. For code that is not ours and names no context. */
-void *narrow_enter(void);
-void narrow_leave(void *entered);
+/* For a process that lives for one walk: this thread takes it for its default, so that the whole one is never built.
+ * Before a second thread starts; it saves less if OpenSSL has been used already. */
+void narrow_adopt(void);
+void narrow_follow(void); /* a thread of such a process does likewise; in any other, nothing */
 
 #endif

@@ -164,9 +164,10 @@ static void close_flushed(struct conn *c)
     if (c->tls != NULL)
         tls_close(c->tls);
     c->shutdown.data = c;
-    bool ok = flush(c, NULL) == 0 && uv_shutdown(&c->shutdown, &c->u.stream, on_shutdown) == 0;
+    bool waits = flush(c, NULL) == 0 && (c->queued > 0 || !c->has_peer_ended) &&
+                 uv_shutdown(&c->shutdown, &c->u.stream, on_shutdown) == 0;
     c->state = STATE_CLOSING;
-    if (ok)
+    if (waits)
         (void)uv_timer_start(&c->guard, on_guard, CLOSE_MS, 0);
     else
         close_now(c);

@@ -38,9 +38,9 @@ struct tls_context {
 struct tls {
     struct tls_context *context;
     SSL *ssl;
-    BIO *in, *out; /* owned by ssl */
-    unsigned key_updates;
-    uint8_t *issuer; /* DER, made by tls_peer */
+    BIO *in, *out;               /* owned by ssl */
+    unsigned key_updates, level; /* level: 0 until the handshake is over */
+    uint8_t *issuer;             /* DER, made by tls_peer */
     int issuer_len;
 };
 
@@ -160,16 +160,23 @@ static int explain(struct tls *t, struct err *err)
     return rc;
 }
 
+/* SSL_get_error needs an empty queue. To look is much cheaper than to clear. */
+static void forget_errors(void)
+{
+    if (ERR_peek_error() != 0)
+        ERR_clear_error();
+}
+
 /* After an SSL call that did not succeed: 0 means that it waits for bytes. */
 static int outcome(struct tls *t, int ssl_rc, struct err *err)
 {
     switch (SSL_get_error(t->ssl, ssl_rc)) {
     case SSL_ERROR_WANT_READ:
     case SSL_ERROR_WANT_WRITE:
-        ERR_clear_error();
+        forget_errors();
         return 0;
     case SSL_ERROR_ZERO_RETURN:
-        ERR_clear_error();
+        forget_errors();
         return err_set(err, ERR_CLOSED, "%s closed the connection", peer_word(t));
     default:
         return explain(t, err);
@@ -415,19 +422,30 @@ void tls_free(struct tls *t)
     free(t);
 }
 
+static unsigned agreed_level(const struct tls *t)
+{
+    const unsigned char *name = NULL;
+    unsigned len = 0;
+    SSL_get0_alpn_selected(t->ssl, &name, &len);
+    return alpn_level(BYTES(name, len));
+}
+
 int tls_feed(struct tls *t, struct bytes from_peer, struct err *err)
 {
     if (from_peer.len > INT32_MAX)
         return err_set(err, ERR_TOO_LONG, "too much at once");
-    ERR_clear_error();
     if (from_peer.len > 0 && BIO_write(t->in, from_peer.p, (int)from_peer.len) != (int)from_peer.len) {
         ERR_clear_error();
         return err_set(err, ERR_NOMEM, "out of memory");
     }
     if (SSL_is_init_finished(t->ssl))
         return 0;
+    forget_errors();
     int rc = SSL_do_handshake(t->ssl);
-    return rc == 1 ? 0 : outcome(t, rc, err);
+    if (rc != 1)
+        return outcome(t, rc, err);
+    t->level = agreed_level(t);
+    return 0;
 }
 
 bool tls_ready(const struct tls *t)
@@ -440,7 +458,7 @@ int tls_read(struct tls *t, uint8_t *out, size_t out_len, size_t *ret_len, struc
     *ret_len = 0;
     if (!tls_ready(t))
         return 0;
-    ERR_clear_error();
+    forget_errors();
     int rc = SSL_read_ex(t->ssl, out, out_len, ret_len);
     if (t->key_updates > KEY_UPDATES_MAX && !mutant("KEY_UPDATES")) {
         *ret_len = 0;
@@ -459,7 +477,7 @@ int tls_write(struct tls *t, struct bytes plain, struct err *err)
 {
     if (!tls_ready(t))
         return err_set(err, ERR_TLS, "the handshake is not finished");
-    ERR_clear_error();
+    forget_errors();
     while (plain.len > 0) {
         size_t n = 0;
         int rc = SSL_write_ex(t->ssl, plain.p, plain.len, &n);
@@ -496,20 +514,17 @@ void tls_sent(struct tls *t, size_t n)
 
 void tls_close(struct tls *t)
 {
-    ERR_clear_error();
+    forget_errors();
     if (tls_ready(t))
         (void)SSL_shutdown(t->ssl);
-    ERR_clear_error();
+    forget_errors();
 }
 
 /* ---- who is it */
 
 unsigned tls_level(const struct tls *t)
 {
-    const unsigned char *name = NULL;
-    unsigned len = 0;
-    SSL_get0_alpn_selected(t->ssl, &name, &len);
-    return alpn_level(BYTES(name, len));
+    return t->level != 0 ? t->level : agreed_level(t);
 }
 
 int tls_exporter(struct tls *t, const uint8_t nonce[32], uint8_t ret[32])

@@ -139,12 +139,27 @@ static int check_there(const char *device, struct err *err)
                    path);
 }
 
+/* Given a short name, the stack first searches all folders of libraries for a file of that name. */
+static TSS2_RC load_tcti(struct tpm *t)
+{
+    static const char *const usual[] = {"device", "swtpm"};
+    char whole[TPM_DEVICE_MAX + 32];
+    for (size_t i = 0; i < sizeof(usual) / sizeof(usual[0]); i++) {
+        size_t len = strlen(usual[i]);
+        if (strncmp(t->device, usual[i], len) != 0 || t->device[len] != ':')
+            continue;
+        (void)snprintf(whole, sizeof(whole), "libtss2-tcti-%s.so.0%s", usual[i], t->device + len);
+        return Tss2_TctiLdr_Initialize(whole, &t->tcti);
+    }
+    return Tss2_TctiLdr_Initialize(t->device, &t->tcti);
+}
+
 static int connect_tpm(struct tpm *t, struct err *err)
 {
     if (t->esys != NULL)
         return 0;
     TRY(check_there(t->device, err));
-    TSS2_RC rc = Tss2_TctiLdr_Initialize(t->device, &t->tcti);
+    TSS2_RC rc = load_tcti(t);
     if (rc != TSS2_RC_SUCCESS) {
         t->tcti = NULL;
         if ((rc & ~TSS2_RC_LAYER_MASK) == TSS2_BASE_RC_NOT_SUPPORTED)

@@ -1,5 +1,6 @@
-/* brief: a shorter start of OpenSSL, and a heap that does not shrink. */
+/* brief: a shorter start of OpenSSL, and one heap that does not shrink. */
 #include "orchestrator/cli/brief.h"
+#include "common/crypto/narrow.h"
 #include <malloc.h>
 #include <openssl/crypto.h>
 
@@ -11,8 +12,10 @@ void brief_setup(void)
      * the TPM's stack makes for each hash; we ask the providers for ours. Its cleanup at the end stays: it wipes the
      * random generators. */
     (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ADD_ALL_CIPHERS, NULL);
+    narrow_adopt();
 #ifdef M_TRIM_THRESHOLD
     /* Else the buffers for each document are given back to the kernel, and faulted in again for the next. */
     (void)mallopt(M_TRIM_THRESHOLD, HEAP_SLACK);
+    (void)mallopt(M_ARENA_MAX, 1); /* the attester's thread needs no heap of its own */
 #endif
 }

@@ -225,6 +225,7 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct p
     if (loop_is_cancelled(e->loop))
         return err_set(err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
     e->doing = "the attester";
+    (void)!depot_tls(e->depot, &(struct tls_context *){NULL}, NULL); /* while it wakes; the walk tells a failure */
     TRY(open_attester(e, p, err));
     e->doing = "the walk";
     const struct walk_inputs in = {

@@ -1,54 +1,22 @@
-/* narrow_test: keys, signatures and certificates are the same in the narrow contexts as in the default one. */
+/* narrow_test: certificates are the same in the narrow context as in the default one; who takes it for the default. */
 #include "common/crypto/narrow.h"
 #include <openssl/x509.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
 static bool has_contexts(void)
 {
     return OPENSSL_version_major() == 3 && OPENSSL_version_minor() < 2;
-}
-
-/* As SoftHSM does it. */
-static void decode_and_sign(const uint8_t *der, int len, uint8_t ret[64])
-{
-    EVP_PKEY *key = d2i_PrivateKey(EVP_PKEY_ED25519, NULL, &der, len);
-    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
-    assert_non_null(key);
-    assert_non_null(EVP_PKEY_get0_provider(key)); /* decoded, and not by OpenSSL's old way round */
-    assert_int_equal(EVP_DigestSignInit(ctx, NULL, NULL, NULL, key), 1);
-    assert_int_equal(EVP_DigestSign(ctx, ret, &(size_t){64}, (const uint8_t *)"text", 4), 1);
-    EVP_MD_CTX_free(ctx);
-    EVP_PKEY_free(key);
-}
-
-static bool knows(const char *kind)
-{
-    EVP_KEYMGMT *manager = EVP_KEYMGMT_fetch(NULL, kind, NULL);
-    bool is_known = manager != NULL;
-    EVP_KEYMGMT_free(manager);
-    return is_known;
-}
-
-static void test_signs_alike(void **state)
-{
-    (void)state;
-    uint8_t *der = NULL, plain[64], narrow[64];
-    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
-    int len = i2d_PrivateKey(key, &der);
-    decode_and_sign(der, len, plain);
-    void *entered = narrow_enter();
-    decode_and_sign(der, len, narrow);
-    assert_int_equal(knows("EC"), !has_contexts());
-    narrow_leave(entered);
-    assert_true(knows("EC"));
-    assert_memory_equal(plain, narrow, sizeof(plain));
-    OPENSSL_free(der);
-    EVP_PKEY_free(key);
 }
 
 static bool verifies(const uint8_t *der, int len, const EVP_PKEY *key)
@@ -82,7 +50,6 @@ static void check_certificate(EVP_PKEY *key, const EVP_MD *md)
 static void test_certificates_alike(void **state)
 {
     (void)state;
-    assert_int_equal(narrow_context() != NULL, has_contexts());
     check_certificate(EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256"), EVP_sha256());
     check_certificate(EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-384"), EVP_sha384());
     check_certificate(EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)1024), EVP_sha256());
@@ -90,8 +57,78 @@ static void test_certificates_alike(void **state)
     check_certificate(EVP_PKEY_Q_keygen(NULL, NULL, "ED448"), NULL);
 }
 
+static bool has_cipher(const char *name)
+{
+    EVP_CIPHER *cipher = EVP_CIPHER_fetch(NULL, name, NULL);
+    bool has = cipher != NULL;
+    EVP_CIPHER_free(cipher);
+    return has;
+}
+
+static void *is_narrow(void *ret)
+{
+    narrow_follow();
+    *(bool *)ret = has_cipher("AES-256-WRAP") && !has_cipher("AES-192-OFB");
+    return NULL;
+}
+
+static bool is_narrow_in_a_thread(void)
+{
+    pthread_t thread;
+    bool is = false;
+    return pthread_create(&thread, NULL, is_narrow, &is) == 0 && pthread_join(thread, NULL) == 0 && is;
+}
+
+enum outcome { WHOLE = 10, NARROW, NO_CIPHER, MIXED };
+
+static enum outcome adopt(void)
+{
+    narrow_adopt();
+    bool is_here = !has_cipher("AES-192-OFB");
+    if (!has_cipher("AES-256-WRAP"))
+        return NO_CIPHER;
+    return is_here != is_narrow_in_a_thread() ? MIXED : is_here ? NARROW : WHOLE;
+}
+
+/* In a new process, whose openssl.cnf has these providers. */
+static int adopt_with(const char *first, const char *second)
+{
+    char path[32];
+    int status = 0, fd = memfd_create("openssl.cnf", 0);
+    assert_true(dprintf(fd, "openssl_conf = top\n[top]\nproviders = list\n[on]\nactivate = 1\n[list]\n%s\n%s\n", first,
+                        second) > 0);
+    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+    (void)fflush(NULL);
+    pid_t child = fork();
+    if (child == 0)
+        exit(setenv("OPENSSL_CONF", path, 1) == 0 ? (int)adopt() : 1);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_true(WIFEXITED(status));
+    close(fd);
+    return WEXITSTATUS(status);
+}
+
+/* Before this process has used OpenSSL. */
+static void test_adopts_unless_providers_were_chosen(void **state)
+{
+    (void)state;
+    assert_int_equal(adopt_with("", ""), has_contexts() ? NARROW : WHOLE);
+    assert_int_equal(adopt_with("default = on", ""), has_contexts() ? NARROW : WHOLE);
+    assert_int_equal(adopt_with("default = on", "base = on"), WHOLE);
+    assert_int_equal(adopt_with("base = on", ""), NO_CIPHER);
+}
+
+static void test_nobody_follows_unless_it_was_adopted(void **state)
+{
+    (void)state;
+    assert_int_equal(narrow_context() != NULL, has_contexts());
+    assert_false(is_narrow_in_a_thread());
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_signs_alike), cmocka_unit_test(test_certificates_alike)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_adopts_unless_providers_were_chosen),
+                                       cmocka_unit_test(test_nobody_follows_unless_it_was_adopted),
+                                       cmocka_unit_test(test_certificates_alike)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
