@@ -8,6 +8,7 @@
 
 #include "common/ledger/entry.h"
 #include "node/release/holders.h"
+#include "node/release/visit_inside.h"
 #include "node/store/salts.h"
 #include "tests/lib/visit_world.h"
 #include <signal.h>
@@ -19,6 +20,14 @@
 
 static struct visit_world world;
 static struct guest w1, w2;
+static bool nothing_is_light; /* as on a busy node, so that a story can go on while a thread works */
+
+bool __real_light_is(const struct visit *v, enum visit_state state);
+bool __wrap_light_is(const struct visit *v, enum visit_state state);
+bool __wrap_light_is(const struct visit *v, enum visit_state state)
+{
+    return !nothing_is_light && __real_light_is(v, state);
+}
 
 static int open_world(void **state)
 {
@@ -36,6 +45,7 @@ static int close_world(void **state)
     guest_done(&w2);
     visit_world_close(&world);
     world_syncs_to_fail = 0;
+    nothing_is_light = false;
     return 0;
 }
 
@@ -240,6 +250,45 @@ static void a_twin_gets_busy(void **state)
     guest_done(&twin);
 }
 
+/* ---- what the loop does itself */
+
+/* The state in which an Attest with so much evidence, which nobody asks for, first has to wait. */
+static enum visit_state waits_in(struct guest *g, size_t len)
+{
+    static const uint8_t data[2048];
+    struct msg_evidence e = {bytes_str("tpm2"), BYTES(data, len)};
+    struct message m = {.type = MESSAGE_ATTEST, .attest.evidence = {&e, len > 0}}, *copy = NULL;
+    struct buf wire;
+    buf_init(&wire, message_max(m.type));
+    assert_int_equal(message_pack(&m, &wire, NULL), 0);
+    assert_int_equal(message_unpack(m.type, buf_view(&wire), &copy, NULL), 0);
+    buf_done(&wire);
+    g->nonce[0]++; /* a new walk */
+    guest_begin(g);
+    assert_int_equal(g->visit->state, CHALLENGED);
+    visit_attest(g->visit, copy);
+    return g->visit->state;
+}
+
+static void only_light_work_is_done_on_the_loop(void **state)
+{
+    (void)state;
+    assert_int_equal(guest_walk(&w1), MESSAGE_RELEASE); /* the chain is parsed */
+    assert_int_equal(waits_in(&w1, 1024), ASKING);
+    visit_world_empty(&world);
+    assert_int_equal(waits_in(&w1, 1025), APPRAISING);
+    assert_int_equal(waits_in(&w2, 1), APPRAISING); /* it has company */
+    visit_world_empty(&world);
+    visit_world_block(&world);
+    assert_int_equal(waits_in(&w1, 0), ASKING);
+    while (w1.visit->state != WRITING)
+        uv_run(&world.log.loop, UV_RUN_NOWAIT);
+    assert_int_equal(waits_in(&w2, 0), LOOKING); /* the disk owes a write */
+    visit_world_unblock(&world);
+    visit_world_empty(&world);
+    assert_true(w1.last == MESSAGE_RELEASE && w2.last == MESSAGE_RELEASE);
+}
+
 /* ---- the connection is lost in each state; the workload comes back */
 
 static void come_back(uint64_t entry)
@@ -258,7 +307,10 @@ static void come_back(uint64_t entry)
 static void lost_while_judging(void **state)
 {
     (void)state;
+    nothing_is_light = true;
     guest_begin(&w1);
+    while (w1.visit->state != JUDGING)
+        uv_run(&world.log.loop, UV_RUN_ONCE);
     guest_leave(&w1);
     come_back(0);
 }
@@ -276,9 +328,11 @@ static void lost_while_challenged(void **state)
 static void lost_while_appraising(void **state)
 {
     (void)state;
+    nothing_is_light = true;
     guest_begin(&w1);
     guest_await(&w1, 1);
     guest_attest(&w1);
+    assert_int_equal(w1.visit->state, APPRAISING);
     guest_leave(&w1);
     come_back(0);
 }
@@ -286,12 +340,13 @@ static void lost_while_appraising(void **state)
 static void lost_while_looking(void **state)
 {
     (void)state;
+    nothing_is_light = true;
     visit_world_block(&world);
     guest_begin(&w1);
     guest_await(&w1, 1);
     guest_attest(&w1);
-    for (int i = 0; i < 100; i++) /* its appraisal is done; the grant is looked for behind the block */
-        uv_run(&world.log.loop, UV_RUN_NOWAIT);
+    while (w1.visit->state != LOOKING) /* the grant is looked for behind the block */
+        uv_run(&world.log.loop, UV_RUN_ONCE);
     guest_leave(&w1);
     visit_world_unblock(&world);
     come_back(0);
@@ -1007,6 +1062,7 @@ int main(void)
         STORY(explanations_have_a_lifetime),
         STORY(the_oldest_explanation_makes_room),
         STORY(a_twin_gets_busy),
+        STORY(only_light_work_is_done_on_the_loop),
         STORY(lost_while_judging),
         STORY(lost_while_challenged),
         STORY(lost_while_appraising),

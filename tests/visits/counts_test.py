@@ -39,7 +39,7 @@ def expected(links, before, after):
         ("tokend", "syncs"): (0, 0),
         ("tokend", "parses"): (0, 0),
         ("tokend", "yaml"): (0, 0),
-        ("tokend", "allocations"): (1, LEEWAY * 4700),  # nearly all SoftHSM's
+        ("tokend", "allocations"): (1, LEEWAY * 4000),  # nearly all SoftHSM's
         ("node", "signed"): (0, 0),
         ("node", "verified"): (verified, verified),
         ("node", "syncs"): (1, 2),  # see check_syncs
