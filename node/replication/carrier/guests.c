@@ -258,8 +258,7 @@ static bool answer_send(struct guest *g, uint64_t number, struct bytes record)
     g->leaving += a->out.bytes.len;
     c->leaving += a->out.bytes.len;
     count_sent(c, &a->out);
-    link_send(g->link, &a->out);
-    if (!a->out.queued) { /* the link is ending */
+    if (!link_send(g->link, &a->out)) {
         answer_done(g, a);
         return false;
     }

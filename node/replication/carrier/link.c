@@ -98,7 +98,6 @@ struct link {
     struct tls *tls;
     nng_aio *receive, *send;
     nng_aio *offer; /* without a callback: see send_at_once */
-    size_t taken;   /* by the socket at once, until on_send; 0: `send` is under way, or nothing */
     struct mail on_receive, on_send, on_end;
     bool receiving, sending, opened, over, end_seen;
     bool begun;  /* the record that comes may come */
@@ -202,25 +201,48 @@ static size_t send_at_once(struct link *l, const nng_iov *iov)
     return nng_aio_count(l->offer);
 }
 
+/* The piece that was under way has left, and with it perhaps a record. */
+static void wire_sent(struct link *l)
+{
+    struct link_out *o = l->first;
+    buf_done(&l->wire);
+    l->sent += l->piece;
+    l->piece = 0;
+    if (o == NULL || l->sent < o->bytes.len)
+        return;
+    l->sent = 0;
+    l->send_until = 0;
+    l->first = o->next;
+    if (l->first == NULL)
+        l->last = &l->first;
+    o->queued = false;
+    if (o != &l->preface)
+        l->h.sent(l->arg, o);
+}
+
+/* Afterwards all of it has left, or it is `sending`. A long record takes a turn of the loop for each piece. */
 static void send_wire(struct link *l)
 {
     nng_iov iov = {.iov_buf = l->wire.p + l->wire_at, .iov_len = l->wire.len - l->wire_at};
-    l->sending = true;
-    l->taken = send_at_once(l, &iov);
-    if (l->taken > 0) {
-        mail_post(&l->on_send);
+    if (l->first != NULL && l->first->bytes.len <= CHUNK)
+        l->wire_at += send_at_once(l, &iov);
+    if (l->wire_at == l->wire.len) {
+        wire_sent(l);
         return;
     }
+    iov = (nng_iov){.iov_buf = l->wire.p + l->wire_at, .iov_len = l->wire.len - l->wire_at};
+    l->sending = true;
     (void)nng_aio_set_iov(l->send, 1, &iov);
     nng_stream_send(l->stream, l->send);
 }
 
-/* A copy goes to nng's threads: TLS moves its own bytes when it has more to say. */
-static void send_outgoing(struct link *l)
+/* A copy goes to nng's threads: TLS moves its own bytes when it has more to say. False: there is nothing, or not now.
+ */
+static bool send_outgoing(struct link *l)
 {
     struct bytes outgoing = tls_outgoing(l->tls);
     if (outgoing.len == 0 || l->sending)
-        return;
+        return false;
     buf_init(&l->wire, WIRE_MAX);
     buf_put(&l->wire, outgoing);
     tls_sent(l->tls, outgoing.len);
@@ -229,38 +251,46 @@ static void send_outgoing(struct link *l)
         send_wire(l);
     else
         link_end(l, ERR_NOMEM, "out of memory");
+    return true;
 }
 
 /* nng writes at once what the socket takes, so the alert that says why usually leaves. */
 static void tls_ended(struct link *l, int code)
 {
-    send_outgoing(l);
+    (void)send_outgoing(l);
     if (code == ERR_CLOSED)
         link_end(l, ERR_CLOSED, "the other side closed the connection");
     else
         link_end(l, ERR_TLS, "TLS failed");
 }
 
-/* A piece of CHUNK bytes at a time. The time is for all of a record. */
-static void start_send(struct link *l)
+/* A piece of CHUNK bytes at a time. The time is for all of a record. False: no piece was begun. */
+static bool send_piece(struct link *l)
 {
     struct link_out *o = l->first;
     if (tls_outgoing(l->tls).len > UNSENT_MAX)
         link_end(l, ERR_CLOSED, "the other side does not read");
     if (l->over)
-        return;
+        return false;
     if (o != NULL && l->send_until == 0)
         l->send_until = due_in(l, l->times->send_ms);
     if (o != NULL && !l->sending && tls_ready(l->tls)) {
-        size_t left = o->bytes.len - l->sent;
-        l->piece = left < CHUNK ? left : CHUNK;
-        int rc = tls_write(l->tls, BYTES(o->bytes.p + l->sent, l->piece), NULL);
+        size_t left = o->bytes.len - l->sent, piece = left < CHUNK ? left : CHUNK;
+        int rc = tls_write(l->tls, BYTES(o->bytes.p + l->sent, piece), NULL);
         if (rc != 0) {
             tls_ended(l, rc);
-            return;
+            return false;
         }
+        l->piece = piece;
     }
-    send_outgoing(l);
+    return send_outgoing(l);
+}
+
+/* Until something is `sending`, or all has left. */
+static void start_send(struct link *l)
+{
+    while (send_piece(l) && l->first != NULL)
+        continue;
 }
 
 static void start_receive(struct link *l)
@@ -405,8 +435,7 @@ void link_resume(struct link *l)
 static void on_send(void *arg)
 {
     struct link *l = arg;
-    int rc = l->taken > 0 ? 0 : nng_aio_result(l->send);
-    struct link_out *o = l->first;
+    int rc = nng_aio_result(l->send);
     l->sending = false;
     if (l->over) {
         finish_when_idle(l);
@@ -416,36 +445,24 @@ static void on_send(void *arg)
         link_end(l, ERR_CLOSED, nng_strerror(rc));
         return;
     }
-    l->wire_at += l->taken > 0 ? l->taken : nng_aio_count(l->send);
-    if (l->wire_at < l->wire.len) {
+    l->wire_at += nng_aio_count(l->send);
+    if (l->wire_at < l->wire.len)
         send_wire(l);
-        return;
-    }
-    buf_done(&l->wire);
-    l->sent += l->piece;
-    l->piece = 0;
-    if (o != NULL && l->sent >= o->bytes.len) {
-        l->sent = 0;
-        l->send_until = 0;
-        l->first = o->next;
-        if (l->first == NULL)
-            l->last = &l->first;
-        o->queued = false;
-        if (o != &l->preface)
-            l->h.sent(l->arg, o);
-    }
+    else
+        wire_sent(l);
     start_send(l);
 }
 
-void link_send(struct link *l, struct link_out *out)
+bool link_send(struct link *l, struct link_out *out)
 {
     out->next = NULL;
     out->queued = !l->over;
     if (l->over)
-        return;
+        return false;
     *l->last = out;
     l->last = &out->next;
     start_send(l);
+    return true;
 }
 
 bool link_leaves(const struct link *l, const struct link_out *out)
@@ -498,7 +515,7 @@ int link_new(struct mailbox *box, void *stream, struct tls_context *tls, const s
     nng_aio_set_timeout(l->offer, NNG_DURATION_INFINITE);
     l->open_until = now_of(l) + times->open_ms;
     l->look_ms = next_look_ms(l);
-    link_send(l, &l->preface);
+    (void)link_send(l, &l->preface);
     feed(l, BYTES_NONE); /* a client begins its handshake */
     *ret = l;
     return 0;

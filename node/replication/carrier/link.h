@@ -52,7 +52,7 @@ struct link_handlers {
     bool (*begins)(void *arg, uint64_t number, size_t len);
     /* record is valid during the call. false: not now; it comes again after link_resume, and nothing else before. */
     bool (*record)(void *arg, uint64_t number, struct bytes record);
-    void (*sent)(void *arg, struct link_out *out);
+    void (*sent)(void *arg, struct link_out *out);       /* usually from inside link_send */
     void (*ended)(void *arg, int code, const char *why); /* exactly once, never from inside link_end; out is not queued
                                                              any more, the link is gone */
 };
@@ -69,7 +69,7 @@ struct link_times {
 MUST_CHECK int link_new(struct mailbox *box, void *stream, struct tls_context *tls, const struct link_times *times,
                         const struct link_handlers *h, void *arg, struct link **ret);  /* times must outlive it */
 MUST_CHECK int link_frame(struct link_out *out, uint64_t number, struct bytes record); /* ERR_NOMEM */
-void link_send(struct link *l, struct link_out *out);
+bool link_send(struct link *l, struct link_out *out);               /* false: it is ending, and out is not queued */
 bool link_leaves(const struct link *l, const struct link_out *out); /* queued, and all of it was given to nng */
 unsigned link_level(const struct link *l);                          /* once it is opened */
 void link_resume(struct link *l);

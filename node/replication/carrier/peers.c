@@ -68,7 +68,7 @@ int carrier_call(struct carrier *c, uint32_t peer, struct bytes record, unsigned
     k->done = done;
     k->arg = arg;
     count_sent(c, &k->out);
-    link_send(p->link, &k->out);
+    (void)link_send(p->link, &k->out);
     carrier_plan_by(c, k->until_ms);
     return 0;
 }
