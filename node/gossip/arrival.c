@@ -270,6 +270,10 @@ void arrival_stored(struct gossip *g, uint64_t id, enum gossip_result result, ui
     struct author *a = author_find(g, j.author);
     assert(a != NULL); /* authors stay */
     a->storing = 0;
+    if (result == GOSSIP_STORED && j.has_request && j.peer == a->node) {
+        a->is_busy = g->now < a->push_by;
+        a->push_by = g->now + GOSSIP_REST_MS + GRACE_MS;
+    }
     stored_from(g, a, &j, result);
     author_grew(g, a, head, held);
     if (result == GOSSIP_FROZEN) /* the proof is on its way here: gossip_fork */

@@ -249,7 +249,7 @@ void gossip_shown(struct gossip *g, uint32_t author, const struct tree_head *hea
     struct edge *e = p != NULL && (p->flags & PEER_NEIGHBOUR) != 0 ? edge_get(a, p) : NULL;
     if (e != NULL && head->size > e->claimed && head->size > a->held.size) {
         e->claimed = head->size; /* the author has what it signed */
-        pull_soon(g, a, GRACE_MS);
+        pull_unless_pushed(g, a);
     }
     doubt_add(g, a, GOSSIP_NONE, head);
 }

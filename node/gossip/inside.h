@@ -102,6 +102,8 @@ struct author {
     uint64_t pulling[2];                 /* calls: the second when the first is silent */
     uint64_t second_at;
     uint64_t pull_at;
+    uint64_t push_by;  /* a busy author's next push comes before; 0: it has not pushed yet */
+    bool is_busy;      /* its last push did */
     uint64_t wanted;   /* what the peer that was asked last had claimed */
     uint64_t batch_at; /* no GET before: the last one brought all that was wanted */
 };
@@ -240,6 +242,8 @@ void peer_forget(struct gossip *g, struct peer *p); /* what it said it holds */
 /* is_signed: it came with a note that holds. */
 void claim(struct gossip *g, struct peer *p, uint32_t node, const struct tree_head *head, bool is_signed);
 void pull_soon(struct gossip *g, struct author *a, uint64_t ms);
+void pull_unless_pushed(struct gossip *g,
+                        struct author *a); /* somebody holds more: soon, but after what is on its way */
 void pull_try(struct gossip *g, struct author *a);
 void pull_stored(struct gossip *g, struct author *a); /* what a GET brought is stored */
 void pull_over(struct author *a, const struct gossip_call *c);

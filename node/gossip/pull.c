@@ -43,7 +43,7 @@ void claim(struct gossip *g, struct peer *p, uint32_t node, const struct tree_he
     else if (is_doubt && g->now >= e->believed_at)
         doubt_claim(g, a, p, head);
     else if (node != ME && head->size > a->held.size)
-        pull_soon(g, a, GRACE_MS);
+        pull_unless_pushed(g, a);
 }
 
 /* ---- pulls: one per author at a time, and a second one when that is silent for SECOND_MS */
@@ -53,6 +53,13 @@ void pull_soon(struct gossip *g, struct author *a, uint64_t ms)
     if (g->now + ms < a->pull_at)
         a->pull_at = g->now + ms;
     wake_at(g, a->pull_at);
+}
+
+/* A mirror that rests hears of each head of a busy log from others before its author sends it. To fetch it would be a
+ * second segment and commit for the same entries. */
+void pull_unless_pushed(struct gossip *g, struct author *a)
+{
+    pull_soon(g, a, a->is_busy && a->push_by > g->now + GRACE_MS ? a->push_by - g->now : GRACE_MS);
 }
 
 /* All logs wait for the same moment, and so share a commit. A peer that brings less than it claimed earns no pause: it

@@ -6,9 +6,11 @@
  * Only a mirror whose cosignature came after the quorum rests. So those who made the last quorum never do, and they are
  * the quickest without anybody keeping times. One that is dead or behind does not rest either; it backs off. */
 
-static uint64_t rest_ms(const struct gossip *g)
+static uint64_t rest_ms(const struct gossip *g, uint64_t took_ms)
 {
-    return sheet_is_overlay(g->sheet) ? GOSSIP_BATCH_MS : GOSSIP_REST_MS;
+    if (sheet_is_overlay(g->sheet))
+        return GOSSIP_BATCH_MS;
+    return took_ms < GOSSIP_REST_MS - GOSSIP_REST_MIN_MS ? GOSSIP_REST_MS - took_ms : GOSSIP_REST_MIN_MS;
 }
 
 void round_wake(struct gossip *g, uint64_t by_ms)
@@ -59,7 +61,7 @@ static void round_begin(struct gossip *g, const struct tree_head *head)
     if (g->round_count == ROUNDS_MAX)
         rounds_drop(g, 1);
     g->rounds[g->round_count++] = (struct round){.head = *head, .began_ms = g->now};
-    round_wake(g, g->now + rest_ms(g) / 4); /* who begins with the others can win its place back */
+    round_wake(g, g->now + rest_ms(g, NEVER) / 4); /* who begins with the others can win its place back */
     wake_at(g, g->now + g->late_ms);
 }
 
@@ -191,7 +193,7 @@ static void count_cosignature(struct gossip *g, struct peer *p, const struct gos
         is_needed = !r->confirmed;
     }
     if (!is_needed && c->head.size <= g->confirmed.size)
-        p->rests_until = c->began_ms + rest_ms(g);
+        p->rests_until = c->began_ms + rest_ms(g, g->now - c->began_ms);
     round_check(g);
 }
 

@@ -109,6 +109,23 @@ static void another_is_asked_when_a_pull_fails(void **state)
     }
 }
 
+static void what_a_busy_author_will_push_is_not_fetched(void **state)
+{
+    (void)state;
+    struct one o;
+    make_ready(&o, 4);
+    push_whole(&o, 1, 0, 7);
+    for (uint64_t held = 7; held < 10; held++) {
+        push_whole(&o, 1, held, held + 1);
+        claims(&o, 2, 1, head_of(1, held + 2, 0));
+        tick(&o, GOSSIP_REST_MS + 20);
+        expect_none(&o, GOSSIP_SEND_GET);
+    }
+    tick(&o, 100); /* no push comes any more */
+    assert_int_equal(expect(&o, GOSSIP_SEND_GET, 2).from, 10);
+    done(&o);
+}
+
 static void gets_are_served(void **state)
 {
     (void)state;
@@ -486,6 +503,7 @@ int main(void)
         cmocka_unit_test(what_is_lacking_is_pulled),
         cmocka_unit_test(a_silent_pull_gets_a_second_one),
         cmocka_unit_test(another_is_asked_when_a_pull_fails),
+        cmocka_unit_test(what_a_busy_author_will_push_is_not_fetched),
         cmocka_unit_test(gets_are_served),
         cmocka_unit_test(a_frontier_is_told_whole_at_a_connection_and_every_30_s),
         cmocka_unit_test(changes_are_told_until_acknowledged),

@@ -258,6 +258,23 @@ static void mirrors_beyond_the_quorum_get_batches(void **state)
     done(&o);
 }
 
+static void a_far_mirror_rests_less(void **state)
+{
+    (void)state;
+    struct one o;
+    make_ready(&o, 7);
+    own(&o, 1);
+    cosign(&o, 1, 5);
+    tick(&o, 40);
+    cosign(&o, 6, 6);
+    own(&o, 2);
+    cosign(&o, 1, 4);
+    tick(&o, GOSSIP_REST_MS - 40 - 40);
+    (void)expect(&o, GOSSIP_SEND_SEGMENT, 6);
+    expect_none(&o, GOSSIP_SEND_SEGMENT);
+    done(&o);
+}
+
 static void a_slow_mirror_delays_one_round_and_loses_its_place(void **state)
 {
     (void)state;
@@ -450,6 +467,7 @@ int main(void)
         cmocka_unit_test(failures_back_off_to_ten_seconds),
         cmocka_unit_test(never_more_than_four_calls_to_a_peer),
         cmocka_unit_test(mirrors_beyond_the_quorum_get_batches),
+        cmocka_unit_test(a_far_mirror_rests_less),
         cmocka_unit_test(a_slow_mirror_delays_one_round_and_loses_its_place),
         cmocka_unit_test(rests_end_at_once_when_a_mirror_fails_or_the_node_stops),
         cmocka_unit_test(a_round_needs_the_mirrors_of_before_and_of_now),
