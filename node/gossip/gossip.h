@@ -23,9 +23,9 @@
  * stored further nor cosigned.
  *
  * A segment costs much the same with one entry as with a hundred, so only a quorum gets each head at once. A mirror
- * whose cosignature was not needed rests for GOSSIP_REST_MS and then gets all in one segment; sooner when a round is
- * late. Above GOSSIP_DIRECT_MAX nodes not everybody is a mirror of every log. There the others hear of news from their
- * neighbours (gossip_neighbours) and fetch it; telling, fetching and resting all go by GOSSIP_BATCH_MS. */
+ * whose cosignature was not needed rests for up to GOSSIP_REST_MS and then gets all in one segment; sooner when a round
+ * is late. Above GOSSIP_DIRECT_MAX nodes not everybody is a mirror of every log. There the others hear of news from
+ * their neighbours (gossip_neighbours) and fetch it; telling, fetching and resting all go by GOSSIP_BATCH_MS. */
 #ifndef ENFILADE_NODE_GOSSIP_GOSSIP_H
 #define ENFILADE_NODE_GOSSIP_GOSSIP_H
 
@@ -37,9 +37,10 @@
 #define GOSSIP_DIRECT_MAX 17u
 #define GOSSIP_DEGREE 8u
 #define GOSSIP_ROUND_MS 100u
-#define GOSSIP_LATE_MS 20u  /* a round is late when it takes so much longer than the last one */
-#define GOSSIP_REST_MS 200u /* less the time that the mirror took to answer, so that all hold an entry within 250 ms   \
-                             */
+#define GOSSIP_LATE_MS 20u /* a round is late when it takes so much longer than the last one */
+#define GOSSIP_REST_MS                                                                                                 \
+    200u /* less the time that the mirror took to answer, so that all hold an entry within 250 ms                      \
+          */
 #define GOSSIP_REST_MIN_MS 150u
 #define GOSSIP_BATCH_MS 4000u
 #define GOSSIP_FRONTIER_MS 30000u
