@@ -48,7 +48,8 @@ def start_without_rates(w):
 
 
 class One(world.World):
-    """One HSM node and a configuration server; `unlock` asks for an enrolled device and a TPM's quote."""
+    """One HSM node and a configuration server; `unlock` asks for an enrolled device and a TPM's quote.
+    `serverless` is a client.yaml that names no configuration server; it serves once an open has filled the state folder."""
 
     def __init__(self):
         self.prepare("one")
@@ -73,6 +74,10 @@ class One(world.World):
         self.run("seal", "--config", self.config(), "--operation", "unlock", "--policy", self.net / "config/policy-plain.note",
                  "--id", envelope, "--stage", "only:1:n1", "--owner-key", self.net / "keys/owner-dba.pem", "--in", self.dir / "secret",
                  "--out", self.net / f"config/envelope-{envelope}.note")
+        self.serverless = self.config().with_name("serverless.yaml")
+        text, found = re.subn(r"^config_servers:\n(?:  .*\n)+", "", self.config().read_text(), flags=re.M)
+        assert found == 1
+        self.serverless.write_text(text)
 
 
 class Seven(world.World):
