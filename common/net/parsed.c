@@ -8,13 +8,14 @@
 #include <stdatomic.h>
 #include <string.h>
 
-#define PLACES 128 /* a newer one takes the place of an older one whose hash begins alike */
+#define PLACES 128 /* a newer one takes the place of the oldest */
 
 static struct place {
-    atomic_bool is_taken; /* nobody waits for it: after a fork its holder may be gone */
     uint8_t hash[HASH_LEN];
     X509 *x;
 } places[PLACES];
+static size_t oldest;
+static atomic_bool are_taken; /* nobody waits for them: after a fork their holder may be gone */
 
 static X509 *parse(struct bytes der)
 {
@@ -27,36 +28,46 @@ static X509 *parse(struct bytes der)
     return NULL;
 }
 
-static X509 *through(struct place *at, const uint8_t hash[HASH_LEN], struct bytes der)
+static struct place *find(const uint8_t hash[HASH_LEN])
 {
-    if (at->x == NULL || memcmp(at->hash, hash, HASH_LEN) != 0) {
-        X509 *x = parse(der);
-        if (x == NULL || X509_get0_pubkey(x) == NULL) { /* perhaps for lack of memory: not kept */
-            ERR_clear_error();
-            return x;
-        }
-        X509_free(at->x);
-        at->x = x;
-        memcpy(at->hash, hash, HASH_LEN);
+    for (struct place *at = places; at < places + PLACES && at->x != NULL; at++)
+        if (memcmp(at->hash, hash, HASH_LEN) == 0)
+            return at;
+    return NULL;
+}
+
+static X509 *recall(const uint8_t hash[HASH_LEN])
+{
+    if (atomic_exchange(&are_taken, true))
+        return NULL;
+    const struct place *at = find(hash);
+    X509 *x = at != NULL && X509_up_ref(at->x) == 1 ? at->x : NULL;
+    atomic_store(&are_taken, false);
+    return x;
+}
+
+static void keep(X509 *x, const uint8_t hash[HASH_LEN])
+{
+    if (X509_get0_pubkey(x) == NULL) { /* perhaps for lack of memory */
+        ERR_clear_error();
+        return;
     }
-    return X509_up_ref(at->x) == 1 ? at->x : NULL;
+    if (atomic_exchange(&are_taken, true))
+        return;
+    if (find(hash) == NULL && X509_up_ref(x) == 1) {
+        X509_free(places[oldest].x);
+        places[oldest].x = x;
+        memcpy(places[oldest].hash, hash, HASH_LEN);
+        oldest = (oldest + 1) % PLACES;
+    }
+    atomic_store(&are_taken, false);
 }
 
 void identity_cert_keep(void *x509, struct bytes der)
 {
     uint8_t hash[HASH_LEN];
     sha256(der, hash);
-    struct place *at = &places[hash[0] % PLACES];
-    if (X509_get0_pubkey(x509) == NULL || atomic_exchange(&at->is_taken, true)) {
-        ERR_clear_error();
-        return;
-    }
-    if (X509_up_ref(x509) == 1) {
-        X509_free(at->x);
-        at->x = x509;
-        memcpy(at->hash, hash, HASH_LEN);
-    }
-    atomic_store(&at->is_taken, false);
+    keep(x509, hash);
 }
 
 void *identity_cert(struct bytes der)
@@ -65,10 +76,8 @@ void *identity_cert(struct bytes der)
     if (der.len == 0 || der.len > IDENTITY_CERT_MAX)
         return NULL;
     sha256(der, hash);
-    struct place *at = &places[hash[0] % PLACES];
-    if (atomic_exchange(&at->is_taken, true))
-        return parse(der);
-    X509 *x = through(at, hash, der);
-    atomic_store(&at->is_taken, false);
+    X509 *x = recall(hash);
+    if (x == NULL && (x = parse(der)) != NULL)
+        keep(x, hash);
     return x;
 }

@@ -301,6 +301,20 @@ static void a_client_parses_the_anchor_that_is_named(void **state)
     drop_net(&n);
 }
 
+static void certificates_met_lately_are_not_parsed_again(void **state)
+{
+    (void)state;
+    struct party all[100];
+    for (size_t i = 0; i < 100; i++)
+        all[i] = make_ca("n1");
+    certificates_parsed = 0;
+    for (size_t i = 0; i < 300; i++)
+        X509_free(identity_cert(buf_view(&all[i % 100].cert)));
+    assert_int_equal(certificates_parsed, 100);
+    for (size_t i = 0; i < 100; i++)
+        drop(&all[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -311,6 +325,7 @@ int main(void)
         cmocka_unit_test(every_cipher_may_be_offered),
         cmocka_unit_test(unusual_forms_of_a_key_keep_their_hash),
         cmocka_unit_test(a_client_parses_the_anchor_that_is_named),
+        cmocka_unit_test(certificates_met_lately_are_not_parsed_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
