@@ -1,5 +1,6 @@
 /* enrol: everything that a TPM does with an endorsement key. */
 #include "orchestrator/attest/enrol.h"
+#include "common/base/rng.h"
 #include "orchestrator/attest/bundle.h"
 #include "orchestrator/attest/tpm_inside.h"
 #include <string.h>
@@ -151,7 +152,7 @@ struct activation {
 
 static bool is_loaded(const struct tpm *t, const TPMT_PUBLIC *ek)
 {
-    return t->ek.handle != ESYS_TR_NONE && tpm_key_equal(&t->ek.public, ek);
+    return t->ek.handle != NO_HANDLE && tpm_key_equal(&t->ek.public, ek);
 }
 
 static int load_ek(struct tpm *t, const TPMT_PUBLIC *ek, struct err *err)
@@ -167,43 +168,51 @@ static int load_ek(struct tpm *t, const TPMT_PUBLIC *ek, struct err *err)
 }
 
 /* Fulfils the policy of an EK of the low range: PolicySecret(endorsement), with no password. */
-static int start_session(struct tpm *t, ESYS_TR *ret, struct err *err)
+static int start_session(struct tpm *t, TPMS_AUTH_COMMAND *ret, struct err *err)
 {
+    const struct rng rng = rng_system();
     TPMT_SYM_DEF symmetric = {.algorithm = TPM2_ALG_NULL};
-    TSS2_RC rc = Esys_StartAuthSession(t->esys, ESYS_TR_NONE, ESYS_TR_NONE, NO_SESSION, NULL,
-                                       TPM2_SE_POLICY, &symmetric, TPM2_ALG_SHA256, ret);
+    TPM2B_ENCRYPTED_SECRET no_salt = {0};
+    TPM2B_DIGEST none = {0};
+    TSS2_RC rc;
+    /* Else the TPM ends the session by itself, but only when its use succeeds. */
+    *ret = (TPMS_AUTH_COMMAND){.nonce.size = HASH_LEN,
+                               .sessionAttributes = TPMA_SESSION_CONTINUESESSION};
+    if (rng.fill(rng.arg, ret->nonce.buffer, ret->nonce.size) != 0)
+        return err_set(err, ERR_INTERNAL, "TPM: no random bytes for a session");
+    TPM_SEND(rc, Tss2_Sys_StartAuthSession(t->sys, TPM2_RH_NULL, TPM2_RH_NULL, NULL, &ret->nonce,
+                                           &no_salt, TPM2_SE_POLICY, &symmetric, TPM2_ALG_SHA256,
+                                           &ret->sessionHandle, NULL, NULL));
     TRY(tpm_check(rc, "starting a session", err));
-    /* Without this the TPM ends the session by itself, but only when its use succeeds. */
-    rc = Esys_TRSess_SetAttributes(t->esys, *ret, TPMA_SESSION_CONTINUESESSION, 0xff);
-    if (rc == TSS2_RC_SUCCESS)
-        rc = Esys_PolicySecret(t->esys, ESYS_TR_RH_ENDORSEMENT, *ret, EMPTY_PASSWORD, NULL, NULL,
-                               NULL, 0, NULL, NULL);
+    TPM_SEND(rc, Tss2_Sys_PolicySecret(t->sys, TPM2_RH_ENDORSEMENT, ret->sessionHandle,
+                                       EMPTY_PASSWORD, &none, &none, &none, 0, NULL, NULL, NULL));
     if (rc != TSS2_RC_SUCCESS)
-        (void)Esys_FlushContext(t->esys, *ret);
+        tpm_flush(t, ret->sessionHandle);
     return tpm_check(rc, "policy of the endorsement key", err);
 }
 
 static int op_activate(struct tpm *t, void *arg, struct err *err)
 {
     struct activation *v = arg;
-    ESYS_TR session = ESYS_TR_PASSWORD;
-    TPM2B_DIGEST *opened = NULL;
+    TSS2L_SYS_AUTH_COMMAND both = *EMPTY_PASSWORDS;
+    TPMS_AUTH_COMMAND *of_ek = &both.auths[1];
+    TPM2B_DIGEST opened = {0};
+    TSS2_RC rc;
     TRY(load_ek(t, &v->ek, err));
     TRY(tpm_ak_load(t, err));
     if ((t->ek.public.objectAttributes & TPMA_OBJECT_USERWITHAUTH) == 0)
-        TRY(start_session(t, &session, err));
-    TSS2_RC rc = Esys_ActivateCredential(t->esys, t->ak.handle, t->ek.handle, ESYS_TR_PASSWORD,
-                                         session, ESYS_TR_NONE, &v->id_object, &v->seed, &opened);
-    if (session != ESYS_TR_PASSWORD)
-        (void)Esys_FlushContext(t->esys, session);
+        TRY(start_session(t, of_ek, err));
+    TPM_SEND(rc, Tss2_Sys_ActivateCredential(t->sys, t->ak.handle, t->ek.handle, &both,
+                                             &v->id_object, &v->seed, &opened, NULL));
+    if (of_ek->sessionHandle != TPM2_RS_PW)
+        tpm_flush(t, of_ek->sessionHandle);
     if (tpm_has_refused(rc))
         return err_set(err, ERR_EVIDENCE,
                        "TPM: the credential is not for these keys, or was altered: %s (0x%08x)",
                        Tss2_RC_Decode(rc), rc);
     TRY(tpm_check(rc, "activating the credential", err));
-    int copied = secret_copy(BYTES(opened->buffer, opened->size), v->ret_secret);
-    wipe(opened, sizeof(*opened));
-    Esys_Free(opened);
+    int copied = secret_copy(BYTES(opened.buffer, opened.size), v->ret_secret);
+    wipe(&opened, sizeof(opened));
     return copied == 0 ? 0 : err_set(err, copied, "TPM: no locked memory for the secret");
 }
 

@@ -1,4 +1,4 @@
-/* tpm: keeps the connection to a TPM, through the TPM Software Stack (ESAPI). */
+/* tpm: keeps the connection to a TPM, through the TPM Software Stack (its system API). */
 #include "orchestrator/attest/tpm_inside.h"
 #include <errno.h>
 #include <stdio.h>
@@ -8,6 +8,8 @@
 #include <tss2/tss2_rc.h>
 #include <tss2/tss2_tctildr.h>
 #include <unistd.h>
+
+#define SENDS_MAX 5 /* of one command */
 
 int tpm_check(TSS2_RC rc, const char *doing, struct err *err)
 {
@@ -21,68 +23,93 @@ bool tpm_has_refused(TSS2_RC rc)
     return (rc & TSS2_RC_LAYER_MASK) == TSS2_TPM_RC_LAYER && (rc & TPM2_RC_FMT1) != 0;
 }
 
+/* It was busy, or testing the algorithm for its first use. */
+bool tpm_asks_again(TSS2_RC rc, unsigned sent)
+{
+    return sent < SENDS_MAX &&
+           (rc == TPM2_RC_RETRY || rc == TPM2_RC_YIELDED || rc == TPM2_RC_TESTING);
+}
+
 /* ---- what it has */
+
+static TSS2_RC list(struct tpm *t, TPM2_CAP what, uint32_t from, uint32_t most,
+                    TPMS_CAPABILITY_DATA *ret)
+{
+    TPMI_YES_NO more;
+    TSS2_RC rc;
+    TPM_SEND(rc, Tss2_Sys_GetCapability(t->sys, NULL, what, from, most, &more, ret, NULL));
+    return rc;
+}
 
 int tpm_property(struct tpm *t, TPM2_PT which, uint32_t *ret, struct err *err)
 {
-    TPMS_CAPABILITY_DATA *found = NULL;
-    TSS2_RC rc =
-        Esys_GetCapability(t->esys, NO_SESSION, TPM2_CAP_TPM_PROPERTIES, which, 1, NULL, &found);
-    TRY(tpm_check(rc, "reading a property", err));
-    const TPML_TAGGED_TPM_PROPERTY *p = &found->data.tpmProperties;
+    TPMS_CAPABILITY_DATA found = {0};
+    TRY(tpm_check(list(t, TPM2_CAP_TPM_PROPERTIES, which, 1, &found), "reading a property", err));
+    const TPML_TAGGED_TPM_PROPERTY *p = &found.data.tpmProperties;
     *ret = p->count > 0 && p->tpmProperty[0].property == which ? p->tpmProperty[0].value : 0;
-    Esys_Free(found);
     return 0;
 }
 
-/* Looks first, because the stack writes every failed command to stderr. */
-int tpm_find(struct tpm *t, uint32_t place, ESYS_TR *ret, struct err *err)
+int tpm_find(struct tpm *t, uint32_t place, struct err *err)
 {
-    TPMS_CAPABILITY_DATA *found = NULL;
-    TSS2_RC rc = Esys_GetCapability(t->esys, NO_SESSION, TPM2_CAP_HANDLES, place, 1, NULL, &found);
-    TRY(tpm_check(rc, "listing handles", err));
-    bool there = found->data.handles.count > 0 && found->data.handles.handle[0] == place;
-    Esys_Free(found);
-    if (!there)
+    TPMS_CAPABILITY_DATA found = {0};
+    TRY(tpm_check(list(t, TPM2_CAP_HANDLES, place, 1, &found), "listing handles", err));
+    if (found.data.handles.count == 0 || found.data.handles.handle[0] != place)
         return err_set(err, ERR_NOT_FOUND, "the TPM has nothing at 0x%08x", place);
-    return tpm_check(Esys_TR_FromTPMPublic(t->esys, place, NO_SESSION, ret), "opening a handle",
-                     err);
+    return 0;
+}
+
+TSS2_RC tpm_read_public(struct tpm *t, TPM2_HANDLE key, TPMT_PUBLIC *ret)
+{
+    TPM2B_PUBLIC public = {0};
+    TSS2_RC rc;
+    TPM_SEND(rc, Tss2_Sys_ReadPublic(t->sys, key, NULL, &public, NULL, NULL, NULL));
+    *ret = public.publicArea;
+    return rc;
 }
 
 const struct tpm_key_type *tpm_default_type(struct tpm *t)
 {
     TPMT_PUBLIC usual = tpm_key_ak_template(tpm_key_type("p256"));
     TPMT_PUBLIC_PARMS parms = {usual.type, usual.parameters};
-    bool lacks = tpm_has_refused(Esys_TestParms(t->esys, NO_SESSION, &parms));
-    return tpm_key_type(lacks ? "rsa2048" : "p256");
+    TSS2_RC rc;
+    TPM_SEND(rc, Tss2_Sys_TestParms(t->sys, NULL, &parms, NULL));
+    return tpm_key_type(tpm_has_refused(rc) ? "rsa2048" : "p256");
+}
+
+void tpm_flush(struct tpm *t, TPM2_HANDLE handle)
+{
+    TSS2_RC rc;
+    TPM_SEND(rc, Tss2_Sys_FlushContext(t->sys, handle));
 }
 
 static void flush(struct tpm *t, struct tpm_object *o)
 {
-    if (o->handle != ESYS_TR_NONE && !o->is_persistent && t->esys != NULL)
-        (void)Esys_FlushContext(t->esys, o->handle);
-    o->handle = ESYS_TR_NONE;
+    if (o->handle != NO_HANDLE && !o->is_persistent && t->sys != NULL)
+        tpm_flush(t, o->handle);
+    o->handle = NO_HANDLE;
 }
 
 int tpm_derive(struct tpm *t, TPMT_PUBLIC template, struct tpm_object *o, struct err *err)
 {
-    TPM2B_PUBLIC in = {.publicArea = template}, *out = NULL;
+    TPM2B_PUBLIC in = {.publicArea = template}, out = {0};
     TPM2B_SENSITIVE_CREATE no_auth = {0};
     TPM2B_DATA no_data = {0};
     TPML_PCR_SELECTION no_pcrs = {0};
-    ESYS_TR handle = ESYS_TR_NONE;
+    TPM2_HANDLE handle = NO_HANDLE;
+    TSS2_RC rc;
     flush(t, o);
     o->public = template;
-    TSS2_RC rc = Esys_CreatePrimary(t->esys, ESYS_TR_RH_ENDORSEMENT, EMPTY_PASSWORD, &no_auth, &in,
-                                    &no_data, &no_pcrs, &handle, &out, NULL, NULL, NULL);
+    TPM_SEND(rc, Tss2_Sys_CreatePrimary(t->sys, TPM2_RH_ENDORSEMENT, EMPTY_PASSWORD, &no_auth, &in,
+                                        &no_data, &no_pcrs, &handle, &out, NULL, NULL, NULL, NULL,
+                                        NULL));
     if (tpm_has_refused(rc))
         return err_set(err, ERR_CONFIG,
                        "TPM: making a key: %s: it lacks this type of key, or its endorsement "
                        "hierarchy is disabled or has a password",
                        Tss2_RC_Decode(rc));
     TRY(tpm_check(rc, "making a key", err));
-    *o = (struct tpm_object){handle, false, out->publicArea};
-    Esys_Free(out);
+    *o = (struct tpm_object){handle, false, out.publicArea};
     return 0;
 }
 
@@ -92,11 +119,14 @@ static void disconnect(struct tpm *t)
 {
     flush(t, &t->ek);
     flush(t, &t->ak);
-    if (t->esys != NULL)
-        Esys_Finalize(&t->esys);
+    if (t->sys != NULL) {
+        Tss2_Sys_Finalize(t->sys);
+        wipe(t->sys, Tss2_Sys_GetContextSize(0)); /* it holds the last answer */
+        free(t->sys);
+    }
     if (t->tcti != NULL)
         Tss2_TctiLdr_Finalize(&t->tcti);
-    t->esys = NULL;
+    t->sys = NULL;
     t->tcti = NULL;
 }
 
@@ -156,7 +186,7 @@ static TSS2_RC load_tcti(struct tpm *t)
 
 static int connect_tpm(struct tpm *t, struct err *err)
 {
-    if (t->esys != NULL)
+    if (t->sys != NULL)
         return 0;
     TRY(check_there(t->device, err));
     TSS2_RC rc = load_tcti(t);
@@ -173,13 +203,13 @@ static int connect_tpm(struct tpm *t, struct err *err)
             "TPM: cannot open \"%s\": %s: is it a TPM, and does nobody else use it?", t->device,
             Tss2_RC_Decode(rc));
     }
-    rc = Esys_Initialize(&t->esys, t->tcti, NULL);
-    if (rc != TSS2_RC_SUCCESS) {
-        t->esys = NULL;
+    size_t size = Tss2_Sys_GetContextSize(0);
+    t->sys = calloc(1, size);
+    rc = t->sys != NULL ? Tss2_Sys_Initialize(t->sys, size, t->tcti, NULL)
+                        : TSS2_SYS_RC_LAYER | TSS2_BASE_RC_MEMORY;
+    if (rc != TSS2_RC_SUCCESS)
         disconnect(t);
-        return tpm_check(rc, "opening a context", err);
-    }
-    return 0;
+    return tpm_check(rc, "opening a context", err);
 }
 
 static bool is_ours(const struct tpm *t, const TPMT_PUBLIC *key)
@@ -193,22 +223,16 @@ static bool is_ours(const struct tpm *t, const TPMT_PUBLIC *key)
  * manager shows nobody else's. */
 static void flush_left_behind(struct tpm *t)
 {
-    TPMS_CAPABILITY_DATA *found = NULL;
-    TPMI_YES_NO more;
-    if (Esys_GetCapability(t->esys, NO_SESSION, TPM2_CAP_HANDLES, (UINT32)TPM2_HT_TRANSIENT << 24,
-                           TPM2_MAX_CAP_HANDLES, &more, &found) != TSS2_RC_SUCCESS)
+    TPMS_CAPABILITY_DATA found = {0};
+    if (list(t, TPM2_CAP_HANDLES, (UINT32)TPM2_HT_TRANSIENT << 24, TPM2_MAX_CAP_HANDLES, &found) !=
+        TSS2_RC_SUCCESS)
         return;
-    for (UINT32 i = 0; i < found->data.handles.count; i++) {
-        ESYS_TR key = ESYS_TR_NONE;
-        TPM2B_PUBLIC *public = NULL;
-        if (Esys_TR_FromTPMPublic(t->esys, found->data.handles.handle[i], NO_SESSION, &key) ==
-                TSS2_RC_SUCCESS &&
-            Esys_ReadPublic(t->esys, key, NO_SESSION, &public, NULL, NULL) == TSS2_RC_SUCCESS &&
-            is_ours(t, &public->publicArea))
-            (void)Esys_FlushContext(t->esys, key);
-        Esys_Free(public);
+    for (UINT32 i = 0; i < found.data.handles.count; i++) {
+        TPM2_HANDLE key = found.data.handles.handle[i];
+        TPMT_PUBLIC public;
+        if (tpm_read_public(t, key, &public) == TSS2_RC_SUCCESS && is_ours(t, &public))
+            tpm_flush(t, key);
     }
-    Esys_Free(found);
 }
 
 int tpm_run(struct tpm *t, tpm_operation operation, void *arg, struct err *err)
@@ -269,7 +293,6 @@ int tpm_open(const char *device, const char *key, struct tpm **ret, struct err *
         return err_set(err, ERR_NOMEM, "TPM: no memory");
     memcpy(stpcpy(t->device, kind), device, strlen(device) + 1);
     pthread_mutex_init(&t->lock, NULL);
-    t->ek.handle = t->ak.handle = ESYS_TR_NONE;
     int rc = key != NULL ? choose_key(t, key, err) : 0;
     if (rc == 0)
         rc = tpm_run(t, op_nothing, NULL, err);

@@ -3,20 +3,17 @@
 
 static int find_persistent(struct tpm *t, struct err *err)
 {
-    ESYS_TR handle = ESYS_TR_NONE;
-    TPM2B_PUBLIC *public = NULL;
-    TRY(tpm_find(t, t->ak_place, &handle, err));
-    TRY(tpm_check(Esys_ReadPublic(t->esys, handle, NO_SESSION, &public, NULL, NULL),
-                  "reading the attestation key", err));
-    t->ak = (struct tpm_object){handle, true, public->publicArea};
-    Esys_Free(public);
+    TPMT_PUBLIC public;
+    TRY(tpm_find(t, t->ak_place, err));
+    TRY(tpm_check(tpm_read_public(t, t->ak_place, &public), "reading the attestation key", err));
+    t->ak = (struct tpm_object){t->ak_place, true, public};
     return 0;
 }
 
 int tpm_ak_load(struct tpm *t, struct err *err)
 {
     TPMT_PUBLIC template = {0};
-    if (t->ak.handle != ESYS_TR_NONE)
+    if (t->ak.handle != NO_HANDLE)
         return 0;
     if (t->ak_place >> 24 == TPM2_HT_PERSISTENT)
         return find_persistent(t, err);

@@ -5,15 +5,25 @@
 #include "orchestrator/attest/tpm.h"
 #include "orchestrator/attest/tpm_key.h"
 #include <pthread.h>
-#include <tss2/tss2_esys.h>
 #include <tss2/tss2_mu.h>
+#include <tss2/tss2_sys.h>
 
 #define TPM_DEVICE_MAX 256
-#define NO_SESSION ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE
-#define EMPTY_PASSWORD ESYS_TR_PASSWORD, ESYS_TR_NONE, ESYS_TR_NONE
+#define NO_HANDLE 0u /* that of PCR 0, which no key has */
+
+/* For each handle of a command that needs authorising: the empty password, or a policy session. */
+#define EMPTY_PASSWORD (&(const TSS2L_SYS_AUTH_COMMAND){1, {{.sessionHandle = TPM2_RS_PW}}})
+#define EMPTY_PASSWORDS                                                                            \
+    (&(const TSS2L_SYS_AUTH_COMMAND){                                                              \
+        2, {{.sessionHandle = TPM2_RS_PW}, {.sessionHandle = TPM2_RS_PW}}})
+
+/* rc = command, which is sent again while the TPM asks for that. */
+#define TPM_SEND(rc, command)                                                                      \
+    for (unsigned sent_ = 1; tpm_asks_again((rc) = (command), sent_); sent_++)                     \
+    continue
 
 struct tpm_object {
-    ESYS_TR handle; /* ESYS_TR_NONE: not loaded */
+    TPM2_HANDLE handle; /* NO_HANDLE: not loaded */
     bool is_persistent;
     TPMT_PUBLIC public; /* its template until it is loaded */
 };
@@ -24,7 +34,7 @@ struct tpm {
     const struct tpm_key_type *ak_type; /* NULL: by ak_place, or the default */
     uint32_t ak_place;                  /* a persistent key or an NV index; 0: none */
     TSS2_TCTI_CONTEXT *tcti;
-    ESYS_CONTEXT *esys;
+    TSS2_SYS_CONTEXT *sys;
     struct tpm_object ek, ak;
 };
 
@@ -35,9 +45,11 @@ MUST_CHECK int tpm_run(struct tpm *t, tpm_operation operation, void *arg, struct
 /* ---- within an operation */
 MUST_CHECK int tpm_check(TSS2_RC rc, const char *doing, struct err *err); /* 0 or ERR_IO */
 bool tpm_has_refused(TSS2_RC rc); /* the TPM itself judged a handle, session or parameter */
+bool tpm_asks_again(TSS2_RC rc, unsigned sent);
 MUST_CHECK int tpm_property(struct tpm *t, TPM2_PT which, uint32_t *ret, struct err *err);
-MUST_CHECK int tpm_find(struct tpm *t, uint32_t place, ESYS_TR *ret,
-                        struct err *err); /* ERR_NOT_FOUND */
+MUST_CHECK int tpm_find(struct tpm *t, uint32_t place, struct err *err); /* ERR_NOT_FOUND */
+TSS2_RC tpm_read_public(struct tpm *t, TPM2_HANDLE key, TPMT_PUBLIC *ret);
+void tpm_flush(struct tpm *t, TPM2_HANDLE handle);
 const struct tpm_key_type *tpm_default_type(struct tpm *t);
 /* In place of what o was. ERR_CONFIG: the TPM refuses. */
 MUST_CHECK int tpm_derive(struct tpm *t, TPMT_PUBLIC template, struct tpm_object *o,

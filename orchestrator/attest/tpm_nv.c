@@ -5,37 +5,37 @@
 #define BLOCK_LEAST 512u /* for a TPM that does not say how much it gives at once */
 
 /* The owner first: a wrong password for the index itself may count towards a lockout. */
-static int read_block(struct tpm *t, ESYS_TR index, const TPMS_NV_PUBLIC *nv, UINT16 at, UINT16 len,
-                      struct buf *out, struct err *err)
+static int read_block(struct tpm *t, uint32_t index, const TPMS_NV_PUBLIC *nv, UINT16 at,
+                      UINT16 len, struct buf *out, struct err *err)
 {
-    TPM2B_MAX_NV_BUFFER *block = NULL;
+    TPM2B_MAX_NV_BUFFER block = {0};
     TSS2_RC rc = TPM2_RC_ATTRIBUTES;
     if ((nv->attributes & TPMA_NV_OWNERREAD) != 0)
-        rc = Esys_NV_Read(t->esys, ESYS_TR_RH_OWNER, index, EMPTY_PASSWORD, len, at, &block);
+        TPM_SEND(rc, Tss2_Sys_NV_Read(t->sys, TPM2_RH_OWNER, index, EMPTY_PASSWORD, len, at, &block,
+                                      NULL));
     if (tpm_has_refused(rc) && (nv->attributes & TPMA_NV_AUTHREAD) != 0)
-        rc = Esys_NV_Read(t->esys, index, index, EMPTY_PASSWORD, len, at, &block);
+        TPM_SEND(rc, Tss2_Sys_NV_Read(t->sys, index, index, EMPTY_PASSWORD, len, at, &block, NULL));
     if (tpm_has_refused(rc) || rc == TPM2_RC_NV_LOCKED)
         return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x is locked or has a password: %s",
                        nv->nvIndex, Tss2_RC_Decode(rc));
     TRY(tpm_check(rc, "reading an NV index", err));
-    bool whole = block != NULL && block->size == len;
+    bool whole = block.size == len;
     if (whole)
-        buf_put(out, BYTES(block->buffer, len));
-    Esys_Free(block);
+        buf_put(out, BYTES(block.buffer, len));
     if (!whole || !buf_ok(out))
         return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x is cut off or too long",
                        nv->nvIndex);
     return 0;
 }
 
-static int read_all(struct tpm *t, ESYS_TR index, struct buf *out, struct err *err)
+static int read_all(struct tpm *t, uint32_t index, struct buf *out, struct err *err)
 {
-    TPM2B_NV_PUBLIC *public = NULL;
+    TPM2B_NV_PUBLIC public = {0};
     uint32_t step = 0;
-    TRY(tpm_check(Esys_NV_ReadPublic(t->esys, index, NO_SESSION, &public, NULL),
-                  "looking at an NV index", err));
-    TPMS_NV_PUBLIC nv = public->nvPublic;
-    Esys_Free(public);
+    TSS2_RC rc;
+    TPM_SEND(rc, Tss2_Sys_NV_ReadPublic(t->sys, index, NULL, &public, NULL, NULL));
+    TRY(tpm_check(rc, "looking at an NV index", err));
+    TPMS_NV_PUBLIC nv = public.nvPublic;
     if ((nv.attributes & TPMA_NV_WRITTEN) == 0 || nv.dataSize == 0)
         return err_set(err, ERR_NOT_FOUND, "the TPM's NV index 0x%08x is empty", nv.nvIndex);
     TRY(tpm_property(t, TPM2_PT_NV_BUFFER_MAX, &step, err));
@@ -50,11 +50,9 @@ static int read_all(struct tpm *t, ESYS_TR index, struct buf *out, struct err *e
 
 int tpm_nv_get(struct tpm *t, uint32_t index, struct buf *out, struct err *err)
 {
-    ESYS_TR handle = ESYS_TR_NONE;
     size_t before = out->len;
-    TRY(tpm_find(t, index, &handle, err));
-    int rc = read_all(t, handle, out, err);
-    (void)Esys_TR_Close(t->esys, &handle);
+    TRY(tpm_find(t, index, err));
+    int rc = read_all(t, index, out, err);
     if (rc != 0)
         out->len = before;
     return rc;

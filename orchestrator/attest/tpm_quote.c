@@ -29,22 +29,21 @@ static void select_in(TPML_PCR_SELECTION *all, size_t bank, uint32_t mask)
 static int read_some(struct tpm *t, size_t bank, uint32_t mask, struct buf *out, uint32_t *ret_got,
                      struct err *err)
 {
-    TPML_PCR_SELECTION asked = {0}, *given = NULL;
-    TPML_DIGEST *values = NULL;
+    TPML_PCR_SELECTION asked = {0}, given = {0};
+    TPML_DIGEST values = {0};
     size_t before = out->len;
     uint32_t got = 0;
     select_in(&asked, bank, mask);
-    TSS2_RC rc = Esys_PCR_Read(t->esys, NO_SESSION, &asked, NULL, &given, &values);
+    TSS2_RC rc;
+    TPM_SEND(rc, Tss2_Sys_PCR_Read(t->sys, NULL, &asked, NULL, &given, &values, NULL));
     *ret_got = 0;
     if (tpm_has_refused(rc)) /* it does not know the hash */
         return 0;
     TRY(tpm_check(rc, "reading PCRs", err));
-    for (unsigned i = 0; given->count == 1 && i < 3; i++)
-        got |= (uint32_t)given->pcrSelections[0].pcrSelect[i] << (8 * i);
-    for (UINT32 i = 0; i < values->count; i++)
-        buf_put(out, BYTES(values->digests[i].buffer, values->digests[i].size));
-    Esys_Free(given);
-    Esys_Free(values);
+    for (unsigned i = 0; given.count == 1 && i < 3; i++)
+        got |= (uint32_t)given.pcrSelections[0].pcrSelect[i] << (8 * i);
+    for (UINT32 i = 0; i < values.count; i++)
+        buf_put(out, BYTES(values.digests[i].buffer, values.digests[i].size));
     if ((got & ~mask) != 0 ||
         out->len - before != (size_t)__builtin_popcount(got) * banks[bank].len)
         return err_set(err, ERR_EVIDENCE, "TPM: it gave other PCRs than were asked for");
@@ -92,25 +91,24 @@ static int quote_once(struct tpm *t, const struct quoting *q, bool *ret_same, st
 {
     TPMT_SIG_SCHEME scheme = {.scheme = TPM2_ALG_NULL}; /* the key's own */
     TPML_PCR_SELECTION selection = {0};
-    TPM2B_ATTEST *attest = NULL;
-    TPMT_SIGNATURE *signature = NULL;
+    TPM2B_ATTEST attest = {0};
+    TPMT_SIGNATURE signature = {0};
     uint8_t encoded[sizeof(TPMT_SIGNATURE)];
     size_t len = 0;
     q->out->pcrs.len = q->out->attest.len = q->out->signature.len = 0;
     TRY(read_pcrs(t, q, &selection, err));
-    TRY(tpm_check(Esys_Quote(t->esys, t->ak.handle, EMPTY_PASSWORD, &q->extra, &scheme, &selection,
-                             &attest, &signature),
-                  "quoting", err));
-    int rc = tpm_check(Tss2_MU_TPMT_SIGNATURE_Marshal(signature, encoded, sizeof(encoded), &len),
+    TSS2_RC got;
+    TPM_SEND(got, Tss2_Sys_Quote(t->sys, t->ak.handle, EMPTY_PASSWORD, &q->extra, &scheme,
+                                 &selection, &attest, &signature, NULL));
+    TRY(tpm_check(got, "quoting", err));
+    int rc = tpm_check(Tss2_MU_TPMT_SIGNATURE_Marshal(&signature, encoded, sizeof(encoded), &len),
                        "encoding the signature", err);
-    buf_put(&q->out->attest, BYTES(attest->attestationData, attest->size));
+    buf_put(&q->out->attest, BYTES(attest.attestationData, attest.size));
     buf_put(&q->out->signature, BYTES(encoded, len));
     if (rc == 0 && (!buf_ok(&q->out->attest) || !buf_ok(&q->out->signature)))
         rc = err_set(err, ERR_NOMEM, "TPM: no room for its quote");
     if (rc == 0)
-        rc = compare(q->out, signature, ret_same, err);
-    Esys_Free(attest);
-    Esys_Free(signature);
+        rc = compare(q->out, &signature, ret_same, err);
     return rc;
 }
 
@@ -118,23 +116,21 @@ static int quote_once(struct tpm *t, const struct quoting *q, bool *ret_same, st
 static int sign_time(struct tpm *t, const struct quoting *q, struct err *err)
 {
     TPMT_SIG_SCHEME scheme = {.scheme = TPM2_ALG_NULL};
-    TPM2B_ATTEST *attest = NULL;
-    TPMT_SIGNATURE *signature = NULL;
+    TPM2B_ATTEST attest = {0};
+    TPMT_SIGNATURE signature = {0};
     uint8_t encoded[sizeof(TPMT_SIGNATURE)];
     size_t len = 0;
     q->out->time.len = q->out->time_signature.len = 0;
-    TSS2_RC got =
-        Esys_GetTime(t->esys, ESYS_TR_RH_ENDORSEMENT, t->ak.handle, ESYS_TR_PASSWORD,
-                     ESYS_TR_PASSWORD, ESYS_TR_NONE, &q->extra, &scheme, &attest, &signature);
+    TSS2_RC got;
+    TPM_SEND(got, Tss2_Sys_GetTime(t->sys, TPM2_RH_ENDORSEMENT, t->ak.handle, EMPTY_PASSWORDS,
+                                   &q->extra, &scheme, &attest, &signature, NULL));
     if (tpm_has_refused(got))
         return 0;
     TRY(tpm_check(got, "signing the time", err));
-    int rc = tpm_check(Tss2_MU_TPMT_SIGNATURE_Marshal(signature, encoded, sizeof(encoded), &len),
+    int rc = tpm_check(Tss2_MU_TPMT_SIGNATURE_Marshal(&signature, encoded, sizeof(encoded), &len),
                        "encoding the signature", err);
-    buf_put(&q->out->time, BYTES(attest->attestationData, attest->size));
+    buf_put(&q->out->time, BYTES(attest.attestationData, attest.size));
     buf_put(&q->out->time_signature, BYTES(encoded, len));
-    Esys_Free(attest);
-    Esys_Free(signature);
     return rc;
 }
 

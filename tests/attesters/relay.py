@@ -1,6 +1,8 @@
 # relay: SOCKET MOOD...: for the TCTI `cmd`, a swtpm that behaves as other TPMs do.
 """hardware: it names a chip's vendor. rsa: it has no P-256. once, always: PCR 10 is extended
-before the first quote, before every quote."""
+before the first quote, before every quote. busy: it takes each command only the fourth time. stuck: it
+never takes a quote."""
+import itertools
 import socket
 import sys
 
@@ -8,6 +10,8 @@ CREATE_PRIMARY, QUOTE, GET_CAPABILITY, TEST_PARMS = 0x131, 0x158, 0x17a, 0x18a
 EXTEND = bytes.fromhex("8002 00000041 00000182 0000000a 00000009 40000009 0000 00 0000"
                        "00000001 000b") + bytes(32)
 P256, NO_CURVE = bytes.fromhex("0003 0010"), bytes.fromhex("8001 0000000a 000001e6")
+AGAIN = [bytes.fromhex(f"8001 0000000a 00000{code}") for code in ("922", "908", "90a")]  # retry, yielded, testing
+excuses = itertools.cycle([*AGAIN, None])
 moods = set(sys.argv[2:])
 
 
@@ -25,6 +29,10 @@ def ask(command):
 
 def answer(command):
     code = int.from_bytes(command[6:10], "big")
+    if "busy" in moods and (excuse := next(excuses)):
+        return excuse
+    if code == QUOTE and "stuck" in moods:
+        return AGAIN[0]
     if code == QUOTE and moods & {"once", "always"}:
         moods.discard("once")
         ask(EXTEND)

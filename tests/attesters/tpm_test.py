@@ -41,6 +41,12 @@ class Tpm(Case):
         self.evidence(restless)
         self.evidence(restless, "--pcrs=sha256:10", code=3, says="PCRs changed during each")
 
+    def test_a_tpm_that_asks_for_commands_again(self):
+        [made] = self.evidence(self.tpm | {"device": self.chip.relayed("busy")}, "--pcrs=sha256:7")
+        self.chip.check_quote(made, "sha256:7")
+        self.assertEqual(self.chip.tool("getcap", "handles-transient"), "")
+        self.evidence(self.tpm | {"device": self.chip.relayed("stuck")}, code=1, says="TPM: quoting")
+
     def test_a_persistent_key_with_a_certificate(self):
         own = self.tpm | {"key": "0x81010002"}
         self.evidence(own, code=2, says="nothing at 0x81010002")
