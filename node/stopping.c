@@ -13,6 +13,7 @@ static void close_rest(void *arg)
     uv_close((uv_handle_t *)&s->drain, NULL);
     uv_close((uv_handle_t *)&s->log_tick, NULL);
     uv_close((uv_handle_t *)&s->mesh_tick, NULL);
+    uv_close((uv_handle_t *)&s->way_end, NULL);
     uv_close((uv_handle_t *)&s->turn, NULL);
     uv_close((uv_handle_t *)&s->on_term, NULL);
     uv_close((uv_handle_t *)&s->on_int, NULL);
@@ -40,20 +41,26 @@ static void stop_workers(void *arg)
 static void stop_ask(void *arg)
 {
     struct server *s = arg;
-    s->node.log = NULL; /* it freed itself */
     if (s->ask != NULL)
         ask_stop(s->ask, stop_workers, s);
     else
         stop_workers(s);
 }
 
+static void stop_side(void *arg)
+{
+    struct server *s = arg;
+    s->node.log = NULL; /* it freed itself */
+    side_stop(&s->side, stop_ask, s);
+}
+
 static void stop_log(void *arg)
 {
     struct server *s = arg;
     if (s->node.log != NULL)
-        node_log_stop(s->node.log, stop_ask, s);
+        node_log_stop(s->node.log, stop_side, s);
     else
-        stop_ask(s);
+        stop_side(s);
 }
 
 static void on_mesh_stopped(void *arg)

@@ -35,6 +35,11 @@ static double visit_pace_ms(const struct turns *all)
     return work_ms > token_ms ? work_ms : token_ms;
 }
 
+static bool is_token_slow(const struct turns *all)
+{
+    return all->lanes[LANE_TOKEN].alone_ms >= QUICK_MS;
+}
+
 /* As many as are served at a time; where that is quick one more, so that no server waits for the loop. Nobody tells a
  * node how many operations its token does at a time: it is the time of one alone over the pace. A tenth more, rounded
  * up, lets that grow while nobody queues there. Under a load that never ends the lane is emptied now and then, or a
@@ -44,11 +49,94 @@ unsigned turns_places(const struct turns *all, enum turn_lane lane)
     const struct lane_figures *l = &all->lanes[lane];
     if (lane == LANE_WORK)
         return all->threads + 1;
+    if (lane == LANE_SIDE) /* the other spare worker is the signatures' */
+        return 1;
     if (l->alone_ms == 0)
         return TURNS_TOKEN_PLACES_MAX;
-    double wanted = 1.1 * l->alone_ms / pace_ms(l) + (l->alone_ms < QUICK_MS ? 2 : 1);
+    double wanted = 1.1 * l->alone_ms / pace_ms(l) + (is_token_slow(all) ? 1 : 2);
     unsigned places = wanted < 2 ? 2 : wanted < TURNS_TOKEN_PLACES_MAX ? (unsigned)wanted : TURNS_TOKEN_PLACES_MAX;
     return l->given - l->alone_at < PROBE_EVERY * places ? places : 1;
+}
+
+/* ---- crowds, and the others */
+
+static bool is_crowd(const struct turn_party *p, uint64_t now_ms)
+{
+    return now_ms < p->crowd_until_ms;
+}
+
+bool turns_need_side(const struct turns *all, uint64_t now_ms)
+{
+    return now_ms < all->side_until_ms;
+}
+
+/* Not guests, who cost nothing to make. */
+static bool is_modest(const struct turns *all, const struct turn_party *p, uint64_t now_ms)
+{
+    return p != all->parties && !is_crowd(p, now_ms);
+}
+
+static bool may_go_aside(const struct turns *all, const struct turn_party *p, uint64_t now_ms)
+{
+    const struct lane_figures *side = &all->lanes[LANE_SIDE];
+    return all->has_side && is_modest(all, p, now_ms) && side->served + side->waiting == 0;
+}
+
+/* Beside a slow token's time the processors' does not count. */
+static bool is_preferred(const struct turns *all, const struct turn_party *p, uint64_t now_ms)
+{
+    return now_ms < all->crowd_until_ms && is_modest(all, p, now_ms) && !is_token_slow(all);
+}
+
+/* t's workload has spoken. The time is charged in advance; end_way gives back what was not used. */
+static void give_way(struct turns *all, struct turn *t, uint64_t now_ms)
+{
+    struct right_of_way *w = &all->way;
+    if (!is_preferred(all, t->party, now_ms))
+        return;
+    w->asked_until_ms = now_ms + TURNS_CROWD_MS;
+    w->repaid_ms = w->repaid_ms > now_ms ? w->repaid_ms : now_ms;
+    if (w->repaid_ms > now_ms + TURNS_WAY_DEBT_MS)
+        return;
+    w->repaid_ms += TURNS_WAY_PART * (now_ms + TURNS_WAY_MS - (w->until_ms > now_ms ? w->until_ms : now_ms));
+    w->until_ms = now_ms + TURNS_WAY_MS;
+    w->holders += !t->has_way;
+    t->has_way = true;
+}
+
+static void end_way(struct turns *all, struct turn *t, uint64_t now_ms)
+{
+    struct right_of_way *w = &all->way;
+    if (t->has_way && --w->holders == 0 && w->until_ms > now_ms) {
+        w->repaid_ms -= TURNS_WAY_PART * (w->until_ms - now_ms);
+        w->until_ms = now_ms;
+    }
+    t->has_way = false;
+}
+
+/* Twice as many as keep the token at work while entries are written (Little's law): a slow disk needs large groups. */
+static unsigned depth_max(const struct turns *all)
+{
+    double pace = pace_ms(&all->lanes[LANE_TOKEN]), wanted = pace > 0 ? 2 * all->way.write_ms / pace : 0;
+    wanted += turns_places(all, LANE_TOKEN);
+    return wanted < TURNS_DEPTH_MIN      ? TURNS_DEPTH_MIN
+           : wanted < TURNS_ADMITTED_MAX ? (unsigned)wanted
+                                         : TURNS_ADMITTED_MAX;
+}
+
+static bool must_yield(const struct turns *all, const struct turn_party *p, enum turn_lane lane, uint64_t now_ms)
+{
+    if (lane == LANE_SIDE || !is_crowd(p, now_ms))
+        return false;
+    return now_ms < all->way.until_ms ||
+           (lane == LANE_TOKEN && now_ms < all->way.asked_until_ms && p->served[lane] + p->writing >= depth_max(all));
+}
+
+uint64_t turns_rest_ms(const struct turns *all, uint64_t now_ms)
+{
+    if (!all->way.was_in_force)
+        return 0;
+    return all->way.until_ms > now_ms ? all->way.until_ms - now_ms : 1;
 }
 
 /* ---- states */
@@ -56,6 +144,7 @@ unsigned turns_places(const struct turns *all, enum turn_lane lane)
 static void count(struct turns *all, const struct turn *t, unsigned by)
 {
     struct turn_party *p = t->party;
+    p->writing += t->state == TURN_WRITING ? by : 0;
     if (t->state == TURN_WAITS) {
         p->waiting[t->lane] += by;
         all->lanes[t->lane].waiting += by;
@@ -70,6 +159,12 @@ static void move(struct turns *all, struct turn *t, enum turn_state state, enum 
 {
     if (t->state == TURN_SERVED)
         measure(&all->lanes[t->lane], t, now_ms);
+    if (t->state == TURN_WRITING && is_preferred(all, t->party, now_ms))
+        blend(&all->way.write_ms, (double)(now_ms - t->since_ms) + 0.01, 1.0 / 8);
+    if (t->state == TURN_CHALLENGED && state == TURN_ACTIVE)
+        give_way(all, t, now_ms);
+    if (state == TURN_CONFIRMING)
+        end_way(all, t, now_ms);
     count(all, t, -1u);
     t->state = state;
     t->lane = lane;
@@ -79,7 +174,9 @@ static void move(struct turns *all, struct turn *t, enum turn_state state, enum 
 
 void turns_join(struct turns *all, struct turn *t, enum turn_lane lane, uint64_t now_ms)
 {
-    move(all, t, TURN_WAITS, lane, now_ms);
+    if (lane == LANE_TOKEN && is_token_slow(all) && all->lanes[lane].waiting > 0)
+        all->side_until_ms = now_ms + TURNS_SIDE_MS;
+    move(all, t, TURN_WAITS, lane == LANE_TOKEN && may_go_aside(all, t->party, now_ms) ? LANE_SIDE : lane, now_ms);
 }
 
 void turns_set(struct turns *all, struct turn *t, enum turn_state state, uint64_t now_ms)
@@ -92,6 +189,7 @@ void turns_end(struct turns *all, struct turn *t)
 {
     if (t->state == TURN_NONE)
         return;
+    end_way(all, t, t->since_ms); /* it ends in the step that has set it ACTIVE */
     count(all, t, -1u);
     *(t->previous != NULL ? &t->previous->next : &t->party->first) = t->next;
     *(t->next != NULL ? &t->next->previous : &t->party->last) = t->previous;
@@ -149,12 +247,15 @@ static bool has_room(const struct turns *all, const struct turn_party *own, uint
 bool turns_admit(struct turns *all, struct turn *t, const uint8_t *owner, uint64_t now_ms)
 {
     struct turn_party *p = party_of(all, owner);
+    if (backlog(p, now_ms) >= TURNS_CROWD)
+        all->crowd_until_ms = p->crowd_until_ms = now_ms + TURNS_CROWD_MS;
     if (owner != NULL && !has_room(all, p, now_ms))
         return false;
     *t = (struct turn){.party = p, .previous = p->last};
     *(p->last != NULL ? &p->last->next : &p->first) = t;
     p->last = t;
     move(all, t, TURN_ACTIVE, LANE_WORK, now_ms);
+    give_way(all, t, now_ms);
     return true;
 }
 
@@ -177,12 +278,12 @@ static bool may_have_place(const struct turns *all, const struct turn_party *p, 
     return all->lanes[lane].served < places + (p->served[lane] == 0 && places > 1);
 }
 
-static struct turn_party *next_party(struct turns *all, enum turn_lane lane)
+static struct turn_party *next_party(struct turns *all, enum turn_lane lane, uint64_t now_ms)
 {
     struct turn_party *next = NULL;
     unsigned places = turns_places(all, lane);
     for (struct turn_party *p = all->parties; p < all->parties + TURNS_PARTIES; p++) {
-        if (p->waiting[lane] == 0 || !may_have_place(all, p, lane, places))
+        if (p->waiting[lane] == 0 || !may_have_place(all, p, lane, places) || must_yield(all, p, lane, now_ms))
             continue;
         if (next == NULL || p->served[lane] < next->served[lane] ||
             (p->served[lane] == next->served[lane] && p->had_turn[lane] < next->had_turn[lane]))
@@ -211,8 +312,9 @@ static struct turn *serve(struct turns *all, struct turn_party *p, enum turn_lan
 
 struct turn *turns_next(struct turns *all, uint64_t now_ms)
 {
+    all->way.was_in_force = now_ms < all->way.until_ms;
     for (enum turn_lane lane = 0; lane < LANE_COUNT; lane++) {
-        struct turn_party *p = all->lanes[lane].waiting > 0 ? next_party(all, lane) : NULL;
+        struct turn_party *p = all->lanes[lane].waiting > 0 ? next_party(all, lane, now_ms) : NULL;
         if (p != NULL)
             return serve(all, p, lane, now_ms);
     }

@@ -6,8 +6,14 @@
  * The threads' queue and the token's socket serve in order of arrival, so whoever floods them makes all others wait.
  * Here each is a *lane* with hardly more places than it can serve at a time, and the rest wait by *party*: the owner of
  * the envelope. A place goes to the party that has the fewest, and among those to each in turn. The ledger and the
- * mirrors are no lane: they take all that waits in one group. Rejected: a place that is kept free for other owners,
- * which costs half of a token with two workers.
+ * mirrors are no lane: they take all that waits in one group.
+ *
+ * Being next is not enough: at each of its steps a visit still waits for what a *crowd*, a party with many visits, has
+ * under way. What helps depends on what is full.
+ * - A slow token: the others' shares take lane SIDE, to a worker that no crowd gets (node/side.h).
+ * - The processors: the others have the *right of way*. From their Begin to their entry crowds get no new place, so
+ *   that threads, token and ledger run empty before them. To make that quick, a crowd has only a few visits in
+ *   token and ledger while others are about. Both cost throughput, so both are bounded; a crowd alone pays nothing.
  *
  * A party whose visits would wait longer than TURNS_WAIT_MS hears Busy before any of its signatures is checked. That is
  * well below the silence after which a workload asks a second member, and doubles the work. */
@@ -25,8 +31,15 @@
 #define TURNS_RETRY_MIN_MS 50u   /* of Busy */
 #define TURNS_RETRY_MAX_MS 2000u
 #define TURNS_TOKEN_PLACES_MAX 16u
+#define TURNS_CROWD 4u          /* a party that comes with so many visits under way is a crowd ... */
+#define TURNS_CROWD_MS 1000u    /* ... for so long */
+#define TURNS_SIDE_MS 5000u     /* so long after visits have queued for a slow token, its spare workers are used */
+#define TURNS_WAY_MS 10u        /* crowds yield so long after another's Begin or Attest, at most ... */
+#define TURNS_WAY_PART 5u       /* ... and for one part of the time in so many ... */
+#define TURNS_WAY_DEBT_MS 1000u /* ... taken over about so long */
+#define TURNS_DEPTH_MIN 8u      /* visits in token and ledger together; with fewer, commits are shared too little */
 
-enum turn_lane { LANE_WORK, LANE_TOKEN, LANE_COUNT };
+enum turn_lane { LANE_WORK, LANE_TOKEN, LANE_SIDE, LANE_COUNT };
 
 enum turn_state {
     TURN_NONE,       /* not admitted, or over */
@@ -34,6 +47,8 @@ enum turn_state {
     TURN_WAITS,      /* for a place */
     TURN_SERVED,     /* it has one */
     TURN_CHALLENGED, /* the workload has the word */
+    TURN_WRITING,    /* its entry */
+    TURN_CONFIRMING, /* it waits for other nodes */
 };
 
 struct turn { /* of one visit; zero at first */
@@ -41,6 +56,7 @@ struct turn { /* of one visit; zero at first */
     enum turn_lane lane;
     struct turn_party *party;
     uint64_t since_ms;            /* in this state */
+    bool has_way;                 /* it is one of the holders */
     unsigned company;             /* served in its lane when it began, itself too */
     struct turn *next, *previous; /* of its party, the oldest first */
 };
@@ -48,8 +64,9 @@ struct turn { /* of one visit; zero at first */
 struct turn_party {
     uint8_t owner[ED25519_PUBLIC_LEN];
     struct turn *first, *last; /* NULL: the place is free */
-    unsigned waiting[LANE_COUNT], served[LANE_COUNT];
+    unsigned waiting[LANE_COUNT], served[LANE_COUNT], writing;
     uint64_t had_turn[LANE_COUNT]; /* the lane's `given` then */
+    uint64_t crowd_until_ms;
 };
 
 struct lane_figures {
@@ -58,9 +75,20 @@ struct lane_figures {
     double alone_ms, mean_ms, company; /* moving averages: a turn in an empty lane; any turn; its company */
 };
 
+struct right_of_way {
+    unsigned holders;
+    bool was_in_force;            /* at the last turns_next */
+    uint64_t until_ms, repaid_ms; /* crowds yield until then; by then they have had their parts for it */
+    uint64_t asked_until_ms;      /* another owner was here lately */
+    double write_ms;              /* moving average of the others' TURN_WRITING */
+};
+
 struct turns {        /* zero at first */
     unsigned threads; /* that serve LANE_WORK */
-    uint64_t booked_ms;
+    bool has_side;    /* LANE_SIDE is served */
+    uint64_t booked_ms, side_until_ms;
+    uint64_t crowd_until_ms; /* the latest of any party */
+    struct right_of_way way;
     struct lane_figures lanes[LANE_COUNT];
     struct turn_party parties[TURNS_PARTIES]; /* the first: guests */
 };
@@ -72,11 +100,15 @@ bool turns_admit(struct turns *all, struct turn *t, const uint8_t *owner, uint64
 uint64_t turns_retry_ms(struct turns *all, uint64_t now_ms);
 /* Each of the three gives back the place that t has. Call turns_next afterwards. */
 void turns_join(struct turns *all, struct turn *t, enum turn_lane lane, uint64_t now_ms);
-/* state: ACTIVE or CHALLENGED. Nothing happens to a turn that was not admitted. */
+/* state: not WAITS or SERVED. Nothing happens to a turn that was not admitted. */
 void turns_set(struct turns *all, struct turn *t, enum turn_state state, uint64_t now_ms);
 void turns_end(struct turns *all, struct turn *t);
 /* One that waited and is SERVED now, or ACTIVE: it has waited too long. NULL: there is none. */
 struct turn *turns_next(struct turns *all, uint64_t now_ms);
+/* After so long call turns_next, though nothing has happened. 0: no need. */
+uint64_t turns_rest_ms(const struct turns *all, uint64_t now_ms);
+/* Do visits wait for a token that is slow? */
+bool turns_need_side(const struct turns *all, uint64_t now_ms);
 unsigned turns_places(const struct turns *all, enum turn_lane lane);
 
 #endif

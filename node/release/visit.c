@@ -318,7 +318,7 @@ static int send_challenge(struct visit *v)
 static int ask_release(struct visit *v)
 {
     struct issue_question q;
-    struct token *token = v->node->token;
+    struct token *token = v->turn.lane == LANE_SIDE ? v->visits->aside : v->node->token;
     TRY(issue_question(v, &q));
     int rc = token->ask(token, &q.message, TOKEN_DEADLINE_MS, on_token, v);
     return rc == 0 || rc == ERR_BUSY ? rc : err_set(&v->err, rc, "the token cannot be asked: %s", token->health(token));
@@ -331,6 +331,7 @@ static int write_entry(struct visit *v, enum visit_state state)
     v->state = state;
     TRY(state == WRITING ? issue_grant(v) : issue_reissue(v));
     v->append.done = on_written;
+    turns_set(&v->visits->turns, &v->turn, TURN_WRITING, monotonic_ms(v->node));
     v->append.is_patient = judge_asks_mirrors(v);
     int rc = node_log_append(v->node->log, &v->append);
     if (rc == 0 || rc == ERR_BUSY)
@@ -345,6 +346,7 @@ static int write_entry(struct visit *v, enum visit_state state)
 static int await_mirrors(struct visit *v)
 {
     v->state = CONFIRMING;
+    turns_set(&v->visits->turns, &v->turn, TURN_CONFIRMING, monotonic_ms(v->node));
     v->wait = (struct mesh_wait){.done = on_confirmed, .arg = v};
     mesh_confirm(v->visits->mesh, &v->wait, v->grant.entry_index);
     return 0;
@@ -462,13 +464,18 @@ static void take_turn(struct visit *v)
         refuse(v, rc);
 }
 
+void visits_go_on(struct visits *all)
+{
+    for (struct turn *t; (t = turns_next(&all->turns, monotonic_ms(all->node))) != NULL;)
+        take_turn((struct visit *)((char *)t - offsetof(struct visit, turn)));
+}
+
 /* On an idle node v's own turn comes here, at once. */
 static void visit_step(struct visit *v)
 {
     struct visits *all = v->visits;
     step(v);
-    for (struct turn *t; (t = turns_next(&all->turns, monotonic_ms(all->node))) != NULL;)
-        take_turn((struct visit *)((char *)t - offsetof(struct visit, turn)));
+    visits_go_on(all);
 }
 
 /* ---- for the connection */

@@ -55,5 +55,6 @@ void visit_judge(struct visit *v); /* may finish, and free, v before it returns 
 bool visit_is_challenged(const struct visit *v);
 void visit_attest(struct visit *v, struct message *attest); /* only when challenged; takes over `attest` */
 void visit_detach(struct visit *v);                         /* the connection is gone */
+void visits_go_on(struct visits *all);                      /* those whose turn it is; when turns_rest_ms is over */
 
 #endif

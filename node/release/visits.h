@@ -20,6 +20,7 @@ struct visits {
     struct visit *first;  /* all that are under way, linked by visit.c: twins are found here */
     struct chains chains; /* that were parsed lately */
     struct turns turns;
+    struct token *aside; /* serves LANE_SIDE (node/side.h) */
     struct tally tally;
     size_t unsaid_denials; /* that got no line in the log, this minute */
 };

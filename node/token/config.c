@@ -15,7 +15,7 @@
 struct raw { /* as libcyaml fills it: every value a bounded string or NULL */
     char *enfilade, *network, *node, *module, *softhsm_conf, *pin_file, *identity, *token, *log_token, *profile,
         *socket;
-    char *uid, *workers, *requests;
+    char *uid, *workers, *spare_workers, *requests;
     char *module_parameters, *log_module, *log_pin_file, *tag_profile, *ecdh_point, *ecdh_mechanism, *eddsa_mechanism,
         *wrap_mechanism, *timeout_s, *wait_s;
     char **accept, **log_accept;
@@ -41,6 +41,7 @@ static const cyaml_schema_field_t fields[] = {
     FIELD(socket, 0),
     FIELD(uid, CYAML_FLAG_OPTIONAL),
     FIELD(workers, CYAML_FLAG_OPTIONAL),
+    FIELD(spare_workers, CYAML_FLAG_OPTIONAL),
     FIELD(requests, CYAML_FLAG_OPTIONAL),
     FIELD(module_parameters, CYAML_FLAG_OPTIONAL),
     FIELD(log_module, CYAML_FLAG_OPTIONAL),
@@ -183,15 +184,18 @@ static int take(const char *path, const struct raw *raw, struct tokend_config *c
     TRY(take_tokens(raw, c, err));
     TRY(take_dialect(raw, &c->dialect, err));
     TRY(take_times(raw, c, err));
-    uint64_t uid = (uint64_t)geteuid(), workers = 2, requests = TOKEND_REQUESTS;
+    uint64_t uid = (uint64_t)geteuid(), workers = 2, spare_workers = TOKEND_SPARE_WORKERS, requests = TOKEND_REQUESTS;
     if (raw->uid != NULL)
         TRY(text_u64(raw->uid, "uid", 0, UINT32_MAX - 1, &uid, err));
     if (raw->workers != NULL)
         TRY(text_u64(raw->workers, "workers", 1, TOKEND_WORKERS_MAX, &workers, err));
+    if (raw->spare_workers != NULL)
+        TRY(text_u64(raw->spare_workers, "spare_workers", 0, TOKEND_WORKERS_MAX, &spare_workers, err));
     if (raw->requests != NULL)
         TRY(text_u64(raw->requests, "requests", 1, TOKEND_REQUESTS_MAX, &requests, err));
     c->uid = (uid_t)uid;
     c->workers = (unsigned)workers;
+    c->spare_workers = (unsigned)spare_workers;
     c->requests = (unsigned)requests;
     return 0;
 }

@@ -9,7 +9,8 @@
 #include <sys/types.h>
 
 #define TOKEND_WORKERS_MAX 16
-#define TOKEND_REQUESTS 4000 /* SoftHSM leaks about 2 KB of each release */
+#define TOKEND_SPARE_WORKERS 2 /* one for a share, one for signatures (node/side.h) */
+#define TOKEND_REQUESTS 4000   /* SoftHSM leaks about 2 KB of each release */
 #define TOKEND_REQUESTS_MAX 1000000
 #define TOKEND_LABEL_MAX 32 /* CK_TOKEN_INFO.label */
 #define TOKEND_PATH_MAX 512
@@ -41,7 +42,7 @@ struct tokend_config {
     char socket[TOKEND_PATH_MAX]; /* its folder should be a tmpfs (softhsm.h); at most 100 bytes: leaf requests come to
                                      this name + ".leaf" */
     uid_t uid;                    /* the node's */
-    unsigned workers;
+    unsigned workers, spare_workers;
     unsigned requests; /* that a worker answers before it leaves and another comes */
 };
 

@@ -26,7 +26,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define CHILDREN_MAX (MASTER_CONNECTIONS_MAX * TOKEND_WORKERS_MAX + MASTER_LEAVES_MAX)
+#define SIDE MASTER_CONNECTIONS_MAX /* the index of the side door's one connection */
+#define CONNECTIONS (SIDE + 1)
+#define CHILDREN_MAX (CONNECTIONS * TOKEND_WORKERS_MAX + MASTER_LEAVES_MAX)
 #define BACKOFF_MIN_MS 100
 #define BACKOFF_MAX_MS 5000
 #define STOP_MS 2000
@@ -49,10 +51,10 @@ struct connection {
 
 struct master {
     const struct tokend_config *config;
-    int signals, ready[2]; /* signalfd; children write their pid when they serve */
-    int door, leaf_door;
-    char leaf_path[TOKEND_PATH_MAX + 8];
-    struct connection connection[MASTER_CONNECTIONS_MAX];
+    int signals, ready[2];          /* signalfd; children write their pid when they serve */
+    int door, leaf_door, side_door; /* the last -1: there are no spare workers */
+    char leaf_path[TOKEND_PATH_MAX + 8], side_path[TOKEND_PATH_MAX + 8];
+    struct connection connection[CONNECTIONS];
     struct child child[CHILDREN_MAX];
     bool stop;
 };
@@ -137,7 +139,7 @@ static void hang_up(struct master *m, int i)
 {
     (void)close(m->connection[i].fd); /* the workers read the end of it by themselves */
     m->connection[i] = (struct connection){.fd = -1};
-    log_info("the node closed its connection");
+    log_info("%s", i == SIDE ? "the spare workers leave" : "the node closed its connection");
 }
 
 static void on_worker_gone(struct master *m, const struct child *child, int status)
@@ -198,25 +200,30 @@ static void on_signal(struct master *m)
     reap(m); /* signals of one kind melt together: look at all children each time */
 }
 
+static bool is_free(const struct master *m, int i)
+{
+    return m->connection[i].fd < 0 && count_children(m, i) == 0;
+}
+
 static int free_connection(const struct master *m)
 {
     for (int i = 0; i < MASTER_CONNECTIONS_MAX; i++)
-        if (m->connection[i].fd < 0 && count_children(m, i) == 0)
+        if (is_free(m, i))
             return i;
     return -1;
 }
 
-static void on_door(struct master *m)
+static void on_door(struct master *m, int door, int i, unsigned workers)
 {
     struct err err = {0};
-    int fd, i = free_connection(m), rc = door_accept(m->door, m->config->uid, &fd, &err);
+    int fd, rc = door_accept(door, m->config->uid, &fd, &err);
     if (rc != 0) {
         if (rc != ERR_BUSY)
             log_warn("%s", err.text);
         return;
     }
-    m->connection[i] = (struct connection){.fd = fd, .missing = m->config->workers};
-    log_info("the node connected");
+    m->connection[i] = (struct connection){.fd = fd, .missing = workers};
+    log_info("%s", i == SIDE ? "the node asks for the spare workers" : "the node connected");
 }
 
 static void on_leaf_door(struct master *m)
@@ -234,7 +241,7 @@ static void on_leaf_door(struct master *m)
 static int next_timeout(const struct master *m)
 {
     uint64_t now = now_ms(), wait = UINT64_MAX;
-    for (int i = 0; i < MASTER_CONNECTIONS_MAX; i++) {
+    for (int i = 0; i < CONNECTIONS; i++) {
         const struct connection *c = &m->connection[i];
         if (c->fd >= 0 && c->missing > 0) {
             uint64_t left = c->not_before_ms > now ? c->not_before_ms - now : 0;
@@ -244,16 +251,25 @@ static int next_timeout(const struct master *m)
     return wait == UINT64_MAX ? -1 : (int)wait;
 }
 
-enum { AT_SIGNALS, AT_READY, AT_DOOR, AT_LEAF_DOOR, AT_CONNECTION, AT_COUNT = AT_CONNECTION + MASTER_CONNECTIONS_MAX };
+enum {
+    AT_SIGNALS,
+    AT_READY,
+    AT_DOOR,
+    AT_SIDE_DOOR,
+    AT_LEAF_DOOR,
+    AT_CONNECTION,
+    AT_COUNT = AT_CONNECTION + CONNECTIONS
+};
 
 static void fill(const struct master *m, struct pollfd at[AT_COUNT])
 {
     at[AT_SIGNALS] = (struct pollfd){m->signals, POLLIN, 0};
     at[AT_READY] = (struct pollfd){m->ready[0], POLLIN, 0};
     at[AT_DOOR] = (struct pollfd){free_connection(m) >= 0 ? m->door : -1, POLLIN, 0};
+    at[AT_SIDE_DOOR] = (struct pollfd){is_free(m, SIDE) ? m->side_door : -1, POLLIN, 0};
     at[AT_LEAF_DOOR] =
         (struct pollfd){count_children(m, LEAF_CHILD) < MASTER_LEAVES_MAX ? m->leaf_door : -1, POLLIN, 0};
-    for (int i = 0; i < MASTER_CONNECTIONS_MAX; i++)
+    for (int i = 0; i < CONNECTIONS; i++)
         at[AT_CONNECTION + i] =
             (struct pollfd){m->connection[i].fd, (short)(POLLRDHUP | (m->connection[i].owes_died ? POLLOUT : 0)), 0};
 }
@@ -266,7 +282,7 @@ static void turn(struct master *m)
         return; /* EINTR at most: all signals that matter come through the descriptor */
     if (at[AT_READY].revents != 0)
         on_ready(m);
-    for (int i = 0; i < MASTER_CONNECTIONS_MAX; i++) {
+    for (int i = 0; i < CONNECTIONS; i++) {
         if ((at[AT_CONNECTION + i].revents & (POLLHUP | POLLRDHUP | POLLERR)) != 0)
             hang_up(m, i);
         else if ((at[AT_CONNECTION + i].revents & POLLOUT) != 0)
@@ -275,10 +291,12 @@ static void turn(struct master *m)
     if (at[AT_SIGNALS].revents != 0)
         on_signal(m);
     if (at[AT_DOOR].revents != 0)
-        on_door(m);
+        on_door(m, m->door, free_connection(m), m->config->workers);
+    if (at[AT_SIDE_DOOR].revents != 0)
+        on_door(m, m->side_door, SIDE, m->config->spare_workers);
     if (at[AT_LEAF_DOOR].revents != 0)
         on_leaf_door(m);
-    for (int i = 0; i < MASTER_CONNECTIONS_MAX; i++)
+    for (int i = 0; i < CONNECTIONS; i++)
         spawn_missing(m, i);
 }
 
@@ -350,12 +368,16 @@ static int open_signals(struct master *m)
 
 static int start(struct master *m, struct err *err)
 {
-    for (int i = 0; i < MASTER_CONNECTIONS_MAX; i++)
+    for (int i = 0; i < CONNECTIONS; i++)
         m->connection[i].fd = -1;
+    m->side_door = -1;
     (void)snprintf(m->leaf_path, sizeof(m->leaf_path), "%s.leaf", m->config->socket);
+    (void)snprintf(m->side_path, sizeof(m->side_path), "%s.side", m->config->socket);
     if (open_signals(m) != 0)
         return err_set(err, ERR_INTERNAL, "signals: %s", strerror(errno));
     TRY(door_open(m->leaf_path, m->config->uid, &m->leaf_door, err));
+    if (m->config->spare_workers > 0)
+        TRY(door_open(m->side_path, m->config->uid, &m->side_door, err));
     return door_open(m->config->socket, m->config->uid, &m->door, err);
 }
 
@@ -363,6 +385,7 @@ static void stop(struct master *m)
 {
     (void)unlink(m->config->socket);
     (void)unlink(m->leaf_path);
+    (void)unlink(m->side_path);
     for (size_t i = 0; i < CHILDREN_MAX; i++)
         if (m->child[i].pid != 0)
             (void)kill(m->child[i].pid, SIGTERM);

@@ -12,6 +12,7 @@ import load
 import world
 
 WALKS, CROWD = 24, 36
+GATES = rack.STAGES[0]
 FIRST = {"n1", "n3", "n4", "n6"}
 
 
@@ -75,10 +76,12 @@ class Crowds(unittest.TestCase):
     def setUpClass(cls):
         cls.w = rack.Rack("crowd", owners=["plain", "other"], mirrors=False)
         cls.addClassCleanup(cls.w.close)
-        cls.w.slow_down(300, "n1", "n2")
+        cls.w.slow_down(300, *GATES)
         load.raise_limits(cls.w, connections_per_address=2, begins_per_minute=60)
         (cls.w.net / "client/documents/status.note").unlink()  # nobody gets far without a server's
         cls.w.localnet("start")
+        cls.gates_workers = [pid for node in GATES for pid in cls.w.token_pids(node)[1:]]
+        assert len(cls.gates_workers) == 4, "spare workers without a flood"
 
     def all_open(self, operation, configs, within_s):
         """-> (what each counter of the nodes has grown by, the results)"""
@@ -104,6 +107,17 @@ class Crowds(unittest.TestCase):
     def test_more_than_one_address_may(self):
         grown, _ = self.all_open("plain", rack.hosts(self.w, CROWD // 2, "plain", addresses=1), 0.1)
         self.assertGreater(grown["refused"], 0)
+
+    def test_the_other_owner_needs_no_worker_that_the_flood_has(self):
+        other = rack.hosts(self.w, CROWD + 1, "other")[-1]
+        with rack.Walkers(self.w, "cold", "plain", rack.hosts(self.w, CROWD // 2, "plain"), 300) as flood:
+            before = self.w.counted("busy")
+            flood.go()
+            world.until(lambda: all("spare workers serve" in self.w.log(node) for node in GATES), 20, "the side doors are open")
+            self.w.freeze(self.gates_workers)
+            self.addCleanup(self.w.thaw, self.gates_workers)
+            world.until(lambda: set(self.w.counted("busy") - before) >= set(GATES), 20, "both gates are crowded")
+            self.assertEqual(self.w.enfilade("open", "other", config=other.stem).out, "the secret of other")
 
     def test_a_server_that_is_asked_too_often_says_when_to_come_again(self):
         line = world.Line(self.w, "c1")

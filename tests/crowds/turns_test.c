@@ -13,17 +13,22 @@
 
 struct workload {
     struct turn turn;
-    uint64_t next_ms, began_ms, done_ms; /* done_ms 0: not in the token */
+    uint64_t next_ms, began_ms, done_ms, written_ms; /* the last two 0: not in the token, the ledger */
 };
 
 static struct turns turns;
 static struct workload all[FLOOD + 1];
 static struct {
     unsigned workers, share_ms;
-    uint64_t free_ms[TURNS_TOKEN_PLACES_MAX];
+    uint64_t free_ms[TURNS_TOKEN_PLACES_MAX], spare_free_ms;
 } token;
 static struct {
-    unsigned done, busy, stale;
+    unsigned commit_ms, pause_ms; /* of the disk; of the other owner */
+    bool is_silent;               /* the other owner leaves each Challenge unanswered, and begins anew */
+} rest;
+static struct {
+    unsigned done, busy, stale, aside;
+    unsigned overtaking, deepest; /* places given while the other owner was there; most in token and ledger at a time */
     uint64_t longest_ms;
 } seen[2]; /* flood, other */
 static uint64_t now;
@@ -43,6 +48,8 @@ static void begin(unsigned workers, unsigned share_ms)
     memset(&token, 0, sizeof(token));
     token.workers = workers;
     token.share_ms = share_ms;
+    memset(&rest, 0, sizeof(rest));
+    rest.pause_ms = OTHER_PAUSE_MS;
     now = 1;
 }
 
@@ -52,29 +59,53 @@ static void hand_to_token(struct workload *w)
     uint64_t *first = token.free_ms;
     for (unsigned i = 1; i < token.workers; i++)
         first = token.free_ms[i] < *first ? &token.free_ms[i] : first;
+    first = w->turn.lane == LANE_SIDE ? &token.spare_free_ms : first;
     uint64_t ms = token.share_ms - token.share_ms / 4 + (uint64_t)nrand48(chance) % (token.share_ms / 4 * 2 + 1);
     w->done_ms = *first = (*first > now ? *first : now) + ms;
 }
 
+/* Commits follow each other; an entry is in the first that begins after it has come. */
+static void hand_to_ledger(struct workload *w)
+{
+    turns_set(&turns, &w->turn, TURN_WRITING, now);
+    w->written_ms = rest.commit_ms > 0 ? (now / rest.commit_ms + 2) * rest.commit_ms : now;
+}
+
 static void step(struct workload *w, bool is_other)
 {
-    if (w->done_ms == now) {
+    if (w->done_ms == now)
+        hand_to_ledger(w);
+    if (w->written_ms == now) {
         uint64_t ms = now - w->began_ms;
         seen[is_other].done++;
         seen[is_other].longest_ms = ms > seen[is_other].longest_ms ? ms : seen[is_other].longest_ms;
         turns_set(&turns, &w->turn, TURN_ACTIVE, now);
         turns_end(&turns, &w->turn);
-        *w = (struct workload){.next_ms = now + (is_other ? OTHER_PAUSE_MS : 0)};
+        *w = (struct workload){.next_ms = now + (is_other ? rest.pause_ms : 0)};
     }
     if (w->turn.state != TURN_NONE || now < w->next_ms)
         return;
     w->began_ms = now;
-    if (turns_admit(&turns, &w->turn, owner(is_other), now)) {
-        turns_join(&turns, &w->turn, LANE_TOKEN, now);
-    } else {
+    if (!turns_admit(&turns, &w->turn, owner(is_other), now)) {
         seen[is_other].busy++;
         w->next_ms = now + turns_retry_ms(&turns, now);
+    } else if (is_other && rest.is_silent) {
+        turns_set(&turns, &w->turn, TURN_CHALLENGED, now);
+        w->written_ms = now + rest.pause_ms;
+    } else {
+        turns_join(&turns, &w->turn, LANE_TOKEN, now);
     }
+}
+
+static void serve(struct workload *w)
+{
+    const struct turn_party *p = w->turn.party;
+    bool is_other = w == &all[FLOOD];
+    unsigned depth = p->served[LANE_TOKEN] + p->writing;
+    seen[is_other].aside += w->turn.lane == LANE_SIDE;
+    seen[is_other].overtaking += all[FLOOD].turn.state != TURN_NONE;
+    seen[is_other].deepest = depth > seen[is_other].deepest ? depth : seen[is_other].deepest;
+    hand_to_token(w);
 }
 
 /* -> the part of the token's time that was used, in percent */
@@ -86,7 +117,7 @@ static unsigned run(unsigned ms)
             step(&all[i], i == FLOOD);
         for (struct turn *t; (t = turns_next(&turns, now)) != NULL;) {
             if (t->state == TURN_SERVED) {
-                hand_to_token((struct workload *)t);
+                serve((struct workload *)t);
             } else {
                 seen[0].stale++;
                 turns_end(&turns, t);
@@ -109,6 +140,85 @@ static void a_flood_fills_the_token_and_takes_nobodys_turn(void **state)
         assert_in_range(seen[0].longest_ms, 0, 2 * TURNS_WAIT_MS); /* no workload would ask a second member */
         assert_in_range(seen[1].longest_ms, 1, 4 * token.share_ms);
     }
+}
+
+static void a_spare_worker_of_a_slow_token_is_the_other_owners_alone(void **state)
+{
+    (void)state;
+    begin(2, 40);
+    (void)run(2000);
+    assert_true(turns_need_side(&turns, now));
+    turns.has_side = true;
+    (void)run(1000);
+    assert_in_range(run(10000), 100, 110);
+    assert_int_equal(seen[0].aside, 0);
+    assert_in_range(seen[1].longest_ms, 30, 50); /* its own share */
+    assert_false(turns_need_side(&turns, now + TURNS_SIDE_MS));
+    begin(1, 1);
+    (void)run(2000);
+    assert_false(turns_need_side(&turns, now));
+}
+
+static void a_crowd_yields_to_another_owner_where_the_token_is_quick(void **state)
+{
+    (void)state;
+    begin(1, 1);
+    rest.commit_ms = 2;
+    rest.pause_ms = 100;
+    (void)run(2000);
+    assert_in_range(run(10000), 90, 101);
+    assert_in_range(seen[1].done, 90, 100);
+    assert_int_equal(seen[0].overtaking, 0);
+}
+
+/* The disk becomes slow so suddenly that no visit has been seen to take long. */
+static void a_crowd_leaves_little_in_the_ledger_unless_it_is_alone_or_the_disk_slow(void **state)
+{
+    (void)state;
+    begin(1, 1);
+    (void)run(2000);
+    rest.commit_ms = 30;
+    (void)run(30);
+    assert_int_equal(seen[0].deepest, TURNS_DEPTH_MIN);
+    (void)run(10000);
+    assert_in_range(run(10000), 90, 101);
+
+    begin(1, 1);
+    (void)run(2000);
+    rest.pause_ms = 60000;
+    (void)run(2000);
+    rest.commit_ms = 30;
+    assert_in_range(run(1000), 90, 101);
+}
+
+static void who_asks_for_the_way_all_the_time_gets_a_part_of_it(void **state)
+{
+    (void)state;
+    begin(1, 1);
+    rest.is_silent = true;
+    rest.pause_ms = 5;
+    (void)run(2000);
+    (void)run(10000);
+    assert_in_range(seen[0].done, 10000 - 10000 / TURNS_WAY_PART - 200, 10000);
+}
+
+static void a_silent_owner_holds_the_crowd_only_until_the_time_that_is_named(void **state)
+{
+    (void)state;
+    begin(1, 1);
+    rest.is_silent = true;
+    rest.pause_ms = 1000;
+    (void)run(1500);
+    assert_int_equal(turns_rest_ms(&turns, now), 0);
+    while (all[FLOOD].turn.state == TURN_NONE)
+        (void)run(1);
+    assert_int_equal(turns_rest_ms(&turns, now), TURNS_WAY_MS - 1);
+    (void)run(TURNS_WAY_MS - 1);
+    assert_int_equal(seen[0].overtaking, 0);
+    assert_int_equal(turns_rest_ms(&turns, now), 1); /* it is over, and nobody has looked yet */
+    (void)run(1);
+    assert_true(seen[0].overtaking > 0);
+    assert_int_equal(turns_rest_ms(&turns, now), 0);
 }
 
 static void a_token_that_becomes_slower_is_not_taken_for_a_narrower_one(void **state)
@@ -173,6 +283,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_flood_fills_the_token_and_takes_nobodys_turn),
+        cmocka_unit_test(a_spare_worker_of_a_slow_token_is_the_other_owners_alone),
+        cmocka_unit_test(a_crowd_yields_to_another_owner_where_the_token_is_quick),
+        cmocka_unit_test(a_crowd_leaves_little_in_the_ledger_unless_it_is_alone_or_the_disk_slow),
+        cmocka_unit_test(who_asks_for_the_way_all_the_time_gets_a_part_of_it),
+        cmocka_unit_test(a_silent_owner_holds_the_crowd_only_until_the_time_that_is_named),
         cmocka_unit_test(a_token_that_becomes_slower_is_not_taken_for_a_narrower_one),
         cmocka_unit_test(busy_names_ever_later_times),
         cmocka_unit_test(who_is_silent_after_a_challenge_takes_no_share),

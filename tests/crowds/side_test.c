@@ -1,0 +1,127 @@
+/* side_test: node/side before a real tokend: when spare workers exist, and what reaches them. */
+#include "node/side.h"
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include <cmocka.h>
+
+#include "tests/lib/token_case.h"
+
+#define PATIENCE_MS 60000u
+#define UNTIL(condition)                                                                                               \
+    for (uint64_t end_ms = uv_now(&loop) + PATIENCE_MS; !(condition); (void)usleep(2000)) {                            \
+        (void)uv_run(&loop, UV_RUN_NOWAIT);                                                                            \
+        assert_true(uv_now(&loop) < end_ms);                                                                           \
+    }
+
+static uv_loop_t loop;
+static struct ask *main_door;
+static struct side side;
+static uint64_t now_ms = 1;
+static unsigned answered;
+
+static size_t workers(void)
+{
+    pid_t all[8];
+    return token_world_workers(&world, all, 8);
+}
+
+static void on_done(void *arg, const struct message *reply, const struct err *err)
+{
+    (void)arg;
+    answered += reply != NULL || err->code != ERR_CLOSED; /* a refusal is a worker's answer, too */
+}
+
+/* -> has it gone to the ordinary workers? */
+static bool takes_main_door(struct token *t, struct message m)
+{
+    size_t before = ask_figures(main_door).queue;
+    assert_int_equal(t->ask(t, &m, 2 * PATIENCE_MS, on_done, NULL), 0);
+    return ask_figures(main_door).queue > before;
+}
+
+static struct message sign(void)
+{
+    static const uint8_t root[HASH_LEN];
+    return (struct message){.type = MESSAGE_TOKEN_SIGN, .token_sign = {.size = 1, .root = BYTES_OF(root)}};
+}
+
+static int connect_node(void **state)
+{
+    (void)state;
+    struct err err = {.code = 0};
+    answered = 0;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    UNTIL(workers() == 0)
+    assert_int_equal(ask_start(&loop, world.socket, geteuid(), &main_door, &err), 0);
+    side_init(&side, &loop, main_door, world.socket, geteuid());
+    UNTIL(workers() == 2)
+    return 0;
+}
+
+static int disconnect_node(void **state)
+{
+    (void)state;
+    side_stop(&side, NULL, NULL);
+    ask_stop(main_door, NULL, NULL);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    return uv_loop_close(&loop);
+}
+
+static void spare_workers_come_with_a_flood_and_serve_all_but_it(void **state)
+{
+    (void)state;
+    struct world_request share;
+    token_world_request(&world, &share);
+    assert_false(side_tick(&side, false, now_ms));
+    assert_null(side.ask);
+    assert_false(side_tick(&side, true, now_ms));
+    assert_true(takes_main_door(&side.token, sign())); /* nothing waits for a login */
+    UNTIL(side_tick(&side, true, now_ms) && answered == 1)
+    assert_int_equal(workers(), 4);
+
+    assert_false(takes_main_door(&side.token, sign()));
+    assert_false(takes_main_door(&side.token, (struct message){.type = MESSAGE_TOKEN_COSIGN}));
+    assert_false(takes_main_door(&side.aside, share.m));
+    assert_true(takes_main_door(&side.token, share.m));
+    assert_false(side_tick(&side, false, now_ms += SIDE_LINGER_MS)); /* what is under way is not cut off */
+    assert_true(takes_main_door(&side.aside, share.m));
+    UNTIL(answered == 6)
+    assert_int_equal(workers(), 4);
+    assert_false(side_tick(&side, false, now_ms));
+    UNTIL(workers() == 2)
+}
+
+static void without_spare_workers_all_takes_the_main_door(void **state)
+{
+    assert_int_equal(disconnect_node(state), 0);
+    token_world_stop(&world);
+    FILE *config = fopen(world.config, "a");
+    assert_non_null(config);
+    assert_true(fputs("spare_workers: 0\n", config) >= 0 && fclose(config) == 0);
+    token_world_start(&world);
+    assert_int_equal(connect_node(state), 0);
+
+    assert_false(side_tick(&side, true, now_ms));
+    assert_false(side_tick(&side, true, now_ms));
+    assert_false(side_tick(&side, true, now_ms + SIDE_RETRY_MS - 1));
+    assert_null(side.ask);
+    assert_true(takes_main_door(&side.aside, sign()));
+    UNTIL(answered == 1)
+    assert_int_equal(workers(), 2);
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(spare_workers_come_with_a_flood_and_serve_all_but_it, connect_node,
+                                        disconnect_node),
+        cmocka_unit_test_setup_teardown(without_spare_workers_all_takes_the_main_door, connect_node, disconnect_node),
+    };
+    int rc = case_begin(argc, argv);
+    return rc != 0 ? rc : cmocka_run_group_tests(tests, case_start, case_end);
+}
