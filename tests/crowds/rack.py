@@ -3,6 +3,7 @@
 example network as users have it (equal members take turns), with secrets of several owners and hosts that have TPMs of their own."""
 import collections
 import concurrent.futures
+import fcntl
 import os
 import pathlib
 import re
@@ -59,13 +60,14 @@ def failures(results):
 
 
 class Walkers:
-    """with Walkers(…) as these: these.go(); …; these.opens(). walkers.c says what the arguments mean. nice: they stand for other
+    """with Walkers(…) as these: these.go(); …; these.opens(), as often as needed. walkers.c says what the arguments mean. nice: they stand for other
     machines, and take only the processor time that the nodes leave."""
 
     def __init__(self, w, kind, operation, configs, seconds, per_second=0.0, most=10**9, nice=False):
         words = [BUILT / "walkers", kind, operation, seconds, per_second, most, *configs]
         self.process = subprocess.Popen(["nice", "-n", "19" if nice else "0", *map(str, words)], env=w.env, stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, bufsize=0)
+        fcntl.fcntl(self.process.stdout, fcntl.F_SETPIPE_SZ, 1 << 20)  # nobody reads while they walk
 
     def __enter__(self):
         try:
@@ -84,23 +86,27 @@ class Walkers:
         return self
 
     def opens(self):
-        rows = [line.split() for line in self.process.stdout.read().decode().splitlines()]
-        assert self.process.wait() == 0
+        text = b""
+        while not text.endswith(b"ready\n"):
+            more = self.process.stdout.read(1 << 16)
+            assert more, "the walkers have ended"
+            text += more
+        rows = [line.split() for line in text.decode().splitlines()[:-1]]
         return [Open(float(began), float(ended), result) for began, ended, result in rows]
 
 
 class Rack(world.World):
     """Not started. Beside unlock-db it has a secret for each of `owners`, named like its owner, that asks for no TPM."""
 
-    def __init__(self, name, owners=(), mirrors=True):
-        self.tpms = []
+    def __init__(self, name, owners=(), mirrors=True, members=load.MEMBERS):
+        self.tpms, self.processors = [], os.sched_getaffinity(0)
         super().__init__(name, start=False, mirrors=mirrors)
         try:
             for owner in owners:
                 key = self.net / f"keys/owner-{owner}.pem"
                 assert world.execute(["openssl", "genpkey", "-algorithm", "ed25519", "-out", key]).code == 0
                 key.chmod(0o600)
-                load.add_operation(self, ["device: enrolled"], owner, owner_name=owner)
+                load.add_operation(self, ["device: enrolled"], owner, members=members, owner_name=owner)
         except BaseException:
             self.close()
             raise
@@ -110,6 +116,7 @@ class Rack(world.World):
         self.env["ENFILADE_SPREAD"] = "yes"
 
     def close(self):
+        os.sched_setaffinity(0, self.processors)
         for tpm in self.tpms:
             tpm.kill()
             tpm.wait()
@@ -121,6 +128,13 @@ class Rack(world.World):
         for node in nodes:
             file = self.net / f"nodes/{node}/tokend.yaml"
             file.write_text(re.sub(r"(?m)^module:.*", f"module: {BUILT}/libslow.so", file.read_text()))
+
+    def give_processor(self, node):
+        """From now on it and its tokend have one processor to themselves; the other nodes, this process and its children have the rest."""
+        own, *rest = sorted(os.sched_getaffinity(0))
+        for pid, name in {**self.processes(), os.getpid(): ""}.items():
+            for task in os.listdir(f"/proc/{pid}/task"):
+                os.sched_setaffinity(int(task), [own] if name.startswith(f"{node}.") else rest)
 
     def give_tpms(self, configs):
         """Each gets a copy of the example's TPM, with the workload measured: one serves one client at a time."""

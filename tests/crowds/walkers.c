@@ -7,9 +7,10 @@
  * or not the others have ended, and one that finds nobody is left out. No more than MOST are begun.
  *
  * Says "ready", waits for a line, and then prints one for each open: when it began and ended (ms), and its error's name
- * or "ok". Opens that are under way when the time is over are waited for. */
+ * or "ok". Opens that are under way when the time is over are waited for. Then the same again, until its input ends. */
 #include "orchestrator/enfilade.h"
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -18,16 +19,17 @@
 #include <time.h>
 
 #define WALKERS_MAX 1024
+#define WARMING 4 /* at a time */
 #define LOCKED_BYTES (64u << 20)
 #define LATE_MS 250.0 /* an open that nobody has begun by then found nobody */
 
-static bool is_cold;
+static bool is_cold, is_over;
 static const char *operation;
 static double length_ms, per_second, start_ms;
 static unsigned long most;
 static atomic_ulong begun;
 static pthread_barrier_t ready, go;
-static pthread_mutex_t warming = PTHREAD_MUTEX_INITIALIZER;
+static sem_t warming;
 
 static double now_ms(void)
 {
@@ -68,25 +70,32 @@ static bool await_next(void)
     return false;
 }
 
+static bool await_round(void)
+{
+    (void)pthread_barrier_wait(&ready);
+    (void)pthread_barrier_wait(&go);
+    return !is_over;
+}
+
 static void *walk(void *config)
 {
     struct enf *e = NULL;
     if (!is_cold) {
         must(enf_open(config, &e), NULL);
-        (void)pthread_mutex_lock(&warming);
+        (void)sem_wait(&warming);
         must(open_once(e), e);
-        (void)pthread_mutex_unlock(&warming);
+        (void)sem_post(&warming);
     }
-    (void)pthread_barrier_wait(&ready);
-    (void)pthread_barrier_wait(&go);
-    while (await_next()) {
-        double began_ms = now_ms();
-        if (is_cold)
-            must(enf_open(config, &e), NULL);
-        int rc = open_once(e);
-        if (is_cold)
-            enf_close(e);
-        printf("%.2f %.2f %s\n", began_ms, now_ms(), rc == 0 ? "ok" : enf_error_name(rc));
+    while (await_round()) {
+        while (await_next()) {
+            double began_ms = now_ms();
+            if (is_cold)
+                must(enf_open(config, &e), NULL);
+            int rc = open_once(e);
+            if (is_cold)
+                enf_close(e);
+            printf("%.2f %.2f %s\n", began_ms, now_ms(), rc == 0 ? "ok" : enf_error_name(rc));
+        }
     }
     if (!is_cold)
         enf_close(e);
@@ -107,18 +116,21 @@ int main(int argc, char **argv)
     per_second = strtod(argv[4], NULL);
     most = strtoul(argv[5], NULL, 10);
     must(enf_setup(ENF_ALLOW_SWAP | ENF_ALLOW_DEBUGGERS, LOCKED_BYTES), NULL);
+    (void)sem_init(&warming, 0, WARMING);
     (void)pthread_barrier_init(&ready, NULL, count + 1);
     (void)pthread_barrier_init(&go, NULL, count + 1);
     for (unsigned i = 0; i < count; i++)
         if (pthread_create(&threads[i], NULL, walk, argv[6 + i]) != 0)
             return 1;
-    (void)pthread_barrier_wait(&ready);
-    puts("ready");
-    (void)fflush(stdout);
-    if (getchar() == EOF)
-        _Exit(1);
-    start_ms = now_ms();
-    (void)pthread_barrier_wait(&go);
+    while (!is_over) {
+        (void)pthread_barrier_wait(&ready);
+        puts("ready");
+        (void)fflush(stdout);
+        is_over = getchar() == EOF;
+        start_ms += now_ms();
+        begun = 0;
+        (void)pthread_barrier_wait(&go);
+    }
     for (unsigned i = 0; i < count; i++)
         (void)pthread_join(threads[i], NULL);
     return 0;

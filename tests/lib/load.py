@@ -24,11 +24,11 @@ CHAIN_S = 150  # a session's chain: longer than anybody is patient, so that gran
 COMES_BACK = {"token", "storage", "quorum", "busy", "closed", "deadline"}  # denials that say: not now
 
 
-def policy_text(network, owner, operation, factors, audit):
+def policy_text(network, owner, operation, factors, audit, needs=(("gate", 1), ("vault", 2), ("final", 1))):
     now = int(time.time()) * 1000
     stages = "".join(f"  - name: {name}\n    need: {need}\n    audit: {audit}\n    factors:\n      all:\n"
                      + "".join(f"        - {factor}\n" for factor in factors)
-                     for name, need in (("gate", 1), ("vault", 2), ("final", 1)))
+                     for name, need in needs)
     return (f"enfilade: policy/v1\nnetwork: {network}\nname: {operation}-policy\nversion: 1\nissued: {time_text(now)}\n"
             f"expires: {time_text(now + 86400000)}\noperations: [{operation}]\nowners: [\"{owner}\"]\nchain_lifetime_s: 172800\n"
             f"stages:\n{stages}")
@@ -50,7 +50,8 @@ def add_operation(world, factors, operation=OPERATION, audit=None, members=MEMBE
         return done.out.strip()
     owner = run("document", "vkey", "--key", key, "--name", f"{network}/owner/{owner_name}")
     text, signed = world.tmp / f"{operation}.yaml", world.tmp / f"{operation}.note"
-    text.write_text(policy_text(network, owner, operation, factors, audit or ("confirmed" if world.mirrors else "local")))
+    text.write_text(policy_text(network, owner, operation, factors, audit or ("confirmed" if world.mirrors else "local"),
+                                [stage.split(":")[:2] for stage in members]))
     run("document", "sign", "--key", keys / "policy.pem", "--name", f"{network}/policy", text, signed)
     run("document", "sign", "--key", key, "--name", f"{network}/owner/{owner_name}", signed, signed)
     for folder in ("config", "client/documents"):
