@@ -14,6 +14,8 @@ static unsigned signature_count;
 
 int __wrap_EVP_DigestVerify(EVP_MD_CTX *ctx, const uint8_t *sig, size_t sig_len, const uint8_t *data, size_t len);
 int __real_EVP_DigestVerify(EVP_MD_CTX *ctx, const uint8_t *sig, size_t sig_len, const uint8_t *data, size_t len);
+int __wrap_EVP_PKEY_verify(EVP_PKEY_CTX *ctx, const uint8_t *sig, size_t sig_len, const uint8_t *data, size_t len);
+int __real_EVP_PKEY_verify(EVP_PKEY_CTX *ctx, const uint8_t *sig, size_t sig_len, const uint8_t *data, size_t len);
 
 static double processor_us(void)
 {
@@ -26,6 +28,16 @@ int __wrap_EVP_DigestVerify(EVP_MD_CTX *ctx, const uint8_t *sig, size_t sig_len,
 {
     double start = processor_us();
     int rc = __real_EVP_DigestVerify(ctx, sig, sig_len, data, len);
+    signatures_us += processor_us() - start;
+    signature_count++;
+    return rc;
+}
+
+/* ECDSA, of a hash. */
+int __wrap_EVP_PKEY_verify(EVP_PKEY_CTX *ctx, const uint8_t *sig, size_t sig_len, const uint8_t *data, size_t len)
+{
+    double start = processor_us();
+    int rc = __real_EVP_PKEY_verify(ctx, sig, sig_len, data, len);
     signatures_us += processor_us() - start;
     signature_count++;
     return rc;
@@ -56,6 +68,10 @@ int main(int argc, char **argv)
     signatures_us = signature_count = 0;
     for (int i = 0; i < ROUNDS; i++)
         all_us += one_round(&x, now_ms);
+    if (signature_count == 0) {
+        fputs("no signature was seen: another function of OpenSSL verifies them now\n", stderr);
+        return EXIT_INTERNAL;
+    }
     printf("%-7s ratio %.2f: %4.0f us, %4.0f in %u signatures\n", x.format->name, all_us / signatures_us,
            all_us / ROUNDS, signatures_us / ROUNDS, signature_count / ROUNDS);
     return EXIT_DONE;

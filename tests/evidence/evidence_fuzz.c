@@ -17,6 +17,7 @@ static size_t case_count;
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int __wrap_EVP_DigestVerify(EVP_MD_CTX *ctx, const uint8_t *sig, size_t sig_len, const uint8_t *data, size_t len);
+int __wrap_EVP_PKEY_verify(EVP_PKEY_CTX *ctx, const uint8_t *sig, size_t sig_len, const uint8_t *data, size_t len);
 int __wrap_X509_verify_cert(X509_STORE_CTX *ctx);
 int __real_X509_verify_cert(X509_STORE_CTX *ctx);
 
@@ -26,6 +27,12 @@ int __wrap_EVP_DigestVerify(EVP_MD_CTX *ctx, const uint8_t *sig, size_t sig_len,
     (void)bytes_is_zero(BYTES(sig, sig_len)); /* so that ASan sees them read */
     (void)bytes_is_zero(BYTES(data, len));
     return 1;
+}
+
+int __wrap_EVP_PKEY_verify(EVP_PKEY_CTX *ctx, const uint8_t *sig, size_t sig_len, const uint8_t *data, size_t len)
+{
+    (void)ctx;
+    return __wrap_EVP_DigestVerify(NULL, sig, sig_len, data, len);
 }
 
 static int believe(X509_STORE_CTX *ctx)
