@@ -259,7 +259,9 @@ class Load:
         self.visits, self.counts = [], {}
 
     def __enter__(self):
+        """Returns when each has its documents, or has failed: the configuration server may be stopped then."""
         (self.world.tmp / "stop").unlink(missing_ok=True)
+        all_fetched, fetching = os.pipe()
         for number in range(self.workers):
             out = self.world.tmp / f"load-{number}"
             out.unlink(missing_ok=True)
@@ -267,13 +269,18 @@ class Load:
             if pid == 0:
                 status = 1
                 try:
-                    self.kind(self.world, number, self.seed, out, **self.how).run()
+                    worker = self.kind(self.world, number, self.seed, out, **self.how)
+                    os.close(fetching)
+                    worker.run()
                     status = 0
                 except BaseException as error:  # noqa: BLE001  (told to the parent, who fails)
                     (self.world.tmp / f"load-{number}.error").write_text(f"{type(error).__name__}: {error}")
                 finally:
                     os._exit(status)
             self.pids[pid] = out
+        os.close(fetching)
+        os.read(all_fetched, 1)
+        os.close(all_fetched)
         return self
 
     def alive(self):
