@@ -215,6 +215,7 @@ class WatchTest(unittest.TestCase):
         self.scenes.fires(but({"token_queue": "33x20"}), "TokenQueue")
         self.scenes.is_quiet(but({"store_used_bytes": "79000+1x20", "store_limit_bytes": "100000x20"}))  # it prunes
         self.scenes.is_quiet(but({"store_used_bytes": "60000x20", "store_limit_bytes": "100000x20"}))
+        self.scenes.is_quiet(but({"store_used_bytes": "10000+10x20", "store_limit_bytes": "100000x20"}))  # a young store grows fast
         self.scenes.fires(but({"store_used_bytes": "60000+1x20", "store_limit_bytes": "100000x20"}), "StoreFilling")
         self.scenes.fires(but({"store_used_bytes": "84000x20", "store_limit_bytes": "100000x20"}), "StoreNearlyFull")
         self.scenes.fires(but({"uptime_seconds": "10 70 " * 10 + "10"}), "NodeRestarting")
