@@ -10,6 +10,18 @@ static int find_persistent(struct tpm *t, struct err *err)
     return 0;
 }
 
+/* Nearly every TPM has the usual type, so only one that refuses is asked what it has. */
+static int derive_default(struct tpm *t, struct err *err)
+{
+    const struct tpm_key_type *usual = tpm_key_type("p256");
+    struct err why = {0};
+    int rc = tpm_derive(t, tpm_key_ak_template(usual), &t->ak, &why);
+    const struct tpm_key_type *type = rc == ERR_CONFIG ? tpm_default_type(t) : usual;
+    if (type != usual)
+        return tpm_derive(t, tpm_key_ak_template(type), &t->ak, err);
+    return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
+}
+
 int tpm_ak_load(struct tpm *t, struct err *err)
 {
     TPMT_PUBLIC template = {0};
@@ -17,10 +29,12 @@ int tpm_ak_load(struct tpm *t, struct err *err)
         return 0;
     if (t->ak_place >> 24 == TPM2_HT_PERSISTENT)
         return find_persistent(t, err);
+    if (t->ak_place == 0 && t->ak_type == NULL)
+        return derive_default(t, err);
     if (t->ak_place != 0)
         TRY(tpm_nv_template(t, t->ak_place, &template, err));
     else
-        template = tpm_key_ak_template(t->ak_type != NULL ? t->ak_type : tpm_default_type(t));
+        template = tpm_key_ak_template(t->ak_type);
     return tpm_derive(t, template, &t->ak, err);
 }
 
