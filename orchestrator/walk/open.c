@@ -149,7 +149,7 @@ static int open_once(struct enf *e, const struct attest_order *order, struct err
     TRY(quoter_ask(e->quoter, order, on_opened, &o, &quote, err));
     uint64_t now = loop_now_ms(e->loop), until_ms = now + CLIENT_EVIDENCE_MS;
     if (until_ms > e->until_ms)
-        until_ms = e->until_ms;
+        until_ms = e->until_ms > now ? e->until_ms : now;
     if (!loop_run_while(e->loop, &o.busy, until_ms)) {
         quote_cancel(quote);
         if (loop_is_cancelled(e->loop))
@@ -202,14 +202,20 @@ static int open_attester(struct enf *e, const struct papers *p, struct err *err)
     if (e->quoter == NULL || !attesters_may_make(quoter_attesters(e->quoter), &order))
         return 0;
     struct err why = {0};
-    int rc;
-    while ((rc = open_once(e, &order, &why)) == ERR_UNAVAILABLE && loop_now_ms(e->loop) < e->until_ms) {
+    int rc = open_once(e, &order, &why);
+    while (rc == ERR_UNAVAILABLE && loop_now_ms(e->loop) < e->until_ms) {
         const char *name = attesters_latest(quoter_attesters(e->quoter)).label;
         char text[ERR_TEXT_MAX + 64];
         snprintf(text, sizeof(text), "%s; waiting for it until the deadline", why.text);
         notices_add(&e->notices,
                     &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = name, .text = text});
         loop_pause(e->loop, ATTESTER_RETRY_MS);
+        struct err again = {0};
+        rc = open_once(e, &order, &again);
+        if (rc == ERR_DEADLINE && loop_now_ms(e->loop) >= e->until_ms) /* the last look was cut short: no news */
+            rc = ERR_UNAVAILABLE;
+        else
+            why = again;
     }
     return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
 }

@@ -33,6 +33,7 @@ ROWS = {
     "the same when it fills on": "RETENTION_SHORT_PERCENT; RETENTION_SHORT_DAYS",
     "envelopes' part of the store": "RECALL_OWNER_PART; RECALL_ALL_PART",
     "visits at a time": "TURNS_ADMITTED_MAX",
+    "visits of one owner at a time": "TURNS_CROWD",
     "live grants": "GRANT_MAX",
     "quotas": "QUOTA_MAX",
     "answers to one walk": "GRANT_REISSUES_MAX",
