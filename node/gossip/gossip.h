@@ -38,9 +38,8 @@
 #define GOSSIP_DEGREE 8u
 #define GOSSIP_ROUND_MS 100u
 #define GOSSIP_LATE_MS 20u /* a round is late when it takes so much longer than the last one */
-#define GOSSIP_REST_MS                                                                                                 \
-    200u /* less the time that the mirror took to answer, so that all hold an entry within 250 ms                      \
-          */
+/* Less the time that the mirror took to answer, so that all hold an entry within 250 ms. */
+#define GOSSIP_REST_MS 200u
 #define GOSSIP_REST_MIN_MS 150u
 #define GOSSIP_BATCH_MS 4000u
 #define GOSSIP_FRONTIER_MS 30000u

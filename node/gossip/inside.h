@@ -242,8 +242,8 @@ void peer_forget(struct gossip *g, struct peer *p); /* what it said it holds */
 /* is_signed: it came with a note that holds. */
 void claim(struct gossip *g, struct peer *p, uint32_t node, const struct tree_head *head, bool is_signed);
 void pull_soon(struct gossip *g, struct author *a, uint64_t ms);
-void pull_unless_pushed(struct gossip *g,
-                        struct author *a); /* somebody holds more: soon, but after what is on its way */
+/* Somebody holds more: soon, but after what is on its way. */
+void pull_unless_pushed(struct gossip *g, struct author *a);
 void pull_try(struct gossip *g, struct author *a);
 void pull_stored(struct gossip *g, struct author *a); /* what a GET brought is stored */
 void pull_over(struct author *a, const struct gossip_call *c);
