@@ -1,0 +1,270 @@
+/* papers_archive_test: what the store holds beyond the shelf: envelopes, older policies, the parts of an inventory. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/documents/devices.h"
+#include "common/documents/parts_make.h"
+#include "common/documents/shelf_archive.h"
+#include "common/documents/shelf_parts.h"
+#include "node/documents/archive.h"
+#include "node/documents/recall.h"
+#include "node/operator/stocktake.h"
+#include "tests/lib/papers_case.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- more than the shelf holds */
+
+static void store_record(struct bytes key, struct bytes value)
+{
+    struct store_txn *t = NULL;
+    assert_int_equal(store_begin(world.log.store, true, &t, NULL), 0);
+    assert_int_equal(store_put(t, STORE_DOCUMENTS, key, value, false, NULL), 0);
+    assert_int_equal(store_commit(t, NULL), 0);
+}
+
+static uint64_t bytes_of_owner(void)
+{
+    struct store_txn *t = NULL;
+    uint64_t bytes = 0;
+    assert_int_equal(store_begin(world.log.store, false, &t, NULL), 0);
+    assert_int_equal(archive_bytes(t, net->vkey[KEY_OWNER].public, &bytes), 0);
+    store_abort(t);
+    return bytes;
+}
+
+static void an_owner_who_sends_too_much_shuts_out_nobody_else(void **state)
+{
+    (void)state;
+    struct err err;
+    char one[256], other[256], both[520];
+    uint8_t key[6 + ED25519_PUBLIC_LEN] = {'b', 'y', 't', 'e', 's', '/'}, share[8];
+    case_key_text(KEY_OWNER, one);
+    case_key_text(KEY_OTHER, other);
+    (void)snprintf(both, sizeof(both), "%s, %s", one, other);
+    char *policy = network_replace(world.policy_text, one, both);
+    char *others = network_owned_by(net, world.envelope_text, KEY_OTHER);
+    world.config.store_gib = 1;
+    visit_world_start(&world);
+    assert_int_equal(case_load(&err), 0);
+    case_offer(policy, KEY_BIT(KEY_POLICY));
+    case_flush();
+    memcpy(key + 6, net->vkey[KEY_OWNER].public, ED25519_PUBLIC_LEN);
+    u64be_put((1u << 30) / RECALL_OWNER_PART - 100, share);
+    store_record(BYTES_OF(key), BYTES_OF(share));
+    case_offer(world.envelope_text, KEY_BIT(KEY_OWNER));
+    assert_int_equal(told.code, ERR_FULL);
+    assert_non_null(strstr(told.text, "its owner's envelopes have used their 64 MiB"));
+    case_offer(others, KEY_BIT(KEY_OTHER));
+    assert_int_equal(told.accepted, 1);
+    free(policy);
+    free(others);
+}
+
+static void take_stock(void)
+{
+    struct stocktaker taker = {.is_taking = false};
+    stocktake_tick(&taker, &world.node, NULL);
+    assert_true(taker.is_taking);
+    while (taker.is_taking)
+        uv_run(&world.log.loop, UV_RUN_ONCE);
+    world.node.census = NULL;
+}
+
+/* Release 0.1 stored the notes alone, here more than a shelf holds. */
+static void an_old_store_is_indexed_and_pruned(void **state)
+{
+    (void)state;
+    struct err err;
+    struct msg_note notes[PAPERS_REPLY_MAX];
+    char id[2 * ENVELOPE_ID_LEN + 1], hash[2 * HASH_LEN + 1], key[128], withdrawn[256], owner[256];
+    uint8_t digest[HASH_LEN];
+    char *note = network_sign(net, world.envelope_text, KEY_BIT(KEY_OWNER));
+    visit_world_start(&world);
+    assert_int_equal(case_load(&err), 0);
+    case_offer(net->roster_text, KEY_BIT(KEY_ROSTER));
+    case_offer(world.policy_text, KEY_BIT(KEY_POLICY));
+    case_flush();
+    sha256(bytes_str(world.envelope_text), digest);
+    hex_encode(BYTES_OF(digest), hash);
+    hex_encode(BYTES_OF(net->envelope->envelope.id), id);
+    (void)snprintf(key, sizeof(key), "envelope/%s/%s", id, hash);
+    store_record(bytes_str(key), bytes_str(note));
+    case_store_many("envelope", "damaged");
+    assert_int_equal(case_load(&err), 0);
+    assert_int_equal(bytes_of_owner(), strlen(note));
+    assert_null(shelf_find_hash(world.node.shelf, DOCUMENT_ENVELOPE, digest));
+    assert_int_equal(case_find("envelope", id, notes), 1);
+
+    hex_encode(BYTES_OF(net->vkey[KEY_OWNER].public), owner);
+    (void)snprintf(withdrawn, sizeof(withdrawn), "withdrawn:\n  - {owner: %.64s, envelope: %s, least_generation: 2}\n",
+                   owner, id);
+    char *status = network_replace(world.status_text, "withdrawn:\n", withdrawn);
+    case_offer(status, KEY_BIT(KEY_STATUS));
+    assert_string_equal(told.text, "");
+    case_flush();
+    assert_int_equal(case_load(&err), 0);
+    take_stock();
+    assert_int_equal(bytes_of_owner(), 0);
+    assert_int_equal(case_find("envelope", id, notes), 0);
+    free(status);
+    free(note);
+}
+
+static void older_policies_come_back_by_hash(void **state)
+{
+    (void)state;
+    struct err err;
+    struct msg_note notes[PAPERS_REPLY_MAX];
+    uint8_t second[HASH_LEN];
+    const struct msg_document_want want = {.type = bytes_str("policy"), .hash = BYTES_OF(second)};
+    visit_world_start(&world);
+    assert_int_equal(case_load(&err), 0);
+    case_offer(world.status_text, KEY_BIT(KEY_STATUS));
+    for (unsigned version = 1; version <= SHELF_VERSIONS_MAX + 2; version++) {
+        char to[32];
+        (void)snprintf(to, sizeof(to), "\nversion: %u\n", version);
+        char *text = network_replace(world.policy_text, "\nversion: 1\n", to);
+        case_offer(text, KEY_BIT(KEY_POLICY));
+        assert_int_equal(told.accepted, 1);
+        if (version == 2)
+            sha256(bytes_str(text), second);
+        if (version % 64 == 0)
+            case_flush();
+        free(text);
+    }
+    case_flush();
+    for (int starts = 0; starts < 2; starts++) {
+        size_t count = 0;
+        assert_non_null(shelf_policy_in_force(world.node.shelf, bytes_str("db-policy")));
+        assert_null(shelf_find_hash(world.node.shelf, DOCUMENT_POLICY, second));
+        papers_find(world.node.shelf, false, &want, 1, notes, &count);
+        assert_int_equal(count, 1);
+        assert_int_equal(shelf_find(world.node.shelf, DOCUMENT_POLICY, bytes_str("db-policy"))->version,
+                         SHELF_VERSIONS_MAX + 2);
+        assert_int_equal(case_load(&err), 0);
+    }
+}
+
+/* 200 policies that are renewed every 45 days have that many after three years. */
+static void the_newest_policy_is_found_behind_any_number_of_others(void **state)
+{
+    (void)state;
+    struct err err;
+    char *old = network_replace(world.policy_text, "name: db-policy", "name: a");
+    char *note = network_sign(net, old, KEY_BIT(KEY_POLICY));
+    char *last = network_replace(world.policy_text, "name: db-policy", "name: z");
+    visit_world_start(&world);
+    assert_int_equal(case_load(&err), 0);
+    case_offer(last, KEY_BIT(KEY_POLICY));
+    case_flush();
+    case_store_many("policy", note);
+    assert_int_equal(case_load(&err), 0);
+    assert_non_null(shelf_find(world.node.shelf, DOCUMENT_POLICY, bytes_str("a")));
+    assert_non_null(shelf_find(world.node.shelf, DOCUMENT_POLICY, bytes_str("z")));
+    assert_int_equal(world.papers.of_store.count, 0);
+    free(last);
+    free(note);
+    free(old);
+}
+
+/* ---- parts */
+
+/* An inventory with so many more devices, whose parts are at hand. ret_last: the hash of its last part. */
+static void offer_devices(unsigned count, uint64_t version, unsigned more_keys, uint8_t ret_last[HASH_LEN])
+{
+    struct document d = *net->inventory;
+    struct buf rows;
+    buf_init(&rows, PARTS_PACKED_MAX);
+    for (unsigned i = 0; i < count; i++) {
+        struct device one = {.chip_id_len = 0};
+        (void)snprintf(one.id, sizeof(one.id), "d%u", i);
+        sha256(bytes_str(one.id), one.key_hash);
+        device_pack(&one, &rows);
+    }
+    assert_int_equal(parts_make(PART_DEVICES, buf_view(&rows), &d.parts, NULL), 0);
+    memcpy(ret_last, d.parts->hashes[d.parts->count - 1], HASH_LEN);
+    d.version = version;
+    char *text = network_write(&d), *note = network_sign(net, text, KEY_BIT(KEY_INVENTORY) | more_keys);
+    struct document *opened = NULL;
+    struct shelf_judges judges = {.root = shelf_find(world.node.shelf, DOCUMENT_ROOT, BYTES_NONE)};
+    struct err err = {.code = 0};
+    assert_int_equal(
+        document_open(bytes_str(note), (struct document_trust){.root = judges.root}, "test", &opened, &err), 0);
+    parts_share(opened->parts, d.parts);
+    assert_int_equal(papers_shelve(&world.papers, opened, &judges, NULL, "test", &err), 1);
+    case_flush();
+    document_unref(opened);
+    parts_unref(d.parts);
+    buf_done(&rows);
+    free(text);
+    free(note);
+}
+
+static bool count_part(void *arg, struct bytes key, struct bytes value)
+{
+    (void)value;
+    *(size_t *)arg += key.len > 5 && memcmp(key.p, "part/", 5) == 0;
+    return true;
+}
+
+static size_t stored_parts(void)
+{
+    struct store_txn *t = NULL;
+    size_t count = 0;
+    assert_int_equal(store_begin(world.log.store, false, &t, NULL), 0);
+    assert_int_equal(store_scan(t, STORE_DOCUMENTS, BYTES_NONE, count_part, &count), 0);
+    store_abort(t);
+    return count;
+}
+
+static void the_store_has_the_parts_of_the_newest_and_its_step(void **state)
+{
+    (void)state;
+    struct err err;
+    struct store_txn *t = NULL;
+    struct msg_note notes[PAPERS_REPLY_MAX];
+    uint8_t key[5 + HASH_LEN] = "part/";
+    const struct msg_document_want want = {bytes_str("inventory"), bytes_str(PARTS_WANT), BYTES(key + 5, HASH_LEN)};
+    size_t count = 0;
+    visit_world_start(&world);
+    assert_int_equal(case_load(&err), 0);
+    offer_devices(300, 10, KEYS_ROOT, key + 5);
+    assert_int_equal(stored_parts(), 1 + 2);
+    for (unsigned more = 0; more < 4; more++)
+        offer_devices(600 + more, 11 + more, 0, key + 5);
+    assert_int_equal(stored_parts(), 1 + 2 + 1 + 4);
+    assert_int_equal(case_load(&err), 0);
+    assert_int_equal(shelf_step(world.node.shelf, DOCUMENT_INVENTORY)->parts->row_count, 300);
+    papers_find(world.node.shelf, false, &want, 1, notes, &count);
+    assert_int_equal(count, 1);
+    papers_find(world.node.shelf, true, &want, 1, notes, &count); /* a guest is not told who is enrolled */
+    assert_int_equal(count, 0);
+
+    assert_int_equal(store_begin(world.log.store, true, &t, &err), 0);
+    assert_int_equal(store_put(t, STORE_DOCUMENTS, BYTES_OF(key), bytes_str("damaged"), false, &err), 0);
+    assert_int_equal(store_commit(t, &err), 0);
+    assert_int_equal(case_load(&err), 0);
+    assert_int_equal(shelf_find(world.node.shelf, DOCUMENT_INVENTORY, BYTES_NONE)->version, 10);
+    assert_non_null(strstr(world.papers.of_store.words[0], "a stored inventory is damaged"));
+    offer_devices(603, 14, 0, key + 5); /* the same again mends it */
+    assert_int_equal(case_load(&err), 0);
+    assert_int_equal(shelf_find(world.node.shelf, DOCUMENT_INVENTORY, BYTES_NONE)->version, 14);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        STORY(an_owner_who_sends_too_much_shuts_out_nobody_else),
+        STORY(an_old_store_is_indexed_and_pruned),
+        STORY(older_policies_come_back_by_hash),
+        STORY(the_newest_policy_is_found_behind_any_number_of_others),
+        STORY(the_store_has_the_parts_of_the_newest_and_its_step),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
