@@ -24,8 +24,9 @@
  *
  * A segment costs much the same with one entry as with a hundred, so only a quorum gets each head at once. A mirror
  * whose cosignature was not needed rests for up to GOSSIP_REST_MS and then gets all in one segment; sooner when a round
- * is late. Above GOSSIP_DIRECT_MAX nodes not everybody is a mirror of every log. There the others hear of news from
- * their neighbours (gossip_neighbours) and fetch it; telling, fetching and resting all go by GOSSIP_BATCH_MS. */
+ * is late. Behind a quick quorum it waits GOSSIP_FOLLOW_MS even for the first head after a pause. Above
+ * GOSSIP_DIRECT_MAX nodes not everybody is a mirror of every log. There the others hear of news from their neighbours
+ * (gossip_neighbours) and fetch it; telling, fetching and resting all go by GOSSIP_BATCH_MS. */
 #ifndef ENFILADE_NODE_GOSSIP_GOSSIP_H
 #define ENFILADE_NODE_GOSSIP_GOSSIP_H
 
@@ -41,7 +42,9 @@
 /* Less the time that the mirror took to answer, so that all hold an entry within 250 ms. */
 #define GOSSIP_REST_MS 200u
 #define GOSSIP_REST_MIN_MS 150u
-#define GOSSIP_BATCH_MS 4000u
+#define GOSSIP_QUICK_MS 10u  /* a quorum that takes no longer is not competed for: */
+#define GOSSIP_FOLLOW_MS 50u /* the other mirrors get a head so much later at least, but before they would fetch it */
+#define GOSSIP_BATCH_MS 5000u
 #define GOSSIP_FRONTIER_MS 30000u
 #define GOSSIP_CHANGES_MS 1000u
 #define GOSSIP_PAGE_MAX 128u /* items of one frontier message, so that it fits with notes of 16 cosignatures */

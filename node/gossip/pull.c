@@ -5,10 +5,18 @@
  * between, what a peer does not know yet is told it at most every GOSSIP_CHANGES_MS.
  *
  * In an overlay this is how a log reaches those who are not its mirrors. What it costs a node is bounded by time, not
- * by entries: in GOSSIP_BATCH_MS two exchanges with each neighbour and one GET for each log that has grown. */
+ * by entries: in GOSSIP_BATCH_MS two exchanges with each neighbour and one GET for each log that has grown. Each
+ * side begins one of the two, just before its own batch: the answers then say who has most, and the GET goes there. */
 #include "node/gossip/inside.h"
 
-#define TELL_MS (GOSSIP_BATCH_MS / 2)
+#define AHEAD_MS (2 * GRACE_MS) /* of a batch: time for the neighbours to answer */
+#define CHOOSY_MS 1000u         /* of a batch's beginning: see best_source */
+
+/* When the first of this node's batches after `ms` begins. */
+static uint64_t batch_after(const struct gossip *g, uint64_t ms)
+{
+    return ms + GOSSIP_BATCH_MS - (ms + g->batch_phase_ms) % GOSSIP_BATCH_MS;
+}
 
 /* ---- what a peer says */
 
@@ -67,7 +75,7 @@ void pull_unless_pushed(struct gossip *g, struct author *a)
 void pull_stored(struct gossip *g, struct author *a)
 {
     if (sheet_is_overlay(g->sheet) && a->whole && a->held.size >= a->wanted)
-        a->batch_at = g->now + GOSSIP_BATCH_MS - (g->now + g->batch_phase_ms) % GOSSIP_BATCH_MS;
+        a->batch_at = batch_after(g, g->now);
 }
 
 static bool is_asked(const struct author *a, const struct peer *p)
@@ -85,11 +93,14 @@ void pull_over(struct author *a, const struct gossip_call *c)
             a->pulling[i] = 0;
 }
 
-/* Who says that it has most, of those that may be asked now. *ret_later: somebody has more, but not now. */
+/* Who says that it has most, of those that may be asked now. *ret_later: somebody has more, but not now.
+ *
+ * A batch has more logs than a peer takes calls. To fetch the rest from peers that are behind would leave those logs
+ * behind for a whole batch, so the best is waited for; but not long, as it may be slow on purpose. */
 static struct peer *best_source(struct gossip *g, struct author *a, bool *ret_later)
 {
     struct peer *best = NULL;
-    uint64_t most = a->held.size;
+    uint64_t most = a->held.size, awaited = 0;
     *ret_later = false;
     for (unsigned i = 0; i < SLOTS_MAX; i++) {
         struct peer *p = g->peers[i];
@@ -97,12 +108,16 @@ static struct peer *best_source(struct gossip *g, struct author *a, bool *ret_la
         if (e == NULL || e->claimed <= a->held.size)
             continue;
         *ret_later = true;
-        if (e->claimed <= most || g->now < e->retry_at || is_asked(a, p) || !peer_can_call(g, p))
+        if (e->claimed <= most || g->now < e->retry_at || is_asked(a, p))
             continue;
-        most = e->claimed;
-        best = p;
+        if (peer_can_call(g, p)) {
+            most = e->claimed;
+            best = p;
+        } else if (p->call_count == GOSSIP_CALLS_PER_PEER && e->claimed > awaited) {
+            awaited = e->claimed;
+        }
     }
-    return best;
+    return awaited > most && a->batch_at != 0 && g->now < a->batch_at + CHOOSY_MS ? NULL : best;
 }
 
 void pull_try(struct gossip *g, struct author *a)
@@ -272,14 +287,16 @@ void frontier_failed(struct gossip *g, struct peer *p)
     wake_at(g, p->retry_at);
 }
 
-/* What just came may be on its way to everybody already: those that still lack it are told a little later. */
+/* What just came may be on its way to everybody already: those that still lack it are told a little later. In an
+ * overlay once for each batch: ahead of it, or after a quiet time when the news comes. */
 void frontier_changed(struct gossip *g, const struct author *a)
 {
     for (unsigned i = 0; i < SLOTS_MAX; i++) {
         struct peer *p = g->peers[i];
         if (p == NULL || (p->flags & PEER_NEIGHBOUR) == 0 || is_told(a, edge_find(a, p)))
             continue;
-        uint64_t due = p->changed_ms + (sheet_is_overlay(g->sheet) ? TELL_MS : GOSSIP_CHANGES_MS);
+        uint64_t due = sheet_is_overlay(g->sheet) ? batch_after(g, p->changed_ms + AHEAD_MS) - AHEAD_MS
+                                                  : p->changed_ms + GOSSIP_CHANGES_MS;
         due = due > g->now + GRACE_MS ? due : g->now + GRACE_MS;
         p->changes_at = due < p->changes_at ? due : p->changes_at;
         wake_at(g, p->changes_at);
@@ -302,14 +319,6 @@ static size_t page_end(const struct gossip *g, const struct gossip_item *items, 
     while (count > 0 && !is_author(g, items[count - 1].node))
         count--;
     return count;
-}
-
-/* The answer tells the news as well as a call would. While the peer keeps asking, it is not called. */
-static void told_by_answer(const struct gossip *g, struct peer *p)
-{
-    p->changed_ms = g->now + 2 * GRACE_MS; /* its next call comes first */
-    if (p->changes_at < p->changed_ms + TELL_MS)
-        p->changes_at = p->changed_ms + TELL_MS;
 }
 
 void frontier_request(struct gossip *g, uint32_t peer, uint64_t request, const struct gossip_item *items, size_t count,
@@ -346,8 +355,6 @@ void frontier_request(struct gossip *g, uint32_t peer, uint64_t request, const s
         }
         out[n++] = (struct gossip_item){.node = a->node, .head = *head};
     }
-    if (p != NULL && sheet_is_overlay(g->sheet) && !with_notes)
-        told_by_answer(g, p);
     ACT(g, .type = GOSSIP_ANSWER_FRONTIER, .request = request, .peer = peer, .items = out, .item_count = n,
         .after = after, .next = next, .with_notes = with_notes);
 }

@@ -25,6 +25,20 @@ void round_wake(struct gossip *g, uint64_t by_ms)
     }
 }
 
+/* Before a round begins. Where the quorum is quick there is no place to win back, and a mirror that began with the
+ * others would only take the author's time, and where machines are shared that of the walk. So even one whose rest is
+ * over follows them. That is asked of it once: `last` is the round before, and who lacks that is waiting already. */
+static void hold_back(struct gossip *g, const struct round *last)
+{
+    const struct author *me = author_find(g, ME);
+    for (unsigned i = 0; i < SLOTS_MAX; i++) {
+        struct peer *p = g->peers[i];
+        const struct edge *e = p != NULL && p->rests_until != 0 ? edge_find(me, p) : NULL;
+        if (e != NULL && e->acked >= last->head.size && p->rests_until < g->now + GOSSIP_FOLLOW_MS)
+            p->rests_until = g->now + GOSSIP_FOLLOW_MS;
+    }
+}
+
 /* ---- rounds */
 
 static void round_free(struct round *r)
@@ -58,10 +72,15 @@ static struct round *newest(struct gossip *g)
 
 static void round_begin(struct gossip *g, const struct tree_head *head)
 {
+    const struct round *last = newest(g);
+    bool is_quick = last != NULL && last->confirmed && g->late_ms <= GOSSIP_LATE_MS + GOSSIP_QUICK_MS;
+    if (is_quick)
+        hold_back(g, last);
     if (g->round_count == ROUNDS_MAX)
         rounds_drop(g, 1);
     g->rounds[g->round_count++] = (struct round){.head = *head, .began_ms = g->now};
-    round_wake(g, g->now + rest_ms(g, NEVER) / 4); /* who begins with the others can win its place back */
+    /* who begins with the others can win its place back */
+    round_wake(g, is_quick ? g->now : g->now + rest_ms(g, NEVER) / 4);
     wake_at(g, g->now + g->late_ms);
 }
 
@@ -192,8 +211,8 @@ static void count_cosignature(struct gossip *g, struct peer *p, const struct gos
         r->signed_by |= UINT64_C(1) << p->slot;
         is_needed = !r->confirmed;
     }
-    if (!is_needed && c->head.size <= g->confirmed.size)
-        p->rests_until = c->began_ms + rest_ms(g, g->now - c->began_ms);
+    bool is_spare = !is_needed && c->head.size <= g->confirmed.size;
+    p->rests_until = is_spare ? c->began_ms + rest_ms(g, g->now - c->began_ms) : 0;
     round_check(g);
 }
 

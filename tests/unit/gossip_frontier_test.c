@@ -471,11 +471,13 @@ static void an_overlay_tells_and_fetches_in_batches(void **state)
     bring(&o, n[0], 7); /* after a quiet time at once */
     claims(&o, n[0], author, head_of(author, 9, 0));
     claims(&o, n[0], author, head_of(author, 11, 0));
-    tick(&o, GOSSIP_BATCH_MS / 2);
+    tick(&o, GOSSIP_BATCH_MS - o.now - 300); /* without chance, batches begin at its multiples */
+    expect_none(&o, GOSSIP_SEND_FRONTIER);
+    tick(&o, 200); /* just before, so that the answers say who has most */
     assert_int_equal(expect(&o, GOSSIP_SEND_FRONTIER, n[1]).items[0].head.size, 7); /* told, not sent */
     expect_none(&o, GOSSIP_SEND_SEGMENT);
     expect_none(&o, GOSSIP_SEND_GET);
-    tick(&o, GOSSIP_BATCH_MS / 2);
+    tick(&o, 100);
     bring(&o, n[0], 11);
     struct tree_head shown = head_of(author, 12, 0); /* at a door: it is to be compared */
     gossip_shown(o.g, author, &shown, o.now);
@@ -483,6 +485,36 @@ static void an_overlay_tells_and_fetches_in_batches(void **state)
     tick(&o, 120);
     bring(&o, n[0], 12);
     done(&o);
+}
+
+/* n[0] has 9 of one log more than it takes calls, n[1] has 8 of each. */
+static void a_batch_waits_a_second_for_who_has_most(void **state)
+{
+    (void)state;
+    for (unsigned is_slow = 0; is_slow < 2; is_slow++) {
+        struct one o;
+        struct got asked;
+        uint32_t n[GOSSIP_DEGREE], last = GOSSIP_CALLS_PER_PEER + 1;
+        (void)make_overlay(&o, n);
+        for (uint32_t a = 1; a <= last; a++) {
+            claims(&o, n[0], a, head_of(a, 7, 0));
+            tick(&o, 120);
+            bring(&o, n[0], 7);
+            claims(&o, n[0], a, head_of(a, 9, 0));
+            claims(&o, n[1], a, head_of(a, 8, 0));
+        }
+        tick(&o, GOSSIP_BATCH_MS - o.now - 100);
+        while (find(&o, GOSSIP_SEND_FRONTIER, GOSSIP_NONE, &asked))
+            gossip_frontier(o.g, asked.a.call, NULL, 0, false, GOSSIP_NONE, o.now);
+        tick(&o, 200);
+        assert_false(find(&o, GOSSIP_SEND_GET, n[1], &asked));
+        tick(&o, is_slow ? 800 : 0); /* what it is silent about is asked of the other too */
+        for (uint32_t a = 1; a < last; a++)
+            bring(&o, n[is_slow], 9 - is_slow);
+        tick(&o, 100);
+        assert_int_equal(expect(&o, GOSSIP_SEND_GET, n[is_slow]).author, last);
+        done(&o);
+    }
 }
 
 static void a_peer_that_brings_less_than_it_claimed_earns_no_pause(void **state)
@@ -514,6 +546,7 @@ int main(void)
         cmocka_unit_test(circles_of_pages_end),
         cmocka_unit_test(the_overlay_is_the_same_for_everybody),
         cmocka_unit_test(an_overlay_tells_and_fetches_in_batches),
+        cmocka_unit_test(a_batch_waits_a_second_for_who_has_most),
         cmocka_unit_test(a_peer_that_brings_less_than_it_claimed_earns_no_pause),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

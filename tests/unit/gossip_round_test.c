@@ -258,6 +258,31 @@ static void mirrors_beyond_the_quorum_get_batches(void **state)
     done(&o);
 }
 
+/* After a pause their rests are over. Only a slow quorum is competed for. */
+static void spare_mirrors_follow_a_quick_quorum(void **state)
+{
+    (void)state;
+    for (uint64_t took = GOSSIP_QUICK_MS; took <= GOSSIP_QUICK_MS + 1; took++) {
+        struct one o;
+        make_ready(&o, 7);
+        own(&o, 1);
+        tick(&o, took);
+        cosign(&o, 1, 6);
+        tick(&o, 2 * GOSSIP_REST_MS);
+        own(&o, 2);
+        cosign(&o, 1, 4);
+        if (took == GOSSIP_QUICK_MS) {
+            tick(&o, GOSSIP_FOLLOW_MS - 1);
+            own(&o, 3); /* which puts nobody off again */
+            cosign(&o, 1, 4);
+            expect_none(&o, GOSSIP_SEND_SEGMENT);
+            tick(&o, 1);
+        }
+        cosign(&o, 5, 6);
+        done(&o);
+    }
+}
+
 static void a_far_mirror_rests_less(void **state)
 {
     (void)state;
@@ -467,6 +492,7 @@ int main(void)
         cmocka_unit_test(failures_back_off_to_ten_seconds),
         cmocka_unit_test(never_more_than_four_calls_to_a_peer),
         cmocka_unit_test(mirrors_beyond_the_quorum_get_batches),
+        cmocka_unit_test(spare_mirrors_follow_a_quick_quorum),
         cmocka_unit_test(a_far_mirror_rests_less),
         cmocka_unit_test(a_slow_mirror_delays_one_round_and_loses_its_place),
         cmocka_unit_test(rests_end_at_once_when_a_mirror_fails_or_the_node_stops),
