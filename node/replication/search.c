@@ -225,10 +225,10 @@ static void take_note(struct mesh_job *j, const struct buf *note, uint64_t held)
     buf_put(&j->note, buf_view(note));
 }
 
-/* The note of their very size, if there is one; else the largest whose entries are all here. j->to: their size;
+/* The note of their very size, if j->proof has one; else the largest whose entries are all here. j->to: their size;
  * j->from: how much the own log holds; j->bytes: its newest note, which may not be stored yet. Fills j->head and
  * j->note. */
-static void look_run(struct mesh_job *j)
+static void find_note(struct mesh_job *j)
 {
     struct buf notes[3];
     uint64_t held = j->from;
@@ -244,7 +244,7 @@ static void look_run(struct mesh_job *j)
         buf_init(&notes[i], CHECKPOINT_MAX);
     if (rc == 0)
         rc = mirror_notes(s, j->own ? BYTES_NONE : bytes_str(j->name), &notes[0], &notes[1], &notes[2], &j->err);
-    if (rc == 0 && j->to <= held && j->to > 0 && prove(j, j->to - 1, j->to) == 0 && j->proof.note.len > 0)
+    if (rc == 0 && j->to <= held)
         take_note(j, &j->proof.note, held);
     for (size_t i = 0; i < 3; i++) {
         if (rc == 0 && j->head.size != j->to)
@@ -262,6 +262,19 @@ static void look_run(struct mesh_job *j)
     j->err.code = 0;
     if (rc != 0)
         (void)err_set(&j->err, rc, "no checkpoint of ours to compare with");
+}
+
+/* j->flag: theirs is a head of what is held. Nearly every search ends so: a receipt names a head that came here in one
+ * segment with later ones. */
+static void look_run(struct mesh_job *j)
+{
+    uint8_t root[HASH_LEN];
+    if (j->to > 0 && prove(j, j->to - 1, j->to) == 0) {
+        root_of(j->proof.leaf, (const uint8_t(*)[HASH_LEN])j->proof.path, j->proof.count, root);
+        j->flag = memcmp(root, j->search->theirs.root, HASH_LEN) == 0;
+    }
+    if (!j->flag)
+        find_note(j);
 }
 
 static void prove_run(struct mesh_job *j)
@@ -420,6 +433,10 @@ static void on_looked(struct mesh_job *j)
     struct search *s = j->search;
     if (j->err.code != 0 || j->mesh->stopping) {
         end(s, j->err.text);
+        return;
+    }
+    if (j->flag) {
+        end(s, "it is a head of what is held");
         return;
     }
     s->ours = j->head;

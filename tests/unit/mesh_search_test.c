@@ -150,7 +150,7 @@ static void a_busy_author_is_asked_for_half_a_minute(void **state)
     mesh_world_ready(&w);
     mesh_world_session(&w, 1, session);
     assert_int_equal(mesh_world_push(&w, session, &w.author[1], 0, 40, 40), GOSSIP_STORED);
-    made_root(&w.author[1], old.size, old.root);
+    made_root(&other, old.size, old.root);
     gossip_shown(w.mesh->gossip, mesh_world_number(&w, 1), &old, w.log.monotonic_ms); /* its note is gone again */
     mesh_world_pass(&w, 4000);
     assert_in_range(proofs, 10, 16);
