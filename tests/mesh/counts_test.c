@@ -23,7 +23,7 @@ static uint8_t session[NODES][HELLO_SESSION_LEN];
 /* ---- counting */
 
 static struct {
-    atomic_uint verified, synced, reads;
+    atomic_uint verified, synced, reads, proofs;
     unsigned signed_, segments;
 } counts;
 
@@ -53,9 +53,17 @@ int counted_read(struct store *s, uint64_t from, struct bytes note, struct segme
     return real_read(s, from, note, ret, err);
 }
 
+__typeof__(mirror_prove) real_prove __asm__("__real_mirror_prove"), counted_prove __asm__("__wrap_mirror_prove");
+int counted_prove(struct store *s, struct bytes author, uint64_t index, uint64_t size, struct proof_out *ret,
+                  struct err *err)
+{
+    counts.proofs++;
+    return real_prove(s, author, index, size, ret, err);
+}
+
 static void count_anew(void)
 {
-    counts.verified = counts.synced = counts.reads = 0;
+    counts.verified = counts.synced = counts.reads = counts.proofs = 0;
     counts.signed_ = counts.segments = 0;
 }
 
@@ -225,10 +233,10 @@ static uint64_t stored_as_confirmed(struct bytes author)
 
 /* ---- the author */
 
-/* Fifty entries a second, each alone. The two mirrors that rest come in seven times. */
+/* Fifty entries a second, each alone. The two mirrors that rest come in six times, after the first round. */
 static void an_author_asks_a_quorum(void **state)
 {
-    enum { ENTRIES = 50, SPARE = (NODES - 1 - QUORUM) * 9 };
+    enum { ENTRIES = 50, SPARE = (NODES - 1 - QUORUM) * 7 };
     (void)state;
     for (uint64_t i = 0; i < ENTRIES; i++) {
         world_append(&w.log, i, 1, 1);
@@ -470,6 +478,20 @@ static void segments_that_come_during_a_commit_share_the_next(void **state)
     assert_int_equal(counts.synced, 2);
 }
 
+/* A mirror that rests has skipped the heads that receipts name. */
+static void a_skipped_head_is_compared_in_one_read(void **state)
+{
+    struct buf note;
+    (void)state;
+    (void)cosignature_for(push(1, 0, 5));
+    made_note(&w.author[1], 3, &note);
+    count_anew();
+    mesh_shown(w.mesh, bytes_str("n2"), buf_view(&note));
+    mesh_world_settle(&w);
+    assert_int_equal(counts.proofs, 1);
+    buf_done(&note);
+}
+
 static void the_same_bytes_are_signed_once(void **state)
 {
     (void)state;
@@ -492,6 +514,7 @@ int main(void)
         T(an_idle_node_sleeps),
         T(a_mirror_verifies_one_signature_for_a_segment),
         T(segments_that_come_during_a_commit_share_the_next),
+        T(a_skipped_head_is_compared_in_one_read),
         T(the_same_bytes_are_signed_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,6 @@
 /* nng_link: the mailbox, and one stream with one receive and one send under way at most. */
 #include "node/replication/carrier/link.h"
+#include "node/replication/carrier/bell.h"
 #include "proto/frame.h"
 #include <nng/nng.h>
 #include <stdlib.h>
@@ -97,7 +98,8 @@ struct link {
     nng_stream *stream;
     struct tls *tls;
     nng_aio *receive, *send;
-    nng_aio *offer; /* without a callback: see send_at_once */
+    nng_aio *offer;    /* without a callback: see at_once */
+    struct bell *bell; /* while it is open. NULL: nng's threads wait for what comes */
     struct mail on_receive, on_send, on_end;
     bool receiving, sending, opened, over, end_seen;
     bool begun;  /* the record that comes may come */
@@ -178,6 +180,8 @@ void link_end(struct link *l, int code, const char *why)
     l->on_receive.is_routine = l->on_send.is_routine = false;
     l->code = code;
     l->why = why;
+    bell_free(l->bell);
+    l->bell = NULL;
     nng_stream_close(l->stream);
     mail_post(&l->on_end);
 }
@@ -189,13 +193,13 @@ static void on_end(void *arg)
     finish_when_idle(l);
 }
 
-/* How much the socket takes right now: nearly always all. nng writes within the call, and would then wake a thread of
- * its own only to say so, and that thread the loop. An operation without a callback wakes nobody. It is cancelled
- * before it is waited for, so the loop never waits for the other side. */
-static size_t send_at_once(struct link *l, const nng_iov *iov)
+/* Sends or receives what the socket takes or has right now; how much that was. nng does so within the call, and would
+ * then wake a thread of its own only to say so, and that thread the loop. An operation without a callback wakes nobody.
+ * It is cancelled before it is waited for, so the loop never waits for the other side. */
+static size_t at_once(struct link *l, void (*transfer)(nng_stream *s, nng_aio *aio), const nng_iov *iov)
 {
     (void)nng_aio_set_iov(l->offer, 1, iov);
-    nng_stream_send(l->stream, l->offer);
+    transfer(l->stream, l->offer);
     nng_aio_cancel(l->offer);
     nng_aio_wait(l->offer);
     return nng_aio_count(l->offer);
@@ -225,7 +229,7 @@ static void send_wire(struct link *l)
 {
     nng_iov iov = {.iov_buf = l->wire.p + l->wire_at, .iov_len = l->wire.len - l->wire_at};
     if (l->first != NULL && l->first->bytes.len <= CHUNK)
-        l->wire_at += send_at_once(l, &iov);
+        l->wire_at += at_once(l, nng_stream_send, &iov);
     if (l->wire_at == l->wire.len) {
         wire_sent(l);
         return;
@@ -311,6 +315,8 @@ static struct bytes take_bytes(struct link *l, size_t want)
     return view;
 }
 
+static void on_bell(void *arg, bool is_over);
+
 /* The preface, or the head of a record. */
 static void take_head(struct link *l)
 {
@@ -328,6 +334,7 @@ static void take_head(struct link *l)
         }
         l->opened = l->on_receive.is_routine = l->on_send.is_routine = true;
         l->open_until = 0;
+        l->bell = bell_new(l->box->wakeup.handle.loop, l->stream, on_bell, l);
         l->h.opened(l->arg);
         return;
     }
@@ -390,7 +397,9 @@ static void read_on(struct link *l)
             take_record(l);
     }
     start_send(l);
-    if (!l->over && !l->paused)
+    if (l->bell != NULL)
+        bell_set(l->bell, !l->paused);
+    else if (!l->over && !l->paused)
         start_receive(l);
 }
 
@@ -417,6 +426,23 @@ static void on_receive(void *arg)
         return;
     }
     feed(l, BYTES(l->in, nng_aio_count(l->receive)));
+}
+
+/* Should nng have nothing although the connection stands, its threads are left to wait: the bell would ring on. */
+static void on_bell(void *arg, bool is_over)
+{
+    struct link *l = arg;
+    size_t len = at_once(l, nng_stream_recv, &(const nng_iov){.iov_buf = l->in, .iov_len = sizeof(l->in)});
+    if (len > 0) {
+        feed(l, BYTES(l->in, len));
+    } else if (is_over) {
+        link_end(l, ERR_CLOSED, "the other side closed the connection");
+    } else {
+        bell_set(l->bell, false);
+        start_receive(l);
+    }
+    l->box->is_routine = true;
+    l->box->after(l->box->arg);
 }
 
 unsigned link_level(const struct link *l)

@@ -30,7 +30,7 @@ struct mailbox {
     bool deaf;                /* nobody reads it any more: posting does nothing */
     bool is_routine;          /* all of the last batch was */
     uint64_t due_ms;          /* the earliest time that an open link has set since the owner reset this */
-    void (*after)(void *arg); /* on the loop, after each batch */
+    void (*after)(void *arg); /* on the loop, after each batch, and after what a link has read by itself */
     void *arg;
 };
 MUST_CHECK int mailbox_init(struct mailbox *b, uv_loop_t *loop, void (*after)(void *arg), void *arg);
