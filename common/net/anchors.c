@@ -1,15 +1,18 @@
 /* anchors: what happens before and instead of X509_verify_cert. */
 #include "common/net/anchors.h"
+#include "common/net/certificate.h"
 #include "common/net/identity.h"
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 struct verified {
     uint8_t leaf_hash[HASH_LEN];
-    X509 *anchor; /* the store's; NULL: the place is free */
+    X509 *anchor;            /* the store's; NULL: the place is free */
+    uint64_t from_ms, to_ms; /* while both are valid */
 };
 
 struct anchors {
@@ -83,7 +86,18 @@ static X509 *recall(struct anchors *a, const uint8_t hash[HASH_LEN])
     pthread_mutex_lock(&a->lock);
     struct verified v = *place_of(a, hash);
     pthread_mutex_unlock(&a->lock);
-    return memcmp(v.leaf_hash, hash, HASH_LEN) == 0 ? v.anchor : NULL;
+    uint64_t now = (uint64_t)time(NULL) * 1000; /* X509_verify_cert's clock */
+    return memcmp(v.leaf_hash, hash, HASH_LEN) == 0 && v.from_ms <= now && now < v.to_ms ? v.anchor : NULL;
+}
+
+static bool limit_times(struct verified *v, const X509 *x)
+{
+    uint64_t from, to;
+    if (certificate_times_of(x, &from, &to) != 0)
+        return false;
+    v->from_ms = from > v->from_ms ? from : v->from_ms;
+    v->to_ms = to < v->to_ms ? to : v->to_ms;
+    return true;
 }
 
 /* Only a leaf directly under an anchor, against which nothing was said: a guest passes too, but with an error. */
@@ -93,16 +107,13 @@ static void remember(struct anchors *a, const uint8_t hash[HASH_LEN], X509_STORE
     if (X509_STORE_CTX_get_error(chain) != X509_V_OK || sk_X509_num(found) != 2 ||
         X509_STORE_CTX_get_num_untrusted(chain) != 1)
         return;
-    struct verified v = {.anchor = sk_X509_value(found, 1)};
+    struct verified v = {.anchor = sk_X509_value(found, 1), .to_ms = UINT64_MAX};
+    if (!limit_times(&v, sk_X509_value(found, 0)) || !limit_times(&v, v.anchor))
+        return;
     memcpy(v.leaf_hash, hash, HASH_LEN);
     pthread_mutex_lock(&a->lock);
     *place_of(a, hash) = v;
     pthread_mutex_unlock(&a->lock);
-}
-
-static bool is_valid_now(const X509 *x)
-{
-    return X509_cmp_current_time(X509_get0_notBefore(x)) < 0 && X509_cmp_current_time(X509_get0_notAfter(x)) > 0;
 }
 
 /* What X509_verify_cert would have left behind. */
@@ -125,7 +136,7 @@ static int on_client_certificate(X509_STORE_CTX *chain, void *arg)
     if (X509_digest(leaf, EVP_sha256(), hash, NULL) != 1)
         return X509_verify_cert(chain);
     X509 *anchor = recall(arg, hash);
-    if (anchor != NULL && is_valid_now(leaf) && is_valid_now(anchor) && set_verified(chain, leaf, anchor))
+    if (anchor != NULL && set_verified(chain, leaf, anchor))
         return 1;
     int verdict = X509_verify_cert(chain);
     if (verdict == 1)

@@ -403,16 +403,42 @@ int identity_issued(struct bytes issuer_der, struct bytes leaf_der)
     return ok ? 0 : ERR_SIGNATURE;
 }
 
-int identity_cert_key_hash(struct bytes cert_der, uint8_t ret_spki_hash[HASH_LEN])
+/* As usual_point, from the certificate's own bytes: to ask its key costs a hundredth of a handshake. */
+static const uint8_t *usual_point_in(const X509 *x)
 {
-    X509_OWNED *x = identity_cert(cert_der);
-    const EVP_PKEY *k = x != NULL ? X509_get0_pubkey(x) : NULL;
+    ASN1_OBJECT *kind = NULL;
+    X509_ALGOR *algorithm = NULL;
+    const uint8_t *point = NULL;
+    const void *curve = NULL;
+    int len = 0, type = 0;
+    if (X509_PUBKEY_get0_param(&kind, &point, &len, &algorithm, X509_get_X509_PUBKEY(x)) != 1)
+        return NULL;
+    X509_ALGOR_get0(NULL, &type, &curve, algorithm);
+    bool is_usual = OBJ_obj2nid(kind) == NID_X9_62_id_ecPublicKey && type == V_ASN1_OBJECT &&
+                    OBJ_obj2nid(curve) == NID_X9_62_prime256v1 && len == EC_POINT_LEN &&
+                    point[0] == POINT_CONVERSION_UNCOMPRESSED;
+    return is_usual ? point : NULL;
+}
+
+int identity_x509_key_hash(const void *x509, uint8_t ret[HASH_LEN])
+{
+    const EVP_PKEY *k = X509_get0_pubkey(x509);
     if (k == NULL) {
         ERR_clear_error();
         return ERR_FORMAT;
     }
-    identity_spki_hash(k, ret_spki_hash);
+    const uint8_t *point = usual_point_in(x509);
+    if (point != NULL)
+        ec_point_spki_hash(point, ret);
+    else
+        identity_spki_hash(k, ret);
     return 0;
+}
+
+int identity_cert_key_hash(struct bytes cert_der, uint8_t ret_spki_hash[HASH_LEN])
+{
+    X509_OWNED *x = identity_cert(cert_der);
+    return x != NULL ? identity_x509_key_hash(x, ret_spki_hash) : ERR_FORMAT;
 }
 
 int identity_cert_from_pem(struct bytes file, struct buf *ret_der, struct err *err)

@@ -569,11 +569,9 @@ static bool read_chain(struct tls *t, struct tls_peer *p)
         return false;
     X509 *leaf = sk_X509_value(chain, 0);
     unsigned len = 0;
-    const EVP_PKEY *key = X509_get0_pubkey(leaf);
-    if (key == NULL || X509_digest(leaf, EVP_sha256(), p->leaf_hash, &len) != 1 || len != HASH_LEN ||
-        certificate_times_of(leaf, &p->not_before_ms, &p->not_after_ms) != 0)
+    if (identity_x509_key_hash(leaf, p->key_hash) != 0 || X509_digest(leaf, EVP_sha256(), p->leaf_hash, &len) != 1 ||
+        len != HASH_LEN || certificate_times_of(leaf, &p->not_before_ms, &p->not_after_ms) != 0)
         return false;
-    identity_spki_hash(key, p->key_hash);
     if (p->is_guest)
         return true;
     if (t->issuer == NULL)

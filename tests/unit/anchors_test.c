@@ -21,20 +21,21 @@
 static unsigned chains_built, certificates_parsed;
 static time_t ahead_s;
 
+time_t __real_time(time_t *ret);
+time_t __wrap_time(time_t *ret);
+time_t __wrap_time(time_t *ret)
+{
+    assert_null(ret);
+    return __real_time(NULL) + ahead_s;
+}
+
 int __real_X509_verify_cert(X509_STORE_CTX *chain);
 int __wrap_X509_verify_cert(X509_STORE_CTX *chain);
 int __wrap_X509_verify_cert(X509_STORE_CTX *chain)
 {
     chains_built++;
-    X509_STORE_CTX_set_time(chain, 0, time(NULL) + ahead_s);
+    X509_STORE_CTX_set_time(chain, 0, time(NULL));
     return __real_X509_verify_cert(chain);
-}
-
-int __wrap_X509_cmp_current_time(const ASN1_TIME *t);
-int __wrap_X509_cmp_current_time(const ASN1_TIME *t)
-{
-    time_t now = time(NULL) + ahead_s;
-    return X509_cmp_time(t, &now);
 }
 
 X509 *__real_d2i_X509(X509 **x, const unsigned char **der, long len);
@@ -263,14 +264,19 @@ static void unusual_forms_of_a_key_keep_their_hash(void **state)
         {"P-256", OSSL_PKEY_PARAM_EC_ENCODING, "explicit"},
         {"secp256k1", OSSL_PKEY_PARAM_EC_ENCODING, "named_curve"},
     };
+    struct net n = make_net();
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         uint8_t hash[HASH_LEN];
         EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", rows[i][0]);
         assert_int_equal(EVP_PKEY_set_utf8_string_param(key, rows[i][1], rows[i][2]), 1);
         identity_spki_hash(key, hash);
         check_spki(key, hash);
-        EVP_PKEY_free(key);
+        struct party leaf = certify(&n, key);
+        assert_int_equal(identity_cert_key_hash(buf_view(&leaf.cert), hash), 0);
+        check_spki(key, hash);
+        drop(&leaf);
     }
+    drop_net(&n);
 }
 
 /* ---- a client */

@@ -7,11 +7,12 @@
 #include <cmocka.h>
 
 #include "common/net/address.h"
-#include "common/net/conn.h"
+#include "common/net/conn_inside.h"
 #include "tests/lib/parties.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -299,6 +300,37 @@ static void the_address_is_the_peers(void **state)
     assert_memory_equal(v6, expected, 16);
     conn_address(f.client.conn, v6, text);
     assert_string_equal(text, "127.0.0.1");
+    finish(&f);
+}
+
+static int option_of(const struct conn *c, int level, int name)
+{
+    uv_os_fd_t fd;
+    int value = 0;
+    assert_int_equal(uv_fileno(&c->u.handle, &fd), 0);
+    assert_int_equal(getsockopt(fd, level, name, &value, &(socklen_t){sizeof(value)}), 0);
+    return value;
+}
+
+/* The first that is accepted is given them; later ones have them from the listener. */
+static void every_socket_sends_at_once_and_probes_a_silent_peer(void **state)
+{
+    (void)state;
+    struct fixture f;
+    start(&f, false);
+    for (int round = 0; round < 2; round++) {
+        f.server = f.client = (struct end){.f = &f};
+        dial(&f, NULL);
+        both_ready(&f);
+        const struct conn *ends[] = {f.server.conn, f.client.conn};
+        for (size_t i = 0; i < 2; i++) {
+            assert_int_not_equal(option_of(ends[i], IPPROTO_TCP, TCP_NODELAY), 0);
+            assert_int_not_equal(option_of(ends[i], SOL_SOCKET, SO_KEEPALIVE), 0);
+            assert_int_equal(option_of(ends[i], IPPROTO_TCP, TCP_KEEPIDLE), 60);
+        }
+        conn_close(f.client.conn);
+        RUN_UNTIL(&f, f.client.conn == NULL && f.server.conn == NULL);
+    }
     finish(&f);
 }
 
@@ -792,6 +824,7 @@ int main(void)
         cmocka_unit_test(messages_go_both_ways),
         cmocka_unit_test(a_large_message_arrives_before_the_close),
         cmocka_unit_test(the_address_is_the_peers),
+        cmocka_unit_test(every_socket_sends_at_once_and_probes_a_silent_peer),
         cmocka_unit_test(a_refused_certificate_is_told_to_both),
         cmocka_unit_test(a_refusing_node_is_heard_by_a_client_that_talks_at_once),
         cmocka_unit_test(bad_frames_close),
