@@ -130,6 +130,8 @@ static bool is_default_alone(void)
 /* It has random generators of its own, which are wiped with it. */
 static void free_context(void)
 {
+    if (narrow.context == NULL)
+        return;
     (void)OSSL_PROVIDER_unload(narrow.own);
     OSSL_LIB_CTX_free(narrow.context);
     narrow.context = NULL;
@@ -162,6 +164,9 @@ void *narrow_context(void)
 /* The last to register runs first: so before free_context. */
 static void give_back(void)
 {
+    if (!narrow.is_adopted)
+        return;
+    narrow.is_adopted = false;
     (void)OSSL_LIB_CTX_set0_default(OSSL_LIB_CTX_get0_global_default());
     (void)OSSL_PROVIDER_unload(narrow.whole);
 }
@@ -185,4 +190,14 @@ void narrow_follow(void)
 {
     if (narrow.is_adopted)
         (void)OSSL_LIB_CTX_set0_default(narrow.context);
+}
+
+void narrow_end(void)
+{
+    if (!narrow.is_adopted) {
+        OPENSSL_cleanup();
+        return;
+    }
+    give_back();
+    free_context();
 }

@@ -19,5 +19,8 @@ void *narrow_context(void);
  * Before a second thread starts; it saves less if OpenSSL has been used already. */
 void narrow_adopt(void);
 void narrow_follow(void); /* a thread of such a process does likewise; in any other, nothing */
+/* At the end of a process that told OpenSSL not to clean up. Wipes the random generators: those of an adopted context
+ * by freeing it alone, and else by OPENSSL_cleanup, which also takes every table apart. */
+void narrow_end(void);
 
 #endif

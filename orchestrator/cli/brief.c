@@ -3,15 +3,16 @@
 #include "common/crypto/narrow.h"
 #include <malloc.h>
 #include <openssl/crypto.h>
+#include <stdlib.h>
 
 #define HEAP_SLACK (4 << 20) /* bytes that may stay free at the heap's end */
 
 void brief_setup(void)
 {
-    /* The table of some 200 ciphers by their old names is copied into every library context, also into the one that
-     * the TPM's stack makes for each hash; we ask the providers for ours. Its cleanup at the end stays: it wipes the
-     * random generators. */
-    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ADD_ALL_CIPHERS, NULL);
+    /* The table of some 200 ciphers by their old names is copied into every library context; we ask the providers for
+     * ours. */
+    uint64_t options = OPENSSL_INIT_NO_ADD_ALL_CIPHERS | (atexit(narrow_end) == 0 ? OPENSSL_INIT_NO_ATEXIT : 0);
+    (void)OPENSSL_init_crypto(options, NULL);
     narrow_adopt();
 #ifdef M_TRIM_THRESHOLD
     /* Else the buffers for each document are given back to the kernel, and faulted in again for the next. */

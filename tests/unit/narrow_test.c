@@ -1,5 +1,6 @@
 /* narrow_test: certificates are the same in the narrow context as in the default one; who takes it for the default. */
 #include "common/crypto/narrow.h"
+#include <openssl/rand.h>
 #include <openssl/x509.h>
 #include <pthread.h>
 #include <setjmp.h>
@@ -79,7 +80,7 @@ static bool is_narrow_in_a_thread(void)
     return pthread_create(&thread, NULL, is_narrow, &is) == 0 && pthread_join(thread, NULL) == 0 && is;
 }
 
-enum outcome { WHOLE = 10, NARROW, NO_CIPHER, MIXED };
+enum outcome { WHOLE = 10, NARROW, NO_CIPHER, MIXED, NO_HEAP, WIPED, LEFT };
 
 static enum outcome adopt(void)
 {
@@ -90,8 +91,22 @@ static enum outcome adopt(void)
     return is_here != is_narrow_in_a_thread() ? MIXED : is_here ? NARROW : WHOLE;
 }
 
+/* The random generators live in the secure heap. OpenSSL's own cleanup follows at exit, and must find nothing amiss. */
+static enum outcome draw_and_end(void)
+{
+    uint8_t drawn[32];
+    if (CRYPTO_secure_malloc_init(1 << 16, 32) == 0)
+        return NO_HEAP;
+    narrow_adopt();
+    if (RAND_bytes(drawn, sizeof(drawn)) != 1 || RAND_priv_bytes(drawn, sizeof(drawn)) != 1 ||
+        CRYPTO_secure_used() == 0)
+        return NO_HEAP;
+    narrow_end();
+    return !CRYPTO_secure_malloc_initialized() || CRYPTO_secure_used() == 0 ? WIPED : LEFT;
+}
+
 /* In a new process, whose openssl.cnf has these providers. */
-static int adopt_with(const char *first, const char *second)
+static int run_with(enum outcome (*run)(void), const char *first, const char *second)
 {
     char path[32];
     int status = 0, fd = memfd_create("openssl.cnf", 0);
@@ -101,7 +116,7 @@ static int adopt_with(const char *first, const char *second)
     (void)fflush(NULL);
     pid_t child = fork();
     if (child == 0)
-        exit(setenv("OPENSSL_CONF", path, 1) == 0 ? (int)adopt() : 1);
+        exit(setenv("OPENSSL_CONF", path, 1) == 0 ? (int)run() : 1);
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_true(WIFEXITED(status));
     close(fd);
@@ -112,10 +127,17 @@ static int adopt_with(const char *first, const char *second)
 static void test_adopts_unless_providers_were_chosen(void **state)
 {
     (void)state;
-    assert_int_equal(adopt_with("", ""), has_contexts() ? NARROW : WHOLE);
-    assert_int_equal(adopt_with("default = on", ""), has_contexts() ? NARROW : WHOLE);
-    assert_int_equal(adopt_with("default = on", "base = on"), WHOLE);
-    assert_int_equal(adopt_with("base = on", ""), NO_CIPHER);
+    assert_int_equal(run_with(adopt, "", ""), has_contexts() ? NARROW : WHOLE);
+    assert_int_equal(run_with(adopt, "default = on", ""), has_contexts() ? NARROW : WHOLE);
+    assert_int_equal(run_with(adopt, "default = on", "base = on"), WHOLE);
+    assert_int_equal(run_with(adopt, "base = on", ""), NO_CIPHER);
+}
+
+static void test_the_end_wipes_the_random_generators(void **state)
+{
+    (void)state;
+    assert_int_equal(run_with(draw_and_end, "", ""), WIPED);
+    assert_int_equal(run_with(draw_and_end, "default = on", "base = on"), WIPED);
 }
 
 static void test_nobody_follows_unless_it_was_adopted(void **state)
@@ -128,6 +150,7 @@ static void test_nobody_follows_unless_it_was_adopted(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_adopts_unless_providers_were_chosen),
+                                       cmocka_unit_test(test_the_end_wipes_the_random_generators),
                                        cmocka_unit_test(test_nobody_follows_unless_it_was_adopted),
                                        cmocka_unit_test(test_certificates_alike)};
     return cmocka_run_group_tests(tests, NULL, NULL);
