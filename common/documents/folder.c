@@ -111,6 +111,8 @@ static int keep(void *arg, const char *path, struct bytes text, const struct err
         return err_set(r->err, unread->code, "%s", unread->text);
     if (r->folder->leaves_out != NULL && r->folder->leaves_out(text))
         return 0;
+    if (r->folder->knows != NULL && r->folder->knows(r->folder->arg, path, text))
+        return 0;
     TRY(add_file(r->folder, path, &file, r->err));
     buf_put(&file->note, text);
     if (!buf_ok(&file->note))

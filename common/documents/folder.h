@@ -29,6 +29,8 @@ struct folder {
     struct folder_file **at;
     size_t count;
     bool (*leaves_out)(struct bytes text); /* NULL, or set before folder_read: asked before a text is looked into */
+    bool (*knows)(void *arg, const char *path, struct bytes text); /* likewise: for what its reader has already */
+    void *arg;
 };
 /* Stops at the first file that cannot be read, or is no document. ret is empty before (= {0}), or has what other
  * folders had; folder_done after a failure too. ERR_NOT_FOUND: no such folder. ERR_IO, ERR_CONFIG, ERR_FULL,

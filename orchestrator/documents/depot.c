@@ -188,10 +188,35 @@ static bool is_long_inventory(struct bytes text)
     return text.len > INVENTORY_SHORT_MAX && memcmp(text.p, first, strlen(first)) == 0;
 }
 
+struct looking {
+    struct bytes note;
+    bool found;
+};
+
+static void compare_with(void *arg, struct document *held)
+{
+    struct looking *l = arg;
+    if (held->type != DOCUMENT_CHAIN && held->note.len == l->note.len &&
+        memcmp(held->note.p, l->note.p, l->note.len) == 0)
+        l->found = true;
+}
+
+/* A workload's folders mostly hold the same notes. Parts may lie beside either copy. */
+static bool is_on_shelf(void *shelf, const char *path, struct bytes note)
+{
+    struct looking l = {.note = note};
+    shelf_each(shelf, compare_with, &l);
+    if (l.found)
+        shelf_look_beside(shelf, path);
+    return l.found;
+}
+
 /* state: our own folder, whose documents count whatever their age is. */
 static int load_folder(struct depot *d, const char *path, bool state, struct err *err)
 {
-    struct folder folder = {.leaves_out = d->postpones_inventory ? is_long_inventory : NULL};
+    struct folder folder = {.leaves_out = d->postpones_inventory ? is_long_inventory : NULL,
+                            .knows = d->pool != NULL ? is_on_shelf : NULL,
+                            .arg = d->shelf};
     int rc = folder_read(path, &folder, err);
     if (rc == 0 && d->pool != NULL)
         aside_take(&d->aside, state, &folder, d->shelf);

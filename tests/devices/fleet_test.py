@@ -140,6 +140,17 @@ class Fleet(unittest.TestCase):
         self.assertEqual(done.code, 0, done.err)
         self.assertIn("the device is revoked", self.w.enfilade("list", config=self.ids[1]).out)
 
+    def test_05_what_the_state_lacks_is_found_beside_a_second_copy(self):
+        w, device = self.w, self.ids[0]
+        self.served()
+        self.opens(device)
+        alone = re.sub(r"(?m)^config_servers:\n(?:  .*\n)+", "", w.config(device).read_text())
+        w.config("alone").write_text(re.sub(r"(?m)^documents: \S+", "documents: ../config", alone))
+        fetched = w.net / f"client/state-{device}/parts"
+        shutil.rmtree(fetched)
+        self.opens("alone")
+        self.assertFalse(fetched.exists())  # no node was asked for them
+
     def test_06_a_workload_learns_that_its_envelope_is_withdrawn(self):
         w = self.w
         envelope, desk = next(self.config.glob("envelope-*.note")), w.dir / "desk"
