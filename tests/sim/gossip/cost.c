@@ -107,12 +107,13 @@ static void print_cost(uint32_t nodes, const struct cost *c, const struct order 
     (void)fflush(stdout);
 }
 
-/* The most that a walk may cost. Sizes without a row are measured only. */
+/* The most that a walk may cost. Sizes without a row are measured only. At seven, 24 would mean that no mirror rests.
+ */
 static const struct limit {
     uint32_t nodes;
     double messages, segments, cosignatures;
     uint64_t everywhere_ms;
-} limits[] = {{7, 60, 24, 24, 250}, {40, 190, 80, 52, 10000}, {200, 1400, 650, 62, 15000}};
+} limits[] = {{7, 60, 23, 23, 250}, {40, 190, 80, 52, 10000}, {200, 1400, 650, 62, 15000}};
 
 static int judged(uint32_t nodes, const struct order *o)
 {
