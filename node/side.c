@@ -1,9 +1,7 @@
 /* side: opens and closes tokend's side door, and says which request takes it. */
 #include "node/side.h"
 #include "common/base/log.h"
-#include <stdio.h>
 #include <string.h>
-#include <sys/un.h>
 
 #define KNOCK_MS 30000u /* for a login and a self-test, in a token that is busy */
 
@@ -61,12 +59,12 @@ static void on_answered(void *arg, const struct message *reply, const struct err
 /* Nothing waits for a login: the door is used only after a worker has answered. */
 static void knock(struct side *s, uint64_t now_ms)
 {
-    char path[sizeof(((struct sockaddr_un *)0)->sun_path) + sizeof(SIDE_SUFFIX)];
     struct message m = {.type = MESSAGE_TOKEN_PUBLIC_GET};
-    struct err ignored = {.code = 0};
+    struct err err = {.code = 0};
     s->retry_ms = now_ms + SIDE_RETRY_MS;
-    (void)snprintf(path, sizeof(path), "%s" SIDE_SUFFIX, s->path);
-    if (ask_start(s->loop, path, s->peer_uid, &s->ask, &ignored) == 0)
+    if (ask_start_aside(s->loop, s->path, s->peer_uid, &s->ask, &err) != 0)
+        log_warn("the token is crowded, and its spare workers cannot be asked: %s", err.text);
+    else
         (void)!ask_by(s->ask, &m, KNOCK_MS, on_answered, s); /* no door: the next tick gives up */
 }
 

@@ -14,7 +14,6 @@
 
 #include "node/token/ask.h"
 
-#define SIDE_SUFFIX ".side"   /* to the name of tokend's socket */
 #define SIDE_LINGER_MS 60000u /* logins are slow, and floods come in waves */
 #define SIDE_RETRY_MS 10000u
 

@@ -15,8 +15,7 @@
 
 #define RECONNECT_MIN_MS 100
 #define RECONNECT_MAX_MS 2000
-#define LEAF_SUFFIX ".leaf"
-#define PATH_LEN_MAX (sizeof(((struct sockaddr_un *)0)->sun_path) - sizeof(LEAF_SUFFIX))
+#define PATH_SIZE sizeof(((struct sockaddr_un *)0)->sun_path)
 #define READ_MAX (64u * 1024u) /* every answer is shorter; one read is one record */
 
 struct link { /* one connection; outlives its place in struct ask until libuv has closed it */
@@ -42,7 +41,7 @@ struct ask {
     struct token token;
     uv_loop_t *loop;
     uv_timer_t deadline, reconnect;
-    char path[PATH_LEN_MAX + 1], leaf_path[PATH_LEN_MAX + sizeof(LEAF_SUFFIX)];
+    char path[PATH_SIZE], leaf_path[PATH_SIZE];
     unsigned peer_uid;
     struct link *link;
     unsigned handles, reconnect_ms;
@@ -479,20 +478,20 @@ struct ask_figures ask_figures(const struct ask *a)
                                 .worker_restarts = a->deaths};
 }
 
-int ask_start(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask **ret, struct err *err)
+static int start(uv_loop_t *loop, const char *path, const char *suffix, unsigned peer_uid, struct ask **ret,
+                 struct err *err)
 {
     struct ask *a = calloc(1, sizeof(*a));
     if (a == NULL)
         return err_set(err, ERR_NOMEM, "token: no memory");
-    if (strlen(path) > PATH_LEN_MAX) {
+    if (snprintf(a->path, PATH_SIZE, "%s%s", path, suffix) >= (int)PATH_SIZE ||
+        snprintf(a->leaf_path, PATH_SIZE, "%s" ASK_LEAF_SUFFIX, path) >= (int)PATH_SIZE) {
         free(a);
         return err_set(err, ERR_CONFIG, "token: the socket's path is too long");
     }
     a->token = (struct token){on_ask, on_health, a};
     a->loop = loop;
     a->peer_uid = peer_uid;
-    memcpy(a->path, path, strlen(path) + 1);
-    (void)snprintf(a->leaf_path, sizeof(a->leaf_path), "%s" LEAF_SUFFIX, path);
     (void)uv_timer_init(loop, &a->deadline);
     (void)uv_timer_init(loop, &a->reconnect);
     a->deadline.data = a->reconnect.data = a;
@@ -500,6 +499,16 @@ int ask_start(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask *
     connect_main(a);
     *ret = a;
     return 0;
+}
+
+int ask_start(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask **ret, struct err *err)
+{
+    return start(loop, path, "", peer_uid, ret, err);
+}
+
+int ask_start_aside(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask **ret, struct err *err)
+{
+    return start(loop, path, ASK_SIDE_SUFFIX, peer_uid, ret, err);
 }
 
 void ask_stop(struct ask *a, void (*stopped)(void *arg), void *arg)

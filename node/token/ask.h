@@ -17,6 +17,9 @@
 #define ASK_WINDOW 16     /* as many as tokend can have workers */
 #define ASK_RESEND_MAX 10 /* then a request fails with ERR_TOKEN */
 
+#define ASK_LEAF_SUFFIX ".leaf" /* to the name of tokend's socket: those of its two other doors */
+#define ASK_SIDE_SUFFIX ".side"
+
 typedef struct uv_loop_s uv_loop_t;
 
 /* reply: the message that answered (TOKEN_ANSWER, TOKEN_SIGNATURE, …), valid during the call, or NULL with err set
@@ -32,8 +35,10 @@ struct token { /* the table a node calls */
 };
 
 struct ask;
-/* path: tokend's socket; leaf requests go to path + ".leaf". peer_uid: the uid tokend must run under. */
+/* path: tokend's socket; leaf requests go to its leaf door. peer_uid: the uid tokend must run under. */
 MUST_CHECK int ask_start(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask **ret, struct err *err);
+/* The same for its side door, behind which are the spare workers. */
+MUST_CHECK int ask_start_aside(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask **ret, struct err *err);
 struct token *ask_token(struct ask *a);
 
 struct ask_figures {

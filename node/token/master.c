@@ -7,6 +7,7 @@
 #include "common/base/log.h"
 #include "common/base/mutant.h"
 #include "common/walk/derive.h"
+#include "node/token/ask.h"
 #include "node/token/door.h"
 #include "node/token/pkcs11.h"
 #include "node/token/serve.h"
@@ -42,8 +43,9 @@ struct child {
 };
 
 struct connection {
-    int fd;           /* -1: closed; the slot is free once it has no children */
-    unsigned missing; /* workers to be made at not_before_ms */
+    int fd;                 /* -1: closed; the slot is free once it has no children */
+    unsigned missing;       /* workers to be made at not_before_ms */
+    unsigned workers, made; /* that it shall have; of the first so many */
     uint64_t not_before_ms;
     unsigned backoff_ms;
     bool owes_died; /* TOKEN_DIED could not be sent yet */
@@ -97,13 +99,23 @@ static void settle(pid_t master, int fd, int ready)
         _exit(EXIT_INTERNAL);
 }
 
+/* Workers share the requests evenly. If all had as many to answer they would leave together, and nobody would serve
+ * until the next have logged in. So the first ones leave early, one after the other. */
+static int work(const struct tokend_config *config, const struct connection *c)
+{
+    struct tokend_config own = *config;
+    if (c->made < c->workers)
+        own.requests -= own.requests * c->made / c->workers;
+    return serve_requests(&own, 3, 4);
+}
+
 static int spawn(struct master *m, int connection, int fd)
 {
     struct child *child = find_child(m, 0);
     pid_t self = getpid(), pid = child != NULL ? fork() : -1;
     if (pid == 0) {
         settle(self, fd, m->ready[1]);
-        _exit(connection == LEAF_CHILD ? serve_leaf(m->config, 3) : serve_requests(m->config, 3, 4));
+        _exit(connection == LEAF_CHILD ? serve_leaf(m->config, 3) : work(m->config, &m->connection[connection]));
     }
     if (pid < 0) {
         log_error("cannot make a worker: %s", strerror(errno));
@@ -122,6 +134,7 @@ static void spawn_missing(struct master *m, int i)
             return;
         }
         c->missing--;
+        c->made += c->made < c->workers;
     }
 }
 
@@ -222,7 +235,7 @@ static void on_door(struct master *m, int door, int i, unsigned workers)
             log_warn("%s", err.text);
         return;
     }
-    m->connection[i] = (struct connection){.fd = fd, .missing = workers};
+    m->connection[i] = (struct connection){.fd = fd, .missing = workers, .workers = workers};
     log_info("%s", i == SIDE ? "the node asks for the spare workers" : "the node connected");
 }
 
@@ -371,8 +384,8 @@ static int start(struct master *m, struct err *err)
     for (int i = 0; i < CONNECTIONS; i++)
         m->connection[i].fd = -1;
     m->side_door = -1;
-    (void)snprintf(m->leaf_path, sizeof(m->leaf_path), "%s.leaf", m->config->socket);
-    (void)snprintf(m->side_path, sizeof(m->side_path), "%s.side", m->config->socket);
+    (void)snprintf(m->leaf_path, sizeof(m->leaf_path), "%s" ASK_LEAF_SUFFIX, m->config->socket);
+    (void)snprintf(m->side_path, sizeof(m->side_path), "%s" ASK_SIDE_SUFFIX, m->config->socket);
     if (open_signals(m) != 0)
         return err_set(err, ERR_INTERNAL, "signals: %s", strerror(errno));
     TRY(door_open(m->leaf_path, m->config->uid, &m->leaf_door, err));

@@ -1,9 +1,11 @@
-/* side_test: node/side before a real tokend: when spare workers exist, and what reaches them. */
+/* side_test: node/side before a real tokend: which workers exist when, and what reaches them. */
 #include "node/side.h"
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -19,6 +21,7 @@
     }
 
 static uv_loop_t loop;
+static const char *socket_path = world.socket;
 static struct ask *main_door;
 static struct side side;
 static uint64_t now_ms = 1;
@@ -57,8 +60,8 @@ static int connect_node(void **state)
     answered = 0;
     assert_int_equal(uv_loop_init(&loop), 0);
     UNTIL(workers() == 0)
-    assert_int_equal(ask_start(&loop, world.socket, geteuid(), &main_door, &err), 0);
-    side_init(&side, &loop, main_door, world.socket, geteuid());
+    assert_int_equal(ask_start(&loop, socket_path, geteuid(), &main_door, &err), 0);
+    side_init(&side, &loop, main_door, socket_path, geteuid());
     UNTIL(workers() == 2)
     return 0;
 }
@@ -96,16 +99,21 @@ static void spare_workers_come_with_a_flood_and_serve_all_but_it(void **state)
     UNTIL(workers() == 2)
 }
 
-static void without_spare_workers_all_takes_the_main_door(void **state)
+/* edit: of tokend's configuration, for sed */
+static void restart_with(void **state, const char *edit)
 {
+    char command[512];
     assert_int_equal(disconnect_node(state), 0);
     token_world_stop(&world);
-    FILE *config = fopen(world.config, "a");
-    assert_non_null(config);
-    assert_true(fputs("spare_workers: 0\n", config) >= 0 && fclose(config) == 0);
+    (void)snprintf(command, sizeof(command), "sed -i '%s' %s", edit, world.config);
+    assert_int_equal(system(command), 0);
     token_world_start(&world);
     assert_int_equal(connect_node(state), 0);
+}
 
+static void without_spare_workers_all_takes_the_main_door(void **state)
+{
+    restart_with(state, "$a spare_workers: 0");
     assert_false(side_tick(&side, true, now_ms));
     assert_false(side_tick(&side, true, now_ms));
     assert_false(side_tick(&side, true, now_ms + SIDE_RETRY_MS - 1));
@@ -115,12 +123,46 @@ static void without_spare_workers_all_takes_the_main_door(void **state)
     assert_int_equal(workers(), 2);
 }
 
+/* Its side door's is longer than any that a configuration may name. */
+static void the_longest_socket_has_spare_workers_too(void **state)
+{
+    static char path[101];
+    char edit[256];
+    int folder_len = snprintf(path, sizeof(path), "%s/", world.folder);
+    memset(path + folder_len, 's', sizeof(path) - 1 - (size_t)folder_len);
+    (void)snprintf(edit, sizeof(edit), "s|^socket: .*|socket: %s|; /^spare/d", path);
+    socket_path = path;
+    restart_with(state, edit);
+    UNTIL(side_tick(&side, true, now_ms))
+    assert_int_equal(workers(), 4);
+}
+
+static bool is_gone(pid_t pid)
+{
+    return kill(pid, 0) != 0;
+}
+
+/* Two that had 100 each, and took turns, would both be there until the 199th. */
+static void workers_do_not_leave_together(void **state)
+{
+    pid_t first[2];
+    restart_with(state, "$a requests: 100");
+    assert_int_equal(token_world_workers(&world, first, 2), 2);
+    for (unsigned i = 1; i < 100 + 50; i++) {
+        assert_true(takes_main_door(&side.token, sign()));
+        UNTIL(answered == i)
+    }
+    UNTIL(is_gone(first[0]) || is_gone(first[1]))
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(spare_workers_come_with_a_flood_and_serve_all_but_it, connect_node,
                                         disconnect_node),
         cmocka_unit_test_setup_teardown(without_spare_workers_all_takes_the_main_door, connect_node, disconnect_node),
+        cmocka_unit_test_setup_teardown(the_longest_socket_has_spare_workers_too, connect_node, disconnect_node),
+        cmocka_unit_test_setup_teardown(workers_do_not_leave_together, connect_node, disconnect_node),
     };
     int rc = case_begin(argc, argv);
     return rc != 0 ? rc : cmocka_run_group_tests(tests, case_start, case_end);
