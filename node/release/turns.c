@@ -47,6 +47,8 @@ static bool is_token_slow(const struct turns *all)
 unsigned turns_places(const struct turns *all, enum turn_lane lane)
 {
     const struct lane_figures *l = &all->lanes[lane];
+    if (lane == LANE_LOOP || lane == LANE_LEDGER) /* a place there is given back at once */
+        return 1;
     if (lane == LANE_WORK)
         return all->threads + 1;
     if (lane == LANE_SIDE) /* the other spare worker is the signatures' */
@@ -89,17 +91,17 @@ static bool is_preferred(const struct turns *all, const struct turn_party *p, ui
 }
 
 /* t's workload has spoken. The time is charged in advance; end_way gives back what was not used. */
-static void give_way(struct turns *all, struct turn *t, uint64_t now_ms)
+static void give_way(struct turns *all, struct turn *t, uint64_t for_ms, uint64_t now_ms)
 {
     struct right_of_way *w = &all->way;
     if (!is_preferred(all, t->party, now_ms))
         return;
-    w->asked_until_ms = now_ms + TURNS_CROWD_MS;
     w->repaid_ms = w->repaid_ms > now_ms ? w->repaid_ms : now_ms;
     if (w->repaid_ms > now_ms + TURNS_WAY_DEBT_MS)
         return;
-    w->repaid_ms += TURNS_WAY_PART * (now_ms + TURNS_WAY_MS - (w->until_ms > now_ms ? w->until_ms : now_ms));
-    w->until_ms = now_ms + TURNS_WAY_MS;
+    uint64_t paid_until_ms = w->until_ms > now_ms ? w->until_ms : now_ms;
+    w->until_ms = now_ms + for_ms > paid_until_ms ? now_ms + for_ms : paid_until_ms;
+    w->repaid_ms += TURNS_WAY_PART * (w->until_ms - paid_until_ms);
     w->holders += !t->has_way;
     t->has_way = true;
 }
@@ -114,22 +116,17 @@ static void end_way(struct turns *all, struct turn *t, uint64_t now_ms)
     t->has_way = false;
 }
 
-/* Twice as many as keep the token at work while entries are written (Little's law): a slow disk needs large groups. */
-static unsigned depth_max(const struct turns *all)
+/* Only while the token has more of it to do: then no time is lost, and an event is sure to come. */
+static bool is_gathering(const struct turns *all, const struct turn_party *p)
 {
-    double pace = pace_ms(&all->lanes[LANE_TOKEN]), wanted = pace > 0 ? 2 * all->way.write_ms / pace : 0;
-    wanted += turns_places(all, LANE_TOKEN);
-    return wanted < TURNS_DEPTH_MIN      ? TURNS_DEPTH_MIN
-           : wanted < TURNS_ADMITTED_MAX ? (unsigned)wanted
-                                         : TURNS_ADMITTED_MAX;
+    return p->waiting[LANE_TOKEN] > 0 && !p->is_gathered && !is_token_slow(all);
 }
 
-static bool must_yield(const struct turns *all, const struct turn_party *p, enum turn_lane lane, uint64_t now_ms)
+static bool must_wait(const struct turns *all, const struct turn_party *p, enum turn_lane lane, uint64_t now_ms)
 {
     if (lane == LANE_SIDE || !is_crowd(p, now_ms))
         return false;
-    return now_ms < all->way.until_ms ||
-           (lane == LANE_TOKEN && now_ms < all->way.asked_until_ms && p->served[lane] + p->writing >= depth_max(all));
+    return now_ms < all->way.until_ms || (lane == LANE_LEDGER && is_gathering(all, p));
 }
 
 uint64_t turns_rest_ms(const struct turns *all, uint64_t now_ms)
@@ -144,11 +141,12 @@ uint64_t turns_rest_ms(const struct turns *all, uint64_t now_ms)
 static void count(struct turns *all, const struct turn *t, unsigned by)
 {
     struct turn_party *p = t->party;
-    p->writing += t->state == TURN_WRITING ? by : 0;
     if (t->state == TURN_WAITS) {
         p->waiting[t->lane] += by;
         all->lanes[t->lane].waiting += by;
     }
+    if (p->waiting[LANE_LEDGER] == 0 || p->waiting[LANE_LEDGER] >= TURNS_GATHERED)
+        p->is_gathered = p->waiting[LANE_LEDGER] > 0;
     if (t->state == TURN_SERVED) {
         p->served[t->lane] += by;
         all->lanes[t->lane].served += by;
@@ -159,10 +157,8 @@ static void move(struct turns *all, struct turn *t, enum turn_state state, enum 
 {
     if (t->state == TURN_SERVED)
         measure(&all->lanes[t->lane], t, now_ms);
-    if (t->state == TURN_WRITING && is_preferred(all, t->party, now_ms))
-        blend(&all->way.write_ms, (double)(now_ms - t->since_ms) + 0.01, 1.0 / 8);
     if (t->state == TURN_CHALLENGED && state == TURN_ACTIVE)
-        give_way(all, t, now_ms);
+        give_way(all, t, TURNS_WAY_MS, now_ms);
     if (state == TURN_CONFIRMING)
         end_way(all, t, now_ms);
     count(all, t, -1u);
@@ -177,6 +173,14 @@ void turns_join(struct turns *all, struct turn *t, enum turn_lane lane, uint64_t
     if (lane == LANE_TOKEN && is_token_slow(all) && all->lanes[lane].waiting > 0)
         all->side_until_ms = now_ms + TURNS_SIDE_MS;
     move(all, t, TURN_WAITS, lane == LANE_TOKEN && may_go_aside(all, t->party, now_ms) ? LANE_SIDE : lane, now_ms);
+}
+
+bool turns_defer(struct turns *all, struct turn *t, enum turn_lane lane, uint64_t now_ms)
+{
+    if (t->state == TURN_NONE || !must_wait(all, t->party, lane, now_ms))
+        return false;
+    move(all, t, TURN_WAITS, lane, now_ms);
+    return true;
 }
 
 void turns_set(struct turns *all, struct turn *t, enum turn_state state, uint64_t now_ms)
@@ -255,7 +259,7 @@ bool turns_admit(struct turns *all, struct turn *t, const uint8_t *owner, uint64
     *(p->last != NULL ? &p->last->next : &p->first) = t;
     p->last = t;
     move(all, t, TURN_ACTIVE, LANE_WORK, now_ms);
-    give_way(all, t, now_ms);
+    give_way(all, t, TURNS_WAY_BEGIN_MS, now_ms);
     return true;
 }
 
@@ -283,7 +287,7 @@ static struct turn_party *next_party(struct turns *all, enum turn_lane lane, uin
     struct turn_party *next = NULL;
     unsigned places = turns_places(all, lane);
     for (struct turn_party *p = all->parties; p < all->parties + TURNS_PARTIES; p++) {
-        if (p->waiting[lane] == 0 || !may_have_place(all, p, lane, places) || must_yield(all, p, lane, now_ms))
+        if (p->waiting[lane] == 0 || !may_have_place(all, p, lane, places) || must_wait(all, p, lane, now_ms))
             continue;
         if (next == NULL || p->served[lane] < next->served[lane] ||
             (p->served[lane] == next->served[lane] && p->had_turn[lane] < next->had_turn[lane]))

@@ -1,19 +1,20 @@
 /* turns: whose visit a node works on next, and who is told to come again. Pure: time is passed in.
  *
- *   Begin ──admit──> lane WORK ──> (Challenge, Attest) ──> lane WORK ──> lane TOKEN ──> entry, mirrors
+ *   Begin ──admit──> lane WORK ──> (Challenge, Attest) ──> lane WORK ──> lane TOKEN ──> lane LEDGER ──> entry, mirrors
  *             └── Busy
  *
  * The threads' queue and the token's socket serve in order of arrival, so whoever floods them makes all others wait.
  * Here each is a *lane* with hardly more places than it can serve at a time, and the rest wait by *party*: the owner of
- * the envelope. A place goes to the party that has the fewest, and among those to each in turn. The ledger and the
- * mirrors are no lane: they take all that waits in one group.
+ * the envelope. A place goes to the party that has the fewest, and among those to each in turn. Lanes LOOP and LEDGER
+ * have room for all, and only crowds come there.
  *
  * Being next is not enough: at each of its steps a visit still waits for what a *crowd*, a party with many visits, has
  * under way. What helps depends on what is full.
  * - A slow token: the others' shares take lane SIDE, to a worker that no crowd gets (node/side.h).
- * - The processors: the others have the *right of way*. From their Begin to their entry crowds get no new place, so
- *   that threads, token and ledger run empty before them. To make that quick, a crowd has only a few visits in
- *   token and ledger while others are about. Both cost throughput, so both are bounded; a crowd alone pays nothing.
+ * - The processors: the others have the *right of way*. From their Begin to their entry a crowd's visits get no place,
+ *   and take no step on the loop: they wait in lane LOOP, so that threads, token and ledger run empty. That costs
+ *   throughput, so it is bounded. And while a crowd queues for the token its entries are gathered, in lane LEDGER: a
+ *   commit and its signature cost as much as a visit, and between commits the ledger is free for the others.
  *
  * A party whose visits would wait longer than TURNS_WAIT_MS hears Busy before any of its signatures is checked. That is
  * well below the silence after which a workload asks a second member, and doubles the work. */
@@ -34,12 +35,13 @@
 #define TURNS_CROWD 4u          /* a party that comes with so many visits under way is a crowd ... */
 #define TURNS_CROWD_MS 1000u    /* ... for so long */
 #define TURNS_SIDE_MS 5000u     /* so long after visits have queued for a slow token, its spare workers are used */
-#define TURNS_WAY_MS 10u        /* crowds yield so long after another's Begin or Attest, at most ... */
+#define TURNS_WAY_BEGIN_MS 5u   /* crowds yield so long after another's Begin: a near workload's Attest follows ... */
+#define TURNS_WAY_MS 10u        /* ... and so long after its Attest, at most ... */
 #define TURNS_WAY_PART 5u       /* ... and for one part of the time in so many ... */
 #define TURNS_WAY_DEBT_MS 1000u /* ... taken over about so long */
-#define TURNS_DEPTH_MIN 8u      /* visits in token and ledger together; with fewer, commits are shared too little */
+#define TURNS_GATHERED 16u      /* entries of a crowd, for one commit */
 
-enum turn_lane { LANE_WORK, LANE_TOKEN, LANE_SIDE, LANE_COUNT };
+enum turn_lane { LANE_LOOP, LANE_LEDGER, LANE_WORK, LANE_TOKEN, LANE_SIDE, LANE_COUNT };
 
 enum turn_state {
     TURN_NONE,       /* not admitted, or over */
@@ -47,7 +49,6 @@ enum turn_state {
     TURN_WAITS,      /* for a place */
     TURN_SERVED,     /* it has one */
     TURN_CHALLENGED, /* the workload has the word */
-    TURN_WRITING,    /* its entry */
     TURN_CONFIRMING, /* it waits for other nodes */
 };
 
@@ -64,7 +65,8 @@ struct turn { /* of one visit; zero at first */
 struct turn_party {
     uint8_t owner[ED25519_PUBLIC_LEN];
     struct turn *first, *last; /* NULL: the place is free */
-    unsigned waiting[LANE_COUNT], served[LANE_COUNT], writing;
+    unsigned waiting[LANE_COUNT], served[LANE_COUNT];
+    bool is_gathered;              /* all that wait in LANE_LEDGER may go */
     uint64_t had_turn[LANE_COUNT]; /* the lane's `given` then */
     uint64_t crowd_until_ms;
 };
@@ -79,8 +81,6 @@ struct right_of_way {
     unsigned holders;
     bool was_in_force;            /* at the last turns_next */
     uint64_t until_ms, repaid_ms; /* crowds yield until then; by then they have had their parts for it */
-    uint64_t asked_until_ms;      /* another owner was here lately */
-    double write_ms;              /* moving average of the others' TURN_WRITING */
 };
 
 struct turns {        /* zero at first */
@@ -98,8 +98,11 @@ struct turns {        /* zero at first */
 bool turns_admit(struct turns *all, struct turn *t, const uint8_t *owner, uint64_t now_ms);
 /* When one more who hears Busy should come again: after the work that is here, and those who were told before. */
 uint64_t turns_retry_ms(struct turns *all, uint64_t now_ms);
-/* Each of the three gives back the place that t has. Call turns_next afterwards. */
+/* Each of the four gives back the place that t has. Call turns_next afterwards. */
 void turns_join(struct turns *all, struct turn *t, enum turn_lane lane, uint64_t now_ms);
+/* lane: LOOP before a step, LEDGER before the one that writes the entry. False: t need not wait, and nothing is
+ * changed. */
+bool turns_defer(struct turns *all, struct turn *t, enum turn_lane lane, uint64_t now_ms);
 /* state: not WAITS or SERVED. Nothing happens to a turn that was not admitted. */
 void turns_set(struct turns *all, struct turn *t, enum turn_state state, uint64_t now_ms);
 void turns_end(struct turns *all, struct turn *t);

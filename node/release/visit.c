@@ -331,7 +331,6 @@ static int write_entry(struct visit *v, enum visit_state state)
     v->state = state;
     TRY(state == WRITING ? issue_grant(v) : issue_reissue(v));
     v->append.done = on_written;
-    turns_set(&v->visits->turns, &v->turn, TURN_WRITING, monotonic_ms(v->node));
     v->append.is_patient = judge_asks_mirrors(v);
     int rc = node_log_append(v->node->log, &v->append);
     if (rc == 0 || rc == ERR_BUSY)
@@ -431,7 +430,7 @@ static bool keeps_place(const struct visit *v)
     return v->state == WRITING && v->err.code == 0 && judge_asks_mirrors(v);
 }
 
-static void step(struct visit *v)
+static void step_now(struct visit *v)
 {
     bool is_granted = v->state == CONFIRMING || v->state == FETCHING; /* then a refusal is one, also for being busy */
     trace_step(v);
@@ -449,10 +448,24 @@ static void step(struct visit *v)
         refuse(v, rc);
 }
 
+/* A crowd's step may wait (turns.h). Not one that ends a visit: a receipt is only lent. Nor that of a challenged one,
+ * for which visit_detach expects no event. */
+static void step(struct visit *v)
+{
+    bool may_wait = v->state < WRITING && v->state != CHALLENGED;
+    enum turn_lane lane = v->state == ASKING ? LANE_LEDGER : LANE_LOOP;
+    if (!may_wait || !turns_defer(&v->visits->turns, &v->turn, lane, monotonic_ms(v->node)))
+        step_now(v);
+}
+
 /* v has a place in its lane, or has waited too long for one. */
 static void take_turn(struct visit *v)
 {
     int rc = ERR_BUSY;
+    if (v->turn.lane == LANE_LOOP || v->turn.lane == LANE_LEDGER) {
+        step_now(v);
+        return;
+    }
     if (v->turn.state == TURN_SERVED && !v->detached)
         rc = v->state == ASKING ? ask_release(v) : begin_work(v, v->state, v->node->workers, v->work);
     if (rc == 0)
@@ -466,8 +479,13 @@ static void take_turn(struct visit *v)
 
 void visits_go_on(struct visits *all)
 {
+    struct node_log *log = all->turns.lanes[LANE_LEDGER].waiting > 1 ? all->node->log : NULL;
+    if (log != NULL) /* what was gathered goes into one group */
+        node_log_cork(log, true);
     for (struct turn *t; (t = turns_next(&all->turns, monotonic_ms(all->node))) != NULL;)
         take_turn((struct visit *)((char *)t - offsetof(struct visit, turn)));
+    if (log != NULL)
+        node_log_cork(log, false);
 }
 
 /* On an idle node v's own turn comes here, at once. */
@@ -484,7 +502,7 @@ int visit_start(struct visits *all, const struct visit_peer *peer, const struct 
                 struct message *begin, struct visit **ret)
 {
     struct visit *v = calloc(1, sizeof(*v));
-    struct links_seen *seen = calloc(1, sizeof(*seen));
+    struct links_seen *seen = malloc(sizeof(*seen));
     if (v == NULL || seen == NULL) {
         free(v);
         free(seen);
@@ -501,6 +519,7 @@ int visit_start(struct visits *all, const struct visit_peer *peer, const struct 
                         .seen = seen};
     buf_init(&v->link_body, LINK_BODY_MAX);
     buf_init(&v->answer, VISIT_ANSWER_MAX);
+    seen->count = 0;
     link_in(v);
     all->node->counters.begins++;
     *ret = v;

@@ -24,10 +24,11 @@ BUILT = pathlib.Path(os.environ.get("ENFILADE_CROWDS", world.BIN.parent / "tests
 Open = collections.namedtuple("Open", "began_ms ended_ms result")
 
 
-def hosts(w, count, config="client", addresses=None):
+def hosts(w, count, config="client", addresses=None, served=True):
     """So many copies of a client configuration, each with an empty state folder, from so many loopback addresses (None: one each).
-    The first 230 addresses are in the world's own subnet. -> their paths"""
+    The first 230 addresses are in the world's own subnet. served: they ask the configuration server. -> their paths"""
     text, made = re.sub(r"(?m)^(state|source):.*\n", "", w.config(config).read_text()), []
+    text = text if served else re.sub(r"config_servers:\n.*\n", "", text)
     for i in range(count):
         name, number = f"{config}-host-{i}", i % (addresses or count)
         source = f"{w.subnet}.{20 + number}" if number < 230 else f"127.41.{number // 230}.{20 + number % 230}"
@@ -61,12 +62,12 @@ def failures(results):
 
 class Walkers:
     """with Walkers(…) as these: these.go(); …; these.opens(), as often as needed. walkers.c says what the arguments mean. nice: they stand for other
-    machines, and take only the processor time that the nodes leave."""
+    machines, and ask only for the processor time that others leave."""
 
     def __init__(self, w, kind, operation, configs, seconds, per_second=0.0, most=10**9, nice=False):
         words = [BUILT / "walkers", kind, operation, seconds, per_second, most, *configs]
         self.process = subprocess.Popen(["nice", "-n", "19" if nice else "0", *map(str, words)], env=w.env, stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, bufsize=0)
+                                        stdout=subprocess.PIPE, bufsize=0, start_new_session=True)  # as each node has
         fcntl.fcntl(self.process.stdout, fcntl.F_SETPIPE_SZ, 1 << 20)  # nobody reads while they walk
 
     def __enter__(self):
@@ -80,6 +81,12 @@ class Walkers:
     def __exit__(self, *_):
         self.process.kill()
         self.process.communicate()
+
+    def stand_back(self):
+        """Where the kernel shares the processors among sessions, `nice` counts only within one: this is for the session."""
+        group = pathlib.Path(f"/proc/{self.process.pid}/autogroup")
+        if group.exists():
+            group.write_text("19")
 
     def go(self):
         self.process.stdin.write(b"\n")
@@ -131,7 +138,7 @@ class Rack(world.World):
 
     def give_processor(self, node):
         """From now on it and its tokend have one processor to themselves; the other nodes, this process and its children have the rest."""
-        own, *rest = sorted(os.sched_getaffinity(0))
+        own, *rest = sorted(self.processors)
         for pid, name in {**self.processes(), os.getpid(): ""}.items():
             for task in os.listdir(f"/proc/{pid}/task"):
                 os.sched_setaffinity(int(task), [own] if name.startswith(f"{node}.") else rest)

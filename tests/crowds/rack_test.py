@@ -3,7 +3,8 @@
 """Lots are drawn by the system's randomness here, so shares are only asked to be more than none: that fails by chance less than once in
 a million runs. spread_test.c counts them exactly."""
 import collections
-import re
+import contextlib
+import pathlib
 import unittest
 
 import rack  # sets the path for the others
@@ -19,16 +20,15 @@ FIRST = {"n1", "n3", "n4", "n6"}
 class Turns(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = rack.Rack("turns", owners=["plain"], mirrors=False)
+        cls.w = rack.Rack("turns", owners=["plain", "other"], mirrors=False)
         cls.addClassCleanup(cls.w.close)
         cls.chain = cls.w.net / "config/plain.chain"
         cls.w.localnet("start")
 
     def visited(self, walks=WALKS, more="", served=True):
         """By one handle. -> the nodes that gave a share"""
-        config, = rack.hosts(self.w, 1, "plain")
-        text = config.read_text() + "hedge_ms: 10000\n" + more  # no alternate, on a busy machine
-        config.write_text(text if served else re.sub(r"config_servers:\n.*\n", "", text))
+        config, = rack.hosts(self.w, 1, "plain", served=served)
+        config.write_text(config.read_text() + "hedge_ms: 10000\n" + more)  # no alternate, on a busy machine
         before = self.w.counted("releases")
         with rack.Walkers(self.w, "warm", "plain", [config], 100, most=walks) as one:
             self.assertEqual([o.result for o in one.go().opens()], ["ok"] * walks)
@@ -60,6 +60,26 @@ class Turns(unittest.TestCase):
     def test_a_region_wins(self):
         for served in (True, False):
             self.assertEqual(self.visited(6, "needs: {near: east}\n", served) - {"n3", "n5"}, {"n2", "n4", "n7"})
+
+    def test_a_crowd_goes_on_by_itself_when_the_other_owner_is_silent(self):
+        """The node finds the other's Begin first, and then the crowd's Attests. After that nothing happens but its timer."""
+        workers = {name: type("Worker", (load.Worker,), {"operation": name})(self.w, 0, name, None) for name in ("plain", "other")}
+        workers["other"].new_session().visit("n1", 1, 1)  # it brings its documents
+        with contextlib.ExitStack() as stack:
+            sessions = [workers[name].new_session() for name in ["other"] + ["plain"] * 6]
+            (other, line), *crowd = [(session, stack.enter_context(session.connect("n1"))) for session in sessions]
+            for session, connection in crowd:
+                session.ask_begin(connection, session.begin("n1", 1, 1))
+            self.w.freeze([self.w.pid("n1")])
+            try:
+                world.until(lambda: "\nState:\tT" in pathlib.Path(f"/proc/{self.w.pid('n1')}/status").read_text(), 10, "n1 is stopped")
+                line.send("Begin", other.begin("n1", 1, 1))
+                for session, connection in crowd:
+                    connection.send("Attest", session.attest(None))
+            finally:
+                self.w.thaw([self.w.pid("n1")])
+            self.assertEqual(line.receive()[0], "Challenge")
+            self.assertEqual([connection.receive()[0] for _, connection in crowd], ["Release"] * len(crowd))
 
     def test_a_wrong_word_is_named(self):
         config, = rack.hosts(self.w, 1, "plain")

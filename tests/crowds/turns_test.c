@@ -28,8 +28,9 @@ static struct {
 } rest;
 static struct {
     unsigned done, busy, stale, aside;
-    unsigned overtaking, deepest; /* places given while the other owner was there; most in token and ledger at a time */
-    uint64_t longest_ms;
+    unsigned overtaking; /* places given and entries begun while the other owner was there */
+    unsigned groups;     /* milliseconds in which entries were begun */
+    uint64_t longest_ms, group_ms;
 } seen[2]; /* flood, other */
 static uint64_t now;
 static unsigned short chance[3];
@@ -67,13 +68,17 @@ static void hand_to_token(struct workload *w)
 /* Commits follow each other; an entry is in the first that begins after it has come. */
 static void hand_to_ledger(struct workload *w)
 {
-    turns_set(&turns, &w->turn, TURN_WRITING, now);
-    w->written_ms = rest.commit_ms > 0 ? (now / rest.commit_ms + 2) * rest.commit_ms : now;
+    bool is_other = w == &all[FLOOD];
+    turns_set(&turns, &w->turn, TURN_ACTIVE, now);
+    seen[is_other].overtaking += all[FLOOD].turn.state != TURN_NONE;
+    seen[is_other].groups += seen[is_other].group_ms != now;
+    seen[is_other].group_ms = now;
+    w->written_ms = rest.commit_ms > 0 ? (now / rest.commit_ms + 2) * rest.commit_ms : now + 1;
 }
 
 static void step(struct workload *w, bool is_other)
 {
-    if (w->done_ms == now)
+    if (w->done_ms == now && !turns_defer(&turns, &w->turn, LANE_LEDGER, now))
         hand_to_ledger(w);
     if (w->written_ms == now) {
         uint64_t ms = now - w->began_ms;
@@ -93,18 +98,17 @@ static void step(struct workload *w, bool is_other)
         turns_set(&turns, &w->turn, TURN_CHALLENGED, now);
         w->written_ms = now + rest.pause_ms;
     } else {
+        turns_set(&turns, &w->turn, TURN_CHALLENGED, now);
+        turns_set(&turns, &w->turn, TURN_ACTIVE, now);
         turns_join(&turns, &w->turn, LANE_TOKEN, now);
     }
 }
 
 static void serve(struct workload *w)
 {
-    const struct turn_party *p = w->turn.party;
     bool is_other = w == &all[FLOOD];
-    unsigned depth = p->served[LANE_TOKEN] + p->writing;
     seen[is_other].aside += w->turn.lane == LANE_SIDE;
     seen[is_other].overtaking += all[FLOOD].turn.state != TURN_NONE;
-    seen[is_other].deepest = depth > seen[is_other].deepest ? depth : seen[is_other].deepest;
     hand_to_token(w);
 }
 
@@ -113,10 +117,12 @@ static unsigned run(unsigned ms)
 {
     memset(seen, 0, sizeof(seen));
     for (uint64_t end = now + ms; now < end; now++) {
-        for (unsigned i = 0; i <= FLOOD; i++)
+        for (unsigned i = FLOOD + 1; i-- > 0;) /* what follows the other's Begin overtakes it */
             step(&all[i], i == FLOOD);
         for (struct turn *t; (t = turns_next(&turns, now)) != NULL;) {
-            if (t->state == TURN_SERVED) {
+            if (t->lane == LANE_LEDGER) {
+                hand_to_ledger((struct workload *)t);
+            } else if (t->state == TURN_SERVED) {
                 serve((struct workload *)t);
             } else {
                 seen[0].stale++;
@@ -171,24 +177,20 @@ static void a_crowd_yields_to_another_owner_where_the_token_is_quick(void **stat
     assert_int_equal(seen[0].overtaking, 0);
 }
 
-/* The disk becomes slow so suddenly that no visit has been seen to take long. */
-static void a_crowd_leaves_little_in_the_ledger_unless_it_is_alone_or_the_disk_slow(void **state)
+static void entries_are_gathered_before_a_quick_token_and_keep_it_no_less_busy(void **state)
 {
     (void)state;
-    begin(1, 1);
+    for (unsigned commit_ms = 0; commit_ms <= 30; commit_ms += 30) {
+        begin(1, 1);
+        rest.commit_ms = commit_ms;
+        (void)run(2000);
+        assert_in_range(run(10000), 90, 101);
+        assert_in_range(seen[0].done / seen[0].groups, TURNS_GATHERED - 1, TURNS_GATHERED);
+    }
+    begin(1, 20);
     (void)run(2000);
-    rest.commit_ms = 30;
-    (void)run(30);
-    assert_int_equal(seen[0].deepest, TURNS_DEPTH_MIN);
-    (void)run(10000);
-    assert_in_range(run(10000), 90, 101);
-
-    begin(1, 1);
     (void)run(2000);
-    rest.pause_ms = 60000;
-    (void)run(2000);
-    rest.commit_ms = 30;
-    assert_in_range(run(1000), 90, 101);
+    assert_in_range(seen[0].groups, seen[0].done - 1, seen[0].done + 1);
 }
 
 static void who_asks_for_the_way_all_the_time_gets_a_part_of_it(void **state)
@@ -212,8 +214,8 @@ static void a_silent_owner_holds_the_crowd_only_until_the_time_that_is_named(voi
     assert_int_equal(turns_rest_ms(&turns, now), 0);
     while (all[FLOOD].turn.state == TURN_NONE)
         (void)run(1);
-    assert_int_equal(turns_rest_ms(&turns, now), TURNS_WAY_MS - 1);
-    (void)run(TURNS_WAY_MS - 1);
+    assert_int_equal(turns_rest_ms(&turns, now), TURNS_WAY_BEGIN_MS - 1);
+    (void)run(TURNS_WAY_BEGIN_MS - 1);
     assert_int_equal(seen[0].overtaking, 0);
     assert_int_equal(turns_rest_ms(&turns, now), 1); /* it is over, and nobody has looked yet */
     (void)run(1);
@@ -285,7 +287,7 @@ int main(void)
         cmocka_unit_test(a_flood_fills_the_token_and_takes_nobodys_turn),
         cmocka_unit_test(a_spare_worker_of_a_slow_token_is_the_other_owners_alone),
         cmocka_unit_test(a_crowd_yields_to_another_owner_where_the_token_is_quick),
-        cmocka_unit_test(a_crowd_leaves_little_in_the_ledger_unless_it_is_alone_or_the_disk_slow),
+        cmocka_unit_test(entries_are_gathered_before_a_quick_token_and_keep_it_no_less_busy),
         cmocka_unit_test(who_asks_for_the_way_all_the_time_gets_a_part_of_it),
         cmocka_unit_test(a_silent_owner_holds_the_crowd_only_until_the_time_that_is_named),
         cmocka_unit_test(a_token_that_becomes_slower_is_not_taken_for_a_narrower_one),

@@ -49,9 +49,10 @@ static void give_answer(struct visit_world *w, size_t i)
 void visit_world_answer(struct visit_world *w)
 {
     size_t count = w->question_count;
-    w->question_count = 0;
     for (size_t i = 0; i < count; i++)
         give_answer(w, i);
+    w->question_count -= count; /* an answer makes room for the next question */
+    memmove(w->question, w->question + count, w->question_count * sizeof(w->question[0]));
 }
 
 static void answer_soon(uv_idle_t *idle)

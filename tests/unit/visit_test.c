@@ -165,6 +165,65 @@ static void only_light_work_is_done_on_the_loop(void **state)
     assert_true(w1.last == MESSAGE_RELEASE && w2.last == MESSAGE_RELEASE);
 }
 
+/* ---- a crowd */
+
+#define CROWD (TURNS_GATHERED + 8)
+
+static struct guest crowd[CROWD];
+
+static void crowd_begins(void)
+{
+    assert_int_equal(guest_walk(&w1), MESSAGE_RELEASE); /* the token is seen to be quick */
+    for (size_t i = 0; i < CROWD; i++) {
+        guest_init(&crowd[i], &world, "w1");
+        crowd[i].nonce[1] = (uint8_t)i;
+        guest_begin(&crowd[i]);
+        guest_await(&crowd[i], 1);
+    }
+}
+
+/* -> so many had their share */
+static size_t crowd_ends(void)
+{
+    size_t released = 0;
+    visit_world_empty(&world);
+    for (size_t i = 0; i < CROWD; i++) {
+        released += crowd[i].last == MESSAGE_RELEASE;
+        guest_done(&crowd[i]);
+    }
+    return released;
+}
+
+static void a_crowds_entries_share_a_commit(void **state)
+{
+    char line[64];
+    (void)state;
+    crowd_begins();
+    for (size_t i = 0; i < CROWD; i++)
+        guest_attest(&crowd[i]);
+    assert_int_equal(crowd_ends(), CROWD);
+    (void)snprintf(line, sizeof(line), "release entry 1 of %u\n", 1 + TURNS_GATHERED);
+    assert_non_null(strstr(world.trace, line));
+}
+
+static void a_crowd_takes_no_step_while_another_owner_has_the_way(void **state)
+{
+    const uint8_t owner[ED25519_PUBLIC_LEN] = {7};
+    struct turn other = {.state = TURN_NONE};
+    (void)state;
+    crowd_begins();
+    assert_true(turns_admit(&world.visits.turns, &other, owner, world.log.monotonic_ms));
+    for (size_t i = 0; i < CROWD; i++) {
+        guest_attest(&crowd[i]);
+        assert_int_equal(crowd[i].visit->state, APPRAISING);
+    }
+    guest_leave(&crowd[0]);
+    turns_end(&world.visits.turns, &other);
+    visits_go_on(&world.visits);
+    assert_int_equal(crowd_ends(), CROWD - 1);
+    assert_int_equal(world.releases_asked, 1 + CROWD - 1);
+}
+
 /* ---- the connection is lost in each state; the workload comes back */
 
 static void come_back(uint64_t entry)
@@ -344,6 +403,8 @@ int main(void)
         STORY(a_revoked_device_is_refused_where_none_is_asked_for),
         STORY(a_twin_gets_busy),
         STORY(only_light_work_is_done_on_the_loop),
+        STORY(a_crowds_entries_share_a_commit),
+        STORY(a_crowd_takes_no_step_while_another_owner_has_the_way),
         cmocka_unit_test_setup_teardown(lost_while_judging, case_open, close_world),
         STORY(lost_while_challenged),
         cmocka_unit_test_setup_teardown(lost_while_appraising, case_open, close_world),
