@@ -63,9 +63,15 @@ static int walk_tree(const struct factor *f, const struct appraise_facts *facts,
     return 0;
 }
 
+void appraise_init(struct appraise_verdict *v)
+{
+    v->code = ERR_POLICY;
+    v->count = 0;
+}
+
 int appraise(const struct factor *tree, const struct appraise_facts *facts, struct appraise_verdict *ret)
 {
-    *ret = (struct appraise_verdict){.code = ERR_POLICY};
+    appraise_init(ret);
     int code = ERR_POLICY;
     TRY(walk_tree(tree, facts, ret, &code, 0));
     ret->code = code;
@@ -74,8 +80,9 @@ int appraise(const struct factor *tree, const struct appraise_facts *facts, stru
 
 int appraise_names(const struct factor *tree, char (*ret_names)[APPRAISE_NAME_MAX], size_t max, size_t *ret_count)
 {
-    struct appraise_verdict v = {0};
+    struct appraise_verdict v;
     int code;
+    appraise_init(&v);
     TRY(walk_tree(tree, NULL, &v, &code, 0));
     if (v.count > max)
         return ERR_FULL;

@@ -98,6 +98,16 @@ static void verify_some(struct presented *p, const struct msg_evidence *all, siz
     }
 }
 
+void presented_init(struct presented *p, const struct factor *tree, const uint8_t *bind,
+                    uint64_t now_ms, struct collateral collateral)
+{
+    p->tree = tree;
+    p->bind = bind;
+    p->now_ms = now_ms;
+    p->collateral = collateral;
+    p->count = 0;
+}
+
 void presented_verify(struct presented *p, const struct msg_evidence *all, size_t count)
 {
     verify_some(p, all, count, false);

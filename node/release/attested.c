@@ -46,8 +46,9 @@ int attested_judge(struct visit *v)
 {
     const struct msg_attest *a = &v->attest->attest;
     uint8_t bind[BIND_LEN];
-    struct presented p = {.tree = &v->stage->factors, .bind = bind, .now_ms = v->now_ms, .collateral = v->collateral};
+    struct presented p;
     make_bind(v, bind);
+    presented_init(&p, &v->stage->factors, bind, v->now_ms, v->collateral);
     if (v->changed)
         TRY(judge_walk(v));
     v->changed = false;
