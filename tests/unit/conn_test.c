@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -33,6 +34,7 @@ struct end {
     struct err why;
     bool only_busy;    /* allow nothing but BUSY */
     bool pause_on;     /* pause at a message, answer from the loop, then go on */
+    bool stays_on;     /* pause at a message, until the test goes on */
     bool answer;       /* answer BUSY with BUSY + 1 at once */
     bool close_on;     /* conn_close at a message */
     size_t answer_len; /* answer with DOCUMENTS of that length at once */
@@ -109,6 +111,8 @@ static void on_message(struct conn *c, void *arg, struct message *m)
         e->later.data = e;
         (void)uv_idle_start(&e->later, on_later);
     }
+    if (e->stays_on)
+        conn_pause(c, true);
     if (e->close_on)
         conn_close(c);
 }
@@ -793,20 +797,25 @@ static void closing_from_a_callback_ends_the_rest(void **state)
     finish(&f);
 }
 
+static void start_unix(struct fixture *f)
+{
+    start(f, false);
+    uv_close(&f->listener.handle, NULL);
+    (void)uv_run(&f->loop, UV_RUN_NOWAIT);
+    (void)snprintf(f->path, sizeof(f->path), "/tmp/conn-test-%d", (int)getpid());
+    (void)unlink(f->path);
+    assert_int_equal(uv_pipe_init(&f->loop, &f->listener.pipe, 0), 0);
+    f->listener.handle.data = f;
+    assert_int_equal(uv_pipe_bind(&f->listener.pipe, f->path), 0);
+    assert_int_equal(uv_listen(&f->listener.stream, 4, on_connection), 0);
+}
+
 static void unix_sockets_know_the_peers_uid(void **state)
 {
     (void)state;
     struct fixture f;
     unsigned uid = 12345;
-    start(&f, false);
-    uv_close(&f.listener.handle, NULL);
-    (void)uv_run(&f.loop, UV_RUN_NOWAIT);
-    (void)snprintf(f.path, sizeof(f.path), "/tmp/conn-test-%d", (int)getpid());
-    (void)unlink(f.path);
-    assert_int_equal(uv_pipe_init(&f.loop, &f.listener.pipe, 0), 0);
-    f.listener.handle.data = &f;
-    assert_int_equal(uv_pipe_bind(&f.listener.pipe, f.path), 0);
-    assert_int_equal(uv_listen(&f.listener.stream, 4, on_connection), 0);
+    start_unix(&f);
     f.server.answer = true;
     assert_int_equal(conn_dial_unix(&f.loop, f.path, &events, &f.client, &f.client.conn), 0);
     both_ready(&f);
@@ -814,6 +823,33 @@ static void unix_sockets_know_the_peers_uid(void **state)
     assert_int_equal(uid, getuid());
     send_number(&f.client, 7);
     RUN_UNTIL(&f, f.client.messages == 1);
+    finish(&f);
+    (void)unlink(f.path);
+}
+
+/* libuv reports the hang-up right after the read that brought both messages. */
+static void an_end_waits_for_the_pause(void **state)
+{
+    (void)state;
+    struct fixture f;
+    struct sockaddr_un at = {.sun_family = AF_UNIX};
+    start_unix(&f);
+    memcpy(at.sun_path, f.path, sizeof(f.path));
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(connect(fd, (const struct sockaddr *)&at, sizeof(at)), 0);
+    raw_send(fd, "0000000304080500000003040806");
+    (void)close(fd);
+    f.server.stays_on = true;
+    for (unsigned count = 1; count <= 2; count++) {
+        RUN_UNTIL(&f, f.server.messages == count || f.server.closed);
+        for (int turn = 0; turn < 3; turn++)
+            (void)uv_run(&f.loop, UV_RUN_NOWAIT);
+        assert_int_equal(f.server.closed, 0);
+        conn_pause(f.server.conn, false);
+    }
+    RUN_UNTIL(&f, f.server.closed);
+    assert_int_equal(f.server.last_number, 6);
+    check_why(&f.server, ERR_CLOSED, "closed the connection");
     finish(&f);
     (void)unlink(f.path);
 }
@@ -847,6 +883,7 @@ int main(void)
         cmocka_unit_test(the_first_reason_counts),
         cmocka_unit_test(closing_from_a_callback_ends_the_rest),
         cmocka_unit_test(unix_sockets_know_the_peers_uid),
+        cmocka_unit_test(an_end_waits_for_the_pause),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
