@@ -11,10 +11,11 @@
  *
  * A job that prepares reads back what was committed, compares the root and makes the proofs for everything that the
  * signature will cover. When the token is still busy with the last question by then, this was in vain and is done again
- * later. The checkpoint is written with the next group or by a tick; at once only for an owner without on_signed.
+ * later. The checkpoint is written with a later group or by a tick; at once only for an owner without on_signed.
  *
  * Writing and signing overlap, or the log would be as slow as both together. A checkpoint gets
- * no transaction of its own before the answer: that would double the syncs of every release. */
+ * no transaction of its own before the answer: that would double the syncs of every release. Nor does each group take
+ * one along: it is two of a commit's fourteen pages. */
 #include "common/ledger/entry.h"
 #include "node/ledger/log_inside.h"
 #include <assert.h>
@@ -114,6 +115,7 @@ static bool submit(struct node_log *l, bool prepares, bool saves)
     }
     if (buf_ok(&j->note) && worker_submit(l->store_thread, &j->worker) == 0) {
         l->head_unsaved = l->head_unsaved && !saves;
+        l->ride_at_ms = saves ? log_monotonic(l) + LOG_KEEP_MS : l->ride_at_ms;
         return true;
     }
     j->in_flight = false;
@@ -178,7 +180,8 @@ void log_step(struct node_log *l)
                                     : has_queue && l->asking && l->queue.count + l->waiting.count <= PREPARE_AHEAD_MAX;
     bool tells = l->on_head != NULL && (l->on_signed == NULL || l->closed) && l->state == LOG_OPEN &&
                  log_monotonic(l) >= l->save_at_ms;
-    bool saves = l->head_unsaved && (group_has_writes(&l->queue) || tells);
+    bool rides = group_has_writes(&l->queue) && (l->on_signed == NULL || log_monotonic(l) >= l->ride_at_ms);
+    bool saves = l->head_unsaved && (rides || tells);
     if (has_queue || prepares || saves)
         (void)submit(l, prepares, saves); /* when full, node_log_tick tries again */
 }

@@ -82,8 +82,9 @@ struct node_log_settings {
     void (*on_entry)(void *arg, uint64_t index, uint64_t since_ms);
     /* On the loop: this checkpoint is signed, and its entries are durable. It is not stored yet, but may be shown, as
      * every receipt does: after a crash the start signs all that was committed, and that continues it. The note is
-     * valid during the call. Who hears of heads so need not hurry the store: a checkpoint then gets a transaction of
-     * its own only when no entry has followed it for LOG_KEEP_MS, or while the log is closed. NULL: nobody asks. */
+     * valid during the call. Who hears of heads so need not hurry the store: a checkpoint then goes with a group
+     * at most every LOG_KEEP_MS, and gets a transaction of its own only when no entry has followed it for that long, or
+     * while the log is closed. NULL: nobody asks. */
     void (*on_signed)(void *arg, uint64_t size, const uint8_t root[HASH_LEN], struct bytes note);
     void *head_arg; /* of these three */
     /* On the loop: the time of the next entries. An error: the clock is not believed, and *ret_ms (always set) is a

@@ -290,10 +290,10 @@ static void a_head_is_served_before_it_is_stored(void **state)
     for (uint64_t i = 0; i < ENTRIES; i++) {
         world_append(&w.log, i, 1, 1);
         mesh_world_settle(&w);
-        assert_in_range(stored_as_signed(), i, i + 1);
+        assert_in_range(stored_as_signed(), i < MESH_KEEP_BURST ? i : MESH_KEEP_BURST, i + 1);
     }
     assert_int_equal(w.mesh->confirmed.size, ENTRIES);
-    assert_int_equal(stored_as_signed(), ENTRIES - 1);
+    assert_int_equal(stored_as_signed(), MESH_KEEP_BURST);
     const struct message *m = answer_to(&(const struct message){
         .type = MESSAGE_SEGMENT_GET, .segment_get = {.session = from, .author = me, .from = ENTRIES - 1}});
     assert_int_equal(m->type, MESSAGE_SEGMENT);
@@ -303,6 +303,11 @@ static void a_head_is_served_before_it_is_stored(void **state)
     assert_int_equal(size_of(m->proof.note), ENTRIES);
     mesh_world_pass(&w, LOG_KEEP_MS);
     assert_int_equal(stored_as_signed(), ENTRIES);
+    world_append(&w.log, ENTRIES, 1, 1);
+    w.log.monotonic_ms += LOG_KEEP_MS; /* without a tick: one of the next groups takes its head along */
+    world_append(&w.log, ENTRIES + 1, 3, 1);
+    mesh_world_settle(&w);
+    assert_int_equal(stored_as_signed(), ENTRIES + 1);
 }
 
 /* The second head is signed before the first one's round was sent to anybody. */
