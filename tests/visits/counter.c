@@ -14,13 +14,27 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/mman.h>
 #include <unistd.h>
 #include <yaml.h>
 
 #define REAL "/usr/lib/softhsm/libsofthsm2.so"
 
-enum count { ALLOCATIONS, BYTES, SYNCS, PARSES, YAML, VERIFIED, SIGNED, TOKEN_CALLS, HANDOVERS, COUNTS };
+enum count {
+    ALLOCATIONS,
+    BYTES,
+    CLEARED,
+    SYNCS,
+    PARSES,
+    YAML,
+    VERIFIED,
+    SIGNED,
+    TOKEN_CALLS,
+    HANDOVERS,
+    WATCHES,
+    COUNTS
+};
 
 static _Atomic uint64_t early[COUNTS], *counts = early;
 
@@ -46,6 +60,7 @@ __attribute__((constructor)) static void start(void)
 void *glibc_malloc(size_t len) __asm__("__libc_malloc");
 void *glibc_calloc(size_t count, size_t len) __asm__("__libc_calloc");
 void *glibc_realloc(void *p, size_t len) __asm__("__libc_realloc");
+void *glibc_memset(void *p, int byte, size_t len, size_t room) __asm__("__memset_chk");
 
 static void allocated(size_t len)
 {
@@ -62,6 +77,7 @@ void *malloc(size_t size)
 void *calloc(size_t nmemb, size_t size)
 {
     allocated(nmemb * size);
+    counts[CLEARED] += nmemb * size;
     return glibc_calloc(nmemb, size);
 }
 
@@ -69,6 +85,14 @@ void *realloc(void *ptr, size_t size)
 {
     allocated(size);
     return glibc_realloc(ptr, size);
+}
+
+/* Under another name in C, since _FORTIFY_SOURCE defines its own. Compilers call it for large objects only. */
+void *counted_memset(void *p, int byte, size_t len) __asm__("memset");
+void *counted_memset(void *p, int byte, size_t len)
+{
+    counts[CLEARED] += len;
+    return glibc_memset(p, byte, len, len);
 }
 
 /* ---- other libraries */
@@ -91,6 +115,7 @@ COUNTED(PARSES, EVP_PKEY *, d2i_PUBKEY, (EVP_PKEY * *a, data *in, long len), (a,
 COUNTED(PARSES, EVP_PKEY *, d2i_PrivateKey, (int type, EVP_PKEY **a, data *pp, long length), (type, a, pp, length))
 COUNTED(PARSES, EC_GROUP *, d2i_ECPKParameters, (EC_GROUP * *group, data *in, long len), (group, in, len))
 COUNTED(HANDOVERS, int, pthread_cond_signal, (pthread_cond_t * cond), (cond))
+COUNTED(WATCHES, int, epoll_ctl, (int epfd, int op, int fd, struct epoll_event *event), (epfd, op, fd, event))
 COUNTED(YAML, int, yaml_parser_initialize, (yaml_parser_t * parser), (parser))
 COUNTED(VERIFIED, int, X509_verify_cert, (X509_STORE_CTX * ctx), (ctx))
 COUNTED(VERIFIED, int, EVP_DigestVerify, (EVP_MD_CTX * ctx, data sigret, size_t siglen, data tbs, size_t tbslen),
