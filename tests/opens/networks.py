@@ -74,6 +74,8 @@ class One(world.World):
         self.run("seal", "--config", self.config(), "--operation", "unlock", "--policy", self.net / "config/policy-plain.note",
                  "--id", envelope, "--stage", "only:1:n1", "--owner-key", self.net / "keys/owner-dba.pem", "--in", self.dir / "secret",
                  "--out", self.net / f"config/envelope-{envelope}.note")
+        self.device_ca = self.net / "ca/device-ca.pem"
+        self.devices = Issuer(self.device_ca, self.device_ca.with_suffix(".key"))
         self.serverless = self.config().with_name("serverless.yaml")
         text, found = re.subn(r"^config_servers:\n(?:  .*\n)+", "", self.config().read_text(), flags=re.M)
         assert found == 1
