@@ -1,8 +1,7 @@
 /* heap: glibc's allocator told what a process that runs for months needs.
  *
  * Two arenas take 0.5 MB less than one for each thread; with a single one the loop and the
- * workers would wait for each other. Switching the per-thread caches off costs no measurable
- * processor time. The soak test fails without these settings and the periodic trim. */
+ * workers would wait for each other. The soak test fails without these settings and the periodic trim. */
 #include "node/heap.h"
 #include <malloc.h>
 
