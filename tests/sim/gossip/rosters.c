@@ -61,6 +61,7 @@ static void change_rosters(struct world *w)
     spread(w, 1);
     world_run(w, 2000);
     w->nodes[LEAVER].writes = false; /* it goes when the others have all of its log */
+    world_run(w, 20);                /* what it has begun is signed */
     run_until(w, all_have_the_leavers, SETTLE_MS);
     (void)world_roster(w, &rest, NOBODY);
     spread(w, 2);
