@@ -581,7 +581,11 @@ static void on_frontier_answer(struct world *w, struct node *n, const struct msg
     struct gossip_item items[256];
     assert(m->item_count <= 256);
     bool is_signed = !m->with_notes || are_signed(w, m);
-    if (m->with_notes && is_signed && m->next == NOBODY && !gossip_is_ready(n->g)) {
+    struct session *s = session_of(n, m->from);
+    bool is_first = s == NULL || s->boot_call != m->call; /* a question that came twice has two answers; one counts */
+    if (m->with_notes && is_signed && m->next == NOBODY && !gossip_is_ready(n->g) && is_first) {
+        if (s != NULL)
+            s->boot_call = m->call;
         set_add(&n->answered, m->from);
         n->heard = m->truth.size > n->heard.size ? m->truth : n->heard;
         world_trace(w, n->id, "answer from=%u", m->from);

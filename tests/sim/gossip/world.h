@@ -109,6 +109,7 @@ enum kind { HONEST, LIAR, FORKER };
 struct session {
     uint32_t peer, pause_ms;
     bool up, dialing;
+    uint64_t boot_call; /* the last question of a start that it answered */
 };
 struct request { /* came and is not answered yet */
     uint64_t id;
