@@ -84,17 +84,16 @@ static bool may_go_aside(const struct turns *all, const struct turn_party *p, ui
     return all->has_side && is_modest(all, p, now_ms) && side->served + side->waiting == 0;
 }
 
-/* Beside a slow token's time the processors' does not count. */
-static bool is_preferred(const struct turns *all, const struct turn_party *p, uint64_t now_ms)
+bool turns_is_beside_crowd(const struct turns *all, const struct turn *t, uint64_t now_ms)
 {
-    return now_ms < all->crowd_until_ms && is_modest(all, p, now_ms) && !is_token_slow(all);
+    return now_ms < all->crowd_until_ms && is_modest(all, t->party, now_ms);
 }
 
 /* t's workload has spoken. The time is charged in advance; end_way gives back what was not used. */
 static void give_way(struct turns *all, struct turn *t, uint64_t for_ms, uint64_t now_ms)
 {
     struct right_of_way *w = &all->way;
-    if (!is_preferred(all, t->party, now_ms))
+    if (!turns_is_beside_crowd(all, t, now_ms) || is_token_slow(all)) /* beside that the processors' time is nothing */
         return;
     w->repaid_ms = w->repaid_ms > now_ms ? w->repaid_ms : now_ms;
     if (w->repaid_ms > now_ms + TURNS_WAY_DEBT_MS)

@@ -15,6 +15,7 @@
  *   and take no step on the loop: they wait in lane LOOP, so that threads, token and ledger run empty. That costs
  *   throughput, so it is bounded. And while a crowd queues for the token its entries are gathered, in lane LEDGER: a
  *   commit and its signature cost as much as a visit, and between commits the ledger is free for the others.
+ * - The mirrors: the others' entries do not wait for the round that is under way, as a crowd's do (node_log_hold).
  *
  * A party whose visits would wait longer than TURNS_WAIT_MS hears Busy before any of its signatures is checked. That is
  * well below the silence after which a workload asks a second member, and doubles the work. */
@@ -110,6 +111,8 @@ void turns_end(struct turns *all, struct turn *t);
 struct turn *turns_next(struct turns *all, uint64_t now_ms);
 /* After so long call turns_next, though nothing has happened. 0: no need. */
 uint64_t turns_rest_ms(const struct turns *all, uint64_t now_ms);
+/* Is there a crowd, and t not of it? */
+bool turns_is_beside_crowd(const struct turns *all, const struct turn *t, uint64_t now_ms);
 /* Do visits wait for a token that is slow? */
 bool turns_need_side(const struct turns *all, uint64_t now_ms);
 unsigned turns_places(const struct turns *all, enum turn_lane lane);

@@ -331,7 +331,8 @@ static int write_entry(struct visit *v, enum visit_state state)
     v->state = state;
     TRY(state == WRITING ? issue_grant(v) : issue_reissue(v));
     v->append.done = on_written;
-    v->append.is_patient = judge_asks_mirrors(v);
+    v->append.is_patient =
+        judge_asks_mirrors(v) && !turns_is_beside_crowd(&v->visits->turns, &v->turn, monotonic_ms(v->node));
     int rc = node_log_append(v->node->log, &v->append);
     if (rc == 0 || rc == ERR_BUSY)
         return rc;

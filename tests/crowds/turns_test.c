@@ -259,6 +259,21 @@ static void who_is_silent_after_a_challenge_takes_no_share(void **state)
     assert_true(turns_admit(&turns, &all[FLOOD].turn, owner(0), now + TURNS_CHALLENGED_MS));
 }
 
+static void only_another_owner_is_beside_a_crowd(void **state)
+{
+    (void)state;
+    struct turn *other = &all[FLOOD].turn, *guest = &all[FLOOD - 1].turn;
+    begin(2, 40);
+    assert_true(turns_admit(&turns, other, owner(1), now) && turns_admit(&turns, guest, NULL, now));
+    for (unsigned i = 0; i <= TURNS_CROWD; i++) {
+        assert_false(turns_is_beside_crowd(&turns, other, now));
+        assert_true(turns_admit(&turns, &all[i].turn, owner(0), now));
+    }
+    assert_true(turns_is_beside_crowd(&turns, other, now));
+    assert_false(turns_is_beside_crowd(&turns, &all[0].turn, now) || turns_is_beside_crowd(&turns, guest, now));
+    assert_false(turns_is_beside_crowd(&turns, other, now + TURNS_CROWD_MS));
+}
+
 static void guests_and_more_owners_than_places_are_served(void **state)
 {
     (void)state;
@@ -293,6 +308,7 @@ int main(void)
         cmocka_unit_test(a_token_that_becomes_slower_is_not_taken_for_a_narrower_one),
         cmocka_unit_test(busy_names_ever_later_times),
         cmocka_unit_test(who_is_silent_after_a_challenge_takes_no_share),
+        cmocka_unit_test(only_another_owner_is_beside_a_crowd),
         cmocka_unit_test(guests_and_more_owners_than_places_are_served),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
