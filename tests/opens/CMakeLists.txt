@@ -7,3 +7,9 @@ set(environment ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin ENFILADE_SHIFT=$<TARGET_FIL
 set_tests_properties(opens.costs PROPERTIES LABELS integration TIMEOUT 600 ENVIRONMENT "${environment}")
 add_executable(opens_caller caller.c)
 target_link_libraries(opens_caller PRIVATE enf_base)
+add_executable(opens_floor floor.c)
+# As the command: OpenSSL stands first for the loader, and what nobody calls brings no library with it.
+target_link_libraries(opens_floor PRIVATE ${pkgcfg_lib_OPENSSL_crypto} ${pkgcfg_lib_OPENSSL_ssl} enf_attest enf_crypto PkgConfig::SODIUM)
+if(NOT SANITIZE)
+  target_link_options(opens_floor PRIVATE LINKER:--gc-sections)
+endif()

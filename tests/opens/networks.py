@@ -5,12 +5,13 @@ import re
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric import ec, ed25519
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 import world
 
 SECRET = b"open sesame"
+DEVICE_CA = "ca/device-ca.pem"
 SPEC = """enfilade: spec/v1
 network: one.example
 policy: policy.yaml
@@ -47,7 +48,22 @@ def start_without_rates(w):
     w.localnet("start")
 
 
-class One(world.World):
+def signed_text():
+    """-> an Ed25519 key, its signature, and the text"""
+    key, text = ed25519.Ed25519PrivateKey.generate(), bytes(128)
+    return key.public_key().public_bytes(serialization.Encoding.Raw, serialization.PublicFormat.Raw) + key.sign(text) + text
+
+
+class Issuing(world.World):
+    def issue_device(self, name):
+        ca = self.net / DEVICE_CA
+        return Issuer(ca, ca.with_suffix(".key")).issue(self.dir / f"{name}.pem", False)
+
+    def tcti(self):
+        return re.search(r'device: "(swtpm:.*)"', self.config().read_text())[1]
+
+
+class One(Issuing):
     """One HSM node and a configuration server; `unlock` asks for an enrolled device and a TPM's quote.
     `serverless` is a client.yaml that names no configuration server; it serves once an open has filled the state folder."""
 
@@ -74,15 +90,13 @@ class One(world.World):
         self.run("seal", "--config", self.config(), "--operation", "unlock", "--policy", self.net / "config/policy-plain.note",
                  "--id", envelope, "--stage", "only:1:n1", "--owner-key", self.net / "keys/owner-dba.pem", "--in", self.dir / "secret",
                  "--out", self.net / f"config/envelope-{envelope}.note")
-        self.device_ca = self.net / "ca/device-ca.pem"
-        self.devices = Issuer(self.device_ca, self.device_ca.with_suffix(".key"))
         self.serverless = self.config().with_name("serverless.yaml")
         text, found = re.subn(r"^config_servers:\n(?:  .*\n)+", "", self.config().read_text(), flags=re.M)
         assert found == 1
         self.serverless.write_text(text)
 
 
-class Seven(world.World):
+class Seven(Issuing):
     """The example network: `unlock-db` takes four visits, each with a quote and confirmed by mirrors."""
 
     def __init__(self):
