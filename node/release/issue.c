@@ -208,11 +208,8 @@ int issue_answer(struct visit *v, const struct message *reply)
 /* ---- the entry, and what is written with it */
 
 /* Salted commitments: the ledger proves to who is shown the salt what was judged, and tells others nothing. */
-static int make_commitments(struct visit *v)
+static void make_commitments(struct visit *v)
 {
-    struct node *n = v->node;
-    if (n->rng.fill(n->rng.arg, v->salt, sizeof(v->salt)) != 0)
-        return err_set(&v->err, ERR_INTERNAL, "no randomness");
     struct th *t = th_begin("commit-evidence");
     th_add(t, BYTES_OF(v->salt));
     for (size_t i = 0; i < v->attest->attest.evidence.count; i++)
@@ -228,12 +225,11 @@ static int make_commitments(struct visit *v)
     th_add(t, BYTES_OF(v->envelope->envelope.owner));
     th_add(t, BYTES_OF(v->envelope->envelope.id));
     th_finish(t, v->commit[2]);
-    return 0;
 }
 
-static int fill_entry(struct visit *v, uint64_t type)
+static void fill_entry(struct visit *v, uint64_t type)
 {
-    TRY(make_commitments(v));
+    make_commitments(v);
     sha256(v->grant.link_body, v->link_hash);
     sha256(v->grant.answer, v->response_hash);
     v->append = (struct log_append){.arg = v,
@@ -246,7 +242,6 @@ static int fill_entry(struct visit *v, uint64_t type)
                                               .link_hash = h(v->link_hash),
                                               .response_hash = h(v->response_hash)}};
     approved_name(v, &v->append.entry);
-    return 0;
 }
 
 static int with_grant(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms,
@@ -269,7 +264,7 @@ int issue_grant(struct visit *v)
 {
     v->grant = (struct grant){.link_body = buf_view(&v->link_body), .answer = buf_view(&v->answer)};
     memcpy(v->grant.prevhash, v->seen->prevhash, HASH_LEN);
-    TRY(fill_entry(v, ENTRY_GRANT));
+    fill_entry(v, ENTRY_GRANT);
     v->append.with = with_grant;
     return 0;
 }
@@ -289,7 +284,7 @@ int issue_reissue(struct visit *v)
     /* A reissue counts: it is not spent when its entry could not be signed. */
     if (strcmp(v->node->token->health(v->node->token), "absent") == 0)
         return err_set(&v->err, ERR_TOKEN, "the token is absent");
-    TRY(fill_entry(v, ENTRY_REISSUE));
+    fill_entry(v, ENTRY_REISSUE);
     v->append.with = with_reissue;
     return 0;
 }

@@ -291,7 +291,9 @@ static int send_challenge(struct visit *v)
     char names[APPRAISE_LEAVES_MAX][APPRAISE_NAME_MAX];
     struct message m = {.type = MESSAGE_CHALLENGE, .challenge = {.ttl_ms = NODE_CHALLENGE_TTL_MS}};
     size_t count = 0;
-    if (n->rng.fill(n->rng.arg, v->nonce, NONCE_LEN) != 0 || v->io->exporter(v->arg, v->nonce, v->exporter) != 0 ||
+    /* The entry's salt too, while the generator is in the processor's cache. */
+    if (n->rng.fill(n->rng.arg, v->nonce, NONCE_LEN) != 0 || n->rng.fill(n->rng.arg, v->salt, SALT_LEN) != 0 ||
+        v->io->exporter(v->arg, v->nonce, v->exporter) != 0 ||
         appraise_names(&v->stage->factors, names, APPRAISE_LEAVES_MAX, &count) != 0)
         return err_set(&v->err, ERR_INTERNAL, "no challenge could be made");
     for (size_t i = 0; i < count; i++)
