@@ -210,17 +210,19 @@ static void a_crowd_takes_no_step_while_another_owner_has_the_way(void **state)
 {
     const uint8_t owner[ED25519_PUBLIC_LEN] = {7};
     struct turn other = {.state = TURN_NONE};
+    size_t waiting = 0;
     (void)state;
     crowd_begins();
     assert_true(turns_admit(&world.visits.turns, &other, owner, world.log.monotonic_ms));
     for (size_t i = 0; i < CROWD; i++) {
         guest_attest(&crowd[i]);
-        assert_int_equal(crowd[i].visit->state, APPRAISING);
+        waiting += crowd[i].visit->state == APPRAISING;
     }
     guest_leave(&crowd[0]);
     turns_end(&world.visits.turns, &other);
     visits_go_on(&world.visits);
     assert_int_equal(crowd_ends(), CROWD - 1);
+    assert_int_equal(waiting, CROWD);
     assert_int_equal(world.releases_asked, 1 + CROWD - 1);
 }
 
