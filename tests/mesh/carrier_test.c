@@ -2,13 +2,16 @@
 #include "node/replication/carrier/link.h"
 #include "tests/lib/carrier_world.h"
 #include <errno.h>
+#include <netinet/in.h>
 #include <nng/nng.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <sys/socket.h>
+#include <unistd.h>
 /* after the above */
 #include <cmocka.h>
 
@@ -56,14 +59,14 @@ void lazy_recv(nng_stream *s, nng_aio *aio)
     real_recv(s, aio);
 }
 
-static unsigned reports_of_calls(void)
+static unsigned reports_of_calls(const char *address)
 {
     struct node a, b;
     silent_count = 0;
     setup_loop();
-    start(&a, A, AT[1]);
+    start(&a, A, address);
     start(&b, B, NULL);
-    peer(&b, 0, AT[1], A);
+    peer(&b, 0, address, A);
     WAIT(b.up[0]);
     expect_echo(&b, 0, "both sides are open after this");
     reports = 0;
@@ -81,22 +84,40 @@ static void a_call_wakes_no_thread(void **state)
 {
     (void)state;
     how = WELL;
-    assert_int_equal(reports_of_calls(), 0);
+    assert_int_equal(reports_of_calls(AT[1]), 0);
+}
+
+static void nor_over_ipv6(void **state)
+{
+    struct sockaddr_in6 trial = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
+    socklen_t len = sizeof(trial);
+    char address[32];
+    int fd = socket(AF_INET6, SOCK_STREAM, 0);
+    bool has_it = fd >= 0 && bind(fd, (struct sockaddr *)&trial, len) == 0 && real_name(fd, &trial, &len) == 0;
+    (void)state;
+    if (fd >= 0)
+        (void)close(fd);
+    if (!has_it)
+        skip();
+    how = WELL;
+    (void)snprintf(address, sizeof(address), "[::1]:%u", ntohs(trial.sin6_port));
+    assert_int_equal(reports_of_calls(address), 0);
 }
 
 static void without_a_bell_the_threads_wait(void **state)
 {
     (void)state;
     how = NO_SOCKET;
-    assert_int_equal(reports_of_calls(), 2 * CALLS);
+    assert_int_equal(reports_of_calls(AT[1]), 2 * CALLS);
     how = NOT_AT_ONCE;
-    assert_int_equal(reports_of_calls(), 2 * CALLS);
+    assert_int_equal(reports_of_calls(AT[1]), 2 * CALLS);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_call_wakes_no_thread),
+        cmocka_unit_test(nor_over_ipv6),
         cmocka_unit_test(without_a_bell_the_threads_wait),
     };
     return cmocka_run_group_tests(tests, make_parties, drop_parties);

@@ -1,19 +1,16 @@
 /* bell: the socket of a stream, found by its two addresses and polled by the loop. */
 #include "node/replication/carrier/bell.h"
 #include <errno.h>
-#include <fcntl.h>
 #include <netinet/in.h>
 #include <nng/nng.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 /* After so many unused descriptors in a row no more are looked at: the kernel gives the lowest first. */
 #define UNUSED_MAX 1024
 
 struct bell {
     uv_poll_t poll;
-    int fd; /* a duplicate, so that it does not matter when nng closes its own */
     void (*rings)(void *arg, bool is_over);
     void *arg;
 };
@@ -44,15 +41,18 @@ static bool connects(int fd, const nng_sockaddr *here, const nng_sockaddr *there
     return getsockname(fd, &a.any, &len) == 0 && is_same(&a, here);
 }
 
-/* nng does not give its descriptor away, but no two connections have the same ends. -1: not found. */
-static int duplicate_socket(nng_stream *s)
+/* nng does not say which is its descriptor, but no two connections have the same ends. -1: not found.
+ *
+ * That is one system call for each open descriptor below it: with the 8,192 of the unit, about as much as the handshake
+ * that came before. Only a member gets that far, and it can make this node shake hands as often anyway. */
+static int find_socket(nng_stream *s)
 {
     nng_sockaddr here, there;
     if (nng_stream_get_addr(s, NNG_OPT_LOCADDR, &here) != 0 || nng_stream_get_addr(s, NNG_OPT_REMADDR, &there) != 0)
         return -1;
     for (int fd = 0, unused = 0; unused < UNUSED_MAX; fd++) {
         if (connects(fd, &here, &there))
-            return fcntl(fd, F_DUPFD_CLOEXEC, 0);
+            return fd;
         unused = errno == EBADF ? unused + 1 : 0;
     }
     return -1;
@@ -66,17 +66,15 @@ static void on_poll(uv_poll_t *poll, int status, int events)
 
 struct bell *bell_new(uv_loop_t *loop, void *stream, void (*rings)(void *arg, bool is_over), void *arg)
 {
-    int fd = duplicate_socket(stream);
+    int fd = find_socket(stream);
     if (fd < 0)
         return NULL;
     struct bell *b = calloc(1, sizeof(*b));
     if (b == NULL || uv_poll_init(loop, &b->poll, fd) != 0) {
-        (void)close(fd);
         free(b);
         return NULL;
     }
     b->poll.data = b;
-    b->fd = fd;
     b->rings = rings;
     b->arg = arg;
     return b;
@@ -98,8 +96,6 @@ static void on_closed(uv_handle_t *poll)
 
 void bell_free(struct bell *b)
 {
-    if (b == NULL)
-        return;
-    uv_close((uv_handle_t *)&b->poll, on_closed);
-    (void)close(b->fd);
+    if (b != NULL)
+        uv_close((uv_handle_t *)&b->poll, on_closed);
 }
