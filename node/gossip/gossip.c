@@ -10,7 +10,7 @@ int gossip_new(const struct gossip_settings *s, struct gossip **ret)
     if (g == NULL)
         return ERR_NOMEM;
     g->s = *s;
-    g->wake_at = NEVER;
+    g->wake_at = g->late_at = NEVER;
     g->recover_at = NEVER;
     g->round_ms = GOSSIP_ROUND_MS;
     g->late_ms = GOSSIP_LATE_MS;
@@ -107,10 +107,15 @@ static void enter(struct gossip *g, uint64_t now_ms)
         g->now = now_ms;
 }
 
+static uint64_t due_ms(const struct gossip *g)
+{
+    return g->stage == STAGE_IDLE ? NEVER : g->wake_at < g->late_at ? g->wake_at : g->late_at;
+}
+
 void gossip_tick(struct gossip *g, uint64_t now_ms)
 {
     enter(g, now_ms);
-    if (g->stage == STAGE_IDLE || g->now < g->wake_at)
+    if (g->now < due_ms(g))
         return;
     g->wake_at = NEVER;
     boot_tick(g);
@@ -459,7 +464,7 @@ void gossip_peer(const struct gossip *g, uint32_t peer, struct gossip_peer *ret)
 
 uint64_t gossip_due_ms(const struct gossip *g)
 {
-    return g->batch.count > 0 ? g->now : g->stage == STAGE_IDLE ? NEVER : g->wake_at;
+    return g->batch.count > 0 ? g->now : due_ms(g);
 }
 
 bool gossip_is_ready(const struct gossip *g)

@@ -167,6 +167,7 @@ struct gossip {
     struct round rounds[ROUNDS_MAX]; /* oldest first */
     unsigned round_count;
     uint64_t round_ms, late_ms;
+    uint64_t late_at; /* of the round under way. Not part of wake_at: its quorum takes it back, and nobody is woken */
     uint64_t batch_phase_ms; /* where this node's batches begin, so that not all nodes fetch at once */
     struct tree_head confirmed;
     struct tree_head best; /* of the own log, by the answers at start */

@@ -321,6 +321,15 @@ static size_t page_end(const struct gossip *g, const struct gossip_item *items, 
     return count;
 }
 
+/* Where all are neighbours, the answer tells the news as well as a call would: while the peer keeps asking, it is not
+ * called. Its next call comes first. */
+static void told_by_answer(const struct gossip *g, struct peer *p)
+{
+    p->changed_ms = g->now + GRACE_MS;
+    if (p->changes_at < p->changed_ms + GOSSIP_CHANGES_MS)
+        p->changes_at = p->changed_ms + GOSSIP_CHANGES_MS;
+}
+
 void frontier_request(struct gossip *g, uint32_t peer, uint64_t request, const struct gossip_item *items, size_t count,
                       uint32_t after, bool with_notes)
 {
@@ -355,6 +364,8 @@ void frontier_request(struct gossip *g, uint32_t peer, uint64_t request, const s
         }
         out[n++] = (struct gossip_item){.node = a->node, .head = *head};
     }
+    if (p != NULL && !sheet_is_overlay(g->sheet) && !with_notes && next == GOSSIP_NONE)
+        told_by_answer(g, p);
     ACT(g, .type = GOSSIP_ANSWER_FRONTIER, .request = request, .peer = peer, .items = out, .item_count = n,
         .after = after, .next = next, .with_notes = with_notes);
 }

@@ -81,7 +81,7 @@ static void round_begin(struct gossip *g, const struct tree_head *head)
     g->rounds[g->round_count++] = (struct round){.head = *head, .began_ms = g->now};
     /* who begins with the others can win its place back */
     round_wake(g, is_quick ? g->now : g->now + rest_ms(g, NEVER) / 4);
-    wake_at(g, g->now + g->late_ms);
+    g->late_at = g->now + g->late_ms;
 }
 
 static bool has_quorum(const struct gossip *g, const struct sheet *s, uint64_t signed_by)
@@ -128,6 +128,7 @@ static void confirm(struct gossip *g, unsigned at)
  * cosignatures of the last ROUNDS_MAX still count. */
 void round_check(struct gossip *g)
 {
+    g->late_at = NEVER;
     if (g->stage != STAGE_READY || g->halted)
         return;
     for (unsigned i = g->round_count; i-- > 0;)
@@ -140,7 +141,7 @@ void round_check(struct gossip *g)
     if (r != NULL && !r->confirmed && g->now >= r->began_ms + g->late_ms)
         round_wake(g, NEVER);
     else if (r != NULL && !r->confirmed)
-        wake_at(g, r->began_ms + g->late_ms);
+        g->late_at = r->began_ms + g->late_ms;
     if (me == NULL || me->held.size == 0 || (r != NULL && me->held.size <= r->head.size))
         return;
     if (r != NULL && !r->confirmed && g->now < r->began_ms + g->round_ms) {

@@ -37,6 +37,8 @@ static uint64_t grown_after(const struct mesh *m, const struct member *o, uint64
 static bool may_grow(const struct mesh *m, struct member *o, const struct msg_segment *s)
 {
     struct message *last = NULL;
+    if (o->grown < MESH_GROWTH_MAX && !o->grown_said)
+        return true; /* whatever its date */
     if (s->entries.count == 0 || entry_parse(s->entries.at[s->entries.count - 1].entry, &last, NULL) != 0)
         return true; /* nothing comes; or the store will refuse it */
     uint64_t time_ms = last->entry.time_ms, grown = grown_after(m, o, caught_up_ms(m, o, &time_ms));

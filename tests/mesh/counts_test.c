@@ -448,8 +448,9 @@ static void an_idle_node_sleeps(void **state)
     mesh_world_pass(&w, 200);
     assert_int_equal(mesh_rest_ms(w.mesh), MESH_REST_MS);
     world_append(&w.log, 0, 1, 1);
-    mesh_world_settle(&w);
     assert_int_equal(mesh_rest_ms(w.mesh), GOSSIP_LATE_MS);
+    mesh_world_settle(&w); /* its quorum: the round cannot be late any more */
+    assert_int_equal(mesh_rest_ms(w.mesh), MESH_REST_MS);
 }
 
 /* ---- a mirror */

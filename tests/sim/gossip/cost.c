@@ -113,7 +113,7 @@ static const struct limit {
     uint32_t nodes;
     double messages, segments, cosignatures;
     uint64_t everywhere_ms;
-} limits[] = {{7, 60, 23, 23, 250}, {40, 190, 80, 52, 10000}, {200, 1400, 650, 62, 15000}};
+} limits[] = {{7, 51, 23, 23, 250}, {40, 190, 80, 52, 10000}, {200, 1400, 650, 62, 15000}};
 
 static int judged(uint32_t nodes, const struct order *o)
 {
