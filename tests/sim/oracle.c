@@ -1,5 +1,6 @@
 /* oracle: the trace of what nodes do, and the properties that must hold. */
 #include "tests/sim/oracle.h"
+#include "common/base/clock.h"
 #include "common/crypto/merkle.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/receipt.h"
@@ -19,6 +20,7 @@
 struct granted { /* one walk at one node, as its log has it */
     uint8_t walk_id[WALK_ID_LEN];
     unsigned reissues;
+    uint64_t time_ms; /* of its newest GRANT */
 };
 
 struct book { /* one node's log, as it was committed */
@@ -184,6 +186,34 @@ static void check_limit(struct oracle *o, struct sim_node *n, const struct msg_e
 
 /* ---- entries as they are committed */
 
+static void forget_releases(struct oracle *o, unsigned node, const uint8_t walk_id[WALK_ID_LEN])
+{
+    for (size_t i = o->released_count; i-- > 0;) {
+        uint8_t its[WALK_ID_LEN];
+        context_walk_id(o->released[i].key, its); /* a grant's key begins with the sid */
+        if (o->released[i].node == node && memcmp(its, walk_id, WALK_ID_LEN) == 0)
+            o->released[i] = o->released[--o->released_count];
+    }
+}
+
+/* g: the walk's earlier one, or NULL. A clock that jumps ahead ends a grant within a run: the walk begins anew. */
+static void check_once(struct oracle *o, struct sim_node *n, const struct msg_entry *e, struct granted *g)
+{
+    struct book *b = &o->book[n->index];
+    assert(b->granted_count < WALKS_MAX && e->walk_id.len == WALK_ID_LEN);
+    if (g != NULL && e->time_ms <= g->time_ms + GRANT_KEEP_MS + CLOCK_SKEW_MS) {
+        sim_violate(o->sim, "once", "%s: entry %llu is a second GRANT of its walk", n->name,
+                    (unsigned long long)e->index);
+        return;
+    }
+    if (g != NULL)
+        forget_releases(o, n->index, g->walk_id);
+    else
+        g = &b->granted[b->granted_count++];
+    *g = (struct granted){.time_ms = e->time_ms};
+    memcpy(g->walk_id, e->walk_id.p, WALK_ID_LEN);
+}
+
 static void check_type(struct oracle *o, struct sim_node *n, const struct msg_entry *e)
 {
     struct book *b = &o->book[n->index];
@@ -196,12 +226,7 @@ static void check_type(struct oracle *o, struct sim_node *n, const struct msg_en
         disk_each(n->disk, STORE_GRANTS, check_grant, &v);
         if (!v.found)
             sim_violate(o->sim, "together", "%s: entry %llu without its grant", n->name, (unsigned long long)e->index);
-        if (g != NULL)
-            sim_violate(o->sim, "once", "%s: entry %llu is a second GRANT of its walk", n->name,
-                        (unsigned long long)e->index);
-        assert(b->granted_count < WALKS_MAX && e->walk_id.len == WALK_ID_LEN);
-        if (g == NULL)
-            memcpy(b->granted[b->granted_count++].walk_id, e->walk_id.p, WALK_ID_LEN);
+        check_once(o, n, e, g);
         o->counts.grants++;
         b->grants++;
         if (bytes_equal(e->policy_hash, BYTES_OF(o->sim->cast->scarce_policy->hash)))

@@ -3,7 +3,8 @@
  *   entry      no Release leaves a node but with a GRANT entry that names its link and its answer, on the durable disk,
  *              in the log of that node, under a receipt that holds, beside the grant record with the same bytes
  *   identical  every Release of one (node, sid, stage, slot) has the same link body, entry and answer, byte for byte
- *   once       one GRANT entry per walk and node, however often it is asked
+ *   once       one GRANT entry per walk and node, however often it is asked, for as long as a grant is kept by the
+ *              entries' times. `identical` and `reissues` count from the newest
  *   together   a grant record and its GRANT entry are there together or not at all, whenever the disk is looked at
  *   quota      as many units were taken as there are GRANT entries: one each under the policy with one counter and a
  *              long window, two each under the scarce one, where those of the newest window are counted
