@@ -425,6 +425,10 @@ class World:
                     found.update({child: name.replace(".tokend", ".worker") for child in children(pid)})
         return found
 
+    def masters(self):
+        """Those that stay, for a meter of them and their descendants: workers come and go."""
+        return [pid for pid, name in self.processes().items() if not name.endswith(".worker")]
+
     def token_is_well(self, node):
         row = self.status().get(node, {})
         return row.get("token") == "ok"

@@ -121,7 +121,7 @@ class Network(crowd.Mesh):
         super().close()
 
     def meter(self) -> figures.Meter:
-        return figures.Meter(*self.processes())
+        return figures.Meter(*self.masters())
 
     def walk_for(self, count: int, groups: int | None = None) -> None:
         """So many cold opens, ten a second, by the first `groups` groups (or all) in turn."""
