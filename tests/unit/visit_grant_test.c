@@ -94,12 +94,17 @@ static void each_entry_has_its_salt(void **state)
     struct store_txn *t = NULL;
     struct err err = {.code = 0};
     uint64_t count = 0;
+    uint8_t salts[2][SALT_LEN];
     guest_walk(&w1);
     guest_walk(&w1);
     assert_int_equal(store_begin(world.log.store, false, &t, &err), 0);
     assert_int_equal(store_count(t, STORE_SALTS, &count), 0);
     assert_int_equal(count, 2); /* GRANT, REISSUE */
+    for (uint64_t index = 0; index < 2; index++)
+        assert_int_equal(salts_get(t, index, salts[index], &err), 0);
     store_abort(t);
+    assert_false(bytes_is_zero(BYTES_OF(salts[0])) || bytes_is_zero(BYTES_OF(salts[1])));
+    assert_memory_not_equal(salts[0], salts[1], SALT_LEN);
 }
 
 static void expect_opens(struct bytes commitment, const char *label, const uint8_t salt[SALT_LEN], struct bytes a,
