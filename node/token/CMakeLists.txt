@@ -11,7 +11,8 @@ target_include_directories(enf_tokend SYSTEM PUBLIC ${P11KIT_INCLUDE_DIRS} ${P11
 target_link_libraries(enf_tokend PUBLIC enf_token enf_admission enf_documents enf_ledger enf_net enf_walk enf_crypto enf_proto enf_base
                                         PkgConfig::P11 PkgConfig::P11KIT PkgConfig::JANSSON ${CMAKE_DL_LIBS})
 target_link_options(enf_tokend INTERFACE # shortcuts.h
-                    LINKER:--export-dynamic-symbol=d2i_ECPKParameters,--export-dynamic-symbol=d2i_PrivateKey)
+                    LINKER:--export-dynamic-symbol=d2i_ECPKParameters,--export-dynamic-symbol=d2i_PrivateKey
+                    LINKER:--export-dynamic-symbol=EVP_aes_256_cbc,--export-dynamic-symbol=RAND_bytes)
 
 add_executable(enfilade-tokend tokend.c)
 target_link_libraries(enfilade-tokend PRIVATE enf_tokend)

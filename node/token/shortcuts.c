@@ -1,4 +1,4 @@
-/* shortcuts: a copy of the curve that was decoded once; an Ed25519 key from its raw bytes. */
+/* shortcuts: one cipher, a stock of random bytes, copies of one curve, Ed25519 keys from their raw bytes. */
 #include "node/token/shortcuts.h"
 #include "common/base/secret.h"
 #include "common/crypto/hash.h"
@@ -6,12 +6,15 @@
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
 #include <openssl/evp.h>
+#include <openssl/rand.h>
 #include <stdint.h>
 #include <string.h>
 
 #define SEED_LEN 32
 #define PUBLIC_LEN 32
-#define PAIRS 2 /* log and mirror */
+#define PAIRS 2        /* log and mirror */
+#define STOCK_LEN 2048 /* a visit takes some 750 */
+#define DRAW_MAX 32    /* a mask */
 
 static const uint8_t p256[] = {0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07};
 static const uint8_t before_seed[] = {0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06,
@@ -23,20 +26,63 @@ void shortcuts_open(bool is_open)
     are_open = is_open;
 }
 
+/* ret_function: the address of a pointer to a function. */
+static void find_openssl(const char *name, void *ret_function)
+{
+    void *symbol = dlsym(RTLD_NEXT, name);
+    memcpy(ret_function, &symbol, sizeof(symbol));
+}
+
 static EC_GROUP *decode_curve(EC_GROUP **group, const unsigned char **in, long len)
 {
     __typeof__(d2i_ECPKParameters) *real = NULL;
-    void *symbol = dlsym(RTLD_NEXT, "d2i_ECPKParameters");
-    memcpy(&real, &symbol, sizeof(real));
+    find_openssl("d2i_ECPKParameters", (void *)&real);
     return real != NULL ? real(group, in, len) : NULL;
 }
 
 static EVP_PKEY *decode_key(int type, EVP_PKEY **a, const unsigned char **pp, long length)
 {
     __typeof__(d2i_PrivateKey) *real = NULL;
-    void *symbol = dlsym(RTLD_NEXT, "d2i_PrivateKey");
-    memcpy(&real, &symbol, sizeof(real));
+    find_openssl("d2i_PrivateKey", (void *)&real);
     return real != NULL ? real(type, a, pp, length) : NULL;
+}
+
+/* ---- the cipher. OpenSSL's own answer is a name, which each use looks up anew. */
+
+const EVP_CIPHER *EVP_aes_256_cbc(void)
+{
+    static EVP_CIPHER *fetched; /* lives as long as the process */
+    if (are_open && fetched == NULL)
+        fetched = EVP_CIPHER_fetch(NULL, "AES-256-CBC", NULL);
+    if (are_open && fetched != NULL)
+        return fetched;
+    __typeof__(EVP_aes_256_cbc) *real = NULL;
+    find_openssl("EVP_aes_256_cbc", (void *)&real);
+    return real != NULL ? real() : NULL;
+}
+
+/* ---- masks and IVs. They are the generator's output as before, asked for in one piece. The stock lies in the secure
+ * heap, as the generator's state does, and what has left it is wiped there. */
+
+int RAND_bytes(unsigned char *buf, int num)
+{
+    static struct secret *stock; /* lives as long as the process */
+    static size_t left;
+    if (num < 0)
+        return 0;
+    size_t len = (size_t)num;
+    if (!are_open || len > DRAW_MAX || (stock == NULL && secret_new(STOCK_LEN, &stock) != 0))
+        return RAND_bytes_ex(NULL, buf, len, 0);
+    if (left < len) {
+        left = 0;
+        if (RAND_bytes_ex(NULL, secret_write(stock), STOCK_LEN, 0) != 1)
+            return 0;
+        left = STOCK_LEN;
+    }
+    left -= len;
+    memcpy(buf, secret_write(stock) + left, len);
+    wipe(secret_write(stock) + left, len);
+    return 1;
 }
 
 /* ---- the curve */

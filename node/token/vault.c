@@ -70,10 +70,8 @@ static int ecdh(struct vault *v, CK_OBJECT_HANDLE key, const uint8_t point[EC_PO
     CK_ECDH1_DERIVE_PARAMS params = {kdf_data.len > 0 ? CKD_SHA256_KDF : CKD_NULL, kdf_data.len,
                                      (CK_BYTE *)(uintptr_t)kdf_data.p, sizeof(der) - skip, der + skip};
     CK_MECHANISM m = {v->p.dialect.ecdh, &params, sizeof(params)};
-    shortcuts_open(token->is_softhsm);
-    CK_RV rv = token->call->C_DeriveKey(token->session, &m, key, t->at, t->count, &made);
-    shortcuts_open(false);
-    TRY(pkcs11_ok(rv, err, "C_DeriveKey (ECDH)"));
+    TRY(pkcs11_ok(token->call->C_DeriveKey(token->session, &m, key, t->at, t->count, &made), err,
+                  "C_DeriveKey (ECDH)"));
     *ret = made;
     return 0;
 }
@@ -98,10 +96,7 @@ static int sign(const struct partition *t, CK_MECHANISM_TYPE mechanism, CK_OBJEC
     uint8_t sig[ED25519_SIGNATURE_LEN];
     CK_ULONG len = sizeof(sig);
     TRY(pkcs11_ok(t->call->C_SignInit(t->session, &m, key), err, "C_SignInit"));
-    shortcuts_open(t->is_softhsm);
-    CK_RV rv = t->call->C_Sign(t->session, (CK_BYTE *)(uintptr_t)data.p, data.len, sig, &len);
-    shortcuts_open(false);
-    TRY(pkcs11_ok(rv, err, "C_Sign"));
+    TRY(pkcs11_ok(t->call->C_Sign(t->session, (CK_BYTE *)(uintptr_t)data.p, data.len, sig, &len), err, "C_Sign"));
     if (len != sizeof(sig))
         return err_set(err, ERR_TOKEN, "C_Sign made %lu bytes", len);
     memcpy(ret_sig, sig, sizeof(sig));
@@ -113,7 +108,10 @@ int vault_sign(struct vault *v, enum key key, struct bytes data, uint8_t ret_sig
 {
     const struct partition *t = &v->p.token[key == KEY_IDENTITY ? PKCS11_MAIN : PKCS11_LOG];
     TRY(keys_confirm(&v->p, &v->keys, key, err));
-    return sign(t, key == KEY_IDENTITY ? CKM_ECDSA : v->p.dialect.eddsa, v->keys.private[key], data, ret_sig, err);
+    shortcuts_open(t->is_softhsm);
+    int rc = sign(t, key == KEY_IDENTITY ? CKM_ECDSA : v->p.dialect.eddsa, v->keys.private[key], data, ret_sig, err);
+    shortcuts_open(false);
+    return rc;
 }
 
 int vault_kept_sign(struct vault *v, const struct kept_key *key, const uint8_t digest[HASH_LEN],

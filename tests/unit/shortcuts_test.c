@@ -1,14 +1,20 @@
-/* shortcuts_test: with the shortcuts open, the two decoders give what OpenSSL's own give. */
+/* shortcuts_test: with the shortcuts open, OpenSSL's functions give what they give without. */
+#include "common/base/secret.h"
 #include "node/token/shortcuts.h"
 #include <openssl/ec.h>
+#include <openssl/rand.h>
 #include <openssl/x509.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
 #define KEYS 3 /* one more than is kept */
+#define BLOCK 16
+#define BLOCKS 3000 /* many stocks */
 
 /* As SoftHSM does it. False: it is refused. */
 static bool decode_and_sign(bool is_open, const uint8_t *der, int len, uint8_t ret[64])
@@ -84,8 +90,50 @@ static void test_curves(void **state)
     }
 }
 
+/* NIST SP 800-38A, F.2.5. */
+static void test_cipher(void **state)
+{
+    (void)state;
+    static const uint8_t key[] = "\x60\x3d\xeb\x10\x15\xca\x71\xbe\x2b\x73\xae\xf0\x85\x7d\x77\x81"
+                                 "\x1f\x35\x2c\x07\x3b\x61\x08\xd7\x2d\x98\x10\xa3\x09\x14\xdf\xf4";
+    static const uint8_t iv[BLOCK] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15};
+    static const uint8_t plain[] = "\x6b\xc1\xbe\xe2\x2e\x40\x9f\x96\xe9\x3d\x7e\x11\x73\x93\x17\x2a";
+    for (int turn = 0; turn < 4; turn++) {
+        uint8_t out[2 * BLOCK];
+        EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
+        shortcuts_open(turn % 2 == 1);
+        assert_int_equal(EVP_EncryptInit(ctx, EVP_aes_256_cbc(), key, iv), 1);
+        assert_int_equal(EVP_EncryptUpdate(ctx, out, &(int){0}, plain, BLOCK), 1);
+        assert_memory_equal(out, "\xf5\x8c\x4c\x04\xd6\xe5\xf1\xba\x77\x9e\xab\xfb\x5f\x7b\xfb\xd6", BLOCK);
+        EVP_CIPHER_CTX_free(ctx);
+    }
+}
+
+static int compare_blocks(const void *a, const void *b)
+{
+    return memcmp(a, b, BLOCK);
+}
+
+/* Draws of one to three blocks. Bytes that came twice, or wiped ones, would make two blocks equal. */
+static void test_nothing_is_drawn_twice(void **state)
+{
+    (void)state;
+    static uint8_t blocks[BLOCKS + 1][BLOCK];
+    shortcuts_open(true);
+    for (size_t at = 0, count = 1; at + count <= BLOCKS; at += count, count = count % 3 + 1)
+        assert_int_equal(RAND_bytes(blocks[at], (int)(count * BLOCK)), 1);
+    assert_memory_equal(blocks[BLOCKS], (uint8_t[BLOCK]){0}, BLOCK);
+    qsort(blocks, BLOCKS + 1, BLOCK, compare_blocks);
+    for (size_t i = 0; i < BLOCKS; i++)
+        assert_memory_not_equal(blocks[i], blocks[i + 1], BLOCK);
+    assert_int_equal(RAND_bytes(blocks[0], -1), 0);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_keys), cmocka_unit_test(test_curves)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_keys), cmocka_unit_test(test_curves),
+                                       cmocka_unit_test(test_cipher), cmocka_unit_test(test_nothing_is_drawn_twice)};
+    if (secret_setup(&(struct err){0}) != 0)
+        return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

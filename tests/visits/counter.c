@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/evp.h>
+#include <openssl/rand.h>
 #include <openssl/x509.h>
 #include <p11-kit/pkcs11.h>
 #include <pthread.h>
@@ -33,6 +34,8 @@ enum count {
     TOKEN_CALLS,
     HANDOVERS,
     WATCHES,
+    DRAWS,
+    CIPHERS,
     COUNTS
 };
 
@@ -116,6 +119,10 @@ COUNTED(PARSES, EVP_PKEY *, d2i_PrivateKey, (int type, EVP_PKEY **a, data *pp, l
 COUNTED(PARSES, EC_GROUP *, d2i_ECPKParameters, (EC_GROUP * *group, data *in, long len), (group, in, len))
 COUNTED(HANDOVERS, int, pthread_cond_signal, (pthread_cond_t * cond), (cond))
 COUNTED(WATCHES, int, epoll_ctl, (int epfd, int op, int fd, struct epoll_event *event), (epfd, op, fd, event))
+COUNTED(DRAWS, int, RAND_bytes, (unsigned char *buf, int num), (buf, num))
+COUNTED(DRAWS, int, RAND_bytes_ex, (OSSL_LIB_CTX * ctx, unsigned char *buf, size_t num, unsigned strength),
+        (ctx, buf, num, strength))
+COUNTED(CIPHERS, const EVP_CIPHER *, EVP_aes_256_cbc, (void), ())
 COUNTED(YAML, int, yaml_parser_initialize, (yaml_parser_t * parser), (parser))
 COUNTED(VERIFIED, int, X509_verify_cert, (X509_STORE_CTX * ctx), (ctx))
 COUNTED(VERIFIED, int, EVP_DigestVerify, (EVP_MD_CTX * ctx, data sigret, size_t siglen, data tbs, size_t tbslen),

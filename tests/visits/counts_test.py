@@ -9,7 +9,7 @@ from rig import PROGRAMS, Rig
 import figures  # rig has set the path
 
 NAMES = ("allocations", "bytes", "cleared", "syncs", "parses", "yaml", "verified", "signed", "token calls", "hand-overs",
-         "watches")  # counter.c
+         "watches", "draws", "ciphers")  # counter.c
 COUNTER = PROGRAMS / "libvisits_counter.so"
 WALKS = 20
 LEEWAY = 1 if ssl.OPENSSL_VERSION_INFO[:2] == (3, 0) else 2  # allocations were counted with OpenSSL 3.0
@@ -48,6 +48,8 @@ def expected(links, before, after):
         ("tokend", "syncs"): (0, 0),
         ("tokend", "parses"): (0, 0),
         ("tokend", "yaml"): (0, 0),
+        ("tokend", "draws"): (0, 1),  # from the random generator
+        ("tokend", "ciphers"): (0, 0),  # looked up by name
         ("tokend", "allocations"): (1, LEEWAY * 3900),  # nearly all SoftHSM's
         ("node", "signed"): (0, 0),
         ("node", "verified"): (verified, verified),
