@@ -9,6 +9,7 @@
 #include <tss2/tss2_sys.h>
 
 #define TPM_DEVICE_MAX 256
+#define TPM_VALUES_MAX ((size_t)24 * (32 + 48 + 64))
 #define NO_HANDLE 0u /* that of PCR 0, which no key has */
 
 /* For each handle of a command that needs authorising: the empty password, or a policy session. */
@@ -28,6 +29,12 @@ struct tpm_object {
     TPMT_PUBLIC public; /* its template until it is loaded */
 };
 
+struct tpm_values { /* of the PCRs in the last quote */
+    struct registers wanted, quoted;
+    size_t len; /* 0: none */
+    uint8_t bytes[TPM_VALUES_MAX];
+};
+
 struct tpm {
     pthread_mutex_t lock;
     char device[TPM_DEVICE_MAX];
@@ -36,6 +43,7 @@ struct tpm {
     TSS2_TCTI_CONTEXT *tcti;
     TSS2_SYS_CONTEXT *sys;
     struct tpm_object ek, ak;
+    struct tpm_values last;
 };
 
 /* Runs it under the lock; after ERR_IO once more over a new connection, with no key loaded. */

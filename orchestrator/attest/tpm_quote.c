@@ -1,8 +1,8 @@
 /* tpm_quote: a quote together with the values of the PCRs that it covers. */
 #include "orchestrator/attest/tpm_inside.h"
+#include <string.h>
 
 #define TRIES 4 /* a PCR may be extended between reading and quoting */
-#define VALUES_MAX ((size_t)24 * (32 + 48 + 64))
 
 static const struct {
     TPM2_ALG_ID hash;
@@ -15,6 +15,7 @@ struct quoting {
     TPM2B_DATA extra;
     struct registers wanted;
     struct tpm_quote *out;
+    TPM2_ALG_ID hash; /* of the quote's signature */
 };
 
 static void select_in(TPML_PCR_SELECTION *all, size_t bank, uint32_t mask)
@@ -51,17 +52,16 @@ static int read_some(struct tpm *t, size_t bank, uint32_t mask, struct buf *out,
     return 0;
 }
 
-static int read_pcrs(struct tpm *t, const struct quoting *q, TPML_PCR_SELECTION *selection,
-                     struct err *err)
+static int read_pcrs(struct tpm *t, const struct quoting *q, struct err *err)
 {
+    q->out->pcrs.len = 0;
     for (size_t bank = 0; bank < BANK_COUNT; bank++) {
         uint32_t left = q->wanted.bank[bank];
         for (uint32_t got = left; left != 0 && got != 0; left &= ~got)
             TRY(read_some(t, bank, left, &q->out->pcrs, &got, err));
         q->out->registers.bank[bank] = q->wanted.bank[bank] & ~left;
-        select_in(selection, bank, q->out->registers.bank[bank]);
     }
-    if (selection->count == 0)
+    if (bytes_is_zero(BYTES_OF(q->out->registers.bank)))
         return err_set(
             err, ERR_EVIDENCE,
             "TPM: no PCR bank that is asked for is active: `tpm2_getcap pcrs` shows which are");
@@ -69,10 +69,10 @@ static int read_pcrs(struct tpm *t, const struct quoting *q, TPML_PCR_SELECTION 
 }
 
 /* The quoted digest has the hash of the signature, whatever the bank. */
-static int compare(const struct tpm_quote *q, const TPMT_SIGNATURE *signature, bool *ret_same,
-                   struct err *err)
+static int compare(const struct quoting *quoting, bool *ret_same, struct err *err)
 {
-    const EVP_MD *md = tpm_key_digest(signature->signature.any.hashAlg);
+    const struct tpm_quote *q = quoting->out;
+    const EVP_MD *md = tpm_key_digest(quoting->hash);
     TPMS_ATTEST attest = {0};
     uint8_t digest[EVP_MAX_MD_SIZE];
     unsigned len = 0;
@@ -87,7 +87,8 @@ static int compare(const struct tpm_quote *q, const TPMT_SIGNATURE *signature, b
     return 0;
 }
 
-static int quote_once(struct tpm *t, const struct quoting *q, bool *ret_same, struct err *err)
+/* Of the registers in q->out. *ret_same: it is one of the values there. */
+static int quote_once(struct tpm *t, struct quoting *q, bool *ret_same, struct err *err)
 {
     TPMT_SIG_SCHEME scheme = {.scheme = TPM2_ALG_NULL}; /* the key's own */
     TPML_PCR_SELECTION selection = {0};
@@ -95,8 +96,9 @@ static int quote_once(struct tpm *t, const struct quoting *q, bool *ret_same, st
     TPMT_SIGNATURE signature = {0};
     uint8_t encoded[sizeof(TPMT_SIGNATURE)];
     size_t len = 0;
-    q->out->pcrs.len = q->out->attest.len = q->out->signature.len = 0;
-    TRY(read_pcrs(t, q, &selection, err));
+    q->out->attest.len = q->out->signature.len = 0;
+    for (size_t bank = 0; bank < BANK_COUNT; bank++)
+        select_in(&selection, bank, q->out->registers.bank[bank]);
     TSS2_RC got;
     TPM_SEND(got, Tss2_Sys_Quote(t->sys, t->ak.handle, EMPTY_PASSWORD, &q->extra, &scheme,
                                  &selection, &attest, &signature, NULL));
@@ -107,9 +109,34 @@ static int quote_once(struct tpm *t, const struct quoting *q, bool *ret_same, st
     buf_put(&q->out->signature, BYTES(encoded, len));
     if (rc == 0 && (!buf_ok(&q->out->attest) || !buf_ok(&q->out->signature)))
         rc = err_set(err, ERR_NOMEM, "TPM: no room for its quote");
-    if (rc == 0)
-        rc = compare(q->out, &signature, ret_same, err);
-    return rc;
+    q->hash = signature.signature.any.hashAlg;
+    return rc == 0 ? compare(q, ret_same, err) : rc;
+}
+
+/* PCRs seldom change between two visits, and a chip takes milliseconds for each command. The
+ * quote's digest says whether the last values still hold; if not, they are read after it. */
+static int quote_as_last(struct tpm *t, struct quoting *q, bool *ret_same, struct err *err)
+{
+    size_t len = t->last.len;
+    t->last.len = 0; /* what fails is not tried this way again */
+    if (len == 0 || !bytes_equal(BYTES_OF(t->last.wanted.bank), BYTES_OF(q->wanted.bank)))
+        return 0;
+    q->out->registers = t->last.quoted;
+    q->out->pcrs.len = 0;
+    buf_put(&q->out->pcrs, BYTES(t->last.bytes, len));
+    TRY(quote_once(t, q, ret_same, err));
+    if (*ret_same)
+        return 0;
+    TRY(read_pcrs(t, q, err));
+    return compare(q, ret_same, err);
+}
+
+static void remember(struct tpm_values *last, const struct quoting *q)
+{
+    last->wanted = q->wanted;
+    last->quoted = q->out->registers;
+    last->len = q->out->pcrs.len;
+    memcpy(last->bytes, q->out->pcrs.p, last->len);
 }
 
 /* It takes the endorsement hierarchy's empty password; without it the quote goes alone. */
@@ -136,17 +163,20 @@ static int sign_time(struct tpm *t, const struct quoting *q, struct err *err)
 
 static int op_quote(struct tpm *t, void *arg, struct err *err)
 {
-    const struct quoting *q = arg;
+    struct quoting *q = arg;
+    bool same = false;
     TRY(tpm_ak_load(t, err));
     if (q->wanted.boot_age)
         TRY(sign_time(t, q, err));
-    for (unsigned i = 0; i < TRIES; i++) {
-        bool same = false;
+    TRY(quote_as_last(t, q, &same, err));
+    for (unsigned i = 0; i < TRIES && !same; i++) {
+        TRY(read_pcrs(t, q, err));
         TRY(quote_once(t, q, &same, err));
-        if (same)
-            return tpm_key_write(&t->ak.public, &q->out->ak, err);
     }
-    return err_set(err, ERR_EVIDENCE, "TPM: PCRs changed during each of %d quotes", TRIES);
+    if (!same)
+        return err_set(err, ERR_EVIDENCE, "TPM: PCRs changed during each of %d quotes", TRIES);
+    remember(&t->last, q);
+    return tpm_key_write(&t->ak.public, &q->out->ak, err);
 }
 
 int tpm_quote(struct tpm *t, const uint8_t bind[64], struct registers wanted, struct tpm_quote *ret,
@@ -159,7 +189,7 @@ int tpm_quote(struct tpm *t, const uint8_t bind[64], struct registers wanted, st
     buf_init(&ret->attest, TPM_AREA_MAX);
     buf_init(&ret->signature, TPM_AREA_MAX);
     buf_init(&ret->ak, TPM_AREA_MAX);
-    buf_init(&ret->pcrs, VALUES_MAX);
+    buf_init(&ret->pcrs, TPM_VALUES_MAX);
     buf_init(&ret->time, TPM_AREA_MAX);
     buf_init(&ret->time_signature, TPM_AREA_MAX);
     return tpm_run(t, op_quote, &q, err);

@@ -3,7 +3,7 @@
 # attest: two software TPMs of its own.
 add_executable(attest_test attest_test.c)
 pkg_check_modules(ESYS REQUIRED IMPORTED_TARGET tss2-esys) # another way to the TPM than the product's
-target_link_libraries(attest_test PRIVATE enf_attest PkgConfig::TSS PkgConfig::ESYS PkgConfig::CMOCKA)
+target_link_libraries(attest_test PRIVATE enf_attest PkgConfig::TSS PkgConfig::ESYS PkgConfig::CMOCKA ${CMAKE_DL_LIBS})
 add_test(NAME integration.attest COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/attest.sh $<TARGET_FILE:attest_test>)
 set_tests_properties(integration.attest PROPERTIES LABELS integration TIMEOUT 300)
 

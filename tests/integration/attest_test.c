@@ -11,12 +11,14 @@
 #include "orchestrator/attest/credential.h"
 #include "orchestrator/attest/enrol.h"
 #include "tests/evidence/quoted.h"
+#include <dlfcn.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <tss2/tss2_esys.h>
+#include <tss2/tss2_sys.h>
 #include <tss2/tss2_tctildr.h>
 #include <unistd.h>
 
@@ -24,6 +26,28 @@
 static const char *tcti, *other_tcti, *reset_command;
 static uint8_t bind_[64];
 static uint32_t wanted = 0xffffff;
+
+static _Atomic unsigned reads, quotes; /* commands of the attesters */
+
+TSS2_RC Tss2_Sys_PCR_Read(TSS2_SYS_CONTEXT *sys, const TSS2L_SYS_AUTH_COMMAND *auth, const TPML_PCR_SELECTION *asked,
+                          UINT32 *updates, TPML_PCR_SELECTION *given, TPML_DIGEST *values,
+                          TSS2L_SYS_AUTH_RESPONSE *said)
+{
+    __typeof__(Tss2_Sys_PCR_Read) *real;
+    *(void **)&real = dlsym(RTLD_NEXT, __func__);
+    reads++;
+    return real(sys, auth, asked, updates, given, values, said);
+}
+
+TSS2_RC Tss2_Sys_Quote(TSS2_SYS_CONTEXT *sys, TPMI_DH_OBJECT key, const TSS2L_SYS_AUTH_COMMAND *auth,
+                       const TPM2B_DATA *extra, const TPMT_SIG_SCHEME *scheme, const TPML_PCR_SELECTION *selection,
+                       TPM2B_ATTEST *attest, TPMT_SIGNATURE *signature, TSS2L_SYS_AUTH_RESPONSE *said)
+{
+    __typeof__(Tss2_Sys_Quote) *real;
+    *(void **)&real = dlsym(RTLD_NEXT, __func__);
+    quotes++;
+    return real(sys, key, auth, extra, scheme, selection, attest, signature, said);
+}
 
 static int setup(void **state)
 {
@@ -164,6 +188,33 @@ static void test_some_pcrs(void **state)
         if ((wanted >> i & 1) != 0)
             assert_memory_equal(some.pcr[i], all.pcr[i], HASH_LEN);
     wanted = 0xffffff;
+}
+
+static void count_claims_of(struct attester *a, struct quoted *c, unsigned expected_reads)
+{
+    reads = quotes = 0;
+    claims_of(a, c);
+    assert_int_equal(reads, expected_reads);
+    assert_int_equal(quotes, 1);
+}
+
+/* Eight values a command. A change costs no second quote, and other PCRs are not taken for the last ones. */
+static void test_pcrs_are_read_when_they_have_changed(void **state)
+{
+    (void)state;
+    struct quoted before, after;
+    struct attester *a = open_tpm(tcti);
+    claims_of(a, &before);
+    count_claims_of(a, &before, 0);
+    extend(tcti, 9);
+    count_claims_of(a, &after, 3);
+    assert_memory_not_equal(after.pcr[9], before.pcr[9], HASH_LEN);
+    count_claims_of(a, &after, 0);
+    wanted = 1u << 9;
+    count_claims_of(a, &before, 1);
+    wanted = 0xffffff;
+    assert_int_equal(before.pcr_mask, 1u << 9);
+    close_tpm(a);
 }
 
 /* The TPM is reset below an open attester: one reopen, the same key, and the reset shows. */
@@ -461,7 +512,7 @@ int main(void)
         cmocka_unit_test(test_threads),     cmocka_unit_test(test_errors),
         cmocka_unit_test(test_enrol),       cmocka_unit_test(test_enrol_altered),
         cmocka_unit_test(test_enrol_mixed), cmocka_unit_test(test_killed_before_close),
-        cmocka_unit_test(test_some_pcrs),
+        cmocka_unit_test(test_some_pcrs),   cmocka_unit_test(test_pcrs_are_read_when_they_have_changed),
     };
     return cmocka_run_group_tests(tests, setup, NULL);
 }
