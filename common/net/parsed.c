@@ -8,7 +8,7 @@
 #include <stdatomic.h>
 #include <string.h>
 
-#define PLACES 128 /* a newer one takes the place of the oldest */
+#define PLACES 128 /* a newer one takes the place of the one that it renews, or of the oldest */
 
 static struct place {
     uint8_t hash[HASH_LEN];
@@ -46,6 +46,26 @@ static X509 *recall(const uint8_t hash[HASH_LEN])
     return x;
 }
 
+static const ASN1_OCTET_STRING *issuer_key_of(const X509 *x)
+{
+    int at = X509_get_ext_by_NID(x, NID_authority_key_identifier, -1);
+    return at >= 0 ? X509_EXTENSION_get_data(X509_get_ext(x, at)) : NULL;
+}
+
+/* A node has a new leaf with each start and each day: their predecessors would fill all places, with 5 KB each. */
+static struct place *place_for(const X509 *x)
+{
+    const ASN1_OCTET_STRING *issuer = issuer_key_of(x);
+    for (struct place *at = places; issuer != NULL && at < places + PLACES && at->x != NULL; at++) {
+        const ASN1_OCTET_STRING *other = issuer_key_of(at->x);
+        if (other != NULL && ASN1_OCTET_STRING_cmp(issuer, other) == 0 && X509_subject_name_cmp(x, at->x) == 0)
+            return at;
+    }
+    struct place *at = &places[oldest];
+    oldest = (oldest + 1) % PLACES;
+    return at;
+}
+
 static void keep(X509 *x, const uint8_t hash[HASH_LEN])
 {
     if (X509_get0_pubkey(x) == NULL) { /* perhaps for lack of memory */
@@ -55,10 +75,10 @@ static void keep(X509 *x, const uint8_t hash[HASH_LEN])
     if (atomic_exchange(&are_taken, true))
         return;
     if (find(hash) == NULL && X509_up_ref(x) == 1) {
-        X509_free(places[oldest].x);
-        places[oldest].x = x;
-        memcpy(places[oldest].hash, hash, HASH_LEN);
-        oldest = (oldest + 1) % PLACES;
+        struct place *at = place_for(x);
+        X509_free(at->x);
+        at->x = x;
+        memcpy(at->hash, hash, HASH_LEN);
     }
     atomic_store(&are_taken, false);
 }
