@@ -87,7 +87,7 @@ static int compare(const struct quoting *quoting, bool *ret_same, struct err *er
     return 0;
 }
 
-/* Of the registers in q->out. *ret_same: it is one of the values there. */
+/* Of the registers in q->out. *ret_same: they had the values that stand there. */
 static int quote_once(struct tpm *t, struct quoting *q, bool *ret_same, struct err *err)
 {
     TPMT_SIG_SCHEME scheme = {.scheme = TPM2_ALG_NULL}; /* the key's own */
