@@ -13,13 +13,15 @@
  *       an envelope's `templates`; a chain's `template`, `class`, `lineup`;
  *       the parts of an inventory and of a status;
  *       an envelope's `key` and `pin`, a chain's `sign` and `decrypt`, Answer.result, TokenRelease.pin
+ *   3   release 0.3
  *
  * A level is frozen with its release. proto/README.md says how to add to the next. */
 #ifndef ENFILADE_PROTO_LEVEL_H
 #define ENFILADE_PROTO_LEVEL_H
 
 #define LEVEL_FIRST 1u /* of whoever does not say */
-#define LEVEL_NEWEST 2u
+#define LEVEL_SECOND 2u
+#define LEVEL_NEWEST 3u
 
 #define LEVEL_ENTRY_RELEASE 2u /* the network's, from which on a START entry names its release */
 #define LEVEL_EVIDENCE 2u      /* the network's, from which on policies may ask for any evidence */

@@ -1,6 +1,7 @@
 /* approvals: so many people of a set have said yes, the requester aside. */
 #include "common/factors/approvals.h"
 #include "common/base/mutant.h"
+#include "common/factors/leaves.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -111,6 +112,7 @@ const struct factor_type approvals_factor = {
     .read = read_approvals,
     .terms_len = sizeof(struct approvals_terms),
     .judge = judge_approvals,
+    .level = factors_second_level,
 };
 
 const struct approvals_terms *approvals_in(const struct factor *tree)

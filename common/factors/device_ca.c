@@ -1,5 +1,6 @@
 /* device_ca: the workload's certificate was issued by one of the listed device CAs. */
 #include "common/factors/device.h"
+#include "common/factors/leaves.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -58,4 +59,5 @@ const struct factor_type device_ca_factor = {
     .read = read_cas,
     .terms_len = sizeof(struct device_ca_terms),
     .judge = judge_ca,
+    .level = factors_second_level,
 };

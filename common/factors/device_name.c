@@ -3,6 +3,7 @@
  * The id is the inventory's, which its role signs; the name in a certificate is only a CA's word.
  * A pattern has one star at most, so that what two policies admit can be compared exactly. */
 #include "common/factors/device.h"
+#include "common/factors/leaves.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -79,4 +80,5 @@ const struct factor_type device_name_factor = {
     .read = read_patterns,
     .terms_len = sizeof(struct device_name_terms),
     .judge = judge_name,
+    .level = factors_second_level,
 };

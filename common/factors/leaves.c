@@ -63,3 +63,9 @@ unsigned factors_first_level(const void *terms)
     (void)terms;
     return LEVEL_FIRST;
 }
+
+unsigned factors_second_level(const void *terms)
+{
+    (void)terms;
+    return LEVEL_SECOND;
+}
