@@ -43,8 +43,8 @@ endif()
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes
                     -fno-strict-aliasing -fstack-protector-strong)
+add_compile_options(-UNDEBUG) # programming errors end the process in every build
 if(SUBPROJECT OR NOT CMAKE_BUILD_TYPE STREQUAL "None") # None: whoever builds names such flags, as distributions do
-  add_compile_options(-UNDEBUG) # programming errors end the process in every build
   add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/= -fmacro-prefix-map=${PROJECT_BINARY_DIR}/=)
   add_compile_options(-ffunction-sections -fdata-sections) # so that the linker leaves out what nobody calls
 endif()
