@@ -215,6 +215,15 @@ static bool negotiate_levels(SSL_CTX *c)
     return ok;
 }
 
+/* OpenSSL 3.5 has the hybrid group; older ones refuse the first list. A server prefers the groups before the slash.
+ * A client sends a key share for each group with a star, so a peer without the hybrid costs no further round trip.
+ * Source: SSL_CTX_set1_groups_list(3). */
+static bool set_groups(SSL_CTX *c)
+{
+    return SSL_CTX_set1_groups_list(c, "*X25519MLKEM768/*X25519:P-256") == 1 ||
+           SSL_CTX_set1_groups_list(c, "X25519:P-256") == 1;
+}
+
 static bool set_parameters(SSL_CTX *c, bool server)
 {
     SSL_CTX_set_options(c, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
@@ -226,7 +235,7 @@ static bool set_parameters(SSL_CTX *c, bool server)
     SSL_CTX_set_verify_depth(c, 1);
     SSL_CTX_set_max_cert_list(c, PEER_CHAIN_MAX);
     return SSL_CTX_set_min_proto_version(c, mutant("TLS12") ? TLS1_2_VERSION : TLS1_3_VERSION) == 1 &&
-           SSL_CTX_set_max_proto_version(c, TLS1_3_VERSION) == 1 && SSL_CTX_set1_groups_list(c, "X25519:P-256") == 1 &&
+           SSL_CTX_set_max_proto_version(c, TLS1_3_VERSION) == 1 && set_groups(c) &&
            SSL_CTX_set_num_tickets(c, 0) == 1 && SSL_CTX_set_max_early_data(c, 0) == 1 &&
            SSL_CTX_set_recv_max_early_data(c, 0) == 1 &&
            X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(c), X509_V_FLAG_PARTIAL_CHAIN) == 1 &&

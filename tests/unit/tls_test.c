@@ -351,6 +351,44 @@ static void foreign_clients_are_refused(void **state)
     drop_net(&n);
 }
 
+/* The key exchange that a node chooses for a foreign client that offers these groups. */
+static void check_group(const char *offered, const char *chosen)
+{
+    struct net n = make_net();
+    struct tls *server = make_end(true, &n.node, &n.device_ca);
+    SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
+    BIO *in, *out;
+    assert_int_equal(SSL_CTX_set1_groups_list(ctx, offered), 1);
+    SSL *ssl = foreign_client(ctx, &in, &out);
+    struct err err = shake_foreign(ssl, in, out, server);
+    check_words(&err, "it sent no certificate"); /* the key exchange is over by then */
+    assert_string_equal(SSL_group_to_name(ssl, (int)SSL_get_negotiated_group(ssl)), chosen);
+    SSL_free(ssl);
+    SSL_CTX_free(ctx);
+    tls_free(server);
+    drop_net(&n);
+}
+
+static void the_hybrid_group_is_preferred_where_openssl_has_it(void **state)
+{
+    enum { HYBRID_SHARE_LEN = 1216 };
+    (void)state;
+    check_group("X25519", "x25519");
+    check_group("P-256", "secp256r1");
+    EVP_KEM *hybrid = EVP_KEM_fetch(NULL, "X25519MLKEM768", NULL);
+    bool has_hybrid = hybrid != NULL;
+    EVP_KEM_free(hybrid);
+    if (has_hybrid)
+        check_group("X25519:X25519MLKEM768", "X25519MLKEM768");
+
+    struct net n = make_net();
+    struct tls *client = make_end(false, &n.device, &n.identity);
+    assert_int_equal(tls_feed(client, BYTES_NONE, NULL), 0);
+    assert_int_equal(tls_outgoing(client).len > HYBRID_SHARE_LEN, has_hybrid); /* our ClientHello has that share */
+    tls_free(client);
+    drop_net(&n);
+}
+
 /* A foreign client with a good certificate: how many certificates does the node send, is there a ticket? */
 static void the_node_sends_one_certificate_and_no_ticket(void **state)
 {
@@ -436,6 +474,7 @@ int main(void)
         cmocka_unit_test(a_device_cannot_play_a_node),
         cmocka_unit_test(an_identity_certificate_is_no_leaf),
         cmocka_unit_test(foreign_clients_are_refused),
+        cmocka_unit_test(the_hybrid_group_is_preferred_where_openssl_has_it),
         cmocka_unit_test(the_node_sends_one_certificate_and_no_ticket),
         cmocka_unit_test(rubbish_is_an_error_not_a_crash),
         cmocka_unit_test(a_key_that_does_not_fit_is_refused_at_start),
