@@ -42,6 +42,14 @@ test "$(systemctl show -P NRestarts enfilade-node)" = 0
 S
 done
 
+# The timer runs at once after a boot, when the status may have expired.
+power_off c1
+boot c1
+on c1 <<'S'
+has_run() { test "$(systemctl show -P ExecMainExitTimestampMonotonic enfilade-renew)" -gt 0; }
+eventually has_run
+S
+
 # One node is not enough; any two are, also after a reboot.
 power_off n2
 power_off n3
