@@ -28,6 +28,21 @@ class Examples(Commands):
                 folder = TOP / "deploy/examples" / name
                 self.assertEqual(warnings(self.said("policy", "lint", folder / "policy.yaml", "--spec", folder / "network.yaml")), wanted)
 
+    def test_it_takes_four_regions_to_survive_the_loss_of_one(self):
+        folder = TOP / "deploy/examples/two-regions"
+        policy = (folder / "policy.yaml").read_text().replace("regions: [eu]", "regions: [eu, asia]")
+        spec = (folder / "network.yaml").read_text()
+        lost = {}
+        for count, region in ((3, "asia"), (4, "africa")):
+            for i, team in enumerate(("platform", "security", "finance", "audit"), 1):
+                spec += f'  - {{name: {region}{i}, role: hsm, address: "127.0.0.{count}{i}:7600", region: {region}, operator: {team}}}\n'
+            (self.dir / "network.yaml").write_text(spec)
+            (self.dir / "policy.yaml").write_text(policy.replace("regions: [us]", f"regions: [us, {region}]"))
+            found = warnings(self.said("policy", "lint", self.dir / "policy.yaml", "--spec", self.dir / "network.yaml"))
+            lost[count] = {name for topic, kind, name in found if (topic, kind) == ("failure", "region")}
+        self.assertEqual(lost, {3: {"eu", "us", "asia"}, 4: set()})  # each stage has members left; the quorum fails
+        self.assertIn("takes four regions", (folder / "README.md").read_text())
+
     def test_those_without_hardware_can_be_made_and_are_as_lint_said(self):
         people = [word for name in ("alice", "bob", "carol") for word in ("--set", f"approver:{name}={vkey(name)}")]
         for name, policy in [("two-regions", "payments"), ("one-site", "databases")][:2 if os.environ.get("ENFILADE_LONG") == "ON" else 1]:
