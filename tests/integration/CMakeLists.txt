@@ -72,7 +72,7 @@ if(NOT SANITIZE) # these preload into nodes, read the memory of all of them, or 
   enf_world(replace 60 ${shift})
   enf_world(boot 60 ${shift})
   set_tests_properties(integration.boot PROPERTIES LABELS "integration;quick" SKIP_RETURN_CODE 77) # no network namespace can be made
-  enf_world(upgrade 300)
+  enf_world(upgrade 500)
   enf_world(page 60)
   enf_world(crowds 200 ${shift} "ENFILADE_FAILIO_LIBRARY=$<TARGET_FILE:failio>")
   enf_world(secrets 300)

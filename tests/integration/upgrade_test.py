@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# upgrade: a network of the last release gets today's programs node by node, goes back, and at last raises its level.
+# upgrade: a network of each earlier release gets today's programs node by node, goes back, and at last raises its level.
 """The old programs are built from their commit. Clients walk all the while: each refusal must be
 one that says "not now", and each answer must have its entry in a quorum of copies. After each node
 its log reaches all mirrors, and the commands of both releases open the secret."""
@@ -19,7 +19,6 @@ import load
 import world
 from enfilade_ref import proto
 
-RELEASE = "9ff00ff"
 BUILD = """set -eo pipefail
 git -c safe.directory="$1" -C "$1" archive "$2" | tar -x
 cmake -G Ninja -S . -B build -DTESTS=OFF -DCMAKE_BUILD_TYPE=None >/dev/null
@@ -27,9 +26,11 @@ ninja --quiet -C build enfilade enfilade-node enfilade-tokend"""
 
 
 class Upgrade(unittest.TestCase):
+    RELEASE = None  # its commit
+
     def setUp(self):
         folder = self.enterContext(tempfile.TemporaryDirectory(prefix="enf-release-"))
-        subprocess.run(["bash", "-c", BUILD, "bash", world.TOP, RELEASE], cwd=folder, check=True)
+        subprocess.run(["bash", "-c", BUILD, "bash", world.TOP, self.RELEASE], cwd=folder, check=True)
         self.old, self.new = pathlib.Path(folder) / "build/bin", world.BIN.resolve()
         world.BIN = self.old
         self.w = world.World("upgrade", start=False)
@@ -56,6 +57,35 @@ class Upgrade(unittest.TestCase):
 
     def raise_level(self, level=2):
         return self.w.enfilade("document", "status", "--network", self.w.net, "--level", level, config=None)
+
+    def there_and_back(self):
+        with load.Load(self.w, 2, "upgrade", rest_s=1) as running:
+            for programs in (self.new, self.old):
+                for node in ("c1", *world.HSM):
+                    self.replace(node, programs)
+                    self.assertTrue(running.alive())
+        self.assertGreater(running.counts["walks"], 2)
+        heads = copies.Heads(self.w.document("roster"))
+        heads.add_visits(running.visits)
+        logs = books.read(self.w, {node: max(sizes, default=0) for node, sizes in heads.seen.items()})
+        self.assertEqual(copies.judge_heads(heads.seen, logs), [])
+        self.assertEqual(copies.judge_answers(logs, copies.read(self.w), running.visits), [])
+        verified = self.w.enfilade("audit", "verify")
+        self.assertEqual(verified.code, 0, verified.out + verified.err)
+
+    def old_workloads_open_at_level_3(self):
+        done = self.raise_level(3)
+        self.assertEqual(done.code, 0, done.err)
+        world.until(lambda: {row["network_level"] for row in self.w.status().values()} == {3}, 20, "all nodes are at level 3")
+        for world.BIN in (self.old, self.new):
+            done, _ = self.w.walk()
+            self.assertEqual(done.code, 0, f"{world.BIN}: {done.err}")
+        verified = self.w.enfilade("audit", "verify")
+        self.assertEqual(verified.code, 0, verified.out + verified.err)
+
+
+class FromRelease01(Upgrade):
+    RELEASE = "9ff00ff"
 
     def releases_in_log(self, node):
         return [proto.unpack("Entry", entry)["release"] for entry in copies.read_log(self.w, node, node).entries]
@@ -86,6 +116,7 @@ class Upgrade(unittest.TestCase):
         self.assertIn(row["version"], self.releases_in_log("n7"))
         self.assertEqual(self.w.enfilade("audit", "verify").code, 0)
         self.parts_and_the_old_release()
+        self.old_workloads_open_at_level_3()
         self.replace("c1", self.old)
         done = self.w.enfilade("network", "status")
         self.assertEqual(done.code, 4)
@@ -118,20 +149,20 @@ class Upgrade(unittest.TestCase):
         self.the_level_waits_for_all()
         self.the_level_stays_and_old_workloads_go_on()
 
-    def there_and_back(self):
-        with load.Load(self.w, 2, "upgrade", rest_s=1) as running:
-            for programs in (self.new, self.old):
-                for node in ("c1", *world.HSM):
-                    self.replace(node, programs)
-                    self.assertTrue(running.alive())
-        self.assertGreater(running.counts["walks"], 2)
-        heads = copies.Heads(self.w.document("roster"))
-        heads.add_visits(running.visits)
-        logs = books.read(self.w, {node: max(sizes, default=0) for node, sizes in heads.seen.items()})
-        self.assertEqual(copies.judge_heads(heads.seen, logs), [])
-        self.assertEqual(copies.judge_answers(logs, copies.read(self.w), running.visits), [])
-        verified = self.w.enfilade("audit", "verify")
-        self.assertEqual(verified.code, 0, verified.out + verified.err)
+
+class FromRelease02(Upgrade):
+    RELEASE = "96fef51"
+
+    def test_there_and_back_and_on(self):
+        self.assertEqual(self.raise_level(2).code, 0)
+        self.there_and_back()
+        for node in ("c1", *world.HSM[:-1]):
+            self.replace(node, self.new)
+        done = self.raise_level(3)
+        self.assertEqual(done.code, 3)
+        self.assertIn("an older release runs on n7", done.err)
+        self.replace("n7", self.new)
+        self.old_workloads_open_at_level_3()
 
 
 if __name__ == "__main__":
