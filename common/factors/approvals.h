@@ -3,10 +3,11 @@
 #ifndef ENFILADE_FACTORS_APPROVALS_H
 #define ENFILADE_FACTORS_APPROVALS_H
 
+#include "common/base/language.h"
 #include "common/factors/factor.h"
 
 #define APPROVALS_COUNT_MAX 16u
-#define APPROVALS_WORDS_MAX 200u /* characters of a text, a reason, a comment */
+#define APPROVALS_WORDS_MAX LANGUAGE_SIGNED_MAX /* of a signed text, reason or comment */
 #define APPROVALS_WITHIN_MAX_S 86400u
 #define STANDING_USES_MAX 1000000u
 #define STANDING_LIFETIME_MAX_S (UINT64_C(90) * 86400)

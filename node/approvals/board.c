@@ -175,7 +175,7 @@ void requests_hear(struct board *b, const struct approval *a, uint64_t now_ms)
         if (a->kind == APPROVAL_STANDING)
             r->again = r->again || board_standing(b, &r->c, now_ms, &standing);
         if (r->is_announced && tally_of(b, r, now_ms).no == a) {
-            (void)err_set(&why, ERR_REFUSED, "%s said no: %s", a->signer.name, a->comment);
+            (void)err_set(&why, ERR_REFUSED, "%s" LANGUAGE_QUOTE "%s", a->signer.name, a->comment);
             b->denied(b->arg, &r->record->request, &r->c, r->policy, a, &why);
         }
         listener_tell(r->waiter);

@@ -7,6 +7,7 @@
  * Every event ends in people_step, from a timer, which says whether the wait is over. */
 #include "orchestrator/walk/people.h"
 #include "common/base/clock.h"
+#include "common/base/language.h"
 #include "common/base/mutant.h"
 #include "common/documents/consent.h"
 #include "common/documents/devices.h"
@@ -37,6 +38,7 @@ struct hold { /* at one member */
 struct people {
     struct people_order order;
     const struct chain_stage *stage;
+    approval_words reason; /* as it is sent and signed */
     struct consent_case c;
     struct approval notes[NOTES_MAX]; /* each counted when it came */
     size_t note_count;
@@ -79,7 +81,7 @@ static int make_case(struct people *p)
                                       .stage = p->order.stage,
                                       .sid = p->order.sid,
                                       .device = bytes_str(is_enrolled ? device.id : ""),
-                                      .reason = bytes_str(p->order.wishes.reason)};
+                                      .reason = bytes_str(p->reason)};
     return consent_case(&s, &p->c);
 }
 
@@ -295,6 +297,7 @@ static void stop(struct people *p)
 static bool is_over(const struct people *p, const struct consent_tally *tally, const char *id, struct err *ret)
 {
     size_t away = 0, in = 0;
+    language_text comment;
     for (size_t i = 0; i < p->stage->count; i++) {
         away += p->holds[i].is_away;
         in += p->holds[i].state != OUT;
@@ -302,7 +305,7 @@ static bool is_over(const struct people *p, const struct consent_tally *tally, c
     bool is_worth_it = p->again || (p->has_news && tally->count == p->c.terms->count);
     if (tally->no != NULL)
         err_set(ret, ERR_REFUSED, "stage %s: %s said no to request %s%s%s", p->stage->name, tally->no->signer.name, id,
-                tally->no->comment[0] != '\0' ? ": " : "", tally->no->comment);
+                tally->no->comment[0] != '\0' ? ": " : "", language_show(tally->no->comment, comment));
     else if (is_worth_it && p->stage->count - away >= p->stage->need)
         return true;
     else if (time_left_ms(p) == 0)
@@ -365,10 +368,11 @@ void people_wait(struct people *p, unsigned members, people_done done, void *arg
 int people_new(const struct people_order *order, struct people **ret, struct err *err)
 {
     const struct chain *chain = &order->chain->chain;
+    approval_words reason = "";
+    struct err why = {0};
     *ret = NULL;
-    if (!approvals_words_ok(bytes_str(order->wishes.reason)))
-        return err_set(err, ERR_USAGE, "the reason must be one line of at most %u ASCII characters",
-                       APPROVALS_WORDS_MAX);
+    if (language_encode(bytes_str(order->wishes.reason), reason, &why) != 0)
+        return err_set(err, ERR_USAGE, "the reason must be one line that approvers can read: %s", why.text);
     if (approvals_in(&policy_template(&order->policy->policy, chain->template)->stages[order->stage - 1].factors) ==
         NULL)
         return 0;
@@ -376,6 +380,7 @@ int people_new(const struct people_order *order, struct people **ret, struct err
     if (p == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     p->order = *order;
+    memcpy(p->reason, reason, sizeof(reason));
     p->stage = &chain->stages[order->stage - 1];
     int rc = make_case(p);
     if (rc != 0) {

@@ -1,4 +1,5 @@
 /* approve: enfilade approve: what an approver lists, answers and watches. */
+#include "common/base/language.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/cli/approve/answer.h"
 #include "orchestrator/cli/approve/card.h"
@@ -27,7 +28,7 @@ static const char help[] =
     "  --module FILE            instead: the library of a PKCS#11 token; --token LABEL and --key-label LABEL where it\n"
     "                           has several. The PIN is asked for, or read from --pin-file FILE\n"
     "  --config FILE            a client.yaml; it needs no device and no operations\n"
-    "  --comment TEXT           your words, signed with the answer\n"
+    "  --comment TEXT           your words, in any language, signed with the answer\n"
     "  --json                   with --watch one object for each line\n"
     "of standing:\n"
     "  --device ID              only for this device; several times\n"
@@ -43,6 +44,7 @@ struct desk { /* one run */
     bool as_json, watches;
     struct pen_place place;
     struct standing_wishes wishes; /* its comment is that of every answer */
+    approval_words comment;        /* as it is signed */
     struct pen pen;
     struct client_config *config;
     struct rounds rounds;
@@ -117,6 +119,14 @@ static int do_list(struct desk *d, struct err *err)
     return 0;
 }
 
+/* A comment below the signed text, for a value that is encoded there. */
+static void put_reading(const char *key, const char *words, struct buf *out)
+{
+    language_text text;
+    if (strcmp(language_show(words, text), words) != 0)
+        buf_printf(out, "# the %s reads: %s\n", key, text);
+}
+
 static int do_show(struct desk *d, struct err *err)
 {
     struct matter *m = NULL;
@@ -134,6 +144,9 @@ static int do_show(struct desk *d, struct err *err)
     hex_encode(BYTES_OF(a.subject), hash);
     if (matter_is_standing(m))
         buf_printf(&text, "\n# hash %s\n", hash);
+    put_reading("text", a.text, &text);
+    put_reading("reason", a.reason, &text);
+    put_reading("comment", a.comment, &text);
     (void)cli_print(&text);
     return 0;
 }
@@ -235,6 +248,20 @@ static struct matter *next_unseen(const struct docket *docket, struct seen *seen
 }
 
 /* False: the input has ended. */
+static bool ask_why_not(approval_words ret)
+{
+    language_text typed;
+    while (terminal_ask("Why not? One line, which the requester will read: ", typed, sizeof(typed))) {
+        struct err err = {0};
+        if (language_encode(bytes_str(typed), ret, &err) != 0)
+            (void)cli_fail(&err, false);
+        else if (ret[0] != '\0')
+            return true;
+    }
+    return false;
+}
+
+/* False: the input has ended. */
 static bool ask_about(struct desk *d, const struct matter *m)
 {
     struct err err = {0};
@@ -245,9 +272,8 @@ static bool ask_about(struct desk *d, const struct matter *m)
     bool is_yes = strcmp(line, "y") == 0 || strcmp(line, "yes") == 0;
     if (!is_yes && strcmp(line, "n") != 0 && strcmp(line, "no") != 0)
         return true;
-    while (!is_yes && (words[0] == '\0' || !approvals_words_ok(bytes_str(words))))
-        if (!terminal_ask("Why not? One line of ASCII, which the requester will read: ", words, sizeof(words)))
-            return false;
+    if (!is_yes && !ask_why_not(words))
+        return false;
     if (m->until_ms <= now_ms())
         err_set(&err, ERR_EXPIRED, "its time was up before you answered");
     if (err.code != 0 || answer_give(&d->rounds, m, is_yes, is_yes ? d->wishes.comment : words, false, &err) != 0)
@@ -401,8 +427,9 @@ static int parse_and_run(struct desk *d, int argc, char **argv)
                                w->until != NULL || w->devices.count + w->nodes.count > 0))
         return cli_usage(
             "--operation, --secret, --stage, --uses, --until, --device and --node go with `approve standing` alone");
-    if (!approvals_words_ok(bytes_str(w->comment)))
-        return cli_usage("--comment: one line of at most %u ASCII characters", APPROVALS_WORDS_MAX);
+    if (language_encode(bytes_str(w->comment), d->comment, &err) != 0)
+        return cli_usage("--comment: %s", err.text);
+    w->comment = w->comment != NULL ? d->comment : NULL;
     if (d->place.key == NULL && d->place.module == NULL)
         d->place.key = getenv("ENFILADE_APPROVER_KEY");
     return run(d, act, &err) == 0 ? EXIT_DONE : cli_fail(&err, d->as_json);

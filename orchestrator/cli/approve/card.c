@@ -1,9 +1,12 @@
 /* card: words for people, and JSON. */
 #include "orchestrator/cli/approve/card.h"
 #include "common/base/clock.h"
+#include "common/base/language.h"
 #include <inttypes.h>
+#include <locale.h>
 #include <stdio.h>
 #include <string.h>
+#include <wchar.h>
 
 #define QUOTE_WIDTH 56u
 
@@ -26,17 +29,48 @@ static void label(const char *name)
     (void)printf("  %-9s ", name);
 }
 
+/* Columns on a terminal. Where libc does not know, the most that a character takes. */
+static size_t width_of(uint32_t c)
+{
+    static locale_t utf8;
+    if (utf8 == (locale_t)0)
+        utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+    locale_t before = uselocale(utf8);
+    int width = wcwidth((wchar_t)c);
+    (void)uselocale(before);
+    return width >= 0 ? (size_t)width : 2;
+}
+
+/* Bytes of the first line. It ends after a space, if there is one in its second half. */
+static size_t line_len(struct bytes text)
+{
+    struct cursor c = {text};
+    size_t len = 0, width = 0, after_space = 0;
+    uint32_t point = 0;
+    while (c.left.len > 0 && cursor_utf8(&c, &point) == 0) {
+        width += width_of(point);
+        if (width > QUOTE_WIDTH)
+            return after_space > 0 ? after_space : len;
+        len = text.len - c.left.len;
+        if (point == ' ' && width >= QUOTE_WIDTH / 2)
+            after_space = len;
+    }
+    return text.len;
+}
+
 /* Somebody else's words: in short lines behind a bar, so that they cannot pass for lines of ours. */
 static void print_quote(const char *name, const char *words)
 {
-    for (size_t left = strlen(words); left > 0; name = "") {
-        size_t len = left <= QUOTE_WIDTH ? left : QUOTE_WIDTH;
-        while (len < left && len > QUOTE_WIDTH / 2 && words[len - 1] != ' ')
-            len--;
+    language_text text;
+    for (struct bytes left = bytes_str(language_decode(words, text)); left.len > 0; name = "") {
+        size_t len = line_len(left);
+        struct buf line;
+        buf_init(&line, sizeof(text));
+        language_isolate(BYTES(left.p, len), &line);
         label(name);
-        (void)printf("| %.*s\n", (int)len, words);
-        words += len;
-        left -= len;
+        (void)printf("| %s\n", buf_cstr(&line) != NULL ? buf_cstr(&line) : words);
+        buf_done(&line);
+        left = BYTES(left.p + len, left.len - len);
     }
 }
 
@@ -102,10 +136,11 @@ void card_print(const struct matter *m)
 {
     const struct approval *a = &m->c.asked;
     char secret[2 * ENVELOPE_ID_LEN + 1];
+    language_text text;
     hex_encode(BYTES_OF(a->secret), secret);
     (void)printf("%s %s\n", matter_is_standing(m) ? "standing approval" : "request", m->id);
     label("what");
-    (void)printf("%s\n", a->text);
+    (void)printf("%s\n", language_show(a->text, text));
     label("");
     (void)printf("operation %s, policy %s, stage %s\n", a->operation, a->policy, a->stage);
     label("");
@@ -125,6 +160,12 @@ void card_print(const struct matter *m)
         label("");
         (void)puts(m->bar);
     }
+}
+
+static void json_words(struct json *j, const char *key, const char *words)
+{
+    language_text text;
+    json_text(j, key, language_decode(words, text));
 }
 
 static void json_members(const struct matter *m, struct json *j)
@@ -153,11 +194,11 @@ static void json_kind(const struct matter *m, struct json *j)
         json_text(j, "input", a->input);
         json_text(j, "device", a->device);
         json_text(j, "from", card_from(m));
-        json_text(j, "reason", a->reason);
+        json_words(j, "reason", a->reason);
         json_flag(j, "awaited", m->is_awaited);
         return;
     }
-    json_text(j, "comment", a->comment);
+    json_words(j, "comment", a->comment);
     json_number(j, "uses", a->uses);
     json_open(j, "devices", '[');
     for (size_t i = 0; i < a->device_count; i++)
@@ -173,7 +214,7 @@ void card_json(const struct matter *m, struct json *j)
     json_open(j, NULL, '{');
     json_text(j, "id", m->id);
     json_kind(m, j);
-    json_text(j, "text", a->text);
+    json_words(j, "text", a->text);
     json_text(j, "operation", a->operation);
     json_hex(j, "secret", BYTES_OF(a->secret));
     json_text(j, "policy", a->policy);
