@@ -7,7 +7,7 @@
 att(t) means: the attacker can make t. Each clause is a thing that a party does, for any number of sessions at once, or
 that the attacker can compute. The last clause denies that he makes the secret. A prover that finds a contradiction has
 found an attack; one that saturates the clauses without it has proved that there is none. The algebra is that of
-common/walk/context.h: fields in order, TH as a free function, ECDH as dh(x, y) = dh(y, x) under derive. Every model is
+formulas.py: fields in order, TH as a free function, ECDH as dh(x, y) = dh(y, x) under derive. Every model is
 the worst case: evidence is forged at will, so only device keys, links and locks are left.
 
 The attacker owns the network, two stolen devices and a roster node outside the chain.
@@ -20,11 +20,21 @@ The attacker owns the network, two stolen devices and a roster node outside the 
   replay.
 - sealed: the owner (as the key that signed, not a mere field) or the policy in ctx_share
   stops a copied share. A stolen policy role opens nothing without the owner's consent.
+- results: without links, a token key's signature or ECDH value still needs the stage before; there is
+  an attack if the cover of a signature does not depend on the locks.
+- owner.py has templates, pins, token keys and approvals against a stolen owner key; devices.py
+  has vouchers and chips against the enrolment role.
 
 Limits: terms, not bits; no probabilities; freshness only by numbered sessions; no Shamir.
 Agreement is "no evidence for a connection that is not the client's own", not injective.
 """
 import sys
+
+sys.dont_write_bytecode = True
+import devices
+import owner
+from clauses import Clauses, att, attacker
+from formulas import FIXED, th
 
 # Two stages (three with THREE): n1 | n2 | n3, one member each; m is a roster node that the chain does not list.
 FLAGS = {
@@ -39,6 +49,8 @@ FLAGS = {
     "EKEYS": "off",    # on: E may be a key of the network (visit.c refuses it)
     "THREE": "off",    # on: a third stage
     "TAGS": "kek",     # kek: tags leave under the key that the locks made; open: under one that they did not
+    "RESULT": "none",  # what is asked of the last stage: none: its share; sign, decrypt: the result of a token key
+    "COVER": "locks",  # locks: a signature's cover comes from ctx_session with its locks; open: without them
     "ASK": "order",    # order: the answer of a session that n1 never granted; reach: of one that it did
 }
 # Sealed shares: one node, envelopes of several owners.
@@ -57,18 +69,6 @@ BIND = {
     "NONCE": "on",     # bind holds the node's nonce
     "ASK": "other",    # other: n1 accepts it on a connection of the attacker's; reach: on the client's own
 }
-# What is hashed where: the models above hold these fields (profile, network, generation, slot and the like are constants
-# in them). ./run compares the list with common/walk/context.h, so that a change there asks for a look here.
-FORMULAS = [
-    'TH("sid", network, eid, client key SPKI hash, client nonce, ch)',
-    'TH512("bind", sid, node, SHA-256(kem SPKI), stage, slot, nonce, exporter, SHA-256(client leaf DER), '
-    'SHA-256(server leaf SPKI), prevhash)',
-    'TH("prev", SHA-256(link body) of each link, by stage, then slot)',
-    'TH("share", profile, network, owner key, policy name, envelope id, generation, stage, slot)',
-    'TH("tag", profile, sid, a, b, SHA-256(link body of a))',
-    'TH("lock", a, node)',
-    'TH("session", profile, node, SHA-256(kem SPKI), stage, slot, sid, prevhash, lock_1, …)',
-]
 VARIANTS = [  # name, family, changes, attack expected
     ("honest-run", FLAGS, {"ASK": "reach"}, True),
     ("as-built", FLAGS, {}, False),
@@ -85,6 +85,11 @@ VARIANTS = [  # name, family, changes, attack expected
     ("links-off-e-may-be-a-key-one-key", FLAGS, {"LINKS": "off", "EKEYS": "on", "ONEKEY": "on"}, False),
     ("three-links-off", FLAGS, {"THREE": "on", "LINKS": "off"}, False),
     ("three-links-off-tags-open", FLAGS, {"THREE": "on", "LINKS": "off", "TAGS": "open"}, True),
+    ("links-off-signature", FLAGS, {"LINKS": "off", "RESULT": "sign"}, False),
+    ("links-off-signature-reach", FLAGS, {"LINKS": "off", "RESULT": "sign", "ASK": "reach"}, True),
+    ("links-off-signature-cover-without-locks", FLAGS, {"LINKS": "off", "RESULT": "sign", "COVER": "open"}, True),
+    ("links-off-decryption", FLAGS, {"LINKS": "off", "RESULT": "decrypt"}, False),
+    ("links-off-decryption-reach", FLAGS, {"LINKS": "off", "RESULT": "decrypt", "ASK": "reach"}, True),
     ("bind", BIND, {}, False),
     ("bind-reach", BIND, {"ASK": "reach"}, True),
     ("bind-node-only", BIND, {"EXPORTER": "off", "SERVER": "off"}, False),
@@ -103,59 +108,30 @@ VARIANTS = [  # name, family, changes, attack expected
     ("sealed-policy-role-stolen", SEALED, {"ROLE": "stolen"}, False),
     ("sealed-policy-role-stolen-no-consent", SEALED, {"ROLE": "stolen", "CONSENT": "off"}, True),
 ]
-
-
-class Clauses:
-    def __init__(self, title):
-        self.lines = ["%% %s" % title]
-        self.count = 0
-
-    def rule(self, why, needs, gives):
-        """All of `needs` together give each of `gives`."""
-        for g in gives:
-            self.count += 1
-            literals = ["~" + n for n in needs] + ([g] if g else [])
-            self.lines.append("cnf(c%d, axiom, (%s)). %% %s" % (self.count, " | ".join(literals), why))
-
-    def knows(self, why, *terms):
-        for t in terms:
-            self.rule(why, [], [att(t)])
-
-    def makes(self, why, *shapes):
-        """The attacker applies public functions: shape (name, arity)."""
-        for name, arity in shapes:
-            x = ["X%d" % i for i in range(arity)]
-            self.rule(why, [att(v) for v in x], [att("%s(%s)" % (name, ",".join(x)))])
-
-    def text(self):
-        return "\n".join(self.lines) + "\n"
-
-
-def att(term):
-    return "att(%s)" % term
-
-
-def attacker(c):
-    c.rule("ECDH is symmetric", [], ["dh(X,Y) = dh(Y,X)"])
-    c.makes("public functions", ("pk", 1), ("kdf", 2), ("kw", 2), ("h", 1), ("sign", 2), ("lock", 3))
-    c.rule("ECDH with an own exponent", [att("X"), att("pk(Y)")], [att("dh(X,Y)")])
-    c.rule("unwrap", [att("kw(M,K)"), att("K")], [att("M")])
-    c.rule("signatures hide nothing", [att("sign(M,K)")], [att("M")])
-    c.knows("own exponents and names", "own(X)", "none", "st1", "st2", "st3", "n1", "n2", "n3", "m", "grant", "deny")
+VARIANTS += [(name, m.FLAGS, changes, attack) for m in (owner, devices) for name, changes, attack in m.VARIANTS]
 
 
 # ---- the walk
 
 def sid(e, dev, nonce):
-    return "sid(pk(%s),%s,%s,C)" % (e, dev, nonce)
+    return th("sid", network=FIXED, eid="pk(%s)" % e, client_key_hash=dev, client_nonce=nonce, chain_hash="C")
 
 
 def session(node, stage, s, prev, lock):
-    return "session(%s,%s,%s,%s,%s)" % (node, stage, s, prev, lock)
+    return th("session", profile=FIXED, node=node, kem_hash=FIXED, stage=stage, slot=FIXED, sid=s, prevhash=prev, lock=[lock])
+
+
+def lock_of(key, a, node):
+    return "cbc(%s,%s)" % (key, th("lock", a=a, node=node))
+
+
+def prevhash(*bodies):
+    return th("prev", link_hash=["h(%s)" % body for body in bodies])
 
 
 def tag(f, za, zb, s, a, b, body):
-    ctx = "tag(%s,%s,%s,%s)" % (s if f["SID"] == "on" else "none", a, b, "h(%s)" % body if f["BODY"] == "on" else "none")
+    ctx = th("tag", profile=FIXED, sid=s if f["SID"] == "on" else "none", a=a, b=b,
+             link_hash="h(%s)" % body if f["BODY"] == "on" else "none")
     return "kdf(dh(%s,%s),%s)" % (za, zb, ctx)
 
 
@@ -196,7 +172,7 @@ def later_stage(c, f, number):
                 continue
             s = sid(e, dev, nonce)
             proofs, body = believed(f, s, e, "st1", "n1", "none", "log1", "B1")
-            more, body2 = believed(f, s, e, "st2", "n2", "prev(h(%s))" % body, "log2", "B2")
+            more, body2 = believed(f, s, e, "st2", "n2", prevhash(body), "log2", "B2")
             for proof in proofs:
                 if number == 2:
                     grant(c, f, number, stage, s, e, needs + [proof], [body])
@@ -206,18 +182,23 @@ def later_stage(c, f, number):
 
 def grant(c, f, number, stage, s, e, needs, bodies):
     node, kem, peer, before = "n%d" % number, "kem%d" % number, "peer%d" % number, number - 1
-    prev = "prev(h(%s))" % bodies[0] if len(bodies) == 1 else "prev2(h(%s),h(%s))" % tuple(bodies)
+    prev = prevhash(*bodies)
     mine = tag(f, "peer%d" % before, peer, s, "n%d" % before, node, bodies[-1])
-    locks = [("lock(%s,n%d,%s)" % (mine, before, node), prev)]
+    locks = [(lock_of(mine, "n%d" % before, node), prev)]
     if f["LOCKS"] == "off":
         locks = [("none", prev)]
     if f["FROM"] == "links":
-        locks.append(("lock(%s,m,%s)" % (tag(f, "peerm", peer, s, "m", node, bodies[-1]), node), prev))
+        locks.append((lock_of(tag(f, "peerm", peer, s, "m", node, bodies[-1]), "m", node), prev))
     if f["COUNT"] == "links":
         locks.append(("none", "none"))
     for lock, p in locks:
         kek = "kdf(dh(%s,%s),%s)" % (kem, e, session(node, stage, s, p, lock))
         gives = ["kw(share%d,%s)" % (number, kek), "kw(z%d(%s),%s)" % (number, s, kek)]
+        if f["RESULT"] == "sign":
+            ctx = th("signature", ctx_session=session(node, stage, s, p, lock if f["COVER"] == "locks" else "none"))
+            gives.append("kw(result(%s),%s)" % (s, lock_of("kdf(dh(%s,%s),%s)" % (kem, e, ctx), node, node)))
+        if f["RESULT"] == "decrypt":
+            gives.append("kw(result(%s),%s)" % (s, kek))
         if f["THREE"] == "on" and number == 2:
             body = body_of(s, e, "st2", "n2", p)
             under = kek if f["TAGS"] == "kek" else "kdf(dh(kem2,%s),%s)" % (e, session("n2", "st2", s, p, "none"))
@@ -229,8 +210,7 @@ def grant(c, f, number, stage, s, e, needs, bodies):
 def walk(f):
     c = Clauses("walk " + " ".join("%s=%s" % i for i in f.items()))
     attacker(c)
-    c.makes("public hashes", ("sid", 4), ("session", 5), ("tag", 4), ("prev", 1), ("prev2", 2), ("body", 5), ("entry", 2),
-            ("a", 1), ("b", 1))
+    c.makes("public functions", ("body", 5), ("entry", 2), ("a", 1), ("b", 1))
     peers = {"kem1": "peer1", "kem2": "peer2", "kem3": "peer3"} if f["ONEKEY"] == "on" else {}
     for k, p in peers.items():
         c.rule("one key for both", [], ["%s = %s" % (k, p)])
@@ -250,22 +230,23 @@ def walk(f):
         later_stage(c, f, 3)
         last = 3
     nonce = "a(N)" if f["ASK"] == "reach" else "b(N)"
-    c.rule("asked", [att("z%d(%s)" % (last, sid("E", "D", nonce)))], [""])
+    asked = "z%d" % last if f["RESULT"] == "none" else "result"
+    c.rule("asked", [att("%s(%s)" % (asked, sid("E", "D", nonce)))], [""])
     return c.text()
 
 
 # ---- sealed shares
 
-def ctx_share(f, owner, policy, envelope):
-    return "ctxshare(%s,%s,%s)" % ("none" if f["OWNER"] == "none" else owner, policy if f["POLICY"] == "on" else "none",
-                                   envelope)
+def ctx_share(f, signer, policy, envelope):
+    return th("share", profile=FIXED, network=FIXED, owner="none" if f["OWNER"] == "none" else signer,
+              policy_name=policy if f["POLICY"] == "on" else "none", envelope_id=envelope, generation=FIXED, stage=FIXED, slot=FIXED)
 
 
 def sealed(f):
     """The victim's share under the victim's policy, which opens for honest workloads only; and everybody else's."""
     c = Clauses("sealed " + " ".join("%s=%s" % i for i in f.items()))
     attacker(c)
-    c.makes("public hashes", ("ctxshare", 3), ("owner", 1))
+    c.makes("public hashes", ("owner", 1))
     c.knows("names and public points", "envelope0", "polv", "pola", "pk(seal)", "pk(kem)", "pk(r)", "pk(workload)",
             "owner(victimkey)", "ctxsession", "thief")
     share = "kw(share,kdf(dh(r,seal),%s))" % ctx_share(f, "owner(victimkey)", "polv", "envelope0")
@@ -277,8 +258,8 @@ def sealed(f):
     c.rule("an owner consents to what he likes", [att("K")], ["consent(owner(K),P,A)"])
     if f["ROLE"] == "stolen":
         c.rule("policies by the thief", [], ["policy(P,A)"])
-    owner = "F" if f["OWNER"] == "field" else "O"
-    sealed_share = "kw(M,kdf(dh(seal,R),%s))" % ctx_share(f, owner, "P", "I")
+    signer = "F" if f["OWNER"] == "field" else "O"
+    sealed_share = "kw(M,kdf(dh(seal,R),%s))" % ctx_share(f, signer, "P", "I")
     for asks, e, more in (("open", "E", [att("pk(E)")]), ("strict", "workload", [])):
         needs = ["envelope(F,O,P,I,R)", "policy(P,%s)" % asks, att(sealed_share)]
         if f["CONSENT"] == "on":
@@ -299,9 +280,9 @@ def sealed(f):
 def bind(f, session_id, node, nonce, client, server):
     """Evidence that carries bind; exporter = what both ends of one TLS handshake with this server share."""
     on = lambda flag, value: value if f[flag] == "on" else "none"
-    return "sign(bind(%s,%s,%s,%s,%s),tee)" % (session_id, on("NODE", node), on("NONCE", nonce),
-                                               on("EXPORTER", "exporter(%s,%s,%s)" % (client, server, node)),
-                                               on("SERVER", "leaf(%s)" % node))
+    return "sign(%s,tee)" % th("bind", sid=session_id, node=on("NODE", node), kem_hash=FIXED, stage=FIXED, slot=FIXED,
+                               nonce=on("NONCE", nonce), exporter=on("EXPORTER", "exporter(%s,%s,%s)" % (client, server, node)),
+                               client_leaf_hash=FIXED, server_key_hash=on("SERVER", "leaf(%s)" % node), prevhash=FIXED)
 
 
 def connection(f):
@@ -309,7 +290,7 @@ def connection(f):
     c = Clauses("bind " + " ".join("%s=%s" % i for i in f.items()))
     attacker(c)
     c.makes("public hashes", ("exporter", 3), ("leaf", 1))
-    s = "sid(pk(he(N)),hdev,cn(N))"
+    s = th("sid", network=FIXED, eid="pk(he(N))", client_key_hash="hdev", client_nonce="cn(N)", chain_hash=FIXED)
     c.rule("a client that is led to m tells it everything", [att("V"), att("Y")],
            [att(bind(f, s, "m", "V", "random(N)", "Y")), att("random(N)")])
     c.rule("n1's side of the attacker's connections and of others", [],
@@ -328,14 +309,15 @@ def make(name):
     for n, family, changes, _ in VARIANTS:
         if n == name:
             f = dict(family, **changes)
-            return {id(FLAGS): walk, id(BIND): connection, id(SEALED): sealed}[id(family)](f)
+            return {id(FLAGS): walk, id(BIND): connection, id(SEALED): sealed, id(owner.FLAGS): owner.model,
+                    id(devices.FLAGS): devices.model}[id(family)](f)
     sys.exit("walk.py: no variant %s; --list names them" % name)
 
 
 def main():
     if sys.argv[1:] == ["--list"]:
         for name, family, changes, attack in VARIANTS:
-            print("%-38s %-8s %s" % (name, "attack" if attack else "secret", " ".join("%s=%s" % i for i in changes.items())))
+            print("%-44s %-8s %s" % (name, "attack" if attack else "secret", " ".join("%s=%s" % i for i in changes.items())))
     elif len(sys.argv) == 2 and not sys.argv[1].startswith("-"):
         sys.stdout.write(make(sys.argv[1]))
     else:

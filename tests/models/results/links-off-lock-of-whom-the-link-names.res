@@ -1,4 +1,4 @@
 model walk.py links-off-lock-of-whom-the-link-names
-sha256 28b61a1d5a8952aea4bdab00e376535f852f37ab7546469f9cc8f792eeee08b0
+sha256 ef2623208264c8979b104ca3082722871e635d10f7e8dd8332812d96df7fedfc
 prover E 2.6 Floral Guranse (8e8bfa2a3f682a4a7d96975eaa7b1133c4267b13), --literal-selection-strategy=SelectMaxLComplex
 verdict attack

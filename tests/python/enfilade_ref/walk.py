@@ -49,8 +49,62 @@ def prevhash(link_hashes):
     return hashing.th("prev", *link_hashes)
 
 
-def share_context(profile, network, owner, policy_name, envelope_id, generation, stage, slot):
+def share_context(profile, network, owner, policy_name, envelope_id, generation, stage, slot, pin=b"", bound=None):
+    """pin: the stage's pin hash, if it has one. bound: (operation, template name or ""), if the shares are bound to them."""
+    if bound is not None:
+        operation, template = bound
+        return hashing.th("template-share", profile, network, owner, policy_name, envelope_id, generation, stage, slot,
+                          operation, template, pin)
+    if pin:
+        return hashing.th("pinned-share", profile, network, owner, policy_name, envelope_id, generation, stage, slot, pin)
     return hashing.th("share", profile, network, owner, policy_name, envelope_id, generation, stage, slot)
+
+
+def pin_hash(pin):
+    """pin: a stage's list of {format, claim, value}. Empty for a stage without one."""
+    return hashing.th("pin", *[item[key] for item in pin for key in ("format", "claim", "value")]) if pin else b""
+
+
+def pin_list(items):
+    """The value that a pin has for a claim that is a list of texts."""
+    return hashing.th("pin-list", *items).hex()
+
+
+def key_id(network, owner, policy_name, envelope_id, use):
+    """The CKA_ID of a token key. use: "sign" or "decrypt"."""
+    return hashing.th("key", network, owner, policy_name, envelope_id, use)
+
+
+def key_weakest(key_id_hash, template):
+    """The CKA_ID of the rule that no weaker template may use that key."""
+    return hashing.th("key-weakest", key_id_hash, template)
+
+
+def signature_context(ctx_session):
+    return hashing.th("signature", ctx_session)
+
+
+def signature_cover(profile, key, point, ctx_session, node):
+    """The key that a token key's signature is wrapped under. key and point: E and kem, either way round."""
+    return lock(wrap.derive(profile, key, point, signature_context(ctx_session)), node, node)
+
+
+def request_id(sid_hash, stage_name, device, reason):
+    """What an approver types to name a request."""
+    return hashing.th("request-id", sid_hash, stage_name, device, reason)[:8].hex()
+
+
+def commit_evidence(salt, evidence):
+    """Entry.evidence. evidence: the data of each Evidence in the Attest."""
+    return hashing.th("commit-evidence", salt, *evidence)
+
+
+def commit_subject(salt, device_id, key_hash):
+    return hashing.th("commit-subject", salt, device_id, key_hash)
+
+
+def commit_secret(salt, owner, envelope_id):
+    return hashing.th("commit-secret", salt, owner, envelope_id)
 
 
 def commitment(envelope_id, generation, stage, slot, share, salt):
@@ -94,6 +148,11 @@ def dek_commitment(dek_key):
 
 def payload_key(dek_key):
     return wrap.hkdf_expand(dek_key, b"enfilade/v1/payload", 32)
+
+
+def template_key(made):
+    """Wraps the data key. made: what dek() makes of the secrets of one template's stages."""
+    return wrap.hkdf_expand(made, b"enfilade/v1/template", 32)
 
 
 def seal_share(profile, seal_point, scalar, context, share, salt):
