@@ -12,3 +12,7 @@ add_test(NAME vectors.python.selftest COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_D
 set_tests_properties(vectors.python.check_c vectors.python.check_own vectors.python.cross vectors.python.selftest
                      PROPERTIES LABELS "unit;vectors")
 set_property(TEST vectors.python.selftest APPEND PROPERTY LABELS slow)
+if(NOT SANITIZE)
+  add_test(NAME vectors.python.walks COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/walks_test.py)
+  set_tests_properties(vectors.python.walks PROPERTIES LABELS integration ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin")
+endif()

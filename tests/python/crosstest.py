@@ -3,7 +3,8 @@
 """usage: crosstest.py JUDGE [SEED [ROUNDS]]     JUDGE: the program built from judge.c
 
 Documents, chains, receipts, entries, exported logs and evidence of the self-test's world: as they are, with each edit of the self-test's tables, and
-with ROUNDS random edits each. Both sides must say the same, accepted or refused, but for what ALLOWED lists."""
+with ROUNDS random edits each. The same for the documents and
+approvals of features.py, where each edit also says what the verdict must be. Both sides must say the same, accepted or refused, but for what ALLOWED lists."""
 import pathlib
 import random
 import subprocess
@@ -12,9 +13,10 @@ import tempfile
 
 sys.dont_write_bytecode = True
 
+import features
 import world
 from enfilade_ref import chain as chains
-from enfilade_ref import documents, note, proto, tpm, tree
+from enfilade_ref import approvals, documents, note, proto, tpm, tree
 from enfilade_ref.refuse import Refused
 from selftest import CHAIN_EDITS, EDITS
 
@@ -132,6 +134,36 @@ class Questions:
             raise Refused("format", "not a chain")
         chains.check(w, document, world.NOW)
 
+    def expect(self, accepted):
+        """Of the last question: an edit that both sides take for something else than was meant would show nothing."""
+        what, _, verdict = self.asked[-1]
+        if (verdict == "ok") != accepted:
+            sys.exit(f"{what}: {verdict}, which was not expected")
+
+    def all_feature_documents(self):
+        f = features.Features(self.w)
+        for kind, text, edits in f.documents():
+            for old, new, accepted in edits:
+                self.ask_document(f"{kind}: {old!r} -> {new!r}", kind, note.sign(features.edited(text, old, new), *self.signers(kind)))
+                self.expect(accepted)
+            for i in range(self.rounds):
+                edited = self.edit(text)
+                if edited.endswith(b"\n") and all(32 <= c < 127 or c == 10 for c in edited):
+                    self.ask_document(f"{kind} with features, edit {i}", kind, note.sign(edited, *self.signers(kind)))
+
+    def all_feature_chains(self):
+        for what, found, chain, accepted in features.Features(self.w).chains():
+            self.ask_chain(what, found, chain)
+            self.expect(accepted)
+
+    def all_approvals(self):
+        signer = features.ALICE
+        for text, edits in features.approval_texts():
+            for old, new, accepted in edits:
+                data = note.sign(features.edited(text, old, new), signer)
+                self.ask(f"approval: {old!r} -> {new!r}", ("approval", note.vkey_text(signer[1]), self.file(data)), approvals.verify, data, [signer[1]])
+                self.expect(accepted)
+
     def all_receipts(self):
         for name, entry in self.w.entries.items():
             log = self.w.nodes[name].log
@@ -190,7 +222,8 @@ def main():
         rounds = int(sys.argv[3])
     with tempfile.TemporaryDirectory() as folder:
         q = Questions(folder, seed, rounds)
-        for step in (q.all_documents, q.all_chains, q.all_receipts, q.all_tiles, q.all_evidence):
+        for step in (q.all_documents, q.all_chains, q.all_receipts, q.all_tiles, q.all_evidence, q.all_feature_documents,
+                     q.all_feature_chains, q.all_approvals):
             step()
         done = subprocess.run([judge], input="".join(words + "\n" for _, words, _ in q.asked), encoding="utf-8", errors="backslashreplace",
                               capture_output=True, check=True)

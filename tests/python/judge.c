@@ -1,12 +1,13 @@
 /* judge: asks the C implementation for its verdict on what the Python one made; one question a line, one answer a line.
  *
  *   tiles FOLDER VKEY | receipt VKEY ENTRY RECEIPT | entry FILE | document ROOT POLICY NOTE | evidence FILE BIND
- *   chain ROOT POLICY ENVELOPE ROSTER STATUS CHAIN NOW_MS
+ *   chain ROOT POLICY ENVELOPE ROSTER STATUS CHAIN NOW_MS | approval VKEY NOTE
  *
  * Arguments are file names (no spaces), "-" for none, but VKEY and NOW_MS. The answer is "ok" or the error's name and
  * text. */
 #include "common/admission/chain.h"
 #include "common/base/yaml.h"
+#include "common/documents/approval.h"
 #include "common/evidence/evidence.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/receipt.h"
@@ -38,6 +39,18 @@ static int judge_receipt(char **w, struct err *err)
     int rc = receipt_verify(buf_view(&receipt), buf_view(&entry), &key, &index, &c, err);
     buf_done(&entry);
     buf_done(&receipt);
+    return rc;
+}
+
+static int judge_approval(char **w, struct err *err)
+{
+    struct note_key key;
+    struct buf note;
+    struct approval a;
+    TRY(note_key_parse(w[1], &key, err));
+    TRY(load(w[2], &note, err));
+    int rc = approval_open(buf_view(&note), key.public, &a, err);
+    buf_done(&note);
     return rc;
 }
 
@@ -127,6 +140,7 @@ static const struct {
 } questions[] = {
     {"tiles", 3, judge_tiles},       {"receipt", 4, judge_receipt},   {"entry", 2, judge_entry},
     {"document", 4, judge_document}, {"evidence", 3, judge_evidence}, {"chain", 8, judge_chain},
+    {"approval", 3, judge_approval},
 };
 
 static int answer(char *line)

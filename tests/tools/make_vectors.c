@@ -289,6 +289,16 @@ static void make_context(struct file *f)
                   some(32)));
     add(f, "frontier",
         json_pack("{s:s, s:s, s:i, s:o}", "kind", "frontier", "node", "n1", "size", 300, "root", some(32)));
+    add(f, "pin",
+        json_pack("{s:s, s:[[s, s, o], [s, s, o]]}", "kind", "pin", "values", "tpm2", "pcrs.sha256.14", some(32), "snp",
+                  "measurement", some(48)));
+    add(f, "pinned share", with(with(share_fields(1, 2, 3, 4), "kind", json_string("pinned_share")), "pin", some(32)));
+    for (int i = 0; i < 2; i++)
+        add(f, i == 0 ? "key to sign" : "key to decrypt",
+            json_pack("{s:s, s:s, s:o, s:s, s:o, s:s}", "kind", "key", "network", "example", "owner", some(32),
+                      "policy_name", "vault", "envelope_id", some(16), "use", i == 0 ? "sign" : "decrypt"));
+    add(f, "signature", json_pack("{s:s, s:o}", "kind", "signature", "ctx_session", some(32)));
+    add(f, "wrapped dek", json_pack("{s:s, s:o, s:o}", "kind", "wrapped_dek", "made", some(32), "dek", some(32)));
 }
 
 static void make_seal(struct file *f)

@@ -4,6 +4,7 @@
 #include "common/walk/link.h"
 #include "common/walk/share.h"
 #include "tests/tools/vectors_run.h"
+#include <stdio.h>
 #include <string.h>
 
 /* ---- derive */
@@ -136,6 +137,64 @@ static void context_of_share(struct run *r)
     PUT(r, "output", out);
 }
 
+static void context_of_pinned_share(struct run *r)
+{
+    struct share_fields f = {0};
+    uint8_t out[HASH_LEN];
+    take_share_fields(r, &f);
+    f.pin = vec_take(r, "pin");
+    context_share(&f, out);
+    PUT(r, "output", out);
+}
+
+/* values: a list of [format, claim, value] */
+static void context_of_pin(struct run *r)
+{
+    const json_t *list = vec_list(r, "values", PIN_VALUES_MAX);
+    struct pin_value *values = vec_hold(r, PIN_VALUES_MAX * sizeof(*values));
+    uint8_t out[HASH_LEN];
+    size_t count = 0;
+    for (; !r->bad && count < json_array_size(list); count++) {
+        struct pin_value *v = &values[count];
+        const char *format = "", *claim = "", *value = "";
+        if (json_unpack(json_array_get(list, count), "[sss!]", &format, &claim, &value) != 0)
+            vec_fail(r, "not a format, a claim and a value", "values");
+        (void)snprintf(v->format, sizeof(v->format), "%s", format);
+        (void)snprintf(v->claim, sizeof(v->claim), "%s", claim);
+        (void)snprintf(v->value, sizeof(v->value), "%s", value);
+    }
+    vec_set(r, "values", json_deep_copy(list));
+    context_pin(values, count, out);
+    PUT(r, "output", out);
+}
+
+static void context_of_key(struct run *r)
+{
+    struct share_fields f = {.network = vec_take_text(r, "network")};
+    uint8_t out[HASH_LEN];
+    TAKE(r, "owner", f.owner);
+    f.policy_name = vec_take_text(r, "policy_name");
+    TAKE(r, "envelope_id", f.envelope_id);
+    context_key(&f, bytes_is(vec_take_text(r, "use"), "sign") ? KEY_USE_SIGN : KEY_USE_DECRYPT, out);
+    PUT(r, "output", out);
+}
+
+static void context_of_signature(struct run *r)
+{
+    uint8_t ctx_session[HASH_LEN], out[HASH_LEN];
+    TAKE(r, "ctx_session", ctx_session);
+    context_signature(ctx_session, out);
+    PUT(r, "output", out);
+}
+
+static void context_of_wrapped_dek(struct run *r)
+{
+    uint8_t out[32 + KEYWRAP_OVERHEAD] = {0};
+    const struct secret *made = vec_take_secret(r, "made"), *dek = vec_take_secret(r, "dek");
+    vec_check(r, r->bad ? 0 : share_wrap_dek(made, dek, out), "output");
+    PUT(r, "output", out);
+}
+
 static void context_of_commitment(struct run *r)
 {
     uint8_t id[ENVELOPE_ID_LEN], share[SHARE_LEN], salt[SALT_LEN], out[HASH_LEN];
@@ -241,9 +300,10 @@ void vec_run_context(struct run *r)
         void (*run)(struct run *r);
     } kinds[] = {
 #define KIND(name) {#name, context_of_##name}
-        KIND(sid),        KIND(walk_id),   KIND(bind),    KIND(prevhash), KIND(share),
-        KIND(commitment), KIND(tag),       KIND(lock),    KIND(session),  KIND(dek_salt),
-        KIND(payload),    KIND(committee), KIND(overlay), KIND(hello),    KIND(frontier),
+        KIND(sid),        KIND(walk_id),      KIND(bind),    KIND(prevhash),  KIND(share),
+        KIND(commitment), KIND(tag),          KIND(lock),    KIND(session),   KIND(dek_salt),
+        KIND(payload),    KIND(committee),    KIND(overlay), KIND(hello),     KIND(frontier),
+        KIND(pin),        KIND(pinned_share), KIND(key),     KIND(signature), KIND(wrapped_dek),
 #undef KIND
     };
     struct bytes kind = vec_take_text(r, "kind");

@@ -1,6 +1,9 @@
 # chain: is this chain admissible under its policy, envelope, roster and status?
 """check() is written from the rules in common/admission/chain.h, each a function of its own."""
-from enfilade_ref import documents
+import base64
+import itertools
+
+from enfilade_ref import documents, reference_values, strict
 from enfilade_ref.refuse import need
 
 
@@ -26,10 +29,23 @@ def check_opens(w, chain):
          "operation is not the envelope's or not the policy's")
 
 
+def check_template(w, chain):
+    need(chain["template"] in documents.templates(w.policy), "chain", "the policy has no such template")
+    need(documents.sealed_stages(w.envelope, chain["template"]), "policy", "the envelope was not sealed for this template")
+    allowed = {item["name"]: item["templates"] for item in w.policy["classes"] or ()}
+    need(chain["class"] is None or chain["template"] in allowed.get(chain["class"], ()), "chain", "the class may not use this template")
+    need(chain["lineup"] is None or w.status.level >= 2, "chain", "a judged lineup needs level 2")
+
+
+def stages_of(w, chain):
+    """The chain's, the envelope's and the policy's."""
+    return chain["stages"], documents.sealed_stages(w.envelope, chain["template"]), documents.templates(w.policy)[chain["template"]]["stages"]
+
+
 def check_stages(w, chain):
-    names = [[stage["name"] for stage in document["stages"]] for document in (chain, w.envelope, w.policy)]
+    names = [[stage["name"] for stage in stages] for stages in stages_of(w, chain)]
     need(names[0] == names[1] == names[2], "chain", "stages differ in name or order")
-    for listed, sealed, rule in zip(chain["stages"], w.envelope["stages"], w.policy["stages"]):
+    for listed, sealed, rule in zip(*stages_of(w, chain)):
         where = f"stage {listed['name']}"
         need(listed["need"] == sealed["need"] >= rule["need"], "chain", f"{where}: need")
         need(len(listed["members"]) >= listed["need"], "chain", f"{where}: fewer members than need")
@@ -38,7 +54,32 @@ def check_stages(w, chain):
             key = (member["slot"], member["node"])
             need(key in members, "chain", f"{where}: {member['node']} is not a member with slot {member['slot']}")
             check_member(w, members[key], rule, where)
-        check_diversity([w.nodes[m["node"]] for m in listed["members"]], listed["need"], rule, where)
+
+
+def check_listing(w, chain):
+    """Whichever listed members answer, they may serve together. In a judged lineup nodes see to that, except in the last stage."""
+    template = documents.templates(w.policy)[chain["template"]]
+    stages = list(zip(chain["stages"], template["stages"]))[-1 if chain["lineup"] else 0:]
+    for listed, rule in stages:
+        check_diversity([w.nodes[m["node"]] for m in listed["members"]], listed["need"], rule, f"stage {listed['name']}")
+    seats = [(listed, w.nodes[m["node"]]) for listed, _ in stages for m in listed["members"]]
+    for (stage_a, a), (stage_b, b) in itertools.combinations(seats, 2):
+        apart = [rule["by"] for rule in template["apart"] or () if set(rule["stages"]) == {stage_a["name"], stage_b["name"]}]
+        if stage_a is not stage_b or stage_a["need"] > 1:
+            for trait in (template["distinct"] or []) + apart:
+                need(a[trait] != b[trait], "chain", f"{a['name']} and {b['name']} have one {trait}")
+
+
+def check_key_and_pins(w, chain):
+    key = w.envelope["key"]
+    need(key is None or w.status.level >= 2, "policy", "a key needs level 2")
+    for use in ("sign", "decrypt"):
+        need(chain[use] is None or (key and key["use"] == use), "chain", f"the envelope has no key to {use} with")
+    for _, sealed, rule in zip(*stages_of(w, chain)):
+        if sealed["pin"]:
+            need(w.status.level >= 2, "policy", "a pin needs level 2")
+            need(documents.demands_evidence(rule["factors"], reference_values.MEASURE_THE_WORKLOAD), "policy",
+                 f"stage {rule['name']} is pinned and can be passed without a measurement")
 
 
 def check_member(w, member, rule, where):
@@ -91,8 +132,23 @@ def check_revoked(w, chain):
 def check(w, chain, now_ms):
     """Refused with chain, policy, revoked, halted or expired."""
     check_opens(w, chain)
+    check_template(w, chain)
     check_stages(w, chain)
+    check_listing(w, chain)
     check_distinct(w, chain)
     check_revoked(w, chain)
+    check_key_and_pins(w, chain)
     need(chain["not_after"] > now_ms, "expired", "chain's not_after is past")
     need(chain["not_after"] <= now_ms + 1000 * w.policy["chain_lifetime_s"], "chain", "chain lives longer than the policy allows")
+
+
+def make(policy, envelope, not_after_ms, template=None, sign=None, decrypt=None):
+    """A chain that lists all of the envelope's members for one template. sign: a digest; decrypt: a point."""
+    fields = {"enfilade": "chain/v1", "network": envelope["network"], "operation": envelope["operation"], "policy": policy.hash.hex(),
+              "envelope": envelope.hash.hex(), "not_after": strict.time_text(not_after_ms), "template": template,
+              "sign": sign and sign.hex(), "decrypt": decrypt and base64.b64encode(decrypt).decode()}
+    text = "".join(f"{key}: {value}\n" for key, value in fields.items() if value) + "stages:\n"
+    for stage in documents.sealed_stages(envelope, template):
+        members = ", ".join(f"{{slot: {m['slot']}, node: {m['node']}}}" for m in stage["members"])
+        text += f"  - {{name: {stage['name']}, need: {stage['need']}, members: [{members}]}}\n"
+    return documents.parse(text.encode("ascii"))

@@ -11,7 +11,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
 from enfilade_ref import chain as chains
-from enfilade_ref import cosign, documents, note, proto, shamir, tpm_device, tree, walk, wire, wrap
+from enfilade_ref import approvals, cosign, documents, note, proto, shamir, tpm_device, tree, walk, wire, wrap
 from enfilade_ref import open as opening
 from enfilade_ref.refuse import Refused, error_table, need
 from enfilade_ref.th import sha256
@@ -46,6 +46,7 @@ class Config:
         self.servers = self.fields.get("config_servers", [])
         self.certificate = x509.load_pem_x509_certificate(self.path(self.fields["device"]["certificate"]).read_bytes())
         self.key = load_pem_private_key(self.path(self.fields["device"]["key"]).read_bytes(), None)
+        self.operation_of = {item["name"]: item.get("operation", item["name"]) for item in self.fields["operations"]}
         self.operations = {item["name"]: (bytes.fromhex(item["envelope"]), note.vkey_read(item["owner"]))
                            for item in self.fields["operations"]}
 
@@ -121,6 +122,18 @@ class Session:
         self.client_nonce = client_nonce or os.urandom(32)
         self.certificate, self.device_key, self.source = config.certificate, config.key, config.source
         self.visits, self.records, self.tags, self.secrets = [], [], {}, []
+        self.level = 1  # of its connections
+        self.reason, self.vouchers, self.approvals = "", b"", {}  # approvals: {stage: notes}
+
+    def rule(self, stage):
+        """The policy's stage in the chain's template."""
+        return documents.templates(self.policy)[self.chain["template"]]["stages"][stage - 1]
+
+    def asked(self, stage, device):
+        """The fields of an approval for this stage. device: our id in the inventory."""
+        rule = self.rule(stage)
+        terms = dict(documents.leaf_terms(rule["factors"]))["approvals"]
+        return approvals.asked(self.chain, self.policy, self.envelope, rule["name"], terms, self.sid, device, self.reason)
 
     def check_documents(self):
         """What an honest workload checks before it asks anybody."""
@@ -129,7 +142,7 @@ class Session:
         for document in (self.shelf.root, self.roster, self.status, self.policy, self.envelope, inventory):
             document.valid_at(moment)
         documents.check_status(self.status, [self.shelf.root, self.roster, inventory, self.policy])
-        need(self.envelope["operation"] == self.operation, "policy", "envelope of another operation")
+        need(self.envelope["operation"] == self.config.operation_of.get(self.operation, self.operation), "policy", "envelope of another operation")
         chains.check(chains.World(self.policy, self.envelope, self.roster, self.status), self.chain, moment)
 
     @property
@@ -155,6 +168,8 @@ class Session:
         """TLS to a node of the roster, by name."""
         entry = self.nodes[node]
         arguments = {"certificate": self.certificate, "key": self.device_key, "source": self.source, **changes}
+        if self.level > 1:
+            arguments.setdefault("tune", lambda tls: tls.set_alpn_protos([b"enfilade/%d" % n for n in range(self.level, 0, -1)]))
         return wire.Connection(entry["addresses"][0], entry["identity"], **arguments)
 
     def versions(self):
@@ -167,20 +182,8 @@ class Session:
                 "links": [v.link for v in self.ordered(stage)], "versions": self.versions()}
 
     def expected_factors(self, stage):
-        names = []
-
-        def collect(factor):
-            kind, body = next(iter(factor.items()))
-            if kind in ("all", "any"):
-                for child in body:
-                    collect(child)
-            elif kind == "at_least":
-                for child in body["of"]:
-                    collect(child)
-            else:
-                names.append(f"evidence:{body['format']}" if kind == "evidence" else kind)
-        collect(self.policy["stages"][stage - 1]["factors"])
-        return names
+        return [f"evidence:{terms['format']}" if kind == "evidence" else kind
+                for kind, terms in documents.leaf_terms(self.rule(stage)["factors"])]
 
     def check_challenge(self, stage, challenge):
         asked = [factor["name"] for factor in challenge["factors"]]
@@ -242,8 +245,32 @@ class Session:
             begin = self.begin(node, stage, slot)
             challenge = self.ask_begin(connection, begin)
             self.check_challenge(stage, challenge)
-            release = self.ask_attest(connection, node, self.attest(self.bind(connection, begin, challenge["nonce"])))
+            release = self.ask_attest(connection, node, self.attest_for(stage, self.bind(connection, begin, challenge["nonce"])))
         return self.take(node, stage, slot, release)
+
+    def attest_for(self, stage, bind):
+        """With what levels 2 and 3 add."""
+        more = {"approvals": [{"text": text} for text in self.approvals.get(stage, ())], "reason": self.reason, "vouchers": self.vouchers}
+        return {**self.attest(bind), **{field: value for field, value in more.items() if value}}
+
+    def wait_for_approvals(self, node, stage, slot, device, wait_ms):
+        """Asks at one member and waits there until enough people have signed for this very session. Visit it next."""
+        terms = dict(documents.leaf_terms(self.rule(stage)["factors"]))["approvals"]
+        keys = [person["key"] for person in documents.people(self.policy, terms["of"]) if device not in (person["devices"] or ())]
+        with self.connect(node) as connection:
+            begin = self.begin(node, stage, slot)
+            bind = self.bind(connection, begin, self.ask_begin(connection, begin)["nonce"])
+            connection.send("Attest", {**self.attest_for(stage, bind), "wait_ms": wait_ms})
+            self.wanted(node, *connection.receive(), "Pending")
+        found = {}
+        with self.connect(node) as connection:
+            connection.send("Await", {"sid": self.sid, "stage": stage})
+            while len(found) < terms["count"]:
+                for item in self.wanted(node, *connection.receive(wait_ms / 1000), "Pending")["approvals"]:
+                    kind, fields, key = approvals.verify(item["text"], keys)
+                    need(kind == "approval" and self.asked(stage, device).items() <= fields.items(), "approvals", "not a yes for this session")
+                    found[key] = item["text"]
+        self.approvals[stage] = list(found.values())
 
     def take(self, node, stage, slot, release):
         """Checks link, entry and receipt, and keeps the visit."""
@@ -271,7 +298,7 @@ class Session:
         need(entry["response_hash"] == sha256(answer), "link", f"{node}: entry of another answer")
         index, checkpoint = tree.receipt_verify(link["receipt"], link["entry"], self.nodes[node]["log"])
         need(index == entry["index"], "link", f"{node}: the receipt is for another index")
-        if self.policy["stages"][stage - 1]["audit"] == "confirmed":
+        if self.rule(stage)["audit"] == "confirmed":
             cosign.confirmed(tree.receipt_note(link["receipt"]), cosign.mirrors_of(self.roster, node))
         return {"node": node, "stage": stage, "slot": slot, "index": index, "size": checkpoint.size,
                 "factors": [factor["name"] for factor in body["factors"]]}
@@ -287,6 +314,10 @@ class Session:
 
     def open(self):
         return opening.open_payload(self.envelope, self.chain, self.key, self.sid, self.visits, self.payload())
+
+    def result(self):
+        """What the token key gave for the chain's input."""
+        return opening.result(self.envelope, self.chain, self.key, self.sid, self.visits[-1], self.visits, self.tags)
 
     def payload(self):
         if self.envelope["payload"] is not None:
@@ -337,6 +368,7 @@ class Client:
         """-> (plaintext, session). Members in the chain's order; who fails is passed over."""
         self.fetch(operation)
         session = self.session(operation)
+        session.level = session.status.level
         session.check_documents()
         for number, stage in enumerate(session.chain["stages"], 1):
             self.walk_stage(session, number, stage, say)

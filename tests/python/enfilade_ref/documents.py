@@ -7,9 +7,9 @@ import re
 from cryptography import x509
 
 from enfilade_ref import note as notes
-from enfilade_ref import strict, th, wrap
+from enfilade_ref import reference_values, strict, th, wrap
 from enfilade_ref.refuse import Refused, need
-from enfilade_ref.strict import base64_of, hex_of, mapping, name, number, one_of, sequence, text, time_ms, vkey
+from enfilade_ref.strict import base64_of, hex_of, mapping, matching, name, number, one_of, sequence, text, time_ms, vkey
 
 CHAIN_MAX = 64 * 1024
 PAYLOAD_INLINE_MAX = 256 * 1024
@@ -19,6 +19,8 @@ DAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 FACTOR_DEPTH_MAX = 4
 FACTOR_LEAVES_MAX = 64
 RETENTION_MAX_DAYS = 36600
+STAGES_ALL_MAX = 32
+BOUND_LINE = "# shares-bound: template"
 COUNT = number(1, 16)
 HASH = hex_of(32)
 POINT = base64_of(65)
@@ -127,18 +129,26 @@ def window_check(window, path):
     need(window["from"] != window["to"], "format", f"{path}: empty window")
 
 
-def pcrs_check(evidence, path):
-    indices = [pcr["index"] for pcr in evidence["pcrs"]]
-    need(indices == sorted(set(indices)), "format", f"{path}.pcrs: not in ascending order")
+def device_pattern(value, path):
+    name(text(value, path).replace("*", "x", 1), path)
+    return value
 
 
-PCR = mapping({"index": number(0, 23), "values": sequence(HASH, 1, 16)})
-EVIDENCE = mapping({"format": name, "pcrs": sequence(PCR, 1, 24)}, check=pcrs_check)
+def vouched_check(vouched, path):
+    need(vouched["count"] <= len(vouched["by"]), "format", f"{path}: more than there are")
+
+
+ZONE_NAME = matching(r"[A-Z][A-Za-z0-9/_+-]{0,47}")
 NETWORK = mapping({"cidrs": sequence(cidr, 1, 64)})
 TIME = mapping({"from": clock_time(1439), "to": clock_time(1440)},
-               {"days": sequence(one_of(*DAYS), 1, 7, unique=lambda day: day)}, check=window_check)
+               {"days": sequence(one_of(*DAYS), 1, 7, unique=lambda day: day), "zone": ZONE_NAME}, check=window_check)
 QUOTA = mapping({"count": number(1, 1000000), "window_s": number(1, 366 * 86400), "per": one_of("device", "secret", "policy")})
-LEAVES = {"evidence": EVIDENCE, "device": one_of("enrolled"), "network": NETWORK, "time": TIME, "quota": QUOTA}
+APPROVALS = mapping({"count": COUNT, "of": name, "text": strict.words(200), "within_s": number(1, 86400)},
+                    {"standing": mapping({"uses": number(1, 1000000), "lifetime_s": number(1, 90 * 86400)})})
+VOUCHED = mapping({"count": COUNT, "by": sequence(vkey, 1, 16, unique=lambda key: key.public)}, check=vouched_check)
+LEAVES = {"evidence": reference_values.evidence, "device": one_of("enrolled"), "network": NETWORK, "time": TIME, "quota": QUOTA,
+          "approvals": APPROVALS, "device_name": mapping({"patterns": sequence(device_pattern, 1, 64)}),
+          "device_ca": mapping({"sha256": sequence(HASH, 1, 16)}), "vouched": VOUCHED}
 
 
 def factor_at(depth):
@@ -160,16 +170,43 @@ def factor_at(depth):
     return convert
 
 
-def leaves(factor):
+def branch(factor):
+    """(how many of its children must hold, the children); (0, []) for a leaf."""
     kind, body = next(iter(factor.items()))
     if kind in LEAVES:
-        return [kind]
-    return [leaf for child in (body["of"] if kind == "at_least" else body) for leaf in leaves(child)]
+        return 0, []
+    return (body["count"], body["of"]) if kind == "at_least" else (len(body) if kind == "all" else 1, body)
+
+
+def leaf_terms(factor):
+    """(kind, terms) of each leaf, in order."""
+    children = branch(factor)[1]
+    return [leaf for child in children for leaf in leaf_terms(child)] if children else list(factor.items())
+
+
+def leaves(factor):
+    return [kind for kind, _ in leaf_terms(factor)]
+
+
+def demands_evidence(factor, formats):
+    """It cannot be met without evidence of one of these formats."""
+    count, children = branch(factor)
+    if not children:
+        return "evidence" in factor and factor["evidence"]["format"] in formats
+    return sum(not demands_evidence(child, formats) for child in children) < count
+
+
+def has_lone_gpu(factor):
+    if "evidence" in factor:
+        return factor["evidence"]["format"] == "nvidia" and "measurements" in factor["evidence"]
+    return not demands_evidence(factor, reference_values.TEES) and any(map(has_lone_gpu, branch(factor)[1]))
 
 
 def factors_check(stage, path):
     """So many. Quotas alone, or directly under the topmost all, each window and kind once."""
     need(len(leaves(stage["factors"])) <= FACTOR_LEAVES_MAX, "format", f"{path}.factors: too many")
+    need(leaves(stage["factors"]).count("approvals") <= 1, "format", f"{path}.factors: approvals twice")
+    need(not has_lone_gpu(stage["factors"]), "format", f"{path}.factors: a GPU's evidence without a TEE's")
     kind, body = next(iter(stage["factors"].items()))
     if kind == "quota":
         return
@@ -183,7 +220,59 @@ def factors_check(stage, path):
 ALLOWED = sequence(name, 1, 64, unique=lambda item: item)
 POLICY_STAGE = mapping({"name": name, "need": COUNT, "audit": one_of("local", "confirmed"), "factors": factor_at(1)},
                        {"regions": ALLOWED, "operators": ALLOWED, "vendors": ALLOWED, "min_regions": COUNT,
-                        "min_operators": COUNT, "min_vendors": COUNT, "shares": one_of("in_token")}, check=factors_check)
+                        "min_operators": COUNT, "min_vendors": COUNT, "shares": one_of("in_token"),
+                        "order": one_of("at_once", "in_turn")}, check=factors_check)
+BY_NAME = {"unique": lambda item: item["name"]}
+TRAIT = one_of("region", "operator", "vendor")
+POLICY_STAGES = sequence(POLICY_STAGE, 1, 15, **BY_NAME)
+TEMPLATE_RULES = {"distinct": sequence(TRAIT, 1, 3),
+                  "apart": sequence(mapping({"stages": sequence(name, 2, 2, unique=lambda item: item), "by": TRAIT}), 1, 32)}
+PERSON = mapping({"key": vkey}, {"devices": sequence(name, 1, 64, unique=lambda item: item)})
+
+
+def people_check(approvers, path):
+    keys = [person["key"] for person in approvers["people"]]
+    need(len({key.name for key in keys}) == len({key.public for key in keys}) == len(keys), "format", f"{path}: one person twice")
+    need(all(len(key.name) <= 64 for key in keys), "format", f"{path}: a name is too long")
+
+
+def zone_check(zone, path):
+    times = [offset["since"] for offset in zone["offsets"]] + [zone["until"]]
+    need(times == sorted(set(times)), "format", f"{path}: times do not ascend")
+
+
+OFFSET = mapping({"since": time_ms, "utc": matching(r"(?!-00:00)[+-]([01][0-9]|2[0-3]):[0-5][0-9]")})
+POLICY_OPTIONAL = {
+    "shares": one_of("in_token"), "stages": POLICY_STAGES, **TEMPLATE_RULES,
+    "templates": sequence(mapping({"name": name, "stages": POLICY_STAGES}, TEMPLATE_RULES), 1, 8, **BY_NAME),
+    "classes": sequence(mapping({"name": name, "templates": sequence(name, 1, 8)}), 1, 16, **BY_NAME),
+    "approvers": sequence(mapping({"name": name, "people": sequence(PERSON, 1, 64)}, check=people_check), 1, 16, **BY_NAME),
+    "zones": sequence(mapping({"name": ZONE_NAME, "until": time_ms, "offsets": sequence(OFFSET, 1, 256)}, check=zone_check), 1, 16, **BY_NAME)}
+
+
+def templates(policy):
+    """{name: template}, the weakest first. A policy without templates is its own, under the name None."""
+    return {template["name"]: template for template in policy["templates"]} if policy["templates"] else {None: policy}
+
+
+def people(policy, set_name):
+    return next((approvers["people"] for approvers in policy["approvers"] or () if approvers["name"] == set_name), [])
+
+
+def policy_check(policy, path):
+    need(bool(policy["stages"]) != bool(policy["templates"]), "format", "either stages or templates")
+    need(policy["stages"] or not (policy["distinct"] or policy["apart"]), "format", "distinct and apart belong into the templates")
+    named = templates(policy)
+    need(all(item in named for class_ in policy["classes"] or () for item in class_["templates"]), "format", "classes: no such template")
+    for template in named.values():
+        known = {stage["name"] for stage in template["stages"]}
+        need(all(set(rule["stages"]) <= known for rule in template["apart"] or ()), "format", "apart: no such stage")
+    stages = [stage for template in named.values() for stage in template["stages"]]
+    need(len(stages) <= STAGES_ALL_MAX, "format", "templates: too many stages")
+    for terms in (terms for stage in stages for kind, terms in leaf_terms(stage["factors"]) if kind == "approvals"):
+        need(terms["count"] <= len(people(policy, terms["of"])), "format", "approvals: no such set, or too few people in it")
+        need(terms["within_s"] <= policy["chain_lifetime_s"], "format", "approvals: within_s is longer than a chain")
+
 
 # ---- envelope
 
@@ -198,12 +287,31 @@ def stage_check(stage, path):
         need(len({m[field] for m in members}) == len(members), "format", f"{path}: one {field} twice")
 
 
-ENVELOPE_STAGE = mapping({"name": name, "need": COUNT, "members": sequence(MEMBER, 1, 16)}, check=stage_check)
+PIN = mapping({"format": matching(r"[a-z0-9_.-]{1,31}"), "claim": matching(r"[a-z0-9_.-]{1,63}"), "value": matching(r"[0-9a-f]{1,128}")})
+ENVELOPE_STAGE = mapping({"name": name, "need": COUNT, "members": sequence(MEMBER, 1, 16)},
+                         {"template": name, "pin": sequence(PIN, 1, 80)}, check=stage_check)
+ENVELOPE_OPTIONAL = {"payload": base64_of(most=PAYLOAD_INLINE_MAX), "key": mapping({"use": one_of("sign", "decrypt"), "public": point}),
+                     "templates": sequence(mapping({"name": name, "key": base64_of(40)}), 1, 8, **BY_NAME)}
 CHAIN_STAGE = mapping({"name": name, "need": COUNT, "members": sequence(mapping({"slot": COUNT, "node": name}), 1, 16)},
                       check=stage_check)
 
 
+def sealed_stages(envelope, template):
+    """An envelope's stages for one template; None: for a policy without templates."""
+    return [stage for stage in envelope["stages"] if stage["template"] == template]
+
+
+def chain_check(chain, path):
+    need(not (chain["sign"] and chain["decrypt"]), "format", "both sign and decrypt")
+
+
 def envelope_check(envelope, path):
+    groups = [sealed_stages(envelope, template["name"]) for template in envelope["templates"] or [{"name": None}]]
+    need(all(1 <= len(group) <= 15 for group in groups) and sum(groups, []) == envelope["stages"], "format",
+         "stages: not those of each template in turn")
+    if envelope["key"]:
+        need(all(group[-1]["need"] == 1 for group in groups), "format", "key: the last stage's need is not 1")
+        need(not any(stage["pin"] for stage in envelope["stages"]), "format", "key: beside a pin")
     payload = envelope["payload"]
     if payload is not None:
         need(len(payload) == envelope["payload_length"], "format", "payload: length")
@@ -242,7 +350,6 @@ def status_check(status, path):
     need({kind for kind, _ in marks} >= {"root", "roster", "inventory"}, "format", "documents: one is missing")
 
 
-STAGES = {"unique": lambda stage: stage["name"]}
 SCHEMAS = {
     "root": ({"version": number(1), "tag_profile": number(1, 3), "roles": sequence(ROLE, 5, 5),
               "device_cas": sequence(certificate, 0, 16)}, {}, root_check),
@@ -251,17 +358,17 @@ SCHEMAS = {
     "inventory": ({"version": number(1), "devices": sequence(DEVICE, 0, 4096, unique=lambda device: device["id"])}, {},
                   inventory_check),
     "policy": ({"name": name, "version": number(1), "operations": sequence(name, 1, 64, unique=lambda item: item),
-                "owners": sequence(vkey, 1, 64, unique=lambda key: key.public), "chain_lifetime_s": number(1, 1 << 40),
-                "stages": sequence(POLICY_STAGE, 1, 15, **STAGES)}, {"shares": one_of("in_token")}, None),
+                "owners": sequence(vkey, 1, 64, unique=lambda key: key.public), "chain_lifetime_s": number(1, 31 * 86400)},
+               POLICY_OPTIONAL, policy_check),
     "envelope": ({"id": hex_of(16), "owner": HASH, "generation": number(1), "operation": name, "policy": name, "policy_hash": HASH,
                   "commitment": HASH, "payload_hash": HASH, "payload_length": number(16),
-                  "stages": sequence(ENVELOPE_STAGE, 1, 15, **STAGES)}, {"payload": base64_of(most=PAYLOAD_INLINE_MAX)},
-                 envelope_check),
+                  "stages": sequence(ENVELOPE_STAGE, 1, STAGES_ALL_MAX, unique=lambda stage: (stage["template"], stage["name"]))},
+                 ENVELOPE_OPTIONAL, envelope_check),
     "status": ({"version": number(1), "documents": sequence(STATUS_DOCUMENT), "revocations": sequence(REVOCATION, most=65536),
                 "halts": sequence(halt), "withdrawn": sequence(WITHDRAWAL, most=65536)}, {}, status_check),
-    "approval": ({"sid": HASH}, {}, None),
     "chain": ({"operation": name, "policy": HASH, "envelope": HASH, "not_after": time_ms,
-               "stages": sequence(CHAIN_STAGE, 1, 15, **STAGES)}, {}, None),
+               "stages": sequence(CHAIN_STAGE, 1, 15, **BY_NAME)},
+              {"template": name, "class": name, "lineup": one_of("judged"), "sign": HASH, "decrypt": point}, chain_check),
 }
 
 
@@ -280,6 +387,24 @@ class Document:
         """Of a verified envelope: the raw public key that signed it."""
         return self.signed[0].public
 
+    def comments(self, key):
+        """The values of its lines `# KEY: VALUE`, which are signed like the rest and which older programs pass over."""
+        return re.findall(rf"(?m)^# {key}: (.*)$", self.text.decode("ascii"))
+
+    @property
+    def level(self):
+        """Of a status: the network's."""
+        return number(1, 9999)((self.comments("network-level") or ["1"])[0], "network-level")
+
+    def revoked(self, kind):
+        """Of a status. kind: "approver" (public keys) or "standing-approval" (hashes)."""
+        return {HASH(value, f"revoked-{kind}") for value in self.comments(f"revoked-{kind}")}
+
+    @property
+    def is_bound(self):
+        """Of an envelope: its shares open only under their own operation and template (level 3)."""
+        return BOUND_LINE in self.text.decode("ascii").split("\n")
+
     def valid_at(self, now_ms):
         need(self["issued"] <= now_ms < self["expires"], "expired", f"{self.type}: not valid at {strict.time_text(now_ms)}")
 
@@ -297,7 +422,10 @@ def parse(text_bytes):
         common.update(issued=time_ms, expires=time_ms)
     fields = mapping({**common, **required}, optional, check)(strict.load(text_bytes), "")
     need(kind == "chain" or fields["issued"] < fields["expires"], "format", "expires before it is issued")
-    return Document(kind, text_bytes, fields)
+    document = Document(kind, text_bytes, fields)
+    if kind == "status":  # each of these refuses a malformed line
+        _ = document.level, document.revoked("approver"), document.revoked("standing-approval")
+    return document
 
 
 def role_keys(root, role):
@@ -380,6 +508,8 @@ def check_status_follows(status, previous, root):
     frozen = lambda items: {tuple(sorted((k, v) for k, v in item.items() if v is not None)) for item in items}
     dropped = (frozen(previous["revocations"]) - frozen(status["revocations"])) | (
         frozen(previous["halts"]) - frozen(status["halts"]))
+    for kind in ("approver", "standing-approval"):
+        dropped |= previous.revoked(kind) - status.revoked(kind)
     named = {(item["type"], item.get("name")): item["version"] for item in status["documents"]}
 
     def is_taken_back(item):

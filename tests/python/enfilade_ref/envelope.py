@@ -3,17 +3,22 @@
 import base64
 
 from enfilade_ref import note as notes
-from enfilade_ref import shamir, strict, th, walk, wrap
+from enfilade_ref import documents, shamir, strict, th, walk, wrap
 
 
-def text_of(fields, payload, stages):
-    """The YAML text, in the order of deploy/manual/documents.md."""
+def text_of(fields, payload, stages, more=()):
+    """The YAML text, in the order of deploy/manual/documents.md. more: whole lines."""
     lines = ["enfilade: envelope/v1"] + [f"{key}: {value}" for key, value in fields]
     if payload is not None:
         lines.append(f"payload: {base64.b64encode(payload).decode()}")
-    lines.append("stages:")
+    lines += [*more, "stages:"]
     for stage in stages:
-        lines += [f"  - name: {stage['name']}", f"    need: {stage['need']}", "    members:"]
+        lines += [f"  - name: {stage['name']}", f"    need: {stage['need']}"]
+        if stage.get("template"):
+            lines.append(f"    template: {stage['template']}")
+        if stage.get("pin"):
+            lines += ["    pin:"] + ["      - {{format: {format}, claim: {claim}, value: {value}}}".format(**item) for item in stage["pin"]]
+        lines.append("    members:")
         for m in stage["members"]:
             lines += [f"      - slot: {m['slot']}", f"        node: {m['node']}", f"        profile: {m['profile']}"]
             lines += [f"        {key}: {base64.b64encode(m[key]).decode()}" for key in ("seal", "point", "sealed")]
@@ -21,14 +26,15 @@ def text_of(fields, payload, stages):
     return ("\n".join(lines) + "\n").encode("ascii")
 
 
-def seal_stage(take, stage, number, identity, network):
-    """identity: (owner, policy name, envelope id, generation). -> (secret, members)"""
+def seal_stage(take, stage, number, identity, network, bound=None):
+    """identity: (owner, policy name, envelope id, generation); bound: as for walk.share_context. -> (secret, members)"""
     owner, policy_name, envelope_id, generation = identity
     secret, members = take(32), stage["members"]
     shares = shamir.split(secret, stage["need"], [m["slot"] for m in members], [take(32) for _ in range(stage["need"] - 1)])
     sealed = []
     for m in members:
-        ctx = walk.share_context(m["profile"], network, owner, policy_name, envelope_id, generation, number, m["slot"])
+        ctx = walk.share_context(m["profile"], network, owner, policy_name, envelope_id, generation, number, m["slot"],
+                                 walk.pin_hash(stage.get("pin")), bound)
         salt, share = take(32), shares[m["slot"]]
         scalar = (int.from_bytes(take(40), "big") % (wrap.P256_ORDER - 1) + 1).to_bytes(32, "big")
         r, blob = walk.seal_share(m["profile"], m["seal"], scalar, ctx, share, salt)
@@ -37,24 +43,45 @@ def seal_stage(take, stage, number, identity, network):
     return secret, sealed
 
 
-def make(take, network, signer, policy, operation, envelope_id, generation, stages, plain, issued_ms, expires_ms, inline=True):
-    """signer: (private, Key) of the owner; policy: a Document; stages: [{name, need, members: [{slot, node, profile, seal}]}].
-    -> (note, sealed payload)"""
+def seal_templates(take, stages, identity, network, bound_operation):
+    """-> (data key, the stages with their sealed members, the lines of `templates`)"""
+    sealed, made = [], {}
+    for template in dict.fromkeys(stage.get("template") for stage in stages):
+        own = [stage for stage in stages if stage.get("template") == template]
+        bound = (bound_operation, template or "") if bound_operation else None
+        results = [seal_stage(take, stage, i + 1, identity, network, bound) for i, stage in enumerate(own)]
+        sealed += [dict(stage, members=members) for stage, (_, members) in zip(own, results)]
+        made[template] = walk.dek(*identity[2:], [secret for secret, _ in results])
+    if None in made:
+        return made[None], sealed, []
+    dek = take(32)
+    wrapped = {template: base64.b64encode(wrap.keywrap(walk.template_key(key), dek)).decode() for template, key in made.items()}
+    return dek, sealed, ["templates:"] + [f"  - {{name: {template}, key: {key}}}" for template, key in wrapped.items()]
+
+
+def make(take, network, signer, policy, operation, envelope_id, generation, stages, plain, issued_ms, expires_ms, inline=True,
+         key=None, is_bound=False):
+    """signer: (private, Key) of the owner; policy: a Document; stages: [{name, need, members: [{slot, node, profile, seal}]}], each
+    optionally with `template` and `pin`; key: (use, point) of a token key; is_bound: as at level 3. -> (note, sealed payload)"""
     identity = (signer[1].public, policy["name"], envelope_id, generation)
-    made = [seal_stage(take, stage, i + 1, identity, network) for i, stage in enumerate(stages)]
-    dek = walk.dek(envelope_id, generation, [secret for secret, _ in made])
+    dek, sealed_stages, more = seal_templates(take, stages, identity, network, operation if is_bound else None)
+    if key:
+        more.append(f"key: {{use: {key[0]}, public: {base64.b64encode(key[1]).decode()}}}")
+    if is_bound:
+        more.append(documents.BOUND_LINE)
     payload = wrap.payload_seal(walk.payload_key(dek), walk.payload_aad(signer[1].public, envelope_id, generation), plain)
     fields = (("network", network), ("id", envelope_id.hex()), ("owner", signer[1].public.hex()), ("generation", generation),
               ("operation", operation), ("policy", policy["name"]), ("policy_hash", policy.hash.hex()),
               ("issued", strict.time_text(issued_ms)), ("expires", strict.time_text(expires_ms)), ("commitment", walk.dek_commitment(dek).hex()),
               ("payload_hash", th.sha256(payload).hex()), ("payload_length", len(payload)))
-    sealed_stages = [dict(stage, members=members) for stage, (_, members) in zip(stages, made)]
-    return notes.sign(text_of(fields, payload if inline else None, sealed_stages), signer), payload
+    return notes.sign(text_of(fields, payload if inline else None, sealed_stages, more), signer), payload
 
 
-def share_at_node(envelope, stage, slot, seal_key):
+def share_at_node(envelope, stage, slot, seal_key, template=None):
     """What a node's token does first: unwrap share ‖ salt (64 bytes)."""
-    member = next(m for m in envelope["stages"][stage - 1]["members"] if m["slot"] == slot)
+    sealed = documents.sealed_stages(envelope, template)[stage - 1]
+    bound = (envelope["operation"], template or "") if envelope.is_bound else None
+    member = next(m for m in sealed["members"] if m["slot"] == slot)
     ctx = walk.share_context(member["profile"], envelope["network"], envelope.owner, envelope["policy"], envelope["id"],
-                             envelope["generation"], stage, slot)
+                             envelope["generation"], stage, slot, walk.pin_hash(sealed["pin"]), bound)
     return wrap.keyunwrap(wrap.derive(member["profile"], seal_key, member["point"], ctx), member["sealed"])

@@ -3,8 +3,12 @@
 fixed: sid, and per visit the node, its kem key and profile."""
 import hmac
 
-from enfilade_ref import proto, shamir, th, walk, wrap
-from enfilade_ref.refuse import need
+from cryptography.exceptions import InvalidSignature
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec, utils
+
+from enfilade_ref import documents, proto, shamir, th, walk, wrap
+from enfilade_ref.refuse import Refused, need
 
 
 class Visit:
@@ -22,15 +26,34 @@ def previous(visits, stage):
     return sorted((v for v in visits if v.stage == stage - 1), key=lambda v: v.slot)
 
 
-def kek(session_key, sid, visit, visits, tags):
+def context(sid, visit, visits, tags):
     """tags: {(a, b): tag} of the visits before."""
     earlier = sorted((v for v in visits if v.stage < visit.stage), key=lambda v: (v.stage, v.slot))
     prev = walk.prevhash([v.link_hash for v in earlier])
     locks = [walk.lock(tags[a.node["name"], visit.node["name"]], a.node["name"], visit.node["name"])
              for a in previous(visits, visit.stage)]
-    ctx = walk.session_context(visit.node["profile"], visit.node["name"], wrap.point_spki_hash(visit.node["kem"]), visit.stage,
-                               visit.slot, sid, prev, locks)
-    return wrap.derive(visit.node["profile"], session_key, visit.node["kem"], ctx)
+    return walk.session_context(visit.node["profile"], visit.node["name"], wrap.point_spki_hash(visit.node["kem"]), visit.stage,
+                                visit.slot, sid, prev, locks)
+
+
+def kek(session_key, sid, visit, visits, tags):
+    return wrap.derive(visit.node["profile"], session_key, visit.node["kem"], context(sid, visit, visits, tags))
+
+
+def result(envelope, chain, session_key, sid, visit, visits, tags):
+    """Of the last visit for a token key: x of the ECDH, or r ‖ s, verified against the envelope's key."""
+    wrapped, node = proto.unpack("Answer", visit.answer)["result"], visit.node
+    need(len(wrapped) == (72 if chain["sign"] else 40), "format", "answer: length of the result")
+    if not chain["sign"]:
+        return wrap.keyunwrap(kek(session_key, sid, visit, visits, tags), wrapped)
+    cover = walk.signature_cover(node["profile"], session_key, node["kem"], context(sid, visit, visits, tags), node["name"])
+    raw = wrap.keyunwrap(cover, wrapped)
+    signature = utils.encode_dss_signature(int.from_bytes(raw[:32], "big"), int.from_bytes(raw[32:], "big"))
+    try:
+        wrap.point_load(envelope["key"]["public"]).verify(signature, chain["sign"], ec.ECDSA(utils.Prehashed(hashes.SHA256())))
+    except InvalidSignature as error:
+        raise Refused("signature", "the result is no signature by the envelope's key") from error
+    return raw
 
 
 def unwrap_answer(envelope, chain, session_key, sid, visit, visits, tags):
@@ -43,7 +66,7 @@ def unwrap_answer(envelope, chain, session_key, sid, visit, visits, tags):
     for item in answer["tags"]:
         need(len(item["tag"]) == 40, "format", "answer: tag length")
         tags[visit.node["name"], slots[item["slot"]]] = wrap.keyunwrap(key, item["tag"])
-    member = next(m for m in envelope["stages"][visit.stage - 1]["members"] if m["slot"] == visit.slot)
+    member = next(m for m in documents.sealed_stages(envelope, chain["template"])[visit.stage - 1]["members"] if m["slot"] == visit.slot)
     return walk.check_commitment(member["commitment"], envelope["id"], envelope["generation"], visit.stage, visit.slot,
                                  wrap.keyunwrap(key, answer["share"]))
 
@@ -51,12 +74,14 @@ def unwrap_answer(envelope, chain, session_key, sid, visit, visits, tags):
 def open_payload(envelope, chain, session_key, sid, visits, payload=None):
     """The plaintext. payload: the sealed bytes when they are not in the envelope."""
     tags, secrets = {}, []
-    for number, stage in enumerate(envelope["stages"], 1):
+    for number, stage in enumerate(documents.sealed_stages(envelope, chain["template"]), 1):
         here = sorted((v for v in visits if v.stage == number), key=lambda v: v.slot)
         need(len(here) == stage["need"], "shares", f"stage {number}: {len(here)} answers, not {stage['need']}")
         secrets.append(shamir.combine({v.slot: unwrap_answer(envelope, chain, session_key, sid, v, visits, tags)
                                        for v in here}))
     dek = walk.dek(envelope["id"], envelope["generation"], secrets)
+    if chain["template"]:
+        dek = wrap.keyunwrap(walk.template_key(dek), next(t["key"] for t in envelope["templates"] if t["name"] == chain["template"]))
     need(hmac.compare_digest(walk.dek_commitment(dek), envelope["commitment"]), "commitment", "key commitment")
     sealed = envelope["payload"] if payload is None else payload
     need(len(sealed) == envelope["payload_length"] and th.sha256(sealed) == envelope["payload_hash"], "payload",

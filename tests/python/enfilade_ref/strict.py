@@ -10,7 +10,7 @@ from enfilade_ref import note as notes
 from enfilade_ref.proto import name_ok
 from enfilade_ref.refuse import Refused, need
 
-DEPTH_MAX = 12
+DEPTH_MAX = 21  # twenty mappings and lists, and a value in the innermost
 NODES_MAX = 200000
 
 
@@ -79,6 +79,18 @@ def load(text):
 def text(value, path):
     need(isinstance(value, str), "format", f"{path}: not a scalar")
     return value
+
+
+def matching(pattern):
+    def convert(value, path):
+        need(re.fullmatch(pattern, text(value, path)), "format", f"{path}: {value!r}")
+        return value
+    return convert
+
+
+def words(most):
+    """one line of printable ASCII"""
+    return matching(f"[ -~]{{1,{most}}}")
 
 
 def one_of(*words):

@@ -165,7 +165,7 @@ class Verification:
         log = self.world.nodes[visit["node"]]["log"]
         index, checkpoint = tree.receipt_verify(visit["receipt"].encode("utf-8"), visit["entry"], log)
         need(entry["index"] == index, "proof", "entry says another index than its receipt")
-        if self.found["policy"]["stages"][visit["stage"] - 1]["audit"] == "confirmed":
+        if documents.templates(self.found["policy"])[self.chain["template"]]["stages"][visit["stage"] - 1]["audit"] == "confirmed":
             mirrors = cosign.mirrors_of(self.found["roster"], visit["node"])
             cosign.confirmed(tree.receipt_note(visit["receipt"].encode("utf-8")), mirrors)
         return index, checkpoint

@@ -11,7 +11,7 @@ from enfilade_ref.refuse import Refused, need
 
 FORMAT = "enfilade-vectors-1"
 TEXTS = {"label", "kind", "network", "node", "policy_name", "a", "b", "text", "vkey", "factors", "keys", "refused", "author", "mirror",
-         "to", "origin", "mirrors", "members", "log", "policy"}
+         "to", "origin", "mirrors", "members", "log", "policy", "use", "operation", "template", "values"}
 # Texts only where they stand inside a signer; `note.name` is a case's own name elsewhere.
 SIGNER_TEXTS = TEXTS | {"name"}
 
@@ -100,6 +100,11 @@ CONTEXTS = {
     "overlay": (walk.overlay, ("cycle", "node")),
     "hello": (walk.hello, ("network", "node", "to", "nonce")),
     "frontier": (walk.frontier, ("node", "size", "root")),
+    "pin": (lambda values: walk.pin_hash([dict(zip(("format", "claim", "value"), item)) for item in values]), ("values",)),
+    "pinned_share": (walk.share_context, SHARE + ("pin",)),
+    "key": (walk.key_id, ("network", "owner", "policy_name", "envelope_id", "use")),
+    "signature": (walk.signature_context, ("ctx_session",)),
+    "wrapped_dek": (lambda made, dek: wrap.keywrap(walk.template_key(made), dek), ("made", "dek")),
 }
 
 

@@ -47,6 +47,10 @@ def field_value(field, s):
         return s.pick(NETWORKS)
     if field in ("node", "a", "b", "policy_name", "author", "mirror", "to"):
         return s.pick(NAMES)
+    if field == "use":
+        return s.pick(("sign", "decrypt"))
+    if field == "values":
+        return [["tpm2", f"pcrs.sha256.{i}", s.take(32).hex()] for i in range(s.pick((1, 2, 24)))]
     if field == "profile":
         return 1 + s.below(3)
     if field == "stage":

@@ -1,0 +1,237 @@
+#!/usr/bin/python3
+"""The reference against real nodes, in both directions: one side seals and the other opens, with templates, pins, token keys and approvals."""
+import concurrent.futures
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import unittest
+
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import world  # the one of tests/lib
+from enfilade_ref import approvals, chain, client, envelope, note, proto, walk, wrap
+from enfilade_ref.th import sha256
+
+NETWORK, DEVICE, SECRET = "reference.example", "web-1", b"open sesame"
+STEP = sha256(b"an update")
+PCR14 = (bytes(32), sha256(bytes(32) + STEP))  # after a boot, and after one STEP
+ALICE = note.seed_key(sha256(b"alice"), "alice")
+GATE = ("{name: gate, need: 1, audit: local, factors: {evidence: {format: tpm2, pcrs: [{index: 14, values: "
+        f"['{PCR14[0].hex()}', '{PCR14[1].hex()}']}}]}}}}}}")
+POLICY = f"""enfilade: policy/v1
+network: @network@
+name: both
+version: 1
+issued: @issued@
+expires: @expires@
+operations: [serve]
+owners: ["@owner:dba@"]
+chain_lifetime_s: 7200
+approvers:
+  - {{name: on-call, people: [{{key: "{note.vkey_text(ALICE[1])}"}}]}}
+templates:
+  - name: routine
+    stages:
+      - {GATE}
+      - {{name: final, need: 1, audit: local, factors: {{device: enrolled}}}}
+  - name: guarded
+    stages:
+      - {GATE}
+      - {{name: final, need: 1, audit: local, factors: {{approvals: {{count: 1, of: on-call, text: "Alice's word", within_s: 900}}}}}}
+"""
+MEMBERS = (("gate", "n1"), ("final", "n2"))
+
+
+class Network(world.World):
+    def __init__(self):
+        self.prepare("reference")
+        self.ids = {}
+
+    def run(self, *arguments, config="client", stdin=None):
+        done = self.enfilade(*arguments, config=config, stdin=stdin)
+        assert done.code == 0, f"{arguments[:2]}: exit {done.code}: {done.err}"
+        return done.out
+
+    def make(self):
+        tcti = self.tool("deploy/examples/tpm", "start", self.dir / "tpm").strip()
+        rows = "".join(f'  - {{name: {name}, {role}, address: "{self.address(name)}:7600", region: west, operator: op}}\n'
+                       for name, role in (("n1", "role: hsm, mirror: no"), ("n2", "role: hsm, mirror: no"), ("c1", "role: config")))
+        (self.dir / "spec.yaml").write_text(
+            f"enfilade: spec/v1\nnetwork: {NETWORK}\npolicy: policy.yaml\nowners: [dba]\ndevices: [{DEVICE}]\nnodes:\n{rows}")
+        (self.dir / "policy.yaml").write_text(POLICY)
+        self.run("network", "init", self.net, "--from", self.dir / "spec.yaml", "--tcti", tcti, config=None)
+        self.plain = re.sub(r"(?m)^(operations:.*\n([ #].*\n)*|deadline_s: .*\n)", "", self.config().read_text())
+        self.owner = re.search(r"owner: \"?([^\s\"]+)", self.config().read_text())[1]
+        self.owner_key, self.alice_key = self.net / "keys/owner-dba.pem", self.dir / "alice.pem"
+        self.alice_key.touch(0o600)
+        self.alice_key.write_bytes(ALICE[0].private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8,
+                                                          serialization.NoEncryption()))
+        self.localnet("start")
+
+    def new_secret(self):
+        """-> its name in client.yaml"""
+        name = f"secret-{len(self.ids)}"
+        self.ids[name] = os.urandom(16)
+        self.config().write_text(self.plain + "hedge_ms: 10000\ndeadline_s: 120\noperations:\n" + "".join(
+            f'  - {{name: {each}, operation: serve, envelope: "{id_.hex()}", owner: "{self.owner}"}}\n' for each, id_ in self.ids.items()))
+        return name
+
+    def envelope(self, name):
+        return self.net / f"client/documents/envelope-{self.ids[name].hex()}.note"
+
+    def c_seals(self, name, weakest, *options):
+        stages = [word for stage, node in MEMBERS for word in ("--stage", f"{stage}:1:{node}")]
+        self.run("seal", "--operation", "serve", "--policy", self.net / "config/policy-both.note", "--id", self.ids[name].hex(), *stages,
+                 "--weakest", weakest, "--owner-key", self.owner_key, "--out", self.envelope(name), *options, stdin=SECRET)
+
+    def python_seals(self, name, templates, pin=None, plain=SECRET, **options):
+        nodes = {node["name"]: node for node in self.document("roster")["nodes"]}
+        stages = [{"template": template, "name": stage, "need": 1, "pin": pin if stage == "gate" else None,
+                   "members": [{"slot": 1, "node": node, "profile": nodes[node]["profile"], "seal": nodes[node]["seal"]}]}
+                  for template in templates for stage, node in MEMBERS]
+        signer = serialization.load_pem_private_key(self.owner_key.read_bytes(), None), note.vkey_read(self.owner)
+        now = client.now_ms()
+        made, _ = envelope.make(os.urandom, NETWORK, signer, self.document("policy-both"), "serve", self.ids[name], 1, stages, plain,
+                                now - 1000, now + 86400000, **options)
+        self.envelope(name).write_bytes(made)
+
+    def token_key(self, name, use, *options):
+        """-> the file of its public half, and its point"""
+        made = world.execute([world.BIN / "enfilade-tokend", "key", "--config", self.net / "nodes/n2/tokend.yaml", "--use", use, "--owner",
+                              self.owner, "--policy", "both", "--id", self.ids[name].hex(), *options], self.env)
+        assert made.code == 0, made.err
+        (self.dir / f"{name}.pem").write_text(made.out)
+        public = serialization.load_pem_public_key(made.out.encode())
+        return self.dir / f"{name}.pem", public.public_bytes(serialization.Encoding.X962, serialization.PublicFormat.UncompressedPoint)
+
+    def session(self, name, template, **given):
+        """The reference's, past the gate."""
+        ours = client.Client(self.config())
+        ours.fetch(name)
+        text = chain.make(ours.shelf.get("policy", "both"), ours.shelf.get("envelope", self.ids[name]), client.now_ms() + 3600000, template, **given)
+        session = ours.session(name, chain=text)
+        session.level = session.status.level
+        session.check_documents()
+        session.share(session.visit("n1", 1, 1))
+        return session
+
+    def boot(self):
+        self.tool("deploy/examples/tpm", "stop", self.dir / "tpm")
+        self.tool("deploy/examples/tpm", "start", self.dir / "tpm")
+
+
+w = Network()
+
+
+def setUpModule():
+    unittest.addModuleCleanup(w.close)
+    w.make()
+
+
+def finished(session):
+    session.visit("n2", 2, 1)
+    return session
+
+
+def approved(session, /, **changes):
+    """With a yes that the reference signed."""
+    now = client.now_ms()
+    fields = {**session.asked(2, DEVICE), "issued": now, "expires": now + 600000, **changes}
+    session.approvals[2] = [note.sign(approvals.text_of("approval", fields), ALICE)]
+    return session
+
+
+class Case(unittest.TestCase):
+    def denied(self, code, function, *arguments):
+        with self.assertRaises(client.Denied) as caught:
+            function(*arguments)
+        self.assertEqual(caught.exception.code, code)
+
+
+class Templates(Case):
+    def test_c_seals_and_python_opens_under_each_template(self):
+        w.c_seals(name := w.new_secret(), "routine", "--in", "-")
+        self.assertEqual(finished(w.session(name, "routine")).open(), SECRET)
+        self.assertEqual(finished(approved(w.session(name, "guarded"))).open(), SECRET)
+
+    def test_python_seals_and_c_opens(self):
+        w.python_seals(name := w.new_secret(), ["routine", "guarded"])
+        self.assertEqual(w.run("open", name).encode(), SECRET)
+
+
+class Pins(Case):
+    def only_the_pinned_measurement_opens(self, name):
+        self.assertEqual(finished(w.session(name, "routine")).open(), SECRET)
+        self.assertEqual(w.run("open", name).encode(), SECRET)
+        self.addCleanup(w.boot)
+        w.measure(STEP.hex())
+        self.denied("evidence", w.session, name, "routine")
+
+    def test_c_seals(self):
+        w.c_seals(name := w.new_secret(), "routine", "--self", "--in", "-")
+        self.only_the_pinned_measurement_opens(name)
+
+    def test_python_seals(self):
+        w.python_seals(name := w.new_secret(), ["routine"], [{"format": "tpm2", "claim": "pcrs.sha256.14", "value": PCR14[0].hex()}])
+        self.only_the_pinned_measurement_opens(name)
+
+
+class Keys(Case):
+    def test_python_has_an_approved_digest_signed(self):
+        file, _ = w.token_key(name := w.new_secret(), "sign")
+        w.c_seals(name, "guarded", "--use", "sign", "--public-key", file)
+        session = w.session(name, "guarded", sign=sha256(b"release 1.4"))
+        self.denied("approvals", finished, approved(session, input=f"signs the digest {sha256(b'another').hex()}"))
+        self.assertEqual(len(finished(approved(session)).result()), 64)  # result() verifies it
+
+    def test_python_decrypts(self):
+        file, point = w.token_key(name := w.new_secret(), "decrypt")
+        w.c_seals(name, "routine", "--use", "decrypt", "--public-key", file)
+        sender = ec.generate_private_key(ec.SECP256R1())
+        self.assertEqual(finished(w.session(name, "routine", decrypt=wrap.key_point(sender))).result(), wrap.ecdh(sender, point))
+
+    def test_python_seals_and_c_signs(self):
+        _, point = w.token_key(name := w.new_secret(), "sign")
+        w.python_seals(name, ["routine"], plain=wrap.point_spki(point), key=("sign", point))
+        signature = subprocess.run([world.BIN / "enfilade", "sign", name, "--config", w.config(), "--digest", sha256(b"release 1.4").hex()],
+                                   env=w.env, stdout=subprocess.PIPE, timeout=world.LONG_S, check=True).stdout
+        wrap.point_load(point).verify(signature, b"release 1.4", ec.ECDSA(hashes.SHA256()))
+
+
+class Approvals(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.name = w.new_secret()
+        w.c_seals(cls.name, "guarded", "--in", "-")
+
+    def test_python_approves_and_the_entry_names_the_approver(self):
+        session = w.session(self.name, "guarded")
+        self.denied("approvals", finished, session)
+        self.denied("approvals", finished, approved(session, session=bytes(32)))
+        self.assertEqual(finished(approved(session)).open(), SECRET)
+        named, = proto.entry_read(session.visits[-1].link["entry"])["approvers"]
+        text, _ = note.parse(session.approvals[2][0])
+        self.assertEqual((named["name"], named["key"], named["text_hash"]), ("alice", ALICE[1].public, sha256(text)))
+
+    def test_python_waits_and_c_approves(self):
+        session = w.session(self.name, "guarded")
+        session.reason = approvals.signed_form("Störung 4711")
+        request = walk.request_id(session.sid, "final", DEVICE, session.reason)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            waiting = pool.submit(session.wait_for_approvals, "n2", 2, 1, DEVICE, 1000 * world.LONG_S)
+            world.until(lambda: waiting.done() or request in [item["id"] for item in json.loads(w.run("approve", "--json", "--key", w.alice_key))],
+                        5, "the approver sees the request under the id that the reference computes")
+            self.assertIn("Störung 4711", w.run("approve", "--key", w.alice_key))
+            w.run("approve", "yes", request, "--key", w.alice_key)
+            waiting.result()
+        self.assertEqual(finished(session).open(), SECRET)
+
+
+if __name__ == "__main__":
+    unittest.main()
