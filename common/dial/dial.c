@@ -37,6 +37,7 @@ struct dial {
     name_text name;
     uint8_t *identity;
     size_t identity_len;
+    enum dial_peer peer;
     char addresses[ADDRESSES_MAX][64];
     size_t address_count, next;
     struct sockaddr_storage found[RESOLVE_FOUND_MAX]; /* what the last address stands for */
@@ -84,12 +85,13 @@ static int dial_next(struct dial *d);
 static void on_ready(struct conn *c, void *arg)
 {
     struct dial *d = arg;
-    struct tls_peer peer;
+    struct tls_peer peer = {.is_guest = false};
     struct err err = {0};
     if (d->orphan)
         return;
-    int rc = tls_peer(conn_tls(c), &peer, &err);
-    if (rc == 0 && !bytes_equal(peer.issuer_der, BYTES(d->identity, d->identity_len)) && !mutant("SERVER_IDENTITY"))
+    int rc = d->peer != DIAL_ANYBODY ? tls_peer(conn_tls(c), &peer, &err) : 0;
+    if (rc == 0 && d->peer == DIAL_THAT_NODE && !bytes_equal(peer.issuer_der, BYTES(d->identity, d->identity_len)) &&
+        !mutant("SERVER_IDENTITY"))
         rc = err_set(&err, ERR_IDENTITY, "the peer at %s is not %s: its certificate was issued by another identity",
                      d->addresses[d->next - 1], d->name);
     if (rc != 0) {
@@ -227,10 +229,12 @@ static int parse_source(const char *source, struct sockaddr_storage *ret)
 static int dial_fill(struct dial *d, const struct dial_target *to, struct err *err)
 {
     snprintf(d->name, sizeof(d->name), "%s", to->node->name);
-    d->identity = malloc(to->node->identity.len);
+    d->identity = malloc(to->node->identity.len + 1);
     if (d->identity == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    memcpy(d->identity, to->node->identity.der, to->node->identity.len);
+    if (to->node->identity.len > 0)
+        memcpy(d->identity, to->node->identity.der, to->node->identity.len);
+    d->peer = to->peer;
     d->identity_len = to->node->identity.len;
     if (to->address != NULL && to->address[0] != '\0') {
         snprintf(d->addresses[d->address_count++], sizeof(d->addresses[0]), "%s", to->address);
@@ -265,10 +269,10 @@ static void on_wake(uv_timer_t *timer)
 
 static bool same_target(const struct dial *a, const struct dial *b)
 {
-    return a->tls == b->tls && strcmp(a->name, b->name) == 0 && a->identity_len == b->identity_len &&
-           memcmp(a->identity, b->identity, a->identity_len) == 0 && a->has_from == b->has_from &&
-           memcmp(&a->from, &b->from, sizeof(a->from)) == 0 && a->address_count == b->address_count &&
-           memcmp(a->addresses, b->addresses, sizeof(a->addresses)) == 0;
+    return a->tls == b->tls && a->peer == b->peer && strcmp(a->name, b->name) == 0 &&
+           a->identity_len == b->identity_len && memcmp(a->identity, b->identity, a->identity_len) == 0 &&
+           a->has_from == b->has_from && memcmp(&a->from, &b->from, sizeof(a->from)) == 0 &&
+           a->address_count == b->address_count && memcmp(a->addresses, b->addresses, sizeof(a->addresses)) == 0;
 }
 
 /* A parked connection to the same node, under the same certificate and anchors. */

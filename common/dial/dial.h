@@ -32,11 +32,19 @@ struct dial_events {
     bool (*allowed)(void *arg, enum message_type type);
 };
 
+/* Who may answer. The last two are only for fetching documents, which are verified by their signatures. */
+enum dial_peer {
+    DIAL_THAT_NODE,
+    DIAL_ANY_MEMBER, /* any identity that the TLS context trusts */
+    DIAL_ANYBODY,    /* with a context that has any_server; on_ready's peer is zeroed */
+};
+
 struct dial_target {
     const struct roster_node *node; /* copied */
     const char *address;            /* "" or NULL: those of the roster */
     const char *source;             /* numeric source address, "" for any */
     struct dial_pool *pool;         /* NULL: always a new connection */
+    enum dial_peer peer;
 };
 
 /* events is borrowed and must live as long as the dial. ERR_FORMAT, ERR_UNAVAILABLE, ERR_NOMEM: nothing was started. */

@@ -27,6 +27,8 @@ MUST_CHECK int fetch_start(uv_loop_t *loop, struct tls_context *tls, const struc
                            const struct fetch_want *wants, size_t count, fetch_done done, void *arg, struct fetch **ret,
                            struct err *err);
 uint64_t fetch_retry_after_ms(const struct fetch *f); /* what a Busy named, FETCH_ANSWER_MS at most; else 0 */
-void fetch_free(struct fetch *f);                     /* cancels; NULL is fine; also needed after done */
+/* Did it fail because we did not accept the server's certificate (and not because it refused ours)? */
+bool fetch_met_stranger(const struct fetch *f);
+void fetch_free(struct fetch *f); /* cancels; NULL is fine; also needed after done */
 
 #endif

@@ -2,6 +2,7 @@
 #include "orchestrator/seal/seal.h"
 #include "common/crypto/key_file.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/seal_target.h"
 #include "orchestrator/cli/self.h"
 #include "orchestrator/cli/staffing.h"
 #include "orchestrator/seal/payload_file.h"
@@ -34,16 +35,19 @@ static const char help[] =
     "  --payload FILE|DIR        detach the payload: needed above 255 KiB. In a folder it gets the name that clients "
     "look\n"
     "                            for, ID-GENERATION.payload\n"
-    "  --id HEX                  the envelope's id, 16 bytes (default: what client.yaml expects for the operation, "
-    "else\n"
-    "                            a new one)\n"
+    "  --new                     add a secret: it gets a random id\n"
+    "  --replaces FILE           replace the secret in this envelope: it gets that id and the next generation\n"
+    "  --id HEX                  the envelope's id, 16 bytes. Without any of these three: the id of the entry in\n"
+    "                            client.yaml that has the operation's name, else a random one for generation 1\n"
     "  --generation N            default 1; a new payload under the same id needs a higher one\n"
     "  --expires SPAN            default 365d\n"
     "  --config FILE             client.yaml, for root, roster and status; or instead of it\n"
     "  --documents FILE          once per document: root first, then roster, status\n"
     "  --json                    errors as JSON\n"
     "\n"
-    "Prints the id on stderr. Exit codes: 0 done, 2 usage, 3 the policy does not admit it.\n";
+    "Prints on stderr the id and which secret it replaces. Exit codes: 0 done, 2 usage (also when it is not clear "
+    "which\n"
+    "secret is meant), 3 the policy does not admit it.\n";
 
 struct work { /* files of one sealing */
     int in;
@@ -51,7 +55,7 @@ struct work { /* files of one sealing */
     FILE *payload;
     char made[PATH_MAX]; /* the payload's path, once there is a file of ours */
     char id[2 * ENVELOPE_ID_LEN + 1];
-    uint64_t generation;
+    struct seal_target target;
     struct envelope_key key;
     struct self *self;
 };
@@ -98,26 +102,25 @@ static int write_chunk(void *arg, struct bytes chunk, struct err *err)
 
 struct given {
     const char *operation, *policy, *owner_key, *in, *out, *payload, *id, *generation, *expires, *config, *weakest;
-    const char *use, *public_key;
+    const char *use, *public_key, *replaces;
     struct cli_list stages, documents, pcrs;
-    bool json, self;
+    bool json, self, is_new;
 };
 
-static int fill_order(const struct given *g, struct cli_shelf *shelf, struct seal_order *o, struct err *err)
+static int fill_order(const struct given *g, struct cli_shelf *shelf, struct seal_order *o, struct work *w,
+                      struct err *err)
 {
     uint64_t span_ms;
-    struct rng rng = rng_system();
+    struct seal_request request = {.operation = g->operation,
+                                   .id = g->id,
+                                   .generation = g->generation,
+                                   .replaces = g->replaces,
+                                   .is_new = g->is_new};
+    ed25519_key_public(o->owner, request.owner);
+    TRY(seal_target_find(&request, shelf, &w->target, err));
     o->operation = g->operation;
-    o->generation = 1;
-    if (g->generation != NULL)
-        TRY(cli_value(text_u64(g->generation, "--generation", 1, UINT64_MAX, &o->generation, err), err));
-    const struct client_operation *known = shelf->config != NULL ? config_operation(shelf->config, g->operation) : NULL;
-    if (g->id != NULL)
-        TRY(cli_value(text_hex(g->id, "--id", o->id, sizeof(o->id), err), err));
-    else if (known != NULL)
-        memcpy(o->id, known->envelope, sizeof(o->id));
-    else
-        TRY(rng.fill(rng.arg, o->id, sizeof(o->id)));
+    o->generation = w->target.generation;
+    memcpy(o->id, w->target.id, sizeof(o->id));
     TRY(cli_span(g->expires != NULL ? g->expires : "365d", "expires", &span_ms, err));
     o->issued_ms = cli_now_s_ms();
     o->expires_ms = o->issued_ms + span_ms;
@@ -203,7 +206,7 @@ static int seal_given(const struct given *g, struct cli_shelf *shelf, struct wor
     int rc = stages != NULL ? ed25519_key_load(g->owner_key, &owner, err) : err_set(err, ERR_NOMEM, "out of memory");
     o.owner = owner;
     if (rc == 0)
-        rc = fill_order(g, shelf, &o, err);
+        rc = fill_order(g, shelf, &o, w, err);
     if (rc == 0)
         rc = offer_policy(g->policy, shelf, &o.policy, err);
     if (rc == 0)
@@ -222,7 +225,6 @@ static int seal_given(const struct given *g, struct cli_shelf *shelf, struct wor
         *err = close_err;
     }
     hex_encode(BYTES_OF(o.id), w->id);
-    w->generation = o.generation;
     ed25519_key_free(owner);
     free(stages);
     free(w->self);
@@ -250,7 +252,8 @@ static int seal_out(const struct given *g)
     if (exit_code != EXIT_DONE)
         remove_payload(&w);
     else
-        fprintf(stderr, "enfilade: sealed envelope %s, generation %llu\n", w.id, (unsigned long long)w.generation);
+        fprintf(stderr, "enfilade: sealed envelope %s, generation %llu (%s)\n", w.id,
+                (unsigned long long)w.target.generation, w.target.effect);
     return exit_code;
 }
 
@@ -285,6 +288,8 @@ int verb_seal(int argc, char **argv)
                                          {"out", &g.out, NULL, NULL},
                                          {"payload", &g.payload, NULL, NULL},
                                          {"id", &g.id, NULL, NULL},
+                                         {"new", NULL, &g.is_new, NULL},
+                                         {"replaces", &g.replaces, NULL, NULL},
                                          {"generation", &g.generation, NULL, NULL},
                                          {"expires", &g.expires, NULL, NULL},
                                          {"config", &g.config, NULL, NULL},

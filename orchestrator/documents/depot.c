@@ -145,6 +145,21 @@ static bool is_outlived(const struct depot *d, const struct folder_file *f, bool
     return state || j.right;
 }
 
+/* An expired roster in a workload's image still says where to ask for the next one, as it does in the state folder.
+ * shelf_fresh lets no walk start from it. */
+static bool is_last_known_roster(const struct depot *d, const struct folder_file *f)
+{
+    struct document *doc = NULL;
+    struct bytes text;
+    const struct document *held = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    if (d->pool == NULL || f->claim.type != DOCUMENT_ROSTER || (held != NULL && held->expires_ms > now_ms()) ||
+        note_text(buf_view(&f->note), &text, NULL) != 0 || document_parse(text, f->path, &doc, NULL) != 0)
+        return false;
+    bool has_expired = doc->expires_ms <= now_ms();
+    document_unref(doc);
+    return has_expired;
+}
+
 static int load_one(struct depot *d, const struct folder_file *f, bool state, struct err *err)
 {
     struct err why = {0};
@@ -154,6 +169,8 @@ static int load_one(struct depot *d, const struct folder_file *f, bool state, st
     int rc = state ? offer_timeless(d, buf_view(&f->note), f->path, false, &why)
                    : depot_offer(d, buf_view(&f->note), f->path, &why);
     d->has_untimely = d->has_untimely || rc == ERR_EXPIRED;
+    if (rc == ERR_EXPIRED && is_last_known_roster(d, f))
+        (void)offer_timeless(d, buf_view(&f->note), f->path, false, NULL);
     if (rc == 0 || rc == ERR_EXPIRED)
         return 0;
     if (why.code == 0)

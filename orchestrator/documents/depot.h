@@ -55,7 +55,8 @@ MUST_CHECK int depot_offer(struct depot *d, struct bytes note, const char *sourc
 
 /* Ask one node (address "": the roster's), a configuration server or any other, since documents certify themselves.
  * What it sends is offered to the shelf; of envelopes only what an operation of client.yaml expects is taken. done
- * fires once, from the loop (err NULL: it answered, whatever it had). ERR_BUSY while another fetch runs. */
+ * fires once, from the loop (err NULL: it answered, whatever it had). ERR_BUSY while another fetch runs. A server that
+ * the roster here does not identify is first asked for roots and roster alone, then verified by that roster. */
 typedef void (*depot_done)(void *arg, const struct err *err);
 MUST_CHECK int depot_fetch(struct depot *d, const struct fetch_want *wants, size_t count,
                            const struct client_server *at, depot_done done, void *arg, struct err *err);

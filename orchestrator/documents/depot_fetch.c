@@ -35,7 +35,9 @@ int depot_tls(struct depot *d, struct tls_context **ret, struct err *err)
 {
     struct document *roster = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     if (roster == NULL || roster->roster.count == 0)
-        return err_set(err, ERR_DOCUMENTS, "no valid roster yet: put the current one into the documents folder");
+        return err_set(err, ERR_DOCUMENTS,
+                       "no valid roster yet: give a server of `config_servers` an address, or put the current roster "
+                       "into the documents folder");
     if (d->tls == NULL || memcmp(d->tls_roster, roster->hash, HASH_LEN) != 0)
         TRY(make_tls(d, roster, err));
     *ret = d->tls;
@@ -113,20 +115,106 @@ static void take_type(struct depot *d, enum document_type type, const struct msg
 
 static void on_fetched(void *arg, const struct msg_documents *docs, const struct err *err);
 
-static int ask(struct depot *d, const struct fetch_want *wants, size_t count, struct err *err)
+/* ---- whom to ask */
+
+static bool is_configured(const struct depot *d, const char *node)
+{
+    for (size_t i = 0; i < d->config->server_count; i++)
+        if (strcmp(d->config->servers[i].node, node) == 0)
+            return true;
+    return false;
+}
+
+/* A configuration server may have been replaced by one of another name since client.yaml was written. Then any member
+ * of the roster may answer at its address; without an address the roster's first configuration server is asked. The
+ * target's node is NULL if there is nobody to dial. */
+static struct dial_target find_target(const struct depot *d, struct roster_node *room)
 {
     const struct client_server *at = &d->asked;
+    const struct document *roster = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    struct dial_target to = {.address = at->address, .source = d->config->source, .pool = d->pool};
+    to.node = roster != NULL ? roster_find(roster, bytes_str(at->node)) : NULL;
+    if (to.node == NULL && at->address[0] != '\0') {
+        *room = (struct roster_node){.address_count = 0};
+        memcpy(room->name, at->node, sizeof(room->name));
+        to.node = room;
+        to.peer = DIAL_ANY_MEMBER;
+    }
+    for (size_t i = 0; to.node == NULL && roster != NULL && is_configured(d, at->node) && i < roster->roster.count; i++)
+        if ((roster->roster.nodes[i].roles & NODE_CONFIG) != 0)
+            to.node = &roster->roster.nodes[i];
+    return to;
+}
+
+static int ask(struct depot *d, const struct fetch_want *wants, size_t count, struct err *err)
+{
+    struct roster_node room;
     struct tls_context *tls;
     TRY(depot_tls(d, &tls, err));
-    struct dial_target to = {.node =
-                                 roster_find(shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE), bytes_str(at->node)),
-                             .address = at->address,
-                             .source = d->config->source,
-                             .pool = d->pool};
+    struct dial_target to = find_target(d, &room);
     int rc = to.node != NULL ? fetch_start(d->loop, tls, &to, wants, count, on_fetched, d, &d->fetch, err)
                              : err_set(err, ERR_NOT_FOUND, "it is not in the roster");
-    return rc == 0 ? 0 : err_wrap(err, rc, "documents from %s", at->node);
+    return rc == 0 ? 0 : err_wrap(err, rc, "documents from %s", d->asked.node);
 }
+
+/* ---- a server that the roster here does not identify */
+
+static void end_fetch(struct depot *d)
+{
+    if (d->fetch != NULL && fetch_retry_after_ms(d->fetch) > 0)
+        d->again_ms = loop_now_ms(d->loop) + fetch_retry_after_ms(d->fetch);
+    fetch_free(d->fetch);
+    d->fetch = NULL;
+}
+
+/* Anybody may have sent these. Only roots and a roster are taken, which the shelf verifies from the pinned root on. */
+static void on_roster(void *arg, const struct msg_documents *docs, const struct err *err)
+{
+    struct depot *d = arg;
+    struct err failed = {0};
+    if (docs != NULL) {
+        take_type(d, DOCUMENT_ROOT, docs, d->asked.node);
+        take_type(d, DOCUMENT_ROSTER, docs, d->asked.node);
+    }
+    if (docs == NULL)
+        err_set(&failed, err->code, "documents from %s: %s", d->asked.node, err->text);
+    else if (shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE) == NULL)
+        err_set(&failed, ERR_DOCUMENTS, "no valid roster yet: %.400s",
+                d->why.code != 0 ? d->why.text : "the configuration server sent none");
+    end_fetch(d);
+    if (failed.code != 0 || ask(d, d->wants, d->want_count, &failed) != 0)
+        d->done(d->arg, &failed);
+}
+
+static int ask_for_roster(struct depot *d, struct err *err)
+{
+    static const struct fetch_want wants[] = {{.type = DOCUMENT_ROOT}, {.type = DOCUMENT_ROSTER}};
+    const struct tls_settings settings = {.any_server = true, .leaf_der = buf_view(&d->leaf), .leaf_key = d->leaf_key};
+    struct tls_context *tls = NULL;
+    struct roster_node room;
+    struct dial_target to = find_target(d, &room);
+    to.peer = DIAL_ANYBODY;
+    to.pool = NULL;
+    d->has_asked_for_roster = true;
+    int rc = to.node != NULL ? tls_context_new(&settings, &tls, err)
+                             : err_set(err, ERR_NOT_FOUND, "it is not in the roster");
+    if (rc == 0)
+        rc = fetch_start(d->loop, tls, &to, wants, sizeof(wants) / sizeof(wants[0]), on_roster, d, &d->fetch, err);
+    tls_context_unref(tls);
+    return rc == 0 ? 0 : err_wrap(err, rc, "documents from %s", d->asked.node);
+}
+
+/* Is our roster the likely reason that the server's certificate was not accepted? A valid roster is believed about
+ * every node but the configuration servers, where a newer one would come from. */
+static bool may_be_outdated(const struct depot *d)
+{
+    const struct document *roster = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    if (d->has_asked_for_roster || d->asks_for_parts || !fetch_met_stranger(d->fetch))
+        return false;
+    return is_configured(d, d->asked.node) || (roster != NULL && roster->expires_ms <= now_ms());
+}
+
+/* ---- questions and answers */
 
 /* Whoever sent a document has its parts. It is asked for as long as its answers bring some. */
 static void on_fetched(void *arg, const struct msg_documents *docs, const struct err *err)
@@ -134,18 +222,21 @@ static void on_fetched(void *arg, const struct msg_documents *docs, const struct
     struct depot *d = arg;
     struct err failed = {0};
     struct fetch_want wants[FETCH_WANTS_MAX];
+    if (docs == NULL && may_be_outdated(d)) {
+        end_fetch(d);
+        if (ask_for_roster(d, &failed) != 0)
+            d->done(d->arg, &failed);
+        return;
+    }
     for (enum document_type type = DOCUMENT_ROOT; docs != NULL && type <= DOCUMENT_CHAIN; type++)
         take_type(d, type, docs, d->asked.node);
     if (docs == NULL)
         err_set(&failed, err->code, "documents from %s: %s", d->asked.node, err->text);
-    if (d->fetch != NULL && fetch_retry_after_ms(d->fetch) > 0)
-        d->again_ms = loop_now_ms(d->loop) + fetch_retry_after_ms(d->fetch);
     bool goes_on = docs != NULL && (!d->asks_for_parts || depot_parts_take(d->shelf, docs));
     if (goes_on && d->asks_for_parts && d->keeps)
         (void)!depot_parts_save(d->shelf, d->config->state, now_ms(), NULL); /* else they are fetched again */
     size_t count = goes_on ? depot_parts_wants(&d->parts, d->shelf, wants) : 0;
-    fetch_free(d->fetch);
-    d->fetch = NULL;
+    end_fetch(d);
     d->asks_for_parts = count > 0 && ask(d, wants, count, &failed) == 0;
     if (!d->asks_for_parts)
         d->done(d->arg, failed.code != 0 ? &failed : NULL);
@@ -157,14 +248,19 @@ int depot_fetch(struct depot *d, const struct fetch_want *wants, size_t count, c
     uint8_t id[ENVELOPE_ID_LEN];
     if (d->fetch != NULL)
         return err_set(err, ERR_BUSY, "another fetch is running");
+    if (count == 0 || count > FETCH_WANTS_MAX)
+        return err_set(err, ERR_TOO_LONG, "%zu documents wanted at once", count);
     for (size_t i = 0; i < count; i++)
         if (wants[i].type == DOCUMENT_ENVELOPE && hex_decode(bytes_str(wants[i].name), id, sizeof(id)) == 0)
             depot_parts_add_envelope(&d->parts, id);
     d->asked = *at;
-    d->asks_for_parts = false;
+    memcpy(d->wants, wants, count * sizeof(*wants));
+    d->want_count = count;
+    d->asks_for_parts = d->has_asked_for_roster = false;
     d->done = done;
     d->arg = arg;
-    return ask(d, wants, count, err);
+    bool has_roster = shelf_find(d->shelf, DOCUMENT_ROSTER, BYTES_NONE) != NULL;
+    return has_roster || at->address[0] == '\0' ? ask(d, wants, count, err) : ask_for_roster(d, err);
 }
 
 void depot_cancel(struct depot *d)

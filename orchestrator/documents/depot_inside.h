@@ -33,7 +33,10 @@ struct depot {
     struct fetch *fetch;
     struct dial_pool *pool; /* a workload's: it asks the same server again, twice in each walk */
     struct client_server asked;
-    bool asks_for_parts; /* the answer has come, and named parts that we need */
+    struct fetch_want wants[FETCH_WANTS_MAX]; /* the caller's question */
+    size_t want_count;
+    bool has_asked_for_roster; /* over a connection that was not verified: once for each fetch */
+    bool asks_for_parts;       /* the answer has come, and named parts that we need */
     depot_done done;
     void *arg;
     uint64_t again_ms; /* when the last server that said Busy wants to be asked again (loop.h) */

@@ -194,11 +194,20 @@ static bool wait_for_room(const struct papers_search *s, uint64_t began_ms)
     return true;
 }
 
+static bool has_expired_roster(const struct papers_search *s)
+{
+    const struct document *roster = shelf_find(depot_shelf(s->depot), DOCUMENT_ROSTER, BYTES_NONE);
+    return roster != NULL && roster->expires_ms <= now_ms();
+}
+
 /* At boot the network may come later than we, and the whole rack may ask at once. */
 static struct answers fetch(const struct papers_search *s, const struct client_operation *op, const char *envelope_hex)
 {
     for (uint64_t began_ms = loop_now_ms(s->loop);;) {
+        bool had_expired = has_expired_roster(s);
         struct answers a = ask_round(s, op, envelope_hex);
+        if (had_expired && !has_expired_roster(s) && !has_enough(s, op))
+            a = ask_round(s, op, envelope_hex); /* the new roster may name other nodes to ask */
         if (a.busy > 0 && !has_enough(s, op) && wait_for_room(s, began_ms))
             continue;
         if (a.asked == 0 || a.no_way < a.asked || has_enough(s, op) || loop_now_ms(s->loop) >= s->until_ms)

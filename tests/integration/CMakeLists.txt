@@ -43,6 +43,7 @@ enf_world(mirror 300)
 enf_world(audit 600)
 enf_world(roster 300)
 enf_world(cli 60)
+enf_world(secret_ids 60)
 if(NOT SANITIZE) # these preload into nodes, read the memory of all of them, or build by themselves
   add_library(ahead MODULE ahead.c) # what documents_test preloads to have a node know more than it said
   set(ahead "ENFILADE_AHEAD_LIBRARY=$<TARGET_FILE:ahead>")
@@ -82,6 +83,7 @@ if(NOT SANITIZE) # these preload into nodes, read the memory of all of them, or 
   set_tests_properties(integration.keep PROPERTIES RESOURCE_LOCK quickstart) # 127.0.0.11 … 18 and build/release
 endif()
 if(NOT SANITIZE) # a sanitizer's library must be loaded before the interpreter that loads ours
+  enf_world(image 60 "ENFILADE_LIBRARY=$<TARGET_FILE:libenfilade>;${shift}")
   enf_world(embed 120 "ENFILADE_LIBRARY=$<TARGET_FILE:libenfilade>")
   enf_world(deadline 120 "ENFILADE_LIBRARY=$<TARGET_FILE:libenfilade>;${shift}")
   enf_world(leak 180 "ENFILADE_LIBRARY=$<TARGET_FILE:libenfilade>")

@@ -205,7 +205,8 @@ class DeadlineTest(unittest.TestCase):
         for given, words in (("/dev/null", "it is empty"), (self.w.tmp, "Is a directory")):
             done = self.w.enfilade("seal", "--operation", "unlock-db", "--policy", self.w.net / "config/policy-db-policy.note",
                                    "--stage", "gate:1:n1,n2", "--stage", "vault:2:n3,n4,n5", "--stage", "final:1:n6,n7",
-                                   "--owner-key", keys / "owner-dba.pem", "--in", given, "--out", out, "--payload", payload)
+                                   "--owner-key", keys / "owner-dba.pem", "--in", given, "--out", out, "--payload", payload,
+                                   "--new")
             self.assertEqual(done.code, 2, done.err)
             self.assertIn(words, done.err)
             self.assertFalse(out.exists() or payload.exists())

@@ -1,5 +1,5 @@
-/* device_table: lines into cells, cells into devices. No value can hold a separator, so quotes are
- * only stripped. */
+/* device_table: lines into cells, cells into devices. No value of a device can hold a separator, so its quotes are
+ * only stripped. Extra columns hold any text, quoted as in RFC 4180. */
 #include "orchestrator/cli/document/device_table.h"
 #include "common/base/plain.h"
 #include "common/documents/parts_make.h"
@@ -7,8 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
-#define CELLS_MAX 32u
-#define CELL_MAX 160u /* characters; more than any value has */
+#define CELLS_MAX 64u /* one bit each in a uint64_t */
+#define CELL_MAX 200u /* characters; more than any value has */
 
 enum column { ID, KEY, AK, EK, CHIP, COLUMN_COUNT };
 static const char *const names[COLUMN_COUNT] = {"id", "key", "ak", "ek", "chip"};
@@ -21,6 +21,9 @@ struct cells {
 struct table {
     bool needs_keys, has_heading;
     size_t cell_of[COLUMN_COUNT], width, count; /* cell_of: CELLS_MAX where there is no such column */
+    uint64_t extra;                             /* bits: the cells that are not read */
+    uint8_t separator;                          /* 0: each line has its own */
+    struct cells heading;
     struct buf *rows;
 };
 
@@ -35,39 +38,96 @@ static struct bytes strip(struct bytes cell)
     return cell;
 }
 
+static struct bytes first_line(struct bytes text)
+{
+    struct bytes line;
+    return cursor_line(&(struct cursor){text}, &line) == 0 ? line : text;
+}
+
 static uint8_t separator_of(struct bytes line)
 {
+    const uint8_t *comment = line.len > 0 ? memchr(line.p, '#', line.len) : NULL;
+    line.len = comment != NULL ? (size_t)(comment - line.p) : line.len;
     for (const char *s = ",;\t"; *s != '\0'; s++)
         if (line.len > 0 && memchr(line.p, *s, line.len) != NULL)
             return (uint8_t)*s;
     return ' ';
 }
 
-static int split(struct bytes line, struct cells *ret, struct err *err)
+/* Where the cell at the front of text ends; SIZE_MAX if its quote is never closed. */
+static size_t cell_end(struct bytes text, uint8_t separator, bool is_extra)
 {
-    const uint8_t *comment = line.len > 0 ? memchr(line.p, '#', line.len) : NULL;
-    line.len = comment != NULL ? (size_t)(comment - line.p) : line.len;
-    const uint8_t separator = separator_of(line);
-    size_t next = 0;
+    size_t at = 0;
+    while (separator != ' ' && at < text.len && text.p[at] == ' ')
+        at++;
+    while (is_extra && at < text.len && text.p[at] == '"') { /* a doubled quote ends one part and begins the next */
+        const uint8_t *close = memchr(text.p + at + 1, '"', text.len - at - 1);
+        if (close == NULL)
+            return SIZE_MAX;
+        at = (size_t)(close - text.p) + 1;
+    }
+    while (at < text.len && text.p[at] != separator && text.p[at] != '\n' && (is_extra || text.p[at] != '#'))
+        at++;
+    return at;
+}
+
+static void add_cell(struct cells *c, size_t index, struct bytes cell)
+{
+    size_t len = bytes_is(cell, "-") ? 0 : cell.len < CELL_MAX ? cell.len : CELL_MAX;
+    memcpy(c->at[index], cell.p, len);
+    c->at[index][len] = '\0';
+    c->count = len > 0 ? index + 1 : c->count;
+}
+
+/* Takes one row from the front of left, which is not empty. */
+static int split(struct bytes *left, uint8_t separator, uint64_t extra, struct cells *ret, struct err *err)
+{
+    struct bytes line = strip(first_line(*left));
+    bool has_more = line.len == 0 || line.p[0] != '#';
     ret->count = 0;
-    for (size_t from = 0, to = 0; from < line.len; from = ++to) {
-        while (to < line.len && line.p[to] != separator)
-            to++;
-        struct bytes cell = strip(BYTES(line.p + from, to - from));
+    for (size_t next = 0; has_more;) {
+        bool is_extra = next < CELLS_MAX && (extra >> next & 1) != 0;
+        size_t end = cell_end(*left, separator, is_extra);
+        if (end == SIZE_MAX)
+            return err_set(err, ERR_CONFIG, "the quote that begins column %zu is never closed", next + 1);
+        struct bytes cell = strip(BYTES(left->p, end));
+        has_more = end < left->len && left->p[end] == separator;
+        *left = BYTES(left->p + end + has_more, left->len - end - has_more);
         if (cell.len == 0 && (separator == ' ' || next == CELLS_MAX))
             continue;
-        if (next == CELLS_MAX || cell.len > CELL_MAX)
+        if (next == CELLS_MAX || (cell.len > CELL_MAX && !is_extra))
             return err_set(err, ERR_CONFIG, "more than %u columns, or a value of more than %u characters", CELLS_MAX,
                            CELL_MAX);
-        cell.len = bytes_is(cell, "-") ? 0 : cell.len;
-        memcpy(ret->at[next], cell.p, cell.len);
-        ret->at[next++][cell.len] = '\0';
-        ret->count = cell.len > 0 ? next : ret->count;
+        add_cell(ret, next++, cell);
     }
+    size_t rest = first_line(*left).len; /* a comment */
+    rest += rest < left->len;
+    *left = BYTES(left->p + rest, left->len - rest);
     return 0;
 }
 
-/* ---- rows */
+/* "AB:CD" becomes "abcd"; colons anywhere else stay, and are refused later. */
+static void plain_hex(char *cell)
+{
+    size_t len = strlen(cell), kept = 0;
+    bool has_colons = len % 3 == 2;
+    for (size_t i = 2; has_colons && i < len; i += 3)
+        has_colons = cell[i] == ':';
+    for (size_t i = 0; i < len; i++)
+        if (!has_colons || i % 3 != 2)
+            cell[kept++] = (char)tolower((unsigned char)cell[i]);
+    cell[kept] = '\0';
+}
+
+static bool is_hash(const char *cell)
+{
+    char hex[CELL_MAX + 1];
+    memcpy(hex, cell, strlen(cell) + 1);
+    plain_hex(hex);
+    return strlen(hex) >= 2 * (size_t)HASH_LEN && hex[strspn(hex, "0123456789abcdef")] == '\0';
+}
+
+/* ---- the heading */
 
 static size_t column_named(const char *name)
 {
@@ -77,30 +137,92 @@ static size_t column_named(const char *name)
     return column;
 }
 
-static bool is_heading(const struct cells *c)
+static size_t count_known(const struct cells *c)
 {
     size_t known = 0;
     for (size_t i = 0; i < c->count; i++)
         known += column_named(c->at[i]) < COLUMN_COUNT;
-    return known >= 2 || (c->count == 1 && column_named(c->at[0]) == ID);
+    return known;
 }
 
-/* A column that is not understood may be a mistyped `ek`, without which the device would be
- * enrolled. */
-static int read_heading(struct table *t, const struct cells *c, struct err *err)
+/* A device may be called "id", but then a hash follows. */
+static bool is_heading(const struct cells *c)
 {
+    bool has_id = false, has_hash = false;
+    for (size_t i = 0; i < c->count; i++) {
+        has_id = has_id || column_named(c->at[i]) == ID;
+        has_hash = has_hash || is_hash(c->at[i]);
+    }
+    return count_known(c) >= 2 || (has_id && !has_hash);
+}
+
+/* Moves left behind the heading, if that is its first row. Extra columns fix the separator for all rows. */
+static bool find_heading(struct table *t, struct bytes *left)
+{
+    struct cells *c = &t->heading;
+    struct bytes rest = *left;
+    uint8_t separator = t->separator != 0 ? t->separator : separator_of(first_line(rest));
+    bool found = split(&rest, separator, 0, c, NULL) == 0 && is_heading(c) && count_known(c) == c->count;
+    for (const char *s = ",;\t| "; !found && *s != '\0'; s++) {
+        rest = *left;
+        found = (t->separator == 0 || t->separator == (uint8_t)*s) &&
+                split(&rest, (uint8_t)*s, UINT64_MAX, c, NULL) == 0 && is_heading(c);
+        t->separator = found ? (uint8_t)*s : t->separator;
+    }
+    *left = found ? rest : *left;
+    return found;
+}
+
+/* The missing column that an extra one is named after, as "EK hash" or "chip_id" are; else COLUMN_COUNT. */
+static size_t resembled_column(const struct table *t, const char *name)
+{
+    for (size_t column = KEY; column < COLUMN_COUNT; column++) {
+        size_t len = strlen(names[column]);
+        for (const char *at = name; t->cell_of[column] == CELLS_MAX && (at = strcasestr(at, names[column])) != NULL;
+             at++)
+            if ((at == name || !isalpha((unsigned char)at[-1])) && !islower((unsigned char)at[len]))
+                return column;
+    }
+    return COLUMN_COUNT;
+}
+
+/* An extra column may be a misnamed `ek`, without which the device would be enrolled: see check_extra too. */
+static int read_heading(struct table *t, struct err *err)
+{
+    const struct cells *c = &t->heading;
     for (size_t column = 0; column < COLUMN_COUNT; column++)
         t->cell_of[column] = CELLS_MAX;
     for (size_t i = 0; i < c->count; i++) {
         size_t column = column_named(c->at[i]);
-        if (column == COLUMN_COUNT || t->cell_of[column] != CELLS_MAX)
-            return err_set(err, ERR_CONFIG,
-                           "column %zu is called '%s': the columns are id, key, ak, ek and chip, each once", i + 1,
-                           c->at[i]);
-        t->cell_of[column] = i;
+        if (column == COLUMN_COUNT)
+            t->extra |= UINT64_C(1) << i;
+        else if (t->cell_of[column] != CELLS_MAX)
+            return err_set(err, ERR_CONFIG, "column %zu is called '%s', as an earlier one is", i + 1, c->at[i]);
+        else
+            t->cell_of[column] = i;
     }
+    if (t->cell_of[ID] == CELLS_MAX)
+        return err_set(err, ERR_CONFIG, "no column is called id");
+    for (size_t i = 0; t->needs_keys && i < c->count; i++)
+        if (resembled_column(t, c->at[i]) < COLUMN_COUNT)
+            return err_set(err, ERR_CONFIG,
+                           "column %zu is called '%s': call it %s to have it read, or else differently", i + 1,
+                           c->at[i], names[resembled_column(t, c->at[i])]);
     t->width = c->count;
     t->has_heading = true;
+    return 0;
+}
+
+/* ---- rows */
+
+static int check_extra(const struct table *t, const struct cells *c, struct err *err)
+{
+    for (size_t i = 0; t->needs_keys && count_known(&t->heading) < COLUMN_COUNT && i < c->count; i++)
+        if ((t->extra >> i & 1) != 0 && is_hash(c->at[i]))
+            return err_set(err, ERR_CONFIG,
+                           "column %zu is called '%s' and holds a hash, which would not be enrolled: call it key, ak, "
+                           "ek or chip, or delete it",
+                           i + 1, t->heading.at[i]);
     return 0;
 }
 
@@ -113,8 +235,7 @@ static int read_hash(char *cell, enum column column, uint8_t *ret, size_t len, s
 {
     if (cell == NULL)
         return 0;
-    for (char *p = cell; *p != '\0'; p++)
-        *p = (char)tolower((unsigned char)*p);
+    plain_hex(cell);
     if (len > 0 && hex_decode(bytes_str(cell), ret, len) == 0 && !bytes_is_zero(BYTES(ret, len)))
         return 0;
     return err_set(err, ERR_CONFIG, "%s: '%s' is not %s hex digits, not all zero", names[column], cell,
@@ -126,11 +247,16 @@ static int read_device(struct table *t, struct cells *c, struct err *err)
     struct device d = {.chip_id_len = 0};
     char *id = cell_of(t, c, ID), *key = cell_of(t, c, KEY), *chip = cell_of(t, c, CHIP);
     if (c->count > t->width)
-        return err_set(err, ERR_CONFIG, "%zu columns, but only %zu are known", c->count, t->width);
+        return err_set(err, ERR_CONFIG, "%zu columns, but only %zu are known; name them all in a first row", c->count,
+                       t->width);
+    if (t->extra != 0)
+        TRY(check_extra(t, c, err));
     TRY(text_name(id != NULL ? id : "", "id", err));
     memcpy(d.id, id, strlen(id) + 1);
     if (key == NULL && t->needs_keys)
         return err_set(err, ERR_CONFIG, "'%s' has no key; a row is ID KEY [AK [EK [CHIP]]]", id);
+    if (chip != NULL)
+        plain_hex(chip);
     d.chip_id_len = chip != NULL && strlen(chip) <= 2 * sizeof(d.chip_id) ? strlen(chip) / 2 : 0;
     TRY(read_hash(key, KEY, d.key_hash, HASH_LEN, err));
     TRY(read_hash(cell_of(t, c, AK), AK, d.ak_hash, HASH_LEN, err));
@@ -142,21 +268,38 @@ static int read_device(struct table *t, struct cells *c, struct err *err)
     return 0;
 }
 
-static int read_lines(struct table *t, struct bytes text, const char *path, struct err *err)
+/* Excel's first line "sep=;". That of a tab has lost its tab, as a blank at the end of a line. */
+static bool take_separator(struct table *t, struct bytes *left)
 {
-    struct cursor left = {text};
+    struct bytes line = first_line(*left), said = strip(line);
+    if (said.len < 4 || strncasecmp((const char *)said.p, "sep=", 4) != 0 || line.len == left->len)
+        return false;
+    t->separator = said.len > 4 && strchr(",;|", said.p[4]) != NULL ? said.p[4] : 0;
+    *left = BYTES(left->p + line.len + 1, left->len - line.len - 1);
+    return true;
+}
+
+static int read_row(struct table *t, struct bytes *left, struct err *err)
+{
     struct cells c;
-    for (size_t number = 1; left.left.len > 0; number++) {
-        struct bytes line = left.left;
-        struct err why;
-        if (cursor_line(&left, &line) != 0)
-            left.left.len = 0; /* the last one need not end */
-        int rc = split(line, &c, &why);
-        if (rc == 0 && c.count > 0)
-            rc = t->count == 0 && !t->has_heading && is_heading(&c) ? read_heading(t, &c, &why)
-                                                                    : read_device(t, &c, &why);
-        if (rc != 0)
+    bool is_first = t->count == 0 && !t->has_heading;
+    if (is_first && take_separator(t, left))
+        return 0;
+    if (is_first && find_heading(t, left))
+        return read_heading(t, err);
+    TRY(split(left, t->separator != 0 ? t->separator : separator_of(first_line(*left)), t->extra, &c, err));
+    return c.count > 0 ? read_device(t, &c, err) : 0;
+}
+
+static int read_lines(struct table *t, struct bytes left, const char *path, struct err *err)
+{
+    for (size_t number = 1; left.len > 0;) {
+        const uint8_t *at = left.p;
+        struct err why = {0};
+        if (read_row(t, &left, &why) != 0)
             return err_set(err, ERR_CONFIG, "%s: line %zu: %s", path, number, why.text);
+        for (; at < left.p; at++)
+            number += *at == '\n';
     }
     if (!buf_ok(t->rows))
         return err_set(err, ERR_NOMEM, "out of memory");

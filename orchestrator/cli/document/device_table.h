@@ -3,7 +3,8 @@
  *   web-1 KEY AK EK CHIP     # a comment
  *
  * Columns are divided by commas, semicolons, tabs or else spaces; a first row of their names (id,
- * key, ak, ek, chip) may give another order. What is absent is empty or "-". */
+ * key, ak, ek, chip) may give another order, and name more columns, which are not read. What is absent
+ * is empty or "-". Hashes may have colons between their bytes. Excel's line "sep=;" may come first. */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_DEVICE_TABLE_H
 #define ENFILADE_ORCHESTRATOR_CLI_DEVICE_TABLE_H
 

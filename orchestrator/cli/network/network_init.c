@@ -36,25 +36,27 @@ static const char help[] =
     "DIR/keys holds every key of every role: this is for tests and first steps; a real network keeps the roles "
     "apart.\n";
 
-static const char default_policy[] = "enfilade: policy/v1\n"
-                                     "network: @network@\n"
-                                     "name: default\n"
-                                     "version: 1\n"
-                                     "issued: @issued@\n"
-                                     "expires: @expires@\n"
-                                     "operations: [unlock]\n"
-                                     "owners: [\"@owner:owner@\"]\n"
-                                     "chain_lifetime_s: 86400\n"
-                                     "stages:\n"
-                                     "  - name: gate\n"
-                                     "    need: 1\n"
-                                     "    audit: confirmed\n"
-                                     "    factors: {all: [{device: enrolled}, "
-                                     "{network: {cidrs: [\"127.0.0.0/8\", \"::1/128\"]}}]}\n"
-                                     "  - name: vault\n"
-                                     "    need: 1\n"
-                                     "    audit: confirmed\n"
-                                     "    factors: {device: enrolled}\n";
+/* Followed by its owners. */
+static const char default_head[] = "enfilade: policy/v1\n"
+                                   "network: @network@\n"
+                                   "name: default\n"
+                                   "version: 1\n"
+                                   "issued: @issued@\n"
+                                   "expires: @expires@\n"
+                                   "operations: [unlock]\n"
+                                   "owners: [";
+static const char default_tail[] = "]\n"
+                                   "chain_lifetime_s: 86400\n"
+                                   "stages:\n"
+                                   "  - name: gate\n"
+                                   "    need: 1\n"
+                                   "    audit: confirmed\n"
+                                   "    factors: {all: [{device: enrolled}, "
+                                   "{network: {cidrs: [\"127.0.0.0/8\", \"::1/128\"]}}]}\n"
+                                   "  - name: vault\n"
+                                   "    need: 1\n"
+                                   "    audit: confirmed\n"
+                                   "    factors: {device: enrolled}\n";
 
 struct init {
     struct ceremony c;
@@ -239,6 +241,14 @@ static int fill_values(struct init *in, struct values *v, struct err *err)
     return 0;
 }
 
+static void put_default_policy(const struct spec *s, struct buf *out)
+{
+    buf_str(out, default_head);
+    for (size_t i = 0; i < s->owner_count; i++)
+        buf_printf(out, "%s\"@owner:%s@\"", i > 0 ? ", " : "", s->owners[i]);
+    buf_str(out, default_tail);
+}
+
 static int fill_policy(struct init *in, struct buf *ret_text, struct err *err)
 {
     struct buf file, plain = {0};
@@ -248,7 +258,7 @@ static int fill_policy(struct init *in, struct buf *ret_text, struct err *err)
     if (rc == 0 && in->spec.policy[0] != '\0')
         rc = file_read(in->spec.policy, POLICY_FILE_MAX, &file, err);
     else if (rc == 0)
-        buf_str(&file, default_policy);
+        put_default_policy(&in->spec, &file);
     if (rc == 0)
         rc = plain_text(buf_view(&file), &plain, NULL, err);
     if (rc == 0)

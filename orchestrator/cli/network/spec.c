@@ -68,6 +68,12 @@ static void gossip_address(const char *address, char *ret, size_t len)
     memcpy(ret + host, ":7700", sizeof(":7700"));
 }
 
+/* YAML libraries write yes and no back as true and false. */
+static bool is_either(const char *text, const char *one, const char *other)
+{
+    return strcasecmp(text, one) == 0 || strcasecmp(text, other) == 0;
+}
+
 static int convert_node(const struct raw_node *from, struct spec_node *to, struct err *err)
 {
     TRY(text_name(from->name, "nodes: name", err));
@@ -91,8 +97,8 @@ static int convert_node(const struct raw_node *from, struct spec_node *to, struc
         TRY(text_name(from->vendor, "nodes: vendor", err));
         words_copy(to->vendor, sizeof(to->vendor), from->vendor);
     }
-    to->mirror = to->hsm && (from->mirror == NULL || strcasecmp(from->mirror, "yes") == 0);
-    if (from->mirror != NULL && !to->mirror && strcasecmp(from->mirror, "no") != 0)
+    to->mirror = to->hsm && (from->mirror == NULL || is_either(from->mirror, "yes", "true"));
+    if (from->mirror != NULL && !to->mirror && !is_either(from->mirror, "no", "false"))
         return err_set(err, ERR_CONFIG, "nodes: mirror of %s is yes or no, and only an HSM node's", from->name);
     return 0;
 }

@@ -2,6 +2,7 @@
 #include "common/admission/guest.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/policy/outlook.h"
+#include "orchestrator/seal/payload_file.h"
 #include <string.h>
 #include <unistd.h>
 
@@ -9,7 +10,8 @@ static const char help[] =
     "enfilade list [NAME...]: what this workload may open, and what is missing for the rest\n"
     "\n"
     "For each secret of client.yaml it fetches the documents, chooses the chain and makes the evidence\n"
-    "that `open` would, and judges them here. No stage is visited: nothing is logged, no quota is used,\n"
+    "that `open` would, and checks them and the payload here. No stage is visited: nothing is logged, no quota is "
+    "used,\n"
     "nobody is asked to approve. Each is ready, needs approval, or has something missing.\n"
     "\n"
     "  --config FILE   client.yaml\n"
@@ -27,6 +29,18 @@ struct listing {
     bool has_missing;
 };
 
+/* The check that `open` makes before it visits a node. */
+static bool has_payload(const struct listing *l, const struct document *envelope, struct remarks *r)
+{
+    struct payload_source source;
+    struct err why = {.code = 0};
+    int rc = payload_find(envelope, l->e->config->payload, &source, &why);
+    payload_source_done(&source);
+    if (rc != 0)
+        remarks_warn(r, TOPIC_OUTLOOK, "payload", "", "%s", why.text);
+    return rc == 0;
+}
+
 static enum outlook look_at(struct listing *l, const struct client_operation *op, struct papers *p, struct remarks *r)
 {
     struct err why = {.code = 0};
@@ -36,7 +50,10 @@ static enum outlook look_at(struct listing *l, const struct client_operation *op
         remarks_warn(r, TOPIC_OUTLOOK, err_name(why.code), "", "%s", why.text);
         return OUTLOOK_MISSING;
     }
-    return outlook_of(l->e, l->attesters, policy_template(&p->policy->policy, p->chain->chain.template), r);
+    bool is_whole = has_payload(l, p->envelope, r);
+    enum outlook nodes =
+        outlook_of(l->e, l->attesters, policy_template(&p->policy->policy, p->chain->chain.template), r);
+    return is_whole ? nodes : OUTLOOK_MISSING;
 }
 
 static void list_one(struct listing *l, const struct client_operation *op)
