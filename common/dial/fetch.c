@@ -9,6 +9,7 @@ struct fetch {
     struct fetch_want wants[FETCH_WANTS_MAX];
     size_t count;
     uint64_t retry_after_ms;
+    bool was_ready, met_stranger;
     fetch_done done;
     void *arg;
 };
@@ -39,6 +40,7 @@ static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
     struct msg_document_want wants[FETCH_WANTS_MAX] = {0};
     size_t count = f->count;
     (void)peer;
+    f->was_ready = true;
     for (size_t i = 0; i < f->count; i++) {
         wants[i].type = bytes_str(document_type_name(f->wants[i].type));
         wants[i].name = bytes_str(f->wants[i].name);
@@ -78,6 +80,7 @@ static void on_close(void *arg, const struct err *why)
 {
     struct fetch *f = arg;
     struct err copy = *why; /* it belongs to the dial that finish() ends */
+    f->met_stranger = !f->was_ready && (why->code == ERR_TLS || why->code == ERR_IDENTITY);
     if (dial_was_turned_away(f->dial))
         copy.code = ERR_BUSY;
     if (!dial_was_warm(f->dial) || dial_again(f->dial, &copy) != 0)
@@ -118,6 +121,11 @@ int fetch_start(uv_loop_t *loop, struct tls_context *tls, const struct dial_targ
 uint64_t fetch_retry_after_ms(const struct fetch *f)
 {
     return f != NULL ? f->retry_after_ms : 0;
+}
+
+bool fetch_met_stranger(const struct fetch *f)
+{
+    return f != NULL && f->met_stranger;
 }
 
 void fetch_free(struct fetch *f)

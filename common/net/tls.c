@@ -290,6 +290,8 @@ int tls_context_new(const struct tls_settings *s, struct tls_context **ret, stru
         (s->also_1_2 && !allow_1_2(c->ssl)))
         rc = err_set(err, ERR_TLS, "OpenSSL refuses our TLS parameters");
     ERR_clear_error();
+    if (rc == 0 && s->any_server && !s->server)
+        SSL_CTX_set_verify(c->ssl, SSL_VERIFY_NONE, NULL);
     if (rc == 0 && !s->anonymous)
         rc = use_leaf(c, s, err);
     if (rc == 0)

@@ -20,6 +20,7 @@ struct tls_settings {
     bool server;
     bool also_1_2;               /* for gossip alone: release 0.1 speaks nothing newer there */
     bool anonymous;              /* a client without a certificate: it learns identity and level, and is refused */
+    bool any_server;             /* a client that does not verify the server: tls_peer fails */
     struct bytes leaf_der;       /* own certificate */
     void *leaf_key;              /* EVP_PKEY *; a reference is taken */
     const struct bytes *anchors; /* DER certificates: identities and device CAs */

@@ -116,7 +116,7 @@ class Fleet(unittest.TestCase):
                                   (f"new,{known['key']}", 3, f"has the key of device {known['id']}"),
                                   (f"new,{other},,{known['ek']}", 3, "have the same ek"),
                                   (f"new,{other}\nnewer,{other}", 3, "has the key of device new"),
-                                  (f"id,key,tpm\nnew,{other},{other}", 2, "line 1: column 3 is called 'tpm'"),
+                                  (f"id,key,tpm\nnew,{other},{other}", 2, "line 2: column 3 is called 'tpm' and holds a hash"),
                                   (f"\nnew,{other[1:]}", 2, "line 2: key:")):
             table.write_text(rows)
             done = self.tool("device", "enroll", "many", table, "--network", self.w.net)

@@ -22,6 +22,11 @@ static const char help[] =
 static int not_newer(const struct document_claim *claim, uint64_t held, struct err *err)
 {
     bool envelope = claim->type == DOCUMENT_ENVELOPE;
+    if (envelope && claim->version == 1)
+        return err_set(err, ERR_STALE,
+                       "another secret has the id %s already. To add this one beside it, seal it again with --new. "
+                       "Only to overwrite the other one, seal it with --generation %llu",
+                       claim->name, (unsigned long long)held + 1);
     return err_set(err, ERR_STALE, "%s %llu cannot take the place of %s %llu, which is there; %s %llu or higher",
                    envelope ? "generation" : "version", (unsigned long long)claim->version,
                    envelope ? "generation" : "version", (unsigned long long)held,
@@ -38,6 +43,9 @@ static int offer_newer(struct ceremony *c, const struct document_claim *claim, s
     uint64_t version = there != NULL && (envelope || claim->type == DOCUMENT_POLICY) ? there->version : 0;
     if (claim->version < version)
         return not_newer(claim, version, err);
+    if (envelope && there == NULL && claim->version > 1)
+        fprintf(stderr, "enfilade: warning: envelope %s replaces nothing: no earlier generation is here\n",
+                claim->name);
     int rc = ceremony_offer(c, note, ret_held, err);
     bool other =
         envelope && claim->version == version &&
