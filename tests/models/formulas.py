@@ -65,9 +65,6 @@ LOCAL = {
     "collateral-label": "a digest that other nodes hand back unread",
 }
 
-# Files that pass th_begin a variable, and the labels that it can hold.
-VARIABLE_LABELS = {"orchestrator/cli/audit/candidates.c": ["commit-subject", "commit-secret"]}
-
 # A change to the protocol is modelled first. Its labels are listed here until the product has them.
 PLANNED = {"template-share", "key-weakest", "stage-quota", "quota-place", "quota-copied"}
 

@@ -65,14 +65,16 @@ def product_problems(sources):
             if label not in formulas.KEY_DERIVATIONS:
                 problems.append(f"{path}: the key derivation {label} is not in tests/models/formulas.py")
         for labels, fields in hashes_in(text):
-            if not labels and path not in formulas.VARIABLE_LABELS:
-                problems.append(f"{path}: a label that is not a literal; list what it can be in tests/models/formulas.py")
+            if not labels:  # a variable: any string of this file that looks like a label counts as one, with unknown fields
+                labels, fields = re.findall(r'"([a-z][a-z0-9/-]*)"', text), None
+            if not labels:
+                problems.append(f"{path}: a label that is not written in this file")
             keys = [(path, label) if (path, label) in formulas.LOCAL else label for label in labels]
             seen.update(keys)
             unknown = [key for key in keys if key not in PROTOCOL and key not in formulas.LOCAL]
             problems += [f"{path}: {key} is not in tests/models/formulas.py: model it, or say there why not" for key in unknown]
             shared = [key for key in keys if key in PROTOCOL]
-            if shared and not unknown and not fields_agree(shared, fields):
+            if shared and not unknown and fields is not None and not fields_agree(shared, fields):
                 problems.append(f"{path}: {' / '.join(shared)} hashes `{' '.join(fields)}`, not the fields in tests/models/formulas.py")
     gone = (set(PROTOCOL) | set(formulas.LOCAL)) - seen - formulas.PLANNED
     return problems + [f"the product no longer has {key}" for key in sorted(gone, key=str)]
@@ -108,9 +110,6 @@ class Formulas(unittest.TestCase):
         proofs = "".join(walk.make(name) for name, _, _, attack in walk.VARIANTS if not attack)
         self.assertEqual([label for label in formulas.MODELLED if not re.search(formulas.symbol(label) + r"_\d+\(", proofs)], [])
 
-    def test_labels_in_variables_are_listed(self):
-        self.assertLessEqual({label for labels in formulas.VARIABLE_LABELS.values() for label in labels}, set(PROTOCOL))
-
 
 class NegativeControls(unittest.TestCase):
     """The checks above fail for each kind of change that they are there to notice."""
@@ -125,7 +124,7 @@ class NegativeControls(unittest.TestCase):
         for old, new, said in ((begin, 'th_begin("brand-new");', "brand-new is not in"),
                                (begin, 'th_begin("brand-new");', "no longer has lock"),
                                (begin, 'th_begin(x ? "lock" : "brand-new");', "brand-new is not in"),
-                               (begin, "th_begin(label);", "not a literal"),
+                               (begin, 'th_begin(label); label = "brand-new";', "brand-new is not in"),
                                (begin, begin + " th_add_u64(t, more);", "lock hashes `more a node`"),
                                (begin, begin + " add_more(t, f);", "lock hashes `f a node`"),
                                (begin + first, begin, "lock hashes `node`"),
@@ -136,8 +135,9 @@ class NegativeControls(unittest.TestCase):
                 self.assertIn(said, "\n".join(product_problems(self.changed(sources, CONTEXT, old, new))))
 
     def test_a_formula_in_a_new_file(self):
-        added = {**product_sources(), "node/new.c": 'void f(void)\n{\n    struct th *h = th_begin("brand-new");\n}\n'}
-        self.assertIn("node/new.c: brand-new is not in", "\n".join(product_problems(added)))
+        for label, said in (('"brand-new"', "brand-new is not in"), ("label", "a label that is not written in this file")):
+            added = {**product_sources(), "node/new.c": f"void f(void)\n{{\n    struct th *h = th_begin({label});\n}}\n"}
+            self.assertIn(f"node/new.c: {said}", "\n".join(product_problems(added)))
 
     def test_changes_of_the_reference(self):
         for old, new, said in (('"lock", a, node', '"lock", a', "lacks lock"), ('"lock", a', '"latch", a', "lacks lock"),

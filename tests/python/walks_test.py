@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import world  # the one of tests/lib
-from enfilade_ref import approvals, chain, client, envelope, note, proto, walk, wrap
+from enfilade_ref import approvals, chain, client, envelope, note, proto, walk, wire, wrap
 from enfilade_ref.th import sha256
 
 NETWORK, DEVICE, SECRET = "reference.example", "web-1", b"open sesame"
@@ -43,7 +43,8 @@ templates:
   - name: guarded
     stages:
       - {GATE}
-      - {{name: final, need: 1, audit: local, factors: {{approvals: {{count: 1, of: on-call, text: "Alice's word", within_s: 900}}}}}}
+      - {{name: final, need: 1, audit: local, factors: {{approvals: {{count: 1, of: on-call, text: "Alice's word", within_s: 900,
+          standing: {{uses: 5, lifetime_s: 3600}}}}}}}}
 """
 MEMBERS = (("gate", "n1"), ("final", "n2"))
 
@@ -164,6 +165,17 @@ class Templates(Case):
         w.python_seals(name := w.new_secret(), ["routine", "guarded"])
         self.assertEqual(w.run("open", name).encode(), SECRET)
 
+    def test_the_salt_opens_the_commitments_of_an_entry(self):
+        w.python_seals(name := w.new_secret(), ["routine"])
+        session = w.session(name, "routine")
+        session.attest = lambda bind: {}  # the last stage asks for no evidence
+        entry = proto.entry_read(session.visit("n2", 2, 1).link["entry"])
+        with wire.Control(w.state("n2") / "control") as line:
+            salt = line.ask("SaltsGet", {"from": entry["index"]}, "Salts")["salts"][0]["salt"]
+        self.assertEqual((entry["evidence"], entry["subject"], entry["secret"]),
+                         (walk.commit_evidence(salt, []), walk.commit_subject(salt, DEVICE, session.client_key_hash),
+                          walk.commit_secret(salt, session.envelope.owner, w.ids[name])))
+
 
 class Pins(Case):
     def only_the_pinned_measurement_opens(self, name):
@@ -231,6 +243,47 @@ class Approvals(Case):
             w.run("approve", "yes", request, "--key", w.alice_key)
             waiting.result()
         self.assertEqual(finished(session).open(), SECRET)
+
+    def watching(self, session):
+        """Alice's connection to n2."""
+        line = self.enterContext(session.connect("n2"))
+        expires_ms = client.now_ms() // 1000 * 1000 + 600000
+        signature = ALICE[0].sign(approvals.pass_text(NETWORK, session.client_key_hash, expires_ms))
+        line.send("Watch", {"key": ALICE[1].public, "expires_ms": expires_ms, "signature": signature})
+        return line
+
+    def post(self, line, kind, fields):
+        now = client.now_ms()
+        text = approvals.text_of(kind, {"issued": now, "expires": now + 600000, **fields})
+        line.send("Post", {"note": note.sign(text, ALICE)})
+        while (answer := line.receive())[0] == "Board":
+            pass
+        self.assertEqual(answer, ("Posted", {"code": 0, "text": ""}))
+        return sha256(text)
+
+    def test_c_waits_and_python_answers(self):
+        ours = w.session(self.name, "guarded")
+        line = self.watching(ours)
+        for kind, outcome in (("approval", (0, SECRET)), ("refusal", (3, b""))):
+            with self.subTest(kind), concurrent.futures.ThreadPoolExecutor() as pool:
+                opening = pool.submit(w.enfilade, "open", self.name, "--reason", kind, "--wait-for-approval", "1m")
+                requests = []
+                while not requests:
+                    requests = [r for r in ours.wanted("n2", *line.receive(world.LONG_S), "Board")["requests"] if r["reason"] == kind]
+                request, = requests
+                sid = walk.sid(NETWORK, request["eid"], request["device_key"], request["client_nonce"], sha256(request["chain"]))
+                self.post(line, kind, {**ours.asked(2, request["device"]), "session": sid, "reason": kind})
+                self.assertEqual((opening.result().code, opening.result().out.encode()), outcome, opening.result().err)
+
+    def test_python_gives_and_withdraws_a_standing_approval(self):
+        w.c_seals(name := w.new_secret(), "guarded", "--in", "-")
+        ours = w.session(name, "guarded")
+        self.denied("approvals", finished, ours)
+        line = self.watching(ours)
+        standing = self.post(line, "standing-approval", {**ours.asked(2, DEVICE), "uses": 5, "counted_by": [{"node": "n2", "uses": 5}]})
+        self.assertEqual(w.run("open", name, "--wait-for-approval", "0").encode(), SECRET)
+        self.post(line, "withdrawal", {"network": NETWORK, "policy": "both", "standing": standing})
+        self.denied("approvals", finished, ours)
 
 
 if __name__ == "__main__":
