@@ -54,7 +54,8 @@ $by_hand" $failed
 # packages_need_for_tests KIND…: the same; servers that come only for their programs would listen to everybody, and are switched off
 packages_need_for_tests() {
     local server new=()
-    for server in /usr/bin/prometheus:prometheus /usr/sbin/nginx:nginx /usr/libexec/tangd:tangd.socket; do # program:unit
+    for server in /usr/bin/prometheus:prometheus /usr/sbin/nginx:nginx /usr/sbin/haproxy:haproxy \
+        /usr/libexec/tangd:tangd.socket; do # program:unit
         [ -e "${server%:*}" ] || new+=("$server")
     done
     packages_need "$@"

@@ -163,6 +163,7 @@ static void on_tick(uv_timer_t *timer)
     if (s->opened) /* before that the store thread may be loading for long */
         sweep_tick(&s->sweep);
     if (s->listening) {
+        session_check_listeners(&s->host);
         listeners_tick(s->visits.board);
         board_tick(s->visits.board);
     }

@@ -69,7 +69,8 @@ static void on_message(void *arg, struct message *m)
         int code = m->type == MESSAGE_DENY ? err_from_wire((unsigned)m->deny.code) : ERR_BUSY;
         if (m->type == MESSAGE_BUSY)
             f->retry_after_ms = m->busy.retry_after_ms < FETCH_ANSWER_MS ? m->busy.retry_after_ms : FETCH_ANSWER_MS;
-        err_set(&err, code, "the configuration server refused: %s", err_advice_text(code));
+        err_set(&err, code, "the configuration server refused: %s",
+                code == ERR_REVOKED ? "this device is revoked" : err_advice_text(code));
         finish(f, NULL, &err);
     }
     message_free(m);

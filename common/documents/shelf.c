@@ -210,6 +210,11 @@ const struct document *shelf_last_status(const struct shelf *s)
     return s->last[IN_FORCE_STATUS];
 }
 
+const struct document *shelf_last_inventory(const struct shelf *s)
+{
+    return s->last[IN_FORCE_INVENTORY];
+}
+
 unsigned shelf_level(const struct shelf *s)
 {
     const struct document *status = shelf_last_status(s);

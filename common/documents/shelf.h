@@ -69,6 +69,7 @@ void shelf_forget_before(struct shelf *s, const struct document *envelope);
 /* The newest status ever accepted, even if its signers have lost their role since, or NULL: the next one may not take
  * back what it says. */
 const struct document *shelf_last_status(const struct shelf *s);
+const struct document *shelf_last_inventory(const struct shelf *s); /* likewise */
 /* The network's level, by that status. Ask it before writing what a lower level cannot read. */
 unsigned shelf_level(const struct shelf *s);
 /* Must the next status name at least the version that the last one names, of documents of this type? */

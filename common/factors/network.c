@@ -23,7 +23,7 @@ static bool is_v4(const uint8_t a[16])
 }
 
 /* One spelling: no bits beyond the prefix, IPv6 as inet_ntop writes it, IPv4 never inside IPv6. */
-static bool cidr_parse(const char *text, struct cidr *ret)
+bool network_cidr_parse(const char *text, struct cidr *ret)
 {
     const char *slash = strchr(text, '/');
     char host[INET6_ADDRSTRLEN], again[INET6_ADDRSTRLEN];
@@ -64,7 +64,7 @@ static int read_network(struct reader *r, const void *raw, void *ret_terms)
                 r, ERR_FORMAT, key,
                 "'%.50s': write it as IPv4, like 10.1.0.0/16, which covers mapped addresses",
                 n->cidrs[i]);
-        if (!cidr_parse(n->cidrs[i], &f->cidrs[i]))
+        if (!network_cidr_parse(n->cidrs[i], &f->cidrs[i]))
             return read_fail(
                 r, ERR_FORMAT, key,
                 "'%.50s' is not a network like 10.1.0.0/16 or fd00::/8 (no bits beyond the prefix)",

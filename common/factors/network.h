@@ -19,6 +19,7 @@ extern const struct factor_type network_factor;
 #define NETWORK_TEXT_MAX 46 /* INET6_ADDRSTRLEN */
 
 bool network_holds(const struct network_terms *f, const uint8_t address[16]);
+bool network_cidr_parse(const char *text, struct cidr *ret);   /* *ret is zeroed at first */
 bool network_address_parse(const char *text, uint8_t ret[16]); /* IPv4, IPv6 or mapped */
 void network_address_text(const uint8_t a[16], char ret[NETWORK_TEXT_MAX]);
 unsigned network_prefix(const struct cidr *c); /* as it was written */

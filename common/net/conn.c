@@ -208,7 +208,8 @@ static void on_guard(uv_timer_t *timer)
         break;
     case STATE_SHAKING:
         if (!mutant("HANDSHAKE_TIME"))
-            fail(c, ERR_DEADLINE, "the TLS handshake took too long");
+            fail(c, ERR_DEADLINE,
+                 c->on_proxied != NULL ? "no PROXY header came in time" : "the TLS handshake took too long");
         break;
     case STATE_OPEN:
         fail(c, ERR_DEADLINE, "a message that began did not end in time");
@@ -487,6 +488,24 @@ static void take_ciphertext(struct conn *c, struct bytes data)
     step(c);
 }
 
+static void take_proxy_header(struct conn *c, struct bytes data)
+{
+    struct err err = {0};
+    if (proxy_feed(&c->proxy, &data, &err) != 0 || c->proxy.result == PROXY_LOCAL) {
+        finish(c, &err, false);
+        return;
+    }
+    if (c->proxy.result == PROXY_INCOMPLETE)
+        return;
+    conn_proxied on_proxied = c->on_proxied;
+    c->on_proxied = NULL;
+    memcpy(c->address, c->proxy.address, sizeof(c->address));
+    conn_name_address(c);
+    on_proxied(c, c->arg);
+    if (c->state == STATE_SHAKING && data.len > 0)
+        take_ciphertext(c, data);
+}
+
 static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
     struct conn *c = stream->data;
@@ -499,6 +518,8 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     } else if (n < 0) {
         fail(c, ERR_CLOSED,
              n == UV_EOF ? "the peer closed the connection during the TLS handshake" : uv_strerror((int)n));
+    } else if (c->on_proxied != NULL) {
+        take_proxy_header(c, BYTES(buf->base, (size_t)n));
     } else if (c->tls != NULL) {
         take_ciphertext(c, BYTES(buf->base, (size_t)n));
     } else {
@@ -532,6 +553,11 @@ int conn_connected(struct conn *c)
 }
 
 /* ---- the owner's wishes */
+
+void conn_expect_proxy(struct conn *c, conn_proxied on_proxied)
+{
+    c->on_proxied = on_proxied;
+}
 
 void conn_pause(struct conn *c, bool paused)
 {

@@ -41,6 +41,11 @@ MUST_CHECK int conn_dial(uv_loop_t *loop, const struct sockaddr *to, const struc
                          struct conn **ret);
 MUST_CHECK int conn_dial_unix(uv_loop_t *loop, const char *path, const struct conn_events *events, void *arg,
                               struct conn **ret);
+/* Right after conn_accept with TLS, when the peer is a load balancer: it must begin with a PROXY header (proxy.h),
+ * within handshake_ms too. Then conn_address gives the client's address, and on_proxied is called before any byte
+ * reaches TLS; it may abort. The balancer's own connections (LOCAL) are closed as by conn_close. */
+typedef void (*conn_proxied)(struct conn *c, void *arg);
+void conn_expect_proxy(struct conn *c, conn_proxied on_proxied);
 /* Without the fields that the peer's level lacks. */
 MUST_CHECK int conn_send(struct conn *c, const struct message *m,
                          struct err *err); /* one write per call; ERR_FULL, ERR_BUSY, ERR_TOO_LONG, ERR_CLOSED */

@@ -3,6 +3,7 @@
 #define ENFILADE_NET_CONN_INSIDE_H
 
 #include "common/net/conn.h"
+#include "common/net/proxy.h"
 #include <uv.h>
 
 #define CONN_CHUNK 65536 /* bytes read at once, and held at most */
@@ -40,10 +41,13 @@ struct conn {
     char deadline_what[64];
     uint8_t address[16];
     char address_text[64];
+    conn_proxied on_proxied; /* not NULL: a PROXY header comes before anything else */
+    struct proxy_header proxy;
 };
 
 void conn_free(struct conn *c);               /* one that has no handles */
 void conn_guard(struct conn *c, unsigned ms); /* it must be open by then */
+void conn_name_address(struct conn *c);       /* address_text from address */
 /* The socket is connected: shake hands, or be ready in the next round of the loop. */
 MUST_CHECK int conn_connected(struct conn *c);
 

@@ -28,8 +28,8 @@ struct raw_log {
 
 struct raw {
     char *enfilade, *network, *name, *role, *state, *root, *root_hash, *documents, *identity, *identity_key;
-    char **listen, *gossip_listen, *metrics_listen, *witness_listen;
-    unsigned listen_count, witnesses_count, witness_logs_count;
+    char **listen, **proxy_protocol_from, *gossip_listen, *metrics_listen, *witness_listen;
+    unsigned listen_count, proxy_protocol_from_count, witnesses_count, witness_logs_count;
     struct raw_witness *witnesses;
     struct raw_log *witness_logs;
     struct raw_token *token;
@@ -80,6 +80,8 @@ static const cyaml_schema_field_t fields[] = {
     TEXT("role", 0, role),
     TEXT("state", 0, state),
     CYAML_FIELD_SEQUENCE("listen", CYAML_FLAG_POINTER, struct raw, listen, &listen_item, 1, NODE_LISTEN_MAX),
+    CYAML_FIELD_SEQUENCE("proxy_protocol_from", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw,
+                         proxy_protocol_from, &listen_item, 0, CIDRS_MAX),
     CYAML_FIELD_STRING_PTR("gossip_listen", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, gossip_listen, 1, 64),
     TEXT("metrics_listen", CYAML_FLAG_OPTIONAL, metrics_listen),
     CYAML_FIELD_SEQUENCE("witnesses", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw, witnesses, &witness_item, 0,
@@ -185,6 +187,29 @@ static int read_gossip(const struct raw *raw, struct node_config *c, struct err 
     return c->gossip_listen != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
+static int read_proxies(const struct raw *raw, struct node_config *c, struct err *err)
+{
+    c->proxies.cidrs = calloc(raw->proxy_protocol_from_count + 1, sizeof(*c->proxies.cidrs));
+    if (c->proxies.cidrs == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < raw->proxy_protocol_from_count; i++) {
+        const char *text = raw->proxy_protocol_from[i];
+        struct cidr *to = &c->proxies.cidrs[c->proxies.cidr_count++];
+        to->prefix = 128;
+        if (!(strchr(text, '/') != NULL ? network_cidr_parse(text, to) : network_address_parse(text, to->address)))
+            return err_set(err, ERR_CONFIG,
+                           "field proxy_protocol_from: '%s' is neither a numeric address without a port, like "
+                           "10.1.0.5, nor a network, like 10.1.0.0/28",
+                           text);
+        if (network_prefix(to) == 0)
+            return err_set(err, ERR_CONFIG,
+                           "field proxy_protocol_from: with '%s' anybody could claim any address; list only the load "
+                           "balancers",
+                           text);
+    }
+    return 0;
+}
+
 static bool is_loopback(const char *address)
 {
     struct sockaddr_storage to;
@@ -283,6 +308,7 @@ static int convert(const char *path, const struct raw *raw, struct node_config *
         c->listen[i] = strdup(raw->listen[i]);
         c->listen_count = i + 1;
     }
+    TRY(read_proxies(raw, c, err));
     TRY(read_gossip(raw, c, err));
     TRY(read_metrics(path, raw->metrics_listen, c, err));
     TRY(read_witnesses(path, raw, c, err));
@@ -340,6 +366,7 @@ void node_config_free(struct node_config *c)
         free(paths[i]);
     for (size_t i = 0; i < c->listen_count; i++)
         free(c->listen[i]);
+    free(c->proxies.cidrs);
     free(c->gossip_listen);
     free(c->metrics_listen);
     for (size_t i = 0; i < c->witness_count; i++)

@@ -5,6 +5,7 @@
 #include "common/base/bytes.h"
 #include "common/base/yaml.h"
 #include "common/crypto/hash.h"
+#include "common/factors/network.h"
 #include "node/base/witnesses.h"
 
 #define NODE_LISTEN_MAX 8
@@ -16,8 +17,9 @@ struct node_config {
     uint8_t root_hash[HASH_LEN];
     char *listen[NODE_LISTEN_MAX];
     size_t listen_count;
-    char *gossip_listen;  /* NULL: the address that the roster has for this node */
-    char *metrics_listen; /* a loopback address, the absolute path of a socket, or NULL */
+    struct network_terms proxies; /* the load balancers, which send a PROXY header; may be none */
+    char *gossip_listen;          /* NULL: the address that the roster has for this node */
+    char *metrics_listen;         /* a loopback address, the absolute path of a socket, or NULL */
     unsigned token_uid;
     unsigned connections, connections_per_address, begins_per_minute, denial_days, workers;
     unsigned leaf_hours, store_gib, frontier_s, witness_s;

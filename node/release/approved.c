@@ -30,6 +30,11 @@ void approved_free(struct approved *p)
     free(p);
 }
 
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
 static bool is_standing(const struct approved *p)
 {
     return p != NULL && p->count > 0 && p->by[0].kind == APPROVAL_STANDING;
@@ -43,6 +48,15 @@ bool approved_lacks(const struct visit *v)
 const struct approval *approved_refusal(const struct visit *v)
 {
     return v->err.code == ERR_REFUSED && v->approved != NULL && v->approved->count > 0 ? v->approved->by : NULL;
+}
+
+uint64_t approved_until_ms(const struct visit *v)
+{
+    const struct approved *p = v->approved;
+    uint64_t until_ms = 0;
+    for (size_t i = 0; p != NULL && i < p->count; i++)
+        until_ms = i == 0 ? p->by[i].expires_ms : least(until_ms, p->by[i].expires_ms);
+    return until_ms;
 }
 
 /* ---- worker */
@@ -181,12 +195,7 @@ void approved_granted(struct visit *v)
         board_granted(v->visits->board, &p->c);
 }
 
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-/* The links of the earlier stages end with the chain: so does the request, at the latest. */
+/* The request ends with the links of the earlier stages, at the latest. */
 int approved_file(struct visit *v, uint64_t *ret_until_ms)
 {
     struct approved *p = v->approved;
@@ -210,7 +219,7 @@ int approved_file(struct visit *v, uint64_t *ret_until_ms)
                                         .address = BYTES_OF(v->peer.address),
                                         .from = bytes_str(v->peer.address_text),
                                         .reason = bytes_str(p->c.asked.reason),
-                                        .until_ms = least(v->now_ms + wait_ms, v->chain->expires_ms),
+                                        .until_ms = least(v->now_ms + wait_ms, v->links_end_ms),
                                         .is_guest = v->peer.is_guest};
     return board_file(v->visits->board, &p->c, v->policy, &request, ret_until_ms, &v->err);
 }

@@ -2,10 +2,12 @@
 #include "common/admission/chain.h"
 #include "common/admission/chains.h"
 #include "common/admission/guest.h"
+#include "common/admission/link_life.h"
 #include "common/admission/rules.h"
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
 #include "common/documents/shelf_archive.h"
+#include "node/release/peer.h"
 #include "node/release/visit_inside.h"
 #include <stdlib.h>
 #include <string.h>
@@ -84,12 +86,8 @@ static int check_halts(struct visit *v)
 /* Doors open to devices: a certificate under a device CA of the root in force, not under a node's identity. */
 static int check_device_ca(struct visit *v)
 {
-    for (size_t i = 0; i < v->root->root.device_ca_count; i++) {
-        uint8_t hash[HASH_LEN];
-        sha256(BYTES(v->root->root.device_cas[i].der, v->root->root.device_cas[i].len), hash);
-        if (memcmp(hash, v->peer.issuer_hash, HASH_LEN) == 0)
-            return 0;
-    }
+    if (peer_has_device_ca(v->root, &v->peer))
+        return 0;
     return err_set(&v->err, ERR_DEVICE, "the certificate was not issued by a device CA of the root document");
 }
 
@@ -159,6 +157,25 @@ static int renew(struct visit *v)
     return v->peer.is_guest ? 0 : find_device(v); /* a denial names it as it is called now */
 }
 
+static struct link_life_walk life_of(const struct visit *v)
+{
+    return (struct link_life_walk){.policy = v->policy, .chain = v->chain, .status = v->status};
+}
+
+/* The approvals and time windows on which the earlier stages were passed. */
+static int check_link_lives(struct visit *v, struct err *err)
+{
+    const struct link_life_walk w = life_of(v);
+    const struct msg_begin *b = &v->begin->begin;
+    return link_life_check(&w, b->links.at, b->links.count, v->now_ms, &v->links_end_ms, err);
+}
+
+uint64_t judge_link_end(const struct visit *v)
+{
+    const struct link_life_walk w = life_of(v);
+    return link_life_end(&w, v->begin->begin.stage, v->verdict, v->now_ms, approved_until_ms(v));
+}
+
 /* Documents may have changed since Begin. Before anything is granted, and once more where the bytes are handed over,
  * everything that can be revoked, halted or expire is judged by what is in force now; no worker job is under way. */
 int judge_today(struct visit *v)
@@ -177,7 +194,7 @@ int judge_today(struct visit *v)
         return err_set(&v->err, ERR_DEVICE, "the device is not enrolled any more");
     if (v->chain->expires_ms <= v->now_ms)
         return err_set(&v->err, ERR_EXPIRED, "the chain's not_after has passed");
-    return 0;
+    return check_link_lives(v, &v->err);
 }
 
 static const struct policy_template *template_of(const struct visit *v)
@@ -363,6 +380,16 @@ int judge_chain(struct visit *v)
     return mutant("CHAIN") ? 0 : chain_check(&w, v->chain, v->now_ms, &v->err);
 }
 
+/* ERR_LINK makes a workload suspect the earlier members. A link that has only run out is nobody's fault. */
+static int excuse_links(struct visit *v)
+{
+    struct err why = {.code = 0};
+    int rc = check_link_lives(v, &why);
+    if (rc == ERR_APPROVALS || rc == ERR_TIME)
+        v->err = why;
+    return v->err.code;
+}
+
 static int judge_links(struct visit *v)
 {
     struct stage_views *views = views_new(v);
@@ -374,7 +401,7 @@ static int judge_links(struct visit *v)
     if (rc != 0 && v->err.code == 0)
         (void)err_set(&v->err, ERR_LINK, "the links do not hold");
     views_free(views);
-    return rc;
+    return rc == ERR_LINK ? excuse_links(v) : rc;
 }
 
 int judge_walk(struct visit *v)

@@ -9,6 +9,8 @@
  * visit that the node is working on is never cut short. Refusing the newcomer instead would let
  * sixteen silent addresses keep everybody out.
  *
+ * A revoked device gets Deny `revoked` for whatever it asks, also on a connection that was open before.
+ *
  * Anybody can be a guest. So guests have places, rates and memory of their own, displace only one
  * another, and offer documents only when they were asked for some. */
 #include "node/release/session.h"
@@ -17,7 +19,7 @@
 #include "node/approvals/listener.h"
 #include "node/collateral/catalogue.h"
 #include "node/documents/intake.h"
-#include "node/release/visit.h"
+#include "node/release/peer.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -39,8 +41,10 @@ struct session {
     struct visit_peer peer;
     uint64_t asked_ms; /* its last message; 0: none yet */
     bool counted, ready, closing;
-    bool was_asked;   /* for documents, by the last answer */
-    bool was_dropped; /* its offer found no room: the next Begin hears Busy */
+    bool awaits_header; /* of a load balancer: its client's address is not known yet */
+    bool is_device;     /* its certificate was a device CA's at the handshake */
+    bool was_asked;     /* for documents, by the last answer */
+    bool was_dropped;   /* its offer found no room: the next Begin hears Busy */
     struct session *next, *previous;
 };
 
@@ -75,6 +79,7 @@ static void uncount(struct session *s)
 static void session_free(struct session *s)
 {
     uncount(s);
+    s->host->headers_awaited -= s->awaits_header;
     if (s->previous != NULL)
         s->previous->next = s->next;
     else
@@ -175,20 +180,43 @@ static void on_post(struct session *s, struct message *m)
 
 /* ---- messages */
 
-/* Is the peer a node of the roster in force? */
-static bool is_member(const struct session *s)
+/* The handshake was checked by the documents and the time of its moment. */
+static bool is_certificate_over(const struct session *s)
 {
-    const struct shelf *shelf = s->host->visits->node->shelf;
-    const struct document *roster = shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE);
-    const struct document *status = shelf_last_status(shelf);
-    for (size_t i = 0; !s->peer.is_guest && roster != NULL && i < roster->roster.count; i++) {
-        const struct roster_node *o = &roster->roster.nodes[i];
-        uint8_t hash[HASH_LEN];
-        sha256(BYTES(o->identity.der, o->identity.len), hash);
-        if (memcmp(hash, s->peer.issuer_hash, HASH_LEN) == 0)
-            return status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(o->name));
+    struct node *n = s->host->visits->node;
+    uint64_t now_ms = 0;
+    if (!s->is_device)
+        return false;
+    return !peer_has_device_ca(shelf_find(n->shelf, DOCUMENT_ROOT, BYTES_NONE), &s->peer) ||
+           (node_now(n, &now_ms, NULL) == 0 && s->peer.not_after_ms <= now_ms);
+}
+
+/* True: the peer has lost its rights since it connected, or never had them, and is told so. */
+static bool shut_out(struct session *s)
+{
+    struct err why = {.code = 0};
+    bool is_revoked = peer_check_revoked(s->host->visits->node->shelf, &s->peer, &why) != 0;
+    const struct message no = {.type = MESSAGE_DENY, .deny = {.code = err_wire(ERR_REVOKED)}};
+    if (!is_revoked && !is_certificate_over(s))
+        return false;
+    listener_leave(&s->listener);
+    if (!is_revoked) { /* it may have a new certificate for its next connection */
+        conn_abort(s->conn, ERR_TLS, "its certificate has expired, or its CA has left the root document");
+        return true;
     }
-    return false;
+    if (strangers_take_line(&s->host->strangers, why.text))
+        log_warn("a request from %s is refused: %s", s->peer.address_text, why.text);
+    tally_denial(&s->host->visits->tally, ERR_REVOKED);
+    send_message(s, &no);
+    s->closing = true;
+    conn_close(s->conn);
+    return true;
+}
+
+/* A visit checks its peer itself, and logs the refusal. It may first ask for documents, which can lift a revocation. */
+static bool is_of_visit(const struct session *s, enum message_type type)
+{
+    return type == MESSAGE_BEGIN || type == MESSAGE_ATTEST || (type == MESSAGE_DOCUMENTS && s->was_asked);
 }
 
 static bool allowed(void *arg, enum message_type type)
@@ -208,7 +236,7 @@ static bool allowed(void *arg, enum message_type type)
     if (s->peer.is_guest && (!s->host->admits_guests || (type == MESSAGE_DOCUMENTS && !s->was_asked)))
         return false;
     if (type == MESSAGE_COLLATERAL_LIST_GET || type == MESSAGE_COLLATERAL_GET)
-        return is_member(s);
+        return peer_is_member(s->host->visits->node->shelf, &s->peer);
     return type == MESSAGE_BEGIN || type == MESSAGE_AWAIT || type == MESSAGE_DOCUMENTS || type == MESSAGE_GET_DOCUMENTS;
 }
 
@@ -261,7 +289,6 @@ static void on_taken_in(void *arg, unsigned accepted, const struct err *err)
 
 static bool hears_guest(struct session *s, const struct msg_documents *offer)
 {
-    s->was_asked = false;
     if (offer->notes.count > GUEST_NOTES_MAX) {
         conn_abort(s->conn, ERR_TOO_LONG, "more documents than were asked for");
         return false;
@@ -272,6 +299,7 @@ static bool hears_guest(struct session *s, const struct msg_documents *offer)
 
 static void on_documents(struct session *s, struct message *m)
 {
+    s->was_asked = false;
     if (s->peer.is_guest && !hears_guest(s, &m->documents)) {
         message_free(m);
         return;
@@ -347,7 +375,10 @@ static void on_message(struct conn *c, void *arg, struct message *m)
         i++;
     bool expected = i < count && allowed(s, m->type);
     if (expected && (handlers[i].within_limits == NULL || handlers[i].within_limits(s))) {
-        handlers[i].handle(s, m);
+        if (is_of_visit(s, m->type) || !shut_out(s))
+            handlers[i].handle(s, m);
+        else
+            message_free(m);
         return;
     }
     bool is_question = m->type == MESSAGE_GET_DOCUMENTS && s->listener.board == NULL;
@@ -397,6 +428,7 @@ static void on_ready(struct conn *c, void *arg)
     memcpy(s->peer.key_hash, peer.key_hash, HASH_LEN);
     sha256(peer.issuer_der, s->peer.issuer_hash);
     s->peer.not_after_ms = peer.not_after_ms;
+    s->is_device = peer_has_device_ca(shelf_find(s->host->visits->node->shelf, DOCUMENT_ROOT, BYTES_NONE), &s->peer);
     if (s->host->calendar != NULL && !peer.is_guest)
         calendar_saw(s->host->calendar, s->host->visits->node, &peer);
     s->ready = true;
@@ -484,6 +516,43 @@ static void make_room_at_address(const struct session *newcomer)
     conn_abort(found->conn, ERR_CLOSED, "its address needs the place");
 }
 
+static void refuse_connection(struct session *s)
+{
+    s->host->visits->node->counters.refused++;
+    conn_abort(s->conn, ERR_RATE, "too many connections");
+}
+
+/* The peer's address is known: it takes a place. */
+static void seat(struct session *s)
+{
+    struct session_host *host = s->host;
+    if (limits_lack_own_room(host->limits, s->peer.address, monotonic_ms(s)))
+        make_room_at_address(s);
+    if (limits_lack_room(host->limits, s->peer.address, monotonic_ms(s)))
+        make_room(host, false);
+    s->counted = limits_connect(host->limits, s->peer.address, monotonic_ms(s));
+    if (!s->counted)
+        refuse_connection(s);
+}
+
+static void on_proxied(struct conn *c, void *arg)
+{
+    struct session *s = arg;
+    s->awaits_header = false;
+    s->host->headers_awaited--;
+    conn_address(c, s->peer.address, s->peer.address_text);
+    seat(s);
+}
+
+/* Nothing is counted by a load balancer's own address, or all its clients would share one limit. */
+static void await_header(struct session *s)
+{
+    s->awaits_header = true;
+    conn_expect_proxy(s->conn, on_proxied);
+    if (++s->host->headers_awaited > s->host->visits->node->config->connections)
+        refuse_connection(s);
+}
+
 void session_accept(struct session_host *host, uv_stream_t *listener, struct tls_context *tls)
 {
     struct node *n = host->visits->node;
@@ -506,15 +575,10 @@ void session_accept(struct session_host *host, uv_stream_t *listener, struct tls
     host->sessions = s;
     n->counters.connections++;
     conn_address(s->conn, s->peer.address, s->peer.address_text);
-    if (limits_lack_own_room(host->limits, s->peer.address, monotonic_ms(s)))
-        make_room_at_address(s);
-    if (limits_lack_room(host->limits, s->peer.address, monotonic_ms(s)))
-        make_room(host, false);
-    s->counted = limits_connect(host->limits, s->peer.address, monotonic_ms(s));
-    if (!s->counted) {
-        n->counters.refused++;
-        conn_abort(s->conn, ERR_RATE, "too many connections");
-    }
+    if (network_holds(&n->config->proxies, s->peer.address))
+        await_header(s);
+    else
+        seat(s);
 }
 
 void session_accept_again(struct session_host *host, struct tls_context *tls)
@@ -523,6 +587,13 @@ void session_accept_again(struct session_host *host, struct tls_context *tls)
     host->deaf_count = 0;
     for (size_t i = 0; i < count; i++)
         session_accept(host, host->deaf[i], tls); /* who stays deaf moves to a place that was read already */
+}
+
+void session_check_listeners(struct session_host *host)
+{
+    for (struct session *s = host->sessions; s != NULL; s = s->next)
+        if (s->listener.board != NULL)
+            (void)shut_out(s);
 }
 
 void session_disk(struct session_host *host, bool is_hung)

@@ -29,11 +29,14 @@ struct session_host {
     size_t held, guests_held;           /* what they assemble and have not sent yet, together; session.c's */
     uv_stream_t *deaf[NODE_LISTEN_MAX]; /* listeners whose next connection found no memory; session.c's */
     size_t deaf_count;
+    size_t headers_awaited;     /* connections of load balancers before their PROXY header; session.c's */
     struct strangers strangers; /* session.c's */
 };
 void session_accept(struct session_host *host, uv_stream_t *listener, struct tls_context *tls);
 /* Those that found no memory; until then their listener hears nobody. Call it now and then. */
 void session_accept_again(struct session_host *host, struct tls_context *tls);
+/* Ends the waits and watches of devices that were revoked meanwhile; about once a second. */
+void session_check_listeners(struct session_host *host);
 /* While the disk hangs every visit is refused with `storage`, without an entry: those that wait now, new ones at once.
  */
 void session_disk(struct session_host *host, bool is_hung);

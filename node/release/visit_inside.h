@@ -53,6 +53,7 @@ struct visit {
     uint8_t sid[HASH_LEN], eid[HASH_LEN], walk_id[WALK_ID_LEN];
     uint8_t nonce[NONCE_LEN], exporter[32];
     struct links_seen *seen;
+    uint64_t links_end_ms; /* when the first of them ends; judge_today sets it */
     struct appraise_verdict *verdict;
     struct approved *approved;    /* approved.c's; NULL: the stage asks nobody */
     struct collateral collateral; /* as it was when the Attest came: a worker reads it */
@@ -90,6 +91,7 @@ void judge_newer(const struct visit *v, struct wants *ret);         /* the links
 MUST_CHECK int judge_attest(struct visit *v);                       /* before the evidence is verified */
 MUST_CHECK int judge_today(struct visit *v);                        /* by the documents of now */
 MUST_CHECK int judge_chain(struct visit *v);                        /* loop or worker */
+uint64_t judge_link_end(const struct visit *v);                     /* of the link that this visit is granted */
 bool judge_asks_mirrors(const struct visit *v); /* does the policy want this stage's entries confirmed? */
 /* Also of a visit that is refused early. False: its Begin was not read that far, or is malformed. */
 bool judge_walk_id(const struct visit *v, uint8_t ret[WALK_ID_LEN]);
@@ -117,6 +119,7 @@ MUST_CHECK int approved_still(struct visit *v);                /* by the documen
 bool approved_lacks(const struct visit *v);                    /* nothing but approvals */
 MUST_CHECK int approved_file(struct visit *v, uint64_t *ret_until_ms); /* then; ERR_APPROVALS: it does not wait */
 const struct approval *approved_refusal(const struct visit *v);        /* or NULL */
+uint64_t approved_until_ms(const struct visit *v); /* when the first approval that it uses expires; 0: it uses none */
 void approved_name(const struct visit *v, struct msg_entry *entry);
 /* Store thread: has its standing approval a use left (else approved_lacks); takes it, and keeps the notes. */
 MUST_CHECK int approved_look(struct visit *v, struct store_txn *t, struct err *err);

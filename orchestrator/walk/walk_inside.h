@@ -92,6 +92,8 @@ bool patience_postpones(const struct attempt *a, int code, bool was_turned_away)
 /* walk_grants.c */
 MUST_CHECK int walk_grants_take(struct attempt *a, const struct msg_release *release, struct harvested *g,
                                 struct err *err);
+/* link_life_check of the links of the stages that are done. */
+MUST_CHECK int walk_grants_hold(const struct walk *w, uint64_t at_ms, struct err *err);
 /* `need` shares into the stage's secret; then nobody needs the shares, nor the tags that led here. Words in w->err. */
 MUST_CHECK int walk_grants_combine(struct walk *w);
 

@@ -208,10 +208,10 @@ class Scene(Small):
         return POLICY.format(network=NETWORK, name=name, issued=moment(), expires=moment(30 * 86400), operations=operations, owner=owner,
                              people=people, gate=gate, subnet=self.subnet, text=TEXT)
 
-    def make_configs(self):
+    def make_configs(self, names=("unlock", "pair", "single")):
         """One for each device, and the approvers', who have nothing but root and roster."""
         text = self.config().read_text()
-        self.secrets = {name: hashlib.md5(name.encode()).hexdigest() for name in ("unlock", "pair", "single")}
+        self.secrets = {name: hashlib.md5(name.encode()).hexdigest() for name in names}
         operations = "".join(f'  - {{name: {name}, envelope: {id_}, owner: "{self.owner}"}}\n' for name, id_ in self.secrets.items())
         text = re.sub(r"(?m)^operations:.*\n(?:[ #].*\n)*", lambda _: "operations:\n" + operations, text)
         for device, name in (("web-1", "client"), ("laptop", "laptop"), ("noisy", "noisy")):

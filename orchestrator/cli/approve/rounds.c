@@ -85,7 +85,7 @@ static void on_deny(struct stop *s, int code)
     struct err why = {0};
     err_set(&why, code, "%s",
             code == ERR_APPROVALS ? "no policy in force has your key among its approvers"
-            : code == ERR_REVOKED ? "your key is revoked as an approver's"
+            : code == ERR_REVOKED ? "your key is revoked as an approver's, or the device of your client.yaml is"
             : code == ERR_EXPIRED ? "its clock and this host's are far apart"
                                   : err_advice_text(code));
     on_close(s, &why);

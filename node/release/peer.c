@@ -1,0 +1,40 @@
+/* peer: looks up a connection's certificate in root, roster, inventory and status. */
+#include "node/release/peer.h"
+#include "common/documents/devices.h"
+#include <string.h>
+
+static bool is_issuer(struct bytes certificate, const struct visit_peer *peer)
+{
+    uint8_t hash[HASH_LEN];
+    sha256(certificate, hash);
+    return memcmp(hash, peer->issuer_hash, HASH_LEN) == 0;
+}
+
+bool peer_is_member(const struct shelf *shelf, const struct visit_peer *peer)
+{
+    const struct document *roster = shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    const struct document *status = shelf_last_status(shelf);
+    for (size_t i = 0; !peer->is_guest && roster != NULL && i < roster->roster.count; i++) {
+        const struct roster_node *o = &roster->roster.nodes[i];
+        if (is_issuer(BYTES(o->identity.der, o->identity.len), peer))
+            return status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(o->name));
+    }
+    return false;
+}
+
+bool peer_has_device_ca(const struct document *root, const struct visit_peer *peer)
+{
+    for (size_t i = 0; root != NULL && i < root->root.device_ca_count; i++)
+        if (is_issuer(BYTES(root->root.device_cas[i].der, root->root.device_cas[i].len), peer))
+            return true;
+    return false;
+}
+
+int peer_check_revoked(const struct shelf *shelf, const struct visit_peer *peer, struct err *err)
+{
+    struct device device;
+    if (devices_by_key(shelf_last_inventory(shelf), peer->key_hash, &device, NULL) == 0 &&
+        status_revokes(shelf_last_status(shelf), REVOKED_DEVICE, bytes_str(device.id)))
+        return err_set(err, ERR_REVOKED, "device %s is revoked by the status document", device.id);
+    return 0;
+}

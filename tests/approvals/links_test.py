@@ -1,0 +1,255 @@
+#!/usr/bin/python3
+# links_test: how long do later stages accept a link that rests on an approval or on a time window?
+"""The first stage is n1 or n3, the last is n2. Time passes by jumps of all clocks."""
+import json
+import os
+import re
+import shutil
+import time
+import unittest
+
+from scene import NETWORK, NODES, Scene, moment
+from attacks import REASON, Session, quoted, word
+from enfilade_ref import proto
+
+FIRST_S, LAST_S = 300, 3600
+TEXT = "Öffnet die Kundendatenbank"
+PEOPLE = ("alice", "bob", "carol", "dave", "erin", "frank")
+POLICY = """enfilade: policy/v1
+network: {network}
+name: {name}
+version: 1
+issued: {issued}
+expires: {expires}
+operations: [{name}]
+owners: ["{owner}"]
+chain_lifetime_s: 172800
+approvers:
+  - name: on-call
+    people:
+{people}stages:
+  - {{name: first, need: 1, audit: local, factors: {first}}}
+  - {{name: last, need: 1, audit: local, factors: {last}}}
+"""
+DEVICE = "{device: enrolled}"
+
+
+def signed_form(text):
+    return "xn--" + text.encode("punycode").decode()
+
+
+def asks(seconds):
+    return f'{{approvals: {{count: 1, of: on-call, text: "{signed_form(TEXT)}", within_s: {seconds}, standing: {{uses: 9, lifetime_s: 604800}}}}}}'
+
+
+class Stages(Scene):
+    """Each policy has one operation of its own name."""
+
+    def make(self):
+        for name in PEOPLE:
+            self.run("document", "key", "--name", name, self.dir / f"{name}.pem")
+            self.keys[name] = ["--key", self.dir / f"{name}.pem"]
+            self.vkeys[name] = self.run("approve", "key", "--name", name, *self.keys[name]).out.strip()
+        self.closes_s = (int(time.time()) // 60 + 30) * 60
+        start, end = (time.strftime("%H:%M", time.gmtime(at)) for at in (self.closes_s - 3600, self.closes_s))
+        policies = {"once": (asks(FIRST_S), DEVICE), "twice": (asks(FIRST_S), asks(LAST_S)),
+                    "hours": (f'{{time: {{from: "{start}", to: "{end}"}}}}', DEVICE)}
+        people = "".join(f'      - {{key: "{vkey}"}}\n' for vkey in self.vkeys.values())
+
+        def draft(name, owner):
+            return POLICY.format(network=NETWORK, name=name, issued=moment(), expires=moment(30 * 86400), owner=owner, people=people,
+                                 first=policies[name][0], last=policies[name][1])
+        (self.dir / "policy.yaml").write_text(draft("once", "@owner:dba@"))
+        self.run("network", "init", self.net, "--from", self.dir / "spec.yaml")
+        self.owner = re.search(r'owner: "?([^"\s]+)', self.config().read_text())[1]
+        for name in ("twice", "hours"):
+            (self.dir / "draft").write_text(draft(name, self.owner))
+            signed = self.net / f"config/policy-{name}.note"
+            self.run("document", "sign", "--key", self.net / "keys/policy.pem", "--name", f"{NETWORK}/policy", self.dir / "draft", signed)
+            for node in NODES:
+                shutil.copy(signed, self.net / f"nodes/{node}/documents")
+        self.run("document", "status", "--network", self.net)
+        self.make_configs(policies)
+        for name in policies:
+            self.seal_for(name, name, "first:1:n1,n3", "last:1:n2")
+        self.localnet("start")
+        self.roster = {node["name"]: node for node in self.document("roster")["nodes"]}
+
+
+class Walk(Session):
+    """A workload that takes its time between the stages."""
+
+    def __init__(self, scene, operation, device="web-1"):
+        self.chains.clear()
+        super().__init__(scene, operation, device)
+        self.links = []
+
+    def matter(self):
+        return {**super().matter(), "policy": self.operation, "text": quoted(signed_form(TEXT))}
+
+    def approval(self, who, stage="first", lasts_s=FIRST_S):
+        return self.yes(who, stage=stage, issued=moment(self.scene.ahead_s), expires=moment(self.scene.ahead_s + lasts_s - 2))
+
+    def stage(self, number, *notes, wait_ms=0, meanwhile=lambda: None):
+        node = ("n1", "n2")[number - 1]
+        begin = {"network": NETWORK, "node": node, "chain": self.chain, "stage": number, "slot": 1, "session_key": self.point,
+                 "client_nonce": self.nonce, "links": self.links[:number - 1]}
+        envelope = self.scene.net / f"config/envelope-{self.scene.secrets[self.operation]}.note"
+        with self.connect(node) as connection:
+            connection.send("Begin", begin)
+            name, self.answer = connection.receive()
+            if name == "NeedDocuments":
+                connection.send("Documents", {"notes": [{"text": envelope.read_bytes()}]})
+                connection.send("Begin", begin)
+                name, self.answer = connection.receive()
+            if name == "Challenge":
+                meanwhile()
+                connection.send("Attest", {"approvals": [{"text": text} for text in notes], "reason": REASON, "wait_ms": wait_ms})
+                name, self.answer = connection.receive()
+        if name == "Release" and number == 1:
+            self.links = [self.answer["link"]]
+        return word(node, name, self.answer)
+
+    def link_ends_s(self):
+        return proto.unpack("LinkBody", self.links[0]["body"])["not_after_ms"] // 1000
+
+
+class Links(unittest.TestCase):
+    """The cases run in the order of their names: the window is open only at first, and a revocation is for good."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.scene = Stages()
+        cls.addClassCleanup(cls.scene.close)
+
+    def setUp(self):
+        self.addCleanup(self.scene.clear)
+
+    def passed(self, operation, who=None, **options):
+        session = Walk(self.scene, operation)
+        self.assertEqual(session.stage(1, *([session.approval(who, **options)] if who else [])), "Release")
+        return session
+
+    def standing(self, who):
+        signed = self.scene.approve(who, "standing", "--operation", "once", "--secret", self.scene.secrets["once"], "--uses", "8",
+                                    "--until", "4d", "--comment", os.urandom(4).hex(), "--json")
+        return self.scene.listed(who)[json.loads(signed.out)["id"]]
+
+    def second_request(self, workload, who):
+        """`who` approves the first stage. -> the id of the request at the last"""
+        self.scene.shown(workload.id, 2, who)
+        self.scene.approve(who, "yes", workload.id)
+        second = workload.says(rf"request (?!{workload.id})([0-9a-f]{{16}}) waits")[1]
+        self.scene.shown(second, 1, "alice")
+        return second
+
+    def test_a_link_ends_with_its_window(self):
+        early, late = self.passed("hours"), self.passed("hours")
+        self.scene.jump(self.scene.closes_s - 120 - int(time.time()))
+        self.assertEqual(early.stage(2), "Release")
+        self.scene.jump(130)
+        self.assertEqual(late.stage(2), "time")
+        self.scene.jump(600)
+        self.assertEqual(late.stage(2), "time")
+        self.assertEqual(late.link_ends_s(), self.scene.closes_s)
+
+    def test_link_ends_with_its_approval(self):
+        early, late, short = self.passed("once", "alice"), self.passed("once", "alice"), self.passed("once", "alice", lasts_s=100)
+        self.scene.jump(150)
+        self.assertEqual([early.stage(2), short.stage(2)], ["Release", "approvals"])
+        self.scene.jump(FIRST_S - 150)
+        self.assertEqual([late.stage(2), early.stage(2)], ["approvals", "approvals"])  # the second would be a reissue
+        self.scene.jump(600)
+        self.assertEqual(late.stage(2), "approvals")  # not `link`, which would accuse n1
+        self.assertIn("the approval of stage first counted until", self.scene.explain(late.answer["denial_id"].hex())["text"])
+
+    def test_link_of_a_standing_approval_ends_too(self):
+        matter = self.standing("alice")
+        early, late = self.passed("once"), self.passed("once")
+        self.scene.approve("alice", "withdraw", matter["id"])
+        self.scene.jump(FIRST_S - 60)
+        self.assertEqual(early.stage(2), "Release")
+        self.scene.jump(60 + 121)
+        self.assertEqual(late.stage(2), "approvals")
+
+    def test_link_outlasts_a_slow_second_approver(self):
+        early, late = self.passed("twice", "alice"), self.passed("twice", "alice")
+        self.scene.jump(LAST_S)
+        self.assertEqual(early.stage(2, early.approval("bob", "last", LAST_S)), "Release")
+        self.assertEqual(late.stage(2, wait_ms=LAST_S * 1000), "Pending")
+        self.assertEqual(late.answer["until_ms"] // 1000, late.link_ends_s())
+        self.scene.jump(FIRST_S)
+        self.assertEqual(late.stage(2, late.approval("bob", "last", LAST_S)), "approvals")
+
+    def test_open_with_two_approval_stages(self):
+        workload = self.scene.waiting("twice")
+        second = self.second_request(workload, "alice")
+        self.scene.jump(3 * FIRST_S)
+        self.scene.shown(second, 1, "bob")
+        self.scene.approve("bob", "yes", second)
+        workload.opens()
+
+    def test_other_languages(self):
+        reason, comment = "שחזור אחרי התקלה של אתמול בלילה, קריאה 4711", "変更凍結中です <b>"
+        for hidden in ("pay\u200broll", "\u202etxt.exe", "two\nlines"):
+            done = self.scene.enfilade("open", "once", "--reason", hidden)
+            self.assertEqual((done.code, "remove it" in done.err), (2, True), done.err)
+            self.assertIn("remove it", self.scene.approve("alice", "no", "0" * 16, "--comment", hidden, code=2).err)
+        workload = self.scene.waiting("once", "--reason", reason)
+        matter = self.scene.shown(workload.id, 2, "alice")
+        self.assertEqual([matter["text"], matter["reason"]], [TEXT, reason])
+        card = self.scene.approve("alice").out
+        self.assertIn(f"what      {TEXT}\n", card)
+        self.assertIn(f"it says   | \u2068{reason}\u2069\n", card)
+        signed = self.scene.approve("alice", "show", workload.id).out
+        self.assertEqual(re.search(r"(?m)^reason: 'xn--(.*)'$", signed)[1].encode().decode("punycode"), reason)
+        self.assertIn(f"# the text reads: {TEXT}\n", signed)
+        self.scene.approve("alice", "no", workload.id, "--comment", comment)
+        code, _, said = workload.ends()
+        self.assertEqual((code, f"alice said no to request {workload.id}: {comment}" in said), (3, True), said)
+
+    def test_other_languages_are_wrapped_by_columns(self):
+        workload = self.scene.waiting("once", "--reason", "復旧" * 30)
+        self.scene.shown(workload.id, 2, "alice")
+        self.assertEqual(re.findall(r"\| ([復旧]+)\n", self.scene.approve("alice").out), ["復旧" * 14, "復旧" * 14, "復旧" * 2])
+
+    def test_revoked_approver(self):
+        waits, again, other = self.passed("once", "carol"), self.passed("once", "carol"), self.passed("once", "alice")
+        self.assertEqual(again.stage(2), "Release")
+        self.scene.revoke("--revoke-approver", "carol")
+        self.assertEqual([waits.stage(2), again.stage(2), other.stage(2)], ["approvals", "approvals", "Release"])
+
+    def test_revoked_approver_after_the_challenge(self):
+        session = self.passed("once", "dave")
+        self.assertEqual(session.stage(2, meanwhile=lambda: self.scene.revoke("--revoke-approver", "dave")), "approvals")
+
+    def test_revoked_approver_is_named_to_the_workload(self):
+        workload = self.scene.waiting("twice")
+        second = self.second_request(workload, "erin")
+        self.scene.revoke("--revoke-approver", "erin")
+        self.scene.approve("alice", "yes", second)
+        code, out, said = workload.ends()
+        self.assertEqual((code, out), (3, ""), said)
+        self.assertIn("erin approved stage first and is revoked now", said)
+        self.assertNotIn("suspects", said)
+
+    def test_revoked_device_stops_waiting(self):
+        session = Walk(self.scene, "once", "noisy")
+        self.assertEqual(session.stage(1, wait_ms=FIRST_S * 1000), "Pending")
+        with session.connect("n1") as connection:
+            connection.send("Await", {"sid": session.sid, "stage": 1})
+            self.assertEqual(connection.receive()[0], "Pending")
+            self.scene.revoke("--revoke-device", "noisy")
+            answers = (word("n1", *connection.receive()) for _ in range(3))
+            self.assertIn("revoked", answers)
+        self.assertEqual(session.announce("n1"), "revoked")
+
+    def test_revoked_standing_approval(self):
+        matter = self.standing("frank")
+        session = self.passed("once")
+        self.scene.revoke("--revoke-standing", matter["hash"])
+        self.assertEqual(session.stage(2), "approvals")
+
+
+if __name__ == "__main__":
+    unittest.main()
