@@ -117,7 +117,7 @@ static int make_link(struct visit *v)
                                  .roster_version = v->roster->version,
                                  .status_version = v->status->version,
                                  .issued_ms = v->now_ms,
-                                 .not_after_ms = v->chain->expires_ms};
+                                 .not_after_ms = judge_link_end(v)};
     if (mutant("LIE_DATE"))
         body.issued_ms += CLOCK_SKEW_MS;
     size_t count = 0;

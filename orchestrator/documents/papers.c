@@ -130,7 +130,7 @@ struct answers { /* to one round of questions */
     struct err unheard;
 };
 
-/* The clock's fault explains all others. */
+/* The clock's fault explains all others, and so does a revocation. */
 static void count_answer(struct answers *a, const char *who, int rc, const struct err *why)
 {
     a->asked++;
@@ -140,9 +140,10 @@ static void count_answer(struct answers *a, const char *who, int rc, const struc
     a->busy += rc == ERR_BUSY;
     a->no_way += rc == ERR_UNAVAILABLE;
     size_t used = strlen(a->unheard.text);
-    if (a->unheard.code != 0 && rc != ERR_CLOCK && used < UNHEARD_MAX)
+    bool explains = rc == ERR_CLOCK || rc == ERR_REVOKED;
+    if (a->unheard.code != 0 && !explains && used < UNHEARD_MAX)
         snprintf(a->unheard.text + used, UNHEARD_MAX - used, "; nor %s", who);
-    else if (a->unheard.code == 0 || (rc == ERR_CLOCK && a->unheard.code != rc))
+    else if (a->unheard.code == 0 || (explains && a->unheard.code != rc))
         err_set(&a->unheard, rc, "%.*s", UNHEARD_MAX, why->text);
 }
 

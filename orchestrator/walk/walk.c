@@ -1,4 +1,5 @@
 /* walk: stages in order, and attempts at their members. */
+#include "common/base/clock.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/walk/walk_inside.h"
@@ -93,6 +94,18 @@ static void dispute(struct attempt *a, enum route_matter matter, struct err *why
     const struct route_set *suspects = route_dispute(w->in.route, w->stage - 1, &w->plan, a->member, matter);
     if (suspects != NULL)
         walk_words_suspects(w, suspects, matter, why);
+}
+
+/* The refusal may be about an earlier stage's approval or window: then *why says so. Nobody is named as a suspect. But
+ * a member could have cut its link short, so another walk leaves out those whose links were about to end. */
+static void explain_ended_link(struct attempt *a, struct err *why)
+{
+    struct walk *w = a->walk;
+    struct err ended = {0};
+    if (walk_grants_hold(w, now_ms(), &ended) == why->code)
+        err_set(why, ended.code, "refused: %.240s", ended.text);
+    if (walk_grants_hold(w, now_ms() + CLOCK_SKEW_MS, NULL) != 0)
+        (void)route_dispute(w->in.route, w->stage - 1, &w->plan, a->member, ROUTE_LINKS);
 }
 
 static void attempt_failed_with(struct attempt *a, int code, const char *text)
@@ -264,6 +277,8 @@ static void on_failed(void *arg, const struct err *why, bool denied, struct byte
     a->retry_after_ms = denied ? client_retry_after_ms(a->client) : 0;
     if (denied && copy.code == ERR_LINK)
         dispute(a, ROUTE_LINKS, &copy);
+    if (denied && (copy.code == ERR_APPROVALS || copy.code == ERR_TIME))
+        explain_ended_link(a, &copy);
     attempt_failed(a, &copy, denied, denial_id);
     walk_step(w);
 }

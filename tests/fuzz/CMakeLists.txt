@@ -17,6 +17,8 @@ enf_fuzz(cosign enf_ledger)
 enf_fuzz(fork enf_ledger)
 enf_fuzz(segment enf_ledger)
 enf_fuzz(approval enf_documents)
+enf_fuzz(language enf_base)
+enf_fuzz(proxy enf_net)
 enf_fuzz(jwe enf_crypto PkgConfig::JANSSON)
 target_sources(jwe_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/seal/jwe.c) # so that it is instrumented
 enf_fuzz(devices enf_documents)

@@ -63,6 +63,8 @@ if(NOT SANITIZE) # these preload into nodes, read the memory of all of them, or 
   enf_world(device 60 ${shift})
   enf_world(supply 120 ${shift})
   enf_world(guests 60 ${shift} "ENFILADE_BIN=${CMAKE_BINARY_DIR}/test-bin")
+  enf_world(balancer 60 ${shift})
+  enf_world(revoked 60 ${shift})
   add_executable(vendor_node vendor.c ../../node/main.c ../../node/operator/erase.c ../../node/operator/export.c)
   target_link_libraries(vendor_node PRIVATE enf_node)
   target_compile_definitions(vendor_node PRIVATE ENFILADE_VERSION="test")
