@@ -4,6 +4,7 @@
 #include "node/ledger/own_heads.h"
 #include "node/ledger/tree_rows.h"
 #include "node/release/denial.h"
+#include "node/store/salts.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,8 +19,9 @@ struct reading {
     size_t from_len;
     struct newest newest;
     struct buf values;
-    size_t count, middle[ROWS_MAX], end[ROWS_MAX]; /* in values; a salt's approvals begin in the middle */
-    struct msg_salt salts[ROWS_MAX];
+    bool with_inputs;
+    size_t count;
+    struct msg_salt salts[ROWS_MAX]; /* until answer_of only the lengths; the bytes follow each other in values */
     struct msg_note notes[ROWS_MAX];
     struct err err;
     void (*done)(void *arg, const struct message *answer, const struct err *err);
@@ -33,21 +35,23 @@ static void reading_free(struct reading *r)
     free(r);
 }
 
-static bool add_row(struct reading *r, struct bytes value, struct bytes approvals)
+static bool add_row(struct reading *r, struct bytes value, struct bytes approvals, struct bytes input)
 {
-    if (value.len + approvals.len > BYTES_MAX - r->values.len)
+    if (value.len + approvals.len + input.len > BYTES_MAX - r->values.len)
         return false;
     buf_put(&r->values, value);
-    r->middle[r->count] = r->values.len;
     buf_put(&r->values, approvals);
-    r->end[r->count] = r->values.len;
+    buf_put(&r->values, input);
+    r->salts[r->count].salt.len = value.len;
+    r->salts[r->count].approvals.len = approvals.len;
+    r->salts[r->count].input.len = input.len;
     return ++r->count < ROWS_MAX;
 }
 
 static bool take_denial(void *arg, struct bytes key, struct bytes value)
 {
     (void)key;
-    return add_row(arg, value, BYTES_NONE);
+    return add_row(arg, value, BYTES_NONE, BYTES_NONE);
 }
 
 struct row {
@@ -69,9 +73,13 @@ static int read_salts(struct reading *r, struct store_txn *t)
         TRY(store_scan(t, STORE_SALTS, BYTES(r->from, r->from_len), take_first, &salt));
         TRY(store_scan(t, STORE_APPROVED, BYTES(r->from, r->from_len), take_first, &approvals));
         uint64_t index = salt.index < approvals.index ? salt.index : approvals.index;
+        struct bytes input = BYTES_NONE;
+        int rc = r->with_inputs ? salts_get_input(t, index, &input) : 0;
+        if (rc != 0 && rc != ERR_NOT_FOUND)
+            return rc;
         r->salts[r->count].index = index;
         if (index == UINT64_MAX || !add_row(r, salt.index == index ? salt.value : BYTES_NONE,
-                                            approvals.index == index ? approvals.value : BYTES_NONE))
+                                            approvals.index == index ? approvals.value : BYTES_NONE, input))
             return 0;
         tree_key(index + 1, r->from);
     }
@@ -96,9 +104,14 @@ static void read_run(struct worker_job *job)
 static struct message answer_of(struct reading *r)
 {
     const struct buf *note = r->newest.note;
-    for (size_t i = 0, begin = 0; i < r->count; begin = r->end[i++]) {
-        r->salts[i].salt = r->notes[i].text = BYTES(r->values.p + begin, r->middle[i] - begin);
-        r->salts[i].approvals = BYTES(r->values.p + r->middle[i], r->end[i] - r->middle[i]);
+    const uint8_t *next = r->values.p;
+    for (size_t i = 0; i < r->count; i++) {
+        struct msg_salt *row = &r->salts[i];
+        row->salt.p = next;
+        row->approvals.p = row->salt.p + row->salt.len;
+        row->input.p = row->approvals.p + row->approvals.len;
+        next = row->input.p + row->input.len;
+        r->notes[i].text = row->salt;
     }
     if (r->type == MESSAGE_SALTS)
         return (struct message){.type = r->type, .salts = {.salts = {r->salts, r->count}}};
@@ -133,6 +146,7 @@ static void take_question(struct reading *r, const struct message *question)
     if (r->type == MESSAGE_SALTS) {
         tree_key(question->salts_get.from, r->from);
         r->from_len = sizeof(uint64_t);
+        r->with_inputs = question->salts_get.with_inputs != 0;
     } else if (r->type == MESSAGE_DENIALS && question->denials_get.after.len == DENIAL_ID_LEN) {
         memcpy(r->from, question->denials_get.after.p, DENIAL_ID_LEN);
         r->from_len = DENIAL_ID_LEN + 1; /* with a zero behind it: the next key that there could be */

@@ -1,6 +1,7 @@
 /* grant: one release per (sid, stage, slot), and its reissues. */
 #include "node/release/grant.h"
 #include "common/base/mutant.h"
+#include "node/store/salts.h"
 #include "proto/message.h"
 #include <string.h>
 
@@ -77,6 +78,23 @@ int grant_create(struct store_txn *t, const uint8_t key[GRANT_KEY_LEN], const st
     if (count >= GRANT_MAX)
         return err_set(err, ERR_FULL, "%u grants are live; they go within minutes", GRANT_MAX);
     return write_record(t, key, g, !mutant("ONCE"), err);
+}
+
+int grant_keep_input(struct store_txn *t, const struct grant *g, const struct msg_begin *begin,
+                     const uint8_t device_key[HASH_LEN], struct err *err)
+{
+    const struct message m = {.type = MESSAGE_KEY_INPUT,
+                              .key_input = {.link_body = g->link_body,
+                                            .device_key = BYTES(device_key, HASH_LEN),
+                                            .client_nonce = begin->client_nonce,
+                                            .chain = begin->chain}};
+    struct buf record;
+    buf_init(&record, message_max(MESSAGE_KEY_INPUT));
+    int rc = message_pack(&m, &record, err);
+    if (rc == 0)
+        rc = salts_put_input(t, g->entry_index, buf_view(&record), err);
+    buf_done(&record);
+    return rc;
 }
 
 static bool is_over(const struct grant *g, uint64_t now_ms, uint64_t skew_ms)

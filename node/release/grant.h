@@ -38,6 +38,11 @@ MUST_CHECK int grant_may_reissue(const struct grant *g, const uint8_t prevhash[H
 /* Checks again and counts, in the transaction of the REISSUE entry. ERR_BUSY: it was swept meanwhile. */
 MUST_CHECK int grant_reissue(struct store_txn *t, const uint8_t key[GRANT_KEY_LEN], const uint8_t prevhash[HASH_LEN],
                              struct err *err);
+/* For a grant under an envelope that names a token key: keeps the chain, which holds the use and the input, with the
+ * entry's salt. The link body, the device's key hash and the client's nonce go with it, so that an auditor can compute
+ * the entry's link_hash and walk_id from the chain. In the transaction of the entry. ERR_NOMEM, ERR_STORAGE. */
+MUST_CHECK int grant_keep_input(struct store_txn *t, const struct grant *g, const struct msg_begin *begin,
+                                const uint8_t device_key[HASH_LEN], struct err *err);
 #define GRANT_SWEEP_LOOK 512u
 struct grant_cursor { /* where the sweep goes on; zero: at the first */
     uint8_t key[GRANT_KEY_LEN];

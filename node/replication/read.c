@@ -126,15 +126,15 @@ static void entries_done(struct worker_job *worker, bool cancelled)
 int mesh_read(struct mesh *m, struct bytes author, uint64_t from, uint64_t count,
               void (*done)(void *arg, const struct message *entries, const struct err *err), void *arg)
 {
-    uint32_t number = gossip_number(m->gossip, author);
-    if (number == GOSSIP_NONE || number == MESH_ME)
+    /* The store decides whether there is a copy: after a restart, gossip no longer knows a removed node. */
+    if (!name_ok(author) || gossip_number(m->gossip, author) == MESH_ME)
         return ERR_NOT_FOUND;
     struct reading *r = calloc(1, sizeof(*r));
     if (r == NULL)
         return ERR_NOMEM;
     count = count < LOG_READ_COUNT_MAX ? count : LOG_READ_COUNT_MAX;
     *r = (struct reading){.from = from, .count = count, .done = done, .arg = arg};
-    memcpy(r->author, m->members[number]->name, sizeof(r->author));
+    memcpy(r->author, author.p, author.len);
     return start(m, count, LOG_READ_MAX, entries_run, entries_done, r);
 }
 

@@ -49,11 +49,26 @@ int salts_get_approvals(struct store_txn *t, uint64_t index, struct bytes *ret_n
     return store_get(t, STORE_APPROVED, BYTES_OF(key), ret_notes);
 }
 
+int salts_put_input(struct store_txn *t, uint64_t index, struct bytes input, struct err *err)
+{
+    uint8_t key[KEY_LEN];
+    u64be_put(index, key);
+    return store_put(t, STORE_INPUTS, BYTES_OF(key), input, true, err);
+}
+
+int salts_get_input(struct store_txn *t, uint64_t index, struct bytes *ret_input)
+{
+    uint8_t key[KEY_LEN];
+    u64be_put(index, key);
+    return store_get(t, STORE_INPUTS, BYTES_OF(key), ret_input);
+}
+
 int salts_erase(struct store *s, uint64_t from, uint64_t to, uint64_t *ret_count, struct err *err)
 {
     uint8_t first[KEY_LEN], end[KEY_LEN];
     u64be_put(from, first);
     u64be_put(to, end);
+    TRY(store_erase(s, STORE_INPUTS, BYTES_OF(first), BYTES_OF(end), ret_count, err));
     TRY(store_erase(s, STORE_APPROVED, BYTES_OF(first), BYTES_OF(end), ret_count, err));
     return store_erase(s, STORE_SALTS, BYTES_OF(first), BYTES_OF(end), ret_count, err);
 }

@@ -2,6 +2,7 @@
  *
  *   table STORE_SALTS   u64be index of the entry   SALT_LEN random bytes
  *   table STORE_APPROVED   the same            the notes that the entry's approvers signed, one after the other
+ *   table STORE_INPUTS     the same            a KeyInput, if the envelope names a token key (node/release/grant.h)
  *
  * Who is shown an entry's salt (`enfilade-node export-salts`) can check what a GRANT or REISSUE commits to:
  *
@@ -26,6 +27,9 @@ MUST_CHECK int salts_get(struct store_txn *t, uint64_t index, uint8_t ret[SALT_L
 MUST_CHECK int salts_put_approvals(struct store_txn *t, uint64_t index, const struct approval *notes, size_t count,
                                    struct err *err);
 MUST_CHECK int salts_get_approvals(struct store_txn *t, uint64_t index, struct bytes *ret_notes);
+/* The same for a packed KeyInput: it tells what was signed or decrypted, and for which device. */
+MUST_CHECK int salts_put_input(struct store_txn *t, uint64_t index, struct bytes input, struct err *err);
+MUST_CHECK int salts_get_input(struct store_txn *t, uint64_t index, struct bytes *ret_input);
 /* Those of the entries [from, to), in transactions of bounded size; *ret_count: how many there were. On an error some
  * may be gone: call again. ERR_STORAGE, ERR_NOMEM. */
 MUST_CHECK int salts_erase(struct store *s, uint64_t from, uint64_t to, uint64_t *ret_count, struct err *err);

@@ -41,6 +41,7 @@ enum store_table {
     STORE_HOLDERS,        /* since version 2 */
     STORE_BOARD,          /* likewise */
     STORE_APPROVED,       /* likewise */
+    STORE_INPUTS,         /* since release 0.3; older ones ignore it */
     STORE_MIRROR_ENTRIES, /* keys: u8 length ‖ name ‖ …; in order among those of one name only */
     STORE_TABLE_COUNT
 };

@@ -67,7 +67,7 @@ class Log:
 class Handler(socketserver.BaseRequestHandler):
     def handle(self):
         frame, log, history = liar.read_frame(self.request), self.server.log, self.server.history
-        question, kind, answer, make = {
+        known = {
             0x24: ("EntriesGet", 0x25, "Entries", log.page),
             0x28: ("LogGet", 0x25, "Entries", lambda asked: history.logs[asked["author"]].page(asked)),
             0x26: ("AuditGet", 0x27, "Audit", lambda _: {"peers": [{"node": n, "state": "connected", "held": len(history.logs[n].entries)}
@@ -79,7 +79,10 @@ class Handler(socketserver.BaseRequestHandler):
             0x3c: ("SaltsGet", 0x3d, "Salts", lambda asked: log.salts_from(asked["from"])),
             0x3e: ("DenialsGet", 0x3f, "Denials",
                    lambda asked: {"records": [{"text": text} for id_, text in log.denials if id_ > asked["after"]][:25]}),
-        }[frame[0]]
+        }
+        if frame[0] not in known:
+            return  # as a node does that does not know the question
+        question, kind, answer, make = known[frame[0]]
         liar.send_frame(self.request, bytes([kind]) + proto.pack(answer, make(proto.unpack(question, frame[1:]))))
 
 

@@ -179,10 +179,11 @@ class AuditTest(unittest.TestCase):
         self.assertEqual([row["result"] for row in self.json("receipt", file, code=5)][:2], ["link", "link"])
 
     def later(self):
-        """An auditor's client configuration of its own, with documents and state of its own. -> its path"""
+        """An auditor's client configuration of its own, with documents and state of its own, and no node to ask. -> its path"""
         folder = self.w.net / "later"
         shutil.copytree(self.w.net / "client", folder)
         shutil.rmtree(folder / "state", ignore_errors=True)
+        (folder / "client.yaml").write_text(re.sub(r"(?m)^nodes:.*\n(  .*\n)*", "", self.w.config().read_text()))
         return folder / "client.yaml"
 
     def policy(self, config, *words, code=0):

@@ -137,7 +137,7 @@ static void a_full_folder_is_kept(void **state)
     uint64_t before = world.node.counters.documents;
     assert_int_equal(case_load(&err), 0);
     assert_int_equal(world.node.counters.documents - before, 1 + 1 + POLICIES); /* chains are in the folder alone */
-    assert_int_equal(stored_count(), 1 + POLICIES);
+    assert_int_equal(stored_count(), 2 + POLICIES); /* the roster in force, and as a kept one */
     world.config.documents = folder;
     before = world.node.counters.documents;
     assert_int_equal(case_load(&err), 0);

@@ -2,7 +2,7 @@
 target_sources(enfilade PRIVATE audit.c audit_evidence.c audit_export.c audit_policy.c audit_verbs.c audit_receipt.c
                audit_report.c audit_status.c audit_trust.c audit_verify.c candidates.c chronicle.c
                chronicle_batches.c chronicle_figures.c chronicle_names.c chronicle_walks.c
-               progress.c spool.c verified.c verify_copies.c
+               audit_lookup.c coverage.c history.c key_input.c progress.c spool.c verified.c verify_copies.c
                leaves.c ledger_export.c page_figures.c page_nodes.c page_text.c page_walks.c)
 
 # web/NAME.EXT becomes asset_NAME_EXT() of assets.h.

@@ -13,50 +13,46 @@
 #define READ_COUNT 1000u
 
 const char audit_help[] =
-    "enfilade audit status [--pairs]      a line a node: what is confirmed, who is lost or frozen; --pairs adds who\n"
-    "                                     holds how much of whose log\n"
-    "enfilade audit verify [DIR...] [--policy FILE...] [--all] [--state DIR]\n"
-    "                                     recompute every tile of exported ledgers and compare with their "
-    "checkpoints;\n"
-    "                                     with --policy offline, and its quorum is demanded. No DIR:\n"
-    "                                     export every configured node first, then compare every copy of every log "
-    "that\n"
-    "                                     any node holds. Exit code 5 names node, index, old and new hash; a copy "
-    "that ends\n"
-    "                                     too soon is INCOMPLETE, and exit code 4 when every copy does.\n"
-    "                                     A long log resumes where the last run ended or was interrupted, and\n"
-    "                                     older entries are not read again for 30 days; --all reads them all.\n"
-    "                                     This is remembered in client.yaml's state folder, or in --state DIR\n"
+    "enfilade audit status [--pairs]\n"
+    "    a line for each node: what is confirmed, who is lost or frozen; --pairs adds who holds how much of whose log\n"
+    "enfilade audit verify [DIR...] [--policy FILE...] [--all] [--state DIR] [--without NODE...]\n"
+    "    recompute exported logs and compare them with their checkpoints; with --policy offline, and its quorum\n"
+    "    is required. No DIR: compare every copy of every log that a configured node holds, those of removed\n"
+    "    nodes too. Exit code 5 names node, index, old and new hash. A copy that ends too soon is INCOMPLETE.\n"
+    "    A log without a whole copy here is MISSING: exit code 4.\n"
+    "    A long log resumes where the last run ended or was interrupted, and older entries are not read again\n"
+    "    for 30 days; --all reads them all. This is remembered in client.yaml's state folder, or in --state DIR\n"
     "enfilade audit show NODE [--author A] [--from N] [--count N]\n"
-    "                                     entries of a running node; with --author, of A's log as NODE holds it\n"
-    "enfilade audit tail NODE [--count N] the last N entries (10), then every new one until it is interrupted\n"
-    "enfilade audit explain ID [--node NODE]              why a request was denied, as that node's operator may know\n"
+    "    entries of a running node; with --author, of A's log as NODE holds it\n"
+    "enfilade audit tail NODE [--count N]\n"
+    "    the last N entries (10), then every new one until it is interrupted\n"
+    "enfilade audit explain ID [--node NODE]\n"
+    "    why a request was denied, as that node's operator may know\n"
     "enfilade audit receipt FILE [--entry FILE] [--policy FILE...]\n"
-    "                                     do the receipts of a walk's report, or one receipt and its entry, hold?\n"
-    "                                     Without --entry that is the receipt's line `extra`. With\n"
-    "                                     --policy offline: log and mirrors are those of the C2SP tlog-policy\n"
+    "    do the receipts of a walk's report, or one receipt and its entry, hold? Without --entry that is the\n"
+    "    receipt's line `extra`. With --policy offline: log and mirrors are those of the C2SP tlog-policy\n"
     "enfilade audit policy NODE [--roster VERSION] [--out DIR]\n"
-    "                                     that policy for NODE's log, by the roster in force, or by that version, "
-    "which "
-    "an old\n"
-    "                                     receipt needs; --out writes a file NODE-VERSION.policy for every roster that "
-    "was kept\n"
+    "    that policy for NODE's log, by the roster in force, or by that version, which an old receipt needs;\n"
+    "    --out writes a file NODE-VERSION.policy for every roster that was kept\n"
     "enfilade audit evidence [FILE...] [--policy FILE...] [--out DIR]\n"
-    "                                     proofs that a node showed two logs: of FILEs, or all that the nodes know, "
-    "in\n"
-    "                                     words, verified; --out keeps each as a file\n"
+    "    proofs that a node showed two logs: of FILEs, or all that the nodes know, in words, verified;\n"
+    "    --out keeps each as a file\n"
     "enfilade audit report --out FILE [--since TIME] [--until TIME] [--device PATTERN] [--operation PATTERN]\n"
-    "                      [--node PATTERN] [--outcome granted|refused|unfinished] [--count N]\n"
-    "                                     one HTML page: who was given what and why not, newest first (20000 at most,\n"
-    "                                     or N), figures, mirrors, forks. TIME: 2026-12-24, 2026-12-24T19:00:00Z, or\n"
-    "                                     7d for seven days ago. With --json, --out may be left out.\n"
-    "                                     Exit code 5 when a log is altered, or an approval in it is false\n"
+    "                      [--node PATTERN] [--outcome granted|refused|unfinished] [--use open|sign|decrypt]\n"
+    "                      [--count N] [--without NODE...]\n"
+    "    one HTML page: who was given what and why not, newest first (20000 at most, or N), figures, mirrors,\n"
+    "    forks. TIME: 2026-12-24, 2026-12-24T19:00:00Z, or 7d for seven days ago. With --json, --out may be left\n"
+    "    out. Exit code 4 when a log is missing; 5 when one is altered, or an approval or a key's input is false\n"
+    "enfilade audit lookup [FILE] [--digest HEX] [--since TIME] [--until TIME] [--device PATTERN]\n"
+    "                      [--operation PATTERN] [--node PATTERN] [--count N] [--without NODE...]\n"
+    "    the walks in which a token key was asked to sign this file or SHA-256 digest, or to decrypt this JWE.\n"
+    "    Exit code 0: one was granted; 3: none was; 4: a log is missing, or none was found and the input of some\n"
+    "    walks is not known here; 5: as for a report\n"
     "enfilade audit export NODE DIR [--until signed|confirmed|witnessed] [--policy FILE]\n"
-    "                                     a ledger as C2SP tlog-tiles for a web server, with its policy (or FILE) and\n"
-    "                                     a page that finds and verifies entries. --until ends it at the newest\n"
-    "                                     checkpoint of that kind; without, all that is signed is exported\n"
+    "    a log as C2SP tlog-tiles for a web server, with its policy (or FILE) and a page that finds and verifies\n"
+    "    entries. --until ends it at the newest checkpoint of that kind; without, all that is signed is exported\n"
     "\n"
-    "  --config FILE    client.yaml: its documents hold the log keys, its list `nodes` the sockets\n"
+    "  --config FILE    client.yaml: its root verifies the rosters, its list `nodes` names the sockets\n"
     "  --json           as JSON\n";
 
 static int parse(int argc, char **argv, struct audit_given *g)
@@ -64,6 +60,7 @@ static int parse(int argc, char **argv, struct audit_given *g)
 #define VALUE(option, bit) {#option, &g->option, NULL, NULL},
     const struct cli_option options[] = {AUDIT_VALUES(VALUE){"config", &g->config, NULL, NULL},
                                          {"policy", NULL, NULL, &g->policies},
+                                         {"without", NULL, NULL, &g->without},
                                          {"pairs", NULL, &g->pairs, NULL},
                                          {"all", NULL, &g->all, NULL},
                                          {"json", NULL, &g->json, NULL}};
@@ -81,6 +78,7 @@ static int refuse_options(const struct audit_given *g, const struct audit_frame 
     } rows[] = {
 #define ROW(option, bit) {#option, g->option != NULL, bit},
         AUDIT_VALUES(ROW){"policy", g->policies.count > 0, AUDIT_policies},
+        {"without", g->without.count > 0, AUDIT_without},
         {"pairs", g->pairs, AUDIT_pairs},
         {"all", g->all, AUDIT_all},
 #undef ROW

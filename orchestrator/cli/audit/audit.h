@@ -23,20 +23,23 @@
     X(device, 0x800)                                                                                                   \
     X(operation, 0x1000)                                                                                               \
     X(outcome, 0x2000)                                                                                                 \
-    X(state, 0x4000)
+    X(state, 0x4000)                                                                                                   \
+    X(use, 0x10000)                                                                                                    \
+    X(digest, 0x20000)
 enum audit_option {
 #define AUDIT_BIT(option, bit) AUDIT_##option = (bit),
     AUDIT_VALUES(AUDIT_BIT)
 #undef AUDIT_BIT
         AUDIT_policies = 0x40,
     AUDIT_pairs = 0x100,
-    AUDIT_all = 0x8000
+    AUDIT_all = 0x8000,
+    AUDIT_without = 0x40000
 };
 
 struct audit_given {
     const char *config, *from, *count, *node, *author, *entry, *out, *roster;
-    const char *since, *until, *device, *operation, *outcome, *state;
-    struct cli_list policies;
+    const char *since, *until, *device, *operation, *outcome, *state, *use, *digest;
+    struct cli_list policies, without;
     bool json, pairs, all;
     struct cli_list words;
 };
@@ -61,6 +64,7 @@ int audit_receipt(int argc, char **argv);
 int audit_evidence(int argc, char **argv);
 int audit_policy(int argc, char **argv);
 int audit_report(int argc, char **argv);
+int audit_lookup(int argc, char **argv);
 int audit_export(int argc, char **argv);
 
 const struct client_node *audit_node(const struct client_config *c, const char *name); /* NULL */

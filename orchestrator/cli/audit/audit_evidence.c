@@ -162,7 +162,7 @@ static int tell_nodes(struct telling *t, const struct client_config *c, struct e
     }
     if (asked == 0)
         return err_set(err, ERR_UNAVAILABLE,
-                       "no node of this host answers; name files of evidence, or start the nodes");
+                       "no HSM node of this host answers; name files of evidence, or run this where one is running");
     if (t->told == 0 && t->json == NULL && t->exit_code == EXIT_DONE)
         printf("no evidence: none of %zu nodes knows of a fork\n", asked);
     return 0;
@@ -172,13 +172,15 @@ static int evidence_work(const struct audit_given *g, struct cli_shelf *shelf, s
                          struct err *err)
 {
     struct audit_trust trust;
+    struct history history;
     struct telling t = {.given = g, .json = j};
     if (g->policies.count > 0 && g->words.count == 0)
         return err_set(err, ERR_USAGE, "audit evidence: with --policy, name the files");
-    TRY(audit_trust_load(g, shelf, &trust, err));
+    TRY(audit_trust_gather(g, shelf, &history, &trust, err));
     t.trust = &trust;
     int rc = g->words.count > 0 ? tell_files(&t, err) : tell_nodes(&t, shelf->config, err);
     audit_trust_done(&trust);
+    history_done(&history);
     *ret_exit = t.exit_code;
     return rc;
 }

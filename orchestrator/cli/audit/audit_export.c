@@ -18,7 +18,8 @@ struct exporting {
     struct checkpoint head;
     uint64_t witnessed_size;
     unsigned cosigned;
-    struct err lack; /* why the checkpoint is not confirmed */
+    struct err lack;         /* why the checkpoint is not confirmed */
+    struct err newer_roster; /* than the one that the policy was made from */
 };
 
 static int read_file(const struct exporting *x, const char *name, struct buf *ret, struct err *err)
@@ -67,12 +68,18 @@ static int add_witnesses(struct exporting *x, struct bytes lines, struct err *er
 static int make_policy(struct exporting *x, struct err *err)
 {
     struct cli_shelf shelf;
+    struct history history;
     struct buf witnesses;
     buf_init(&x->text, POLICY_FILE_MAX);
     if (cli_shelf_open(cli_config(x->given->config), NULL, &shelf, &x->lack) != 0)
         return 0;
-    const struct document *roster = audit_roster(&shelf, &x->lack);
-    int rc = roster != NULL ? audit_trust_roster(roster, x->node, &x->text, &x->lack) : ERR_DOCUMENTS;
+    int rc = history_load(&shelf, &history, &x->lack);
+    if (rc == 0) {
+        const struct document *roster = history_roster_of(&history, x->node);
+        x->newer_roster = history.newer_roster;
+        rc = audit_trust_roster(roster != NULL ? roster : history.roster, x->node, &x->text, &x->lack);
+    }
+    history_done(&history);
     cli_shelf_close(&shelf);
     if (rc != 0 && rc != ERR_QUORUM) {
         x->text.len = 0;
@@ -119,8 +126,17 @@ static int read_heads(struct exporting *x, struct err *err)
     return rc;
 }
 
+/* By an outdated roster nothing can be said against the cosignatures. */
+static bool is_unchecked(const struct exporting *x)
+{
+    return x->lack.code != 0 && x->newer_roster.code != 0;
+}
+
 static void tell(const struct exporting *x, struct json *j)
 {
+    const char *why = is_unchecked(x) ? x->newer_roster.text : x->lack.text;
+    if (x->lack.code == 0 && x->newer_roster.code != 0)
+        (void)fprintf(stderr, "enfilade: the exported policy may be outdated: %s\n", x->newer_roster.text);
     if (j != NULL) {
         json_open(j, NULL, '{');
         json_text(j, "log", x->head.origin);
@@ -129,7 +145,7 @@ static void tell(const struct exporting *x, struct json *j)
         json_number(j, "cosignatures", x->cosigned);
         json_number(j, "witnessed", x->witnessed_size);
         if (x->lack.code != 0)
-            json_text(j, "text", x->lack.text);
+            json_text(j, "text", why);
         json_close(j, '}');
         return;
     }
@@ -137,7 +153,7 @@ static void tell(const struct exporting *x, struct json *j)
     if (x->lack.code == 0)
         printf("confirmed by %u cosignatures", x->cosigned);
     else
-        printf("NOT CONFIRMED: %s", x->lack.text);
+        printf("%s: %s", is_unchecked(x) ? "NOT CHECKED" : "NOT CONFIRMED", why);
     if (x->witnessed_size > 0)
         printf("; witnesses have cosigned %" PRIu64, x->witnessed_size);
     printf("\n");
@@ -181,7 +197,7 @@ static int export_work(const struct audit_given *g, struct cli_shelf *shelf, str
     if (rc == 0)
         tell(&x, j);
     bool is_demanded = g->policies.count > 0 || (g->until != NULL && strcmp(g->until, "signed") != 0);
-    if (x.lack.code != 0 && is_demanded)
+    if ((x.lack.code != 0 && is_demanded) || is_unchecked(&x))
         *ret_exit = EXIT_UNAVAILABLE;
     buf_done(&x.text);
     return rc;

@@ -26,8 +26,10 @@ static int print_policy(const struct document *roster, const char *node, struct 
 
 static bool is_twice(const struct rosters *r, size_t i)
 {
-    return (i > 0 && r->at[i - 1]->version == r->at[i]->version) ||
-           (i + 1 < r->count && r->at[i + 1]->version == r->at[i]->version);
+    size_t count = 0;
+    for (size_t k = 0; k < r->count; k++)
+        count += r->at[k]->version == r->at[i]->version;
+    return count > 1;
 }
 
 static int find(const struct rosters *r, uint64_t version, const struct document **ret, struct err *err)
@@ -44,8 +46,8 @@ static int find(const struct rosters *r, uint64_t version, const struct document
         return 0;
     }
     return err_set(err, ERR_NOT_FOUND,
-                   "roster version %llu is not known here: neither kept in the state folder nor among "
-                   "the documents",
+                   "roster version %llu is not known here: not in the state folder, among the documents, "
+                   "or at a configured node",
                    (unsigned long long)version);
 }
 
@@ -102,26 +104,37 @@ static int tell(const struct rosters *r, const struct audit_given *g, const stru
     return print_policy(roster, g->words.at[0], err);
 }
 
+/* Of a removed node: by the last roster that had it. */
+static int print_newest(const struct history *h, const char *node, struct err *err)
+{
+    const struct document *roster = history_roster_of(h, node);
+    if (h->newer_roster.code != 0)
+        return err_set(err, h->newer_roster.code, "%s", h->newer_roster.text);
+    if (roster != NULL && roster != h->roster)
+        (void)fprintf(stderr, "enfilade: %s was removed; this is its policy by roster version %llu\n", node,
+                      (unsigned long long)roster->version);
+    return print_policy(roster != NULL ? roster : h->roster, node, err);
+}
+
 static int policy_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
     struct choice c = {.all = g->roster == NULL};
-    struct rosters r = {0};
-    (void)ret_exit;
+    struct history h;
     if (j != NULL)
         return err_set(err, ERR_USAGE, "audit policy: is a C2SP tlog-policy, not JSON");
     if (g->roster != NULL)
         TRY(cli_value(text_u64(g->roster, "--roster", 1, UINT64_MAX, &c.version, err), err));
-    if (c.all && g->out == NULL) {
-        const struct document *roster = audit_roster(shelf, err);
-        return roster != NULL ? print_policy(roster, g->words.at[0], err) : err->code;
-    }
     if (!name_ok(bytes_str(g->words.at[0])))
         return err_set(err, ERR_USAGE, "audit policy: '%s' is no node's name", g->words.at[0]);
-    int rc = rosters_load(shelf->config, shelf->shelf, &r, err);
+    int rc = history_load(shelf, &h, err);
     if (rc == 0)
-        rc = tell(&r, g, &c, err);
-    rosters_done(&r);
+        rc = c.all && g->out == NULL ? print_newest(&h, g->words.at[0], err) : tell(&h.rosters, g, &c, err);
+    if (rc == 0 && c.all && h.newer_roster.code != 0) {
+        (void)fprintf(stderr, "enfilade: MISSING: %s\n", h.newer_roster.text);
+        *ret_exit = EXIT_UNAVAILABLE;
+    }
+    history_done(&h);
     return rc;
 }
 

@@ -3,6 +3,7 @@
 #include "orchestrator/cli/audit/audit.h"
 #include "orchestrator/cli/control.h"
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define NAMED_MAX 5
@@ -158,11 +159,43 @@ static void tell_failure(struct json *j, const char *node, const struct err *err
     json_close(j, '}');
 }
 
+static bool has_peer(const struct msg_audit *a, struct bytes node)
+{
+    for (size_t i = 0; i < a->peers.count; i++)
+        if (bytes_equal(a->peers.at[i].node, node))
+            return true;
+    return false;
+}
+
+/* After a restart, a removed node is no peer any more, but the store still has its log. */
+static void tell_node(const struct client_node *n, const struct msg_audit *said, bool pairs, struct json *j)
+{
+    struct message *held = control_get(n->control, MESSAGE_HISTORY_GET, MESSAGE_HISTORY, NULL);
+    struct msg_audit a = *said;
+    size_t held_count = held != NULL ? held->history.logs.count : 0;
+    struct msg_audit_peer *all = calloc(said->peers.count + held_count + 1, sizeof(*all));
+    for (size_t i = 0; all != NULL && i < said->peers.count; i++)
+        all[i] = said->peers.at[i];
+    a.peers.at = all != NULL ? all : said->peers.at;
+    for (size_t i = 0; all != NULL && i < held_count; i++) {
+        const struct msg_held_log *log = &held->history.logs.at[i];
+        if (!has_peer(said, log->node))
+            all[a.peers.count++] = (struct msg_audit_peer){
+                .node = log->node, .state = bytes_str("gone"), .size = log->size, .held = log->size};
+    }
+    if (j != NULL)
+        put_node(j, n->node, &a);
+    else
+        print_node(n->node, &a, pairs);
+    free(all);
+    message_free(held);
+}
+
 /* Exit code 5: a log is frozen or damaged; 4: a node does not answer or has lost another. */
 static int status_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
-    (void)err;
+    bool has_told = false;
     for (size_t i = 0; i < shelf->config->node_count; i++) {
         const struct client_node *n = &shelf->config->nodes[i];
         struct message question = {.type = MESSAGE_AUDIT_GET}, *answer = NULL;
@@ -171,16 +204,14 @@ static int status_work(const struct audit_given *g, struct cli_shelf *shelf, str
                                     : err_set(&why, ERR_CONFIG, "no control socket is configured");
         if (rc == ERR_NOT_FOUND)
             continue; /* holds no logs */
+        has_told = true;
         if (rc != 0) {
             tell_failure(j, n->node, &why);
             *ret_exit = *ret_exit == EXIT_DONE ? EXIT_UNAVAILABLE : *ret_exit;
             continue;
         }
         const struct msg_audit *a = &answer->audit;
-        if (j != NULL)
-            put_node(j, n->node, a);
-        else
-            print_node(n->node, a, g->pairs);
+        tell_node(n, a, g->pairs, j);
         for (size_t k = 0; k < a->peers.count; k++) {
             const struct msg_audit_peer *p = &a->peers.at[k];
             if (bytes_is(p->state, "frozen") || bytes_is(p->state, "damaged"))
@@ -192,7 +223,8 @@ static int status_work(const struct audit_given *g, struct cli_shelf *shelf, str
             *ret_exit = EXIT_INTEGRITY;
         message_free(answer);
     }
-    return 0;
+    return has_told ? 0
+                    : err_set(err, ERR_UNAVAILABLE, "no configured node holds a log: run this on an HSM node's host");
 }
 
 int audit_status(int argc, char **argv)

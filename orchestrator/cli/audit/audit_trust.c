@@ -48,12 +48,14 @@ static int add_policy(struct audit_trust *t, const char *path, struct err *err)
     return 0;
 }
 
+/* The logs that t does not have yet. */
 static int add_roster(struct audit_trust *t, const struct document *roster, struct err *err)
 {
     TRY(make_room(t, roster->roster.count, err));
     for (const struct roster_node *n = roster->roster.nodes; n < roster->roster.nodes + roster->roster.count; n++) {
         struct mirrors mirrors;
-        if ((n->roles & NODE_HSM) == 0)
+        const struct audit_log *known = NULL;
+        if ((n->roles & NODE_HSM) == 0 || audit_trust_find(t, n->log.name, &known, NULL) == 0)
             continue;
         mirrors.count = roster_mirrors(roster, bytes_str(n->name), mirrors.key);
         t->logs[t->count] = (struct audit_log){.log = n->log};
@@ -88,6 +90,31 @@ int audit_trust_load(const struct audit_given *g, const struct cli_shelf *shelf,
         rc = add_policy(ret, g->policies.at[i], err);
     if (rc != 0)
         audit_trust_done(ret);
+    return rc;
+}
+
+int audit_trust_history(const struct history *h, struct audit_trust *ret, struct err *err)
+{
+    *ret = (struct audit_trust){.count = 0};
+    int rc = add_roster(ret, h->roster, err);
+    for (size_t i = h->rosters.count; rc == 0 && i-- > 0;)
+        rc = add_roster(ret, h->rosters.at[i], err);
+    if (rc != 0)
+        audit_trust_done(ret);
+    return rc;
+}
+
+int audit_trust_gather(const struct audit_given *g, struct cli_shelf *shelf, struct history *ret_history,
+                       struct audit_trust *ret, struct err *err)
+{
+    *ret_history = (struct history){.shelf = NULL};
+    if (g->policies.count > 0)
+        return audit_trust_load(g, shelf, ret, err);
+    int rc = history_load(shelf, ret_history, err);
+    if (rc == 0)
+        rc = audit_trust_history(ret_history, ret, err);
+    if (rc != 0)
+        history_done(ret_history);
     return rc;
 }
 

@@ -5,6 +5,7 @@
 
 #include "common/ledger/policy_file.h"
 #include "orchestrator/cli/audit/audit.h"
+#include "orchestrator/cli/audit/history.h"
 
 struct audit_log {
     struct note_key log;
@@ -17,6 +18,12 @@ struct audit_trust {
 };
 MUST_CHECK int audit_trust_load(const struct audit_given *g, const struct cli_shelf *shelf, struct audit_trust *ret,
                                 struct err *err);
+/* Every log of any roster, each by history_roster_of. ERR_NOMEM. */
+MUST_CHECK int audit_trust_history(const struct history *h, struct audit_trust *ret, struct err *err);
+/* From the policy files if there are any, and *ret_history stays empty; else from the history, which is loaded. Only
+ * after success: history_done and audit_trust_done. */
+MUST_CHECK int audit_trust_gather(const struct audit_given *g, struct cli_shelf *shelf, struct history *ret_history,
+                                  struct audit_trust *ret, struct err *err);
 /* The tlog-policy of that log by one roster, in force or not. ERR_NOT_FOUND: no such HSM node in it. ERR_QUORUM: nobody
  * mirrors it there, and the text says `quorum none`. */
 MUST_CHECK int audit_trust_roster(const struct document *roster, const char *node, struct buf *ret, struct err *err);

@@ -1,5 +1,6 @@
 /* audit_verbs: the table of `enfilade audit`; show, tail and explain; the others have files of their own. */
 #include "common/base/clock.h"
+#include "common/base/language.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/cli/audit/audit.h"
 #include "orchestrator/cli/control.h"
@@ -8,6 +9,7 @@
 #include <time.h>
 
 #define DENIAL_ID_LEN 16
+#define MESSAGE_TEXT_MAX 4096u
 #define FOLLOW_NS 200000000L
 
 /* ---- show, tail */
@@ -39,8 +41,12 @@ static int show_some(const struct client_node *n, const char *author, struct sho
     struct message question = {.type = MESSAGE_LOG_GET,
                                .log_get = {.author = bytes_str(author), .from = s->next, .count = s->left}};
     struct message *answer = NULL;
-    TRY(control_ask(n->control, &question, MESSAGE_ENTRIES, &answer, err));
-    int rc = 0;
+    int rc = control_ask(n->control, &question, MESSAGE_ENTRIES, &answer, err);
+    if (rc == ERR_NOT_FOUND)
+        return err_set(err, rc,
+                       "%s does not hold these entries of the log of %s; `audit status --pairs` lists what it holds",
+                       n->node, author);
+    TRY(rc);
     *ret_count = answer->entries.entries.count;
     for (size_t i = 0; rc == 0 && i < *ret_count && s->left > 0; i++)
         rc = show_one(s, answer->entries.from + i, answer->entries.entries.at[i].entry, err);
@@ -52,7 +58,10 @@ static int with_socket(const struct cli_shelf *shelf, const char *name, const st
 {
     *ret = audit_node(shelf->config, name);
     if (*ret == NULL || (*ret)->control == NULL)
-        return err_set(err, ERR_NOT_FOUND, "no control socket of '%s' is configured", name);
+        return err_set(err, ERR_NOT_FOUND,
+                       "no control socket of '%s' is configured; `audit show NODE --author %s` shows the copy "
+                       "that a configured NODE holds",
+                       name, name);
     return 0;
 }
 
@@ -123,20 +132,40 @@ static int audit_tail(int argc, char **argv)
 
 /* ---- explain */
 
+/* A node's message may quote an approver in any language. */
+static void print_message(struct bytes message)
+{
+    struct buf text;
+    buf_init(&text, MESSAGE_TEXT_MAX);
+    language_message(message, true, &text);
+    printf("%.*s", AUDIT_STR(buf_ok(&text) && text.len > 0 ? buf_view(&text) : message));
+    buf_done(&text);
+}
+
+static void put_message(struct json *j, const char *key, struct bytes message)
+{
+    struct buf text;
+    buf_init(&text, MESSAGE_TEXT_MAX);
+    language_message(message, false, &text);
+    json_bytes(j, key, buf_ok(&text) && text.len > 0 ? buf_view(&text) : message);
+    buf_done(&text);
+}
+
 static void print_explain(const char *node, const struct msg_explain *x)
 {
     char time[CLOCK_TEXT_LEN + 1];
     clock_text(x->time_ms, time);
-    printf("%s denied at %s, entry %" PRIu64 ": %s\n  %.*s\n  device %.*s, from %.*s, stage %" PRIu64 " slot %" PRIu64
-           "\n",
-           node, time, x->entry_index, err_name(err_from_wire((unsigned)x->code)), (int)x->text.len,
-           (const char *)x->text.p, (int)x->device.len, (const char *)x->device.p, (int)x->address.len,
-           (const char *)x->address.p, x->stage, x->slot);
+    printf("%s denied at %s, entry %" PRIu64 ": %s\n  ", node, time, x->entry_index,
+           err_name(err_from_wire((unsigned)x->code)));
+    print_message(x->text);
+    printf("\n  device %.*s, from %.*s, stage %" PRIu64 " slot %" PRIu64 "\n", AUDIT_STR(x->device),
+           AUDIT_STR(x->address), x->stage, x->slot);
     for (size_t i = 0; i < x->factors.count; i++) {
         const struct msg_factor_result *f = &x->factors.at[i];
-        printf("  factor %.*s: %s; expected %.*s, got %.*s\n", (int)f->name.len, (const char *)f->name.p,
-               f->met != 0 ? "met" : "NOT MET", (int)f->expected.len, (const char *)f->expected.p, (int)f->actual.len,
-               (const char *)f->actual.p);
+        printf("  factor %.*s: %s; expected %.*s, got ", AUDIT_STR(f->name), f->met != 0 ? "met" : "NOT MET",
+               AUDIT_STR(f->expected));
+        print_message(f->actual);
+        printf("\n");
     }
 }
 
@@ -147,7 +176,7 @@ static void put_explain(struct json *j, const char *node, const struct msg_expla
     json_hex(j, "denial_id", x->denial_id);
     json_number(j, "time_ms", x->time_ms);
     json_text(j, "code", err_name(err_from_wire((unsigned)x->code)));
-    json_bytes(j, "text", x->text);
+    put_message(j, "text", x->text);
     json_bytes(j, "device", x->device);
     json_bytes(j, "address", x->address);
     json_number(j, "stage", x->stage);
@@ -159,7 +188,7 @@ static void put_explain(struct json *j, const char *node, const struct msg_expla
         json_bytes(j, "name", x->factors.at[i].name);
         json_flag(j, "met", x->factors.at[i].met != 0);
         json_bytes(j, "expected", x->factors.at[i].expected);
-        json_bytes(j, "actual", x->factors.at[i].actual);
+        put_message(j, "actual", x->factors.at[i].actual);
         json_close(j, '}');
     }
     json_close(j, ']');
@@ -209,6 +238,6 @@ int verb_audit(int argc, char **argv)
     static const struct cli_sub subs[] = {
         {"status", audit_status},   {"verify", audit_verify},   {"show", audit_show},     {"tail", audit_tail},
         {"explain", audit_explain}, {"receipt", audit_receipt}, {"policy", audit_policy}, {"evidence", audit_evidence},
-        {"report", audit_report},   {"export", audit_export}};
+        {"report", audit_report},   {"export", audit_export},   {"lookup", audit_lookup}};
     return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), audit_help);
 }

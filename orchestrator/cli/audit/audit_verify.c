@@ -24,7 +24,7 @@ static int log_owner(const struct verifying *v, const char *folder, struct buf *
     if (audit_trust_find(&v->trust, c.origin, ret, NULL) == 0)
         return 0;
     return err_set(err, ERR_NOT_FOUND, "%s: no %s has the log %s", folder,
-                   v->roster != NULL ? "node of the roster" : "policy given here", c.origin);
+                   v->roster != NULL ? "roster known here" : "policy given here", c.origin);
 }
 
 /* The folder may have been exported anew between the two readings of its checkpoint. */
@@ -62,16 +62,16 @@ static void tell_verdict(struct verifying *v, const char *node, const struct til
         }
         json_close(v->json, '}');
     } else if (err->code == 0) {
-        printf("%s: ok, ", node);
-        verifying_print_count(r->checkpoint.size, r->minimum);
+        (void)fprintf(v->out, "%s: ok, ", node);
+        verifying_print_count(v->out, r->checkpoint.size, r->minimum);
     } else if (r->is_difference) {
-        printf("%s: ALTERED: %s %" PRIu64 ": stored hash %s, recomputed %s\n", node,
-               d->is_root      ? "root at size"
-               : d->level == 0 ? "entry"
-                               : "tree node",
-               d->is_root ? r->checkpoint.size : d->index, stored, recomputed);
+        (void)fprintf(v->out, "%s: ALTERED: %s %" PRIu64 ": stored hash %s, recomputed %s\n", node,
+                      d->is_root      ? "root at size"
+                      : d->level == 0 ? "entry"
+                                      : "tree node",
+                      d->is_root ? r->checkpoint.size : d->index, stored, recomputed);
     } else {
-        printf("%s: %s: %s\n", node, err->code == ERR_QUORUM ? "NOT CONFIRMED" : "BROKEN", err->text);
+        (void)fprintf(v->out, "%s: %s: %s\n", node, err->code == ERR_QUORUM ? "NOT CONFIRMED" : "BROKEN", err->text);
     }
 }
 
@@ -136,6 +136,8 @@ static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
     (void)checkpoint_origin_split(node, &network, &node);
     (void)snprintf(name, sizeof(name), "%.*s", AUDIT_STR(node));
     tell_verdict(v, log != NULL ? name : folder, r, &err);
+    if (rc == 0)
+        coverage_read(&v->coverage, name, r->checkpoint.size);
     if (rc != 0)
         verifying_worse(v,
                         rc == ERR_IO || rc == ERR_NOT_FOUND || rc == ERR_CONFIG ? (int)err_exit(rc) : EXIT_INTEGRITY);
@@ -180,23 +182,62 @@ static void verify_node(struct verifying *v, const struct client_node *n)
     cli_remove_folder(folder);
 }
 
-static int verify_nodes(struct verifying *v, const struct client_config *config, struct err *err)
+static void verify_logs(struct verifying *v, const struct client_config *config)
 {
-    v->silent = calloc(config->node_count + 1, sizeof(*v->silent));
-    if (v->silent == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
     for (size_t i = 0; i < config->node_count; i++) {
-        const struct roster_node *r = roster_find(v->roster, bytes_str(config->nodes[i].node));
-        if (r != NULL && (r->roles & NODE_HSM) == 0)
-            continue; /* no ledger */
-        if (!verify_long(v, &config->nodes[i], r))
+        const struct covered_log *log = coverage_find(&v->coverage, bytes_str(config->nodes[i].node));
+        const struct message *status = v->coverage.history->nodes[i].status;
+        bool is_listed = roster_find(v->roster, bytes_str(config->nodes[i].node)) != NULL;
+        if (log != NULL ? log->author == NULL : is_listed || status != NULL)
+            continue; /* it has no log, or its key is missing, which is reported as a gap */
+        if (!verify_long(v, &config->nodes[i], log != NULL ? log->author : NULL))
             verify_node(v, &config->nodes[i]);
     }
-    for (size_t i = 0; i < v->roster->roster.count; i++)
-        if ((v->roster->roster.nodes[i].roles & NODE_HSM) != 0)
-            verify_copies(v, config, &v->roster->roster.nodes[i]);
+    for (size_t i = 0; i < v->coverage.keyed_count; i++)
+        verify_copies(v, config, v->coverage.logs[i].author);
+}
+
+static void tell_gaps(struct verifying *v)
+{
+    struct gap gap;
+    for (size_t place = 0; coverage_next_gap(&v->coverage, &place, &gap);) {
+        if (gap.is_missing)
+            verifying_worse(v, EXIT_UNAVAILABLE);
+        if (v->json == NULL) {
+            printf("%s: %s\n", gap.is_missing ? "MISSING" : "note", gap.text);
+        } else if (gap.is_missing) {
+            json_open(v->json, NULL, '{');
+            json_text(v->json, "node", gap.node != NULL ? gap.node : "");
+            json_text(v->json, "result", "missing");
+            json_text(v->json, "text", gap.text);
+            json_close(v->json, '}');
+        } else {
+            (void)fprintf(stderr, "enfilade: note: %s\n", gap.text);
+        }
+    }
+}
+
+/* The lines about the copies wait in memory, because what is missing is known last and printed first. */
+static int verify_nodes(struct verifying *v, const struct history *h, const struct cli_list *without, struct err *err)
+{
+    char *lines = NULL;
+    size_t len = 0;
+    v->silent = calloc(h->shelf->config->node_count + 1, sizeof(*v->silent));
+    v->out = open_memstream(&lines, &len);
+    int rc = v->silent != NULL && v->out != NULL ? coverage_init(&v->coverage, h, without, err)
+                                                 : err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0) {
+        verify_logs(v, h->shelf->config);
+        tell_gaps(v);
+    }
+    if (v->out != NULL && fclose(v->out) != 0)
+        rc = err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        (void)fwrite(lines, 1, len, stdout);
+    coverage_done(&v->coverage);
+    free(lines);
     free(v->silent);
-    return 0;
+    return rc;
 }
 
 static void tell_skipped(const struct verified *v)
@@ -213,18 +254,23 @@ static void tell_skipped(const struct verified *v)
 static int verify_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
-    struct verifying v = {.roster = g->policies.count == 0 ? audit_roster(shelf, err) : NULL, .json = j};
+    struct verifying v = {.json = j, .out = stdout};
+    struct history history;
     if (g->policies.count > 0 && g->words.count == 0)
         return err_set(err, ERR_USAGE, "audit verify: --policy judges exported folders: name one");
-    TRY(audit_trust_load(g, shelf, &v.trust, err));
+    if (g->without.count > 0 && g->words.count > 0)
+        return err_set(err, ERR_USAGE, "audit verify: --without does not apply to exported folders");
+    TRY(audit_trust_gather(g, shelf, &history, &v.trust, err));
+    v.roster = history.roster;
     const char *state = g->state != NULL || shelf->config == NULL ? g->state : shelf->config->state;
     verified_open(&v.verified, state, g->all);
     for (size_t i = 0; i < g->words.count; i++)
         verify_folder(&v, g->words.at[i], true);
-    int rc = g->words.count == 0 && v.roster != NULL ? verify_nodes(&v, shelf->config, err) : 0;
+    int rc = g->words.count == 0 && v.roster != NULL ? verify_nodes(&v, &history, &g->without, err) : 0;
     if (j == NULL)
         tell_skipped(&v.verified);
     audit_trust_done(&v.trust);
+    history_done(&history);
     *ret_exit = v.exit_code;
     return rc;
 }
@@ -234,7 +280,7 @@ int audit_verify(int argc, char **argv)
     static const struct audit_frame frame = {0,
                                              CLI_LIST_MAX,
                                              "audit verify: name exported folders, or nothing",
-                                             AUDIT_policies | AUDIT_all | AUDIT_state,
+                                             AUDIT_policies | AUDIT_all | AUDIT_state | AUDIT_without,
                                              true,
                                              true,
                                              verify_work};

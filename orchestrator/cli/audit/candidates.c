@@ -66,15 +66,28 @@ static int add_device(void *arg, const struct device *d)
     return ++c->devices.count == c->device_max ? ERR_FULL : 0;
 }
 
-static bool add_devices(struct candidates *c, const struct document *inventory)
+/* A part that the inventory before has too is not listed again. */
+static int each_device(struct candidates *c, const struct history *h, struct err *err)
+{
+    int rc = 0;
+    for (size_t i = 0; i < h->inventory_count; i++) {
+        int one = devices_each_changed(h->inventories[i], i > 0 ? h->inventories[i - 1] : NULL, add_device, c, err);
+        if (one == ERR_FULL || one == ERR_NOMEM)
+            return one;
+        rc = one != 0 ? one : rc;
+    }
+    return rc;
+}
+
+static bool add_devices(struct candidates *c, const struct history *h)
 {
     struct err why = {.code = 0};
-    if (devices_each(inventory, add_device, c, &why) != 0)
+    if (each_device(c, h, &why) != 0)
         (void)fprintf(stderr, "enfilade: some devices stay without a name: %s\n", why.text);
     c->device_max = c->devices.count;
     c->devices.at = arena_alloc(&c->memory, c->device_max + 1, sizeof(*c->devices.at));
     c->devices.count = 0;
-    return c->devices.at != NULL && (c->device_max == 0 || devices_each(inventory, add_device, c, NULL) != ERR_NOMEM);
+    return c->devices.at != NULL && (c->device_max == 0 || each_device(c, h, NULL) != ERR_NOMEM);
 }
 
 void candidates_ask(struct candidates *c, const char *socket)
@@ -158,8 +171,9 @@ const struct candidate *candidates_secret(struct candidates *c, struct bytes sal
     return is_found ? open_commitment(&c->secrets, salt, hash) : NULL;
 }
 
-struct candidates *candidates_new(const struct cli_shelf *shelf)
+struct candidates *candidates_new(const struct history *h)
 {
+    const struct cli_shelf *shelf = h->shelf;
     const struct client_config *config = shelf->config;
     struct candidates *c = calloc(1, sizeof(*c));
     if (c == NULL)
@@ -168,7 +182,7 @@ struct candidates *candidates_new(const struct cli_shelf *shelf)
     c->devices.label = "commit-subject";
     c->secrets.label = "commit-secret";
     c->secrets.at = arena_alloc(&c->memory, CANDIDATES_MAX, sizeof(*c->secrets.at));
-    if (c->secrets.at == NULL || !add_devices(c, shelf_find(shelf->shelf, DOCUMENT_INVENTORY, BYTES_NONE))) {
+    if (c->secrets.at == NULL || !add_devices(c, h)) {
         candidates_free(c);
         return NULL;
     }

@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_CLI_AUDIT_CANDIDATES_H
 #define ENFILADE_ORCHESTRATOR_CLI_AUDIT_CANDIDATES_H
 
-#include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/audit/history.h"
 
 /* What a commitment may be to: TH(label, salt, a, b), see node/store/salts.h. The views and the name
  * live until candidates_free. */
@@ -12,8 +12,9 @@ struct candidate {
 };
 
 struct candidates;
-/* Those of the documents, their folder `envelopes`, and client.yaml. NULL: no memory. */
-struct candidates *candidates_new(const struct cli_shelf *shelf);
+/* Those of the history's inventories, the shelf, the documents' folder `envelopes`, and client.yaml. NULL: no memory.
+ */
+struct candidates *candidates_new(const struct history *h);
 /* Adds those that the node at this control socket holds. */
 void candidates_ask(struct candidates *c, const char *socket);
 void candidates_free(struct candidates *c);

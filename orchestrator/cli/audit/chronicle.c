@@ -18,7 +18,7 @@ struct reading {
 
 const char *chronicle_node(const struct chronicle *c, const struct event *e)
 {
-    return c->roster->roster.nodes[e->node].name;
+    return c->coverage.logs[e->node].name;
 }
 
 /* With a day to spare, so that no walk is cut in two. */
@@ -54,6 +54,8 @@ static int add_event(struct reading *r, uint64_t index, const struct msg_entry *
         memcpy(v.subject, e->subject.p, HASH_LEN);
         memcpy(v.secret, e->secret.p, HASH_LEN);
     }
+    if (e->link_hash.len == HASH_LEN)
+        memcpy(v.link_hash, e->link_hash.p, HASH_LEN);
     if (v.time_ms >= c->filter.since_ms && v.time_ms < c->filter.until_ms)
         widen(&r->span, v.time_ms, v.time_ms);
     if (e->approvers.count > 0) {
@@ -71,7 +73,8 @@ static int on_entry(void *arg, uint64_t index, struct bytes entry, struct err *e
     struct message *m = NULL;
     merkle_leaf(entry, leaf);
     merkle_range_append(&r->range, leaf, NULL, NULL);
-    progress_say("reading the log of", r->chronicle->roster->roster.nodes[r->node].name, index, r->copy.size);
+    progress_say("reading the log of", r->chronicle->coverage.logs[r->node].name, index, r->copy.size);
+    coverage_see(&r->chronicle->coverage, entry);
     TRY(entry_parse(entry, &m, err));
     int rc = is_wanted(r->chronicle, &m->entry) ? add_event(r, index, &m->entry, entry, err) : 0;
     r->is_stuck = rc != 0;
@@ -87,7 +90,7 @@ static bool is_altered(int code)
 /* All of it, signed by its author. */
 static int judge_log(const struct reading *r, struct bytes note, struct err *err)
 {
-    const struct roster_node *author = &r->chronicle->roster->roster.nodes[r->node];
+    const struct roster_node *author = r->chronicle->coverage.logs[r->node].author;
     struct checkpoint c;
     uint8_t root[HASH_LEN];
     if (note.len == 0)
@@ -115,13 +118,14 @@ static int read_log(struct chronicle *c, size_t node, const struct client_node *
     if (s->holder != NULL || holder == NULL || holder->control == NULL)
         return 0;
     s->at = c->spooled.len;
-    int rc = audit_read(holder, c->roster->roster.nodes[node].name, on_entry, &r, &r.copy, &why);
+    int rc = audit_read(holder, c->coverage.logs[node].name, on_entry, &r, &r.copy, &why);
     if (rc == 0)
         rc = judge_log(&r, buf_view(&r.copy.note), &why);
     buf_done(&r.copy.note);
     if (rc == 0) {
         s->holder = holder->node;
         s->size = r.range.size;
+        coverage_read(&c->coverage, c->coverage.logs[node].name, s->size);
         s->read_count = r.range.size - r.copy.minimum;
         s->count = (c->spooled.len - s->at) / sizeof(struct event);
         widen(&c->span, r.span.from_ms, r.span.to_ms);
@@ -141,13 +145,11 @@ int chronicle_read(struct chronicle *c, struct err *err)
 {
     const struct client_config *config = c->shelf->config;
     c->span = (struct span){UINT64_MAX, 0};
-    c->source = arena_alloc(&c->memory, c->roster->roster.count + 1, sizeof(*c->source));
+    c->source = arena_alloc(&c->memory, c->coverage.keyed_count + 1, sizeof(*c->source));
     if (c->source == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    for (size_t i = 0; i < c->roster->roster.count; i++) {
-        const struct client_node *own = audit_node(config, c->roster->roster.nodes[i].name);
-        if ((c->roster->roster.nodes[i].roles & NODE_HSM) == 0)
-            continue;
+    for (size_t i = 0; i < c->coverage.keyed_count; i++) {
+        const struct client_node *own = audit_node(config, c->coverage.logs[i].name);
         TRY(read_log(c, i, own, err));
         for (size_t k = 0; k < config->node_count; k++)
             if (&config->nodes[k] != own)
@@ -164,4 +166,6 @@ void chronicle_done(struct chronicle *c)
     candidates_free(c->candidates);
     arena_done(&c->batch_memory);
     arena_done(&c->memory);
+    coverage_done(&c->coverage);
+    history_done(&c->history);
 }

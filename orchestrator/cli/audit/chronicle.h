@@ -11,6 +11,7 @@
 
 #include "common/reader/arena.h"
 #include "orchestrator/cli/audit/audit.h"
+#include "orchestrator/cli/audit/coverage.h"
 #include "orchestrator/cli/audit/spool.h"
 
 #define CHRONICLE_BATCH ((size_t)131072) /* events */
@@ -26,9 +27,9 @@ enum outcome {
 const char *chronicle_outcome_name(enum outcome outcome);
 
 struct event {   /* one entry; FRONTIERs make none */
-    size_t node; /* of the roster */
+    size_t node; /* its log, in the coverage */
     uint64_t index, time_ms, type, code, count;
-    uint8_t walk_id[WALK_ID_LEN], subject[HASH_LEN], secret[HASH_LEN];
+    uint8_t walk_id[WALK_ID_LEN], subject[HASH_LEN], secret[HASH_LEN], link_hash[HASH_LEN];
     bool has_walk;
     const struct document *policy; /* that judged it, if that is on the shelf */
     uint64_t entry_at, entry_len;  /* its bytes among `entries`, only if it names approvers */
@@ -51,6 +52,8 @@ struct passage {           /* a walk, or denials that name none */
     const char *reason;                               /* that the workload gave to approvers */
     const struct document *envelope;                  /* of its secret, if that is on the shelf */
     struct approver_seen *approvers;
+    struct chain_input input; /* for the envelope's key; checked against an entry */
+    bool has_input, has_false_input;
     bool is_carried; /* into the next batch */
     bool is_wanted;  /* it is judged in this one, and may pass the filter */
     bool wants_names;
@@ -99,7 +102,8 @@ struct figures {
     uint64_t from_ms, to_ms;                                       /* when the first and the last walk began */
     struct tally column[STEP_COUNT][COLUMNS_MAX], week[WEEKS_MAX]; /* rings of the newest slots */
     struct reason reason[CODES_MAX];                               /* of denials, by code */
-    uint64_t false_approval_count;
+    uint64_t false_approval_count, false_input_count;
+    uint64_t unknown_use_count; /* granted walks that a filter by use or input could not decide */
 };
 struct tally chronicle_tally(const struct tally *ring, size_t len, uint64_t slot);
 
@@ -109,14 +113,17 @@ struct chronicle_filter {
     uint64_t since_ms, until_ms;           /* of a walk's beginning; until_ms is not included */
     const char *device, *operation, *node; /* shell patterns, or NULL */
     enum outcome outcome;                  /* OUTCOME_COUNT: any */
+    const char *use;                       /* as chronicle_use_name gives it, or NULL */
+    struct bytes digest, point;            /* the key's input is one of these; digest empty: any */
 };
 
 struct chronicle {
-    const struct document *roster;
+    struct history history;
+    struct coverage coverage;
     const struct cli_shelf *shelf;
     struct chronicle_filter filter;
     size_t most;           /* walks that are listed */
-    struct source *source; /* per node of the roster */
+    struct source *source; /* per log of the coverage that has a key */
     struct span span;      /* of the events within the filter's time */
     struct spool spooled, entries;
     struct passage *passages; /* the list: the newest that pass the filter, newest first */
@@ -142,11 +149,14 @@ bool chronicle_is_altered(const struct source *s);
 const char *chronicle_node(const struct chronicle *c, const struct event *e);
 
 /* chronicle_walks.c */
+/* "open", "sign", "decrypt", or NULL: it is not known. Only for a walk whose names were sought. */
+const char *chronicle_use_name(const struct passage *p);
+bool chronicle_needs_names(const struct chronicle_filter *f);                    /* of every walk, to filter them */
 void chronicle_group(struct chronicle *c);                                       /* the batch's events become `found` */
 int chronicle_newest_first(const void *a, const void *b);                        /* passages, for qsort */
 bool chronicle_lacks_grants(const struct chronicle *c, const struct passage *p); /* by its policy */
 bool chronicle_may_pass(const struct chronicle *c, const struct passage *p);     /* the filter, whatever its names */
-bool chronicle_judge(const struct chronicle *c, struct passage *p);              /* sets its outcome; does it pass? */
+bool chronicle_judge(struct chronicle *c, struct passage *p);                    /* sets its outcome; does it pass? */
 /* chronicle_names.c: of the walks that want them; approvers, of all that are wanted. */
 MUST_CHECK int chronicle_name(struct chronicle *c, struct err *err);
 /* chronicle_figures.c */

@@ -19,7 +19,7 @@ struct queue {
 
 struct batches {
     struct chronicle *chronicle;
-    struct queue *queue; /* per node of the roster */
+    struct queue *queue; /* per log */
     uint64_t taken, all; /* events */
 };
 
@@ -41,7 +41,7 @@ static int take_newest(struct batches *b, struct err *err)
 {
     struct chronicle *c = b->chronicle;
     const struct event *newest = NULL;
-    for (size_t node = 0; node < c->roster->roster.count; node++) {
+    for (size_t node = 0; node < c->coverage.keyed_count; node++) {
         const struct queue *q = &b->queue[node];
         TRY(refill(b, node, err));
         if (q->count > 0 && (newest == NULL || q->at[q->count - 1].time_ms >= newest->time_ms))
@@ -137,7 +137,7 @@ static void choose_named(struct chronicle *c)
     size_t newer = 0;
     for (struct passage *p = c->found; p < c->found + c->found_count; p++) {
         p->is_wanted = !p->is_carried && chronicle_may_pass(c, p);
-        p->wants_names = p->is_wanted && (f->device != NULL || f->operation != NULL || may_be_listed(c, p, newer));
+        p->wants_names = p->is_wanted && (chronicle_needs_names(f) || may_be_listed(c, p, newer));
         newer += p->is_wanted && f->outcome == OUTCOME_COUNT;
     }
 }
@@ -178,12 +178,12 @@ static int take_all(struct batches *b, struct err *err)
 
 int chronicle_tell(struct chronicle *c, struct err *err)
 {
-    struct batches b = {.chronicle = c, .queue = calloc(c->roster->roster.count + 1, sizeof(struct queue))};
+    struct batches b = {.chronicle = c, .queue = calloc(c->coverage.keyed_count + 1, sizeof(struct queue))};
     c->passages = calloc(2 * c->most, sizeof(*c->passages));
     c->events = calloc(CHRONICLE_BATCH, sizeof(*c->events));
     c->by_walk = (struct event **)calloc(CHRONICLE_BATCH, sizeof(struct event *));
     c->found = calloc(CHRONICLE_BATCH, sizeof(*c->found));
-    for (size_t i = 0; b.queue != NULL && i < c->roster->roster.count; i++) {
+    for (size_t i = 0; b.queue != NULL && i < c->coverage.keyed_count; i++) {
         b.queue[i].unread = c->source[i].count;
         b.all += c->source[i].count;
     }

@@ -1,8 +1,10 @@
 /* chronicle_names: who asked for what, who approved, and why it was refused, from the nodes' salts and records. */
+#include "common/base/language.h"
 #include "common/documents/approval.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/cli/audit/candidates.h"
 #include "orchestrator/cli/audit/chronicle.h"
+#include "orchestrator/cli/audit/key_input.h"
 #include "orchestrator/cli/audit/progress.h"
 #include "orchestrator/cli/control.h"
 #include <stdlib.h>
@@ -63,6 +65,7 @@ static int name_approvers(struct chronicle *c, const struct event *e, struct byt
     for (size_t i = 0; i < m->entry.approvers.count; i++) {
         struct approver_seen *who = approver_of(c, e, m->entry.approvers.at[i].name);
         struct approval a;
+        language_text text;
         struct err why = {0};
         if (who == NULL)
             continue;
@@ -72,9 +75,9 @@ static int name_approvers(struct chronicle *c, const struct event *e, struct byt
         if (who->is_false || notes.len == 0)
             continue;
         who->is_checked = who->is_checked || e->policy != NULL;
-        who->comment = who->comment != NULL ? who->comment : keep(c, bytes_str(a.comment));
+        who->comment = who->comment != NULL ? who->comment : keep(c, bytes_str(language_decode(a.comment, text)));
         if (e->passage->reason == NULL)
-            e->passage->reason = keep(c, bytes_str(a.reason));
+            e->passage->reason = keep(c, bytes_str(language_decode(a.reason, text)));
     }
     message_free(m);
     return 0;
@@ -94,6 +97,20 @@ static struct event *event_at(const struct naming *n, uint64_t index)
     return e != NULL ? *e : NULL;
 }
 
+static int take_input(const struct event *e, struct bytes record, struct err *err)
+{
+    struct passage *p = e->passage;
+    struct err why = {0};
+    if (record.len == 0 || !p->wants_names)
+        return 0;
+    int rc = key_input_open(record, e->link_hash, e->walk_id, &p->input, &why);
+    if (rc == ERR_NOMEM)
+        return err_set(err, rc, "out of memory");
+    p->has_input = p->has_input || rc == 0;
+    p->has_false_input = p->has_false_input || rc != 0;
+    return 0;
+}
+
 static int take_salt(struct naming *n, const struct msg_salt *salt, struct err *err)
 {
     const struct event *e = event_at(n, salt->index);
@@ -101,6 +118,7 @@ static int take_salt(struct naming *n, const struct msg_salt *salt, struct err *
         return 0;
     struct passage *p = e->passage;
     TRY(name_approvers(n->chronicle, e, salt->approvals, err));
+    TRY(take_input(e, salt->input, err));
     if (!p->wants_names || p->is_opened || salt->salt.len == 0)
         return 0;
     const struct candidate *device = candidates_device(n->chronicle->candidates, salt->salt, e->subject);
@@ -117,11 +135,11 @@ static int take_salt(struct naming *n, const struct msg_salt *salt, struct err *
     return 0;
 }
 
-static int read_salts(struct naming *n, const char *socket, struct err *err)
+static int read_salts(struct naming *n, const char *socket, bool with_inputs, struct err *err)
 {
     int rc = 0;
     for (size_t next = 0, before = SIZE_MAX; rc == 0 && next != before && next < n->count;) {
-        struct message question = {.type = MESSAGE_SALTS_GET, .salts_get = {.from = n->events[next]->index}};
+        struct message question = {.type = MESSAGE_SALTS_GET, .salts_get = {n->events[next]->index, with_inputs}};
         struct message *answer = NULL;
         if (control_ask(socket, &question, MESSAGE_SALTS, &answer, NULL) != 0)
             return 0;
@@ -141,7 +159,7 @@ static const char *words_of(struct chronicle *c, const struct msg_explain *x)
 {
     struct buf words;
     buf_init(&words, WORDS_MAX);
-    buf_put(&words, x->text);
+    language_message(x->text, false, &words);
     for (const struct msg_factor_result *f = x->factors.at; x->text.len == 0 && f < x->factors.at + x->factors.count;
          f++)
         if (f->met == 0)
@@ -191,7 +209,7 @@ static bool read_records(struct naming *n, const char *socket, uint8_t after[DEN
 static int ask_node(struct naming *n, size_t node, struct err *err)
 {
     struct chronicle *c = n->chronicle;
-    const struct client_node *own = audit_node(c->shelf->config, c->roster->roster.nodes[node].name);
+    const struct client_node *own = audit_node(c->shelf->config, c->coverage.logs[node].name);
     uint8_t after[DENIAL_ID_LEN] = {0};
     bool has_denial = false;
     if (own == NULL || own->control == NULL)
@@ -199,7 +217,8 @@ static int ask_node(struct naming *n, size_t node, struct err *err)
     if (!c->source[node].is_asked)
         candidates_ask(c->candidates, own->control);
     c->source[node].is_asked = true;
-    TRY(read_salts(n, own->control, err));
+    /* A node that does not know History is of an older release, which would refuse the question for inputs. */
+    TRY(read_salts(n, own->control, c->history.nodes[own - c->shelf->config->nodes].held != NULL, err));
     for (size_t i = 0; i < n->count; i++)
         has_denial = has_denial || (n->events[i]->type == ENTRY_DENY && n->events[i]->passage->wants_names);
     while (has_denial && read_records(n, own->control, after))
@@ -218,7 +237,7 @@ int chronicle_name(struct chronicle *c, struct err *err)
     struct event **all = (struct event **)arena_alloc(&c->batch_memory, c->event_count + 1, sizeof(struct event *));
     size_t count = 0;
     if (c->candidates == NULL)
-        c->candidates = candidates_new(c->shelf);
+        c->candidates = candidates_new(&c->history);
     if (all == NULL || c->candidates == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     for (struct event *e = c->events; e < c->events + c->event_count; e++)

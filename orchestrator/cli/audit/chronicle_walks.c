@@ -1,5 +1,6 @@
 /* chronicle_walks: puts events together by their walk's id, says how each walk ended, and filters them. */
 #include "orchestrator/cli/audit/chronicle.h"
+#include "orchestrator/cli/audit/key_input.h"
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +9,14 @@ const char *chronicle_outcome_name(enum outcome outcome)
 {
     static const char *const names[OUTCOME_COUNT] = {"granted", "refused", "unfinished"};
     return names[outcome];
+}
+
+/* Nodes keep an input with every grant under a key's envelope. So without one, only the envelope can tell. */
+const char *chronicle_use_name(const struct passage *p)
+{
+    if (p->has_input)
+        return p->input.use != KEY_USE_NONE ? context_use_name(p->input.use) : "open";
+    return !p->has_false_input && p->envelope != NULL && p->envelope->envelope.key.use == KEY_USE_NONE ? "open" : NULL;
 }
 
 /* ---- grouping */
@@ -69,10 +78,11 @@ static bool has_granted(const struct chronicle *c, const struct passage *p, cons
     return false;
 }
 
-static bool is_unread(const struct chronicle *c, const char *node)
+/* Could an entry of this walk be in a log that was not read? A removed node is given a day to learn of it. */
+static bool may_hide(const struct covered_log *log, const struct passage *p)
 {
-    const struct roster_node *n = roster_find(c->roster, bytes_str(node));
-    return n == NULL || c->source[n - c->roster->roster.nodes].holder == NULL;
+    uint64_t began_ms = p->events[0]->time_ms;
+    return log == NULL || (!log->is_read && (began_ms < log->left_ms || began_ms - log->left_ms < DAY_MS));
 }
 
 /* Has each stage of some sharing its grants? is_hopeful: a log that was not read may hold one. */
@@ -84,7 +94,8 @@ static bool has_enough(const struct chronicle *c, const struct passage *p, bool 
         for (const struct envelope_stage *stage = s->stages; stage < s->stages + s->stage_count; stage++) {
             unsigned count = 0;
             for (const struct envelope_member *m = stage->members; m < stage->members + stage->count; m++)
-                count += has_granted(c, p, m->node) || (is_hopeful && is_unread(c, m->node));
+                count += has_granted(c, p, m->node) ||
+                         (is_hopeful && may_hide(coverage_find(&c->coverage, bytes_str(m->node)), p));
             passed += count >= stage->need;
         }
         if (passed == s->stage_count)
@@ -98,8 +109,8 @@ bool chronicle_lacks_grants(const struct chronicle *c, const struct passage *p)
 {
     const struct document *policy = p->events[0]->policy;
     size_t count = 0;
-    for (size_t i = 0; i < c->roster->roster.count; i++)
-        count += (c->roster->roster.nodes[i].roles & NODE_HSM) != 0 && c->source[i].holder == NULL;
+    for (size_t i = 0; i < c->coverage.count; i++)
+        count += may_hide(&c->coverage.logs[i], p);
     for (size_t i = 0; i < p->event_count; i++)
         count += p->events[i]->type == ENTRY_GRANT;
     for (size_t i = 0; policy != NULL && i < policy->policy.template_count; i++) {
@@ -132,6 +143,19 @@ static bool fits(const char *pattern, const char *name)
     return pattern == NULL || (name != NULL && fnmatch(pattern, name, 0) == 0);
 }
 
+bool chronicle_needs_names(const struct chronicle_filter *f)
+{
+    return f->device != NULL || f->operation != NULL || f->use != NULL || f->digest.len > 0;
+}
+
+static bool fits_use(const struct chronicle_filter *f, const struct passage *p)
+{
+    const struct bytes input = key_input_bytes(&p->input);
+    if (f->digest.len > 0)
+        return input.len > 0 && (bytes_equal(input, f->digest) || bytes_equal(input, f->point));
+    return fits(f->use, chronicle_use_name(p));
+}
+
 bool chronicle_may_pass(const struct chronicle *c, const struct passage *p)
 {
     const struct chronicle_filter *f = &c->filter;
@@ -142,13 +166,18 @@ bool chronicle_may_pass(const struct chronicle *c, const struct passage *p)
            f->outcome != (p->denial == NULL ? OUTCOME_REFUSED : OUTCOME_UNFINISHED);
 }
 
-bool chronicle_judge(const struct chronicle *c, struct passage *p)
+bool chronicle_judge(struct chronicle *c, struct passage *p)
 {
     const struct chronicle_filter *f = &c->filter;
     const struct document *policy = p->events[0]->policy;
     if (p->operation == NULL && policy != NULL && policy->policy.operation_count == 1)
         p->operation = policy->policy.operations[0];
     p->outcome = outcome_of(c, p);
-    return fits(f->device, p->device) && fits(f->operation, p->operation) &&
+    c->figures.false_input_count +=
+        p->has_false_input; /* whatever the filter says: it may be the walk that is sought */
+    if ((f->use != NULL || f->digest.len > 0) && p->outcome == OUTCOME_GRANTED && chronicle_use_name(p) == NULL)
+        c->figures.unknown_use_count += (p->device == NULL || fits(f->device, p->device)) &&
+                                        (p->operation == NULL || fits(f->operation, p->operation));
+    return fits(f->device, p->device) && fits(f->operation, p->operation) && fits_use(f, p) &&
            (f->outcome == OUTCOME_COUNT || f->outcome == p->outcome);
 }

@@ -9,7 +9,7 @@
 static void wrong(struct buf *o, const char *what, const struct err *err)
 {
     buf_printf(o, "<span class=\"bad\">%s ", what);
-    page_text(o, err->code != 0 ? err->text : "no node of this host has it");
+    page_text(o, err->code != 0 && err->code != ERR_NOT_FOUND ? err->text : "no node of this host has it");
     buf_str(o, "</span>");
 }
 
@@ -42,17 +42,18 @@ static void lanes(const struct chronicle *c, struct buf *o)
                 "and new documents.</p>\n");
     }
     buf_str(o, "<table class=\"lanes\">\n");
-    for (size_t i = 0; i < c->roster->roster.count; i++) {
+    for (size_t i = 0; i < c->coverage.keyed_count; i++) {
         const struct source *s = &c->source[i];
-        if ((c->roster->roster.nodes[i].roles & NODE_HSM) == 0)
-            continue;
-        buf_printf(o, "<tr><td>%s</td><td>", c->roster->roster.nodes[i].name);
+        buf_printf(o, "<tr><td>%s</td><td>", c->coverage.logs[i].name);
         if (chronicle_is_altered(s) || s->holder == NULL)
             wrong(o, chronicle_is_altered(s) ? "ALTERED" : "not read:", &s->err);
         if (s->holder != NULL)
             draw(s, o);
-        buf_str(o, "</td></tr>\n");
+        buf_printf(o, "%s</td></tr>\n", c->coverage.logs[i].left_ms != UINT64_MAX ? "; removed from the roster" : "");
     }
+    for (size_t i = c->coverage.keyed_count; i < c->coverage.count; i++)
+        buf_printf(o, "<tr><td>%s</td><td><span class=\"bad\">not read: its key is not known</span></td></tr>\n",
+                   c->coverage.logs[i].name);
     buf_str(o, "</table>\n");
 }
 
@@ -65,7 +66,7 @@ static size_t lag_rows(struct buf *o, const char *node, const struct msg_audit *
     for (size_t i = 0; i < a->peers.count; i++) {
         const struct msg_audit_peer *v = &a->peers.at[i];
         uint64_t lag = v->size > v->held ? v->size - v->held : 0;
-        bool is_well = bytes_is(v->state, "connected");
+        bool is_well = bytes_is(v->state, "connected") || bytes_is(v->state, "gone");
         buf_printf(o, "<tr><td>%s</td><td>", node);
         page_bytes(o, v->node);
         buf_printf(o, "</td><td class=\"%s\">", is_well ? "good" : "bad");

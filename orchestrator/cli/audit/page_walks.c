@@ -3,6 +3,7 @@
  * Choices work by style rules alone: each row has classes for what is in it ("d3": the device with number 3), and a
  * chosen option hides all rows that lack its class. */
 #include "common/ledger/entry.h"
+#include "orchestrator/cli/audit/key_input.h"
 #include "orchestrator/cli/audit/page.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -13,11 +14,11 @@
 #define OPEN_ROWS 20u   /* folds are open until so many are shown */
 #define UNKNOWN "not known"
 
-enum kind { KIND_OUTCOME, KIND_DEVICE, KIND_OPERATION, KIND_COUNT };
+enum kind { KIND_OUTCOME, KIND_DEVICE, KIND_OPERATION, KIND_USE, KIND_COUNT };
 static const struct {
     const char *name;
     char letter;
-} kinds[KIND_COUNT] = {{"outcome", 'r'}, {"device", 'd'}, {"operation", 'o'}};
+} kinds[KIND_COUNT] = {{"outcome", 'r'}, {"device", 'd'}, {"operation", 'o'}, {"use", 'u'}};
 
 struct choice {
     const char *name;
@@ -36,10 +37,9 @@ struct listing {
 
 static const char *name_of(const struct passage *p, enum kind kind)
 {
-    const char *name = kind == KIND_OUTCOME  ? chronicle_outcome_name(p->outcome)
-                       : kind == KIND_DEVICE ? p->device
-                                             : p->operation;
-    return name != NULL ? name : UNKNOWN;
+    const char *const names[KIND_COUNT] = {chronicle_outcome_name(p->outcome), p->device, p->operation,
+                                           chronicle_use_name(p)};
+    return names[kind] != NULL ? names[kind] : UNKNOWN;
 }
 
 static int by_name(const void *a, const void *b)
@@ -123,16 +123,18 @@ static void put_quote(struct buf *out, const char *before, const char *words)
 {
     if (words == NULL)
         return;
-    buf_printf(out, "%s<q>", before);
+    buf_printf(out, "%s<q><bdi>", before);
     page_text(out, words);
-    buf_str(out, "</q>");
+    buf_str(out, "</bdi></q>");
 }
 
 static void put_denial(const struct chronicle *c, const struct passage *p, struct buf *out)
 {
     const struct event *e = p->denial;
-    buf_printf(out, "<p>%s%s: ", p->outcome == OUTCOME_GRANTED ? "Others stood in for " : "", chronicle_node(c, e));
+    buf_printf(out, "<p>%s%s: <bdi>", p->outcome == OUTCOME_GRANTED ? "Others stood in for " : "",
+               chronicle_node(c, e));
     page_text(out, p->words != NULL ? p->words : err_advice_text(err_from_wire((unsigned)e->code)));
+    buf_str(out, "</bdi>");
     if (e->count > 1)
         buf_printf(out, " (%" PRIu64 " requests, counted together)", e->count);
     buf_str(out, "</p>");
@@ -153,6 +155,24 @@ static void put_approvers(const struct passage *p, struct buf *out)
         put_quote(out, " ", a->comment);
     }
     buf_str(out, "</p>");
+}
+
+static void put_input(const struct passage *p, struct buf *out)
+{
+    const bool is_granted = p->outcome == OUTCOME_GRANTED;
+    if (p->has_false_input)
+        buf_str(out, "<p class=\"bad\"><b>FALSE INPUT</b>: what a node has stored does not match its entry.</p>");
+    if (!p->has_input && p->envelope != NULL && p->envelope->envelope.key.use != KEY_USE_NONE)
+        buf_printf(out, "<p>The envelope names a key to <b>%s</b> with. Its input is not known.</p>",
+                   context_use_name(p->envelope->envelope.key.use));
+    if (p->input.use == KEY_USE_NONE)
+        return;
+    if (p->input.use == KEY_USE_SIGN)
+        buf_printf(out, "<p><b>%s</b> the digest <code>", is_granted ? "Signed" : "Asked to sign");
+    else
+        buf_printf(out, "<p><b>%s</b> with the sender's key <code>", is_granted ? "Decrypted" : "Asked to decrypt");
+    buf_hex(out, key_input_bytes(&p->input));
+    buf_str(out, "</code></p>");
 }
 
 static void put_doors(const struct chronicle *c, const struct passage *p, struct buf *out)
@@ -190,6 +210,7 @@ static void put_row(const struct listing *l, const struct passage *p)
     put_name(out, p->device);
     put_name(out, p->operation);
     buf_printf(out, "<td class=\"%s\">%s</td><td>", outcome, outcome);
+    put_input(p, out);
     if (p->denial != NULL)
         put_denial(l->chronicle, p, out);
     if (p->outcome == OUTCOME_UNFINISHED)
@@ -255,11 +276,10 @@ int page_walks(const struct chronicle *c, struct buf *out, struct err *err)
                  "<th>why; the walk's id; each node with its entry</th></tr></table>\n");
     for (size_t i = 0; i < l.count;)
         i += put_fold(&l, i);
-    buf_str(
-        out,
-        "</div></section>\n<p class=\"dim\">Names come from the salts that nodes on this host have kept. A device is "
-        "not known if it is a "
-        "guest or no longer in the inventory with that key. Without a grant, the operation is known only if "
-        "its policy has just one.</p>\n");
+    buf_str(out, "</div></section>\n<p class=\"dim\">Names, uses and inputs come from the salts that nodes on this "
+                 "host have kept. A device is "
+                 "not known if it is a "
+                 "guest, or in no inventory that is known here. Without a grant, the operation is known only if "
+                 "its policy has just one.</p>\n");
     return 0;
 }

@@ -15,6 +15,7 @@
 
 struct copies {
     struct verified *verified;
+    struct coverage *coverage;
     const struct roster_node *author;
     bool is_alone;            /* nothing is compared with the one copy that is read */
     struct merkle_range base; /* of the copy that was read first: all before `leaves` */
@@ -83,6 +84,7 @@ static int read_leaf(void *arg, uint64_t index, struct bytes entry, struct err *
         r->has_begun = true;
     }
     merkle_leaf(entry, leaf);
+    coverage_see(r->copies->coverage, entry);
     if (!r->copies->is_alone)
         TRY(compare_leaf(r, index, leaf, err));
     merkle_range_append(&r->place.range, leaf, NULL, NULL);
@@ -146,13 +148,15 @@ static int read_copy(struct copies *c, const struct client_node *holder, struct 
         c->leaf_count = count;
     else if (c->first == NULL && r->place.range.size > 0)
         c->first = holder->node;
+    if (rc == 0 && !r->incomplete && r->signed_size > 0)
+        coverage_read(c->coverage, c->author->name, r->signed_size);
     return rc;
 }
 
 bool verify_running(struct verifying *v, const struct client_node *node, const struct roster_node *author,
                     struct tiles_report *ret)
 {
-    struct copies c = {.verified = &v->verified, .author = author, .is_alone = true};
+    struct copies c = {.verified = &v->verified, .coverage = &v->coverage, .author = author, .is_alone = true};
     struct reading r;
     struct err err = {0};
     if (read_copy(&c, node, &r, &err) != 0 || r.incomplete || r.signed_size == 0)
@@ -182,21 +186,21 @@ static void tell_copy(struct verifying *v, const char *holder, const struct read
             json_text(v->json, "text", err->text);
         json_close(v->json, '}');
     } else if (err->code == 0 && r->incomplete) {
-        printf("%s at %s: INCOMPLETE: %" PRIu64 " of %" PRIu64 " entries\n", c->author->name, holder, size,
-               r->signed_size);
+        (void)fprintf(v->out, "%s at %s: INCOMPLETE: %" PRIu64 " of %" PRIu64 " entries\n", c->author->name, holder,
+                      size, r->signed_size);
     } else if (err->code == 0) {
-        printf("%s at %s: ok, ", c->author->name, holder);
-        verifying_print_count(size, minimum);
+        (void)fprintf(v->out, "%s at %s: ok, ", c->author->name, holder);
+        verifying_print_count(v->out, size, minimum);
     } else {
-        printf("%s at %s: %s: %s\n", c->author->name, holder, err->code == ERR_INTEGRITY ? "ALTERED" : "NOT READ",
-               err->text);
+        (void)fprintf(v->out, "%s at %s: %s: %s\n", c->author->name, holder,
+                      err->code == ERR_INTEGRITY ? "ALTERED" : "NOT READ", err->text);
     }
 }
 
 static void tell_silent(struct verifying *v, const char *holder, const struct err *err)
 {
     if (v->json == NULL) {
-        printf("copies at %s: NOT READ: %s\n", holder, err->text);
+        (void)fprintf(v->out, "copies at %s: NOT READ: %s\n", holder, err->text);
         return;
     }
     json_open(v->json, NULL, '{');
@@ -241,7 +245,7 @@ static void verify_copy(struct verifying *v, const struct client_config *config,
 /* The author's own copy first; a node that does not answer has no say. */
 void verify_copies(struct verifying *v, const struct client_config *config, const struct roster_node *author)
 {
-    struct copies c = {.verified = &v->verified, .author = author};
+    struct copies c = {.verified = &v->verified, .coverage = &v->coverage, .author = author};
     const struct client_node *own = audit_node(config, author->name);
     if (own != NULL && own->control != NULL)
         verify_copy(v, config, own, &c);

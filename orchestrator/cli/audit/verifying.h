@@ -3,13 +3,16 @@
 #define ENFILADE_ORCHESTRATOR_CLI_AUDIT_VERIFYING_H
 
 #include "orchestrator/cli/audit/audit_trust.h"
+#include "orchestrator/cli/audit/coverage.h"
 #include "orchestrator/cli/audit/verified.h"
 #include <inttypes.h>
 
 struct verifying {
     const struct document *roster; /* NULL: policy files judge */
     struct audit_trust trust;
+    struct coverage coverage; /* empty when folders are verified */
     struct verified verified;
+    FILE *out;         /* for plain text */
     struct json *json; /* NULL: plain */
     int exit_code;
     bool *silent; /* nodes of the configuration that did not answer: said once, and not asked again */
@@ -23,12 +26,12 @@ static inline void verifying_worse(struct verifying *v, int exit_code)
 }
 
 /* "1000 entries", or where a pruned log begins. */
-static inline void verifying_print_count(uint64_t size, uint64_t minimum)
+static inline void verifying_print_count(FILE *out, uint64_t size, uint64_t minimum)
 {
     if (minimum == 0)
-        printf("%" PRIu64 " entries\n", size);
+        (void)fprintf(out, "%" PRIu64 " entries\n", size);
     else
-        printf("%" PRIu64 " entries, from entry %" PRIu64 " on\n", size, minimum);
+        (void)fprintf(out, "%" PRIu64 " entries, from entry %" PRIu64 " on\n", size, minimum);
 }
 
 /* Tells of every copy of this log that a configured node holds. */

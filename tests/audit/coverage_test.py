@@ -1,0 +1,219 @@
+#!/usr/bin/python3
+# coverage_test: an auditor on one host, with one control socket and an old documents folder, sees every log or is told what is missing.
+"""The network starts as n1 alone. Then n2, n3 and c1 join, a device is enrolled, n3 is removed, n1 restarts, and n4 joins."""
+import json
+import pathlib
+import shutil
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lifecycle"))
+
+from fleet import Fleet
+import proxy
+import world
+from browser import Browser
+from enfilade_ref import proto, wire
+
+f = Fleet()
+EARLY = {}  # the log of n3 before its grants, as n1 gave it
+RELEASES = [["n1"], ["n3"], ["n3"], ["n2"], ["n2"]]
+
+
+def keep_documents(name):
+    shutil.copytree(f.documents, f.dir / name)
+
+
+def join(node, number, *more):
+    f.do(f.join(node, number, *more), "pending")
+    f.admit(node)
+    f.settle()
+
+
+def open_at(node):
+    f.seal(1, node)
+    f.run("open", "unlock", "--config", f.desk)
+
+
+def open_as_new_device():
+    f.run("device", "enroll", "local", "--id", "web-2", "--network", f.net)
+    f.spread()
+    f.config("web-2").write_text(f.desk.read_text().replace("devices/web-1/", "devices/web-2/"))
+    f.settle()
+    f.run("open", "unlock", "--config", f.config("web-2"))
+
+
+def holds_all(node):
+    rows = {row["node"]: row for row in json.loads(f.enfilade("audit", "status", "--json", config="desk").out)}
+    return all(peer["held"] == rows[peer["node"]]["signed"] for peer in rows[node]["peers"] if peer["node"] in rows)
+
+
+def page(author):
+    with wire.Control(f.state("n1") / "control") as line:
+        return line.ask("LogGet", {"author": author, "count": 1000}, "Entries")
+
+
+def recorded_size(node):
+    entries = (proto.unpack("Entry", one["entry"]) for one in page("n1")["entries"])
+    return max((item["size"] for entry in entries for item in entry["items"] if item["node"] == node), default=0)
+
+
+def setUpModule():
+    unittest.addModuleCleanup(f.close)
+    f.make()
+    keep_documents("first-day")
+    with open(f.host("n1") / "node.yaml", "a", encoding="utf-8") as file:
+        file.write("limits: {frontier_s: 1}\n")
+    f.start("n1")
+    open_at("n1")
+    join("n2", 12)
+    join("n3", 13)
+    join("c1", 18, "--role", "config")
+    keep_documents("with-n3")
+    EARLY.update(page("n3"))
+    for node in ("n3", "n3", "n2"):
+        open_at(node)
+    open_as_new_device()
+    f.seal(1, "n1")
+    world.until(lambda: holds_all("n1"), 20, "n1 holds every entry of n3")
+    world.until(lambda: recorded_size("n3") > len(EARLY["entries"]), 20, "n1 has logged how much it holds of n3")
+    f.stop("n3")
+    f.do(f.signer("remove", "n3"), "removed")
+    f.spread()
+    f.settle()
+    f.stop("n1")
+    f.start("n1")
+    join("n4", 14)
+    keep_documents("today")
+    world.until(lambda: holds_all("n1") and holds_all("n4"), 20, "the copies are complete")
+
+
+def audit(node, documents, *words, code=0, socket=None):
+    """As on this node's host: one socket, one folder, no state."""
+    config = f.tmp / "operator.yaml"
+    config.write_text(f"enfilade: client/v1\nnetwork: life.example\nroot: {f.dir}/first-day/root.note\nroot_hash: {f.root_hash}\n"
+                      f"documents: {f.dir / documents}\nnodes: [{{node: {node}, control: {socket or f.state(node) / 'control'}}}]\n")
+    return f.run("audit", *words, "--config", config, code=code)
+
+
+def rows(*arguments, **options):
+    return json.loads(audit(*arguments, "--json", **options).out)
+
+
+def granted(report):
+    return [row for row in reversed(report) if row["outcome"] == "granted"]
+
+
+def missing(report):
+    return [row.get("node") for row in report if "missing" in (row.get("outcome"), row.get("result"))]
+
+
+class EveryLog(unittest.TestCase):
+    def test_report_has_every_release(self):
+        for documents in ("first-day", "with-n3", "today"):
+            report = rows("n1", documents, "report")
+            self.assertEqual([[e["node"] for e in row["entries"]] for row in granted(report)], RELEASES, documents)
+            self.assertEqual(len(report), len(RELEASES))
+
+    def test_verify_reads_removed_and_newer_nodes(self):
+        for documents in ("first-day", "today"):
+            copies = {row["node"] for row in rows("n1", documents, "verify") if row.get("holder") == "n1" and row["result"] == "ok"}
+            self.assertEqual(copies, {"n1", "n2", "n3", "n4"}, documents)
+
+    def test_a_folder_with_only_the_root_is_enough(self):
+        (f.dir / "empty").mkdir()
+        self.assertEqual(len(granted(rows("n1", "empty", "report"))), len(RELEASES))
+
+    def test_a_device_that_was_enrolled_later_has_its_name(self):
+        newest = rows("n2", "first-day", "report")[0]
+        self.assertEqual((newest.get("device"), newest.get("operation")), ("web-2", "unlock"))
+
+    def test_export_is_confirmed(self):
+        world.until(lambda: rows("n1", "first-day", "export", "n1", f.tmp / "export")[0]["confirmed"], 5, "the export is confirmed")
+        self.assertEqual((f.tmp / "export/policy").read_text(), audit("n1", "today", "policy", "n1").out)
+
+    def test_policy_of_each_time(self):
+        self.assertEqual(audit("n1", "first-day", "policy", "n1").out, audit("n4", "today", "policy", "n1").out)
+        self.assertRegex(audit("n1", "today", "policy", "n3").out, r"^log life.example/n3/log\+")
+        self.assertIn("life.example/n3/mirror", audit("n1", "today", "policy", "n1", "--roster", 3).out)
+
+    def test_status_and_show_know_the_removed_node(self):
+        peer, = (peer for peer in rows("n1", "today", "status")[0]["peers"] if peer["node"] == "n3")
+        entries = rows("n1", "today", "show", "n1", "--author", "n3", "--count", 1000)
+        self.assertEqual((peer["state"], peer["held"]), ("gone", len(entries)))
+        self.assertEqual([entry["type"] for entry in entries].count("grant"), 2)
+
+    def test_evidence_is_checked_with_the_key_of_a_removed_node(self):
+        """These bytes are no proof, but the reason must not be that the key is unknown."""
+        (f.tmp / "n3.fork").write_bytes(b"\x0a\x02n3")
+        self.assertNotIn("has a log of n3", audit("n1", "today", "evidence", f.tmp / "n3.fork", code=5).out)
+
+
+class Missing(unittest.TestCase):
+    def test_a_node_that_joined_later_lacks_the_removed_log(self):
+        for documents in ("today", "with-n3"):
+            report = rows("n4", documents, "report", code=4)
+            self.assertEqual((missing(report), missing(report[:1])), (["n3"], ["n3"]))
+            self.assertIn("mirrored it before it was removed", report[0]["text"])
+            self.assertEqual(missing(rows("n4", documents, "verify", code=4)), ["n3"])
+        self.assertRegex(audit("n4", "today", "verify", code=4).out, "^MISSING: The log of n3 ")
+
+    def test_without_accepts_one_missing_log(self):
+        self.assertRegex(audit("n4", "today", "verify", "--without", "n3").out, "^note: The log of n3 is not covered")
+        audit("n4", "today", "verify", "--without", "n2", code=4)
+
+    def test_a_configuration_server_has_no_log(self):
+        self.assertEqual(sorted(missing(rows("c1", "first-day", "report", code=4))), ["n1", "n2", "n3", "n4"])
+        self.assertEqual(sorted(missing(rows("c1", "today", "verify", code=4))), ["n1", "n2", "n3", "n4"])
+        for verb in ("status", "evidence"):
+            self.assertIn("HSM node", audit("c1", "today", verb, code=4).err)
+
+    def test_the_page_says_it_at_the_top(self):
+        browser = Browser(f.tmp / "browser", f.env)
+        self.addCleanup(browser.close)
+        for name, node, more, code, top in (("whole", "n1", [], 0, "✓ All"), ("incomplete", "n4", [], 4, "This report is INCOMPLETE."),
+                                            ("without", "n4", ["--without", "n3"], 0, "The log of n3 is not covered"),
+                                            ("server", "c1", [], 4, "This report is INCOMPLETE.")):
+            page = f.tmp / f"{name}.html"
+            audit(node, "first-day", "report", "--out", page, *more, code=code)
+            browser.open(page.as_uri())
+            browser.picture(f"coverage-{name}", height=1300)
+            self.assertTrue(browser.text("h1 + p + *").startswith(top), browser.text("body"))
+            self.assertEqual("✓" in browser.text("body"), name == "whole")
+
+    def test_a_roster_that_no_root_signed_is_ignored(self):
+        def forge(history):
+            for roster in history["rosters"]:
+                roster["text"] = roster["text"].replace(b"region: east", b"region: evil")
+        with proxy.serving(f, "n1", proxy.editing(proxy.HISTORY, "History", forge)) as socket:
+            self.assertEqual(missing(rows("n1", "today", "verify", code=4, socket=socket)), ["n3"])
+
+    def test_a_node_cannot_hide_a_log(self):
+        def hide(history):
+            history.update(logs=[], rosters=[])
+        with proxy.serving(f, "n1", proxy.editing(proxy.HISTORY, "History", hide)) as socket:
+            self.assertEqual(missing(rows("n1", "today", "report", code=4, socket=socket)), ["n3"])
+
+    def test_a_node_cannot_cut_off_the_end_of_a_removed_log(self):
+        def early(entries):
+            if b"/n3/log" in entries["checkpoint"]:
+                entries.update(EARLY)
+        with proxy.serving(f, "n1", proxy.editing(proxy.ENTRIES, "Entries", early)) as socket:
+            self.assertIn("The end of the log of n3 was not read", rows("n1", "today", "report", code=4, socket=socket)[0]["text"])
+            self.assertEqual(missing(rows("n1", "today", "verify", code=4, socket=socket)), ["n3"])
+
+    def test_a_node_of_0_2_hands_out_no_documents(self):
+        with proxy.serving(f, "n1", proxy.as_release_0_2) as socket:
+            report = rows("n1", "first-day", "report", code=4, socket=socket)
+            self.assertEqual(set(missing(report)), {"n2", "n3", "n4", None})  # n3 is named only by FRONTIER entries; None: the inventory
+            self.assertRegex(report[0]["text"], r"n1 has roster version \d+, .*copy the current documents")
+            self.assertIn("NOT CHECKED", audit("n1", "first-day", "export", "n1", f.tmp / "old", code=4, socket=socket).out)
+            audit("n1", "first-day", "policy", "n1", code=4, socket=socket)
+            shutil.copytree(f.dir / "today", f.dir / "both")
+            shutil.copy(f.dir / "with-n3/roster.note", f.dir / "both/roster-with-n3.note")
+            self.assertEqual(len(granted(rows("n1", "both", "report", socket=socket))), len(RELEASES))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
