@@ -13,7 +13,7 @@
  *       an envelope's `templates`; a chain's `template`, `class`, `lineup`;
  *       the parts of an inventory and of a status;
  *       an envelope's `key` and `pin`, a chain's `sign` and `decrypt`, Answer.result, TokenRelease.pin
- *   3   release 0.3
+ *   3   release 0.3: History*, KeyInput, SaltsGet.with_inputs, Salt.input (control socket only)
  *
  * A level is frozen with its release. proto/README.md says how to add to the next. */
 #ifndef ENFILADE_PROTO_LEVEL_H

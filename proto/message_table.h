@@ -602,11 +602,11 @@ struct msg_heads {
     struct bytes newest, confirmed, witnessed, witnesses;
 };
 struct msg_salts_get {
-    uint64_t from;
+    uint64_t from, with_inputs;
 };
 struct msg_salt {
     uint64_t index;
-    struct bytes salt, approvals;
+    struct bytes salt, approvals, input;
 };
 struct msg_salts {
     struct {
@@ -622,6 +622,26 @@ struct msg_denials {
         struct msg_note *at;
         size_t count;
     } records;
+};
+struct msg_history_get {
+    uint64_t skip;
+};
+struct msg_held_log {
+    struct bytes node;
+    uint64_t size;
+};
+struct msg_history {
+    struct {
+        struct msg_held_log *at;
+        size_t count;
+    } logs;
+    struct {
+        struct msg_note *at;
+        size_t count;
+    } rosters;
+};
+struct msg_key_input {
+    struct bytes link_body, device_key, client_nonce, chain;
 };
 
 /* X(enum name, frame type, struct and field name, largest encoding in bytes). Frame types are never reused; those from
@@ -664,6 +684,8 @@ struct msg_denials {
     X(COLLATERAL_TAKEN, 0x2f, collateral_taken, 128 * 1024)                                                            \
     X(MARGINS_GET, 0x30, margins_get, 16 * 1024)                                                                       \
     X(MARGINS, 0x31, margins, 2 * 1024 * 1024)                                                                         \
+    X(HISTORY_GET, 0x32, history_get, 64)                                                                              \
+    X(HISTORY, 0x33, history, 4 * 1024 * 1024)                                                                         \
     X(HEADS_GET, 0x3a, heads_get, 16)                                                                                  \
     X(HEADS, 0x3b, heads, 64 * 1024)                                                                                   \
     X(SALTS_GET, 0x3c, salts_get, 64)                                                                                  \
@@ -701,7 +723,8 @@ struct msg_denials {
     X(GRANT_RECORD, 0x84, grant_record, 8 * 1024)                                                                      \
     X(FORK, 0x85, fork, 24 * 1024)                                                                                     \
     X(PIECES, 0x86, pieces, 8 * 1024 * 1024)                                                                           \
-    X(REQUEST, 0x87, request, 20 * 1024)
+    X(REQUEST, 0x87, request, 20 * 1024)                                                                               \
+    X(KEY_INPUT, 0x88, key_input, 68 * 1024)
 
 enum message_type {
 #define MESSAGE_ENUM(name, type, field, max) MESSAGE_##name = (type),

@@ -208,11 +208,17 @@ DEFINE(posted, U(posted, code), T(posted, text))
 static const struct shape shape_heads_get = {&enfilade__heads_get__descriptor, sizeof(struct msg_heads_get), NULL, 0};
 DEFINE(heads, B(heads, newest, CHECKPOINT_MAX), B(heads, confirmed, CHECKPOINT_MAX), B(heads, witnessed, 2 * CHECKPOINT_MAX),
        B(heads, witnesses, CHECKPOINT_MAX))
-DEFINE(salts_get, U(salts_get, from))
-DEFINE(salt, U(salt, index), B(salt, salt, HASH_MAX), B(salt, approvals, 16 * APPROVAL_MAX))
+DEFINE(salts_get, U(salts_get, from), SINCE(3, salts_get, with_inputs, U64, 0, NULL))
+DEFINE(salt, U(salt, index), B(salt, salt, HASH_MAX), B(salt, approvals, 16 * APPROVAL_MAX),
+       SINCE(3, salt, input, BYTES, CHAIN_MAX + 2 * BODY_MAX, NULL))
 DEFINE(salts, L(salts, salts, salt, 4096))
 DEFINE(denials_get, B(denials_get, after, ID_MAX))
 DEFINE(denials, L(denials, records, note, 1024))
+DEFINE(history_get, U(history_get, skip))
+DEFINE(held_log, S(held_log, node, WORD_MAX), U(held_log, size))
+DEFINE(history, L(history, logs, held_log, 4096), L(history, rosters, note, 64))
+DEFINE(key_input, B(key_input, link_body, BODY_MAX), B(key_input, device_key, HASH_MAX), B(key_input, client_nonce, NONCE_MAX),
+       B(key_input, chain, CHAIN_MAX))
 /* clang-format on */
 
 static const struct {

@@ -4,6 +4,7 @@
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
 #include "node/documents/archive.h"
+#include "node/documents/kept_rosters.h"
 #include "node/documents/notes.h"
 #include "node/documents/recall.h"
 #include "node/documents/stored_parts.h"
@@ -58,6 +59,8 @@ static int put_document(struct store_txn *t, const struct paper *p, struct err *
         return archive_put(t, d, err);
     put_key(&key, d->type, d->name, d->version, d->hash);
     int rc = buf_ok(&key) ? 0 : ERR_NOMEM;
+    if (rc == 0 && d->type == DOCUMENT_ROSTER)
+        rc = kept_rosters_put(t, buf_view(&key), d, err);
     if (rc == 0 && p->is_held)
         rc = store_put(t, STORE_DOCUMENTS, buf_view(&key), d->note, false, err);
     buf_str(&key, "step");

@@ -6,6 +6,7 @@
 #include "node/collateral/catalogue.h"
 #include "node/documents/calendar.h"
 #include "node/operator/health.h"
+#include "node/operator/history.h"
 #include "node/operator/records.h"
 #include "node/operator/stocktake.h"
 #include "node/release/denial.h"
@@ -319,6 +320,22 @@ static void on_forks(struct client *c, const struct message *in)
         reply_error(c, rc);
 }
 
+static void on_history(struct client *c, const struct message *in)
+{
+    int rc = history_read(c->control->parts.node, &in->history_get, on_entries_read, c);
+    if (rc != 0)
+        reply_error(c, rc);
+}
+
+static void on_get_documents(struct client *c, const struct message *in)
+{
+    struct msg_note notes[PAPERS_REPLY_MAX];
+    struct message m = {.type = MESSAGE_DOCUMENTS, .documents.notes.at = notes};
+    papers_find(c->control->parts.node->shelf, false, in->get_documents.wants.at, in->get_documents.wants.count, notes,
+                &m.documents.notes.count);
+    reply(c, &m);
+}
+
 /* ---- what ends soon */
 
 struct ending_list {
@@ -394,6 +411,7 @@ static const struct {
     {MESSAGE_COLLATERAL, on_import},   {MESSAGE_COLLATERAL_LIST_GET, on_collateral_list},
     {MESSAGE_MARGINS_GET, on_margins}, {MESSAGE_HEADS_GET, on_records},
     {MESSAGE_SALTS_GET, on_records},   {MESSAGE_DENIALS_GET, on_records},
+    {MESSAGE_HISTORY_GET, on_history}, {MESSAGE_GET_DOCUMENTS, on_get_documents},
 };
 #define HANDLER_COUNT (sizeof(handlers) / sizeof(handlers[0]))
 

@@ -255,6 +255,8 @@ static int with_grant(struct log_append *a, struct store_txn *t, uint64_t entry_
     v->grant.not_after_ms = grant_end(time_ms, v->chain->expires_ms);
     TRY(holders_take(t, counted_key(v), time_ms, err));
     TRY(grant_create(t, v->grant_key, &v->grant, err));
+    if (v->envelope->envelope.key.use != KEY_USE_NONE)
+        TRY(grant_keep_input(t, &v->grant, &v->begin->begin, v->peer.key_hash, err));
     TRY(quota_take(t, &quota, time_ms, &v->quota_used, err));
     TRY(approved_write(v, t, entry_index, err));
     return salts_put(t, entry_index, v->salt, err);
