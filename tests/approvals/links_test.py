@@ -14,7 +14,7 @@ from enfilade_ref import proto
 
 FIRST_S, LAST_S = 300, 3600
 TEXT = "Öffnet die Kundendatenbank"
-PEOPLE = ("alice", "bob", "carol", "dave", "erin", "frank")
+PEOPLE = ("alice", "bob", "carol", "dave", "erin", "frank", "grace")
 POLICY = """enfilade: policy/v1
 network: {network}
 name: {name}
@@ -130,9 +130,9 @@ class Links(unittest.TestCase):
         self.assertEqual(session.stage(1, *([session.approval(who, **options)] if who else [])), "Release")
         return session
 
-    def standing(self, who):
-        signed = self.scene.approve(who, "standing", "--operation", "once", "--secret", self.scene.secrets["once"], "--uses", "8",
-                                    "--until", "4d", "--comment", os.urandom(4).hex(), "--json")
+    def standing(self, who, operation="once", until="4d"):
+        signed = self.scene.approve(who, "standing", "--operation", operation, "--secret", self.scene.secrets[operation], "--uses", "8",
+                                    "--stage", "first", "--until", until, "--comment", os.urandom(4).hex(), "--json")
         return self.scene.listed(who)[json.loads(signed.out)["id"]]
 
     def second_request(self, workload, who):
@@ -243,6 +243,16 @@ class Links(unittest.TestCase):
             answers = (word("n1", *connection.receive()) for _ in range(3))
             self.assertIn("revoked", answers)
         self.assertEqual(session.announce("n1"), "revoked")
+
+    def test_revoked_short_link_is_walked_again(self):
+        """A link that is about to end could be a lie of its issuer, so the workload tries the stage's other member."""
+        self.standing("grace", "twice", "100s")
+        workload = self.scene.waiting("twice")
+        self.assertEqual(self.scene.shown(workload.id, 1, "alice")["stage"], "last")
+        self.scene.revoke("--revoke-approver", "grace")
+        self.scene.approve("alice", "yes", workload.id)
+        again = workload.says(rf"request (?!{workload.id})([0-9a-f]{{16}}) waits")[1]
+        self.assertEqual(self.scene.shown(again, 1, "alice")["stage"], "first")
 
     def test_revoked_standing_approval(self):
         matter = self.standing("frank")

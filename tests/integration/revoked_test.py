@@ -1,18 +1,21 @@
 #!/usr/bin/python3
 # revoked_test: does a revoked device get nothing more from any node, and still learn that it is revoked?
+import datetime
 import json
 import pathlib
 import re
 import shutil
 import signal
 import sys
+import time
 import unittest
 
 from cryptography import x509
+from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from world import until  # noqa: E402  (it sets the path of the others)
+from world import promised, until  # noqa: E402  (it sets the path of the others)
 from enfilade_ref import wire  # noqa: E402
 from enfilade_ref.client import Denied  # noqa: E402
 from small import NODES, Small  # noqa: E402
@@ -48,9 +51,10 @@ class Revoked(unittest.TestCase):
         cls.world.config(name).write_text(text + f"documents: {folder}\nstate: {name}-state\n")
 
     @classmethod
-    def connect(cls, node, device="lost"):
+    def connect(cls, node, device="lost", change=lambda certificate: certificate):
         folder, entry = cls.world.net / "devices" / device, cls.roster[node]
-        connection = wire.Connection(entry["addresses"][0], entry["identity"], x509.load_pem_x509_certificate((folder / "device.pem").read_bytes()),
+        certificate = change(x509.load_pem_x509_certificate((folder / "device.pem").read_bytes()))
+        connection = wire.Connection(entry["addresses"][0], entry["identity"], certificate,
                                      load_pem_private_key((folder / "device.key").read_bytes(), None))
         cls.addClassCleanup(connection.close)
         return connection
@@ -71,6 +75,19 @@ class Revoked(unittest.TestCase):
     def test_connections_that_were_open(self):
         for node, connection in self.open_before.items():
             self.assertEqual(self.ask(connection, "GetDocuments", {"wants": [self.envelope]}), "revoked", node)
+
+    def test_end_of_a_certificate_closes_its_connection(self):
+        end_s = int(time.time() + promised(2)) + 1
+
+        def shorten(old):
+            new = x509.CertificateBuilder(old.issuer, old.subject, old.public_key(), old.serial_number, old.not_valid_before,
+                                          datetime.datetime.fromtimestamp(end_s, datetime.timezone.utc).replace(tzinfo=None),
+                                          list(old.extensions))
+            return new.sign(load_pem_private_key((self.world.net / "ca/device-ca.key").read_bytes(), None), hashes.SHA256())
+        connection = self.connect("c1", "web-1", shorten)
+        self.assertEqual(self.ask(connection, "GetDocuments", {"wants": [self.envelope]}), 1)
+        until(lambda: time.time() > end_s + 1, 5, "the certificate has expired")
+        self.assertRaises(wire.Closed, self.ask, connection, "GetDocuments", {"wants": [self.envelope]})
 
     def test_every_request(self):
         status = {"text": (self.world.net / "config/status.note").read_bytes()}
@@ -102,6 +119,11 @@ class Revoked(unittest.TestCase):
     def test_open_without_state(self):
         self.image("fresh")
         self.assertIn("this device is revoked", self.is_told("fresh"))
+
+    def test_open_with_the_root_alone(self):
+        self.image("bare")
+        (self.world.net / "client/bare-documents/roster.note").unlink()
+        self.is_told("bare")
 
     def test_without_the_configuration_server(self):
         self.image("alone")

@@ -356,6 +356,14 @@ int conn_send(struct conn *c, const struct message *m, struct err *err)
 }
 
 /* Messages come whole here: nothing is under way. */
+/* No simulated node has a load balancer. */
+void conn_expect_proxy(struct conn *c, conn_proxied on_proxied)
+{
+    (void)c;
+    (void)on_proxied;
+    abort();
+}
+
 void conn_share(struct conn *c, size_t *total, size_t max)
 {
     assert(c != NULL && *total <= max);

@@ -28,6 +28,7 @@ static struct {
     struct sockaddr_in address;
     struct net net;
     struct tls_context *server_tls, *client_tls;
+    struct node_config config;
     struct node node;
     struct visits visits;
     struct session_host host;
@@ -130,7 +131,8 @@ static int open_door(void **state)
     door.server_tls = make_context(true, &door.net.node, &door.net.device_ca);
     door.client_tls = make_context(false, &door.net.device, &door.net.identity);
     door.visits.node = &door.node;
-    door.node = (struct node){.clock = clock_system(), .log = (struct node_log *)&door};
+    door.node = (struct node){.clock = clock_system(), .log = (struct node_log *)&door, .config = &door.config};
+    assert_int_equal(shelf_new("example.net", NULL, &door.node.shelf), 0);
     door.host =
         (struct session_host){.visits = &door.visits, .limits = limits_new(PLACES, 10, 600), .loop = &door.loop};
     assert_non_null(door.host.limits);
@@ -151,6 +153,7 @@ static int close_door(void **state)
     assert_int_equal(uv_run(&door.loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&door.loop), 0);
     assert_int_equal(visits, 0);
+    shelf_free(door.node.shelf);
     limits_free(door.host.limits);
     limits_free(door.host.guest_limits);
     tls_context_unref(door.server_tls);
