@@ -2,13 +2,15 @@
 #include "common/admission/guest.h"
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
+#include "common/factors/vouched.h"
 
 static bool names_device(const struct factor *f)
 {
     for (size_t i = 0; i < f->child_count; i++)
         if (names_device(&f->children[i]))
             return true;
-    return f->type == &device_factor || f->type == &device_ca_factor || f->type == &device_name_factor;
+    return f->type == &device_factor || f->type == &device_ca_factor || f->type == &device_name_factor ||
+           f->type == &vouched_factor;
 }
 
 /* Every factor but evidence counts as met: anybody may be at the right place and time. */

@@ -39,7 +39,8 @@ struct caveat {
     const char *words;
 };
 extern const struct caveat caveat_debug, caveat_migration, caveat_no_collateral,
-    caveat_stale_collateral, caveat_no_revocation, caveat_test_key, caveat_unknown_key;
+    caveat_stale_collateral, caveat_no_revocation, caveat_test_key, caveat_unknown_key,
+    caveat_unmarked_ak;
 
 #define CAVEATS_MAX 12
 #define REPORT_DATA_MAX 1024 /* Nitro's nonce */

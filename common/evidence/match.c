@@ -135,7 +135,7 @@ static enum check match_rules(const struct claim_rule *rules, const struct term 
 static bool is_allowed(const struct caveat *caveat, const struct reference *want,
                        const struct leeway *leeway)
 {
-    if ((caveat == &caveat_unknown_key && leeway->enrolled) ||
+    if (((caveat == &caveat_unknown_key || caveat == &caveat_unmarked_ak) && leeway->enrolled) ||
         (caveat == &caveat_debug && leeway->debug) ||
         (caveat->check == CHECK_COLLATERAL && leeway->no_collateral))
         return true;

@@ -70,6 +70,8 @@ uint64_t reference_devices(const struct reference *want)
 
 unsigned reference_level(const struct reference *want)
 {
+    if (reference_allows(want, &caveat_unmarked_ak))
+        return LEVEL_DEVICES;
     for (size_t i = 0; want->known != NULL && want->known->rules[i].key != NULL; i++)
         if (want->terms[i].is_given && (want->known->rules[i].flags & RULE_FIRST_LEVEL) == 0)
             return LEVEL_EVIDENCE;

@@ -1,5 +1,5 @@
 # enf_factors: what a stage can demand; one file per type.
-set(types evidence device device_ca device_name network time quota approvals)
+set(types evidence device device_ca device_name network time quota approvals vouched)
 list(TRANSFORM types APPEND .c OUTPUT_VARIABLE sources)
 add_library(enf_factors STATIC aspects.c evidence_tree.c leaves.c presented.c search.c situation.c
             tree.c zone.c ${sources})

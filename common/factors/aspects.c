@@ -12,6 +12,7 @@
 
 #define WEEK_MS (UINT64_C(7) * 86400000)
 #define AFFIXES_MAX 128 /* different heads, and different tails, of patterns */
+#define SIGNER_SETS_MAX 4096 /* that are tried */
 #define BIT(i) (UINT64_C(1) << (i))
 
 /* The leaves of both trees are counted through as one list. */
@@ -203,7 +204,8 @@ static void offer_device(struct aspects *a, const char *id)
                 mark(a, i, is_enrolled && device_name_holds(f->terms, id), &c);
             else if (f->type == &approvals_factor)
                 mark(a, i, approves && is_approved(a, f->terms, id), &c);
-            else if (f->type == &evidence_factor && !is_enrolled && !evidence_suits_guests(f))
+            else if (!is_enrolled && (f->type == &vouched_factor ||
+                                      (f->type == &evidence_factor && !evidence_suits_guests(f))))
                 mark(a, i, false, &c);
         }
         offer(a, &c);
@@ -262,6 +264,72 @@ static void add_devices(struct aspects *a)
     }
     for (size_t i = 0; i < heads.count * tails.count; i++)
         offer_joined(a, heads.at[i / tails.count], tails.at[i % tails.count]);
+}
+
+/* ---- vouchers against an excluded tree: any set of the first tree's signers may have signed */
+
+void aspects_vouchers(const struct aspects *a, uint32_t signers, struct vouchers *ret)
+{
+    *ret = (struct vouchers){.count = 0};
+    for (size_t i = 0; i < a->signer_count; i++)
+        if ((signers >> i & 1) != 0)
+            vouchers_add(ret, a->signers[i]);
+}
+
+/* Every leaf lists both or neither, so it makes no difference which of the two signs. */
+static bool are_alike(const struct aspects *a, size_t one, size_t other)
+{
+    struct vouchers both;
+    aspects_vouchers(a, (uint32_t)(BIT(one) | BIT(other)), &both);
+    for (size_t i = 0; i < leaf_total(a); i++) {
+        const struct vouched_terms *t = terms_at(a, i, &vouched_factor);
+        size_t listed = 0;
+        for (size_t j = 0; t != NULL && j < t->signer_count; j++)
+            listed += vouchers_have(&both, &t->signers[j]);
+        if (listed == 1)
+            return false;
+    }
+    return true;
+}
+
+/* Decides on the signers from `next` on. Of those who are alike, only the first few ever sign. */
+static void offer_signers(struct aspects *a, size_t next, uint32_t signers, size_t *tried)
+{
+    if (next == a->signer_count) {
+        struct choice c = {.signers = signers};
+        struct vouchers some;
+        aspects_vouchers(a, signers, &some);
+        for (size_t i = 0; i < leaf_total(a); i++)
+            if (terms_at(a, i, &vouched_factor) != NULL)
+                mark(a, i, vouched_holds(terms_at(a, i, &vouched_factor), &some), &c);
+        offer(a, &c);
+        a->is_cut |= ++*tried > SIGNER_SETS_MAX;
+        return;
+    }
+    offer_signers(a, next + 1, signers, tried);
+    for (size_t i = 0; i < next; i++)
+        if ((signers >> i & 1) == 0 && are_alike(a, i, next))
+            return;
+    if (!a->is_cut)
+        offer_signers(a, next + 1, signers | (uint32_t)BIT(next), tried);
+}
+
+static void add_vouchers(struct aspects *a)
+{
+    struct vouchers seen = {.count = 0};
+    const struct note_key *signer;
+    for (size_t i = 0; (signer = vouched_signer(a->tree[0], i)) != NULL; i++) {
+        if (vouchers_have(&seen, signer))
+            continue;
+        if (a->signer_count == VOUCHERS_MAX) {
+            a->is_cut = true;
+            return;
+        }
+        vouchers_add(&seen, signer);
+        a->signers[a->signer_count++] = signer;
+    }
+    begin(a, ASPECT_VOUCHERS);
+    offer_signers(a, 0, 0, &(size_t){0});
 }
 
 /* ---- evidence that one machine shows: a measurement has one value */
@@ -362,8 +430,10 @@ void aspects_find(struct aspects *a)
     add_cas(a);
     add_addresses(a);
     add_times(a);
-    if (a->is_excluded)
+    if (a->is_excluded) {
+        add_vouchers(a);
         add_pieces(a);
-    else
+    } else {
         add_pins(a);
+    }
 }

@@ -10,7 +10,14 @@
 #define ASPECTS_MAX 256
 #define CHOICES_MAX 2048 /* of all aspects */
 
-enum aspect_kind { ASPECT_TIME, ASPECT_ADDRESS, ASPECT_DEVICE, ASPECT_CA, ASPECT_OTHER };
+enum aspect_kind {
+    ASPECT_TIME,
+    ASPECT_ADDRESS,
+    ASPECT_DEVICE,
+    ASPECT_CA,
+    ASPECT_VOUCHERS,
+    ASPECT_OTHER
+};
 
 struct choice {
     uint64_t fails[2]; /* leaves of either tree that cannot be met then */
@@ -19,6 +26,7 @@ struct choice {
         uint64_t at_ms;
         uint8_t address[16];
         const uint8_t *ca; /* NULL: one that is not listed */
+        uint32_t signers;  /* bits: those of aspects.signers who have vouched */
         struct {
             name_text id;     /* "": not enrolled; a * stands for whatever no pattern spells */
             bool is_approved; /* by aspects_approvers */
@@ -43,11 +51,14 @@ struct aspects {
     size_t count;
     struct choice choices[CHOICES_MAX];
     size_t choice_count;
+    const struct note_key *signers[VOUCHERS_MAX]; /* of the first tree's `vouched`, each once */
+    size_t signer_count;
     bool is_cut; /* there are more cases than these */
 };
 
 void aspects_find(struct aspects *a);
 /* Enough people for the first tree's approvals, of whom the fewest count in the second. */
 void aspects_approvers(const struct aspects *a, const char *id, struct situation *to);
+void aspects_vouchers(const struct aspects *a, uint32_t signers, struct vouchers *ret);
 
 #endif

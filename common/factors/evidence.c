@@ -1,6 +1,7 @@
 /* evidence: one of the workload's pieces is of the format, and has the reference values. */
 #include "common/factors/evidence.h"
 #include "common/base/mutant.h"
+#include "common/evidence/chip.h"
 #include "common/evidence/match.h"
 #include <inttypes.h>
 #include <string.h>
@@ -24,9 +25,46 @@ static bool is_enrolled_key(const struct claims *c, const struct device *d)
     return memcmp(d->ak_hash, c->key_hash, HASH_LEN) == 0 || mutant("TUPLE");
 }
 
-static int judge_piece(const struct reference *want, const struct appraise_evidence *e,
-                       const struct device *d, struct finding *ret)
+static bool has_chip_attested(const struct appraise_facts *facts)
 {
+    for (size_t i = 0; i < facts->evidence_count; i++) {
+        const struct appraise_evidence *e = &facts->evidence[i];
+        if (e->code == 0 && chip_is_named(e->format, &e->claims, facts->device))
+            return true;
+    }
+    return false;
+}
+
+/* A device has one chip. Its TPM is known by the enrolled key instead, or comes beside that chip. */
+static bool is_of_another_chip(const struct appraise_evidence *e,
+                               const struct appraise_facts *facts)
+{
+    const struct device *d = facts->device;
+    if (d == NULL || d->chip_id_len == 0 || e->format->chips == NULL ||
+        (!facts->compares_any_chip && !chip_is_possible(d->chip_id_len)))
+        return false;
+    if (e->format->is_enrolled)
+        return !is_enrolled_key(&e->claims, d) && !has_chip_attested(facts);
+    return !chip_is_named(e->format, &e->claims, d);
+}
+
+static int refuse_chip(const struct appraise_evidence *e, const struct device *d,
+                       struct finding *ret)
+{
+    struct device named = {.chip_id_len = 0};
+    char hex[2 * sizeof(d->chip_id) + 1];
+    hex_encode(BYTES(d->chip_id, d->chip_id_len), hex);
+    finding_expected(ret, "the chip that the inventory lists for this device, %s", hex);
+    bool has_chip = chip_take(e->format, &e->claims, &named);
+    hex_encode(BYTES(named.chip_id, named.chip_id_len), hex);
+    finding_actual(ret, "%s%s", has_chip ? "the chip " : "evidence that names no chip", hex);
+    return ERR_DEVICE;
+}
+
+static int judge_piece(const struct reference *want, const struct appraise_evidence *e,
+                       const struct appraise_facts *facts, struct finding *ret)
+{
+    const struct device *d = facts->device;
     struct leeway leeway = {.enrolled = reference_needs_enrolment(want)};
     if (e->code != 0)
         return none_holds(want, e->code, e->why, ret);
@@ -35,6 +73,8 @@ static int judge_piece(const struct reference *want, const struct appraise_evide
         finding_actual(ret, "another attestation key, or the device is not enrolled with one");
         return ERR_DEVICE;
     }
+    if (is_of_another_chip(e, facts))
+        return refuse_chip(e, d, ret);
     return match_claims(e->format, want, &e->claims, &leeway, ret) == CHECK_NONE ? 0 : ERR_EVIDENCE;
 }
 
@@ -59,7 +99,7 @@ static int judge_evidence(const void *terms, const struct appraise_facts *facts,
         struct finding found = {"", ""};
         if (facts->evidence[i].format != want->known)
             continue;
-        int rc = judge_piece(want, &facts->evidence[i], facts->device, &found);
+        int rc = judge_piece(want, &facts->evidence[i], facts, &found);
         if (rc == 0 && is_new_device(facts->evidence, i, met)) {
             met |= UINT64_C(1) << i;
             count++;

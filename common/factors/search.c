@@ -41,6 +41,8 @@ static void take_choice(const struct search *s, enum aspect_kind kind, const str
         memcpy(to->address, c->address, sizeof(to->address));
     if (kind == ASPECT_CA && c->ca != NULL)
         memcpy(to->ca, c->ca, HASH_LEN);
+    if (kind == ASPECT_VOUCHERS)
+        aspects_vouchers(&s->a, c->signers, &to->vouchers);
     if (kind == ASPECT_DEVICE)
         memcpy(to->device.id, c->id, sizeof(c->id));
     if (kind == ASPECT_DEVICE && c->is_approved)

@@ -26,6 +26,7 @@ struct appraise_facts situation_facts(struct situation *s, const struct factor *
     struct appraise_facts facts = {.device = s->device.id[0] != '\0' ? &s->device : NULL,
                                    .device_key = s->device.key_hash,
                                    .device_ca = s->has_ca ? s->ca : NULL,
+                                   .vouchers = &s->vouchers,
                                    .now_ms = s->at_ms,
                                    .evidence = s->evidence,
                                    .evidence_count = s->evidence_count,

@@ -4,6 +4,7 @@
 
 #include "common/factors/approvals.h"
 #include "common/factors/presented.h"
+#include "common/factors/vouched.h"
 
 #define SITUATION_APPROVERS_MAX 64
 
@@ -17,6 +18,7 @@ struct situation { /* zeroed: a guest at ::, in 1970, who shows nothing */
     size_t evidence_count;
     const struct approver *approvers[SITUATION_APPROVERS_MAX]; /* borrowed; their keys signed */
     size_t approver_count;
+    struct vouchers vouchers;
 
     name_text names[SITUATION_APPROVERS_MAX]; /* situation_facts' own */
 };

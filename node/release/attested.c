@@ -1,6 +1,7 @@
 /* attested: is the evidence of an Attest made for this visit, and does it meet the stage's factors? */
 #include "common/admission/pin.h"
 #include "common/base/mutant.h"
+#include "common/documents/voucher.h"
 #include "common/factors/presented.h"
 #include "node/release/visit_inside.h"
 #include <string.h>
@@ -21,9 +22,14 @@ static void make_bind(const struct visit *v, uint8_t ret[BIND_LEN])
 
 static int judge_factors(struct visit *v, const struct appraise_evidence *evidence, size_t evidence_count)
 {
+    const struct voucher_check check = {v->node->config->network, v->device, &v->stage->factors, v->status, v->now_ms};
+    struct vouchers vouchers;
+    vouchers_verify(&check, v->attest->attest.vouchers, &vouchers);
     struct appraise_facts f = {.device = v->device,
                                .device_key = v->peer.key_hash,
                                .device_ca = v->peer.is_guest ? NULL : v->peer.issuer_hash,
+                               .compares_any_chip = v->status->status.level >= LEVEL_DEVICES,
+                               .vouchers = &vouchers,
                                .now_ms = v->now_ms,
                                .evidence = evidence,
                                .evidence_count = evidence_count};

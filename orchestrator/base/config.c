@@ -29,7 +29,7 @@ struct raw_node {
     char *node, *control, *config;
 };
 struct raw_device {
-    char *certificate, *key;
+    char *certificate, *key, *vouchers;
 };
 /* X(key, is it a path?): the keys of all kinds of attester that have one value. Each kind judges its own. */
 #define ATTESTER_KEYS(X)                                                                                               \
@@ -98,7 +98,7 @@ static const cyaml_schema_field_t node_fields[] = {NEEDED(node, raw_node), OPTIO
 static const cyaml_schema_value_t node_schema = {CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_node, node_fields)};
 
 static const cyaml_schema_field_t device_fields[] = {NEEDED(certificate, raw_device), NEEDED(key, raw_device),
-                                                     CYAML_FIELD_END};
+                                                     OPTIONAL(vouchers, raw_device), CYAML_FIELD_END};
 
 #define ATTESTER_FIELD(key, is_path) OPTIONAL(key, raw_attester),
 static const cyaml_schema_field_t attester_fields[] = {
@@ -334,6 +334,7 @@ static int convert(const char *path, const struct raw *raw, struct client_config
     if (raw->device != NULL) {
         TRY(path_beside(path, raw->device->certificate, &c->device_certificate));
         TRY(path_beside(path, raw->device->key, &c->device_key));
+        TRY(path_beside(path, raw->device->vouchers, &c->device_vouchers));
     }
     TRY(convert_attesters(path, raw, c, err));
     TRY(convert_operations(raw, c, err));
@@ -387,6 +388,7 @@ void config_free(struct client_config *c)
     free(c->payload);
     free(c->device_certificate);
     free(c->device_key);
+    free(c->device_vouchers);
     for (size_t i = 0; i < c->attester_count; i++) {
         for (char **s = c->attesters[i]; *s != NULL; s++)
             free(*s);

@@ -44,6 +44,7 @@ struct client_config {
     size_t server_count;
     char *documents, *state, *payload;      /* folders; NULL when not given */
     char *device_certificate, *device_key;  /* PEM files; NULL when not given: a guest */
+    char *device_vouchers;                  /* a file; NULL when not given */
     char **attesters[CONFIG_ATTESTERS_MAX]; /* each as orchestrator/attest/settings.h wants it */
     size_t attester_count;
     char source[64]; /* numeric source address, "" for any */

@@ -19,7 +19,7 @@ static const struct {
     {"reseal", verb_reseal, "open envelopes and seal them anew for today's roster"},
     {"chain", verb_chain, "show | check | generate: attestation chain definitions"},
     {"document", verb_document, "show | sign | key | vkey | verify | status | renew: signed documents"},
-    {"device", verb_device, "enroll | renew | evidence: enrol a device and its TPM, write this machine's evidence"},
+    {"device", verb_device, "enroll | renew | describe | vouch | evidence: enrol a device, confirm its keys"},
     {"network", verb_network, "init | status | publish: a network of nodes"},
     {"node", verb_node, "join | admit | start | remove | rotate | backup | move | restore: the life of a node"},
     {"evidence", verb_evidence, "show | verify: what a piece of evidence says, and whether it holds"},

@@ -3,6 +3,7 @@
 #include "common/admission/appraise.h"
 #include "common/admission/pin.h"
 #include "common/documents/shelf.h"
+#include "common/documents/voucher.h"
 #include "orchestrator/walk/people.h"
 #include "orchestrator/walk/wants.h"
 #include <stdio.h>
@@ -164,8 +165,15 @@ static void send_attest(struct client *c, const struct attest_result *result)
     people_attest(c->order.people, &m.attest);
     wants_unmet(c->order.factors, result, c->unmet);
     c->state = ATTESTED;
-    if (send_or_fail(c, &m, "waiting for Release") && c->events->on_attested != NULL)
+    struct buf vouchers;
+    struct err err = {0};
+    int rc = vouchers_load(vouched_is_asked(c->order.factors) ? c->order.vouchers : NULL, &vouchers, &err);
+    m.attest.vouchers = buf_view(&vouchers);
+    if (rc != 0)
+        fail(c, &err);
+    else if (send_or_fail(c, &m, "waiting for Release") && c->events->on_attested != NULL)
         c->events->on_attested(c->arg);
+    buf_done(&vouchers);
 }
 
 static void on_quote(void *arg, const struct attest_result *result, const struct err *why)

@@ -28,6 +28,7 @@ struct client_order {
     struct tls_context *tls; /* a reference is taken */
     const struct roster_node *node;
     const char *source;
+    const char *vouchers;          /* the device's file, read for each visit that needs it; NULL: none */
     struct dial_pool *pool;        /* connections kept warm between visits; NULL: none */
     const struct message *begin;   /* MESSAGE_BEGIN, complete */
     const struct factor *factors;  /* of the policy's stage */

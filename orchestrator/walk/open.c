@@ -241,6 +241,7 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct p
         .pool = e->pool,
         .network = e->config->network,
         .source = e->config->source,
+        .vouchers = e->config->device_vouchers,
         .chain = e->chain,
         .policy = p->policy,
         .envelope = p->envelope,

@@ -133,6 +133,7 @@ static int start_client(struct attempt *a, struct err *err)
                                  .tls = tls,
                                  .node = node,
                                  .source = w->in.source,
+                                 .vouchers = w->in.vouchers,
                                  .pool = w->in.pool,
                                  .begin = &a->begin,
                                  .factors = &rules_of(w)->factors,

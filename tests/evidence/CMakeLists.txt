@@ -9,6 +9,7 @@ enf_evidence_test(evidence.pitfalls "evidence;quick" pitfalls_test.py)
 enf_evidence_test(evidence.malformed evidence malformed_test.py)
 enf_evidence_test(evidence.commands "evidence;quick" commands_test.py)
 enf_evidence_test(evidence.walk "evidence;integration" walk_test.py)
+enf_evidence_test(evidence.chip "evidence;integration" chip_test.py)
 
 add_executable(flips flips.c)
 add_executable(evidence_bench evidence_bench.c)

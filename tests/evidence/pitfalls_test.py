@@ -127,6 +127,17 @@ class Tpm(Case):
         self.gives("key", extensions=[("2.5.29.15", pki.der(3, b"\5\x20"))])
         self.gives("key", parts={"ak_cert.der": CA.certificate("p256 ak", tpm.ROOT, is_ca=True)})
 
+    def test_a_policy_takes_only_a_certificate_that_is_marked_as_an_attestation_keys(self):
+        roots = f"ak_roots: [{hashlib.sha256(CA.above(tpm.ROOT)[0]).hexdigest()}]"
+        unmarked = {"policy": roots, "words": "does not say that it is an attestation key's"}
+        self.gives("key", marks=[], **unmarked)
+        self.gives("key", marks=[], parts={"ak_tpmt_public.bin": None}, **unmarked)
+        for usage in ("1.3.6.1.5.5.7.3.2", "2.5.29.37.0", "2.23.133.8.1", "2.23.133.8.30"):  # TLS client, any, EK
+            self.gives("key", marks=[("2.5.29.37", pki.seq(pki.oid(usage)))], **unmarked)
+        self.gives("key", marks=[("2.5.29.32", pki.seq(pki.seq(pki.oid("2.23.133.11.1.1"))))], **unmarked)  # in a TPM, not restricted
+        self.gives("ok", marks=[("2.5.29.32", pki.seq(pki.seq(pki.oid("2.23.133.11.1.3"))))], policy=roots)
+        self.gives("ok", marks=[], policy=f"{roots}, allow: [unmarked-ak]")
+
     def test_a_policy_names_its_own_roots(self):
         self.gives("ok", policy=f"ak_roots: [{hashlib.sha256(CA.above(tpm.ROOT)[0]).hexdigest()}]", parts={"root.pem": None})
         self.gives("trust", policy=f"ak_roots: [{'11' * 32}]")

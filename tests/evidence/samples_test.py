@@ -90,6 +90,12 @@ class Samples(unittest.TestCase):
             self.assertEqual(said["reason"], reason)
         self.assertEqual((said["claims"]["gce_zone"], said["claims"]["gce_instance"]), ("us-central1-a", "cos-test"))
 
+    def test_which_published_certificates_are_marked_as_an_attestation_keys(self):
+        unmarked = {place.name: "unmarked-ak" in str(verify(name, place, "--trust-given", at=expected["eval_time"])["caveats"])
+                    for name, place, expected in samples() if name == "tpm2" and expected["verdict"] == "accept" and list(place.glob("ak_cert.*"))}
+        self.assertEqual(unmarked, {"gce_cos_85_nonce9009": False, "swtpm_ecdsa_p256": False, "swtpm_rsapss": False, "swtpm_rsassa": False,
+                                    "cmc_rsa_akcert": True})
+
     def test_a_manifest_becomes_a_policy_only_as_it_was_signed(self):
         place, at = VECTORS / "nvidia/hopper_535_vbios_rim", 1706745600
         parts = parts_of(place)

@@ -23,6 +23,10 @@ CA = "{device_ca: {sha256: [%s]}}"
 ASK = "{approvals: {count: %d, of: people, text: t, within_s: 60}}"
 
 
+def vouched(count, *names):
+    return f"{{vouched: {{count: {count}, by: [{', '.join(map(vkey, names))}]}}}}"
+
+
 def both(*factors, word="all"):
     return f"{{{word}: [{', '.join(factors)}]}}"
 
@@ -149,6 +153,7 @@ templates:
           all:
             - device_name: {{patterns: ["web-*"]}}
             - device_ca: {{sha256: [{A}]}}
+            - vouched: {{count: 2, by: [{vkey("vera")}, {vkey("walt")}]}}
             - network: {{cidrs: ["10.0.0.0/16"]}}
             - time: {{days: [mon], from: "08:00", to: "18:00", zone: Europe/Berlin}}
             - quota: {{count: 5, window_s: 3600, per: device}}
@@ -179,9 +184,11 @@ WEAKER = (  # what stands there, what takes its place, the remark's code
         (f", {{index: 8, values: [{B}]}}", ""), ("min_ucode: 84", "min_ucode: 83"), ("mitigations: 3", "mitigations: 1"),
         ("format: snp,", "format: snp, allow: [debug],"), ("format: snp,", "format: snp, max_vmpl: 1,"),
         ("format: tdx,", "format: tdx, tcb_status: [OutOfDate],"), ("format: tdx,", "format: tdx, advisories: [INTEL-SA-00615],"),
+        ("count: 2, by", "count: 1, by"), (vkey("vera"), f"{vkey('vera')}, {vkey('eve')}"), (re.search(r" *- vouched.*\n", FULL)[0], ""),
         (", devices: [laptop]", ""), ("people: [", f"people: [{{key: {vkey('eve')}}}, "))))
 NOT_HARMLESS = (  # in either direction
-    ("Europe/Berlin", "Europe/London"), (vkey("bob"), vkey("bob", 1)), ("text: Opens", "text: Closes"), ("window_s: 3600", "window_s: 7200"),
+    ("Europe/Berlin", "Europe/London"), (vkey("vera"), vkey("vera", 1)),
+    (vkey("bob"), vkey("bob", 1)), ("text: Opens", "text: Closes"), ("window_s: 3600", "window_s: 7200"),
     ("per: device", "per: policy"), ("name: weak", "name: other"), ("name: p\n", "name: q\n"), ("name: last", "name: end"),
     (f"mrtd: [{M}", "mrtd: [" + "dd" * 48), ("format: tpm2,", f"format: tpm2, ak_roots: [{A}],"))
 
@@ -232,6 +239,24 @@ class Diff(Commands):
                          (policy(both(ENROLLED, tpm(A))), policy(tpm(A))), (policy(wide), policy(wide) + "# comment\n")):
             self.assertEqual(self.diff(old, new)["verdict"], "not weaker")
 
+    def test_signers_of_vouchers_as_by_brute_force(self):
+        def admitted(some, combine):
+            sets = (set(signed) for size in range(5) for signed in itertools.combinations("abcd", size))
+            return {frozenset(signed) for signed in sets if combine(len(signed & set(names)) >= count for count, *names in some)}
+        dice, seen = random.Random(1), set()
+        for _ in range(40):
+            trees = [([(dice.randint(1, size), *dice.sample("abcd", size)) for size in dice.choices((1, 2, 3, 4), k=2)], dice.choice((all, any)))
+                     for _ in range(2)]
+            verdict = self.diff(*(policy(both(*(vouched(*leaf) for leaf in some), word=combine.__name__)) for some, combine in trees))["verdict"]
+            self.assertEqual(verdict, "not weaker" if admitted(*trees[1]) <= admitted(*trees[0]) else "weaker", trees)
+            seen.add(verdict)
+        self.assertEqual(len(seen), 2)
+        many = [f"p{i}" for i in range(16)]
+        self.assertEqual(self.diff(policy(vouched(8, *many)), policy(vouched(9, *many)))["verdict"], "not weaker")
+        self.assertEqual(self.diff(policy(ENROLLED), policy(vouched(1, "a")))["verdict"], "not weaker")
+        remarks = self.diff(policy(vouched(1, "a")), policy(vouched(1, "a", "b")))["remarks"]
+        self.assertIn("now admits, for example, an enrolled device, vouched for by b", [r["text"] for r in remarks])
+
     def test_it_gives_an_example_or_says_that_it_cannot_tell(self):
         done = self.call("policy", "diff", self.file(policy(NET % "10.0.0.0/16")), self.file(policy(NET % "10.0.0.0/15")), code=3)
         self.assertIn("stage gate: now admits, for example, an enrolled device, from 10.1.0.0", done.out)
@@ -248,6 +273,10 @@ def lineups(nodes, stages, has_rules):
     return any(lineups([node for node in nodes if node not in some], stages[1:], has_rules)
                for some in itertools.combinations([node for node in nodes if node[1] in regions], need)
                if not has_rules or len({node[2] for node in some}) >= least)
+
+
+VERIFIER = "MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAETp2Y3ueNkfiuXaVft1DBrZsiDH5C5fUbfeki7Audikep87NvUV1OLdq/J2QRS6yPc0CZKYt1nEZxxq1x+/T1Og=="
+ENROLLERS = {("alone", "role", "inventory"), ("alone", "role", "root")}
 
 
 class Lint(Commands):
@@ -267,7 +296,8 @@ class Lint(Commands):
             wanted = {("alone", *party) for party, own in parties.items() if lineups(own, stages, False)}
             wanted |= ({("failure", *party) for party, own in parties.items() if not lineups([n for n in nodes if n not in own], stages, True)}
                        if lineups(nodes, stages, True) else {("failure", "shut", "")})
-            self.assertEqual(warnings(self.said("policy", "lint", self.file(text), "--spec", self.file(spec)), "alone", "failure"), wanted, seed)
+            report = self.said("policy", "lint", self.file(text), "--spec", self.file(spec))
+            self.assertEqual(warnings(report, "alone", "failure"), wanted | ENROLLERS, seed)
             seen |= {row[:2] for row in wanted}
         self.assertLessEqual({("alone", "region"), ("alone", "operator"), ("failure", "node"), ("failure", "shut")}, seen)
 
@@ -278,23 +308,47 @@ class Lint(Commands):
         report = self.said("policy", "lint", self.file(text), "--spec", self.file(spec))
         self.assertEqual(warnings(report, "failure"), {("failure", "vendor", "softhsm")})
 
+    def test_signers_of_vouchers_are_named(self):
+        for count, wanted in ((1, {("voucher", "vera"), ("voucher", "walt")}), (2, {("vouchers", "")})):
+            report = self.said("policy", "lint", self.file(policy(both(vouched(count, "vera", "walt"), tpm(A)))), "--strict")
+            found = {(r["code"], r["subject"]) for r in report["remarks"] if r["code"] in ("voucher", "vouchers", "role")}
+            self.assertEqual(found, wanted | {("role", "owner"), ("role", "roster")})
+
     def test_each_warning_comes_for_its_cause_alone(self):
+        def safe(*values, **more):
+            return both(vouched(1, "vera"), tpm(*values, **more))
+        roots, snp = f"ak_roots: [{A}], ", f"{{evidence: {{format: snp, measurement: [{M}]%s}}}}"
         second = "  - {name: vault, need: 1, audit: local, factors: %s}\n"
         template = "  - {name: %s, stages: [{name: s, need: %d, audit: confirmed, factors: %s}]}\n"
         for text, wanted in (
-                (policy(tpm(A)), set()),
-                (policy(both(tpm(A), ENROLLED, word="any")), {("weakest", "no-evidence", "")}),
-                (policy(both(CA % A, tpm(A, more=f"ak_roots: [{A}], "))), {("weakest", "not-enrolled", "")}),
-                (policy(tpm(A), second % BERLIN), {("factors", "anybody", "")}),
-                (policy(tpm(A)).replace("confirmed", "local"), {("factors", "unconfirmed", "")}),
-                (policy(tpm(A), second % tpm(B)), {("factors", "clash", "gate")}),
-                (policy(both(tpm(A), NET % "::/0")), {("factors", "any-address", "")}),
-                (policy(both(tpm(A), both(tpm(A), tpm(B)), word="any")), {("factors", "dead", "stages[0].factors.any[1]")}),
-                (policy(f"{{evidence: {{format: snp, measurement: [{M}], allow: [debug]}}}}"), {("factors", "caveat", "debug")}),
+                (policy(safe(A)), set()),
+                (policy(tpm(A)), ENROLLERS),
+                (policy(both(safe(A), vouched(1, "vera"), word="any")), {("weakest", "no-evidence", "")}),
+                (policy(both(safe(A), ENROLLED, word="any")), {("weakest", "no-evidence", ""), *ENROLLERS}),
+                (policy(both(CA % A, tpm(A, more=f"{roots}gce_project: [p], "))), {("weakest", "not-enrolled", "")}),
+                (policy(both(CA % A, tpm(A, more=roots))), {("weakest", "not-enrolled", ""), ("alone", "role", "device-ca"), *ENROLLERS}),
+                (policy(both(ENROLLED, tpm(A, more=roots))), ENROLLERS),
+                (policy(both(ENROLLED, snp % "")), set()),
+                (policy(f"{{evidence: {{format: ear, keys: [{VERIFIER}], policy_ids: [p]}}}}"), {("alone", "role", "verifier")}),
+                (policy(safe(A), second % tpm(A)), {("factors", "unvouched", "")}),
+                (policy(safe(A, index=11)), {("factors", "no-boot-pcr", "tpm2")}),
+                (policy(safe(A, "00" * 32)), {("factors", "no-boot-pcr", "tpm2")}),
+                (policy(safe(A, index=0)), {("factors", "no-loader-pcr", "tpm2")}),
+                (policy(safe(A, index=23)), {("factors", "no-boot-pcr", "tpm2"), ("factors", "resettable-pcr", "23")}),
+                (policy(safe(A, more=f"pcrs_sha384: [{{index: 16, values: [{M}]}}], ")), {("factors", "resettable-pcr", "16")}),
+                (policy(f"{{evidence: {{format: azure, measurement: [{M}], pcrs: [{{index: 14, values: [{A}]}}]}}}}"),
+                 {("factors", "no-boot-pcr", "azure")}),
+                (policy(f"{{evidence: {{format: nitro, pcrs: [{{index: 16, values: [{M}]}}]}}}}"), set()),
+                (policy(safe(A), second % BERLIN), {("factors", "anybody", "")}),
+                (policy(safe(A)).replace("confirmed", "local"), {("factors", "unconfirmed", "")}),
+                (policy(safe(A), second % safe(B)), {("factors", "clash", "gate")}),
+                (policy(both(safe(A), NET % "::/0")), {("factors", "any-address", "")}),
+                (policy(both(safe(A), both(safe(A), tpm(B)), word="any")), {("factors", "dead", "stages[0].factors.any[1]")}),
+                (policy(snp % ", allow: [debug]"), {("factors", "caveat", "debug"), ("alone", "role", "device-ca"), *ENROLLERS}),
                 (policy(both(tpm(A), ASK % 1)) + people("al", "bo"), {("alone", "approver", "al"), ("alone", "approver", "bo")}),
                 (policy(both(tpm(A), ASK % 2)) + people("al", "bo"), {("failure", "approver", "al"), ("failure", "approver", "bo")}),
                 (policy(both(tpm(A), ASK % 2)) + people("al", "bo", "cy"), set()),
-                (HEAD + "templates:\n" + template % ("a", 2, tpm(A)) + template % ("b", 1, tpm(A)), {("weakest", "order", "a")})):
+                (HEAD + "templates:\n" + template % ("a", 2, safe(A)) + template % ("b", 1, safe(A)), {("weakest", "order", "a")})):
             with self.subTest(str(wanted)):
                 self.assertEqual(warnings(self.said("policy", "lint", self.file(text), "--strict", code=3 if wanted else 0)), wanted)
 
@@ -319,6 +373,24 @@ class New(Commands):
         self.call("policy", "test", out, self.file(cases + "".join(f"  - {{name: c, {fact}, expect: refused}}\n" for fact in refused)))
         self.assertIn("at most 5 in 86400 s per device", self.call("policy", "lint", out).out)
         self.assertIn("exists", self.call("policy", "new", *self.NEEDED, "--defaults", "--out", out, code=2).err)
+
+    def test_vouchers_are_asked_for_in_every_stage(self):
+        for signers, name in (("owners", "dba"), (f"{vkey('al')},{vkey('bo')}", "bo")):
+            text = self.call("policy", "new", *self.NEEDED, "--defaults", "--vouchers", signers).out
+            self.assertEqual(text.count("vouched:"), 2)
+            cases = (f"enfilade: cases/v1\nusual: {{device: web-1, vouched_by: [{name}]}}\ncases:\n  - {{name: c, expect: released}}\n"
+                     "  - {name: c, vouched_by: [], expect: refused, reason: device}\n  - {name: c, device: '', expect: refused}\n")
+            self.call("policy", "test", self.file(text), self.file(cases))
+        self.assertIn("has no signer 'eve'", self.call("policy", "test", self.file(text), self.file(cases.replace("[bo]", "[eve]")), code=2).err)
+        self.assertIn("--vouches: ", self.call("policy", "new", *self.NEEDED, "--defaults", "--vouchers", "owners", "--vouches", 2, code=2).err)
+
+    def test_a_person_is_asked_about_vouchers(self):
+        ours, theirs = pty.openpty()
+        os.write(ours, b"\n" * 7 + b"owners\n\n")
+        done = subprocess.run([BIN / "enfilade", "policy", "new", *self.NEEDED], stdin=theirs, capture_output=True, text=True, timeout=LONG_S, check=True)
+        os.close(ours)
+        os.close(theirs)
+        self.assertIn(f'vouched: {{count: 1, by: ["{vkey("dba")}"]}}', done.stdout)
 
     def test_wrong_and_missing_answers_name_their_option(self):
         for more, words in ((("--networks", "10.0.0.1/8"), "--networks: '10.0.0.1/8' is not a network"), (("--zone", "UTC"), "goes with --hours"),

@@ -6,10 +6,12 @@ import unittest
 from drafts import Commands, vkey, warnings
 from world import TOP
 
+ENROLLERS = {("alone", "role", "inventory"), ("alone", "role", "root")}
 EXAMPLES = {
     "one-site": {("alone", "region", "site"), ("alone", "vendor", "softhsm"), ("failure", "region", "site"), ("failure", "vendor", "softhsm"),
-                 ("failure", "operator", "platform"), ("failure", "operator", "security")},
-    "two-regions": {("alone", "vendor", "softhsm"), ("failure", "vendor", "softhsm"), ("failure", "region", "eu"), ("failure", "region", "us")},
+                 ("failure", "operator", "platform"), ("failure", "operator", "security"), *ENROLLERS},
+    "two-regions": {("alone", "vendor", "softhsm"), ("failure", "vendor", "softhsm"), ("failure", "region", "eu"), ("failure", "region", "us"),
+                    *ENROLLERS},
     "many-vendors": set()}
 
 
@@ -50,7 +52,8 @@ class Examples(Commands):
                 folder, net = TOP / "deploy/examples" / name, self.dir / name
                 self.call("network", "init", net, "--from", folder / "network.yaml", *people)
                 signed = net / f"config/policy-{policy}.note"
-                self.assertEqual(warnings(self.said("policy", "lint", signed, "--config", net / "client/client.yaml")), EXAMPLES[name])
+                report = self.said("policy", "lint", signed, "--config", net / "client/client.yaml")
+                self.assertEqual(warnings(report), EXAMPLES[name] - {("alone", "role", "root")})  # this root takes two keys
                 self.call("policy", "test", signed, folder / "cases.yaml")
 
 

@@ -3,6 +3,7 @@
  *   SNP report or TD quote ─ hash of the paravisor's claims ─ their key HCLAkPub ─ quote ─ nonce
  *
  * Any guest can write such claims: it is the paravisor's measurement that makes the TPM one. */
+#include "common/evidence/chip.h"
 #include "common/evidence/snp/snp.h"
 #include "common/evidence/tdx/tdx.h"
 #include "common/evidence/tpm2/tpm2.h"
@@ -70,6 +71,7 @@ static int read_all(struct inquiry *q, struct hcl *h)
     json_t *vm = json_object_get(h->claims, "vm-configuration");
     field_set(q, to, "vm_config", vm != NULL ? json_incref(vm) : json_null());
     field_text(q, to, "vm_id", bytes_str(jose_text(vm, "vmUniqueId")));
+    chip_describe_text(q, bytes_str(jose_text(vm, "vmUniqueId")));
     struct bytes user = bytes_str(jose_text(h->claims, "user-data")); /* hex: a hash, then more */
     field_text(q, to, "user_data", field_at(user, 0, user.len < 64 ? user.len : 64));
     field_text(q, to, "user_data_whole", user);
@@ -176,6 +178,7 @@ const struct evidence_format azure_format = {
                 "td_quote.bin", "vcek.der", "intermediate.pem", "root_ark.pem"),
     .verify = verify,
     .rules = rules,
+    .chips = LIST_OF("machine_id", "snp.chip_id", "tdx.pck.ppid", "tdx.pck.platform_instance"),
     .allowable = CAVEATS_OF(&no_secure_boot, &tpm_persisted, SNP_CAVEATS, TDX_CAVEATS),
     .items = LIST_OF("snp-", "tdx-"),
     .item_parts = LIST_OF("crl.der", DCAP_ITEM_PARTS),

@@ -156,5 +156,6 @@ const struct evidence_format cca_format = {
     .parts = LIST_OF("token.cbor"),
     .verify = verify,
     .rules = rules,
+    .chips = LIST_OF("instance_id"),
     .allowable = CAVEATS_OF(&caveat_debug),
 };

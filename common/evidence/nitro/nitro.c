@@ -3,8 +3,10 @@
  * Source: attestation_process.md of aws-nitro-enclaves-nsm-api. Genuine documents differ from it:
  * they have no tag, null for what is absent, and up to 1024 bytes in a field. */
 #include "common/evidence/format.h"
+#include "common/evidence/chip.h"
 #include "common/evidence/kit/cose.h"
 #include "common/evidence/kit/x509.h"
+#include <string.h>
 
 #define FIELD_MAX 1024
 #define PCR_LAST 31
@@ -29,6 +31,13 @@ static int read_pcrs(struct inquiry *q, const struct item *pcrs)
     return 0;
 }
 
+/* Of "i-0123456789abcdef0-enc0123456789abcdef" the second half changes with each start. */
+static struct bytes parent_instance(struct bytes module_id)
+{
+    const uint8_t *end = memmem(module_id.p, module_id.len, "-enc", strlen("-enc"));
+    return end != NULL ? BYTES(module_id.p, (size_t)(end - module_id.p)) : module_id;
+}
+
 static int read_document(struct inquiry *q, const struct item *d)
 {
     json_t *to = q->claims.fields;
@@ -38,6 +47,7 @@ static int read_document(struct inquiry *q, const struct item *d)
     TRY(REQUIRE(q, ALGORITHM, bytes_is(item_text(item_named(d, "digest")), "SHA384"),
                 "its digest is not SHA384"));
     item_describe(q, to, "module_id", id);
+    chip_describe_text(q, parent_instance(item_text(id)));
     item_describe(q, to, "digest", item_named(d, "digest"));
     item_describe(q, to, "timestamp_ms", made);
     field_age(q, (uint64_t)made->number);
@@ -118,4 +128,5 @@ const struct evidence_format nitro_format = {
     .parts = LIST_OF("attestation.cbor"),
     .verify = verify,
     .rules = rules,
+    .chips = LIST_OF("machine_id"),
 };

@@ -118,5 +118,6 @@ const struct evidence_format psa_format = {
     .parts = LIST_OF("token.cbor"),
     .verify = verify,
     .rules = rules,
+    .chips = LIST_OF("instance_id"),
     .allowable = CAVEATS_OF(&caveat_debug),
 };

@@ -42,6 +42,7 @@ const struct evidence_format sgx_format = {
     .parts = LIST_OF("quote.bin"),
     .verify = verify,
     .rules = rules,
+    .chips = LIST_OF("pck.ppid", "pck.platform_instance"),
     .allowable = CAVEATS_OF(DCAP_CAVEATS),
     .items = LIST_OF("sgx-"),
     .item_parts = LIST_OF(DCAP_ITEM_PARTS),

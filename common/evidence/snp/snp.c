@@ -70,6 +70,7 @@ const struct evidence_format snp_format = {
     .parts = LIST_OF("report.bin", "leaf.der", "intermediate.pem", "root_ark.pem"),
     .verify = verify,
     .rules = rules,
+    .chips = LIST_OF("chip_id"),
     .allowable =
         CAVEATS_OF(&caveat_debug, &caveat_migration, &caveat_stale_collateral, SNP_CAVEATS),
     .items = LIST_OF("snp-"),

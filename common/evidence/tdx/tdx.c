@@ -89,6 +89,7 @@ const struct evidence_format tdx_format = {
     .parts = LIST_OF("quote.bin"),
     .verify = verify,
     .rules = rules,
+    .chips = LIST_OF("pck.ppid", "pck.platform_instance"),
     .allowable = CAVEATS_OF(TDX_CAVEATS),
     .items = LIST_OF("tdx-"),
     .item_parts = LIST_OF(DCAP_ITEM_PARTS),

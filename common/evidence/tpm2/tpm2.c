@@ -2,8 +2,12 @@
 #include "common/evidence/tpm2/tpm2.h"
 #include "common/evidence/kit/x509.h"
 #include <inttypes.h>
+#include <string.h>
 
 #define GOOGLE_INSTANCE_OID "1.3.6.1.4.1.11129.2.1.21"
+/* TCG OID registry: tcg-kp-AIKCertificate, tcg-cap-verifiedTPMRestricted. */
+#define AK_USAGE_OID "2.23.133.8.3"
+#define RESTRICTED_POLICY_OID "2.23.133.11.1.3"
 
 static const char *const pins[] = {
     "594759594b9b61524f6c8ef668f7177f7b9066bc0674f2f49fe9e052be78beb2", /* Google: EK/AK CA Root */
@@ -123,7 +127,28 @@ static void describe_google(struct inquiry *q, const X509 *x)
     field_text(q, q->claims.fields, "gce_instance", instance);
 }
 
-/* No extended key usage is demanded: Google's certificates have the EK's, or none. */
+static bool is_oid(const ASN1_OBJECT *object, const char *oid)
+{
+    char text[64];
+    return OBJ_obj2txt(text, sizeof(text), object, 1) > 0 && strcmp(text, oid) == 0;
+}
+
+/* Only the issuer can say that the key is restricted to what a TPM itself reports: any other key
+ * signs a made-up quote too. Google's certificates have the EK's usage or none, and name the VM. */
+static bool is_marked_as_ak(const X509 *x)
+{
+    EXTENDED_KEY_USAGE *usages = X509_get_ext_d2i(x, NID_ext_key_usage, NULL, NULL);
+    CERTIFICATEPOLICIES *policies = X509_get_ext_d2i(x, NID_certificate_policies, NULL, NULL);
+    bool is = x509_extension(x, GOOGLE_INSTANCE_OID).len > 0;
+    for (int i = 0; i < sk_ASN1_OBJECT_num(usages); i++)
+        is |= is_oid(sk_ASN1_OBJECT_value(usages, i), AK_USAGE_OID);
+    for (int i = 0; i < sk_POLICYINFO_num(policies); i++)
+        is |= is_oid(sk_POLICYINFO_value(policies, i)->policyid, RESTRICTED_POLICY_OID);
+    EXTENDED_KEY_USAGE_free(usages);
+    CERTIFICATEPOLICIES_free(policies);
+    return is;
+}
+
 static int read_certificate(struct inquiry *q, struct bytes certificate, EVP_PKEY **key)
 {
     struct x509_given given = {
@@ -138,6 +163,10 @@ static int read_certificate(struct inquiry *q, struct bytes certificate, EVP_PKE
     TRY(REQUIRE(q, KEY, *key == NULL || EVP_PKEY_eq(*key, certified) == 1,
                 "its certificate is for another key"));
     field_hex(q, q->claims.fields, "ak_root", BYTES_OF(chain.root));
+    inquiry_caveat(q, !is_marked_as_ak(chain.at[0]), &caveat_unmarked_ak);
+    uint8_t key_hash[HASH_LEN] = {0};
+    q->lacks_memory |= X509_pubkey_digest(chain.at[0], EVP_sha256(), key_hash, NULL) != 1;
+    field_hex(q, q->claims.fields, "machine_id", BYTES_OF(key_hash));
     describe_google(q, chain.at[0]);
     *key = certified;
     return 0;
@@ -231,5 +260,7 @@ const struct evidence_format tpm2_format = {
     .bare_part = "evidence.bin", /* a message TpmEvidence */
     .verify = verify,
     .rules = rules,
+    .chips = LIST_OF("machine_id"),
+    .allowable = CAVEATS_OF(&caveat_unmarked_ak),
     .is_enrolled = true,
 };

@@ -4,7 +4,10 @@ usual:
   shows:
     - evidence:
         format: tpm2
-        pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+        pcrs:
+          - {index: 4, values: [8ab565f5366e0766176fe278e3c9b120cc686565a13ac031aa98332e820fb24d]}
+          - {index: 7, values: [c339b61d085b653331200a9ce5b6799faaaed6aa2f68900d12588037ca772e4c]}
+          - {index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}
     - evidence:
         format: snp
         measurement: [0e3c3da027597df821093fdaac0b0d10efa79bfd5bea9e92d90f4ff912aec726f54bfe31be62569c52f82373f6c9eb84]
@@ -16,7 +19,10 @@ cases:
     shows:
       - evidence:
           format: tpm2
-          pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+          pcrs:
+            - {index: 4, values: [8ab565f5366e0766176fe278e3c9b120cc686565a13ac031aa98332e820fb24d]}
+            - {index: 7, values: [c339b61d085b653331200a9ce5b6799faaaed6aa2f68900d12588037ca772e4c]}
+            - {index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}
       - evidence:
           format: tdx
           mrtd: [32b32ad3fd171fc3cc810462aedd32b5dea125cbcd21869595529fb783b461f0267e443208c1f9710802045c2016f9db]
@@ -26,7 +32,10 @@ cases:
     shows:
       - evidence:
           format: tpm2
-          pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+          pcrs:
+            - {index: 4, values: [8ab565f5366e0766176fe278e3c9b120cc686565a13ac031aa98332e820fb24d]}
+            - {index: 7, values: [c339b61d085b653331200a9ce5b6799faaaed6aa2f68900d12588037ca772e4c]}
+            - {index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}
     expect: refused
     reason: evidence
   - name: a TEE alone
@@ -41,7 +50,10 @@ cases:
     shows:
       - evidence:
           format: tpm2
-          pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+          pcrs:
+            - {index: 4, values: [8ab565f5366e0766176fe278e3c9b120cc686565a13ac031aa98332e820fb24d]}
+            - {index: 7, values: [c339b61d085b653331200a9ce5b6799faaaed6aa2f68900d12588037ca772e4c]}
+            - {index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}
       - evidence:
           format: snp
           measurement: [0e3c3da027597df821093fdaac0b0d10efa79bfd5bea9e92d90f4ff912aec726f54bfe31be62569c52f82373f6c9eb84]
@@ -52,7 +64,10 @@ cases:
     shows:
       - evidence:
           format: tpm2
-          pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+          pcrs:
+            - {index: 4, values: [8ab565f5366e0766176fe278e3c9b120cc686565a13ac031aa98332e820fb24d]}
+            - {index: 7, values: [c339b61d085b653331200a9ce5b6799faaaed6aa2f68900d12588037ca772e4c]}
+            - {index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}
       - evidence:
           format: snp
           measurement: [0e3c3da027597df821093fdaac0b0d10efa79bfd5bea9e92d90f4ff912aec726f54bfe31be62569c52f82373f6c9eb84]
@@ -64,7 +79,10 @@ cases:
     shows:
       - evidence:
           format: tpm2
-          pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+          pcrs:
+            - {index: 4, values: [8ab565f5366e0766176fe278e3c9b120cc686565a13ac031aa98332e820fb24d]}
+            - {index: 7, values: [c339b61d085b653331200a9ce5b6799faaaed6aa2f68900d12588037ca772e4c]}
+            - {index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}
       - evidence:
           format: tdx
           mrtd: [32b32ad3fd171fc3cc810462aedd32b5dea125cbcd21869595529fb783b461f0267e443208c1f9710802045c2016f9db]

@@ -6,7 +6,10 @@ usual:
     - evidence:
         format: tpm2
         max_boot_age_s: 40
-        pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+        pcrs:
+          - {index: 4, values: [8ab565f5366e0766176fe278e3c9b120cc686565a13ac031aa98332e820fb24d]}
+          - {index: 7, values: [c339b61d085b653331200a9ce5b6799faaaed6aa2f68900d12588037ca772e4c]}
+          - {index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}
 cases:
   - {name: a database host while it boots, expect: released}
   - {name: over IPv6, address: "fd20::17", expect: released}
@@ -20,7 +23,10 @@ cases:
       - evidence:
           format: tpm2
           max_boot_age_s: 40
-          pcrs: [{index: 11, values: [a787f7b6a5fa865881a68ef7963fdfd8b13e1f86fe7b82fa38fdbfd249e420ac]}]
+          pcrs:
+            - {index: 4, values: [8ab565f5366e0766176fe278e3c9b120cc686565a13ac031aa98332e820fb24d]}
+            - {index: 7, values: [c339b61d085b653331200a9ce5b6799faaaed6aa2f68900d12588037ca772e4c]}
+            - {index: 11, values: [a787f7b6a5fa865881a68ef7963fdfd8b13e1f86fe7b82fa38fdbfd249e420ac]}
     expect: refused
     stage: vault
   - name: an intruder on a host that has run for a day
@@ -28,6 +34,9 @@ cases:
       - evidence:
           format: tpm2
           max_boot_age_s: 86400
-          pcrs: [{index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}]
+          pcrs:
+            - {index: 4, values: [8ab565f5366e0766176fe278e3c9b120cc686565a13ac031aa98332e820fb24d]}
+            - {index: 7, values: [c339b61d085b653331200a9ce5b6799faaaed6aa2f68900d12588037ca772e4c]}
+            - {index: 11, values: [74fea5b981d55c5102161df462ce8f0a354ed720bf71e9c226330bdc980da17e]}
     expect: refused
     stage: vault

@@ -3,10 +3,12 @@
 #include "common/net/identity.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/device/chip_option.h"
 #include "orchestrator/cli/device/device_evidence.h"
 #include "orchestrator/cli/device/enroll.h"
 #include "orchestrator/cli/device/fleet.h"
 #include "orchestrator/cli/device/prove.h"
+#include "orchestrator/cli/device/vouch.h"
 #include "orchestrator/cli/document/ceremony.h"
 #include <stdlib.h>
 #include <string.h>
@@ -30,7 +32,7 @@ static const char help[] =
     "              compares, certifies the device key, writes the next inventory's text\n"
     "\n"
     "For the TPM (step by step: --ek-roots in step 2, --ak in 1 and 3, the others in "
-    "1):\n" PROVE_HELP "\n"
+    "1):\n" PROVE_HELP "For a TEE (step by step: in step 4):\n" CHIP_OPTION_HELP "\n"
     "enfilade device renew --id ID --network DIR\n"
     "    a new certificate for DIR/devices/ID/device.pem: same key, id and inventory, for a year\n"
     "enfilade device renew CERTIFICATE --ca-cert FILE --ca-key FILE [--out FILE]\n"
@@ -45,6 +47,10 @@ static const char help[] =
     "    the enrolled devices, and which are revoked; likewise\n"
     "enfilade device compact ...\n"
     "    takes revoked devices out whose certificates have expired; likewise\n"
+    "enfilade device describe ...\n"
+    "    prints the keys that this machine holds; likewise\n"
+    "enfilade device vouch TABLE ...\n"
+    "    signs such keys, for policies that do not trust enrolment alone; likewise\n"
     "enfilade device evidence --out DIR\n"
     "    writes this machine's evidence into folders; it has a --help of its own\n"
     "\n"
@@ -55,9 +61,10 @@ static const char help[] =
 
 struct given {
     const char *id, *network, *out, *ca_cert, *ca_key, *inventory, *key, *secret, *certificate,
-        *inventory_out;
+        *inventory_out, *chip;
     struct prove_options tpm;
     struct cli_list words;
+    bool takes_chip;
 };
 
 static int parse(int argc, char **argv, struct given *g)
@@ -72,8 +79,12 @@ static int parse(int argc, char **argv, struct given *g)
                                          {"secret", &g->secret, NULL, NULL},
                                          {"certificate", &g->certificate, NULL, NULL},
                                          {"inventory-out", &g->inventory_out, NULL, NULL},
+                                         {"chip", &g->chip, NULL, NULL},
                                          PROVE_OPTIONS(g->tpm)};
-    return cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g->words);
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g->words);
+    if (code == CLI_GO && g->chip != NULL && !g->takes_chip)
+        return cli_usage("--chip belongs to `device enroll local` and `device enroll accept`");
+    return code;
 }
 
 /* ---- local */
@@ -107,6 +118,7 @@ static int prove_and_name(const struct given *g, struct device *d, struct err *e
 {
     TRY(cli_value(text_name(g->id, "--id", err), err));
     words_copy(d->id, sizeof(d->id), g->id);
+    TRY(chip_option_read(g->chip, d, err));
     return prove_local(&g->tpm, d, err);
 }
 
@@ -167,7 +179,7 @@ static int local_files(const struct given *g, struct err *err)
 
 static int enroll_local(int argc, char **argv)
 {
-    struct given g = {0};
+    struct given g = {.takes_chip = true};
     struct err err = {0};
     int exit_code = parse(argc, argv, &g);
     if (exit_code != CLI_GO)
@@ -322,6 +334,7 @@ static int accept_files(const struct given *g, const struct enroll_file *request
     sha256(buf_view(&request->spki), d.key_hash);
     sha256(buf_view(&request->ak), d.ak_hash);
     sha256(buf_view(&request->ek), d.ek_hash);
+    TRY(chip_option_read(g->chip, &d, err));
     TRY(enroll_inventory(g->inventory, &old, err));
     int rc = enrol_one(g, NULL, old, &d, g->inventory_out, err);
     document_unref(old);
@@ -332,7 +345,7 @@ static int accept_files(const struct given *g, const struct enroll_file *request
 
 static int enroll_accept(int argc, char **argv)
 {
-    struct given g = {0};
+    struct given g = {.takes_chip = true};
     struct err err = {0};
     struct enroll_file request, answer, kept;
     int exit_code = parse(argc, argv, &g);
@@ -419,6 +432,8 @@ int verb_device(int argc, char **argv)
                                           {"renew", renew},
                                           {"list", fleet_list},
                                           {"compact", fleet_compact},
+                                          {"describe", vouch_describe},
+                                          {"vouch", vouch_sign},
                                           {"evidence", device_evidence}};
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our error has the TPM's words */
     return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);

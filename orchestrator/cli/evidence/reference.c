@@ -1,5 +1,6 @@
 /* reference: `enfilade policy reference`. */
 #include "orchestrator/cli/evidence/reference.h"
+#include "common/evidence/boot.h"
 #include "common/evidence/suggest.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/evidence/wanted.h"
@@ -30,6 +31,23 @@ struct request {
     struct buf out;
 };
 
+static void write_warning(void *out, const char *code, const char *subject, const char *text)
+{
+    (void)code;
+    (void)subject;
+    buf_printf(out, "  # warning: %s\n", text);
+}
+
+/* A factor that still lacks a key cannot be read; `policy lint` gives the same warnings later. */
+static void write_warnings(struct buf *out)
+{
+    struct wanted w = {.policy = NULL};
+    struct err unread = {.code = 0};
+    if (wanted_parse(&w, buf_view(out), "factor", &unread) == 0)
+        boot_check(&w.reference, write_warning, out);
+    wanted_done(&w);
+}
+
 /* Takes values. */
 static int write_factor(struct request *r, const struct evidence_format *f, json_t *values, struct err *err)
 {
@@ -38,6 +56,7 @@ static int write_factor(struct request *r, const struct evidence_format *f, json
         is_named |= (rule->flags & RULE_NAMES) != 0 && json_object_get(values, rule->key) != NULL;
     suggest_write(f, values, &r->out);
     json_decref(values);
+    write_warnings(&r->out);
     if (is_named)
         return 0;
     return err_set(err, ERR_USAGE,

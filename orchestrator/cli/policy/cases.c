@@ -22,8 +22,8 @@ struct raw_piece {
 struct raw_case { /* `usual` has the facts only */
     char *device, *ca, *address, *time;
     struct raw_piece *shows;
-    char **approvers;
-    unsigned shows_count, approvers_count;
+    char **approvers, **vouched_by;
+    unsigned shows_count, approvers_count, vouched_by_count;
     char *name, *template, *class, *stage, *reason;
     enum { EXPECT_RELEASED, EXPECT_REFUSED } expect;
 };
@@ -54,6 +54,7 @@ static const cyaml_schema_field_t case_fields[] = {
     FIELD_TEXT_OPTIONAL("time", struct raw_case, time),
     CYAML_FIELD_SEQUENCE("shows", OPTIONAL, struct raw_case, shows, &piece_value, 0, PRESENTED_MAX),
     FIELD_TEXTS("approvers", CYAML_FLAG_OPTIONAL, struct raw_case, approvers, 0, APPROVALS_COUNT_MAX),
+    FIELD_TEXTS("vouched_by", CYAML_FLAG_OPTIONAL, struct raw_case, vouched_by, 0, VOUCHERS_MAX),
     CYAML_FIELD_END,
 };
 static const cyaml_schema_value_t case_value = {CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_case, case_fields)};
@@ -235,6 +236,31 @@ static int read_approvers(struct reading *g, struct situation *to)
     return 0;
 }
 
+static bool add_signer(const struct policy *p, const char *name, struct vouchers *to)
+{
+    bool is_known = false;
+    for (size_t s = 0; s < p->stage_count; s++) {
+        const struct note_key *signer;
+        for (size_t i = 0; (signer = vouched_signer(&p->stages[s].factors, i)) != NULL; i++) {
+            if (strcmp(signer->name, name) != 0)
+                continue;
+            vouchers_add(to, signer);
+            is_known = true;
+        }
+    }
+    return is_known;
+}
+
+static int read_vouchers(struct reading *g, struct situation *to)
+{
+    const struct raw_case *from =
+        source_of(g, g->usual->vouched_by_count == 0 || has_list(g, "vouched_by", g->own->vouched_by_count));
+    for (size_t i = 0; i < from->vouched_by_count; i++)
+        if (!add_signer(&g->policy->policy, from->vouched_by[i], &to->vouchers))
+            return read_fail(&g->r, ERR_FORMAT, "vouched_by", "the policy has no signer '%.64s'", from->vouched_by[i]);
+    return 0;
+}
+
 /* ---- what is expected */
 
 static int read_templates(struct reading *g, struct test_case *c)
@@ -280,6 +306,7 @@ static int read_case(struct reading *g, struct test_case *c)
     TRY(read_where(g, &c->workload));
     TRY(read_when(g, &c->workload));
     TRY(read_pieces(g, &c->workload));
+    TRY(read_vouchers(g, &c->workload));
     return read_approvers(g, &c->workload);
 }
 

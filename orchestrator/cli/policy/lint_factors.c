@@ -23,7 +23,8 @@ static unsigned effort_of(const struct factor *leaf)
         const struct factor_type *type;
         unsigned effort;
     } rows[] = {{&quota_factor, 0},     {&time_factor, 1},   {&network_factor, 2},
-                {&device_ca_factor, 3}, {&device_factor, 4}, {&device_name_factor, 5}};
+                {&device_ca_factor, 3}, {&device_factor, 4}, {&device_name_factor, 5},
+                {&vouched_factor, 7}};
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
         if (rows[i].type == leaf->type)
             return rows[i].effort;
@@ -85,9 +86,7 @@ static struct price tell_way(const struct scene *s, const struct policy_template
 
 /* ---- what can be done without */
 
-typedef bool (*leaf_test)(const struct factor *leaf, const void *arg);
-
-static bool stage_holds(const struct policy_stage *stage, leaf_test is_met, const void *arg)
+static bool stage_holds(const struct policy_stage *stage, lint_leaf_test is_met, const void *arg)
 {
     const struct factor *leaves[FACTOR_LEAVES_MAX];
     size_t count = factors_leaves(&stage->factors, leaves);
@@ -97,7 +96,7 @@ static bool stage_holds(const struct policy_stage *stage, leaf_test is_met, cons
     return factors_hold(&stage->factors, met);
 }
 
-static bool template_holds(const struct policy_template *t, leaf_test is_met, const void *arg)
+bool lint_template_holds(const struct policy_template *t, lint_leaf_test is_met, const void *arg)
 {
     for (size_t i = 0; i < t->stage_count; i++)
         if (!stage_holds(&t->stages[i], is_met, arg))
@@ -148,7 +147,7 @@ static void tell_approvers(const struct policy *p, const struct policy_template 
     bool asks = false;
     for (size_t i = 0; i < t->stage_count; i++)
         asks |= approvals_in(&t->stages[i].factors) != NULL;
-    if (template_holds(t, is_not_of, &approvals_factor)) {
+    if (lint_template_holds(t, is_not_of, &approvals_factor)) {
         if (asks)
             remarks_note(r, TOPIC_WEAKEST, "no-approval", "", "there is a way through without any approval");
         return;
@@ -158,10 +157,10 @@ static void tell_approvers(const struct policy *p, const struct policy_template 
             const struct note_key *who = &p->approver_sets[set].people[i].key;
             if (is_in_earlier_set(p, set, who->public))
                 continue;
-            if (template_holds(t, suits_one_approver, who->public))
+            if (lint_template_holds(t, suits_one_approver, who->public))
                 remarks_warn(r, TOPIC_ALONE, "approver", who->name,
                              "approver %s alone gives all approval that is needed", who->name);
-            if (!template_holds(t, suits_the_others, who->public))
+            if (!lint_template_holds(t, suits_the_others, who->public))
                 remarks_warn(r, TOPIC_FAILURE, "approver", who->name, "nothing opens while approver %s is away",
                              who->name);
         }
@@ -171,12 +170,12 @@ static void tell_approvers(const struct policy *p, const struct policy_template 
 static void tell_gaps(const struct scene *s, const struct policy_template *t, struct remarks *r)
 {
     bool is_confirmed = false;
-    if (template_holds(t, is_not_of, &evidence_factor))
+    if (lint_template_holds(t, is_not_of, &evidence_factor))
         remarks_warn(r, TOPIC_WEAKEST, "no-evidence", "",
                      "there is a way through without evidence: no stage knows what runs behind the device's key");
     if (guest_check_policy(s->policy, NULL) == 0)
         remarks_note(r, TOPIC_WEAKEST, "guests", "", "workloads that nobody enrolled are admitted, by their evidence");
-    else if (template_holds(t, suits_strangers, NULL))
+    else if (lint_template_holds(t, suits_strangers, NULL))
         remarks_warn(
             r, TOPIC_WEAKEST, "not-enrolled", "",
             "a device that no inventory lists gets through with a device CA's certificate, and cannot be revoked");
@@ -201,14 +200,6 @@ static void tell_clashes(const struct policy_template *t, struct span when, stru
                 remarks_warn(r, TOPIC_FACTORS, "clash", before->name,
                              "no workload meets both it and stage %s at one time and from one address", before->name);
     r->stage = NULL;
-}
-
-static void tell_caveats(const struct reference *want, struct remarks *r)
-{
-    for (const struct caveat *const *c = want->known->allowable; c != NULL && *c != NULL; c++)
-        if (reference_allows(want, *c))
-            remarks_warn(r, TOPIC_FACTORS, "caveat", (*c)->name, "%s evidence passes although %s", want->format,
-                         (*c)->words);
 }
 
 static void tell_networks(const struct network_terms *t, struct remarks *r)
@@ -253,7 +244,7 @@ static void tell_tree(const struct scene *s, const struct factor *f, struct rema
     for (size_t i = 0; i < f->child_count; i++)
         tell_tree(s, &f->children[i], r);
     if (evidence_of(f) != NULL)
-        tell_caveats(f->terms, r);
+        lint_evidence(f->terms, r);
     if (f->type == &network_factor)
         tell_networks(f->terms, r);
     if (f->type == &device_name_factor && s->inventory != NULL)
@@ -286,12 +277,15 @@ void lint_factors(const struct scene *s, struct remarks *r)
         before = own;
         tell_gaps(s, t, r);
         tell_approvers(p, t, r);
+        lint_roles(s, t, r);
         tell_clashes(t, zones_span(s->policy), r);
         for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++)
             tell_tree(s, &r->stage->factors, r);
         r->stage = NULL;
     }
     r->template = NULL;
+    lint_other_roles(r);
+    lint_chips(s, r);
     for (size_t i = 0; i < p->approver_set_count; i++)
         for (size_t j = 0; j < p->approver_sets[i].count; j++)
             tell_person(s, &p->approver_sets[i].people[j], r);

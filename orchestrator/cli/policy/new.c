@@ -37,6 +37,9 @@ static const char help[] =
     "  --approvers LIST    keys of people who approve in the last stage\n"
     "  --approvals N       how many of them (default: 1)\n"
     "  --per-day N         releases for one device in a day, at each node of the first stage\n"
+    "  --vouchers LIST     keys of signers who confirm each device's keys, or the word owners. Without\n"
+    "                      them, whoever enrols devices can open the secrets. Needs level 3\n"
+    "  --vouches N         how many of them (default: 1)\n"
     "  --defaults          ask only what has no default\n"
     "  --out FILE          write it there, unless that exists; default: stdout\n";
 
@@ -55,6 +58,8 @@ enum {
     APPROVERS,
     APPROVALS,
     PER_DAY,
+    VOUCHERS, /* from here on only people are asked: scripts have no answers for these */
+    VOUCHES,
     QUESTION_COUNT
 };
 
@@ -77,6 +82,9 @@ static const struct question {
     {"approvers", "People who must approve (their keys)", "none", NETWORK},
     {"approvals", "How many of them", "1", APPROVERS},
     {"per-day", "At most so many releases for a device in a day", "none", NETWORK},
+    {"vouchers", "Who must confirm a device's keys, so that enrolling one is not enough (keys, or: owners)", "none",
+     NETWORK},
+    {"vouches", "How many of them", "1", VOUCHERS},
 };
 
 struct answers {
@@ -133,6 +141,10 @@ static void write_factors(const struct answers *a, bool is_first, bool is_last, 
         write_list("        - device_name: {patterns: ", a->at[DEVICES], "}", out);
     else
         buf_str(out, "        - device: enrolled\n");
+    if (has(a, VOUCHERS)) {
+        buf_printf(out, "        - vouched: {count: %s, ", a->at[VOUCHES]);
+        write_list("by: ", a->at[strcmp(a->at[VOUCHERS], "owners") == 0 ? OWNERS : VOUCHERS], "}", out);
+    }
     write_evidence(buf_view(&a->evidence), out);
     if (has(a, NETWORKS))
         write_list("        - network: {cidrs: ", a->at[NETWORKS], "}", out);
@@ -275,15 +287,19 @@ static int interview(struct answers *a, const char *const *given, bool takes_def
                    questions[i].usual != NULL ? questions[i].usual
                    : i == OWNERS              ? SAMPLE_KEY
                                               : "example");
+    bool has_person = false;
     for (int i = 0; i < QUESTION_COUNT; i++) {
         const struct question *q = &questions[i];
         bool applies = q->with == NETWORK || has(a, q->with);
+        bool is_asked =
+            given[i] == NULL && applies && (q->usual == NULL || !takes_defaults) && (i < VOUCHERS || has_person);
         int rc = 0;
         if (given[i] != NULL)
             rc = applies ? take(a, i, given[i], err)
                          : err_set(err, ERR_USAGE, "it goes with --%s", questions[q->with].option);
-        else if (applies && (q->usual == NULL || !takes_defaults))
+        else if (is_asked)
             rc = ask(a, i, err);
+        has_person |= is_asked && isatty(STDIN_FILENO);
         if (rc != 0)
             return err_wrap(err, rc, "--%s", q->option);
     }

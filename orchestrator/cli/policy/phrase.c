@@ -68,6 +68,21 @@ static void add_evidence(struct phrase *p, struct situation *s, const struct fac
     }
 }
 
+static void add_vouchers(struct phrase *p, const struct vouchers *v, const struct factor *tree,
+                         const struct factor *other)
+{
+    struct vouchers named = {.count = 0};
+    const struct note_key *signer;
+    if (v->count == 0 && vouched_is_asked(other))
+        phrase_add(p, ", ", "without a voucher");
+    for (size_t i = 0; (signer = vouched_signer(tree, i)) != NULL; i++) {
+        if (!vouchers_have(v, signer) || vouchers_have(&named, signer))
+            continue;
+        phrase_add(p, named.count == 0 ? ", vouched for by " : " and ", "%s", signer->name);
+        vouchers_add(&named, signer);
+    }
+}
+
 void phrase_situation(struct phrase *p, struct situation *s, const struct factor *tree, const struct factor *other)
 {
     char text[2 * HASH_LEN + 1];
@@ -86,6 +101,7 @@ void phrase_situation(struct phrase *p, struct situation *s, const struct factor
     clock_text(s->at_ms, text);
     if (has_type(tree, &time_factor) || has_type(other, &time_factor))
         phrase_add(p, ", ", "at %s", text);
+    add_vouchers(p, &s->vouchers, tree, other);
     add_evidence(p, s, other);
     if (s->approver_count == 0 && approvals_in(other) != NULL)
         phrase_add(p, ", ", "without approval");

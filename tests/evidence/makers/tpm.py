@@ -4,10 +4,11 @@ import json
 import struct
 
 from . import amd, intel
-from .pki import b64url, le, record, sized
+from .pki import b64url, le, oid, record, seq, sized
 
 HASH_IDS = {20: 4, 32: 11, 48: 12, 64: 13}
 ROOT = "p256 AK CA"
+AK_USAGE = ("2.5.29.37", seq(oid("2.23.133.8.3")))
 
 
 def digest(size, data):
@@ -26,7 +27,7 @@ def attest(bind, measurement, banks=((32, 1 << 7),), hash_len=32, head=b"\xffTCG
     return head + two_b(bytes(34)) + two_b(digest(32, bind)) + clock + selection + two_b(digest(hash_len, values)), values
 
 
-def tpm2(ca, bind, measurement, key="p256 ak", hash_len=32, salt=None, attributes=0x50072, extensions=(), **more):
+def tpm2(ca, bind, measurement, key="p256 ak", hash_len=32, salt=None, attributes=0x50072, extensions=(), marks=(AK_USAGE,), **more):
     quote, values = attest(bind, measurement, hash_len=hash_len, **more)
     raw, is_rsa = ca.sign(key, quote, hash_len, salt), key.startswith("rsa")
     scheme = struct.pack(">HH", 0x16 if salt else 0x14 if is_rsa else 0x18, HASH_IDS[hash_len])
@@ -37,7 +38,7 @@ def tpm2(ca, bind, measurement, key="p256 ak", hash_len=32, salt=None, attribute
         public += struct.pack(">HH", 3 if len(raw) == 64 else 4, 0x10) + b"".join(map(two_b, ca.xy(key)))
         signature = two_b(raw[:len(raw) // 2]) + two_b(raw[len(raw) // 2:])
     return {"quote.bin": quote, "sig.bin": scheme + signature, "pcrs.bin": values, "ak_tpmt_public.bin": public,
-            "ak_cert.der": ca.certificate(key, ROOT, extensions), "intermediate.pem": ca.above(ROOT)[0]}
+            "ak_cert.der": ca.certificate(key, ROOT, [*marks, *extensions]), "intermediate.pem": ca.above(ROOT)[0]}
 
 
 def azure(ca, bind, measurement, is_tdx=False, kid="HCLAkPub", vm=None, padding=bytes(32), modulus=None, **more):

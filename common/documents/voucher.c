@@ -1,0 +1,176 @@
+/* voucher: compares each note with the text that the inventory's row would give. */
+#include "common/documents/voucher.h"
+#include "common/base/clock.h"
+#include "common/base/plain.h"
+#include "common/documents/schema.h"
+#include <stdio.h>
+#include <string.h>
+
+#define FIRST_LINE "enfilade: voucher/v1\n"
+#define EXPIRES "expires: "
+#define TEXT_MAX 1024
+#define KEY_ID_LEN 4
+
+void voucher_text(const char *network, const struct device *d, uint64_t expires_ms, struct buf *out)
+{
+    buf_printf(out, FIRST_LINE "network: %s\ndevice: %s\n", network, d->id);
+    write_hex(out, "key: ", BYTES_OF(d->key_hash));
+    if (!bytes_is_zero(BYTES_OF(d->ak_hash)))
+        write_hex(out, "ak: ", BYTES_OF(d->ak_hash));
+    if (d->chip_id_len > 0)
+        write_hex(out, "chip: ", BYTES(d->chip_id, d->chip_id_len));
+    if (expires_ms != 0)
+        write_time(out, EXPIRES, expires_ms);
+}
+
+/* ---- one note */
+
+struct signature {
+    const struct factor *tree;
+    size_t count;                  /* of lines */
+    const struct note_key *signer; /* NULL: the tree does not name the key */
+    uint8_t bytes[ED25519_SIGNATURE_LEN];
+};
+
+static int take_signature(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+{
+    struct signature *s = arg;
+    (void)text;
+    if (s->count++ > 0 || blob.len != KEY_ID_LEN + ED25519_SIGNATURE_LEN)
+        return err_set(err, ERR_SIGNATURE, "a voucher has one Ed25519 signature");
+    memcpy(s->bytes, blob.p + KEY_ID_LEN, ED25519_SIGNATURE_LEN);
+    for (size_t i = 0; (s->signer = vouched_signer(s->tree, i)) != NULL; i++) {
+        uint8_t id[KEY_ID_LEN];
+        note_key_id(s->signer, id);
+        if (bytes_is(name, s->signer->name) && memcmp(id, blob.p, KEY_ID_LEN) == 0)
+            break;
+    }
+    return 0;
+}
+
+/* The time in the last line; 0: there is none. A malformed line stays in the text, which then differs. */
+static uint64_t expiry_of(struct bytes text)
+{
+    const size_t line_len = strlen(EXPIRES) + CLOCK_TEXT_LEN + 1;
+    char time[CLOCK_TEXT_LEN + 1] = "";
+    uint64_t ms = 0;
+    if (text.len < line_len || memcmp(text.p + text.len - line_len, EXPIRES, strlen(EXPIRES)) != 0)
+        return 0;
+    memcpy(time, text.p + text.len - CLOCK_TEXT_LEN - 1, CLOCK_TEXT_LEN);
+    return clock_parse(time, &ms) == 0 ? ms : 0;
+}
+
+static struct bytes next_line(struct cursor *c)
+{
+    struct bytes line;
+    return cursor_line(c, &line) == 0 ? line : bytes_str("nothing");
+}
+
+/* Names the first line that differs. note_each has seen to it that the text is printable. */
+static int tell_difference(struct bytes given, struct bytes wanted, struct err *err)
+{
+    enum { SHOWN_MAX = 28 };
+    struct cursor a = {given}, b = {wanted};
+    struct bytes is = BYTES_NONE, should = BYTES_NONE;
+    while (bytes_equal(is, should) && (a.left.len > 0 || b.left.len > 0)) {
+        is = next_line(&a);
+        should = next_line(&b);
+    }
+    return err_set(err, ERR_DEVICE, "has '%.*s' where the inventory has '%.*s'",
+                   (int)(is.len < SHOWN_MAX ? is.len : SHOWN_MAX), (const char *)is.p,
+                   (int)(should.len < SHOWN_MAX ? should.len : SHOWN_MAX), (const char *)should.p);
+}
+
+static int check_text(const struct voucher_check *c, struct bytes text, struct err *err)
+{
+    uint64_t expires_ms = expiry_of(text);
+    struct buf wanted;
+    int rc = 0;
+    buf_init(&wanted, TEXT_MAX);
+    voucher_text(c->network, c->device, expires_ms, &wanted);
+    if (!buf_ok(&wanted))
+        rc = err_set(err, ERR_NOMEM, "cannot be checked: out of memory");
+    else if (!bytes_equal(text, buf_view(&wanted)))
+        rc = tell_difference(text, buf_view(&wanted), err);
+    else if (expires_ms != 0 && expires_ms <= c->now_ms)
+        rc = err_set(err, ERR_EXPIRED, "has expired");
+    buf_done(&wanted);
+    return rc;
+}
+
+static int check_signed(const struct voucher_check *c, const struct signature *s, struct bytes text, struct err *err)
+{
+    if (status_revokes(c->status, REVOKED_APPROVER, BYTES_OF(s->signer->public)))
+        return err_set(err, ERR_REVOKED, "is signed with a revoked key");
+    TRY(check_text(c, text, err));
+    if (ed25519_verify(s->signer->public, text, BYTES_OF(s->bytes)) != 0)
+        return err_set(err, ERR_SIGNATURE, "has a wrong signature");
+    return 0;
+}
+
+/* A fault in the voucher of a named signer replaces any earlier explanation. */
+static void verify_note(const struct voucher_check *c, struct bytes note, struct vouchers *to)
+{
+    struct signature s = {.tree = c->tree};
+    struct err err = {.code = 0};
+    struct bytes text;
+    bool is_note = note_each(note, take_signature, &s, &text, &err) == 0;
+    if (!is_note || s.signer == NULL) {
+        if (to->why[0] == '\0')
+            (void)snprintf(to->why, sizeof(to->why), "a voucher %s",
+                           is_note ? "is signed with a key or name that this stage does not list" : "is malformed");
+    } else if (check_signed(c, &s, text, &err) != 0) {
+        (void)snprintf(to->why, sizeof(to->why), "the voucher of %.80s %.140s", s.signer->name, err.text);
+    } else {
+        vouchers_add(to, s.signer);
+    }
+}
+
+/* ---- a device's notes */
+
+/* Up to where the next one begins, without empty lines around it. */
+static struct bytes next_note(struct bytes *left)
+{
+    const char *const boundary = "\n" FIRST_LINE;
+    const uint8_t *next = memmem(left->p, left->len, boundary, strlen(boundary));
+    struct bytes note = BYTES(left->p, next != NULL ? (size_t)(next + 1 - left->p) : left->len);
+    *left = BYTES(left->p + note.len, left->len - note.len);
+    while (note.len > 1 && note.p[note.len - 1] == '\n' && note.p[note.len - 2] == '\n')
+        note.len--;
+    return note;
+}
+
+void vouchers_verify(const struct voucher_check *c, struct bytes notes, struct vouchers *ret)
+{
+    *ret = (struct vouchers){.count = 0};
+    if (c->device == NULL || !vouched_is_asked(c->tree))
+        return;
+    if (notes.len == 0)
+        (void)snprintf(ret->why, sizeof(ret->why), "it has no voucher: see device.vouchers in client.yaml");
+    for (size_t i = 0; i < VOUCHERS_MAX && notes.len > 0; i++)
+        verify_note(c, next_note(&notes), ret);
+    if (notes.len > 0)
+        (void)snprintf(ret->why, sizeof(ret->why), "only the first %d vouchers were read: remove old ones",
+                       VOUCHERS_MAX);
+}
+
+int vouchers_load(const char *path, struct buf *ret_notes, struct err *err)
+{
+    struct buf file = {.p = NULL}, text = {.p = NULL};
+    struct err why = {.code = 0};
+    buf_init(ret_notes, VOUCHERS_LEN_MAX);
+    int rc = path != NULL ? file_read(path, 2 * VOUCHERS_LEN_MAX, &file, &why) : ERR_NOT_FOUND;
+    if (rc == 0)
+        rc = plain_text(buf_view(&file), &text, NULL, &why);
+    if (rc == 0 && text.len > 0) {
+        buf_put(ret_notes, buf_view(&text));
+        buf_str(ret_notes, text.p[text.len - 1] != '\n' ? "\n" : "");
+    }
+    if (!buf_ok(ret_notes))
+        rc = err_set(&why, ERR_CONFIG, "%s has more than %zu bytes: remove old vouchers", path, VOUCHERS_LEN_MAX);
+    buf_done(&file);
+    buf_done(&text);
+    if (rc == 0 || rc == ERR_NOT_FOUND)
+        return 0;
+    return err_set(err, rc == ERR_IO ? rc : ERR_CONFIG, "device.vouchers: %s", why.text);
+}

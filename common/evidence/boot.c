@@ -1,0 +1,54 @@
+/* boot: what each PCR measures. Source: TCG PC Client Platform Firmware Profile, and TPM Profile. */
+#include "common/evidence/boot.h"
+#include "common/evidence/tpm2/tpm2_wire.h"
+#include <stdio.h>
+#include <string.h>
+
+#define PCR(index) (UINT32_C(1) << (index))
+#define FIRMWARE_PCRS (PCR(8) - 1)
+#define DYNAMIC_LAUNCH_PCRS (PCR(17) | PCR(18))
+#define LOADER_PCRS (PCR(4) | PCR(7) | DYNAMIC_LAUNCH_PCRS) /* the loader, or who signed it */
+#define RESETTABLE_PCRS (PCR(16) | PCR(23))
+
+/* A PCR starts as zeros, or as ones while there was no dynamic launch. */
+static bool admits_unused(const struct listed *l)
+{
+    for (size_t i = 0; i < l->count; i++)
+        if (bytes_is_zero(l->decoded[i]) || l->texts[i][strspn(l->texts[i], "f")] == '\0')
+            return true;
+    return false;
+}
+
+static bool is_of_tpm(const struct claim_rule *rule)
+{
+    return rule->kind == RULE_REGISTERS && strncmp(rule->claim, "pcrs.sha", strlen("pcrs.sha")) == 0;
+}
+
+void boot_check(const struct reference *want, boot_warn warn, void *arg)
+{
+    uint32_t named = 0, measured = 0;
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
+        const struct term *t = &want->terms[i];
+        for (size_t j = 0; is_of_tpm(&want->known->rules[i]) && j < t->count; j++) {
+            named |= PCR(t->lists[j].index);
+            measured |= admits_unused(&t->lists[j]) ? 0 : PCR(t->lists[j].index);
+        }
+    }
+    for (unsigned i = 0; i < TPM_PCR_COUNT; i++) {
+        char index[16], text[128];
+        if ((named & RESETTABLE_PCRS & PCR(i)) == 0)
+            continue;
+        (void)snprintf(index, sizeof(index), "%u", i);
+        (void)snprintf(text, sizeof(text),
+                       "PCR %u proves nothing: software can reset it, and extend it to any value", i);
+        warn(arg, "resettable-pcr", index, text);
+    }
+    if (named != 0 && (measured & (FIRMWARE_PCRS | DYNAMIC_LAUNCH_PCRS)) == 0)
+        warn(arg, "no-boot-pcr", want->format,
+             "no PCR of the boot (0 to 7) holds a measurement: any other system that is booted on "
+             "the machine can reproduce these values. Add PCRs 4 and 7");
+    else if (named != 0 && (measured & LOADER_PCRS) == 0)
+        warn(arg, "no-loader-pcr", want->format,
+             "neither PCR 4 nor 7 holds a measurement: the same firmware can boot another system "
+             "that reproduces these values. Add both");
+}
