@@ -32,8 +32,8 @@ struct voucher_check {
 /* Verifies at most VOUCHERS_MAX signatures. What is malformed or does not count is skipped, and named in ret->why. */
 void vouchers_verify(const struct voucher_check *c, struct bytes notes, struct vouchers *ret);
 
-/* A device's file, as an editor or a mail program saved it; empty if path is NULL or there is no such file. ret_notes is
- * initialised here, and the caller's to buf_done after a failure too. ERR_CONFIG, ERR_IO. */
+/* A device's file, as an editor or a mail program saved it; empty if path is NULL or there is no such file. ret_notes
+ * is initialised here, and the caller's to buf_done after a failure too. ERR_CONFIG, ERR_IO. */
 MUST_CHECK int vouchers_load(const char *path, struct buf *ret_notes, struct err *err);
 
 #endif

@@ -1,9 +1,10 @@
-/* boot: what each PCR measures. Source: TCG PC Client Platform Firmware Profile, and TPM Profile. */
+/* boot: what each PCR measures. Source: TCG PC Client Platform Firmware Profile, and TPM Profile.
+ */
 #include "common/evidence/boot.h"
-#include "common/evidence/tpm2/tpm2_wire.h"
 #include <stdio.h>
 #include <string.h>
 
+#define PCR_COUNT 24
 #define PCR(index) (UINT32_C(1) << (index))
 #define FIRMWARE_PCRS (PCR(8) - 1)
 #define DYNAMIC_LAUNCH_PCRS (PCR(17) | PCR(18))
@@ -21,7 +22,8 @@ static bool admits_unused(const struct listed *l)
 
 static bool is_of_tpm(const struct claim_rule *rule)
 {
-    return rule->kind == RULE_REGISTERS && strncmp(rule->claim, "pcrs.sha", strlen("pcrs.sha")) == 0;
+    return rule->kind == RULE_REGISTERS &&
+           strncmp(rule->claim, "pcrs.sha", strlen("pcrs.sha")) == 0;
 }
 
 void boot_check(const struct reference *want, boot_warn warn, void *arg)
@@ -34,13 +36,14 @@ void boot_check(const struct reference *want, boot_warn warn, void *arg)
             measured |= admits_unused(&t->lists[j]) ? 0 : PCR(t->lists[j].index);
         }
     }
-    for (unsigned i = 0; i < TPM_PCR_COUNT; i++) {
+    for (unsigned i = 0; i < PCR_COUNT; i++) {
         char index[16], text[128];
         if ((named & RESETTABLE_PCRS & PCR(i)) == 0)
             continue;
         (void)snprintf(index, sizeof(index), "%u", i);
         (void)snprintf(text, sizeof(text),
-                       "PCR %u proves nothing: software can reset it, and extend it to any value", i);
+                       "PCR %u proves nothing: software can reset it, and extend it to any value",
+                       i);
         warn(arg, "resettable-pcr", index, text);
     }
     if (named != 0 && (measured & (FIRMWARE_PCRS | DYNAMIC_LAUNCH_PCRS)) == 0)

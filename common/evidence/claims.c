@@ -18,7 +18,8 @@ const struct caveat caveat_test_key = {"test-key", CHECK_TEST_KEY, false,
 const struct caveat caveat_unknown_key = {"unknown-key", CHECK_TRUST, true,
                                           "nobody vouches for the key that signed it"};
 const struct caveat caveat_unmarked_ak = {
-    "unmarked-ak", CHECK_KEY, false, "its certificate does not say that it is an attestation key's"};
+    "unmarked-ak", CHECK_KEY, false,
+    "its certificate does not say that it is an attestation key's"};
 
 const char *check_code(enum check check)
 {

@@ -88,7 +88,7 @@ struct evidence_format { /* <name>_format, in the folder <name>; lists end with 
 
     const struct claim_rule *rules;
     const struct caveat *const *allowable;
-    bool is_enrolled; /* the inventory vouches for its key, unless a policy names roots */
+    bool is_enrolled;         /* the inventory vouches for its key, unless a policy names roots */
     const char *const *chips; /* NULL, or the claims, in hex, that name the machine: chip.h */
 
     /* All NULL for a format without collateral. */

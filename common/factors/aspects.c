@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define WEEK_MS (UINT64_C(7) * 86400000)
-#define AFFIXES_MAX 128 /* different heads, and different tails, of patterns */
+#define AFFIXES_MAX 128      /* different heads, and different tails, of patterns */
 #define SIGNER_SETS_MAX 4096 /* that are tried */
 #define BIT(i) (UINT64_C(1) << (i))
 

@@ -35,7 +35,8 @@ static bool has_chip_attested(const struct appraise_facts *facts)
     return false;
 }
 
-/* A device has one chip. Its TPM is known by the enrolled key instead, or comes beside that chip. */
+/* A device has one chip. Its TPM is known by the enrolled key instead, or comes beside that chip.
+ */
 static bool is_of_another_chip(const struct appraise_evidence *e,
                                const struct appraise_facts *facts)
 {

@@ -20,12 +20,12 @@ struct appraise_evidence {
 };
 
 struct appraise_facts {
-    const struct device *device; /* enrolled and unrevoked; NULL: not */
-    const uint8_t *device_key;   /* [32] SHA-256 of its key, for words */
-    const uint8_t *device_ca;    /* [32] SHA-256 of the certificate of its CA; NULL: a guest */
-    bool compares_any_chip;      /* also one that no evidence can name: chip_is_possible */
+    const struct device *device;     /* enrolled and unrevoked; NULL: not */
+    const uint8_t *device_key;       /* [32] SHA-256 of its key, for words */
+    const uint8_t *device_ca;        /* [32] SHA-256 of the certificate of its CA; NULL: a guest */
+    bool compares_any_chip;          /* also one that no evidence can name: chip_is_possible */
     const struct vouchers *vouchers; /* NULL: none */
-    uint8_t address[16];         /* IPv4 as ::ffff:a.b.c.d */
+    uint8_t address[16];             /* IPv4 as ::ffff:a.b.c.d */
     uint64_t now_ms;
     const struct appraise_evidence *evidence;
     size_t evidence_count;

@@ -37,7 +37,8 @@ static bool is_light_attest(const struct visit *v)
     size_t len = 0;
     for (size_t i = 0; i < a->evidence.count; i++)
         len += a->evidence.at[i].data.len;
-    return !v->changed && a->approvals.count == 0 && a->vouchers.len == 0 && len <= (is_alone(v) ? EVIDENCE_LEN_MAX : 0);
+    return !v->changed && a->approvals.count == 0 && a->vouchers.len == 0 &&
+           len <= (is_alone(v) ? EVIDENCE_LEN_MAX : 0);
 }
 
 bool light_is(const struct visit *v, enum visit_state state)

@@ -59,10 +59,10 @@ class Network(World):
         owner = re.search(r"owner: (.*)", self.config().read_text())[1]
         alice = self.run("document", "key", "--name", "alice", self.alice / "key").out.strip()
         vouched = ("{device: enrolled}", f"{{vouched: {{count: 1, by: [{owner}]}}}}", f"{{vouched: {{count: 2, by: [{owner}, {alice}]}}}}")
-        notes = [self.policy(name, f"{{all: [{factor}, {QUOTE}]}}") for name, factor in zip(SECRETS, vouched)]
+        notes = [self.policy(name, f"{{all: [{factor}, {QUOTE}]}}", alice) for name, factor in zip(SECRETS, vouched)]
         self.run("network", "publish", self.net, *notes)
-        self.too_early = self.run("document", "status", "--network", self.net, code=3).err
         self.localnet("start")
+        self.too_early = self.run("document", "status", "--network", self.net, "--level", 2, code=3).err
         self.run("document", "status", "--network", self.net, "--level", 3)
         rows = "".join(f"  - {{name: {name}, envelope: {i + 1:032x}, owner: {owner}}}\n" for i, name in enumerate(SECRETS))
         client = re.sub(r"operations:.*\n( .*\n)+", lambda _: "operations:\n" + rows, self.config().read_text())
@@ -79,9 +79,10 @@ class Network(World):
         device = f"device: {{certificate: {folder}/device.pem, key: {folder}/device.key, vouchers: {folder}/vouchers}}\n"
         return re.sub(r"(?m)^device:.*\n( .*\n)*", device, text)
 
-    def policy(self, name, factors):
+    def policy(self, name, factors, approver):
         head = (self.net / "config/policy-default.note").read_text().partition("stages:")[0]
         head = re.sub("operations: .*", f"operations: [{name}]", head.replace("name: default", f"name: {name}"))
+        head += f"approvers: [{{name: people, people: [{{key: {approver}}}]}}]\n"
         path = self.dir / f"{name}.policy"
         path.write_text(head + f"stages:\n  - {{name: gate, need: 1, audit: local, factors: {factors}}}\n")
         for key, signer in ((self.net / "keys/policy.pem", f"{NETWORK}/policy"), (self.owner / "owner-owner.pem", OWNER)):
@@ -193,7 +194,14 @@ class Vouched(unittest.TestCase):
         w.config("thief").write_text(w.config().read_text().replace(w.tcti, tcti))  # with a copy of the device's key and its voucher
         self.refused("vouched", self.good, "another attestation key", config="thief")
 
-    def test_7_revoking_the_device_takes_its_vouchers_back(self):
+    def test_7_a_key_that_is_revoked_as_an_approvers_vouches_for_nothing(self):
+        both = self.good + self.w.vouch(self.row, self.w.alice / "key", "alice")
+        self.opens("two", both)
+        self.w.run("document", "status", "--network", self.w.net, "--revoke-approver", "alice")
+        until(lambda: self.w.enfilade("open", "two").code == 3, 20, "the node has the status")
+        self.refused("two", both, "the voucher of alice is signed with a revoked key")
+
+    def test_8_revoking_the_device_takes_its_vouchers_back(self):
         self.opens("vouched", self.good)
         self.w.run("document", "status", "--network", self.w.net, "--revoke-device", "web-1")
         until(lambda: "revoked" in self.w.enfilade("open", "vouched").err, 20, "the device is refused")

@@ -67,9 +67,11 @@ class Network(world.World):
         self.policy = self.dir / "policy"
         head = (self.net / "config/policy-default.note").read_text().partition("stages:")[0].replace("name: default", "name: tees")
         some = ", ".join(f"{{evidence: {{format: {name}, {keys}}}}}" for name, keys in factors(self.ca).items())
-        self.policy.write_text(head + f"stages: [{{name: gate, need: 1, audit: local, factors: {{all: [{{device: enrolled}}, {{any: [{some}]}}]}}}}]\n")
+        tree = f"{{all: [{{device: enrolled}}, {{any: [{some}]}}]}}"
+        self.policy.write_text(head + f"stages: [{{name: gate, need: 1, audit: local, factors: {tree}}}]\n")
         for key in ("policy", "owner-owner"):
-            self.run("document", "sign", "--key", self.net / f"keys/{key}.pem", "--name", "chip.example/" + key.replace("-", "/"), self.policy, self.policy)
+            self.run("document", "sign", "--key", self.net / f"keys/{key}.pem", "--name", "chip.example/" + key.replace("-", "/"),
+                     self.policy, self.policy)
         self.run("network", "publish", self.net, self.policy)
         self.localnet("start")
         self.run("document", "status", "--network", self.net, "--level", 2)

@@ -83,6 +83,14 @@ class Commands(unittest.TestCase):
             self.wrong("says nothing of the machine", "document", "show", file(POLICY % factors))
         self.assertEqual(run("document", "show", file(POLICY % f"{{all: [{SNP % M}, {card}]}}")).returncode, 0)
 
+    def test_reference_warns_of_pcrs_that_prove_too_little(self):
+        def factor(*pcrs):
+            place = folder(made("tpm2", banks=((32, sum(1 << pcr for pcr in pcrs)),)))
+            return run("policy", "reference", "--trust-given", "--from", place).stdout
+        self.assertIn("# warning: no PCR of the boot", factor(14))
+        self.assertIn("# warning: PCR 16 proves nothing", factor(4, 7, 16))
+        self.assertRegex(factor(4, 7, 11), r"index: 11.*\n$")
+
     def test_the_manual_has_every_key_caveat_and_reason(self):
         source = "".join(path.read_text() for path in (TOP / "common/evidence").rglob("*.[ch]"))
         names = set(re.findall(r'(?:RULE\(|struct caveat \w+ = \{\s*|X\(\w+, )"([\w-]+)"', source))

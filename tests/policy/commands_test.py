@@ -387,7 +387,8 @@ class New(Commands):
     def test_a_person_is_asked_about_vouchers(self):
         ours, theirs = pty.openpty()
         os.write(ours, b"\n" * 7 + b"owners\n\n")
-        done = subprocess.run([BIN / "enfilade", "policy", "new", *self.NEEDED], stdin=theirs, capture_output=True, text=True, timeout=LONG_S, check=True)
+        done = subprocess.run([BIN / "enfilade", "policy", "new", *self.NEEDED], stdin=theirs, capture_output=True, text=True,
+                              timeout=LONG_S, check=True)
         os.close(ours)
         os.close(theirs)
         self.assertIn(f'vouched: {{count: 1, by: ["{vkey("dba")}"]}}', done.stdout)

@@ -162,7 +162,7 @@ class Walks(unittest.TestCase):
             report = json.loads(execute([BIN / "enfilade", "policy", "diff", old, new, "--documents", self.w.net / "config", "--json"]).out)
             self.assertEqual({r["code"] for r in report["remarks"] if r["subject"] == envelope}, wanted, change)
         report = json.loads(self.w.run("policy", "lint", old, "--documents", self.w.net / "config", "--json").out)
-        self.assertEqual({subject for _, _, subject in warnings(report, "alone")}, {"n1", "n2", "west", "east", "op1", "softhsm"})
+        self.assertEqual({subject for _, _, subject in warnings(report, "alone")}, {"n1", "n2", "west", "east", "op1", "softhsm", "inventory"})
         self.assertEqual({subject for _, _, subject in warnings(report, "failure")}, {"op1", "softhsm"})
         self.assertIn("n1, n2: all opens, but a stage has no member to spare", [r["text"] for r in report["remarks"]])
 

@@ -2,8 +2,8 @@
  *
  * Source: attestation_process.md of aws-nitro-enclaves-nsm-api. Genuine documents differ from it:
  * they have no tag, null for what is absent, and up to 1024 bytes in a field. */
-#include "common/evidence/format.h"
 #include "common/evidence/chip.h"
+#include "common/evidence/format.h"
 #include "common/evidence/kit/cose.h"
 #include "common/evidence/kit/x509.h"
 #include <string.h>

@@ -119,8 +119,8 @@ static int put_attester(struct buf *out, const char *const *settings, struct err
 /* Only in the state folder does a roster outlive its end, and without one no node can be asked for the next. */
 static int put_client(struct buf *out, const char *path, const struct client_config *c, struct err *err)
 {
-    const char *const paths[] = {path, c->root, c->documents, c->state, c->payload, c->device_certificate,
-                                 c->device_key, c->device_vouchers};
+    const char *const paths[] = {
+        path, c->root, c->documents, c->state, c->payload, c->device_certificate, c->device_key, c->device_vouchers};
     if (c->state == NULL)
         return err_set(err, ERR_CONFIG,
                        "%s has no `state`: an initramfs would open nothing once its roster has ended. Add "

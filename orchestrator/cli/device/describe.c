@@ -11,7 +11,8 @@
 static const char help[] =
     "enfilade device describe --id ID --key FILE: print this machine's row, `ID KEY AK - CHIP`\n"
     "\n"
-    "Run it on the device, with the same TPM and chip as at its enrolment. `enfilade device vouch`\n"
+    "Run it on the device, with the same TPM and chip as at its enrolment. `enfilade device "
+    "vouch`\n"
     "and `enfilade device enroll many` read such rows.\n"
     "\n"
     "  --id ID            the device's id\n"

@@ -81,7 +81,8 @@ static int parse(int argc, char **argv, struct given *g)
                                          {"inventory-out", &g->inventory_out, NULL, NULL},
                                          {"chip", &g->chip, NULL, NULL},
                                          PROVE_OPTIONS(g->tpm)};
-    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g->words);
+    int code =
+        cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g->words);
     if (code == CLI_GO && g->chip != NULL && !g->takes_chip)
         return cli_usage("--chip belongs to `device enroll local` and `device enroll accept`");
     return code;
@@ -428,12 +429,9 @@ static int renew(int argc, char **argv)
 
 int verb_device(int argc, char **argv)
 {
-    static const struct cli_sub subs[] = {{"enroll", enroll},
-                                          {"renew", renew},
-                                          {"list", fleet_list},
-                                          {"compact", fleet_compact},
-                                          {"describe", vouch_describe},
-                                          {"vouch", vouch_sign},
+    static const struct cli_sub subs[] = {{"enroll", enroll},           {"renew", renew},
+                                          {"list", fleet_list},         {"compact", fleet_compact},
+                                          {"describe", vouch_describe}, {"vouch", vouch_sign},
                                           {"evidence", device_evidence}};
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our error has the TPM's words */
     return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);

@@ -11,7 +11,8 @@
 static const char help[] =
     "enfilade device vouch TABLE --network NAME --key FILE --name KEYNAME --out DIR\n"
     "\n"
-    "Confirms the keys of devices, for policies with the factor `vouched`. It writes DIR/ID.voucher\n"
+    "Confirms the keys of devices, for policies with the factor `vouched`. It writes "
+    "DIR/ID.voucher\n"
     "for each row of TABLE, and prints these paths. Append each file to the one that the device's\n"
     "client.yaml names as `device.vouchers`. It needs no network and no configuration.\n"
     "\n"

@@ -22,9 +22,8 @@ static unsigned effort_of(const struct factor *leaf)
     static const struct {
         const struct factor_type *type;
         unsigned effort;
-    } rows[] = {{&quota_factor, 0},     {&time_factor, 1},   {&network_factor, 2},
-                {&device_ca_factor, 3}, {&device_factor, 4}, {&device_name_factor, 5},
-                {&vouched_factor, 7}};
+    } rows[] = {{&quota_factor, 0},  {&time_factor, 1},        {&network_factor, 2}, {&device_ca_factor, 3},
+                {&device_factor, 4}, {&device_name_factor, 5}, {&vouched_factor, 7}};
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
         if (rows[i].type == leaf->type)
             return rows[i].effort;

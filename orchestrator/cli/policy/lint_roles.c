@@ -1,6 +1,7 @@
 /* lint_roles: which holders of signing keys could get a secret without its workload.
  *
- * They are taken to be at an allowed address at an allowed time. They cannot forge a vendor's evidence, nor approvals. */
+ * They are taken to be at an allowed address at an allowed time. They cannot forge a vendor's evidence, nor approvals.
+ */
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/network.h"
@@ -101,11 +102,13 @@ static void tell_enrolment(const struct scene *s, const struct policy_template *
         tell_signers(t, r);
         return;
     }
-    tell_role(s, ROLE_INVENTORY, "inventory",
-              "whoever signs the inventory and has the key of a device CA or of any device: they can enrol a machine of "
-              "their own, and set its TPM's PCRs. Add the factor `vouched`",
+    tell_role(
+        s, ROLE_INVENTORY, "inventory",
+        "whoever signs the inventory and has the key of a device CA or of any device: they can enrol a machine of "
+        "their own, and set its TPM's PCRs. Add the factor `vouched`",
+        r);
+    tell_role(s, ROLE_ROOT, "root", "whoever signs the root: they appoint the inventory's signers and the device CAs",
               r);
-    tell_role(s, ROLE_ROOT, "root", "whoever signs the root: they appoint the inventory's signers and the device CAs", r);
 }
 
 static bool asks_for_evidence(const struct factor *f)
@@ -132,11 +135,12 @@ static void tell_unvouched_stages(const struct policy_template *t, struct remark
 void lint_roles(const struct scene *s, const struct policy_template *t, struct remarks *r)
 {
     if (can_open(t, (struct holder){.has_ca = true}))
-        remarks_warn(r, TOPIC_ALONE, "role", "device-ca", "%s",
-                     can_open(t, (struct holder){.has_ca = false})
-                         ? "the holder of a device CA's key, and anybody else whom the nodes let connect: no stage asks "
-                           "for more than they can get for themselves"
-                         : "the holder of a device CA's key, or of any certificate that it issued");
+        remarks_warn(
+            r, TOPIC_ALONE, "role", "device-ca", "%s",
+            can_open(t, (struct holder){.has_ca = false})
+                ? "the holder of a device CA's key, and anybody else whom the nodes let connect: no stage asks "
+                  "for more than they can get for themselves"
+                : "the holder of a device CA's key, or of any certificate that it issued");
     else if (can_open(t, (struct holder){.has_verifier = true}))
         remarks_warn(r, TOPIC_ALONE, "role", "verifier",
                      "the holder of a key that an evidence factor lists in `keys`: they can sign any evidence");
