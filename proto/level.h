@@ -13,7 +13,8 @@
  *       an envelope's `templates`; a chain's `template`, `class`, `lineup`;
  *       the parts of an inventory and of a status;
  *       an envelope's `key` and `pin`, a chain's `sign` and `decrypt`, Answer.result, TokenRelease.pin
- *   3   release 0.3: History*, KeyInput, SaltsGet.with_inputs, Salt.input (control socket only)
+ *   3   release 0.3: History*, KeyInput, SaltsGet.with_inputs, Salt.input (control socket only);
+ *       a policy's `vouched` and `allow: [unmarked-ak]`, Attest.vouchers
  *
  * A level is frozen with its release. proto/README.md says how to add to the next. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -31,5 +32,6 @@
 #define LEVEL_KEYS 2u          /* the network's, from which on envelopes may have `key` and `pin` */
 #define LEVEL_PARTS 2u         /* the network's, from which on inventory and status may have parts */
 #define LEVEL_COLLATERAL 2u    /* a connection's, from which on collateral may be asked for */
+#define LEVEL_DEVICES 3u       /* the network's, from which on policies may ask for vouchers and every `chip` counts */
 
 #endif

@@ -47,6 +47,7 @@ struct msg_attest {
     } approvals;
     struct bytes reason;
     uint64_t wait_ms;
+    struct bytes vouchers;
 };
 struct msg_document_want {
     struct bytes type, name, hash;

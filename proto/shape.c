@@ -28,6 +28,7 @@
 #define TPM_MAX 4096 /* a TPMS_ATTEST, TPMT_SIGNATURE or TPMT_PUBLIC */
 #define ANSWER_MAX 4096
 #define APPROVAL_MAX 4096
+#define VOUCHERS_MAX (16 * 1024)
 #define REASON_MAX 200
 #define DETAIL_MAX 256 /* addresses, expected and actual values */
 #define TEXT_MAX 1024  /* sentences */
@@ -62,7 +63,8 @@ DEFINE(begin, S(begin, network, WORD_MAX), S(begin, node, WORD_MAX), B(begin, ch
        U(begin, slot), B(begin, session_key, POINT_MAX), B(begin, client_nonce, NONCE_MAX), L(begin, links, link, 240),
        L(begin, versions, document_version, 64))
 DEFINE(attest, L(attest, evidence, evidence, 8), L(attest, approvals, note, 32),
-       SINCE(LEVEL_APPROVALS, attest, reason, STRING, REASON_MAX, NULL), SINCE(LEVEL_APPROVALS, attest, wait_ms, U64, 0, NULL))
+       SINCE(LEVEL_APPROVALS, attest, reason, STRING, REASON_MAX, NULL), SINCE(LEVEL_APPROVALS, attest, wait_ms, U64, 0, NULL),
+       SINCE(LEVEL_DEVICES, attest, vouchers, BYTES, VOUCHERS_MAX, NULL))
 DEFINE(document_want, S(document_want, type, WORD_MAX), S(document_want, name, WORD_MAX), B(document_want, hash, HASH_MAX))
 DEFINE(get_documents, L(get_documents, wants, document_want, 64))
 DEFINE(documents, L(documents, notes, note, 2048))

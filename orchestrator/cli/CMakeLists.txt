@@ -12,7 +12,7 @@ target_sources(enfilade PRIVATE brief.c cli.c control.c json.c main.c open.c run
 target_sources(enfilade PRIVATE document/device_table.c device/fleet.c
     document/changes.c document/expired.c document/next_devices.c document/next_revoked.c)
 target_sources(enfilade PRIVATE seal_target.c document/withdrawn.c)
-foreach(family agent approve audit keys node policy reseal)
+foreach(family agent approve audit device keys node policy reseal)
   add_subdirectory(${family})
 endforeach()
 target_sources(enfilade PRIVATE pile.c document/renew_bulk.c)

@@ -2,6 +2,7 @@
 #include "orchestrator/cli/policy/outlook.h"
 #include "common/base/rng.h"
 #include "common/documents/devices.h"
+#include "common/documents/voucher.h"
 #include "common/evidence/match.h"
 #include "common/factors/approvals.h"
 #include "common/factors/evidence.h"
@@ -9,6 +10,7 @@
 #include "common/factors/network.h"
 #include "common/factors/quota.h"
 #include "common/net/identity.h"
+#include "orchestrator/base/words.h"
 #include "orchestrator/cli/policy/phrase.h"
 #include "orchestrator/walk/wants.h"
 #include <string.h>
@@ -19,6 +21,7 @@ struct self {
     struct presented shown;
     struct err unmade; /* why an attester failed */
     struct device device;
+    struct vouchers vouchers;
 };
 
 static void find_device(struct enf *e, struct self *s)
@@ -27,6 +30,7 @@ static void find_device(struct enf *e, struct self *s)
     const struct document *root = shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE);
     const struct document *inventory = shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE);
     struct buf der = {.p = NULL};
+    s->facts.compares_any_chip = shelf_level(shelf) >= LEVEL_DEVICES;
     if (!depot_is_guest(e->depot) && identity_cert_load(e->config->device_certificate, &der, NULL) == 0 &&
         identity_cert_key_hash(buf_view(&der), s->key) == 0 && devices_by_key(inventory, s->key, &s->device, NULL) == 0)
         s->facts.device = &s->device;
@@ -74,6 +78,21 @@ static void make_evidence(struct attesters *all, const struct factor *tree, stru
     attest_result_done(&made);
 }
 
+static void find_vouchers(struct enf *e, const struct factor *tree, struct self *s)
+{
+    const struct shelf *shelf = depot_shelf(e->depot);
+    const struct voucher_check check = {e->config->network, s->facts.device, tree,
+                                        shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE), s->facts.now_ms};
+    struct err why = {.code = 0};
+    struct buf notes;
+    int rc = vouchers_load(e->config->device_vouchers, &notes, &why);
+    vouchers_verify(&check, rc == 0 ? buf_view(&notes) : BYTES_NONE, &s->vouchers);
+    if (rc != 0)
+        words_copy(s->vouchers.why, sizeof(s->vouchers.why), why.text);
+    s->facts.vouchers = &s->vouchers;
+    buf_done(&notes);
+}
+
 /* Only nodes have the vendors' collateral. Without it a piece tells no more than whether it names the right workload.
  */
 static bool may_meet_unverified(const struct self *s, const struct factor *leaf)
@@ -97,8 +116,10 @@ struct judged {
 static void judge_leaf(const struct self *s, const struct factor *leaf, uint64_t bit, struct judged *to)
 {
     struct finding f = {"", ""};
-    bool is_met = leaf->type->judge(leaf->terms, &s->facts, &f) == 0;
-    if (leaf->type == &network_factor || quota_of(leaf) != NULL || (!is_met && may_meet_unverified(s, leaf))) {
+    int code = leaf->type->judge(leaf->terms, &s->facts, &f);
+    bool is_met = code == 0;
+    if (leaf->type == &network_factor || quota_of(leaf) != NULL ||
+        (code == ERR_EVIDENCE && may_meet_unverified(s, leaf))) {
         to->met |= bit;
         phrase_leaf(&to->unjudged, "; ", leaf);
     } else if (is_met && leaf->type == &approvals_factor) {
@@ -146,6 +167,7 @@ enum outlook outlook_of(struct enf *e, struct attesters *all, const struct polic
     r->template = t;
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
         make_evidence(all, &r->stage->factors, &s);
+        find_vouchers(e, &r->stage->factors, &s);
         enum outlook own = judge_stage(&s, &r->stage->factors, r);
         worst = own > worst ? own : worst;
         presented_done(&s.shown);
