@@ -245,6 +245,23 @@ static int read_key(struct reader *r, const struct raw_key *raw, struct envelope
     return 0;
 }
 
+static bool has_bound_line(struct bytes text)
+{
+    struct cursor c = {text};
+    struct bytes line;
+    while (cursor_line(&c, &line) == 0)
+        if (bytes_is(line, ENVELOPE_BOUND_LINE))
+            return true;
+    return false;
+}
+
+/* The envelope of a key holds only the public key: the rule in the token protects that key. */
+bool envelope_is_exposed(const struct envelope *e, const struct policy *p)
+{
+    const char *weakest = p->templates[0].name;
+    return !e->is_bound && e->key.use == KEY_USE_NONE && weakest[0] != '\0' && envelope_sharing(e, weakest) == NULL;
+}
+
 static int read_envelope(struct reader *r, const void *raw_, struct document *d)
 {
     const struct raw_envelope *raw = raw_;
@@ -258,6 +275,7 @@ static int read_envelope(struct reader *r, const void *raw_, struct document *d)
     TRY(read_name(r, "operation", raw->operation, e->operation));
     TRY(read_name(r, "policy", raw->policy, e->policy_name));
     TRY(read_hex(r, "policy_hash", raw->policy_hash, e->policy_hash, HASH_LEN));
+    e->is_bound = has_bound_line(r->text);
     TRY(read_payload(r, raw, e));
     TRY(read_sharings(r, raw, e));
     return raw->key != NULL ? read_key(r, raw->key, e) : 0;
@@ -296,6 +314,8 @@ static void write_envelope(const struct document *d, struct buf *out)
     buf_printf(out, "generation: %llu\noperation: %s\npolicy: %s\n", (unsigned long long)e->generation, e->operation,
                e->policy_name);
     write_hex(out, "policy_hash: ", BYTES_OF(e->policy_hash));
+    if (e->is_bound)
+        buf_str(out, ENVELOPE_BOUND_LINE "\n");
     write_time(out, "issued: ", d->issued_ms);
     write_time(out, "expires: ", d->expires_ms);
     write_hex(out, "commitment: ", BYTES_OF(e->dek_commitment));

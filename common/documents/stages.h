@@ -109,7 +109,11 @@ struct envelope {
     struct envelope_sharing *sharings; /* the weakest that its owner allows first; one at least */
     size_t sharing_count;
     struct envelope_key key;
+    bool is_bound; /* its shares open only under their own operation and template */
 };
+/* To YAML a comment, so that older workloads, which refuse unknown keys, still open the envelope. It is signed like
+ * the rest, and the shares do not open without it. */
+#define ENVELOPE_BOUND_LINE "# shares-bound: template"
 
 /* ---- chain: an attestation chain definition; nobody signs it */
 struct chain_member {
@@ -149,6 +153,8 @@ const struct envelope_sharing *envelope_sharing(const struct envelope *e, const 
 const struct envelope_stage *envelope_stage_of(const struct envelope *e, const struct chain *c, uint64_t stage);
 const char *envelope_template_of(const struct envelope *e, size_t stage); /* index in e->stages; "": none */
 struct bytes envelope_pin_hash(const struct envelope_stage *s);           /* empty: it has no pin */
+/* Could the owner alone open its secret under a weaker template of p than it was sealed for? */
+bool envelope_is_exposed(const struct envelope *e, const struct policy *p);
 const char *trait_name(enum trait trait);                                 /* "region" */
 
 #endif

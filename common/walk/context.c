@@ -56,7 +56,7 @@ void context_prevhash(const uint8_t (*link_hash)[HASH_LEN], size_t count, uint8_
 
 void context_share(const struct share_fields *f, uint8_t ret[HASH_LEN])
 {
-    struct th *t = th_begin(f->pin.len > 0 ? "pinned-share" : "share");
+    struct th *t = th_begin(f->is_bound ? "template-share" : f->pin.len > 0 ? "pinned-share" : "share");
     th_add_u64(t, f->profile);
     th_add(t, f->network);
     ADD(t, f->owner);
@@ -65,7 +65,11 @@ void context_share(const struct share_fields *f, uint8_t ret[HASH_LEN])
     th_add_u64(t, f->generation);
     th_add_u64(t, f->stage);
     th_add_u64(t, f->slot);
-    if (f->pin.len > 0)
+    if (f->is_bound) {
+        th_add(t, f->operation);
+        th_add(t, f->template);
+    }
+    if (f->is_bound || f->pin.len > 0)
         th_add(t, f->pin);
     th_finish(t, ret);
 }
@@ -96,6 +100,14 @@ void context_key(const struct share_fields *f, enum key_use use, uint8_t ret[HAS
     th_add(t, f->policy_name);
     ADD(t, f->envelope_id);
     th_add_str(t, context_use_name(use));
+    th_finish(t, ret);
+}
+
+void context_key_weakest(const uint8_t key_id[HASH_LEN], struct bytes template, uint8_t ret[HASH_LEN])
+{
+    struct th *t = th_begin("key-weakest");
+    add(t, key_id, HASH_LEN);
+    th_add(t, template);
     th_finish(t, ret);
 }
 

@@ -54,7 +54,8 @@ void context_bind(const struct bind_fields *f, uint8_t ret[BIND_LEN]);
 void context_prevhash(const uint8_t (*link_hash)[HASH_LEN], size_t count, uint8_t ret[HASH_LEN]);
 
 /* TH("share", profile, network, owner key, policy name, envelope id, generation, stage, slot);
- * of a stage with a pin TH("pinned-share", the same, pin hash) */
+ * of a stage with a pin TH("pinned-share", the same, pin hash);
+ * of a bound envelope TH("template-share", the same, operation, template name or empty, pin hash or empty) */
 struct share_fields {
     uint64_t profile;
     struct bytes network;
@@ -63,6 +64,8 @@ struct share_fields {
     uint8_t envelope_id[ENVELOPE_ID_LEN];
     uint64_t generation, stage, slot;
     struct bytes pin; /* context_pin's; empty: none */
+    bool is_bound;    /* else the next two do not count */
+    struct bytes operation, template;
 };
 void context_share(const struct share_fields *f, uint8_t ret[HASH_LEN]);
 
@@ -78,6 +81,8 @@ void context_pin(const struct pin_value *values, size_t count, uint8_t ret[HASH_
 enum key_use { KEY_USE_NONE, KEY_USE_SIGN, KEY_USE_DECRYPT };
 const char *context_use_name(enum key_use use);
 void context_key(const struct share_fields *f, enum key_use use, uint8_t ret[HASH_LEN]);
+/* TH("key-weakest", key id, template name): the CKA_ID of the rule that no weaker template may use that key */
+void context_key_weakest(const uint8_t key_id[HASH_LEN], struct bytes template, uint8_t ret[HASH_LEN]);
 
 /* TH("commitment", envelope id, generation, stage, slot, share, salt) */
 void context_commitment(const uint8_t envelope_id[ENVELOPE_ID_LEN], uint64_t generation, uint64_t stage, uint64_t slot,

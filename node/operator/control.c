@@ -5,6 +5,7 @@
 #include "node/base/socket_path.h"
 #include "node/collateral/catalogue.h"
 #include "node/documents/calendar.h"
+#include "node/operator/exposures.h"
 #include "node/operator/health.h"
 #include "node/operator/history.h"
 #include "node/operator/records.h"
@@ -283,6 +284,14 @@ static void on_margins(struct client *c, const struct message *in)
         reply_error(c, rc);
 }
 
+static void on_exposures(struct client *c, const struct message *in)
+{
+    (void)in;
+    int rc = exposures_find(c->control->parts.node, on_entries_read, c);
+    if (rc != 0)
+        reply_error(c, rc);
+}
+
 /* ---- the ledger of the whole network */
 
 static void on_audit(struct client *c, const struct message *in)
@@ -412,6 +421,7 @@ static const struct {
     {MESSAGE_MARGINS_GET, on_margins}, {MESSAGE_HEADS_GET, on_records},
     {MESSAGE_SALTS_GET, on_records},   {MESSAGE_DENIALS_GET, on_records},
     {MESSAGE_HISTORY_GET, on_history}, {MESSAGE_GET_DOCUMENTS, on_get_documents},
+    {MESSAGE_EXPOSURES_GET, on_exposures},
 };
 #define HANDLER_COUNT (sizeof(handlers) / sizeof(handlers[0]))
 

@@ -28,7 +28,8 @@ static struct quota_facts quota_facts(const struct visit *v)
                                 .template = v->chain->chain.template,
                                 .stage = v->begin->begin.stage,
                                 .device = v->device,
-                                .device_key = counted_key(v)};
+                                .device_key = counted_key(v),
+                                .level = v->status->status.level};
 }
 
 /* For the operator: which of the verdict's quotas it was. They stand in the order of the policy. */
@@ -166,6 +167,20 @@ static int next_peers(struct visit *v, struct msg_token_peer ret[SLOT_MAX], size
     return 0;
 }
 
+/* For a key with a weakest template: the templates that this walk is at least as strong as. They come from the policy
+ * in force, since the owner alone writes the envelope. */
+static size_t templates_met(const struct visit *v, struct msg_factor ret[TEMPLATES_MAX])
+{
+    const struct policy *p = &v->policy->policy;
+    const struct chain *c = &v->chain->chain;
+    if (c->input.use == KEY_USE_NONE || v->begin->begin.stage != c->stage_count || c->template[0] == '\0')
+        return 0;
+    size_t count = (size_t)(policy_template(p, c->template) - p->templates) + 1;
+    for (size_t i = 0; i < count; i++)
+        ret[i].name = bytes_str(p->templates[i].name);
+    return count;
+}
+
 int issue_question(struct visit *v, struct issue_question *ret)
 {
     struct msg_token_release *r = &ret->message.token_release;
@@ -188,7 +203,9 @@ int issue_question(struct visit *v, struct issue_question *ret)
         .prevhash = h(v->seen->prevhash),
         .link_hash = h(v->link_hash),
         .tag_profile = v->root->root.tag_profile,
-        .pin = envelope_pin_hash(envelope_stage_of(&v->envelope->envelope, &v->chain->chain, b->stage))};
+        .pin = envelope_pin_hash(envelope_stage_of(&v->envelope->envelope, &v->chain->chain, b->stage)),
+        .is_bound = v->envelope->envelope.is_bound,
+        .templates = {ret->templates, templates_met(v, ret->templates)}};
     if (mutant("LIE_TAGS"))
         r->link_hash = h(v->sid);
     r->previous.at = ret->previous;

@@ -2,6 +2,7 @@
 #include "node/release/quota.h"
 #include "common/base/mutant.h"
 #include "common/crypto/hash.h"
+#include "common/factors/leaves.h"
 #include "node/ledger/lost.h"
 #include <inttypes.h>
 #include <string.h>
@@ -11,6 +12,19 @@
 struct counter {
     uint64_t end_ms, count;
 };
+
+struct row { /* a counter as it was found */
+    uint8_t key[HASH_LEN];
+    struct counter c;
+    bool is_new;
+};
+
+static const struct policy_template *template_of(const struct quota_facts *f)
+{
+    return policy_template(&f->policy->policy, f->template != NULL ? f->template : "");
+}
+
+/* ---- keys */
 
 static void add_subject(struct th *t, enum quota_per per, const struct quota_facts *f)
 {
@@ -25,16 +39,42 @@ static void add_subject(struct th *t, enum quota_per per, const struct quota_fac
     }
 }
 
-static void make_key(const struct quota_terms *q, const struct quota_facts *f, uint8_t ret[HASH_LEN])
+static struct th *begin_named(const char *label, const struct quota_terms *q, const struct quota_facts *f)
 {
-    struct th *t = th_begin("quota");
+    struct th *t = th_begin(label);
     th_add_str(t, f->policy->name);
-    th_add_u64(t, f->stage);
+    th_add_str(t, template_of(f)->name);
+    th_add_str(t, template_of(f)->stages[f->stage - 1].name);
+    th_add_u64(t, q->per);
+    th_add_u64(t, q->window_ms);
+    return t;
+}
+
+static void key_by_name(const struct quota_terms *q, const struct quota_facts *f, uint8_t ret[HASH_LEN])
+{
+    struct th *t = begin_named("stage-quota", q, f);
+    add_subject(t, q->per, f);
+    th_finish(t, ret);
+}
+
+static void key_of_place(const struct quota_terms *q, const struct quota_facts *f, uint8_t ret[HASH_LEN])
+{
+    th_finish(begin_named("quota-place", q, f), ret);
+}
+
+static void key_by_position(const char *label, uint64_t position, const struct quota_terms *q,
+                            const struct quota_facts *f, uint8_t ret[HASH_LEN])
+{
+    struct th *t = th_begin(label);
+    th_add_str(t, f->policy->name);
+    th_add_u64(t, position);
     th_add_u64(t, q->per);
     th_add_u64(t, q->window_ms);
     add_subject(t, q->per, f);
     th_finish(t, ret);
 }
+
+/* ---- records */
 
 static int decode(struct bytes record, struct counter *ret)
 {
@@ -45,18 +85,17 @@ static int decode(struct bytes record, struct counter *ret)
 }
 
 /* The counter of the window that now_ms is in. One that the clock has left behind, being set back, goes on. */
-static int find(struct store_txn *t, const uint8_t key[HASH_LEN], const struct quota_terms *q, uint64_t now_ms,
-                struct counter *ret, bool *ret_is_new, struct err *err)
+static int find(struct store_txn *t, const struct quota_terms *q, uint64_t now_ms, struct row *row, struct err *err)
 {
     struct bytes record;
-    int rc = store_get(t, STORE_QUOTAS, BYTES(key, HASH_LEN), &record);
-    *ret_is_new = rc == ERR_NOT_FOUND;
+    int rc = store_get(t, STORE_QUOTAS, BYTES_OF(row->key), &record);
+    row->is_new = rc == ERR_NOT_FOUND;
     if (rc == 0)
-        rc = decode(record, ret);
+        rc = decode(record, &row->c);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return err_set(err, rc, "the table of quotas cannot be read");
-    if (rc == ERR_NOT_FOUND || now_ms >= ret->end_ms)
-        *ret = (struct counter){.end_ms = (now_ms / q->window_ms + 1) * q->window_ms};
+    if (rc == ERR_NOT_FOUND || now_ms >= row->c.end_ms)
+        row->c = (struct counter){.end_ms = (now_ms / q->window_ms + 1) * q->window_ms};
     return 0;
 }
 
@@ -81,40 +120,133 @@ static int check_room(struct store_txn *t, struct err *err)
     return rc == 0 ? 0 : err_set(err, rc, "%u quotas are counted; they go with their windows", QUOTA_MAX);
 }
 
+static int add_one(struct store_txn *t, struct row *row, struct err *err)
+{
+    row->c.count++;
+    return put(t, row->key, &row->c, err);
+}
+
+/* ---- the counters of release 0.2 */
+
+struct old_rows {
+    struct row all, copied;
+};
+
+static int find_old(struct store_txn *t, const struct quota_facts *f, const struct quota_terms *q, uint64_t position,
+                    uint64_t now_ms, struct old_rows *ret, struct err *err)
+{
+    key_by_position("quota", position, q, f, ret->all.key);
+    key_by_position("quota-copied", position, q, f, ret->copied.key);
+    TRY(find(t, q, now_ms, &ret->all, err));
+    return find(t, q, now_ms, &ret->copied, err);
+}
+
+static int granted_by_old(struct store_txn *t, const struct quota_facts *f, const struct quota_terms *q,
+                          uint64_t now_ms, uint64_t *ret, struct err *err)
+{
+    struct row place;
+    struct old_rows old;
+    key_of_place(q, f, place.key);
+    TRY(find(t, q, now_ms, &place, err));
+    TRY(find_old(t, f, q, place.c.count != 0 ? place.c.count : f->stage, now_ms, &old, err));
+    *ret = old.all.c.count > old.copied.c.count ? old.all.c.count - old.copied.c.count : 0;
+    return 0;
+}
+
+static int copy_to_old(struct store_txn *t, const struct quota_facts *f, const struct quota_terms *q, uint64_t now_ms,
+                       struct err *err)
+{
+    struct old_rows old;
+    TRY(find_old(t, f, q, f->stage, now_ms, &old, err));
+    TRY(add_one(t, &old.all, err));
+    return add_one(t, &old.copied, err);
+}
+
+struct placing {
+    struct store_txn *txn;
+    const struct shelf *shelf;
+    uint64_t now_ms;
+    int rc;
+    struct err *err;
+};
+
+/* The first record of a window stays: the policy may have changed since. */
+static int place_stage(const struct placing *p, const struct quota_facts *f)
+{
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    size_t count = factors_leaves(&template_of(f)->stages[f->stage - 1].factors, leaves);
+    for (size_t i = 0; i < count; i++) {
+        const struct quota_terms *q = quota_of(leaves[i]);
+        struct row place;
+        if (q == NULL)
+            continue;
+        key_of_place(q, f, place.key);
+        TRY(find(p->txn, q, p->now_ms, &place, p->err));
+        if (place.c.count == 0)
+            TRY(put(p->txn, place.key, &(struct counter){place.c.end_ms, f->stage}, p->err));
+    }
+    return 0;
+}
+
+static void place_policy(void *arg, struct document *d)
+{
+    struct placing *p = arg;
+    if (d->type != DOCUMENT_POLICY || d != shelf_policy_in_force(p->shelf, bytes_str(d->name)))
+        return;
+    for (const struct policy_template *t = d->policy.templates; t < d->policy.templates + d->policy.template_count; t++)
+        for (size_t stage = 1; stage <= t->stage_count && p->rc == 0; stage++)
+            p->rc = place_stage(p, &(struct quota_facts){.policy = d, .template = t->name, .stage = stage});
+}
+
+int quota_record_places(struct store *s, const struct shelf *shelf, uint64_t now_ms, struct err *err)
+{
+    struct placing p = {.shelf = shelf, .now_ms = now_ms, .err = err};
+    uint64_t count = 0;
+    TRY(store_begin(s, true, &p.txn, err));
+    if (store_count(p.txn, STORE_QUOTAS, &count) == 0 && count > 0)
+        shelf_each(shelf, place_policy, &p);
+    if (p.rc == 0 && count > 0)
+        return store_commit(p.txn, err);
+    store_abort(p.txn);
+    return p.rc;
+}
+
+/* ---- counting */
+
 static int one(struct store_txn *t, const struct quota_facts *f, const struct quota_terms *q, uint64_t now_ms,
                bool take, struct quota_used *ret_used, struct err *err)
 {
-    uint8_t key[HASH_LEN];
-    struct counter c;
-    bool is_new = false;
-    uint64_t lost = 0;
-    make_key(q, f, key);
-    TRY(find(t, key, q, now_ms, &c, &is_new, err));
-    uint64_t from_ms = c.end_ms > q->window_ms ? c.end_ms - q->window_ms : 0;
-    TRY(lost_count(t, from_ms, c.count < q->count ? q->count - c.count : 0, &lost, err));
-    if (lost > 0 && c.count + lost >= q->count) {
-        *ret_used = (struct quota_used){q, c.end_ms};
+    struct row own;
+    uint64_t granted = 0, lost = 0;
+    key_by_name(q, f, own.key);
+    TRY(find(t, q, now_ms, &own, err));
+    TRY(granted_by_old(t, f, q, now_ms, &granted, err));
+    granted += own.c.count;
+    uint64_t from_ms = own.c.end_ms > q->window_ms ? own.c.end_ms - q->window_ms : 0;
+    TRY(lost_count(t, from_ms, granted < q->count ? q->count - granted : 0, &lost, err));
+    if (lost > 0 && granted + lost >= q->count) {
+        *ret_used = (struct quota_used){q, own.c.end_ms};
         return err_set(err, ERR_QUOTA,
                        "%" PRIu64 " grants in this window already, and at least %" PRIu64
                        " whose records this node's disk lost; each of those counts against every quota",
-                       c.count, lost);
+                       granted, lost);
     }
-    if (c.count >= q->count && !(take && mutant("QUOTA_RACE"))) {
-        *ret_used = (struct quota_used){q, c.end_ms};
-        return err_set(err, ERR_QUOTA, "%" PRIu64 " grants in this window already", c.count);
+    if (granted >= q->count && !(take && mutant("QUOTA_RACE"))) {
+        *ret_used = (struct quota_used){q, own.c.end_ms};
+        return err_set(err, ERR_QUOTA, "%" PRIu64 " grants in this window already", granted);
     }
-    if (is_new)
+    if (own.is_new)
         TRY(check_room(t, err));
-    c.count++;
-    return take ? put(t, key, &c, err) : 0;
+    if (take && f->level < LEVEL_STAGE_QUOTAS)
+        TRY(copy_to_old(t, f, q, now_ms, err));
+    return take ? add_one(t, &own, err) : 0;
 }
 
 /* Quotas stand alone, or directly under the top `all`: the policy's parser sees to it. */
 static int each(struct store_txn *t, const struct quota_facts *f, uint64_t now_ms, bool take,
                 struct quota_used *ret_used, struct err *err)
 {
-    const struct policy_template *way = policy_template(&f->policy->policy, f->template != NULL ? f->template : "");
-    const struct factor *top = &way->stages[f->stage - 1].factors;
+    const struct factor *top = &template_of(f)->stages[f->stage - 1].factors;
     if (quota_of(top) != NULL)
         return one(t, f, quota_of(top), now_ms, take, ret_used, err);
     for (size_t i = 0; i < top->child_count; i++)

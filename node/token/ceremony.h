@@ -1,14 +1,15 @@
-/* ceremony: makes or removes a key that an owner's envelope uses in this token.
+/* ceremony: makes, protects or removes a key that an owner's envelope uses in this token.
  *
- * Both can be cut off anywhere and given again. A key can be made while the node serves: a worker that misses one logs
- * in anew. For a removal nothing may be served, since workers hold copies. */
+ * Each can be cut off anywhere and given again. A key can be made while the node serves: a worker that misses one logs
+ * in anew. It can be given a weakest template then too: workers look for its rules before each use. For a removal
+ * nothing may be served, since workers hold copies. */
 #ifndef ENFILADE_NODE_TOKEN_CEREMONY_H
 #define ENFILADE_NODE_TOKEN_CEREMONY_H
 
 #include "node/token/config.h"
 
 struct ceremony_order { /* as typed; NULL: not given */
-    const char *use, *owner, *policy, *id, *remove;
+    const char *use, *owner, *policy, *id, *remove, *weakest, *change, *unprotect;
 };
 
 /* Prints the public key as PEM, and on stderr what was done. ERR_USAGE, ERR_BUSY, ERR_FULL, and vault_open's. */

@@ -58,6 +58,7 @@ static const struct flag in_use = FLAG(MODIFIABLE, NO, true); /* of the copy, wh
 #define LABEL_MAX 64
 #define VALUE_MAX 128
 #define KEPT_LABEL_ID_LEN 8 /* bytes of the id that its label repeats */
+#define RULE_PREFIX KEYS_KEPT "rule-"
 #define SHARED_KEYS_MAX 4096
 
 struct pair { /* one key, where it lives */
@@ -368,9 +369,9 @@ static enum pkcs11_token home(const struct pkcs11 *p, size_t key)
     return p->is_one_token ? PKCS11_MAIN : rows[key].token;
 }
 
-static bool is_kept(const struct value *label)
+static bool has_prefix(const struct value *label, const char *prefix)
 {
-    return label->len >= strlen(KEYS_KEPT) && memcmp(label->at, KEYS_KEPT, strlen(KEYS_KEPT)) == 0;
+    return label->len >= strlen(prefix) && memcmp(label->at, prefix, strlen(prefix)) == 0;
 }
 
 /* Labels are any bytes: "kem", a NUL and more is not "kem". */
@@ -379,7 +380,7 @@ static bool is_ours(const struct pkcs11 *p, enum pkcs11_token token, const struc
     for (size_t k = 0; k < KEY_COUNT; k++)
         if (home(p, k) == token && is_value(label, bytes_str(rows[k].label)))
             return true;
-    return token == PKCS11_MAIN && is_kept(label);
+    return token == PKCS11_MAIN && has_prefix(label, KEYS_KEPT);
 }
 
 /* Nothing that can use or be used as a key may stand beside ours. Other workers' session objects do not count. */
@@ -388,7 +389,7 @@ static int refuse_strangers(struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT
     struct template t = {.count = 0};
     template_number(&t, CKA_CLASS, class);
     template_flag(&t, CKA_TOKEN, true);
-    CK_OBJECT_HANDLE at[KEY_COUNT + KEYS_KEPT_MAX + 1];
+    CK_OBJECT_HANDLE at[KEY_COUNT + KEYS_KEPT_MAX * (1 + KEYS_RULES_MAX) + 1];
     CK_ULONG count = 0;
     TRY(find(&p->token[token], &t, at, COUNT(at), &count, err));
     for (CK_ULONG i = 0; i < count; i++) {
@@ -484,11 +485,14 @@ int keys_kept_list(struct pkcs11 *p, struct kept_key ret[KEYS_KEPT_MAX], size_t 
     for (CK_ULONG i = 0; i < count; i++) {
         struct value label;
         TRY(read_value(&p->token[PKCS11_MAIN], at[i], CKA_LABEL, &label, err));
-        if (is_kept(&label) && *ret_count == KEYS_KEPT_MAX)
+        if (!has_prefix(&label, KEYS_KEPT) || has_prefix(&label, RULE_PREFIX))
+            continue;
+        if (*ret_count == KEYS_KEPT_MAX)
             return err_set(err, ERR_KEYS, "the main token holds more than %d keys of owners", KEYS_KEPT_MAX);
-        if (is_kept(&label))
-            TRY(name_kept(p, at[i], &label, &ret[(*ret_count)++], err));
+        TRY(name_kept(p, at[i], &label, &ret[(*ret_count)++], err));
     }
+    for (size_t i = 0; i < *ret_count; i++)
+        TRY(keys_rules_read(p, &ret[i], err));
     return 0;
 }
 
@@ -519,6 +523,52 @@ bool keys_kept_confirm(struct pkcs11 *p, const struct kept_key *k)
     struct err ignored = {0};
     return k->is_copy || (read_value(&p->token[PKCS11_MAIN], k->private, CKA_ID, &id, &ignored) == 0 &&
                           is_value(&id, BYTES_OF(k->id)));
+}
+
+/* ---- the rules of kept keys */
+
+static struct pair rule_pair(const struct pkcs11 *p, const struct kept_key *key, struct bytes rule)
+{
+    struct pair k = pair_of(p, KEY_IDENTITY, "");
+    char hex[2 * KEPT_LABEL_ID_LEN + 1];
+    hex_encode(BYTES(key->id, KEPT_LABEL_ID_LEN), hex);
+    (void)snprintf(k.label, sizeof(k.label), RULE_PREFIX "%s", hex);
+    k.id = rule;
+    return k;
+}
+
+int keys_rules_read(struct pkcs11 *p, struct kept_key *k, struct err *err)
+{
+    struct pair pair = rule_pair(p, k, BYTES_NONE);
+    struct template t = {.count = 0};
+    CK_OBJECT_HANDLE at[KEYS_RULES_MAX + 1];
+    CK_ULONG count = 0;
+    template_number(&t, CKA_CLASS, CKO_PRIVATE_KEY);
+    template_bytes(&t, CKA_LABEL, bytes_str(pair.label));
+    TRY(find(pair.token, &t, at, COUNT(at), &count, err));
+    for (CK_ULONG i = 0; i < count; i++) {
+        struct value id;
+        TRY(read_value(pair.token, at[i], CKA_ID, &id, err));
+        if (i == KEYS_RULES_MAX || id.len != HASH_LEN)
+            return err_set(err, ERR_KEYS, "the main token holds a key %s that `enfilade-tokend key` did not make",
+                           pair.label);
+        memcpy(k->rules[i], id.at, HASH_LEN);
+    }
+    k->rule_count = count;
+    return 0;
+}
+
+int keys_rule_create(struct pkcs11 *p, const struct kept_key *k, const uint8_t rule[HASH_LEN], struct err *err)
+{
+    struct pair pair = rule_pair(p, k, BYTES(rule, HASH_LEN));
+    TRY(remove_half(&pair, CKO_PUBLIC_KEY, err)); /* what an interrupted removal left */
+    return create_one(&pair, true, err);
+}
+
+int keys_rule_remove(struct pkcs11 *p, const struct kept_key *k, const uint8_t rule[HASH_LEN], struct err *err)
+{
+    struct pair pair = rule_pair(p, k, BYTES(rule, HASH_LEN));
+    return remove_one(&pair, err);
 }
 
 /* ---- trials */

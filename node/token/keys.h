@@ -49,20 +49,32 @@ MUST_CHECK int keys_confirm(struct pkcs11 *p, const struct keys *k, enum key key
 /* ---- Keys beside the table, which owners have asked for (ceremony.h). Their labels begin with this. */
 #define KEYS_KEPT "enf-kept-"
 #define KEYS_KEPT_MAX 256
+#define KEYS_RULES_MAX 2 /* of one key: one, or two while it is being changed */
 struct kept_key {
     enum key_use use;
     uint8_t id[HASH_LEN]; /* CKA_ID */
     CK_OBJECT_HANDLE private;
     bool is_copy;
     uint8_t public[EC_POINT_LEN];
+    uint8_t rules[KEYS_RULES_MAX][HASH_LEN]; /* context_key_weakest; a walk must meet all of them */
+    size_t rule_count;
 };
-/* Use and id of each that the token holds. ERR_KEYS: too many, or one with such a label is not what it says. */
+/* Use, id and rules of each that the token holds. ERR_KEYS: too many, or one with such a label is not what it says. */
 MUST_CHECK int keys_kept_list(struct pkcs11 *p, struct kept_key ret[KEYS_KEPT_MAX], size_t *ret_count, struct err *err);
 /* Of use and id; with the attributes of `identity` or `kem`, and errors as for those. */
 MUST_CHECK int keys_kept_create(struct pkcs11 *p, const struct kept_key *k, struct err *err);
 MUST_CHECK int keys_kept_remove(struct pkcs11 *p, const struct kept_key *k, struct err *err);
 MUST_CHECK int keys_kept_load(struct pkcs11 *p, struct kept_key *k, struct err *err); /* fills in the rest */
 bool keys_kept_confirm(struct pkcs11 *p, const struct kept_key *k);
+
+/* A rule names a kept key's weakest template. It is a key pair that is never used: its label names the kept key, its
+ * CKA_ID is the rule. So it needs no attribute to change, is backed up and replicated like the key, and stops a tokend
+ * of release 0.2, which would not enforce it. ERR_KEYS: too many; ERR_TOKEN. */
+MUST_CHECK int keys_rules_read(struct pkcs11 *p, struct kept_key *k, struct err *err);
+MUST_CHECK int keys_rule_create(struct pkcs11 *p, const struct kept_key *k, const uint8_t rule[HASH_LEN],
+                                struct err *err);
+MUST_CHECK int keys_rule_remove(struct pkcs11 *p, const struct kept_key *k, const uint8_t rule[HASH_LEN],
+                                struct err *err);
 
 /* For probe: a key under another label, made and compared like the real one. Errors as above. */
 #define KEYS_TRIAL "enfilade-probe-"

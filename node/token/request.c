@@ -130,8 +130,8 @@ static int take_session_key(const struct msg_token_release *m, const struct requ
 }
 
 /* The key's id is made of the share's own fields: no envelope reaches the key of another. */
-static int take_share(const struct msg_token_release *m, const struct request_self *self, struct release *r,
-                      struct err *err)
+static int take_share(const struct msg_token_release *m, const struct chain *chain, const struct request_self *self,
+                      struct release *r, struct err *err)
 {
     struct share_fields share = {
         .profile = self->profile,
@@ -141,6 +141,9 @@ static int take_share(const struct msg_token_release *m, const struct request_se
         .stage = m->stage,
         .slot = m->slot,
         .pin = m->pin,
+        .is_bound = m->is_bound != 0,
+        .operation = bytes_str(chain->operation),
+        .template = bytes_str(chain->template),
     };
     if (m->pin.len != 0 && m->pin.len != HASH_LEN)
         return err_set(err, ERR_FORMAT, "pin has %zu bytes instead of %d", m->pin.len, HASH_LEN);
@@ -151,8 +154,11 @@ static int take_share(const struct msg_token_release *m, const struct request_se
     TRY(take_point(m->point, r->point, ERR_FORMAT, "the point of the sealed share", err));
     TRY(take(m->sealed, r->sealed, SEALED_LEN, "sealed", err));
     context_share(&share, r->ctx_share);
-    if (r->input.use != KEY_USE_NONE)
-        context_key(&share, r->input.use, r->key_id);
+    if (r->input.use == KEY_USE_NONE)
+        return 0;
+    context_key(&share, r->input.use, r->key_id);
+    for (; r->met_count < m->templates.count && r->met_count < TEMPLATES_MAX; r->met_count++)
+        context_key_weakest(r->key_id, m->templates.at[r->met_count].name, r->met[r->met_count]);
     return 0;
 }
 
@@ -178,7 +184,7 @@ static int check(const struct msg_token_release *m, const struct document *chain
     if (m->stage == chain->chain.stage_count)
         r->input = chain->chain.input;
     TRY(take_session_key(m, self, r, err));
-    TRY(take_share(m, self, r, err));
+    TRY(take_share(m, &chain->chain, self, r, err));
     TRY(take_session(m, self, r, err));
     TRY(check_previous(m, &chain->chain, self, r, err));
     TRY(check_prevhash(m, r, err));

@@ -105,14 +105,57 @@ static int look_again(struct server *s, struct err *err)
     return rc == 0 ? 0 : err_wrap(err, ERR_UNAVAILABLE, "the token cannot be opened again");
 }
 
+/* Such a worker sees a change of the token only when it logs in again. */
+static bool has_private_copy(const struct server *s)
+{
+    return s->config->softhsm_conf[0] != '\0' && s->vault.p.token[PKCS11_MAIN].is_softhsm;
+}
+
+static int renew_copy(struct server *s, struct err *err)
+{
+    uint64_t stamp = 0;
+    TRY(softhsm_stamp(s->config, &stamp, err));
+    return stamp == s->vault.stamp ? 0 : look_again(s, err);
+}
+
+static bool meets(const struct release *r, const uint8_t rule[HASH_LEN])
+{
+    for (size_t i = 0; i < r->met_count; i++)
+        if (memcmp(r->met[i], rule, HASH_LEN) == 0)
+            return true;
+    return false;
+}
+
+/* By the rules that the token has now: a key can be given one while the node serves. release_make names a missing
+ * key. */
+static int check_rules(struct server *s, const struct release *r, struct err *err)
+{
+    if (vault_kept(&s->vault, r->input.use, r->key_id) == NULL)
+        TRY(look_again(s, err));
+    else if (has_private_copy(s))
+        TRY(renew_copy(s, err));
+    const struct kept_key *found = vault_kept(&s->vault, r->input.use, r->key_id);
+    if (found == NULL)
+        return 0;
+    struct kept_key key = *found;
+    if (!has_private_copy(s))
+        TRY(keys_rules_read(&s->vault.p, &key, err));
+    for (size_t i = 0; i < key.rule_count; i++)
+        if (!meets(r, key.rules[i]))
+            return err_set(err, ERR_POLICY,
+                           "the chain's template is weaker than the key's, or the policy in force has no template of "
+                           "the name that `enfilade-tokend key --weakest` was given");
+    return 0;
+}
+
 static int on_release(struct server *s, const struct message *m, struct message *reply, struct err *err)
 {
     struct request_self self = vault_self(&s->vault, s->config);
     struct release r;
     self.chains = &s->chains;
     TRY(request_check(&m->token_release, &self, &r, err));
-    if (r.input.use != KEY_USE_NONE && vault_kept(&s->vault, r.input.use, r.key_id) == NULL)
-        TRY(look_again(s, err));
+    if (r.input.use != KEY_USE_NONE)
+        TRY(check_rules(s, &r, err));
     TRY(release_make(&s->vault, &r, &s->scratch, err));
     reply->type = MESSAGE_TOKEN_ANSWER;
     reply->token_answer.answer = buf_view(&s->scratch);
@@ -147,11 +190,34 @@ static int on_cosign(struct server *s, const struct message *m, struct message *
     return 0;
 }
 
+static void put_unprotected(const struct kept_key *keys, size_t count, struct buf *out)
+{
+    for (const struct kept_key *k = keys; k < keys + count; k++)
+        if (k->rule_count == 0)
+            buf_put(out, BYTES_OF(k->id));
+}
+
+/* Into s->scratch, as the token is now. */
+static int list_unprotected(struct server *s, struct err *err)
+{
+    if (has_private_copy(s)) {
+        TRY(renew_copy(s, err));
+        put_unprotected(s->vault.kept, s->vault.kept_count, &s->scratch);
+    } else {
+        struct kept_key keys[KEYS_KEPT_MAX];
+        size_t count = 0;
+        TRY(keys_kept_list(&s->vault.p, keys, &count, err));
+        put_unprotected(keys, count, &s->scratch);
+    }
+    return buf_ok(&s->scratch) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
 static int on_public(struct server *s, const struct message *m, struct message *reply, struct err *err)
 {
-    (void)m;
     if (now_ms() - s->proven_ms >= PROVEN_MS) /* an idle node asks this to learn whether its token is there */
         TRY(prove(s, err));
+    if (m->token_public_get.with_unprotected != 0)
+        TRY(list_unprotected(s, err));
     const struct dialect *d = &s->config->dialect;
     const struct keys *k = &s->vault.keys;
     reply->type = MESSAGE_TOKEN_PUBLIC;
@@ -164,6 +230,7 @@ static int on_public(struct server *s, const struct message *m, struct message *
         .mirror = keys_public(k, KEY_MIRROR),
         .profile = d->profile,
         .tag_profile = d->tag_profile != d->profile ? d->tag_profile : 0,
+        .unprotected = buf_view(&s->scratch),
     };
     return 0;
 }

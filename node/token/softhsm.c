@@ -381,6 +381,25 @@ int softhsm_exchange(const struct tokend_config *c, const struct tokend_config *
     return sync_one(dirname(b.to), O_DIRECTORY, err);
 }
 
+/* An exchange gives a token's folder another inode. Since inode numbers are reused, the time counts too. */
+int softhsm_stamp(const struct tokend_config *c, uint64_t *ret, struct err *err)
+{
+    char tokens[PATH_MAX] = "";
+    struct stat st;
+    *ret = 0;
+    if (c->softhsm_conf[0] == '\0')
+        return 0;
+    TRY(token_folder(c->softhsm_conf, tokens, err));
+    DIR *dir = stat(tokens, &st) == 0 ? opendir(tokens) : NULL;
+    if (dir == NULL)
+        return err_set(err, ERR_IO, "%s: %s", tokens, strerror(errno));
+    *ret = (uint64_t)st.st_mtim.tv_sec * 1000000000U + (uint64_t)st.st_mtim.tv_nsec;
+    for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir))
+        *ret += entry->d_ino;
+    (void)closedir(dir);
+    return 0;
+}
+
 /* ---- a new node's tokens */
 
 static int apart_path(const struct tokend_config *c, const char *name, char ret[PATH_MAX], struct err *err)

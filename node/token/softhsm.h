@@ -37,6 +37,8 @@ MUST_CHECK int softhsm_copy_beside(const struct tokend_config *c, struct tokend_
  * original change places, all at once (renameat2) and after every file of it is on the disk. Other tokens are not
  * touched. ERR_INTEGRITY: keys changed in no token, or in several. ERR_IO, ERR_CONFIG. */
 MUST_CHECK int softhsm_exchange(const struct tokend_config *c, const struct tokend_config *copy, struct err *err);
+/* A number that changes with each exchange; 0 without softhsm_conf. ERR_IO, ERR_CONFIG. */
+MUST_CHECK int softhsm_stamp(const struct tokend_config *c, uint64_t *ret, struct err *err);
 /* Removes that copy, which after an exchange holds the old keys. */
 void softhsm_drop_beside(const struct tokend_config *c);
 

@@ -30,6 +30,10 @@ static const char usage[] =
     "  --owner KEY        of the envelope, as it stands in the policy\n"
     "  --policy NAME      of the envelope\n"
     "  --id HEX           of the envelope, 16 bytes\n"
+    "  --weakest TEMPLATE use the key only under this template of the policy and those after it. A key that exists\n"
+    "                     gets this protection and stays the same key\n"
+    "  --change           with --weakest: replace the template that the key has, even by a weaker one\n"
+    "  --unprotect        take the protection away\n"
     "  --remove           destroy the key for good, while nothing is served\n"
     "Options of probe:\n"
     "  --pin-file FILE    log in with the PIN in FILE, and try the token\n"
@@ -69,6 +73,9 @@ static int take_arguments(int argc, char **argv, struct arguments *a)
         {"--owner", &a->key.owner, is_key, true},
         {"--policy", &a->key.policy, is_key, true},
         {"--id", &a->key.id, is_key, true},
+        {"--weakest", &a->key.weakest, is_key, true},
+        {"--change", &a->key.change, is_key, false},
+        {"--unprotect", &a->key.unprotect, is_key, false},
         {"--remove", &a->key.remove, is_key, false},
         {NULL, &a->probe.module, is_probe, false},
     };

@@ -34,7 +34,9 @@ int vault_open(const struct tokend_config *c, struct vault *ret, struct err *err
     struct tokend_config mine;
     struct secret *pin = NULL;
     TRY(pkcs11_pin(c->pin_file, &pin, err)); /* before the copy: pkcs11.h says why */
-    int rc = softhsm_copy(c, &mine, err);
+    int rc = softhsm_stamp(c, &ret->stamp, err);
+    if (rc == 0)
+        rc = softhsm_copy(c, &mine, err);
     if (rc == 0)
         rc = enter(&mine, pin, ret, err);
     secret_free(pin);

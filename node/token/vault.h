@@ -16,6 +16,7 @@ struct vault {
     struct keys keys;
     struct kept_key kept[KEYS_KEPT_MAX];
     size_t kept_count;
+    uint64_t stamp; /* softhsm_stamp, from before the folder was copied */
     struct {
         uint8_t point[EC_POINT_LEN];
         CK_OBJECT_HANDLE z; /* 0: free */

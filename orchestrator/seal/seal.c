@@ -93,6 +93,25 @@ static int check_order(const struct seal_order *o, struct err *err)
 
 /* ---- shares */
 
+bool seal_binds(const struct document *status)
+{
+    return status != NULL && status->status.level >= LEVEL_BOUND;
+}
+
+const char *seal_warning(const struct seal_order *o)
+{
+    struct envelope_sharing weakest = {.stage_count = 0};
+    const struct envelope e = {
+        .sharings = &weakest, .sharing_count = 1, .key = o->key, .is_bound = seal_binds(o->status)};
+    memcpy(weakest.template, o->stages[0].template, sizeof(weakest.template));
+    if (!envelope_is_exposed(&e, &o->policy->policy))
+        return NULL;
+    return o->status == NULL ? "this envelope is exposed: the owner key alone can move it to a weaker template. Give "
+                               "the status of a network of level 3 among the documents, and seal again"
+                             : "this envelope is exposed: the owner key alone can move it to a weaker template. Raise "
+                               "the network to level 3, then run `enfilade reseal`";
+}
+
 static int seal_member(struct sealing *s, size_t stage, size_t i, const struct secret *share, struct err *err)
 {
     const struct seal_order *o = s->o;
@@ -112,7 +131,10 @@ static int seal_member(struct sealing *s, size_t stage, size_t i, const struct s
                              .generation = o->generation,
                              .stage = place + 1,
                              .slot = i + 1,
-                             .pin = envelope_pin_hash(&s->stages[stage])};
+                             .pin = envelope_pin_hash(&s->stages[stage]),
+                             .is_bound = s->doc.envelope.is_bound,
+                             .operation = bytes_str(o->operation),
+                             .template = bytes_str(sharing->template)};
     memcpy(f.owner, s->owner->public, sizeof(f.owner));
     memcpy(f.envelope_id, o->id, sizeof(f.envelope_id));
     int rc = share_seal(&f, node->seal, share, &sealed);
@@ -258,6 +280,7 @@ static int fill(struct sealing *s, struct err *err)
     memcpy(e->owner, s->owner->public, sizeof(e->owner));
     e->generation = o->generation;
     e->key = o->key;
+    e->is_bound = seal_binds(o->status);
     if (strlen(o->operation) > NAME_MAX_LEN)
         return err_set(err, ERR_FORMAT, "operation: name too long");
     snprintf(e->operation, sizeof(e->operation), "%s", o->operation);

@@ -45,4 +45,9 @@ struct seal_order {
  * policy before it is handed out. */
 MUST_CHECK int seal(const struct seal_order *o, struct buf *ret_note, struct err *err);
 
+/* Are shares bound to their template under this status, which may be NULL? Nodes of release 0.2 cannot open those. */
+bool seal_binds(const struct document *status);
+/* What the owner must know about an order that seal has carried out; NULL: nothing. */
+const char *seal_warning(const struct seal_order *o);
+
 #endif

@@ -8,4 +8,6 @@ if(NOT SANITIZE)
   add_test(NAME chains.walks COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/walks_test.py)
   set_tests_properties(chains.walks PROPERTIES LABELS integration
                        ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;ENFILADE_BUILDS=${BUILDS}")
+  add_test(NAME chains.owner COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/owner_test.py)
+  set_tests_properties(chains.owner PROPERTIES LABELS integration ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin")
 endif()

@@ -68,6 +68,26 @@ class Ceremony(unittest.TestCase):
         self.token.vendor_tool("--keypairgen", "--key-type", "EC:prime256v1", "--label", "enf-kept-mine", "--id", "77")
         self.assertIn("did not make", self.key("sign").err)
 
+    def rules(self):
+        """The templates that the token's rules name for the key to sign with."""
+        key_id, kept = th("key", "keys.example", OWNER.public, "keys", ID, "sign"), self.kept()
+        return {name for name in ("routine", "guarded") if th("key-weakest", key_id, name).hex() in kept}
+
+    def test_a_weakest_template_changes_only_on_request(self):
+        for kind, profile in (("softhsm", 1), ("like-luna", 2), ("like-yubihsm", 4)):
+            with self.subTest(kind):
+                self.node(kind, profile)
+                self.assertIn("does not have this key", self.key("sign", "--weakest", "guarded", "--change").err)
+                public = self.makes("sign")
+                for options, code, rules in (("--weakest guarded", 0, {"guarded"}), ("--weakest guarded", 0, {"guarded"}),
+                                             ("", 0, {"guarded"}), ("--weakest routine", 2, {"guarded"}), ("--change", 2, {"guarded"}),
+                                             ("--weakest routine --change", 0, {"routine"}), ("--unprotect", 0, set()),
+                                             ("--weakest guarded", 0, {"guarded"})):
+                    done = self.key("sign", *options.split())
+                    self.assertEqual((done.code, done.out, self.rules()), (code, "" if code else public, rules), done.err)
+                self.assertIn("has removed", self.key("sign", "--remove").err)
+                self.assertEqual(self.kept(), {})
+
     def test_the_other_profiles(self):
         for kind, profile in (("nss", 2), ("nss", 3), ("like-yubihsm", 4)):
             with self.subTest(profile=profile):

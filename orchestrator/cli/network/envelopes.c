@@ -2,6 +2,7 @@
 #include "orchestrator/cli/network/envelopes.h"
 #include "orchestrator/cli/control.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/network/exposed.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -143,7 +144,7 @@ static void print_one(const struct msg_margin *m)
     printf("\n");
 }
 
-static int put_all(const struct survey *s)
+static int put_all(const struct survey *s, const struct exposed *exposed)
 {
     struct buf b;
     struct json j;
@@ -158,6 +159,7 @@ static int put_all(const struct survey *s)
         json_number(&j, "generation", m->generation);
         json_number(&j, "bears", m->bears);
         json_number(&j, "lacks", m->lacks);
+        json_flag(&j, "exposed", exposed_has(exposed, m->owner, m->id));
         json_open(&j, "lost", '[');
         for (size_t i = 0; i < m->lost.count; i++)
             json_bytes(&j, NULL, m->lost.at[i].text);
@@ -191,9 +193,14 @@ int envelopes_list(const struct client_config *c, const struct cli_list *lost, b
 {
     struct survey s = {.count = 0};
     struct err err = {0};
-    int code = take_survey(c, lost, &s, &err) != 0 ? cli_fail(&err, json) : json ? put_all(&s) : EXIT_DONE;
+    struct exposed exposed = {.codes = {0}};
+    exposed_ask(&exposed, c);
+    int code = take_survey(c, lost, &s, &err) != 0 ? cli_fail(&err, json) : json ? put_all(&s, &exposed) : EXIT_DONE;
     for (size_t i = 0; !json && i < s.count; i++)
         print_one(&s.at[i]);
+    if (!json)
+        exposed_print(&exposed, c);
+    exposed_done(&exposed);
     if (is_cut(&s))
         fprintf(stderr, "note: each node names only its %d worst envelopes\n", ANSWER_MAX);
     if (code == EXIT_DONE && s.count > 0 && s.at[0].lacks > 0)

@@ -5,6 +5,7 @@
 #include "orchestrator/cli/control.h"
 #include "orchestrator/cli/json.h"
 #include "orchestrator/cli/network/envelopes.h"
+#include "orchestrator/cli/network/exposed.h"
 #include "orchestrator/cli/network/glance.h"
 #include "orchestrator/cli/network/health.h"
 #include <inttypes.h>
@@ -23,7 +24,8 @@ static const char help[] =
     "Exit code 4 when a node does not answer, has no token, lacks mirrors, refuses every workload or\n"
     "is older than the network's level: a line says why. Below each node stand the documents that it\n"
     "left out, and what ends within 14 days (or soon, for its own time) with the command that renews\n"
-    "it. The last lines say how many more lost nodes the network bears, and its level.\n";
+    "it. The last lines say how many more lost nodes the network bears, and its level. Before them are\n"
+    "the envelopes and keys that their owner alone could move to a weaker template.\n";
 
 /* The strings of the message have no NUL: they move into these. */
 struct ending {
@@ -88,7 +90,7 @@ static void print_row(const struct msg_status *s)
         printf("%-14s refuses every workload: %.*s\n", "", (int)s->refuses.len, (const char *)s->refuses.p);
 }
 
-/* endings and health may be NULL. */
+/* endings and health may be NULL. The object stays open. */
 static void put_status(struct json *j, const struct msg_status *s, const struct msg_endings *endings,
                        const struct msg_health *health)
 {
@@ -124,7 +126,6 @@ static void put_status(struct json *j, const struct msg_status *s, const struct 
     if (endings != NULL)
         put_endings(j, endings);
     health_put(j, health);
-    json_close(j, '}');
 }
 
 static void put_failure(struct json *j, const char *node, const struct err *err)
@@ -137,7 +138,8 @@ static void put_failure(struct json *j, const char *node, const struct err *err)
 }
 
 /* Returns the exit code. */
-static int ask_node(const struct client_node *n, struct json *j, struct health_sum *sum)
+static int ask_node(const struct client_node *n, const struct exposed *exposed, size_t place, struct json *j,
+                    struct health_sum *sum)
 {
     struct message question = {.type = MESSAGE_STATUS_GET}, *answer = NULL;
     struct err err = {0};
@@ -158,10 +160,13 @@ static int ask_node(const struct client_node *n, struct json *j, struct health_s
     bool well = (bytes_is(s->token, "ok") && (s->ledger.len == 0 || bytes_is(s->ledger, "ready")) &&
                  s->refuses.len == 0 && (health == NULL || health->unconfirmed.len == 0)) ||
                 bytes_is(s->role, "config");
-    if (j != NULL)
+    if (j != NULL) {
         put_status(j, s, endings != NULL ? &endings->endings : NULL, health);
-    else
+        exposed_put(exposed, place, j);
+        json_close(j, '}');
+    } else {
         print_row(s);
+    }
     if (j == NULL)
         health_print(s, health);
     if (j == NULL && endings != NULL)
@@ -177,6 +182,8 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
     struct buf b;
     struct json j;
     struct health_sum sum;
+    struct exposed exposed = {.codes = {0}};
+    exposed_ask(&exposed, c);
     health_sum_init(&sum);
     buf_init(&b, 16u * 1024 * 1024);
     json_start(&j, &b);
@@ -185,15 +192,17 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
         printf("%-14s %-7s %-8s %10s %10s  %s\n", "node", "role", "token", "uptime", "entries", "documents");
     int exit_code = EXIT_DONE;
     for (size_t i = 0; i < c->node_count; i++) {
-        int rc = ask_node(&c->nodes[i], json ? &j : NULL, &sum);
+        int rc = ask_node(&c->nodes[i], &exposed, i, json ? &j : NULL, &sum);
         exit_code = rc != EXIT_DONE ? rc : exit_code;
     }
     if (!json) {
         envelopes_sum_up(c, lost);
+        exposed_print(&exposed, c);
         health_sum_print(&sum);
     }
     exit_code = health_sum_is_well(&sum) ? exit_code : EXIT_UNAVAILABLE;
     health_sum_done(&sum);
+    exposed_done(&exposed);
     json_close(&j, ']');
     buf_str(&b, "\n");
     if (!json)

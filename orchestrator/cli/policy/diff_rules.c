@@ -166,6 +166,18 @@ static void compare_apart(const struct pass *p, const struct policy_template *a,
         drops(p, "apart", words.text);
 }
 
+/* Counters go by the names of template and stage. */
+static void note_lost_quota(const struct pass *p, const struct policy_stage *gone)
+{
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    size_t count = factors_leaves(&gone->factors, leaves);
+    bool has_quota = false;
+    for (size_t i = 0; i < count; i++)
+        has_quota |= quota_of(leaves[i]) != NULL;
+    if (has_quota && p->is_forward)
+        remarks_note(p->r, TOPIC_CHANGED, "quota", "", "if it was renamed, its quotas start at zero");
+}
+
 static void compare_templates(const struct pass *p, const struct policy_template *a, const struct policy_template *b)
 {
     const struct policy_stage *last = b->stages;
@@ -173,6 +185,7 @@ static void compare_templates(const struct pass *p, const struct policy_template
         const struct policy_stage *same = find_stage(b, p->r->stage->name);
         if (same == NULL) {
             drops(p, "stage", "this stage");
+            note_lost_quota(p, p->r->stage);
             continue;
         }
         if (same < last)
@@ -200,7 +213,7 @@ static void compare_ways(const struct pass *p, const struct policy *a, const str
         const struct policy_template *same = policy_template(a, t->name);
         p->r->template = t;
         if (same == NULL && p->is_forward)
-            doubt(p, "template", "a way to open that is new, or renamed: `policy lint` tells what it asks");
+            doubt(p, "template", "a way to open that is new, or renamed: its quotas start at zero, and `policy lint` tells what it asks");
         else if (same == NULL)
             allows(p, "template", "this way to open", "");
         if (same == NULL)

@@ -18,7 +18,8 @@ static const char help[] =
     "Opens this owner's envelopes by ordinary walks, and seals each anew for today's roster as "
     "its\n"
     "next generation. Members that left or were revoked are replaced; rotated ones get their new\n"
-    "key. Run it where the policies let a workload open them. To resume, run it again.\n"
+    "key. Exposed envelopes, which `network status` names, get shares that are bound to their\n"
+    "template. Run it where the policies let a workload open them. To resume, run it again.\n"
     "A DIR may hold any number of them; its folder `envelopes` belongs to it.\n"
     "\n"
     "  --owner-key FILE     Ed25519 key (PEM) that signed them\n"
@@ -56,6 +57,7 @@ struct batch {
     struct pile pile;
     bool is_member[MEMBERS_WISHES_MAX]; /* of any of them: the node that this wish names */
     size_t count, done, others, failed, had[SUCCESSOR_MADE + 1];
+    size_t bound, exposed;
     struct enf *e;
     int exit_code;
 };
@@ -179,9 +181,20 @@ static void put_line(const struct document *d, const struct successor *s, const 
     else
         json_number(&j, "generation", s->generation);
     json_text(&j, "text", failure != NULL ? failure->text : s->members.changes);
+    if (failure == NULL) {
+        json_flag(&j, "was_exposed", s->binds);
+        json_flag(&j, "exposed", s->stays_exposed);
+    }
     json_close(&j, '}');
     buf_str(&line, "\n");
     (void)cli_print(&line);
+}
+
+static const char *exposure_words(const struct successor *s)
+{
+    if (s->binds)
+        return "; the generation before is exposed";
+    return s->stays_exposed ? "; it is exposed" : "";
 }
 
 static void report(const struct batch *b, const struct document *d, const struct successor *s,
@@ -195,8 +208,8 @@ static void report(const struct batch *b, const struct document *d, const struct
     if (failure != NULL)
         printf("failed: %s\n", failure->text);
     else
-        printf("%s, generation %" PRIu64 "%s%s\n", outcomes[s->outcome], s->generation,
-               s->members.changes[0] != '\0' ? ": " : "", s->members.changes);
+        printf("%s, generation %" PRIu64 "%s%s%s\n", outcomes[s->outcome], s->generation,
+               s->members.changes[0] != '\0' ? ": " : "", s->members.changes, exposure_words(s));
 }
 
 static void run_job(struct batch *b, const struct pile_envelope *job)
@@ -215,6 +228,8 @@ static void run_job(struct batch *b, const struct pile_envelope *job)
     (void)fflush(stdout);
     if (why.code == 0) {
         b->had[s.outcome]++;
+        b->bound += s.binds && s.outcome != SUCCESSOR_DUE;
+        b->exposed += s.stays_exposed;
         b->terms.is_newest = b->is_newest; /* now this client has roster and status from a server */
         return;
     }
@@ -250,6 +265,16 @@ static int run(struct batch *b, struct err *err)
         b->failed, b->others);
     if (b->had[SUCCESSOR_MADE] > 0)
         (void)fprintf(stderr, "enfilade: next, publish what is in %s\n", b->terms.folder);
+    if (b->bound > 0)
+        (void)fprintf(stderr,
+                      "enfilade: %zu stay exposed until the old generations are withdrawn: after "
+                      "publishing, run `enfilade document status --withdraw-older`\n",
+                      b->bound);
+    if (b->exposed > 0)
+        (void)fprintf(stderr,
+                      "enfilade: warning: the owner key alone can move %zu of them to a weaker "
+                      "template. Raise the network to level %u, and run this again\n",
+                      b->exposed, LEVEL_BOUND);
     return 0;
 }
 

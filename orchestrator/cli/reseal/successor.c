@@ -34,6 +34,12 @@ static int read_present(const struct making *m, struct document **ret, struct er
     return rc;
 }
 
+/* Is it exposed, and would one that is sealed now not be? */
+static bool can_bind(const struct making *m, const struct envelope *e)
+{
+    return envelope_is_exposed(e, &m->world.policy->policy) && seal_binds(m->world.status);
+}
+
 static int judge_present(const struct making *m, const struct document *present, struct err *err)
 {
     const struct envelope *old = &m->world.envelope->envelope, *there = &present->envelope;
@@ -41,7 +47,8 @@ static int judge_present(const struct making *m, const struct document *present,
                    memcmp(there->id, old->id, sizeof(old->id)) == 0 &&
                    memcmp(there->owner, old->owner, sizeof(old->owner)) == 0;
     bool is_old = is_ours && memcmp(there->dek_commitment, old->dek_commitment, HASH_LEN) == 0;
-    bool fits = is_ours && members_match(&m->result->members, present, m->world.roster);
+    bool fits = is_ours && members_match(&m->result->members, present, m->world.roster) &&
+                !can_bind(m, there);
     if (fits && (is_old || there->generation == old->generation + 1)) {
         m->result->outcome = SUCCESSOR_THERE;
         m->result->generation = there->generation;
@@ -74,7 +81,11 @@ static int plan(struct making *m, struct err *err)
     if (!look_up(m))
         return err_set(err, ERR_STALE, "its documents are no longer in force");
     TRY(members_choose(&m->world, &m->terms->wishes, &r->members, err));
-    bool is_due = r->members.changes[0] != '\0' || m->terms->all;
+    struct envelope next = m->world.envelope->envelope;
+    r->binds = can_bind(m, &next);
+    bool is_due = r->members.changes[0] != '\0' || m->terms->all || r->binds;
+    next.is_bound = is_due ? seal_binds(m->world.status) : next.is_bound;
+    r->stays_exposed = envelope_is_exposed(&next, &m->world.policy->policy);
     r->outcome = is_due ? SUCCESSOR_DUE : SUCCESSOR_NEEDLESS;
     r->generation = m->world.envelope->version + is_due;
     if (access(m->path, F_OK) != 0 && errno == ENOENT)

@@ -23,6 +23,8 @@ struct successor {
     enum successor_outcome outcome;
     uint64_t generation; /* the newest, afterwards */
     struct members members;
+    bool binds;         /* the old generation is exposed, and the new one is not */
+    bool stays_exposed; /* the network's level is too low for that */
 };
 
 /* given: parsed, not yet verified. The configuration servers are asked, and a newer
