@@ -17,6 +17,7 @@
 #include "node/release/sweep.h"
 #include "node/release/visit.h"
 #include "node/replication/mesh.h"
+#include "node/release/quota.h"
 #include "node/server_inside.h"
 #include "node/store/store_migrate.h"
 #include <errno.h>
@@ -267,6 +268,9 @@ static int load_papers(struct papers *p, bool is_check, struct err *err)
     enum exit_code exit = err_exit(rc);
     if (rc != ERR_INTEGRITY && (exit == EXIT_DENIED || exit == EXIT_INTEGRITY))
         err->code = rc = ERR_CONFIG;
+    struct err why = {.code = 0};
+    if (rc == 0 && !is_check && quota_record_places(n->store, n->shelf, n->clock.now_ms(n->clock.arg), &why) != 0)
+        log_warn("the positions of stages with quotas are not recorded: %s", why.text);
     return rc == 0 ? opening_check_me(n, err) : rc;
 }
 

@@ -14,7 +14,9 @@
  *       the parts of an inventory and of a status;
  *       an envelope's `key` and `pin`, a chain's `sign` and `decrypt`, Answer.result, TokenRelease.pin
  *   3   release 0.3: History*, KeyInput, SaltsGet.with_inputs, Salt.input (control socket only);
- *       a policy's `vouched` and `allow: [unmarked-ak]`, Attest.vouchers
+ *       a policy's `vouched` and `allow: [unmarked-ak]`, Attest.vouchers;
+ *       an envelope's line `# shares-bound`, TokenRelease.is_bound and .templates,
+ *       TokenPublic.unprotected, Exposures
  *
  * A level is frozen with its release. proto/README.md says how to add to the next. */
 #ifndef ENFILADE_PROTO_LEVEL_H
@@ -31,6 +33,8 @@
 #define LEVEL_TEMPLATES 2u     /* the network's, from which on there are templates and judged lineups */
 #define LEVEL_KEYS 2u          /* the network's, from which on envelopes may have `key` and `pin` */
 #define LEVEL_PARTS 2u         /* the network's, from which on inventory and status may have parts */
+#define LEVEL_BOUND 3u         /* the network's, from which on shares are bound to their template */
+#define LEVEL_STAGE_QUOTAS 3u  /* the network's, from which on no quota is also counted for release 0.2 */
 #define LEVEL_COLLATERAL 2u    /* a connection's, from which on collateral may be asked for */
 #define LEVEL_DEVICES 3u       /* the network's, from which on policies may ask for vouchers and every `chip` counts */
 

@@ -309,6 +309,11 @@ struct msg_token_release {
     } next;
     uint64_t tag_profile;
     struct bytes pin;
+    uint64_t is_bound;
+    struct {
+        struct msg_factor *at;
+        size_t count;
+    } templates;
 };
 struct msg_token_answer {
     uint64_t id;
@@ -333,12 +338,13 @@ struct msg_token_certificate {
     struct bytes certificate;
 };
 struct msg_token_public_get {
-    uint64_t id;
+    uint64_t id, with_unprotected;
 };
 struct msg_token_public {
     uint64_t id;
     struct bytes identity, kem, seal, peer, log, mirror;
     uint64_t profile, tag_profile;
+    struct bytes unprotected;
 };
 struct msg_token_failure {
     uint64_t id, code;
@@ -548,6 +554,27 @@ struct msg_margins {
         size_t count;
     } margins;
 };
+struct msg_exposures_get {
+    char unused;
+};
+struct msg_exposure {
+    struct bytes owner, owner_name, id;
+    uint64_t generation, newest;
+    struct bytes operation, policy, use, key_id;
+    uint64_t has_templates;
+};
+struct msg_exposures {
+    struct {
+        struct msg_exposure *at;
+        size_t count;
+    } envelopes;
+    struct {
+        struct msg_exposure *at;
+        size_t count;
+    } keys;
+    struct bytes unprotected;
+    uint64_t is_cut, token_code;
+};
 struct msg_pending {
     uint64_t until_ms;
     struct {
@@ -687,6 +714,8 @@ struct msg_key_input {
     X(MARGINS, 0x31, margins, 2 * 1024 * 1024)                                                                         \
     X(HISTORY_GET, 0x32, history_get, 64)                                                                              \
     X(HISTORY, 0x33, history, 4 * 1024 * 1024)                                                                         \
+    X(EXPOSURES_GET, 0x36, exposures_get, 16)                                                                          \
+    X(EXPOSURES, 0x37, exposures, 2 * 1024 * 1024)                                                                     \
     X(HEADS_GET, 0x3a, heads_get, 16)                                                                                  \
     X(HEADS, 0x3b, heads, 64 * 1024)                                                                                   \
     X(SALTS_GET, 0x3c, salts_get, 64)                                                                                  \
@@ -700,7 +729,7 @@ struct msg_key_input {
     X(TOKEN_LEAF, 0x44, token_leaf, 1024)                                                                              \
     X(TOKEN_CERTIFICATE, 0x45, token_certificate, 8 * 1024)                                                            \
     X(TOKEN_PUBLIC_GET, 0x46, token_public_get, 64)                                                                    \
-    X(TOKEN_PUBLIC, 0x47, token_public, 8 * 1024)                                                                      \
+    X(TOKEN_PUBLIC, 0x47, token_public, 15 * 1024)                                                                     \
     X(TOKEN_FAILURE, 0x48, token_failure, 2 * 1024)                                                                    \
     X(TOKEN_DIED, 0x49, token_died, 64)                                                                                \
     X(TOKEN_COSIGN, 0x4a, token_cosign, 512)                                                                           \

@@ -132,7 +132,8 @@ DEFINE(token_release, U(token_release, id), B(token_release, owner, KEY_MAX), S(
        B(token_release, client_key_hash, HASH_MAX), B(token_release, client_nonce, NONCE_MAX),
        B(token_release, chain, CHAIN_MAX), B(token_release, prevhash, HASH_MAX), B(token_release, link_hash, HASH_MAX),
        L(token_release, previous, token_peer, 16), L(token_release, next, token_peer, 16), U(token_release, tag_profile),
-       SINCE(2, token_release, pin, BYTES, HASH_MAX, NULL))
+       SINCE(2, token_release, pin, BYTES, HASH_MAX, NULL), SINCE(LEVEL_BOUND, token_release, is_bound, U64, 0, NULL),
+       SINCE(LEVEL_BOUND, token_release, templates, LIST, 8, &shape_factor))
 DEFINE(grant_record, B(grant_record, prevhash, HASH_MAX), U(grant_record, entry_index), U(grant_record, not_after_ms),
        U(grant_record, reissues), B(grant_record, link_body, BODY_MAX), B(grant_record, answer, ANSWER_MAX))
 DEFINE(token_answer, U(token_answer, id), B(token_answer, answer, ANSWER_MAX))
@@ -141,10 +142,11 @@ DEFINE(token_signature, U(token_signature, id), B(token_signature, signature, SI
 DEFINE(token_leaf, U(token_leaf, id), B(token_leaf, spki, KEY_MAX), U(token_leaf, not_before_ms), U(token_leaf, not_after_ms),
        S(token_leaf, address, DETAIL_MAX))
 DEFINE(token_certificate, U(token_certificate, id), B(token_certificate, certificate, CERTIFICATE_MAX))
-DEFINE(token_public_get, U(token_public_get, id))
+DEFINE(token_public_get, U(token_public_get, id), SINCE(LEVEL_BOUND, token_public_get, with_unprotected, U64, 0, NULL))
 DEFINE(token_public, U(token_public, id), B(token_public, identity, CERTIFICATE_MAX), B(token_public, kem, KEY_MAX),
        B(token_public, seal, KEY_MAX), B(token_public, peer, KEY_MAX), B(token_public, log, KEY_MAX),
-       B(token_public, mirror, KEY_MAX), U(token_public, profile), SINCE(2, token_public, tag_profile, U64, 0, NULL))
+       B(token_public, mirror, KEY_MAX), U(token_public, profile), SINCE(2, token_public, tag_profile, U64, 0, NULL),
+       SINCE(LEVEL_BOUND, token_public, unprotected, BYTES, 256 * HASH_MAX, NULL))
 DEFINE(token_failure, U(token_failure, id), U(token_failure, code), T(token_failure, text))
 DEFINE(token_died, U(token_died, id))
 DEFINE(token_cosign, U(token_cosign, id), S(token_cosign, origin, DETAIL_MAX), U(token_cosign, size),
@@ -196,6 +198,12 @@ DEFINE(margins_get, L(margins_get, lost, health_line, 128))
 DEFINE(margin, B(margin, owner, KEY_MAX), B(margin, id, ID_MAX), U(margin, generation), S(margin, operation, WORD_MAX),
        U(margin, bears), U(margin, lacks), L(margin, lost, health_line, 16))
 DEFINE(margins, L(margins, margins, margin, 1024))
+static const struct shape shape_exposures_get = {&enfilade__exposures_get__descriptor, sizeof(struct msg_exposures_get), NULL, 0};
+DEFINE(exposure, B(exposure, owner, KEY_MAX), T(exposure, owner_name), B(exposure, id, ID_MAX), U(exposure, generation),
+       U(exposure, newest), S(exposure, operation, WORD_MAX), S(exposure, policy, WORD_MAX), S(exposure, use, WORD_MAX),
+       B(exposure, key_id, HASH_MAX), U(exposure, has_templates))
+DEFINE(exposures, L(exposures, envelopes, exposure, 1024), L(exposures, keys, exposure, 1024),
+       B(exposures, unprotected, 256 * HASH_MAX), U(exposures, is_cut), U(exposures, token_code))
 DEFINE(pending, U(pending, until_ms), L(pending, approvals, note, 32), U(pending, again))
 DEFINE(await, B(await, sid, HASH_MAX), U(await, stage))
 DEFINE(watch, B(watch, key, KEY_MAX), U(watch, expires_ms), B(watch, signature, SIGNATURE_MAX))

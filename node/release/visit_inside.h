@@ -138,6 +138,7 @@ MUST_CHECK int issue_look(struct visit *v);
 struct issue_question {
     struct message message; /* views of v and of the two */
     struct msg_token_peer previous[SLOT_MAX], next[SLOT_MAX];
+    struct msg_factor templates[TEMPLATES_MAX];
 };
 MUST_CHECK int issue_question(struct visit *v, struct issue_question *ret);
 MUST_CHECK int issue_answer(struct visit *v, const struct message *reply); /* the token's; copied */

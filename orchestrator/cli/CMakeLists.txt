@@ -8,7 +8,7 @@ target_sources(enfilade PRIVATE brief.c cli.c control.c json.c main.c open.c run
     document/keyring.c document/next.c document/raise.c document/renew.c document/renew_document.c
     document/renewal.c document/signing.c document/status_document.c network/fit.c
     network/network.c network/network_files.c network/network_init.c network/network_status.c
-    network/envelopes.c network/glance.c network/health.c network/spec.c network/template.c)
+    network/envelopes.c network/exposed.c network/glance.c network/health.c network/spec.c network/template.c)
 target_sources(enfilade PRIVATE document/device_table.c device/fleet.c
     document/changes.c document/expired.c document/next_devices.c document/next_revoked.c)
 target_sources(enfilade PRIVATE seal_target.c document/withdrawn.c)

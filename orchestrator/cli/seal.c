@@ -218,6 +218,8 @@ static int seal_given(const struct given *g, struct cli_shelf *shelf, struct wor
     o.write = w->payload != NULL ? write_chunk : NULL;
     if (rc == 0)
         rc = seal(&o, note, err);
+    if (rc == 0 && seal_warning(&o) != NULL)
+        (void)fprintf(stderr, "enfilade: warning: %s\n", seal_warning(&o));
     struct err close_err = {0};
     int close_rc = close_files(w, &close_err);
     if (rc == 0 && close_rc != 0) {
