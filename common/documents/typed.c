@@ -1,7 +1,9 @@
 /* typed: what editors do to documents. */
 #include "common/documents/typed.h"
 #include "common/documents/blame.h"
+#include "common/documents/draft.h"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 int typed_check(struct bytes file, const char *source, struct err *err)
@@ -44,6 +46,45 @@ static int make_plain(struct bytes file, struct buf *ret, char ret_said[TYPED_SA
     return 0;
 }
 
+/* Of "SOURCE: line N, column C: WHAT": N, or 0, and where ": WHAT" begins. */
+static unsigned long line_of(const struct err *e, const char **ret_what)
+{
+    static const char word[] = ": line ";
+    const char *at = strstr(e->text, word), *what = at != NULL ? strchr(at + 1, ':') : NULL;
+    *ret_what = what != NULL ? what : e->text;
+    return what != NULL ? strtoul(at + strlen(word), NULL, 10) : 0;
+}
+
+/* For a text that was refused as it is, and err says why. Where the draft has the same fault, that error stays, since
+ * it is the more exact one. */
+static int read_draft(const char *source, struct buf *file, struct document **ret, struct err *err)
+{
+    struct draft draft;
+    struct document *d = NULL;
+    struct err why = {0};
+    const char *what, *what_before;
+    int rc = draft_convert(buf_view(file), &draft, &why);
+    bool is_converted = rc == 0;
+    if (is_converted && (rc = document_parse(buf_view(&draft.text), source, &d, &why)) != 0)
+        draft_locate(buf_view(&draft.places), &why);
+    if (!is_converted)
+        (void)err_wrap(&why, rc, "%s", source);
+    if (rc == 0)
+        rc = draft_attach(d, buf_view(&draft.places), &why);
+    if (rc == 0) {
+        struct buf typed = *file;
+        *file = draft.text;
+        draft.text = typed;
+        *ret = document_ref(d);
+    }
+    bool is_same_line = line_of(&why, &what) == line_of(err, &what_before);
+    if (rc != 0 && rc != ERR_NOT_FOUND && !(is_same_line && (!is_converted || strcmp(what, what_before) == 0)))
+        *err = why;
+    document_unref(d);
+    draft_done(&draft);
+    return rc == 0 || rc == ERR_NOMEM ? rc : ERR_CONFIG;
+}
+
 int typed_document(struct bytes file, const char *source, struct buf *ret_file, char ret_said[TYPED_SAID_MAX],
                    struct document **ret_document, struct err *err)
 {
@@ -58,10 +99,10 @@ int typed_document(struct bytes file, const char *source, struct buf *ret_file, 
         rc = note_text(text, &text, &inner);
     if (rc != 0)
         return err_set(err, rc, "%s: %s", source, inner.text);
-    rc = document_parse(text, source, ret_document, err);
-    if (note || (rc != ERR_FORMAT && rc != ERR_TOO_LONG))
-        return rc;
-    if (err != NULL)
-        err->code = ERR_CONFIG; /* a mistake of who types it */
-    return ERR_CONFIG;
+    rc = document_parse(text, source, ret_document, &inner);
+    if (!note && (rc == ERR_FORMAT || rc == ERR_TOO_LONG)) {
+        rc = read_draft(source, ret_file, ret_document, &inner);
+        (void)snprintf(ret_said, TYPED_SAID_MAX, "taken as a draft, and rewritten in the signed form without comments");
+    }
+    return rc != 0 ? err_set(err, rc, "%s", inner.text) : 0;
 }

@@ -11,9 +11,10 @@
 
 /* A file that a user hands over to be signed, or to be looked at before. A text without signatures becomes what is to
  * be signed: plain (common/base/plain.h), with a line end behind its last line; ret_said is "" or tells the user what
- * was changed. A note stays byte for byte. ret_file is initialised here; buf_done is the caller's, also after an error.
- * ERR_CONFIG: no document (empty, binary, PEM, …), or its text has a mistake: "SOURCE: line N: …". ERR_INTEGRITY: an
- * editor changed the note after it was signed. ERR_FORMAT: the text of a note has a mistake, so others signed it. */
+ * was changed. If that is not the signed form, it is converted as a draft (draft.h). A note stays byte for byte.
+ * ret_file is initialised here; buf_done is the caller's, also after an error. ERR_CONFIG: no document (empty, binary,
+ * PEM, …), or its text has a mistake: "SOURCE: line N: …". ERR_INTEGRITY: an editor changed the note after it was
+ * signed. ERR_FORMAT: the text of a note has a mistake, so others signed it. */
 MUST_CHECK int typed_document(struct bytes file, const char *source, struct buf *ret_file,
                               char ret_said[TYPED_SAID_MAX], struct document **ret_document, struct err *err);
 

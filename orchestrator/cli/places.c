@@ -1,5 +1,6 @@
 /* places: from a policy's structs back to the keys that they were read from. */
 #include "orchestrator/cli/places.h"
+#include "common/documents/draft.h"
 #include "common/factors/leaves.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -56,6 +57,7 @@ int place_fail(const struct place *at, const char *key, struct err *err, const c
                   yaml_line(at->policy->text, path), path, at->policy->name, at->stage->name, what);
     if (err != NULL)
         yaml_add_column(at->policy->text, err);
+    draft_locate(at->policy->draft_places, err);
     return ERR_CONFIG;
 }
 

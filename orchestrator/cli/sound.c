@@ -1,6 +1,7 @@
 /* sound: policies that nobody can meet, and names that lead nowhere. */
 #include "orchestrator/cli/sound.h"
 #include "common/admission/rules.h"
+#include "common/documents/draft.h"
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
@@ -23,9 +24,17 @@ int sound_read(struct bytes file, const char *source, struct buf *ret_file, char
         *ret = d;
         return 0;
     }
+    rc = zones_write(ret_file, source, NULL, err);
+    if (rc == 0)
+        rc = document_parse(buf_view(ret_file), source, ret, err);
+    if (rc != 0)
+        draft_locate(d->draft_places, err);
+    else if ((rc = draft_attach(*ret, d->draft_places, err)) != 0) {
+        document_unref(*ret);
+        *ret = NULL;
+    }
     document_unref(d);
-    TRY(zones_write(ret_file, source, NULL, err));
-    return document_parse(buf_view(ret_file), source, ret, err);
+    return rc;
 }
 
 struct filter sound_filter(const struct policy_stage *s, enum trait trait)

@@ -43,6 +43,7 @@ enf_world(mirror 300)
 enf_world(audit 600)
 enf_world(roster 300)
 enf_world(cli 60)
+enf_world(inputs 60)
 enf_world(secret_ids 60)
 if(NOT SANITIZE) # these preload into nodes, read the memory of all of them, or build by themselves
   add_library(ahead MODULE ahead.c) # what documents_test preloads to have a node know more than it said

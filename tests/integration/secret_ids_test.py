@@ -91,13 +91,13 @@ class SecretIds(unittest.TestCase):
         self.at_desk(0, *FIRST)
         self.assertIn("To add this one beside it, seal it again with --new", self.publish(3).err)
 
-    def withdraw(self, code):
-        return self.at_desk(code, "document", "status", "--key", self.w.net / "keys/status.pem", "--name", "ids.example/status",
+    def withdraw(self):
+        return self.at_desk(0, "document", "status", "--key", self.w.net / "keys/status.pem", "--name", "ids.example/status",
                             "--out", "status.note", "--withdraw-older", "--halt-node", "n4").err
 
-    def test_4_withdrawing_nothing_fails_but_holds_nothing_back(self):
+    def test_4_withdrawing_nothing_warns_and_holds_nothing_back(self):
         shutil.copy(self.published, self.desk / "documents")
-        self.assertIn("withdrew nothing", self.withdraw(2))
+        self.assertIn("warning: --withdraw-older withdraws nothing: no envelope", self.withdraw())
         self.assertIn("node: n4", (self.desk / "status.note").read_text())
 
     def test_5_replacing_reaches_the_workload(self):
@@ -109,8 +109,8 @@ class SecretIds(unittest.TestCase):
         shutil.copy(self.published, self.desk / "documents")
         self.assertIn("add --generation 3", self.at_desk(2, *FIRST, "--replaces", "old.note").err)
         self.assertIn("--generation 3", self.at_desk(2, *REPLACE, config=self.w.config()).err)
-        self.assertIn(f"withdrawing envelope {self.id} (operation unlock) before generation 2", self.withdraw(0))
-        self.assertIn("withdraws nothing new", self.withdraw(0))
+        self.assertIn(f"withdrawing envelope {self.id} (operation unlock) before generation 2", self.withdraw())
+        self.assertIn("withdrawn already", self.withdraw())
         self.at_desk(0, "document", "key", "--name", "other", "other.pem")
         other = ["other.pem" if word.endswith(".pem") else word for word in FIRST]
         self.assertIn("another owner", self.at_desk(2, *other, "--replaces", "old.note").err)

@@ -145,15 +145,29 @@ static size_t count_known(const struct cells *c)
     return known;
 }
 
+static bool has_cell(const struct cells *c, bool (*is)(const char *cell))
+{
+    for (size_t i = 0; i < c->count; i++)
+        if (is(c->at[i]))
+            return true;
+    return false;
+}
+
+static bool is_id_name(const char *cell)
+{
+    return column_named(cell) == ID;
+}
+
 /* A device may be called "id", but then a hash follows. */
 static bool is_heading(const struct cells *c)
 {
-    bool has_id = false, has_hash = false;
-    for (size_t i = 0; i < c->count; i++) {
-        has_id = has_id || column_named(c->at[i]) == ID;
-        has_hash = has_hash || is_hash(c->at[i]);
-    }
-    return count_known(c) >= 2 || (has_id && !has_hash);
+    return count_known(c) >= 2 || (has_cell(c, is_id_name) && !has_cell(c, is_hash));
+}
+
+/* Such a row is no heading, whatever words its comment has. */
+static bool is_device(const struct cells *c)
+{
+    return !is_heading(c) && (has_cell(c, is_hash) || (c->count == 1 && name_ok(bytes_str(c->at[0]))));
 }
 
 /* Moves left behind the heading, if that is its first row. Extra columns fix the separator for all rows. */
@@ -162,7 +176,10 @@ static bool find_heading(struct table *t, struct bytes *left)
     struct cells *c = &t->heading;
     struct bytes rest = *left;
     uint8_t separator = t->separator != 0 ? t->separator : separator_of(first_line(rest));
-    bool found = split(&rest, separator, 0, c, NULL) == 0 && is_heading(c) && count_known(c) == c->count;
+    bool is_split = split(&rest, separator, 0, c, NULL) == 0;
+    if (is_split && is_device(c))
+        return false;
+    bool found = is_split && is_heading(c) && count_known(c) == c->count;
     for (const char *s = ",;\t| "; !found && *s != '\0'; s++) {
         rest = *left;
         found = (t->separator == 0 || t->separator == (uint8_t)*s) &&
@@ -288,6 +305,9 @@ static int read_row(struct table *t, struct bytes *left, struct err *err)
     if (is_first && find_heading(t, left))
         return read_heading(t, err);
     TRY(split(left, t->separator != 0 ? t->separator : separator_of(first_line(*left)), t->extra, &c, err));
+    if (is_first && c.count > 0 && !has_cell(&c, is_hash) && !name_ok(bytes_str(c.at[0])))
+        return err_set(err, ERR_CONFIG, "'%s' is not a device's id, and no column is called id; put # before a title",
+                       c.at[0]);
     return c.count > 0 ? read_device(t, &c, err) : 0;
 }
 

@@ -1,13 +1,16 @@
 /* document: enfilade document: sign, show and verify what people sign. */
 #include "common/documents/document.h"
 #include "common/base/clock.h"
+#include "common/base/language.h"
 #include "common/documents/devices.h"
 #include "common/documents/parts_files.h"
+#include "common/factors/approvals.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/document/bears.h"
 #include "orchestrator/cli/document/changes.h"
 #include "orchestrator/cli/document/desk.h"
 #include "orchestrator/cli/json.h"
+#include "orchestrator/cli/places.h"
 #include "orchestrator/cli/sound.h"
 #include <inttypes.h>
 #include <string.h>
@@ -35,6 +38,8 @@ static const char help[] =
     "more\n"
     "\n"
     "A document is what it says: the text is checked before it is signed, and you sign what you can read.\n"
+    "A draft may be any YAML. If it is not in the signed form, `sign` rewrites it without its comments and prints the\n"
+    "result on stderr; `show` prints it beforehand.\n"
     "The parts of a long inventory or status lie in the folder `parts` beside it. `sign` puts them beside OUT too, "
     "and\n"
     "says how they differ from those of the version in OUT, or else in the documents of --config.\n";
@@ -47,6 +52,23 @@ static struct bytes text_of(struct bytes file)
 }
 
 /* ---- show */
+
+/* A text in another language is signed as Punycode, which nobody can read. */
+static int print_approval_text(void *out, const struct place *at, struct err *err)
+{
+    language_text shown;
+    const struct approvals_terms *t = at->factor->terms;
+    (void)err;
+    if (at->factor->type == &approvals_factor && strcmp(language_show(t->text, shown), t->text) != 0)
+        fprintf(out, "# in stage %s, approvers read %s as: %s\n", at->stage->name, t->text, shown);
+    return 0;
+}
+
+static void print_approval_texts(const struct document *d, FILE *out)
+{
+    if (d->type == DOCUMENT_POLICY)
+        (void)!place_each_leaf(d, "", print_approval_text, out, NULL);
+}
 
 /* Names on the signature lines, unverified: "— name base64". */
 static void each_signer(struct bytes file, void (*visit)(void *arg, struct bytes name), void *arg)
@@ -165,6 +187,7 @@ static int show(int argc, char **argv)
         fwrite(d->text.p, 1, d->text.len, stdout);
         printf("# %s%s%s, version %" PRIu64 ", hash %s\n", document_type_name(d->type), d->name[0] != '\0' ? " " : "",
                d->name, d->version, hex);
+        print_approval_texts(d, stdout);
         each_signer(buf_view(&file), print_signer, NULL);
     }
     document_unref(d);
@@ -328,6 +351,10 @@ static int sign_file(const char *in, const char *out, const char *key_path, cons
         rc = desk_carry_parts(NULL, d->text, in, out, err);
     if (rc == 0)
         rc = file_write(out, buf_view(&note), 0644, err);
+    if (rc == 0 && d->draft_places.len > 0)
+        fwrite(d->text.p, 1, d->text.len, stderr);
+    if (rc == 0)
+        print_approval_texts(d, stderr);
     ed25519_key_free(key);
     document_unref(d);
     buf_done(&file);

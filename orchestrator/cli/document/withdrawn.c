@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #define SHOWN_MAX 20u
-#define REMEDY "Put the new envelope into the documents folder here, then repeat this"
 
 struct tally {
     const struct document *status; /* or NULL */
@@ -33,18 +32,18 @@ static int on_envelope(void *arg, const struct pile_envelope *e, struct err *err
     return 0;
 }
 
-int withdrawn_tell(const struct shelf *s, const char *documents, struct err *ret_futile, struct err *err)
+int withdrawn_tell(const struct shelf *s, const char *documents, struct err *err)
 {
     struct tally t = {.status = shelf_last_status(s)};
     TRY(pile_each_of(s, documents, is_news, on_envelope, &t, err));
     if (t.new_count > SHOWN_MAX)
         (void)fprintf(stderr, "enfilade: and the older generations of %zu more\n", t.new_count - SHOWN_MAX);
-    if (t.replaced_count == 0)
-        (void)err_set(ret_futile, ERR_USAGE,
-                      "the status is written, but --withdraw-older withdrew nothing: no envelope here has a generation "
-                      "above 1. " REMEDY);
-    else if (t.new_count == 0)
-        (void)fprintf(stderr, "enfilade: warning: --withdraw-older withdraws nothing new: the older generations of all "
-                              "envelopes here are withdrawn already. Was another secret replaced? " REMEDY "\n");
+    if (t.new_count == 0)
+        (void)fprintf(
+            stderr,
+            "enfilade: warning: --withdraw-older withdraws nothing: %s. If a secret was replaced, its old value still "
+            "opens: put the new envelope into the documents folder here, then repeat this\n",
+            t.replaced_count == 0 ? "no envelope here has a generation above 1"
+                                  : "the older generations of all envelopes here are withdrawn already");
     return 0;
 }
