@@ -20,6 +20,7 @@ enf_fuzz(approval enf_documents)
 enf_fuzz(language enf_base)
 enf_fuzz(proxy enf_net)
 enf_fuzz(voucher enf_documents)
+enf_fuzz(draft enf_documents)
 enf_fuzz(jwe enf_crypto PkgConfig::JANSSON)
 target_sources(jwe_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/seal/jwe.c) # so that it is instrumented
 enf_fuzz(devices enf_documents)

@@ -31,7 +31,7 @@ static const char help[] =
     "  --revoke-approver NAME, --revoke-standing HASH   likewise; `enfilade approve show` tells the hash\n"
     "  --halt-network\n"
     "  --withdraw-older         of each envelope that is here, all earlier generations: nobody opens them again.\n"
-    "                           If there are none, the status is written and the exit code is 2\n"
+    "                           It lists them, and warns if there are none\n"
     "  --lift-halts, --lift-revocations    drop all of them; the root threshold must sign too: give --root-key, or "
     "add\n"
     "                                      the signatures with `document sign`. With --network it always signs\n"
@@ -56,7 +56,6 @@ struct given {
     const char *network, *config, *key, *name, *out, *expires, *level, *table, *issued;
     struct cli_list root_keys, root_names, approvers, standings;
     struct renew_changes changes;
-    struct err futile; /* why --withdraw-older had no effect */
 };
 
 static size_t copy_list(const char **to, const struct cli_list *from)
@@ -242,7 +241,7 @@ static int by_config(struct given *g, uint64_t span_ms, struct err *err)
         rc = find_hashes(g, shelf.shelf, err);
     g->changes.documents = shelf.config->documents;
     if (rc == 0 && g->changes.withdraw_older)
-        rc = withdrawn_tell(shelf.shelf, shelf.config->documents, &g->futile, err);
+        rc = withdrawn_tell(shelf.shelf, shelf.config->documents, err);
     if (rc == 0)
         rc = sign_status(g, shelf.shelf, shelf.config->documents, span_ms, err);
     cli_shelf_close(&shelf);
@@ -258,7 +257,7 @@ static int by_network(struct given *g, uint64_t span_ms, struct err *err)
         rc = find_hashes(g, c.shelf, err);
     char documents[PATH_MAX];
     if (rc == 0 && g->changes.withdraw_older && (rc = ceremony_path(&c, documents, err, "config")) == 0)
-        rc = withdrawn_tell(c.shelf, documents, &g->futile, err);
+        rc = withdrawn_tell(c.shelf, documents, err);
     if (rc == 0)
         rc = ceremony_status(&c, &g->changes, span_ms, err);
     ceremony_close(&c);
@@ -332,7 +331,5 @@ int document_status(int argc, char **argv)
         rc = cli_span(g.expires, "expires", &span_ms, &err);
     if (rc == 0)
         rc = read_and_sign(&g, span_ms, &err);
-    if (rc == 0 && g.futile.code != 0)
-        return cli_fail(&g.futile, false);
     return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
 }

@@ -1,6 +1,7 @@
 /* lint_factors: what a workload must have to get through, and whose approval. */
 #include "common/admission/guest.h"
 #include "common/documents/devices.h"
+#include "common/documents/draft.h"
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
@@ -237,7 +238,7 @@ static void tell_tree(const struct scene *s, const struct factor *f, struct rema
     if (search_meets(f, NULL, zones_span(s->policy)) == ANSWER_NO) {
         place_path(&(struct place){s->policy, "", r->stage, f}, NULL, path);
         remarks_warn(r, TOPIC_FACTORS, "dead", path, "nobody can meet the factor in line %u",
-                     yaml_line(s->policy->text, path));
+                     draft_line(s->policy, path));
         return;
     }
     for (size_t i = 0; i < f->child_count; i++)
