@@ -100,7 +100,7 @@ static int check_text(const struct voucher_check *c, struct bytes text, struct e
 
 static int check_signed(const struct voucher_check *c, const struct signature *s, struct bytes text, struct err *err)
 {
-    if (status_revokes(c->status, REVOKED_APPROVER, BYTES_OF(s->signer->public)))
+    if (c->status != NULL && status_revokes(c->status, REVOKED_APPROVER, BYTES_OF(s->signer->public)))
         return err_set(err, ERR_REVOKED, "is signed with a revoked key");
     TRY(check_text(c, text, err));
     if (ed25519_verify(s->signer->public, text, BYTES_OF(s->bytes)) != 0)
