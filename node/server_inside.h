@@ -7,6 +7,7 @@
 
 #include "node/collateral/restock.h"
 #include "node/documents/calendar.h"
+#include "node/documents/closed.h"
 #include "node/documents/supply.h"
 #include "node/metrics/metrics.h"
 #include "node/operator/stocktake.h"
@@ -49,6 +50,7 @@ struct server {
     char serving[ERR_TEXT_MAX];   /* the same when all is well; empty: not yet */
     size_t late_said;             /* so many addresses do not exist yet */
     struct calendar calendar;
+    struct closed_scan closed;
     struct stocktaker stocktaker;
     struct supply *supply;
     struct deliveries deliveries;

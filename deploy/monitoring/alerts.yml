@@ -123,6 +123,14 @@ groups:
           summary: "{{ $labels.instance }} sees too few nodes to open every secret"
           runbook: runbook.md#enfiladetoofewnodes
 
+      - alert: EnfiladeSecretClosed
+        expr: enfilade_secrets_closed > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} holds {{ $value }} secrets that cannot be opened"
+          runbook: runbook.md#enfiladesecretclosed
+
       - alert: EnfiladeFork
         expr: enfilade_peers{state="frozen"} > 0 or enfilade_refusing{code="equivocation"}
         labels: {severity: critical}

@@ -41,6 +41,7 @@ struct node {
     struct shelf *shelf;
     struct stock *stock; /* the collateral in force; replaced, never changed */
     struct store *store;
+    size_t closed_count;         /* published secrets that cannot be opened (node/documents/closed.h) */
     const struct census *census; /* of the stored envelopes (node/documents/census.h); NULL until they are counted */
     struct worker_pool *workers; /* appraisal */
     struct worker_pool *guest_worker; /* one thread: appraisal of guests, for which no device waits */

@@ -17,9 +17,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FIRST_MS 4000u      /* after the first TLS certificate, at most: all nodes may have started together */
-#define LACKING_MS 5000u    /* at most, while nothing is released for want of parts */
-#define FIRST_OVER_MS 1000u /* while nothing can be released anyway */
+#define SIGNATURE_WANTS_MAX 16u /* policies in one turn: a server recalls no more for one question */
+#define FIRST_MS 4000u          /* after the first TLS certificate, at most: all nodes may have started together */
+#define LACKING_MS 5000u        /* at most, while nothing is released for want of parts */
+#define FIRST_OVER_MS 1000u     /* while nothing can be released anyway */
 
 struct supply_ask {
     struct papers *papers;
@@ -157,6 +158,8 @@ static void ask_for_rest(struct supply_ask *a, const struct document *theirs)
     if (count < FETCH_WANTS_MAX &&
         plan_envelope(a->node->shelf, a->node->clock.now_ms(a->node->clock.arg), a->turn, &wants[count]))
         count++;
+    if (count + SIGNATURE_WANTS_MAX <= FETCH_WANTS_MAX)
+        count += plan_signatures(a->node->shelf, a->turn, &wants[count], SIGNATURE_WANTS_MAX);
     if (count == 0) {
         answered(a, 0);
         return;

@@ -88,6 +88,29 @@ size_t plan_wants(const struct shelf *s, const struct document *status, struct f
     return found;
 }
 
+static bool lacks_signature(const struct document *policy)
+{
+    for (size_t i = 0; policy != NULL && i < policy->policy.owner_count; i++)
+        if (!policy->policy.owner_signed[i])
+            return true;
+    return false;
+}
+
+size_t plan_signatures(const struct shelf *s, size_t turn, struct fetch_want *ret, size_t max)
+{
+    const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
+    size_t found = 0, count = status != NULL ? status->status.document_count : 0;
+    for (size_t i = 0; i < count && found < max; i++) {
+        const struct status_entry *e = &status->status.documents[(turn * max + i) % count];
+        if (e->type != DOCUMENT_POLICY || !lacks_signature(shelf_find_hash(s, e->type, e->hash)))
+            continue;
+        ret[found] = (struct fetch_want){.type = e->type, .by_hash = true};
+        memcpy(ret[found].name, e->name, sizeof(e->name));
+        memcpy(ret[found++].hash, e->hash, HASH_LEN);
+    }
+    return found;
+}
+
 struct ending {
     size_t count, chosen;
     struct fetch_want *want;

@@ -23,6 +23,10 @@ bool plan_is_ahead(const struct shelf *s, const struct document *status);
 /* What this status names and the shelf lacks, and then the newest status itself; 0: nothing is missing. */
 size_t plan_wants(const struct shelf *s, const struct document *status, struct fetch_want ret[FETCH_WANTS_MAX]);
 
+/* An owner may sign a policy after the status has named it, which changes neither its hash nor the status. Wants the
+ * policies in force that lack an owner's signature, at most `max`, and others first in each turn. */
+size_t plan_signatures(const struct shelf *s, size_t turn, struct fetch_want *ret, size_t max);
+
 /* Envelopes stand in no status, so a node hears of a renewed one from workloads alone. In every eighth turn: one of
  * those that end soon, another each time. False: none, or not now. */
 bool plan_envelope(const struct shelf *s, uint64_t now_ms, size_t turn, struct fetch_want *ret);

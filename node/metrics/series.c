@@ -105,6 +105,8 @@ static void write_documents(const struct node *n, const struct msg_health *healt
             put_by(f, "type", document_type_name(type), ((double)first_ms[type] - now_ms) / 1000);
     put(gauge(out, "documents_left_out", "Documents that the node cannot take."),
         (double)health->left_out_count);
+    put(gauge(out, "secrets_closed", "Published secrets that the documents in force do not open."),
+        (double)n->closed_count);
 }
 
 static void count_ending(void *arg, const struct expiry_item *i, enum expiry_step step)

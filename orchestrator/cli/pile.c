@@ -174,6 +174,13 @@ int pile_add_bulk(struct pile *p, const char *documents, struct err *err)
     return is_folder(path) ? add_folder(p, path, false, err) : 0;
 }
 
+int pile_add_documents(struct pile *p, const char *documents, struct err *err)
+{
+    if (documents != NULL && is_folder(documents))
+        TRY(add_folder(p, documents, false, err));
+    return pile_add_bulk(p, documents, err);
+}
+
 int pile_add_path(struct pile *p, const char *path, struct err *err)
 {
     if (is_folder(path)) {

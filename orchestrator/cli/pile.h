@@ -38,11 +38,13 @@ struct pile {           /* zeroed, then these two; pile_done after a failure too
 
 bool pile_is_envelope(struct bytes text); /* by its first line */
 
-/* All three: ERR_FULL, ERR_NOMEM, and folder_each's errors. Other documents are passed over. */
+/* All four: ERR_FULL, ERR_NOMEM, and folder_each's errors. Other documents are passed over. */
 MUST_CHECK int pile_add_shelf(struct pile *p, const struct shelf *s, struct err *err);
 /* The folder `envelopes` in a folder of documents (or NULL), if there is one. As on a node, a file there that is of no
  * use keeps no other out: pile_each tells how many there were. */
 MUST_CHECK int pile_add_bulk(struct pile *p, const char *documents, struct err *err);
+/* A folder of documents (or NULL) with its `envelopes`; a file that is of no use is left out in the same way. */
+MUST_CHECK int pile_add_documents(struct pile *p, const char *documents, struct err *err);
 /* What the user named: a file, or a folder with its `envelopes`. A file that is no document is an error. */
 MUST_CHECK int pile_add_path(struct pile *p, const char *path, struct err *err);
 

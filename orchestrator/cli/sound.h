@@ -9,8 +9,8 @@
 /* typed_document; a policy that nobody has signed yet also gets its `zones`. */
 MUST_CHECK int sound_read(struct bytes file, const char *source, struct buf *ret_file, char ret_said[TYPED_SAID_MAX],
                           struct document **ret, struct err *err);
-/* Nodes can verify its evidence, its zones are tzdata's, and somebody can meet each stage. Other documents pass.
- * ERR_CONFIG. */
+/* Nodes can verify its evidence, its zones are tzdata's, and somebody can meet each stage. Other documents get
+ * fit_check. ERR_CONFIG. */
 MUST_CHECK int sound_check(const struct document *d, const char *source, struct err *err);
 /* The regions, operators, vendors and CAs that it names exist. Roster and root may be NULL. ERR_CONFIG. */
 MUST_CHECK int sound_check_names(const struct document *policy, const char *source, const struct roster *roster,

@@ -94,7 +94,7 @@ static void the_newest_version_is_named(void **state)
 {
     (void)state;
     char *two = network_replace(net.policy_text, "\nversion: 1\n", "\nversion: 2\n");
-    assert_int_equal(offer(some, two, KEY_BIT(KEY_POLICY)), 0);
+    assert_int_equal(offer(some, two, KEY_BIT(KEY_POLICY) | KEY_BIT(KEY_OWNER)), 0);
     assert_int_equal(policy_of(renewed(&none, KEY_BIT(KEY_STATUS)))->version, 2);
     shelf_free(some);
     some = new_shelf(true); /* has version 1 and is told of version 2 by the status alone */
@@ -121,7 +121,7 @@ static void new_holders_begin_anew(void **state)
 {
     (void)state;
     char *nine = network_replace(net.policy_text, "\nversion: 1\n", "\nversion: 9\n");
-    assert_int_equal(offer(some, nine, KEY_BIT(KEY_POLICY)), 0);
+    assert_int_equal(offer(some, nine, KEY_BIT(KEY_POLICY) | KEY_BIT(KEY_OWNER)), 0);
     assert_int_equal(policy_of(renewed(&none, KEY_BIT(KEY_STATUS)))->version, 9);
     after_new_keys(ROLE_POLICY);
     assert_int_equal(offer(some, net.policy_text, KEY_BIT(KEY_OTHER)), 0);

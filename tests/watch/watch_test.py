@@ -199,6 +199,22 @@ class WatchTest(unittest.TestCase):
         self.w.publish_status("--lift-halts")
         self.w.shows(lambda page: page["ready"] and not page["documents_left_out"])
 
+    def test_j_a_policy_that_closes_a_secret(self):
+        draft, keys = self.w.tmp / "policy", self.w.net / "keys"
+        self.w.run("document", "renew", self.w.net / "config/policy-plain.note", "--key", keys / "policy.pem", "--out", draft)
+        self.w.run("network", "publish", self.w.net, draft)
+        self.w.publish_status("--allow-outage")
+        self.scenes.fires(held(self.w.shows(lambda page: page["secrets_closed"] == 1, "c1")), "SecretClosed")
+        self.assertRegex(self.w.log("c1"), r"secret unlock .* of year.example/owner/dba cannot be opened .* did not sign")
+        status = self.w.enfilade("network", "status")
+        self.assertEqual(status.code, 4)
+        self.assertIn("published secrets that cannot be opened: 1", status.out)
+        self.w.run("document", "sign", "--key", keys / "owner-dba.pem", "--name", "year.example/owner/dba", draft, draft)
+        self.w.run("network", "publish", self.w.net, draft)
+        for node in ("c1", "n1"):
+            self.w.shows(lambda page: page["secrets_closed"] == 0, node)
+        self.opens()
+
     def test_k_thresholds(self):
         well = held(self.w.settled())
 

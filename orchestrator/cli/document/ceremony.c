@@ -4,6 +4,7 @@
 #include "common/documents/parts_files.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/document/desk.h"
+#include "orchestrator/cli/document/named.h"
 #include "orchestrator/documents/depot.h"
 #include <errno.h>
 #include <stdarg.h>
@@ -179,6 +180,26 @@ int ceremony_publish(const struct ceremony *c, struct bytes note, struct err *er
     return rc;
 }
 
+struct serving {
+    const struct shelf *shelf;
+    char documents[PATH_MAX];
+};
+
+static int serve_named_in(void *arg, const char *folder, struct err *err)
+{
+    const struct serving *s = arg;
+    (void)err;
+    named_serve(s->shelf, s->documents, shelf_last_status(s->shelf), folder);
+    return 0;
+}
+
+int ceremony_serve_named(const struct ceremony *c, struct err *err)
+{
+    struct serving s = {.shelf = c->shelf};
+    TRY(ceremony_path(c, s.documents, err, "config"));
+    return each_place(c, serve_named_in, &s, err);
+}
+
 int ceremony_offer(struct ceremony *c, struct bytes note, const struct document **ret_held, struct err *err)
 {
     enum shelf_outcome outcome;
@@ -312,7 +333,7 @@ int ceremony_status(struct ceremony *c, const struct renew_changes *changes, uin
     TRY(renew_status(c->shelf, &here, now_ms(), span_ms, &text, err));
     int rc = ceremony_issue(c, buf_view(&text), roles, 1 + CEREMONY_ROOT_THRESHOLD, err);
     buf_done(&text);
-    return rc;
+    return rc == 0 ? ceremony_serve_named(c, err) : rc;
 }
 
 int ceremony_inventory(struct ceremony *c, struct device_changes changes, struct err *err)

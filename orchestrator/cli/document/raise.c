@@ -3,62 +3,12 @@
  * Asking the nodes themselves covers what no control socket of this host knows: configuration
  * servers, and nodes that are nobody's neighbours here. */
 #include "orchestrator/cli/document/raise.h"
-#include "common/dial/dial.h"
-#include "orchestrator/base/loop.h"
+#include "orchestrator/cli/document/survey.h"
 #include "proto/level.h"
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define SURVEY_MS 20000u
-#define CLOSE_MS 200u
-
-struct survey {
-    size_t awaited;
-    bool is_busy;
-};
-
-struct asked {
-    struct survey *survey; /* NULL: it does not count */
-    struct dial *dial;
-    unsigned level; /* 0: no answer */
-    bool returns;   /* it was halted or revoked */
-};
-
-static void hang_up(struct asked *a)
-{
-    dial_close(a->dial);
-    a->dial = NULL;
-    a->survey->is_busy = --a->survey->awaited > 0;
-}
-
-static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
-{
-    struct asked *a = arg;
-    (void)peer;
-    a->level = tls_level(conn_tls(c));
-    hang_up(a);
-}
-
-static void on_close(void *arg, const struct err *why)
-{
-    (void)why;
-    hang_up(arg);
-}
-
-/* No message comes: the connection is closed when it is ready. */
-static const struct dial_events events = {.on_ready = on_ready, .on_close = on_close};
-
-static void ask(uv_loop_t *loop, const struct roster_node *node, struct asked *a)
-{
-    const struct bytes identity = BYTES(node->identity.der, node->identity.len);
-    const struct tls_settings settings = {.anonymous = true, .anchors = &identity, .anchor_count = 1};
-    const struct dial_target to = {.node = node};
-    struct tls_context *tls = NULL;
-    if (tls_context_new(&settings, &tls, NULL) == 0 && dial_start(loop, tls, &to, &events, a, &a->dial, NULL) == 0)
-        a->survey->is_busy = ++a->survey->awaited > 0;
-    tls_context_unref(tls);
-}
 
 /* By name: a halt of the whole network excuses nobody. */
 static bool is_excused(const struct document *status, const char *node, bool by_halts, bool by_revocations)
@@ -69,16 +19,17 @@ static bool is_excused(const struct document *status, const char *node, bool by_
     return by_revocations && status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(node));
 }
 
-static int judge(const struct roster *r, const struct asked *all, unsigned level, struct err *err)
+static int judge(const struct roster *r, const struct survey_node *all, const struct document *last, unsigned level,
+                 struct err *err)
 {
     struct buf older, silent;
     int rc = 0;
     buf_init(&older, ERR_TEXT_MAX / 2);
     buf_init(&silent, ERR_TEXT_MAX / 2);
     for (size_t i = 0; i < r->count; i++) {
-        if (all[i].survey == NULL || all[i].level >= level)
+        if (all[i].node == NULL || all[i].level >= level)
             continue;
-        if (all[i].level == 0 && all[i].returns) {
+        if (all[i].level == 0 && is_excused(last, r->nodes[i].name, true, true)) {
             fprintf(stderr,
                     "enfilade: warning: %s does not answer; it must not come back with a release below level %u\n",
                     r->nodes[i].name, level);
@@ -114,27 +65,19 @@ int raise_check(const struct shelf *s, const struct renew_changes *changes, stru
     if (roster == NULL)
         return err_set(err, ERR_DOCUMENTS, "--level: the roster is not here");
     const struct roster *r = &roster->roster;
-    struct survey survey = {.awaited = 0};
-    uv_loop_t *loop = NULL;
-    struct asked *all = calloc(r->count, sizeof(*all));
-    if (all == NULL || loop_new(&loop) != 0) {
-        free(all);
+    struct survey_node *all = calloc(r->count, sizeof(*all));
+    if (all == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    }
-    (void)signal(SIGPIPE, SIG_IGN); /* nodes hang up on who has no certificate */
     for (size_t i = 0; i < r->count; i++) {
-        all[i].returns = is_excused(last, r->nodes[i].name, true, true);
-        if (all[i].returns ? is_excused(last, r->nodes[i].name, !changes->lift_halts, !changes->lift_revocations)
-                           : level == shelf_level(s))
+        bool returns = is_excused(last, r->nodes[i].name, true, true); /* it was halted or revoked */
+        if (returns ? is_excused(last, r->nodes[i].name, !changes->lift_halts, !changes->lift_revocations)
+                    : level == shelf_level(s))
             continue;
-        all[i].survey = &survey;
-        ask(loop, &r->nodes[i], &all[i]);
+        all[i].node = &r->nodes[i];
     }
-    (void)!loop_run_while(loop, &survey.is_busy, loop_now_ms(loop) + SURVEY_MS);
-    for (size_t i = 0; i < r->count; i++)
-        dial_close(all[i].dial);
-    loop_free(loop, CLOSE_MS);
-    int rc = judge(r, all, level, err);
+    int rc = survey_run(all, r->count, SURVEY_MS, err);
+    if (rc == 0)
+        rc = judge(r, all, last, level, err);
     free(all);
     return rc;
 }

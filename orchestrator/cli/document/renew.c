@@ -7,6 +7,8 @@
 #include "common/walk/derive.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/document/expired.h"
+#include "orchestrator/cli/document/hold.h"
+#include "orchestrator/cli/document/named.h"
 #include "orchestrator/cli/document/next_revoked.h"
 #include "orchestrator/cli/pile.h"
 #include "proto/level.h"
@@ -43,10 +45,7 @@ static void add_document(void *arg, struct document *d)
 
 static struct status_entry *find_entry(const struct status *s, const struct status_entry *e)
 {
-    for (size_t i = 0; i < s->document_count; i++)
-        if (s->documents[i].type == e->type && strcmp(s->documents[i].name, e->name) == 0)
-            return &s->documents[i];
-    return NULL;
+    return named_entry(s, e->type, e->name);
 }
 
 /* Whoever holds the one that was named first refuses the other, and everything with it. */
@@ -414,6 +413,9 @@ int renew_status(const struct shelf *s, const struct renew_changes *changes, uin
         d.status.level = changes->level != 0 ? changes->level : shelf_level(s);
         rc = last != NULL ? keep_named(&f, last, &d, err) : 0;
     }
+    if (rc == 0 && last != NULL)
+        hold_back(s, &(struct hold_options){changes->documents, changes->allows_outage, changes->is_roster_checked},
+                  last, &d);
     if (rc == 0)
         rc = check_levels(s, changes->first, &d.status, err);
     if (rc == 0)
@@ -421,6 +423,8 @@ int renew_status(const struct shelf *s, const struct renew_changes *changes, uin
     if (rc == 0)
         rc = f.full ? err_set(err, ERR_FULL, "too many policies; halt one and take its document away")
                     : document_write(&d, ret_text, err);
+    if (rc == 0)
+        named_keep(s, changes->documents, &d);
     shelf_lend_parts(s, d.parts);
     parts_unref(d.parts);
     free(d.status.documents);

@@ -5,6 +5,7 @@
 #include "orchestrator/cli/document/desk.h"
 #include "orchestrator/cli/document/renew_bulk.h"
 #include "orchestrator/cli/document/signing.h"
+#include "orchestrator/cli/fit.h"
 #include "orchestrator/cli/pile.h"
 #include <stdlib.h>
 #include <string.h>
@@ -197,7 +198,9 @@ static int renew_opened(const struct given *g, struct desk *k, const struct docu
     struct buf note, missing;
     TRY(next_signers(k->shelf, d, &who, err));
     TRY(next_text(k->shelf, d, now_ms(), g->span_ms, &note, err));
-    int rc = signing_add_all(&note, &g->keys, &g->names, &who, err);
+    int rc = fit_check_text(buf_view(&note), now_ms(), err);
+    if (rc == 0)
+        rc = signing_add_all(&note, &g->keys, &g->names, &who, err);
     if (rc == 0)
         rc = next_missing(&who, buf_view(&note), &missing, err);
     if (rc == 0) {
@@ -269,7 +272,9 @@ static int renew_one(struct ceremony *c, const struct document *d, struct roles 
     if (d->type == DOCUMENT_INVENTORY)
         add_roles(c, root->keys, root->count, root->threshold, r);
     TRY(next_text(c->shelf, d, now_ms(), 0, &text, err));
-    int rc = ceremony_issue(c, buf_view(&text), r->at, r->count, err);
+    int rc = fit_check_text(buf_view(&text), now_ms(), err);
+    if (rc == 0)
+        rc = ceremony_issue(c, buf_view(&text), r->at, r->count, err);
     buf_done(&text);
     if (rc == 0)
         say(shelf_find(c->shelf, d->type, bytes_str(d->name)), NULL);

@@ -4,7 +4,9 @@
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/document/ceremony.h"
 #include "orchestrator/cli/document/desk.h"
+#include "orchestrator/cli/document/named.h"
 #include "orchestrator/cli/document/renew_bulk.h"
+#include "orchestrator/cli/fit.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -27,7 +29,9 @@ static const char help[] =
     "\n"
     "The envelopes of the folder `envelopes` come last, after the status.\n"
     "Nothing is written that lacks a signature: what would need a key that is not here is named, with the command for\n"
-    "whoever holds it. Exit code 4 when such a document ends soon.\n";
+    "whoever holds it. Exit code 4 when such a document ends soon.\n"
+    "A new version that would close a secret or break a quorum is held back: the status is renewed, and names the\n"
+    "previous one. Exit code 4 when that one ends soon; `enfilade document status --allow-outage` overrides it.\n";
 
 #define RETRY_MS (5u * 60u * 1000u)
 
@@ -214,6 +218,9 @@ static void renew_one(struct renewal *r, const struct document *d, uint64_t now)
     struct err why = {0};
     int rc = next_text(r->shelf, d, now, 0, &text, &why);
     if (rc == 0) {
+        struct err unfit = {0}; /* only a warning: letting the document expire would stop every secret */
+        if (fit_check_text(buf_view(&text), now, &unfit) != 0)
+            fprintf(stderr, "enfilade: warning: %s\n", unfit.text);
         rc = sign_and_publish(r, d, &text, &why);
         buf_done(&text);
     }
@@ -227,6 +234,7 @@ static int renew_due(struct renewal *r, struct err *err)
 {
     struct due due = {.at = NULL};
     uint64_t now = now_ms();
+    named_keep(r->shelf, r->documents, shelf_last_status(r->shelf)); /* before their files are overwritten */
     next_each_due(r->shelf, now, count_due, &due);
     due = (struct due){.max = due.count, .at = calloc(due.count + 1, sizeof(*due.at))};
     if (due.at == NULL)
@@ -240,23 +248,32 @@ static int renew_due(struct renewal *r, struct err *err)
     return 0;
 }
 
-struct naming {
-    const struct shelf *shelf;
-    const struct document *status;
-    bool lacks;
-};
-
-/* Is there anything newer than what the status names? */
-static void compare(void *arg, struct document *d)
+/* Does the text of the next status name another document than the last one does? */
+static bool names_more(const struct document *last, struct bytes text)
 {
-    struct naming *n = arg;
-    bool is_named = false;
-    if (d->type == DOCUMENT_STATUS || d->type == DOCUMENT_ENVELOPE || d->type == DOCUMENT_CHAIN ||
-        shelf_find(n->shelf, d->type, bytes_str(d->name)) != d)
-        return;
-    for (size_t i = 0; i < n->status->status.document_count; i++)
-        is_named = is_named || status_entry_names(&n->status->status.documents[i], d);
-    n->lacks = n->lacks || !is_named;
+    struct document *next = NULL;
+    bool differs = document_parse(text, "the next status", &next, NULL) != 0;
+    for (size_t i = 0; !differs && i < next->status.document_count; i++) {
+        const struct status_entry *is = &next->status.documents[i];
+        const struct status_entry *was = named_entry(&last->status, is->type, is->name);
+        differs = was == NULL || memcmp(was->hash, is->hash, HASH_LEN) != 0;
+    }
+    document_unref(next);
+    return differs;
+}
+
+/* While its successor is held back, the version in force keeps ageing. */
+static void check_held_back(struct renewal *r)
+{
+    const struct status *status = &shelf_last_status(r->shelf)->status;
+    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
+        const struct document *newest = shelf_find(r->shelf, e->type, bytes_str(e->name));
+        struct document *d =
+            newest != NULL && newest->version > e->version ? named_find(r->shelf, r->documents, e) : NULL;
+        if (d != NULL)
+            fails(r, d, ERR_UNAVAILABLE, "its next version is not in force");
+        document_unref(d);
+    }
 }
 
 /* Each time that the timer comes, which is every 11 to 13 hours: so more than two of its three days are always left. */
@@ -267,23 +284,20 @@ static bool status_is_due(const struct document *last, uint64_t now)
 
 static int renew_the_status(struct renewal *r, struct err *err)
 {
-    static const struct renew_changes none;
-    const struct document *last = shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE);
-    struct naming n = {.shelf = r->shelf, .status = last};
+    const struct renew_changes changes = {.documents = r->documents};
+    struct document *last = shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    struct buf text;
     if (last == NULL)
         return err_set(err, ERR_STATUS,
                        "%s has no status to go on from: `enfilade document status` makes the first one", r->documents);
-    shelf_each(r->shelf, compare, &n);
-    if (!n.lacks && !status_is_due(last, now_ms()))
-        return 0;
-    struct buf text;
-    struct document *old = document_ref((struct document *)last);
-    int rc = renew_status(r->shelf, &none, now_ms(), r->status_ms, &text, err);
-    if (rc == 0) {
-        rc = sign_and_publish(r, old, &text, err);
-        buf_done(&text);
-    }
-    document_unref(old);
+    TRY(renew_status(r->shelf, &changes, now_ms(), r->status_ms, &text, err));
+    (void)document_ref(last);
+    bool is_due = status_is_due(last, now_ms()) || names_more(last, buf_view(&text));
+    int rc = is_due ? sign_and_publish(r, last, &text, err) : 0;
+    buf_done(&text);
+    document_unref(last);
+    named_serve(r->shelf, r->documents, shelf_last_status(r->shelf), r->documents);
+    check_held_back(r);
     return rc;
 }
 

@@ -4,6 +4,8 @@
 #include "orchestrator/cli/document/desk.h"
 #include "orchestrator/cli/document/device_table.h"
 #include "orchestrator/cli/document/expired.h"
+#include "orchestrator/cli/document/named.h"
+#include "orchestrator/cli/document/outage.h"
 #include "orchestrator/cli/document/raise.h"
 #include "orchestrator/cli/document/signing.h"
 #include "orchestrator/cli/document/withdrawn.h"
@@ -43,6 +45,7 @@ static const char help[] =
     "when\n"
     "                           each generation that it withdraws is there, and has expired\n"
     "  --level N                raise the network's level, for good; refused unless every node answers and reads it\n"
+    "  --allow-outage           name the newest roster and policies even if that closes secrets or breaks a quorum\n"
     "  --first                  begin anew: version 1, without what was revoked and halted before\n"
     "\n"
     "It follows the newest status, expired or not, in the documents and state folders of client.yaml, in FILE itself\n"
@@ -50,6 +53,8 @@ static const char help[] =
     "Names that neither the documents here nor the last status have are refused.\n"
     "Revocations and halts of the last status stay. A policy whose document is not here stays named until it is "
     "halted.\n"
+    "A new version that would close a secret or break a quorum is held back: the status names the previous one, and a\n"
+    "message says why. Revocations, halts and withdrawals go out all the same, and the exit code is 0.\n"
     "Running nodes take it by themselves, from their own folder or a configuration server.\n";
 
 struct given {
@@ -225,6 +230,8 @@ static int sign_status(const struct given *g, struct shelf *s, const char *docum
         rc = desk_carry_parts(s, buf_view(&note), NULL, g->out, err);
     if (rc == 0)
         rc = file_write(g->out, buf_view(&note), 0644, err);
+    if (rc == 0 && is_among(g->out, documents))
+        named_serve(s, documents, shelf_last_status(s), documents);
     buf_done(&note);
     return rc;
 }
@@ -309,6 +316,7 @@ int document_status(int argc, char **argv)
                                          {"withdraw-older", NULL, &c->withdraw_older, NULL},
                                          {"lift-halts", NULL, &c->lift_halts, NULL},
                                          {"lift-revocations", NULL, &c->lift_revocations, NULL},
+                                         {OUTAGE_OPTION, NULL, &c->allows_outage, NULL},
                                          {"first", NULL, &c->first, NULL}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)

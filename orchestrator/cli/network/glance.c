@@ -54,6 +54,8 @@ static void print_state(const struct sight *s)
         printf("token %.*s\n", TEXT(status->token));
     else if (status->ledger.len > 0 && !bytes_is(status->ledger, "ready"))
         printf("ledger %.*s\n", TEXT(status->ledger));
+    else if (health_closed(status) > 0)
+        printf("secrets that cannot be opened: %" PRIu64 "\n", health_closed(status));
     else if (s->health != NULL && s->health->health.unconfirmed.len > 0)
         printf("refuses some: %.*s\n", TEXT(s->health->health.unconfirmed));
     else

@@ -82,8 +82,19 @@ void health_sum_print(const struct health_sum *sum)
                health_sum_is_well(sum) ? "so the level cannot be raised" : "below the network's level: upgrade now");
 }
 
+uint64_t health_closed(const struct msg_status *s)
+{
+    for (size_t i = 0; i < s->counters.count; i++)
+        if (bytes_is(s->counters.at[i].name, "closed_secrets"))
+            return s->counters.at[i].value;
+    return 0;
+}
+
 void health_print(const struct msg_status *s, const struct msg_health *h)
 {
+    if (health_closed(s) > 0)
+        printf("%-14s published secrets that cannot be opened: %" PRIu64 "; its log names them, their owners and why\n",
+               "", health_closed(s));
     if (h == NULL)
         return;
     if (h->unconfirmed.len > 0 && s->refuses.len == 0)

@@ -24,4 +24,7 @@ void health_sum_done(struct health_sum *sum);
 void health_print(const struct msg_status *s, const struct msg_health *h);
 void health_put(struct json *j, const struct msg_health *h);
 
+/* How many published secrets the node's documents do not open. */
+uint64_t health_closed(const struct msg_status *s);
+
 #endif

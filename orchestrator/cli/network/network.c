@@ -2,8 +2,11 @@
 #include "common/documents/devices.h"
 #include "common/documents/folder.h"
 #include "common/documents/shelf_parts.h"
+#include "common/documents/succession.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/document/ceremony.h"
+#include "orchestrator/cli/document/named.h"
+#include "orchestrator/cli/document/outage.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,7 +20,10 @@ static const char help[] =
     "                                        --generation`), a policy a higher version. With a root that gives a role\n"
     "                                        other keys belongs what these signed anew, in one command; with one\n"
     "                                        that gives the root role other keys, the next roster. Rosters\n"
-    "                                        add or remove one node at a time, or the root role signs them too\n";
+    "                                        add or remove one node at a time, or the root role signs them too.\n"
+    "                                        A roster or status that would close a secret or break a quorum is\n"
+    "                                        refused, unless the status revokes, halts or withdraws something\n"
+    "  --allow-outage                        with publish: publish it anyway\n";
 
 static int not_newer(const struct document_claim *claim, uint64_t held, struct err *err)
 {
@@ -101,9 +107,75 @@ static int check_folder(const struct ceremony *c, struct err *err)
     return rc;
 }
 
-/* All of them or none. */
-static int publish_files(struct ceremony *c, char **files, size_t count, struct buf *notes, struct err *err)
+struct publication {
+    struct ceremony ceremony;
+    char documents[PATH_MAX];
+    struct document *roster, *status; /* those before; referenced, or NULL */
+    bool allows_outage;
+};
+
+/* Read backwards, a status that revokes, halts or withdraws more takes something back. */
+static bool stops_more(const struct shelf *s, const struct document *before, const struct document *after)
 {
+    const struct root *root = &shelf_find(s, DOCUMENT_ROOT, BYTES_NONE)->root;
+    struct document lists = *after;
+    lists.status.document_count = 0;
+    return succession_status(&lists, before, root, root, NULL) == ERR_THRESHOLD;
+}
+
+static int check_outage(const struct publication *p, struct err *err)
+{
+    const struct shelf *s = p->ceremony.shelf;
+    const struct document *status = shelf_last_status(s), *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
+    const struct outage_change change = {.shelf = s,
+                                         .documents = p->documents,
+                                         .status_before = p->status,
+                                         .status_after = status,
+                                         .roster_before = p->roster,
+                                         .roster_after = roster};
+    struct outage_report r;
+    if (p->status == NULL)
+        return 0;
+    const struct status_entry *named = named_entry(&status->status, DOCUMENT_ROSTER, "");
+    bool stops = stops_more(s, p->status, status);
+    bool has_other_roster = roster != p->roster && roster != NULL && named != NULL && named->version < roster->version;
+    int rc = outage_check(&change, &r, err);
+    if (rc == 0)
+        rc = outage_refuse(&r, p->allows_outage || (stops && !has_other_roster), false, err);
+    if (rc != 0 && stops && ceremony_publish(&p->ceremony, status->note, err) == 0)
+        (void)err_set(err, rc,
+                      "the status was published, because it revokes, halts or withdraws; the other files were not: %s. "
+                      "--" OUTAGE_OPTION " publishes them anyway",
+                      r.first);
+    outage_done(&r);
+    return rc;
+}
+
+/* A policy is not in force before a status names it, so its signatures can be collected here. */
+static void warn_of_unsigned(const struct shelf *s, struct bytes note)
+{
+    struct document_claim claim;
+    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_POLICY || claim.version == 1)
+        return;
+    const struct document *d = shelf_find(s, DOCUMENT_POLICY, bytes_str(claim.name));
+    for (size_t i = 0; d != NULL && i < d->policy.owner_count; i++)
+        if (!d->policy.owner_signed[i])
+            (void)fprintf(stderr,
+                          "enfilade: owner %s has not signed policy %s yet; no status names it while it would "
+                          "close this owner's secrets\n",
+                          d->policy.owners[i].name, d->name);
+}
+
+/* All of them or none. */
+static int publish_files(struct publication *p, char **files, size_t count, struct buf *notes, struct err *err)
+{
+    struct ceremony *c = &p->ceremony;
+    struct document *roster = shelf_find(c->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    struct document *status = shelf_find(c->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    p->roster = roster != NULL ? document_ref(roster) : NULL;
+    p->status = status != NULL ? document_ref(status) : NULL;
+    TRY(ceremony_path(c, p->documents, err, "config"));
+    named_keep(c->shelf, p->documents, status);
     for (size_t i = 0; i < count; i++)
         TRY(take_file(c, files[i], &notes[i], err));
     TRY(check_folder(c, err));
@@ -112,19 +184,23 @@ static int publish_files(struct ceremony *c, char **files, size_t count, struct 
         TRY(document_peek(buf_view(&notes[i]), &claim, err));
         TRY(check_holds(c->shelf, &claim, files[i], err));
     }
-    for (size_t i = 0; i < count; i++)
+    TRY(check_outage(p, err));
+    for (size_t i = 0; i < count; i++) {
         TRY(ceremony_publish(c, buf_view(&notes[i]), err));
-    return 0;
+        warn_of_unsigned(c->shelf, buf_view(&notes[i]));
+    }
+    return ceremony_serve_named(c, err);
 }
 
 /* There may be more than a cli_list holds: they are moved to the front of argv. Returns as cli_parse does. */
-static int take_words(int argc, char **argv, size_t *ret_count)
+static int take_words(int argc, char **argv, bool *ret_allows_outage, size_t *ret_count)
 {
+    const struct cli_option option = {OUTAGE_OPTION, .flag = ret_allows_outage};
     bool only_words = false;
     *ret_count = 0;
     for (int i = 0; i < argc; i++) {
         struct cli_list word = {.count = only_words};
-        int exit_code = only_words ? CLI_GO : cli_parse(1, &argv[i], NULL, 0, help, &word);
+        int exit_code = only_words ? CLI_GO : cli_parse(1, &argv[i], &option, 1, help, &word);
         if (exit_code != CLI_GO)
             return exit_code;
         only_words = only_words || strcmp(argv[i], "--") == 0;
@@ -137,21 +213,23 @@ static int take_words(int argc, char **argv, size_t *ret_count)
 static int network_publish(int argc, char **argv)
 {
     struct err err = {0};
-    struct ceremony c = {.shelf = NULL};
+    struct publication p = {.roster = NULL};
     size_t count;
-    int exit_code = take_words(argc, argv, &count);
+    int exit_code = take_words(argc, argv, &p.allows_outage, &count);
     if (exit_code != CLI_GO)
         return exit_code;
     if (count < 2)
         return cli_usage("network publish: name the network's folder and files");
     struct buf *notes = calloc(count, sizeof(*notes));
-    int rc = notes != NULL ? ceremony_open(argv[0], &c, &err) : err_set(&err, ERR_NOMEM, "out of memory");
+    int rc = notes != NULL ? ceremony_open(argv[0], &p.ceremony, &err) : err_set(&err, ERR_NOMEM, "out of memory");
     if (rc == 0)
-        rc = publish_files(&c, argv + 1, count - 1, notes, &err);
+        rc = publish_files(&p, argv + 1, count - 1, notes, &err);
     for (size_t i = 0; notes != NULL && i < count; i++)
         buf_done(&notes[i]);
     free(notes);
-    ceremony_close(&c);
+    document_unref(p.roster);
+    document_unref(p.status);
+    ceremony_close(&p.ceremony);
     return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
 }
 

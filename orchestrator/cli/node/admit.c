@@ -1,5 +1,4 @@
 /* admit: who may come into the roster, and who may leave it. */
-#include "common/admission/losses.h"
 #include "common/walk/derive.h"
 #include "orchestrator/cli/node/reach.h"
 #include "orchestrator/cli/node/verbs.h"
@@ -10,11 +9,9 @@
 #define SPREAD "bring the documents to the configuration server or, without one, to every node"
 #define RESEAL "have owners run `enfilade reseal`; see `enfilade network status --envelopes`"
 
-struct loss {
-    const struct shelf *shelf;
+struct sealed_to {
     const char *node;
-    size_t leaning_count,
-        closed_count; /* envelopes sealed to it; those that cannot do without it */
+    size_t count;
 };
 
 static bool is_revoked(const struct shelf *s, const char *name)
@@ -23,40 +20,20 @@ static bool is_revoked(const struct shelf *s, const char *name)
     return status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(name));
 }
 
-static bool stays(const void *arg, const char *name)
-{
-    const struct loss *l = arg;
-    return strcmp(name, l->node) != 0 && listing_in_force(l->shelf, name) != NULL &&
-           !is_revoked(l->shelf, name);
-}
-
-/* It is closed when the node is one of those that a stage lacks, and no other template is left. */
 static int count_envelope(void *arg, const struct pile_envelope *e, struct err *err)
 {
-    struct loss *l = arg;
+    struct sealed_to *l = arg;
     const struct envelope *sealed = &e->document->envelope;
-    struct losses without = {.bears = 0};
-    bool leans = false, is_missed = false;
+    bool is_member = false;
     (void)err;
-    for (size_t i = 0; i < sealed->stage_count; i++) {
-        const struct envelope_stage *stage = &sealed->stages[i];
-        size_t left = 0;
-        bool is_member = false;
-        for (size_t k = 0; k < stage->count; k++) {
-            is_member = is_member || strcmp(stage->members[k].node, l->node) == 0;
-            left += stays(l, stage->members[k].node);
-        }
-        leans = leans || is_member;
-        is_missed = is_missed || (is_member && left < stage->need);
-    }
-    if (is_missed)
-        losses_envelope(&without, e->document, stays, l);
-    l->leaning_count += leans;
-    l->closed_count += without.bears < 0;
+    for (size_t i = 0; i < sealed->stage_count; i++)
+        for (size_t k = 0; k < sealed->stages[i].count; k++)
+            is_member = is_member || strcmp(sealed->stages[i].members[k].node, l->node) == 0;
+    l->count += is_member;
     return 0;
 }
 
-static int count_envelopes(const struct amend *a, struct loss *l, struct err *err)
+static int count_envelopes(const struct amend *a, struct sealed_to *l, struct err *err)
 {
     struct pile pile = {.is_quiet = a->order->json};
     int rc = pile_add_shelf(&pile, a->shelf, err);
@@ -72,20 +49,14 @@ static int count_envelopes(const struct amend *a, struct loss *l, struct err *er
 static int check_leaving(const struct amend *a, const char *name, const char **ret_goes,
                          struct err *err)
 {
-    struct loss loss = {.shelf = a->shelf, .node = name};
+    struct sealed_to sealed = {.node = name};
     *ret_goes = NULL;
     if (listing_in_force(a->shelf, name) == NULL)
         return is_revoked(a->shelf, name)
                    ? 0
                    : err_set(err, ERR_NOT_FOUND, "the roster has no node %s", name);
-    TRY(count_envelopes(a, &loss, err));
-    if (loss.closed_count > 0 && !a->order->lose_secrets)
-        return err_set(
-            err, ERR_USAGE,
-            "without %s, %zu of the envelopes here would never open again: run `enfilade reseal` "
-            "while it serves, or restore its backup. --lose-secrets gives them up",
-            name, loss.closed_count);
-    order_say(a->order, "envelopes here that are sealed to %s: %zu", name, loss.leaning_count);
+    TRY(count_envelopes(a, &sealed, err));
+    order_say(a->order, "envelopes here that are sealed to %s: %zu", name, sealed.count);
     *ret_goes = name;
     return 0;
 }
@@ -159,6 +130,25 @@ static int end_halfway(const struct amend *a, struct order_result result, struct
                      o->replace);
 }
 
+/* Where old and new quorums would not overlap, it takes two rosters. If the old node is dead,
+ * adding the new one first may raise the quorum above the mirrors that serve; then the old one goes
+ * first. */
+static int replace(struct amend *a, const struct roster_node *comes, const char *goes,
+                   struct err *err)
+{
+    bool interrupts = false;
+    int rc = amend_roster(a, comes, goes, err);
+    if (rc != ERR_THRESHOLD)
+        return rc;
+    TRY(amend_would_interrupt(a, comes, NULL, &interrupts, err));
+    if (interrupts) {
+        order_say(a->order, "%s is removed first, so that the quorums hold until %s serves", goes,
+                  comes->name);
+        TRY(amend_roster(a, NULL, goes, err));
+    }
+    return amend_roster(a, comes, NULL, err);
+}
+
 int admit_run(struct amend *a, struct err *err)
 {
     const struct order *o = a->order;
@@ -174,10 +164,8 @@ int admit_run(struct amend *a, struct err *err)
     TRY(check_coming(a, &entry.node, &comes, err));
     if (o->replace != NULL)
         TRY(check_leaving(a, o->replace, &goes, err));
-    int rc = comes != NULL ? amend_roster(a, comes, goes, err) : 0;
-    if (rc == ERR_THRESHOLD && goes != NULL) /* old and new quorums would not overlap */
-        rc = amend_roster(a, comes, NULL, err);
-    TRY(rc);
+    if (comes != NULL)
+        TRY(goes != NULL ? replace(a, comes, goes, err) : amend_roster(a, comes, NULL, err));
     TRY(amend_status(a, err));
     const struct order_result result = {entry.node.name, "admitted", NULL, fingerprint};
     if (shelf_last_status(a->shelf) == NULL)

@@ -3,6 +3,9 @@
 #include "common/documents/succession.h"
 #include "common/documents/write.h"
 #include "orchestrator/base/words.h"
+#include "orchestrator/cli/document/named.h"
+#include "orchestrator/cli/document/outage.h"
+#include "orchestrator/cli/fit.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -91,7 +94,9 @@ static int publish(struct amend *a, struct bytes note, struct err *err)
 static int issue_status(struct amend *a, const char *revoked, struct err *err)
 {
     const struct renew_changes changes = {.revoke_nodes = {revoked},
-                                          .revoke_node_count = revoked != NULL};
+                                          .revoke_node_count = revoked != NULL,
+                                          .documents = a->folder.text,
+                                          .is_roster_checked = a->is_roster_checked};
     const struct document *last = shelf_last_status(a->shelf);
     uint64_t span_ms = last->expires_ms - last->issued_ms;
     struct err why = {0};
@@ -103,9 +108,10 @@ static int issue_status(struct amend *a, const char *revoked, struct err *err)
     rc = rc == 0
              ? publish(a, buf_view(&note), err)
              : err_set(err, rc,
-                       "%s: have its holder run `enfilade document status%s%s`, then repeat this",
+                       "%s: have its holder run `enfilade document status%s%s%s`, then repeat this",
                        why.text, revoked != NULL ? " --revoke-node " : "",
-                       revoked != NULL ? revoked : "");
+                       revoked != NULL ? revoked : "",
+                       revoked == NULL && a->order->allow_outage ? " --" OUTAGE_OPTION : "");
     buf_done(&note);
     return rc;
 }
@@ -212,32 +218,97 @@ static int issue_roster(struct amend *a, const struct document *next, const char
         rc = publish(a, buf_view(&note), err);
     if (rc == 0)
         (void)remove(path_in(a->folder.text, DRAFT).text);
+    a->is_roster_checked = rc == 0;
     buf_done(&note);
+    return rc;
+}
+
+/* The caller frees ret->roster.nodes, also after a failure. */
+static int draft_roster(const struct amend *a, const struct roster_node *comes, const char *goes,
+                        struct document *ret, struct err *err)
+{
+    static const struct document none = {.expires_ms = FIRST_SPAN_MS};
+    const struct document *last = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    *ret = (struct document){.type = DOCUMENT_ROSTER, .issued_ms = cli_now_s_ms()};
+    TRY(check_newest(a, last, err));
+    if (last == NULL)
+        last = &none;
+    ret->version = last->version + 1;
+    ret->expires_ms = ret->issued_ms + (last->expires_ms - last->issued_ms);
+    words_copy(ret->network, sizeof(ret->network), a->network);
+    ret->roster = last->roster;
+    ret->roster.count = 0;
+    ret->roster.nodes = calloc(last->roster.count + 1, sizeof(*ret->roster.nodes));
+    if (ret->roster.nodes == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    list_nodes(&last->roster, comes, goes, &ret->roster);
+    TRY(fit_check(ret, now_ms(), err));
+    return succession_roster(last, ret, err);
+}
+
+/* Before the first status nothing is in force, so nothing can close. */
+static int find_outage(const struct amend *a, const struct document *next,
+                       struct outage_report *ret, struct err *err)
+{
+    const struct document *status = shelf_last_status(a->shelf);
+    const struct outage_change change = {.shelf = a->shelf,
+                                         .documents = a->folder.text,
+                                         .status_before = status,
+                                         .status_after = status,
+                                         .roster_before =
+                                             shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE),
+                                         .roster_after = next,
+                                         .down = &a->order->down,
+                                         .replaced = a->order->replace,
+                                         .is_quiet = a->order->json};
+    return status != NULL ? outage_check(&change, ret, err) : 0;
+}
+
+static int check_outage(const struct amend *a, const struct document *next, const char *goes,
+                        struct err *err)
+{
+    const struct order *o = a->order;
+    struct outage_report r = {.count = 0};
+    int rc = find_outage(a, next, &r, err);
+    bool is_allowed = o->allow_outage || (o->lose_secrets && r.count == r.closed_count);
+    if (rc == 0)
+        rc = outage_refuse(&r, is_allowed, o->json, err);
+    if (rc == ERR_USAGE && goes != NULL && r.closed_count > 0 && !o->lose_secrets)
+        (void)err_set(
+            err, rc,
+            "without %s, %zu of the envelopes here would never open again: run `enfilade "
+            "reseal` while it serves, or restore its backup. --lose-secrets gives them up. "
+            "The first: %s",
+            goes, r.closed_count, r.first);
+    outage_done(&r);
+    return rc;
+}
+
+int amend_would_interrupt(const struct amend *a, const struct roster_node *comes, const char *goes,
+                          bool *ret, struct err *err)
+{
+    struct document next;
+    struct outage_report r = {.count = 0};
+    int rc = draft_roster(a, comes, goes, &next, err);
+    if (rc == 0)
+        rc = find_outage(a, &next, &r, err);
+    *ret = r.count > r.closed_count;
+    outage_done(&r);
+    free(next.roster.nodes);
     return rc;
 }
 
 int amend_roster(struct amend *a, const struct roster_node *comes, const char *goes,
                  struct err *err)
 {
-    static const struct document none = {.expires_ms = FIRST_SPAN_MS};
-    const struct document *last = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
-    TRY(check_newest(a, last, err));
-    if (last == NULL)
-        last = &none;
-    struct document next = {.type = DOCUMENT_ROSTER,
-                            .version = last->version + 1,
-                            .issued_ms = cli_now_s_ms(),
-                            .roster = last->roster};
-    next.expires_ms = next.issued_ms + (last->expires_ms - last->issued_ms);
-    words_copy(next.network, sizeof(next.network), a->network);
-    next.roster.count = 0;
-    next.roster.nodes = calloc(last->roster.count + 1, sizeof(*next.roster.nodes));
-    if (next.roster.nodes == NULL)
-        return err_set(err, ERR_NOMEM, "out of memory");
-    list_nodes(&last->roster, comes, goes, &next.roster);
-    int rc = succession_roster(last, &next, err);
+    struct document next;
+    int rc = draft_roster(a, comes, goes, &next, err);
     if (rc == 0)
+        rc = check_outage(a, &next, goes, err);
+    if (rc == 0) {
+        named_keep(a->shelf, a->folder.text, shelf_last_status(a->shelf));
         rc = issue_roster(a, &next, goes, err);
+    }
     free(next.roster.nodes);
     return rc;
 }

@@ -51,6 +51,15 @@ static bool lies_in(const struct folder_file *f, const char *folder)
     return strncmp(f->path, folder, len) == 0 && strrchr(f->path, '/') == f->path + len;
 }
 
+bool binder_has(const struct binder *b, const struct document *d, const char *folder)
+{
+    for (size_t i = 0; i < b->files.count; i++)
+        if (lies_in(b->files.at[i], folder) &&
+            bytes_equal(buf_view(&b->files.at[i]->note), d->note))
+            return true;
+    return false;
+}
+
 /* Roots, policies and envelopes may be needed beside their successors; the others have one file. */
 static struct path place_of(const struct binder *b, const struct document *d, const char *folder)
 {
@@ -70,10 +79,8 @@ int binder_put(const struct binder *b, const struct document *d, const char *fol
 {
     if (d->type == DOCUMENT_STATUS || d->type == DOCUMENT_INVENTORY)
         TRY(desk_keep_step(b->shelf, d->type, folder, err));
-    for (size_t i = 0; i < b->files.count; i++)
-        if (lies_in(b->files.at[i], folder) &&
-            bytes_equal(buf_view(&b->files.at[i]->note), d->note))
-            return 0;
+    if (binder_has(b, d, folder))
+        return 0;
     struct path place = place_of(b, d, folder);
     TRY(desk_carry_parts(b->shelf, d->note, NULL, place.text, err));
     return file_write(place.text, d->note, 0644, err);

@@ -18,7 +18,9 @@ MUST_CHECK int binder_read(struct binder *b, const char *folder, const uint8_t r
                            struct err *err);
 /* Writes what was verified, and is not there yet, into a folder that binder_read has seen. */
 MUST_CHECK int binder_save(const struct binder *b, const char *folder, struct err *err);
-/* The same for one document of the shelf. */
+/* Does that folder have this document already? */
+bool binder_has(const struct binder *b, const struct document *d, const char *folder);
+/* binder_save for one document of the shelf. */
 MUST_CHECK int binder_put(const struct binder *b, const struct document *d, const char *folder,
                           struct err *err);
 void binder_done(struct binder *b);

@@ -2,6 +2,7 @@
 #include "orchestrator/cli/node/host.h"
 #include "common/base/file.h"
 #include "orchestrator/base/words.h"
+#include "orchestrator/cli/document/outage.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -68,12 +69,27 @@ int host_read_documents(struct host *h, struct err *err)
     return 0;
 }
 
+/* A root that this host does not have yet must come with the successors of what it ends. */
+static int check_root(const struct host *h, struct err *err)
+{
+    const struct shelf *s = h->binder.shelf;
+    const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
+    struct err why = {0};
+    if (h->order->allow_outage || binder_has(&h->binder, root, h->documents.text) ||
+        outage_check_root(s, shelf_last_status(s), true, &why) == 0)
+        return 0;
+    return err_set(err, why.code,
+                   "no document was taken: %s; --" OUTAGE_OPTION " takes them anyway", why.text);
+}
+
 int host_take_documents(struct host *h, struct err *err)
 {
     int lock = -1; /* `enfilade renew` may write there too */
     TRY(user_folder(USER_SELF, h->documents.text, 0755, err));
     TRY(path_lock(h->documents.text, LOCK_EX, &lock, err));
     int rc = host_read_documents(h, err);
+    if (rc == 0)
+        rc = check_root(h, err);
     if (rc == 0)
         rc = binder_save(&h->binder, h->documents.text, err);
     (void)close(lock);

@@ -1,4 +1,5 @@
 /* node: the command line of `enfilade node`: a table of commands with their help. */
+#include "orchestrator/cli/document/outage.h"
 #include "orchestrator/cli/node/verbs.h"
 #include <string.h>
 
@@ -23,7 +24,8 @@ static const char help[] =
 #define HOST "  --dir DIR          a plain folder in place of /etc/enfilade, its users and units\n" JSON
 #define DOCUMENTS \
     "  --documents DIR    a copy of the network's documents; what verifies is taken\n" \
-    "  --wait SPAN        wait up to SPAN (1h, say) for a roster there that admits the node\n"
+    "  --wait SPAN        wait up to SPAN (1h, say) for a roster there that admits the node\n" \
+    "  --allow-outage     take a new root even if it ends documents that have no successor there\n"
 #define ENTRY "  --out FILE         the entry; default NAME.entry\n"
 #define ADDRESSES \
     "  --address ADDRESS  HOST:PORT where workloads call\n" \
@@ -36,7 +38,8 @@ static const char help[] =
     "  --config FILE      client.yaml; roster and status go into its folder of documents\n" \
     "  --keys DIR         the signing keys at hand, *.pem. Exit code 4 names a missing one\n" \
     "  --network DIR      in place of both: a network made by `network init`\n" \
-    "  --lose-secrets     remove a node although envelopes cannot open without it\n" JSON
+    "  --lose-secrets     remove a node although envelopes cannot open without it\n" \
+    "  --allow-outage     publish the roster even if it closes secrets or breaks a quorum\n" JSON
 
 /* A command takes exactly the options that its help lists. */
 static const struct command {
@@ -81,11 +84,11 @@ static const struct command {
     {"admit", "ENTRY", .on_roster = admit_run, .help =
      "enfilade node admit ENTRY: signs the next roster, with this entry, and its status\n\n"
      "First compare `sha256sum ENTRY` with the fingerprint that the node's operator saw.\n\n"
-     "  --replace NAME     remove this node in the same roster, if the quorums allow it\n"
+     "  --replace NAME     remove this node too, in an order that keeps the quorums\n"
      DOWN SIGNER},
     {"remove", "NAME", .on_roster = admit_remove, .help =
      "enfilade node remove NAME: revokes the name, and signs a roster and status without it\n\n"
-     SIGNER},
+     DOWN SIGNER},
 };
 /* clang-format on */
 
@@ -126,6 +129,7 @@ static int parse(const struct command *c, int argc, char **argv, struct order *o
         {"down", .list = &o->down},
         {"existing", .flag = &o->existing},
         {"lose-secrets", .flag = &o->lose_secrets},
+        {OUTAGE_OPTION, .flag = &o->allow_outage},
         {"lose-log", .flag = &o->lose_log},
         {"json", .flag = &o->json},
     };

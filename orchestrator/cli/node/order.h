@@ -11,7 +11,7 @@ struct order {
     const char *config, *keys, *network, *replace;
     struct cli_list down;
     uint64_t wait_ms;
-    bool existing, lose_secrets, lose_log, json;
+    bool existing, lose_secrets, lose_log, allow_outage, json;
 };
 
 /* One line of progress on stderr; none with --json. */

@@ -1,5 +1,5 @@
 /* fit: looks at what nodes and workloads would only stumble over. */
-#include "orchestrator/cli/network/fit.h"
+#include "orchestrator/cli/fit.h"
 #include "common/net/address.h"
 #include "common/net/certificate.h"
 
@@ -30,4 +30,15 @@ int fit_check(const struct document *d, uint64_t now_ms, struct err *err)
             return err_wrap(err, rc, "device_cas[%zu]", i);
     }
     return 0;
+}
+
+int fit_check_text(struct bytes text, uint64_t now_ms, struct err *err)
+{
+    struct document *d = NULL;
+    TRY(document_parse(text, "the next version", &d, err));
+    int rc = fit_check(d, now_ms, err);
+    if (rc != 0)
+        (void)err_wrap(err, rc, "the next %s", document_type_name(d->type));
+    document_unref(d);
+    return rc;
 }

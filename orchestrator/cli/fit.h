@@ -5,8 +5,11 @@
 
 #include "common/documents/document.h"
 
-/* Of a roster the addresses, of a root the device CAs; others pass. ERR_CONFIG: text names the field, what is wrong
+/* A roster's addresses can be called; a root's device CAs can certify devices for as long as the root is
+ * valid; other documents pass. ERR_CONFIG: text names the field, what is wrong
  * with it, and the remedy. */
 MUST_CHECK int fit_check(const struct document *d, uint64_t now_ms, struct err *err);
+/* The same for a text. Also document_parse's errors. */
+MUST_CHECK int fit_check_text(struct bytes text, uint64_t now_ms, struct err *err);
 
 #endif

@@ -1,0 +1,142 @@
+/* impact: asks the chain generator about each secret, before and after. */
+#include "common/admission/impact.h"
+#include "common/admission/generate.h"
+#include "common/admission/losses.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define ANY_TIME_MS 1000000000000u /* expiry is ignored, so every time gives the same answer */
+
+/* ---- quorums */
+
+void impact_count_mirrors(const struct document *roster, struct impact_node *nodes)
+{
+    const struct roster *r = &roster->roster;
+    for (size_t i = 0; i < r->count; i++) {
+        struct note_key mirrors[ROSTER_MIRRORS_MAX];
+        bool has_log = (r->nodes[i].roles & NODE_HSM) != 0;
+        size_t count = has_log ? roster_mirrors(roster, bytes_str(r->nodes[i].name), mirrors) : 0;
+        nodes[i].need = count > 0 ? committee_quorum(count) : 1;
+        nodes[i].have = 0;
+        for (size_t m = 0; m < count; m++)
+            for (size_t k = 0; k < r->count; k++)
+                nodes[i].have += nodes[k].serves && strcmp(r->nodes[k].mirror.name, mirrors[m].name) == 0;
+    }
+}
+
+static const struct impact_node *find_node(const struct impact_state *s, const char *name)
+{
+    const struct roster_node *n = s->roster != NULL ? roster_find(s->roster, bytes_str(name)) : NULL;
+    return n != NULL && s->nodes != NULL ? &s->nodes[n - s->roster->roster.nodes] : NULL;
+}
+
+bool impact_breaks_quorum(const struct impact_state *before, const struct impact_state *after, size_t node)
+{
+    const struct roster_node *n = &after->roster->roster.nodes[node];
+    const struct impact_node *was = find_node(before, n->name), *is = &after->nodes[node];
+    bool had_quorum = before->roster == NULL || (was != NULL && was->serves && was->have >= was->need);
+    return (n->roles & NODE_HSM) != 0 && had_quorum && is->serves && is->have < is->need;
+}
+
+/* ---- secrets */
+
+const struct note_key *impact_owner(const struct document *policy, const uint8_t public[ED25519_PUBLIC_LEN])
+{
+    for (size_t i = 0; policy != NULL && i < policy->policy.owner_count; i++)
+        if (memcmp(policy->policy.owners[i].public, public, ED25519_PUBLIC_LEN) == 0)
+            return &policy->policy.owners[i];
+    return NULL;
+}
+
+static bool is_member_there(const void *arg, const char *name)
+{
+    const struct impact_state *s = arg;
+    const struct impact_node *n = find_node(s, name);
+    return !status_revokes(s->status, REVOKED_NODE, bytes_str(name)) && (n == NULL || n->serves) &&
+           (s->roster == NULL || roster_find(s->roster, bytes_str(name)) != NULL);
+}
+
+/* What can be told without the roster or without the policy. */
+static int estimate(const struct impact_state *s, const struct document *policy, const struct document *envelope,
+                    struct err *err)
+{
+    struct losses l = {.bears = 0};
+    const struct note_key *owner = impact_owner(policy, envelope->envelope.owner);
+    if (policy != NULL && (owner == NULL || (!policy->policy.owner_signed[owner - policy->policy.owners] &&
+                                             memcmp(envelope->envelope.policy_hash, policy->hash, HASH_LEN) != 0)))
+        return err_set(err, ERR_POLICY, "its owner did not sign this version of policy %s", policy->name);
+    losses_envelope(&l, envelope, is_member_there, s);
+    return l.bears >= 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "%s", l.why);
+}
+
+/* ret: room for every member. Returns how many of them cannot answer in their stage. */
+static size_t list_down(const struct impact_state *s, const struct policy *p, const struct envelope *e,
+                        struct chain_hint *ret)
+{
+    size_t count = 0;
+    for (const struct envelope_sharing *sharing = e->sharings; sharing < e->sharings + e->sharing_count; sharing++) {
+        const struct policy_template *t = policy_template(p, sharing->template);
+        for (size_t i = 0; t != NULL && i < t->stage_count && i < sharing->stage_count; i++) {
+            for (size_t m = 0; m < sharing->stages[i].count; m++) {
+                const char *name = sharing->stages[i].members[m].node;
+                const struct impact_node *n = find_node(s, name);
+                if (n == NULL || (n->serves && (t->stages[i].audit != AUDIT_CONFIRMED || n->have >= n->need)))
+                    continue;
+                ret[count] = (struct chain_hint){.down = true};
+                memcpy(ret[count++].node, name, sizeof(name_text));
+            }
+        }
+    }
+    return count;
+}
+
+int impact_opens(const struct impact_state *s, const struct document *policy, const struct document *envelope,
+                 struct err *err)
+{
+    if (s->roster == NULL || policy == NULL)
+        return estimate(s, policy, envelope, err);
+    /* Shallow copies that never expire, and a status that names this policy, halts nothing and withdraws nothing. */
+    struct document p = *policy, e = *envelope, roster = *s->roster, status = *s->status;
+    struct status_entry named = {.type = DOCUMENT_POLICY, .version = policy->version};
+    memcpy(named.name, policy->name, sizeof(named.name));
+    memcpy(named.hash, policy->hash, HASH_LEN);
+    p.expires_ms = e.expires_ms = roster.expires_ms = status.expires_ms = UINT64_MAX;
+    status.status.documents = &named;
+    status.status.document_count = 1;
+    status.status.halt_count = status.status.withdrawal_count = 0;
+    status.parts = NULL;
+
+    struct chain_wish wish = {.operation = e.envelope.operation, .now_ms = ANY_TIME_MS, .only_up = true};
+    struct chain_hint *down = NULL;
+    struct buf chain;
+    if (s->nodes != NULL) {
+        wish.hints = down = calloc((size_t)STAGES_ALL_MAX * SLOT_MAX, sizeof(*down));
+        if (down == NULL)
+            return err_set(err, ERR_NOMEM, "out of memory");
+        wish.hint_count = list_down(s, &p.policy, &e.envelope, down);
+    }
+    int rc = chain_choose(&(struct chain_world){&p, &e, &roster, &status}, &wish, &chain, err);
+    buf_done(&chain);
+    free(down);
+    return rc;
+}
+
+static bool closes(const struct impact_state *before, const struct impact_state *after, struct impact_policies p,
+                   const struct document *envelope, struct err *ret_why)
+{
+    if (impact_opens(after, p.after, envelope, ret_why) == 0)
+        return false;
+    int rc = impact_opens(before, p.before, envelope, NULL);
+    return rc == 0 || rc == ERR_NOMEM;
+}
+
+enum impact_effect impact_on_secret(const struct impact_state *before, const struct impact_state *after,
+                                    struct impact_policies policies, const struct document *envelope,
+                                    struct err *ret_why)
+{
+    const struct impact_state all_before = {before->roster, before->status, NULL};
+    const struct impact_state all_after = {after->roster, after->status, NULL};
+    if (closes(&all_before, &all_after, policies, envelope, ret_why))
+        return IMPACT_CLOSED;
+    return after->nodes != NULL && closes(before, after, policies, envelope, ret_why) ? IMPACT_OUTAGE : IMPACT_NONE;
+}

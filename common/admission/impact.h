@@ -1,0 +1,48 @@
+/* impact: which secrets a change of documents closes, and which quorums it breaks.
+ *
+ * Pure: the caller passes in the documents before and after the change, and which nodes serve. A secret counts as
+ * open if chain_choose finds a chain for it, so this cannot disagree with what workloads and nodes decide. Factors are
+ * not evaluated. Halts and expiry dates are ignored, because they would hide what stays closed once they are over. */
+#ifndef ENFILADE_ADMISSION_IMPACT_H
+#define ENFILADE_ADMISSION_IMPACT_H
+
+#include "common/documents/document.h"
+
+struct impact_node {
+    bool serves;         /* set by the caller */
+    unsigned have, need; /* set by impact_count_mirrors: its mirrors that serve, and their quorum */
+};
+
+struct impact_state {                /* the network before or after a change; all borrowed */
+    const struct document *roster;   /* NULL: not known, and assumed to list every member of an envelope */
+    const struct document *status;   /* for its level and revoked nodes; usually the next one, in both states */
+    const struct impact_node *nodes; /* as the roster lists them; NULL: all serve */
+};
+
+/* Fills in `have` and `need` of each HSM node. */
+void impact_count_mirrors(const struct document *roster, struct impact_node *nodes);
+/* Does this node of after->roster serve and lose the quorum that confirms its log? after->nodes is not NULL. */
+bool impact_breaks_quorum(const struct impact_state *before, const struct impact_state *after, size_t node);
+
+/* Can the envelope be opened while this version of its policy is in force? A policy that is not known (NULL) is assumed
+ * to open it. Errors: chain_choose's, with the reason; only ERR_NOMEM and ERR_FULL mean that there is no answer. */
+MUST_CHECK int impact_opens(const struct impact_state *s, const struct document *policy,
+                            const struct document *envelope, struct err *err);
+
+enum impact_effect {
+    IMPACT_NONE,   /* it still opens, or it did not open before */
+    IMPACT_OUTAGE, /* closed until more nodes serve */
+    IMPACT_CLOSED, /* closed even if every node serves */
+};
+struct impact_policies {
+    const struct document *before, *after; /* the versions of the envelope's policy; NULL: not known */
+};
+/* ret_why is set unless the effect is IMPACT_NONE. If there is no answer, the secret counts as closed. */
+enum impact_effect impact_on_secret(const struct impact_state *before, const struct impact_state *after,
+                                    struct impact_policies policies, const struct document *envelope,
+                                    struct err *ret_why);
+
+/* The owner with this public key, or NULL; policy may be NULL. */
+const struct note_key *impact_owner(const struct document *policy, const uint8_t public[ED25519_PUBLIC_LEN]);
+
+#endif

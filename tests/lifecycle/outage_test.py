@@ -1,0 +1,234 @@
+#!/usr/bin/python3
+# outage_test: no command publishes what closes a secret or breaks a quorum, unless it is told to.
+import base64
+import re
+import shutil
+import unittest
+
+from apart import HSM, Apart, next_text, small, world
+
+
+class Case(unittest.TestCase):
+    keeps_keys = False
+
+    def setUp(self):
+        self.w = Apart("outage", self.keeps_keys)
+        self.addCleanup(self.w.close)
+        self.policy = self.w.served / "policy-plain.note"
+
+    def refused(self, words, *patterns, code=2):
+        before = self.w.notes()
+        done = self.w.attempt(*words)
+        self.assertEqual(done.code, code, done)
+        for pattern in patterns:
+            self.assertRegex(done.err, pattern)
+        self.assertEqual(self.w.notes(), before)
+
+    def roster_without_final_stage(self):
+        """Neither n3 nor n4 can open its share any more."""
+        text = next_text(self.w.served / "roster.note")
+        seals = re.findall(r"seal: (\S+)", text)
+        text = text.replace(seals[2], "@").replace(seals[3], seals[2]).replace("@", seals[3])
+        return self.w.signed("next-roster", text, "roster")
+
+
+class Replacing(Case):
+    def join(self, name, number):
+        self.w.run("node", "join", name, "--dir", self.w.net / "nodes" / name, "--documents", self.w.served,
+                   "--address", f"{self.w.subnet}.{number}:7600", "--region", "east", "--operator", f"op{number}",
+                   "--root-hash", self.w.root_hash, "--out", self.w.dir / f"{name}.entry")
+
+    def signer(self, *words):
+        return "node", *words, "--config", self.w.desk, "--keys", self.w.dir / "roster"
+
+    def test_every_open_works_while_a_dead_node_is_replaced(self):
+        w = self.w
+        w.localnet("start")
+        w.localnet("kill", "n4")
+        w.opens()
+        self.join("n5", 15)
+        for _ in range(3):  # the status key is with somebody else
+            done = w.attempt(*self.signer("admit", "n5.entry", "--replace", "n4"))
+            w.opens()
+            if done.code == 0:
+                break
+            self.assertEqual(done.code, 4, done)
+            w.sign_status(*re.search(r"`enfilade document status(.*?)`", done.err)[1].split())
+            w.spread()
+            w.opens()
+        self.assertEqual(done.code, 0, done)
+        self.assertEqual(re.findall(r"name: (n\d)", (w.served / "roster.note").read_text()), ["n1", "n2", "n3", "n5"])
+        w.run("node", "start", "--dir", w.net / "nodes/n5", "--documents", w.served)
+        w.localnet("start", "n5")
+        w.opens()
+
+    def test_a_roster_that_breaks_the_quorum_is_refused(self):
+        w = self.w
+        w.localnet("start")
+        w.localnet("kill", "n4")
+        self.join("n5", 15)
+        self.refused(self.signer("admit", "n5.entry"), r"secret unlock \(envelope \w{32}\) of owner year.example/owner/dba",
+                     "the log of n1 would need 3 mirrors and have 2; not serving: n4 n5", "--allow-outage")
+        self.refused(self.signer("remove", "n2"), "the log of n1 would need 2 mirrors and have 1")
+        self.refused(self.signer("remove", "n2", "--lose-secrets"), "--allow-outage")
+        done = w.attempt(*self.signer("admit", "n5.entry", "--allow-outage"))
+        self.assertIn("`enfilade document status --allow-outage`", done.err)
+        self.assertIn("held back: roster, version 2", w.sign_status().err)
+        w.sign_status("--allow-outage")
+        self.assertEqual(w.named("roster"), 2)
+
+    def test_a_signer_who_reaches_no_node_and_has_no_envelope(self):
+        for envelope in self.w.served.glob("envelope-*"):
+            envelope.unlink()
+        self.join("n5", 15)
+        self.refused(self.signer("admit", "n5.entry", "--down", "n4"), "would need 3 mirrors and have 2")
+        self.assertIn("n4 is removed first", self.w.attempt(*self.signer("admit", "n5.entry", "--replace", "n4")).err)
+
+
+class Policies(Case):
+    def test_a_version_waits_for_its_owner(self):
+        w = self.w
+        w.localnet("start")
+        draft = w.signed("draft", next_text(self.policy), "policy", "owner-web")
+        shutil.copy(draft, self.policy)
+        w.jump(small.DAY // 2)
+        before = w.notes()["status.note"]
+        done = w.renew()
+        self.assertEqual((done.code, w.named("policy")), (0, 1), done)
+        self.assertNotEqual(w.notes()["status.note"], before)
+        self.assertRegex(done.err, r"(?s)held back: policy plain, version 2.*secret unlock .* year.example/owner/dba")
+        self.assertIn("nothing is due", w.renew().err)
+        w.sign_status("--revoke-device", "lost")
+        w.spread()
+        w.opens()
+        self.assertIn("revoked", w.enfilade("open", "unlock", config="lost").err)
+        w.sign(draft, "owner-dba")
+        shutil.copy(draft, self.policy)
+        self.assertEqual((w.renew().code, w.named("policy")), (0, 2))
+        self.assertEqual([path.name for path in w.served.glob("policy-*")], [self.policy.name])
+        w.spread()
+        w.opens()
+
+    def test_a_late_signature_reaches_every_node_and_stays(self):
+        w = self.w
+        w.localnet("start")
+        draft = w.signed("draft", next_text(self.policy), "policy", "owner-web")
+        shutil.copy(draft, self.policy)
+        w.run("document", "status", "--config", w.desk, *w.key("status"), "--out", w.served / "status.note",
+              *(["--allow-outage"] if "--allow-outage" in w.run("document", "status", "--help").out else []))
+        w.spread()
+        self.assertIn("did not sign", w.enfilade("open", "unlock").err)
+        w.sign(draft, "owner-dba")
+        shutil.copy(draft, self.policy)
+
+        def opens():
+            w.jump(90)
+            return w.enfilade("open", "unlock").code == 0
+        world.until(opens, 10, "the signature arrives")
+        w.wait_until(lambda row: row["counters"]["closed_secrets"] == 0, "no node has a closed secret")
+        w.localnet("stop")
+        w.localnet("start", *HSM)
+        w.opens()
+
+    def test_a_signer_without_envelopes_or_the_previous_version(self):
+        copy = self.w.dir / "copy"
+        shutil.copytree(self.w.served, copy, ignore=shutil.ignore_patterns(".*", "envelope-*"))
+        shutil.copy(self.w.signed("draft", next_text(self.policy), "policy", "owner-web"), copy / self.policy.name)
+        self.assertIn("owner year.example/owner/dba has not signed", self.w.sign_status(documents=copy).err)
+        self.assertEqual(self.w.named("policy", copy), 1)
+
+    def test_other_ways_to_close_a_secret_even_during_a_halt(self):
+        self.w.sign_status("--halt-network")
+        dba = re.search(r'"year.example/owner/dba[^"]*", ', self.policy.read_text())[0]
+        texts = {"not an owner": next_text(self.policy, (dba, "")),
+                 "does not list operation": next_text(self.policy, ("[unlock]", "[other]")),
+                 "wants at least 2": next_text(self.policy, ("final, need: 1", "final, need: 2"))}
+        for why, text in texts.items():
+            shutil.copy(self.w.signed("draft", text, "policy", "owner-web", "owner-dba"), self.policy)
+            self.assertRegex(self.w.sign_status().err, f"owner/dba would close: .*{why}")
+            self.assertEqual(self.w.named("policy"), 1)
+
+    def test_the_timer_reports_and_then_replaces_a_version_that_expires(self):
+        w = self.w
+        w.jump(89 * small.DAY)
+        draft = w.dir / "draft"
+        w.run("document", "renew", self.policy, *w.key("policy")[:2], "--out", draft)
+        shutil.copy(draft, self.policy)
+        done = w.renew()
+        self.assertRegex(done.err, "policy plain, version 1, ends at .* its next version is not in force")
+        self.assertEqual((done.code, w.named("policy")), (4, 1))
+        w.jump(2 * small.DAY)
+        w.renew()
+        self.assertEqual(w.named("policy"), 2)
+
+
+class RostersAndRoots(Case):
+    keeps_keys = True
+
+    def next_root(self, role):
+        """A root that gives this role to the key of the owner web."""
+        web = self.w.run("document", "vkey", *self.w.key("owner-web")).out.strip()
+        old = self.w.run("document", "vkey", *self.w.key(role)).out.strip()
+        return self.w.signed("root-2.note", next_text(self.w.served / "root.note", (old, web)), "root-a", "root-b")
+
+    def test_a_revocation_goes_out_beside_a_harmful_roster_and_a_good_policy(self):
+        w = self.w
+        shutil.copy(self.roster_without_final_stage(), w.served / "roster.note")
+        shutil.copy(w.signed("draft", next_text(self.policy), "policy", "owner-web", "owner-dba"), self.policy)
+        self.assertRegex(w.sign_status("--revoke-device", "lost").err, r"(?s)held back: roster.*secret unlock.*seal key")
+        self.assertEqual((w.named("roster"), w.named("policy")), (1, 2))
+        self.assertIn("id: lost", (w.served / "status.note").read_text())
+        w.run("document", "renew", "--network", w.net)
+        self.assertEqual(w.named("roster"), 1)
+
+    def test_network_publish(self):
+        w, roster, status = self.w, self.roster_without_final_stage(), self.w.dir / "next-status"
+        self.refused(("network", "publish", w.net, roster), "secret unlock .* year.example/owner/dba", "--allow-outage")
+        w.run("document", "status", "--config", w.desk, *w.key("status"), "--out", status, "--revoke-device", "lost")
+        self.assertIn("the status was published", w.attempt("network", "publish", w.net, roster, status).err)
+        self.assertEqual(w.notes()["status.note"], status.read_bytes())
+        self.assertNotEqual(w.notes()["roster.note"], roster.read_bytes())
+        w.run("network", "publish", "--allow-outage", w.net, roster)
+        self.assertEqual(w.notes()["roster.note"], roster.read_bytes())
+
+    def test_nodes_that_start_later_have_the_policy_in_force(self):
+        w = self.w
+        done = w.run("network", "publish", w.net, w.signed("draft", next_text(self.policy), "policy"))
+        self.assertIn("owner/dba has not signed", done.err)
+        w.run("document", "status", "--network", w.net)
+        w.localnet("start")
+        w.opens()
+
+    def test_a_root_needs_the_successors_of_what_it_ends(self):
+        w, carried = self.w, self.w.dir / "carried"
+        shutil.copytree(w.served, carried)
+        start = "node", "start", "--dir", w.net / "nodes/n1", "--documents", carried
+        shutil.copy(self.next_root("roster"), carried)
+        self.refused(start, "the roster would no longer hold", code=3)
+        self.assertIn("held back: the new root", w.sign_status("--revoke-device", "lost", documents=carried).err)
+        self.assertEqual((w.named("root", carried), w.named("roster", carried)), (1, 1))
+        shutil.copy(self.next_root("status"), carried)
+        self.refused(start, "the status would no longer hold", "--allow-outage", code=3)
+        self.assertFalse(list((w.net / "nodes/n1/documents").glob("root-*")))
+        w.run("document", "status", "--config", w.desk_for(carried), *w.key("owner-web"), "--out", carried / "status.note")
+        w.run(*start)
+        self.assertTrue(list((w.net / "nodes/n1/documents").glob("root-*")))
+
+    def test_what_cannot_work_is_not_signed(self):
+        w, draft = self.w, self.w.dir / "draft"
+        root = next_text(w.served / "root.note")
+        ca = re.search(r"MII[\w+/=]+", root)[0]
+        for bits, days, why in ((512, 3650, "weak"), (2048, 1, "before this document does")):
+            made = world.execute(["openssl", "req", "-x509", "-newkey", f"rsa:{bits}", "-nodes", "-keyout", w.dir / "ca.key",
+                                  "-subj", "/CN=ca", "-days", days, "-outform", "DER", "-out", w.dir / "ca.der"])
+            self.assertEqual(made.code, 0, made)
+            draft.write_text(root.replace(ca, base64.b64encode((w.dir / "ca.der").read_bytes()).decode()))
+            self.refused(("document", "sign", *w.key("root-a"), draft, draft), rf"device_cas\[0\].*{why}")
+        draft.write_text(next_text(w.served / "roster.note", (".12:7600", ".12.5:7600")))
+        self.refused(("document", "sign", *w.key("roster"), draft, draft), "n2.*addresses")
+        self.refused(("document", "renew", w.served / "root.note", *w.key("root-a")[:2], *w.key("root-b")[:2],
+                      "--expires", "9000d"), "before this document does")
+
+
+if __name__ == "__main__":
+    unittest.main()
