@@ -155,6 +155,7 @@ static void on_tick(uv_timer_t *timer)
     on_papers_changed(s);
     stocktake_tick(&s->stocktaker, &s->node, s->visits.mesh);
     calendar_tick(&s->calendar, &s->node);
+    closed_tick(&s->closed, &s->node);
     supply_tick(s->supply, s->leaf);
     restock_tick(s->restock, s->leaf);
     if (s->ticks % TICKS_PER_MINUTE == 0)

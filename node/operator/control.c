@@ -119,6 +119,7 @@ static void send_status(struct client *c)
         NODE_COUNTERS(NODE_COUNTER)
 #undef NODE_COUNTER
             {bytes_str("unverified"), scrub_left(mesh_of(c))},
+        {bytes_str("closed_secrets"), n->closed_count},
     };
     uint8_t root[HASH_LEN] = {0};
     struct message m = {.type = MESSAGE_STATUS,

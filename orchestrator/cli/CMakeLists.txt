@@ -6,7 +6,7 @@ target_sources(enfilade PRIVATE brief.c cli.c control.c json.c main.c open.c run
     document/bears.c document/ceremony.c
     document/chain.c document/desk.c document/document.c
     document/keyring.c document/next.c document/raise.c document/renew.c document/renew_document.c
-    document/renewal.c document/signing.c document/status_document.c network/fit.c
+    document/renewal.c document/signing.c document/status_document.c
     network/network.c network/network_files.c network/network_init.c network/network_status.c
     network/envelopes.c network/exposed.c network/glance.c network/health.c network/spec.c network/template.c)
 target_sources(enfilade PRIVATE document/device_table.c device/fleet.c
@@ -16,3 +16,4 @@ foreach(family agent approve audit device keys node policy reseal)
   add_subdirectory(${family})
 endforeach()
 target_sources(enfilade PRIVATE pile.c document/renew_bulk.c)
+target_sources(enfilade PRIVATE fit.c document/hold.c document/named.c document/outage.c document/survey.c)

@@ -1,10 +1,12 @@
 /* sound: policies that nobody can meet, and names that lead nowhere. */
 #include "orchestrator/cli/sound.h"
 #include "common/admission/rules.h"
+#include "common/base/clock.h"
 #include "common/documents/draft.h"
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
+#include "orchestrator/cli/fit.h"
 #include "orchestrator/cli/places.h"
 #include "orchestrator/cli/zones.h"
 #include <stdio.h>
@@ -122,8 +124,11 @@ static int check_filter(const struct place *at, const struct policy_template *t,
 
 int sound_check(const struct document *d, const char *source, struct err *err)
 {
-    if (d->type != DOCUMENT_POLICY)
-        return 0;
+    if (d->type != DOCUMENT_POLICY) {
+        struct clock clock = clock_system();
+        int rc = fit_check(d, clock.now_ms(clock.arg), err);
+        return rc == 0 ? 0 : err_wrap(err, rc, "%s", source);
+    }
     TRY(place_each_leaf(d, source, check_usable, NULL, err));
     TRY(zones_check(d, source, err));
     for (size_t i = 0; i < d->policy.template_count; i++) {

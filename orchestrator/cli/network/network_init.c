@@ -8,6 +8,7 @@
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/device/enroll.h"
 #include "orchestrator/cli/document/bears.h"
+#include "orchestrator/cli/fit.h"
 #include "orchestrator/cli/network/network_files.h"
 #include "orchestrator/cli/network/template.h"
 #include "orchestrator/cli/sound.h"
@@ -163,6 +164,7 @@ static int issue_document(struct init *in, const struct document *d, const char 
                           struct err *err)
 {
     struct buf text;
+    TRY(fit_check(d, in->now_ms, err));
     TRY(document_write(d, &text, err));
     if (d->type == DOCUMENT_ROOT)
         sha256(buf_view(&text), in->root_hash);

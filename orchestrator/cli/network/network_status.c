@@ -21,8 +21,9 @@ static const char help[] =
     "  --without NODE   for envelopes, count this node as lost too; several times\n"
     "  --json           as JSON\n"
     "\n"
-    "Exit code 4 when a node does not answer, has no token, lacks mirrors, refuses every workload or\n"
-    "is older than the network's level: a line says why. Below each node stand the documents that it\n"
+    "Exit code 4 when a node does not answer, has no token, lacks mirrors, refuses every workload,\n"
+    "holds a secret that the documents in force do not open, or is older than the network's level:\n"
+    "a line says why. Below each node stand the documents that it\n"
     "left out, and what ends within 14 days (or soon, for its own time) with the command that renews\n"
     "it. The last lines say how many more lost nodes the network bears, and its level. Before them are\n"
     "the envelopes and keys that their owner alone could move to a weaker template.\n";
@@ -160,6 +161,7 @@ static int ask_node(const struct client_node *n, const struct exposed *exposed, 
     bool well = (bytes_is(s->token, "ok") && (s->ledger.len == 0 || bytes_is(s->ledger, "ready")) &&
                  s->refuses.len == 0 && (health == NULL || health->unconfirmed.len == 0)) ||
                 bytes_is(s->role, "config");
+    well = well && health_closed(s) == 0;
     if (j != NULL) {
         put_status(j, s, endings != NULL ? &endings->endings : NULL, health);
         exposed_put(exposed, place, j);
