@@ -25,7 +25,8 @@ add_subdirectory(models)
 if(FUZZ)
   add_subdirectory(fuzz)
 else() # never built: lint reads here how they are compiled
-  add_library(fuzz_linted OBJECT EXCLUDE_FROM_ALL fuzz/approval_fuzz.c fuzz/devices_fuzz.c fuzz/jwe_fuzz.c)
+  add_library(fuzz_linted OBJECT EXCLUDE_FROM_ALL fuzz/approval_fuzz.c fuzz/devices_fuzz.c fuzz/draft_fuzz.c fuzz/jwe_fuzz.c
+              fuzz/language_fuzz.c fuzz/proxy_fuzz.c fuzz/voucher_fuzz.c)
   target_link_libraries(fuzz_linted PRIVATE enf_documents PkgConfig::JANSSON)
 endif()
 
@@ -95,7 +96,7 @@ if(BUILDS)
     set_tests_properties(released PROPERTIES LABELS integration
                          ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;LOCALNET_SECONDS=120")
   endif()
-  foreach(harness tpm frame prescan link receipt note cosign fork segment documents approval jwe devices)
+  foreach(harness tpm frame prescan link receipt note cosign fork segment documents approval jwe devices draft language proxy voucher)
     add_test(NAME fuzz.${harness} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/run ${harness} ${BUILDS}/asan/tests/fuzz)
     set_tests_properties(fuzz.${harness} PROPERTIES LABELS fuzz)
     if(LONG)
