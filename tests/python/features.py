@@ -72,6 +72,7 @@ templates:
           all:
             - device_name: {{patterns: ["web-*", db-1]}}
             - device_ca: {{sha256: [{H32}]}}
+            - vouched: {{count: 2, by: [{A}, {B}]}}
             - time: {{from: "08:00", to: "18:00", zone: Europe/Berlin}}
             - approvals: {{count: 2, of: on-call, text: Opens the database, within_s: 900, standing: {{uses: 5, lifetime_s: 3600}}}}
 """
@@ -79,7 +80,8 @@ POLICY_EDITS = [AS_IT_IS, ("in_turn", "at_once", True), ("zone: Europe/Berlin", 
     ("name: guarded", "name: routine"), ("templates: [guarded]", "templates: [other]"), ("name: secret", "name: internal"),
     ("templates:\n", "distinct: [region]\ntemplates:\n"), ("[operator]", "[colour]"), ("[gate, vault]", "[gate, gate]"),
     ("templates:\n", "stages: [{name: a, need: 1, audit: local, factors: {device: enrolled}}]\ntemplates:\n"),
-    ("[gate, vault]", "[gate, final]"), ("in_turn", "later"), (B, A), ("of: on-call", "of: others"), ("count: 2, of", "count: 3, of"),
+    ("[gate, vault]", "[gate, final]"), ("in_turn", "later"), ("count: 2, by", "count: 3, by"), (f"by: [{A}", f"by: [{B}"),
+    (B, A), ("of: on-call", "of: others"), ("count: 2, of", "count: 3, of"),
     ("chain_lifetime_s: 86400", "chain_lifetime_s: 899"), ("within_s: 900", "within_s: 0"), ("Opens the database", "x" * 201),
     ("lifetime_s: 3600", "lifetime_s: 7776001"), ("uses: 5", "uses: 0"), ("web-*", "*-*"), (f"sha256: [{H32}]", f"sha256: [{H16}]"),
     ("- device_ca:", "- approvals: {count: 1, of: on-call, text: x, within_s: 9}\n            - device_ca:"),

@@ -1,5 +1,7 @@
 #!/usr/bin/python3
-"""The reference against real nodes, in both directions: one side seals and the other opens, with templates, pins, token keys and approvals."""
+"""The reference against real nodes, in both directions: one side seals and the other opens, with templates, pins, token keys and approvals.
+
+The network `w` is of level 2. The class Level3 has its own."""
 import concurrent.futures
 import json
 import os
@@ -15,7 +17,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import world  # the one of tests/lib
-from enfilade_ref import approvals, chain, client, envelope, note, proto, walk, wire, wrap
+from enfilade_ref import approvals, chain, client, envelope, note, proto, vouchers, walk, wire, wrap
 from enfilade_ref.th import sha256
 
 NETWORK, DEVICE, SECRET = "reference.example", "web-1", b"open sesame"
@@ -59,14 +61,14 @@ class Network(world.World):
         assert done.code == 0, f"{arguments[:2]}: exit {done.code}: {done.err}"
         return done.out
 
-    def make(self):
-        tcti = self.tool("deploy/examples/tpm", "start", self.dir / "tpm").strip()
+    def make(self, policy=POLICY):
+        self.tcti = self.tool("deploy/examples/tpm", "start", self.dir / "tpm").strip()
         rows = "".join(f'  - {{name: {name}, {role}, address: "{self.address(name)}:7600", region: west, operator: op}}\n'
                        for name, role in (("n1", "role: hsm, mirror: no"), ("n2", "role: hsm, mirror: no"), ("c1", "role: config")))
         (self.dir / "spec.yaml").write_text(
             f"enfilade: spec/v1\nnetwork: {NETWORK}\npolicy: policy.yaml\nowners: [dba]\ndevices: [{DEVICE}]\nnodes:\n{rows}")
-        (self.dir / "policy.yaml").write_text(POLICY)
-        self.run("network", "init", self.net, "--from", self.dir / "spec.yaml", "--tcti", tcti, config=None)
+        (self.dir / "policy.yaml").write_text(policy)
+        self.run("network", "init", self.net, "--from", self.dir / "spec.yaml", "--tcti", self.tcti, config=None)
         self.plain = re.sub(r"(?m)^(operations:.*\n([ #].*\n)*|deadline_s: .*\n)", "", self.config().read_text())
         self.owner = re.search(r"owner: \"?([^\s\"]+)", self.config().read_text())[1]
         self.owner_key, self.alice_key = self.net / "keys/owner-dba.pem", self.dir / "alice.pem"
@@ -91,15 +93,17 @@ class Network(world.World):
         self.run("seal", "--operation", "serve", "--policy", self.net / "config/policy-both.note", "--id", self.ids[name].hex(), *stages,
                  "--weakest", weakest, "--owner-key", self.owner_key, "--out", self.envelope(name), *options, stdin=SECRET)
 
+    def owner_signer(self):
+        return serialization.load_pem_private_key(self.owner_key.read_bytes(), None), note.vkey_read(self.owner)
+
     def python_seals(self, name, templates, pin=None, plain=SECRET, **options):
         nodes = {node["name"]: node for node in self.document("roster")["nodes"]}
         stages = [{"template": template, "name": stage, "need": 1, "pin": pin if stage == "gate" else None,
                    "members": [{"slot": 1, "node": node, "profile": nodes[node]["profile"], "seal": nodes[node]["seal"]}]}
                   for template in templates for stage, node in MEMBERS]
-        signer = serialization.load_pem_private_key(self.owner_key.read_bytes(), None), note.vkey_read(self.owner)
         now = client.now_ms()
-        made, _ = envelope.make(os.urandom, NETWORK, signer, self.document("policy-both"), "serve", self.ids[name], 1, stages, plain,
-                                now - 1000, now + 86400000, **options)
+        made, _ = envelope.make(os.urandom, NETWORK, self.owner_signer(), self.document("policy-both"), "serve", self.ids[name], 1, stages,
+                                plain, now - 1000, now + 86400000, **options)
         self.envelope(name).write_bytes(made)
 
     def token_key(self, name, use, *options):
@@ -284,6 +288,77 @@ class Approvals(Case):
         self.assertEqual(w.run("open", name, "--wait-for-approval", "0").encode(), SECRET)
         self.post(line, "withdrawal", {"network": NETWORK, "policy": "both", "standing": standing})
         self.denied("approvals", finished, ours)
+
+
+class Level3(Case):
+    """The last stage of `routine` asks for Alice's voucher."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.w = n = Network()
+        cls.addClassCleanup(n.close)
+        n.make(POLICY.replace("{device: enrolled}", f'{{vouched: {{count: 1, by: ["{note.vkey_text(ALICE[1])}"]}}}}'))
+        assert n.document("status").level == 3
+        cls.row, = n.document("inventory")["devices"]
+        cls.voucher = vouchers.make(ALICE, NETWORK, cls.row)
+        (n.dir / "vouchers").write_bytes(cls.voucher)
+        folder = n.net / "devices" / DEVICE
+        device = f"device: {{certificate: {folder}/device.pem, key: {folder}/device.key, vouchers: {n.dir}/vouchers}}\n"
+        n.plain = re.sub(r"(?m)^device:.*\n( .*\n)*", device, n.plain)
+
+    def vouched(self, name, voucher=None, **given):
+        session = self.w.session(name, "routine", **given)
+        session.vouchers = voucher or self.voucher
+        return session
+
+    def test_c_binds_the_shares_and_python_opens(self):
+        self.w.c_seals(name := self.w.new_secret(), "routine", "--self", "--in", "-")
+        session = finished(self.vouched(name))
+        self.assertEqual((session.envelope.is_bound, session.open()), (True, SECRET))
+
+    def test_python_binds_the_shares_and_c_opens_with_its_voucher(self):
+        for pin in (None, [{"format": "tpm2", "claim": "pcrs.sha256.14", "value": PCR14[0].hex()}]):
+            self.w.python_seals(name := self.w.new_secret(), ["routine", "guarded"], pin, is_bound=True)
+            self.assertEqual(self.w.run("open", name).encode(), SECRET)
+
+    def moved_to_routine(self, is_bound):
+        """The attack that the model finds: the owner signs the shares of `guarded` again as those of `routine`."""
+        self.w.python_seals(name := self.w.new_secret(), ["guarded"], is_bound=is_bound)
+        text, _ = note.parse(self.w.envelope(name).read_bytes())
+        self.w.envelope(name).write_bytes(note.sign(text.replace(b"guarded", b"routine"), self.w.owner_signer()))
+        return finished(self.vouched(name)).open()
+
+    def test_nodes_do_what_the_model_says_of_a_moved_share(self):
+        self.assertEqual(self.moved_to_routine(is_bound=False), SECRET)
+        self.denied("signature", self.moved_to_routine, True)
+
+    def test_a_key_is_used_only_from_its_weakest_template_on(self):
+        _, point = self.w.token_key(name := self.w.new_secret(), "sign", "--weakest", "guarded")
+        self.w.python_seals(name, ["routine", "guarded"], plain=wrap.point_spki(point), key=("sign", point), is_bound=True)
+        self.denied("policy", finished, self.vouched(name, sign=sha256(b"release 1.4")))
+        self.assertEqual(len(finished(approved(self.w.session(name, "guarded", sign=sha256(b"release 1.4")))).result()), 64)
+
+    def test_only_a_voucher_for_this_row_counts(self):
+        self.w.python_seals(name := self.w.new_secret(), ["routine"], is_bound=True)
+        now = client.now_ms()
+        for wrong in (vouchers.make(ALICE, NETWORK, {**self.row, "ak": bytes(31) + b"\1"}), vouchers.make(ALICE, "other.example", self.row),
+                      vouchers.make(ALICE, NETWORK, self.row, now - 600000), vouchers.make(self.w.owner_signer(), NETWORK, self.row)):
+            self.denied("device", finished, self.vouched(name, wrong))
+        self.assertEqual(finished(self.vouched(name, vouchers.make(ALICE, NETWORK, self.row, now + 600000))).open(), SECRET)
+
+    def test_c_writes_the_same_voucher(self):
+        n = self.w
+        (n.dir / "row").write_text(n.run("device", "describe", "--id", DEVICE, "--key", n.net / "devices" / DEVICE / "device.key", "--tcti",
+                                         n.tcti, config=None))
+        path = n.run("device", "vouch", n.dir / "row", "--network", NETWORK, "--key", n.alice_key, "--name", "alice", "--out", n.dir / "out",
+                     config=None)
+        self.assertEqual(pathlib.Path(path.strip()).read_bytes(), self.voucher)
+
+    def test_a_link_ends_with_its_approval(self):
+        self.w.python_seals(name := self.w.new_secret(), ["guarded"], is_bound=True)
+        expires_ms = client.now_ms() // 1000 * 1000 + 300000
+        session = finished(approved(self.w.session(name, "guarded"), expires=expires_ms))
+        self.assertEqual([proto.link_read(visit.body)["not_after_ms"] for visit in session.visits], [session.chain["not_after"], expires_ms])
 
 
 if __name__ == "__main__":

@@ -250,6 +250,13 @@ static json_t *session(int stage, int slot, size_t locks)
                      some_list(locks, 32));
 }
 
+static json_t *template_share(const char *template, size_t pin_len)
+{
+    json_t *in = with(share_fields(1, 2, 3, 4), "kind", json_string("template_share"));
+    in = with(with(in, "operation", json_string("unlock")), "template", json_string(template));
+    return with(in, "pin", some(pin_len));
+}
+
 static void make_context(struct file *f)
 {
     add(f, "sid",
@@ -299,6 +306,11 @@ static void make_context(struct file *f)
                       "policy_name", "vault", "envelope_id", some(16), "use", i == 0 ? "sign" : "decrypt"));
     add(f, "signature", json_pack("{s:s, s:o}", "kind", "signature", "ctx_session", some(32)));
     add(f, "wrapped dek", json_pack("{s:s, s:o, s:o}", "kind", "wrapped_dek", "made", some(32), "dek", some(32)));
+    add(f, "template share", template_share("guarded", 0));
+    add(f, "template share with a pin", template_share("guarded", 32));
+    add(f, "template share under a policy without templates", template_share("", 0));
+    add(f, "key weakest",
+        json_pack("{s:s, s:o, s:s}", "kind", "key_weakest", "key_id", some(32), "template", "guarded"));
 }
 
 static void make_seal(struct file *f)

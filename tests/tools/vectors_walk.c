@@ -147,6 +147,27 @@ static void context_of_pinned_share(struct run *r)
     PUT(r, "output", out);
 }
 
+static void context_of_template_share(struct run *r)
+{
+    struct share_fields f = {0};
+    uint8_t out[HASH_LEN];
+    take_share_fields(r, &f);
+    f.is_bound = true;
+    f.operation = vec_take_text(r, "operation");
+    f.template = vec_take_text(r, "template");
+    f.pin = vec_take(r, "pin");
+    context_share(&f, out);
+    PUT(r, "output", out);
+}
+
+static void context_of_key_weakest(struct run *r)
+{
+    uint8_t key_id[HASH_LEN], out[HASH_LEN];
+    TAKE(r, "key_id", key_id);
+    context_key_weakest(key_id, vec_take_text(r, "template"), out);
+    PUT(r, "output", out);
+}
+
 /* values: a list of [format, claim, value] */
 static void context_of_pin(struct run *r)
 {
@@ -300,10 +321,14 @@ void vec_run_context(struct run *r)
         void (*run)(struct run *r);
     } kinds[] = {
 #define KIND(name) {#name, context_of_##name}
-        KIND(sid),        KIND(walk_id),      KIND(bind),    KIND(prevhash),  KIND(share),
-        KIND(commitment), KIND(tag),          KIND(lock),    KIND(session),   KIND(dek_salt),
-        KIND(payload),    KIND(committee),    KIND(overlay), KIND(hello),     KIND(frontier),
-        KIND(pin),        KIND(pinned_share), KIND(key),     KIND(signature), KIND(wrapped_dek),
+        KIND(sid),         KIND(walk_id),      KIND(bind),
+        KIND(prevhash),    KIND(share),        KIND(commitment),
+        KIND(tag),         KIND(lock),         KIND(session),
+        KIND(dek_salt),    KIND(payload),      KIND(committee),
+        KIND(overlay),     KIND(hello),        KIND(frontier),
+        KIND(pin),         KIND(pinned_share), KIND(key),
+        KIND(signature),   KIND(wrapped_dek),  KIND(template_share),
+        KIND(key_weakest),
 #undef KIND
     };
     struct bytes kind = vec_take_text(r, "kind");

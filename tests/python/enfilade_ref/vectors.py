@@ -105,6 +105,8 @@ CONTEXTS = {
     "key": (walk.key_id, ("network", "owner", "policy_name", "envelope_id", "use")),
     "signature": (walk.signature_context, ("ctx_session",)),
     "wrapped_dek": (lambda made, dek: wrap.keywrap(walk.template_key(made), dek), ("made", "dek")),
+    "template_share": (lambda *f: walk.share_context(*f[:-2], bound=f[-2:]), SHARE + ("pin", "operation", "template")),
+    "key_weakest": (walk.key_weakest, ("key_id", "template")),
 }
 
 

@@ -45,7 +45,7 @@ def field_value(field, s):
     """An input field of a construction, by its name."""
     if field in ("network",):
         return s.pick(NETWORKS)
-    if field in ("node", "a", "b", "policy_name", "author", "mirror", "to"):
+    if field in ("node", "a", "b", "policy_name", "author", "mirror", "to", "operation", "template"):
         return s.pick(NAMES)
     if field == "use":
         return s.pick(("sign", "decrypt"))
