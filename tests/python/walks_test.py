@@ -330,7 +330,7 @@ class Level3(Case):
 
     def test_nodes_do_what_the_model_says_of_a_moved_share(self):
         self.assertEqual(self.moved_to_routine(is_bound=False), SECRET)
-        self.denied("signature", self.moved_to_routine, True)
+        self.denied("token", self.moved_to_routine, True)  # the share does not unwrap
 
     def test_a_key_is_used_only_from_its_weakest_template_on(self):
         _, point = self.w.token_key(name := self.w.new_secret(), "sign", "--weakest", "guarded")
