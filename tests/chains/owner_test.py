@@ -155,8 +155,13 @@ class Case(unittest.TestCase):
         self.assertIn(words, done.err)
 
 
-class NewNetwork(Case):
+class LevelThree(Case):
     RULES = TIERS
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.w.new_status("--level", "3")
 
     def test_an_edited_envelope_does_not_open(self):
         self.w.name("honest")
