@@ -379,8 +379,6 @@ static int check_levels(const struct shelf *s, bool is_first, struct status *sta
                            : e->type == DOCUMENT_INVENTORY ? "with parts"
                                                            : e->name,
                            level, level);
-        if (is_first && d != NULL && d->type == DOCUMENT_POLICY && d->policy.templates[0].name[0] != '\0')
-            level = higher(level, LEVEL_BOUND); /* so that none of its envelopes is exposed */
         status->level = higher(level, status->level);
     }
     return 0;
