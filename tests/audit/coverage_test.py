@@ -33,7 +33,7 @@ def join(node, number, *more):
 
 def open_at(node):
     f.seal(1, node)
-    f.run("open", "unlock", "--config", f.desk)
+    f.run("open", "unlock", "--config", f.desk, "--report", f.tmp / f"{node}.json")
 
 
 def open_as_new_device():
@@ -128,6 +128,14 @@ class EveryLog(unittest.TestCase):
     def test_a_device_that_was_enrolled_later_has_its_name(self):
         newest = rows("n2", "first-day", "report")[0]
         self.assertEqual((newest.get("device"), newest.get("operation")), ("web-2", "unlock"))
+
+    def test_a_release_of_an_older_generation_is_granted(self):
+        """n2 knows a newer generation, of which it is no member."""
+        self.assertEqual([row["outcome"] for row in rows("n2", "today", "report")], ["granted"] * len(RELEASES))
+
+    def test_receipt_of_a_newer_node(self):
+        self.assertEqual([row["result"] for row in rows("n1", "first-day", "receipt", f.tmp / "n2.json")], ["ok"])
+        self.assertNotEqual(rows("n1", "with-n3", "receipt", f.tmp / "n3.json", code=5)[0]["result"], "ok")
 
     def test_export_is_confirmed(self):
         world.until(lambda: rows("n1", "first-day", "export", "n1", f.tmp / "export")[0]["confirmed"], 5, "the export is confirmed")

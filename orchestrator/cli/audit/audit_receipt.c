@@ -195,7 +195,7 @@ static int receipt_work(const struct audit_given *g, struct cli_shelf *shelf, st
 {
     struct audit_trust t;
     struct buf file;
-    TRY(audit_trust_load(g, shelf, &t, err));
+    TRY(audit_trust_in_force(g, shelf, &t, err));
     int rc = file_read(g->words.at[0], REPORT_MAX, &file, err);
     struct bytes bytes = buf_view(&file);
     if (rc == 0 && bytes.len > 0 && bytes.p[0] == '{')

@@ -78,8 +78,7 @@ int audit_trust_roster(const struct document *roster, const char *node, struct b
     return mirrors.count > 0 ? 0 : err_set(err, ERR_QUORUM, "roster version %llu has no mirrors for %s", version, node);
 }
 
-int audit_trust_load(const struct audit_given *g, const struct cli_shelf *shelf, struct audit_trust *ret,
-                     struct err *err)
+static int load(const struct audit_given *g, const struct cli_shelf *shelf, struct audit_trust *ret, struct err *err)
 {
     const struct document *roster = g->policies.count == 0 ? audit_roster(shelf, err) : NULL;
     *ret = (struct audit_trust){.count = 0};
@@ -91,6 +90,16 @@ int audit_trust_load(const struct audit_given *g, const struct cli_shelf *shelf,
     if (rc != 0)
         audit_trust_done(ret);
     return rc;
+}
+
+int audit_trust_in_force(const struct audit_given *g, struct cli_shelf *shelf, struct audit_trust *ret, struct err *err)
+{
+    struct history h = {.shelf = NULL};
+    int rc = g->policies.count == 0 ? history_load(shelf, &h, err) : 0;
+    if (rc == 0 && h.newer_roster.code != 0)
+        (void)fprintf(stderr, "enfilade: this is checked against an outdated roster: %s\n", h.newer_roster.text);
+    history_done(&h);
+    return rc == 0 ? load(g, shelf, ret, err) : rc;
 }
 
 int audit_trust_history(const struct history *h, struct audit_trust *ret, struct err *err)
@@ -109,7 +118,7 @@ int audit_trust_gather(const struct audit_given *g, struct cli_shelf *shelf, str
 {
     *ret_history = (struct history){.shelf = NULL};
     if (g->policies.count > 0)
-        return audit_trust_load(g, shelf, ret, err);
+        return load(g, shelf, ret, err);
     int rc = history_load(shelf, ret_history, err);
     if (rc == 0)
         rc = audit_trust_history(ret_history, ret, err);

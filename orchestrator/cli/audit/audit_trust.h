@@ -16,8 +16,9 @@ struct audit_trust {
     struct audit_log *logs;
     size_t count;
 };
-MUST_CHECK int audit_trust_load(const struct audit_given *g, const struct cli_shelf *shelf, struct audit_trust *ret,
-                                struct err *err);
+/* From the policy files if there are any, else from the newest roster alone: a removed node's key does not count. */
+MUST_CHECK int audit_trust_in_force(const struct audit_given *g, struct cli_shelf *shelf, struct audit_trust *ret,
+                                    struct err *err);
 /* Every log of any roster, each by history_roster_of. ERR_NOMEM. */
 MUST_CHECK int audit_trust_history(const struct history *h, struct audit_trust *ret, struct err *err);
 /* From the policy files if there are any, and *ret_history stays empty; else from the history, which is loaded. Only

@@ -86,9 +86,8 @@ static bool may_hide(const struct covered_log *log, const struct passage *p)
 }
 
 /* Has each stage of some sharing its grants? is_hopeful: a log that was not read may hold one. */
-static bool has_enough(const struct chronicle *c, const struct passage *p, bool is_hopeful)
+static bool has_enough(const struct chronicle *c, const struct passage *p, const struct envelope *e, bool is_hopeful)
 {
-    const struct envelope *e = &p->envelope->envelope;
     for (const struct envelope_sharing *s = e->sharings; s < e->sharings + e->sharing_count; s++) {
         size_t passed = 0;
         for (const struct envelope_stage *stage = s->stages; stage < s->stages + s->stage_count; stage++) {
@@ -124,14 +123,55 @@ bool chronicle_lacks_grants(const struct chronicle *c, const struct passage *p)
     return policy != NULL;
 }
 
-/* An envelope's earlier generations, which may have had other members, are not known here. */
+struct generations {
+    const struct chronicle *chronicle;
+    const struct passage *passage;
+    bool has_enough;
+};
+
+static void try_generation(void *arg, struct document *d)
+{
+    struct generations *g = arg;
+    const struct envelope *newest = &g->passage->envelope->envelope;
+    if (d->type == DOCUMENT_ENVELOPE && memcmp(d->envelope.id, newest->id, sizeof(newest->id)) == 0 &&
+        memcmp(d->envelope.owner, newest->owner, sizeof(newest->owner)) == 0)
+        g->has_enough = g->has_enough || has_enough(g->chronicle, g->passage, &d->envelope, false);
+}
+
+/* A workload may open an older generation until it is withdrawn. */
+static bool has_enough_for_any(const struct chronicle *c, const struct passage *p)
+{
+    struct generations g = {c, p, has_enough(c, p, &p->envelope->envelope, false)};
+    if (!g.has_enough && p->envelope->envelope.generation > 1)
+        shelf_each(c->shelf->shelf, try_generation, &g);
+    return g.has_enough;
+}
+
+static bool is_member(const struct envelope *e, const char *node)
+{
+    for (const struct envelope_stage *stage = e->stages; stage < e->stages + e->stage_count; stage++)
+        for (const struct envelope_member *m = stage->members; m < stage->members + stage->count; m++)
+            if (strcmp(m->node, node) == 0)
+                return true;
+    return false;
+}
+
+/* Entries do not say which generation was opened, and earlier ones may have had other members. */
+static bool may_be_newest(const struct chronicle *c, const struct passage *p)
+{
+    const struct envelope *e = &p->envelope->envelope;
+    for (size_t i = 0; i < p->event_count; i++)
+        if (p->events[i]->type == ENTRY_GRANT && !is_member(e, chronicle_node(c, p->events[i])))
+            return false;
+    return e->generation == 1 || p->envelope->issued_ms <= p->events[0]->time_ms;
+}
+
 static enum outcome outcome_of(const struct chronicle *c, const struct passage *p)
 {
-    bool knows_stages = p->envelope != NULL &&
-                        (p->envelope->envelope.generation == 1 || p->envelope->issued_ms <= p->events[0]->time_ms);
-    if (knows_stages && has_enough(c, p, false))
+    bool knows_stages = p->envelope != NULL && may_be_newest(c, p);
+    if (knows_stages && has_enough_for_any(c, p))
         return OUTCOME_GRANTED;
-    if (knows_stages ? !has_enough(c, p, true) : chronicle_lacks_grants(c, p))
+    if (knows_stages ? !has_enough(c, p, &p->envelope->envelope, true) : chronicle_lacks_grants(c, p))
         return p->denial != NULL ? OUTCOME_REFUSED : OUTCOME_UNFINISHED;
     return p->denial == p->events[p->event_count - 1] ? OUTCOME_REFUSED : OUTCOME_GRANTED;
 }
