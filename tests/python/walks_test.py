@@ -137,6 +137,7 @@ w = Network()
 def setUpModule():
     unittest.addModuleCleanup(w.close)
     w.make()
+    assert w.document("status").level == 2
 
 
 def finished(session):
