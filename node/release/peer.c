@@ -38,3 +38,25 @@ int peer_check_revoked(const struct shelf *shelf, const struct visit_peer *peer,
         return err_set(err, ERR_REVOKED, "device %s is revoked by the status document", device.id);
     return 0;
 }
+
+static bool begins_with(struct bytes text, const char *head)
+{
+    return text.len >= strlen(head) && memcmp(text.p, head, strlen(head)) == 0;
+}
+
+/* A question that also asks for a secret's documents is refused as a whole. An answer without them would leave a
+ * workload that has no state with "the envelope is missing". */
+bool peer_may_while_revoked(const struct message *m)
+{
+    for (size_t i = 0; m->type == MESSAGE_GET_DOCUMENTS && i < m->get_documents.wants.count; i++) {
+        enum document_type type = document_type_from(m->get_documents.wants.at[i].type);
+        if (type != DOCUMENT_ROOT && type != DOCUMENT_ROSTER && type != DOCUMENT_STATUS && type != DOCUMENT_INVENTORY)
+            return false;
+    }
+    for (size_t i = 0; m->type == MESSAGE_DOCUMENTS && i < m->documents.notes.count; i++) {
+        struct bytes text = m->documents.notes.at[i].text;
+        if (!begins_with(text, "enfilade: root/") && !begins_with(text, "enfilade: status/"))
+            return false;
+    }
+    return m->type == MESSAGE_GET_DOCUMENTS || m->type == MESSAGE_DOCUMENTS;
+}

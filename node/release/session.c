@@ -9,7 +9,7 @@
  * visit that the node is working on is never cut short. Refusing the newcomer instead would let
  * sixteen silent addresses keep everybody out.
  *
- * A revoked device gets Deny `revoked` for whatever it asks, also on a connection that was open before.
+ * A revoked device gets Deny `revoked` for all that peer.h does not leave it, also on a connection that was open.
  *
  * Anybody can be a guest. So guests have places, rates and memory of their own, displace only one
  * another, and offer documents only when they were asked for some. */
@@ -43,6 +43,7 @@ struct session {
     bool counted, ready, closing;
     bool awaits_header; /* of a load balancer: its client's address is not known yet */
     bool is_device;     /* its certificate was a device CA's at the handshake */
+    bool is_revoked;    /* when shut_out last looked */
     bool was_asked;     /* for documents, by the last answer */
     bool was_dropped;   /* its offer found no room: the next Begin hears Busy */
     struct session *next, *previous;
@@ -191,19 +192,20 @@ static bool is_certificate_over(const struct session *s)
            (node_now(n, &now_ms, NULL) == 0 && s->peer.not_after_ms <= now_ms);
 }
 
-/* True: the peer has lost its rights since it connected, or never had them, and is told so. */
-static bool shut_out(struct session *s)
+/* True: the peer may not do this, or not any more, and is told so. m NULL: it goes on listening to the board. */
+static bool shut_out(struct session *s, const struct message *m)
 {
-    struct err why = {.code = 0};
-    bool is_revoked = peer_check_revoked(s->host->visits->node->shelf, &s->peer, &why) != 0;
     const struct message no = {.type = MESSAGE_DENY, .deny = {.code = err_wire(ERR_REVOKED)}};
-    if (!is_revoked && !is_certificate_over(s))
-        return false;
-    listener_leave(&s->listener);
-    if (!is_revoked) { /* it may have a new certificate for its next connection */
+    struct err why = {.code = 0};
+    if (is_certificate_over(s)) { /* it may have a new one for its next connection */
+        listener_leave(&s->listener);
         conn_abort(s->conn, ERR_TLS, "its certificate has expired, or its CA has left the root document");
         return true;
     }
+    s->is_revoked = peer_check_revoked(s->host->visits->node->shelf, &s->peer, &why) != 0;
+    if (!s->is_revoked || (m != NULL && peer_may_while_revoked(m)))
+        return false;
+    listener_leave(&s->listener);
     if (strangers_take_line(&s->host->strangers, why.text))
         log_warn("a request from %s is refused: %s", s->peer.address_text, why.text);
     tally_denial(&s->host->visits->tally, ERR_REVOKED);
@@ -213,7 +215,7 @@ static bool shut_out(struct session *s)
     return true;
 }
 
-/* A visit checks its peer itself, and logs the refusal. It may first ask for documents, which can lift a revocation. */
+/* A visit checks its peer itself, and logs the refusal. It may first ask for documents. */
 static bool is_of_visit(const struct session *s, enum message_type type)
 {
     return type == MESSAGE_BEGIN || type == MESSAGE_ATTEST || (type == MESSAGE_DOCUMENTS && s->was_asked);
@@ -319,8 +321,8 @@ static void on_get_documents(struct session *s, struct message *m)
     struct message reply = {.type = MESSAGE_DOCUMENTS};
     bool is_approver = listener_is_approver(&s->listener);
     reply.documents.notes.at = notes;
-    papers_find(s->host->visits->node->shelf, s->peer.is_guest && !is_approver, m->get_documents.wants.at,
-                m->get_documents.wants.count, notes, &reply.documents.notes.count);
+    papers_find(s->host->visits->node->shelf, s->is_revoked || (s->peer.is_guest && !is_approver),
+                m->get_documents.wants.at, m->get_documents.wants.count, notes, &reply.documents.notes.count);
     send_message(s, &reply);
     message_free(m);
     conn_deadline(s->conn, is_approver ? 0 : IDLE_MS, "idle");
@@ -375,7 +377,7 @@ static void on_message(struct conn *c, void *arg, struct message *m)
         i++;
     bool expected = i < count && allowed(s, m->type);
     if (expected && (handlers[i].within_limits == NULL || handlers[i].within_limits(s))) {
-        if (is_of_visit(s, m->type) || !shut_out(s))
+        if (is_of_visit(s, m->type) || !shut_out(s, m))
             handlers[i].handle(s, m);
         else
             message_free(m);
@@ -593,7 +595,7 @@ void session_check_listeners(struct session_host *host)
 {
     for (struct session *s = host->sessions; s != NULL; s = s->next)
         if (s->listener.board != NULL)
-            (void)shut_out(s);
+            (void)shut_out(s, NULL);
 }
 
 void session_disk(struct session_host *host, bool is_hung)

@@ -11,6 +11,7 @@ import unittest
 from scene import NETWORK, NODES, Scene, moment
 from attacks import REASON, Session, quoted, word
 from enfilade_ref import proto
+from world import until
 
 FIRST_S, LAST_S = 300, 3600
 TEXT = "Öffnet die Kundendatenbank"
@@ -39,7 +40,7 @@ def signed_form(text):
 
 
 def asks(seconds):
-    return f'{{approvals: {{count: 1, of: on-call, text: "{signed_form(TEXT)}", within_s: {seconds}, standing: {{uses: 9, lifetime_s: 604800}}}}}}'
+    return f'{{approvals: {{count: 1, of: on-call, text: "{TEXT}", within_s: {seconds}, standing: {{uses: 9, lifetime_s: 604800}}}}}}'
 
 
 class Stages(Scene):
@@ -207,6 +208,22 @@ class Links(unittest.TestCase):
         self.scene.approve("alice", "no", workload.id, "--comment", comment)
         code, _, said = workload.ends()
         self.assertEqual((code, f"alice said no to request {workload.id}: {comment}" in said), (3, True), said)
+        page = self.scene.dir / "report.html"
+
+        def reported():
+            self.scene.enfilade("audit", "report", "--out", page)
+            return page.exists() and "<bdi>変更凍結中です &#60;b&#62;</bdi>" in page.read_text()
+        until(reported, 5, "the report has the refusal")
+        self.assertIn(f"<bdi>{reason}</bdi>", page.read_text())
+
+    def test_other_languages_are_explained(self):
+        session, comment = Walk(self.scene, "once"), "Не во время заморозки"
+        refusal = session.yes("alice", "refusal", stage="first", issued=moment(self.scene.ahead_s), expires=moment(self.scene.ahead_s + 60),
+                              comment=quoted(signed_form(comment)))
+        self.assertEqual(session.stage(1, refusal), "refused")
+        denial = session.answer["denial_id"].hex()
+        self.assertEqual(self.scene.explain(denial)["text"], f"alice said no: {comment}")
+        self.assertIn(f"got alice said no: {comment}\n", self.scene.enfilade("audit", "explain", denial).out)
 
     def test_other_languages_are_wrapped_by_columns(self):
         workload = self.scene.waiting("once", "--reason", "復旧" * 30)

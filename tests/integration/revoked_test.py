@@ -90,15 +90,24 @@ class Revoked(unittest.TestCase):
         self.assertRaises(wire.Closed, self.ask, connection, "GetDocuments", {"wants": [self.envelope]})
 
     def test_every_request(self):
-        status = {"text": (self.world.net / "config/status.note").read_bytes()}
-        wants = (self.envelope, {"type": "policy", "name": "plain"}, {"type": "inventory"})
-        requests = [*(("GetDocuments", {"wants": [want]}) for want in wants), ("Documents", {"notes": [status]}),
+        policy = {"text": (self.world.net / "config/policy-plain.note").read_bytes()}
+        wants = (self.envelope, {"type": "policy", "name": "plain"}, {"type": "chain", "name": "unlock"})
+        requests = [*(("GetDocuments", {"wants": [want]}) for want in wants), ("Documents", {"notes": [policy]}),
                     ("Await", {"sid": bytes(32), "stage": 1}), ("Watch", {"key": bytes(32)})]
         for node in ("n3", "c1"):
             for name, fields in requests:
                 self.assertEqual(self.ask(self.connect(node), name, fields), "revoked", f"{node}: {name}")
-            self.assertEqual(self.ask(self.connect(node, "web-1"), "GetDocuments", {"wants": wants}), 3)
+            self.assertEqual(self.ask(self.connect(node, "web-1"), "GetDocuments", {"wants": wants[:2]}), 2)
             self.assertIn("is refused: device lost is revoked", self.world.log(node))
+
+    def test_it_can_read_the_status_but_not_the_inventory(self):
+        connection = self.connect("c1")
+        for kind, count in (("root", 1), ("roster", 1), ("status", 1), ("inventory", 0)):
+            self.assertEqual(self.ask(connection, "GetDocuments", {"wants": [{"type": kind}]}), count, kind)
+
+    def test_list_says_so(self):
+        done = self.world.enfilade("list", "unlock", config="kept")
+        self.assertEqual((done.code, "the device is revoked" in done.out), (3, True), done.out)
 
     def test_open_with_state_fetches_no_new_envelope(self):
         def stored():
@@ -118,7 +127,7 @@ class Revoked(unittest.TestCase):
 
     def test_open_without_state(self):
         self.image("fresh")
-        self.assertIn("this device is revoked", self.is_told("fresh"))
+        self.assertIn("the device is revoked", self.is_told("fresh"))
 
     def test_open_with_the_root_alone(self):
         self.image("bare")
