@@ -50,6 +50,10 @@ static enum outlook look_at(struct listing *l, const struct client_operation *op
         remarks_warn(r, TOPIC_OUTLOOK, err_name(why.code), "", "%s", why.text);
         return OUTLOOK_MISSING;
     }
+    if (p->unheard.code == ERR_REVOKED) { /* the stored status may not say so */
+        remarks_warn(r, TOPIC_OUTLOOK, "device", "", "the device is revoked");
+        return OUTLOOK_MISSING;
+    }
     bool is_whole = has_payload(l, p->envelope, r);
     enum outlook nodes =
         outlook_of(l->e, l->attesters, policy_template(&p->policy->policy, p->chain->chain.template), r);
