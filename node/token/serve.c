@@ -111,6 +111,7 @@ static bool has_private_copy(const struct server *s)
     return s->config->softhsm_conf[0] != '\0' && s->vault.p.token[PKCS11_MAIN].is_softhsm;
 }
 
+/* Does nothing without SoftHSM's folder. */
 static int renew_copy(struct server *s, struct err *err)
 {
     uint64_t stamp = 0;
@@ -132,7 +133,7 @@ static int check_rules(struct server *s, const struct release *r, struct err *er
 {
     if (vault_kept(&s->vault, r->input.use, r->key_id) == NULL)
         TRY(look_again(s, err));
-    else if (has_private_copy(s))
+    else
         TRY(renew_copy(s, err));
     const struct kept_key *found = vault_kept(&s->vault, r->input.use, r->key_id);
     if (found == NULL)
@@ -200,8 +201,8 @@ static void put_unprotected(const struct kept_key *keys, size_t count, struct bu
 /* Into s->scratch, as the token is now. */
 static int list_unprotected(struct server *s, struct err *err)
 {
+    TRY(renew_copy(s, err));
     if (has_private_copy(s)) {
-        TRY(renew_copy(s, err));
         put_unprotected(s->vault.kept, s->vault.kept_count, &s->scratch);
     } else {
         struct kept_key keys[KEYS_KEPT_MAX];

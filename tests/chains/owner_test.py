@@ -154,6 +154,14 @@ class Case(unittest.TestCase):
         self.assertNotEqual(done.code, 0)
         self.assertIn(words, done.err)
 
+    def unprotected(self):
+        return {key.get("id", key["key_id"]) for key in self.w.status()["n2"]["unprotected_keys"]}
+
+    def refuses(self, name, template):
+        done = self.w.signs_under(name, template)
+        self.assertEqual(done.code, 3, done.err)
+        self.assertRegex(done.err, r"stage final: .*n2: .*policy")
+
 
 class LevelThree(Case):
     RULES = TIERS
@@ -194,14 +202,6 @@ class LevelThree(Case):
         self.assertIn(MARK, copy.read_text())
         self.opens("renewed")
 
-    def unprotected(self):
-        return {key.get("id", key["key_id"]) for key in self.w.status()["n2"]["unprotected_keys"]}
-
-    def refuses(self, name, template):
-        done = self.w.signs_under(name, template)
-        self.assertEqual(done.code, 3, done.err)
-        self.assertRegex(done.err, r"stage final: .*n2: .*policy")
-
     def test_a_key_is_used_under_its_weakest_template_and_stronger_ones(self):
         id_ = self.w.name("new-key")
         self.w.ceremony("new-key", "--weakest", "guarded")
@@ -222,6 +222,27 @@ class LevelThree(Case):
         self.assertEqual(self.w.ceremony("old-key"), public)
         self.refuses("old-key", "routine")
         self.assertEqual(self.w.signs_under("old-key", "guarded").code, 0)
+        self.assertEqual(self.unprotected(), set())
+
+
+class SharedToken(Case):
+    """As with an HSM, n2's workers and the command use one token, and no copies of its folder."""
+    RULES = TIERS
+
+    def test_a_key_is_protected_at_once_also_at_level_2(self):
+        w, config = self.w, self.w.net / "nodes/n2/tokend.yaml"
+        line = re.search(r"(?m)^softhsm_conf: *(\S+).*\n", config.read_text())
+        w.localnet("kill", "n2")
+        config.write_text(config.read_text().replace(line[0], ""))
+        w.env["SOFTHSM2_CONF"] = str(config.parent / line[1].strip("\"'"))
+        w.localnet("start", "n2")
+        w.name("key")
+        w.ceremony("key")
+        self.assertEqual(w.signs_under("key", "routine").code, 0)
+        self.assertEqual(len(self.unprotected()), 1)
+        w.ceremony("key", "--weakest", "guarded")
+        self.refuses("key", "routine")
+        self.assertEqual(w.signs_under("key", "guarded").code, 0)
         self.assertEqual(self.unprotected(), set())
 
 
