@@ -216,6 +216,12 @@ class Diff(Commands):
         elsewhere = {"any", "at_least", "zones", "until", "offsets", "since", "utc"}  # search_test; Signing
         self.assertEqual(keys - set(re.findall(r"(\w+):", FULL)) - elsewhere, set())
 
+    def test_a_new_name_is_said_to_reset_quotas(self):
+        for old, new in (("gate", "porch"), ("weak", "feeble")):
+            report = self.diff(FULL, FULL.replace(old, new))
+            self.assertNotEqual(report["verdict"], "not weaker")
+            self.assertIn("its quotas start at zero", json.dumps(report))
+
     def test_exchanges_are_never_harmless(self):
         for old, new in NOT_HARMLESS:
             for texts in itertools.permutations((FULL, FULL.replace(old, new))):
