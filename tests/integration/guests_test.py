@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # guests: a workload without a device opens by its evidence, and gets nothing else from a node.
 import pathlib
+import re
 import sys
 import unittest
 
@@ -29,6 +30,12 @@ class Guests(unittest.TestCase):
         done, _ = self.w.walk("unlock", "guest")
         self.assertEqual((done.code, done.out), (0, "open sesame"), done.err)
         self.assertEqual([line for line in done.err.splitlines() if not line.startswith("enfilade: stage ")], [])  # but progress
+
+    def test_1_the_root_and_an_address_are_enough(self):
+        bare = re.sub(r"^(documents|state):.*\n", "", self.w.config("guest").read_text(), flags=re.M)
+        self.w.config("bare").write_text(bare)
+        done, _ = self.w.walk("unlock", "bare")
+        self.assertEqual((done.code, done.out), (0, "open sesame"), done.err)
 
     def test_2_it_is_not_given_the_inventory(self):
         wants = [{"type": "inventory"}, {"type": "inventory", "name": "step"},

@@ -113,6 +113,12 @@ class Drafts(Desk):
                 self.assertTrue(self.tool("document", "show", self.write(draft)).out.startswith(signed))
                 self.tool("policy", "diff", "signed.note", "draft.yaml")
 
+    def test_cases_are_tried_against_a_draft(self):
+        self.write(self.forms()["PyYAML"])
+        cases = self.write("enfilade: cases/v1\ncases: [{name: night, device: a, time: tue 03:00 Europe/Berlin, expect: refused, reason: time}]",
+                           "cases.yaml")
+        self.tool("policy", "test", "draft.yaml", cases)
+
     def test_comments_are_not_signed(self):
         signed, _ = self.sign("# network-level: 3\n" + self.text + "# more-in-parts: 00\n")
         self.assertEqual(re.findall("#.*", signed.replace("#7", "")), ["# written from tzdata at signing"])
