@@ -17,6 +17,7 @@
  * not the largest: an honest newcomer with a whole roster is the largest. */
 #include "common/base/mutant.h"
 #include "common/net/conn_inside.h"
+#include <arpa/inet.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -529,6 +530,15 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 }
 
 /* ---- for conn_start.c */
+
+void conn_name_address(struct conn *c)
+{
+    static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
+    bool v4 = memcmp(c->address, mapped, sizeof(mapped)) == 0; /* also what a dual-stack listener gives */
+    if (inet_ntop(v4 ? AF_INET : AF_INET6, c->address + (v4 ? 12 : 0), c->address_text, sizeof(c->address_text)) ==
+        NULL)
+        c->address_text[0] = '\0';
+}
 
 void conn_guard(struct conn *c, unsigned ms)
 {

@@ -62,15 +62,6 @@ static int give_up(struct conn *c, int code)
     return code;
 }
 
-void conn_name_address(struct conn *c)
-{
-    static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
-    bool v4 = memcmp(c->address, mapped, sizeof(mapped)) == 0; /* also what a dual-stack listener gives */
-    if (inet_ntop(v4 ? AF_INET : AF_INET6, c->address + (v4 ? 12 : 0), c->address_text, sizeof(c->address_text)) ==
-        NULL)
-        c->address_text[0] = '\0';
-}
-
 static void set_address(struct conn *c, const struct sockaddr *sa)
 {
     if (sa->sa_family == AF_INET) {

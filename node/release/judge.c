@@ -439,14 +439,29 @@ int judge_parse(struct visit *v)
     return document_parse(v->begin->begin.chain, "chain", &v->chain, &v->err);
 }
 
+/* A revoked device gets no newer policy or envelope, so its own may be stale: the revocation is the cause, and it is
+ * told that. Only a newer status, which may lift it, is asked for first. */
+static int check_revoked_first(struct visit *v, const struct wants *w)
+{
+    const struct shelf *shelf = v->node->shelf;
+    for (size_t i = 0; i < w->count; i++)
+        if (document_type_from(w->at[i].type) == DOCUMENT_STATUS)
+            return 0;
+    int rc = v->peer.is_guest ? 0 : peer_check_revoked(shelf, &v->peer, &v->err);
+    if (rc != 0 && devices_by_key(shelf_last_inventory(shelf), v->peer.key_hash, &v->enrolled, NULL) == 0)
+        v->device = &v->enrolled; /* for the denial's record */
+    return rc;
+}
+
 int judge_documents(struct visit *v, struct wants *w)
 {
     struct node *n = v->node;
     if (v->chain->type != DOCUMENT_CHAIN || strcmp(v->chain->network, n->config->network) != 0)
         return err_set(&v->err, ERR_CHAIN, "the chain is not a chain of this network");
-    TRY(take_documents(v, w));
-    if (w->count > 0)
-        return 0;
+    int rc = take_documents(v, w);
+    TRY(check_revoked_first(v, w));
+    if (rc != 0 || w->count > 0)
+        return rc;
     TRY(check_in_force(v));
     TRY(find_place(v));
     TRY(check_session_key(v));
