@@ -31,6 +31,9 @@ int cli_usage(const char *format, ...)
 
 int cli_fail(const struct err *err, bool json)
 {
+    static const struct err unexplained = {.code = ERR_INTERNAL, .text = "the command failed without saying why"};
+    if (err->code == 0) /* a failure never exits with 0 */
+        err = &unexplained;
     if (!json) {
         fprintf(stderr, "enfilade: %s\n", err->text);
         return (int)err_exit(err->code);
