@@ -389,7 +389,9 @@ int softhsm_stamp(const struct tokend_config *c, uint64_t *ret, struct err *err)
     *ret = 0;
     if (c->softhsm_conf[0] == '\0')
         return 0;
-    TRY(token_folder(c->softhsm_conf, tokens, err));
+    int rc = token_folder(c->softhsm_conf, tokens, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "softhsm_conf");
     DIR *dir = stat(tokens, &st) == 0 ? opendir(tokens) : NULL;
     if (dir == NULL)
         return err_set(err, ERR_IO, "%s: %s", tokens, strerror(errno));
