@@ -1,6 +1,6 @@
 /* reference: `enfilade policy reference`. */
 #include "orchestrator/cli/evidence/reference.h"
-#include "common/evidence/boot.h"
+#include "common/evidence/boot_pcrs.h"
 #include "common/evidence/suggest.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/evidence/wanted.h"
@@ -44,7 +44,7 @@ static void write_warnings(struct buf *out)
     struct wanted w = {.policy = NULL};
     struct err unread = {.code = 0};
     if (wanted_parse(&w, buf_view(out), "factor", &unread) == 0)
-        boot_check(&w.reference, write_warning, out);
+        boot_pcrs_check(&w.reference, write_warning, out);
     wanted_done(&w);
 }
 

@@ -1,6 +1,6 @@
 /* lint_evidence: evidence that proves less than it seems to. */
 #include "common/documents/devices.h"
-#include "common/evidence/boot.h"
+#include "common/evidence/boot_pcrs.h"
 #include "common/evidence/chip.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
@@ -18,7 +18,7 @@ void lint_evidence(const struct reference *want, struct remarks *r)
         if (reference_allows(want, *c))
             remarks_warn(r, TOPIC_FACTORS, "caveat", (*c)->name, "%s evidence passes although %s", want->format,
                          (*c)->words);
-    boot_check(want, warn, r);
+    boot_pcrs_check(want, warn, r);
 }
 
 struct chips {

@@ -1,6 +1,7 @@
-/* boot: what each PCR measures. Source: TCG PC Client Platform Firmware Profile, and TPM Profile.
+/* boot_pcrs: what each PCR measures. Source: TCG PC Client Platform Firmware Profile, and TPM
+ * Profile.
  */
-#include "common/evidence/boot.h"
+#include "common/evidence/boot_pcrs.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -26,7 +27,7 @@ static bool is_of_tpm(const struct claim_rule *rule)
            strncmp(rule->claim, "pcrs.sha", strlen("pcrs.sha")) == 0;
 }
 
-void boot_check(const struct reference *want, boot_warn warn, void *arg)
+void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *arg)
 {
     uint32_t named = 0, measured = 0;
     for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
