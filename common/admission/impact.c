@@ -138,5 +138,8 @@ enum impact_effect impact_on_secret(const struct impact_state *before, const str
     const struct impact_state all_after = {after->roster, after->status, NULL};
     if (closes(&all_before, &all_after, policies, envelope, ret_why))
         return IMPACT_CLOSED;
+    /* What its policy keeps closed today can be repaired; the loss of its members cannot. */
+    if (before->roster != NULL && closes(&all_before, &all_after, (struct impact_policies){0}, envelope, ret_why))
+        return IMPACT_CLOSED;
     return after->nodes != NULL && closes(before, after, policies, envelope, ret_why) ? IMPACT_OUTAGE : IMPACT_NONE;
 }

@@ -296,6 +296,8 @@ static int show_secret(struct pile *p, const struct pile_item *items, size_t cou
         struct turn t = {.envelope.document = NULL};
         struct err why = {.code = 0};
         why.code = turn_open(&t, &items[i], s->judge, &why);
+        if (why.code == 0 && p->verify != NULL && t.envelope.path != NULL)
+            why.code = p->verify(s->arg, &t.envelope, &why);
         is_shown = why.code == 0;
         if (!is_shown)
             rc = leave_out(p, items[i].is_named, &why, err);

@@ -23,9 +23,11 @@ struct pile_envelope { /* borrowed for one call */
 typedef bool (*pile_wants)(void *arg, const struct pile_card *c);
 typedef int (*pile_visit)(void *arg, const struct pile_envelope *e, struct err *err); /* not 0: ends pile_each */
 
-struct pile {           /* zeroed, then these two; pile_done after a failure too */
+struct pile {           /* zeroed, then these three; pile_done after a failure too */
     const char *policy; /* only envelopes of the policy with this name are added; NULL: all */
     bool is_quiet;      /* no progress */
+    /* NULL, or asked of each file with pile_each's arg; not 0: it is left out, and hides no older one. */
+    pile_visit verify;
 
     struct pile_item *at;
     size_t count, size;

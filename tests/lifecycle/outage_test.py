@@ -178,6 +178,11 @@ class RostersAndRoots(Case):
         self.assertRegex(w.sign_status("--revoke-device", "lost").err, r"(?s)held back: roster.*secret unlock.*seal key")
         self.assertEqual((w.named("roster"), w.named("policy")), (1, 2))
         self.assertIn("id: lost", (w.served / "status.note").read_text())
+        host = w.net / "nodes/n1"
+        before = (host / "documents/roster.note").read_bytes()
+        self.refused(("node", "start", "--dir", host, "--documents", w.served), "roster was not taken.*secret unlock")
+        self.assertEqual((host / "documents/roster.note").read_bytes(), before)
+        self.assertIn("id: lost", (host / "documents/status.note").read_text())
         w.run("document", "renew", "--network", w.net)
         self.assertEqual(w.named("roster"), 1)
 
@@ -207,6 +212,8 @@ class RostersAndRoots(Case):
         self.refused(start, "the roster would no longer hold", code=3)
         self.assertIn("held back: the new root", w.sign_status("--revoke-device", "lost", documents=carried).err)
         self.assertEqual((w.named("root", carried), w.named("roster", carried)), (1, 1))
+        self.refused(start, "the new root was not taken", code=3)
+        self.assertIn("id: lost", (w.net / "nodes/n1/documents/status.note").read_text())
         shutil.copy(self.next_root("status"), carried)
         self.refused(start, "the status would no longer hold", "--allow-outage", code=3)
         self.assertFalse(list((w.net / "nodes/n1/documents").glob("root-*")))

@@ -212,42 +212,69 @@ static void check_absent_owners(struct checking *k, size_t entry)
 
 /* ---- secrets */
 
-/* The envelopes are read unverified: the shelf refuses those whose owner the new policy has dropped. */
-static bool is_forged(const struct pile_envelope *e, const struct note_key *owner)
+/* Of the envelope's policy. NULL: the status before or after does not name it. */
+static struct policy_change *find_change(struct checking *k, const struct envelope *e)
 {
-    struct bytes text;
-    bool is_signed = false;
-    return owner != NULL && (note_verify(e->note, owner, 1, &is_signed, &text, NULL) != 0 || !is_signed);
+    const struct status *after = &k->change->status_after->status;
+    const struct status_entry *entry = named_entry(after, DOCUMENT_POLICY, e->policy_name);
+    size_t i = entry != NULL ? (size_t)(entry - after->documents) : ENTRIES_MAX;
+    return i < ENTRIES_MAX && k->policies[i].is_compared ? &k->policies[i] : NULL;
 }
 
+static const struct note_key *find_owner(struct checking *k, const struct envelope *e)
+{
+    const struct policy_change *p = find_change(k, e);
+    const struct note_key *owner =
+        impact_owner(shelf_find(k->change->shelf, DOCUMENT_POLICY, bytes_str(e->policy_name)), e->owner);
+    if (owner == NULL && p != NULL)
+        owner = impact_owner(p->before, e->owner);
+    return owner;
+}
+
+/* Not left to the shelf, which refuses the envelopes of an owner whom the new policy has dropped. */
+static int verify_envelope(void *arg, const struct pile_envelope *e, struct err *err)
+{
+    const struct policy_change *p = find_change(arg, &e->document->envelope);
+    const struct note_key *owner = find_owner(arg, &e->document->envelope);
+    struct bytes text;
+    bool is_signed = false;
+    if (owner == NULL && p != NULL && p->before == NULL)
+        return 0; /* the version in force may list this owner */
+    if (owner != NULL && note_verify(e->note, owner, 1, &is_signed, &text, NULL) == 0 && is_signed)
+        return 0;
+    return err_set(err, ERR_SIGNATURE, "%s: no owner of its policy has signed it", e->path);
+}
+
+static bool is_in_use(const struct outage_change *c, const struct document *d)
+{
+    return !revoked_is_withdrawn(c->status_before, d->envelope.owner, d->envelope.id, d->version) &&
+           !revoked_is_withdrawn(c->status_after, d->envelope.owner, d->envelope.id, d->version);
+}
+
+/* An envelope that has expired can be renewed, so it must not lose its members; it holds back no policy. */
 static int check_secret(void *arg, const struct pile_envelope *e, struct err *err)
 {
     struct checking *k = arg;
     const struct document *d = e->document;
-    const struct status *after = &k->change->status_after->status;
-    const struct status_entry *entry = named_entry(after, DOCUMENT_POLICY, d->envelope.policy_name);
-    size_t i = entry != NULL ? (size_t)(entry - after->documents) : ENTRIES_MAX;
+    struct policy_change *p = d->expires_ms > now_ms() ? find_change(k, &d->envelope) : NULL;
+    const bool has_new_policy = p != NULL && p->is_new;
+    const struct note_key *owner = has_new_policy ? impact_owner(p->after, d->envelope.owner) : NULL;
     struct err why = {0};
     char key[2 * ED25519_PUBLIC_LEN + 1];
     (void)err;
-    if (i >= ENTRIES_MAX || !k->policies[i].is_compared || !(k->policies[i].is_new || k->has_new_nodes))
-        return 0;
-    struct policy_change *p = &k->policies[i];
-    const struct note_key *owner = impact_owner(p->after, d->envelope.owner);
-    if (owner != NULL && p->is_new)
+    if (owner != NULL)
         p->has_envelope[owner - p->after->policy.owners] = true;
-    if (d->expires_ms <= now_ms() ||
-        revoked_is_withdrawn(k->change->status_before, d->envelope.owner, d->envelope.id, d->version) ||
-        revoked_is_withdrawn(k->change->status_after, d->envelope.owner, d->envelope.id, d->version))
+    if (!(has_new_policy || k->has_new_nodes) || !is_in_use(k->change, d))
         return 0;
-    enum impact_effect effect =
-        impact_on_secret(&k->before, &k->after, (struct impact_policies){p->before, p->after}, d, &why);
-    owner = owner != NULL ? owner : impact_owner(p->before, d->envelope.owner);
-    if (effect == IMPACT_NONE || is_forged(e, owner))
+    const struct impact_policies policies = {p != NULL ? p->before : NULL, p != NULL ? p->after : NULL};
+    enum impact_effect effect = impact_on_secret(&k->before, &k->after, policies, d, &why);
+    if (effect == IMPACT_NONE)
         return 0;
+    owner = find_owner(k, &d->envelope);
     hex_encode(BYTES_OF(d->envelope.owner), key);
     k->report->closed_count += effect == IMPACT_CLOSED;
-    k->report->blames[i] = p->is_new;
+    if (has_new_policy)
+        k->report->blames[p - k->policies] = true;
     add_finding(k->report, "secret %s (envelope %s) of owner %s would close: %s", d->envelope.operation, d->name,
                 owner != NULL ? owner->name : key, why.text);
     return 0;
@@ -256,7 +283,7 @@ static int check_secret(void *arg, const struct pile_envelope *e, struct err *er
 static int check_secrets(struct checking *k, struct err *err)
 {
     const struct outage_change *c = k->change;
-    struct pile pile = {.is_quiet = c->is_quiet};
+    struct pile pile = {.is_quiet = c->is_quiet, .verify = verify_envelope};
     int rc = pile_add_shelf(&pile, c->shelf, err);
     if (rc == 0)
         rc = pile_add_documents(&pile, c->documents, err);

@@ -88,6 +88,7 @@ int binder_put(const struct binder *b, const struct document *d, const char *fol
 
 struct saving {
     const struct binder *binder;
+    const struct document *except;
     const char *folder;
     struct err *err;
     int rc;
@@ -96,13 +97,14 @@ struct saving {
 static void save_one(void *arg, struct document *d)
 {
     struct saving *s = arg;
-    if (s->rc == 0)
+    if (s->rc == 0 && d != s->except)
         s->rc = binder_put(s->binder, d, s->folder, s->err);
 }
 
-int binder_save(const struct binder *b, const char *folder, struct err *err)
+int binder_save(const struct binder *b, const struct document *except, const char *folder,
+                struct err *err)
 {
-    struct saving s = {b, folder, err, 0};
+    struct saving s = {b, except, folder, err, 0};
     shelf_each(b->shelf, save_one, &s);
     return s.rc;
 }

@@ -2,6 +2,7 @@
 #include "orchestrator/cli/node/host.h"
 #include "common/base/file.h"
 #include "orchestrator/base/words.h"
+#include "orchestrator/cli/document/named.h"
 #include "orchestrator/cli/document/outage.h"
 #include <errno.h>
 #include <stdlib.h>
@@ -69,17 +70,56 @@ int host_read_documents(struct host *h, struct err *err)
     return 0;
 }
 
-/* A root that this host does not have yet must come with the successors of what it ends. */
+/* A root that this host does not have yet must come with the successors of what it ends. The status
+ * is taken in any case, since it may revoke something. */
 static int check_root(const struct host *h, struct err *err)
 {
     const struct shelf *s = h->binder.shelf;
     const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
+    const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     struct err why = {0};
     if (h->order->allow_outage || binder_has(&h->binder, root, h->documents.text) ||
         outage_check_root(s, shelf_last_status(s), true, &why) == 0)
         return 0;
+    if (status != NULL)
+        TRY(binder_put(&h->binder, status, h->documents.text, err));
     return err_set(err, why.code,
-                   "no document was taken: %s; --" OUTAGE_OPTION " takes them anyway", why.text);
+                   "the new root was not taken: %s; --" OUTAGE_OPTION " takes it anyway", why.text);
+}
+
+/* A roster that the status names was checked when that status was signed. Any newer one would be in
+ * force here unchecked. If it is refused, the other documents are still taken. */
+static int check_roster(const struct host *h, struct err *err)
+{
+    const struct shelf *s = h->binder.shelf;
+    const struct document *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
+    const struct document *status = shelf_last_status(s);
+    const struct status_entry *named =
+        status != NULL ? named_entry(&status->status, DOCUMENT_ROSTER, "") : NULL;
+    if (roster == NULL || named == NULL || named->version >= roster->version ||
+        binder_has(&h->binder, roster, h->documents.text))
+        return 0;
+    struct document *before = named_find(s, h->documents.text, named);
+    before = before != NULL ? before : named_find(s, h->order->documents, named);
+    const struct outage_change change = {.shelf = s,
+                                         .documents = h->order->documents,
+                                         .status_before = status,
+                                         .status_after = status,
+                                         .roster_before = before,
+                                         .roster_after = roster,
+                                         .is_quiet = h->order->json};
+    struct outage_report r;
+    int rc = outage_check(&change, &r, err);
+    if (rc == 0)
+        rc = outage_refuse(&r, h->order->allow_outage, h->order->json, err);
+    if (rc == ERR_USAGE && binder_save(&h->binder, roster, h->documents.text, err) == 0)
+        (void)err_set(err, rc,
+                      "the new roster was not taken, because %s. The other documents were; "
+                      "--" OUTAGE_OPTION " takes it anyway",
+                      r.first);
+    outage_done(&r);
+    document_unref(before);
+    return rc;
 }
 
 int host_take_documents(struct host *h, struct err *err)
@@ -91,7 +131,9 @@ int host_take_documents(struct host *h, struct err *err)
     if (rc == 0)
         rc = check_root(h, err);
     if (rc == 0)
-        rc = binder_save(&h->binder, h->documents.text, err);
+        rc = check_roster(h, err);
+    if (rc == 0)
+        rc = binder_save(&h->binder, NULL, h->documents.text, err);
     (void)close(lock);
     return rc;
 }

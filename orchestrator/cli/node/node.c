@@ -25,7 +25,7 @@ static const char help[] =
 #define DOCUMENTS \
     "  --documents DIR    a copy of the network's documents; what verifies is taken\n" \
     "  --wait SPAN        wait up to SPAN (1h, say) for a roster there that admits the node\n" \
-    "  --allow-outage     take a new root even if it ends documents that have no successor there\n"
+    "  --allow-outage     take a new root or roster even if it closes secrets or breaks a quorum\n"
 #define ENTRY "  --out FILE         the entry; default NAME.entry\n"
 #define ADDRESSES \
     "  --address ADDRESS  HOST:PORT where workloads call\n" \
