@@ -117,7 +117,7 @@ class Keyed(world.World):
         self.sign_as("policy", self.net / "keys/policy.pem", draft)
         self.sign_as("owner/dba", self.owner_key, draft)
         self.run("network", "publish", self.net, draft, config=None)
-        self.run("document", "status", "--network", self.net, config=None)
+        self.run("document", "status", "--network", self.net, "--allow-outage", config=None)
 
     def boot(self, steps=0):
         self.tool("deploy/examples/tpm", "stop", self.dir / "tpm")
