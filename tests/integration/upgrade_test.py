@@ -11,14 +11,16 @@ import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in ("lib", "chains")]
 import books
 import copies
 import fleet
 import load
+import owner_test
 import world
 from enfilade_ref import proto
 
+NEW = world.BIN.resolve()
 BUILD = """set -eo pipefail
 git -c safe.directory="$1" -C "$1" archive "$2" | tar -x
 cmake -G Ninja -S . -B build -DTESTS=OFF -DCMAKE_BUILD_TYPE=None >/dev/null
@@ -28,10 +30,13 @@ ninja --quiet -C build enfilade enfilade-node enfilade-tokend"""
 class Upgrade(unittest.TestCase):
     RELEASE = None  # its commit
 
-    def setUp(self):
-        folder = self.enterContext(tempfile.TemporaryDirectory(prefix="enf-release-"))
-        subprocess.run(["bash", "-c", BUILD, "bash", world.TOP, self.RELEASE], cwd=folder, check=True)
-        self.old, self.new = pathlib.Path(folder) / "build/bin", world.BIN.resolve()
+    @classmethod
+    def setUpClass(cls):
+        folder = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="enf-release-"))
+        subprocess.run(["bash", "-c", BUILD, "bash", world.TOP, cls.RELEASE], cwd=folder, check=True)
+        cls.old, cls.new = pathlib.Path(folder) / "build/bin", NEW
+
+    def make_network(self):
         world.BIN = self.old
         self.w = world.World("upgrade", start=False)
         self.addCleanup(self.w.close)
@@ -145,6 +150,7 @@ class FromRelease01(Upgrade):
         stray.unlink()
 
     def test_there_and_back_and_on(self):
+        self.make_network()
         self.there_and_back()
         self.the_level_waits_for_all()
         self.the_level_stays_and_old_workloads_go_on()
@@ -154,6 +160,7 @@ class FromRelease02(Upgrade):
     RELEASE = "96fef51"
 
     def test_there_and_back_and_on(self):
+        self.make_network()
         self.assertEqual(self.raise_level(2).code, 0)
         self.there_and_back()
         for node in ("c1", *world.HSM[:-1]):
@@ -163,6 +170,44 @@ class FromRelease02(Upgrade):
         self.assertIn("an older release runs on n7", done.err)
         self.replace("n7", self.new)
         self.old_workloads_open_at_level_3()
+
+    def restart_with(self, w, programs):
+        w.localnet("kill")
+        world.BIN = programs
+        w.env.update(ENFILADE_BIN=str(programs), PATH=f"{programs}:{os.environ['PATH']}")
+        w.localnet("start")
+
+    def test_quota_counts_are_kept_and_old_workloads_open_bound_envelopes(self):
+        world.BIN = self.old
+        w = owner_test.Owned()
+        self.addCleanup(w.close)
+        quota = "{quota: {count: 3, window_s: 31622400, per: policy}}"
+        w.make(owner_test.templates("routine", "guarded", gate=quota))
+        w.name("counted")
+        w.seal("counted", "--weakest", "guarded")
+
+        def is_refused():
+            done = w.enfilade("open", "counted")
+            self.assertTrue(done.code == 0 or "quota" in done.err, done.err)
+            return done.code != 0
+        self.assertFalse(is_refused())
+        for programs, refusals in ((self.new, [False]), (self.old, [False, True]), (self.new, [True])):
+            self.restart_with(w, programs)
+            self.assertEqual([is_refused() for _ in refusals], refusals, programs)
+        self.assertRegex(w.enfilade("network", "status").out, f"envelope {w.ids['counted'][0]} .* is exposed")
+
+        w.new_status("--level", 3)
+        porch = "{name: porch, need: 1, audit: local, factors: {device: enrolled}}, "
+        w.put_in_force(owner_test.templates("routine", "guarded", gate=quota, first=porch))
+        w.seal("counted", "--weakest", "guarded", "--generation", 2, first=("--stage", "porch:1:n3"))
+        self.assertTrue(is_refused(), "an inserted stage has reset the count")
+
+        w.put_in_force(owner_test.TIERS)
+        w.name("bound")
+        w.seal("bound", "--weakest", "guarded")
+        self.assertIn(owner_test.MARK, w.held("bound").read_text())
+        done = world.execute([self.old / "enfilade", "open", "bound", "--config", w.config()], w.env)
+        self.assertEqual((done.code, done.out), (0, owner_test.SECRET), done.err)
 
 
 if __name__ == "__main__":
