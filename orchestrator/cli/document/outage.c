@@ -4,7 +4,7 @@
 #include "common/admission/losses.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/cli/document/named.h"
-#include "orchestrator/cli/document/survey.h"
+#include "orchestrator/cli/document/reachable.h"
 #include "orchestrator/cli/pile.h"
 #include <inttypes.h>
 #include <stdarg.h>
@@ -81,7 +81,7 @@ static bool is_out_of_service(const struct outage_change *c, const char *name)
 }
 
 /* asked, k->nodes: first the old roster's nodes, then the new roster's. A node that both list is asked once. */
-static int ask_nodes(struct checking *k, struct survey_node *asked, size_t old_count, struct err *err)
+static int ask_nodes(struct checking *k, struct reachable_node *asked, size_t old_count, struct err *err)
 {
     const struct document *before = k->before.roster;
     const struct roster *after = &k->after.roster->roster;
@@ -94,7 +94,7 @@ static int ask_nodes(struct checking *k, struct survey_node *asked, size_t old_c
             (old == NULL || !is_same_server(n, old)))
             asked[i].node = n;
     }
-    TRY(survey_run(asked, old_count + after->count, SURVEY_MS, err));
+    TRY(reachable_ask(asked, old_count + after->count, SURVEY_MS, err));
     for (size_t i = 0; i < old_count + after->count; i++)
         any_answers = any_answers || asked[i].level > 0;
     for (size_t i = 0; i < old_count; i++)
@@ -103,7 +103,7 @@ static int ask_nodes(struct checking *k, struct survey_node *asked, size_t old_c
                         : asked[i].node != NULL && !bytes_is(bytes_str(k->change->replaced), asked[i].node->name);
     for (size_t i = 0; i < after->count; i++) {
         const struct roster_node *old = before != NULL ? roster_find(before, bytes_str(after->nodes[i].name)) : NULL;
-        const struct survey_node *own = &asked[old_count + i];
+        const struct reachable_node *own = &asked[old_count + i];
         if (old != NULL && (own->node == NULL || !any_answers))
             k->nodes[old_count + i].serves = k->nodes[old - before->roster.nodes].serves;
         else
@@ -116,7 +116,7 @@ static int find_serving(struct checking *k, struct err *err)
 {
     size_t old_count = k->before.roster != NULL ? k->before.roster->roster.count : 0;
     size_t count = old_count + k->after.roster->roster.count;
-    struct survey_node *asked = calloc(count + 1, sizeof(*asked));
+    struct reachable_node *asked = calloc(count + 1, sizeof(*asked));
     k->nodes = calloc(count + 1, sizeof(*k->nodes));
     if (asked == NULL || k->nodes == NULL) {
         free(asked);

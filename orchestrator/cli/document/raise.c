@@ -3,7 +3,7 @@
  * Asking the nodes themselves covers what no control socket of this host knows: configuration
  * servers, and nodes that are nobody's neighbours here. */
 #include "orchestrator/cli/document/raise.h"
-#include "orchestrator/cli/document/survey.h"
+#include "orchestrator/cli/document/reachable.h"
 #include "proto/level.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +19,7 @@ static bool is_excused(const struct document *status, const char *node, bool by_
     return by_revocations && status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(node));
 }
 
-static int judge(const struct roster *r, const struct survey_node *all, const struct document *last, unsigned level,
+static int judge(const struct roster *r, const struct reachable_node *all, const struct document *last, unsigned level,
                  struct err *err)
 {
     struct buf older, silent;
@@ -65,7 +65,7 @@ int raise_check(const struct shelf *s, const struct renew_changes *changes, stru
     if (roster == NULL)
         return err_set(err, ERR_DOCUMENTS, "--level: the roster is not here");
     const struct roster *r = &roster->roster;
-    struct survey_node *all = calloc(r->count, sizeof(*all));
+    struct reachable_node *all = calloc(r->count, sizeof(*all));
     if (all == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     for (size_t i = 0; i < r->count; i++) {
@@ -75,7 +75,7 @@ int raise_check(const struct shelf *s, const struct renew_changes *changes, stru
             continue;
         all[i].node = &r->nodes[i];
     }
-    int rc = survey_run(all, r->count, SURVEY_MS, err);
+    int rc = reachable_ask(all, r->count, SURVEY_MS, err);
     if (rc == 0)
         rc = judge(r, all, last, level, err);
     free(all);

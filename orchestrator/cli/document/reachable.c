@@ -1,5 +1,5 @@
-/* survey: connects without a certificate, and hangs up after the handshake. */
-#include "orchestrator/cli/document/survey.h"
+/* reachable: connects without a certificate, and hangs up after the handshake. */
+#include "orchestrator/cli/document/reachable.h"
 #include "common/dial/dial.h"
 #include "orchestrator/base/loop.h"
 #include <signal.h>
@@ -14,7 +14,7 @@ struct survey {
 
 struct asked {
     struct survey *survey;
-    struct survey_node *result;
+    struct reachable_node *result;
     struct dial *dial;
 };
 
@@ -54,7 +54,7 @@ static void ask(uv_loop_t *loop, struct asked *a)
     tls_context_unref(tls);
 }
 
-int survey_run(struct survey_node *nodes, size_t count, uint64_t limit_ms, struct err *err)
+int reachable_ask(struct reachable_node *nodes, size_t count, uint64_t limit_ms, struct err *err)
 {
     struct survey survey = {.awaited = 0};
     uv_loop_t *loop = NULL;
