@@ -112,7 +112,7 @@ enf_unit(members enf_orchestrator)
 target_sources(members_test PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/cli/reseal/members.c)
 enf_unit(renew enf_orchestrator enf_test_network)
 foreach(file pile document/expired document/hold document/named document/next_revoked document/outage document/renew
-        document/survey)
+        document/reachable)
   target_sources(renew_test PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/cli/${file}.c)
 endforeach()
 enf_unit(parts enf_documents enf_test_network)
