@@ -1,6 +1,6 @@
 /* clock: the system's clocks, and times as text. */
 #include "common/base/clock.h"
-#include "common/base/require.h"
+#include "common/base/abort_unless.h"
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@ static uint64_t read_ms(clockid_t id)
 {
     struct timespec t;
     int rc = clock_gettime(id, &t);
-    REQUIRE(rc == 0 && t.tv_sec >= 0);
+    ABORT_UNLESS(rc == 0 && t.tv_sec >= 0);
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 

@@ -3,7 +3,7 @@
  * Private scalars live in BIGNUMs of the secure heap: OpenSSL allocates them there in key generation and in
  * EVP_PKEY_fromdata. */
 #include "common/crypto/ec.h"
-#include "common/base/require.h"
+#include "common/base/abort_unless.h"
 #include "common/crypto/curve.h"
 #include "common/crypto/hash.h"
 #include <openssl/bn.h>
@@ -28,13 +28,13 @@ static pthread_once_t made = PTHREAD_ONCE_INIT;
 static void make_group(void)
 {
     group = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
-    REQUIRE(group != NULL);
+    ABORT_UNLESS(group != NULL);
 }
 
 static const EC_GROUP *curve(void)
 {
     int once = pthread_once(&made, make_group);
-    REQUIRE(once == 0);
+    ABORT_UNLESS(once == 0);
     return group;
 }
 

@@ -2,7 +2,7 @@
  *
  * A hash that cannot be computed (no memory, no provider) has no safe value to go on with, so it ends the process. */
 #include "common/crypto/hash.h"
-#include "common/base/require.h"
+#include "common/base/abort_unless.h"
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <pthread.h>
@@ -20,15 +20,15 @@ static void fetch(void)
 {
     md256 = EVP_MD_fetch(NULL, "SHA256", NULL);
     md512 = EVP_MD_fetch(NULL, "SHA512", NULL);
-    REQUIRE(md256 != NULL && md512 != NULL);
+    ABORT_UNLESS(md256 != NULL && md512 != NULL);
 }
 
 static void digest(EVP_MD **md, struct bytes data, uint8_t *ret)
 {
     int once = pthread_once(&fetched, fetch);
-    REQUIRE(once == 0);
+    ABORT_UNLESS(once == 0);
     int rc = EVP_Digest(data.p, data.len, ret, NULL, *md, NULL);
-    REQUIRE(rc == 1);
+    ABORT_UNLESS(rc == 1);
 }
 
 void sha256(struct bytes data, uint8_t ret[HASH_LEN])
@@ -39,12 +39,12 @@ void sha256(struct bytes data, uint8_t ret[HASH_LEN])
 void sha256_prefixed(uint8_t prefix, struct bytes data, uint8_t ret[HASH_LEN])
 {
     int once = pthread_once(&fetched, fetch);
-    REQUIRE(once == 0);
+    ABORT_UNLESS(once == 0);
     EVP_MD_CTX *ctx = EVP_MD_CTX_new();
-    REQUIRE(ctx != NULL);
+    ABORT_UNLESS(ctx != NULL);
     bool good = EVP_DigestInit_ex2(ctx, md256, NULL) == 1 && EVP_DigestUpdate(ctx, &prefix, 1) == 1 &&
                 EVP_DigestUpdate(ctx, data.p, data.len) == 1 && EVP_DigestFinal_ex(ctx, ret, NULL) == 1;
-    REQUIRE(good);
+    ABORT_UNLESS(good);
     EVP_MD_CTX_free(ctx);
 }
 
@@ -58,12 +58,12 @@ struct th {
 /* The first block comes from the secure heap; only fields that are large, and so public, make it move out. */
 static void reserve(struct th *t, size_t more)
 {
-    REQUIRE(more <= SIZE_MAX / 4 && t->len <= SIZE_MAX / 4);
+    ABORT_UNLESS(more <= SIZE_MAX / 4 && t->len <= SIZE_MAX / 4);
     if (t->len + more <= t->cap)
         return;
     size_t cap = 2 * (t->len + more);
     uint8_t *p = OPENSSL_malloc(cap);
-    REQUIRE(p != NULL);
+    ABORT_UNLESS(p != NULL);
     memcpy(p, t->p, t->len);
     OPENSSL_secure_clear_free(t->p, t->cap);
     t->p = p;
@@ -81,13 +81,13 @@ static void put(struct th *t, const void *p, size_t len)
 struct th *th_begin(const char *label)
 {
     size_t label_len = strlen(PREFIX) + strlen(label);
-    REQUIRE(label_len <= 255);
+    ABORT_UNLESS(label_len <= 255);
     struct th *t = OPENSSL_zalloc(sizeof(*t));
-    REQUIRE(t != NULL);
+    ABORT_UNLESS(t != NULL);
     t->p = OPENSSL_secure_malloc(INLINE_CAP);
     if (t->p == NULL) /* the secure heap is full: wiped all the same */
         t->p = OPENSSL_malloc(INLINE_CAP);
-    REQUIRE(t->p != NULL);
+    ABORT_UNLESS(t->p != NULL);
     t->cap = INLINE_CAP;
     uint8_t head = (uint8_t)label_len, none = 0;
     put(t, &head, 1);
@@ -100,7 +100,7 @@ struct th *th_begin(const char *label)
 
 void th_add(struct th *t, struct bytes field)
 {
-    REQUIRE(t->count < FIELDS_MAX && field.len <= UINT32_MAX);
+    ABORT_UNLESS(t->count < FIELDS_MAX && field.len <= UINT32_MAX);
     uint8_t len[4] = {(uint8_t)(field.len >> 24), (uint8_t)(field.len >> 16), (uint8_t)(field.len >> 8),
                       (uint8_t)field.len};
     put(t, len, sizeof(len));

@@ -1,6 +1,6 @@
 /* kdf: key derivation over OpenSSL's EVP_KDF. */
 #include "common/crypto/kdf.h"
-#include "common/base/require.h"
+#include "common/base/abort_unless.h"
 #include <openssl/core_names.h>
 #include <openssl/kdf.h>
 #include <openssl/params.h>
@@ -13,7 +13,7 @@ static void fetch(void)
 {
     hkdf = EVP_KDF_fetch(NULL, "HKDF", NULL);
     x963 = EVP_KDF_fetch(NULL, "X963KDF", NULL);
-    REQUIRE(hkdf != NULL && x963 != NULL);
+    ABORT_UNLESS(hkdf != NULL && x963 != NULL);
 }
 
 static OSSL_PARAM octets(const char *name, struct bytes b)
@@ -28,7 +28,7 @@ static int run(EVP_KDF **kdf, const char *mode, struct bytes salt, const struct 
     if (len == 0 || len > KDF_OUT_MAX)
         return ERR_TOO_LONG;
     int once = pthread_once(&fetched, fetch);
-    REQUIRE(once == 0);
+    ABORT_UNLESS(once == 0);
     OSSL_PARAM params[6], *p = params;
     *p++ = OSSL_PARAM_construct_utf8_string(OSSL_KDF_PARAM_DIGEST, (char *)(uintptr_t) "SHA256", 0);
     *p++ = octets(OSSL_KDF_PARAM_KEY, secret_borrow(key));

@@ -1,6 +1,6 @@
 /* keywrap: AES-256 key wrap (RFC 3394) over OpenSSL. */
 #include "common/crypto/keywrap.h"
-#include "common/base/require.h"
+#include "common/base/abort_unless.h"
 #include <openssl/evp.h>
 #include <pthread.h>
 
@@ -14,7 +14,7 @@ static pthread_once_t fetched = PTHREAD_ONCE_INIT;
 static void fetch(void)
 {
     cipher = EVP_CIPHER_fetch(NULL, "AES-256-WRAP", NULL);
-    REQUIRE(cipher != NULL);
+    ABORT_UNLESS(cipher != NULL);
 }
 
 static bool is_plain_len(size_t len)
@@ -28,7 +28,7 @@ static int crypt(const struct secret *kek, bool wrap, struct bytes in, uint8_t *
     if (secret_len(kek) != KEK_LEN)
         return ERR_FORMAT;
     int once = pthread_once(&fetched, fetch);
-    REQUIRE(once == 0);
+    ABORT_UNLESS(once == 0);
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
     if (ctx == NULL)
         return ERR_NOMEM;

@@ -3,7 +3,7 @@
  * The counter and the mark are in the nonce, so a chunk that is moved, dropped or appended fails its tag. The first
  * failure ends the payload: nothing more comes out of it. */
 #include "common/crypto/payload.h"
-#include "common/base/require.h"
+#include "common/base/abort_unless.h"
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <pthread.h>
@@ -27,7 +27,7 @@ static pthread_once_t fetched = PTHREAD_ONCE_INIT;
 static void fetch(void)
 {
     cipher = EVP_CIPHER_fetch(NULL, "AES-256-GCM", NULL);
-    REQUIRE(cipher != NULL);
+    ABORT_UNLESS(cipher != NULL);
 }
 
 int payload_new(const struct secret *key, struct bytes aad, bool seal, struct payload **ret_p)
@@ -37,7 +37,7 @@ int payload_new(const struct secret *key, struct bytes aad, bool seal, struct pa
     if (aad.len > AAD_MAX)
         return ERR_TOO_LONG;
     int once = pthread_once(&fetched, fetch);
-    REQUIRE(once == 0);
+    ABORT_UNLESS(once == 0);
     struct payload *p = OPENSSL_zalloc(sizeof(*p) + aad.len);
     if (p == NULL)
         return ERR_NOMEM;
@@ -122,7 +122,7 @@ int payload_chunk(struct payload *p, struct bytes in, bool last, uint8_t *ret_ou
 
 size_t payload_sealed_len(size_t plain_len)
 {
-    REQUIRE(plain_len <= PLAIN_MAX);
+    ABORT_UNLESS(plain_len <= PLAIN_MAX);
     size_t chunks = plain_len == 0 ? 1 : (plain_len - 1) / PAYLOAD_CHUNK + 1;
     return plain_len + chunks * PAYLOAD_TAG;
 }

@@ -1,7 +1,7 @@
 /* identity: certificates and software keys of one profile: P-256, SHA-256, the extensions of identity.h. */
 #include "common/net/identity.h"
+#include "common/base/abort_unless.h"
 #include "common/base/file.h"
-#include "common/base/require.h"
 #include "common/base/yaml.h"
 #include "common/crypto/ec.h"
 #include "common/crypto/key_file.h"
@@ -153,7 +153,7 @@ void identity_spki_hash(const void *pkey, uint8_t ret[HASH_LEN])
 {
     struct buf der;
     int rc = identity_spki(pkey, &der);
-    REQUIRE(rc == 0); /* a key that exists has an SPKI */
+    ABORT_UNLESS(rc == 0); /* a key that exists has an SPKI */
     sha256(buf_view(&der), ret);
     buf_done(&der);
 }

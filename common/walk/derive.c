@@ -1,6 +1,6 @@
 /* derive: the token's derive operation and the lock, in software. */
 #include "common/walk/derive.h"
-#include "common/base/require.h"
+#include "common/base/abort_unless.h"
 #include "common/crypto/kdf.h"
 #include <openssl/evp.h>
 #include <pthread.h>
@@ -13,7 +13,7 @@ static pthread_once_t fetched = PTHREAD_ONCE_INIT;
 static void fetch(void)
 {
     cipher = EVP_CIPHER_fetch(NULL, "AES-256-CBC", NULL);
-    REQUIRE(cipher != NULL);
+    ABORT_UNLESS(cipher != NULL);
 }
 
 /* AES-256-CBC of 32 bytes with IV 0 and no padding: what CKM_AES_CBC_ENCRYPT_DATA computes. */
@@ -23,7 +23,7 @@ static int encrypt(const struct secret *key, const uint8_t plain[KEY_LEN], uint8
     if (secret_len(key) != KEY_LEN)
         return ERR_FORMAT;
     int once = pthread_once(&fetched, fetch);
-    REQUIRE(once == 0);
+    ABORT_UNLESS(once == 0);
     int n = 0, tail = 0;
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
     bool good = ctx != NULL && EVP_EncryptInit_ex2(ctx, cipher, secret_borrow(key).p, iv, NULL) == 1 &&

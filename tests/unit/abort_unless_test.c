@@ -1,4 +1,5 @@
-/* require: a hash that cannot be computed ends the process, also when hash.c is compiled with NDEBUG (as it is here).
+/* abort_unless: a hash that cannot be computed ends the process, also when hash.c is compiled with NDEBUG (as it is
+ * here).
  */
 #include "common/crypto/hash.h"
 #include <openssl/evp.h>
