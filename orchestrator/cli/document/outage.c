@@ -7,10 +7,10 @@
 #include "orchestrator/cli/document/reachable.h"
 #include "orchestrator/cli/pile.h"
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
+#define FINDING_LINE_MAX ((size_t)2 * ERR_TEXT_MAX)
 #define SURVEY_MS 5000u
 #define ENTRIES_MAX (SHELF_POLICIES_MAX + 3)
 
@@ -29,13 +29,8 @@ struct checking {
     struct policy_change policies[ENTRIES_MAX];
 };
 
-__attribute__((format(printf, 2, 3))) static void add_finding(struct outage_report *r, const char *format, ...)
+static void add_finding(struct outage_report *r, const char *line)
 {
-    char line[2 * ERR_TEXT_MAX];
-    va_list args;
-    va_start(args, format);
-    (void)vsnprintf(line, sizeof(line), format, args);
-    va_end(args);
     if (r->count == 0)
         (void)snprintf(r->first, sizeof(r->first), "%.*s", (int)sizeof(r->first) - 1, line);
     if (r->count++ < OUTAGE_NAMED_MAX)
@@ -155,9 +150,11 @@ static void check_quorums(struct checking *k)
         if (!impact_breaks_quorum(&k->before, &k->after, i))
             continue;
         k->report->quorum_count++;
-        add_finding(k->report, "the log of %s would need %u mirrors and have %u%s%.*s", r->nodes[i].name,
-                    k->after.nodes[i].need, k->after.nodes[i].have, silent.len > 0 ? "; not serving:" : "",
-                    (int)silent.len, silent.len > 0 ? (const char *)silent.p : "");
+        char line[FINDING_LINE_MAX];
+        (void)snprintf(line, sizeof(line), "the log of %s would need %u mirrors and have %u%s%.*s", r->nodes[i].name,
+                       k->after.nodes[i].need, k->after.nodes[i].have, silent.len > 0 ? "; not serving:" : "",
+                       (int)silent.len, silent.len > 0 ? (const char *)silent.p : "");
+        add_finding(k->report, line);
     }
     buf_done(&silent);
 }
@@ -203,10 +200,12 @@ static void check_absent_owners(struct checking *k, size_t entry)
             !(p->before == NULL || had_signed || (was != NULL && !has_any)))
             continue;
         k->report->blames[entry] = true;
-        add_finding(k->report,
-                    "owner %s has not signed version %" PRIu64 " of policy %s, which closes every secret that this "
-                    "owner sealed under an earlier one; have the owner sign it (`enfilade document sign`)",
-                    after->owners[i].name, p->after->version, after->name);
+        char line[FINDING_LINE_MAX];
+        (void)snprintf(line, sizeof(line),
+                       "owner %s has not signed version %" PRIu64 " of policy %s, which closes every secret that this "
+                       "owner sealed under an earlier one; have the owner sign it (`enfilade document sign`)",
+                       after->owners[i].name, p->after->version, after->name);
+        add_finding(k->report, line);
     }
 }
 
@@ -275,8 +274,10 @@ static int check_secret(void *arg, const struct pile_envelope *e, struct err *er
     k->report->closed_count += effect == IMPACT_CLOSED;
     if (has_new_policy)
         k->report->blames[p - k->policies] = true;
-    add_finding(k->report, "secret %s (envelope %s) of owner %s would close: %s", d->envelope.operation, d->name,
-                owner != NULL ? owner->name : key, why.text);
+    char line[FINDING_LINE_MAX];
+    (void)snprintf(line, sizeof(line), "secret %s (envelope %s) of owner %s would close: %s", d->envelope.operation,
+                   d->name, owner != NULL ? owner->name : key, why.text);
+    add_finding(k->report, line);
     return 0;
 }
 
