@@ -276,6 +276,7 @@ class CliTest(unittest.TestCase):
                     liar.read_frame(line)
                     peers = [{"node": "n2", "state": "connected"}, {"node": "n3", "state": state}]
                     liar.send_frame(line, bytes([liar.AUDIT]) + proto.pack("Audit", {"state": "ready", "peers": peers}))
+                server.accept()[0].close()  # the question for removed nodes' logs, which release 0.2 does not know
 
             for state, code in (("gone", 0), ("lost", 4), ("frozen", 5)):
                 with self.subTest(state):
