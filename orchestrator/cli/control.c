@@ -1,6 +1,7 @@
 /* control: a loop of its own per question. */
 #include "orchestrator/cli/control.h"
 #include "common/net/conn.h"
+#include <signal.h>
 #include <stdlib.h>
 #include <uv.h>
 
@@ -66,7 +67,9 @@ int control_ask(const char *socket_path, const struct message *question, enum me
     int rc = conn_dial_unix(&loop, socket_path, &events, &a, &conn);
     if (rc != 0)
         err_set(&a.err, rc, "%s", err_advice_text(rc));
+    sighandler_t before = signal(SIGPIPE, SIG_IGN); /* a node may close before it has read the question */
     uv_run(&loop, UV_RUN_DEFAULT);
+    (void)signal(SIGPIPE, before);
     uv_loop_close(&loop);
     if (a.answer != NULL) {
         *ret_answer = a.answer;
