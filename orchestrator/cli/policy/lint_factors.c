@@ -86,24 +86,6 @@ static struct price tell_way(const struct scene *s, const struct policy_template
 
 /* ---- what can be done without */
 
-static bool stage_holds(const struct policy_stage *stage, lint_leaf_test is_met, const void *arg)
-{
-    const struct factor *leaves[FACTOR_LEAVES_MAX];
-    size_t count = factors_leaves(&stage->factors, leaves);
-    uint64_t met = 0;
-    for (size_t i = 0; i < count; i++)
-        met |= (uint64_t)is_met(leaves[i], arg) << i;
-    return factors_hold(&stage->factors, met);
-}
-
-bool lint_template_holds(const struct policy_template *t, lint_leaf_test is_met, const void *arg)
-{
-    for (size_t i = 0; i < t->stage_count; i++)
-        if (!stage_holds(&t->stages[i], is_met, arg))
-            return false;
-    return true;
-}
-
 static bool is_not_of(const struct factor *leaf, const void *type)
 {
     return leaf->type != type;
@@ -181,7 +163,7 @@ static void tell_gaps(const struct scene *s, const struct policy_template *t, st
             "a device that no inventory lists gets through with a device CA's certificate, and cannot be revoked");
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
         is_confirmed |= r->stage->audit == AUDIT_CONFIRMED;
-        if (stage_holds(r->stage, suits_anybody, NULL))
+        if (lint_stage_holds(r->stage, suits_anybody, NULL))
             remarks_warn(r, TOPIC_FACTORS, "anybody", "", "it can be passed without showing who or what calls");
     }
     r->stage = NULL;

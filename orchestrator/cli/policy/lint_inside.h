@@ -13,6 +13,7 @@ void lint_evidence(const struct reference *want, struct remarks *r);
 void lint_chips(const struct scene *s, struct remarks *r);
 
 typedef bool (*lint_leaf_test)(const struct factor *leaf, const void *arg);
+bool lint_stage_holds(const struct policy_stage *stage, lint_leaf_test is_met, const void *arg);
 bool lint_template_holds(const struct policy_template *t, lint_leaf_test is_met, const void *arg);
 /* False: it is certain that no choice of the sharing's members meets the template. The roster is known. */
 bool lint_can_walk(const struct scene *s, const struct policy_template *t, const struct envelope_sharing *sharing);
