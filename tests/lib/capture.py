@@ -58,8 +58,9 @@ class Capture:
 
     def run(self):
         while True:
+            had_ended = self.ended  # before the wait: else packets that arrive between the two are lost
             ready = select.select([self.socket], [], [], 0.1)[0]
-            if not ready and self.ended:
+            if not ready and had_ended:
                 return
             if ready:
                 packet, address = self.socket.recvfrom(PACKET_MAX)
