@@ -118,7 +118,8 @@ class Disks(unittest.TestCase):
         self.w.localnet("start")
         done = self.do("sh", "-c", '"$0" open disk --wait=60s --config "$1" | base64', BIN / "enfilade", image("whole"))
         self.assertEqual(base64.b64decode(done.out), SECRETS["disk"], done.err)
-        self.assertNotEqual(execute([BIN / "enfilade", "open", "disk", "--config", image("stateless", "/state/")], self.env).code, 0)
+        done = self.do("sh", "-c", '"$0" open disk --config "$1" | base64', BIN / "enfilade", image("stateless", "/state/"))
+        self.assertEqual(base64.b64decode(done.out), SECRETS["disk"], done.err)
 
 
 if __name__ == "__main__":

@@ -125,13 +125,13 @@ class Crowds(unittest.TestCase):
     def test_the_copy_of_a_departed_member_goes(self):
         roster = (self.w.net / "config/roster.note").read_text().partition("\n\n")[0] + "\n"
 
-        def publish(version, text):
+        def publish(version, text, *options):
             note = self.w.tmp / "roster.note"
             note.write_text(text.replace("\nversion: 1\n", f"\nversion: {version}\nretention_days: 1\n"))
             for key in ("roster", "root-a", "root-b"):
                 self.w.run("document", "sign", "--key", self.w.net / f"keys/{key}.pem", "--name", f"year.example/{key.replace('-', '/')}", note, note)
-            self.w.run("network", "publish", self.w.net, note)
-            self.w.run("document", "status", "--network", self.w.net)
+            self.w.run("network", "publish", self.w.net, note, *options)
+            self.w.run("document", "status", "--network", self.w.net, *options)
 
         def held():
             with wire.Control(self.w.state("n1") / "control") as control:
@@ -147,7 +147,7 @@ class Crowds(unittest.TestCase):
                 world.within(lambda: held() is None, 0.1, "its copy is gone")
         self.logs("n1", "n2 left the roster .* is gone")
         self.assertIsNone(held())
-        publish(3, roster)
+        publish(3, roster, "--allow-outage")  # as the third node, n2 raises the quorum before it serves
         self.w.localnet("start", "n2")
         world.until(lambda: held() == ("connected", True), 20, "n1 holds n2's log again")
         world.until(lambda: self.w.enfilade("audit", "verify").code == 0, 10, "all copies agree")
