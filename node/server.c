@@ -13,11 +13,11 @@
 #include "node/late.h"
 #include "node/operator/control.h"
 #include "node/release/denial.h"
+#include "node/release/quota.h"
 #include "node/release/session.h"
 #include "node/release/sweep.h"
 #include "node/release/visit.h"
 #include "node/replication/mesh.h"
-#include "node/release/quota.h"
 #include "node/server_inside.h"
 #include "node/store/store_migrate.h"
 #include <errno.h>

@@ -155,6 +155,6 @@ const char *envelope_template_of(const struct envelope *e, size_t stage); /* ind
 struct bytes envelope_pin_hash(const struct envelope_stage *s);           /* empty: it has no pin */
 /* Could the owner alone open its secret under a weaker template of p than it was sealed for? */
 bool envelope_is_exposed(const struct envelope *e, const struct policy *p);
-const char *trait_name(enum trait trait);                                 /* "region" */
+const char *trait_name(enum trait trait); /* "region" */
 
 #endif

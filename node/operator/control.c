@@ -414,14 +414,14 @@ static const struct {
     enum message_type type;
     void (*handle)(struct client *c, const struct message *m);
 } handlers[] = {
-    {MESSAGE_STATUS_GET, on_status},   {MESSAGE_EXPLAIN_GET, on_explain},
-    {MESSAGE_ENTRIES_GET, on_entries}, {MESSAGE_AUDIT_GET, on_audit},
-    {MESSAGE_LOG_GET, on_log_get},     {MESSAGE_FORKS_GET, on_forks},
-    {MESSAGE_ENDINGS_GET, on_endings}, {MESSAGE_HEALTH_GET, on_health},
-    {MESSAGE_COLLATERAL, on_import},   {MESSAGE_COLLATERAL_LIST_GET, on_collateral_list},
-    {MESSAGE_MARGINS_GET, on_margins}, {MESSAGE_HEADS_GET, on_records},
-    {MESSAGE_SALTS_GET, on_records},   {MESSAGE_DENIALS_GET, on_records},
-    {MESSAGE_HISTORY_GET, on_history}, {MESSAGE_GET_DOCUMENTS, on_get_documents},
+    {MESSAGE_STATUS_GET, on_status},       {MESSAGE_EXPLAIN_GET, on_explain},
+    {MESSAGE_ENTRIES_GET, on_entries},     {MESSAGE_AUDIT_GET, on_audit},
+    {MESSAGE_LOG_GET, on_log_get},         {MESSAGE_FORKS_GET, on_forks},
+    {MESSAGE_ENDINGS_GET, on_endings},     {MESSAGE_HEALTH_GET, on_health},
+    {MESSAGE_COLLATERAL, on_import},       {MESSAGE_COLLATERAL_LIST_GET, on_collateral_list},
+    {MESSAGE_MARGINS_GET, on_margins},     {MESSAGE_HEADS_GET, on_records},
+    {MESSAGE_SALTS_GET, on_records},       {MESSAGE_DENIALS_GET, on_records},
+    {MESSAGE_HISTORY_GET, on_history},     {MESSAGE_GET_DOCUMENTS, on_get_documents},
     {MESSAGE_EXPOSURES_GET, on_exposures},
 };
 #define HANDLER_COUNT (sizeof(handlers) / sizeof(handlers[0]))

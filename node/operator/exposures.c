@@ -6,17 +6,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LISTED_MAX 1024U /* of each list in the message */
-#define PORTION 256U     /* cards: each may have to be parsed */
+#define EXPOSURES_MAX 1024U /* of each list in the message */
+#define PORTION 256U        /* cards: each may have to be parsed */
 #define TOKEN_MS 2000U
 
 struct list {
-    struct msg_exposure at[LISTED_MAX];
+    struct msg_exposure at[EXPOSURES_MAX];
     struct words {
         struct card card;
         name_text policy;
         uint8_t key_id[HASH_LEN];
-    } words[LISTED_MAX];
+    } words[EXPOSURES_MAX];
     size_t count;
 };
 
@@ -87,7 +87,7 @@ static void add(struct search *s, struct list *l, const struct card *c, const st
 {
     const struct envelope *e = &d->envelope;
     const struct policy *p = find_policy(s, bytes_str(e->policy_name));
-    if (l->count == LISTED_MAX) {
+    if (l->count == EXPOSURES_MAX) {
         s->answer.exposures.is_cut = true;
         return;
     }
@@ -202,7 +202,7 @@ static void list_keys(struct search *s)
 static void on_portion(struct worker_job *job, bool cancelled)
 {
     struct search *s = (struct search *)job;
-    bool has_more = s->err.code == 0 && !s->place.is_at_end && s->envelopes.count < LISTED_MAX;
+    bool has_more = s->err.code == 0 && !s->place.is_at_end && s->envelopes.count < EXPOSURES_MAX;
     bool stops = cancelled || s->node->draining;
     if (has_more && !stops && worker_submit(s->node->workers, job) == 0)
         return;

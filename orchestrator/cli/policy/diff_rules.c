@@ -213,7 +213,9 @@ static void compare_ways(const struct pass *p, const struct policy *a, const str
         const struct policy_template *same = policy_template(a, t->name);
         p->r->template = t;
         if (same == NULL && p->is_forward)
-            doubt(p, "template", "a way to open that is new, or renamed: its quotas start at zero, and `policy lint` tells what it asks");
+            doubt(p, "template",
+                  "a way to open that is new, or renamed: its quotas start at zero, and `policy lint` tells what it "
+                  "asks");
         else if (same == NULL)
             allows(p, "template", "this way to open", "");
         if (same == NULL)
