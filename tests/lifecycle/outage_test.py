@@ -114,8 +114,7 @@ class Policies(Case):
         w.localnet("start")
         draft = w.signed("draft", next_text(self.policy), "policy", "owner-web")
         shutil.copy(draft, self.policy)
-        w.run("document", "status", "--config", w.desk, *w.key("status"), "--out", w.served / "status.note",
-              *(["--allow-outage"] if "--allow-outage" in w.run("document", "status", "--help").out else []))
+        w.sign_status("--allow-outage")
         w.spread()
         self.assertIn("did not sign", w.enfilade("open", "unlock").err)
         w.sign(draft, "owner-dba")
