@@ -553,17 +553,33 @@ int shelf_offer(struct shelf *s, struct bytes note, const char *source, uint64_t
     return 0;
 }
 
+/* Returns the place, from 1, of the newest root that verifies the note; 0: none does, and *ret is NULL. */
+static size_t open_by_any_root(const struct shelf *s, struct bytes note, const char *source, struct document **ret)
+{
+    for (size_t place = s->roots.count; place > 0; place--)
+        if (document_open(note, (struct document_trust){.root = s->roots.at[place - 1]}, source, ret, NULL) == 0)
+            return place;
+    *ret = NULL;
+    return 0;
+}
+
 /* A document whose signers have lost their role since it was accepted is not in force again, but what is sticky in it
- * has to outlive a restart too. */
+ * has to outlive a restart too. Of several, such as a step and its successor, the newest counts. */
 static void remember(struct shelf *s, struct bytes note, const char *source, struct document **last)
 {
-    for (size_t i = s->roots.count; *last == NULL && i-- > 0;) {
-        struct document_trust trust = {.root = s->roots.at[i]};
-        if (document_open(note, trust, source, last, NULL) != 0)
-            *last = NULL;
-        else
-            shelf_share_parts(s, (*last)->parts);
+    struct document *d = NULL, *held = NULL;
+    size_t place = open_by_any_root(s, note, source, &d);
+    size_t held_place = *last != NULL ? open_by_any_root(s, (*last)->note, source, &held) : 0;
+    bool is_newer = *last == NULL || (held != NULL && d != NULL &&
+                                      (place > held_place || (place == held_place && d->version > held->version)));
+    document_unref(held);
+    if (d == NULL || !is_newer) {
+        document_unref(d);
+        return;
     }
+    shelf_share_parts(s, d->parts);
+    document_unref(*last);
+    *last = d;
 }
 
 int shelf_restore(struct shelf *s, struct bytes note, const char *source, enum shelf_outcome *ret_outcome,
