@@ -73,7 +73,9 @@ int appraise(const struct factor *tree, const struct appraise_facts *facts, stru
 {
     appraise_init(ret);
     int code = ERR_POLICY;
-    TRY(walk_tree(tree, facts, ret, &code, 0));
+    struct appraise_facts with_tree = *facts;
+    with_tree.tree = tree;
+    TRY(walk_tree(tree, &with_tree, ret, &code, 0));
     ret->code = code;
     return 0;
 }

@@ -3,6 +3,7 @@
 #include "common/base/mutant.h"
 #include "common/evidence/chip.h"
 #include "common/evidence/match.h"
+#include "common/factors/leaves.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -25,11 +26,28 @@ static bool is_enrolled_key(const struct claims *c, const struct device *d)
     return memcmp(d->ak_hash, c->key_hash, HASH_LEN) == 0 || mutant("TUPLE");
 }
 
+/* An id is only as true as the rest of its evidence: Azure's comes from the measured paravisor,
+ * and Arm's from a key that the policy must list. */
+static bool meets_a_leaf(const struct appraise_evidence *e, const struct factor *tree)
+{
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    size_t count = tree != NULL ? factors_leaves(tree, leaves) : 0;
+    for (size_t i = 0; i < count; i++) {
+        struct leeway none = {.enrolled = false};
+        struct finding ignored = {"", ""};
+        if (evidence_of(leaves[i]) == e->format &&
+            match_claims(e->format, leaves[i]->terms, &e->claims, &none, &ignored) == CHECK_NONE)
+            return true;
+    }
+    return false;
+}
+
 static bool has_chip_attested(const struct appraise_facts *facts)
 {
     for (size_t i = 0; i < facts->evidence_count; i++) {
         const struct appraise_evidence *e = &facts->evidence[i];
-        if (e->code == 0 && chip_is_named(e->format, &e->claims, facts->device))
+        if (e->code == 0 && chip_is_named(e->format, &e->claims, facts->device) &&
+            meets_a_leaf(e, facts->tree))
             return true;
     }
     return false;

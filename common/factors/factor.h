@@ -19,7 +19,10 @@ struct appraise_evidence {
     struct claims claims;
 };
 
+struct factor;
+
 struct appraise_facts {
+    const struct factor *tree;       /* the stage's; appraise sets it. NULL: not known */
     const struct device *device;     /* enrolled and unrevoked; NULL: not */
     const uint8_t *device_key;       /* [32] SHA-256 of its key, for words */
     const uint8_t *device_ca;        /* [32] SHA-256 of the certificate of its CA; NULL: a guest */

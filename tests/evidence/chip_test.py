@@ -1,6 +1,7 @@
 """chip: a device's key passes only with evidence of the chip that the inventory lists, in every format that names one."""
 import base64
 import hashlib
+import json
 import os
 import re
 import sys
@@ -25,7 +26,8 @@ ATTESTER = """import pathlib, sys
 sys.path.insert(0, sys.argv[1])
 from makers import every, pki
 ca, name, bind = pki.Ca(every.ORGANISATION, pathlib.Path(sys.argv[2])), sys.argv[4], sys.stdin.buffer.read(64)
-every.write(pathlib.Path(sys.argv[5]), every.evidence(ca, name, bind, **({"vlek": True} if sys.argv[3] == "vlek" else {})))
+more = {"vlek": True} if sys.argv[3] == "vlek" else {"measurement": bytes(48)} if sys.argv[3] == f"other-{name}" else {}
+every.write(pathlib.Path(sys.argv[5]), every.evidence(ca, name, bind, **more))
 """
 FORMATS = ("snp", "tdx", "sgx", "nitro", "cca", "psa", "azure", "tpm2")
 OTHER = "5a" * 64
@@ -122,12 +124,24 @@ class Chip(unittest.TestCase):
         self.refused("snp", "tpm2")
         self.opens("snp", "snp, tpm2")
 
+    def test_2_evidence_that_the_policy_refuses_does_not_name_the_chip(self):
+        """Any guest can write the VM's id into Azure's claims; only the measurement makes it true."""
+        self.opens("azure", "azure, tpm2")
+        self.refused("azure", "azure, tpm2", "other-azure")
+
     def test_3_a_value_that_no_evidence_can_name_counts_from_level_3_on(self):
         self.opens("label", "snp")
         self.assertIn("no evidence can name: 1 (label)", self.w.enfilade("policy", "lint", self.w.policy).out)
         self.w.run("document", "status", "--network", self.w.net, "--level", 3)
         world.until(lambda: self.w.open("label", "snp").code == 3, 10, "the node has the new level")
         self.refused("label", "snp")
+
+    def test_4_lint_warns_of_devices_without_a_chip_where_vouchers_are_asked(self):
+        text = self.w.policy.read_text().partition("\n\n")[0] + "\n"
+        owner = re.search(r'"chip.example/owner/[^"]+"', text)[0]
+        for factor, is_warning in (("device: enrolled", False), (f"vouched: {{count: 1, by: [{owner}]}}", True)):
+            report = json.loads(self.w.enfilade("policy", "lint", file(text.replace("device: enrolled", factor)), "--json").out)
+            self.assertEqual([remark["warning"] for remark in report["remarks"] if remark["code"] == "no-chip"], [is_warning])
 
     def test_4_describe_prints_the_id(self):
         def described(chip, code=0):

@@ -4,6 +4,7 @@
 #include "common/evidence/chip.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
+#include "common/factors/vouched.h"
 #include "orchestrator/cli/policy/lint_inside.h"
 #include "orchestrator/cli/policy/phrase.h"
 
@@ -53,6 +54,14 @@ static bool compares_chips(const struct policy *p)
     return false;
 }
 
+static bool asks_vouchers(const struct policy *p)
+{
+    for (size_t s = 0; s < p->stage_count; s++)
+        if (vouched_is_asked(&p->stages[s].factors))
+            return true;
+    return false;
+}
+
 void lint_chips(const struct scene *s, struct remarks *r)
 {
     struct chips c = {.untied = 0};
@@ -60,10 +69,11 @@ void lint_chips(const struct scene *s, struct remarks *r)
         return;
     if (devices_each(s->inventory, count_chip, &c, NULL) != 0)
         remarks_note(r, TOPIC_FACTORS, "chips-unknown", "", "a part of the inventory is not here, nor are its chips");
-    if (c.untied > 0)
-        remarks_note(r, TOPIC_FACTORS, "no-chip", "",
-                     "devices without a `chip` in the inventory: %zu. Their keys pass with another machine's evidence",
-                     c.untied);
+    if (c.untied > 0) /* an enroller who kept such a key passes the vouchers too */
+        (asks_vouchers(&s->policy->policy) ? remarks_warn : remarks_note)(
+            r, TOPIC_FACTORS, "no-chip", "",
+            "devices without a `chip` in the inventory: %zu. Their keys pass with another machine's evidence",
+            c.untied);
     if (c.impossible > 0)
         remarks_warn(r, TOPIC_FACTORS, "impossible-chip", "",
                      "devices whose `chip` no evidence can name: %zu (%s). It is ignored below level 3, and refuses "

@@ -167,6 +167,7 @@ enum outlook outlook_of(struct enf *e, struct attesters *all, const struct polic
     r->template = t;
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
         make_evidence(all, &r->stage->factors, &s);
+        s.facts.tree = &r->stage->factors;
         find_vouchers(e, &r->stage->factors, &s);
         enum outlook own = judge_stage(&s, &r->stage->factors, r);
         worst = own > worst ? own : worst;
