@@ -115,6 +115,7 @@ static int fill_order(const struct given *g, struct cli_shelf *shelf, struct sea
                                    .id = g->id,
                                    .generation = g->generation,
                                    .replaces = g->replaces,
+                                   .out = g->out,
                                    .is_new = g->is_new};
     ed25519_key_public(o->owner, request.owner);
     TRY(seal_target_find(&request, shelf, &w->target, err));

@@ -4,6 +4,7 @@
 #include "orchestrator/cli/pile.h"
 #include <inttypes.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define CANDIDATES_SHOWN_MAX 3
 
@@ -133,6 +134,25 @@ static int from_envelope(const struct seal_request *r, const struct cli_shelf *s
     return rc != 0 ? err_wrap(err, rc, "--replaces %s", r->replaces) : 0;
 }
 
+/* That file may be the only copy of the other secret. Scripts from before --new and --replaces reuse their file. */
+static int check_out(const struct seal_request *r, const struct seal_target *t, struct err *err)
+{
+    struct buf file = {.p = NULL};
+    struct document_claim claim;
+    struct stat st;
+    char id[2 * ENVELOPE_ID_LEN + 1];
+    if (r->out == NULL || (!r->is_new && r->replaces == NULL) || stat(r->out, &st) != 0 || !S_ISREG(st.st_mode))
+        return 0;
+    hex_encode(BYTES_OF(t->id), id);
+    bool is_another = file_read(r->out, NOTE_MAX, &file, NULL) == 0 &&
+                      document_peek(buf_view(&file), &claim, NULL) == 0 && claim.type == DOCUMENT_ENVELOPE &&
+                      strcmp(claim.name, id) != 0;
+    buf_done(&file);
+    return is_another ? err_set(err, ERR_USAGE, "--out %s holds another secret, envelope %s: name another file", r->out,
+                                claim.name)
+                      : 0;
+}
+
 /* Scripts read the id from the line that this ends, so it has no second id. */
 static void describe(const struct seal_request *r, const struct cli_shelf *shelf, struct seal_target *t)
 {
@@ -178,6 +198,7 @@ int seal_target_find(const struct seal_request *r, const struct cli_shelf *shelf
         return refuse_unnamed(r, shelf, err);
     else
         TRY(rng.fill(rng.arg, t.id, sizeof(t.id)));
+    TRY(check_out(r, &t, err));
     describe(r, shelf, &t);
     *ret = t;
     return 0;

@@ -8,7 +8,7 @@
 #include "orchestrator/cli/cli.h"
 
 struct seal_request { /* the options as given; NULL when absent */
-    const char *operation, *id, *generation, *replaces;
+    const char *operation, *id, *generation, *replaces, *out;
     bool is_new;
     uint8_t owner[ED25519_PUBLIC_LEN];
 };

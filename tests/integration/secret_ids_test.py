@@ -83,6 +83,7 @@ class SecretIds(unittest.TestCase):
         said = self.at_desk(0, *FIRST, "--new", config=self.w.config()).err
         self.assertRegex(said, r"^enfilade: sealed envelope [0-9a-f]{32}, generation 1 \(it is a new secret")
         self.assertNotIn(self.id, said)
+        self.assertIn("holds another secret", self.at_desk(2, *FIRST, "--new", config=self.w.config()).err)
         self.publish()
         self.assertEqual(self.w.enfilade("open", "unlock").out, "first")
 
