@@ -185,6 +185,18 @@ class LevelThree(Case):
                 self.w.edit(name, change)
                 self.stays_closed(name)
 
+    def test_reseal_warns_of_a_weaker_template_that_it_could_not_open(self):
+        def add_routine(text):
+            text = only(text, "guarded")
+            head, stages_ = text.split("stages:\n")
+            entry = re.search(r"  - name: guarded\n    key: .*\n", head)[0]
+            return head.replace(entry, weaken(entry) + entry) + "stages:\n" + weaken(stages_).replace("node: n1", "node: gone") + stages_
+        self.w.name("forged")
+        self.w.seal("forged", "--weakest", "guarded")
+        self.w.edit("forged", add_routine)
+        said = self.w.run("reseal", "--owner-key", self.w.owner_key, "--out", self.w.dir / "forged", self.w.held("forged")).err
+        self.assertIn("opened under template guarded, and is also sealed for the weaker routine", said)
+
     def test_approvers_cannot_be_shown_another_operation(self):
         self.w.name("relabelled", "rehearse")
         self.w.seal("relabelled", "--weakest", "guarded")

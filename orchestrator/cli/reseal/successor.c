@@ -167,6 +167,21 @@ static int seal_anew(struct making *m, struct err *err)
     return file_write(m->path, buf_view(&m->note), 0644, err);
 }
 
+/* Only opening proves that the secret was sealed for a template. A thief of the owner key can list
+ * one whose shares are useless, and the next generation would have real ones. */
+static void warn_of_unopened(const struct making *m)
+{
+    const struct policy *p = &m->papers.policy->policy;
+    const struct policy_template *opened = policy_template(p, m->papers.chain->chain.template);
+    for (const struct policy_template *t = p->templates; opened != NULL && t < opened; t++)
+        if (envelope_sharing(&m->papers.envelope->envelope, t->name) != NULL)
+            (void)fprintf(stderr,
+                          "enfilade: warning: envelope %s was opened under template %s, and is "
+                          "also sealed for the weaker %s, which it lists. Publish it only if you "
+                          "sealed it so\n",
+                          m->papers.envelope->name, opened->name, t->name);
+}
+
 static int make(struct making *m, struct bytes note, struct err *err)
 {
     /* Twice: the servers may lack the note, or this client the policy that judges it. */
@@ -186,6 +201,7 @@ static int make(struct making *m, struct bytes note, struct err *err)
     TRY(plan(m, err)); /* the walk may have brought newer documents */
     if (m->world.envelope != m->papers.envelope || m->result->outcome != SUCCESSOR_DUE)
         return err_set(err, ERR_STALE, "its documents were replaced while it was opened");
+    warn_of_unopened(m);
     TRY(seal_anew(m, err));
     m->result->outcome = SUCCESSOR_MADE;
     return 0;
