@@ -103,6 +103,18 @@ struct reading {
     struct err *err;
 };
 
+/* Drops the file that was added last, if it is an envelope and the reader wants that. */
+static bool skip_envelope(struct folder *f, struct bytes text, const struct err *why)
+{
+    static const char head[] = "enfilade: envelope/";
+    if (f->skips_envelope == NULL || text.len < strlen(head) || memcmp(text.p, head, strlen(head)) != 0)
+        return false;
+    f->skips_envelope(why);
+    buf_done(&f->at[--f->count]->note);
+    free(f->at[f->count]);
+    return true;
+}
+
 static int keep(void *arg, const char *path, struct bytes text, const struct err *unread)
 {
     struct reading *r = arg;
@@ -117,7 +129,9 @@ static int keep(void *arg, const char *path, struct bytes text, const struct err
     buf_put(&file->note, text);
     if (!buf_ok(&file->note))
         return err_set(r->err, ERR_NOMEM, "out of memory");
-    return tell_apart(file, r->err);
+    struct err why = {.code = 0};
+    int rc = tell_apart(file, &why);
+    return rc == 0 || skip_envelope(r->folder, text, &why) ? 0 : err_set(r->err, rc, "%s", why.text);
 }
 
 int folder_read(const char *path, struct folder *ret, struct err *err)

@@ -19,6 +19,8 @@ MUST_CHECK int folder_each(const char *path, folder_visit visit, void *arg, stru
 
 /* ---- a list of them */
 
+typedef void (*folder_skip)(const struct err *why);
+
 struct folder_file {
     char path[PATH_MAX];
     struct document_claim claim; /* what it says that it is */
@@ -31,6 +33,7 @@ struct folder {
     bool (*leaves_out)(struct bytes text); /* NULL, or set before folder_read: asked before a text is looked into */
     bool (*knows)(void *arg, const char *path, struct bytes text); /* likewise: for what its reader has already */
     void *arg;
+    folder_skip skips_envelope; /* NULL, or told of a malformed envelope, which is then no error */
 };
 /* Stops at the first file that cannot be read, or is no document. ret is empty before (= {0}), or has what other
  * folders had; folder_done after a failure too. ERR_NOT_FOUND: no such folder. ERR_IO, ERR_CONFIG, ERR_FULL,

@@ -175,6 +175,10 @@ static int load_one(struct depot *d, const struct folder_file *f, bool state, st
         return 0;
     if (why.code == 0)
         err_set(&why, rc, "%s: %s", f->path, err_advice_text(rc));
+    if (f->claim.type == DOCUMENT_ENVELOPE && d->skips_envelope != NULL && !is_outlived(d, f, state, rc)) {
+        d->skips_envelope(&why);
+        return 0;
+    }
     if ((d->strict && f->claim.type != DOCUMENT_ENVELOPE) || !is_outlived(d, f, state, rc))
         return err_set(err, rc, "%s", why.text);
     d->passed_over = why;
@@ -233,7 +237,8 @@ static int load_folder(struct depot *d, const char *path, bool state, struct err
 {
     struct folder folder = {.leaves_out = d->postpones_inventory ? is_long_inventory : NULL,
                             .knows = d->pool != NULL ? is_on_shelf : NULL,
-                            .arg = d->shelf};
+                            .arg = d->shelf,
+                            .skips_envelope = d->skips_envelope};
     int rc = folder_read(path, &folder, err);
     if (rc == 0 && d->pool != NULL)
         aside_take(&d->aside, state, &folder, d->shelf);
@@ -343,13 +348,14 @@ static int load_all(struct depot *d, bool device, struct err *err)
 }
 
 static int open_depot(const struct client_config *config, uv_loop_t *loop, bool device, bool postpones,
-                      struct depot **ret, struct err *err)
+                      folder_skip skip, struct depot **ret, struct err *err)
 {
     struct depot *d = calloc(1, sizeof(*d));
     if (d == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     d->config = config;
     d->loop = loop;
+    d->skips_envelope = skip;
     buf_init(&d->leaf, CONFIG_FILE_MAX);
     buf_init(&d->chain, CHAIN_MAX);
     buf_init(&d->envelope, NOTE_MAX);
@@ -375,12 +381,17 @@ static int open_depot(const struct client_config *config, uv_loop_t *loop, bool 
 
 int depot_open(const struct client_config *config, uv_loop_t *loop, bool device, struct depot **ret, struct err *err)
 {
-    return open_depot(config, loop, device, false, ret, err);
+    return open_depot(config, loop, device, false, NULL, ret, err);
+}
+
+int depot_open_signer(const struct client_config *config, folder_skip skip, struct depot **ret, struct err *err)
+{
+    return open_depot(config, NULL, false, false, skip, ret, err);
 }
 
 int depot_open_workload(const struct client_config *config, uv_loop_t *loop, struct depot **ret, struct err *err)
 {
-    return open_depot(config, loop, true, true, ret, err);
+    return open_depot(config, loop, true, true, NULL, ret, err);
 }
 
 void depot_close(struct depot *d)

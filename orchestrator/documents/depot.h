@@ -9,6 +9,7 @@
 
 #include "common/admission/chain.h"
 #include "common/dial/fetch.h"
+#include "common/documents/folder.h"
 #include "common/documents/shelf.h"
 #include "common/net/certificate.h"
 #include "orchestrator/base/config.h"
@@ -21,6 +22,9 @@ struct depot;
  * those of the root document. */
 MUST_CHECK int depot_open(const struct client_config *config, uv_loop_t *loop, bool device, struct depot **ret,
                           struct err *err);
+/* The same for the signer of a status, whom no owner's file may stop: skip is told of each envelope that is refused. */
+MUST_CHECK int depot_open_signer(const struct client_config *config, folder_skip skip, struct depot **ret,
+                                 struct err *err);
 /* The same for a workload, which leaves a long inventory alone, in folders and at servers, until it needs one. */
 MUST_CHECK int depot_open_workload(const struct client_config *config, uv_loop_t *loop, struct depot **ret,
                                    struct err *err);

@@ -161,6 +161,62 @@ class Policies(Case):
         self.assertEqual(w.named("policy"), 2)
 
 
+class Statuses(Case):
+    def status(self):
+        return (self.w.served / "status.note").read_text()
+
+    def is_not_stopped(self, words):
+        """Neither a revocation nor the timer waits for what lies in the folder."""
+        w = self.w
+        self.assertIn(words, w.sign_status("--revoke-device", "lost", "--withdraw-older").err)
+        self.assertIn("id: lost", self.status())
+        before = self.status()
+        w.jump(small.DAY // 2)
+        done = w.renew()
+        self.assertEqual(done.code, 0, done)
+        self.assertIn(words, done.err)
+        self.assertNotEqual(self.status(), before)
+
+    def test_a_policy_of_a_higher_level_stops_no_revocation_or_renewal(self):
+        owner = re.search(r'"year.example/owner/dba[^"]*"', self.policy.read_text())[0]
+        text = next_text(self.policy, ("device: enrolled", f"vouched: {{count: 1, by: [{owner}]}}"))
+        for name, text in ((self.policy.name, text), ("policy-new.note", text.replace("name: plain", "name: new"))):
+            shutil.copy(self.w.signed("draft", text, "policy", "owner-web", "owner-dba"), self.w.served / name)
+        self.refused(("document", "status", "--config", self.w.desk, *self.w.key("status"), "--out", self.w.served / "status.note"),
+                     "needs level 3", code=3)
+        self.is_not_stopped("held back: policy plain needs level 3")
+        self.assertEqual(self.w.named("policy"), 1)
+        self.assertNotIn("name: new", self.status())
+
+    def test_an_owners_bad_envelopes_stop_no_revocation_or_renewal(self):
+        envelope = next(self.w.served.glob("envelope-*"))
+        text = envelope.read_text().partition("\n\n")[0] + "\n"
+        (self.w.served / "cut-off.note").write_text(text[:300])
+        shutil.copy(self.w.signed("twin", text + "# another text\n", "owner-dba"), self.w.served / "twin.note")
+        self.is_not_stopped("cut-off.note")
+
+    def test_the_network_is_halted_while_its_roster_is_expired(self):
+        self.w.jump(31 * small.DAY)
+        self.w.sign_status("--halt-network")
+        self.assertIn("network: halted", self.status())
+
+    def test_a_key_of_another_role_does_not_overwrite_the_status(self):
+        self.refused(("document", "status", "--config", self.w.desk, *self.w.key("roster"), "--revoke-device", "lost",
+                      "--out", self.w.served / "status.note"), "not a key of the role status")
+
+    def test_a_new_status_key_keeps_what_was_revoked_after_a_step(self):
+        w = self.w
+        roots = [word for holder in ("root-a", "root-b") for word in ("--root-key", w.key(holder)[1])]
+        w.sign_status("--halt-network")
+        w.sign_status("--lift-halts", *roots)
+        w.sign_status("--revoke-device", "lost")
+        self.assertIn("status-step.note", w.notes())
+        old, new = (w.run("document", "vkey", *w.key(holder)).out.strip() for holder in ("status", "owner-web"))
+        shutil.copy(w.signed("root", next_text(w.served / "root.note", (old, new)), "root-a", "root-b"), w.served / "root-2.note")
+        w.run("document", "status", "--config", w.desk, *w.key("owner-web"), *roots, "--out", w.served / "status.note")
+        self.assertIn("id: lost", self.status())
+
+
 class RostersAndRoots(Case):
     keeps_keys = True
 

@@ -19,7 +19,7 @@ static int put_file(struct shelf *s, const struct folder_file *f, struct err *re
     int rc = shelf_restore(s, buf_view(&f->note), f->path, &outcome, &d, &why);
     if (rc == 0 || rc == ERR_STALE)
         return 0;
-    if (rc != ERR_EQUIVOCATION) {
+    if (rc != ERR_EQUIVOCATION || f->claim.type == DOCUMENT_ENVELOPE) {
         *ret_left = why;
         return 0;
     }
@@ -27,6 +27,11 @@ static int put_file(struct shelf *s, const struct folder_file *f, struct err *re
     sha256(text, hash);
     hex_encode(BYTES_OF(hash), hex);
     return err_set(err, ERR_USAGE, "%s; this one has hash %s: take away the one that no node has", why.text, hex);
+}
+
+void desk_say_left_out(const struct err *why)
+{
+    (void)fprintf(stderr, "enfilade: left out: %s\n", why->text);
 }
 
 int desk_put(struct shelf *s, const struct folder *f, enum document_type type, struct err *ret_left, struct err *err)

@@ -7,11 +7,12 @@
 
 /* Puts what is of this type (DOCUMENT_NONE: everything signed) on the shelf as something that was accepted before,
  * oldest first. What the shelf refuses is left out: ret_left says why the last such one was, code 0 when none was (an
- * older version is none). ERR_EQUIVOCATION: two files are one version of one document; the text names a file and both
- * hashes.
+ * older version is none). ERR_EQUIVOCATION: two files are one version of one document other than an envelope; the text
+ * names a file and both hashes.
  */
 MUST_CHECK int desk_put(struct shelf *s, const struct folder *f, enum document_type type, struct err *ret_left,
                         struct err *err);
+void desk_say_left_out(const struct err *why); /* on stderr; a folder_skip */
 /* Before the next status or inventory, which the shelf has, is written to `folder` over the one before: if that was
  * signed by the root role too and this one is not, it stays there as TYPE-step.note, for those who missed it
  * (shelf_step). */

@@ -12,6 +12,7 @@
 #include "orchestrator/cli/document/next_revoked.h"
 #include "orchestrator/cli/pile.h"
 #include "proto/level.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -71,7 +72,7 @@ static int keep_named(struct filling *f, const struct document *last, const stru
         struct status_entry *mine = find_entry(f->status, e);
         if (!shelf_binds(f->shelf, e->type))
             continue;
-        if (mine == NULL && !status_halts(next, BYTES_NONE, bytes_str(e->name)))
+        if (mine == NULL && (e->type != DOCUMENT_POLICY || !status_halts(next, BYTES_NONE, bytes_str(e->name))))
             add_entry(f, e);
         else if (mine != NULL && mine->version < e->version)
             *mine = *e;
@@ -364,6 +365,42 @@ static unsigned level_of(const struct document *d)
     return level;
 }
 
+static int needs_level(const struct status_entry *e, unsigned level, struct err *err)
+{
+    return err_set(err, ERR_VERSION, "%s %s needs level %u: upgrade every node, then `document status --level %u`",
+                   document_type_name(e->type),
+                   e->type == DOCUMENT_ROSTER      ? "with profile 4"
+                   : e->type == DOCUMENT_INVENTORY ? "with parts"
+                                                   : e->name,
+                   level, level);
+}
+
+static bool cannot_wait(const struct renew_changes *c)
+{
+    return c->is_renewal || c->halt_network || c->withdraw_older || c->revoke_rows.len > 0 ||
+           c->revoke_node_count + c->revoke_device_count + c->revoke_hash_count > 0 ||
+           c->halt_node_count + c->halt_policy_count > 0;
+}
+
+/* Policies that need a higher level keep their previous version, or are left out if they are new. */
+static void hold_back_by_level(const struct shelf *s, const struct status *last, struct status *next)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < next->document_count; i++) {
+        const struct status_entry *e = &next->documents[i];
+        const struct document *d = e->type == DOCUMENT_POLICY ? shelf_find_hash(s, e->type, e->hash) : NULL;
+        struct err why = {.code = 0};
+        if (d != NULL && level_of(d) > next->level) {
+            (void)needs_level(e, level_of(d), &why);
+            (void)fprintf(stderr, "enfilade: held back: %s\n", why.text);
+            e = find_entry(last, e);
+        }
+        if (e != NULL)
+            next->documents[count++] = *e;
+    }
+    next->document_count = count;
+}
+
 /* A status puts nothing in force that some node may be unable to read. A network that begins has no older nodes. */
 static int check_levels(const struct shelf *s, bool is_first, struct status *status, struct err *err)
 {
@@ -372,13 +409,7 @@ static int check_levels(const struct shelf *s, bool is_first, struct status *sta
         const struct document *d = shelf_find_hash(s, e->type, e->hash);
         unsigned level = d != NULL ? level_of(d) : LEVEL_FIRST;
         if (level > status->level && !is_first)
-            return err_set(err, ERR_VERSION,
-                           "%s %s needs level %u: upgrade every node, then `document status --level %u`",
-                           document_type_name(e->type),
-                           e->type == DOCUMENT_ROSTER      ? "with profile 4"
-                           : e->type == DOCUMENT_INVENTORY ? "with parts"
-                                                           : e->name,
-                           level, level);
+            return needs_level(e, level, err);
         status->level = higher(level, status->level);
     }
     return 0;
@@ -411,6 +442,8 @@ int renew_status(const struct shelf *s, const struct renew_changes *changes, uin
         d.status.level = changes->level != 0 ? changes->level : shelf_level(s);
         rc = last != NULL ? keep_named(&f, last, &d, err) : 0;
     }
+    if (rc == 0 && last != NULL && cannot_wait(changes))
+        hold_back_by_level(s, &last->status, &d.status);
     if (rc == 0 && last != NULL)
         hold_back(s, &(struct hold_options){changes->documents, changes->allows_outage, changes->is_roster_checked},
                   last, &d);

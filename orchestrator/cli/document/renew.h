@@ -28,6 +28,7 @@ struct renew_changes {
     unsigned level;         /* the network's from now on; 0: as before */
     bool allows_outage;     /* names the newest documents, even if that closes secrets (hold.h) */
     bool is_roster_checked; /* the caller has run outage_check on the newest roster */
+    bool is_renewal;        /* like a revocation, it does not wait for a policy that needs a higher level */
     bool first;             /* begins anew: version 1, whatever was before */
 };
 

@@ -73,11 +73,12 @@ static int lock_folder(struct renewal *r, struct err *err)
 static int put_documents(struct renewal *r, struct err *err)
 {
     struct err left;
+    r->found.skips_envelope = desk_say_left_out;
     TRY(folder_read(r->documents, &r->found, err));
     folder_sort(&r->found);
     TRY(desk_put(r->shelf, &r->found, DOCUMENT_NONE, &left, err));
     if (left.code != 0)
-        fprintf(stderr, "enfilade: left out: %s\n", left.text);
+        desk_say_left_out(&left);
     return shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE) != NULL
                ? 0
                : err_set(err, ERR_CONFIG, "%s has no root document that can be used", r->documents);
@@ -284,7 +285,7 @@ static bool status_is_due(const struct document *last, uint64_t now)
 
 static int renew_the_status(struct renewal *r, struct err *err)
 {
-    const struct renew_changes changes = {.documents = r->documents};
+    const struct renew_changes changes = {.documents = r->documents, .is_renewal = true};
     struct document *last = shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE);
     struct buf text;
     if (last == NULL)

@@ -141,10 +141,15 @@ static void add_out(struct folder *found, const char *out, struct err *ret_left)
         *ret_left = why;
 }
 
+static void said_already(const struct err *why)
+{
+    (void)why;
+}
+
 /* Puts every status that is at hand on the shelf. ret_left: why one could not be used, code 0 when all could. */
 static int recall(const struct cli_shelf *s, const char *out, struct err *ret_left, struct err *err)
 {
-    struct folder found = {0};
+    struct folder found = {.skips_envelope = said_already};
     struct err damaged = {0};
     int rc = s->config->documents != NULL ? folder_read(s->config->documents, &found, err) : 0;
     if (rc == 0)
@@ -201,6 +206,24 @@ static int check_note(const struct given *g, struct shelf *s, struct bytes note,
     return 0;
 }
 
+/* A status that no key of its role has signed is of no use, and must not take the place of one that is. */
+static int check_signer(const struct given *g, const struct role_keys *role, struct bytes note, struct err *err)
+{
+    struct stat st;
+    struct bytes text;
+    if (stat(g->out, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size == 0)
+        return 0;
+    for (size_t i = 0; i < role->count; i++) {
+        bool is_signed = false;
+        if (note_verify(note, &role->keys[i], 1, &is_signed, &text, NULL) == 0 && is_signed)
+            return 0;
+    }
+    return err_set(err, ERR_USAGE,
+                   "%s is not a key of the role status under this name in the newest root here, which has %s; %s was "
+                   "not overwritten",
+                   g->key, role->keys[0].name, g->out);
+}
+
 /* Is `path` in the folder of documents, from where it is handed on? */
 static bool is_among(const char *path, const char *documents)
 {
@@ -223,6 +246,8 @@ static int sign_status(const struct given *g, struct shelf *s, const char *docum
     if (rc == 0)
         rc = signing_add_all(&note, &g->root_keys, &g->root_names, &who, err);
     if (rc == 0)
+        rc = check_signer(g, &root->root.role[ROLE_STATUS], buf_view(&note), err);
+    if (rc == 0)
         rc = check_note(g, s, buf_view(&note), err);
     if (rc == 0 && is_among(g->out, documents))
         rc = desk_keep_step(s, DOCUMENT_STATUS, documents, err);
@@ -238,10 +263,16 @@ static int sign_status(const struct given *g, struct shelf *s, const char *docum
 
 static int by_config(struct given *g, uint64_t span_ms, struct err *err)
 {
-    struct cli_shelf shelf;
+    struct cli_shelf shelf = {.config = NULL};
     struct err left;
-    TRY(cli_shelf_open(cli_config(g->config), NULL, &shelf, err));
-    int rc = recall(&shelf, g->out, &left, err);
+    TRY(config_load(cli_config(g->config), &shelf.config, err));
+    int rc = depot_open_signer(shelf.config, desk_say_left_out, &shelf.depot, err);
+    if (rc != 0) {
+        cli_shelf_close(&shelf);
+        return rc;
+    }
+    shelf.shelf = depot_shelf(shelf.depot);
+    rc = recall(&shelf, g->out, &left, err);
     if (rc == 0 && !g->changes.first && shelf_last_status(shelf.shelf) == NULL)
         rc = check_new(shelf.shelf, &left, err);
     if (rc == 0)
