@@ -36,7 +36,9 @@ for name in n1 n2 n3 c1; do
 export ENFILADE_CONFIG=/etc/enfilade/operator.yaml
 has_status() { enfilade network status | grep "status $(cat /srv/transfer/version) until"; }
 eventually has_status
-enfilade audit verify
+code=0
+enfilade audit verify || code=$?
+test $code = "$(if [ "$(uname -n)" = c1 ]; then echo 4; else echo 0; fi)" # a configuration server has no log to verify
 test -z "$(systemctl --failed --no-legend)"
 test "$(systemctl show -P NRestarts enfilade-node)" = 0
 S
