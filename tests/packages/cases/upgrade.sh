@@ -26,7 +26,7 @@ host n1 10.0.0.11
 cp -r "$old/installed/usr/local" "$scene/n1/root/usr/"
 cp -r "$old/deploy" "$scene/n1/root/root/"
 on n1 <<'S'
-apt-get satisfy softhsm2 openssl "$(dpkg-deb -f enfilade_*.deb Depends)" \
+apt-get satisfy softhsm2 openssl libtss2-esys-3.0.2-0 "$(dpkg-deb -f enfilade_*.deb Depends)" \
     "$(dpkg-deb -f enfilade-node_*.deb Depends | sed 's/enfilade ([^)]*), //')"
 S
 # Its own instructions; they leave the waiting to the reader.
