@@ -24,17 +24,25 @@ static void want(struct wants *w, enum document_type type, struct bytes name, st
         w->at[w->count++] = (struct msg_document_want){bytes_str(document_type_name(type)), name, hash};
 }
 
-/* The network-wide documents of which the workload has a newer version than we. */
+/* The network-wide documents of which the workload has a newer version than we. With a newer root also its status,
+ * whatever the version: a new status key begins at 1, and that root alone would leave us without a status. */
 static void want_newer(struct visit *v, struct wants *w)
 {
     static const enum document_type types[] = {DOCUMENT_ROOT, DOCUMENT_ROSTER, DOCUMENT_INVENTORY, DOCUMENT_STATUS};
     const struct msg_begin *b = &v->begin->begin;
+    bool wants_root = false;
     for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
         const struct document *ours = shelf_find(v->node->shelf, types[i], BYTES_NONE);
-        for (size_t j = 0; j < b->versions.count; j++)
-            if (bytes_is(b->versions.at[j].type, document_type_name(types[i])) &&
-                b->versions.at[j].version > (ours != NULL ? ours->version : 0))
-                want(w, types[i], BYTES_NONE, b->versions.at[j].hash);
+        for (size_t j = 0; j < b->versions.count; j++) {
+            const struct msg_document_version *theirs = &b->versions.at[j];
+            bool is_newer = theirs->version > (ours != NULL ? ours->version : 0);
+            bool follows_root =
+                wants_root && types[i] == DOCUMENT_STATUS && ours != NULL && !bytes_equal(theirs->hash, h(ours->hash));
+            if (!bytes_is(theirs->type, document_type_name(types[i])) || !(is_newer || follows_root))
+                continue;
+            want(w, types[i], BYTES_NONE, theirs->hash);
+            wants_root = wants_root || types[i] == DOCUMENT_ROOT;
+        }
     }
 }
 

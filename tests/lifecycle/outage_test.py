@@ -216,6 +216,24 @@ class Statuses(Case):
         w.run("document", "status", "--config", w.desk, *w.key("owner-web"), *roots, "--out", w.served / "status.note")
         self.assertIn("id: lost", self.status())
 
+    def test_secrets_keep_opening_while_the_status_key_changes(self):
+        """The new status begins at version 1, and the workload brings it to the nodes with the root."""
+        w, desk = self.w, self.w.dir / "signer"
+        w.localnet("start")
+        w.sign_status()
+        w.spread()
+        w.opens()
+        shutil.copytree(w.served, desk)
+        roots = [word for holder in ("root-a", "root-b") for word in ("--root-key", w.key(holder)[1])]
+        old, new = (w.run("document", "vkey", *w.key(holder)).out.strip() for holder in ("status", "owner-web"))
+        shutil.copy(w.signed("root", next_text(desk / "root.note", (old, new)), "root-a", "root-b"), desk / "root-2.note")
+        w.run("document", "status", "--config", w.desk_for(desk), *w.key("owner-web"), *roots, "--out", desk / "status.note")
+        w.localnet("stop", "c1")
+        for name in ("root-2.note", "status.note"):
+            shutil.copy(desk / name, w.net / "client/documents" / name)
+        w.opens()
+        self.assertTrue(any(d["type"] == "root" and d["version"] == 2 for row in w.rows() for d in row["documents"]))
+
 
 class RostersAndRoots(Case):
     keeps_keys = True
