@@ -21,8 +21,7 @@ static void each_leaf(const struct shelf *s, leaf_visit visit, void *arg)
 {
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
-        const struct document *d =
-            shelf_find_hash(s, DOCUMENT_POLICY, status->status.documents[i].hash);
+        const struct document *d = shelf_find_hash(s, DOCUMENT_POLICY, status->status.documents[i].hash);
         for (size_t k = 0; d != NULL && k < d->policy.stage_count; k++)
             each_below(&d->policy.stages[k].factors, visit, arg);
     }
@@ -95,14 +94,12 @@ static void tell_step(const struct survey *v, enum expiry_step step, needs_endin
         ending(arg, &more, step);
 }
 
-void needs_each(const struct shelf *s, const struct stock *stock, uint64_t now_ms,
-                needs_ending ending, void *arg)
+void needs_each(const struct shelf *s, const struct stock *stock, uint64_t now_ms, needs_ending ending, void *arg)
 {
     struct survey v = {.stock = stock, .now_ms = now_ms};
     each_leaf(s, survey_leaf, &v);
     for (size_t i = 0; i < v.missing_count; i++)
-        ending(arg, &(struct expiry_item){EXPIRY_COLLATERAL_MISSING, v.missing[i], 0, 0},
-               EXPIRY_OVER);
+        ending(arg, &(struct expiry_item){EXPIRY_COLLATERAL_MISSING, v.missing[i], 0, 0}, EXPIRY_OVER);
     for (enum expiry_step step = EXPIRY_OVER; step > EXPIRY_FAR; step--)
         tell_step(&v, step, ending, arg);
 }

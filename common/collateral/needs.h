@@ -16,7 +16,6 @@ bool needs_any(const struct shelf *s);
  *   collateral           an item in use that ends soon, or has ended within 14 days
  *   collateral-more      those beyond NEEDS_NAMED_MAX: `version` counts them, with the first end */
 typedef void (*needs_ending)(void *arg, const struct expiry_item *i, enum expiry_step step);
-void needs_each(const struct shelf *s, const struct stock *stock, uint64_t now_ms,
-                needs_ending ending, void *arg);
+void needs_each(const struct shelf *s, const struct stock *stock, uint64_t now_ms, needs_ending ending, void *arg);
 
 #endif

@@ -21,15 +21,14 @@ static struct bytes copy_to(uint8_t **place, struct bytes from)
     return copy;
 }
 
-int stock_item_new(const struct collateral_label *label, const struct msg_piece *piece,
-                   struct stock_item **ret, struct err *err)
+int stock_item_new(const struct collateral_label *label, const struct msg_piece *piece, struct stock_item **ret,
+                   struct err *err)
 {
     size_t count = piece->parts.count, size = piece->format.len;
     for (size_t i = 0; i < count; i++)
         size += piece->parts.at[i].name.len + piece->parts.at[i].data.len;
     if (size > STOCK_ITEM_MAX)
-        return err_set(err, ERR_TOO_LONG, "%s has %zu bytes, at most %zu", label->name, size,
-                       STOCK_ITEM_MAX);
+        return err_set(err, ERR_TOO_LONG, "%s has %zu bytes, at most %zu", label->name, size, STOCK_ITEM_MAX);
     struct stock_item *item = malloc(sizeof(*item) + count * sizeof(item->parts[0]) + size);
     if (item == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -146,16 +145,14 @@ static bool is_newer(const struct collateral_label *a, const struct collateral_l
 {
     if (a->serial != b->serial)
         return a->serial > b->serial;
-    return a->issued_ms != b->issued_ms ? a->issued_ms > b->issued_ms
-                                        : a->expires_ms > b->expires_ms;
+    return a->issued_ms != b->issued_ms ? a->issued_ms > b->issued_ms : a->expires_ms > b->expires_ms;
 }
 
 /* Parts that a wrong clock has cost may come again. */
 bool stock_lacks(const struct stock *s, const struct collateral_label *label)
 {
     const struct stock_item *held = stock_find(s, bytes_str(label->name));
-    return held == NULL || is_newer(label, &held->label) ||
-           (held->size == 0 && !is_newer(&held->label, label));
+    return held == NULL || is_newer(label, &held->label) || (held->size == 0 && !is_newer(&held->label, label));
 }
 
 /* Into the digest, or out of it. */
@@ -186,8 +183,8 @@ static void replace(struct stock *s, size_t i, struct stock_item *item)
     s->at[i] = item;
 }
 
-static int make_room(struct stock *s, const struct stock_item *item, const struct stock_item *held,
-                     uint64_t now_ms, struct err *err)
+static int make_room(struct stock *s, const struct stock_item *item, const struct stock_item *held, uint64_t now_ms,
+                     struct err *err)
 {
     static const struct msg_piece nothing;
     size_t most = STOCK_BYTES_MAX - item->size + (held != NULL ? held->size : 0);
@@ -220,8 +217,7 @@ static int open_gap(struct stock *s, size_t i, struct err *err)
     return 0;
 }
 
-int stock_put(struct stock *s, struct stock_item *item, uint64_t now_ms, bool *ret_is_new,
-              struct err *err)
+int stock_put(struct stock *s, struct stock_item *item, uint64_t now_ms, bool *ret_is_new, struct err *err)
 {
     const char *name = item->label.name;
     assert(s->refs == 1);
@@ -229,8 +225,7 @@ int stock_put(struct stock *s, struct stock_item *item, uint64_t now_ms, bool *r
     if (held != NULL && is_newer(&held->label, &item->label))
         return err_set(err, ERR_STALE, "a newer %s is here", name);
     if (held == NULL && s->count == STOCK_NAMES_MAX)
-        return err_set(err, ERR_FULL, "no room for %s: a node knows at most %u names", name,
-                       STOCK_NAMES_MAX);
+        return err_set(err, ERR_FULL, "no room for %s: a node knows at most %u names", name, STOCK_NAMES_MAX);
     bool is_new = stock_lacks(s, &item->label);
     if (is_new) {
         size_t i = stock_after(s, bytes_str(name)) - (held != NULL);

@@ -33,14 +33,12 @@ void stock_unref(struct stock *s);
 
 /* Into a copy that nobody shares yet; takes a reference. *ret_is_new false: it has this one.
  * ERR_STALE (it has a newer one), ERR_FULL (even without what has expired at now_ms), ERR_NOMEM. */
-MUST_CHECK int stock_put(struct stock *s, struct stock_item *item, uint64_t now_ms,
-                         bool *ret_is_new, struct err *err);
-bool stock_lacks(const struct stock *s,
-                 const struct collateral_label *label); /* would it be new? */
+MUST_CHECK int stock_put(struct stock *s, struct stock_item *item, uint64_t now_ms, bool *ret_is_new, struct err *err);
+bool stock_lacks(const struct stock *s, const struct collateral_label *label); /* would it be new? */
 
 size_t stock_count(const struct stock *s);
-const struct stock_item *stock_at(const struct stock *s, size_t index); /* in the order of names */
-size_t stock_after(const struct stock *s, struct bytes name); /* index of the first greater name */
+const struct stock_item *stock_at(const struct stock *s, size_t index);        /* in the order of names */
+size_t stock_after(const struct stock *s, struct bytes name);                  /* index of the first greater name */
 const struct stock_item *stock_find(const struct stock *s, struct bytes name); /* or NULL */
 /* Equal for equal labels. It tells of changes, and proves nothing. */
 void stock_digest(const struct stock *s, uint8_t ret[HASH_LEN]);

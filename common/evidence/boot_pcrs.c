@@ -23,8 +23,7 @@ static bool admits_unused(const struct listed *l)
 
 static bool is_of_tpm(const struct claim_rule *rule)
 {
-    return rule->kind == RULE_REGISTERS &&
-           strncmp(rule->claim, "pcrs.sha", strlen("pcrs.sha")) == 0;
+    return rule->kind == RULE_REGISTERS && strncmp(rule->claim, "pcrs.sha", strlen("pcrs.sha")) == 0;
 }
 
 void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *arg)
@@ -42,8 +41,7 @@ void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *ar
         if ((named & RESETTABLE_PCRS & PCR(i)) == 0)
             continue;
         (void)snprintf(index, sizeof(index), "%u", i);
-        (void)snprintf(text, sizeof(text),
-                       "PCR %u proves nothing: software can reset it, and extend it to any value",
+        (void)snprintf(text, sizeof(text), "PCR %u proves nothing: software can reset it, and extend it to any value",
                        i);
         warn(arg, "resettable-pcr", index, text);
     }

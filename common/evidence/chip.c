@@ -17,8 +17,8 @@ static bool read_claim(const struct claims *c, const char *path, struct device *
 {
     struct bytes hex = bytes_str(claims_text(c, path));
     ret->chip_id_len = hex.len / 2;
-    return ret->chip_id_len <= sizeof(ret->chip_id) &&
-           hex_decode(hex, ret->chip_id, ret->chip_id_len) == 0 && significant(ret).len > 0;
+    return ret->chip_id_len <= sizeof(ret->chip_id) && hex_decode(hex, ret->chip_id, ret->chip_id_len) == 0 &&
+           significant(ret).len > 0;
 }
 
 bool chip_take(const struct evidence_format *f, const struct claims *c, struct device *to)
@@ -47,8 +47,7 @@ bool chip_is_named(const struct evidence_format *f, const struct claims *c, cons
 bool chip_is_possible(size_t len)
 {
     enum { TURIN_LEN = 8, INTEL_LEN = 16, ARM_LEN = 33, SNP_LEN = 64 };
-    return len == TURIN_LEN || len == INTEL_LEN || len == HASH_LEN || len == ARM_LEN ||
-           len == SNP_LEN;
+    return len == TURIN_LEN || len == INTEL_LEN || len == HASH_LEN || len == ARM_LEN || len == SNP_LEN;
 }
 
 void chip_describe_text(struct inquiry *q, struct bytes text)

@@ -3,23 +3,19 @@
 #include <jansson.h>
 #include <string.h>
 
-const struct caveat caveat_debug = {"debug", CHECK_DEBUG, true,
-                                    "it can be debugged, so its memory is not secret"};
-const struct caveat caveat_migration = {"migration", CHECK_POLICY, false,
-                                        "a migration agent can export its memory"};
+const struct caveat caveat_debug = {"debug", CHECK_DEBUG, true, "it can be debugged, so its memory is not secret"};
+const struct caveat caveat_migration = {"migration", CHECK_POLICY, false, "a migration agent can export its memory"};
 const struct caveat caveat_no_collateral = {"no-collateral", CHECK_COLLATERAL, true,
                                             "the vendor's collateral is missing"};
 const struct caveat caveat_stale_collateral = {"stale-collateral", CHECK_COLLATERAL, true,
                                                "the vendor's collateral is out of date"};
 const struct caveat caveat_no_revocation = {"no-revocation", CHECK_COLLATERAL, false,
                                             "the vendor's word on revocations is missing"};
-const struct caveat caveat_test_key = {"test-key", CHECK_TEST_KEY, false,
-                                       "the private half of its key is published"};
+const struct caveat caveat_test_key = {"test-key", CHECK_TEST_KEY, false, "the private half of its key is published"};
 const struct caveat caveat_unknown_key = {"unknown-key", CHECK_TRUST, true,
                                           "nobody vouches for the key that signed it"};
-const struct caveat caveat_unmarked_ak = {
-    "unmarked-ak", CHECK_KEY, false,
-    "its certificate does not say that it is an attestation key's"};
+const struct caveat caveat_unmarked_ak = {"unmarked-ak", CHECK_KEY, false,
+                                          "its certificate does not say that it is an attestation key's"};
 
 const char *check_code(enum check check)
 {

@@ -81,8 +81,7 @@ static bool term_implies(const struct claim_rule *rule, const struct term *a, co
 bool compare_implies(const struct reference *a, const struct reference *b)
 {
     if (a->known != b->known || reference_needs_enrolment(a) != reference_needs_enrolment(b) ||
-        reference_devices(a) < reference_devices(b) ||
-        !is_within(list_at(&a->allow, 0), list_at(&b->allow, 0), NULL))
+        reference_devices(a) < reference_devices(b) || !is_within(list_at(&a->allow, 0), list_at(&b->allow, 0), NULL))
         return false;
     for (size_t i = 0; a->known->rules[i].key != NULL; i++)
         if (!term_implies(&a->known->rules[i], &a->terms[i], &b->terms[i]))
@@ -96,8 +95,8 @@ size_t compare_pins(const struct reference *want, struct pin ret[PINS_MAX])
 {
     struct anchors own = {.key_count = 0};
     size_t count = 0;
-    if (want->known == NULL || want->known->subject == OF_ACCESSORY ||
-        reference_anchors(want, &own) != 0 || own.key_count + own.root_count > 0)
+    if (want->known == NULL || want->known->subject == OF_ACCESSORY || reference_anchors(want, &own) != 0 ||
+        own.key_count + own.root_count > 0)
         return 0;
     for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
         const struct claim_rule *rule = &want->known->rules[i];
@@ -172,8 +171,8 @@ static int set_claim(json_t *at, const char *path, json_t *value)
     return json_object_set_new(at, path, value) == 0 ? 0 : ERR_NOMEM;
 }
 
-int compare_example(const struct reference *want, const struct reference *const *others,
-                    size_t other_count, struct claims *ret)
+int compare_example(const struct reference *want, const struct reference *const *others, size_t other_count,
+                    struct claims *ret)
 {
     const struct example e = {want, others, other_count};
     const struct evidence_format *f = want->known;

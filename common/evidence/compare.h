@@ -19,7 +19,7 @@ size_t compare_pins(const struct reference *want, struct pin ret[PINS_MAX]);
 /* Claims that just meet `want`, with every caveat that it allows. Of each list they have a value
  * that none of `others` lists, where there is one. claims_done is the caller's, also after
  * ERR_NOMEM. */
-MUST_CHECK int compare_example(const struct reference *want, const struct reference *const *others,
-                               size_t other_count, struct claims *ret);
+MUST_CHECK int compare_example(const struct reference *want, const struct reference *const *others, size_t other_count,
+                               struct claims *ret);
 
 #endif

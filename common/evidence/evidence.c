@@ -30,16 +30,14 @@ int evidence_verify(const struct evidence_format *f, struct inquiry *q)
     return rc == 0 ? 0 : err_wrap(q->err, rc, "%s", f->name);
 }
 
-int evidence_check_bind(const struct evidence_format *f, const struct claims *c,
-                        const uint8_t bind[64])
+int evidence_check_bind(const struct evidence_format *f, const struct claims *c, const uint8_t bind[64])
 {
     uint8_t hash[HASH_LEN];
     sha256(BYTES(bind, 64), hash);
     return claims_check_nonce(c, f->binding == BY_SHA256 ? BYTES_OF(hash) : BYTES(bind, 64));
 }
 
-int evidence_endorse(const struct piece *item, uint64_t now_ms, struct collateral_label *ret,
-                     struct err *err)
+int evidence_endorse(const struct piece *item, uint64_t now_ms, struct collateral_label *ret, struct err *err)
 {
     const struct evidence_format *f = evidence_find(item->format);
     struct collateral_label label = {.expires_ms = UINT64_MAX};

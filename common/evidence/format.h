@@ -19,12 +19,12 @@ enum rule_kind {
 };
 
 enum {
-    RULE_NEEDED = 1,    /* a policy must have it */
-    RULE_NAMES = 2,     /* it names the workload: a policy must have one such */
-    RULE_SUGGESTED = 4, /* `policy reference` writes it */
-    RULE_DEFAULT = 8,   /* it holds where a policy lacks it: with `number`, or with `text` alone */
-    RULE_GRAVE = 16,    /* and even where there is no policy */
-    RULE_IF_THERE = 32, /* the verifier leaves the claim out where the rule cannot apply */
+    RULE_NEEDED = 1,       /* a policy must have it */
+    RULE_NAMES = 2,        /* it names the workload: a policy must have one such */
+    RULE_SUGGESTED = 4,    /* `policy reference` writes it */
+    RULE_DEFAULT = 8,      /* it holds where a policy lacks it: with `number`, or with `text` alone */
+    RULE_GRAVE = 16,       /* and even where there is no policy */
+    RULE_IF_THERE = 32,    /* the verifier leaves the claim out where the rule cannot apply */
     RULE_FIRST_LEVEL = 64, /* release 0.1 reads it */
 };
 
@@ -34,21 +34,20 @@ struct claim_rule { /* a table ends with one that has no key; formats may share 
     const char *claim;    /* its path */
     const char *or_claim; /* NULL, or another text that may be the listed one */
     unsigned flags;
-    unsigned len;     /* bytes of a value in hex; 0: 1 to 64 */
-    enum check check; /* CHECK_NONE: the measurement where it is suggested, else the policy */
-    uint64_t number;  /* RULE_DEFAULT; RULE_REGISTERS: the highest index */
-    const char *text; /* is always allowed; RULE_REGISTERS: what people call one */
-    const char *const
-        *words; /* NULL, or all that a policy may list; RULE_REGISTERS: the indexes to suggest */
-    const char *with; /* NULL, or a key that a policy must have beside it */
+    unsigned len;             /* bytes of a value in hex; 0: 1 to 64 */
+    enum check check;         /* CHECK_NONE: the measurement where it is suggested, else the policy */
+    uint64_t number;          /* RULE_DEFAULT; RULE_REGISTERS: the highest index */
+    const char *text;         /* is always allowed; RULE_REGISTERS: what people call one */
+    const char *const *words; /* NULL, or all that a policy may list; RULE_REGISTERS: the indexes to suggest */
+    const char *with;         /* NULL, or a key that a policy must have beside it */
 };
-#define RULE(key_, kind_, claim_, ...)                                                             \
-    {                                                                                              \
-        .key = (key_), .kind = RULE_##kind_, .claim = (claim_), .flags = __VA_ARGS__               \
+#define RULE(key_, kind_, claim_, ...)                                                                                 \
+    {                                                                                                                  \
+        .key = (key_), .kind = RULE_##kind_, .claim = (claim_), .flags = __VA_ARGS__                                   \
     }
-#define RULES_END                                                                                  \
-    {                                                                                              \
-        .key = NULL                                                                                \
+#define RULES_END                                                                                                      \
+    {                                                                                                                  \
+        .key = NULL                                                                                                    \
     }
 
 /* How collateral comes from a vendor's service; enfilade-collateral has the only one. */
@@ -60,8 +59,8 @@ struct fetch_request {
     const char *header; /* NULL, or the one of the answer that is wanted, percent-decoded */
 };
 struct fetcher {
-    MUST_CHECK int (*ask)(void *arg, struct inquiry *q, const struct fetch_request *r,
-                          struct bytes *ret_body, struct bytes *ret_header);
+    MUST_CHECK int (*ask)(void *arg, struct inquiry *q, const struct fetch_request *r, struct bytes *ret_body,
+                          struct bytes *ret_header);
     MUST_CHECK int (*keep)(void *arg, struct inquiry *q, const struct piece *item);
     void *arg;
 };
@@ -94,9 +93,8 @@ struct evidence_format { /* <name>_format, in the folder <name>; lists end with 
     /* All NULL for a format without collateral. */
     const char *const *items; /* how the names of its items begin */
     const char *const *item_parts;
-    MUST_CHECK int (*endorse)(struct inquiry *q,
-                              struct collateral_label *label);           /* q has an item */
-    MUST_CHECK int (*fetch)(struct inquiry *q, const struct fetcher *f); /* q has evidence */
+    MUST_CHECK int (*endorse)(struct inquiry *q, struct collateral_label *label); /* q has an item */
+    MUST_CHECK int (*fetch)(struct inquiry *q, const struct fetcher *f);          /* q has evidence */
     const char *manifests; /* NULL, or a pattern of files with signed reference values */
 };
 #define LIST_OF(...) ((const char *const[]){__VA_ARGS__, NULL})

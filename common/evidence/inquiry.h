@@ -10,7 +10,7 @@
 
 #define TRUSTED_MAX 64
 
-struct anchors { /* trusted beside the vendors' roots: what a policy or the caller names */
+struct anchors {                    /* trusted beside the vendors' roots: what a policy or the caller names */
     struct bytes keys[TRUSTED_MAX]; /* SubjectPublicKeyInfo, DER */
     size_t key_count;
     struct bytes roots[TRUSTED_MAX]; /* SHA-256 of a certificate */
@@ -21,12 +21,10 @@ struct anchors { /* trusted beside the vendors' roots: what a policy or the call
 struct inquiry {
     const struct piece *piece;
     uint64_t now_ms;
-    uint64_t
-        skew_ms; /* what begins so much later is valid already: a signer's clock may be ahead */
+    uint64_t skew_ms; /* what begins so much later is valid already: a signer's clock may be ahead */
     struct collateral collateral;
-    const struct anchors *anchors; /* NULL: none */
-    const struct reference
-        *wanted; /* NULL, or values to try where evidence has only their digest */
+    const struct anchors *anchors;  /* NULL: none */
+    const struct reference *wanted; /* NULL, or values to try where evidence has only their digest */
     struct err *err;
 
     struct claims claims;
@@ -42,7 +40,7 @@ MUST_CHECK int inquiry_end(struct inquiry *q, int rc);
 
 void *inquiry_alloc(struct inquiry *q, size_t len);                         /* zeroed */
 void *inquiry_own(struct inquiry *q, void *thing, void (*release)(void *)); /* thing may be NULL */
-struct bytes inquiry_keep(struct inquiry *q, struct buf *b); /* takes over what b holds */
+struct bytes inquiry_keep(struct inquiry *q, struct buf *b);                /* takes over what b holds */
 /* Empty when there is none. The claim `collateral` tells the operator what was looked for. */
 struct piece inquiry_collateral(struct inquiry *q, const char *name);
 
@@ -51,13 +49,11 @@ void inquiry_bound_to(struct inquiry *q, struct bytes report_data);
 /* Notes rc as the outcome of a check whose words are in q->err, and returns it. */
 MUST_CHECK int inquiry_note(struct inquiry *q, enum check check, int rc);
 void inquiry_pass(struct inquiry *q, enum check check);
-void inquiry_fail(struct inquiry *q, enum check check, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+void inquiry_fail(struct inquiry *q, enum check check, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
 /* ERR_EVIDENCE, with these words. */
 #define REFUSE(q, check, ...) (inquiry_fail(q, CHECK_##check, __VA_ARGS__), ERR_EVIDENCE)
 /* 0 when it holds. */
-#define REQUIRE(q, check, holds, ...)                                                              \
-    ((holds) ? (inquiry_pass(q, CHECK_##check), 0) : REFUSE(q, check, __VA_ARGS__))
+#define REQUIRE(q, check, holds, ...) ((holds) ? (inquiry_pass(q, CHECK_##check), 0) : REFUSE(q, check, __VA_ARGS__))
 
 #endif

@@ -18,8 +18,7 @@ static bool is_among(const char *text, const char *const *texts, size_t count)
     return false;
 }
 
-static bool differs(const char *what, const char *should, size_t count, const char *is,
-                    struct finding *ret)
+static bool differs(const char *what, const char *should, size_t count, const char *is, struct finding *ret)
 {
     finding_expected(ret, "%s = %s%s", what, should != NULL ? should : "none",
                      count > 1 ? " or another listed value" : "");
@@ -37,14 +36,12 @@ static bool meets_list(const struct claim_rule *rule, const struct listed *l, co
         if (is_among(is, l->texts, l->count) || is_among(is, &rule->text, usual) ||
             (rule->check == CHECK_TCB && is_among(is, leeway->tcb, leeway->tcb_count)))
             continue;
-        return differs(rule->key, l->count > 0 ? l->texts[0] : rule->text, l->count + usual, is,
-                       ret);
+        return differs(rule->key, l->count > 0 ? l->texts[0] : rule->text, l->count + usual, is, ret);
     }
     return true;
 }
 
-static bool meets_each(const struct claim_rule *rule, const struct listed *l, const json_t *claim,
-                       struct finding *ret)
+static bool meets_each(const struct claim_rule *rule, const struct listed *l, const json_t *claim, struct finding *ret)
 {
     for (size_t i = 0; i < l->count; i++)
         if (json_object_get(claim, l->texts[i]) == NULL)
@@ -52,8 +49,8 @@ static bool meets_each(const struct claim_rule *rule, const struct listed *l, co
     return true;
 }
 
-static bool meets_registers(const struct claim_rule *rule, const struct term *t,
-                            const json_t *claim, struct finding *ret)
+static bool meets_registers(const struct claim_rule *rule, const struct term *t, const json_t *claim,
+                            struct finding *ret)
 {
     for (size_t i = 0; i < t->count; i++) {
         const struct listed *l = &t->lists[i];
@@ -67,13 +64,11 @@ static bool meets_registers(const struct claim_rule *rule, const struct term *t,
     return true;
 }
 
-static bool meets_number(const struct claim_rule *rule, uint64_t bound, const json_t *claim,
-                         struct finding *ret)
+static bool meets_number(const struct claim_rule *rule, uint64_t bound, const json_t *claim, struct finding *ret)
 {
     bool is_mask = rule->kind == RULE_BITS && json_is_string(claim);
     bool is_there = is_mask || (json_is_integer(claim) && json_integer_value(claim) >= 0);
-    uint64_t is = is_mask ? strtoull(json_string_value(claim), NULL, 16)
-                          : (uint64_t)json_integer_value(claim);
+    uint64_t is = is_mask ? strtoull(json_string_value(claim), NULL, 16) : (uint64_t)json_integer_value(claim);
     if (is_there && (rule->kind == RULE_LEAST  ? is >= bound
                      : rule->kind == RULE_MOST ? is <= bound
                      : rule->kind == RULE_BITS ? (is & bound) == bound
@@ -105,16 +100,14 @@ static bool meets(const struct claim_rule *rule, const struct term *t, const str
         return meets_registers(rule, t, claim, ret);
     if (rule->kind == RULE_EACH)
         return meets_each(rule, l, claim, ret);
-    if (rule->or_claim != NULL &&
-        meets_list(rule, l, claims_at(c, rule->or_claim), leeway, &(struct finding){"", ""}))
+    if (rule->or_claim != NULL && meets_list(rule, l, claims_at(c, rule->or_claim), leeway, &(struct finding){"", ""}))
         return true;
     return meets_list(rule, l, claim, leeway, ret);
 }
 
 /* Those that are given, and those with one of these flags. */
-static enum check match_rules(const struct claim_rule *rules, const struct term *terms,
-                              unsigned flags, const struct claims *c, const struct leeway *leeway,
-                              struct finding *ret)
+static enum check match_rules(const struct claim_rule *rules, const struct term *terms, unsigned flags,
+                              const struct claims *c, const struct leeway *leeway, struct finding *ret)
 {
     size_t count = 0;
     for (size_t i = 0; rules[i].key != NULL; i++) {
@@ -132,18 +125,16 @@ static enum check match_rules(const struct claim_rule *rules, const struct term 
     return CHECK_NONE;
 }
 
-static bool is_allowed(const struct caveat *caveat, const struct reference *want,
-                       const struct leeway *leeway)
+static bool is_allowed(const struct caveat *caveat, const struct reference *want, const struct leeway *leeway)
 {
     if (((caveat == &caveat_unknown_key || caveat == &caveat_unmarked_ak) && leeway->enrolled) ||
-        (caveat == &caveat_debug && leeway->debug) ||
-        (caveat->check == CHECK_COLLATERAL && leeway->no_collateral))
+        (caveat == &caveat_debug && leeway->debug) || (caveat->check == CHECK_COLLATERAL && leeway->no_collateral))
         return true;
     return want != NULL ? reference_allows(want, caveat) : !caveat->is_grave;
 }
 
-enum check match_claims(const struct evidence_format *f, const struct reference *want,
-                        const struct claims *c, const struct leeway *leeway, struct finding *ret)
+enum check match_claims(const struct evidence_format *f, const struct reference *want, const struct claims *c,
+                        const struct leeway *leeway, struct finding *ret)
 {
     for (size_t i = 0; i < c->caveat_count; i++) {
         const struct caveat *caveat = c->caveats[i];
@@ -168,6 +159,5 @@ enum check match_values(const struct reference *want, const struct claims *c, st
 
 bool match_default(const struct claim_rule *rule, const struct claims *c, struct finding *ret)
 {
-    return (rule->flags & (RULE_DEFAULT | RULE_GRAVE)) == 0 ||
-           meets(rule, &absent, c, &no_leeway, ret);
+    return (rule->flags & (RULE_DEFAULT | RULE_GRAVE)) == 0 || meets(rule, &absent, c, &no_leeway, ret);
 }

@@ -13,8 +13,8 @@ struct leeway { /* granted beside the policy; zeroed: none */
 
 /* CHECK_NONE, or the first check that fails; words in both cases. want NULL: there is no policy,
  * and only what is grave counts. */
-enum check match_claims(const struct evidence_format *f, const struct reference *want,
-                        const struct claims *c, const struct leeway *leeway, struct finding *ret);
+enum check match_claims(const struct evidence_format *f, const struct reference *want, const struct claims *c,
+                        const struct leeway *leeway, struct finding *ret);
 /* The same without caveats and defaults: only the values that `want` names. */
 enum check match_values(const struct reference *want, const struct claims *c, struct finding *ret);
 /* Is it met where a policy leaves its key out? Words when not. */

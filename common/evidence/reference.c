@@ -50,8 +50,7 @@ void reference_registers(const struct reference *want, struct registers *to)
 
 bool reference_needs_enrolment(const struct reference *want)
 {
-    return want->known == NULL ||
-           (want->known->is_enrolled && next(want, RULE_ROOTS, &(size_t){0}) == NULL);
+    return want->known == NULL || (want->known->is_enrolled && next(want, RULE_ROOTS, &(size_t){0}) == NULL);
 }
 
 bool reference_allows(const struct reference *want, const struct caveat *caveat)

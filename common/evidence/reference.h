@@ -21,8 +21,7 @@ void reference_fields_init(void);               /* once, before they are used */
 
 /* Release 0.1 read any name of a format with its one format's keys. What was signed so stays
  * readable, and no evidence meets it. Errors: the reader's. */
-MUST_CHECK int reference_read(struct reader *r, const struct raw_reference *raw,
-                              struct reference *ret);
+MUST_CHECK int reference_read(struct reader *r, const struct raw_reference *raw, struct reference *ret);
 
 /* Adds its keys and roots, each once. ERR_FULL. */
 MUST_CHECK int reference_anchors(const struct reference *want, struct anchors *to);

@@ -25,8 +25,7 @@ static const cyaml_schema_value_t register_value = {
 
 #define OPTIONAL (CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL)
 static const cyaml_schema_value_t as_number = {CYAML_VALUE_STRING(OPTIONAL, char, 1, SCALAR_MAX)};
-static const cyaml_schema_value_t as_list = {
-    CYAML_VALUE_SEQUENCE(OPTIONAL, char *, &text_schema, 1, VALUES_MAX)};
+static const cyaml_schema_value_t as_list = {CYAML_VALUE_SEQUENCE(OPTIONAL, char *, &text_schema, 1, VALUES_MAX)};
 static const cyaml_schema_value_t as_registers = {
     CYAML_VALUE_SEQUENCE(OPTIONAL, struct raw_register, &register_value, 1, REGISTERS_MAX)};
 
@@ -82,21 +81,19 @@ static int copy_text(struct reader *r, const char *text, const char **ret)
     return 0;
 }
 
-static int check_word(struct reader *r, const char *place, const char *text,
-                      const char *const *words)
+static int check_word(struct reader *r, const char *place, const char *text, const char *const *words)
 {
     char all[200] = "";
     for (size_t i = 0; words[i] != NULL; i++) {
         if (strcmp(words[i], text) == 0)
             return 0;
-        (void)snprintf(all + strlen(all), sizeof(all) - strlen(all), "%s%s", i > 0 ? ", " : "",
-                       words[i]);
+        (void)snprintf(all + strlen(all), sizeof(all) - strlen(all), "%s%s", i > 0 ? ", " : "", words[i]);
     }
     return read_fail(r, ERR_FORMAT, place, "must be one of %s", all);
 }
 
-static int read_value(struct reader *r, const char *place, const struct claim_rule *rule,
-                      const char *text, struct bytes *ret)
+static int read_value(struct reader *r, const char *place, const struct claim_rule *rule, const char *text,
+                      struct bytes *ret)
 {
     uint8_t *data;
     if (rule->kind == RULE_TEXT || rule->kind == RULE_EACH)
@@ -111,8 +108,8 @@ static int read_value(struct reader *r, const char *place, const struct claim_ru
     return read_hex(r, place, text, data, len);
 }
 
-static int read_list(struct reader *r, const char *place, const struct claim_rule *rule,
-                     char **texts, size_t count, struct listed *ret)
+static int read_list(struct reader *r, const char *place, const struct claim_rule *rule, char **texts, size_t count,
+                     struct listed *ret)
 {
     TRY(read_array(r, count, sizeof(*ret->texts), &ret->texts));
     TRY(read_array(r, count, sizeof(*ret->decoded), &ret->decoded));
@@ -143,8 +140,7 @@ static int read_registers(struct reader *r, const char *place, const struct clai
 
 /* ---- keys */
 
-static int read_term(struct reader *r, const struct raw_reference *raw,
-                     const struct claim_rule *rule, struct term *t)
+static int read_term(struct reader *r, const struct raw_reference *raw, const struct claim_rule *rule, struct term *t)
 {
     const struct raw_key *given = &raw->key[index_of(rule->key)];
     char place[64];
@@ -165,8 +161,8 @@ static int read_term(struct reader *r, const struct raw_reference *raw,
     return read_list(r, place, rule, given->value, given->count, t->lists);
 }
 
-static int refuse_foreign_keys(struct reader *r, const struct raw_reference *raw,
-                               const struct evidence_format *f, unsigned flags)
+static int refuse_foreign_keys(struct reader *r, const struct raw_reference *raw, const struct evidence_format *f,
+                               unsigned flags)
 {
     for (size_t i = 0; all_keys[i].key != NULL; i++) {
         const char *key = all_keys[i].key;
@@ -195,15 +191,14 @@ static int need_a_name(struct reader *r, const struct evidence_format *f, const 
         if (place[0] == '\0')
             (void)snprintf(place, sizeof(place), "evidence.%s", f->rules[i].key);
         else
-            (void)snprintf(others + strlen(others), sizeof(others) - strlen(others), " or %s",
-                           f->rules[i].key);
+            (void)snprintf(others + strlen(others), sizeof(others) - strlen(others), " or %s", f->rules[i].key);
     }
     return read_fail(r, ERR_FORMAT, place, "missing; add this key%s", others);
 }
 
 /* Only keys whose rules have these flags may be there. */
-static int read_as(struct reader *r, const struct raw_reference *raw,
-                   const struct evidence_format *f, unsigned flags, struct reference *ret)
+static int read_as(struct reader *r, const struct raw_reference *raw, const struct evidence_format *f, unsigned flags,
+                   struct reference *ret)
 {
     const char *caveats[2 * CAVEATS_MAX] = {NULL};
     struct claim_rule allow = allow_rule;
@@ -237,8 +232,7 @@ int reference_read(struct reader *r, const struct raw_reference *raw, struct ref
         return 0;
     }
     quiet.err = NULL;
-    if (rc == ERR_FORMAT &&
-        read_as(&quiet, raw, evidence_formats[0], RULE_FIRST_LEVEL, &unused) == 0)
+    if (rc == ERR_FORMAT && read_as(&quiet, raw, evidence_formats[0], RULE_FIRST_LEVEL, &unused) == 0)
         return copy_text(r, why.text, &ret->why_unknown);
     return err_set(r->err, rc, "%s", why.text);
 }

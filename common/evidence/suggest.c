@@ -14,9 +14,7 @@ json_t *suggest_of_claims(const struct evidence_format *f, const struct claims *
         if (claim == NULL)
             continue;
         bool is_choice = rule->kind == RULE_REGISTERS && rule->words != NULL;
-        json_t *value = rule->kind == RULE_EACH ? json_array()
-                        : is_choice             ? json_object()
-                                                : json_incref(claim);
+        json_t *value = rule->kind == RULE_EACH ? json_array() : is_choice ? json_object() : json_incref(claim);
         for (size_t i = 0; is_choice && rule->words[i] != NULL; i++)
             (void)json_object_set(value, rule->words[i], json_object_get(claim, rule->words[i]));
         for (void *at = json_object_iter(claim); rule->kind == RULE_EACH && at != NULL;
@@ -27,8 +25,7 @@ json_t *suggest_of_claims(const struct evidence_format *f, const struct claims *
     return values;
 }
 
-static void add_value(struct inquiry *q, json_t *to, const char *key, const struct claim_rule *rule,
-                      const char *text)
+static void add_value(struct inquiry *q, json_t *to, const char *key, const struct claim_rule *rule, const char *text)
 {
     uint8_t data[HASH512_LEN];
     size_t len;

@@ -22,8 +22,7 @@ static const cyaml_schema_field_t approvals_fields[] = {
     FIELD_TEXT("of", struct raw_approvals, of),
     FIELD_TEXT("text", struct raw_approvals, text),
     FIELD_TEXT("within_s", struct raw_approvals, within_s),
-    CYAML_FIELD_MAPPING_PTR("standing", CYAML_FLAG_OPTIONAL, struct raw_approvals, standing,
-                            standing_fields),
+    CYAML_FIELD_MAPPING_PTR("standing", CYAML_FLAG_OPTIONAL, struct raw_approvals, standing, standing_fields),
     CYAML_FIELD_END,
 };
 
@@ -44,23 +43,21 @@ static int read_approvals(struct reader *r, const void *raw, void *ret_terms)
     TRY(read_unsigned(r, "approvals.count", given->count, 1, APPROVALS_COUNT_MAX, &t->count));
     TRY(read_name(r, "approvals.of", given->of, t->of));
     if (!approvals_words_ok(bytes_str(given->text)))
-        return read_fail(r, ERR_FORMAT, "approvals.text",
-                         "must be one line of at most %u ASCII characters", APPROVALS_WORDS_MAX);
+        return read_fail(r, ERR_FORMAT, "approvals.text", "must be one line of at most %u ASCII characters",
+                         APPROVALS_WORDS_MAX);
     (void)snprintf(t->text, sizeof(t->text), "%s", given->text);
     TRY(read_u64(r, "approvals.within_s", given->within_s, 1, APPROVALS_WITHIN_MAX_S, &seconds));
     t->within_ms = seconds * 1000;
     if (given->standing == NULL)
         return 0;
-    TRY(read_u64(r, "approvals.standing.uses", given->standing->uses, 1, STANDING_USES_MAX,
-                 &t->standing_uses));
-    TRY(read_u64(r, "approvals.standing.lifetime_s", given->standing->lifetime_s, 1,
-                 STANDING_LIFETIME_MAX_S, &seconds));
+    TRY(read_u64(r, "approvals.standing.uses", given->standing->uses, 1, STANDING_USES_MAX, &t->standing_uses));
+    TRY(read_u64(r, "approvals.standing.lifetime_s", given->standing->lifetime_s, 1, STANDING_LIFETIME_MAX_S,
+                 &seconds));
     t->standing_lifetime_ms = seconds * 1000;
     return 0;
 }
 
-const struct approver *approver_by_key(const struct approver_set *set,
-                                       const uint8_t key[ED25519_PUBLIC_LEN])
+const struct approver *approver_by_key(const struct approver_set *set, const uint8_t key[ED25519_PUBLIC_LEN])
 {
     for (size_t i = 0; i < set->count; i++)
         if (memcmp(set->people[i].key.public, key, ED25519_PUBLIC_LEN) == 0)
@@ -68,8 +65,7 @@ const struct approver *approver_by_key(const struct approver_set *set,
     return NULL;
 }
 
-bool approver_is_requester(const struct approver_set *set, const struct approver *who,
-                           const char *device)
+bool approver_is_requester(const struct approver_set *set, const struct approver *who, const char *device)
 {
     if (mutant("APPROVAL_REQUESTER"))
         return false;
@@ -90,8 +86,7 @@ static bool has_approved(const struct appraise_facts *facts, const struct approv
     return facts->all_approve;
 }
 
-static int judge_approvals(const void *terms, const struct appraise_facts *facts,
-                           struct finding *ret)
+static int judge_approvals(const void *terms, const struct appraise_facts *facts, struct finding *ret)
 {
     const struct approvals_terms *t = terms;
     const char *device = facts->device != NULL ? facts->device->id : "";
@@ -101,8 +96,7 @@ static int judge_approvals(const void *terms, const struct appraise_facts *facts
         count += has_approved(facts, who) && !approver_is_requester(t->set, who, device);
     }
     finding_expected(ret, "%u of %s, the requester aside", t->count, t->of);
-    finding_actual(ret, facts->all_approve ? "%u may approve for this device" : "%u approved",
-                   count);
+    finding_actual(ret, facts->all_approve ? "%u may approve for this device" : "%u approved", count);
     return count >= t->count ? 0 : ERR_APPROVALS;
 }
 

@@ -28,21 +28,18 @@ struct approvals_terms {
     name_text of;
     const struct approver_set *set; /* of that name; common/documents/approvers.h finds it */
     char text[APPROVALS_WORDS_MAX + 1];
-    uint64_t within_ms; /* a request waits, and an approval holds, that long */
-    uint64_t standing_uses,
-        standing_lifetime_ms; /* the most that a standing approval gives; 0: none counts */
-    char place[128];          /* in the policy, for errors */
+    uint64_t within_ms;                           /* a request waits, and an approval holds, that long */
+    uint64_t standing_uses, standing_lifetime_ms; /* the most that a standing approval gives; 0: none counts */
+    char place[128];                              /* in the policy, for errors */
 };
 extern const struct factor_type approvals_factor;
 
 /* Those of the one such factor that a stage's tree may have, anywhere in it; or NULL. */
 const struct approvals_terms *approvals_in(const struct factor *tree);
-const struct approver *approver_by_key(const struct approver_set *set,
-                                       const uint8_t key[ED25519_PUBLIC_LEN]);
+const struct approver *approver_by_key(const struct approver_set *set, const uint8_t key[ED25519_PUBLIC_LEN]);
 /* device: the requester's id in the inventory, "" when it has none. Where a set lists devices, one
  * without an id could be anybody's, and nobody may approve for it. */
-bool approver_is_requester(const struct approver_set *set, const struct approver *who,
-                           const char *device);
+bool approver_is_requester(const struct approver_set *set, const struct approver *who, const char *device);
 /* Printable ASCII, at most APPROVALS_WORDS_MAX characters. */
 bool approvals_words_ok(struct bytes words);
 

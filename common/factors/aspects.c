@@ -52,8 +52,7 @@ static void begin(struct aspects *a, enum aspect_kind kind)
 
 static bool is_as_good(const struct choice *x, const struct choice *y)
 {
-    return (x->fails[0] & ~y->fails[0]) == 0 && (x->fails[1] & ~y->fails[1]) == 0 &&
-           (x->holds & ~y->holds) == 0;
+    return (x->fails[0] & ~y->fails[0]) == 0 && (x->fails[1] & ~y->fails[1]) == 0 && (x->holds & ~y->holds) == 0;
 }
 
 /* To the aspect that was begun last. */
@@ -204,8 +203,8 @@ static void offer_device(struct aspects *a, const char *id)
                 mark(a, i, is_enrolled && device_name_holds(f->terms, id), &c);
             else if (f->type == &approvals_factor)
                 mark(a, i, approves && is_approved(a, f->terms, id), &c);
-            else if (!is_enrolled && (f->type == &vouched_factor ||
-                                      (f->type == &evidence_factor && !evidence_suits_guests(f))))
+            else if (!is_enrolled &&
+                     (f->type == &vouched_factor || (f->type == &evidence_factor && !evidence_suits_guests(f))))
                 mark(a, i, false, &c);
         }
         offer(a, &c);
@@ -237,8 +236,7 @@ static void offer_joined(struct aspects *a, const char *head, const char *tail)
         offer_device(a, id);
     for (size_t shared = 0; shared <= head_len && shared <= tail_len; shared++)
         if (memcmp(head + head_len - shared, tail, shared) == 0 &&
-            snprintf(id, sizeof(id), "%s%s", head, tail + shared) <= NAME_MAX_LEN &&
-            name_ok(bytes_str(id)))
+            snprintf(id, sizeof(id), "%s%s", head, tail + shared) <= NAME_MAX_LEN && name_ok(bytes_str(id)))
             offer_device(a, id);
 }
 
@@ -334,8 +332,8 @@ static void add_vouchers(struct aspects *a)
 
 /* ---- evidence that one machine shows: a measurement has one value */
 
-static const struct listed *pinned(const struct aspects *a, size_t i,
-                                   const struct evidence_format *f, const struct pin *like)
+static const struct listed *pinned(const struct aspects *a, size_t i, const struct evidence_format *f,
+                                   const struct pin *like)
 {
     struct pin pins[PINS_MAX];
     size_t count = evidence_of(leaf_at(a, i)) == f ? compare_pins(leaf_at(a, i)->terms, pins) : 0;
@@ -380,8 +378,7 @@ static void add_pins(struct aspects *a)
 {
     for (size_t i = 0; i < leaf_total(a); i++) {
         struct pin pins[PINS_MAX];
-        size_t count =
-            evidence_of(leaf_at(a, i)) != NULL ? compare_pins(leaf_at(a, i)->terms, pins) : 0;
+        size_t count = evidence_of(leaf_at(a, i)) != NULL ? compare_pins(leaf_at(a, i)->terms, pins) : 0;
         for (size_t j = 0; j < count; j++)
             add_pin(a, i, &pins[j]);
     }
@@ -396,8 +393,7 @@ static void add_pieces(struct aspects *a)
         if (evidence_of(a->leaf[0][i]) == NULL)
             continue;
         for (size_t j = 0; j < a->leaf_count[1]; j++)
-            if (evidence_of(a->leaf[1][j]) != NULL &&
-                compare_implies(a->leaf[0][i]->terms, a->leaf[1][j]->terms))
+            if (evidence_of(a->leaf[1][j]) != NULL && compare_implies(a->leaf[0][i]->terms, a->leaf[1][j]->terms))
                 shown.holds |= BIT(j);
         begin(a, ASPECT_OTHER);
         offer(a, &(struct choice){.fails = {BIT(i)}});
@@ -413,8 +409,7 @@ static void add_constants(struct aspects *a)
         const struct factor *f = leaf_at(a, i);
         if (quota_of(f) != NULL)
             mark(a, i, true, &c);
-        else if (f->type == &evidence_factor &&
-                 (evidence_of(f) == NULL || reference_devices(f->terms) > PRESENTED_MAX))
+        else if (f->type == &evidence_factor && (evidence_of(f) == NULL || reference_devices(f->terms) > PRESENTED_MAX))
             mark(a, i, false, &c);
     }
     begin(a, ASPECT_OTHER);

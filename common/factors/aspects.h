@@ -10,14 +10,7 @@
 #define ASPECTS_MAX 256
 #define CHOICES_MAX 2048 /* of all aspects */
 
-enum aspect_kind {
-    ASPECT_TIME,
-    ASPECT_ADDRESS,
-    ASPECT_DEVICE,
-    ASPECT_CA,
-    ASPECT_VOUCHERS,
-    ASPECT_OTHER
-};
+enum aspect_kind { ASPECT_TIME, ASPECT_ADDRESS, ASPECT_DEVICE, ASPECT_CA, ASPECT_VOUCHERS, ASPECT_OTHER };
 
 struct choice {
     uint64_t fails[2]; /* leaves of either tree that cannot be met then */

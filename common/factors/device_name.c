@@ -41,8 +41,7 @@ static int read_patterns(struct reader *r, const void *raw, void *ret_terms)
         char key[64];
         (void)snprintf(key, sizeof(key), "device_name.patterns[%zu]", f->count);
         if (!pattern_parse(given->patterns[f->count], &f->patterns[f->count]))
-            return read_fail(r, ERR_FORMAT, key,
-                             "must be a device's id with at most one *, like web-1 or \"web-*\"");
+            return read_fail(r, ERR_FORMAT, key, "must be a device's id with at most one *, like web-1 or \"web-*\"");
     }
     return 0;
 }
@@ -68,8 +67,8 @@ static int judge_name(const void *terms, const struct appraise_facts *facts, str
 {
     const struct device_name_terms *f = terms;
     for (const struct device_pattern *p = f->patterns; p < f->patterns + f->count; p++)
-        finding_expected(ret, "%s %s%s%s", p == f->patterns ? "a device enrolled as" : " or",
-                         p->head, p->has_star ? "*" : "", p->tail);
+        finding_expected(ret, "%s %s%s%s", p == f->patterns ? "a device enrolled as" : " or", p->head,
+                         p->has_star ? "*" : "", p->tail);
     finding_actual(ret, "%s", facts->device != NULL ? facts->device->id : "not enrolled");
     return facts->device != NULL && device_name_holds(f, facts->device->id) ? 0 : ERR_DEVICE;
 }

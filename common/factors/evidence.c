@@ -46,8 +46,7 @@ static bool has_chip_attested(const struct appraise_facts *facts)
 {
     for (size_t i = 0; i < facts->evidence_count; i++) {
         const struct appraise_evidence *e = &facts->evidence[i];
-        if (e->code == 0 && chip_is_named(e->format, &e->claims, facts->device) &&
-            meets_a_leaf(e, facts->tree))
+        if (e->code == 0 && chip_is_named(e->format, &e->claims, facts->device) && meets_a_leaf(e, facts->tree))
             return true;
     }
     return false;
@@ -55,8 +54,7 @@ static bool has_chip_attested(const struct appraise_facts *facts)
 
 /* A device has one chip. Its TPM is known by the enrolled key instead, or comes beside that chip.
  */
-static bool is_of_another_chip(const struct appraise_evidence *e,
-                               const struct appraise_facts *facts)
+static bool is_of_another_chip(const struct appraise_evidence *e, const struct appraise_facts *facts)
 {
     const struct device *d = facts->device;
     if (d == NULL || d->chip_id_len == 0 || e->format->chips == NULL ||
@@ -67,8 +65,7 @@ static bool is_of_another_chip(const struct appraise_evidence *e,
     return !chip_is_named(e->format, &e->claims, d);
 }
 
-static int refuse_chip(const struct appraise_evidence *e, const struct device *d,
-                       struct finding *ret)
+static int refuse_chip(const struct appraise_evidence *e, const struct device *d, struct finding *ret)
 {
     struct device named = {.chip_id_len = 0};
     char hex[2 * sizeof(d->chip_id) + 1];
@@ -101,15 +98,13 @@ static int judge_piece(const struct reference *want, const struct appraise_evide
 static bool is_new_device(const struct appraise_evidence *all, size_t last, uint64_t met)
 {
     for (size_t i = 0; i < last; i++)
-        if ((met >> i & 1) != 0 &&
-            memcmp(all[i].claims.key_hash, all[last].claims.key_hash, HASH_LEN) == 0)
+        if ((met >> i & 1) != 0 && memcmp(all[i].claims.key_hash, all[last].claims.key_hash, HASH_LEN) == 0)
             return false;
     return true;
 }
 
 /* Where too few pieces meet it, code and words are those of the last one that does not. */
-static int judge_evidence(const void *terms, const struct appraise_facts *facts,
-                          struct finding *ret)
+static int judge_evidence(const void *terms, const struct appraise_facts *facts, struct finding *ret)
 {
     const struct reference *want = terms;
     uint64_t met = 0, count = 0, need = reference_devices(want);

@@ -6,11 +6,9 @@
 #include "common/factors/factor.h"
 
 extern const struct factor_type evidence_factor;
-const char *evidence_asked(const struct factor *f); /* the format; NULL: f is another factor */
-const struct evidence_format *
-evidence_of(const struct factor *f); /* NULL too when nothing meets it */
-bool evidence_suits_guests(
-    const struct factor *leaf); /* a workload that nobody enrolled can meet it */
+const char *evidence_asked(const struct factor *f);                /* the format; NULL: f is another factor */
+const struct evidence_format *evidence_of(const struct factor *f); /* NULL too when nothing meets it */
+bool evidence_suits_guests(const struct factor *leaf);             /* a workload that nobody enrolled can meet it */
 bool evidence_needs_collateral(const struct factor *leaf);
 bool evidence_uses_item(const struct factor *leaf, const char *item_name);
 

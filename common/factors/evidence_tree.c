@@ -41,19 +41,16 @@ static bool needs_tee(const struct factor *f)
         return evidence_of(f) != NULL && evidence_of(f)->subject == OF_TEE;
     for (size_t i = 0; i < f->child_count; i++)
         without += !needs_tee(&f->children[i]);
-    return without < (f->kind == FACTOR_ALL   ? f->child_count
-                      : f->kind == FACTOR_ANY ? 1
-                                              : f->at_least);
+    return without < (f->kind == FACTOR_ALL ? f->child_count : f->kind == FACTOR_ANY ? 1 : f->at_least);
 }
 
 static int check_accessories(struct reader *r, const struct factor *f)
 {
     const struct evidence_format *format = evidence_of(f);
     if (format != NULL && format->subject == OF_ACCESSORY)
-        return read_fail(
-            r, ERR_FORMAT, NULL,
-            "%s says nothing of the machine around it: ask for a TEE's evidence in the same all",
-            format->name);
+        return read_fail(r, ERR_FORMAT, NULL,
+                         "%s says nothing of the machine around it: ask for a TEE's evidence in the same all",
+                         format->name);
     for (size_t i = 0; i < f->child_count && !needs_tee(f); i++)
         TRY(check_accessories(r, &f->children[i]));
     return 0;
@@ -63,8 +60,7 @@ int evidence_check_places(struct reader *r, const struct factor *top)
 {
     for (const struct evidence_format *const *f = evidence_formats; *f != NULL; f++)
         if (evidence_anchors(top, *f, &(struct anchors){.key_count = 0}) != 0)
-            return read_fail(r, ERR_FORMAT, NULL, "more than %d keys or roots for %s", TRUSTED_MAX,
-                             (*f)->name);
+            return read_fail(r, ERR_FORMAT, NULL, "more than %d keys or roots for %s", TRUSTED_MAX, (*f)->name);
     return check_accessories(r, top);
 }
 
@@ -98,8 +94,7 @@ int evidence_check_usable(const struct factor *tree, struct err *err)
         return err_set(err, ERR_CONFIG, "%s", want->why_unknown);
     buf_init(&names, 1024);
     evidence_names(&names);
-    (void)err_set(err, ERR_CONFIG,
-                  "no node can verify evidence of format '%s'; the known ones: %.*s", want->format,
+    (void)err_set(err, ERR_CONFIG, "no node can verify evidence of format '%s'; the known ones: %.*s", want->format,
                   (int)names.len, (const char *)names.p);
     buf_done(&names);
     return ERR_CONFIG;

@@ -35,8 +35,7 @@ bool network_cidr_parse(const char *text, struct cidr *ret)
     uint8_t *at = four ? ret->address + 12 : ret->address;
     uint64_t prefix;
     if (inet_pton(four ? AF_INET : AF_INET6, host, at) != 1 ||
-        inet_ntop(four ? AF_INET : AF_INET6, at, again, sizeof(again)) == NULL ||
-        strcmp(host, again) != 0 ||
+        inet_ntop(four ? AF_INET : AF_INET6, at, again, sizeof(again)) == NULL || strcmp(host, again) != 0 ||
         text_u64(slash + 1, "prefix", 0, four ? 32 : 128, &prefix, NULL) != 0)
         return false;
     if (!four && is_v4(ret->address))
@@ -60,15 +59,12 @@ static int read_network(struct reader *r, const void *raw, void *ret_terms)
         char key[64];
         (void)snprintf(key, sizeof(key), "network.cidrs[%zu]", i);
         if (strncmp(n->cidrs[i], "::ffff:", 7) == 0 && strchr(n->cidrs[i], '.') != NULL)
-            return read_fail(
-                r, ERR_FORMAT, key,
-                "'%.50s': write it as IPv4, like 10.1.0.0/16, which covers mapped addresses",
-                n->cidrs[i]);
+            return read_fail(r, ERR_FORMAT, key,
+                             "'%.50s': write it as IPv4, like 10.1.0.0/16, which covers mapped addresses", n->cidrs[i]);
         if (!network_cidr_parse(n->cidrs[i], &f->cidrs[i]))
-            return read_fail(
-                r, ERR_FORMAT, key,
-                "'%.50s' is not a network like 10.1.0.0/16 or fd00::/8 (no bits beyond the prefix)",
-                n->cidrs[i]);
+            return read_fail(r, ERR_FORMAT, key,
+                             "'%.50s' is not a network like 10.1.0.0/16 or fd00::/8 (no bits beyond the prefix)",
+                             n->cidrs[i]);
     }
     return 0;
 }

@@ -19,8 +19,7 @@ static struct appraise_evidence *add(struct presented *p, const struct evidence_
     return &p->at[p->count++];
 }
 
-static void verify_piece(struct presented *p, const struct evidence_format *f,
-                         const struct piece *piece)
+static void verify_piece(struct presented *p, const struct evidence_format *f, const struct piece *piece)
 {
     struct appraise_evidence *e = add(p, f);
     struct anchors anchors = {.key_count = 0};
@@ -60,8 +59,7 @@ static void verify_data(struct presented *p, const struct evidence_format *f, st
         refuse(add(p, f), ERR_EVIDENCE, "too long");
     } else if (message_unpack(MESSAGE_PIECES, data, &m, &err) == 0) {
         for (size_t i = 0; i < m->pieces.pieces.count && has_room(p, f); i++) {
-            if (piece_view(&m->pieces.pieces.at[i], &piece, &err) == 0 &&
-                bytes_is(piece.format, f->name))
+            if (piece_view(&m->pieces.pieces.at[i], &piece, &err) == 0 && bytes_is(piece.format, f->name))
                 verify_piece(p, f, &piece);
             else
                 refuse(add(p, f), ERR_EVIDENCE, "a piece of another format, or with a part twice");
@@ -83,13 +81,11 @@ static bool has_tee(const struct presented *p)
     return false;
 }
 
-static void verify_some(struct presented *p, const struct msg_evidence *all, size_t count,
-                        bool accessories)
+static void verify_some(struct presented *p, const struct msg_evidence *all, size_t count, bool accessories)
 {
     for (size_t i = 0; i < count && p->count < PRESENTED_MAX; i++) {
         const struct evidence_format *f = evidence_find(all[i].format);
-        if (f == NULL || (f->subject == OF_ACCESSORY) != accessories ||
-            !evidence_is_asked(p->tree, f))
+        if (f == NULL || (f->subject == OF_ACCESSORY) != accessories || !evidence_is_asked(p->tree, f))
             continue;
         if (accessories && !has_tee(p))
             refuse(add(p, f), ERR_EVIDENCE, "not looked at: no TEE has proven itself beside it");
@@ -98,8 +94,8 @@ static void verify_some(struct presented *p, const struct msg_evidence *all, siz
     }
 }
 
-void presented_init(struct presented *p, const struct factor *tree, const uint8_t *bind,
-                    uint64_t now_ms, struct collateral collateral)
+void presented_init(struct presented *p, const struct factor *tree, const uint8_t *bind, uint64_t now_ms,
+                    struct collateral collateral)
 {
     p->tree = tree;
     p->bind = bind;

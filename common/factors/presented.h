@@ -20,8 +20,8 @@ struct presented {
 };
 
 /* Without pieces. Their room, 35 KB, is not cleared. */
-void presented_init(struct presented *p, const struct factor *tree, const uint8_t *bind,
-                    uint64_t now_ms, struct collateral collateral);
+void presented_init(struct presented *p, const struct factor *tree, const uint8_t *bind, uint64_t now_ms,
+                    struct collateral collateral);
 void presented_verify(struct presented *p, const struct msg_evidence *all, size_t count);
 void presented_done(struct presented *p);
 

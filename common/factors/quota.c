@@ -71,12 +71,10 @@ int quota_check_places(struct reader *r, const struct factor *top)
     for (size_t i = 0; i < top->child_count; i++) {
         const struct factor *f = &top->children[i];
         if (has_quota(f) && (top->kind != FACTOR_ALL || quota_of(f) == NULL))
-            return read_fail(r, ERR_FORMAT, NULL,
-                             "a quota stands alone or directly under the topmost all");
+            return read_fail(r, ERR_FORMAT, NULL, "a quota stands alone or directly under the topmost all");
         for (size_t j = 0; j < i; j++)
             if (is_same_counter(quota_of(f), quota_of(&top->children[j])))
-                return read_fail(r, ERR_FORMAT, NULL,
-                                 "two quotas with the same window_s and per; keep one");
+                return read_fail(r, ERR_FORMAT, NULL, "two quotas with the same window_s and per; keep one");
     }
     return 0;
 }

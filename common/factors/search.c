@@ -86,8 +86,7 @@ static bool descend(struct search *s, size_t depth, const uint64_t fails[2], uin
     const struct aspects *a = &s->a;
     if (s->steps_left-- <= 0 || !factors_hold(a->tree[0], ~fails[0]))
         return false;
-    if (a->is_excluded ? factors_hold(a->tree[1], holds)
-                       : a->tree[1] != NULL && !factors_hold(a->tree[1], ~fails[1]))
+    if (a->is_excluded ? factors_hold(a->tree[1], holds) : a->tree[1] != NULL && !factors_hold(a->tree[1], ~fails[1]))
         return false;
     if (depth == a->count)
         return !a->is_excluded || is_confirmed(s, ~fails[0]);
@@ -104,8 +103,7 @@ static bool descend(struct search *s, size_t depth, const uint64_t fails[2], uin
 
 static bool has_shape_of(const struct factor *f, const struct factor *other)
 {
-    if (f->child_count != other->child_count ||
-        (f->child_count > 0 && factors_need(f) < factors_need(other)))
+    if (f->child_count != other->child_count || (f->child_count > 0 && factors_need(f) < factors_need(other)))
         return false;
     for (size_t i = 0; i < f->child_count; i++)
         if (!has_shape_of(&f->children[i], &other->children[i]))
@@ -123,8 +121,7 @@ static bool follows_leaf_by_leaf(const struct aspects *a)
             always &= x->choices[i].fails[0] | x->choices[i].holds;
         follows |= always;
     }
-    return has_shape_of(a->tree[0], a->tree[1]) &&
-           (size_t)__builtin_popcountll(follows) == a->leaf_count[0];
+    return has_shape_of(a->tree[0], a->tree[1]) && (size_t)__builtin_popcountll(follows) == a->leaf_count[0];
 }
 
 static enum answer run(const struct factor *tree, const struct factor *second, struct span when,

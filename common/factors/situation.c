@@ -5,8 +5,8 @@
 
 #define ENROLLED_KEY 0xff /* first byte of the hash; other keys have their piece's number */
 
-int situation_show(struct situation *s, const struct reference *want,
-                   const struct reference *const *others, size_t other_count)
+int situation_show(struct situation *s, const struct reference *want, const struct reference *const *others,
+                   size_t other_count)
 {
     for (uint64_t i = 0; i < reference_devices(want); i++) {
         if (s->evidence_count == PRESENTED_MAX)
@@ -14,8 +14,7 @@ int situation_show(struct situation *s, const struct reference *want,
         struct appraise_evidence *e = &s->evidence[s->evidence_count++];
         *e = (struct appraise_evidence){.format = want->known};
         TRY(compare_example(want, others, other_count, &e->claims));
-        e->claims.key_hash[0] =
-            reference_needs_enrolment(want) ? ENROLLED_KEY : (uint8_t)s->evidence_count;
+        e->claims.key_hash[0] = reference_needs_enrolment(want) ? ENROLLED_KEY : (uint8_t)s->evidence_count;
     }
     return 0;
 }

@@ -25,8 +25,8 @@ struct situation { /* zeroed: a guest at ::, in 1970, who shows nothing */
 
 /* It shows genuine evidence that just meets `want`, and if possible none of `others`
  * (compare_example). ERR_FULL, ERR_NOMEM. */
-MUST_CHECK int situation_show(struct situation *s, const struct reference *want,
-                              const struct reference *const *others, size_t other_count);
+MUST_CHECK int situation_show(struct situation *s, const struct reference *want, const struct reference *const *others,
+                              size_t other_count);
 /* As a node of the stage with this tree has them; they borrow from s until the next call. */
 struct appraise_facts situation_facts(struct situation *s, const struct factor *tree);
 void situation_done(struct situation *s);

@@ -15,11 +15,9 @@ struct raw_time {
 };
 static const cyaml_strval_t day_words[] = {{"mon", 0}, {"tue", 1}, {"wed", 2}, {"thu", 3},
                                            {"fri", 4}, {"sat", 5}, {"sun", 6}};
-static const cyaml_schema_value_t day_value = {
-    CYAML_VALUE_ENUM(CYAML_FLAG_STRICT, unsigned, day_words, 7)};
+static const cyaml_schema_value_t day_value = {CYAML_VALUE_ENUM(CYAML_FLAG_STRICT, unsigned, day_words, 7)};
 static const cyaml_schema_field_t time_fields[] = {
-    CYAML_FIELD_SEQUENCE("days", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_time, days,
-                         &day_value, 1, 7),
+    CYAML_FIELD_SEQUENCE("days", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_time, days, &day_value, 1, 7),
     FIELD_TEXT("from", struct raw_time, from),
     FIELD_TEXT("to", struct raw_time, to),
     FIELD_TEXT_OPTIONAL("zone", struct raw_time, zone),
@@ -118,8 +116,7 @@ static int judge_time(const void *terms, const struct appraise_facts *facts, str
     finding_expected(ret, ", %02u:%02u", f->from_minute / 60, f->from_minute % 60);
     finding_expected(ret, " to %02u:%02u %s", f->to_minute / 60, f->to_minute % 60, zone);
     if (read_wall(f, facts->now_ms, &w))
-        finding_actual(ret, "%s %02u:%02u %s", day_words[w.day].str, w.minute / 60, w.minute % 60,
-                       zone);
+        finding_actual(ret, "%s %02u:%02u %s", day_words[w.day].str, w.minute / 60, w.minute % 60, zone);
     else
         finding_actual(ret, "a time for which the policy's zones have no offset of %s", zone);
     return time_holds(f, facts->now_ms) ? 0 : ERR_TIME;

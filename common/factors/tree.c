@@ -18,9 +18,8 @@ _Static_assert(TYPE_COUNT <= FACTOR_TYPES_MAX, "each has a place in raw_factor.l
 /* ---- the schema: the tree stands within itself */
 
 #define BRANCH_KEYS 3 /* all, any, at_least */
-#define FIELD_FACTORS(key_, flags_, struct_, member_)                                              \
-    CYAML_FIELD_SEQUENCE(key_, CYAML_FLAG_POINTER | (flags_), struct_, member_, &factor_value, 1,  \
-                         FACTOR_CHILDREN_MAX)
+#define FIELD_FACTORS(key_, flags_, struct_, member_)                                                                  \
+    CYAML_FIELD_SEQUENCE(key_, CYAML_FLAG_POINTER | (flags_), struct_, member_, &factor_value, 1, FACTOR_CHILDREN_MAX)
 
 struct raw_at_least {
     char *count;
@@ -37,8 +36,7 @@ static const cyaml_schema_field_t at_least_fields[] = {
 cyaml_schema_field_t factors_fields[BRANCH_KEYS + TYPE_COUNT + 1] = {
     FIELD_FACTORS("all", CYAML_FLAG_OPTIONAL, struct raw_factor, all),
     FIELD_FACTORS("any", CYAML_FLAG_OPTIONAL, struct raw_factor, any),
-    CYAML_FIELD_MAPPING_PTR("at_least", CYAML_FLAG_OPTIONAL, struct raw_factor, at_least,
-                            at_least_fields),
+    CYAML_FIELD_MAPPING_PTR("at_least", CYAML_FLAG_OPTIONAL, struct raw_factor, at_least, at_least_fields),
 };
 
 static void add_types(void)
@@ -62,11 +60,10 @@ void factors_fields_init(void)
 
 /* ---- reading; r stands at the factor's own place */
 
-static int read_factor(struct reader *r, const struct raw_factor *raw, unsigned depth,
-                       struct factor *f);
+static int read_factor(struct reader *r, const struct raw_factor *raw, unsigned depth, struct factor *f);
 
-static int read_children(struct reader *r, const char *key, const struct raw_factor *raw,
-                         size_t count, unsigned depth, struct factor *f)
+static int read_children(struct reader *r, const char *key, const struct raw_factor *raw, size_t count, unsigned depth,
+                         struct factor *f)
 {
     char place[sizeof(r->at)];
     (void)snprintf(place, sizeof(place), "%s", r->at);
@@ -80,8 +77,7 @@ static int read_children(struct reader *r, const char *key, const struct raw_fac
     return 0;
 }
 
-static int read_leaf(struct reader *r, const struct factor_type *type, const void *raw,
-                     struct factor *f)
+static int read_leaf(struct reader *r, const struct factor_type *type, const void *raw, struct factor *f)
 {
     void *terms = NULL;
     if (type->terms_len > 0)
@@ -101,12 +97,10 @@ static int check_one_key(struct reader *r, const struct raw_factor *raw)
         return 0;
     for (size_t i = 0; i < TYPE_COUNT; i++)
         (void)snprintf(keys + strlen(keys), sizeof(keys) - strlen(keys), ", %s", types[i]->name);
-    return read_fail(r, ERR_FORMAT, NULL, "holds %d factors, must be exactly one of %s", count,
-                     keys);
+    return read_fail(r, ERR_FORMAT, NULL, "holds %d factors, must be exactly one of %s", count, keys);
 }
 
-static int read_factor(struct reader *r, const struct raw_factor *raw, unsigned depth,
-                       struct factor *f)
+static int read_factor(struct reader *r, const struct raw_factor *raw, unsigned depth, struct factor *f)
 {
     const struct raw_at_least *some = raw->at_least;
     if (depth > FACTOR_DEPTH_MAX)
@@ -141,8 +135,7 @@ int factors_read(struct reader *r, const struct raw_factor *raw, struct factor *
     TRY(read_factor(r, raw, 1, ret));
     size_t leaves = count_leaves(ret);
     if (leaves > FACTOR_LEAVES_MAX)
-        return read_fail(r, ERR_FORMAT, NULL, "%zu factors, a stage has at most %d", leaves,
-                         FACTOR_LEAVES_MAX);
+        return read_fail(r, ERR_FORMAT, NULL, "%zu factors, a stage has at most %d", leaves, FACTOR_LEAVES_MAX);
     TRY(evidence_check_places(r, ret));
     return quota_check_places(r, ret);
 }

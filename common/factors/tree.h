@@ -13,7 +13,7 @@ struct raw_factor { /* to libcyaml every key is optional; factors_read wants exa
     void *leaf[FACTOR_TYPES_MAX];
 };
 extern cyaml_schema_field_t factors_fields[]; /* of a raw_factor */
-void factors_fields_init(void); /* before they are used; any thread, any number of times */
+void factors_fields_init(void);               /* before they are used; any thread, any number of times */
 
 /* r stands at the tree's place, and its memory owns what *ret points to. Errors: the reader's. */
 MUST_CHECK int factors_read(struct reader *r, const struct raw_factor *raw, struct factor *ret);

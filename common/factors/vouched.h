@@ -24,8 +24,7 @@ struct vouchers { /* zeroed: none */
 };
 
 bool vouchers_have(const struct vouchers *v, const struct note_key *signer);
-void vouchers_add(struct vouchers *v,
-                  const struct note_key *signer); /* once, while there is room */
+void vouchers_add(struct vouchers *v, const struct note_key *signer); /* once, while there is room */
 bool vouched_holds(const struct vouched_terms *t, const struct vouchers *v);
 bool vouched_is_asked(const struct factor *tree);
 /* The tree's signers in turn, from 0, as often as it names them. NULL: there are no more. */

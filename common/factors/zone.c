@@ -18,12 +18,10 @@ static const cyaml_schema_value_t offset_value = {
 static const cyaml_schema_field_t zone_fields[] = {
     FIELD_TEXT("name", struct raw_zone, name),
     FIELD_TEXT("until", struct raw_zone, until),
-    CYAML_FIELD_SEQUENCE("offsets", CYAML_FLAG_POINTER, struct raw_zone, offsets, &offset_value, 1,
-                         ZONE_OFFSETS_MAX),
+    CYAML_FIELD_SEQUENCE("offsets", CYAML_FLAG_POINTER, struct raw_zone, offsets, &offset_value, 1, ZONE_OFFSETS_MAX),
     CYAML_FIELD_END,
 };
-const cyaml_schema_value_t zone_value = {
-    CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_zone, zone_fields)};
+const cyaml_schema_value_t zone_value = {CYAML_VALUE_MAPPING(CYAML_FLAG_DEFAULT, struct raw_zone, zone_fields)};
 
 /* The capital keeps out tzdata's "localtime" and "right/…", which differ from host to host. */
 bool zone_name_ok(const char *text)
@@ -42,11 +40,10 @@ int zone_read_name(struct reader *r, const char *key, const char *text, char ret
 
 static bool offset_parse(const char *text, int *ret_minutes)
 {
-    if (strspn(text, "+-") != 1 || strspn(text + 1, DIGITS) != 2 || text[3] != ':' ||
-        strspn(text + 4, DIGITS) != 2 || text[6] != '\0')
+    if (strspn(text, "+-") != 1 || strspn(text + 1, DIGITS) != 2 || text[3] != ':' || strspn(text + 4, DIGITS) != 2 ||
+        text[6] != '\0')
         return false;
-    int hours = (text[1] - '0') * 10 + text[2] - '0',
-        minutes = (text[4] - '0') * 10 + text[5] - '0';
+    int hours = (text[1] - '0') * 10 + text[2] - '0', minutes = (text[4] - '0') * 10 + text[5] - '0';
     *ret_minutes = (hours * 60 + minutes) * (text[0] == '-' ? -1 : 1);
     return hours < 24 && minutes < 60 && strcmp(text, "-00:00") != 0;
 }

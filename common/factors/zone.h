@@ -35,8 +35,7 @@ extern const cyaml_schema_value_t zone_value; /* of a raw_zone */
 
 /* The top key `zones`; sets r->zones, for the factors that are read next. Errors: the reader's. */
 MUST_CHECK int zones_read(struct reader *r, const struct raw_zone *raw, size_t count);
-MUST_CHECK int zone_read_name(struct reader *r, const char *key, const char *text,
-                              char ret[ZONE_NAME_MAX + 1]);
+MUST_CHECK int zone_read_name(struct reader *r, const char *key, const char *text, char ret[ZONE_NAME_MAX + 1]);
 bool zone_name_ok(const char *text); /* as tzdata spells them; it leads out of no folder */
 
 /* All take NULL, which has nothing. */

@@ -1,8 +1,7 @@
 /* catalogue: pages of labels, batches of items. */
 #include "node/collateral/catalogue.h"
 
-static void list(const struct stock *s, const struct msg_collateral_list_get *q,
-                 struct catalogue_answer *a)
+static void list(const struct stock *s, const struct msg_collateral_list_get *q, struct catalogue_answer *a)
 {
     size_t count = 0;
     stock_digest(s, a->digest);
@@ -10,19 +9,17 @@ static void list(const struct stock *s, const struct msg_collateral_list_get *q,
     for (size_t i = stock_after(s, q->after); i < end && count < CATALOGUE_PAGE_MAX; i++) {
         const struct stock_item *item = stock_at(s, i);
         const struct collateral_label *l = &item->label;
-        a->labels[count++] = (struct msg_collateral_label){bytes_str(l->name), l->serial,
-                                                           l->issued_ms, l->expires_ms, item->size};
+        a->labels[count++] =
+            (struct msg_collateral_label){bytes_str(l->name), l->serial, l->issued_ms, l->expires_ms, item->size};
     }
-    a->message = (struct message){.type = MESSAGE_COLLATERAL_LIST,
-                                  .collateral_list = {BYTES_OF(a->digest), {a->labels, count}}};
+    a->message =
+        (struct message){.type = MESSAGE_COLLATERAL_LIST, .collateral_list = {BYTES_OF(a->digest), {a->labels, count}}};
 }
 
-static void give(const struct stock *s, const struct msg_collateral_get *q,
-                 struct catalogue_answer *a)
+static void give(const struct stock *s, const struct msg_collateral_get *q, struct catalogue_answer *a)
 {
     size_t count = 0, bytes = 0;
-    for (size_t i = 0; i < q->names.count && i < STOCK_BATCH_MAX && bytes < STOCK_BATCH_BYTES;
-         i++) {
+    for (size_t i = 0; i < q->names.count && i < STOCK_BATCH_MAX && bytes < STOCK_BATCH_BYTES; i++) {
         const struct stock_item *item = stock_find(s, q->names.at[i].name);
         if (item == NULL || item->size == 0)
             continue;
@@ -32,8 +29,7 @@ static void give(const struct stock *s, const struct msg_collateral_get *q,
     a->message = (struct message){.type = MESSAGE_COLLATERAL, .collateral = {{a->items, count}}};
 }
 
-void catalogue_answer(const struct stock *s, const struct message *question,
-                      struct catalogue_answer *ret)
+void catalogue_answer(const struct stock *s, const struct message *question, struct catalogue_answer *ret)
 {
     if (question->type == MESSAGE_COLLATERAL_LIST_GET)
         list(s, &question->collateral_list_get, ret);

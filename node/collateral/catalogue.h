@@ -13,7 +13,6 @@ struct catalogue_answer {
     struct msg_piece items[STOCK_BATCH_MAX];
 };
 /* To a CollateralListGet the next page; to a CollateralGet those that are here, up to a batch. */
-void catalogue_answer(const struct stock *s, const struct message *question,
-                      struct catalogue_answer *ret);
+void catalogue_answer(const struct stock *s, const struct message *question, struct catalogue_answer *ret);
 
 #endif

@@ -47,8 +47,7 @@ static void finish(struct delivery *d, int rc)
     for (size_t i = 0; i < d->count; i++) {
         const struct parcel *p = &d->parcels[i];
         const struct err *why = p->err.code != 0 ? &p->err : &d->err;
-        outcomes[i] = (struct msg_collateral_outcome){p->is_new && rc == 0, err_wire(why->code),
-                                                      bytes_str(why->text)};
+        outcomes[i] = (struct msg_collateral_outcome){p->is_new && rc == 0, err_wire(why->code), bytes_str(why->text)};
     }
     d->done(d->arg, &(struct msg_collateral_taken){{outcomes, d->count}});
     all->first = d->next;
@@ -117,8 +116,7 @@ static int begin(struct delivery *d)
     return worker_submit(n->workers, &d->job);
 }
 
-int delivery_start(struct deliveries *all, const struct msg_collateral *batch, delivery_done done,
-                   void *arg)
+int delivery_start(struct deliveries *all, const struct msg_collateral *batch, delivery_done done, void *arg)
 {
     static const struct collateral_label blank = {.name = "an item"};
     struct delivery **last = &all->first;

@@ -15,7 +15,7 @@ struct deliveries {
 /* An outcome for each item, in order; borrowed. What is new is durable and in force. */
 typedef void (*delivery_done)(void *arg, const struct msg_collateral_taken *taken);
 /* The items are copied. done fires once, on the loop, never from inside. ERR_BUSY, ERR_NOMEM. */
-MUST_CHECK int delivery_start(struct deliveries *all, const struct msg_collateral *batch,
-                              delivery_done done, void *arg);
+MUST_CHECK int delivery_start(struct deliveries *all, const struct msg_collateral *batch, delivery_done done,
+                              void *arg);
 
 #endif

@@ -94,8 +94,7 @@ static void ask_next(struct restock *r)
     struct msg_collateral_name names[STOCK_BATCH_MAX];
     uint64_t bytes = 0;
     c->asked = 0;
-    while (c->next_label < page->labels.count && c->asked < STOCK_BATCH_MAX &&
-           bytes < STOCK_BATCH_BYTES) {
+    while (c->next_label < page->labels.count && c->asked < STOCK_BATCH_MAX && bytes < STOCK_BATCH_BYTES) {
         const struct msg_collateral_label *label = &page->labels.at[c->next_label++];
         if (!is_wanted(r->node, label))
             continue;
@@ -103,8 +102,7 @@ static void ask_next(struct restock *r)
         bytes += label->size;
     }
     if (c->asked > 0)
-        ask(r, &(struct message){.type = MESSAGE_COLLATERAL_GET,
-                                 .collateral_get = {{names, c->asked}}});
+        ask(r, &(struct message){.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{names, c->asked}}});
     else
         ask_page(r, page->labels.at[page->labels.count - 1].name);
 }
@@ -119,8 +117,7 @@ static void on_taken(void *arg, const struct msg_collateral_taken *taken)
         const struct msg_collateral_outcome *o = &taken->outcomes.at[i];
         c->taken += o->is_new;
         if (o->code != 0 && c->why.code == 0)
-            (void)err_set(&c->why, err_from_wire((unsigned)o->code),
-                          "an item is not accepted: %.*s", (int)o->text.len,
+            (void)err_set(&c->why, err_from_wire((unsigned)o->code), "an item is not accepted: %.*s", (int)o->text.len,
                           (const char *)o->text.p);
     }
     if (c->dial != NULL)
@@ -202,10 +199,8 @@ static int call(struct restock *r, const struct leaf *l, const struct roster_nod
     struct tls_context *tls = NULL;
     memcpy(c->server, server->name, sizeof(c->server));
     r->state = LISTING;
-    TRY(tls_context_toward(leaf_context(l), BYTES(server->identity.der, server->identity.len), &tls,
-                           &c->why));
-    int rc = dial_start(r->loop, tls, &(struct dial_target){.node = server}, &events, r, &c->dial,
-                        &c->why);
+    TRY(tls_context_toward(leaf_context(l), BYTES(server->identity.der, server->identity.len), &tls, &c->why));
+    int rc = dial_start(r->loop, tls, &(struct dial_target){.node = server}, &events, r, &c->dial, &c->why);
     tls_context_unref(tls);
     return rc;
 }
@@ -233,11 +228,10 @@ static void end_turn(struct restock *r)
 void restock_tick(struct restock *r, const struct leaf *l)
 {
     const struct node *n = r->node;
-    if (r->state != RESTING || l == NULL || leaf_context(l) == NULL ||
-        monotonic_ms(r) < r->next_ms || !needs_any(n->shelf))
+    if (r->state != RESTING || l == NULL || leaf_context(l) == NULL || monotonic_ms(r) < r->next_ms ||
+        !needs_any(n->shelf))
         return;
-    const struct roster_node *server =
-        plan_server(n->shelf, n->config->name, PLAN_FINE, 0, r->tried);
+    const struct roster_node *server = plan_server(n->shelf, n->config->name, PLAN_FINE, 0, r->tried);
     if (server == NULL)
         end_turn(r);
     else if (call(r, l, server) != 0)

@@ -39,8 +39,7 @@ static int write_item(struct store_txn *t, const struct stock_item *item, struct
 }
 
 /* No name leaves a stock, so `before` is walked along. */
-static int write_changes(struct store_txn *t, const struct stock *before, const struct stock *next,
-                         struct err *err)
+static int write_changes(struct store_txn *t, const struct stock *before, const struct stock *next, struct err *err)
 {
     for (size_t i = 0, old = 0; i < stock_count(next); i++) {
         const struct stock_item *item = stock_at(next, i);
@@ -54,8 +53,7 @@ static int write_changes(struct store_txn *t, const struct stock *before, const 
     return 0;
 }
 
-int saved_write(struct store *store, const struct stock *before, const struct stock *next,
-                struct err *err)
+int saved_write(struct store *store, const struct stock *before, const struct stock *next, struct err *err)
 {
     struct store_txn *t = NULL;
     TRY(store_begin(store, true, &t, err));
@@ -83,8 +81,7 @@ static int read_item(struct bytes key, struct bytes record, struct stock_item **
     TRY(cursor_u64be(&c, &label.issued_ms));
     TRY(cursor_u64be(&c, &label.expires_ms));
     TRY(message_unpack(MESSAGE_PIECES, c.left, &m, NULL));
-    int rc = stock_item_new(&label, m->pieces.pieces.count > 0 ? m->pieces.pieces.at : &nothing,
-                            ret, NULL);
+    int rc = stock_item_new(&label, m->pieces.pieces.count > 0 ? m->pieces.pieces.at : &nothing, ret, NULL);
     message_free(m);
     return rc;
 }

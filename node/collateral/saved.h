@@ -10,10 +10,8 @@
 #include "node/store/store.h"
 
 /* Before the loop runs. Damaged records are left out and counted. ERR_STORAGE, ERR_NOMEM. */
-MUST_CHECK int saved_load(struct store *store, struct stock **ret, size_t *ret_damaged,
-                          struct err *err);
+MUST_CHECK int saved_load(struct store *store, struct stock **ret, size_t *ret_damaged, struct err *err);
 /* Store thread: what `next` has and `before` has not, in one transaction. The same errors. */
-MUST_CHECK int saved_write(struct store *store, const struct stock *before,
-                           const struct stock *next, struct err *err);
+MUST_CHECK int saved_write(struct store *store, const struct stock *before, const struct stock *next, struct err *err);
 
 #endif

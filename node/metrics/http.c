@@ -98,8 +98,7 @@ static void answer(struct client *c, enum http_status status, const char *type, 
         hang_up(c);
 }
 
-void http_answer(struct http *h, uint64_t request, enum http_code code, const char *type,
-                 struct bytes body)
+void http_answer(struct http *h, uint64_t request, enum http_code code, const char *type, struct bytes body)
 {
     for (struct client *c = h->clients; c < h->clients + HTTP_CLIENTS_MAX; c++)
         if (c->number == request && !uv_is_closing(&c->end.handle))
@@ -160,8 +159,7 @@ static void on_alloc(uv_handle_t *handle, size_t wanted, uv_buf_t *ret)
     struct client *c = handle->data;
     size_t left = c->http->request_max - c->read_len;
     (void)wanted;
-    *ret =
-        uv_buf_init(c->http->input, (unsigned)(left < HTTP_REQUEST_MAX ? left : HTTP_REQUEST_MAX));
+    *ret = uv_buf_init(c->http->input, (unsigned)(left < HTTP_REQUEST_MAX ? left : HTTP_REQUEST_MAX));
 }
 
 static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
@@ -194,8 +192,7 @@ static void seat_newcomer(struct http *h, struct client *c)
     buf_init(&c->answer, HEAD_MAX + HTTP_BODY_MAX);
     http_parser_init(&c->parser, HTTP_REQUEST);
     add_handle(h, h->listener.handle.loop, &c->end, c);
-    if (uv_accept(&h->listener.stream, &c->end.stream) != 0 ||
-        uv_read_start(&c->end.stream, on_alloc, on_read) != 0)
+    if (uv_accept(&h->listener.stream, &c->end.stream) != 0 || uv_read_start(&c->end.stream, on_alloc, on_read) != 0)
         hang_up(c);
 }
 
@@ -242,8 +239,7 @@ static int listen_on(struct http *h, const char *where, struct err *err)
     return err_set(err, ERR_CONFIG, "%s: %s", where, rc == UV_EADDRINUSE ? TAKEN : uv_strerror(rc));
 }
 
-int http_start(uv_loop_t *loop, const char *where, const struct http_site *site, struct http **ret,
-               struct err *err)
+int http_start(uv_loop_t *loop, const char *where, const struct http_site *site, struct http **ret, struct err *err)
 {
     struct http *h = calloc(1, sizeof(*h));
     if (h == NULL)

@@ -36,11 +36,10 @@ struct http_site {
 struct http;
 /* where: a numeric address, or the absolute path of a unix socket, which gets mode 0666. site is
  * copied. ERR_CONFIG, ERR_NOMEM. */
-MUST_CHECK int http_start(uv_loop_t *loop, const char *where, const struct http_site *site,
-                          struct http **ret, struct err *err);
+MUST_CHECK int http_start(uv_loop_t *loop, const char *where, const struct http_site *site, struct http **ret,
+                          struct err *err);
 /* Once for each POST, before http_stop; its sender may be gone. type NULL: the site's. */
-void http_answer(struct http *h, uint64_t request, enum http_code code, const char *type,
-                 struct bytes body);
+void http_answer(struct http *h, uint64_t request, enum http_code code, const char *type, struct bytes body);
 /* No page is asked for after this. The loop frees h. */
 void http_stop(struct http *h);
 

@@ -47,8 +47,7 @@ static enum http_code on_get(void *arg, struct bytes path, struct buf *body)
 
 int metrics_start(struct metrics *m, uv_loop_t *loop, const struct watched *w, struct err *err)
 {
-    const struct http_site site = {
-        .page = on_get, .type = "text/plain; version=0.0.4; charset=utf-8", .arg = m};
+    const struct http_site site = {.page = on_get, .type = "text/plain; version=0.0.4; charset=utf-8", .arg = m};
     m->watched = *w;
     int rc = http_start(loop, w->node->config->metrics_listen, &site, &m->http, err);
     return rc == 0 ? 0 : err_wrap(err, rc, "field metrics_listen");

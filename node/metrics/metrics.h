@@ -15,8 +15,7 @@ struct metrics { /* zero: not started */
 };
 
 /* w is copied. ERR_CONFIG, ERR_NOMEM. */
-MUST_CHECK int metrics_start(struct metrics *m, uv_loop_t *loop, const struct watched *w,
-                             struct err *err);
+MUST_CHECK int metrics_start(struct metrics *m, uv_loop_t *loop, const struct watched *w, struct err *err);
 void metrics_stop(struct metrics *m); /* before any watched part stops; also if not started */
 
 #endif

@@ -11,8 +11,8 @@ static bool needs_mirrors_throughout(const struct policy *p)
 }
 
 /* The words leave out the policy's name: any local user can read them. */
-static int check_policy(const struct watched *w, const struct document *status,
-                        const struct status_entry *e, uint64_t now_ms, struct err *err)
+static int check_policy(const struct watched *w, const struct document *status, const struct status_entry *e,
+                        uint64_t now_ms, struct err *err)
 {
     const struct document *d = shelf_find_hash(w->node->shelf, DOCUMENT_POLICY, e->hash);
     if (status_halts(status, BYTES_NONE, bytes_str(e->name)))

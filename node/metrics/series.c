@@ -55,8 +55,7 @@ static void put_times(struct family f, const char *phase, const struct tally_tim
     for (size_t i = 0; i < TALLY_BOUNDS; i++)
         buf_printf(f.out, "enfilade_%s_bucket{phase=\"%s\",le=\"%g\"} %" PRIu64 "\n", f.name, phase,
                    seconds(tally_bounds_ms[i]), t->within[i]);
-    buf_printf(f.out, "enfilade_%s_bucket{phase=\"%s\",le=\"+Inf\"} %" PRIu64 "\n", f.name, phase,
-               t->count);
+    buf_printf(f.out, "enfilade_%s_bucket{phase=\"%s\",le=\"+Inf\"} %" PRIu64 "\n", f.name, phase, t->count);
     buf_printf(f.out, "enfilade_%s_sum{phase=\"%s\"} %.3f\n", f.name, phase, seconds(t->sum_ms));
     buf_printf(f.out, "enfilade_%s_count{phase=\"%s\"} %" PRIu64 "\n", f.name, phase, t->count);
 }
@@ -70,18 +69,16 @@ static void write_node(const struct watched *w, struct buf *out)
     struct err why = {.code = 0};
     int refusal = ready_check(w, &why);
     struct family f = gauge(out, "node_info", "Who this is.");
-    buf_printf(out, "enfilade_%s{network=\"%s\",node=\"%s\",role=\"%s\",version=\"%s\"} 1\n",
-               f.name, c->network, c->name, c->hsm ? "hsm" : "config", ENFILADE_VERSION);
+    buf_printf(out, "enfilade_%s{network=\"%s\",node=\"%s\",role=\"%s\",version=\"%s\"} 1\n", f.name, c->network,
+               c->name, c->hsm ? "hsm" : "config", ENFILADE_VERSION);
     put(gauge(out, "uptime_seconds", "Time since the start."),
         seconds(n->clock.monotonic_ms(n->clock.arg) - n->started_ms));
     put(gauge(out, "ready", "0 while every workload is refused."), refusal == 0);
     f = gauge(out, "refusing", "Why every workload is refused; absent while ready.");
     if (refusal != 0)
         put_by(f, "code", err_name(refusal), 1);
-    put(counter(out, "connections_total", "Connections to the workloads' port."),
-        (double)n->counters.connections);
-    put(counter(out, "connections_refused_total", "Connections closed by a limit."),
-        (double)n->counters.refused);
+    put(counter(out, "connections_total", "Connections to the workloads' port."), (double)n->counters.connections);
+    put(counter(out, "connections_refused_total", "Connections closed by a limit."), (double)n->counters.refused);
 }
 
 static void note_end(void *arg, const struct document *d, enum expiry_step step)
@@ -103,8 +100,7 @@ static void write_documents(const struct node *n, const struct msg_health *healt
     for (enum document_type type = 0; type < DOCUMENT_TYPE_COUNT; type++)
         if (first_ms[type] != 0)
             put_by(f, "type", document_type_name(type), ((double)first_ms[type] - now_ms) / 1000);
-    put(gauge(out, "documents_left_out", "Documents that the node cannot take."),
-        (double)health->left_out_count);
+    put(gauge(out, "documents_left_out", "Documents that the node cannot take."), (double)health->left_out_count);
     put(gauge(out, "secrets_closed", "Published secrets that the documents in force do not open."),
         (double)n->closed_count);
 }
@@ -112,17 +108,14 @@ static void write_documents(const struct node *n, const struct msg_health *healt
 static void count_ending(void *arg, const struct expiry_item *i, enum expiry_step step)
 {
     uint64_t *count = arg;
-    bool is_many =
-        strcmp(i->type, EXPIRY_COLLATERAL_MORE) == 0 || strcmp(i->type, EXPIRY_ENVELOPE_MORE) == 0;
+    bool is_many = strcmp(i->type, EXPIRY_COLLATERAL_MORE) == 0 || strcmp(i->type, EXPIRY_ENVELOPE_MORE) == 0;
     count[step] += is_many ? i->version : 1;
 }
 
 static void write_endings(const struct watched *w, struct buf *out)
 {
-    static const char *const steps[] = {[EXPIRY_DAYS_14] = "14d",
-                                        [EXPIRY_DAYS_3] = "3d",
-                                        [EXPIRY_DAY_1] = "1d",
-                                        [EXPIRY_OVER] = "over"};
+    static const char *const steps[] = {
+        [EXPIRY_DAYS_14] = "14d", [EXPIRY_DAYS_3] = "3d", [EXPIRY_DAY_1] = "1d", [EXPIRY_OVER] = "over"};
     uint64_t count[COUNT(steps)] = {0};
     calendar_each(w->calendar, w->node, count_ending, count);
     struct family f = gauge(out, "endings", "Documents, certificates and collateral to renew.");
@@ -170,8 +163,7 @@ static void write_store(struct store *s, struct buf *out)
 
 static void write_peers(const struct msg_audit *a, struct buf *out)
 {
-    static const char *const states[] = {"connected", "lost",    "unseen",
-                                         "gone",      "damaged", "frozen"};
+    static const char *const states[] = {"connected", "lost", "unseen", "gone", "damaged", "frozen"};
     struct family f = gauge(out, "peers", "Other nodes, as in audit status.");
     for (size_t i = 0; i < COUNT(states); i++) {
         unsigned count = 0;
@@ -192,11 +184,9 @@ static void write_ledger(const struct mesh *m, const struct losses *losses, stru
     mesh_audit(m, &a);
     write_peers(&a, out);
     put(gauge(out, "log_entries", "Signed entries of the own log."), (double)a.signed_size);
-    put(gauge(out, "unverified_entries", "Stored entries that are still to be verified."),
-        (double)scrub_left(m));
+    put(gauge(out, "unverified_entries", "Stored entries that are still to be verified."), (double)scrub_left(m));
     if (losses->why[0] != '\0')
-        put(gauge(out, "spare_nodes", "Further lost nodes that every secret bears."),
-            losses->bears);
+        put(gauge(out, "spare_nodes", "Further lost nodes that every secret bears."), losses->bears);
     if (a.mirrors == 0)
         return;
     put(gauge(out, "log_unconfirmed_entries", "Own entries without a quorum of cosignatures."),

@@ -29,8 +29,7 @@ struct attester_kind { /* <name>_attester */
      * ERR_NOT_FOUND: this is another sort of machine; ERR_CONFIG. */
     MUST_CHECK int (*open)(const char *const *settings, void **ret, struct err *err);
     /* Appends the data of one Evidence; nothing when it cannot make that format. */
-    MUST_CHECK int (*make)(void *attester, const struct attest_job *job, struct buf *out,
-                           struct err *err);
+    MUST_CHECK int (*make)(void *attester, const struct attest_job *job, struct buf *out, struct err *err);
     void (*close)(void *attester);
 };
 extern const struct attester_kind *const attester_kinds[]; /* ends with NULL */

@@ -51,8 +51,7 @@ static bool is_auto(const char *const *settings)
 
 static bool is_meant(const struct attester_kind *kind, const char *const *settings)
 {
-    return is_auto(settings) ? kind->formats != NULL
-                             : kind == attester_find(settings_at(settings, "kind", 0));
+    return is_auto(settings) ? kind->formats != NULL : kind == attester_find(settings_at(settings, "kind", 0));
 }
 
 static int check_kind(const char *const *settings, struct err *err)
@@ -64,14 +63,13 @@ static int check_kind(const char *const *settings, struct err *err)
     buf_init(&known, LIST_MAX);
     for (const struct attester_kind *const *k = attester_kinds; *k != NULL; k++)
         buf_printf(&known, ", %s", (*k)->name);
-    int rc = err_set(err, ERR_CONFIG, "attester: kind: no '%s' in this build, which has auto%.*s",
-                     name, (int)known.len, (const char *)known.p);
+    int rc = err_set(err, ERR_CONFIG, "attester: kind: no '%s' in this build, which has auto%.*s", name, (int)known.len,
+                     (const char *)known.p);
     buf_done(&known);
     return rc;
 }
 
-static int check_setting(const char *const *settings, const char *key, const char *value,
-                         struct err *err)
+static int check_setting(const char *const *settings, const char *key, const char *value, struct err *err)
 {
     const char *name = settings_text(settings, "kind", "");
     bool is_format = strcmp(key, "formats") == 0;
@@ -89,8 +87,8 @@ static int check_setting(const char *const *settings, const char *key, const cha
     return err_set(err, ERR_CONFIG, "attester: %s: not a key of kind %s: leave it out", key, name);
 }
 
-int attesters_add_kind(struct attesters *all, const struct attester_kind *kind,
-                       const char *const *settings, struct err *err)
+int attesters_add_kind(struct attesters *all, const struct attester_kind *kind, const char *const *settings,
+                       struct err *err)
 {
     if (all->count == ATTESTERS_MAX)
         return err_set(err, ERR_CONFIG, "attesters: too many: one of kind auto is enough");
@@ -141,15 +139,13 @@ static int keep(const char *format, struct buf *data, struct attest_result *out,
     for (size_t i = 0; i < out->count; i++)
         len += out->at[i].data.len;
     if (out->count == ATTEST_EVIDENCE_MAX || len > ATTEST_BYTES_MAX)
-        return err_set(err, ERR_CONFIG,
-                       "more evidence than one visit takes: restrict attesters with `formats`");
+        return err_set(err, ERR_CONFIG, "more evidence than one visit takes: restrict attesters with `formats`");
     out->at[out->count++] = (struct attest_made){format, *data};
     buf_init(data, 0);
     return 0;
 }
 
-static int ask(struct member *m, const struct attest_job *job, struct attest_result *out,
-               struct err *err)
+static int ask(struct member *m, const struct attest_job *job, struct attest_result *out, struct err *err)
 {
     struct buf data;
     int rc = m->attester != NULL ? 0 : m->kind->open(m->settings, &m->attester, err);
@@ -165,12 +161,11 @@ static int ask(struct member *m, const struct attest_job *job, struct attest_res
     return rc;
 }
 
-int attesters_make(struct attesters *all, const struct attest_order *order,
-                   struct attest_result *out, struct err *err)
+int attesters_make(struct attesters *all, const struct attest_order *order, struct attest_result *out, struct err *err)
 {
     for (size_t w = 0; w < order->count; w++) {
-        struct attest_job job = {order->wants[w].format, order->bound ? order->bind : NULL,
-                                 order->wants[w].registers, order->as_pieces, &all->stop};
+        struct attest_job job = {order->wants[w].format, order->bound ? order->bind : NULL, order->wants[w].registers,
+                                 order->as_pieces, &all->stop};
         for (size_t i = 0; i < all->count; i++) {
             struct err why = {0};
             if (!may_make(&all->at[i], job.format))

@@ -36,12 +36,12 @@ MUST_CHECK int attesters_new(struct attesters **ret, struct err *err);
 void attesters_free(struct attesters *all); /* closes them, which may block; NULL is fine */
 /* Both copy the settings, and touch no device. ERR_CONFIG, ERR_NOMEM. */
 MUST_CHECK int attesters_add(struct attesters *all, const char *const *settings, struct err *err);
-MUST_CHECK int attesters_add_kind(struct attesters *all, const struct attester_kind *kind,
-                                  const char *const *settings, struct err *err);
+MUST_CHECK int attesters_add_kind(struct attesters *all, const struct attester_kind *kind, const char *const *settings,
+                                  struct err *err);
 /* Every attester adds what it can make of the wanted formats. The first that fails ends it, and is
  * named in the text. attest_result_done(out) is the caller's, also after an error. */
-MUST_CHECK int attesters_make(struct attesters *all, const struct attest_order *order,
-                              struct attest_result *out, struct err *err);
+MUST_CHECK int attesters_make(struct attesters *all, const struct attest_order *order, struct attest_result *out,
+                              struct err *err);
 
 /* These may come from another thread. */
 bool attesters_may_make(const struct attesters *all, const struct attest_order *order);

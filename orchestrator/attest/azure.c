@@ -24,8 +24,8 @@
 #define OPTIONAL_MS 2000 /* how long to wait for what a node may have itself */
 
 enum { REPORT, TD_QUOTE, VCEK, ASK, ARK, KEPT_COUNT };
-static const char *const kept_names[KEPT_COUNT] = {"hcl_report.bin", "td_quote.bin", "vcek.der",
-                                                   "intermediate.pem", "root_ark.pem"};
+static const char *const kept_names[KEPT_COUNT] = {"hcl_report.bin", "td_quote.bin", "vcek.der", "intermediate.pem",
+                                                   "root_ark.pem"};
 
 struct azure {
     struct tpm *tpm;
@@ -58,11 +58,9 @@ static int read_report(struct azure *a, struct err *err)
     int rc = tpm_nv_read(a->tpm, REPORT_INDEX, r, err);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
-    if (r->len <= TYPE_AT || memcmp(r->p, "HCLA", 4) != 0 ||
-        (r->p[TYPE_AT] != TYPE_SNP && r->p[TYPE_AT] != TYPE_TDX))
-        return err_set(
-            err, ERR_NOT_FOUND,
-            "the TPM holds no report of SEV-SNP or TDX: is this a confidential VM on Azure?");
+    if (r->len <= TYPE_AT || memcmp(r->p, "HCLA", 4) != 0 || (r->p[TYPE_AT] != TYPE_SNP && r->p[TYPE_AT] != TYPE_TDX))
+        return err_set(err, ERR_NOT_FOUND,
+                       "the TPM holds no report of SEV-SNP or TDX: is this a confidential VM on Azure?");
     return 0;
 }
 
@@ -94,8 +92,8 @@ static int azure_open(const char *const *settings, void **ret, struct err *err)
 /* ---- the metadata service */
 
 /* *ret is NULL for an answer that is not JSON. */
-static int ask(const struct azure *a, const char *path, const char *question, struct limit limit,
-               json_t **ret, struct err *err)
+static int ask(const struct azure *a, const char *path, const char *question, struct limit limit, json_t **ret,
+               struct err *err)
 {
     struct buf body;
     if (a->service.name == NULL)
@@ -149,12 +147,9 @@ static int fetch_td_quote(struct azure *a, const atomic_bool *stop, struct err *
     respell(&question, "+/", "-_");
     buf_str(&question, "\"}");
     const char *text = buf_cstr(&question);
-    int rc = text != NULL
-                 ? ask(a, "/acc/tdquote", text, limit_start(a->timeout_ms, stop), &answer, err)
-                 : ERR_NOMEM;
+    int rc = text != NULL ? ask(a, "/acc/tdquote", text, limit_start(a->timeout_ms, stop), &answer, err) : ERR_NOMEM;
     if (rc == 0 && !decode(text_of(answer, "quote"), &a->kept[TD_QUOTE]))
-        rc =
-            err_set(err, ERR_UNAVAILABLE, "service %s: its answer holds no quote", a->service.name);
+        rc = err_set(err, ERR_UNAVAILABLE, "service %s: its answer holds no quote", a->service.name);
     json_decref(answer);
     buf_done(&question);
     return rc;
@@ -163,8 +158,7 @@ static int fetch_td_quote(struct azure *a, const atomic_bool *stop, struct err *
 /* Without them a node looks in its collateral. */
 static void fetch_certificates(struct azure *a, const atomic_bool *stop)
 {
-    struct limit limit =
-        limit_start(a->timeout_ms < OPTIONAL_MS ? a->timeout_ms : OPTIONAL_MS, stop);
+    struct limit limit = limit_start(a->timeout_ms < OPTIONAL_MS ? a->timeout_ms : OPTIONAL_MS, stop);
     struct bundle b = {0};
     json_t *answer = NULL;
     if (ask(a, "/metadata/THIM/amd/certification", NULL, limit, &answer, NULL) == 0 &&
@@ -205,8 +199,7 @@ static int pack(const struct azure *a, const struct tpm_quote *q, struct buf *ou
     return piece_pack(&p, out, err);
 }
 
-static int azure_make(void *attester, const struct attest_job *job, struct buf *out,
-                      struct err *err)
+static int azure_make(void *attester, const struct attest_job *job, struct buf *out, struct err *err)
 {
     struct azure *a = attester;
     struct tpm_quote q;

@@ -34,8 +34,7 @@ static int take_der(struct bundle *b, struct bytes *data)
         b->certificates = sk_X509_new_null();
     if (b->crls == NULL)
         b->crls = sk_X509_CRL_new_null();
-    int pushed =
-        crl != NULL ? sk_X509_CRL_push(b->crls, crl) : sk_X509_push(b->certificates, certificate);
+    int pushed = crl != NULL ? sk_X509_CRL_push(b->crls, crl) : sk_X509_push(b->certificates, certificate);
     if (pushed <= 0) {
         X509_free(certificate);
         X509_CRL_free(crl);
@@ -89,11 +88,8 @@ int bundle_add(struct bundle *b, struct bytes data, struct err *err)
         rc = b->count == before ? add_pem(b, data) : 0;
     (void)ERR_pop_to_mark();
     if (rc != 0)
-        return err_set(err, rc, "%s",
-                       rc == ERR_FORMAT ? "a PEM block is damaged or cut off"
-                                        : "too many certificates");
-    return b->count > before ? 0
-                             : err_set(err, ERR_NOT_FOUND, "holds no certificate, in PEM or DER");
+        return err_set(err, rc, "%s", rc == ERR_FORMAT ? "a PEM block is damaged or cut off" : "too many certificates");
+    return b->count > before ? 0 : err_set(err, ERR_NOT_FOUND, "holds no certificate, in PEM or DER");
 }
 
 static int load_file(struct bundle *b, const char *path, struct err *err)
@@ -112,8 +108,7 @@ static int load(struct bundle *b, const char *path, unsigned depth, struct err *
     struct stat st;
     int rc = 0;
     if (depth > DEPTH_MAX || ++b->file_count > BUNDLE_ITEMS_MAX)
-        return err_set(err, ERR_CONFIG, "%s: too deep, or too many files: name a smaller folder",
-                       path);
+        return err_set(err, ERR_CONFIG, "%s: too deep, or too many files: name a smaller folder", path);
     if (stat(path, &st) != 0)
         return file_fault(path, errno, "read", err);
     if (!S_ISDIR(st.st_mode))
@@ -139,10 +134,8 @@ int bundle_load(struct bundle *b, const char *path, struct err *err)
     if (load(b, path, 0, &why) != 0)
         return err_set(err, ERR_CONFIG, "%s", why.text);
     if (b->count == before)
-        return err_set(
-            err, ERR_CONFIG,
-            "%s holds no certificate, in PEM or DER; unpack an archive or a PKCS#7 file first",
-            path);
+        return err_set(err, ERR_CONFIG,
+                       "%s holds no certificate, in PEM or DER; unpack an archive or a PKCS#7 file first", path);
     return 0;
 }
 

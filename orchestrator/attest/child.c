@@ -24,8 +24,7 @@ static int spawn(const char *const *argv, int input, int output, pid_t *ret_pid)
     posix_spawnattr_init(&how);
     posix_spawnattr_setsigmask(&how, &none);
     posix_spawnattr_setsigdefault(&how, &all);
-    posix_spawnattr_setflags(&how, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK |
-                                       POSIX_SPAWN_SETSIGDEF);
+    posix_spawnattr_setflags(&how, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
     int error = ENOMEM;
     if (posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO) == 0 &&
         posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO) == 0 &&
@@ -48,8 +47,7 @@ int child_start(struct child *c, const char *const *argv, struct bytes input, st
 {
     int in[2] = {-1, -1}, out[2] = {-1, -1};
     *c = (struct child){.output = -1};
-    bool ready = pipe2(in, O_CLOEXEC) == 0 && pipe2(out, O_CLOEXEC) == 0 &&
-                 write(in[1], input.p, input.len) >= 0;
+    bool ready = pipe2(in, O_CLOEXEC) == 0 && pipe2(out, O_CLOEXEC) == 0 && write(in[1], input.p, input.len) >= 0;
     int error = ready ? spawn(argv, in[0], out[1], &c->pid) : errno;
     drop(&in[0]);
     drop(&in[1]);
@@ -60,8 +58,7 @@ int child_start(struct child *c, const char *const *argv, struct bytes input, st
     }
     drop(&out[0]);
     if (error == ENOENT || error == EACCES || error == ENOEXEC || error == ENOTDIR)
-        return err_set(err, ERR_CONFIG, "cannot be run: %s: check its path, mode and #! line",
-                       strerror(error));
+        return err_set(err, ERR_CONFIG, "cannot be run: %s: check its path, mode and #! line", strerror(error));
     return err_set(err, ERR_IO, "cannot be run: %s", strerror(error));
 }
 

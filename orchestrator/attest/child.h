@@ -14,8 +14,7 @@ struct child {
 };
 
 /* input: all of its stdin, at most PIPE_BUF bytes. ERR_CONFIG (no such program), ERR_IO. */
-MUST_CHECK int child_start(struct child *c, const char *const *argv, struct bytes input,
-                           struct err *err);
+MUST_CHECK int child_start(struct child *c, const char *const *argv, struct bytes input, struct err *err);
 bool child_has_ended(struct child *c, int wait_ms);
 /* Kills what is left of its group. Gives the status as waitpid does; 0 where the program that
  * embeds us has taken it (it ignores SIGCHLD, or waits for every child). */

@@ -28,8 +28,7 @@ static int command_open(const char *const *settings, void **ret, struct err *err
         c.count++;
     }
     if (c.count == 0 || c.count > WORDS_MAX)
-        return err_set(err, ERR_CONFIG, "needs `command: [PROGRAM, ARG...]`, at most %d words",
-                       WORDS_MAX);
+        return err_set(err, ERR_CONFIG, "needs `command: [PROGRAM, ARG...]`, at most %d words", WORDS_MAX);
     struct command *copy = malloc(sizeof(*copy));
     if (copy == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -57,8 +56,8 @@ static int check_size(const char *folder, const char *format, struct err *err)
     return rc == ERR_TOO_LONG ? err_set(err, ERR_CONFIG, "what it wrote: %s", why.text) : 0;
 }
 
-static int await(struct child *child, const struct limit *limit, const char *folder,
-                 const char *format, struct err *err)
+static int await(struct child *child, const struct limit *limit, const char *folder, const char *format,
+                 struct err *err)
 {
     for (uint64_t measured_ms = 0; !child_has_ended(child, LIMIT_TICK_MS);) {
         TRY(limit_check(limit, err));
@@ -82,8 +81,8 @@ static int run(struct command c, const struct attest_job *job, const char *folde
     if (rc != 0 || status == 0)
         return rc;
     return err_set(err, ERR_UNAVAILABLE, "%s %d%s%s", WIFEXITED(status) ? "exit code" : "signal",
-                   WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status),
-                   child.words[0] != '\0' ? ": " : "", child.words);
+                   WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status), child.words[0] != '\0' ? ": " : "",
+                   child.words);
 }
 
 static int remove_one(const char *path, const struct stat *st, int type, struct FTW *place)
@@ -93,8 +92,7 @@ static int remove_one(const char *path, const struct stat *st, int type, struct 
     return 0;
 }
 
-static int command_make(void *attester, const struct attest_job *job, struct buf *out,
-                        struct err *err)
+static int command_make(void *attester, const struct attest_job *job, struct buf *out, struct err *err)
 {
     const struct command *c = attester;
     const char *tmp = secure_getenv("TMPDIR");
@@ -103,8 +101,7 @@ static int command_make(void *attester, const struct attest_job *job, struct buf
         tmp = "/tmp";
     (void)snprintf(folder, sizeof(folder), "%s/enfilade-evidence-XXXXXX", tmp);
     if (mkdtemp(folder) == NULL)
-        return err_set(err, ERR_CONFIG, "no folder can be made in %s: %s: set TMPDIR", tmp,
-                       strerror(errno));
+        return err_set(err, ERR_CONFIG, "no folder can be made in %s: %s: set TMPDIR", tmp, strerror(errno));
     int rc = run(*c, job, folder, err);
     if (rc == 0)
         rc = collect(folder, job->format, out, err);

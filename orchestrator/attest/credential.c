@@ -31,15 +31,13 @@ struct making {
 static bool share_by_rsa(struct making *m)
 {
     EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new(m->key, NULL);
-    OSSL_PARAM params[] = {OSSL_PARAM_construct_octet_string(OSSL_ASYM_CIPHER_PARAM_OAEP_LABEL,
-                                                             (void *)label, sizeof(label)),
-                           OSSL_PARAM_construct_end()};
+    OSSL_PARAM params[] = {
+        OSSL_PARAM_construct_octet_string(OSSL_ASYM_CIPHER_PARAM_OAEP_LABEL, (void *)label, sizeof(label)),
+        OSSL_PARAM_construct_end()};
     m->shared_len = sizeof(m->shared);
-    bool ok = ctx != NULL && RAND_priv_bytes(m->seed, (int)m->md_len) == 1 &&
-              EVP_PKEY_encrypt_init(ctx) == 1 &&
+    bool ok = ctx != NULL && RAND_priv_bytes(m->seed, (int)m->md_len) == 1 && EVP_PKEY_encrypt_init(ctx) == 1 &&
               EVP_PKEY_CTX_set_rsa_padding(ctx, RSA_PKCS1_OAEP_PADDING) == 1 &&
-              EVP_PKEY_CTX_set_rsa_oaep_md(ctx, m->md) == 1 &&
-              EVP_PKEY_CTX_set_params(ctx, params) == 1 &&
+              EVP_PKEY_CTX_set_rsa_oaep_md(ctx, m->md) == 1 && EVP_PKEY_CTX_set_params(ctx, params) == 1 &&
               EVP_PKEY_encrypt(ctx, m->shared, &m->shared_len, m->seed, m->md_len) == 1;
     EVP_PKEY_CTX_free(ctx);
     return ok;
@@ -53,8 +51,7 @@ static bool agree(struct making *m, TPMS_ECC_POINT *ret)
     EVP_PKEY_CTX *ctx = own != NULL ? EVP_PKEY_CTX_new(own, NULL) : NULL;
     uint8_t *point = NULL;
     size_t len = EVP_MAX_MD_SIZE;
-    bool ok = ctx != NULL && EVP_PKEY_derive_init(ctx) == 1 &&
-              EVP_PKEY_derive_set_peer(ctx, m->key) == 1 &&
+    bool ok = ctx != NULL && EVP_PKEY_derive_init(ctx) == 1 && EVP_PKEY_derive_set_peer(ctx, m->key) == 1 &&
               EVP_PKEY_derive(ctx, m->scratch, &len) == 1 &&
               EVP_PKEY_get1_encoded_public_key(own, &point) == 1 + 2 * len;
     if (ok) {
@@ -83,8 +80,7 @@ static bool share_by_ecc(struct making *m)
         ok = EVP_DigestUpdate(ctx, in[i].p, in[i].len) == 1;
     ok = ok && EVP_DigestFinal_ex(ctx, m->seed, NULL) == 1;
     EVP_MD_CTX_free(ctx);
-    return ok &&
-           Tss2_MU_TPMS_ECC_POINT_Marshal(&own, m->shared, sizeof(m->shared), &m->shared_len) == 0;
+    return ok && Tss2_MU_TPMS_ECC_POINT_Marshal(&own, m->shared, sizeof(m->shared), &m->shared_len) == 0;
 }
 
 /* KDFa, one block, into scratch: HMAC(seed, u32be 1 ‖ use NUL ‖ context ‖ u32be bits). */
@@ -96,14 +92,12 @@ static bool kdfa(struct making *m, const char *use, struct bytes context, size_t
     buf_put(&in, BYTES(use, strlen(use) + 1));
     buf_put(&in, context);
     buf_u32be(&in, (uint32_t)bits);
-    bool ok =
-        buf_ok(&in) && HMAC(m->md, m->seed, (int)m->md_len, in.p, in.len, m->scratch, NULL) != NULL;
+    bool ok = buf_ok(&in) && HMAC(m->md, m->seed, (int)m->md_len, in.p, in.len, m->scratch, NULL) != NULL;
     buf_done(&in);
     return ok;
 }
 
-static bool encrypt_identity(struct making *m, const struct secret *secret,
-                             uint8_t ret[IDENTITY_LEN])
+static bool encrypt_identity(struct making *m, const struct secret *secret, uint8_t ret[IDENTITY_LEN])
 {
     static const uint8_t iv[16] = {0}; /* as the specification says: the key is used once */
     static const uint8_t length[2] = {0, CREDENTIAL_SECRET_LEN};
@@ -111,11 +105,10 @@ static bool encrypt_identity(struct making *m, const struct secret *secret,
     const EVP_CIPHER *aes = bits == 128 ? EVP_aes_128_cfb128() : EVP_aes_256_cfb128();
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
     int n = 0;
-    bool ok =
-        ctx != NULL && kdfa(m, "STORAGE", BYTES(m->name, m->name_len), bits) &&
-        EVP_EncryptInit_ex(ctx, aes, NULL, m->scratch, iv) == 1 &&
-        EVP_EncryptUpdate(ctx, ret, &n, length, 2) == 1 &&
-        EVP_EncryptUpdate(ctx, ret + 2, &n, secret_borrow(secret).p, CREDENTIAL_SECRET_LEN) == 1;
+    bool ok = ctx != NULL && kdfa(m, "STORAGE", BYTES(m->name, m->name_len), bits) &&
+              EVP_EncryptInit_ex(ctx, aes, NULL, m->scratch, iv) == 1 &&
+              EVP_EncryptUpdate(ctx, ret, &n, length, 2) == 1 &&
+              EVP_EncryptUpdate(ctx, ret + 2, &n, secret_borrow(secret).p, CREDENTIAL_SECRET_LEN) == 1;
     EVP_CIPHER_CTX_free(ctx);
     return ok;
 }
@@ -125,10 +118,8 @@ static bool wrap(struct making *m, const struct secret *secret, struct buf *out)
     uint8_t covered[IDENTITY_LEN + NAME_LEN_MAX], mac[EVP_MAX_MD_SIZE];
     memcpy(covered + IDENTITY_LEN, m->name, m->name_len);
     bool shared = m->ek.type == TPM2_ALG_RSA ? share_by_rsa(m) : share_by_ecc(m);
-    if (!shared || !encrypt_identity(m, secret, covered) ||
-        !kdfa(m, "INTEGRITY", BYTES_NONE, 8 * m->md_len) ||
-        HMAC(m->md, m->scratch, (int)m->md_len, covered, IDENTITY_LEN + m->name_len, mac, NULL) ==
-            NULL)
+    if (!shared || !encrypt_identity(m, secret, covered) || !kdfa(m, "INTEGRITY", BYTES_NONE, 8 * m->md_len) ||
+        HMAC(m->md, m->scratch, (int)m->md_len, covered, IDENTITY_LEN + m->name_len, mac, NULL) == NULL)
         return false;
     buf_u16be(out, (uint16_t)(2 + m->md_len + IDENTITY_LEN));
     buf_u16be(out, (uint16_t)m->md_len);
@@ -168,8 +159,7 @@ static int take_ek(struct making *m, struct bytes area, struct err *err)
     return m->key != NULL ? 0 : err_set(err, ERR_EVIDENCE, "not a valid public key");
 }
 
-int credential_make(struct bytes ek, struct bytes ak, struct secret **ret_secret, struct buf *out,
-                    struct err *err)
+int credential_make(struct bytes ek, struct bytes ak, struct secret **ret_secret, struct buf *out, struct err *err)
 {
     struct making m = {0};
     struct secret *secret = NULL, *keys = NULL;

@@ -9,8 +9,8 @@
 
 /* TPM2_MakeCredential in software, with a new secret. ek, ak: TPMT_PUBLIC. ERR_FORMAT;
  * ERR_EVIDENCE: the EK is of no template of the TCG's, or the AK could sign a forged quote. */
-MUST_CHECK int credential_make(struct bytes ek, struct bytes ak, struct secret **ret_secret,
-                               struct buf *out, struct err *err);
+MUST_CHECK int credential_make(struct bytes ek, struct bytes ak, struct secret **ret_secret, struct buf *out,
+                               struct err *err);
 /* Is it of the P-256 template L-2, which every release knows without being told? */
 bool credential_is_usual_ek(struct bytes ek);
 

@@ -13,8 +13,7 @@
 /* ---- deriving it */
 
 /* It is padded with zeros to the length of the key. */
-static int add_nonce(struct tpm *t, const struct tpm_ek_kind *kind, TPMT_PUBLIC *template,
-                     struct err *err)
+static int add_nonce(struct tpm *t, const struct tpm_ek_kind *kind, TPMT_PUBLIC *template, struct err *err)
 {
     bool rsa = template->type == TPM2_ALG_RSA;
     TPMU_PUBLIC_ID unique = tpm_key_ek_template(kind).unique;
@@ -37,8 +36,7 @@ static int derive_vendors(struct tpm *t, const struct tpm_ek_kind *kind, struct 
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
     if (tpm_key_ek_kind(&template) != kind)
-        return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x holds no template of the TCG's",
-                       kind->template);
+        return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x holds no template of the TCG's", kind->template);
     if (kind->nonce != 0)
         TRY(add_nonce(t, kind, &template, err));
     return tpm_derive(t, template, &t->ek, err);
@@ -62,8 +60,7 @@ struct request {
     TPMT_PUBLIC ek;
 };
 
-static int read_certificates(struct tpm *t, uint32_t first, uint32_t last, struct bundle *b,
-                             struct err *err)
+static int read_certificates(struct tpm *t, uint32_t first, uint32_t last, struct bundle *b, struct err *err)
 {
     struct buf data;
     int rc = 0;
@@ -76,8 +73,7 @@ static int read_certificates(struct tpm *t, uint32_t first, uint32_t last, struc
     return rc;
 }
 
-static int try_kind(struct tpm *t, const struct tpm_ek_kind *kind, struct request *r,
-                    struct err *err)
+static int try_kind(struct tpm *t, const struct tpm_ek_kind *kind, struct request *r, struct err *err)
 {
     if (r->choice.type != NULL && strcmp(r->choice.type, kind->type) != 0)
         return ERR_NOT_FOUND;
@@ -99,15 +95,13 @@ static int choose(struct tpm *t, struct request *r, struct err *err)
     for (const struct tpm_ek_kind *kind = tpm_ek_kinds; kind->type != NULL; kind++) {
         struct err why = {0};
         int rc = try_kind(t, kind, r, &why);
-        if (rc == 0 &&
-            read_certificates(t, CHAIN_FIRST, CHAIN_LAST, &r->certificates, &why) != ERR_IO)
+        if (rc == 0 && read_certificates(t, CHAIN_FIRST, CHAIN_LAST, &r->certificates, &why) != ERR_IO)
             return 0;
         if (why.code == ERR_IO)
             return err_set(err, ERR_IO, "%s", why.text);
     }
     if (r->choice.certificate != NULL)
-        return err_set(err, ERR_EVIDENCE, "%s certifies no endorsement key of this TPM",
-                       r->choice.certificate);
+        return err_set(err, ERR_EVIDENCE, "%s certifies no endorsement key of this TPM", r->choice.certificate);
     bundle_done(&r->certificates);
     return derive_uncertified(t, r->choice.type, err);
 }
@@ -120,14 +114,14 @@ static int op_request(struct tpm *t, void *arg, struct err *err)
     return 0;
 }
 
-int enrol_request(struct tpm *t, struct enrol_choice choice, struct buf *out_ek,
-                  struct buf *out_certificates, struct err *err)
+int enrol_request(struct tpm *t, struct enrol_choice choice, struct buf *out_ek, struct buf *out_certificates,
+                  struct err *err)
 {
     struct request r = {.choice = choice};
     const char *type = choice.type;
     if (type != NULL && tpm_key_type(type) == NULL && strcmp(type, ENROL_UNCERTIFIED) != 0)
-        return err_set(err, ERR_USAGE, "endorsement key '%s': must be one of %s, %s", type,
-                       TPM_KEY_TYPES, ENROL_UNCERTIFIED);
+        return err_set(err, ERR_USAGE, "endorsement key '%s': must be one of %s, %s", type, TPM_KEY_TYPES,
+                       ENROL_UNCERTIFIED);
     int rc = choice.certificate != NULL ? bundle_load(&r.certificates, choice.certificate, err) : 0;
     if (rc == 0)
         rc = tpm_run(t, op_request, &r, err);
@@ -176,16 +170,15 @@ static int start_session(struct tpm *t, TPMS_AUTH_COMMAND *ret, struct err *err)
     TPM2B_DIGEST none = {0};
     TSS2_RC rc;
     /* Else the TPM ends the session by itself, but only when its use succeeds. */
-    *ret = (TPMS_AUTH_COMMAND){.nonce.size = HASH_LEN,
-                               .sessionAttributes = TPMA_SESSION_CONTINUESESSION};
+    *ret = (TPMS_AUTH_COMMAND){.nonce.size = HASH_LEN, .sessionAttributes = TPMA_SESSION_CONTINUESESSION};
     if (rng.fill(rng.arg, ret->nonce.buffer, ret->nonce.size) != 0)
         return err_set(err, ERR_INTERNAL, "TPM: no random bytes for a session");
-    TPM_SEND(rc, Tss2_Sys_StartAuthSession(t->sys, TPM2_RH_NULL, TPM2_RH_NULL, NULL, &ret->nonce,
-                                           &no_salt, TPM2_SE_POLICY, &symmetric, TPM2_ALG_SHA256,
-                                           &ret->sessionHandle, NULL, NULL));
+    TPM_SEND(rc,
+             Tss2_Sys_StartAuthSession(t->sys, TPM2_RH_NULL, TPM2_RH_NULL, NULL, &ret->nonce, &no_salt, TPM2_SE_POLICY,
+                                       &symmetric, TPM2_ALG_SHA256, &ret->sessionHandle, NULL, NULL));
     TRY(tpm_check(rc, "starting a session", err));
-    TPM_SEND(rc, Tss2_Sys_PolicySecret(t->sys, TPM2_RH_ENDORSEMENT, ret->sessionHandle,
-                                       EMPTY_PASSWORD, &none, &none, &none, 0, NULL, NULL, NULL));
+    TPM_SEND(rc, Tss2_Sys_PolicySecret(t->sys, TPM2_RH_ENDORSEMENT, ret->sessionHandle, EMPTY_PASSWORD, &none, &none,
+                                       &none, 0, NULL, NULL, NULL));
     if (rc != TSS2_RC_SUCCESS)
         tpm_flush(t, ret->sessionHandle);
     return tpm_check(rc, "policy of the endorsement key", err);
@@ -202,13 +195,12 @@ static int op_activate(struct tpm *t, void *arg, struct err *err)
     TRY(tpm_ak_load(t, err));
     if ((t->ek.public.objectAttributes & TPMA_OBJECT_USERWITHAUTH) == 0)
         TRY(start_session(t, of_ek, err));
-    TPM_SEND(rc, Tss2_Sys_ActivateCredential(t->sys, t->ak.handle, t->ek.handle, &both,
-                                             &v->id_object, &v->seed, &opened, NULL));
+    TPM_SEND(rc, Tss2_Sys_ActivateCredential(t->sys, t->ak.handle, t->ek.handle, &both, &v->id_object, &v->seed,
+                                             &opened, NULL));
     if (of_ek->sessionHandle != TPM2_RS_PW)
         tpm_flush(t, of_ek->sessionHandle);
     if (tpm_has_refused(rc))
-        return err_set(err, ERR_EVIDENCE,
-                       "TPM: the credential is not for these keys, or was altered: %s (0x%08x)",
+        return err_set(err, ERR_EVIDENCE, "TPM: the credential is not for these keys, or was altered: %s (0x%08x)",
                        Tss2_RC_Decode(rc), rc);
     TRY(tpm_check(rc, "activating the credential", err));
     int copied = secret_copy(BYTES(opened.buffer, opened.size), v->ret_secret);
@@ -216,8 +208,7 @@ static int op_activate(struct tpm *t, void *arg, struct err *err)
     return copied == 0 ? 0 : err_set(err, copied, "TPM: no locked memory for the secret");
 }
 
-int enrol_answer(struct tpm *t, struct bytes ek, struct bytes credential,
-                 struct secret **ret_secret, struct err *err)
+int enrol_answer(struct tpm *t, struct bytes ek, struct bytes credential, struct secret **ret_secret, struct err *err)
 {
     struct activation v = {.ret_secret = ret_secret};
     const struct bytes c = credential;

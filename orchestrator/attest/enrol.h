@@ -27,7 +27,7 @@ MUST_CHECK int enrol_request(struct tpm *t, struct enrol_choice choice, struct b
                              struct buf *out_certificates, struct err *err);
 /* TPM2_ActivateCredential. ek: as enrol_request gave it; empty: the uncertified one.
  * ERR_EVIDENCE: this TPM does not open it (another EK, another AK, or altered). */
-MUST_CHECK int enrol_answer(struct tpm *t, struct bytes ek, struct bytes credential,
-                            struct secret **ret_secret, struct err *err);
+MUST_CHECK int enrol_answer(struct tpm *t, struct bytes ek, struct bytes credential, struct secret **ret_secret,
+                            struct err *err);
 
 #endif

@@ -56,15 +56,13 @@ static bool compose(struct exchange *x, const char *host, const char *path, cons
     x->request = BIO_new(BIO_s_mem());
     x->socket = BIO_new_socket(x->fd, BIO_NOCLOSE);
     x->http = OSSL_HTTP_REQ_CTX_new(x->request, x->socket, 0);
-    if (x->http == NULL ||
-        OSSL_HTTP_REQ_CTX_set_request_line(x->http, json != NULL, NULL, NULL, path) != 1 ||
+    if (x->http == NULL || OSSL_HTTP_REQ_CTX_set_request_line(x->http, json != NULL, NULL, NULL, path) != 1 ||
         OSSL_HTTP_REQ_CTX_add1_header(x->http, "Host", host) != 1 ||
         OSSL_HTTP_REQ_CTX_add1_header(x->http, "Metadata", "true") != 1)
         return false;
     OSSL_HTTP_REQ_CTX_set_max_response_length(x->http, METADATA_ANSWER_MAX);
-    return json == NULL ||
-           (OSSL_HTTP_REQ_CTX_add1_header(x->http, "Content-Type", "application/json") == 1 &&
-            OSSL_HTTP_REQ_CTX_add1_header(x->http, "Content-Length", length) == 1);
+    return json == NULL || (OSSL_HTTP_REQ_CTX_add1_header(x->http, "Content-Type", "application/json") == 1 &&
+                            OSSL_HTTP_REQ_CTX_add1_header(x->http, "Content-Length", length) == 1);
 }
 
 static int send_all(const struct exchange *x, struct bytes data, struct err *err)
@@ -87,8 +85,7 @@ static int refuse_answer(struct err *err)
 }
 
 /* Until the head of the answer is read. OpenSSL's first step writes the head of the request. */
-static int call(const struct exchange *x, const struct metadata *m, const char *json,
-                struct err *err)
+static int call(const struct exchange *x, const struct metadata *m, const char *json, struct err *err)
 {
     char *head = NULL;
     TRY(check(connect(x->fd, (const struct sockaddr *)&m->address, sizeof(m->address)), err));
@@ -121,16 +118,14 @@ static int receive_body(const struct exchange *x, struct buf *out, struct err *e
     return 0;
 }
 
-int metadata_ask(const struct metadata *m, const char *path, const char *json,
-                 const struct limit *limit, struct buf *out, struct err *err)
+int metadata_ask(const struct metadata *m, const char *path, const char *json, const struct limit *limit,
+                 struct buf *out, struct err *err)
 {
-    struct exchange x = {.fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0),
-                         .limit = limit};
+    struct exchange x = {.fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), .limit = limit};
     if (x.fd < 0)
         return err_set(err, ERR_UNAVAILABLE, "no socket: %s", strerror(errno));
     ERR_clear_error();
-    int rc = compose(&x, m->name, path, json) ? call(&x, m, json, err)
-                                              : err_set(err, ERR_NOMEM, "out of memory");
+    int rc = compose(&x, m->name, path, json) ? call(&x, m, json, err) : err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0)
         rc = receive_body(&x, out, err);
     ERR_clear_error();

@@ -89,24 +89,20 @@ static int pack(const cbor_item_t *answer, struct buf *out, struct err *err)
     struct bytes refusal = text_of(member(answer, "Error"));
     struct piece p = {.format = bytes_str("nitro")};
     if (refusal.len > 0)
-        return err_set(err, ERR_IO, "the module refuses: %.*s", (int)refusal.len,
-                       (const char *)refusal.p);
+        return err_set(err, ERR_IO, "the module refuses: %.*s", (int)refusal.len, (const char *)refusal.p);
     if (document != NULL && cbor_isa_bytestring(document) && cbor_bytestring_is_definite(document))
-        piece_add(&p, "attestation.cbor",
-                  BYTES(cbor_bytestring_handle(document), cbor_bytestring_length(document)));
+        piece_add(&p, "attestation.cbor", BYTES(cbor_bytestring_handle(document), cbor_bytestring_length(document)));
     if (p.count == 0)
         return err_set(err, ERR_IO, "the module's answer holds no document");
     return piece_pack(&p, out, err);
 }
 
-static int nitro_make(void *attester, const struct attest_job *job, struct buf *out,
-                      struct err *err)
+static int nitro_make(void *attester, const struct attest_job *job, struct buf *out, struct err *err)
 {
     const struct nitro *n = attester;
     uint8_t request[REQUEST_MAX], response[RESPONSE_MAX] = {0};
     struct cbor_load_result loaded;
-    struct exchange x = {(uintptr_t)request, encode_request(job->bind, request),
-                         (uintptr_t)response, sizeof(response)};
+    struct exchange x = {(uintptr_t)request, encode_request(job->bind, request), (uintptr_t)response, sizeof(response)};
     if (ioctl(n->fd, IOCTL_RAW, &x) != 0) {
         if (errno == EPERM)
             return err_set(err, ERR_CONFIG, "%s answers only with CAP_SYS_ADMIN", n->path);
@@ -114,9 +110,8 @@ static int nitro_make(void *attester, const struct attest_job *job, struct buf *
             return err_set(err, ERR_CONFIG, "%s is not a Nitro Secure Module", n->path);
         return err_set(err, ERR_IO, "%s: %s", n->path, strerror(errno));
     }
-    cbor_item_t *answer = x.response_len <= sizeof(response)
-                              ? cbor_load(response, (size_t)x.response_len, &loaded)
-                              : NULL;
+    cbor_item_t *answer =
+        x.response_len <= sizeof(response) ? cbor_load(response, (size_t)x.response_len, &loaded) : NULL;
     int rc = pack(answer, out, err);
     if (answer != NULL)
         cbor_decref(&answer);

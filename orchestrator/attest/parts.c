@@ -43,8 +43,8 @@ int parts_read_file(int folder, const char *name, struct buf *out)
 
 static int too_much(struct err *err)
 {
-    return err_set(err, ERR_TOO_LONG, "more than %u KiB, %d files of a piece, or %d pieces",
-                   EVIDENCE_MAX / 1024, PIECE_PARTS_MAX, ATTEST_PIECES_MAX);
+    return err_set(err, ERR_TOO_LONG, "more than %u KiB, %d files of a piece, or %d pieces", EVIDENCE_MAX / 1024,
+                   PIECE_PARTS_MAX, ATTEST_PIECES_MAX);
 }
 
 static int by_name(const void *a, const void *b)
@@ -82,8 +82,7 @@ static int read_part(int folder, const char *name, struct listing *l, struct err
 
 static int read_folder(struct reading *r, int parent, const char *name, struct err *err);
 
-static int read_entries(struct reading *r, int folder, bool is_top, struct listing *l,
-                        struct err *err)
+static int read_entries(struct reading *r, int folder, bool is_top, struct listing *l, struct err *err)
 {
     for (size_t i = 0; i < l->count; i++) {
         const char *name = l->names[i];
@@ -138,8 +137,8 @@ int parts_write(const struct msg_piece *piece, const char *folder, struct err *e
     for (size_t i = 0; i < piece->parts.count; i++) {
         const struct msg_part *part = &piece->parts.at[i];
         char path[PATH_MAX];
-        if (snprintf(path, sizeof(path), "%s/%.*s", folder, (int)part->name.len,
-                     (const char *)part->name.p) >= PATH_MAX)
+        if (snprintf(path, sizeof(path), "%s/%.*s", folder, (int)part->name.len, (const char *)part->name.p) >=
+            PATH_MAX)
             return err_set(err, ERR_CONFIG, "%s: the path is too long", folder);
         TRY(file_write(path, part->data, 0644, err));
     }

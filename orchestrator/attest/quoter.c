@@ -146,8 +146,7 @@ static bool init_sync(struct quoter *q)
     pthread_condattr_t monotonic;
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    bool ok =
-        pthread_mutex_init(&q->lock, NULL) == 0 && pthread_cond_init(&q->changed, &monotonic) == 0;
+    bool ok = pthread_mutex_init(&q->lock, NULL) == 0 && pthread_cond_init(&q->changed, &monotonic) == 0;
     pthread_condattr_destroy(&monotonic);
     return ok;
 }
@@ -163,8 +162,7 @@ static bool start_thread(struct quoter *q)
     return ok;
 }
 
-static int start(struct attesters *attesters, void (*ring)(void *arg), void *arg,
-                 struct quoter **ret, struct err *err)
+static int start(struct attesters *attesters, void (*ring)(void *arg), void *arg, struct quoter **ret, struct err *err)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     (void)pthread_once(&once, watch_forks);
@@ -189,8 +187,7 @@ static int start(struct attesters *attesters, void (*ring)(void *arg), void *arg
     return 0;
 }
 
-int quoter_new(struct attesters *attesters, void (*ring)(void *arg), void *arg, struct quoter **ret,
-               struct err *err)
+int quoter_new(struct attesters *attesters, void (*ring)(void *arg), void *arg, struct quoter **ret, struct err *err)
 {
     int rc = start(attesters, ring, arg, ret, err);
     if (rc != 0)
@@ -203,8 +200,8 @@ const struct attesters *quoter_attesters(const struct quoter *q)
     return q->attesters;
 }
 
-int quoter_ask(struct quoter *q, const struct attest_order *order, quote_done done, void *arg,
-               struct quote **ret, struct err *err)
+int quoter_ask(struct quoter *q, const struct attest_order *order, quote_done done, void *arg, struct quote **ret,
+               struct err *err)
 {
     if (q->count == QUOTES_MAX)
         return err_set(err, ERR_FULL, "too much evidence is being made at once");

@@ -18,8 +18,7 @@ const char *settings_text(const char *const *s, const char *key, const char *oth
     return value != NULL ? value : otherwise;
 }
 
-int settings_number(const char *const *s, const char *key, uint64_t min, uint64_t max,
-                    uint64_t *value, struct err *err)
+int settings_number(const char *const *s, const char *key, uint64_t min, uint64_t max, uint64_t *value, struct err *err)
 {
     const char *text = settings_at(s, key, 0);
     struct err why = {0};

@@ -11,8 +11,8 @@
 const char *settings_at(const char *const *s, const char *key, size_t index); /* NULL: no more */
 const char *settings_text(const char *const *s, const char *key, const char *otherwise);
 /* *value stays when the key is absent. ERR_CONFIG. */
-MUST_CHECK int settings_number(const char *const *s, const char *key, uint64_t min, uint64_t max,
-                               uint64_t *value, struct err *err);
+MUST_CHECK int settings_number(const char *const *s, const char *key, uint64_t min, uint64_t max, uint64_t *value,
+                               struct err *err);
 const char **settings_copy(const char *const *s); /* one block, for free(); NULL: no memory */
 
 #endif

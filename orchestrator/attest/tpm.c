@@ -26,14 +26,12 @@ bool tpm_has_refused(TSS2_RC rc)
 /* It was busy, or testing the algorithm for its first use. */
 bool tpm_asks_again(TSS2_RC rc, unsigned sent)
 {
-    return sent < SENDS_MAX &&
-           (rc == TPM2_RC_RETRY || rc == TPM2_RC_YIELDED || rc == TPM2_RC_TESTING);
+    return sent < SENDS_MAX && (rc == TPM2_RC_RETRY || rc == TPM2_RC_YIELDED || rc == TPM2_RC_TESTING);
 }
 
 /* ---- what it has */
 
-static TSS2_RC list(struct tpm *t, TPM2_CAP what, uint32_t from, uint32_t most,
-                    TPMS_CAPABILITY_DATA *ret)
+static TSS2_RC list(struct tpm *t, TPM2_CAP what, uint32_t from, uint32_t most, TPMS_CAPABILITY_DATA *ret)
 {
     TPMI_YES_NO more;
     TSS2_RC rc;
@@ -100,9 +98,8 @@ int tpm_derive(struct tpm *t, TPMT_PUBLIC template, struct tpm_object *o, struct
     TSS2_RC rc;
     flush(t, o);
     o->public = template;
-    TPM_SEND(rc, Tss2_Sys_CreatePrimary(t->sys, TPM2_RH_ENDORSEMENT, EMPTY_PASSWORD, &no_auth, &in,
-                                        &no_data, &no_pcrs, &handle, &out, NULL, NULL, NULL, NULL,
-                                        NULL));
+    TPM_SEND(rc, Tss2_Sys_CreatePrimary(t->sys, TPM2_RH_ENDORSEMENT, EMPTY_PASSWORD, &no_auth, &in, &no_data, &no_pcrs,
+                                        &handle, &out, NULL, NULL, NULL, NULL, NULL));
     if (tpm_has_refused(rc))
         return err_set(err, ERR_CONFIG,
                        "TPM: making a key: %s: it lacks this type of key, or its endorsement "
@@ -137,8 +134,8 @@ static void find_path(const char *device, char ret[TPM_DEVICE_MAX])
     ret[0] = '\0';
     for (size_t i = 0; i < sizeof(heads) / sizeof(heads[0]); i++)
         if (strncmp(device, heads[i], strlen(heads[i])) == 0)
-            (void)snprintf(ret, TPM_DEVICE_MAX, "%.*s",
-                           (int)strcspn(device + strlen(heads[i]), ","), device + strlen(heads[i]));
+            (void)snprintf(ret, TPM_DEVICE_MAX, "%.*s", (int)strcspn(device + strlen(heads[i]), ","),
+                           device + strlen(heads[i]));
 }
 
 /* What the stack would say in six lines on stderr. Names in /dev come with their driver, sockets
@@ -149,20 +146,16 @@ static int check_there(const char *device, struct err *err)
     struct stat st;
     find_path(device, path);
     if (path[0] != '\0' && stat(path, &st) == 0 && (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
-        return err_set(
-            err, ERR_CONFIG,
-            "%s: a plain file or folder is no TPM: name another (client.yaml, attester: device)",
-            path);
+        return err_set(err, ERR_CONFIG,
+                       "%s: a plain file or folder is no TPM: name another (client.yaml, attester: device)", path);
     if (path[0] == '\0' || access(path, R_OK | W_OK) == 0)
         return 0;
     if (errno == EACCES)
-        return err_set(err, ERR_CONFIG,
-                       "%s: this user may not use the TPM: join the group that may (tss)", path);
+        return err_set(err, ERR_CONFIG, "%s: this user may not use the TPM: join the group that may (tss)", path);
     if (errno != ENOENT)
         return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
     if (strncmp(device, "device:", 7) == 0 && strncmp(path, "/dev/", 5) != 0)
-        return err_set(err, ERR_CONFIG,
-                       "%s: no such device: name another (client.yaml, attester: device)", path);
+        return err_set(err, ERR_CONFIG, "%s: no such device: name another (client.yaml, attester: device)", path);
     return err_set(err, ERR_UNAVAILABLE,
                    "%s is not there yet: is there a TPM, and its driver loaded? Else name another "
                    "(client.yaml, attester: device)",
@@ -193,20 +186,16 @@ static int connect_tpm(struct tpm *t, struct err *err)
     if (rc != TSS2_RC_SUCCESS) {
         t->tcti = NULL;
         if ((rc & ~TSS2_RC_LAYER_MASK) == TSS2_BASE_RC_NOT_SUPPORTED)
-            return err_set(
-                err, ERR_CONFIG,
-                "TPM: \"%s\" is no device that can be opened: \"device:/dev/tpmrm0\" is one",
-                t->device);
+            return err_set(err, ERR_CONFIG,
+                           "TPM: \"%s\" is no device that can be opened: \"device:/dev/tpmrm0\" is one", t->device);
         /* Its server may not listen yet, or its one connection is still another program's. */
-        return err_set(
-            err, (rc & ~TSS2_RC_LAYER_MASK) == TSS2_BASE_RC_IO_ERROR ? ERR_UNAVAILABLE : ERR_IO,
-            "TPM: cannot open \"%s\": %s: is it a TPM, and does nobody else use it?", t->device,
-            Tss2_RC_Decode(rc));
+        return err_set(err, (rc & ~TSS2_RC_LAYER_MASK) == TSS2_BASE_RC_IO_ERROR ? ERR_UNAVAILABLE : ERR_IO,
+                       "TPM: cannot open \"%s\": %s: is it a TPM, and does nobody else use it?", t->device,
+                       Tss2_RC_Decode(rc));
     }
     size_t size = Tss2_Sys_GetContextSize(0);
     t->sys = calloc(1, size);
-    rc = t->sys != NULL ? Tss2_Sys_Initialize(t->sys, size, t->tcti, NULL)
-                        : TSS2_SYS_RC_LAYER | TSS2_BASE_RC_MEMORY;
+    rc = t->sys != NULL ? Tss2_Sys_Initialize(t->sys, size, t->tcti, NULL) : TSS2_SYS_RC_LAYER | TSS2_BASE_RC_MEMORY;
     if (rc != TSS2_RC_SUCCESS)
         disconnect(t);
     return tpm_check(rc, "opening a context", err);
@@ -214,8 +203,7 @@ static int connect_tpm(struct tpm *t, struct err *err)
 
 static bool is_ours(const struct tpm *t, const TPMT_PUBLIC *key)
 {
-    return tpm_key_is_our_ak(key) || tpm_key_ek_kind(key) != NULL ||
-           tpm_key_is_from(key, t->ak.public);
+    return tpm_key_is_our_ak(key) || tpm_key_ek_kind(key) != NULL || tpm_key_is_from(key, t->ak.public);
 }
 
 /* Whoever was killed left its keys in a TPM that has no resource manager, until that is full. Such
@@ -224,8 +212,7 @@ static bool is_ours(const struct tpm *t, const TPMT_PUBLIC *key)
 static void flush_left_behind(struct tpm *t)
 {
     TPMS_CAPABILITY_DATA found = {0};
-    if (list(t, TPM2_CAP_HANDLES, (UINT32)TPM2_HT_TRANSIENT << 24, TPM2_MAX_CAP_HANDLES, &found) !=
-        TSS2_RC_SUCCESS)
+    if (list(t, TPM2_CAP_HANDLES, (UINT32)TPM2_HT_TRANSIENT << 24, TPM2_MAX_CAP_HANDLES, &found) != TSS2_RC_SUCCESS)
         return;
     for (UINT32 i = 0; i < found.data.handles.count; i++) {
         TPM2_HANDLE key = found.data.handles.handle[i];
@@ -276,8 +263,7 @@ static int choose_key(struct tpm *t, const char *key, struct err *err)
         return 0;
     unsigned long place = strtoul(key, &end, 16);
     if (*end != '\0' || (place >> 24 != TPM2_HT_PERSISTENT && place >> 24 != TPM2_HT_NV_INDEX))
-        return err_set(err, ERR_CONFIG, "key '%s': must be one of %s, or a handle like 0x81010002",
-                       key, TPM_KEY_TYPES);
+        return err_set(err, ERR_CONFIG, "key '%s': must be one of %s, or a handle like 0x81010002", key, TPM_KEY_TYPES);
     t->ak_place = (uint32_t)place;
     return 0;
 }
@@ -286,8 +272,7 @@ int tpm_open(const char *device, const char *key, struct tpm **ret, struct err *
 {
     const char *kind = device != NULL && device[0] == '/' ? "device:" : ""; /* a path alone */
     if (device == NULL || device[0] == '\0' || strlen(kind) + strlen(device) >= TPM_DEVICE_MAX)
-        return err_set(err, ERR_CONFIG, "TPM: the device must be a TCTI string like \"%s\"",
-                       TPM_DEVICE_DEFAULT);
+        return err_set(err, ERR_CONFIG, "TPM: the device must be a TCTI string like \"%s\"", TPM_DEVICE_DEFAULT);
     struct tpm *t = calloc(1, sizeof(*t));
     if (t == NULL)
         return err_set(err, ERR_NOMEM, "TPM: no memory");

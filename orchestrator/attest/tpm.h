@@ -40,8 +40,8 @@ struct tpm_quote {
 /* With SHA-256(bind) as extraData. Banks that the TPM lacks are left out, unless none remains;
  * where no register is wanted, PCR 0 is quoted. tpm_quote_done is the caller's, also after an
  * error. */
-MUST_CHECK int tpm_quote(struct tpm *t, const uint8_t bind[64], struct registers wanted,
-                         struct tpm_quote *ret, struct err *err);
+MUST_CHECK int tpm_quote(struct tpm *t, const uint8_t bind[64], struct registers wanted, struct tpm_quote *ret,
+                         struct err *err);
 void tpm_quote_done(struct tpm_quote *q);
 
 #endif

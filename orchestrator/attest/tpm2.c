@@ -62,8 +62,7 @@ static int read_certificate(struct tpm *tpm, uint32_t index, struct bundle *b, s
 }
 
 /* index: where the key's certificate stands in NV, or 0. */
-static int open_key(const char *const *settings, const char *key, uint32_t index, void **ret,
-                    struct err *err)
+static int open_key(const char *const *settings, const char *key, uint32_t index, void **ret, struct err *err)
 {
     const char *file = settings_at(settings, "certificate", 0);
     const char *chain = settings_at(settings, "chain", 0);
@@ -131,8 +130,8 @@ static int pack_plain(const struct tpm_quote *q, struct buf *out, struct err *er
     return message_pack(&m, out, err);
 }
 
-static int pack(const struct tpm2 *a, const struct attest_job *job, const struct tpm_quote *q,
-                struct buf *out, struct err *err)
+static int pack(const struct tpm2 *a, const struct attest_job *job, const struct tpm_quote *q, struct buf *out,
+                struct err *err)
 {
     struct piece p = {.format = bytes_str("tpm2")};
     uint32_t other_banks = q->registers.bank[BANK_SHA384] | q->registers.bank[BANK_SHA512];

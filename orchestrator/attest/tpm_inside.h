@@ -14,13 +14,12 @@
 
 /* For each handle of a command that needs authorising: the empty password, or a policy session. */
 #define EMPTY_PASSWORD (&(const TSS2L_SYS_AUTH_COMMAND){1, {{.sessionHandle = TPM2_RS_PW}}})
-#define EMPTY_PASSWORDS                                                                            \
-    (&(const TSS2L_SYS_AUTH_COMMAND){                                                              \
-        2, {{.sessionHandle = TPM2_RS_PW}, {.sessionHandle = TPM2_RS_PW}}})
+#define EMPTY_PASSWORDS                                                                                                \
+    (&(const TSS2L_SYS_AUTH_COMMAND){2, {{.sessionHandle = TPM2_RS_PW}, {.sessionHandle = TPM2_RS_PW}}})
 
 /* rc = command, which is sent again while the TPM asks for that. */
-#define TPM_SEND(rc, command)                                                                      \
-    for (unsigned sent_ = 1; tpm_asks_again((rc) = (command), sent_); sent_++)                     \
+#define TPM_SEND(rc, command)                                                                                          \
+    for (unsigned sent_ = 1; tpm_asks_again((rc) = (command), sent_); sent_++)                                         \
     continue
 
 struct tpm_object {
@@ -60,8 +59,7 @@ TSS2_RC tpm_read_public(struct tpm *t, TPM2_HANDLE key, TPMT_PUBLIC *ret);
 void tpm_flush(struct tpm *t, TPM2_HANDLE handle);
 const struct tpm_key_type *tpm_default_type(struct tpm *t);
 /* In place of what o was. ERR_CONFIG: the TPM refuses. */
-MUST_CHECK int tpm_derive(struct tpm *t, TPMT_PUBLIC template, struct tpm_object *o,
-                          struct err *err);
+MUST_CHECK int tpm_derive(struct tpm *t, TPMT_PUBLIC template, struct tpm_object *o, struct err *err);
 MUST_CHECK int tpm_ak_load(struct tpm *t, struct err *err);
 MUST_CHECK int tpm_nv_get(struct tpm *t, uint32_t index, struct buf *out, struct err *err);
 MUST_CHECK int tpm_nv_template(struct tpm *t, uint32_t index, TPMT_PUBLIC *ret, struct err *err);

@@ -7,15 +7,14 @@
 #include <string.h>
 #include <tss2/tss2_mu.h>
 
-#define CONFINED                                                                                   \
-    (TPMA_OBJECT_FIXEDTPM | TPMA_OBJECT_FIXEDPARENT | TPMA_OBJECT_SENSITIVEDATAORIGIN |            \
-     TPMA_OBJECT_RESTRICTED)
+#define CONFINED                                                                                                       \
+    (TPMA_OBJECT_FIXEDTPM | TPMA_OBJECT_FIXEDPARENT | TPMA_OBJECT_SENSITIVEDATAORIGIN | TPMA_OBJECT_RESTRICTED)
 
 /* A is PolicySecret(endorsement); B also admits a policy that stands in NV. */
 #define POLICY_A_SHA256 "837197674484b3f81a90cc8d46a5d724fd52d76e06520b64f2a1da1b331469aa"
 #define POLICY_B_SHA256 "ca3d0a99a2b93906f7a3342414efcfb3a385d44cd1fd459089d19b5071c0b7a0"
-#define POLICY_B_SHA384                                                                            \
-    "b26e7d28d11a50bc53d882bcf5fd3a1a074148bb35d3b4e4"                                             \
+#define POLICY_B_SHA384                                                                                                \
+    "b26e7d28d11a50bc53d882bcf5fd3a1a074148bb35d3b4e4"                                                                 \
     "cb1c0ad9bde419cacb47ba09699646150f9fc000f3f80e12"
 
 static const struct tpm_key_type types[] = {
@@ -61,8 +60,7 @@ static TPMT_PUBLIC bare(const struct tpm_key_type *type, TPMA_OBJECT attributes)
 
 TPMT_PUBLIC tpm_key_ak_template(const struct tpm_key_type *type)
 {
-    TPMT_PUBLIC t =
-        bare(type, TPMA_OBJECT_USERWITHAUTH | TPMA_OBJECT_NODA | TPMA_OBJECT_SIGN_ENCRYPT);
+    TPMT_PUBLIC t = bare(type, TPMA_OBJECT_USERWITHAUTH | TPMA_OBJECT_NODA | TPMA_OBJECT_SIGN_ENCRYPT);
     TPMS_ASYM_PARMS *p = &t.parameters.asymDetail;
     t.nameAlg = TPM2_ALG_SHA256;
     p->symmetric.algorithm = TPM2_ALG_NULL;
@@ -143,8 +141,7 @@ int tpm_key_read(struct bytes area, TPMT_PUBLIC *ret, struct err *err)
 {
     size_t used = 0;
     memset(ret, 0, sizeof(*ret));
-    if (area.len == 0 || Tss2_MU_TPMT_PUBLIC_Unmarshal(area.p, area.len, &used, ret) != 0 ||
-        used != area.len)
+    if (area.len == 0 || Tss2_MU_TPMT_PUBLIC_Unmarshal(area.p, area.len, &used, ret) != 0 || used != area.len)
         return err_set(err, ERR_FORMAT, "not the public area of a TPM's key");
     return 0;
 }
@@ -194,10 +191,8 @@ static EVP_PKEY *import_ecc(TPM2_ECC_CURVE curve, const TPMS_ECC_POINT *p)
     memcpy(point + 1 + len - p->x.size, p->x.buffer, p->x.size);
     memcpy(point + 1 + 2 * len - p->y.size, p->y.buffer, p->y.size);
     OSSL_PARAM params[] = {
-        OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, len == 32 ? "P-256" : "P-384",
-                                         0),
-        OSSL_PARAM_construct_octet_string(OSSL_PKEY_PARAM_PUB_KEY, point, 1 + 2 * len),
-        OSSL_PARAM_construct_end()};
+        OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, len == 32 ? "P-256" : "P-384", 0),
+        OSSL_PARAM_construct_octet_string(OSSL_PKEY_PARAM_PUB_KEY, point, 1 + 2 * len), OSSL_PARAM_construct_end()};
     return import("EC", params); /* refuses a point that is not on the curve */
 }
 

@@ -34,8 +34,8 @@ bool tpm_key_is_our_ak(const TPMT_PUBLIC *key);
 
 MUST_CHECK int tpm_key_read(struct bytes area, TPMT_PUBLIC *ret, struct err *err); /* ERR_FORMAT */
 MUST_CHECK int tpm_key_write(const TPMT_PUBLIC *key, struct buf *out, struct err *err);
-EVP_PKEY *tpm_key_import(const TPMT_PUBLIC *key); /* the caller's; NULL: not a valid key */
+EVP_PKEY *tpm_key_import(const TPMT_PUBLIC *key);                           /* the caller's; NULL: not a valid key */
 bool tpm_key_is_certified(const TPMT_PUBLIC *key, const X509 *certificate); /* the same key */
-const EVP_MD *tpm_key_digest(TPM2_ALG_ID hash); /* NULL but for SHA-256, -384, -512 */
+const EVP_MD *tpm_key_digest(TPM2_ALG_ID hash);                             /* NULL but for SHA-256, -384, -512 */
 
 #endif

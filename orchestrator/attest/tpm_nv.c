@@ -5,26 +5,24 @@
 #define BLOCK_LEAST 512u /* for a TPM that does not say how much it gives at once */
 
 /* The owner first: a wrong password for the index itself may count towards a lockout. */
-static int read_block(struct tpm *t, uint32_t index, const TPMS_NV_PUBLIC *nv, UINT16 at,
-                      UINT16 len, struct buf *out, struct err *err)
+static int read_block(struct tpm *t, uint32_t index, const TPMS_NV_PUBLIC *nv, UINT16 at, UINT16 len, struct buf *out,
+                      struct err *err)
 {
     TPM2B_MAX_NV_BUFFER block = {0};
     TSS2_RC rc = TPM2_RC_ATTRIBUTES;
     if ((nv->attributes & TPMA_NV_OWNERREAD) != 0)
-        TPM_SEND(rc, Tss2_Sys_NV_Read(t->sys, TPM2_RH_OWNER, index, EMPTY_PASSWORD, len, at, &block,
-                                      NULL));
+        TPM_SEND(rc, Tss2_Sys_NV_Read(t->sys, TPM2_RH_OWNER, index, EMPTY_PASSWORD, len, at, &block, NULL));
     if (tpm_has_refused(rc) && (nv->attributes & TPMA_NV_AUTHREAD) != 0)
         TPM_SEND(rc, Tss2_Sys_NV_Read(t->sys, index, index, EMPTY_PASSWORD, len, at, &block, NULL));
     if (tpm_has_refused(rc) || rc == TPM2_RC_NV_LOCKED)
-        return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x is locked or has a password: %s",
-                       nv->nvIndex, Tss2_RC_Decode(rc));
+        return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x is locked or has a password: %s", nv->nvIndex,
+                       Tss2_RC_Decode(rc));
     TRY(tpm_check(rc, "reading an NV index", err));
     bool whole = block.size == len;
     if (whole)
         buf_put(out, BYTES(block.buffer, len));
     if (!whole || !buf_ok(out))
-        return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x is cut off or too long",
-                       nv->nvIndex);
+        return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x is cut off or too long", nv->nvIndex);
     return 0;
 }
 

@@ -20,15 +20,13 @@ struct quoting {
 
 static void select_in(TPML_PCR_SELECTION *all, size_t bank, uint32_t mask)
 {
-    TPMS_PCR_SELECTION one = {
-        banks[bank].hash, 3, {(BYTE)mask, (BYTE)(mask >> 8), (BYTE)(mask >> 16)}};
+    TPMS_PCR_SELECTION one = {banks[bank].hash, 3, {(BYTE)mask, (BYTE)(mask >> 8), (BYTE)(mask >> 16)}};
     if (mask != 0)
         all->pcrSelections[all->count++] = one;
 }
 
 /* A TPM gives at most 8 values a call, the lowest first. *ret_got: which; 0 when it has none. */
-static int read_some(struct tpm *t, size_t bank, uint32_t mask, struct buf *out, uint32_t *ret_got,
-                     struct err *err)
+static int read_some(struct tpm *t, size_t bank, uint32_t mask, struct buf *out, uint32_t *ret_got, struct err *err)
 {
     TPML_PCR_SELECTION asked = {0}, given = {0};
     TPML_DIGEST values = {0};
@@ -45,8 +43,7 @@ static int read_some(struct tpm *t, size_t bank, uint32_t mask, struct buf *out,
         got |= (uint32_t)given.pcrSelections[0].pcrSelect[i] << (8 * i);
     for (UINT32 i = 0; i < values.count; i++)
         buf_put(out, BYTES(values.digests[i].buffer, values.digests[i].size));
-    if ((got & ~mask) != 0 ||
-        out->len - before != (size_t)__builtin_popcount(got) * banks[bank].len)
+    if ((got & ~mask) != 0 || out->len - before != (size_t)__builtin_popcount(got) * banks[bank].len)
         return err_set(err, ERR_EVIDENCE, "TPM: it gave other PCRs than were asked for");
     *ret_got = got;
     return 0;
@@ -62,9 +59,8 @@ static int read_pcrs(struct tpm *t, const struct quoting *q, struct err *err)
         q->out->registers.bank[bank] = q->wanted.bank[bank] & ~left;
     }
     if (bytes_is_zero(BYTES_OF(q->out->registers.bank)))
-        return err_set(
-            err, ERR_EVIDENCE,
-            "TPM: no PCR bank that is asked for is active: `tpm2_getcap pcrs` shows which are");
+        return err_set(err, ERR_EVIDENCE,
+                       "TPM: no PCR bank that is asked for is active: `tpm2_getcap pcrs` shows which are");
     return 0;
 }
 
@@ -79,8 +75,7 @@ static int compare(const struct quoting *quoting, bool *ret_same, struct err *er
     if (md == NULL)
         return err_set(err, ERR_CONFIG, "TPM: the attestation key must sign with SHA-2");
     if (Tss2_MU_TPMS_ATTEST_Unmarshal(q->attest.p, q->attest.len, NULL, &attest) != 0 ||
-        attest.type != TPM2_ST_ATTEST_QUOTE ||
-        EVP_Digest(q->pcrs.p, q->pcrs.len, digest, &len, md, NULL) != 1)
+        attest.type != TPM2_ST_ATTEST_QUOTE || EVP_Digest(q->pcrs.p, q->pcrs.len, digest, &len, md, NULL) != 1)
         return err_set(err, ERR_EVIDENCE, "TPM: its own quote cannot be read");
     const TPM2B_DIGEST *quoted = &attest.attested.quote.pcrDigest;
     *ret_same = bytes_equal(BYTES(digest, len), BYTES(quoted->buffer, quoted->size));
@@ -100,8 +95,8 @@ static int quote_once(struct tpm *t, struct quoting *q, bool *ret_same, struct e
     for (size_t bank = 0; bank < BANK_COUNT; bank++)
         select_in(&selection, bank, q->out->registers.bank[bank]);
     TSS2_RC got;
-    TPM_SEND(got, Tss2_Sys_Quote(t->sys, t->ak.handle, EMPTY_PASSWORD, &q->extra, &scheme,
-                                 &selection, &attest, &signature, NULL));
+    TPM_SEND(got, Tss2_Sys_Quote(t->sys, t->ak.handle, EMPTY_PASSWORD, &q->extra, &scheme, &selection, &attest,
+                                 &signature, NULL));
     TRY(tpm_check(got, "quoting", err));
     int rc = tpm_check(Tss2_MU_TPMT_SIGNATURE_Marshal(&signature, encoded, sizeof(encoded), &len),
                        "encoding the signature", err);
@@ -149,8 +144,8 @@ static int sign_time(struct tpm *t, const struct quoting *q, struct err *err)
     size_t len = 0;
     q->out->time.len = q->out->time_signature.len = 0;
     TSS2_RC got;
-    TPM_SEND(got, Tss2_Sys_GetTime(t->sys, TPM2_RH_ENDORSEMENT, t->ak.handle, EMPTY_PASSWORDS,
-                                   &q->extra, &scheme, &attest, &signature, NULL));
+    TPM_SEND(got, Tss2_Sys_GetTime(t->sys, TPM2_RH_ENDORSEMENT, t->ak.handle, EMPTY_PASSWORDS, &q->extra, &scheme,
+                                   &attest, &signature, NULL));
     if (tpm_has_refused(got))
         return 0;
     TRY(tpm_check(got, "signing the time", err));
@@ -179,8 +174,7 @@ static int op_quote(struct tpm *t, void *arg, struct err *err)
     return tpm_key_write(&t->ak.public, &q->out->ak, err);
 }
 
-int tpm_quote(struct tpm *t, const uint8_t bind[64], struct registers wanted, struct tpm_quote *ret,
-              struct err *err)
+int tpm_quote(struct tpm *t, const uint8_t bind[64], struct registers wanted, struct tpm_quote *ret, struct err *err)
 {
     struct quoting q = {.extra = {.size = HASH_LEN}, .wanted = wanted, .out = ret};
     if (bytes_is_zero(BYTES_OF(wanted.bank)))

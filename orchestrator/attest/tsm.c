@@ -59,8 +59,8 @@ static int refuse_folder(const char *folder, int error, struct err *err)
                        "%s gives no reports yet: is this a confidential VM, configfs mounted, and "
                        "sev-guest, tdx-guest or arm-cca-guest loaded?",
                        folder);
-    return err_set(err, ERR_CONFIG, "%s: %s: reports take root, and configfs mounted writable",
-                   folder, strerror(error));
+    return err_set(err, ERR_CONFIG, "%s: %s: reports take root, and configfs mounted writable", folder,
+                   strerror(error));
 }
 
 static int entry_open(const char *folder, struct entry *e, struct err *err)
@@ -101,8 +101,7 @@ static int check(int error, const char *name, struct err *err)
     bool passes = error == EBUSY || error == EAGAIN || error == EINTR;
     if (error == ENOENT)
         return err_set(err, ERR_CONFIG, "an entry has no %s: `tsm` must name configfs-tsm", name);
-    return err_set(err, passes ? ERR_BUSY : ERR_IO, "%s: %s; the kernel's log may say more", name,
-                   strerror(error));
+    return err_set(err, passes ? ERR_BUSY : ERR_IO, "%s: %s; the kernel's log may say more", name, strerror(error));
 }
 
 /* The kernel takes a binary attribute at close and tells no error there: `generation` does. */
@@ -193,8 +192,7 @@ static struct bytes find_certificate(struct bytes table, const char *guid)
     return BYTES_NONE;
 }
 
-static int pack(const struct provider *provider, const struct entry *e, struct buf *out,
-                struct err *err)
+static int pack(const struct provider *provider, const struct entry *e, struct buf *out, struct err *err)
 {
     struct bytes report = buf_view(&e->outblob), table = buf_view(&e->auxblob);
     struct piece p = {.format = bytes_str(provider->format)};
@@ -219,8 +217,8 @@ static int ask(const struct tsm *t, struct entry *e, const uint8_t *bind, struct
         TRY(check(parts_read_file(e->fd, "auxblob", &e->auxblob), "auxblob", err));
     TRY(get_word(e, "generation", generation, err));
     if (strcmp(generation, t->provider->is_snp ? "2" : "1") != 0)
-        return err_set(err, ERR_BUSY, "generation %s: another process writes to our entries in %s",
-                       generation, t->folder);
+        return err_set(err, ERR_BUSY, "generation %s: another process writes to our entries in %s", generation,
+                       t->folder);
     if (e->outblob.len == 0)
         return err_set(err, ERR_BUSY, "the report is empty: does the host's quoting service run?");
     return 0;

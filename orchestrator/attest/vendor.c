@@ -17,8 +17,7 @@ static bool is_for_an_ek(X509 *leaf)
         ok = bytes_is(BYTES(OBJ_get0_data(usage), OBJ_length(usage)), OID_EK_CERTIFICATE);
     }
     EXTENDED_KEY_USAGE_free(usages);
-    return ok && X509_check_ca(leaf) == 0 &&
-           (X509_get_key_usage(leaf) & (KU_KEY_ENCIPHERMENT | KU_KEY_AGREEMENT)) != 0;
+    return ok && X509_check_ca(leaf) == 0 && (X509_get_key_usage(leaf) & (KU_KEY_ENCIPHERMENT | KU_KEY_AGREEMENT)) != 0;
 }
 
 static const char *issuer_of(const X509 *certificate, char ret[VENDOR_NAME_MAX])
@@ -37,29 +36,27 @@ static bool is_revoked(const struct bundle *trusted, X509 *certificate)
     return false;
 }
 
-static int verify(X509_STORE_CTX *ctx, const struct bundle *trusted, uint64_t now_ms,
-                  char name[VENDOR_NAME_MAX], struct err *err)
+static int verify(X509_STORE_CTX *ctx, const struct bundle *trusted, uint64_t now_ms, char name[VENDOR_NAME_MAX],
+                  struct err *err)
 {
     X509_STORE_CTX_set0_trusted_stack(ctx, trusted->certificates);
     X509_STORE_CTX_set_time(ctx, 0, (time_t)(now_ms / 1000));
     X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(ctx), SECURITY_LEVEL);
     if (X509_verify_cert(ctx) != 1)
-        return err_set(err, ERR_EVIDENCE,
-                       "the EK's certificate has no valid chain to a trusted root: %s (issuer: %s)",
+        return err_set(err, ERR_EVIDENCE, "the EK's certificate has no valid chain to a trusted root: %s (issuer: %s)",
                        X509_verify_cert_error_string(X509_STORE_CTX_get_error(ctx)),
                        issuer_of(X509_STORE_CTX_get_current_cert(ctx), name));
     const STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(ctx);
     for (int i = 0; i < sk_X509_num(chain); i++) {
         (void)issuer_of(sk_X509_value(chain, i), name);
         if (is_revoked(trusted, sk_X509_value(chain, i)))
-            return err_set(err, ERR_REVOKED, "%s has revoked a certificate of the EK's chain",
-                           name);
+            return err_set(err, ERR_REVOKED, "%s has revoked a certificate of the EK's chain", name);
     }
     return 0;
 }
 
-static int judge(const struct bundle *trusted, const TPMT_PUBLIC *ek, const struct bundle *brought,
-                 uint64_t now_ms, char ret_root[VENDOR_NAME_MAX], struct err *err)
+static int judge(const struct bundle *trusted, const TPMT_PUBLIC *ek, const struct bundle *brought, uint64_t now_ms,
+                 char ret_root[VENDOR_NAME_MAX], struct err *err)
 {
     X509 *leaf = bundle_at(brought, 0);
     if (!tpm_key_is_certified(ek, leaf))
@@ -74,8 +71,8 @@ static int judge(const struct bundle *trusted, const TPMT_PUBLIC *ek, const stru
     return rc;
 }
 
-int vendor_judge(const struct bundle *trusted, struct bytes ek, struct bytes certificates,
-                 uint64_t now_ms, char ret_root[VENDOR_NAME_MAX], struct err *err)
+int vendor_judge(const struct bundle *trusted, struct bytes ek, struct bytes certificates, uint64_t now_ms,
+                 char ret_root[VENDOR_NAME_MAX], struct err *err)
 {
     struct bundle brought = {0};
     TPMT_PUBLIC key;

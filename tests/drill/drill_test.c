@@ -94,8 +94,7 @@ static void an_unknown_format_is_read_and_never_met(void **state)
 {
     (void)state;
     assert_int_equal(judge("evidence: {format: other, " PCRS "}").code, ERR_EVIDENCE);
-    assert_int_equal(judge("evidence: {format: toy, " PCRS "}").code,
-                     ERR_EVIDENCE); /* once unknown */
+    assert_int_equal(judge("evidence: {format: toy, " PCRS "}").code, ERR_EVIDENCE); /* once unknown */
     refused("evidence: {format: other}", "evidence.pcrs: missing");
 }
 

@@ -12,8 +12,7 @@
 enum { AT_HARDWARE = 32, AT_TYPE = 0x4c8, AT_HASH = 0x4cc, AT_CLAIMS = 0x4d0 };
 enum { TYPE_SNP = 2, TYPE_TDX = 4 };
 
-static const struct caveat no_secure_boot = {"no-secure-boot", CHECK_POLICY, false,
-                                             "secure boot is off"};
+static const struct caveat no_secure_boot = {"no-secure-boot", CHECK_POLICY, false, "secure boot is off"};
 static const struct caveat tpm_persisted = {"tpm-persisted", CHECK_POLICY, false,
                                             "the state of its TPM is kept outside the VM"};
 
@@ -31,8 +30,7 @@ static const struct field fields[] = {
 
 struct hcl {
     bool is_tdx;
-    struct bytes
-        hardware; /* an SNP report, or a TDREPORT, which only its own processor can verify */
+    struct bytes hardware;   /* an SNP report, or a TDREPORT, which only its own processor can verify */
     uint8_t report_data[64]; /* as it must be */
     json_t *claims;
     struct snp_report snp;
@@ -49,15 +47,13 @@ static int read_hcl(struct inquiry *q, struct hcl *h)
                     field_take_sized(&c, 4, &claims) == 0,
                 "not a whole HCL report"));
     uint64_t type = field_le(head, AT_TYPE, 4), hash = field_le(head, AT_HASH, 4);
-    TRY(REQUIRE(q, FORMAT, type == TYPE_SNP || type == TYPE_TDX,
-                "the HCL report is of neither SNP nor TDX"));
+    TRY(REQUIRE(q, FORMAT, type == TYPE_SNP || type == TYPE_TDX, "the HCL report is of neither SNP nor TDX"));
     TRY(REQUIRE(q, ALGORITHM, hash >= 1 && hash <= 3, "the HCL report names an unknown hash"));
     *h = (struct hcl){.is_tdx = type == TYPE_TDX,
                       .hardware = field_at(head, AT_HARDWARE, SNP_REPORT_LEN),
                       .claims = jose_parse(q, claims)};
     TRY(REQUIRE(q, FORMAT, h->claims != NULL, "the HCL report's claims are no JSON"));
-    q->lacks_memory |=
-        EVP_Q_digest(NULL, hashes[hash - 1], NULL, claims.p, claims.len, h->report_data, NULL) != 1;
+    q->lacks_memory |= EVP_Q_digest(NULL, hashes[hash - 1], NULL, claims.p, claims.len, h->report_data, NULL) != 1;
     field_table(q, q->claims.fields, all, fields);
     field_set(q, q->claims.fields, "report_type", json_string(h->is_tdx ? "TDX" : "SNP"));
     field_set(q, q->claims.fields, "hash_type", json_string(hashes[hash - 1]));
@@ -83,8 +79,7 @@ static int read_all(struct inquiry *q, struct hcl *h)
         TRY(tdx_read(q, piece_part(q->piece, "td_quote.bin"), inner, &h->tdx));
     else
         TRY(snp_report_read(q, h->hardware, inner, &h->snp));
-    field_hex(q, to, "measurement",
-              h->is_tdx ? field_at(h->tdx.body, TDX_AT_MRTD, 48) : h->snp.measurement);
+    field_hex(q, to, "measurement", h->is_tdx ? field_at(h->tdx.body, TDX_AT_MRTD, 48) : h->snp.measurement);
     return 0;
 }
 
@@ -94,14 +89,12 @@ static int authenticate_claims(struct inquiry *q, struct hcl *h)
     struct bytes wanted = BYTES_OF(h->report_data);
     if (!h->is_tdx) {
         TRY(snp_authenticate(q, &h->snp, piece_part(q->piece, "vcek.der")));
-        return REQUIRE(q, BINDING, bytes_equal(h->snp.report_data, wanted),
-                       "the report vouches for other claims");
+        return REQUIRE(q, BINDING, bytes_equal(h->snp.report_data, wanted), "the report vouches for other claims");
     }
     TRY(dcap_authenticate(q, &h->tdx));
     bool is_same = bytes_equal(field_at(h->tdx.body, TDX_AT_REPORT_DATA, 64), wanted) &&
                    bytes_equal(field_at(h->hardware, TDREPORT_DATA, 64), wanted) &&
-                   bytes_equal(field_at(h->hardware, TDREPORT_MRTD, 48),
-                               field_at(h->tdx.body, TDX_AT_MRTD, 48));
+                   bytes_equal(field_at(h->hardware, TDREPORT_MRTD, 48), field_at(h->tdx.body, TDX_AT_MRTD, 48));
     return REQUIRE(q, BINDING, is_same, "the TD quote vouches for other claims");
 }
 
@@ -133,8 +126,7 @@ static struct bytes pcrs_of_json(struct inquiry *q, struct bytes text)
 
 static int verify(struct inquiry *q)
 {
-    struct bytes quote = piece_part(q->piece, "tpm_quote.msg"),
-                 pcrs = piece_part(q->piece, "pcrs.bin");
+    struct bytes quote = piece_part(q->piece, "tpm_quote.msg"), pcrs = piece_part(q->piece, "pcrs.bin");
     struct tpm2_attest attest;
     struct hcl h;
     TRY(read_all(q, &h));
@@ -143,10 +135,10 @@ static int verify(struct inquiry *q)
         pcrs = pcrs_of_json(q, piece_part(q->piece, "evidence.json"));
     TRY(tpm2_pcrs_check(q, &attest, EVP_sha256(), pcrs));
     TRY(authenticate_claims(q, &h));
-    return REQUIRE(q, SIGNATURE,
-                   key_verify_rsa(attestation_key(q, h.claims), EVP_sha256(), false, quote,
-                                  piece_part(q->piece, "tpm_quote.sig")),
-                   "the TPM's quote is not signed by the key HCLAkPub");
+    return REQUIRE(
+        q, SIGNATURE,
+        key_verify_rsa(attestation_key(q, h.claims), EVP_sha256(), false, quote, piece_part(q->piece, "tpm_quote.sig")),
+        "the TPM's quote is not signed by the key HCLAkPub");
 }
 
 static int fetch(struct inquiry *q, const struct fetcher *f)
@@ -173,9 +165,8 @@ const struct evidence_format azure_format = {
     .title = "Azure confidential VM report",
     .subject = OF_TEE,
     .binding = BY_SHA256,
-    .parts =
-        LIST_OF("hcl_report.bin", "tpm_quote.msg", "tpm_quote.sig", "pcrs.bin", "evidence.json",
-                "td_quote.bin", "vcek.der", "intermediate.pem", "root_ark.pem"),
+    .parts = LIST_OF("hcl_report.bin", "tpm_quote.msg", "tpm_quote.sig", "pcrs.bin", "evidence.json", "td_quote.bin",
+                     "vcek.der", "intermediate.pem", "root_ark.pem"),
     .verify = verify,
     .rules = rules,
     .chips = LIST_OF("machine_id", "snp.chip_id", "tdx.pck.ppid", "tdx.pck.platform_instance"),

@@ -5,13 +5,7 @@
 #include "common/evidence/psa/psa.h"
 #include <stdio.h>
 
-enum {
-    TAG_COLLECTION = 399,
-    TAG_CMW = 907,
-    CMW_EAT_CWT = 263,
-    PLATFORM_TOKEN = 44234,
-    REALM_TOKEN = 44241
-};
+enum { TAG_COLLECTION = 399, TAG_CMW = 907, CMW_EAT_CWT = 263, PLATFORM_TOKEN = 44234, REALM_TOKEN = 44241 };
 enum { CHALLENGE = 10, PROFILE = 265, PLATFORM_CONFIG = 2401, PLATFORM_HASH = 2402 };
 enum { RPV = 44235, REALM_HASH, RAK, RIM, REMS, RAK_HASH };
 
@@ -27,15 +21,14 @@ static bool is_one_of(const struct item *i, const char *const *texts)
     return *texts != NULL;
 }
 
-static int read_token(struct inquiry *q, const struct item *top, int64_t label, const char *name,
-                      struct token *ret)
+static int read_token(struct inquiry *q, const struct item *top, int64_t label, const char *name, struct token *ret)
 {
     const struct item *entry = item_get(top, label);
     char key[32];
     if (top->tag == TAG_CMW) {
         TRY(REQUIRE(q, FORMAT,
-                    entry->kind == ITEM_ARRAY && entry->count == 2 &&
-                        entry->at[0].kind == ITEM_NUMBER && entry->at[0].number == CMW_EAT_CWT,
+                    entry->kind == ITEM_ARRAY && entry->count == 2 && entry->at[0].kind == ITEM_NUMBER &&
+                        entry->at[0].number == CMW_EAT_CWT,
                     "its %s token is missing or of another media type", name));
         entry = &entry->at[1];
     }
@@ -50,30 +43,25 @@ static int read_token(struct inquiry *q, const struct item *top, int64_t label, 
 
 static int read_platform(struct inquiry *q, const struct item *p)
 {
-    const char *const *profiles =
-        LIST_OF("http://arm.com/CCA-SSD/1.0.0", "tag:arm.com,2023:cca_platform#1.0.0",
-                "tag:arm.com,2024:cca_platform#2.0.0");
-    TRY(REQUIRE(q, FORMAT, is_one_of(item_get(p, PROFILE), profiles),
-                "the platform's profile is unknown"));
+    const char *const *profiles = LIST_OF("http://arm.com/CCA-SSD/1.0.0", "tag:arm.com,2023:cca_platform#1.0.0",
+                                          "tag:arm.com,2024:cca_platform#2.0.0");
+    TRY(REQUIRE(q, FORMAT, is_one_of(item_get(p, PROFILE), profiles), "the platform's profile is unknown"));
     TRY(psa_read(q, p, &psa_labels));
     return REQUIRE(q, FORMAT,
-                   item_get(p, psa_labels.software)->count > 0 &&
-                       item_get(p, PLATFORM_CONFIG)->kind == ITEM_BYTES &&
+                   item_get(p, psa_labels.software)->count > 0 && item_get(p, PLATFORM_CONFIG)->kind == ITEM_BYTES &&
                        item_get(p, PLATFORM_HASH)->kind == ITEM_TEXT,
                    "the platform token lacks a mandatory claim");
 }
 
 static int read_realm(struct inquiry *q, const struct item *r)
 {
-    const char *const *profiles =
-        LIST_OF("tag:arm.com,2023:realm#1.0.0", "tag:arm.com,2024:realm#2.0.0");
+    const char *const *profiles = LIST_OF("tag:arm.com,2023:realm#1.0.0", "tag:arm.com,2024:realm#2.0.0");
     const struct item *profile = item_get(r, PROFILE), *rems = item_get(r, REMS);
     TRY(REQUIRE(q, FORMAT, profile->kind == ITEM_NONE || is_one_of(profile, profiles),
                 "the realm's profile is unknown"));
-    bool ok = item_bytes(item_get(r, CHALLENGE)).len == 64 &&
-              item_bytes(item_get(r, RPV)).len == 64 && psa_is_hash(item_bytes(item_get(r, RIM))) &&
-              item_get(r, REALM_HASH)->kind == ITEM_TEXT && rems->kind == ITEM_ARRAY &&
-              rems->count == 4;
+    bool ok = item_bytes(item_get(r, CHALLENGE)).len == 64 && item_bytes(item_get(r, RPV)).len == 64 &&
+              psa_is_hash(item_bytes(item_get(r, RIM))) && item_get(r, REALM_HASH)->kind == ITEM_TEXT &&
+              rems->kind == ITEM_ARRAY && rems->count == 4;
     json_t *to = field_set(q, q->claims.fields, "rems", json_object());
     for (unsigned i = 0; ok && i < rems->count; i++) {
         ok = psa_is_hash(item_bytes(&rems->at[i]));
@@ -94,10 +82,8 @@ static int read_rak(struct inquiry *q, struct bytes rak, EVP_PKEY **ret)
         *ret = key_own(q, key_ec(field_at(rak, 1, 48), field_at(rak, 49, 48)));
     } else {
         TRY(item_parse(q, rak, &key));
-        TRY(REQUIRE(q, KEY, item_get(&key, KEY_TYPE)->number == TYPE_EC2,
-                    "the realm's key is no EC key"));
-        *ret = key_own(
-            q, key_ec(item_bytes(item_get(&key, KEY_X)), item_bytes(item_get(&key, KEY_Y))));
+        TRY(REQUIRE(q, KEY, item_get(&key, KEY_TYPE)->number == TYPE_EC2, "the realm's key is no EC key"));
+        *ret = key_own(q, key_ec(item_bytes(item_get(&key, KEY_X)), item_bytes(item_get(&key, KEY_Y))));
     }
     return REQUIRE(q, KEY, *ret != NULL, "the realm's key is not on the curve");
 }
@@ -115,13 +101,10 @@ static int authenticate(struct inquiry *q, const struct token *platform, const s
     TRY(read_rak(q, rak, &key));
     TRY(REQUIRE(q, ALGORITHM, md != NULL, "the realm's key is hashed with an unknown algorithm"));
     TRY(psa_authenticate(q, &platform->cose));
-    TRY(REQUIRE(q, SIGNATURE,
-                key_verify(key, realm->cose.alg, realm->cose.signed_bytes, realm->cose.signature),
+    TRY(REQUIRE(q, SIGNATURE, key_verify(key, realm->cose.alg, realm->cose.signed_bytes, realm->cose.signature),
                 "the realm token's signature does not verify"));
-    return REQUIRE(
-        q, BINDING,
-        bytes_equal(key_digest(q, md, rak), item_get(&platform->claims, CHALLENGE)->bytes),
-        "the platform vouches for another key than the realm's");
+    return REQUIRE(q, BINDING, bytes_equal(key_digest(q, md, rak), item_get(&platform->claims, CHALLENGE)->bytes),
+                   "the platform vouches for another key than the realm's");
 }
 
 static int verify(struct inquiry *q)

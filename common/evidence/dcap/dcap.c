@@ -20,11 +20,9 @@ int dcap_authenticate(struct inquiry *q, const struct dcap_quote *quote)
     TRY(dcap_pck_read(q, quote, &pck));
     TRY(x509_in_date(q, &pck.chain));
     TRY(REQUIRE(q, SIGNATURE,
-                key_verify(X509_get0_pubkey(pck.chain.at[0]), "ES256", quote->qe_report,
-                           quote->qe_signature),
+                key_verify(X509_get0_pubkey(pck.chain.at[0]), "ES256", quote->qe_report, quote->qe_signature),
                 "the signature of the quoting enclave's report does not verify"));
-    TRY(REQUIRE(q, BINDING, vouches_for_key(q, quote),
-                "the quoting enclave vouches for another attestation key"));
+    TRY(REQUIRE(q, BINDING, vouches_for_key(q, quote), "the quoting enclave vouches for another attestation key"));
     EVP_PKEY *key = key_own(q, key_ec(field_at(quote->key, 0, 32), field_at(quote->key, 32, 32)));
     TRY(REQUIRE(q, KEY, key != NULL, "the attestation key is not on the curve"));
     TRY(REQUIRE(q, SIGNATURE, key_verify(key, "ES256", quote->signed_bytes, quote->signature),

@@ -26,8 +26,8 @@ static void name_item(bool is_tdx, struct bytes fmspc, const char *ca, name_text
     (void)snprintf(ret, sizeof(name_text), "%s-%s-%s", format_of(is_tdx), hex, ca);
 }
 
-static int check_crl(struct inquiry *q, const struct reading *r, const char *part,
-                     const struct x509_chain *chain, size_t issuer)
+static int check_crl(struct inquiry *q, const struct reading *r, const char *part, const struct x509_chain *chain,
+                     size_t issuer)
 {
     struct validity valid;
     TRY(x509_crl(q, piece_part(r->item, part), chain, issuer, &valid));
@@ -36,16 +36,15 @@ static int check_crl(struct inquiry *q, const struct reading *r, const char *par
 }
 
 /* Only the bytes that are signed are read. */
-static int read_signed(struct inquiry *q, const struct reading *r, const char *part,
-                       const char *key, const json_t **ret)
+static int read_signed(struct inquiry *q, const struct reading *r, const char *part, const char *key,
+                       const json_t **ret)
 {
     struct bytes text = piece_part(r->item, part), signed_bytes, unused;
     struct validity valid;
     uint8_t id[HASH_LEN];
     const json_t *body = jose_slice(q, text, key, &signed_bytes);
     const char *signature = json_string_value(jose_slice(q, text, "signature", &unused));
-    TRY(REQUIRE(q, COLLATERAL, body != NULL && signature != NULL, "%s is missing or malformed",
-                part));
+    TRY(REQUIRE(q, COLLATERAL, body != NULL && signature != NULL, "%s is missing or malformed", part));
     struct th *t = th_begin("memo/dcap");
     th_add(t, BYTES_OF(r->signer.id));
     th_add(t, signed_bytes);
@@ -53,8 +52,7 @@ static int read_signed(struct inquiry *q, const struct reading *r, const char *p
     th_finish(t, id);
     if (!memo_get(id, NULL)) {
         TRY(REQUIRE(q, COLLATERAL,
-                    key_verify(X509_get0_pubkey(r->signer.at[0]), "ES256", signed_bytes,
-                               jose_hex(q, signature)),
+                    key_verify(X509_get0_pubkey(r->signer.at[0]), "ES256", signed_bytes, jose_hex(q, signature)),
                     "the signature of %s does not verify", part));
         memo_put(id, NULL);
     }
@@ -79,29 +77,24 @@ static bool is_kind(const json_t *body, const char *id, uint64_t version)
 /* root: Intel's certificate, where the item's chain may lack it. */
 static int read_item(struct inquiry *q, struct reading *r, struct bytes root)
 {
-    struct x509_given given = {
-        {piece_part(r->item, "tcb_signing_chain.pem"), root}, dcap_pins, false};
+    struct x509_given given = {{piece_part(r->item, "tcb_signing_chain.pem"), root}, dcap_pins, false};
     TRY(x509_chain(q, &given, &r->signer));
-    TRY(REQUIRE(q, COLLATERAL,
-                r->signer.count == 2 &&
-                    bytes_is(x509_name(r->signer.at[0]), "Intel SGX TCB Signing"),
+    TRY(REQUIRE(q, COLLATERAL, r->signer.count == 2 && bytes_is(x509_name(r->signer.at[0]), "Intel SGX TCB Signing"),
                 "the collateral is not signed by Intel's TCB signing key"));
     x509_collateral_dates(q, r->signer.valid, r->label);
     TRY(check_crl(q, r, "root_ca_crl.der", &r->signer, 1));
     TRY(read_signed(q, r, "tcb_info.json", "tcbInfo", &r->tcb_info));
     TRY(read_signed(q, r, "qe_identity.json", "enclaveIdentity", &r->qe_identity));
-    bool fits = r->is_tdx ? is_kind(r->tcb_info, "TDX", 3)
-                          : is_kind(r->tcb_info, "SGX", 3) || is_kind(r->tcb_info, "", 2);
-    fits = fits && number(r->tcb_info, "tcbType") == 0 &&
-           is_kind(r->qe_identity, r->is_tdx ? "TD_QE" : "QE", 2);
+    bool fits =
+        r->is_tdx ? is_kind(r->tcb_info, "TDX", 3) : is_kind(r->tcb_info, "SGX", 3) || is_kind(r->tcb_info, "", 2);
+    fits = fits && number(r->tcb_info, "tcbType") == 0 && is_kind(r->qe_identity, r->is_tdx ? "TD_QE" : "QE", 2);
     uint64_t a = number(r->tcb_info, "tcbEvaluationDataNumber");
     uint64_t b = number(r->qe_identity, "tcbEvaluationDataNumber");
     r->label->serial = a < b ? a : b;
     return REQUIRE(q, COLLATERAL, fits, "the collateral is of another version or kind of TEE");
 }
 
-int dcap_collateral_judge(struct inquiry *q, const struct dcap_quote *quote,
-                          const struct dcap_pck *pck)
+int dcap_collateral_judge(struct inquiry *q, const struct dcap_quote *quote, const struct dcap_pck *pck)
 {
     struct collateral_label label = {.serial = 0};
     name_item(quote->is_tdx, pck->fmspc, pck->ca, label.name);
@@ -121,8 +114,7 @@ int dcap_collateral_judge(struct inquiry *q, const struct dcap_quote *quote,
 
 int dcap_collateral_endorse(struct inquiry *q, struct collateral_label *label)
 {
-    struct reading r = {
-        .item = q->piece, .is_tdx = bytes_is(q->piece->format, "tdx"), .label = label};
+    struct reading r = {.item = q->piece, .is_tdx = bytes_is(q->piece->format, "tdx"), .label = label};
     struct x509_given given = {{piece_part(q->piece, "pck_crl_chain.pem")}, dcap_pins, false};
     struct x509_chain ca;
     TRY(read_item(q, &r, BYTES_NONE));
@@ -131,14 +123,13 @@ int dcap_collateral_endorse(struct inquiry *q, struct collateral_label *label)
     TRY(check_crl(q, &r, "pck_crl.der", &ca, 0));
     struct bytes fmspc = jose_hex(q, jose_text(r.tcb_info, "fmspc"));
     const char *kind = dcap_pck_ca(ca.at[0]);
-    TRY(REQUIRE(q, COLLATERAL, fmspc.len == 6 && kind != NULL,
-                "it names no platform, or no PCK CA"));
+    TRY(REQUIRE(q, COLLATERAL, fmspc.len == 6 && kind != NULL, "it names no platform, or no PCK CA"));
     name_item(r.is_tdx, fmspc, kind, label->name);
     return 0;
 }
 
-static int fetch_part(struct inquiry *q, const struct fetcher *f, const struct fetch_request *r,
-                      const char *part, struct piece *item)
+static int fetch_part(struct inquiry *q, const struct fetcher *f, const struct fetch_request *r, const char *part,
+                      struct piece *item)
 {
     struct bytes body, chain = BYTES_NONE;
     TRY(f->ask(f->arg, q, r, &body, &chain));
@@ -147,15 +138,12 @@ static int fetch_part(struct inquiry *q, const struct fetcher *f, const struct f
     return 0;
 }
 
-int dcap_collateral_fetch(struct inquiry *q, const struct dcap_quote *quote,
-                          const struct fetcher *f)
+int dcap_collateral_fetch(struct inquiry *q, const struct dcap_quote *quote, const struct fetcher *f)
 {
-    static const struct fetch_request root_crl = {
-        .service = "intel-root",
-        .usual_url = "https://certificates.trustedservices.intel.com",
-        .path = "/IntelSGXRootCA.der"};
-    struct fetch_request r = {.service = "intel",
-                              .usual_url = "https://api.trustedservices.intel.com"};
+    static const struct fetch_request root_crl = {.service = "intel-root",
+                                                  .usual_url = "https://certificates.trustedservices.intel.com",
+                                                  .path = "/IntelSGXRootCA.der"};
+    struct fetch_request r = {.service = "intel", .usual_url = "https://api.trustedservices.intel.com"};
     const char *format = format_of(quote->is_tdx);
     struct piece item = {.format = bytes_str(format)};
     struct dcap_pck pck;
@@ -164,8 +152,7 @@ int dcap_collateral_fetch(struct inquiry *q, const struct dcap_quote *quote,
     hex_encode(pck.fmspc, fmspc);
     piece_add(&item, "pck_crl_chain.pem", x509_pem(q, &pck.chain.at[1], 2));
     TRY(fetch_part(q, f, &root_crl, "root_ca_crl.der", &item));
-    (void)snprintf(r.path, sizeof(r.path), "/sgx/certification/v4/pckcrl?ca=%s&encoding=der",
-                   pck.ca);
+    (void)snprintf(r.path, sizeof(r.path), "/sgx/certification/v4/pckcrl?ca=%s&encoding=der", pck.ca);
     TRY(fetch_part(q, f, &r, "pck_crl.der", &item));
     (void)snprintf(r.path, sizeof(r.path), "/%s/certification/v4/qe/identity", format);
     TRY(fetch_part(q, f, &r, "qe_identity.json", &item));

@@ -6,8 +6,7 @@
 #define OID "1.2.840.113741.1.13.1"
 #define OID_DER "\x2a\x86\x48\x86\xf8\x4d\x01\x0d\x01"
 
-const char *const dcap_pins[] = {"44a0196b2b99f889b8e149e95b807a350e7424964399e885a7cbb8ccfab674d3",
-                                 NULL};
+const char *const dcap_pins[] = {"44a0196b2b99f889b8e149e95b807a350e7424964399e885a7cbb8ccfab674d3", NULL};
 
 /* In a SEQUENCE of {OID, value} the value of OID.arc, or of OID.arc.sub; empty unless it is there
  * once. */
@@ -22,8 +21,7 @@ static struct cursor member(struct cursor sequence, uint8_t arc, uint8_t sub)
     if (x509_take(&sequence, V_ASN1_SEQUENCE, &all.left) != 0)
         return found;
     while (x509_take(&all, V_ASN1_SEQUENCE, &pair.left) == 0)
-        if (x509_take(&pair, V_ASN1_OBJECT, &oid) == 0 &&
-            bytes_equal(oid, BYTES(wanted, sub != 0 ? 11 : 10)))
+        if (x509_take(&pair, V_ASN1_OBJECT, &oid) == 0 && bytes_equal(oid, BYTES(wanted, sub != 0 ? 11 : 10)))
             found.left = count++ == 0 ? pair.left : BYTES_NONE;
     return found;
 }
@@ -81,9 +79,7 @@ const char *dcap_pck_ca(const X509 *x)
 int dcap_pck_read(struct inquiry *q, const struct dcap_quote *quote, struct dcap_pck *ret)
 {
     if (quote->certificate_type != CERTIFIED_BY_CHAIN)
-        return REFUSE(
-            q, CHAIN,
-            "the quote has no PCK certificates: its host needs a quote provider that adds them");
+        return REFUSE(q, CHAIN, "the quote has no PCK certificates: its host needs a quote provider that adds them");
     TRY(x509_chain(q, &(struct x509_given){{quote->certificates}, dcap_pins, true}, &ret->chain));
     ret->ca = dcap_pck_ca(ret->chain.at[1]);
     TRY(REQUIRE(q, KEY,
@@ -91,6 +87,5 @@ int dcap_pck_read(struct inquiry *q, const struct dcap_quote *quote, struct dcap
                     bytes_is(x509_name(ret->chain.at[0]), "Intel SGX PCK Certificate"),
                 "its certificate is no PCK certificate"));
     json_t *to = field_set(q, quote->fields, "pck", json_object());
-    return REQUIRE(q, KEY, read_extension(q, to, ret) == 0,
-                   "the PCK certificate does not describe its platform");
+    return REQUIRE(q, KEY, read_extension(q, to, ret) == 0, "the PCK certificate does not describe its platform");
 }

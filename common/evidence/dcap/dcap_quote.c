@@ -10,12 +10,10 @@ static const uint8_t intel[] = {0x93, 0x9a, 0x72, 0x33, 0xf7, 0x9c, 0x4c, 0xa9,
                                 0x94, 0x0a, 0x0d, 0xb3, 0x95, 0x7f, 0x06, 0x07};
 
 static const struct field header_fields[] = {
-    {"version", AS_NUMBER, 0, 2},  {"att_key_type", AS_NUMBER, 2, 2},
-    {"tee_type", AS_MASK, 4, 4},   {"qe_vendor_id", AS_HEX, 12, 16},
-    {"user_data", AS_HEX, 28, 20}, {0},
+    {"version", AS_NUMBER, 0, 2},     {"att_key_type", AS_NUMBER, 2, 2}, {"tee_type", AS_MASK, 4, 4},
+    {"qe_vendor_id", AS_HEX, 12, 16}, {"user_data", AS_HEX, 28, 20},     {0},
 };
-static const struct field v3_fields[] = {
-    {"qe_svn", AS_NUMBER, 8, 2}, {"pce_svn", AS_NUMBER, 10, 2}, {0}};
+static const struct field v3_fields[] = {{"qe_svn", AS_NUMBER, 8, 2}, {"pce_svn", AS_NUMBER, 10, 2}, {0}};
 
 const struct field dcap_enclave_fields[] = {
     {"cpusvn", AS_HEX, 0, 16},
@@ -54,8 +52,7 @@ static int take_body(struct inquiry *q, struct cursor *c, uint64_t version, stru
     return fits && d->body.len == lens[type] ? 0 : ERR_FORMAT;
 }
 
-static int take_signatures(struct inquiry *q, struct cursor *outer, uint64_t version,
-                           struct dcap_quote *d)
+static int take_signatures(struct inquiry *q, struct cursor *outer, uint64_t version, struct dcap_quote *d)
 {
     struct cursor c;
     TRY(field_take_sized(outer, 4, &c.left));
@@ -83,8 +80,7 @@ static int take_signatures(struct inquiry *q, struct cursor *outer, uint64_t ver
     return c.left.len == 0 ? 0 : ERR_FORMAT;
 }
 
-int dcap_quote_read(struct inquiry *q, struct bytes data, bool is_tdx, json_t *to,
-                    struct dcap_quote *ret)
+int dcap_quote_read(struct inquiry *q, struct bytes data, bool is_tdx, json_t *to, struct dcap_quote *ret)
 {
     struct dcap_quote d = {.is_tdx = is_tdx, .fields = to};
     struct cursor c = {data};
@@ -92,18 +88,15 @@ int dcap_quote_read(struct inquiry *q, struct bytes data, bool is_tdx, json_t *t
     TRY(REQUIRE(q, FORMAT, cursor_take(&c, HEADER_LEN, &header) == 0, "the quote is truncated"));
     uint64_t version = field_le(header, 0, 2);
     TRY(REQUIRE(q, FORMAT,
-                version >= (is_tdx ? 4 : 3) && version <= 5 &&
-                    field_le(header, 4, 4) == (is_tdx ? TEE_TDX : 0),
+                version >= (is_tdx ? 4 : 3) && version <= 5 && field_le(header, 4, 4) == (is_tdx ? TEE_TDX : 0),
                 "a quote of another version or kind of TEE"));
     field_table(q, to, header, header_fields);
     if (version == 3)
         field_table(q, to, header, v3_fields);
-    TRY(REQUIRE(q, ALGORITHM, field_le(header, 2, 2) == KEY_ECDSA_P256,
-                "its key is not ECDSA P-256"));
+    TRY(REQUIRE(q, ALGORITHM, field_le(header, 2, 2) == KEY_ECDSA_P256, "its key is not ECDSA P-256"));
     TRY(REQUIRE(q, FORMAT, bytes_equal(field_at(header, 12, 16), BYTES_OF(intel)),
                 "the vendor of its quoting enclave is not Intel"));
-    TRY(REQUIRE(q, FORMAT, take_body(q, &c, version, &d) == 0,
-                "the quote's body is truncated or of another type"));
+    TRY(REQUIRE(q, FORMAT, take_body(q, &c, version, &d) == 0, "the quote's body is truncated or of another type"));
     d.signed_bytes = field_at(data, 0, data.len - c.left.len);
     TRY(REQUIRE(q, FORMAT, take_signatures(q, &c, version, &d) == 0,
                 "the lengths in the quote's signature data do not add up"));

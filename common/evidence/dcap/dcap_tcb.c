@@ -5,16 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-enum status {
-    CURRENT,
-    HARDEN,
-    CONFIGURE,
-    CONFIGURE_HARDEN,
-    OLD,
-    OLD_CONFIGURE,
-    RELAUNCH,
-    RELAUNCH_CONFIGURE
-};
+enum status { CURRENT, HARDEN, CONFIGURE, CONFIGURE_HARDEN, OLD, OLD_CONFIGURE, RELAUNCH, RELAUNCH_CONFIGURE };
 const char *const dcap_statuses[] = {
     "UpToDate",
     "SWHardeningNeeded",
@@ -49,16 +40,14 @@ static bool platform_reaches(const struct dcap_pck *pck, const uint8_t *td_svn, 
         if (!reaches(pck->svn[i], least != NULL ? least : json_object_get(tcb, of_v2)))
             return false;
         /* The first two of a module with a major version are judged by its own identity. */
-        if (td_svn != NULL && (i >= 2 || td_svn[1] == 0) &&
-            !reaches(td_svn[i], component(tcb, "tdxtcbcomponents", i)))
+        if (td_svn != NULL && (i >= 2 || td_svn[1] == 0) && !reaches(td_svn[i], component(tcb, "tdxtcbcomponents", i)))
             return false;
     }
     return reaches(pck->svn[DCAP_SVNS], json_object_get(tcb, "pcesvn"));
 }
 
 /* Levels descend: the first that is reached counts. NULL: none is. */
-static const json_t *platform_level(const json_t *info, const struct dcap_pck *pck,
-                                    const uint8_t *td_svn)
+static const json_t *platform_level(const json_t *info, const struct dcap_pck *pck, const uint8_t *td_svn)
 {
     const json_t *all = json_object_get(info, "tcbLevels"), *level;
     for (size_t i = 0; (level = json_array_get(all, i)) != NULL; i++)
@@ -125,8 +114,7 @@ static bool is_hex_of(struct inquiry *q, const json_t *object, const char *key, 
     return bytes_equal(jose_hex(q, jose_text(object, key)), is);
 }
 
-static bool is_masked(struct inquiry *q, const json_t *identity, const char *key,
-                      const char *mask_key, struct bytes is)
+static bool is_masked(struct inquiry *q, const json_t *identity, const char *key, const char *mask_key, struct bytes is)
 {
     uint8_t masked[16];
     struct bytes mask = jose_hex(q, jose_text(identity, mask_key));
@@ -137,17 +125,14 @@ static bool is_masked(struct inquiry *q, const json_t *identity, const char *key
     return is_hex_of(q, identity, key, BYTES(masked, is.len));
 }
 
-static int check_identities(struct inquiry *q, const struct dcap_quote *quote, const json_t *info,
-                            const json_t *qe)
+static int check_identities(struct inquiry *q, const struct dcap_quote *quote, const json_t *info, const json_t *qe)
 {
     struct bytes r = quote->qe_report, td = quote->body;
-    bool is_qe =
-        is_masked(q, qe, "miscselect", "miscselectMask", field_at(r, 16, 4)) &&
-        is_masked(q, qe, "attributes", "attributesMask", field_at(r, 48, 16)) &&
-        is_hex_of(q, qe, "mrsigner", field_at(r, 128, 32)) &&
-        json_integer_value(json_object_get(qe, "isvprodid")) == (json_int_t)field_le(r, 256, 2);
-    TRY(REQUIRE(q, KEY, is_qe,
-                "its quoting enclave is not the one that Intel's identity describes"));
+    bool is_qe = is_masked(q, qe, "miscselect", "miscselectMask", field_at(r, 16, 4)) &&
+                 is_masked(q, qe, "attributes", "attributesMask", field_at(r, 48, 16)) &&
+                 is_hex_of(q, qe, "mrsigner", field_at(r, 128, 32)) &&
+                 json_integer_value(json_object_get(qe, "isvprodid")) == (json_int_t)field_le(r, 256, 2);
+    TRY(REQUIRE(q, KEY, is_qe, "its quoting enclave is not the one that Intel's identity describes"));
     if (!quote->is_tdx)
         return 0;
     return REQUIRE(q, TCB,
@@ -179,8 +164,7 @@ static void describe(struct inquiry *q, const json_t *const levels[LEVELS], enum
     field_set(q, to, "tcb_status", json_string(dcap_statuses[status]));
     field_set(q, to, "tcb_date", json_string(oldest));
     if (clock_parse(oldest, &date_ms) == 0)
-        field_number(q, to, "tcb_age_days",
-                     q->now_ms > date_ms ? (q->now_ms - date_ms) / 86400000 : 0);
+        field_number(q, to, "tcb_age_days", q->now_ms > date_ms ? (q->now_ms - date_ms) / 86400000 : 0);
 }
 
 int dcap_tcb_judge(struct inquiry *q, const struct dcap_quote *quote, const struct dcap_pck *pck,
@@ -190,21 +174,16 @@ int dcap_tcb_judge(struct inquiry *q, const struct dcap_quote *quote, const stru
     const json_t *launch[LEVELS] = {[QE] = qe}, *today[LEVELS] = {[QE] = qe};
     enum status status, updated;
     TRY(REQUIRE(q, COLLATERAL,
-                is_hex_of(q, tcb_info, "fmspc", pck->fmspc) &&
-                    is_hex_of(q, tcb_info, "pceId", pck->pce_id),
+                is_hex_of(q, tcb_info, "fmspc", pck->fmspc) && is_hex_of(q, tcb_info, "pceId", pck->pce_id),
                 "the TCB info is for another platform"));
     TRY(check_identities(q, quote, tcb_info, qe_identity));
-    TRY(REQUIRE(q, TCB,
-                qe != NULL &&
-                    find_levels(tcb_info, pck, quote->is_tdx ? quote->body.p : NULL, launch),
+    TRY(REQUIRE(q, TCB, qe != NULL && find_levels(tcb_info, pck, quote->is_tdx ? quote->body.p : NULL, launch),
                 "its TCB is below every level that Intel supports"));
-    TRY(REQUIRE(q, REVOCATION, converge(launch, &status),
-                "its TCB is revoked, or has an unknown status"));
+    TRY(REQUIRE(q, REVOCATION, converge(launch, &status), "its TCB is revoked, or has an unknown status"));
     field_set(q, q->claims.fields, "tcb_launch_status", json_string(dcap_statuses[status]));
     /* TEE_TCB_SVN2: the module was updated under the running guest. */
     if (status >= OLD && quote->body.len == DCAP_TD_15_LEN &&
-        find_levels(tcb_info, pck, quote->body.p + DCAP_TD_LEN, today) &&
-        converge(today, &updated) && updated < OLD)
+        find_levels(tcb_info, pck, quote->body.p + DCAP_TD_LEN, today) && converge(today, &updated) && updated < OLD)
         status = status == OLD && updated < CONFIGURE ? RELAUNCH : RELAUNCH_CONFIGURE;
     describe(q, launch, status);
     return 0;

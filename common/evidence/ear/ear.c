@@ -42,8 +42,7 @@ static int read_date(struct inquiry *q, const json_t *payload, const char *key, 
     double seconds = json_number_value(claim);
     if (claim == NULL)
         return 0;
-    TRY(REQUIRE(q, FORMAT, json_is_number(claim) && seconds >= 0 && seconds <= SECONDS_MAX,
-                "%s is no date", key));
+    TRY(REQUIRE(q, FORMAT, json_is_number(claim) && seconds >= 0 && seconds <= SECONDS_MAX, "%s is no date", key));
     *ms = (uint64_t)(seconds * 1000);
     return 0;
 }
@@ -68,16 +67,15 @@ static bool is_affirming(const json_t *submod)
               json_integer_value(json_object_get(submod, "ear.status")) == 2;
     for (void *at = json_object_iter(vector); at != NULL; at = json_object_iter_next(vector, at)) {
         const json_t *v = json_object_iter_value(at);
-        is =
-            is && json_is_integer(v) && json_integer_value(v) >= -32 && json_integer_value(v) <= 31;
+        is = is && json_is_integer(v) && json_integer_value(v) >= -32 && json_integer_value(v) <= 31;
     }
     return is && (vector == NULL || json_is_object(vector));
 }
 
 static int check_result(struct inquiry *q, const json_t *payload)
 {
-    const char *const *profiles = LIST_OF("tag:github.com,2023:veraison/ear",
-                                          "tag:github.com,2024:confidential-containers/Trustee");
+    const char *const *profiles =
+        LIST_OF("tag:github.com,2023:veraison/ear", "tag:github.com,2024:confidential-containers/Trustee");
     const json_t *verifier = json_object_get(payload, "ear.verifier-id");
     json_t *submods = json_object_get(payload, "submods");
     TRY(REQUIRE(q, FORMAT, is_one_of(jose_text(payload, "eat_profile"), profiles),
@@ -88,8 +86,8 @@ static int check_result(struct inquiry *q, const json_t *payload)
                 "it does not name its verifier"));
     TRY(REQUIRE(q, FORMAT, json_object_size(submods) > 0, "it has no submods"));
     for (void *at = json_object_iter(submods); at != NULL; at = json_object_iter_next(submods, at))
-        TRY(REQUIRE(q, STATUS, is_affirming(json_object_iter_value(at)),
-                    "submod %.64s is not affirming", json_object_iter_key(at)));
+        TRY(REQUIRE(q, STATUS, is_affirming(json_object_iter_value(at)), "submod %.64s is not affirming",
+                    json_object_iter_key(at)));
     return check_dates(q, payload);
 }
 
@@ -115,8 +113,7 @@ static void describe(struct inquiry *q, const struct jws *t)
     field_set(q, to, "header", json_incref(t->header));
     json_t *ids = field_set(q, to, "policy_ids", json_array());
     for (void *at = json_object_iter(submods); at != NULL; at = json_object_iter_next(submods, at))
-        field_text(q, ids, NULL,
-                   bytes_str(jose_text(json_object_iter_value(at), "ear.appraisal-policy-id")));
+        field_text(q, ids, NULL, bytes_str(jose_text(json_object_iter_value(at), "ear.appraisal-policy-id")));
     inquiry_bound_to(q, read_nonce(q, t->payload));
     q->claims.is_read = true;
 }

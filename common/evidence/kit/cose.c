@@ -18,10 +18,8 @@ static int read_algorithm(struct inquiry *q, struct cose *c)
         TRY(item_parse(q, c->protected, &header));
     int64_t alg = item_get(&header, HEADER_ALG)->number;
     c->alg = alg == -7 ? "ES256" : alg == -35 ? "ES384" : alg == -36 ? "ES512" : NULL;
-    TRY(REQUIRE(q, ALGORITHM, c->alg != NULL,
-                "COSE: the protected header names none of ES256, ES384, ES512"));
-    return REQUIRE(q, FORMAT, item_get(&header, HEADER_CRITICAL)->kind == ITEM_NONE,
-                   "COSE: it has critical headers");
+    TRY(REQUIRE(q, ALGORITHM, c->alg != NULL, "COSE: the protected header names none of ES256, ES384, ES512"));
+    return REQUIRE(q, FORMAT, item_get(&header, HEADER_CRITICAL)->kind == ITEM_NONE, "COSE: it has critical headers");
 }
 
 int cose_parse(struct inquiry *q, struct bytes data, struct cose *ret)
@@ -32,8 +30,7 @@ int cose_parse(struct inquiry *q, struct bytes data, struct cose *ret)
     TRY(item_parse(q, data, &top));
     if (top.tag == TAG_MAC0)
         return REFUSE(q, ALGORITHM, "COSE: a Mac0 cannot be verified with a public key");
-    bool ok = top.kind == ITEM_ARRAY && top.count == 4 &&
-              (top.tag == COSE_SIGN1_TAG || top.tag == ITEM_UNTAGGED);
+    bool ok = top.kind == ITEM_ARRAY && top.count == 4 && (top.tag == COSE_SIGN1_TAG || top.tag == ITEM_UNTAGGED);
     for (size_t i = 0; ok && i < 4; i++)
         ok = top.at[i].kind == kinds[i] && top.at[i].tag == ITEM_UNTAGGED;
     TRY(REQUIRE(q, FORMAT, ok, "not a COSE_Sign1"));

@@ -9,8 +9,7 @@
 
 json_t *field_set(struct inquiry *q, json_t *to, const char *key, json_t *value); /* takes value */
 void field_hex(struct inquiry *q, json_t *to, const char *key, struct bytes data);
-void field_text(struct inquiry *q, json_t *to, const char *key,
-                struct bytes text); /* made printable */
+void field_text(struct inquiry *q, json_t *to, const char *key, struct bytes text); /* made printable */
 void field_printf(struct inquiry *q, json_t *to, const char *key, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 void field_number(struct inquiry *q, json_t *to, const char *key, uint64_t v); /* from 2^63: text */

@@ -24,10 +24,10 @@ static void set(struct item *i, enum item_kind kind, uint64_t v, bool is_negativ
     i->number = is_negative ? -1 - (int64_t)v : (int64_t)v;
 }
 
-#define ON(name, type, kind, is_negative)                                                          \
-    static void on_##name(void *i, type v)                                                         \
-    {                                                                                              \
-        set(i, kind, v, is_negative);                                                              \
+#define ON(name, type, kind, is_negative)                                                                              \
+    static void on_##name(void *i, type v)                                                                             \
+    {                                                                                                                  \
+        set(i, kind, v, is_negative);                                                                                  \
     }
 ON(uint8, uint8_t, ITEM_NUMBER, false)
 ON(uint16, uint16_t, ITEM_NUMBER, false)
@@ -156,8 +156,7 @@ static int finish(const struct parser *p, int rc)
 {
     if (rc != 0)
         return REFUSE(p->q, FORMAT, "CBOR: malformed, too large, or with a key twice");
-    return REQUIRE(p->q, FORMAT, p->c.left.len == 0, "CBOR: %zu bytes after its end",
-                   p->c.left.len);
+    return REQUIRE(p->q, FORMAT, p->c.left.len == 0, "CBOR: %zu bytes after its end", p->c.left.len);
 }
 
 int item_parse(struct inquiry *q, struct bytes data, struct item *ret)

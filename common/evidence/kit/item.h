@@ -7,17 +7,7 @@
 
 #include "common/evidence/kit/field.h"
 
-enum item_kind {
-    ITEM_NONE,
-    ITEM_NUMBER,
-    ITEM_BYTES,
-    ITEM_TEXT,
-    ITEM_ARRAY,
-    ITEM_MAP,
-    ITEM_TAG,
-    ITEM_BOOL,
-    ITEM_NULL
-};
+enum item_kind { ITEM_NONE, ITEM_NUMBER, ITEM_BYTES, ITEM_TEXT, ITEM_ARRAY, ITEM_MAP, ITEM_TAG, ITEM_BOOL, ITEM_NULL };
 #define ITEM_UNTAGGED (-1)
 
 struct item {

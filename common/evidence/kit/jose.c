@@ -50,8 +50,7 @@ struct bytes jose_base64url(struct inquiry *q, struct bytes text)
             return BYTES_NONE;
         usual[i] = text.p[i] == '-' ? '+' : text.p[i] == '_' ? '/' : text.p[i];
     }
-    return base64_decode(BYTES(usual, padded), data, padded, &len) == 0 ? BYTES(data, len)
-                                                                        : BYTES_NONE;
+    return base64_decode(BYTES(usual, padded), data, padded, &len) == 0 ? BYTES(data, len) : BYTES_NONE;
 }
 
 struct bytes jose_hex(struct inquiry *q, const char *text)

@@ -5,8 +5,7 @@
 #include "common/evidence/kit/field.h"
 #include "common/evidence/kit/key.h"
 
-json_t *jose_parse(struct inquiry *q,
-                   struct bytes text); /* NULL: malformed, or a key is there twice */
+json_t *jose_parse(struct inquiry *q, struct bytes text); /* NULL: malformed, or a key is there twice */
 /* The value behind the first "key": and its very bytes, for what is signed inside a JSON text. */
 json_t *jose_slice(struct inquiry *q, struct bytes text, const char *key, struct bytes *ret_text);
 const char *jose_text(const json_t *object, const char *key); /* "": absent, or no text */

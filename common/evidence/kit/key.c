@@ -100,8 +100,8 @@ static EVP_PKEY *from_numbers(struct bytes both)
     BIGNUM *exponent = BN_bin2bn(both.p, EXPONENT_LEN, NULL);
     BIGNUM *modulus = BN_bin2bn(both.p + EXPONENT_LEN, (int)both.len - EXPONENT_LEN, NULL);
     OSSL_PARAM_BLD *b = OSSL_PARAM_BLD_new();
-    if (b != NULL && modulus != NULL && exponent != NULL && BN_is_odd(exponent) &&
-        !BN_is_one(exponent) && OSSL_PARAM_BLD_push_BN(b, OSSL_PKEY_PARAM_RSA_N, modulus) == 1 &&
+    if (b != NULL && modulus != NULL && exponent != NULL && BN_is_odd(exponent) && !BN_is_one(exponent) &&
+        OSSL_PARAM_BLD_push_BN(b, OSSL_PKEY_PARAM_RSA_N, modulus) == 1 &&
         OSSL_PARAM_BLD_push_BN(b, OSSL_PKEY_PARAM_RSA_E, exponent) == 1)
         key = from_params("RSA", b);
     OSSL_PARAM_BLD_free(b);
@@ -141,8 +141,7 @@ EVP_PKEY *key_read(struct bytes spki)
     uint8_t *der = NULL;
     long len = 0;
     EVP_PKEY *key = NULL;
-    if (in != NULL &&
-        PEM_bytes_read_bio(&der, &len, NULL, PEM_STRING_PUBLIC, in, NULL, no_password) == 1)
+    if (in != NULL && PEM_bytes_read_bio(&der, &len, NULL, PEM_STRING_PUBLIC, in, NULL, no_password) == 1)
         key = from_der(BYTES(der, (size_t)len));
     OPENSSL_free(der);
     BIO_free(in);
@@ -191,8 +190,7 @@ bool key_is_published(EVP_PKEY *key)
     char x[2 * 16 + 1];
     if (curve_of(key) == NULL)
         return false;
-    if (EVP_PKEY_get_octet_string_param(key, OSSL_PKEY_PARAM_PUB_KEY, point, sizeof(point), NULL) !=
-        1)
+    if (EVP_PKEY_get_octet_string_param(key, OSSL_PKEY_PARAM_PUB_KEY, point, sizeof(point), NULL) != 1)
         return true;
     hex_encode(BYTES(point + 1, 16), x);
     for (size_t i = 0; i < sizeof(published) / sizeof(published[0]); i++)
@@ -201,8 +199,7 @@ bool key_is_published(EVP_PKEY *key)
     return false;
 }
 
-static bool verify(EVP_PKEY *key, const EVP_MD *md, bool is_pss, struct bytes data,
-                   struct bytes signature)
+static bool verify(EVP_PKEY *key, const EVP_MD *md, bool is_pss, struct bytes data, struct bytes signature)
 {
     EVP_PKEY_CTX *how = NULL;
     EVP_MD_CTX *ctx = EVP_MD_CTX_new();
@@ -241,15 +238,13 @@ static bool verify_digest(EVP_PKEY *key, struct bytes digest, struct bytes der)
         EVP_PKEY_CTX_free(at->ctx);
         at->ctx = verifier_new(key);
     }
-    bool ok =
-        at->ctx != NULL && EVP_PKEY_verify(at->ctx, der.p, der.len, digest.p, digest.len) == 1;
+    bool ok = at->ctx != NULL && EVP_PKEY_verify(at->ctx, der.p, der.len, digest.p, digest.len) == 1;
     atomic_store(&at->is_taken, false);
     EVP_PKEY_CTX_free(own.ctx);
     return ok;
 }
 
-bool key_verify_ecdsa(EVP_PKEY *key, const EVP_MD *md, struct bytes data, struct bytes r,
-                      struct bytes s)
+bool key_verify_ecdsa(EVP_PKEY *key, const EVP_MD *md, struct bytes data, struct bytes r, struct bytes s)
 {
     uint8_t *der = NULL, digest[EVP_MAX_MD_SIZE];
     unsigned digest_len = 0;
@@ -270,8 +265,7 @@ bool key_verify_ecdsa(EVP_PKEY *key, const EVP_MD *md, struct bytes data, struct
     return ok;
 }
 
-bool key_verify_rsa(EVP_PKEY *key, const EVP_MD *md, bool is_pss, struct bytes data,
-                    struct bytes signature)
+bool key_verify_rsa(EVP_PKEY *key, const EVP_MD *md, bool is_pss, struct bytes data, struct bytes signature)
 {
     return key != NULL && EVP_PKEY_is_a(key, "RSA") && EVP_PKEY_get_size(key) >= 256 &&
            verify(key, md, is_pss, data, signature);
@@ -281,16 +275,13 @@ bool key_verify(EVP_PKEY *key, const char *alg, struct bytes data, struct bytes 
 {
     const struct curve *c = curve_of(key);
     if (strcmp(alg, "EdDSA") == 0)
-        return key != NULL && EVP_PKEY_is_a(key, "ED25519") &&
-               verify(key, NULL, false, data, signature);
+        return key != NULL && EVP_PKEY_is_a(key, "ED25519") && verify(key, NULL, false, data, signature);
     if (c == NULL || strcmp(c->alg, alg) != 0 || signature.len != 2 * c->len)
         return false;
-    return key_verify_ecdsa(key, c->md(), data, field_at(signature, 0, c->len),
-                            field_at(signature, c->len, c->len));
+    return key_verify_ecdsa(key, c->md(), data, field_at(signature, 0, c->len), field_at(signature, c->len, c->len));
 }
 
-int key_verify_anchored(struct inquiry *q, const char *alg, struct bytes data,
-                        struct bytes signature)
+int key_verify_anchored(struct inquiry *q, const char *alg, struct bytes data, struct bytes signature)
 {
     TRY(REQUIRE(q, TRUST, q->anchors->key_count > 0, "no key is trusted to sign it"));
     for (size_t i = 0; i < q->anchors->key_count; i++) {

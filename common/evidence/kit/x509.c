@@ -8,14 +8,12 @@
 static bool is_test_root(const X509 *x)
 {
     char name[64] = "";
-    (void)X509_NAME_get_text_by_NID(X509_get_subject_name(x), NID_organizationName, name,
-                                    sizeof(name));
+    (void)X509_NAME_get_text_by_NID(X509_get_subject_name(x), NID_organizationName, name, sizeof(name));
     return strcmp(name, X509_TEST_ORGANISATION) == 0 &&
            X509_NAME_cmp(X509_get_subject_name(x), X509_get_issuer_name(x)) == 0;
 }
 
-static bool is_trusted(const struct inquiry *q, const char *const *pins, const X509 *x,
-                       uint8_t ret_hash[HASH_LEN])
+static bool is_trusted(const struct inquiry *q, const char *const *pins, const X509 *x, uint8_t ret_hash[HASH_LEN])
 {
     char hex[2 * HASH_LEN + 1];
     bool found = false;
@@ -46,8 +44,7 @@ static int read_all(struct inquiry *q, const struct x509_given *given, STACK_OF(
     return 0;
 }
 
-static int find_roots(struct inquiry *q, const char *const *pins, STACK_OF(X509) * all,
-                      STACK_OF(X509) * *ret)
+static int find_roots(struct inquiry *q, const char *const *pins, STACK_OF(X509) * all, STACK_OF(X509) * *ret)
 {
     uint8_t hash[HASH_LEN];
     bool has_test_root = false;
@@ -110,8 +107,7 @@ static void identify(const struct inquiry *q, const struct x509_given *given, ui
     for (size_t i = 0; i < X509_GIVEN_MAX; i++)
         th_add(t, given->texts[i]);
     th_add(t, q->anchors->certificates);
-    for (size_t i = 0; i < q->anchors->root_count;
-         i++) /* under other roots another chain may hold */
+    for (size_t i = 0; i < q->anchors->root_count; i++) /* under other roots another chain may hold */
         th_add(t, q->anchors->roots[i]);
     th_add_u64(t, given->is_exact);
     th_finish(t, ret);
@@ -154,8 +150,7 @@ int x509_in_date(struct inquiry *q, const struct x509_chain *chain)
     char from[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
     clock_text(chain->valid.from_ms, from);
     clock_text(chain->valid.until_ms, until);
-    return REQUIRE(q, TIME, is_valid(q, chain->valid),
-                   "its certificates are valid only from %s to %s", from, until);
+    return REQUIRE(q, TIME, is_valid(q, chain->valid), "its certificates are valid only from %s to %s", from, until);
 }
 
 static void release_crl(void *crl)
@@ -176,8 +171,7 @@ static X509_CRL *read_crl(struct bytes text)
     return crl;
 }
 
-int x509_crl(struct inquiry *q, struct bytes crl, const struct x509_chain *chain, size_t issuer,
-             struct validity *ret)
+int x509_crl(struct inquiry *q, struct bytes crl, const struct x509_chain *chain, size_t issuer, struct validity *ret)
 {
     uint8_t id[HASH_LEN];
     X509 *ca = chain->at[issuer];
@@ -185,8 +179,7 @@ int x509_crl(struct inquiry *q, struct bytes crl, const struct x509_chain *chain
     /* A critical extension makes it a part of a list, or a difference between two. */
     TRY(REQUIRE(q, COLLATERAL, list != NULL && X509_CRL_get_ext_by_critical(list, 1, -1) < 0,
                 "a CRL is missing, malformed or partial"));
-    TRY(REQUIRE(q, COLLATERAL,
-                X509_NAME_cmp(X509_CRL_get_issuer(list), X509_get_subject_name(ca)) == 0,
+    TRY(REQUIRE(q, COLLATERAL, X509_NAME_cmp(X509_CRL_get_issuer(list), X509_get_subject_name(ca)) == 0,
                 "a CRL is of another issuer"));
     const ASN1_BIT_STRING *key = X509_get0_pubkey_bitstr(ca);
     struct th *t = th_begin("memo/crl");
@@ -198,8 +191,8 @@ int x509_crl(struct inquiry *q, struct bytes crl, const struct x509_chain *chain
                     "the signature of a CRL does not verify"));
         memo_put(id, NULL);
     }
-    *ret = (struct validity){x509_time_ms(X509_CRL_get0_lastUpdate(list)),
-                             x509_time_ms(X509_CRL_get0_nextUpdate(list))};
+    *ret =
+        (struct validity){x509_time_ms(X509_CRL_get0_lastUpdate(list)), x509_time_ms(X509_CRL_get0_nextUpdate(list))};
     if (issuer == 0)
         return 0;
     struct bytes name = x509_name(chain->at[issuer - 1]);

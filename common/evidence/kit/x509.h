@@ -23,23 +23,21 @@ struct x509_chain {
 };
 
 struct x509_given {
-    struct bytes
-        texts[X509_GIVEN_MAX]; /* each empty, DER or PEM; the first certificate is the leaf */
-    const char *const *pins;   /* hex; ends with NULL. The anchors' roots count too */
-    bool is_exact; /* nothing but the chain stands there, so that no byte can change unnoticed */
+    struct bytes texts[X509_GIVEN_MAX]; /* each empty, DER or PEM; the first certificate is the leaf */
+    const char *const *pins;            /* hex; ends with NULL. The anchors' roots count too */
+    bool is_exact;                      /* nothing but the chain stands there, so that no byte can change unnoticed */
 };
 
 /* Signatures, constraints and the root; not the dates. */
-MUST_CHECK int x509_chain(struct inquiry *q, const struct x509_given *given,
-                          struct x509_chain *ret);
+MUST_CHECK int x509_chain(struct inquiry *q, const struct x509_given *given, struct x509_chain *ret);
 MUST_CHECK int x509_in_date(struct inquiry *q, const struct x509_chain *chain);
 /* Nothing is verified. */
 MUST_CHECK int x509_read(struct inquiry *q, struct bytes text, STACK_OF(X509) * *ret);
 struct bytes x509_pem(struct inquiry *q, X509 *const *certificates, size_t count);
 
 /* chain->at[issuer] has signed this CRL (DER or PEM), which does not list the certificate below. */
-MUST_CHECK int x509_crl(struct inquiry *q, struct bytes crl, const struct x509_chain *chain,
-                        size_t issuer, struct validity *ret);
+MUST_CHECK int x509_crl(struct inquiry *q, struct bytes crl, const struct x509_chain *chain, size_t issuer,
+                        struct validity *ret);
 /* For collateral: the caveat, when it is not valid now. label, unless NULL, learns the dates. */
 void x509_collateral_dates(struct inquiry *q, struct validity v, struct collateral_label *label);
 /* The label of an item ends when one of its chains does. */
@@ -47,8 +45,8 @@ void x509_label_chain(const struct x509_chain *chain, struct collateral_label *l
 
 struct bytes x509_name(const X509 *x);                       /* the subject's CN */
 struct bytes x509_extension(const X509 *x, const char *oid); /* empty: absent, or there twice */
-bool x509_may_sign(X509 *x);               /* no CA, and not barred from signing */
-uint64_t x509_time_ms(const ASN1_TIME *t); /* 0: absent, malformed, before 1970 */
+bool x509_may_sign(X509 *x);                                 /* no CA, and not barred from signing */
+uint64_t x509_time_ms(const ASN1_TIME *t);                   /* 0: absent, malformed, before 1970 */
 
 /* One DER value with this universal tag; a small INTEGER. ERR_FORMAT. */
 MUST_CHECK int x509_take(struct cursor *c, int tag, struct bytes *ret_content);

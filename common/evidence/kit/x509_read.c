@@ -46,8 +46,7 @@ static bool add_pem(struct bytes text, STACK_OF(X509) * all)
         for (size_t i = 0; i < body.len; i++)
             if (memchr(" \t\r\n", body.p[i], 4) == NULL)
                 base64[len++] = body.p[i];
-        if (base64_decode(BYTES(base64, len), der, sizeof(der), &len) != 0 ||
-            !add_der(BYTES(der, len), all))
+        if (base64_decode(BYTES(base64, len), der, sizeof(der), &len) != 0 || !add_der(BYTES(der, len), all))
             return false;
     }
     return sk_X509_num(all) > 0;
@@ -58,8 +57,7 @@ int x509_read(struct inquiry *q, struct bytes text, STACK_OF(X509) * *ret)
     STACK_OF(X509) *all = inquiry_own(q, sk_X509_new_null(), release);
     bool is_der = text.len > 1 && text.p[0] == 0x30 && text.p[1] >= 0x80;
     if (all == NULL || (text.len > 0 && !(is_der ? add_der(text, all) : add_pem(text, all))))
-        return REFUSE(q, CHAIN, "a certificate is malformed, or there are more than %d",
-                      X509_GIVEN_MAX);
+        return REFUSE(q, CHAIN, "a certificate is malformed, or there are more than %d", X509_GIVEN_MAX);
     *ret = all;
     return 0;
 }
@@ -101,8 +99,7 @@ struct bytes x509_extension(const X509 *x, const char *oid)
 
 bool x509_may_sign(X509 *x)
 {
-    return (X509_get_extension_flags(x) & EXFLAG_CA) == 0 &&
-           (X509_get_key_usage(x) & KU_DIGITAL_SIGNATURE) != 0;
+    return (X509_get_extension_flags(x) & EXFLAG_CA) == 0 && (X509_get_key_usage(x) & KU_DIGITAL_SIGNATURE) != 0;
 }
 
 uint64_t x509_time_ms(const ASN1_TIME *t)
@@ -110,8 +107,8 @@ uint64_t x509_time_ms(const ASN1_TIME *t)
     const struct tm epoch = {.tm_year = 70, .tm_mday = 1};
     struct tm then;
     int days, seconds;
-    if (t == NULL || ASN1_TIME_to_tm(t, &then) != 1 ||
-        OPENSSL_gmtime_diff(&days, &seconds, &epoch, &then) != 1 || days < 0 || seconds < 0)
+    if (t == NULL || ASN1_TIME_to_tm(t, &then) != 1 || OPENSSL_gmtime_diff(&days, &seconds, &epoch, &then) != 1 ||
+        days < 0 || seconds < 0)
         return 0;
     return ((uint64_t)days * 86400 + (uint64_t)seconds) * 1000;
 }
@@ -122,8 +119,7 @@ int x509_take(struct cursor *c, int tag, struct bytes *ret_content)
     struct bytes head;
     long len;
     int is, class;
-    if (c->left.len == 0 ||
-        (ASN1_get_object(&p, &len, &is, &class, (long)c->left.len) & ~V_ASN1_CONSTRUCTED) != 0 ||
+    if (c->left.len == 0 || (ASN1_get_object(&p, &len, &is, &class, (long)c->left.len) & ~V_ASN1_CONSTRUCTED) != 0 ||
         is != tag || class != V_ASN1_UNIVERSAL)
         return ERR_FORMAT;
     TRY(cursor_take(c, (size_t)(p - c->left.p), &head));

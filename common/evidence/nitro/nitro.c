@@ -11,8 +11,7 @@
 #define FIELD_MAX 1024
 #define PCR_LAST 31
 
-static const char *const pins[] = {
-    "641a0321a3e244efe456463195d606317ed7cdcc3c1756e09893f3c68f79bb5b", NULL};
+static const char *const pins[] = {"641a0321a3e244efe456463195d606317ed7cdcc3c1756e09893f3c68f79bb5b", NULL};
 
 static int read_pcrs(struct inquiry *q, const struct item *pcrs)
 {
@@ -44,16 +43,14 @@ static int read_document(struct inquiry *q, const struct item *d)
     const struct item *made = item_named(d, "timestamp"), *id = item_named(d, "module_id");
     TRY(REQUIRE(q, FORMAT, item_text(id).len > 0 && made->kind == ITEM_NUMBER && made->number > 0,
                 "it lacks module_id or timestamp"));
-    TRY(REQUIRE(q, ALGORITHM, bytes_is(item_text(item_named(d, "digest")), "SHA384"),
-                "its digest is not SHA384"));
+    TRY(REQUIRE(q, ALGORITHM, bytes_is(item_text(item_named(d, "digest")), "SHA384"), "its digest is not SHA384"));
     item_describe(q, to, "module_id", id);
     chip_describe_text(q, parent_instance(item_text(id)));
     item_describe(q, to, "digest", item_named(d, "digest"));
     item_describe(q, to, "timestamp_ms", made);
     field_age(q, (uint64_t)made->number);
     TRY(read_pcrs(q, item_named(d, "pcrs")));
-    for (const char *const *key = LIST_OF("public_key", "user_data", "nonce"); *key != NULL;
-         key++) {
+    for (const char *const *key = LIST_OF("public_key", "user_data", "nonce"); *key != NULL; key++) {
         const struct item *i = item_named(d, *key);
         bool is_absent = i->kind == ITEM_NONE || i->kind == ITEM_NULL;
         TRY(REQUIRE(q, FORMAT, is_absent || (i->kind == ITEM_BYTES && i->bytes.len <= FIELD_MAX),
@@ -91,8 +88,7 @@ static int find_key(struct inquiry *q, const struct item *d, EVP_PKEY **ret)
     TRY(x509_in_date(q, &chain));
     *ret = X509_get0_pubkey(chain.at[0]);
     field_hex(q, q->claims.fields, "root", BYTES_OF(chain.root));
-    return REQUIRE(q, KEY, x509_may_sign(chain.at[0]),
-                   "its certificate is not for signing documents");
+    return REQUIRE(q, KEY, x509_may_sign(chain.at[0]), "its certificate is not for signing documents");
 }
 
 static int verify(struct inquiry *q)
@@ -115,8 +111,8 @@ static int verify(struct inquiry *q)
 
 static const struct claim_rule rules[] = {
     /* Suggested: image, kernel, application. */
-    RULE("pcrs", REGISTERS, "pcrs", RULE_NAMES | RULE_SUGGESTED, .len = 48, .number = PCR_LAST,
-         .text = "PCR", .words = LIST_OF("0", "1", "2")),
+    RULE("pcrs", REGISTERS, "pcrs", RULE_NAMES | RULE_SUGGESTED, .len = 48, .number = PCR_LAST, .text = "PCR",
+         .words = LIST_OF("0", "1", "2")),
     RULE("max_age_s", MOST, "age_s", RULE_DEFAULT, .number = 300, .check = CHECK_TIME),
     RULES_END,
 };

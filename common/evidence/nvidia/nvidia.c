@@ -9,8 +9,8 @@
 #define FWID_LEN 48
 enum { OPAQUE_DRIVER = 3, OPAQUE_VBIOS = 6, OPAQUE_FWID = 20, OPAQUE_KNOWN };
 
-static const struct caveat no_fwid = {
-    "no-fwid", CHECK_POLICY, false, "its driver does not tie the report to the certified firmware"};
+static const struct caveat no_fwid = {"no-fwid", CHECK_POLICY, false,
+                                      "its driver does not tie the report to the certified firmware"};
 
 struct report {
     struct bytes head, signed_bytes, signature, tail;
@@ -60,8 +60,7 @@ static int read_report(struct inquiry *q, struct bytes data, struct report *r)
     struct cursor c = {data}, record, opaque;
     struct bytes own_nonce;
     TRY(cursor_take(&c, HEAD_LEN, &r->head));
-    if (memcmp(r->head.p, "\x11\xe0\x01\xff", 4) != 0 ||
-        memcmp(r->head.p + 36, "\x00\x11\x60", 3) != 0)
+    if (memcmp(r->head.p, "\x11\xe0\x01\xff", 4) != 0 || memcmp(r->head.p + 36, "\x00\x11\x60", 3) != 0)
         return ERR_FORMAT;
     TRY(field_take_sized(&c, 3, &record.left));
     TRY(cursor_take(&c, 32, &own_nonce));
@@ -128,18 +127,14 @@ static int verify(struct inquiry *q)
     TRY(REQUIRE(q, FORMAT, read_report(q, piece_part(q->piece, "report.bin"), &r) == 0,
                 "not a request for all measurements with its well-formed response"));
     describe(q, &r);
-    TRY(REQUIRE(q, FORMAT, r.tail.len <= 1 && bytes_is_zero(r.tail), "%zu bytes after its end",
-                r.tail.len));
+    TRY(REQUIRE(q, FORMAT, r.tail.len <= 1 && bytes_is_zero(r.tail), "%zu bytes after its end", r.tail.len));
     TRY(read_chain(q, &chain));
     TRY(x509_in_date(q, &chain));
-    TRY(REQUIRE(q, CHAIN, chain.count == 5, "a device has five certificates, this has %zu",
-                chain.count));
-    TRY(REQUIRE(q, SIGNATURE,
-                key_verify(X509_get0_pubkey(chain.at[0]), "ES384", r.signed_bytes, r.signature),
+    TRY(REQUIRE(q, CHAIN, chain.count == 5, "a device has five certificates, this has %zu", chain.count));
+    TRY(REQUIRE(q, SIGNATURE, key_verify(X509_get0_pubkey(chain.at[0]), "ES384", r.signed_bytes, r.signature),
                 "the report's signature does not verify"));
     if (r.opaque[OPAQUE_FWID].p != NULL)
-        TRY(REQUIRE(q, BINDING, certifies(chain.at[0], r.opaque[OPAQUE_FWID]),
-                    "its certificate is for another FWID"));
+        TRY(REQUIRE(q, BINDING, certifies(chain.at[0], r.opaque[OPAQUE_FWID]), "its certificate is for another FWID"));
     /* The boot ROM's key stays when the firmware changes. */
     q->lacks_memory |= X509_pubkey_digest(chain.at[1], EVP_sha256(), q->claims.key_hash, NULL) != 1;
     field_hex(q, q->claims.fields, "device_id", BYTES_OF(q->claims.key_hash));
@@ -152,8 +147,7 @@ static const struct claim_rule rules[] = {
     RULE("vbios", HEX, "vbios", 0),
     RULE("device_id", HEX, "device_id", 0, .len = HASH_LEN),
     RULE("count", COUNT, NULL, 0),
-    RULE("measurements", REGISTERS, "blocks", RULE_NAMES | RULE_SUGGESTED, .number = 255,
-         .text = "measurement"),
+    RULE("measurements", REGISTERS, "blocks", RULE_NAMES | RULE_SUGGESTED, .number = 255, .text = "measurement"),
     RULES_END,
 };
 

@@ -3,13 +3,11 @@
 #include <openssl/ocsp.h>
 #include <stdio.h>
 
-static const char *const pins[] = {
-    "102bf659d5419614c9d8e6aecebc80454eb26b1df6a769ac720b9a690b167b48", NULL};
+static const char *const pins[] = {"102bf659d5419614c9d8e6aecebc80454eb26b1df6a769ac720b9a690b167b48", NULL};
 
 int nvidia_chain(struct inquiry *q, struct x509_chain *ret)
 {
-    return x509_chain(q, &(struct x509_given){{piece_part(q->piece, "chain.pem")}, pins, false},
-                      ret);
+    return x509_chain(q, &(struct x509_given){{piece_part(q->piece, "chain.pem")}, pins, false}, ret);
 }
 
 static bool names_responder(const X509 *x)
@@ -36,8 +34,7 @@ static bool is_signed(OCSP_BASICRESP *answer, const struct x509_chain *chain)
 {
     X509_STORE *store = X509_STORE_new();
     STACK_OF(X509) *others = sk_X509_new_null();
-    bool ok = store != NULL && others != NULL &&
-              X509_STORE_add_cert(store, chain->at[chain->count - 1]) == 1;
+    bool ok = store != NULL && others != NULL && X509_STORE_add_cert(store, chain->at[chain->count - 1]) == 1;
     for (size_t i = 0; ok && i < chain->count; i++)
         ok = sk_X509_push(others, chain->at[i]) > 0;
     if (ok) {
@@ -51,22 +48,20 @@ static bool is_signed(OCSP_BASICRESP *answer, const struct x509_chain *chain)
 }
 
 /* What it says of chain->at[i]. */
-static int read_answer(struct inquiry *q, struct bytes der, const struct x509_chain *chain,
-                       size_t i, struct collateral_label *label, int *ret_status)
+static int read_answer(struct inquiry *q, struct bytes der, const struct x509_chain *chain, size_t i,
+                       struct collateral_label *label, int *ret_status)
 {
     const EVP_MD *hashes[] = {EVP_sha384(), EVP_sha256(), EVP_sha1()}; /* they only name it */
     ASN1_GENERALIZEDTIME *from = NULL, *until = NULL;
     bool found = false;
     OCSP_RESPONSE *whole = der.len > 0 ? d2i_OCSP_RESPONSE(NULL, &der.p, (long)der.len) : NULL;
-    OCSP_BASICRESP *answer =
-        inquiry_own(q, whole != NULL ? OCSP_response_get1_basic(whole) : NULL, release);
+    OCSP_BASICRESP *answer = inquiry_own(q, whole != NULL ? OCSP_response_get1_basic(whole) : NULL, release);
     OCSP_RESPONSE_free(whole);
     TRY(REQUIRE(q, COLLATERAL, answer != NULL && is_signed(answer, chain),
                 "an OCSP answer is malformed, or not signed for its issuer"));
     for (size_t h = 0; h < sizeof(hashes) / sizeof(hashes[0]) && !found; h++) {
         OCSP_CERTID *id = OCSP_cert_to_id(hashes[h], chain->at[i], chain->at[i + 1]);
-        found = id != NULL &&
-                OCSP_resp_find_status(answer, id, ret_status, NULL, NULL, &from, &until) == 1;
+        found = id != NULL && OCSP_resp_find_status(answer, id, ret_status, NULL, NULL, &from, &until) == 1;
         OCSP_CERTID_free(id);
     }
     TRY(REQUIRE(q, COLLATERAL, found, "an OCSP answer is about another certificate"));

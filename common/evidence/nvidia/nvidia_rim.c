@@ -12,8 +12,7 @@
 #include <xmlsec/errors.h>
 
 /* NVIDIA CoRIM signing Root CA */
-static const char *const pins[] = {
-    "12977b5115acb0381179279fffeb5a8c4d264971ebb32298023a465fa41df5d1", NULL};
+static const char *const pins[] = {"12977b5115acb0381179279fffeb5a8c4d264971ebb32298023a465fa41df5d1", NULL};
 
 bool nvidia_rim_init(void)
 {
@@ -62,8 +61,7 @@ static int find_signer(struct inquiry *q, xmlNode *signature, struct x509_chain 
     xmlNode *n = child(child(child(signature, "KeyInfo"), "X509Data"), "X509Certificate");
     buf_init(&pem, 8 * PIECE_PART_MAX);
     for (; n != NULL; n = named(n->next, "X509Certificate"))
-        buf_printf(&pem, "-----BEGIN CERTIFICATE-----%s-----END CERTIFICATE-----",
-                   kept(q, xmlNodeGetContent(n)));
+        buf_printf(&pem, "-----BEGIN CERTIFICATE-----%s-----END CERTIFICATE-----", kept(q, xmlNodeGetContent(n)));
     TRY(x509_chain(q, &(struct x509_given){{inquiry_keep(q, &pem)}, pins, false}, ret));
     return x509_in_date(q, ret);
 }
@@ -72,9 +70,8 @@ static int find_signer(struct inquiry *q, xmlNode *signature, struct x509_chain 
 static bool is_signed(struct inquiry *q, xmlNode *signature, X509 *signer)
 {
     xmlSecTransformId allowed[] = {
-        xmlSecTransformEnvelopedId,     xmlSecTransformInclC14NId,
-        xmlSecTransformInclC14N11Id,    xmlSecTransformExclC14NId,
-        xmlSecOpenSSLTransformSha256Id, xmlSecOpenSSLTransformEcdsaSha256Id,
+        xmlSecTransformEnvelopedId,     xmlSecTransformInclC14NId,           xmlSecTransformInclC14N11Id,
+        xmlSecTransformExclC14NId,      xmlSecOpenSSLTransformSha256Id,      xmlSecOpenSSLTransformEcdsaSha256Id,
         xmlSecOpenSSLTransformSha384Id, xmlSecOpenSSLTransformEcdsaSha384Id,
     };
     xmlSecDSigCtx *ctx = inquiry_own(q, xmlSecDSigCtxCreate(NULL), release_context);
@@ -88,8 +85,7 @@ static bool is_signed(struct inquiry *q, xmlNode *signature, X509 *signer)
             return false;
     ctx->signKey = xmlSecKeyCreate();
     return ctx->signKey != NULL &&
-           xmlSecKeySetValue(ctx->signKey, xmlSecOpenSSLEvpKeyAdopt(X509_get_pubkey(signer))) ==
-               0 &&
+           xmlSecKeySetValue(ctx->signKey, xmlSecOpenSSLEvpKeyAdopt(X509_get_pubkey(signer))) == 0 &&
            xmlSecDSigCtxVerify(ctx, signature) == 0 && ctx->status == xmlSecDSigStatusSucceeded;
 }
 
@@ -101,8 +97,7 @@ static int read_resource(struct inquiry *q, xmlNode *n, json_t *to)
         text_u64(attribute(q, n, "alternatives"), "", 1, 16, &count, NULL) != 0)
         return REFUSE(q, FORMAT, "a resource has no index, or not 1 to 16 alternatives");
     (void)snprintf(name, sizeof(name), "%u", (unsigned)index + 1);
-    TRY(REQUIRE(q, FORMAT, json_object_get(to, name) == NULL, "measurement %s is given twice",
-                name));
+    TRY(REQUIRE(q, FORMAT, json_object_get(to, name) == NULL, "measurement %s is given twice", name));
     json_t *values = field_set(q, to, name, json_array());
     for (unsigned i = 0; i < count; i++) {
         (void)snprintf(name, sizeof(name), "Hash%u", i);
@@ -116,19 +111,15 @@ static int read_resource(struct inquiry *q, xmlNode *n, json_t *to)
 int nvidia_rim_read(struct inquiry *q, struct bytes xml, json_t *to)
 {
     const int options = XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING;
-    xmlDoc *document = inquiry_own(
-        q, xmlReadMemory((const char *)xml.p, (int)xml.len, NULL, NULL, options), release_document);
+    xmlDoc *document =
+        inquiry_own(q, xmlReadMemory((const char *)xml.p, (int)xml.len, NULL, NULL, options), release_document);
     struct x509_chain chain;
-    TRY(REQUIRE(q, FORMAT, document != NULL && document->intSubset == NULL,
-                "no XML, or with a DTD"));
-    xmlNode *top = named(document->children, "SoftwareIdentity"),
-            *signature = child(top, "Signature");
+    TRY(REQUIRE(q, FORMAT, document != NULL && document->intSubset == NULL, "no XML, or with a DTD"));
+    xmlNode *top = named(document->children, "SoftwareIdentity"), *signature = child(top, "Signature");
     TRY(REQUIRE(q, FORMAT, signature != NULL, "no signed SoftwareIdentity"));
     TRY(find_signer(q, signature, &chain));
-    TRY(REQUIRE(q, SIGNATURE, is_signed(q, signature, chain.at[0]),
-                "its signature does not verify"));
-    for (xmlNode *n = child(child(top, "Payload"), "Resource"); n != NULL;
-         n = named(n->next, "Resource"))
+    TRY(REQUIRE(q, SIGNATURE, is_signed(q, signature, chain.at[0]), "its signature does not verify"));
+    for (xmlNode *n = child(child(top, "Payload"), "Resource"); n != NULL; n = named(n->next, "Resource"))
         if (strcasecmp(attribute(q, n, "active"), "false") != 0)
             TRY(read_resource(q, n, to));
     return REQUIRE(q, FORMAT, json_object_size(to) > 0, "it has no active measurement");

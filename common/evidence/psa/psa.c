@@ -2,17 +2,8 @@
 #include "common/evidence/psa/psa.h"
 
 enum { SOFTWARE_MEASUREMENT = 2, SOFTWARE_SIGNER = 5 };
-enum {
-    CLIENT_ID = 2394,
-    LEGACY_CLIENT_ID = -75001,
-    LEGACY_BOOT_SEED = -75004,
-    LEGACY_NO_SOFTWARE = -75007
-};
-enum {
-    SECURED = 0x30,
-    DEBUG_OUTSIDE_ROOT = 0x40,
-    DEBUG_OF_ROOT = 0x50
-}; /* a lifecycle's upper byte */
+enum { CLIENT_ID = 2394, LEGACY_CLIENT_ID = -75001, LEGACY_BOOT_SEED = -75004, LEGACY_NO_SOFTWARE = -75007 };
+enum { SECURED = 0x30, DEBUG_OUTSIDE_ROOT = 0x40, DEBUG_OF_ROOT = 0x50 }; /* a lifecycle's upper byte */
 
 const struct psa_labels psa_labels = {265, 10, 256, 2396, 2395, 2399};
 static const struct psa_labels legacy_labels = {-75000, -75008, -75009, -75003, -75002, -75006};
@@ -26,14 +17,12 @@ static int read_software(struct inquiry *q, const struct item *all)
 {
     if (all->kind == ITEM_NONE)
         return 0;
-    TRY(REQUIRE(q, FORMAT, all->kind == ITEM_ARRAY && all->count > 0,
-                "its software components are no list"));
+    TRY(REQUIRE(q, FORMAT, all->kind == ITEM_ARRAY && all->count > 0, "its software components are no list"));
     json_t *measurements = field_set(q, q->claims.fields, "software", json_array());
     json_t *signers = field_set(q, q->claims.fields, "software_signers", json_array());
     for (size_t i = 0; i < all->count; i++) {
         struct bytes measurement = item_bytes(item_get(&all->at[i], SOFTWARE_MEASUREMENT));
-        TRY(REQUIRE(q, FORMAT, psa_is_hash(measurement),
-                    "a software component has no measurement"));
+        TRY(REQUIRE(q, FORMAT, psa_is_hash(measurement), "a software component has no measurement"));
         field_hex(q, measurements, NULL, measurement);
         field_hex(q, signers, NULL, item_bytes(item_get(&all->at[i], SOFTWARE_SIGNER)));
     }
@@ -83,14 +72,11 @@ static int check_mandatory(struct inquiry *q, const struct item *token, bool is_
     bool has_some = claims_at(&q->claims, "software") != NULL;
     TRY(REQUIRE(q, FORMAT, has_some ? !has_none : has_none && is_legacy,
                 "it must either list software components or say that it has none"));
-    TRY(REQUIRE(q, FORMAT,
-                item_get(token, is_legacy ? psa_labels.nonce : legacy_labels.nonce)->kind ==
-                    ITEM_NONE,
+    TRY(REQUIRE(q, FORMAT, item_get(token, is_legacy ? psa_labels.nonce : legacy_labels.nonce)->kind == ITEM_NONE,
                 "it has two nonces"));
     TRY(REQUIRE(q, FORMAT, !is_legacy || item_bytes(item_get(token, LEGACY_BOOT_SEED)).len >= 32,
                 "it has no boot seed"));
-    return REQUIRE(q, FORMAT,
-                   item_get(token, is_legacy ? LEGACY_CLIENT_ID : CLIENT_ID)->kind == ITEM_NUMBER,
+    return REQUIRE(q, FORMAT, item_get(token, is_legacy ? LEGACY_CLIENT_ID : CLIENT_ID)->kind == ITEM_NUMBER,
                    "it has no client id");
 }
 

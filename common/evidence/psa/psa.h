@@ -13,8 +13,7 @@ extern const struct psa_labels psa_labels;
 
 bool psa_is_hash(struct bytes data); /* 32, 48 or 64 bytes */
 /* Checks them, and writes the claims that PSA_RULES read. Software components may be absent. */
-MUST_CHECK int psa_read(struct inquiry *q, const struct item *token,
-                        const struct psa_labels *labels);
+MUST_CHECK int psa_read(struct inquiry *q, const struct item *token, const struct psa_labels *labels);
 /* Signature and lifecycle. */
 MUST_CHECK int psa_authenticate(struct inquiry *q, const struct cose *c);
 

@@ -5,10 +5,8 @@
 #define POLICY_DEBUG (1u << 19)
 #define PLATFORM_ALIAS_CHECKED (1u << 5)
 
-const struct caveat snp_milan = {"milan", CHECK_POLICY, false,
-                                 "it is of a Milan, whose reports can be forged"};
-const struct caveat snp_report_v2 = {"report-v2", CHECK_POLICY, false,
-                                     "its firmware is too old to name the processor"};
+const struct caveat snp_milan = {"milan", CHECK_POLICY, false, "it is of a Milan, whose reports can be forged"};
+const struct caveat snp_report_v2 = {"report-v2", CHECK_POLICY, false, "its firmware is too old to name the processor"};
 const struct caveat snp_old_tcb = {"old-tcb", CHECK_TCB, false,
                                    "its firmware or microcode is below the built-in floor"};
 const struct caveat snp_no_alias_check = {"no-alias-check", CHECK_POLICY, false,
@@ -39,8 +37,7 @@ static int verify(struct inquiry *q)
     TRY(snp_report_read(q, piece_part(q->piece, "report.bin"), q->claims.fields, &r));
     inquiry_bound_to(q, r.report_data);
     if (json_integer_value(claims_at(&q->claims, "author_key_en")) == 1)
-        field_set(q, q->claims.fields, "author",
-                  json_incref(claims_at(&q->claims, "author_key_digest")));
+        field_set(q, q->claims.fields, "author", json_incref(claims_at(&q->claims, "author_key_digest")));
     return snp_authenticate(q, &r, piece_part(q->piece, "leaf.der"));
 }
 
@@ -71,8 +68,7 @@ const struct evidence_format snp_format = {
     .verify = verify,
     .rules = rules,
     .chips = LIST_OF("chip_id"),
-    .allowable =
-        CAVEATS_OF(&caveat_debug, &caveat_migration, &caveat_stale_collateral, SNP_CAVEATS),
+    .allowable = CAVEATS_OF(&caveat_debug, &caveat_migration, &caveat_stale_collateral, SNP_CAVEATS),
     .items = LIST_OF("snp-"),
     .item_parts = LIST_OF("crl.der"),
     .endorse = snp_keys_endorse,

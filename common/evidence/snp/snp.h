@@ -33,13 +33,11 @@ struct snp_report {
 };
 
 /* snp_report.c. Writes its fields into `to`. */
-MUST_CHECK int snp_report_read(struct inquiry *q, struct bytes data, json_t *to,
-                               struct snp_report *ret);
+MUST_CHECK int snp_report_read(struct inquiry *q, struct bytes data, json_t *to, struct snp_report *ret);
 
 /* snp_keys.c. The certified, unrevoked key of this chip at this TCB, from `leaf` or else from
  * collateral. Sets r->product. */
-MUST_CHECK int snp_keys_find(struct inquiry *q, struct snp_report *r, struct bytes leaf,
-                             EVP_PKEY **ret);
+MUST_CHECK int snp_keys_find(struct inquiry *q, struct snp_report *r, struct bytes leaf, EVP_PKEY **ret);
 MUST_CHECK int snp_keys_endorse(struct inquiry *q, struct collateral_label *label);
 MUST_CHECK int snp_keys_fetch(struct inquiry *q, const struct snp_report *r, struct bytes leaf,
                               const struct fetcher *f);
@@ -48,8 +46,7 @@ MUST_CHECK int snp_keys_fetch(struct inquiry *q, const struct snp_report *r, str
 MUST_CHECK int snp_authenticate(struct inquiry *q, struct snp_report *r, struct bytes leaf);
 
 extern const struct caveat snp_milan, snp_report_v2, snp_old_tcb, snp_no_alias_check;
-#define SNP_CAVEATS                                                                                \
-    &snp_milan, &snp_report_v2, &snp_old_tcb, &snp_no_alias_check, &caveat_no_revocation
+#define SNP_CAVEATS &snp_milan, &snp_report_v2, &snp_old_tcb, &snp_no_alias_check, &caveat_no_revocation
 /* Of the platform, for a report whose fields stand at the path `at`. */
 /* clang-format off */
 #define SNP_RULES(at, flags_) \

@@ -39,26 +39,21 @@ static const struct snp_product *signs_for(const X509 *x, bool is_vlek)
 {
     for (size_t i = 0; i < SNP_PRODUCTS; i++) {
         char name[32];
-        (void)snprintf(name, sizeof(name), "SEV-%s%s", is_vlek ? "VLEK-" : "",
-                       snp_products[i].name);
+        (void)snprintf(name, sizeof(name), "SEV-%s%s", is_vlek ? "VLEK-" : "", snp_products[i].name);
         if (bytes_is(x509_name(x), name))
             return &snp_products[i];
     }
     return NULL;
 }
 
-static int read_tcb(struct inquiry *q, const X509 *leaf, const struct snp_product *p,
-                    uint8_t ret[SNP_COMPONENTS])
+static int read_tcb(struct inquiry *q, const X509 *leaf, const struct snp_product *p, uint8_t ret[SNP_COMPONENTS])
 {
     static const char *const oids[] = {OID "3.9", OID "3.1", OID "3.2", OID "3.3", OID "3.8"};
     for (size_t i = 0; i < SNP_COMPONENTS; i++) {
         struct cursor c = {x509_extension(leaf, oids[i])};
         uint64_t level = 0;
-        if (p->tcb_at[i] >= 0 &&
-            (x509_take_number(&c, &level) != 0 || c.left.len > 0 || level > UINT8_MAX))
-            return REFUSE(q, KEY,
-                          "the certificate's extension %s is absent, malformed or there twice",
-                          oids[i]);
+        if (p->tcb_at[i] >= 0 && (x509_take_number(&c, &level) != 0 || c.left.len > 0 || level > UINT8_MAX))
+            return REFUSE(q, KEY, "the certificate's extension %s is absent, malformed or there twice", oids[i]);
         ret[i] = (uint8_t)level;
     }
     return 0;
@@ -73,22 +68,19 @@ static int check_leaf(struct inquiry *q, const struct snp_report *r, const X509 
     if (r->is_vlek) {
         struct cursor c = {x509_extension(leaf, OID "5")};
         struct bytes provider;
-        TRY(REQUIRE(q, KEY, x509_take(&c, V_ASN1_IA5STRING, &provider) == 0,
-                    "the VLEK names no provider"));
+        TRY(REQUIRE(q, KEY, x509_take(&c, V_ASN1_IA5STRING, &provider) == 0, "the VLEK names no provider"));
         field_text(q, q->claims.fields, "provider", provider);
         return 0;
     }
     size_t len = r->product->chip_id_len;
     TRY(REQUIRE(q, KEY, !bytes_is_zero(r->chip_id), "the host masks the chip's id"));
-    bool is_same =
-        bytes_equal(x509_extension(leaf, OID "4"), field_at(r->chip_id, 0, len)); /* no DER */
+    bool is_same = bytes_equal(x509_extension(leaf, OID "4"), field_at(r->chip_id, 0, len)); /* no DER */
     return REQUIRE(q, KEY, is_same && bytes_is_zero(field_at(r->chip_id, len, 64 - len)),
                    "the VCEK is of another chip");
 }
 
 /* The report chooses the root. What the host gave, else what collateral has, leads there. */
-static int find_chain(struct inquiry *q, const struct snp_report *r, struct bytes leaf,
-                      struct x509_chain *ret)
+static int find_chain(struct inquiry *q, const struct snp_report *r, struct bytes leaf, struct x509_chain *ret)
 {
     const char *pins[SNP_PRODUCTS + 1] = {NULL};
     struct piece from = *q->piece;
@@ -99,12 +91,9 @@ static int find_chain(struct inquiry *q, const struct snp_report *r, struct byte
         leaf = piece_part(&from, "leaf.der");
     }
     if (leaf.len == 0)
-        return REFUSE(q, COLLATERAL, "no certificate came with the report: fetch and import %s",
-                      name);
+        return REFUSE(q, COLLATERAL, "no certificate came with the report: fetch and import %s", name);
     struct x509_given given = {
-        {leaf, piece_part(&from, "intermediate.pem"), piece_part(&from, "root_ark.pem")},
-        pins,
-        false};
+        {leaf, piece_part(&from, "intermediate.pem"), piece_part(&from, "root_ark.pem")}, pins, false};
     for (size_t i = 0, n = 0; i < SNP_PRODUCTS; i++) {
         if (!may_be(r, i))
             continue;
@@ -119,8 +108,7 @@ static int find_chain(struct inquiry *q, const struct snp_report *r, struct byte
     return x509_chain(q, &given, ret);
 }
 
-static int check_revocation(struct inquiry *q, const struct snp_report *r,
-                            const struct x509_chain *chain)
+static int check_revocation(struct inquiry *q, const struct snp_report *r, const struct x509_chain *chain)
 {
     name_text name;
     struct validity valid;
@@ -153,8 +141,7 @@ int snp_keys_find(struct inquiry *q, struct snp_report *r, struct bytes leaf, EV
 
 /* ---- collateral */
 
-static int endorse_chip(struct inquiry *q, const struct x509_chain *chain,
-                        struct collateral_label *label)
+static int endorse_chip(struct inquiry *q, const struct x509_chain *chain, struct collateral_label *label)
 {
     uint8_t tcb[SNP_COMPONENTS];
     const struct snp_product *p = signs_for(chain->at[1], false);
@@ -169,10 +156,8 @@ static int endorse_chip(struct inquiry *q, const struct x509_chain *chain,
 int snp_keys_endorse(struct inquiry *q, struct collateral_label *label)
 {
     const char *pins[SNP_PRODUCTS + 1] = {NULL};
-    struct bytes leaf = piece_part(q->piece, "leaf.der"),
-                 ask = piece_part(q->piece, "intermediate.pem");
-    struct x509_given given = {
-        {leaf.len > 0 ? leaf : ask, ask, piece_part(q->piece, "root_ark.pem")}, pins, false};
+    struct bytes leaf = piece_part(q->piece, "leaf.der"), ask = piece_part(q->piece, "intermediate.pem");
+    struct x509_given given = {{leaf.len > 0 ? leaf : ask, ask, piece_part(q->piece, "root_ark.pem")}, pins, false};
     struct x509_chain chain;
     struct validity valid;
     for (size_t i = 0; i < SNP_PRODUCTS; i++)
@@ -192,8 +177,8 @@ int snp_keys_endorse(struct inquiry *q, struct collateral_label *label)
     return 0;
 }
 
-static int fetch_item(struct inquiry *q, const struct fetcher *f, const char *folder,
-                      const char *file, const char *part)
+static int fetch_item(struct inquiry *q, const struct fetcher *f, const char *folder, const char *file,
+                      const char *part)
 {
     struct fetch_request r = {.service = "amd", .usual_url = "https://kdsintf.amd.com"};
     struct piece item = {.format = bytes_str("snp")};
@@ -207,8 +192,8 @@ static int fetch_item(struct inquiry *q, const struct fetcher *f, const char *fo
     return f->keep(f->arg, q, &item);
 }
 
-static int fetch_for(struct inquiry *q, const struct snp_report *r, const struct snp_product *p,
-                     bool has_leaf, const struct fetcher *f)
+static int fetch_for(struct inquiry *q, const struct snp_report *r, const struct snp_product *p, bool has_leaf,
+                     const struct fetcher *f)
 {
     char folder[32], id[2 * 64 + 1], fmc[16] = "", file[256];
     const uint8_t *tcb = r->reported;
@@ -219,18 +204,15 @@ static int fetch_for(struct inquiry *q, const struct snp_report *r, const struct
     hex_encode(field_at(r->chip_id, 0, p->chip_id_len), id);
     if (p->tcb_at[SNP_FMC] >= 0)
         (void)snprintf(fmc, sizeof(fmc), "fmcSPL=%u&", tcb[SNP_FMC]);
-    (void)snprintf(file, sizeof(file), "%s?%sblSPL=%u&teeSPL=%u&snpSPL=%u&ucodeSPL=%u", id, fmc,
-                   tcb[SNP_BL], tcb[SNP_TEE], tcb[SNP_SNP], tcb[SNP_UCODE]);
+    (void)snprintf(file, sizeof(file), "%s?%sblSPL=%u&teeSPL=%u&snpSPL=%u&ucodeSPL=%u", id, fmc, tcb[SNP_BL],
+                   tcb[SNP_TEE], tcb[SNP_SNP], tcb[SNP_UCODE]);
     return fetch_item(q, f, folder, file, "leaf.der");
 }
 
-int snp_keys_fetch(struct inquiry *q, const struct snp_report *r, struct bytes leaf,
-                   const struct fetcher *f)
+int snp_keys_fetch(struct inquiry *q, const struct snp_report *r, struct bytes leaf, const struct fetcher *f)
 {
     if (r->product == NULL && leaf.len == 0)
-        return REFUSE(
-            q, COLLATERAL,
-            "a report of version 2 does not name its product: its host must give the VCEK");
+        return REFUSE(q, COLLATERAL, "a report of version 2 does not name its product: its host must give the VCEK");
     for (size_t i = 0; i < SNP_PRODUCTS; i++)
         if (may_be(r, i))
             TRY(fetch_for(q, r, &snp_products[i], leaf.len > 0, f));

@@ -172,22 +172,18 @@ static int check(struct inquiry *q, struct bytes data, json_t *to, const struct 
     TRY(REQUIRE(q, FORMAT, !has_reserved(q, data, to, r->version), "reserved bytes are not zero"));
     TRY(REQUIRE(q, FORMAT, (r->policy >> 17 & 1) == 1 && r->policy >> 26 == 0,
                 "reserved bits of the guest's policy are wrong"));
-    TRY(REQUIRE(q, FORMAT, r->version == 2 || r->product != NULL,
-                "the processor is none of Milan, Genoa, Turin"));
-    TRY(REQUIRE(q, ALGORITHM, field_le(data, AT_ALGORITHM, 4) == 1,
-                "not ECDSA P-384 with SHA-384"));
-    TRY(REQUIRE(q, KEY, (flags & 2) == 0 && flags >> 2 <= 1,
-                "signed by neither a VCEK nor a VLEK"));
-    if (!bytes_is_zero(field_at(data, AT_R + 48, 24)) ||
-        !bytes_is_zero(field_at(data, AT_S + 48, 24)))
+    TRY(REQUIRE(q, FORMAT, r->version == 2 || r->product != NULL, "the processor is none of Milan, Genoa, Turin"));
+    TRY(REQUIRE(q, ALGORITHM, field_le(data, AT_ALGORITHM, 4) == 1, "not ECDSA P-384 with SHA-384"));
+    TRY(REQUIRE(q, KEY, (flags & 2) == 0 && flags >> 2 <= 1, "signed by neither a VCEK nor a VLEK"));
+    if (!bytes_is_zero(field_at(data, AT_R + 48, 24)) || !bytes_is_zero(field_at(data, AT_S + 48, 24)))
         return REFUSE(q, SIGNATURE, "r or s of the signature is too large");
     return r->vmpl <= 3 ? 0 : REFUSE(q, VMPL, "the host asked for this report, not the guest");
 }
 
 int snp_report_read(struct inquiry *q, struct bytes data, json_t *to, struct snp_report *ret)
 {
-    TRY(REQUIRE(q, FORMAT, data.len == SNP_REPORT_LEN, "the report has %zu bytes, must be %u",
-                data.len, SNP_REPORT_LEN));
+    TRY(REQUIRE(q, FORMAT, data.len == SNP_REPORT_LEN, "the report has %zu bytes, must be %u", data.len,
+                SNP_REPORT_LEN));
     struct snp_report r = {
         .signed_bytes = field_at(data, 0, AT_R),
         .report_data = field_at(data, AT_DATA, 64),

@@ -33,8 +33,7 @@ static const struct field fields[] = {
     {"report_data", AS_HEX, TDX_AT_REPORT_DATA, 64},
     {0},
 };
-static const struct field fields_15[] = {
-    {"tee_tcb_svn2", AS_HEX, 584, 16}, {"mrservicetd", AS_HEX, 600, 48}, {0}};
+static const struct field fields_15[] = {{"tee_tcb_svn2", AS_HEX, 584, 16}, {"mrservicetd", AS_HEX, 600, 48}, {0}};
 
 int tdx_read(struct inquiry *q, struct bytes data, json_t *to, struct dcap_quote *ret)
 {

@@ -52,9 +52,8 @@ int tpm2_read_quote(struct inquiry *q, struct bytes data, json_t *to, struct tpm
         inquiry_bound_to(q, ret->extra_data);
         q->claims.is_read = true;
     }
-    return inquiry_note(
-        q, rc != 0 && ret->has_head && ret->type == TPM_ST_ATTEST_QUOTE ? CHECK_PCRS : CHECK_FORMAT,
-        rc);
+    return inquiry_note(q, rc != 0 && ret->has_head && ret->type == TPM_ST_ATTEST_QUOTE ? CHECK_PCRS : CHECK_FORMAT,
+                        rc);
 }
 
 static void release(void *message)
@@ -84,8 +83,7 @@ static int gather(struct inquiry *q, struct quote *ret)
         *ret = (struct quote){
             .attest = unwrap(piece_part(p, "quote.bin")),
             .signature = piece_part(p, "sig.bin"),
-            .public = either(piece_part(p, "ak_tpmt_public.bin"),
-                             unwrap(piece_part(p, "ak_tpm2b_public.bin"))),
+            .public = either(piece_part(p, "ak_tpmt_public.bin"), unwrap(piece_part(p, "ak_tpm2b_public.bin"))),
             .certificate = either(piece_part(p, "ak_cert.der"), piece_part(p, "ak_cert.pem")),
         };
         return 0;
@@ -98,8 +96,7 @@ static int gather(struct inquiry *q, struct quote *ret)
     return 0;
 }
 
-static int read_public(struct inquiry *q, struct bytes public, const struct tpm2_signature *sig,
-                       EVP_PKEY **ret)
+static int read_public(struct inquiry *q, struct bytes public, const struct tpm2_signature *sig, EVP_PKEY **ret)
 {
     struct tpm2_public ak;
     TRY(inquiry_note(q, CHECK_KEY, tpm2_public_parse(public, &ak, q->err)));
@@ -115,12 +112,9 @@ static void describe_google(struct inquiry *q, const X509 *x)
 {
     struct cursor whole = {x509_extension(x, GOOGLE_INSTANCE_OID)}, c;
     struct bytes zone, project, instance, number;
-    if (x509_take(&whole, V_ASN1_SEQUENCE, &c.left) != 0 ||
-        x509_take(&c, V_ASN1_UTF8STRING, &zone) != 0 ||
-        x509_take(&c, V_ASN1_INTEGER, &number) != 0 ||
-        x509_take(&c, V_ASN1_UTF8STRING, &project) != 0 ||
-        x509_take(&c, V_ASN1_INTEGER, &number) != 0 ||
-        x509_take(&c, V_ASN1_UTF8STRING, &instance) != 0)
+    if (x509_take(&whole, V_ASN1_SEQUENCE, &c.left) != 0 || x509_take(&c, V_ASN1_UTF8STRING, &zone) != 0 ||
+        x509_take(&c, V_ASN1_INTEGER, &number) != 0 || x509_take(&c, V_ASN1_UTF8STRING, &project) != 0 ||
+        x509_take(&c, V_ASN1_INTEGER, &number) != 0 || x509_take(&c, V_ASN1_UTF8STRING, &instance) != 0)
         return;
     field_text(q, q->claims.fields, "gce_zone", zone);
     field_text(q, q->claims.fields, "gce_project", project);
@@ -152,16 +146,13 @@ static bool is_marked_as_ak(const X509 *x)
 static int read_certificate(struct inquiry *q, struct bytes certificate, EVP_PKEY **key)
 {
     struct x509_given given = {
-        {certificate, piece_part(q->piece, "intermediate.pem"), piece_part(q->piece, "root.pem")},
-        pins,
-        false};
+        {certificate, piece_part(q->piece, "intermediate.pem"), piece_part(q->piece, "root.pem")}, pins, false};
     struct x509_chain chain;
     TRY(x509_chain(q, &given, &chain));
     TRY(x509_in_date(q, &chain));
     EVP_PKEY *certified = X509_get0_pubkey(chain.at[0]);
     TRY(REQUIRE(q, KEY, x509_may_sign(chain.at[0]), "its certificate is not for signing quotes"));
-    TRY(REQUIRE(q, KEY, *key == NULL || EVP_PKEY_eq(*key, certified) == 1,
-                "its certificate is for another key"));
+    TRY(REQUIRE(q, KEY, *key == NULL || EVP_PKEY_eq(*key, certified) == 1, "its certificate is for another key"));
     field_hex(q, q->claims.fields, "ak_root", BYTES_OF(chain.root));
     inquiry_caveat(q, !is_marked_as_ak(chain.at[0]), &caveat_unmarked_ak);
     uint8_t key_hash[HASH_LEN] = {0};
@@ -172,8 +163,7 @@ static int read_certificate(struct inquiry *q, struct bytes certificate, EVP_PKE
     return 0;
 }
 
-static int find_key(struct inquiry *q, const struct quote *quote, const struct tpm2_signature *sig,
-                    EVP_PKEY **ret)
+static int find_key(struct inquiry *q, const struct quote *quote, const struct tpm2_signature *sig, EVP_PKEY **ret)
 {
     bool is_pinned = false;
     *ret = NULL;
@@ -200,12 +190,10 @@ static int read_boot_age(struct inquiry *q, EVP_PKEY *key, const struct tpm2_att
     if (data.len == 0)
         return 0;
     TRY(inquiry_note(q, CHECK_FORMAT, tpm2_time_parse(data, &t, q->err)));
-    TRY(inquiry_note(q, CHECK_ALGORITHM,
-                     tpm2_signature_parse(piece_part(q->piece, "time_sig.bin"), &sig, q->err)));
+    TRY(inquiry_note(q, CHECK_ALGORITHM, tpm2_signature_parse(piece_part(q->piece, "time_sig.bin"), &sig, q->err)));
     TRY(inquiry_note(q, CHECK_SIGNATURE, tpm2_signature_verify(key, data, &sig, q->err)));
     TRY(REQUIRE(q, BINDING,
-                bytes_equal(t.head.extra_data, quote->extra_data) &&
-                    t.head.reset_count == quote->reset_count &&
+                bytes_equal(t.head.extra_data, quote->extra_data) && t.head.reset_count == quote->reset_count &&
                     t.head.restart_count == quote->restart_count,
                 "the time is of another challenge or another boot than the quote"));
     if (t.restart_count == 0)
@@ -228,8 +216,7 @@ static int verify(struct inquiry *q)
     TRY(inquiry_note(q, CHECK_SIGNATURE, tpm2_signature_verify(key, quote.attest, &sig, q->err)));
     if (quote.message != NULL && a.extra_data.len != HASH_LEN)
         return inquiry_note(q, CHECK_NONCE,
-                            err_set(q->err, ERR_BIND, "quote: extraData has %zu bytes, must be 32",
-                                    a.extra_data.len));
+                            err_set(q->err, ERR_BIND, "quote: extraData has %zu bytes, must be 32", a.extra_data.len));
     TRY(read_boot_age(q, key, &a));
     if (quote.message != NULL)
         TRY(tpm2_pcrs_of_message(q, &a, quote.message, &values));
@@ -254,9 +241,9 @@ const struct evidence_format tpm2_format = {
     .name = "tpm2",
     .title = "TPM 2.0 quote",
     .binding = BY_SHA256, /* a TPM without SHA-512 takes no longer nonce */
-    .parts = LIST_OF("quote.bin", "sig.bin", "pcrs.bin", "pcrs_keylime.bin", "ak_tpmt_public.bin",
-                     "ak_tpm2b_public.bin", "ak_cert.der", "ak_cert.pem", "intermediate.pem",
-                     "root.pem", "time.bin", "time_sig.bin"),
+    .parts =
+        LIST_OF("quote.bin", "sig.bin", "pcrs.bin", "pcrs_keylime.bin", "ak_tpmt_public.bin", "ak_tpm2b_public.bin",
+                "ak_cert.der", "ak_cert.pem", "intermediate.pem", "root.pem", "time.bin", "time_sig.bin"),
     .bare_part = "evidence.bin", /* a message TpmEvidence */
     .verify = verify,
     .rules = rules,

@@ -11,8 +11,7 @@ struct selected {
     unsigned index;
 };
 
-static size_t list_selected(const struct tpm2_attest *a,
-                            struct selected ret[TPM_BANKS_MAX * TPM_PCR_COUNT])
+static size_t list_selected(const struct tpm2_attest *a, struct selected ret[TPM_BANKS_MAX * TPM_PCR_COUNT])
 {
     size_t count = 0;
     for (size_t b = 0; b < a->bank_count; b++)
@@ -55,8 +54,7 @@ static struct bytes guess(struct inquiry *q, const struct tpm2_attest *a, const 
     return BYTES_NONE;
 }
 
-int tpm2_pcrs_check(struct inquiry *q, const struct tpm2_attest *a, const EVP_MD *md,
-                    struct bytes values)
+int tpm2_pcrs_check(struct inquiry *q, const struct tpm2_attest *a, const EVP_MD *md, struct bytes values)
 {
     struct selected pcrs[TPM_BANKS_MAX * TPM_PCR_COUNT];
     size_t count = list_selected(a, pcrs), len = 0;
@@ -68,8 +66,7 @@ int tpm2_pcrs_check(struct inquiry *q, const struct tpm2_attest *a, const EVP_MD
         return 0;
     for (size_t i = 0; i < count; i++)
         len += pcrs[i].bank->len;
-    TRY(REQUIRE(q, PCRS, values.len == len, "PCR values: %zu bytes, the quote selects %zu",
-                values.len, len));
+    TRY(REQUIRE(q, PCRS, values.len == len, "PCR values: %zu bytes, the quote selects %zu", values.len, len));
     TRY(REQUIRE(q, PCRS, bytes_equal(key_digest(q, md, values), a->digest) || mutant("PCR_DIGEST"),
                 "PCR values: they do not hash to the quoted digest"));
     json_t *banks = field_set(q, q->claims.fields, "pcrs", json_object()), *bank = NULL;
@@ -81,26 +78,23 @@ int tpm2_pcrs_check(struct inquiry *q, const struct tpm2_attest *a, const EVP_MD
     return 0;
 }
 
-int tpm2_pcrs_of_message(struct inquiry *q, const struct tpm2_attest *a,
-                         const struct msg_tpm_evidence *m, struct bytes *ret)
+int tpm2_pcrs_of_message(struct inquiry *q, const struct tpm2_attest *a, const struct msg_tpm_evidence *m,
+                         struct bytes *ret)
 {
     struct selected pcrs[TPM_BANKS_MAX * TPM_PCR_COUNT];
     size_t count = list_selected(a, pcrs);
     struct buf all;
     for (size_t i = 0; i < count; i++) {
         if (i == m->pcrs.count || m->pcrs.at[i].index != pcrs[i].index)
-            return REFUSE(q, PCRS,
-                          "PCR values: the next must be that of PCR %u, which the quote selects",
+            return REFUSE(q, PCRS, "PCR values: the next must be that of PCR %u, which the quote selects",
                           pcrs[i].index);
         if (m->pcrs.at[i].value.len != pcrs[i].bank->len)
             return inquiry_note(q, CHECK_PCRS,
-                                err_set(q->err, ERR_FORMAT,
-                                        "PCR values: PCR %u has %zu bytes, not %zu", pcrs[i].index,
+                                err_set(q->err, ERR_FORMAT, "PCR values: PCR %u has %zu bytes, not %zu", pcrs[i].index,
                                         m->pcrs.at[i].value.len, pcrs[i].bank->len));
     }
     if (count != m->pcrs.count)
-        return REFUSE(q, PCRS, "PCR values: %zu more than the quote selects",
-                      m->pcrs.count - count);
+        return REFUSE(q, PCRS, "PCR values: %zu more than the quote selects", m->pcrs.count - count);
     buf_init(&all, VALUES_MAX);
     for (size_t i = 0; i < count; i++)
         buf_put(&all, m->pcrs.at[i].value);

@@ -20,9 +20,7 @@ static int short_or_long(struct err *err, const char *what)
 
 static int end_of(const struct cursor *c, struct err *err, const char *what)
 {
-    return c->left.len == 0
-               ? 0
-               : err_set(err, ERR_FORMAT, "%s: %zu bytes after its end", what, c->left.len);
+    return c->left.len == 0 ? 0 : err_set(err, ERR_FORMAT, "%s: %zu bytes after its end", what, c->left.len);
 }
 
 const struct tpm2_hash *tpm2_hash_find(uint16_t id)
@@ -65,8 +63,7 @@ EVP_PKEY *tpm2_public_key(const struct tpm2_public *p)
 {
     size_t len = p->curve == TPM_P256 ? 32 : 48;
     if (p->type == TPM_RSA)
-        return key_rsa(p->modulus,
-                       bytes_is_zero(p->exponent) ? BYTES("\x01\x00\x01", 3) : p->exponent);
+        return key_rsa(p->modulus, bytes_is_zero(p->exponent) ? BYTES("\x01\x00\x01", 3) : p->exponent);
     return key_ec(BYTES(p->point_384 + 1, len), BYTES(p->point_384 + 1 + len, len));
 }
 
@@ -76,15 +73,13 @@ static int take_ecc(struct cursor *c, struct tpm2_public *p, struct err *err)
     if (cursor_u16be(c, &p->curve) != 0 || cursor_u16be(c, &kdf) != 0)
         return short_or_long(err, PUBLIC);
     if (p->curve != TPM_P256 && p->curve != TPM_P384)
-        return err_set(err, ERR_EVIDENCE, PUBLIC ": curve 0x%04x is not NIST P-256 or P-384",
-                       p->curve);
+        return err_set(err, ERR_EVIDENCE, PUBLIC ": curve 0x%04x is not NIST P-256 or P-384", p->curve);
     if (kdf != TPM_NULL)
         return err_set(err, ERR_EVIDENCE, PUBLIC ": a KDF (0x%04x) is set", kdf);
     size_t len = p->curve == TPM_P256 ? 32 : 48;
     memset(p->point_384, 0, sizeof(p->point_384));
     p->point_384[0] = 0x04;
-    if (take_coordinate(c, len, p->point_384 + 1) != 0 ||
-        take_coordinate(c, len, p->point_384 + 1 + len) != 0)
+    if (take_coordinate(c, len, p->point_384 + 1) != 0 || take_coordinate(c, len, p->point_384 + 1 + len) != 0)
         return short_or_long(err, PUBLIC);
     EVP_PKEY *key = tpm2_public_key(p);
     if (key == NULL)
@@ -96,8 +91,7 @@ static int take_ecc(struct cursor *c, struct tpm2_public *p, struct err *err)
 static int take_rsa(struct cursor *c, struct tpm2_public *p, struct err *err)
 {
     uint16_t bits;
-    if (cursor_u16be(c, &bits) != 0 || cursor_take(c, 4, &p->exponent) != 0 ||
-        take_2b(c, 512, &p->modulus) != 0)
+    if (cursor_u16be(c, &bits) != 0 || cursor_take(c, 4, &p->exponent) != 0 || take_2b(c, 512, &p->modulus) != 0)
         return short_or_long(err, PUBLIC);
     if (bits < 2048 || bits != 8 * p->modulus.len)
         return err_set(err, ERR_EVIDENCE, PUBLIC ": not an RSA key of 2048 to 4096 bits");
@@ -108,19 +102,16 @@ int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret, struct 
 {
     struct cursor c = {tpmt_public};
     struct tpm2_public p = {0};
-    if (cursor_u16be(&c, &p.type) != 0 || cursor_u16be(&c, &p.name_alg) != 0 ||
-        cursor_u32be(&c, &p.attributes) != 0 || take_2b(&c, HASH512_LEN, &p.policy) != 0)
+    if (cursor_u16be(&c, &p.type) != 0 || cursor_u16be(&c, &p.name_alg) != 0 || cursor_u32be(&c, &p.attributes) != 0 ||
+        take_2b(&c, HASH512_LEN, &p.policy) != 0)
         return short_or_long(err, PUBLIC);
     const struct tpm2_hash *name = tpm2_hash_find(p.name_alg);
     if (p.type != TPM_ECC && p.type != TPM_RSA)
-        return err_set(err, ERR_EVIDENCE, PUBLIC ": key type 0x%04x is neither ECC nor RSA",
-                       p.type);
+        return err_set(err, ERR_EVIDENCE, PUBLIC ": key type 0x%04x is neither ECC nor RSA", p.type);
     if (name == NULL)
-        return err_set(err, ERR_EVIDENCE, PUBLIC ": nameAlg 0x%04x is not SHA-256, -384 or -512",
-                       p.name_alg);
+        return err_set(err, ERR_EVIDENCE, PUBLIC ": nameAlg 0x%04x is not SHA-256, -384 or -512", p.name_alg);
     if ((p.attributes & ~ATTRIBUTES_DEFINED) != 0)
-        return err_set(err, ERR_FORMAT, PUBLIC ": reserved attributes are set (0x%08x)",
-                       p.attributes);
+        return err_set(err, ERR_FORMAT, PUBLIC ": reserved attributes are set (0x%08x)", p.attributes);
     if (p.policy.len != 0 && p.policy.len != name->len)
         return err_set(err, ERR_FORMAT, PUBLIC ": authPolicy of %zu bytes", p.policy.len);
     if (take_schemes(&c, &p) != 0)
@@ -149,18 +140,14 @@ int tpm2_public_check_ak(const struct tpm2_public *p, struct err *err)
             return err_set(err, ERR_EVIDENCE, "attestation key: attribute %s is not set (0x%08x)",
                            ak_attributes[i].name, p->attributes);
     if ((p->attributes & TPM_DECRYPT) != 0)
-        return err_set(err, ERR_EVIDENCE, "attestation key: it may decrypt (0x%08x)",
-                       p->attributes);
+        return err_set(err, ERR_EVIDENCE, "attestation key: it may decrypt (0x%08x)", p->attributes);
     if (p->symmetric != TPM_NULL)
-        return err_set(err, ERR_EVIDENCE, "attestation key: a symmetric algorithm (0x%04x) is set",
-                       p->symmetric);
-    bool signs = p->type == TPM_ECC ? p->scheme == TPM_ECDSA
-                                    : p->scheme == TPM_RSASSA || p->scheme == TPM_RSAPSS;
+        return err_set(err, ERR_EVIDENCE, "attestation key: a symmetric algorithm (0x%04x) is set", p->symmetric);
+    bool signs = p->type == TPM_ECC ? p->scheme == TPM_ECDSA : p->scheme == TPM_RSASSA || p->scheme == TPM_RSAPSS;
     if (!signs || tpm2_hash_find(p->scheme_hash) == NULL)
-        return err_set(
-            err, ERR_EVIDENCE,
-            "attestation key: scheme 0x%04x with hash 0x%04x is not ECDSA or RSA with SHA-2",
-            p->scheme, p->scheme_hash);
+        return err_set(err, ERR_EVIDENCE,
+                       "attestation key: scheme 0x%04x with hash 0x%04x is not ECDSA or RSA with SHA-2", p->scheme,
+                       p->scheme_hash);
     return 0;
 }
 
@@ -177,13 +164,10 @@ int tpm2_signature_parse(struct bytes tpmt_signature, struct tpm2_signature *ret
     bool is_rsa = s.scheme == TPM_RSASSA || s.scheme == TPM_RSAPSS;
     s.hash = tpm2_hash_find(hash);
     if (!is_rsa && s.scheme != TPM_ECDSA)
-        return err_set(err, ERR_EVIDENCE, "%s: algorithm 0x%04x is not ECDSA, RSASSA or RSAPSS",
-                       what, s.scheme);
+        return err_set(err, ERR_EVIDENCE, "%s: algorithm 0x%04x is not ECDSA, RSASSA or RSAPSS", what, s.scheme);
     if (s.hash == NULL)
-        return err_set(err, ERR_EVIDENCE, "%s: hash 0x%04x is not SHA-256, -384 or -512", what,
-                       hash);
-    if (is_rsa ? take_2b(&c, 512, &s.rsa) != 0
-               : take_2b(&c, 48, &s.r) != 0 || take_2b(&c, 48, &s.s) != 0)
+        return err_set(err, ERR_EVIDENCE, "%s: hash 0x%04x is not SHA-256, -384 or -512", what, hash);
+    if (is_rsa ? take_2b(&c, 512, &s.rsa) != 0 : take_2b(&c, 48, &s.r) != 0 || take_2b(&c, 48, &s.s) != 0)
         return short_or_long(err, what);
     TRY(end_of(&c, err, what));
     if (!is_rsa && (bytes_is_zero(s.r) || bytes_is_zero(s.s))) /* empty is zero too */
@@ -192,16 +176,14 @@ int tpm2_signature_parse(struct bytes tpmt_signature, struct tpm2_signature *ret
     return 0;
 }
 
-int tpm2_signature_verify(EVP_PKEY *key, struct bytes attest, const struct tpm2_signature *sig,
-                          struct err *err)
+int tpm2_signature_verify(EVP_PKEY *key, struct bytes attest, const struct tpm2_signature *sig, struct err *err)
 {
     size_t len = key_ec_len(key);
     if (len > 0 && (sig->r.len > len || sig->s.len > len))
         return short_or_long(err, "signature (TPMT_SIGNATURE)");
-    bool ok =
-        sig->scheme == TPM_ECDSA
-            ? key_verify_ecdsa(key, sig->hash->md(), attest, sig->r, sig->s)
-            : key_verify_rsa(key, sig->hash->md(), sig->scheme == TPM_RSAPSS, attest, sig->rsa);
+    bool ok = sig->scheme == TPM_ECDSA
+                  ? key_verify_ecdsa(key, sig->hash->md(), attest, sig->r, sig->s)
+                  : key_verify_rsa(key, sig->hash->md(), sig->scheme == TPM_RSAPSS, attest, sig->rsa);
     if (!ok && !mutant("QUOTE_SIGNATURE"))
         return err_set(err, ERR_SIGNATURE, "quote: the signature does not verify");
     return 0;
@@ -221,8 +203,7 @@ static int take_bank(struct cursor *c, struct tpm2_attest *a, struct err *err)
         return short_or_long(err, SELECTION);
     bank.hash = tpm2_hash_find(id);
     if (bank.hash == NULL)
-        return err_set(err, ERR_EVIDENCE, SELECTION ": bank 0x%04x is not SHA-256, -384 or -512",
-                       id);
+        return err_set(err, ERR_EVIDENCE, SELECTION ": bank 0x%04x is not SHA-256, -384 or -512", id);
     for (size_t i = 0; i < a->bank_count; i++)
         if (a->banks[i].hash == bank.hash)
             return err_set(err, ERR_EVIDENCE, SELECTION ": bank 0x%04x stands twice", id);
@@ -272,8 +253,7 @@ static int take_head(struct cursor *c, const char *what, struct tpm2_attest *ret
     if (take_2b(c, TPM2B_MAX, &ret->signer) != 0 || take_2b(c, TPM2B_MAX, &ret->extra_data) != 0)
         return short_or_long(err, what);
     if (take_clock_info(c, ret) != 0)
-        return err_set(err, ERR_FORMAT, "%s: clock info truncated, or its flag is neither 0 nor 1",
-                       what);
+        return err_set(err, ERR_FORMAT, "%s: clock info truncated, or its flag is neither 0 nor 1", what);
     ret->has_head = true;
     return 0;
 }

@@ -44,9 +44,9 @@
 #define TPM_SIGN (1u << 18)
 
 /* Of an AK as ours. */
-#define TPM_AK_ATTRIBUTES                                                                          \
-    (TPM_FIXED_TPM | TPM_FIXED_PARENT | TPM_SENSITIVE_ORIGIN | TPM_USER_WITH_AUTH | TPM_NO_DA |    \
-     TPM_RESTRICTED | TPM_SIGN)
+#define TPM_AK_ATTRIBUTES                                                                                              \
+    (TPM_FIXED_TPM | TPM_FIXED_PARENT | TPM_SENSITIVE_ORIGIN | TPM_USER_WITH_AUTH | TPM_NO_DA | TPM_RESTRICTED |       \
+     TPM_SIGN)
 
 struct tpm2_hash {
     uint16_t id;
@@ -69,8 +69,7 @@ struct tpm2_public {         /* a TPMT_PUBLIC */
     };
     struct bytes modulus, exponent; /* RSA: 2048 to 4096 bits; zero stands for 65537 */
 };
-MUST_CHECK int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret,
-                                 struct err *err);
+MUST_CHECK int tpm2_public_parse(struct bytes tpmt_public, struct tpm2_public *ret, struct err *err);
 EVP_PKEY *tpm2_public_key(const struct tpm2_public *p); /* for EVP_PKEY_free; or NULL */
 /* Restricted signing key that cannot leave its TPM: fixedTPM, fixedParent, sensitiveDataOrigin,
  * restricted, sign; not decrypt; no symmetric; ECDSA, RSASSA or RSAPSS with SHA-2. ERR_EVIDENCE
@@ -83,11 +82,10 @@ struct tpm2_signature {
     struct bytes r, s; /* ECDSA: 1..48 bytes; TPMs may strip leading zeros */
     struct bytes rsa;
 };
-MUST_CHECK int tpm2_signature_parse(struct bytes tpmt_signature, struct tpm2_signature *ret,
-                                    struct err *err);
+MUST_CHECK int tpm2_signature_parse(struct bytes tpmt_signature, struct tpm2_signature *ret, struct err *err);
 /* ERR_SIGNATURE; ERR_FORMAT: r or s is longer than the key's curve. */
-MUST_CHECK int tpm2_signature_verify(EVP_PKEY *key, struct bytes attest,
-                                     const struct tpm2_signature *sig, struct err *err);
+MUST_CHECK int tpm2_signature_verify(EVP_PKEY *key, struct bytes attest, const struct tpm2_signature *sig,
+                                     struct err *err);
 
 struct tpm2_attest { /* a TPMS_ATTEST of type quote over at least one PCR */
     bool has_head;   /* all down to `safe` was read */

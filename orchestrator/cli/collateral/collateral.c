@@ -26,8 +26,7 @@ static int at_node(collateral_deed deed, const struct collateral_job *job)
         json_open(job->json, NULL, '{');
         json_text(job->json, "node", job->node);
     }
-    int rc = job->socket != NULL ? deed(job, &err)
-                                 : err_set(&err, ERR_CONFIG, "no control socket is configured");
+    int rc = job->socket != NULL ? deed(job, &err) : err_set(&err, ERR_CONFIG, "no control socket is configured");
     if (rc == ERR_CLOSED)
         (void)err_wrap(&err, rc, "it does not run, or its release knows no collateral");
     if (rc != 0 && job->json != NULL) {
@@ -42,8 +41,7 @@ static int at_node(collateral_deed deed, const struct collateral_job *job)
 }
 
 /* c NULL: at job's own socket. */
-static int at_nodes(collateral_deed deed, struct collateral_job job, const struct client_config *c,
-                    bool json)
+static int at_nodes(collateral_deed deed, struct collateral_job job, const struct client_config *c, bool json)
 {
     struct buf out;
     struct json j;
@@ -71,8 +69,7 @@ static int load_nodes(const char *path, struct client_config **ret, struct err *
 {
     TRY(config_load(path, ret, err));
     if ((*ret)->node_count == 0)
-        return err_set(err, ERR_CONFIG, "%s has no `nodes`: list them, or give --control SOCKET",
-                       path);
+        return err_set(err, ERR_CONFIG, "%s has no `nodes`: list them, or give --control SOCKET", path);
     return 0;
 }
 
@@ -81,11 +78,9 @@ static int run(int argc, char **argv, collateral_deed deed, size_t file_count)
     const char *config = NULL, *control = NULL;
     bool json = false;
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"config", &config, NULL, NULL},
-                                         {"control", &control, NULL, NULL},
-                                         {"json", NULL, &json, NULL}};
-    int exit_code =
-        cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    const struct cli_option options[] = {
+        {"config", &config, NULL, NULL}, {"control", &control, NULL, NULL}, {"json", NULL, &json, NULL}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != file_count)

@@ -23,18 +23,16 @@ int import_read(const char *path, struct buf *ret, struct err *err)
         message_free(batch);
     }
     if (rc != 0)
-        return err_set(
-            err, rc == ERR_NOMEM ? rc : ERR_USAGE,
-            "%s: no collateral: %s; take what `enfilade-collateral` wrote, copied as a binary file",
-            path, why.text);
+        return err_set(err, rc == ERR_NOMEM ? rc : ERR_USAGE,
+                       "%s: no collateral: %s; take what `enfilade-collateral` wrote, copied as a binary file", path,
+                       why.text);
     return 0;
 }
 
 static void tell_refusal(const struct collateral_job *job, size_t item, int code, struct bytes text)
 {
     if (job->json == NULL) {
-        fprintf(stderr, "enfilade: %s: item %zu: %.*s\n", job->node, item, (int)text.len,
-                (const char *)text.p);
+        fprintf(stderr, "enfilade: %s: item %zu: %.*s\n", job->node, item, (int)text.len, (const char *)text.p);
         return;
     }
     json_open(job->json, NULL, '{');
@@ -44,8 +42,7 @@ static void tell_refusal(const struct collateral_job *job, size_t item, int code
     json_close(job->json, '}');
 }
 
-static void count(const struct collateral_job *job, const struct msg_collateral_outcome *o,
-                  struct tally *t)
+static void count(const struct collateral_job *job, const struct msg_collateral_outcome *o, struct tally *t)
 {
     int code = o->code != 0 ? err_from_wire((unsigned)o->code) : 0;
     t->items++;
@@ -65,8 +62,7 @@ static int send_all(const struct collateral_job *job, struct tally *t, struct er
     for (struct cursor file = {job->file}; file.left.len > 0;) {
         struct message *batch = NULL, *answer = NULL, m = {.type = MESSAGE_COLLATERAL};
         TRY(bundle_next(&file, &batch, err));
-        m.collateral =
-            (struct msg_collateral){{batch->pieces.pieces.at, batch->pieces.pieces.count}};
+        m.collateral = (struct msg_collateral){{batch->pieces.pieces.at, batch->pieces.pieces.count}};
         int rc = control_ask(job->socket, &m, MESSAGE_COLLATERAL_TAKEN, &answer, err);
         message_free(batch);
         TRY(rc);
@@ -90,8 +86,7 @@ int import_into(const struct collateral_job *job, struct err *err)
         json_number(job->json, "older", t.older);
         json_number(job->json, "refused", t.refused);
     } else if (t.items > 0) {
-        printf("%s: %zu new, %zu known, %zu older, %zu refused\n", job->node, t.fresh, t.known,
-               t.older, t.refused);
+        printf("%s: %zu new, %zu known, %zu older, %zu refused\n", job->node, t.fresh, t.known, t.older, t.refused);
     }
     if (rc == 0 && t.refused > 0)
         return err_set(err, t.first_refusal, "%zu of %zu items were refused", t.refused, t.items);

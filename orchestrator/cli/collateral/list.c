@@ -12,9 +12,8 @@ static void tell(const struct collateral_job *job, const struct msg_collateral_l
         char from[CLOCK_TEXT_LEN + 1], to[CLOCK_TEXT_LEN + 1];
         clock_text(l->issued_ms, from);
         clock_text(l->expires_ms, to);
-        printf("%s: issued %s  %s %s  serial %-3" PRIu64 " %.*s\n", job->node, from,
-               is_over ? "EXPIRED" : "expires", to, l->serial, (int)l->name.len,
-               (const char *)l->name.p);
+        printf("%s: issued %s  %s %s  serial %-3" PRIu64 " %.*s\n", job->node, from, is_over ? "EXPIRED" : "expires",
+               to, l->serial, (int)l->name.len, (const char *)l->name.p);
         return;
     }
     json_open(job->json, NULL, '{');

@@ -4,9 +4,9 @@
 
 #include "common/evidence/device.h"
 
-#define CHIP_OPTION_HELP                                                                           \
-    "  --chip CHIP        the processor or VM that the device's evidence must come from: a "       \
-    "folder\n"                                                                                     \
+#define CHIP_OPTION_HELP                                                                                               \
+    "  --chip CHIP        the processor or VM that the device's evidence must come from: a "                           \
+    "folder\n"                                                                                                         \
     "                     that `enfilade device evidence` wrote there, or the id in hex\n"
 
 /* Sets the device's chip; NULL leaves it. The evidence need not verify: its vendor's collateral may

@@ -60,8 +60,7 @@ static const char help[] =
     "Exit code 3: the TPM is refused or lacks that key, or the id is enrolled with other keys.\n";
 
 struct given {
-    const char *id, *network, *out, *ca_cert, *ca_key, *inventory, *key, *secret, *certificate,
-        *inventory_out, *chip;
+    const char *id, *network, *out, *ca_cert, *ca_key, *inventory, *key, *secret, *certificate, *inventory_out, *chip;
     struct prove_options tpm;
     struct cli_list words;
     bool takes_chip;
@@ -81,8 +80,7 @@ static int parse(int argc, char **argv, struct given *g)
                                          {"inventory-out", &g->inventory_out, NULL, NULL},
                                          {"chip", &g->chip, NULL, NULL},
                                          PROVE_OPTIONS(g->tpm)};
-    int code =
-        cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g->words);
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g->words);
     if (code == CLI_GO && g->chip != NULL && !g->takes_chip)
         return cli_usage("--chip belongs to `device enroll local` and `device enroll accept`");
     return code;
@@ -91,9 +89,8 @@ static int parse(int argc, char **argv, struct given *g)
 /* ---- local */
 
 /* Key and certificate in `folder`, kept when they are there. */
-static int device_identity(const char *folder, const char *ca_cert, const char *ca_key,
-                           const char *id, const struct document *inventory,
-                           uint8_t key_hash[HASH_LEN], struct err *err)
+static int device_identity(const char *folder, const char *ca_cert, const char *ca_key, const char *id,
+                           const struct document *inventory, uint8_t key_hash[HASH_LEN], struct err *err)
 {
     char certificate[PATH_MAX], key[PATH_MAX];
     struct stat st;
@@ -109,9 +106,8 @@ static int device_identity(const char *folder, const char *ca_cert, const char *
     if (rc == ERR_DOCUMENTS)
         return rc;
     if (rc == 0)
-        return err_set(err, ERR_DEVICE,
-                       "device %s is enrolled, and there is no %s: bring it, or choose another id",
-                       id, certificate);
+        return err_set(err, ERR_DEVICE, "device %s is enrolled, and there is no %s: bring it, or choose another id", id,
+                       certificate);
     return enroll_new_key(ca_cert, ca_key, id, certificate, key, key_hash, err);
 }
 
@@ -124,8 +120,8 @@ static int prove_and_name(const struct given *g, struct device *d, struct err *e
 }
 
 /* In the network c or, without one, as the text that follows `old`, in the file `out`. */
-static int enrol_one(const struct given *g, struct ceremony *c, const struct document *old,
-                     const struct device *d, const char *out, struct err *err)
+static int enrol_one(const struct given *g, struct ceremony *c, const struct document *old, const struct device *d,
+                     const char *out, struct err *err)
 {
     struct buf row;
     buf_init(&row, 2 * sizeof(*d));
@@ -153,8 +149,8 @@ static int local_network(const struct given *g, struct err *err)
     if (rc == 0)
         rc = ceremony_path(&c, ca_key, err, "ca/device-ca.key");
     if (rc == 0)
-        rc = device_identity(folder, ca_cert, ca_key, g->id,
-                             shelf_find(c.shelf, DOCUMENT_INVENTORY, BYTES_NONE), d.key_hash, err);
+        rc = device_identity(folder, ca_cert, ca_key, g->id, shelf_find(c.shelf, DOCUMENT_INVENTORY, BYTES_NONE),
+                             d.key_hash, err);
     if (rc == 0)
         rc = enrol_one(g, &c, NULL, &d, NULL, err);
     ceremony_close(&c);
@@ -313,22 +309,18 @@ static int enroll_answer(int argc, char **argv)
     return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
 }
 
-static int accept_files(const struct given *g, const struct enroll_file *request,
-                        const struct enroll_file *answer, const struct enroll_file *kept,
-                        struct err *err)
+static int accept_files(const struct given *g, const struct enroll_file *request, const struct enroll_file *answer,
+                        const struct enroll_file *kept, struct err *err)
 {
     struct device d = {.chip_id_len = 0};
     struct document *old = NULL;
     if (!bytes_equal(BYTES_OF(request->hash), buf_view(&kept->request)))
-        return err_set(err, ERR_EVIDENCE,
-                       "%s is not the request that was challenged: accept that one, or begin anew",
+        return err_set(err, ERR_EVIDENCE, "%s is not the request that was challenged: accept that one, or begin anew",
                        g->words.at[0]);
-    bool same = strcmp(request->id, answer->id) == 0 && strcmp(request->id, kept->id) == 0 &&
-                kept->secret.len == 32 &&
+    bool same = strcmp(request->id, answer->id) == 0 && strcmp(request->id, kept->id) == 0 && kept->secret.len == 32 &&
                 bytes_equal(buf_view(&answer->secret), buf_view(&kept->secret));
     if (!same)
-        return err_set(err, ERR_EVIDENCE,
-                       "the answer does not prove that this TPM holds the keys of the request");
+        return err_set(err, ERR_EVIDENCE, "the answer does not prove that this TPM holds the keys of the request");
     if (g->tpm.roots.count > 0)
         TRY(prove_vendor(&g->tpm, request, err));
     memcpy(d.id, request->id, sizeof(d.id));
@@ -339,9 +331,7 @@ static int accept_files(const struct given *g, const struct enroll_file *request
     TRY(enroll_inventory(g->inventory, &old, err));
     int rc = enrol_one(g, NULL, old, &d, g->inventory_out, err);
     document_unref(old);
-    return rc == 0 ? enroll_certify(g->ca_cert, g->ca_key, d.id, buf_view(&request->spki),
-                                    g->certificate, err)
-                   : rc;
+    return rc == 0 ? enroll_certify(g->ca_cert, g->ca_key, d.id, buf_view(&request->spki), g->certificate, err) : rc;
 }
 
 static int enroll_accept(int argc, char **argv)
@@ -352,11 +342,10 @@ static int enroll_accept(int argc, char **argv)
     int exit_code = parse(argc, argv, &g);
     if (exit_code != CLI_GO)
         return exit_code;
-    if (g.words.count != 2 || g.secret == NULL || g.ca_cert == NULL || g.ca_key == NULL ||
-        g.certificate == NULL || g.inventory == NULL || g.inventory_out == NULL)
-        return cli_usage(
-            "device enroll accept: REQUEST ANSWER, --secret, --ca-cert, --ca-key, --certificate, "
-            "--inventory and --inventory-out");
+    if (g.words.count != 2 || g.secret == NULL || g.ca_cert == NULL || g.ca_key == NULL || g.certificate == NULL ||
+        g.inventory == NULL || g.inventory_out == NULL)
+        return cli_usage("device enroll accept: REQUEST ANSWER, --secret, --ca-cert, --ca-key, --certificate, "
+                         "--inventory and --inventory-out");
     enroll_file_init(&request);
     enroll_file_init(&answer);
     enroll_file_init(&kept);
@@ -377,9 +366,9 @@ static int enroll_accept(int argc, char **argv)
 
 static int enroll(int argc, char **argv)
 {
-    static const struct cli_sub subs[] = {
-        {"local", enroll_local},   {"request", enroll_request}, {"challenge", enroll_challenge},
-        {"answer", enroll_answer}, {"accept", enroll_accept},   {"many", fleet_enroll}};
+    static const struct cli_sub subs[] = {{"local", enroll_local},         {"request", enroll_request},
+                                          {"challenge", enroll_challenge}, {"answer", enroll_answer},
+                                          {"accept", enroll_accept},       {"many", fleet_enroll}};
     return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
 }
 
@@ -401,8 +390,8 @@ static int renew_file(const struct given *g, struct err *err)
     struct document *inventory = NULL;
     if (g->inventory != NULL)
         TRY(enroll_inventory(g->inventory, &inventory, err));
-    int rc = enroll_renew(g->ca_cert, g->ca_key, g->words.at[0], inventory,
-                          g->out != NULL ? g->out : g->words.at[0], err);
+    int rc =
+        enroll_renew(g->ca_cert, g->ca_key, g->words.at[0], inventory, g->out != NULL ? g->out : g->words.at[0], err);
     document_unref(inventory);
     return rc;
 }
@@ -414,13 +403,11 @@ static int renew(int argc, char **argv)
     int exit_code = parse(argc, argv, &g);
     if (exit_code != CLI_GO)
         return exit_code;
-    bool files = g.words.count == 1 && g.ca_cert != NULL && g.ca_key != NULL && g.id == NULL &&
-                 g.network == NULL;
-    bool network = g.words.count == 0 && g.id != NULL && g.network != NULL && g.ca_cert == NULL &&
-                   g.ca_key == NULL && g.out == NULL && g.inventory == NULL;
+    bool files = g.words.count == 1 && g.ca_cert != NULL && g.ca_key != NULL && g.id == NULL && g.network == NULL;
+    bool network = g.words.count == 0 && g.id != NULL && g.network != NULL && g.ca_cert == NULL && g.ca_key == NULL &&
+                   g.out == NULL && g.inventory == NULL;
     if (!files && !network)
-        return cli_usage(
-            "device renew: --id and --network, or CERTIFICATE, --ca-cert and --ca-key");
+        return cli_usage("device renew: --id and --network, or CERTIFICATE, --ca-cert and --ca-key");
     int rc = secret_setup(&err);
     if (rc == 0)
         rc = files ? renew_file(&g, &err) : renew_in_network(&g, &err);
@@ -429,10 +416,9 @@ static int renew(int argc, char **argv)
 
 int verb_device(int argc, char **argv)
 {
-    static const struct cli_sub subs[] = {{"enroll", enroll},           {"renew", renew},
-                                          {"list", fleet_list},         {"compact", fleet_compact},
-                                          {"describe", vouch_describe}, {"vouch", vouch_sign},
-                                          {"evidence", device_evidence}};
+    static const struct cli_sub subs[] = {
+        {"enroll", enroll},           {"renew", renew},      {"list", fleet_list},         {"compact", fleet_compact},
+        {"describe", vouch_describe}, {"vouch", vouch_sign}, {"evidence", device_evidence}};
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our error has the TPM's words */
     return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
 }

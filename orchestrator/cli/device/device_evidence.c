@@ -68,13 +68,10 @@ static int read_pcrs(const char *text, struct registers *r, struct err *err)
 {
     static const char *const banks[BANK_COUNT] = {"sha256:", "sha384:", "sha512:"};
     for (size_t i = 0; i < BANK_COUNT; i++)
-        if (strncmp(text, banks[i], strlen(banks[i])) == 0 &&
-            read_pcr_list(text + strlen(banks[i]), &r->bank[i]))
+        if (strncmp(text, banks[i], strlen(banks[i])) == 0 && read_pcr_list(text + strlen(banks[i]), &r->bank[i]))
             return 0;
-    return err_set(
-        err, ERR_USAGE,
-        "--pcrs %s: must be sha256, sha384 or sha512 with PCRs below %d, like sha256:0-7,14", text,
-        PCR_COUNT);
+    return err_set(err, ERR_USAGE, "--pcrs %s: must be sha256, sha384 or sha512 with PCRs below %d, like sha256:0-7,14",
+                   text, PCR_COUNT);
 }
 
 static bool is_named(const struct cli_list *list, const char *word)
@@ -127,8 +124,7 @@ static int add_named(const struct given *g, struct attesters *all, struct err *e
     for (size_t i = 0; i < g->set.count; i++) {
         const char *text = g->set.at[i], *equals = strchr(text, '=');
         if (equals == NULL || strncmp(text, "kind=", 5) == 0)
-            return err_set(err, ERR_USAGE, "--set %s: must be KEY=VALUE; --attester names the kind",
-                           text);
+            return err_set(err, ERR_USAGE, "--set %s: must be KEY=VALUE; --attester names the kind", text);
         (void)snprintf(keys[i], sizeof(keys[i]), "%.*s", (int)(equals - text), text);
         settings[2 * i + 2] = keys[i];
         settings[2 * i + 3] = equals + 1;
@@ -144,13 +140,11 @@ static int check_made(const struct given *g, const struct attest_result *r, stru
         made.at[i] = r->at[i].format;
     for (size_t i = 0; i < g->formats.count; i++)
         if (!is_named(&made, g->formats.at[i]))
-            return err_set(err, ERR_UNAVAILABLE, "no evidence of format %s was made: %s",
-                           g->formats.at[i], hint);
+            return err_set(err, ERR_UNAVAILABLE, "no evidence of format %s was made: %s", g->formats.at[i], hint);
     return r->count > 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "no evidence was made: %s", hint);
 }
 
-static int gather(const struct given *g, const struct attest_order *order,
-                  struct attest_result *out, struct err *err)
+static int gather(const struct given *g, const struct attest_order *order, struct attest_result *out, struct err *err)
 {
     struct attesters *all = NULL;
     TRY(attesters_new(&all, err));
@@ -205,8 +199,8 @@ static int write_all(struct writing *w, const struct attest_result *r, struct er
     return rc;
 }
 
-static int report(const struct given *g, struct bytes bind, const struct attest_result *r,
-                  struct buf *out, struct err *err)
+static int report(const struct given *g, struct bytes bind, const struct attest_result *r, struct buf *out,
+                  struct err *err)
 {
     struct writing w = {.g = g};
     json_start(&w.json, out);
@@ -244,13 +238,10 @@ int device_evidence(int argc, char **argv)
 {
     struct given g = {0};
     const struct cli_option options[] = {
-        {"out", &g.out, NULL, NULL},          {"config", &g.config, NULL, NULL},
-        {"attester", &g.kind, NULL, NULL},    {"set", NULL, NULL, &g.set},
-        {"format", NULL, NULL, &g.formats},   {"pcrs", NULL, NULL, &g.pcrs},
-        {"bind", &g.bind, NULL, NULL},        {"json", NULL, &g.json, NULL},
-        {"boot-age", NULL, &g.boot_age, NULL}};
-    int exit_code =
-        cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g.words);
+        {"out", &g.out, NULL, NULL},   {"config", &g.config, NULL, NULL},  {"attester", &g.kind, NULL, NULL},
+        {"set", NULL, NULL, &g.set},   {"format", NULL, NULL, &g.formats}, {"pcrs", NULL, NULL, &g.pcrs},
+        {"bind", &g.bind, NULL, NULL}, {"json", NULL, &g.json, NULL},      {"boot-age", NULL, &g.boot_age, NULL}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g.words);
     if (exit_code != CLI_GO)
         return exit_code;
     if (g.out == NULL || g.words.count != 0)

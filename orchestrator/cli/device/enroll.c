@@ -46,14 +46,13 @@ static int choose_end(struct bytes ca, uint64_t now, uint64_t *ret_ms, struct er
         return err_set(err, ERR_CONFIG, "the device CA's dates cannot be read");
     clock_text(to, time);
     if (to <= now)
-        return err_set(err, ERR_CONFIG,
-                       "the device CA ended at %s: sign a root document with another one", time);
+        return err_set(err, ERR_CONFIG, "the device CA ended at %s: sign a root document with another one", time);
     *ret_ms = to < now + ENROLL_CERTIFICATE_MS ? to : now + ENROLL_CERTIFICATE_MS;
     return 0;
 }
 
-static int certify(struct bytes ca, const char *ca_key, const char *id, struct bytes spki,
-                   const char *out_certificate, struct err *err)
+static int certify(struct bytes ca, const char *ca_key, const char *id, struct bytes spki, const char *out_certificate,
+                   struct err *err)
 {
     struct buf leaf;
     void *key = NULL;
@@ -65,8 +64,7 @@ static int certify(struct bytes ca, const char *ca_key, const char *id, struct b
     if (rc == 0)
         rc = identity_leaf(key, ca, spki, id, NULL, true, now - SLACK_MS, end, &leaf, err);
     if (rc == ERR_KEYS)
-        (void)err_set(
-            err, rc, "%s is not the key of the device CA's certificate; name the CA's own", ca_key);
+        (void)err_set(err, rc, "%s is not the key of the device CA's certificate; name the CA's own", ca_key);
     if (rc == 0)
         rc = certificate_check_device(ca, buf_view(&leaf), err);
     if (rc == 0)
@@ -76,8 +74,8 @@ static int certify(struct bytes ca, const char *ca_key, const char *id, struct b
     return rc;
 }
 
-int enroll_certify(const char *ca_certificate, const char *ca_key, const char *id,
-                   struct bytes spki, const char *out_certificate, struct err *err)
+int enroll_certify(const char *ca_certificate, const char *ca_key, const char *id, struct bytes spki,
+                   const char *out_certificate, struct err *err)
 {
     struct buf ca;
     int rc = load_certificate(ca_certificate, &ca, err);
@@ -95,17 +93,13 @@ static int check_known(struct bytes ca, struct bytes old, const char *id, const 
     if (identity_issued(ca, old) == 0)
         return 0;
     struct device d;
-    int rc = identity_cert_key_hash(old, key_hash) == 0
-                 ? devices_by_key(inventory, key_hash, &d, err)
-                 : ERR_NOT_FOUND;
+    int rc = identity_cert_key_hash(old, key_hash) == 0 ? devices_by_key(inventory, key_hash, &d, err) : ERR_NOT_FOUND;
     if (rc == ERR_DOCUMENTS || (rc == 0 && strcmp(d.id, id) == 0))
         return rc;
     if (inventory != NULL)
-        return err_set(err, ERR_DEVICE,
-                       "%s: no device %s with this key is enrolled: `enfilade device enroll`", path,
+        return err_set(err, ERR_DEVICE, "%s: no device %s with this key is enrolled: `enfilade device enroll`", path,
                        id);
-    return err_set(err, ERR_DEVICE,
-                   "%s: another CA made it: name that one, or the inventory in force (--inventory)",
+    return err_set(err, ERR_DEVICE, "%s: another CA made it: name that one, or the inventory in force (--inventory)",
                    path);
 }
 
@@ -119,8 +113,7 @@ int enroll_renew(const char *ca_certificate, const char *ca_key, const char *cer
     int rc = load_certificate(ca_certificate, &ca, err);
     if (rc == 0)
         rc = load_certificate(certificate, &old, err);
-    if (rc == 0 &&
-        (certificate_name(buf_view(&old), id) != 0 || certificate_spki(buf_view(&old), &spki) != 0))
+    if (rc == 0 && (certificate_name(buf_view(&old), id) != 0 || certificate_spki(buf_view(&old), &spki) != 0))
         rc = err_set(err, ERR_CONFIG, "%s: not a device's certificate", certificate);
     if (rc == 0)
         rc = check_known(buf_view(&ca), buf_view(&old), id, certificate, inventory, err);
@@ -132,9 +125,8 @@ int enroll_renew(const char *ca_certificate, const char *ca_key, const char *cer
     return rc;
 }
 
-int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *id,
-                   const char *out_certificate, const char *out_key, uint8_t ret_key_hash[HASH_LEN],
-                   struct err *err)
+int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *id, const char *out_certificate,
+                   const char *out_key, uint8_t ret_key_hash[HASH_LEN], struct err *err)
 {
     void *key = NULL;
     struct buf spki;

@@ -24,9 +24,8 @@ struct enroll_file {
 void enroll_file_init(struct enroll_file *f);
 void enroll_file_done(struct enroll_file *f);
 /* kind: "request", … The fields of that kind must be there, no others. */
-MUST_CHECK int enroll_file_read(const char *path, const char *kind, struct enroll_file *ret,
-                                struct err *err);
-MUST_CHECK int enroll_file_write(const struct enroll_file *f, const char *kind, const char *path,
-                                 unsigned mode, struct err *err);
+MUST_CHECK int enroll_file_read(const char *path, const char *kind, struct enroll_file *ret, struct err *err);
+MUST_CHECK int enroll_file_write(const struct enroll_file *f, const char *kind, const char *path, unsigned mode,
+                                 struct err *err);
 
 #endif

@@ -15,15 +15,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define WHERE_HELP                                                                                 \
-    "  --network DIR       of a network made by `network init`: signs and publishes there\n"       \
-    "  --inventory FILE    else: the signed one in force, in its folder of documents\n"            \
+#define WHERE_HELP                                                                                                     \
+    "  --network DIR       of a network made by `network init`: signs and publishes there\n"                           \
+    "  --inventory FILE    else: the signed one in force, in its folder of documents\n"                                \
     "  --out TEXT          with --inventory: the next one's text, for `enfilade document sign`\n"
 
 static const char enroll_help[] =
     "enfilade device enroll many TABLE: enrols devices whose keys are known, in one inventory\n"
-    "\n" WHERE_HELP
-    "  --new-keys          a device that has the same ak, ek or chip may get another key\n"
+    "\n" WHERE_HELP "  --new-keys          a device that has the same ak, ek or chip may get another key\n"
     "\n"
     "TABLE has a row `ID KEY [AK [EK [CHIP]]]` for each, in hex as the inventory has them. KEY is\n"
     "SHA-256 of the certificate's public key (SPKI, DER). Spaces, commas, semicolons or tabs "
@@ -119,8 +118,8 @@ static void start_close(struct start *s)
     ceremony_close(&s->ceremony);
 }
 
-int fleet_write_next(const struct document *old, const char *old_path,
-                     struct device_changes changes, const char *out, struct err *err)
+int fleet_write_next(const struct document *old, const char *old_path, struct device_changes changes, const char *out,
+                     struct err *err)
 {
     struct document *status = status_beside(old_path, old->network);
     struct parts *parts = NULL;
@@ -137,8 +136,7 @@ int fleet_write_next(const struct document *old, const char *old_path,
     return rc;
 }
 
-static int make_next(const struct given *g, struct start *s, struct device_changes changes,
-                     struct err *err)
+static int make_next(const struct given *g, struct start *s, struct device_changes changes, struct err *err)
 {
     return g->network != NULL ? ceremony_inventory(&s->ceremony, changes, err)
                               : fleet_write_next(s->inventory, g->inventory, changes, g->out, err);
@@ -146,8 +144,7 @@ static int make_next(const struct given *g, struct start *s, struct device_chang
 
 static bool has_one_place(const struct given *g)
 {
-    return g->network != NULL ? g->inventory == NULL && g->out == NULL
-                              : g->inventory != NULL && g->out != NULL;
+    return g->network != NULL ? g->inventory == NULL && g->out == NULL : g->inventory != NULL && g->out != NULL;
 }
 
 /* ---- enroll many */
@@ -159,8 +156,7 @@ int fleet_enroll(int argc, char **argv)
                                          {"inventory", &g.inventory, NULL, NULL},
                                          {"out", &g.out, NULL, NULL},
                                          {"new-keys", NULL, &g.new_keys, NULL}};
-    int exit_code =
-        cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), enroll_help, &g.words);
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), enroll_help, &g.words);
     if (exit_code != CLI_GO)
         return exit_code;
     if (g.words.count != 1 || !has_one_place(&g))
@@ -175,9 +171,7 @@ int fleet_enroll(int argc, char **argv)
         rc = start_open(&g, &s, &err);
     }
     if (rc == 0)
-        rc = make_next(
-            &g, &s,
-            (struct device_changes){.enrolled = buf_view(&rows), .has_new_keys = g.new_keys}, &err);
+        rc = make_next(&g, &s, (struct device_changes){.enrolled = buf_view(&rows), .has_new_keys = g.new_keys}, &err);
     start_close(&s);
     buf_done(&rows);
     return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
@@ -227,8 +221,7 @@ static void put_words(const struct part_row *row, bool is_revoked, struct buf *o
     buf_str(out, is_revoked ? " # revoked" : "");
 }
 
-static int put_sorted(struct bytes rows, const struct document *status, bool json, struct buf *out,
-                      struct err *err)
+static int put_sorted(struct bytes rows, const struct document *status, bool json, struct buf *out, struct err *err)
 {
     const size_t least_len = HASH_LEN + DEVICE_COLUMNS; /* of a row */
     const struct part_row **all = calloc(rows.len / least_len + 1, sizeof(*all)), *row;
@@ -239,8 +232,7 @@ static int put_sorted(struct bytes rows, const struct document *status, bool jso
         all[count++] = row;
     qsort(all, count, sizeof(*all), by_id);
     for (size_t i = 0; i < count; i++) {
-        bool is_revoked =
-            revoked_check_device(status, part_row_value(all[i], DEVICE_ID), NULL) != 0;
+        bool is_revoked = revoked_check_device(status, part_row_value(all[i], DEVICE_ID), NULL) != 0;
         (json ? put_json : put_words)(all[i], is_revoked, out);
         buf_str(out, "\n");
     }
@@ -251,11 +243,9 @@ static int put_sorted(struct bytes rows, const struct document *status, bool jso
 int fleet_list(int argc, char **argv)
 {
     struct given g = {.network = NULL};
-    const struct cli_option options[] = {{"network", &g.network, NULL, NULL},
-                                         {"inventory", &g.inventory, NULL, NULL},
-                                         {"json", NULL, &g.json, NULL}};
-    int exit_code =
-        cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), list_help, &g.words);
+    const struct cli_option options[] = {
+        {"network", &g.network, NULL, NULL}, {"inventory", &g.inventory, NULL, NULL}, {"json", NULL, &g.json, NULL}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), list_help, &g.words);
     if (exit_code != CLI_GO)
         return exit_code;
     if (g.words.count != 0 || (g.network == NULL) == (g.inventory == NULL))
@@ -305,15 +295,13 @@ static int compact(const struct given *g, struct start *s, struct sifting *sifti
     char own[PATH_MAX];
     TRY(start_open(g, s, err));
     if (s->status == NULL)
-        return err_set(err, ERR_USAGE,
-                       "no status lies beside the inventory: it tells who is revoked");
+        return err_set(err, ERR_USAGE, "no status lies beside the inventory: it tells who is revoked");
     sifting->status = s->status;
     TRY(parts_need_all(s->status->parts, err));
     if (g->issued == NULL && g->network != NULL)
         TRY(ceremony_path(&s->ceremony, own, err, "devices"));
     if (g->issued != NULL || g->network != NULL)
-        TRY(expired_read(&sifting->expired, g->issued != NULL ? g->issued : own, DOCUMENT_INVENTORY,
-                         now_ms(), err));
+        TRY(expired_read(&sifting->expired, g->issued != NULL ? g->issued : own, DOCUMENT_INVENTORY, now_ms(), err));
     TRY(make_next(g, s, (struct device_changes){.leaves = leaves, .arg = sifting}, err));
     fprintf(stderr,
             "enfilade: revoked devices that leave: %zu; that stay, since a certificate may be "
@@ -329,8 +317,7 @@ int fleet_compact(int argc, char **argv)
                                          {"inventory", &g.inventory, NULL, NULL},
                                          {"out", &g.out, NULL, NULL},
                                          {"issued", &g.issued, NULL, NULL}};
-    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]),
-                              compact_help, &g.words);
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), compact_help, &g.words);
     if (exit_code != CLI_GO)
         return exit_code;
     if (g.words.count != 0 || !has_one_place(&g))

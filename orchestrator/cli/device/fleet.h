@@ -10,7 +10,7 @@ int fleet_compact(int argc, char **argv);
 
 /* Writes the text of the inventory after `old`, which lies in old_path, to `out`, and its parts
  * beside that. The network's level is that of the status beside old_path. */
-MUST_CHECK int fleet_write_next(const struct document *old, const char *old_path,
-                                struct device_changes changes, const char *out, struct err *err);
+MUST_CHECK int fleet_write_next(const struct document *old, const char *old_path, struct device_changes changes,
+                                const char *out, struct err *err);
 
 #endif

@@ -15,8 +15,7 @@ static bool is_software_named(const struct prove_options *o)
     return o->software;
 }
 
-static int read_keys(struct tpm *tpm, const struct prove_options *o, struct enroll_file *request,
-                     struct err *err)
+static int read_keys(struct tpm *tpm, const struct prove_options *o, struct enroll_file *request, struct err *err)
 {
     struct enrol_choice choice = {o->ek, o->ek_cert};
     bool software = false;
@@ -39,8 +38,8 @@ int prove_request(const struct prove_options *o, struct enroll_file *request, st
     return rc == 0 && o->roots.count > 0 ? prove_vendor(o, request, err) : rc;
 }
 
-static int judge(const struct cli_list *roots, const struct enroll_file *request,
-                 struct bundle *trusted, struct err *err)
+static int judge(const struct cli_list *roots, const struct enroll_file *request, struct bundle *trusted,
+                 struct err *err)
 {
     char root[VENDOR_NAME_MAX];
     for (size_t i = 0; i < roots->count; i++)
@@ -49,8 +48,7 @@ static int judge(const struct cli_list *roots, const struct enroll_file *request
         return err_set(err, ERR_EVIDENCE,
                        "the TPM holds no certificate of its endorsement key: get it from the "
                        "vendor (tpm2_getekcertificate), and name it on the device with --ek-cert");
-    TRY(vendor_judge(trusted, buf_view(&request->ek), buf_view(&request->ek_certificates),
-                     cli_now_s_ms(), root, err));
+    TRY(vendor_judge(trusted, buf_view(&request->ek), buf_view(&request->ek_certificates), cli_now_s_ms(), root, err));
     (void)fprintf(stderr, "enfilade: the endorsement key is certified under %s\n", root);
     return 0;
 }
@@ -67,8 +65,8 @@ int prove_vendor(const struct prove_options *o, const struct enroll_file *reques
     return rc != 0 ? err_wrap(err, rc, "--ek-roots") : 0;
 }
 
-int prove_challenge(const struct prove_options *o, const struct enroll_file *request,
-                    struct enroll_file *challenge, struct secret **ret_secret, struct err *err)
+int prove_challenge(const struct prove_options *o, const struct enroll_file *request, struct enroll_file *challenge,
+                    struct secret **ret_secret, struct err *err)
 {
     struct bytes ek = buf_view(&request->ek);
     TRY(prove_vendor(o, request, err));
@@ -78,15 +76,14 @@ int prove_challenge(const struct prove_options *o, const struct enroll_file *req
     return credential_make(ek, buf_view(&request->ak), ret_secret, &challenge->blob, err);
 }
 
-int prove_answer(const struct prove_options *o, const struct enroll_file *challenge,
-                 struct secret **ret_secret, struct err *err)
+int prove_answer(const struct prove_options *o, const struct enroll_file *challenge, struct secret **ret_secret,
+                 struct err *err)
 {
     struct tpm *tpm = NULL;
     if (o->roots.count > 0)
         return err_set(err, ERR_USAGE, "--ek-roots belongs to the operator's step `challenge`");
     TRY(tpm_open(o->tcti, o->ak, &tpm, err));
-    int rc =
-        enrol_answer(tpm, buf_view(&challenge->ek), buf_view(&challenge->blob), ret_secret, err);
+    int rc = enrol_answer(tpm, buf_view(&challenge->ek), buf_view(&challenge->blob), ret_secret, err);
     tpm_close(tpm);
     return rc;
 }
@@ -120,8 +117,7 @@ static int all_steps(struct tpm *tpm, struct prove_options o, struct device *d, 
 int prove_local(const struct prove_options *o, struct device *d, struct err *err)
 {
     struct tpm *tpm = NULL;
-    bool asked =
-        o->ak != NULL || o->ek != NULL || o->ek_cert != NULL || o->roots.count > 0 || o->software;
+    bool asked = o->ak != NULL || o->ek != NULL || o->ek_cert != NULL || o->roots.count > 0 || o->software;
     if (o->tcti == NULL)
         return asked ? err_set(err, ERR_USAGE, "options for a TPM need --tcti, which names it") : 0;
     TRY(secret_setup(err));

@@ -49,8 +49,8 @@ static int write_voucher(const struct signing *s, const struct device *d, struct
     buf_init(&text, VOUCHERS_LEN_MAX);
     buf_init(&note, VOUCHERS_LEN_MAX);
     voucher_text(s->network, d, s->expires_ms, &text);
-    int rc = buf_ok(&text) ? pen_sign(&s->pen, buf_view(&text), signature, err)
-                           : err_set(err, ERR_NOMEM, "out of memory");
+    int rc =
+        buf_ok(&text) ? pen_sign(&s->pen, buf_view(&text), signature, err) : err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0)
         rc = note_add(buf_view(&text), &s->signer, signature, &note, err);
     if (rc == 0)

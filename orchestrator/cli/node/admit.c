@@ -46,15 +46,12 @@ static int count_envelopes(const struct amend *a, struct sealed_to *l, struct er
 }
 
 /* ret_goes: the name, or NULL when it has left already. */
-static int check_leaving(const struct amend *a, const char *name, const char **ret_goes,
-                         struct err *err)
+static int check_leaving(const struct amend *a, const char *name, const char **ret_goes, struct err *err)
 {
     struct sealed_to sealed = {.node = name};
     *ret_goes = NULL;
     if (listing_in_force(a->shelf, name) == NULL)
-        return is_revoked(a->shelf, name)
-                   ? 0
-                   : err_set(err, ERR_NOT_FOUND, "the roster has no node %s", name);
+        return is_revoked(a->shelf, name) ? 0 : err_set(err, ERR_NOT_FOUND, "the roster has no node %s", name);
     TRY(count_envelopes(a, &sealed, err));
     order_say(a->order, "envelopes here that are sealed to %s: %zu", name, sealed.count);
     *ret_goes = name;
@@ -66,15 +63,13 @@ static int check_address(const struct amend *a, const struct roster_node *n, str
     const struct document *roster = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     for (size_t i = 0; roster != NULL && i < roster->roster.count; i++) {
         const struct roster_node *other = &roster->roster.nodes[i];
-        if (strcmp(other->name, n->name) == 0 ||
-            bytes_is(bytes_str(a->order->replace), other->name))
+        if (strcmp(other->name, n->name) == 0 || bytes_is(bytes_str(a->order->replace), other->name))
             continue;
         if (strcmp(other->addresses[0], n->addresses[0]) == 0 ||
             (n->gossip[0] != '\0' && strcmp(other->gossip, n->gossip) == 0))
-            return err_set(
-                err, ERR_USAGE,
-                "%s has an address of %s: repeat its join with another --address or --gossip",
-                n->name, other->name);
+            return err_set(err, ERR_USAGE,
+                           "%s has an address of %s: repeat its join with another --address or --gossip", n->name,
+                           other->name);
     }
     return 0;
 }
@@ -85,15 +80,14 @@ static int check_level(const struct amend *a, const struct roster_node *n, struc
     if (n->profile != DERIVE_PROFILE_HOST || shelf_last_status(a->shelf) == NULL ||
         shelf_level(a->shelf) >= LEVEL_SHARES)
         return 0;
-    return err_set(
-        err, ERR_USAGE,
-        "%s has profile %u: raise the network first, with `enfilade document status --level %u`",
-        n->name, (unsigned)n->profile, LEVEL_SHARES);
+    return err_set(err, ERR_USAGE,
+                   "%s has profile %u: raise the network first, with `enfilade document status --level %u`", n->name,
+                   (unsigned)n->profile, LEVEL_SHARES);
 }
 
 /* ret_comes: the node, or NULL when the roster has it just so. */
-static int check_coming(const struct amend *a, const struct roster_node *n,
-                        const struct roster_node **ret_comes, struct err *err)
+static int check_coming(const struct amend *a, const struct roster_node *n, const struct roster_node **ret_comes,
+                        struct err *err)
 {
     const struct roster_node *listed = listing_in_force(a->shelf, n->name);
     char fields[LISTING_CHANGES_MAX] = " node";
@@ -103,11 +97,10 @@ static int check_coming(const struct amend *a, const struct roster_node *n,
         return 0;
     TRY(check_address(a, n, err));
     TRY(check_level(a, n, err));
-    if (listed != NULL && (n->roles & NODE_HSM) != 0 &&
-        memcmp(listed->identity_key, n->identity_key, HASH_LEN) != 0)
+    if (listed != NULL && (n->roles & NODE_HSM) != 0 && memcmp(listed->identity_key, n->identity_key, HASH_LEN) != 0)
         TRY(reach_check_down(a->order, listed, err));
-    order_say(a->order, "%s at %s, region %s, operator %s, vendor %s: new%s", n->name,
-              n->addresses[0], n->region, n->operator_, n->vendor, fields);
+    order_say(a->order, "%s at %s, region %s, operator %s, vendor %s: new%s", n->name, n->addresses[0], n->region,
+              n->operator_, n->vendor, fields);
     *ret_comes = n;
     return 0;
 }
@@ -117,8 +110,7 @@ static int end_halfway(const struct amend *a, struct order_result result, struct
 {
     const struct order *o = a->order;
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
-    size_t count = roster_mirrors(shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE),
-                                  bytes_str(result.node), mirrors);
+    size_t count = roster_mirrors(shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE), bytes_str(result.node), mirrors);
     if (committee_quorum(count) == count)
         return order_end(o, result, err,
                          "first run `enfilade node remove %s` here, or %s would wait for it; then "
@@ -133,8 +125,7 @@ static int end_halfway(const struct amend *a, struct order_result result, struct
 /* Where old and new quorums would not overlap, it takes two rosters. If the old node is dead,
  * adding the new one first may raise the quorum above the mirrors that serve; then the old one goes
  * first. */
-static int replace(struct amend *a, const struct roster_node *comes, const char *goes,
-                   struct err *err)
+static int replace(struct amend *a, const struct roster_node *comes, const char *goes, struct err *err)
 {
     bool interrupts = false;
     int rc = amend_roster(a, comes, goes, err);
@@ -142,8 +133,7 @@ static int replace(struct amend *a, const struct roster_node *comes, const char 
         return rc;
     TRY(amend_would_interrupt(a, comes, NULL, &interrupts, err));
     if (interrupts) {
-        order_say(a->order, "%s is removed first, so that the quorums hold until %s serves", goes,
-                  comes->name);
+        order_say(a->order, "%s is removed first, so that the quorums hold until %s serves", goes, comes->name);
         TRY(amend_roster(a, NULL, goes, err));
     }
     return amend_roster(a, comes, NULL, err);
@@ -159,8 +149,7 @@ int admit_run(struct amend *a, struct err *err)
     TRY(listing_read(o->word, a->network, &entry, err));
     TRY(listing_write(&entry, a->network, NULL, fingerprint, err));
     if (bytes_is(bytes_str(o->replace), entry.node.name))
-        return err_set(err, ERR_USAGE, "%s cannot replace itself: join under a new name",
-                       o->replace);
+        return err_set(err, ERR_USAGE, "%s cannot replace itself: join under a new name", o->replace);
     TRY(check_coming(a, &entry.node, &comes, err));
     if (o->replace != NULL)
         TRY(check_leaving(a, o->replace, &goes, err));
@@ -185,6 +174,6 @@ int admit_remove(struct amend *a, struct err *err)
     if (goes != NULL)
         TRY(amend_roster(a, NULL, goes, err));
     TRY(amend_status(a, err));
-    return order_end(a->order, (struct order_result){.node = a->order->word, .state = "removed"},
-                     err, SPREAD "; stop the node; " RESEAL);
+    return order_end(a->order, (struct order_result){.node = a->order->word, .state = "removed"}, err,
+                     SPREAD "; stop the node; " RESEAL);
 }

@@ -69,10 +69,9 @@ static int sign(const struct amend *a, enum document_type type, struct buf *note
     TRY(next_signers(a->shelf, &(struct document){.type = type}, &who, err));
     TRY(keyring_sign(&a->ring, &who, note, err));
     TRY(next_missing(&who, buf_view(note), &missing, err));
-    int rc = missing.len == 0
-                 ? 0
-                 : err_set(err, ERR_UNAVAILABLE, "the next %s needs the signature of %.*s",
-                           document_type_name(type), (int)missing.len, (const char *)missing.p);
+    int rc = missing.len == 0 ? 0
+                              : err_set(err, ERR_UNAVAILABLE, "the next %s needs the signature of %.*s",
+                                        document_type_name(type), (int)missing.len, (const char *)missing.p);
     buf_done(&missing);
     return rc;
 }
@@ -84,8 +83,7 @@ static int publish(struct amend *a, struct bytes note, struct err *err)
     TRY(shelf_offer(a->shelf, note, "the next version", now_ms(), &outcome, &d, err));
     TRY(a->order->network != NULL ? ceremony_publish(&a->ceremony, d->note, err)
                                   : binder_put(&a->binder, d, a->folder.text, err));
-    order_say(a->order, "%s %" PRIu64 " is in %s", document_type_name(d->type), d->version,
-              a->folder.text);
+    order_say(a->order, "%s %" PRIu64 " is in %s", document_type_name(d->type), d->version, a->folder.text);
     return 0;
 }
 
@@ -105,13 +103,10 @@ static int issue_status(struct amend *a, const char *revoked, struct err *err)
         return ceremony_status(&a->ceremony, &changes, span_ms, err);
     TRY(renew_status(a->shelf, &changes, now_ms(), span_ms, &note, err));
     int rc = sign(a, DOCUMENT_STATUS, &note, &why);
-    rc = rc == 0
-             ? publish(a, buf_view(&note), err)
-             : err_set(err, rc,
-                       "%s: have its holder run `enfilade document status%s%s%s`, then repeat this",
-                       why.text, revoked != NULL ? " --revoke-node " : "",
-                       revoked != NULL ? revoked : "",
-                       revoked == NULL && a->order->allow_outage ? " --" OUTAGE_OPTION : "");
+    rc = rc == 0 ? publish(a, buf_view(&note), err)
+                 : err_set(err, rc, "%s: have its holder run `enfilade document status%s%s%s`, then repeat this",
+                           why.text, revoked != NULL ? " --revoke-node " : "", revoked != NULL ? revoked : "",
+                           revoked == NULL && a->order->allow_outage ? " --" OUTAGE_OPTION : "");
     buf_done(&note);
     return rc;
 }
@@ -144,16 +139,14 @@ static int check_newest(const struct amend *a, const struct document *last, stru
 {
     struct buf text;
     if (last == NULL && (shelf_last_status(a->shelf) != NULL || a->binder.left.code != 0))
-        return err_set(err, ERR_CONFIG, "%s has no usable roster: bring the newest",
-                       a->folder.text);
+        return err_set(err, ERR_CONFIG, "%s has no usable roster: bring the newest", a->folder.text);
     if (last == NULL)
         return 0;
     int rc = next_text(a->shelf, last, now_ms(), 0, &text, err);
     if (rc == 0)
         buf_done(&text);
     return rc == ERR_STALE
-               ? err_set(err, rc, "the status names another roster than %s has: bring that one",
-                         a->folder.text)
+               ? err_set(err, rc, "the status names another roster than %s has: bring that one", a->folder.text)
                : rc;
 }
 
@@ -183,16 +176,13 @@ static int read_draft(const char *path, struct document next, struct buf *ret_no
     next.issued_ms = draft->issued_ms;
     int rc = document_write(&next, &text, err);
     if (rc == 0 && !bytes_equal(buf_view(&text), draft->text))
-        rc = err_set(err, ERR_USAGE,
-                     "%s is the draft of another change: finish that first, or delete the file",
-                     path);
+        rc = err_set(err, ERR_USAGE, "%s is the draft of another change: finish that first, or delete the file", path);
     buf_done(&text);
     document_unref(draft);
     return rc;
 }
 
-static int sign_roster(struct amend *a, const struct document *next, struct buf *ret_note,
-                       struct err *err)
+static int sign_roster(struct amend *a, const struct document *next, struct buf *ret_note, struct err *err)
 {
     const struct path draft = path_in(a->folder.text, DRAFT);
     struct err why = {0};
@@ -202,13 +192,11 @@ static int sign_roster(struct amend *a, const struct document *next, struct buf 
     if (rc != ERR_UNAVAILABLE)
         return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
     TRY(file_write(draft.text, buf_view(ret_note), 0644, err));
-    return err_set(err, rc,
-                   "%s: have %s signed (`enfilade document sign`), put it back and repeat this",
-                   why.text, draft.text);
+    return err_set(err, rc, "%s: have %s signed (`enfilade document sign`), put it back and repeat this", why.text,
+                   draft.text);
 }
 
-static int issue_roster(struct amend *a, const struct document *next, const char *goes,
-                        struct err *err)
+static int issue_roster(struct amend *a, const struct document *next, const char *goes, struct err *err)
 {
     struct buf note = {0};
     int rc = sign_roster(a, next, &note, err);
@@ -224,8 +212,8 @@ static int issue_roster(struct amend *a, const struct document *next, const char
 }
 
 /* The caller frees ret->roster.nodes, also after a failure. */
-static int draft_roster(const struct amend *a, const struct roster_node *comes, const char *goes,
-                        struct document *ret, struct err *err)
+static int draft_roster(const struct amend *a, const struct roster_node *comes, const char *goes, struct document *ret,
+                        struct err *err)
 {
     static const struct document none = {.expires_ms = FIRST_SPAN_MS};
     const struct document *last = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
@@ -247,16 +235,14 @@ static int draft_roster(const struct amend *a, const struct roster_node *comes, 
 }
 
 /* Before the first status nothing is in force, so nothing can close. */
-static int find_outage(const struct amend *a, const struct document *next,
-                       struct outage_report *ret, struct err *err)
+static int find_outage(const struct amend *a, const struct document *next, struct outage_report *ret, struct err *err)
 {
     const struct document *status = shelf_last_status(a->shelf);
     const struct outage_change change = {.shelf = a->shelf,
                                          .documents = a->folder.text,
                                          .status_before = status,
                                          .status_after = status,
-                                         .roster_before =
-                                             shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE),
+                                         .roster_before = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE),
                                          .roster_after = next,
                                          .down = &a->order->down,
                                          .replaced = a->order->replace,
@@ -264,8 +250,7 @@ static int find_outage(const struct amend *a, const struct document *next,
     return status != NULL ? outage_check(&change, ret, err) : 0;
 }
 
-static int check_outage(const struct amend *a, const struct document *next, const char *goes,
-                        struct err *err)
+static int check_outage(const struct amend *a, const struct document *next, const char *goes, struct err *err)
 {
     const struct order *o = a->order;
     struct outage_report r = {.count = 0};
@@ -274,18 +259,17 @@ static int check_outage(const struct amend *a, const struct document *next, cons
     if (rc == 0)
         rc = outage_refuse(&r, is_allowed, o->json, err);
     if (rc == ERR_USAGE && goes != NULL && r.closed_count > 0 && !o->lose_secrets)
-        (void)err_set(
-            err, rc,
-            "without %s, %zu of the envelopes here would never open again: run `enfilade "
-            "reseal` while it serves, or restore its backup. --lose-secrets gives them up. "
-            "The first: %s",
-            goes, r.closed_count, r.first);
+        (void)err_set(err, rc,
+                      "without %s, %zu of the envelopes here would never open again: run `enfilade "
+                      "reseal` while it serves, or restore its backup. --lose-secrets gives them up. "
+                      "The first: %s",
+                      goes, r.closed_count, r.first);
     outage_done(&r);
     return rc;
 }
 
-int amend_would_interrupt(const struct amend *a, const struct roster_node *comes, const char *goes,
-                          bool *ret, struct err *err)
+int amend_would_interrupt(const struct amend *a, const struct roster_node *comes, const char *goes, bool *ret,
+                          struct err *err)
 {
     struct document next;
     struct outage_report r = {.count = 0};
@@ -298,8 +282,7 @@ int amend_would_interrupt(const struct amend *a, const struct roster_node *comes
     return rc;
 }
 
-int amend_roster(struct amend *a, const struct roster_node *comes, const char *goes,
-                 struct err *err)
+int amend_roster(struct amend *a, const struct roster_node *comes, const char *goes, struct err *err)
 {
     struct document next;
     int rc = draft_roster(a, comes, goes, &next, err);

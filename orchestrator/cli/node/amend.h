@@ -27,12 +27,11 @@ void amend_close(struct amend *a);
  * NULL. ERR_UNAVAILABLE: a signature is missing; a draft waits for it, and the same call goes on
  * from there. ERR_THRESHOLD: too many mirrors change at once; nothing was written. ERR_USAGE:
  * it would close secrets or break a quorum (outage.h); nothing was written. */
-MUST_CHECK int amend_roster(struct amend *a, const struct roster_node *comes, const char *goes,
-                            struct err *err);
+MUST_CHECK int amend_roster(struct amend *a, const struct roster_node *comes, const char *goes, struct err *err);
 /* Would that roster break a quorum, or close a secret until more nodes serve? Nothing is written.
  * Errors: outage_check's. */
-MUST_CHECK int amend_would_interrupt(const struct amend *a, const struct roster_node *comes,
-                                     const char *goes, bool *ret, struct err *err);
+MUST_CHECK int amend_would_interrupt(const struct amend *a, const struct roster_node *comes, const char *goes,
+                                     bool *ret, struct err *err);
 /* Publishes a status that names the roster, unless the last one does or the network has none yet.
  * ERR_UNAVAILABLE: its key is not here. */
 MUST_CHECK int amend_status(struct amend *a, struct err *err);

@@ -14,9 +14,8 @@
 
 #define UNFINISHED "unfinished" /* marks the folder as ours, and becomes BACKUP_SUMS */
 
-static const char *const files[] = {"node.yaml",     "identity.pem", "identity.key",  "tokend.yaml",
-                                    "pin",           "log-pin",      "softhsm2.conf", "tokens.tar",
-                                    "documents.tar", "store.tar"};
+static const char *const files[] = {"node.yaml", "identity.pem",  "identity.key", "tokend.yaml",   "pin",
+                                    "log-pin",   "softhsm2.conf", "tokens.tar",   "documents.tar", "store.tar"};
 #define FILE_COUNT (sizeof(files) / sizeof(files[0]))
 
 static bool is_empty(const char *folder)
@@ -39,9 +38,7 @@ static int begin(const char *to, struct err *err)
                        path_exists(to, BACKUP_SUMS) ? "holds a finished backup" : "is not empty");
     for (size_t i = 0; i < FILE_COUNT; i++)
         (void)remove(path_in(to, files[i]).text);
-    return path_exists(to, UNFINISHED)
-               ? 0
-               : file_write_private(path_in(to, UNFINISHED).text, bytes_str("\n"), err);
+    return path_exists(to, UNFINISHED) ? 0 : file_write_private(path_in(to, UNFINISHED).text, bytes_str("\n"), err);
 }
 
 static int finish(const char *to, struct err *err)
@@ -62,19 +59,16 @@ static int finish(const char *to, struct err *err)
     return file_sync_folder(sums.text, err);
 }
 
-static int pack(const struct user *u, const char *folder, const char *what, struct path to,
-                struct err *err)
+static int pack(const struct user *u, const char *folder, const char *what, struct path to, struct err *err)
 {
     const struct user_command c = {
-        .words = {"tar", "--create", "--file=-", "--sparse", "--dereference", what},
-        .folder = folder,
-        .out = to.text};
+        .words = {"tar", "--create", "--file=-", "--sparse", "--dereference", what}, .folder = folder, .out = to.text};
     return user_run(u, &c, err);
 }
 
 /* Keeps softhsm2.conf without its line that names the token folder. */
-static int save_softhsm_conf(const struct host *h, const char *path, const char *to,
-                             struct path *ret_tokens, struct err *err)
+static int save_softhsm_conf(const struct host *h, const char *path, const char *to, struct path *ret_tokens,
+                             struct err *err)
 {
     struct buf text, rest;
     int rc = user_read(&h->token_user, path, &text, err);
@@ -82,8 +76,7 @@ static int save_softhsm_conf(const struct host *h, const char *path, const char 
     ret_tokens->text[0] = '\0';
     for (char *left = rc == 0 ? buf_cstr(&text) : NULL; left != NULL;) {
         const char *line = strsep(&left, "\r\n");
-        if (sscanf(line, " directories.tokendir = %4095[^#]", ret_tokens->text) != 1 &&
-            line[0] != '\0')
+        if (sscanf(line, " directories.tokendir = %4095[^#]", ret_tokens->text) != 1 && line[0] != '\0')
             buf_printf(&rest, "%s\n", line);
     }
     for (size_t len = strlen(ret_tokens->text); len > 0 && ret_tokens->text[len - 1] == ' ';)
@@ -97,17 +90,14 @@ static int save_softhsm_conf(const struct host *h, const char *path, const char 
     return rc;
 }
 
-static int save_pins(const struct host *h, const struct host_token *t, const char *to,
-                     struct err *err)
+static int save_pins(const struct host *h, const struct host_token *t, const char *to, struct err *err)
 {
     char next[PATH_MAX + 4];
     (void)snprintf(next, sizeof(next), "%s.new", t->pin.text);
     if (host_has(h, next))
-        return err_set(err, ERR_USAGE,
-                       "a change of the PIN was cut off: `enfilade node rotate pin` finishes it");
+        return err_set(err, ERR_USAGE, "a change of the PIN was cut off: `enfilade node rotate pin` finishes it");
     if (t->log_pin.text[0] != '\0')
-        TRY(user_copy_secret(&h->token_user, t->log_pin.text, USER_SELF,
-                             path_in(to, "log-pin").text, err));
+        TRY(user_copy_secret(&h->token_user, t->log_pin.text, USER_SELF, path_in(to, "log-pin").text, err));
     return user_copy_secret(&h->token_user, t->pin.text, USER_SELF, path_in(to, "pin").text, err);
 }
 
@@ -137,14 +127,12 @@ static int save(const struct host *h, const char *config, const char *to, struct
     TRY(pack(USER_SELF, h->documents.text, ".", path_in(to, "documents.tar"), err));
     if (h->is_hsm)
         return save_token(h, to, err);
-    return user_copy_secret(&h->node_user, h->identity_key.text, USER_SELF,
-                            path_in(to, "identity.key").text, err);
+    return user_copy_secret(&h->node_user, h->identity_key.text, USER_SELF, path_in(to, "identity.key").text, err);
 }
 
 static const char *hsm_advice(const struct host *h)
 {
-    return h->is_hsm ? ". Keys in another HSM than SoftHSM are not in it: use the vendor's tool"
-                     : "";
+    return h->is_hsm ? ". Keys in another HSM than SoftHSM are not in it: use the vendor's tool" : "";
 }
 
 int backup_run(struct host *h, struct err *err)
@@ -155,8 +143,7 @@ int backup_run(struct host *h, struct err *err)
     TRY(save(h, "node.yaml", to, err));
     TRY(finish(to, err));
     return order_end(h->order, (struct order_result){h->name, "saved", to, NULL}, err,
-                     "encrypt the folder and keep it off this host: it holds the node's secrets%s",
-                     hsm_advice(h));
+                     "encrypt the folder and keep it off this host: it holds the node's secrets%s", hsm_advice(h));
 }
 
 /* Without node.yaml nothing starts here again, so the store stays the log's last word. */

@@ -15,15 +15,13 @@ static bool hash_of(const struct folder_file *f, uint8_t ret[HASH_LEN])
     return true;
 }
 
-static int pin_root(struct binder *b, const char *folder, const uint8_t root_hash[HASH_LEN],
-                    struct err *err)
+static int pin_root(struct binder *b, const char *folder, const uint8_t root_hash[HASH_LEN], struct err *err)
 {
     for (size_t i = 0; i < b->files.count; i++) {
         const struct folder_file *f = b->files.at[i];
         enum shelf_outcome outcome;
         uint8_t hash[HASH_LEN];
-        if (f->claim.type != DOCUMENT_ROOT || !hash_of(f, hash) ||
-            memcmp(hash, root_hash, HASH_LEN) != 0)
+        if (f->claim.type != DOCUMENT_ROOT || !hash_of(f, hash) || memcmp(hash, root_hash, HASH_LEN) != 0)
             continue;
         if (shelf_new(f->claim.network, root_hash, &b->shelf) != 0)
             return err_set(err, ERR_NOMEM, "out of memory");
@@ -35,8 +33,7 @@ static int pin_root(struct binder *b, const char *folder, const uint8_t root_has
                    folder);
 }
 
-int binder_read(struct binder *b, const char *folder, const uint8_t root_hash[HASH_LEN],
-                struct err *err)
+int binder_read(struct binder *b, const char *folder, const uint8_t root_hash[HASH_LEN], struct err *err)
 {
     TRY(folder_read(folder, &b->files, err));
     folder_sort(&b->files);
@@ -54,8 +51,7 @@ static bool lies_in(const struct folder_file *f, const char *folder)
 bool binder_has(const struct binder *b, const struct document *d, const char *folder)
 {
     for (size_t i = 0; i < b->files.count; i++)
-        if (lies_in(b->files.at[i], folder) &&
-            bytes_equal(buf_view(&b->files.at[i]->note), d->note))
+        if (lies_in(b->files.at[i], folder) && bytes_equal(buf_view(&b->files.at[i]->note), d->note))
             return true;
     return false;
 }
@@ -69,13 +65,11 @@ static struct path place_of(const struct binder *b, const struct document *d, co
     (void)snprintf(name, sizeof(name), "%s%s%s.note", type, dash, d->name);
     hex_encode(BYTES(d->hash, 4), mark);
     if (!is_single && (path_exists(folder, name) || (d->type == DOCUMENT_ROOT && d != b->root)))
-        (void)snprintf(name, sizeof(name), "%s%s%s-%" PRIu64 "-%s.note", type, dash, d->name,
-                       d->version, mark);
+        (void)snprintf(name, sizeof(name), "%s%s%s-%" PRIu64 "-%s.note", type, dash, d->name, d->version, mark);
     return path_in(folder, name);
 }
 
-int binder_put(const struct binder *b, const struct document *d, const char *folder,
-               struct err *err)
+int binder_put(const struct binder *b, const struct document *d, const char *folder, struct err *err)
 {
     if (d->type == DOCUMENT_STATUS || d->type == DOCUMENT_INVENTORY)
         TRY(desk_keep_step(b->shelf, d->type, folder, err));
@@ -101,8 +95,7 @@ static void save_one(void *arg, struct document *d)
         s->rc = binder_put(s->binder, d, s->folder, s->err);
 }
 
-int binder_save(const struct binder *b, const struct document *except, const char *folder,
-                struct err *err)
+int binder_save(const struct binder *b, const struct document *except, const char *folder, struct err *err)
 {
     struct saving s = {b, except, folder, err, 0};
     shelf_each(b->shelf, save_one, &s);

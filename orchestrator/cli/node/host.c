@@ -37,8 +37,7 @@ int host_open(const struct order *o, bool is_new, struct host *ret, struct err *
     ret->documents = path_in(ret->etc.text, "documents");
     ret->root = path_in(ret->documents.text, "root.note");
     ret->identity = path_in(ret->etc.text, "identity.pem");
-    ret->identity_key =
-        path_in(ret->is_installed ? ret->state.text : ret->etc.text, "identity.key");
+    ret->identity_key = path_in(ret->is_installed ? ret->state.text : ret->etc.text, "identity.key");
     return path_lock(ret->etc.text, LOCK_EX | LOCK_NB, &ret->lock, err);
 }
 
@@ -83,8 +82,7 @@ static int check_root(const struct host *h, struct err *err)
         return 0;
     if (status != NULL)
         TRY(binder_put(&h->binder, status, h->documents.text, err));
-    return err_set(err, why.code,
-                   "the new root was not taken: %s; --" OUTAGE_OPTION " takes it anyway", why.text);
+    return err_set(err, why.code, "the new root was not taken: %s; --" OUTAGE_OPTION " takes it anyway", why.text);
 }
 
 /* A roster that the status names was checked when that status was signed. Any newer one would be in
@@ -94,8 +92,7 @@ static int check_roster(const struct host *h, struct err *err)
     const struct shelf *s = h->binder.shelf;
     const struct document *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
     const struct document *status = shelf_last_status(s);
-    const struct status_entry *named =
-        status != NULL ? named_entry(&status->status, DOCUMENT_ROSTER, "") : NULL;
+    const struct status_entry *named = status != NULL ? named_entry(&status->status, DOCUMENT_ROSTER, "") : NULL;
     if (roster == NULL || named == NULL || named->version >= roster->version ||
         binder_has(&h->binder, roster, h->documents.text))
         return 0;
@@ -157,9 +154,7 @@ int host_keep_entry(struct host *h, struct err *err)
     char fingerprint[2 * HASH_LEN + 1], fields[LISTING_CHANGES_MAX];
     const struct roster_node *listed = listing_in_force(h->binder.shelf, h->name);
     TRY(listing_check_name(h->binder.shelf, &h->me.node, err));
-    if (listed != NULL && !listing_differs(listed, &h->me.node, fields) &&
-        !host_has(h, HOST_PENDING))
+    if (listed != NULL && !listing_differs(listed, &h->me.node, fields) && !host_has(h, HOST_PENDING))
         return 0;
-    return listing_write(&h->me, h->network, path_in(h->etc.text, HOST_PENDING).text, fingerprint,
-                         err);
+    return listing_write(&h->me, h->network, path_in(h->etc.text, HOST_PENDING).text, fingerprint, err);
 }

@@ -7,9 +7,9 @@
 #include <sys/socket.h>
 
 #define TEXT_MAX 65536u
-#define CLAIM(key, array)                                                                          \
-    {                                                                                              \
-        key, array, sizeof(array)                                                                  \
+#define CLAIM(key, array)                                                                                              \
+    {                                                                                                                  \
+        key, array, sizeof(array)                                                                                      \
     }
 
 /* ---- texts */
@@ -27,8 +27,7 @@ static int read_text(const char *path, struct buf *ret, struct err *err)
     return rc;
 }
 
-static int read_keys(const char *path, const struct yaml_claim *claims, size_t count,
-                     struct err *err)
+static int read_keys(const char *path, const struct yaml_claim *claims, size_t count, struct err *err)
 {
     struct buf text;
     int rc = read_text(path, &text, err);
@@ -54,8 +53,7 @@ static void drop(struct buf *text, const char *key)
             c.left = BYTES_NONE;
         bool is_remark = line.len == 0 || line.p[0] == '#';
         if (!is_remark && strchr(" -]}", line.p[0]) == NULL)
-            is_inside = line.len > len && memcmp(line.p, key, len) == 0 &&
-                        strchr(": ", line.p[len]) != NULL;
+            is_inside = line.len > len && memcmp(line.p, key, len) == 0 && strchr(": ", line.p[len]) != NULL;
         if (is_remark || !is_inside)
             buf_printf(&kept, "%.*s\n", (int)line.len, (const char *)line.p);
     }
@@ -63,8 +61,7 @@ static void drop(struct buf *text, const char *key)
     *text = kept;
 }
 
-__attribute__((format(printf, 3, 4))) static void set(struct buf *text, const char *key,
-                                                      const char *format, ...)
+__attribute__((format(printf, 3, 4))) static void set(struct buf *text, const char *key, const char *format, ...)
 {
     char value[2 * PATH_MAX];
     va_list args;
@@ -83,10 +80,9 @@ static void set_path(const struct host *h, struct buf *text, const char *key, st
 /* Frees the text. A layout that `drop` does not know leaves a key twice, which the scan finds. */
 static int write_text(const struct host *h, const char *file, struct buf *text, struct err *err)
 {
-    int rc =
-        buf_ok(text) && yaml_scan(buf_view(text), true, NULL) == 0
-            ? file_write(path_in(h->etc.text, file).text, buf_view(text), 0644, err)
-            : err_set(err, ERR_CONFIG, "%s cannot be edited: begin a line with each key", file);
+    int rc = buf_ok(text) && yaml_scan(buf_view(text), true, NULL) == 0
+                 ? file_write(path_in(h->etc.text, file).text, buf_view(text), 0644, err)
+                 : err_set(err, ERR_CONFIG, "%s cannot be edited: begin a line with each key", file);
     buf_done(text);
     return rc;
 }
@@ -100,26 +96,24 @@ int host_config_check_here(const struct host *h, struct err *err)
     return err_set(err, ERR_USAGE,
                    "the node of %s has moved away, and must not run here again. To use this host "
                    "anew, empty that folder%s",
-                   h->etc.text,
-                   h->is_installed ? ", /var/lib/enfilade-node and /var/lib/enfilade-tokend" : "");
+                   h->etc.text, h->is_installed ? ", /var/lib/enfilade-node and /var/lib/enfilade-tokend" : "");
 }
 
 int host_config_identify(struct host *h, const char *path, struct err *err)
 {
     char role[16], hash[2 * HASH_LEN + 1];
-    const struct yaml_claim claims[] = {CLAIM("network", h->network), CLAIM("name", h->name),
-                                        CLAIM("role", role), CLAIM("root_hash", hash)};
+    const struct yaml_claim claims[] = {CLAIM("network", h->network), CLAIM("name", h->name), CLAIM("role", role),
+                                        CLAIM("root_hash", hash)};
     TRY(read_keys(path, claims, sizeof(claims) / sizeof(claims[0]), err));
     h->is_hsm = strcasecmp(role, "hsm") == 0;
-    if (text_name(h->name, "name", err) != 0 ||
-        text_hex(hash, "root_hash", h->root_hash, HASH_LEN, err) != 0)
+    if (text_name(h->name, "name", err) != 0 || text_hex(hash, "root_hash", h->root_hash, HASH_LEN, err) != 0)
         return cli_value(err_wrap(err, ERR_FORMAT, "%s", path), err);
     return 0;
 }
 
 /* Each claim is the text of a struct path, and is resolved against the folder. */
-static int read_paths(const char *folder, const char *file, const struct yaml_claim *claims,
-                      size_t count, struct err *err)
+static int read_paths(const char *folder, const char *file, const struct yaml_claim *claims, size_t count,
+                      struct err *err)
 {
     TRY(read_keys(path_in(folder, file).text, claims, count, err));
     for (size_t i = 0; i < count; i++) {
@@ -131,14 +125,12 @@ static int read_paths(const char *folder, const char *file, const struct yaml_cl
 
 int host_config_read(struct host *h, const char *file, struct err *err)
 {
-    const struct yaml_claim places[] = {
-        CLAIM("state", h->state.text), CLAIM("documents", h->documents.text),
-        CLAIM("root", h->root.text), CLAIM("identity", h->identity.text),
-        CLAIM("identity_key", h->identity_key.text)};
+    const struct yaml_claim places[] = {CLAIM("state", h->state.text), CLAIM("documents", h->documents.text),
+                                        CLAIM("root", h->root.text), CLAIM("identity", h->identity.text),
+                                        CLAIM("identity_key", h->identity_key.text)};
     if (!host_has(h, file)) {
         TRY(host_config_check_here(h, err));
-        return err_set(err, ERR_USAGE,
-                       "%s has no node.yaml: `enfilade node join` or `restore` comes first",
+        return err_set(err, ERR_USAGE, "%s has no node.yaml: `enfilade node join` or `restore` comes first",
                        h->etc.text);
     }
     TRY(host_config_identify(h, path_in(h->etc.text, file).text, err));
@@ -148,8 +140,7 @@ int host_config_read(struct host *h, const char *file, struct err *err)
     return 0;
 }
 
-int host_config_read_token(const struct host *h, const char *folder, struct host_token *ret,
-                           struct err *err)
+int host_config_read_token(const struct host *h, const char *folder, struct host_token *ret, struct err *err)
 {
     name_text network, node;
     const struct yaml_claim names[] = {CLAIM("network", network), CLAIM("node", node),
@@ -158,12 +149,10 @@ int host_config_read_token(const struct host *h, const char *folder, struct host
         CLAIM("pin_file", ret->pin.text),         CLAIM("log_pin_file", ret->log_pin.text),
         CLAIM("softhsm_conf", ret->softhsm.text), CLAIM("identity", ret->identity.text),
         CLAIM("socket", ret->socket.text),        CLAIM("module", ret->module.text)};
-    TRY(read_keys(path_in(folder, "tokend.yaml").text, names, sizeof(names) / sizeof(names[0]),
-                  err));
+    TRY(read_keys(path_in(folder, "tokend.yaml").text, names, sizeof(names) / sizeof(names[0]), err));
     if (strcmp(network, h->network) != 0 || strcmp(node, h->name) != 0)
-        return err_set(err, ERR_CONFIG,
-                       "%s/tokend.yaml is for %s/%s: it must say `network: %s` and `node: %s`",
-                       folder, network, node, h->network, h->name);
+        return err_set(err, ERR_CONFIG, "%s/tokend.yaml is for %s/%s: it must say `network: %s` and `node: %s`", folder,
+                       network, node, h->network, h->name);
     return read_paths(folder, "tokend.yaml", places, sizeof(places) / sizeof(places[0]), err);
 }
 
@@ -207,10 +196,8 @@ int host_config_check_listen(const struct order *o, struct err *err)
     struct sockaddr_storage address;
     if (listen_of(o) == NULL || address_parse(listen_of(o), &address) == 0)
         return 0;
-    return err_set(
-        err, ERR_USAGE,
-        "a node cannot listen on '%s': give a numeric address, such as --listen 0.0.0.0:7600",
-        listen_of(o));
+    return err_set(err, ERR_USAGE,
+                   "a node cannot listen on '%s': give a numeric address, such as --listen 0.0.0.0:7600", listen_of(o));
 }
 
 static void set_listen(const struct host *h, struct buf *text)
@@ -221,8 +208,7 @@ static void set_listen(const struct host *h, struct buf *text)
     set(text, "listen", "[\"%s\"]", listen_of(h->order));
     drop(text, "gossip_listen");
     if (listen != NULL && port != NULL)
-        set(text, "gossip_listen", "\"%.*s%s\"", (int)(strrchr(listen, ':') - listen), listen,
-            port);
+        set(text, "gossip_listen", "\"%.*s%s\"", (int)(strrchr(listen, ':') - listen), listen, port);
 }
 
 static void set_trust(const struct host *h, struct buf *text)
@@ -257,8 +243,8 @@ int host_config_write(const struct host *h, const char *from, struct err *err)
         TRY(read_text(path_in(from, "node.yaml").text, &text, err));
     } else {
         buf_init(&text, TEXT_MAX);
-        buf_printf(&text, "enfilade: node/v1\nnetwork: %s\nname: %s\nrole: %s\n", h->network,
-                   h->name, h->is_hsm ? "hsm" : "config");
+        buf_printf(&text, "enfilade: node/v1\nnetwork: %s\nname: %s\nrole: %s\n", h->network, h->name,
+                   h->is_hsm ? "hsm" : "config");
     }
     set_path(h, &text, "state", h->state);
     set_listen(h, &text);
@@ -267,8 +253,7 @@ int host_config_write(const struct host *h, const char *from, struct err *err)
     if (!h->is_hsm)
         set_path(h, &text, "identity_key", h->identity_key);
     else if (h->is_installed)
-        set(&text, "token", "{socket: %s, uid: %u}", token.socket.text,
-            (unsigned)h->token_user.uid);
+        set(&text, "token", "{socket: %s, uid: %u}", token.socket.text, (unsigned)h->token_user.uid);
     else
         set(&text, "token", "{socket: %s}", path_from(h->etc.text, &token.socket));
     return write_text(h, "node.yaml", &text, err);

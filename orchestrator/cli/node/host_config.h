@@ -19,8 +19,8 @@ MUST_CHECK int host_config_identify(struct host *h, const char *path, struct err
 /* The same, and the places, from this file in `etc`. ERR_USAGE: there is no node. */
 MUST_CHECK int host_config_read(struct host *h, const char *file, struct err *err);
 /* The tokend.yaml in this folder. ERR_CONFIG: it is another node's. */
-MUST_CHECK int host_config_read_token(const struct host *h, const char *folder,
-                                      struct host_token *ret, struct err *err);
+MUST_CHECK int host_config_read_token(const struct host *h, const char *folder, struct host_token *ret,
+                                      struct err *err);
 /* ERR_USAGE unless the order's addresses say where to listen. */
 MUST_CHECK int host_config_check_listen(const struct order *o, struct err *err);
 /* The file of the same name in the folder `from` (NULL: a new one), with this host's places.

@@ -21,17 +21,16 @@ static int run_tokend(const struct host *h, const char *verb, const char *out, s
 {
     char program[CLI_PROGRAM_MAX];
     const struct path config = path_in(h->etc.text, "tokend.yaml");
-    const struct user_command c = {.words = {cli_program("enfilade-tokend", program), verb,
-                                             "--config", config.text, out != NULL ? "--out" : NULL,
-                                             out, h->order->existing ? "--existing" : NULL}};
+    const struct user_command c = {.words = {cli_program("enfilade-tokend", program), verb, "--config", config.text,
+                                             out != NULL ? "--out" : NULL, out,
+                                             h->order->existing ? "--existing" : NULL}};
     TRY(host_keys_prepare(h, err));
     return user_run(&h->token_user, &c, err);
 }
 
 /* ---- the public halves */
 
-static int parse_log_key(const struct host *h, const char *text, const char *key,
-                         struct note_key *ret, struct err *err)
+static int parse_log_key(const struct host *h, const char *text, const char *key, struct note_key *ret, struct err *err)
 {
     (void)snprintf(ret->name, sizeof(ret->name), "%s/%s/%s", h->network, h->name, key);
     return text_base64_exact(text, key, ret->public, sizeof(ret->public), err);
@@ -41,11 +40,10 @@ static int parse_public(struct host *h, struct bytes text, struct err *err)
 {
     enum { VALUE_MAX = 128 };
     struct roster_node *n = &h->me.node;
-    char profile[VALUE_MAX], kem[VALUE_MAX], seal[VALUE_MAX], peer[VALUE_MAX], log[VALUE_MAX],
-        mirror[VALUE_MAX];
-    const struct yaml_claim claims[] = {
-        {"profile", profile, VALUE_MAX}, {"kem", kem, VALUE_MAX}, {"seal", seal, VALUE_MAX},
-        {"peer", peer, VALUE_MAX},       {"log", log, VALUE_MAX}, {"mirror", mirror, VALUE_MAX}};
+    char profile[VALUE_MAX], kem[VALUE_MAX], seal[VALUE_MAX], peer[VALUE_MAX], log[VALUE_MAX], mirror[VALUE_MAX];
+    const struct yaml_claim claims[] = {{"profile", profile, VALUE_MAX}, {"kem", kem, VALUE_MAX},
+                                        {"seal", seal, VALUE_MAX},       {"peer", peer, VALUE_MAX},
+                                        {"log", log, VALUE_MAX},         {"mirror", mirror, VALUE_MAX}};
     TRY(yaml_claims(text, claims, sizeof(claims) / sizeof(claims[0]), err));
     TRY(text_u64(profile, "profile", DERIVE_PROFILE_MIN, DERIVE_PROFILE_MAX, &n->profile, err));
     TRY(text_base64_exact(kem, "kem", n->kem, sizeof(n->kem), err));
@@ -75,9 +73,8 @@ static int take_certificate(struct host *h, struct bytes der, struct err *err)
         return err_set(err, ERR_CONFIG, "the identity certificate is too long");
     memcpy(h->me.identity, der.p, der.len);
     h->me.node.identity.len = der.len;
-    int rc = identity_cert_to_pem(der, &pem) == 0
-                 ? file_write(h->identity.text, buf_view(&pem), 0644, err)
-                 : err_set(err, ERR_NOMEM, "out of memory");
+    int rc = identity_cert_to_pem(der, &pem) == 0 ? file_write(h->identity.text, buf_view(&pem), 0644, err)
+                                                  : err_set(err, ERR_NOMEM, "out of memory");
     buf_done(&pem);
     return rc;
 }
@@ -110,8 +107,7 @@ static int make_software_identity(struct host *h, struct err *err)
     if (rc == 0)
         rc = user_copy_secret(USER_SELF, made.text, &h->node_user, h->identity_key.text, err);
     if (rc == 0)
-        rc = identity_self_signed(key, h->name, now_ms() - IDENTITY_BACK_MS, now_ms() + IDENTITY_MS,
-                                  &der, err);
+        rc = identity_self_signed(key, h->name, now_ms() - IDENTITY_BACK_MS, now_ms() + IDENTITY_MS, &der, err);
     if (rc == 0)
         rc = take_certificate(h, buf_view(&der), err);
     (void)remove(made.text);
@@ -124,8 +120,7 @@ int host_keys_make(struct host *h, struct err *err)
 {
     struct host_token token;
     if (!h->is_hsm)
-        return host_has(h, h->identity.text) ? take_identity(h, h->identity.text, err)
-                                             : make_software_identity(h, err);
+        return host_has(h, h->identity.text) ? take_identity(h, h->identity.text, err) : make_software_identity(h, err);
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     if (!host_has(h, token.identity.text)) {
         order_say(h->order, "making the keys of %s", h->name);

@@ -8,7 +8,7 @@
 #define START_S 180u /* mirrors ask their configuration server about once a minute */
 #define LOOKS_PER_S 4u
 
-#define SYSTEMCTL(err, ...)                                                                        \
+#define SYSTEMCTL(err, ...)                                                                                            \
     user_run(USER_SELF, &(struct user_command){.words = {"systemctl", __VA_ARGS__, "--quiet"}}, err)
 
 bool host_units_exist(const struct host *h)
@@ -26,8 +26,7 @@ int host_units_stop(struct host *h, struct err *err)
     }
     if (!path_exists(h->state.text, "store"))
         return 0;
-    int rc =
-        path_lock(path_in(h->state.text, "store").text, LOCK_EX | LOCK_NB, &h->store_lock, err);
+    int rc = path_lock(path_in(h->state.text, "store").text, LOCK_EX | LOCK_NB, &h->store_lock, err);
     if (rc == ERR_BUSY)
         return err_set(err, rc, "%s is running: stop it and its tokend, then repeat this", h->name);
     return rc;
@@ -40,10 +39,8 @@ static int await(const struct host *h, struct err *err)
         if (SYSTEMCTL(NULL, "is-active", NODE) == 0)
             return 0;
         if (SYSTEMCTL(NULL, "is-failed", NODE, TOKEND) == 0)
-            return err_set(
-                err, ERR_CONFIG,
-                "%s did not start: `journalctl -u enfilade-node -u enfilade-tokend` says why",
-                h->name);
+            return err_set(err, ERR_CONFIG,
+                           "%s did not start: `journalctl -u enfilade-node -u enfilade-tokend` says why", h->name);
     }
     return err_set(err, ERR_DEADLINE,
                    "%s does not serve yet, and keeps trying. Do its mirrors have the new roster? "
@@ -64,8 +61,7 @@ int host_units_start(struct host *h, bool is_changed, struct err *err)
         return SYSTEMCTL(err, "reload", NODE);
     if (SYSTEMCTL(NULL, "is-failed", NODE) == 0)
         TRY(SYSTEMCTL(err, "reset-failed", NODE));
-    order_say(h->order, "starting %s%s", h->name,
-              h->is_hsm ? "; it serves once its mirrors answer" : "");
+    order_say(h->order, "starting %s%s", h->name, h->is_hsm ? "; it serves once its mirrors answer" : "");
     TRY(SYSTEMCTL(err, "start", "--no-block", NODE));
     return await(h, err);
 }

@@ -9,8 +9,7 @@ static int take_order(struct host *h, struct err *err)
     const struct order *o = h->order;
     uint8_t root_hash[HASH_LEN];
     if (o->address == NULL || o->region == NULL || o->operator_ == NULL || o->root_hash == NULL)
-        return err_set(err, ERR_USAGE,
-                       "join needs --address, --region, --operator and --root-hash");
+        return err_set(err, ERR_USAGE, "join needs --address, --region, --operator and --root-hash");
     bool is_hsm = o->role == NULL || strcmp(o->role, "hsm") == 0;
     if (!is_hsm && strcmp(o->role, "config") != 0)
         return err_set(err, ERR_USAGE, "--role: hsm or config");
@@ -18,12 +17,10 @@ static int take_order(struct host *h, struct err *err)
     TRY(cli_value(text_hex(o->root_hash, "--root-hash", root_hash, HASH_LEN, err), err));
     if (host_has(h, "node.yaml")) {
         TRY(host_config_read(h, "node.yaml", err));
-        if (strcmp(h->name, o->word) != 0 || h->is_hsm != is_hsm ||
-            memcmp(h->root_hash, root_hash, HASH_LEN) != 0)
-            return err_set(
-                err, ERR_USAGE,
-                "%s has node %s/%s already, with another name, role or root: a host has one node",
-                h->etc.text, h->network, h->name);
+        if (strcmp(h->name, o->word) != 0 || h->is_hsm != is_hsm || memcmp(h->root_hash, root_hash, HASH_LEN) != 0)
+            return err_set(err, ERR_USAGE,
+                           "%s has node %s/%s already, with another name, role or root: a host has one node",
+                           h->etc.text, h->network, h->name);
     } else if (host_has(h, HOST_RESTORED)) {
         return err_set(err, ERR_USAGE, "a restore was begun in %s: repeat that", h->etc.text);
     }
@@ -35,8 +32,7 @@ static int take_order(struct host *h, struct err *err)
 
 static int check_tags(const struct host *h, const char *given, struct err *err)
 {
-    uint64_t profile = 1,
-             wanted = shelf_find(h->binder.shelf, DOCUMENT_ROOT, BYTES_NONE)->root.tag_profile;
+    uint64_t profile = 1, wanted = shelf_find(h->binder.shelf, DOCUMENT_ROOT, BYTES_NONE)->root.tag_profile;
     if (given[0] != '\0')
         TRY(cli_value(text_u64(given, "tag_profile", 1, UINT8_MAX, &profile, err), err));
     if (profile == wanted)
@@ -52,10 +48,8 @@ static int check_token(const struct host *h, bool *ret_has_keys, struct err *err
     struct host_token token;
     *ret_has_keys = false;
     if (h->order->existing && !(h->is_hsm && host_has(h, "tokend.yaml")))
-        return err_set(
-            err, ERR_USAGE,
-            "--existing needs your HSM's %s/tokend.yaml: `enfilade-tokend probe` prints one",
-            h->etc.text);
+        return err_set(err, ERR_USAGE, "--existing needs your HSM's %s/tokend.yaml: `enfilade-tokend probe` prints one",
+                       h->etc.text);
     if (!h->is_hsm)
         return 0;
     if (!host_has(h, "tokend.yaml"))

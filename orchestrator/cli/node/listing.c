@@ -11,8 +11,7 @@ void listing_init(struct listing *l, const struct roster_node *from)
 {
     memset(l, 0, sizeof(*l));
     if (from != NULL) {
-        assert(from->address_count <= LISTING_ADDRESSES_MAX &&
-               from->identity.len <= sizeof(l->identity));
+        assert(from->address_count <= LISTING_ADDRESSES_MAX && from->identity.len <= sizeof(l->identity));
         l->node = *from;
         memcpy(l->addresses, from->addresses, from->address_count * sizeof(l->addresses[0]));
         memcpy(l->identity, from->identity.der, from->identity.len);
@@ -50,8 +49,8 @@ int listing_describe(struct listing *l, const struct order *o, struct err *err)
     if (o->address != NULL) {
         TRY(take_address(o->address, "--address", l->addresses[0], err));
         n->address_count = 1;
-        (void)snprintf(usual, sizeof(usual), "%.*s:%d",
-                       (int)(strrchr(o->address, ':') - o->address), o->address, GOSSIP_PORT);
+        (void)snprintf(usual, sizeof(usual), "%.*s:%d", (int)(strrchr(o->address, ':') - o->address), o->address,
+                       GOSSIP_PORT);
         if (gossip == NULL && (n->roles & NODE_MIRROR) != 0)
             gossip = usual;
     }
@@ -80,8 +79,8 @@ int listing_read(const char *path, const char *network, struct listing *ret, str
     return rc;
 }
 
-int listing_write(struct listing *l, const char *network, const char *path,
-                  char ret_fingerprint[2 * HASH_LEN + 1], struct err *err)
+int listing_write(struct listing *l, const char *network, const char *path, char ret_fingerprint[2 * HASH_LEN + 1],
+                  struct err *err)
 {
     struct document d = {.type = DOCUMENT_ROSTER,
                          .version = 1,
@@ -122,16 +121,14 @@ static bool same_addresses(const struct roster_node *a, const struct roster_node
     return same;
 }
 
-bool listing_differs(const struct roster_node *a, const struct roster_node *b,
-                     char ret_fields[LISTING_CHANGES_MAX])
+bool listing_differs(const struct roster_node *a, const struct roster_node *b, char ret_fields[LISTING_CHANGES_MAX])
 {
     const struct {
         const char *name;
         bool same;
     } fields[] = {
         {" keys", same_member(a, b)},
-        {" identity", bytes_equal(BYTES(a->identity.der, a->identity.len),
-                                  BYTES(b->identity.der, b->identity.len))},
+        {" identity", bytes_equal(BYTES(a->identity.der, a->identity.len), BYTES(b->identity.der, b->identity.len))},
         {" mirror", SAME(mirror.public)},
         {" roles", a->roles == b->roles},
         {" addresses", same_addresses(a, b)},
@@ -156,10 +153,9 @@ int listing_check_name(const struct shelf *s, const struct roster_node *n, struc
     if (status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(n->name)))
         return err_set(err, ERR_USAGE, "%s was removed or revoked: join under a new name", n->name);
     if (listed != NULL && !same_member(listed, n))
-        return err_set(
-            err, ERR_USAGE,
-            "the roster has %s with other keys, on which its log and its shares depend: restore "
-            "its backup, or join under a new name and admit that with --replace %s",
-            n->name, n->name);
+        return err_set(err, ERR_USAGE,
+                       "the roster has %s with other keys, on which its log and its shares depend: restore "
+                       "its backup, or join under a new name and admit that with --replace %s",
+                       n->name, n->name);
     return 0;
 }

@@ -23,19 +23,16 @@ void listing_init(struct listing *l, const struct roster_node *from); /* NULL: e
 /* Takes the addresses and names that the order has. ERR_USAGE. */
 MUST_CHECK int listing_describe(struct listing *l, const struct order *o, struct err *err);
 /* ERR_CONFIG: no entry, or one of another network. */
-MUST_CHECK int listing_read(const char *path, const char *network, struct listing *ret,
-                            struct err *err);
+MUST_CHECK int listing_read(const char *path, const char *network, struct listing *ret, struct err *err);
 /* path NULL: only the fingerprint, which is the SHA-256 of the file. */
 MUST_CHECK int listing_write(struct listing *l, const char *network, const char *path,
                              char ret_fingerprint[2 * HASH_LEN + 1], struct err *err);
 
 const struct roster_node *listing_in_force(const struct shelf *s, const char *name); /* NULL */
 /* Do they differ? ret_fields: " mirror addresses". */
-bool listing_differs(const struct roster_node *a, const struct roster_node *b,
-                     char ret_fields[LISTING_CHANGES_MAX]);
+bool listing_differs(const struct roster_node *a, const struct roster_node *b, char ret_fields[LISTING_CHANGES_MAX]);
 /* May this node have its name? Not if that is revoked, or stands for another log or other shares:
  * ERR_USAGE. */
-MUST_CHECK int listing_check_name(const struct shelf *s, const struct roster_node *n,
-                                  struct err *err);
+MUST_CHECK int listing_check_name(const struct shelf *s, const struct roster_node *n, struct err *err);
 
 #endif

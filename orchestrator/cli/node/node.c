@@ -3,21 +3,20 @@
 #include "orchestrator/cli/node/verbs.h"
 #include <string.h>
 
-static const char help[] =
-    "enfilade node COMMAND: the life of a node or configuration server\n"
-    "\n"
-    "On its host, as root:\n"
-    "  join NAME     make keys and configuration, and its entry for the roster\n"
-    "  start         take the newest documents and start it\n"
-    "  rotate KEY    another pin, mirror key or identity key\n"
-    "  backup DIR    save its keys and configuration while it serves\n"
-    "  move DIR      stop it here for good, and pack it with its log\n"
-    "  restore DIR   make an empty host the node of a backup or move\n"
-    "Where the roster is signed:\n"
-    "  admit ENTRY   sign the next roster and status, with this entry\n"
-    "  remove NAME   the same, without this node\n"
-    "\n"
-    "Each has its own --help, names the next step, and can be repeated after an interruption.\n";
+static const char help[] = "enfilade node COMMAND: the life of a node or configuration server\n"
+                           "\n"
+                           "On its host, as root:\n"
+                           "  join NAME     make keys and configuration, and its entry for the roster\n"
+                           "  start         take the newest documents and start it\n"
+                           "  rotate KEY    another pin, mirror key or identity key\n"
+                           "  backup DIR    save its keys and configuration while it serves\n"
+                           "  move DIR      stop it here for good, and pack it with its log\n"
+                           "  restore DIR   make an empty host the node of a backup or move\n"
+                           "Where the roster is signed:\n"
+                           "  admit ENTRY   sign the next roster and status, with this entry\n"
+                           "  remove NAME   the same, without this node\n"
+                           "\n"
+                           "Each has its own --help, names the next step, and can be repeated after an interruption.\n";
 
 /* clang-format off */
 #define JSON "  --json             the result as JSON\n"
@@ -142,8 +141,7 @@ static int parse(const struct command *c, int argc, char **argv, struct order *o
     if (c->argument != NULL && words.count != 1)
         return cli_usage("node %s takes one %s", c->name, c->argument);
     o->word = words.at[0];
-    return wait == NULL || cli_span(wait, "wait", &o->wait_ms, &err) == 0 ? CLI_GO
-                                                                          : cli_fail(&err, o->json);
+    return wait == NULL || cli_span(wait, "wait", &o->wait_ms, &err) == 0 ? CLI_GO : cli_fail(&err, o->json);
 }
 
 static int run_on_host(const struct command *c, const struct order *o, struct err *err)

@@ -18,8 +18,7 @@ void order_say(const struct order *o, const char *format, ...)
     va_end(args);
 }
 
-int order_end(const struct order *o, struct order_result result, struct err *err,
-              const char *format, ...)
+int order_end(const struct order *o, struct order_result result, struct err *err, const char *format, ...)
 {
     char next[NEXT_MAX];
     va_list args;

@@ -15,15 +15,14 @@ struct order {
 };
 
 /* One line of progress on stderr; none with --json. */
-void order_say(const struct order *o, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+void order_say(const struct order *o, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 struct order_result {
     const char *node, *state;
     const char *file, *fingerprint; /* or NULL */
 };
 /* The result on stdout, with the next step in words. ERR_IO. */
-MUST_CHECK int order_end(const struct order *o, struct order_result result, struct err *err,
-                         const char *format, ...) __attribute__((format(printf, 4, 5)));
+MUST_CHECK int order_end(const struct order *o, struct order_result result, struct err *err, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
 
 #endif

@@ -60,16 +60,14 @@ int reach_check_down(const struct order *o, const struct roster_node *n, struct 
                    n->name, address_of(n), n->name);
 }
 
-int reach_check_mirrors(const struct order *o, const struct document *roster, const char *author,
-                        struct err *err)
+int reach_check_mirrors(const struct order *o, const struct document *roster, const char *author, struct err *err)
 {
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
     size_t count = roster_mirrors(roster, bytes_str(author), mirrors);
     for (size_t i = 0; i < roster->roster.count; i++) {
         const struct roster_node *n = &roster->roster.nodes[i];
         for (size_t k = 0; k < count; k++)
-            if (strcmp(mirrors[k].name, n->mirror.name) == 0 && !is_said_down(o, n->name) &&
-                !answers(n))
+            if (strcmp(mirrors[k].name, n->mirror.name) == 0 && !is_said_down(o, n->name) && !answers(n))
                 return err_set(err, ERR_UNAVAILABLE,
                                "mirror %s does not answer at %s, and may hold the newest entries "
                                "of %s: start it. If its disk is lost too, add --down %s",

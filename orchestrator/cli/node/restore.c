@@ -13,15 +13,13 @@
 
 static int check_backup(const char *from, struct err *err)
 {
-    const struct user_command c = {
-        .words = {"sha256sum", "--check", "--strict", "--status", BACKUP_SUMS}, .folder = from};
+    const struct user_command c = {.words = {"sha256sum", "--check", "--strict", "--status", BACKUP_SUMS},
+                                   .folder = from};
     if (!path_exists(from, BACKUP_SUMS))
-        return err_set(err, ERR_USAGE,
-                       "%s is not a finished folder of `enfilade node backup` or `move`", from);
+        return err_set(err, ERR_USAGE, "%s is not a finished folder of `enfilade node backup` or `move`", from);
     if (user_run(USER_SELF, &c, NULL) != 0)
         return err_set(err, ERR_INTEGRITY,
-                       "%s is damaged: `sha256sum --check " BACKUP_SUMS
-                       "` in it names the file; copy that again",
+                       "%s is damaged: `sha256sum --check " BACKUP_SUMS "` in it names the file; copy that again",
                        from);
     return 0;
 }
@@ -45,8 +43,7 @@ static int check_empty(const struct host *h, struct err *err)
         {h->etc.text, h->identity_key.text}};
     for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
         if (path_exists(places[i][0], places[i][1]))
-            return err_set(err, ERR_USAGE,
-                           "%s exists, and restore never writes over a node: move it away",
+            return err_set(err, ERR_USAGE, "%s exists, and restore never writes over a node: move it away",
                            path_in(places[i][0], places[i][1]).text);
     return 0;
 }
@@ -62,8 +59,7 @@ static bool has_listed_identity(const char *from, const struct roster_node *list
 }
 
 /* Will the new copy know every entry that the old one signed? */
-static int check_log(const struct host *h, const struct roster_node *listed, bool has_store,
-                     struct err *err)
+static int check_log(const struct host *h, const struct roster_node *listed, bool has_store, struct err *err)
 {
     const struct document *roster = shelf_find(h->binder.shelf, DOCUMENT_ROSTER, BYTES_NONE);
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
@@ -97,16 +93,13 @@ static int check_network(struct host *h, const char *from, bool *ret_has_store, 
 }
 
 /* Returns when the disk has it. modes: as chmod(1) takes them. */
-static int unpack(const struct user *u, struct path archive, const char *folder, const char *modes,
-                  struct err *err)
+static int unpack(const struct user *u, struct path archive, const char *folder, const char *modes, struct err *err)
 {
     const struct user_command make = {.words = {"mkdir", "-p", "-m", "0700", folder}};
-    const struct user_command tar = {.words = {"tar", "--extract", "--file=-", "--no-same-owner"},
-                                     .folder = folder,
-                                     .in = archive.text};
+    const struct user_command tar = {
+        .words = {"tar", "--extract", "--file=-", "--no-same-owner"}, .folder = folder, .in = archive.text};
     const struct user_command set_modes = {.words = {"chmod", "-R", modes, folder}};
-    const struct user_command sync = {
-        .words = {"find", folder, "-type", "d,f", "-exec", "sync", "{}", "+"}};
+    const struct user_command sync = {.words = {"find", folder, "-type", "d,f", "-exec", "sync", "{}", "+"}};
     TRY(user_run(u, &make, err));
     TRY(user_run(u, &tar, err));
     TRY(user_run(u, &set_modes, err));
@@ -160,8 +153,7 @@ static int put_server_key(struct host *h, const char *from, struct err *err)
 {
     if (!has_listed_identity(from, &h->me.node))
         return host_keys_replace(h, "identity", err);
-    TRY(user_copy_secret(USER_SELF, path_in(from, "identity.key").text, &h->node_user,
-                         h->identity_key.text, err));
+    TRY(user_copy_secret(USER_SELF, path_in(from, "identity.key").text, &h->node_user, h->identity_key.text, err));
     return path_copy(path_in(from, "identity.pem").text, h->identity.text, err);
 }
 
@@ -203,8 +195,7 @@ int restore_run(struct host *h, struct err *err)
     const char *from = h->order->word;
     bool is_in_place = host_has(h, "node.yaml");
     if (h->order->documents == NULL)
-        return err_set(err, ERR_USAGE,
-                       "restore needs today's --documents: a backup knows no later revocation");
+        return err_set(err, ERR_USAGE, "restore needs today's --documents: a backup knows no later revocation");
     TRY(host_config_check_here(h, err));
     TRY(host_config_check_listen(h->order, err));
     TRY(check_backup(from, err));

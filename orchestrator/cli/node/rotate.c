@@ -28,11 +28,10 @@ static int check_key(const struct host *h, const char *key, struct err *err)
             continue;
         if (keys[i].tie == NULL)
             return 0;
-        return err_set(
-            err, ERR_USAGE,
-            "%s needs a new name for this, since %s. Nothing was changed. Run `enfilade node join` "
-            "and `admit` for a new node, `enfilade reseal`, then `enfilade node remove %s`",
-            h->name, keys[i].tie, h->name);
+        return err_set(err, ERR_USAGE,
+                       "%s needs a new name for this, since %s. Nothing was changed. Run `enfilade node join` "
+                       "and `admit` for a new node, `enfilade reseal`, then `enfilade node remove %s`",
+                       h->name, keys[i].tie, h->name);
     }
     return err_set(err, ERR_USAGE, "there is no key '%s': pin, mirror or identity", key);
 }
@@ -42,8 +41,7 @@ static int check_pending(const struct host *h, const char *key, struct err *err)
 {
     const struct roster_node *listed = listing_in_force(h->binder.shelf, h->name);
     char fields[LISTING_CHANGES_MAX];
-    if (listed != NULL && listing_differs(listed, &h->me.node, fields) &&
-        strstr(fields, key) != NULL)
+    if (listed != NULL && listing_differs(listed, &h->me.node, fields) && strstr(fields, key) != NULL)
         return 0;
     return err_set(err, ERR_USAGE,
                    "no key was made, since the last change of %s is not finished: `enfilade node "
@@ -58,9 +56,8 @@ int rotate_run(struct host *h, struct err *err)
     TRY(check_key(h, key, err));
     if (strcmp(key, "pin") == 0) {
         TRY(host_keys_change_pin(h, err));
-        return order_end(
-            h->order, (struct order_result){.node = h->name, .state = "rotated"}, err,
-            "run `enfilade node backup`, and destroy older backups: they have the old PIN");
+        return order_end(h->order, (struct order_result){.node = h->name, .state = "rotated"}, err,
+                         "run `enfilade node backup`, and destroy older backups: they have the old PIN");
     }
     TRY(host_take_documents(h, err));
     TRY(host_read_entry(h, err));

@@ -59,12 +59,10 @@ static int start(struct host *h, struct err *err)
         TRY(host_units_start(h, host_has(h, HOST_PENDING), err));
     (void)remove(path_in(etc, HOST_PENDING).text);
     if (!host_units_exist(h))
-        return order_end(h->order, result, err,
-                         "in %s, run %s`enfilade-node run --config node.yaml`", etc,
+        return order_end(h->order, result, err, "in %s, run %s`enfilade-node run --config node.yaml`", etc,
                          h->is_hsm ? "`enfilade-tokend run --config tokend.yaml` and " : "");
     result.state = "serving";
-    return order_end(h->order, result, err,
-                     "see `enfilade network status --config %s/operator.yaml`", etc);
+    return order_end(h->order, result, err, "see `enfilade network status --config %s/operator.yaml`", etc);
 }
 
 int start_or_apply(struct host *h, struct err *err)

@@ -87,8 +87,8 @@ static int replace_secret(const char *path, const struct secret *text, struct er
     return file_sync_folder(path, err);
 }
 
-int user_copy_secret(const struct user *reader, const char *from, const struct user *writer,
-                     const char *to, struct err *err)
+int user_copy_secret(const struct user *reader, const char *from, const struct user *writer, const char *to,
+                     struct err *err)
 {
     struct secret *text = NULL;
     become(reader);
@@ -110,18 +110,16 @@ static bool redirect(const char *path, int flags, int to)
 
 static bool become_for_good(const struct user *u)
 {
-    return u->name == NULL ||
-           (initgroups(u->name, u->gid) == 0 && setgid(u->gid) == 0 && setuid(u->uid) == 0);
+    return u->name == NULL || (initgroups(u->name, u->gid) == 0 && setgid(u->gid) == 0 && setuid(u->uid) == 0);
 }
 
 static _Noreturn void execute(const struct user *u, const struct user_command *c, pid_t parent)
 {
     char *words[USER_WORDS_MAX]; /* execvp changes none of them */
     memcpy(words, c->words, sizeof(words));
-    if (redirect(c->in, O_RDONLY, STDIN_FILENO) &&
-        redirect(c->out, O_WRONLY | O_CREAT | O_TRUNC, STDOUT_FILENO) && become_for_good(u) &&
-        chdir(c->folder != NULL ? c->folder : "/") == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
-        getppid() == parent)
+    if (redirect(c->in, O_RDONLY, STDIN_FILENO) && redirect(c->out, O_WRONLY | O_CREAT | O_TRUNC, STDOUT_FILENO) &&
+        become_for_good(u) && chdir(c->folder != NULL ? c->folder : "/") == 0 &&
+        prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent)
         execvp(words[0], words);
     dprintf(STDERR_FILENO, "enfilade: cannot run %s: %s\n", words[0], strerror(errno));
     _exit(127);
@@ -142,6 +140,5 @@ int user_run(const struct user *u, const struct user_command *c, struct err *err
                    code == EXIT_USAGE         ? ERR_CONFIG
                    : code == EXIT_UNAVAILABLE ? ERR_UNAVAILABLE
                                               : ERR_IO,
-                   "%s %s failed: mend what it says above, then repeat this command", c->words[0],
-                   c->words[1]);
+                   "%s %s failed: mend what it says above, then repeat this command", c->words[0], c->words[1]);
 }

@@ -20,12 +20,11 @@ MUST_CHECK int user_find(const char *name, struct user *ret, struct err *err); /
 MUST_CHECK int user_folder(const struct user *u, const char *path, unsigned mode, struct err *err);
 /* file_read, file_write (mode 0600) and cli_remove_folder with the user's rights. */
 MUST_CHECK int user_read(const struct user *u, const char *path, struct buf *ret, struct err *err);
-MUST_CHECK int user_write(const struct user *u, const char *path, struct bytes text,
-                          struct err *err);
+MUST_CHECK int user_write(const struct user *u, const char *path, struct bytes text, struct err *err);
 void user_remove(const struct user *u, const char *path);
 /* A PIN or a key, through locked memory. Replaces `to` atomically. */
-MUST_CHECK int user_copy_secret(const struct user *reader, const char *from,
-                                const struct user *writer, const char *to, struct err *err);
+MUST_CHECK int user_copy_secret(const struct user *reader, const char *from, const struct user *writer, const char *to,
+                                struct err *err);
 
 #define USER_WORDS_MAX 16
 struct user_command {

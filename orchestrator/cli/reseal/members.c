@@ -28,8 +28,8 @@ static bool has_key(const struct roster_node *n, const struct envelope_member *m
 static void tell(struct members *m, const char *node, const char *what, const char *successor)
 {
     size_t used = strlen(m->changes);
-    (void)snprintf(m->changes + used, sizeof(m->changes) - used, "%s%s %s%s", used > 0 ? ", " : "",
-                   node, what, successor);
+    (void)snprintf(m->changes + used, sizeof(m->changes) - used, "%s%s %s%s", used > 0 ? ", " : "", node, what,
+                   successor);
 }
 
 static void add(struct seal_stage *s, const char *node)
@@ -56,16 +56,14 @@ static int may_join(const struct choosing *c, size_t stage, const char *node, st
     TRY(rules_in_service(c->w->status, s->name, node, err));
     for (size_t i = 0; i < c->m->stage_count; i++)
         for (size_t k = 0; k < c->m->stages[i].count; k++)
-            if (strcmp(c->m->stages[i].nodes[k], node) == 0 &&
-                strcmp(c->m->stages[i].template, s->template) == 0)
+            if (strcmp(c->m->stages[i].nodes[k], node) == 0 && strcmp(c->m->stages[i].template, s->template) == 0)
                 return err_set(err, ERR_POLICY, "%s holds a share of it already", node);
     for (size_t i = 0; i <= s->count; i++)
         nodes[i] = roster_find(c->w->roster, bytes_str(i < s->count ? s->nodes[i] : node));
     return rules_diverse(c->rules[stage], nodes, s->count + 1, s->need, err);
 }
 
-static const char *find_successor(const struct choosing *c, size_t stage,
-                                  const struct envelope_member *old)
+static const char *find_successor(const struct choosing *c, size_t stage, const struct envelope_member *old)
 {
     const struct roster *r = &c->w->roster->roster;
     const char *fitting = NULL;
@@ -93,8 +91,7 @@ static bool holds_key(const struct choosing *c, size_t stage)
     return e->key.use != KEY_USE_NONE && &e->stages[stage] == &s->stages[s->stage_count - 1];
 }
 
-static int replace(const struct choosing *c, size_t stage, const struct envelope_member *old,
-                   struct err *err)
+static int replace(const struct choosing *c, size_t stage, const struct envelope_member *old, struct err *err)
 {
     const char *node = old->node;
     const struct wish *wish = wish_for(c, node);
@@ -130,16 +127,14 @@ static void keep(const struct choosing *c, size_t stage)
     struct seal_stage *s = &c->m->stages[stage];
     *s = (struct seal_stage){.need = old->need};
     words_copy(s->name, sizeof(s->name), old->name);
-    words_copy(s->template, sizeof(s->template),
-               envelope_template_of(&c->w->envelope->envelope, stage));
+    words_copy(s->template, sizeof(s->template), envelope_template_of(&c->w->envelope->envelope, stage));
     for (const struct envelope_member *m = old->members; m < old->members + old->count; m++) {
         if (may_hold(c, stage, m->node, NULL) != 0)
             continue;
         add(s, m->node);
         const struct roster_node *n = roster_find(c->w->roster, bytes_str(m->node));
         if (!has_key(n, m))
-            tell(c->m, m->node, "with its new key",
-                 roster_shares_in_token(n) ? "" : " of profile 4");
+            tell(c->m, m->node, "with its new key", roster_shares_in_token(n) ? "" : " of profile 4");
     }
 }
 
@@ -151,15 +146,13 @@ static int refill(const struct choosing *c, size_t stage, struct err *err)
         if (may_hold(c, stage, m->node, NULL) != 0)
             TRY(replace(c, stage, m, err));
         else if (holds_key(c, stage) && memcmp(n->seal, m->seal, EC_POINT_LEN) != 0)
-            return err_set(
-                err, ERR_POLICY,
-                "stage %s: %s has other tokens now, and the key was in the old ones: make "
-                "a new one, or --drop %s",
-                old->name, m->node, m->node);
+            return err_set(err, ERR_POLICY,
+                           "stage %s: %s has other tokens now, and the key was in the old ones: make "
+                           "a new one, or --drop %s",
+                           old->name, m->node, m->node);
     }
     if (c->m->stages[stage].count < old->need)
-        return err_set(err, ERR_POLICY, "stage %s needs %u members: use --replace, not --drop",
-                       old->name, old->need);
+        return err_set(err, ERR_POLICY, "stage %s needs %u members: use --replace, not --drop", old->name, old->need);
     return 0;
 }
 
@@ -168,8 +161,7 @@ static bool find_rules(struct choosing *c)
     const struct envelope *e = &c->w->envelope->envelope;
     size_t count = 0;
     for (size_t i = 0; i < e->sharing_count; i++) {
-        const struct policy_template *t =
-            policy_template(&c->w->policy->policy, e->sharings[i].template);
+        const struct policy_template *t = policy_template(&c->w->policy->policy, e->sharings[i].template);
         if (t == NULL || t->stage_count != e->sharings[i].stage_count)
             return false;
         for (size_t k = 0; k < t->stage_count; k++)
@@ -178,8 +170,7 @@ static bool find_rules(struct choosing *c)
     return count == e->stage_count;
 }
 
-int members_choose(const struct chain_world *w, const struct wishes *wishes, struct members *ret,
-                   struct err *err)
+int members_choose(const struct chain_world *w, const struct wishes *wishes, struct members *ret, struct err *err)
 {
     struct choosing c = {.w = w, .wishes = wishes, .m = ret};
     ret->stage_count = w->envelope->envelope.stage_count;
@@ -193,8 +184,7 @@ int members_choose(const struct chain_world *w, const struct wishes *wishes, str
     return 0;
 }
 
-bool members_match(const struct members *m, const struct document *envelope,
-                   const struct document *roster)
+bool members_match(const struct members *m, const struct document *envelope, const struct document *roster)
 {
     bool same = m->stage_count == envelope->envelope.stage_count;
     for (size_t i = 0; same && i < m->stage_count; i++) {

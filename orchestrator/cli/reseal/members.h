@@ -24,10 +24,9 @@ struct members {
  * policy no longer admit it. The same documents give the same choice; different envelopes are
  * spread over the nodes that fit. One that has the envelope's key in its token is replaced only by
  * a node that a wish names. ERR_POLICY. */
-MUST_CHECK int members_choose(const struct chain_world *w, const struct wishes *wishes,
-                              struct members *ret, struct err *err);
+MUST_CHECK int members_choose(const struct chain_world *w, const struct wishes *wishes, struct members *ret,
+                              struct err *err);
 /* Is that envelope sealed to these, with the keys that they have in the roster? */
-bool members_match(const struct members *m, const struct document *envelope,
-                   const struct document *roster);
+bool members_match(const struct members *m, const struct document *envelope, const struct document *roster);
 
 #endif

@@ -123,8 +123,7 @@ static int read_jobs(struct batch *b, struct err *err)
         TRY(pile_add_path(&b->pile, b->inputs.at[i], err));
     TRY(pile_each(&b->pile, NULL, count_other, count_job, b, err));
     if (b->count == 0)
-        return err_set(err, ERR_USAGE, "of the %zu envelopes there, none is signed by %s",
-                       b->others, b->owner_key);
+        return err_set(err, ERR_USAGE, "of the %zu envelopes there, none is signed by %s", b->others, b->owner_key);
     return 0;
 }
 
@@ -158,9 +157,7 @@ static int prepare(struct batch *b, struct err *err)
         if (!b->is_member[i])
             (void)fprintf(stderr, "enfilade: none of these is sealed to %s\n", wishes->at[i].node);
     if (b->count > MANY && !b->is_newest && !b->terms.all && !b->json)
-        (void)fprintf(stderr,
-                      "enfilade: a server is asked about each of the %zu; --newest is faster\n",
-                      b->count);
+        (void)fprintf(stderr, "enfilade: a server is asked about each of the %zu; --newest is faster\n", b->count);
     return b->terms.dry_run ? 0 : lock_folder(b, err);
 }
 
@@ -258,11 +255,9 @@ static int run(struct batch *b, struct err *err)
     b->pile.is_quiet = true; /* each has its line */
     TRY(pile_each(&b->pile, NULL, is_own, on_job, b, err));
     enum successor_outcome work = b->terms.dry_run ? SUCCESSOR_DUE : SUCCESSOR_MADE;
-    (void)fprintf(
-        stderr,
-        "enfilade: %zu %s, %zu done before, %zu unchanged, %zu failed, %zu of other owners\n",
-        b->had[work], outcomes[work], b->had[SUCCESSOR_THERE], b->had[SUCCESSOR_NEEDLESS],
-        b->failed, b->others);
+    (void)fprintf(stderr, "enfilade: %zu %s, %zu done before, %zu unchanged, %zu failed, %zu of other owners\n",
+                  b->had[work], outcomes[work], b->had[SUCCESSOR_THERE], b->had[SUCCESSOR_NEEDLESS], b->failed,
+                  b->others);
     if (b->had[SUCCESSOR_MADE] > 0)
         (void)fprintf(stderr, "enfilade: next, publish what is in %s\n", b->terms.folder);
     if (b->bound > 0)
@@ -289,8 +284,7 @@ int verb_reseal(int argc, char **argv)
         {"expires", .value = &b.expires},     {"dry-run", .flag = &b.terms.dry_run},
         {"config", .value = &b.config},       {"json", .flag = &b.json},
     };
-    int code =
-        cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &b.inputs);
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &b.inputs);
     if (code != CLI_GO)
         return code;
     if (b.owner_key == NULL || b.terms.folder == NULL || b.inputs.count == 0)

@@ -43,12 +43,10 @@ static bool can_bind(const struct making *m, const struct envelope *e)
 static int judge_present(const struct making *m, const struct document *present, struct err *err)
 {
     const struct envelope *old = &m->world.envelope->envelope, *there = &present->envelope;
-    bool is_ours = present->type == DOCUMENT_ENVELOPE &&
-                   memcmp(there->id, old->id, sizeof(old->id)) == 0 &&
+    bool is_ours = present->type == DOCUMENT_ENVELOPE && memcmp(there->id, old->id, sizeof(old->id)) == 0 &&
                    memcmp(there->owner, old->owner, sizeof(old->owner)) == 0;
     bool is_old = is_ours && memcmp(there->dek_commitment, old->dek_commitment, HASH_LEN) == 0;
-    bool fits = is_ours && members_match(&m->result->members, present, m->world.roster) &&
-                !can_bind(m, there);
+    bool fits = is_ours && members_match(&m->result->members, present, m->world.roster) && !can_bind(m, there);
     if (fits && (is_old || there->generation == old->generation + 1)) {
         m->result->outcome = SUCCESSOR_THERE;
         m->result->generation = there->generation;
@@ -66,11 +64,11 @@ static bool look_up(struct making *m)
 {
     const struct shelf *s = depot_shelf(m->e->depot);
     const struct document *d = shelf_find_envelope(s, m->wanted.owner.public, m->wanted.envelope);
-    m->world = (struct chain_world){
-        .envelope = d,
-        .policy = d != NULL ? shelf_policy_in_force(s, bytes_str(d->envelope.policy_name)) : NULL,
-        .roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE),
-        .status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE)};
+    m->world =
+        (struct chain_world){.envelope = d,
+                             .policy = d != NULL ? shelf_policy_in_force(s, bytes_str(d->envelope.policy_name)) : NULL,
+                             .roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE),
+                             .status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE)};
     return m->world.policy != NULL && shelf_fresh(s, now_ms(), NULL) == 0;
 }
 
@@ -102,8 +100,8 @@ static int ask_servers(struct making *m, struct err *err)
     papers_done(&m->papers);
     TRY(open_papers(m->e, m->wanted.name, NULL, &m->papers, err));
     if (m->e->config->server_count > 0 && !m->papers.is_confirmed)
-        return err_set(err, m->papers.unheard.code,
-                       "no server says which generation is the newest: %s", m->papers.unheard.text);
+        return err_set(err, m->papers.unheard.code, "no server says which generation is the newest: %s",
+                       m->papers.unheard.text);
     return 0;
 }
 
@@ -208,8 +206,7 @@ static int make(struct making *m, struct bytes note, struct err *err)
 }
 
 /* The owner's key has its name from the signature: the policy may not be here yet. */
-static int take_name(void *arg, struct bytes text, struct bytes name, struct bytes blob,
-                     struct err *err)
+static int take_name(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
 {
     struct note_key *owner = arg, named = *owner;
     uint8_t id[4];
@@ -222,8 +219,8 @@ static int take_name(void *arg, struct bytes text, struct bytes name, struct byt
     return 0;
 }
 
-int successor_make(struct enf *e, const struct successor_terms *terms, struct bytes note,
-                   const struct document *given, struct successor *ret, struct err *err)
+int successor_make(struct enf *e, const struct successor_terms *terms, struct bytes note, const struct document *given,
+                   struct successor *ret, struct err *err)
 {
     struct making m = {.e = e, .terms = terms, .result = ret};
     const struct client_config usual = *e->config;
