@@ -5,9 +5,9 @@
 #include "common/documents/typed.h"
 #include "common/evidence/evidence.h"
 #include "common/factors/evidence.h"
+#include "orchestrator/admin/sound.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/json.h"
-#include "orchestrator/cli/sound.h"
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>

@@ -24,7 +24,7 @@ enf_fuzz(draft enf_documents)
 enf_fuzz(jwe enf_crypto PkgConfig::JANSSON)
 target_sources(jwe_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/seal/jwe.c) # so that it is instrumented
 enf_fuzz(devices enf_documents)
-target_sources(devices_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/cli/document/device_table.c)
+target_sources(devices_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/document/device_table.c)
 enf_fuzz(documents enf_test_network)
 add_executable(documents_seeds documents_seeds.c)
 target_link_libraries(documents_seeds PRIVATE enf_test_network)

@@ -1,6 +1,6 @@
 /* devices_fuzz: tables of devices; what is accepted has as many rows as it says, each of which a part can hold. */
 #include "common/documents/parts_make.h"
-#include "orchestrator/cli/document/device_table.h"
+#include "orchestrator/admin/document/device_table.h"
 #include <stdlib.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,6 +1,6 @@
 /* members_test: who follows a lost member. The envelope needs 2 of n0, n1, n2; n3 and n4 are spare. */
 #include "common/walk/derive.h"
-#include "orchestrator/cli/reseal/members.h"
+#include "orchestrator/admin/reseal/members.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,0 +1,103 @@
+/* answer: from a matter to a signed note on the members' disks. */
+#include "orchestrator/admin/approve/answer.h"
+#include "orchestrator/admin/approve/card.h"
+#include "orchestrator/cli/cli.h"
+#include <string.h>
+
+static const char *const deeds[] = {[APPROVAL_YES] = "approved",
+                                    [APPROVAL_NO] = "refused",
+                                    [APPROVAL_STANDING] = "signed",
+                                    [APPROVAL_WITHDRAWAL] = "withdrawn"};
+
+void answer_draft(const struct matter *m, bool is_yes, const char *comment, struct approval *ret)
+{
+    *ret = m->c.asked;
+    if (matter_is_standing(m) && is_yes)
+        return;
+    ret->issued_ms = cli_now_s_ms();
+    (void)snprintf(ret->comment, sizeof(ret->comment), "%s", comment != NULL ? comment : "");
+    if (matter_is_standing(m)) {
+        ret->kind = APPROVAL_WITHDRAWAL;
+        return;
+    }
+    ret->kind = is_yes ? APPROVAL_YES : APPROVAL_NO;
+    ret->expires_ms = ret->issued_ms + m->c.terms->within_ms;
+    (void)snprintf(ret->from, sizeof(ret->from), "%s", card_from(m));
+}
+
+static int sign(const struct pen *pen, const struct approver *me, struct approval *a, struct err *err)
+{
+    struct buf text;
+    buf_init(&text, APPROVAL_MAX);
+    approval_text(a, &text);
+    a->signer = me->key;
+    int rc =
+        buf_ok(&text) ? pen_sign(pen, buf_view(&text), a->signature, err) : err_set(err, ERR_NOMEM, "out of memory");
+    buf_done(&text);
+    return rc;
+}
+
+/* The workload carries a yes from one member to the others. A no must leave too few members who do not know it. */
+static size_t members_needed(const struct matter *m, enum approval_kind kind)
+{
+    return kind == APPROVAL_YES ? 1 : kind == APPROVAL_NO ? m->member_count - m->c.need + 1 : m->member_count;
+}
+
+static void say_taken(const struct matter *m, const struct approval *a, struct stop *const *to, size_t count,
+                      bool as_json)
+{
+    struct buf out;
+    struct json j;
+    buf_init(&out, APPROVAL_MAX);
+    if (as_json) {
+        json_start(&j, &out);
+        json_open(&j, NULL, '{');
+        json_text(&j, "id", m->id);
+        json_text(&j, "answer", deeds[a->kind]);
+        json_open(&j, "nodes", '[');
+    } else
+        buf_printf(&out, "%s %s; kept by", m->id, deeds[a->kind]);
+    for (size_t i = 0; i < count; i++)
+        if (to[i]->why.code == 0 && as_json)
+            json_text(&j, NULL, to[i]->node);
+        else if (to[i]->why.code == 0)
+            buf_printf(&out, " %s", to[i]->node);
+    if (as_json) {
+        json_close(&j, ']');
+        json_close(&j, '}');
+    }
+    buf_str(&out, "\n");
+    (void)cli_print(&out);
+}
+
+int answer_give(struct rounds *r, const struct matter *m, bool is_yes, const char *comment, bool as_json,
+                struct err *err)
+{
+    struct approval a;
+    struct stop *to[SLOT_MAX];
+    size_t count = 0;
+    int code = ERR_UNAVAILABLE;
+    char hash[2 * HASH_LEN + 1];
+    answer_draft(m, is_yes, comment, &a);
+    TRY(sign(r->pen, m->me, &a, err));
+    TRY(rounds_gather(r, false, err)); /* a person may have thought for longer than a connection lasts */
+    for (size_t i = 0; i < m->member_count; i++)
+        count += (to[count] = rounds_find(r, m->members[i].node)) != NULL;
+    size_t taken = rounds_post(r, &a, to, count);
+    for (size_t i = 0; i < count; i++) {
+        if (to[i]->why.code != 0 && !as_json)
+            (void)fprintf(stderr, "enfilade: %s does not have it: %s\n", to[i]->node, to[i]->why.text);
+        code = err_exit(to[i]->why.code) == EXIT_DENIED && to[i]->why.code != 0 ? to[i]->why.code : code;
+    }
+    if (taken > 0)
+        say_taken(m, &a, to, count, as_json);
+    if (taken >= members_needed(m, a.kind))
+        return 0;
+    hex_encode(BYTES_OF(a.subject), hash);
+    if (a.kind == APPROVAL_WITHDRAWAL)
+        return err_set(err, code,
+                       "the others may still grant by it: try again, or have it revoked with `enfilade document status "
+                       "--revoke-standing %s`",
+                       hash);
+    return err_set(err, code, "only %zu of %zu members have it, too few: try again", taken, m->member_count);
+}

@@ -1,0 +1,52 @@
+/* docket: what waits for one approver: the nodes' Boards, verified and put together.
+ *
+ * A request is taken only if its session id follows from its chain and device key, the chain is admissible under the
+ * signed documents, the inventory gives that key that name, and the node that shows it is a member of the stage.
+ * Reason, address and deadline cannot be verified here: they are compared between members, and a false reason voids
+ * the approval at every honest one. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_APPROVE_DOCKET_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_APPROVE_DOCKET_H
+
+#include "common/documents/consent.h"
+#include "orchestrator/admin/approve/rounds.h"
+
+#define DOCKET_MAX 1024u /* matters */
+#define DOCKET_NOTES_MAX 4096u
+
+struct member { /* of the stage, or one that counts a standing approval */
+    name_text node;
+    bool shows;                       /* this matter */
+    char from[APPROVAL_FROM_MAX + 1]; /* a request's address, as it sees it */
+    uint64_t used;                    /* of a standing approval */
+};
+
+struct matter { /* a request, or a standing approval */
+    char id[CONSENT_ID_LEN + 1];
+    struct consent_case c;   /* asked: what a yes signs; a standing approval whole */
+    struct document *policy; /* referenced */
+    struct member members[SLOT_MAX];
+    size_t member_count;
+    uint64_t until_ms;
+    bool is_awaited;
+    struct consent_tally tally; /* no: the refusal or the withdrawal */
+    const struct approver *me;
+    const char *bar; /* why my yes would change nothing; NULL: it would */
+};
+
+struct docket { /* zeroed at first */
+    struct matter *matters[DOCKET_MAX];
+    struct approval *notes[DOCKET_NOTES_MAX];
+    size_t count, note_count;
+    struct err doubt;    /* why the last thing that a node showed was left out; code 0: nothing was */
+    uint64_t fetched_ms; /* the loop's: when the network's documents were asked for */
+};
+
+/* Anew, from the Boards that rounds_gather took; fetches the documents that it needs. shelf_fresh's errors. */
+MUST_CHECK int docket_fill(struct docket *d, struct rounds *r, struct err *err);
+void docket_done(struct docket *d);
+/* The one whose id begins so. ERR_NOT_FOUND, ERR_USAGE (several do). */
+MUST_CHECK int docket_find(const struct docket *d, const char *id, struct matter **ret, struct err *err);
+bool matter_is_standing(const struct matter *m);
+size_t matter_shown_by(const struct matter *m);
+
+#endif

@@ -1,0 +1,75 @@
+/* terminal: reads lines byte by byte, so that no buffer keeps an answer or a PIN. */
+#include "orchestrator/admin/approve/terminal.h"
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <termios.h>
+#include <unistd.h>
+
+#define PIN_MAX 256u
+
+bool terminal_is_there(void)
+{
+    return isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1;
+}
+
+/* -1: no whole line came. */
+static ssize_t read_line(int fd, uint8_t *ret, size_t max)
+{
+    size_t len = 0;
+    while (read(fd, ret + len, 1) == 1) {
+        if (ret[len] == '\n')
+            return (ssize_t)len;
+        len += len + 1 < max;
+    }
+    return -1;
+}
+
+bool terminal_ask(const char *question, char *ret, size_t ret_size)
+{
+    (void)fflush(stdout);
+    (void)tcflush(STDIN_FILENO, TCIFLUSH);
+    (void)fputs(question, stdout);
+    (void)fflush(stdout);
+    ssize_t len = read_line(STDIN_FILENO, (uint8_t *)ret, ret_size);
+    ret[len > 0 ? len : 0] = '\0';
+    return len >= 0;
+}
+
+static void on_interrupt(int number)
+{
+    (void)number;
+}
+
+/* ^C ends the read, not the process: the echo comes back first. */
+static ssize_t read_unseen(int fd, const struct termios *before, uint8_t *ret)
+{
+    static const char question[] = "PIN of the token: ";
+    struct termios unseen = *before;
+    struct sigaction interrupt = {.sa_handler = on_interrupt}, was;
+    ssize_t len = -1;
+    unseen.c_lflag = (unseen.c_lflag & ~(tcflag_t)ECHO) | ECHONL;
+    (void)sigaction(SIGINT, &interrupt, &was);
+    if (tcsetattr(fd, TCSAFLUSH, &unseen) == 0 && write(fd, question, sizeof(question) - 1) > 0)
+        len = read_line(fd, ret, PIN_MAX);
+    (void)tcsetattr(fd, TCSAFLUSH, before);
+    (void)sigaction(SIGINT, &was, NULL);
+    return len;
+}
+
+int terminal_pin(struct secret **ret, struct err *err)
+{
+    struct termios before;
+    struct secret *line = NULL;
+    ssize_t len = -1;
+    if (secret_new(PIN_MAX, &line) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    int fd = open("/dev/tty", O_RDWR | O_CLOEXEC);
+    if (fd >= 0 && tcgetattr(fd, &before) == 0)
+        len = read_unseen(fd, &before, secret_write(line));
+    if (fd >= 0)
+        (void)close(fd);
+    int rc = len > 0 ? secret_copy(BYTES(secret_borrow(line).p, (size_t)len), ret) : ERR_USAGE;
+    secret_free(line);
+    return rc == 0 ? 0 : err_set(err, rc, "no PIN: type it on a terminal, or name a file with --pin-file");
+}

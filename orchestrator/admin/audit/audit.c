@@ -1,0 +1,254 @@
+/* audit: the frame of the audit verbs, and logs read over control sockets. */
+#include "orchestrator/admin/audit/audit.h"
+#include "common/base/clock.h"
+#include "common/ledger/entry.h"
+#include "common/ledger/pruned.h"
+#include "orchestrator/admin/audit/progress.h"
+#include "orchestrator/admin/control.h"
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#define JSON_MAX (64u * 1024u * 1024u)
+#define READ_COUNT 1000u
+
+const char audit_help[] =
+    "enfilade audit status [--pairs]\n"
+    "    a line for each node: what is confirmed, who is lost or frozen; --pairs adds who holds how much of whose log\n"
+    "enfilade audit verify [DIR...] [--policy FILE...] [--all] [--state DIR] [--without NODE...]\n"
+    "    recompute exported logs and compare them with their checkpoints; with --policy offline, and its quorum\n"
+    "    is required. No DIR: compare every copy of every log that a configured node holds, those of removed\n"
+    "    nodes too. Exit code 5 names node, index, old and new hash. A copy that ends too soon is INCOMPLETE.\n"
+    "    A log without a whole copy here is MISSING: exit code 4.\n"
+    "    A long log resumes where the last run ended or was interrupted, and older entries are not read again\n"
+    "    for 30 days; --all reads them all. This is remembered in client.yaml's state folder, or in --state DIR\n"
+    "enfilade audit show NODE [--author A] [--from N] [--count N]\n"
+    "    entries of a running node; with --author, of A's log as NODE holds it\n"
+    "enfilade audit tail NODE [--count N]\n"
+    "    the last N entries (10), then every new one until it is interrupted\n"
+    "enfilade audit explain ID [--node NODE]\n"
+    "    why a request was denied, as that node's operator may know\n"
+    "enfilade audit receipt FILE [--entry FILE] [--policy FILE...]\n"
+    "    do the receipts of a walk's report, or one receipt and its entry, hold? Without --entry that is the\n"
+    "    receipt's line `extra`. With --policy offline: log and mirrors are those of the C2SP tlog-policy\n"
+    "enfilade audit policy NODE [--roster VERSION] [--out DIR]\n"
+    "    that policy for NODE's log, by the roster in force, or by that version, which an old receipt needs;\n"
+    "    --out writes a file NODE-VERSION.policy for every roster that was kept\n"
+    "enfilade audit evidence [FILE...] [--policy FILE...] [--out DIR]\n"
+    "    proofs that a node showed two logs: of FILEs, or all that the nodes know, in words, verified;\n"
+    "    --out keeps each as a file\n"
+    "enfilade audit report --out FILE [--since TIME] [--until TIME] [--device PATTERN] [--operation PATTERN]\n"
+    "                      [--node PATTERN] [--outcome granted|refused|unfinished] [--use open|sign|decrypt]\n"
+    "                      [--count N] [--without NODE...]\n"
+    "    one HTML page: who was given what and why not, newest first (20000 at most, or N), figures, mirrors,\n"
+    "    forks. TIME: 2026-12-24, 2026-12-24T19:00:00Z, or 7d for seven days ago. With --json, --out may be left\n"
+    "    out. Exit code 4 when a log is missing; 5 when one is altered, or an approval or a key's input is false\n"
+    "enfilade audit lookup [FILE] [--digest HEX] [--since TIME] [--until TIME] [--device PATTERN]\n"
+    "                      [--operation PATTERN] [--node PATTERN] [--count N] [--without NODE...]\n"
+    "    the walks in which a token key was asked to sign this file or SHA-256 digest, or to decrypt this JWE.\n"
+    "    Exit code 0: one was granted; 3: none was; 4: a log is missing, or none was found and the input of some\n"
+    "    walks is not known here; 5: as for a report\n"
+    "enfilade audit export NODE DIR [--until signed|confirmed|witnessed] [--policy FILE]\n"
+    "    a log as C2SP tlog-tiles for a web server, with its policy (or FILE) and a page that finds and verifies\n"
+    "    entries. --until ends it at the newest checkpoint of that kind; without, all that is signed is exported\n"
+    "\n"
+    "  --config FILE    client.yaml: its root verifies the rosters, its list `nodes` names the sockets\n"
+    "  --json           as JSON\n";
+
+static int parse(int argc, char **argv, struct audit_given *g)
+{
+#define VALUE(option, bit) {#option, &g->option, NULL, NULL},
+    const struct cli_option options[] = {AUDIT_VALUES(VALUE){"config", &g->config, NULL, NULL},
+                                         {"policy", NULL, NULL, &g->policies},
+                                         {"without", NULL, NULL, &g->without},
+                                         {"pairs", NULL, &g->pairs, NULL},
+                                         {"all", NULL, &g->all, NULL},
+                                         {"json", NULL, &g->json, NULL}};
+#undef VALUE
+    return cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), audit_help, &g->words);
+}
+
+/* An option that means nothing here was meant for something. */
+static int refuse_options(const struct audit_given *g, const struct audit_frame *f)
+{
+    const struct {
+        const char *name;
+        bool given;
+        unsigned bit;
+    } rows[] = {
+#define ROW(option, bit) {#option, g->option != NULL, bit},
+        AUDIT_VALUES(ROW){"policy", g->policies.count > 0, AUDIT_policies},
+        {"without", g->without.count > 0, AUDIT_without},
+        {"pairs", g->pairs, AUDIT_pairs},
+        {"all", g->all, AUDIT_all},
+#undef ROW
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+        if (rows[i].given && (f->options & rows[i].bit) == 0)
+            return cli_usage("%.*s: takes no --%s", (int)strcspn(f->usage, ":"), f->usage, rows[i].name);
+    return CLI_GO;
+}
+
+static int load(const struct audit_given *g, const struct audit_frame *f, struct cli_shelf *shelf, struct err *err)
+{
+    if (f->offline && g->policies.count > 0)
+        return 0;
+    if (f->documents)
+        return cli_shelf_open(cli_config(g->config), NULL, shelf, err);
+    return config_load(cli_config(g->config), &shelf->config, err);
+}
+
+static void unload(const struct audit_frame *f, struct cli_shelf *shelf)
+{
+    if (f->documents && shelf->shelf != NULL)
+        cli_shelf_close(shelf);
+    else
+        config_free(shelf->config);
+}
+
+int audit_run(int argc, char **argv, const struct audit_frame *f)
+{
+    struct audit_given g = {0};
+    struct cli_shelf shelf = {0};
+    struct err err = {0};
+    struct buf b;
+    struct json j;
+    int exit_code = parse(argc, argv, &g), ret_exit = EXIT_DONE;
+    if (exit_code != CLI_GO)
+        return exit_code;
+    exit_code = refuse_options(&g, f);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (g.words.count < f->least || g.words.count > f->most)
+        return cli_usage("%s", f->usage);
+    if (load(&g, f, &shelf, &err) != 0)
+        return cli_fail(&err, g.json);
+    if (!g.json || isatty(STDERR_FILENO))
+        progress_begin();
+    buf_init(&b, JSON_MAX);
+    json_start(&j, &b);
+    json_open(&j, NULL, '[');
+    int rc = f->work(&g, &shelf, g.json ? &j : NULL, &ret_exit, &err);
+    json_close(&j, ']');
+    buf_str(&b, "\n");
+    unload(f, &shelf);
+    if (rc == 0 && g.json) {
+        int printed = cli_print(&b);
+        return printed != EXIT_DONE ? printed : ret_exit;
+    }
+    buf_done(&b);
+    return rc == 0 ? ret_exit : cli_fail(&err, g.json);
+}
+
+const struct client_node *audit_node(const struct client_config *c, const char *name)
+{
+    for (size_t i = 0; i < c->node_count; i++)
+        if (strcmp(c->nodes[i].node, name) == 0)
+            return &c->nodes[i];
+    return NULL;
+}
+
+const struct document *audit_roster(const struct cli_shelf *shelf, struct err *err)
+{
+    const struct document *roster = shelf_find(shelf->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    if (roster == NULL)
+        err_set(err, ERR_DOCUMENTS, "no roster among the documents: it holds the log keys");
+    return roster;
+}
+
+static int read_page(const struct client_node *holder, const char *author, uint64_t from, struct message **ret,
+                     struct err *err)
+{
+    struct message question = {.type = MESSAGE_LOG_GET,
+                               .log_get = {.author = bytes_str(author), .from = from, .count = READ_COUNT}};
+    if (holder->control == NULL)
+        return err_set(err, ERR_CONFIG, "no control socket of '%s' is configured", holder->node);
+    TRY(control_ask(holder->control, &question, MESSAGE_ENTRIES, ret, err));
+    if ((*ret)->entries.entries.count == 0 || (*ret)->entries.from == from || from == 0)
+        return 0;
+    message_free(*ret);
+    return err_set(err, ERR_INTEGRITY, "%s does not give entry %" PRIu64 " of %s", holder->node, from, author);
+}
+
+/* Where a log begins that was read from 0 on. */
+static int take_low(const struct client_node *holder, const char *author, const struct msg_entries *e,
+                    struct merkle_range *ret, struct err *err)
+{
+    merkle_range_init(ret);
+    if (e->from == 0 || e->entries.count == 0)
+        return 0;
+    return pruned_range(e->range.at, e->range.count, e->from, ret)
+               ? 0
+               : err_set(err, ERR_INTEGRITY, "%s does not give entry 0 of %s, nor hashes of what was pruned",
+                         holder->node, author);
+}
+
+/* The first page's checkpoint says how far to read: what comes later does not matter. */
+static int take_first(const struct client_node *holder, const char *author, const struct msg_entries *e,
+                      struct audit_copy *io, struct err *err)
+{
+    struct checkpoint c = {.size = UINT64_MAX};
+    struct merkle_range low;
+    struct bytes text;
+    buf_put(&io->note, e->checkpoint);
+    TRY(take_low(holder, author, e, &low, err));
+    if (e->checkpoint.len > 0) {
+        TRY(note_text(e->checkpoint, &text, err));
+        TRY(checkpoint_parse(text, &c, err));
+    }
+    io->minimum = low.size;
+    io->size = c.size;
+    if (io->range->size <= low.size || io->range->size >= c.size || e->checkpoint.len == 0 || e->entries.count == 0)
+        *io->range = low;
+    return 0;
+}
+
+int audit_read(const struct client_node *holder, const char *author, audit_visit visit, void *arg,
+               struct audit_copy *io, struct err *err)
+{
+    struct message *m = NULL;
+    buf_init(&io->note, CHECKPOINT_MAX);
+    TRY(read_page(holder, author, 0, &m, err));
+    int rc = take_first(holder, author, &m->entries, io, err);
+    uint64_t from = io->range->size;
+    for (bool has_page = from == io->minimum; rc == 0 && from < io->size; has_page = false) {
+        if (!has_page) {
+            message_free(m);
+            m = NULL;
+            TRY(read_page(holder, author, from, &m, err));
+        }
+        size_t count = m->entries.entries.count;
+        if (count == 0)
+            break;
+        for (size_t i = 0; rc == 0 && i < count && from < io->size; i++, from++)
+            rc = visit(arg, from, m->entries.entries.at[i].entry, err);
+    }
+    message_free(m);
+    return rc;
+}
+
+void audit_put_entry(struct json *j, const struct msg_entry *e)
+{
+    json_open(j, NULL, '{');
+    json_number(j, "index", e->index);
+    json_text(j, "type", entry_type_name(e->type));
+    json_number(j, "time_ms", e->time_ms);
+    json_text(j, "code", e->code != 0 ? err_name(err_from_wire((unsigned)e->code)) : "ok");
+    json_hex(j, "walk", e->walk_id);
+    json_hex(j, "policy_hash", e->policy_hash);
+    json_hex(j, "link_hash", e->link_hash);
+    json_hex(j, "response_hash", e->response_hash);
+    json_hex(j, "document_hash", e->document_hash);
+    json_number(j, "count", e->count);
+    json_close(j, '}');
+}
+
+void audit_print_entry(const struct msg_entry *e)
+{
+    char time[CLOCK_TEXT_LEN + 1], walk[2 * WALK_ID_LEN + 1] = "-";
+    clock_text(e->time_ms, time);
+    if (e->walk_id.len == WALK_ID_LEN)
+        hex_encode(e->walk_id, walk);
+    printf("%8" PRIu64 "  %s  %-8s  %-12s  %s\n", e->index, time, entry_type_name(e->type),
+           e->code != 0 ? err_name(err_from_wire((unsigned)e->code)) : "-", walk);
+}

@@ -1,0 +1,129 @@
+/* audit_lookup: enfilade audit lookup: the walks in which a token key was asked to sign or decrypt one input. */
+#include "common/base/clock.h"
+#include "orchestrator/admin/audit/audit_report.h"
+#include "orchestrator/seal/jwe.h"
+#include <errno.h>
+#include <inttypes.h>
+#include <openssl/evp.h>
+#include <string.h>
+
+#define JWE_FILE_MAX ((size_t)512 * 1024)
+
+struct sought {
+    uint8_t digest[HASH_LEN], point[EC_POINT_LEN];
+    bool is_jwe;
+};
+
+/* The text is kept only while it is short enough to be a JWE. */
+static bool hash_stream(FILE *file, uint8_t ret_digest[HASH_LEN], struct buf *text)
+{
+    uint8_t piece[16384];
+    EVP_MD_CTX *hash = EVP_MD_CTX_new();
+    bool is_ok = hash != NULL && EVP_DigestInit_ex(hash, EVP_sha256(), NULL) == 1;
+    while (is_ok && !feof(file)) {
+        size_t len = fread(piece, 1, sizeof(piece), file);
+        buf_put(text, BYTES(piece, len));
+        is_ok = !ferror(file) && EVP_DigestUpdate(hash, piece, len) == 1;
+    }
+    is_ok = is_ok && EVP_DigestFinal_ex(hash, ret_digest, NULL) == 1;
+    EVP_MD_CTX_free(hash);
+    return is_ok;
+}
+
+static int read_file(const char *path, struct sought *ret, struct err *err)
+{
+    struct buf text;
+    struct jwe jwe;
+    struct err ignored = {0};
+    FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "rbe");
+    if (file == NULL)
+        return err_set(err, ERR_NOT_FOUND, "%s: %s; a digest is given with --digest", path, strerror(errno));
+    buf_init(&text, JWE_FILE_MAX);
+    int rc = hash_stream(file, ret->digest, &text) ? 0 : err_set(err, ERR_USAGE, "%s: %s", path, strerror(errno));
+    if (file != stdin)
+        (void)fclose(file);
+    ret->is_jwe = rc == 0 && buf_ok(&text) && jwe_read(buf_view(&text), &jwe, &ignored) == 0;
+    if (ret->is_jwe) {
+        memcpy(ret->point, jwe.sender, EC_POINT_LEN);
+        jwe_done(&jwe);
+    }
+    buf_done(&text);
+    return rc;
+}
+
+static void print_walk(const struct chronicle *c, const struct passage *p)
+{
+    char time[CLOCK_TEXT_LEN + 1], walk[2 * WALK_ID_LEN + 1];
+    clock_text(p->events[0]->time_ms, time);
+    hex_encode(BYTES_OF(p->events[0]->walk_id), walk);
+    printf("%s  %s  %s  device %s, operation %s, walk %s, entries", time, chronicle_use_name(p),
+           chronicle_outcome_name(p->outcome), p->device != NULL ? p->device : "not known",
+           p->operation != NULL ? p->operation : "not known", walk);
+    for (size_t i = 0; i < p->event_count; i++)
+        printf(" %s:%" PRIu64, chronicle_node(c, p->events[i]), p->events[i]->index);
+    printf("\n");
+}
+
+static bool is_pruned(const struct chronicle *c)
+{
+    for (size_t i = 0; i < c->coverage.keyed_count; i++)
+        if (c->source[i].read_count < c->source[i].size)
+            return true;
+    return false;
+}
+
+/* "Never" is said only when the input of every granted walk is known. */
+static int conclude(const struct chronicle *c, struct json *j, int exit_code)
+{
+    struct gap gap = {.is_missing = true};
+    if (c->figures.total.count[OUTCOME_GRANTED] > 0)
+        return exit_code;
+    if (c->figures.unknown_use_count > 0) {
+        (void)snprintf(
+            gap.text, sizeof(gap.text),
+            "Not found, but the input of %" PRIu64 " granted walks is not known here: their salts are on "
+            "other hosts or erased, or release 0.2 served them. Run this on the host of the key's node, with "
+            "--node NAME; --since leaves older walks out.",
+            c->figures.unknown_use_count);
+        (void)fprintf(stderr, "enfilade: MISSING: %s\n", gap.text);
+        if (j != NULL)
+            report_put_gap(j, &gap);
+        return exit_code != EXIT_DONE ? exit_code : EXIT_UNAVAILABLE;
+    }
+    if (exit_code == EXIT_DONE)
+        (void)fprintf(stderr, "enfilade: no granted walk has signed or decrypted this%s\n",
+                      is_pruned(c) ? "; older entries were pruned and could not be searched" : "");
+    return exit_code != EXIT_DONE ? exit_code : EXIT_DENIED;
+}
+
+static int lookup_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
+                       struct err *err)
+{
+    struct sought sought = {.is_jwe = false};
+    if ((g->digest != NULL) == (g->words.count > 0))
+        return err_set(err, ERR_USAGE, "audit lookup: name one file, or give --digest HEX");
+    if (g->digest != NULL)
+        TRY(cli_value(text_hex(g->digest, "--digest", sought.digest, HASH_LEN, err), err));
+    else
+        TRY(read_file(g->words.at[0], &sought, err));
+    struct chronicle c = {
+        .filter = {.digest = BYTES_OF(sought.digest), .point = sought.is_jwe ? BYTES_OF(sought.point) : BYTES_NONE}};
+    int rc = report_gather(g, shelf, &c, j, ret_exit, err);
+    for (size_t i = 0; rc == 0 && j == NULL && i < c.passage_count; i++)
+        print_walk(&c, &c.passages[i]);
+    if (rc == 0)
+        *ret_exit = conclude(&c, j, *ret_exit);
+    chronicle_done(&c);
+    return rc;
+}
+
+int audit_lookup(int argc, char **argv)
+{
+    static const struct audit_frame frame = {.most = 1,
+                                             .usage = "audit lookup: name one file, or give --digest HEX",
+                                             .options = AUDIT_digest | AUDIT_since | AUDIT_until | AUDIT_device |
+                                                        AUDIT_operation | AUDIT_node | AUDIT_count | AUDIT_without,
+                                             .documents = true,
+                                             .work = lookup_work};
+    return audit_run(argc, argv, &frame);
+}

@@ -1,0 +1,352 @@
+/* audit_report: enfilade audit report: the walks that the nodes' ledgers tell of, as a page or as JSON. */
+#include "orchestrator/admin/audit/audit_report.h"
+#include "common/base/clock.h"
+#include "common/ledger/entry.h"
+#include "orchestrator/admin/audit/assets.h"
+#include "orchestrator/admin/audit/key_input.h"
+#include "orchestrator/admin/audit/page.h"
+#include <inttypes.h>
+#include <string.h>
+
+#define PAGE_MAX ((size_t)256 * 1024 * 1024)
+#define LISTED_DEFAULT 20000u
+#define LISTED_MAX 100000u
+#define DAY_LEN 10 /* 2026-12-24 */
+
+/* ---- options */
+
+/* A day is all of it: is_end says which of its ends is meant. */
+static int read_moment(const char *text, const char *option, bool is_end, uint64_t *ret_ms, struct err *err)
+{
+    char moment[CLOCK_TEXT_LEN + 1];
+    uint64_t span_ms = 0, now_ms = cli_now_s_ms();
+    if (text == NULL || clock_parse(text, ret_ms) == 0)
+        return 0;
+    (void)snprintf(moment, sizeof(moment), "%.10sT00:00:00Z", text);
+    if (strlen(text) == DAY_LEN && clock_parse(moment, ret_ms) == 0) {
+        *ret_ms += is_end ? DAY_MS : 0;
+        return 0;
+    }
+    if (cli_span(text, option, &span_ms, err) != 0)
+        return err_set(err, ERR_USAGE,
+                       "%s: '%s' is not like 2026-12-24, 2026-12-24T19:00:00Z, or 7d for seven days ago", option, text);
+    *ret_ms = span_ms < now_ms ? now_ms - span_ms : 0;
+    return 0;
+}
+
+static int read_filter(const struct audit_given *g, struct chronicle_filter *ret, struct err *err)
+{
+    *ret = (struct chronicle_filter){0,      UINT64_MAX,  g->device, g->operation, g->node, OUTCOME_COUNT,
+                                     g->use, ret->digest, ret->point};
+    if (g->use != NULL && strcmp(g->use, "open") != 0 && strcmp(g->use, "sign") != 0 && strcmp(g->use, "decrypt") != 0)
+        return err_set(err, ERR_USAGE, "--use: '%s' is none of open, sign, decrypt", g->use);
+    TRY(read_moment(g->since, "--since", false, &ret->since_ms, err));
+    TRY(read_moment(g->until, "--until", true, &ret->until_ms, err));
+    if (ret->since_ms >= ret->until_ms)
+        return err_set(err, ERR_USAGE, "audit report: --since must lie before --until");
+    for (enum outcome o = 0; g->outcome != NULL && o < OUTCOME_COUNT; o++)
+        if (strcmp(g->outcome, chronicle_outcome_name(o)) == 0)
+            ret->outcome = o;
+    if (g->outcome != NULL && ret->outcome == OUTCOME_COUNT)
+        return err_set(err, ERR_USAGE, "--outcome: '%s' is none of granted, refused, unfinished", g->outcome);
+    return 0;
+}
+
+/* ---- JSON */
+
+static void put_known(struct json *j, const char *key, const char *text)
+{
+    if (text != NULL)
+        json_text(j, key, text);
+}
+
+static void put_passage(struct json *j, const struct chronicle *c, const struct passage *p)
+{
+    json_open(j, NULL, '{');
+    json_hex(j, "walk", p->events[0]->has_walk ? BYTES_OF(p->events[0]->walk_id) : BYTES_NONE);
+    json_number(j, "time_ms", p->events[0]->time_ms);
+    json_text(j, "outcome", chronicle_outcome_name(p->outcome));
+    put_known(j, "device", p->device);
+    put_known(j, "operation", p->operation);
+    put_known(j, "use", chronicle_use_name(p));
+    if (p->input.use != KEY_USE_NONE)
+        json_hex(j, "input", key_input_bytes(&p->input));
+    if (p->has_false_input)
+        json_flag(j, "false_input", true);
+    put_known(j, "text", p->words);
+    put_known(j, "address", p->address);
+    put_known(j, "reason", p->reason);
+    json_open(j, "approvers", '[');
+    for (const struct approver_seen *a = p->approvers; a != NULL; a = a->next) {
+        json_open(j, NULL, '{');
+        json_text(j, "name", a->name);
+        json_flag(j, "approved", !a->has_refused);
+        json_text(j, "signature", a->is_false ? "wrong" : a->is_checked ? "ok" : "unchecked");
+        put_known(j, "comment", a->comment);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+    json_open(j, "entries", '[');
+    for (size_t i = 0; i < p->event_count; i++) {
+        const struct event *e = p->events[i];
+        json_open(j, NULL, '{');
+        json_text(j, "node", chronicle_node(c, e));
+        json_number(j, "index", e->index);
+        json_text(j, "type", entry_type_name(e->type));
+        json_text(j, "code", e->code != 0 ? err_name(err_from_wire((unsigned)e->code)) : "ok");
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+    json_close(j, '}');
+}
+
+void report_put_gap(struct json *j, const struct gap *gap)
+{
+    json_open(j, NULL, '{');
+    json_text(j, "walk", "");
+    json_number(j, "time_ms", 0);
+    json_text(j, "outcome", "missing");
+    put_known(j, "node", gap->node);
+    json_text(j, "text", gap->text);
+    json_open(j, "approvers", '[');
+    json_close(j, ']');
+    json_open(j, "entries", '[');
+    json_close(j, ']');
+    json_close(j, '}');
+}
+
+/* ---- gaps: those of the logs, and then the report's own */
+
+static bool next_gap(const struct chronicle *c, size_t *place, struct gap *ret)
+{
+    const size_t first_own = c->coverage.count + 1;
+    if (*place < first_own && coverage_next_gap(&c->coverage, place, ret))
+        return true;
+    *ret = (struct gap){.is_missing = true};
+    if (*place == first_own && c->history.newer_inventory.code != 0) {
+        *place = first_own + 1;
+        (void)snprintf(ret->text, sizeof(ret->text), "Names of devices may be missing. %s.",
+                       c->history.newer_inventory.text);
+        return true;
+    }
+    if (*place <= first_own + 1 && c->filter.use != NULL && c->figures.unknown_use_count > 0) {
+        *place = first_own + 2;
+        (void)snprintf(ret->text, sizeof(ret->text),
+                       "The use of %" PRIu64 " granted walks is not known here, so --use leaves them out. Run this on "
+                       "the host of the key's node, with --node NAME.",
+                       c->figures.unknown_use_count);
+        return true;
+    }
+    return false;
+}
+
+/* ---- the page */
+
+static void put_filter(const struct audit_given *g, const struct chronicle_filter *f, struct buf *out)
+{
+    const char *const given[][2] = {{"device", g->device},
+                                    {"operation", g->operation},
+                                    {"node", g->node},
+                                    {"outcome", g->outcome},
+                                    {"use", g->use}};
+    const char *lead = "<p class=\"filter\">Only walks";
+    size_t before = out->len;
+    for (int is_end = 0; is_end <= 1; is_end++)
+        if ((is_end ? g->until : g->since) != NULL) {
+            buf_printf(out, "%s %s <b>", out->len == before ? lead : ",", is_end ? "before" : "since");
+            page_time(out, PAGE_MOMENT, is_end ? f->until_ms : f->since_ms);
+            buf_str(out, "</b>");
+        }
+    for (size_t i = 0; i < sizeof(given) / sizeof(given[0]); i++)
+        if (given[i][1] != NULL) {
+            buf_printf(out, "%s with %s <b>", out->len == before ? lead : ",", given[i][0]);
+            page_text(out, given[i][1]);
+            buf_str(out, "</b>");
+        }
+    if (out->len > before)
+        buf_str(out, ".</p>\n");
+}
+
+static void put_gaps(const struct chronicle *c, struct buf *out)
+{
+    struct gap gap;
+    bool is_incomplete = false;
+    for (size_t place = 0; next_gap(c, &place, &gap);) {
+        if (!gap.is_missing)
+            continue;
+        buf_str(out, is_incomplete ? "<li>" : "<div class=\"alarm\">This report is INCOMPLETE.<ul><li>");
+        page_text(out, gap.text);
+        buf_str(out, "</li>\n");
+        is_incomplete = true;
+    }
+    buf_str(out, is_incomplete ? "</ul></div>\n" : "");
+}
+
+/* Is there one? */
+static bool put_notes(const struct chronicle *c, struct buf *out)
+{
+    struct gap gap;
+    size_t before = out->len;
+    for (size_t place = 0; next_gap(c, &place, &gap);) {
+        if (gap.is_missing)
+            continue;
+        buf_str(out, "<p class=\"note\">");
+        page_text(out, gap.text);
+        buf_str(out, "</p>\n");
+    }
+    return out->len > before;
+}
+
+/* What nobody should have to scroll for. */
+static void put_verdict(const struct chronicle *c, size_t fork_count, struct buf *out)
+{
+    uint64_t entry_count = 0;
+    size_t before = out->len;
+    put_gaps(c, out);
+    for (size_t i = 0; i < c->coverage.keyed_count; i++) {
+        entry_count += c->source[i].read_count;
+        if (chronicle_is_altered(&c->source[i]))
+            buf_printf(out, "<p class=\"alarm\">A copy of the log of %s was altered: see Nodes, below.</p>\n",
+                       c->coverage.logs[i].name);
+    }
+    if (c->figures.false_input_count > 0)
+        buf_str(out, "<p class=\"alarm\">A node has stored a FALSE INPUT for a key: search for these words.</p>\n");
+    if (c->figures.false_approval_count > 0)
+        buf_str(out, "<p class=\"alarm\">An entry names an approver whose SIGNATURE DOES NOT HOLD: search for these "
+                     "words.</p>\n");
+    if (fork_count > 0)
+        buf_str(out, "<p class=\"alarm\">A node has shown two logs: see Evidence of forks, below.</p>\n");
+    bool has_alarm = out->len > before, has_note = put_notes(c, out);
+    if (has_alarm)
+        return;
+    buf_str(out, has_note ? "<p>The " : "<p class=\"good\">&check; All ");
+    page_number(out, entry_count);
+    buf_str(out, has_note ? " entries that were read" : " entries");
+    buf_str(out, " were recomputed and lead to the checkpoints that their nodes signed.</p>\n");
+}
+
+static void put_head(const struct chronicle *c, struct buf *out)
+{
+    const char *network = c->shelf->config->network;
+    buf_str(out,
+            "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">"
+            "<meta name=\"viewport\" content=\"width=device-width\">"
+            "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'\">"
+            "<title>Enfilade audit: ");
+    page_text(out, network);
+    buf_str(out, "</title>\n<style>");
+    buf_put(out, asset_report_css());
+    buf_str(out, "</style></head><body>\n<h1>Audit of ");
+    page_text(out, network);
+    buf_str(out, "</h1>\n<p class=\"dim\">Made ");
+    page_time(out, PAGE_MOMENT, cli_now_s_ms());
+    buf_str(out, " from the nodes' logs. All times are UTC.</p>\n");
+}
+
+static int write_page(const struct audit_given *g, const struct chronicle *c, struct err *err)
+{
+    struct audit_trust trust;
+    struct buf out, nodes;
+    TRY(audit_trust_history(&c->history, &trust, err));
+    buf_init(&out, PAGE_MAX);
+    buf_init(&nodes, PAGE_MAX);
+    size_t fork_count = page_nodes(c, &trust, &nodes);
+    put_head(c, &out);
+    put_verdict(c, fork_count, &out);
+    put_filter(g, &c->filter, &out);
+    page_figures(c, &out);
+    int rc = page_walks(c, &out, err);
+    buf_put(&out, buf_view(&nodes));
+    buf_str(&out, "</body></html>\n");
+    if (rc == 0)
+        rc = buf_ok(&out) && buf_ok(&nodes)
+                 ? file_write(g->out, buf_view(&out), 0600, err) /* it names devices and people */
+                 : err_set(err, ERR_USAGE, "the page would be larger than %zu MiB: lower --count", PAGE_MAX >> 20);
+    buf_done(&nodes);
+    buf_done(&out);
+    audit_trust_done(&trust);
+    return rc;
+}
+
+/* ---- the command */
+
+static int tell_gaps(const struct chronicle *c, struct json *j)
+{
+    struct gap gap;
+    int exit_code = EXIT_DONE;
+    for (size_t place = 0; next_gap(c, &place, &gap);) {
+        (void)fprintf(stderr, "enfilade: %s: %s\n", gap.is_missing ? "MISSING" : "note", gap.text);
+        exit_code = gap.is_missing ? EXIT_UNAVAILABLE : exit_code;
+        if (gap.is_missing && j != NULL)
+            report_put_gap(j, &gap);
+    }
+    return exit_code;
+}
+
+/* What is wrong with a log, and a list that is cut, is said on stderr. */
+static int judge_logs(const struct chronicle *c, int exit_code)
+{
+    for (size_t i = 0; i < c->coverage.keyed_count; i++) {
+        const struct source *s = &c->source[i];
+        if (chronicle_is_altered(s) || (s->holder == NULL && s->err.code != ERR_NOT_FOUND && s->err.code != 0))
+            (void)fprintf(stderr, "enfilade: the log of %s: %s %s\n", c->coverage.logs[i].name,
+                          chronicle_is_altered(s) ? "ALTERED" : "NOT READ", s->err.text);
+        exit_code = chronicle_is_altered(s) ? EXIT_INTEGRITY : exit_code;
+    }
+    if (c->figures.false_input_count > 0) {
+        (void)fprintf(stderr, "enfilade: a node has stored an input for a key that its log entry does not commit to\n");
+        exit_code = EXIT_INTEGRITY;
+    }
+    if (c->figures.false_approval_count > 0) {
+        (void)fprintf(stderr, "enfilade: an entry names an approver whose signature does not hold\n");
+        exit_code = EXIT_INTEGRITY;
+    }
+    if (c->figures.total.all > c->most)
+        (void)fprintf(stderr, "enfilade: the newest %zu of %" PRIu64 " walks are listed; see --count\n", c->most,
+                      c->figures.total.all);
+    return exit_code;
+}
+
+int report_gather(const struct audit_given *g, struct cli_shelf *shelf, struct chronicle *c, struct json *j,
+                  int *ret_exit, struct err *err)
+{
+    uint64_t most = LISTED_DEFAULT;
+    if (g->count != NULL)
+        TRY(cli_value(text_u64(g->count, "--count", 1, LISTED_MAX, &most, err), err));
+    TRY(read_filter(g, &c->filter, err));
+    c->most = (size_t)most;
+    c->shelf = shelf;
+    TRY(history_load(shelf, &c->history, err));
+    history_load_names(&c->history);
+    TRY(coverage_init(&c->coverage, &c->history, &g->without, err));
+    TRY(chronicle_read(c, err));
+    TRY(chronicle_tell(c, err));
+    *ret_exit = judge_logs(c, tell_gaps(c, j));
+    for (size_t i = 0; j != NULL && i < c->passage_count; i++)
+        put_passage(j, c, &c->passages[i]);
+    return 0;
+}
+
+static int report_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
+                       struct err *err)
+{
+    struct chronicle c = {.shelf = NULL};
+    if (g->out == NULL && j == NULL)
+        return err_set(err, ERR_USAGE, "audit report: --out FILE says where the page goes; --json prints the walks");
+    int rc = report_gather(g, shelf, &c, j, ret_exit, err);
+    if (rc == 0 && g->out != NULL)
+        rc = write_page(g, &c, err);
+    chronicle_done(&c);
+    return rc;
+}
+
+int audit_report(int argc, char **argv)
+{
+    static const struct audit_frame frame = {.usage = "audit report: takes no names",
+                                             .options = AUDIT_out | AUDIT_since | AUDIT_until | AUDIT_device |
+                                                        AUDIT_operation | AUDIT_node | AUDIT_outcome | AUDIT_count |
+                                                        AUDIT_use | AUDIT_without,
+                                             .documents = true,
+                                             .work = report_work};
+    return audit_run(argc, argv, &frame);
+}

@@ -1,0 +1,35 @@
+/* progress: one clock for the whole command. */
+#include "orchestrator/admin/audit/progress.h"
+#include "common/base/clock.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+#define EVERY_MS 1000u
+#define EVERY_ENTRIES 4096u /* between two looks at the clock; short logs never come to one */
+
+static uint64_t due_ms = UINT64_MAX;
+
+static uint64_t now_ms(void)
+{
+    struct clock clock = clock_system();
+    return clock.monotonic_ms(clock.arg);
+}
+
+void progress_begin(void)
+{
+    due_ms = now_ms() + EVERY_MS;
+}
+
+void progress_say_slow(const char *doing, const char *name, uint64_t done, uint64_t all)
+{
+    if (now_ms() < due_ms)
+        return;
+    (void)fprintf(stderr, "%s %s: entry %" PRIu64 " of %" PRIu64 "\n", doing, name, done, all);
+    progress_begin();
+}
+
+void progress_say(const char *doing, const char *name, uint64_t done, uint64_t all)
+{
+    if (done > 0 && done % EVERY_ENTRIES == 0)
+        progress_say_slow(doing, name, done, all);
+}

@@ -1,0 +1,115 @@
+/* collateral: enfilade collateral, at each node of this host. */
+#include "orchestrator/admin/collateral/collateral.h"
+#include "orchestrator/cli/cli.h"
+
+#define OUTPUT_MAX ((size_t)256 * 1024 * 1024)
+
+static const char help[] =
+    "enfilade collateral import FILE    hand a file of `enfilade-collateral` to running nodes\n"
+    "enfilade collateral list           what they hold, and until when\n"
+    "\n"
+    "  --config FILE       client.yaml; its list `nodes` names the control sockets of this host\n"
+    "  --control SOCKET    only this node, without a client.yaml: STATE/control\n"
+    "  --json              as JSON\n"
+    "\n"
+    "Each node verifies each item up to its vendor's root and keeps the newest of each name. What\n"
+    "a configuration server takes reaches the other nodes in about a minute. An older item is no\n"
+    "error. A refused one keeps no other out: exit code 3 or 5. 4: a node does not answer.\n";
+
+typedef int (*collateral_deed)(const struct collateral_job *job, struct err *err);
+
+/* These return exit codes. */
+static int at_node(collateral_deed deed, const struct collateral_job *job)
+{
+    struct err err = {0};
+    if (job->json != NULL) {
+        json_open(job->json, NULL, '{');
+        json_text(job->json, "node", job->node);
+    }
+    int rc = job->socket != NULL ? deed(job, &err) : err_set(&err, ERR_CONFIG, "no control socket is configured");
+    if (rc == ERR_CLOSED)
+        (void)err_wrap(&err, rc, "it does not run, or its release knows no collateral");
+    if (rc != 0 && job->json != NULL) {
+        json_text(job->json, "error", err_name(rc));
+        json_text(job->json, "text", err.text);
+    } else if (rc != 0) {
+        fprintf(stderr, "enfilade: %s: %s\n", job->node, err.text);
+    }
+    if (job->json != NULL)
+        json_close(job->json, '}');
+    return rc != 0 ? (int)err_exit(rc) : EXIT_DONE;
+}
+
+/* c NULL: at job's own socket. */
+static int at_nodes(collateral_deed deed, struct collateral_job job, const struct client_config *c, bool json)
+{
+    struct buf out;
+    struct json j;
+    if (json) {
+        buf_init(&out, OUTPUT_MAX);
+        json_start(&j, &out);
+        json_open(&j, NULL, '[');
+        job.json = &j;
+    }
+    int exit_code = c == NULL ? at_node(deed, &job) : EXIT_DONE;
+    for (size_t i = 0; c != NULL && i < c->node_count; i++) {
+        job.node = c->nodes[i].node;
+        job.socket = c->nodes[i].control;
+        int code = at_node(deed, &job);
+        exit_code = exit_code != EXIT_DONE ? exit_code : code;
+    }
+    if (!json)
+        return exit_code;
+    json_close(&j, ']');
+    buf_str(&out, "\n");
+    return cli_print(&out) == EXIT_DONE ? exit_code : EXIT_INTERNAL;
+}
+
+static int load_nodes(const char *path, struct client_config **ret, struct err *err)
+{
+    TRY(config_load(path, ret, err));
+    if ((*ret)->node_count == 0)
+        return err_set(err, ERR_CONFIG, "%s has no `nodes`: list them, or give --control SOCKET", path);
+    return 0;
+}
+
+static int run(int argc, char **argv, collateral_deed deed, size_t file_count)
+{
+    const char *config = NULL, *control = NULL;
+    bool json = false;
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {
+        {"config", &config, NULL, NULL}, {"control", &control, NULL, NULL}, {"json", NULL, &json, NULL}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count != file_count)
+        return cli_usage("collateral: import takes one file, list none");
+    struct err err = {0};
+    struct client_config *c = NULL;
+    struct buf file = {0};
+    int rc = file_count > 0 ? import_read(words.at[0], &file, &err) : 0;
+    if (rc == 0 && control == NULL)
+        rc = load_nodes(cli_config(config), &c, &err);
+    struct collateral_job job = {.node = control, .socket = control, .file = buf_view(&file)};
+    exit_code = rc == 0 ? at_nodes(deed, job, c, json) : cli_fail(&err, json);
+    config_free(c);
+    buf_done(&file);
+    return exit_code;
+}
+
+static int run_import(int argc, char **argv)
+{
+    return run(argc, argv, import_into, 1);
+}
+
+static int run_list(int argc, char **argv)
+{
+    return run(argc, argv, list_collateral, 0);
+}
+
+int verb_collateral(int argc, char **argv)
+{
+    static const struct cli_sub subs[] = {{"import", run_import}, {"list", run_list}};
+    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
+}

@@ -1,0 +1,94 @@
+/* import: a file of collateral into one node, batch by batch. */
+#include "common/collateral/bundle.h"
+#include "orchestrator/admin/collateral/collateral.h"
+#include "orchestrator/admin/control.h"
+#include <stdio.h>
+
+#define NAMED_MAX 100u /* refusals; the rest is counted */
+
+struct tally {
+    size_t items, fresh, known, older, refused;
+    int first_refusal;
+};
+
+int import_read(const char *path, struct buf *ret, struct err *err)
+{
+    struct err why = {0};
+    TRY(file_read(path, STOCK_BYTES_MAX, ret, err));
+    struct cursor file = {buf_view(ret)};
+    int rc = ret->len > 0 ? 0 : err_set(&why, ERR_FORMAT, "it is empty");
+    while (rc == 0 && file.left.len > 0) {
+        struct message *batch = NULL;
+        rc = bundle_next(&file, &batch, &why);
+        message_free(batch);
+    }
+    if (rc != 0)
+        return err_set(err, rc == ERR_NOMEM ? rc : ERR_USAGE,
+                       "%s: no collateral: %s; take what `enfilade-collateral` wrote, copied as a binary file", path,
+                       why.text);
+    return 0;
+}
+
+static void tell_refusal(const struct collateral_job *job, size_t item, int code, struct bytes text)
+{
+    if (job->json == NULL) {
+        fprintf(stderr, "enfilade: %s: item %zu: %.*s\n", job->node, item, (int)text.len, (const char *)text.p);
+        return;
+    }
+    json_open(job->json, NULL, '{');
+    json_number(job->json, "item", item);
+    json_text(job->json, "error", err_name(code));
+    json_bytes(job->json, "text", text);
+    json_close(job->json, '}');
+}
+
+static void count(const struct collateral_job *job, const struct msg_collateral_outcome *o, struct tally *t)
+{
+    int code = o->code != 0 ? err_from_wire((unsigned)o->code) : 0;
+    t->items++;
+    t->fresh += code == 0 && o->is_new != 0;
+    t->known += code == 0 && o->is_new == 0;
+    t->older += code == ERR_STALE;
+    if (code == 0 || code == ERR_STALE)
+        return;
+    if (t->refused++ == 0)
+        t->first_refusal = code;
+    if (t->refused <= NAMED_MAX)
+        tell_refusal(job, t->items, code, o->text);
+}
+
+static int send_all(const struct collateral_job *job, struct tally *t, struct err *err)
+{
+    for (struct cursor file = {job->file}; file.left.len > 0;) {
+        struct message *batch = NULL, *answer = NULL, m = {.type = MESSAGE_COLLATERAL};
+        TRY(bundle_next(&file, &batch, err));
+        m.collateral = (struct msg_collateral){{batch->pieces.pieces.at, batch->pieces.pieces.count}};
+        int rc = control_ask(job->socket, &m, MESSAGE_COLLATERAL_TAKEN, &answer, err);
+        message_free(batch);
+        TRY(rc);
+        for (size_t i = 0; i < answer->collateral_taken.outcomes.count; i++)
+            count(job, &answer->collateral_taken.outcomes.at[i], t);
+        message_free(answer);
+    }
+    return 0;
+}
+
+int import_into(const struct collateral_job *job, struct err *err)
+{
+    struct tally t = {0};
+    if (job->json != NULL)
+        json_open(job->json, "refusals", '[');
+    int rc = send_all(job, &t, err);
+    if (job->json != NULL) {
+        json_close(job->json, ']');
+        json_number(job->json, "new", t.fresh);
+        json_number(job->json, "known", t.known);
+        json_number(job->json, "older", t.older);
+        json_number(job->json, "refused", t.refused);
+    } else if (t.items > 0) {
+        printf("%s: %zu new, %zu known, %zu older, %zu refused\n", job->node, t.fresh, t.known, t.older, t.refused);
+    }
+    if (rc == 0 && t.refused > 0)
+        return err_set(err, t.first_refusal, "%zu of %zu items were refused", t.refused, t.items);
+    return rc;
+}

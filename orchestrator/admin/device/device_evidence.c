@@ -1,0 +1,252 @@
+/* device_evidence: asks the attesters as a visit would, with no node. */
+#include "orchestrator/admin/device/device_evidence.h"
+#include "common/base/file.h"
+#include "common/base/rng.h"
+#include "orchestrator/attest/attesters.h"
+#include "orchestrator/attest/parts.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/json.h"
+#include <ctype.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PCR_COUNT 24
+#define REPORT_MAX ((size_t)1 << 20)
+
+static const char help[] =
+    "enfilade device evidence --out DIR: write this machine's evidence into DIR/FORMAT, further\n"
+    "pieces into DIR/FORMAT-2 and so on, and print these folders\n"
+    "\n"
+    "  --config FILE      use the attesters of this client.yaml\n"
+    "  --attester KIND    or one of: auto (default), tsm, nitro, azure, gcp, tpm2, command\n"
+    "  --set KEY=VALUE    a setting of that kind (several times; once for each word of a list)\n"
+    "  --format FORMAT    this format, which must be made (several times; default: any)\n"
+    "  --pcrs BANK:LIST   what a TPM quotes (several times; default: sha256:0-9,11-15)\n"
+    "  --boot-age         a TPM also signs the time since the boot\n"
+    "  --bind HEX         the 64 bytes that the evidence is bound to (default: random)\n"
+    "  --json             print the bind and the folders as JSON\n"
+    "\n"
+    "`enfilade evidence` and `enfilade policy reference` read such a folder.\n"
+    "Exit code 4: no evidence could be made.\n";
+
+struct given {
+    const char *out, *config, *kind, *bind;
+    struct cli_list set, formats, pcrs, words;
+    bool json, boot_age;
+};
+
+/* ---- the order */
+
+static bool take_pcr(const char **text, unsigned long *ret)
+{
+    char *end = NULL;
+    if (!isdigit((unsigned char)**text))
+        return false;
+    *ret = strtoul(*text, &end, 10);
+    *text = end;
+    return *ret < PCR_COUNT;
+}
+
+static bool read_pcr_list(const char *text, uint32_t *mask)
+{
+    for (unsigned long first; take_pcr(&text, &first); text++) {
+        unsigned long last = first;
+        if (*text == '-') {
+            text++;
+            if (!take_pcr(&text, &last) || last < first)
+                return false;
+        }
+        *mask |= (2u << last) - (1u << first);
+        if (*text != ',')
+            return *text == '\0';
+    }
+    return false;
+}
+
+static int read_pcrs(const char *text, struct registers *r, struct err *err)
+{
+    static const char *const banks[BANK_COUNT] = {"sha256:", "sha384:", "sha512:"};
+    for (size_t i = 0; i < BANK_COUNT; i++)
+        if (strncmp(text, banks[i], strlen(banks[i])) == 0 && read_pcr_list(text + strlen(banks[i]), &r->bank[i]))
+            return 0;
+    return err_set(err, ERR_USAGE, "--pcrs %s: must be sha256, sha384 or sha512 with PCRs below %d, like sha256:0-7,14",
+                   text, PCR_COUNT);
+}
+
+static bool is_named(const struct cli_list *list, const char *word)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (strcmp(list->at[i], word) == 0)
+            return true;
+    return false;
+}
+
+static int make_order(const struct given *g, struct attest_order *order, struct err *err)
+{
+    struct registers registers = {.boot_age = g->boot_age};
+    struct rng rng = rng_system();
+    if (g->pcrs.count == 0) /* IMA extends PCR 10 all the time */
+        TRY(read_pcrs("sha256:0-9,11-15", &registers, err));
+    for (size_t i = 0; i < g->pcrs.count; i++)
+        TRY(read_pcrs(g->pcrs.at[i], &registers, err));
+    for (size_t i = 0; i < g->formats.count; i++)
+        if (evidence_find(bytes_str(g->formats.at[i])) == NULL)
+            return err_set(err, ERR_USAGE, "--format: there is no format '%s'", g->formats.at[i]);
+    for (size_t i = 0; evidence_formats[i] != NULL && i < ATTEST_WANTS_MAX; i++) {
+        const char *name = evidence_formats[i]->name;
+        if (g->formats.count == 0 || is_named(&g->formats, name))
+            order->wants[order->count++] = (struct attest_want){name, registers};
+    }
+    if (g->bind != NULL)
+        return cli_value(text_hex(g->bind, "--bind", order->bind, ATTEST_BIND_LEN, err), err);
+    int rc = rng.fill(rng.arg, order->bind, ATTEST_BIND_LEN);
+    return rc != 0 ? err_set(err, rc, "no random bytes") : 0;
+}
+
+/* ---- the attesters */
+
+static int add_configured(const char *path, struct attesters *all, struct err *err)
+{
+    struct client_config *c = NULL;
+    TRY(config_load(path, &c, err));
+    int rc = c->attester_count > 0 ? 0 : err_set(err, ERR_CONFIG, "%s names no attester", path);
+    for (size_t i = 0; rc == 0 && i < c->attester_count; i++)
+        rc = attesters_add(all, (const char *const *)c->attesters[i], err);
+    config_free(c);
+    return rc;
+}
+
+static int add_named(const struct given *g, struct attesters *all, struct err *err)
+{
+    const char *settings[2 * CLI_LIST_MAX + 3] = {"kind", g->kind != NULL ? g->kind : "auto"};
+    name_text keys[CLI_LIST_MAX];
+    for (size_t i = 0; i < g->set.count; i++) {
+        const char *text = g->set.at[i], *equals = strchr(text, '=');
+        if (equals == NULL || strncmp(text, "kind=", 5) == 0)
+            return err_set(err, ERR_USAGE, "--set %s: must be KEY=VALUE; --attester names the kind", text);
+        (void)snprintf(keys[i], sizeof(keys[i]), "%.*s", (int)(equals - text), text);
+        settings[2 * i + 2] = keys[i];
+        settings[2 * i + 3] = equals + 1;
+    }
+    return attesters_add(all, settings, err);
+}
+
+static int check_made(const struct given *g, const struct attest_result *r, struct err *err)
+{
+    static const char hint[] = "with --attester KIND, that kind tells what it lacks";
+    struct cli_list made = {.count = r->count};
+    for (size_t i = 0; i < r->count; i++)
+        made.at[i] = r->at[i].format;
+    for (size_t i = 0; i < g->formats.count; i++)
+        if (!is_named(&made, g->formats.at[i]))
+            return err_set(err, ERR_UNAVAILABLE, "no evidence of format %s was made: %s", g->formats.at[i], hint);
+    return r->count > 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "no evidence was made: %s", hint);
+}
+
+static int gather(const struct given *g, const struct attest_order *order, struct attest_result *out, struct err *err)
+{
+    struct attesters *all = NULL;
+    TRY(attesters_new(&all, err));
+    int rc = g->config != NULL ? add_configured(g->config, all, err) : add_named(g, all, err);
+    if (rc == 0)
+        rc = attesters_make(all, order, out, err);
+    attesters_free(all);
+    return rc != 0 ? rc : check_made(g, out, err);
+}
+
+/* ---- the folders */
+
+struct writing {
+    const struct given *g;
+    struct json json; /* its buffer also takes the lines */
+    const char *format;
+    unsigned count; /* pieces of that format so far */
+};
+
+static int write_piece(struct writing *w, const struct msg_piece *piece, struct err *err)
+{
+    char folder[PATH_MAX], number[16] = "";
+    if (++w->count > 1)
+        (void)snprintf(number, sizeof(number), "-%u", w->count);
+    if (snprintf(folder, sizeof(folder), "%s/%s%s", w->g->out, w->format, number) >= PATH_MAX)
+        return err_set(err, ERR_USAGE, "--out: the path is too long");
+    TRY(parts_write(piece, folder, err));
+    if (!w->g->json) {
+        buf_printf(w->json.out, "%s\n", folder);
+        return 0;
+    }
+    json_open(&w->json, NULL, '{');
+    json_text(&w->json, "format", w->format);
+    json_text(&w->json, "folder", folder);
+    json_close(&w->json, '}');
+    return 0;
+}
+
+static int write_all(struct writing *w, const struct attest_result *r, struct err *err)
+{
+    int rc = file_make_folder(w->g->out, 0755, err);
+    for (size_t i = 0; rc == 0 && i < r->count; i++) {
+        struct message *m = NULL;
+        if (w->format != r->at[i].format)
+            w->count = 0;
+        w->format = r->at[i].format;
+        TRY(message_unpack(MESSAGE_PIECES, buf_view(&r->at[i].data), &m, err));
+        for (size_t p = 0; rc == 0 && p < m->pieces.pieces.count; p++)
+            rc = write_piece(w, &m->pieces.pieces.at[p], err);
+        message_free(m);
+    }
+    return rc;
+}
+
+static int report(const struct given *g, struct bytes bind, const struct attest_result *r, struct buf *out,
+                  struct err *err)
+{
+    struct writing w = {.g = g};
+    json_start(&w.json, out);
+    if (!g->json)
+        return write_all(&w, r, err);
+    json_open(&w.json, NULL, '{');
+    json_hex(&w.json, "bind", bind);
+    json_open(&w.json, "pieces", '[');
+    int rc = write_all(&w, r, err);
+    json_close(&w.json, ']');
+    json_close(&w.json, '}');
+    buf_str(out, "\n");
+    return rc;
+}
+
+static int run(const struct given *g)
+{
+    struct attest_order order = {.bound = true, .as_pieces = true};
+    struct attest_result result = {.count = 0};
+    struct err err = {0};
+    struct buf out;
+    buf_init(&out, REPORT_MAX);
+    int rc = make_order(g, &order, &err);
+    if (rc == 0)
+        rc = gather(g, &order, &result, &err);
+    if (rc == 0)
+        rc = report(g, BYTES_OF(order.bind), &result, &out, &err);
+    int exit_code = rc == 0 ? cli_print(&out) : cli_fail(&err, g->json);
+    attest_result_done(&result);
+    buf_done(&out);
+    return exit_code;
+}
+
+int device_evidence(int argc, char **argv)
+{
+    struct given g = {0};
+    const struct cli_option options[] = {
+        {"out", &g.out, NULL, NULL},   {"config", &g.config, NULL, NULL},  {"attester", &g.kind, NULL, NULL},
+        {"set", NULL, NULL, &g.set},   {"format", NULL, NULL, &g.formats}, {"pcrs", NULL, NULL, &g.pcrs},
+        {"bind", &g.bind, NULL, NULL}, {"json", NULL, &g.json, NULL},      {"boot-age", NULL, &g.boot_age, NULL}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g.words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (g.out == NULL || g.words.count != 0)
+        return cli_usage("device evidence: --out DIR");
+    if (g.config != NULL && (g.kind != NULL || g.set.count > 0))
+        return cli_usage("device evidence: either --config, or --attester and --set");
+    return run(&g);
+}

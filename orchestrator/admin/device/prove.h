@@ -1,0 +1,42 @@
+/* prove: the steps by which a TPM is admitted, as the options of a command ask for them. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_DEVICE_PROVE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_DEVICE_PROVE_H
+
+#include "common/evidence/device.h"
+#include "orchestrator/admin/device/enroll_file.h"
+#include "orchestrator/cli/cli.h"
+
+struct prove_options {
+    const char *tcti, *ak, *ek, *ek_cert;
+    struct cli_list roots;
+    bool software;
+};
+/* Rows of a table of struct cli_option, and their help. */
+#define PROVE_OPTIONS(o)                                                                                               \
+    {"tcti", &(o).tcti, NULL, NULL}, {"ak", &(o).ak, NULL, NULL}, {"ek", &(o).ek, NULL, NULL},                         \
+        {"ek-cert", &(o).ek_cert, NULL, NULL}, {"ek-roots", NULL, NULL, &(o).roots},                                   \
+        {"software-tpm", NULL, &(o).software, NULL},
+#define PROVE_HELP                                                                                                     \
+    "  --ek-roots PATH    certificates of the TPM vendors that you trust: a file or a folder\n"                        \
+    "                     (several times). Without it nothing shows that the TPM is genuine\n"                         \
+    "  --ek-cert FILE     the endorsement key's certificate, where the TPM does not hold it\n"                         \
+    "  --ek TYPE          p256, p384, rsa2048, rsa3072 or uncertified (default: a certified "                          \
+    "one)\n"                                                                                                           \
+    "  --ak KEY           the attestation key: one of these four types, or a handle (0x81...)\n"                       \
+    "  --software-tpm     enrol a software TPM that TCTI does not name as one\n"
+
+/* On the device: fills ek, ak and ek_certificates. ERR_EVIDENCE: a software TPM that nobody named,
+ * or roots are given and do not vouch for it. */
+MUST_CHECK int prove_request(const struct prove_options *o, struct enroll_file *request, struct err *err);
+/* At the operator's: by the roots, with a line on stderr; without roots, with a warning. */
+MUST_CHECK int prove_vendor(const struct prove_options *o, const struct enroll_file *request, struct err *err);
+/* At the operator's: prove_vendor; fills blob, and ek where the device must be told. */
+MUST_CHECK int prove_challenge(const struct prove_options *o, const struct enroll_file *request,
+                               struct enroll_file *challenge, struct secret **ret_secret, struct err *err);
+MUST_CHECK int prove_answer(const struct prove_options *o, const struct enroll_file *challenge,
+                            struct secret **ret_secret, struct err *err);
+/* All steps on this machine: sets ak_hash and ek_hash. Without a TCTI it does nothing, and other
+ * options are ERR_USAGE. */
+MUST_CHECK int prove_local(const struct prove_options *o, struct device *d, struct err *err);
+
+#endif

@@ -1,0 +1,125 @@
+/* vouch: signs a voucher for each row of a device table. */
+#include "orchestrator/admin/device/vouch.h"
+#include "common/base/file.h"
+#include "common/documents/voucher.h"
+#include "orchestrator/admin/approve/pen.h"
+#include "orchestrator/admin/document/device_table.h"
+#include "orchestrator/cli/cli.h"
+#include <limits.h>
+#include <string.h>
+
+static const char help[] =
+    "enfilade device vouch TABLE --network NAME --key FILE --name KEYNAME --out DIR\n"
+    "\n"
+    "Confirms the keys of devices, for policies with the factor `vouched`. It writes "
+    "DIR/ID.voucher\n"
+    "for each row of TABLE, and prints these paths. Append each file to the one that the device's\n"
+    "client.yaml names as `device.vouchers`. It needs no network and no configuration.\n"
+    "\n"
+    "Take the rows from `enfilade device describe` on the devices themselves. Rows from the\n"
+    "inventory, or from whoever enrols devices, would confirm only what that person chose.\n"
+    "\n"
+    "  --network NAME     the network's name, as in client.yaml\n"
+    "  --key FILE         your Ed25519 key: PEM, OpenSSH, or the public half of one in ssh-agent\n"
+    "  --name KEYNAME     its name in the policy: what precedes the first +\n"
+    "  --out DIR          made if it is absent; earlier vouchers of these devices are replaced\n"
+    "  --expires SPAN     like 365d (default: never)\n"
+    "  --module FILE      or a key in a PKCS#11 token: its library\n"
+    "  --token LABEL, --key-label LABEL, --pin-file FILE   with --module\n"
+    "\n"
+    "To take a voucher back: `enfilade document status ... --revoke-device ID`.\n";
+
+struct signing {
+    const char *table, *network, *name, *out, *expires;
+    struct pen_place place;
+
+    uint64_t expires_ms;
+    struct buf rows;
+    struct pen pen;
+    struct note_key signer;
+};
+
+static int write_voucher(const struct signing *s, const struct device *d, struct err *err)
+{
+    char path[PATH_MAX];
+    uint8_t signature[ED25519_SIGNATURE_LEN];
+    struct buf text, note;
+    if (snprintf(path, sizeof(path), "%s/%s.voucher", s->out, d->id) >= PATH_MAX)
+        return err_set(err, ERR_USAGE, "--out: the path is too long");
+    buf_init(&text, VOUCHERS_LEN_MAX);
+    buf_init(&note, VOUCHERS_LEN_MAX);
+    voucher_text(s->network, d, s->expires_ms, &text);
+    int rc =
+        buf_ok(&text) ? pen_sign(&s->pen, buf_view(&text), signature, err) : err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        rc = note_add(buf_view(&text), &s->signer, signature, &note, err);
+    if (rc == 0)
+        rc = file_write(path, buf_view(&note), 0644, err);
+    if (rc == 0 && (puts(path) < 0 || fflush(stdout) != 0))
+        rc = err_set(err, ERR_IO, "cannot write to standard output");
+    buf_done(&text);
+    buf_done(&note);
+    return rc;
+}
+
+static int prepare(struct signing *s, struct err *err)
+{
+    size_t count = 0;
+    TRY(cli_value(text_name(s->network, "--network", err), err));
+    if (s->expires != NULL) {
+        TRY(cli_span(s->expires, "--expires", &s->expires_ms, err));
+        s->expires_ms += cli_now_s_ms();
+    }
+    TRY(device_table_read(s->table, true, &s->rows, &count, err));
+    TRY(secret_setup(err));
+    TRY(pen_open(&s->place, &s->pen, err));
+    if (note_key_make(s->name, s->pen.public, &s->signer) != 0)
+        return err_set(err, ERR_USAGE, "--name: give the key's name alone, without + or blanks");
+    return file_make_folder(s->out, 0755, err);
+}
+
+static int sign_all(struct signing *s, struct err *err)
+{
+    size_t keys_only = 0;
+    const struct part_row *row;
+    TRY(prepare(s, err));
+    struct bytes left = buf_view(&s->rows);
+    while ((row = part_row_next(PART_DEVICES, &left)) != NULL) {
+        struct device d;
+        device_unpack(row, &d);
+        TRY(write_voucher(s, &d, err));
+        keys_only += bytes_is_zero(BYTES_OF(d.ak_hash)) && d.chip_id_len == 0;
+    }
+    if (keys_only > 0)
+        (void)fprintf(stderr,
+                      "enfilade: warning: rows without an attestation key or a chip: %zu. Whoever "
+                      "has a copy of such a device's key can use its voucher\n",
+                      keys_only);
+    return 0;
+}
+
+int vouch_sign(int argc, char **argv)
+{
+    struct signing s = {.table = NULL};
+    struct cli_list words = {.count = 0};
+    struct err err = {.code = 0};
+    const struct cli_option options[] = {{"network", .value = &s.network},
+                                         {"name", .value = &s.name},
+                                         {"out", .value = &s.out},
+                                         {"expires", .value = &s.expires},
+                                         {"key", .value = &s.place.key},
+                                         {"module", .value = &s.place.module},
+                                         {"token", .value = &s.place.token},
+                                         {"key-label", .value = &s.place.label},
+                                         {"pin-file", .value = &s.place.pin_file}};
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (code != CLI_GO)
+        return code;
+    if (words.count != 1 || s.network == NULL || s.name == NULL || s.out == NULL)
+        return cli_usage("device vouch: TABLE, --network, --key, --name and --out");
+    s.table = words.at[0];
+    int rc = sign_all(&s, &err);
+    pen_close(&s.pen);
+    buf_done(&s.rows);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+}

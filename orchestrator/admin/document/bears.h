@@ -1,0 +1,10 @@
+/* bears: tells whoever makes a policy how many lost nodes it bears. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_BEARS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_BEARS_H
+
+#include "common/documents/shelf.h"
+
+/* One line on stderr. Without a shelf (NULL), or a roster on it: how many nodes it takes to bear one. */
+void bears_say(const struct document *policy, const struct shelf *s);
+
+#endif

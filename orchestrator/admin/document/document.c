@@ -1,0 +1,433 @@
+/* document: enfilade document: sign, show and verify what people sign. */
+#include "common/documents/document.h"
+#include "common/base/clock.h"
+#include "common/base/language.h"
+#include "common/documents/devices.h"
+#include "common/documents/parts_files.h"
+#include "common/factors/approvals.h"
+#include "orchestrator/admin/document/bears.h"
+#include "orchestrator/admin/document/changes.h"
+#include "orchestrator/admin/document/desk.h"
+#include "orchestrator/admin/places.h"
+#include "orchestrator/admin/sound.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/json.h"
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define ROWS_SHOWN_MAX 20u /* to a signer: so many that left, and as many that came */
+
+int document_status(int argc, char **argv); /* status_document.c */
+int document_renew(int argc, char **argv);  /* renew_document.c */
+
+static const char help[] =
+    "enfilade document show FILE [--json]     what a document says of itself (unverified), its hash, its signers\n"
+    "enfilade document show FILE --since OLD  the rows that left and came in the parts of an inventory or a status\n"
+    "enfilade document sign --key FILE --name KEYNAME IN OUT\n"
+    "                                         signs a text, or adds a signature to a note; OUT may be IN. Of a policy\n"
+    "                                         it says how many lost nodes it bears, by the roster of --config, and\n"
+    "                                         refuses what nobody can meet and names that lead nowhere\n"
+    "enfilade document key --name KEYNAME OUT makes an Ed25519 key in OUT (0600), prints its vkey\n"
+    "enfilade document vkey --key FILE --name KEYNAME\n"
+    "enfilade document verify FILE...         each under the documents before it: root first; with --config under "
+    "those\n"
+    "                                         of client.yaml\n"
+    "enfilade document status ...             the next status document; --help tells more\n"
+    "enfilade document renew FILE ...         the same document with the next version and new dates; --help tells "
+    "more\n"
+    "\n"
+    "A document is what it says: the text is checked before it is signed, and you sign what you can read.\n"
+    "A draft may be any YAML. If it is not in the signed form, `sign` rewrites it without its comments and prints the\n"
+    "result on stderr; `show` prints it beforehand.\n"
+    "The parts of a long inventory or status lie in the folder `parts` beside it. `sign` puts them beside OUT too, "
+    "and\n"
+    "says how they differ from those of the version in OUT, or else in the documents of --config.\n";
+
+/* The text of a note or a bare text. */
+static struct bytes text_of(struct bytes file)
+{
+    struct bytes text;
+    return note_text(file, &text, NULL) == 0 ? text : file;
+}
+
+/* ---- show */
+
+/* A text in another language is signed as Punycode, which nobody can read. */
+static int print_approval_text(void *out, const struct place *at, struct err *err)
+{
+    language_text shown;
+    const struct approvals_terms *t = at->factor->terms;
+    (void)err;
+    if (at->factor->type == &approvals_factor && strcmp(language_show(t->text, shown), t->text) != 0)
+        fprintf(out, "# in stage %s, approvers read %s as: %s\n", at->stage->name, t->text, shown);
+    return 0;
+}
+
+static void print_approval_texts(const struct document *d, FILE *out)
+{
+    if (d->type == DOCUMENT_POLICY)
+        (void)!place_each_leaf(d, "", print_approval_text, out, NULL);
+}
+
+/* Names on the signature lines, unverified: "— name base64". */
+static void each_signer(struct bytes file, void (*visit)(void *arg, struct bytes name), void *arg)
+{
+    struct bytes text = text_of(file);
+    if (text.len == file.len)
+        return;
+    struct cursor c = {BYTES(file.p + text.len, file.len - text.len)};
+    struct bytes line;
+    while (cursor_line(&c, &line) == 0) {
+        static const char dash[] = "\xe2\x80\x94 ";
+        if (line.len < sizeof(dash) || memcmp(line.p, dash, sizeof(dash) - 1) != 0)
+            continue;
+        struct bytes name = BYTES(line.p + sizeof(dash) - 1, line.len - (sizeof(dash) - 1));
+        const uint8_t *space = memchr(name.p, ' ', name.len);
+        visit(arg, BYTES(name.p, space != NULL ? (size_t)(space - name.p) : name.len));
+    }
+}
+
+static void print_signer(void *arg, struct bytes name)
+{
+    struct buf printable;
+    (void)arg;
+    buf_init(&printable, 4 * name.len);
+    buf_printable(&printable, name);
+    printf("# signed by %.*s (not verified)\n", (int)printable.len, (const char *)printable.p);
+    buf_done(&printable);
+}
+
+static void put_signer(void *arg, struct bytes name)
+{
+    json_bytes(arg, NULL, name);
+}
+
+static int show_json(const struct document *d, struct bytes file)
+{
+    struct buf b;
+    struct json j;
+    char time[CLOCK_TEXT_LEN + 1];
+    buf_init(&b, 4 * 1024 * 1024);
+    json_start(&j, &b);
+    json_open(&j, NULL, '{');
+    json_text(&j, "type", document_type_name(d->type));
+    json_text(&j, "network", d->network);
+    json_text(&j, "name", d->name);
+    json_number(&j, "version", d->version);
+    json_hex(&j, "hash", BYTES_OF(d->hash));
+    clock_text(d->issued_ms, time);
+    json_text(&j, "issued", time);
+    clock_text(d->expires_ms, time);
+    json_text(&j, "expires", time);
+    json_open(&j, "signers", '[');
+    each_signer(file, put_signer, &j);
+    json_close(&j, ']');
+    json_bytes(&j, "text", d->text);
+    json_close(&j, '}');
+    buf_str(&b, "\n");
+    return cli_print(&b);
+}
+
+/* Unverified, or NULL. */
+static struct document *read_quietly(const char *path, struct err *err)
+{
+    struct buf file;
+    struct document *d = NULL;
+    if (file_read(path, NOTE_MAX, &file, err) == 0 && document_parse(text_of(buf_view(&file)), path, &d, err) == 0)
+        parts_look_beside(d->parts, path);
+    buf_done(&file);
+    return d;
+}
+
+static int show_since(const struct document *d, const char *path, const char *since)
+{
+    struct err err = {0};
+    struct document *old = read_quietly(since, &err);
+    parts_look_beside(d->parts, path);
+    if (old != NULL && (old->type != d->type || (d->type != DOCUMENT_INVENTORY && d->type != DOCUMENT_STATUS)))
+        (void)err_set(&err, ERR_USAGE, "--since compares two inventories, or two statuses");
+    else if (old != NULL)
+        (void)!changes_print(old->parts, d->parts, SIZE_MAX, stdout, &err);
+    document_unref(old);
+    return err.code == 0 ? EXIT_DONE : cli_fail(&err, false);
+}
+
+static int show(int argc, char **argv)
+{
+    bool json = false, hash_only = false;
+    const char *since = NULL;
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {
+        {"json", NULL, &json, NULL}, {"hash", NULL, &hash_only, NULL}, {"since", &since, NULL, NULL}};
+    struct err err = {0};
+    struct buf file;
+    struct document *d = NULL;
+    int exit_code = cli_parse(argc, argv, options, 3, help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count != 1)
+        return cli_usage("document show: name one file");
+    if (since != NULL && (json || hash_only))
+        return cli_usage("document show: --since goes without --json and --hash");
+    if (cli_read_typed(words.at[0], &file, &d, &err) != 0) {
+        buf_done(&file);
+        return cli_fail(&err, json);
+    }
+    char hex[2 * HASH_LEN + 1];
+    hex_encode(BYTES_OF(d->hash), hex);
+    exit_code = EXIT_DONE;
+    if (since != NULL) {
+        exit_code = show_since(d, words.at[0], since);
+    } else if (json) {
+        exit_code = show_json(d, buf_view(&file));
+    } else if (hash_only) {
+        puts(hex);
+    } else {
+        fwrite(d->text.p, 1, d->text.len, stdout);
+        printf("# %s%s%s, version %" PRIu64 ", hash %s\n", document_type_name(d->type), d->name[0] != '\0' ? " " : "",
+               d->name, d->version, hex);
+        print_approval_texts(d, stdout);
+        each_signer(buf_view(&file), print_signer, NULL);
+    }
+    document_unref(d);
+    buf_done(&file);
+    return exit_code;
+}
+
+/* ---- keys and signatures */
+
+static int make_vkey(const struct ed25519_key *key, const char *name, struct note_key *ret, struct err *err)
+{
+    uint8_t public[ED25519_PUBLIC_LEN];
+    ed25519_key_public(key, public);
+    return note_key_make(name, public, ret) == 0
+               ? 0
+               : err_set(err, ERR_USAGE,
+                         "--name: '%s' cannot be the name of a key: 1 to %d printable characters without "
+                         "spaces and '+'",
+                         name, NOTE_NAME_MAX);
+}
+
+/* Returns the exit code. */
+static int print_vkey(const struct note_key *vkey)
+{
+    struct buf b;
+    buf_init(&b, 1024);
+    note_key_text(vkey, &b);
+    buf_str(&b, "\n");
+    return cli_print(&b);
+}
+
+static int make_key(int argc, char **argv)
+{
+    const char *name = NULL;
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {{"name", &name, NULL, NULL}};
+    struct err err = {0};
+    struct ed25519_key *key = NULL;
+    struct note_key vkey;
+    int exit_code = cli_parse(argc, argv, options, 1, help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count != 1 || name == NULL)
+        return cli_usage("document key: --name and one file");
+    int rc = secret_setup(&err);
+    if (rc == 0 && ed25519_key_new(&key) != 0)
+        rc = err_set(&err, ERR_INTERNAL, "no key could be made");
+    if (rc == 0)
+        rc = make_vkey(key, name, &vkey, &err);
+    if (rc == 0)
+        rc = ed25519_key_save(key, words.at[0], &err);
+    ed25519_key_free(key);
+    return rc == 0 ? print_vkey(&vkey) : cli_fail(&err, false);
+}
+
+static int show_vkey(int argc, char **argv)
+{
+    const char *name = NULL, *path = NULL;
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {{"name", &name, NULL, NULL}, {"key", &path, NULL, NULL}};
+    struct err err = {0};
+    struct ed25519_key *key = NULL;
+    struct note_key vkey;
+    int exit_code = cli_parse(argc, argv, options, 2, help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count != 0 || name == NULL || path == NULL)
+        return cli_usage("document vkey: --name and --key");
+    bool done =
+        secret_setup(&err) == 0 && ed25519_key_load(path, &key, &err) == 0 && make_vkey(key, name, &vkey, &err) == 0;
+    ed25519_key_free(key);
+    return done ? print_vkey(&vkey) : cli_fail(&err, false);
+}
+
+/* Signers work offline too: without client.yaml less is known. Only one that was named can refuse. */
+static int fit_network(const struct document *policy, const char *source, const char *config, struct err *err)
+{
+    struct cli_shelf s;
+    struct err why = {0};
+    bool is_open = cli_shelf_open(cli_config(config), NULL, &s, &why) == 0;
+    const struct shelf *own = is_open && strcmp(s.config->network, policy->network) == 0 ? s.shelf : NULL;
+    const struct document *roster = own != NULL ? shelf_find(own, DOCUMENT_ROSTER, BYTES_NONE) : NULL;
+    const struct document *root = own != NULL ? shelf_find(own, DOCUMENT_ROOT, BYTES_NONE) : NULL;
+    int rc = sound_check_names(policy, source, roster != NULL ? &roster->roster : NULL,
+                               root != NULL ? &root->root : NULL, &why);
+    if (rc != 0 && config != NULL) {
+        *err = why;
+    } else {
+        if (rc != 0 || (!is_open && config != NULL))
+            fprintf(stderr, "enfilade: warning: %s\n", why.text);
+        bears_say(policy, own);
+    }
+    if (is_open)
+        cli_shelf_close(&s);
+    return config != NULL ? rc : 0;
+}
+
+static bool precedes(const struct document *old, const struct document *d)
+{
+    return old != NULL && old->type == d->type && strcmp(old->network, d->network) == 0 && old->version < d->version;
+}
+
+static struct document *find_before(const struct document *d, const char *out, const char *config)
+{
+    struct stat st;
+    struct cli_shelf s;
+    struct err why = {0};
+    struct document *old = stat(out, &st) == 0 && S_ISREG(st.st_mode) ? read_quietly(out, NULL) : NULL;
+    if (precedes(old, d))
+        return old;
+    document_unref(old);
+    if (cli_shelf_open(cli_config(config), NULL, &s, &why) != 0)
+        return NULL;
+    old = shelf_find(s.shelf, d->type, BYTES_NONE);
+    old = precedes(old, d) ? document_ref(old) : NULL;
+    cli_shelf_close(&s);
+    return old;
+}
+
+/* Of its parts the text has only a hash, which nobody can read. */
+static void say_changes(const struct document *d, const char *in, const char *out, const char *config)
+{
+    struct err why = {0};
+    struct document *old = find_before(d, out, config);
+    parts_look_beside(d->parts, in);
+    if (old != NULL && (d->parts != NULL || old->parts != NULL)) {
+        fprintf(stderr, "enfilade: since version %" PRIu64 ":\n", old->version);
+        if (changes_print(old->parts, d->parts, ROWS_SHOWN_MAX, stderr, &why) != 0)
+            fprintf(stderr, "enfilade: warning: %s\n", why.text);
+    } else if (d->parts != NULL) {
+        fprintf(stderr, "enfilade: %s names parts; `enfilade document show %s --since OLD` says what changed in them\n",
+                in, in);
+    }
+    document_unref(old);
+}
+
+static int sign_file(const char *in, const char *out, const char *key_path, const char *name, const char *config,
+                     struct err *err)
+{
+    struct buf file, note;
+    struct document *d = NULL;
+    struct ed25519_key *key = NULL;
+    struct note_key vkey;
+    buf_init(&note, NOTE_MAX);
+    int rc = cli_read_typed(in, &file, &d, err);
+    if (rc == 0 && d->type == DOCUMENT_CHAIN)
+        rc = err_set(err, ERR_USAGE, "%s: nobody signs a chain", in);
+    if (rc == 0)
+        rc = sound_check(d, in, err);
+    if (rc == 0)
+        rc = ed25519_key_load(key_path, &key, err);
+    if (rc == 0)
+        rc = make_vkey(key, name, &vkey, err); /* says what is wrong with the name */
+    if (rc == 0)
+        rc = note_sign(buf_view(&file), name, key, &note, err);
+    if (rc == 0 && d->type == DOCUMENT_POLICY)
+        rc = fit_network(d, in, config, err);
+    if (rc == 0 && (d->type == DOCUMENT_INVENTORY || d->type == DOCUMENT_STATUS))
+        say_changes(d, in, out, config);
+    if (rc == 0)
+        rc = desk_carry_parts(NULL, d->text, in, out, err);
+    if (rc == 0)
+        rc = file_write(out, buf_view(&note), 0644, err);
+    if (rc == 0 && d->draft_places.len > 0)
+        fwrite(d->text.p, 1, d->text.len, stderr);
+    if (rc == 0)
+        print_approval_texts(d, stderr);
+    ed25519_key_free(key);
+    document_unref(d);
+    buf_done(&file);
+    buf_done(&note);
+    return rc;
+}
+
+static int sign(int argc, char **argv)
+{
+    const char *key = NULL, *name = NULL, *config = NULL;
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {
+        {"key", &key, NULL, NULL}, {"name", &name, NULL, NULL}, {"config", &config, NULL, NULL}};
+    struct err err = {0};
+    int exit_code = cli_parse(argc, argv, options, 3, help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count != 2 || key == NULL || name == NULL)
+        return cli_usage("document sign: --key, --name, IN and OUT");
+    bool done = secret_setup(&err) == 0 && sign_file(words.at[0], words.at[1], key, name, config, &err) == 0;
+    return done ? EXIT_DONE : cli_fail(&err, false);
+}
+
+/* ---- verify */
+
+/* The parts that these files name. */
+static int verify_parts(const struct shelf *s, const struct cli_list *files, struct err *err)
+{
+    for (size_t i = 0; i < files->count; i++) {
+        struct buf note;
+        struct document *d = NULL;
+        struct parts *named = NULL;
+        int rc = cli_read_note(files->at[i], &note, err);
+        if (rc == 0)
+            rc = parts_named(buf_view(&note), files->at[i], &named, err);
+        if (named != NULL && (rc = document_parse(text_of(buf_view(&note)), files->at[i], &d, err)) == 0) {
+            shelf_share_parts(s, d->parts);
+            rc = d->type == DOCUMENT_INVENTORY ? devices_check_distinct(d, NULL, err) : parts_need_all(d->parts, err);
+        }
+        document_unref(d);
+        parts_unref(named);
+        buf_done(&note);
+        if (rc != 0)
+            return err_wrap(err, rc, "%s", files->at[i]);
+    }
+    return 0;
+}
+
+static int verify(int argc, char **argv)
+{
+    const char *config = NULL;
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {{"config", &config, NULL, NULL}};
+    struct err err = {0};
+    struct cli_shelf shelf = {0};
+    int exit_code = cli_parse(argc, argv, options, 1, help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count == 0)
+        return cli_usage("document verify: name the files");
+    if (cli_shelf_open(config, &words, &shelf, &err) != 0)
+        return cli_fail(&err, false);
+    int rc = verify_parts(shelf.shelf, &words, &err);
+    for (size_t i = 0; rc == 0 && i < words.count; i++)
+        printf("%s: ok\n", words.at[i]);
+    cli_shelf_close(&shelf);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+}
+
+int verb_document(int argc, char **argv)
+{
+    static const struct cli_sub subs[] = {{"show", show},           {"sign", sign},     {"key", make_key},
+                                          {"vkey", show_vkey},      {"verify", verify}, {"status", document_status},
+                                          {"renew", document_renew}};
+    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
+}

@@ -1,0 +1,90 @@
+/* keyring: keys found by their public halves. */
+#include "orchestrator/admin/document/keyring.h"
+#include <dirent.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+static bool is_key_file(const char *name)
+{
+    size_t len = strlen(name);
+    return len > 4 && name[0] != '.' && strcmp(name + len - 4, ".pem") == 0;
+}
+
+static int add_file(struct keyring *k, const char *folder, const char *name, struct err *err)
+{
+    char path[PATH_MAX];
+    int n = snprintf(path, sizeof(path), "%s/%s", folder, name);
+    if (n < 0 || (size_t)n >= sizeof(path))
+        return err_set(err, ERR_TOO_LONG, "%s: the path is too long", folder);
+    if (k->count == KEYRING_MAX)
+        return err_set(err, ERR_FULL, "%s: more than %d keys", folder, KEYRING_MAX);
+    TRY(ed25519_key_load(path, &k->keys[k->count], err));
+    k->count++;
+    return 0;
+}
+
+int keyring_open(const char *folder, struct keyring *ret, struct err *err)
+{
+    *ret = (struct keyring){.count = 0};
+    DIR *dir = opendir(folder);
+    if (dir == NULL)
+        return err_set(err, errno == ENOENT ? ERR_NOT_FOUND : ERR_CONFIG, "%s: cannot be read: %s", folder,
+                       strerror(errno));
+    int rc = 0;
+    for (struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;)
+        if (is_key_file(e->d_name))
+            rc = add_file(ret, folder, e->d_name, err);
+    (void)closedir(dir);
+    if (rc == 0 && ret->count == 0)
+        rc = err_set(err, ERR_CONFIG, "%s: no key is here: put the keys that may sign into it, as *.pem", folder);
+    if (rc != 0)
+        keyring_close(ret);
+    return rc;
+}
+
+void keyring_close(struct keyring *k)
+{
+    while (k->count > 0)
+        ed25519_key_free(k->keys[--k->count]);
+}
+
+static const struct ed25519_key *find(const struct keyring *k, const struct note_key *wanted)
+{
+    uint8_t public[ED25519_PUBLIC_LEN];
+    for (size_t i = 0; i < k->count; i++) {
+        ed25519_key_public(k->keys[i], public);
+        if (memcmp(public, wanted->public, ED25519_PUBLIC_LEN) == 0)
+            return k->keys[i];
+    }
+    return NULL;
+}
+
+/* Up to `need` of these. */
+static int sign_as(const struct keyring *k, const struct note_key *names, size_t count, size_t need, struct buf *note,
+                   struct err *err)
+{
+    for (size_t i = 0; i < count && need > 0; i++) {
+        const struct ed25519_key *key = find(k, &names[i]);
+        struct buf next;
+        if (key == NULL)
+            continue;
+        buf_init(&next, NOTE_MAX);
+        int rc = note_sign(buf_view(note), names[i].name, key, &next, err);
+        if (rc != 0) {
+            buf_done(&next);
+            return rc;
+        }
+        buf_done(note);
+        *note = next;
+        need--;
+    }
+    return 0;
+}
+
+int keyring_sign(const struct keyring *k, const struct next_signers *who, struct buf *note, struct err *err)
+{
+    TRY(sign_as(k, who->keys, who->count, who->need, note, err));
+    return sign_as(k, who->owners, who->owner_count, who->owner_count, note, err);
+}

@@ -1,0 +1,466 @@
+/* renew: the next status. */
+#include "orchestrator/admin/document/renew.h"
+#include "common/documents/devices.h"
+#include "common/documents/shelf_parts.h"
+#include "common/documents/write.h"
+#include "common/factors/leaves.h"
+#include "common/walk/derive.h"
+#include "orchestrator/admin/document/expired.h"
+#include "orchestrator/admin/document/hold.h"
+#include "orchestrator/admin/document/named.h"
+#include "orchestrator/admin/document/next_revoked.h"
+#include "orchestrator/admin/pile.h"
+#include "orchestrator/base/words.h"
+#include "proto/level.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct filling {
+    const struct shelf *shelf;
+    struct status *status;
+    bool full;
+};
+
+static void add_entry(struct filling *f, const struct status_entry *e)
+{
+    if (f->status->document_count == SHELF_POLICIES_MAX + 3)
+        f->full = true;
+    else
+        f->status->documents[f->status->document_count++] = *e;
+}
+
+static void add_document(void *arg, struct document *d)
+{
+    struct filling *f = arg;
+    bool named = d->type == DOCUMENT_POLICY;
+    if (d->type != DOCUMENT_ROOT && d->type != DOCUMENT_ROSTER && d->type != DOCUMENT_INVENTORY && !named)
+        return;
+    if (shelf_find(f->shelf, d->type, named ? bytes_str(d->name) : BYTES_NONE) != d)
+        return; /* an older version, kept for envelopes that name it */
+    struct status_entry e = {.type = d->type, .version = d->version};
+    words_copy(e.name, sizeof(e.name), named ? d->name : "");
+    memcpy(e.hash, d->hash, HASH_LEN);
+    add_entry(f, &e);
+}
+
+static struct status_entry *find_entry(const struct status *s, const struct status_entry *e)
+{
+    return named_entry(s, e->type, e->name);
+}
+
+/* Whoever holds the one that was named first refuses the other, and everything with it. */
+static int named_otherwise(const struct document *last, const struct status_entry *was, const struct status_entry *is,
+                           struct err *err)
+{
+    char a[2 * HASH_LEN + 1], b[2 * HASH_LEN + 1];
+    hex_encode(BYTES_OF(is->hash), a);
+    hex_encode(BYTES_OF(was->hash), b);
+    return err_set(
+        err, ERR_USAGE,
+        "the %s%s%s here is another version %llu (hash %s) than status %llu named (hash %s): it would stop "
+        "every node. Make version %llu from the one that was named, which nodes and configuration servers have",
+        document_type_name(is->type), is->name[0] != '\0' ? " " : "", is->name, (unsigned long long)is->version, a,
+        (unsigned long long)last->version, b, (unsigned long long)is->version + 1);
+}
+
+/* What the last status names and the shelf has not, or only an older version of, stays as it was named. */
+static int keep_named(struct filling *f, const struct document *last, const struct document *next, struct err *err)
+{
+    for (size_t i = 0; i < last->status.document_count; i++) {
+        const struct status_entry *e = &last->status.documents[i];
+        struct status_entry *mine = find_entry(f->status, e);
+        if (!shelf_binds(f->shelf, e->type))
+            continue;
+        if (mine == NULL && (e->type != DOCUMENT_POLICY || !status_halts(next, BYTES_NONE, bytes_str(e->name))))
+            add_entry(f, e);
+        else if (mine != NULL && mine->version < e->version)
+            *mine = *e;
+        else if (mine != NULL && mine->version == e->version && memcmp(mine->hash, e->hash, HASH_LEN) != 0)
+            return named_otherwise(last, e, mine, err);
+    }
+    return 0;
+}
+
+static void revoke(struct status *s, enum revoked_kind kind, const char *id)
+{
+    struct revocation *r = &s->revocations[s->revocation_count];
+    for (size_t i = 0; i < s->revocation_count; i++) {
+        if (s->revocations[i].kind == kind && strcmp(s->revocations[i].id, id) == 0)
+            return;
+    }
+    r->kind = kind;
+    words_copy(r->id, sizeof(r->id), id);
+    s->revocation_count++;
+}
+
+static void revoke_hash(struct status *s, const struct revocation *r)
+{
+    for (size_t i = 0; i < s->revocation_count; i++)
+        if (s->revocations[i].kind == r->kind && memcmp(s->revocations[i].hash, r->hash, HASH_LEN) == 0)
+            return;
+    s->revocations[s->revocation_count++] = *r;
+}
+
+static void halt(struct status *s, struct halt h)
+{
+    for (size_t i = 0; i < s->halt_count; i++) {
+        if (s->halts[i].network == h.network && strcmp(s->halts[i].node, h.node) == 0 &&
+            strcmp(s->halts[i].policy, h.policy) == 0)
+            return;
+    }
+    s->halts[s->halt_count++] = h;
+}
+
+static void apply(struct status *s, const struct renew_changes *c)
+{
+    for (size_t i = 0; i < c->revoke_node_count; i++)
+        revoke(s, REVOKED_NODE, c->revoke_nodes[i]);
+    for (size_t i = 0; i < c->revoke_hash_count; i++)
+        revoke_hash(s, &c->revoke_hashes[i]);
+    if (c->halt_network)
+        halt(s, (struct halt){.network = true});
+    for (size_t i = 0; i < c->halt_node_count; i++) {
+        struct halt h = {.network = false};
+        words_copy(h.node, sizeof(h.node), c->halt_nodes[i]);
+        halt(s, h);
+    }
+    for (size_t i = 0; i < c->halt_policy_count; i++) {
+        struct halt h = {.network = false};
+        words_copy(h.policy, sizeof(h.policy), c->halt_policies[i]);
+        halt(s, h);
+    }
+}
+
+/* ---- names: a mistyped one would be signed, and stop nobody */
+
+struct names {
+    const struct filling *f;
+    const struct status *last; /* what it revoked or halted may be named again, though no other document has it now */
+    const char *wanted;
+    bool found;
+    struct buf known; /* " n1 n2", as far as there is room */
+};
+
+static void compare(struct names *n, const char *name)
+{
+    n->found = n->found || (name[0] != '\0' && strcmp(name, n->wanted) == 0);
+}
+
+static void add_name(struct names *n, const char *name)
+{
+    compare(n, name);
+    buf_printf(&n->known, " %s", name);
+}
+
+static void compare_revoked(struct names *n, enum revoked_kind kind)
+{
+    for (size_t i = 0; i < n->last->revocation_count; i++)
+        if (n->last->revocations[i].kind == kind)
+            compare(n, n->last->revocations[i].id);
+}
+
+static void add_nodes(struct names *n)
+{
+    const struct document *roster = shelf_find(n->f->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    for (size_t i = 0; roster != NULL && i < roster->roster.count; i++)
+        add_name(n, roster->roster.nodes[i].name);
+    compare_revoked(n, REVOKED_NODE);
+    for (size_t i = 0; i < n->last->halt_count; i++)
+        compare(n, n->last->halts[i].node);
+}
+
+static int add_device(void *arg, const struct device *d)
+{
+    struct names *n = arg;
+    add_name(n, d->id);
+    return buf_ok(&n->known) ? 0 : ERR_FULL;
+}
+
+static void add_devices(struct names *n)
+{
+    (void)!devices_each(shelf_find(n->f->shelf, DOCUMENT_INVENTORY, BYTES_NONE), add_device, n, NULL);
+}
+
+static void add_policies(struct names *n)
+{
+    const struct status *next = n->f->status;
+    for (size_t i = 0; i < next->document_count; i++)
+        if (next->documents[i].type == DOCUMENT_POLICY)
+            add_name(n, next->documents[i].name);
+    for (size_t i = 0; i < n->last->document_count; i++)
+        if (n->last->documents[i].type == DOCUMENT_POLICY && find_entry(next, &n->last->documents[i]) == NULL)
+            add_name(n, n->last->documents[i].name);
+    for (size_t i = 0; i < n->last->halt_count; i++)
+        compare(n, n->last->halts[i].policy);
+}
+
+static int check_name(struct names n, const char *kind, void (*add)(struct names *n), struct err *err)
+{
+    buf_init(&n.known, 500);
+    add(&n);
+    if (!n.found)
+        err_set(err, ERR_NOT_FOUND, "the documents here name no %s '%.70s', but:%.*s%s", kind, n.wanted,
+                (int)n.known.len, (const char *)n.known.p,
+                !buf_ok(&n.known)  ? " and more"
+                : n.known.len == 0 ? " none"
+                                   : "");
+    buf_done(&n.known);
+    return n.found ? 0 : ERR_NOT_FOUND;
+}
+
+static int check_names(const struct filling *f, const struct status *last, const struct renew_changes *c,
+                       struct err *err)
+{
+    const struct {
+        const char *kind, *const *names;
+        size_t count;
+        void (*add)(struct names *n);
+    } rows[] = {{"node", c->revoke_nodes, c->revoke_node_count, add_nodes},
+                {"node", c->halt_nodes, c->halt_node_count, add_nodes},
+                {"policy", c->halt_policies, c->halt_policy_count, add_policies}};
+    for (size_t r = 0; r < sizeof(rows) / sizeof(rows[0]); r++)
+        for (size_t i = 0; i < rows[r].count; i++)
+            TRY(check_name((struct names){.f = f, .last = last, .wanted = rows[r].names[i]}, rows[r].kind, rows[r].add,
+                           err));
+    return 0;
+}
+
+/* Room for what was and what is added. Devices and withdrawals are next_revoked's to fill in. */
+static int make_room(struct status *s, const struct status *old, const struct renew_changes *c)
+{
+    size_t halts = old != NULL && !c->lift_halts ? old->halt_count : 0;
+    s->documents = calloc(SHELF_POLICIES_MAX + 3, sizeof(*s->documents));
+    s->revocations = calloc(STATUS_LISTED_MAX + 2 * RENEW_CHANGES_MAX, sizeof(*s->revocations));
+    s->halts = calloc(halts + 2 * RENEW_CHANGES_MAX + 1, sizeof(*s->halts));
+    s->withdrawals = calloc(STATUS_LISTED_MAX, sizeof(*s->withdrawals));
+    if (s->documents == NULL || s->revocations == NULL || s->halts == NULL || s->withdrawals == NULL)
+        return ERR_NOMEM;
+    for (size_t i = 0; old != NULL && !c->lift_revocations && i < old->revocation_count; i++)
+        if (old->revocations[i].kind != REVOKED_DEVICE)
+            s->revocations[s->revocation_count++] = old->revocations[i];
+    if (halts > 0)
+        memcpy(s->halts, old->halts, halts * sizeof(*s->halts));
+    s->halt_count = halts;
+    return 0;
+}
+
+/* ---- devices and withdrawals */
+
+struct revoking {
+    const struct filling *f;
+    const struct renew_changes *changes;
+    const struct document *inventory;
+    struct row_set ids; /* of its parts */
+    struct next_revoked next;
+};
+
+static bool is_enrolled(const struct revoking *r, const char *id)
+{
+    struct device d;
+    return devices_in_index(r->inventory, &r->ids, id, &d);
+}
+
+/* A node knows a device's id by the inventory alone, and uses none that is older than the status says. */
+static bool drops_device(void *arg, const char *id)
+{
+    const struct revoking *r = arg;
+    return r->changes->lift_revocations || !is_enrolled(r, id);
+}
+
+/* No node opens an envelope that has expired. */
+static bool drops_withdrawal(void *arg, const struct withdrawal *w)
+{
+    static const struct expired nothing;
+    const struct renew_changes *c = ((const struct revoking *)arg)->changes;
+    return c->compacts && expired_generations(c->expired != NULL ? c->expired : &nothing, w);
+}
+
+static int check_compacting(const struct revoking *r, struct err *err)
+{
+    const struct status_entry *named = find_entry(r->f->status, &(struct status_entry){.type = DOCUMENT_INVENTORY});
+    if (r->inventory != NULL && named != NULL && status_entry_names(named, r->inventory))
+        return 0;
+    return err_set(err, ERR_DOCUMENTS, "the inventory in force is not here, and tells which revocations are over");
+}
+
+static int revoke_device(struct revoking *r, const char *id)
+{
+    static const struct status none;
+    if (!is_enrolled(r, id) && revoked_check_device(r->next.last, bytes_str(id), NULL) != ERR_REVOKED)
+        TRY(check_name((struct names){.f = r->f, .last = &none, .wanted = id}, "device", add_devices, r->next.err));
+    return next_revoked_device(&r->next, id);
+}
+
+static bool has_older(void *arg, const struct pile_card *c)
+{
+    (void)arg;
+    return c->generation > 1;
+}
+
+static int withdraw_older(void *arg, const struct pile_envelope *e, struct err *err)
+{
+    const struct document *d = e->document;
+    (void)err; /* next_revoked has it */
+    struct withdrawal w = {.least_generation = d->version};
+    memcpy(w.envelope, d->envelope.id, sizeof(w.envelope));
+    memcpy(w.owner, d->envelope.owner, sizeof(w.owner));
+    return next_revoked_withdraw(arg, &w);
+}
+
+static int revoke_all(struct revoking *r, const struct document *last, struct document *d, struct err *err)
+{
+    const struct renew_changes *c = r->changes;
+    const struct revoked_drops drops = {drops_device, drops_withdrawal, r, .moves = c->compacts};
+    struct bytes rows = c->revoke_rows;
+    struct device one;
+    if (c->compacts)
+        TRY(check_compacting(r, err));
+    if (c->compacts || c->revoke_device_count > 0 || rows.len > 0)
+        TRY(devices_index(r->inventory, NULL, &r->ids, err));
+    TRY(next_revoked_init(&r->next, last, c->compacts || c->lift_revocations ? &drops : NULL, &d->status, err));
+    for (size_t i = 0; i < c->revoke_device_count; i++)
+        TRY(revoke_device(r, c->revoke_devices[i]));
+    for (const struct part_row *row; (row = part_row_next(PART_DEVICES, &rows)) != NULL;) {
+        device_unpack(row, &one);
+        TRY(revoke_device(r, one.id));
+    }
+    if (c->withdraw_older)
+        TRY(pile_each_of(r->f->shelf, c->documents, has_older, withdraw_older, &r->next, err));
+    return next_revoked_parts(&r->next, &d->parts);
+}
+
+static int add_revoked(const struct filling *f, const struct renew_changes *changes, const struct document *last,
+                       struct document *d, struct err *err)
+{
+    struct revoking r = {.f = f, .changes = changes, .ids = {.column = DEVICE_ID}};
+    r.inventory = shelf_find(f->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    int rc = revoke_all(&r, last, d, err);
+    next_revoked_done(&r.next);
+    row_set_done(&r.ids);
+    return rc;
+}
+
+/* ---- levels */
+
+static unsigned higher(unsigned a, unsigned b)
+{
+    return a > b ? a : b;
+}
+
+/* The least level that reads it. */
+static unsigned level_of(const struct document *d)
+{
+    unsigned level = d->type == DOCUMENT_POLICY ? higher(LEVEL_FIRST, d->policy.level) : LEVEL_FIRST;
+    if (d->parts != NULL)
+        level = higher(level, LEVEL_PARTS);
+    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.stage_count; i++) {
+        level = higher(level, factors_level(&d->policy.stages[i].factors));
+        if (d->policy.stages[i].shares != SHARES_ANYWHERE)
+            level = higher(level, LEVEL_SHARES);
+    }
+    for (size_t i = 0; d->type == DOCUMENT_ROSTER && i < d->roster.count; i++)
+        if (d->roster.nodes[i].profile == DERIVE_PROFILE_HOST)
+            level = higher(level, LEVEL_SHARES);
+    return level;
+}
+
+static int needs_level(const struct status_entry *e, unsigned level, struct err *err)
+{
+    return err_set(err, ERR_VERSION, "%s %s needs level %u: upgrade every node, then `document status --level %u`",
+                   document_type_name(e->type),
+                   e->type == DOCUMENT_ROSTER      ? "with profile 4"
+                   : e->type == DOCUMENT_INVENTORY ? "with parts"
+                                                   : e->name,
+                   level, level);
+}
+
+static bool cannot_wait(const struct renew_changes *c)
+{
+    return c->is_renewal || c->halt_network || c->withdraw_older || c->revoke_rows.len > 0 ||
+           c->revoke_node_count + c->revoke_device_count + c->revoke_hash_count > 0 ||
+           c->halt_node_count + c->halt_policy_count > 0;
+}
+
+/* Policies that need a higher level keep their previous version, or are left out if they are new. */
+static void hold_back_by_level(const struct shelf *s, const struct status *last, struct status *next)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < next->document_count; i++) {
+        const struct status_entry *e = &next->documents[i];
+        const struct document *d = e->type == DOCUMENT_POLICY ? shelf_find_hash(s, e->type, e->hash) : NULL;
+        struct err why = {.code = 0};
+        if (d != NULL && level_of(d) > next->level) {
+            (void)needs_level(e, level_of(d), &why);
+            (void)fprintf(stderr, "enfilade: held back: %s\n", why.text);
+            e = find_entry(last, e);
+        }
+        if (e != NULL)
+            next->documents[count++] = *e;
+    }
+    next->document_count = count;
+}
+
+/* A status puts nothing in force that some node may be unable to read. A network that begins has no older nodes. */
+static int check_levels(const struct shelf *s, bool is_first, struct status *status, struct err *err)
+{
+    for (size_t i = 0; i < status->document_count; i++) {
+        const struct status_entry *e = &status->documents[i];
+        const struct document *d = shelf_find_hash(s, e->type, e->hash);
+        unsigned level = d != NULL ? level_of(d) : LEVEL_FIRST;
+        if (level > status->level && !is_first)
+            return needs_level(e, level, err);
+        status->level = higher(level, status->level);
+    }
+    return 0;
+}
+
+int renew_status(const struct shelf *s, const struct renew_changes *changes, uint64_t now_ms, uint64_t span_ms,
+                 struct buf *ret_text, struct err *err)
+{
+    const struct document *old = changes->first ? NULL : shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
+    const struct document *last = changes->first ? NULL : shelf_last_status(s);
+    const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
+    struct document d = {.type = DOCUMENT_STATUS,
+                         .version = old != NULL ? old->version + 1 : 1,
+                         .issued_ms = now_ms / 1000 * 1000,
+                         .expires_ms = (now_ms + span_ms) / 1000 * 1000};
+    struct filling f = {.shelf = s, .status = &d.status};
+    static const struct status none;
+    if (root == NULL)
+        return err_set(err, ERR_DOCUMENTS, "there is no root document");
+    memcpy(d.network, root->network, sizeof(d.network));
+    int rc = make_room(&d.status, last != NULL ? &last->status : NULL, changes);
+    if (rc != 0) {
+        err_set(err, rc, "out of memory");
+    } else {
+        shelf_each(s, add_document, &f);
+        rc = check_names(&f, last != NULL ? &last->status : &none, changes, err);
+    }
+    if (rc == 0) {
+        apply(&d.status, changes);
+        d.status.level = changes->level != 0 ? changes->level : shelf_level(s);
+        rc = last != NULL ? keep_named(&f, last, &d, err) : 0;
+    }
+    if (rc == 0 && last != NULL && cannot_wait(changes))
+        hold_back_by_level(s, &last->status, &d.status);
+    if (rc == 0 && last != NULL)
+        hold_back(s, &(struct hold_options){changes->documents, changes->allows_outage, changes->is_roster_checked},
+                  last, &d);
+    if (rc == 0)
+        rc = check_levels(s, changes->first, &d.status, err);
+    if (rc == 0)
+        rc = add_revoked(&f, changes, last, &d, err);
+    if (rc == 0)
+        rc = f.full ? err_set(err, ERR_FULL, "too many policies; halt one and take its document away")
+                    : document_write(&d, ret_text, err);
+    if (rc == 0)
+        named_keep(s, changes->documents, &d);
+    shelf_lend_parts(s, d.parts);
+    parts_unref(d.parts);
+    free(d.status.documents);
+    free(d.status.revocations);
+    free(d.status.halts);
+    free(d.status.withdrawals);
+    return rc;
+}

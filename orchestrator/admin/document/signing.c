@@ -1,0 +1,54 @@
+/* signing: one key after the other. */
+#include "orchestrator/admin/document/signing.h"
+#include <string.h>
+
+static const char *find_name(const struct note_key *keys, size_t count, const uint8_t public[ED25519_PUBLIC_LEN])
+{
+    for (size_t i = 0; i < count; i++)
+        if (memcmp(keys[i].public, public, ED25519_PUBLIC_LEN) == 0)
+            return keys[i].name;
+    return NULL;
+}
+
+static int name_key(const struct next_signers *who, const struct ed25519_key *key, const char *path, const char **ret,
+                    struct err *err)
+{
+    uint8_t public[ED25519_PUBLIC_LEN];
+    ed25519_key_public(key, public);
+    const char *name = find_name(who->keys, who->count, public);
+    if (name == NULL)
+        name = find_name(who->owners, who->owner_count, public);
+    *ret = name;
+    return name != NULL ? 0 : err_set(err, ERR_USAGE, "%s: this key is none of those that may sign here", path);
+}
+
+int signing_add(struct buf *note, const char *key_path, const char *name, const struct next_signers *who,
+                struct err *err)
+{
+    struct buf next;
+    struct ed25519_key *key = NULL;
+    TRY(ed25519_key_load(key_path, &key, err));
+    buf_init(&next, NOTE_MAX);
+    int rc = name == NULL ? name_key(who, key, key_path, &name, err) : 0;
+    if (rc == 0)
+        rc = cli_value(note_sign(buf_view(note), name, key, &next, err), err); /* the text is ours, the name given */
+    ed25519_key_free(key);
+    if (rc != 0) {
+        buf_done(&next);
+        return rc;
+    }
+    buf_done(note);
+    *note = next;
+    return 0;
+}
+
+int signing_add_all(struct buf *note, const struct cli_list *keys, const struct cli_list *names,
+                    const struct next_signers *who, struct err *err)
+{
+    if (names->count != 0 && names->count != keys->count)
+        return err_set(err, ERR_USAGE, "%zu keys and %zu names: give each key its name, or none", keys->count,
+                       names->count);
+    for (size_t i = 0; i < keys->count; i++)
+        TRY(signing_add(note, keys->at[i], names->count > 0 ? names->at[i] : NULL, who, err));
+    return 0;
+}

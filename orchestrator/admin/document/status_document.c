@@ -1,0 +1,374 @@
+/* status_document: enfilade document status: the next status document, signed. */
+#include "common/factors/approvals.h"
+#include "orchestrator/admin/document/ceremony.h"
+#include "orchestrator/admin/document/desk.h"
+#include "orchestrator/admin/document/device_table.h"
+#include "orchestrator/admin/document/expired.h"
+#include "orchestrator/admin/document/named.h"
+#include "orchestrator/admin/document/outage.h"
+#include "orchestrator/admin/document/raise.h"
+#include "orchestrator/admin/document/signing.h"
+#include "orchestrator/admin/document/withdrawn.h"
+#include "proto/level.h"
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+int document_status(int argc, char **argv);
+
+static const char help[] =
+    "enfilade document status: the next status document: what is in force now, revocations, halts\n"
+    "\n"
+    "  --network DIR            of a network made by `network init`: signs and publishes it there\n"
+    "or\n"
+    "  --config FILE            client.yaml whose documents are in force\n"
+    "  --key FILE --name NAME   the status key\n"
+    "  --out FILE               the signed note\n"
+    "  --root-key FILE          a key of the root role, several times; --root-name NAME for each, if its name is not\n"
+    "                           to be the root document's\n"
+    "\n"
+    "  --expires SPAN           default 3d: renew it twice a day, and there are days to mend what prevents that\n"
+    "  --revoke-node NAME, --revoke-device ID, --halt-node NAME, --halt-policy NAME   each several times\n"
+    "  --revoke-devices TABLE   any number: an id a line, or rows of `enfilade device list`\n"
+    "  --revoke-approver NAME, --revoke-standing HASH   likewise; `enfilade approve show` tells the hash\n"
+    "  --halt-network\n"
+    "  --withdraw-older         of each envelope that is here, all earlier generations: nobody opens them again.\n"
+    "                           It lists them, and warns if there are none\n"
+    "  --lift-halts, --lift-revocations    drop all of them; the root threshold must sign too: give --root-key, or "
+    "add\n"
+    "                                      the signatures with `document sign`. With --network it always signs\n"
+    "  --compact                drop what stops nobody: revocations of devices that have left the inventory "
+    "(`enfilade\n"
+    "                           device compact`); at level 2 also move a long text into parts. The root threshold "
+    "signs\n"
+    "  --issued DIR             with --compact: EVERY envelope that was sealed or renewed. A withdrawal is dropped "
+    "when\n"
+    "                           each generation that it withdraws is there, and has expired\n"
+    "  --level N                raise the network's level, for good; refused unless every node answers and reads it\n"
+    "  --allow-outage           name the newest roster and policies even if that closes secrets or breaks a quorum\n"
+    "  --first                  begin anew: version 1, without what was revoked and halted before\n"
+    "\n"
+    "It follows the newest status, expired or not, in the documents and state folders of client.yaml, in FILE itself\n"
+    "or in the folders of DIR. A new network needs no --first for its first one.\n"
+    "Names that neither the documents here nor the last status have are refused.\n"
+    "Revocations and halts of the last status stay. A policy whose document is not here stays named until it is "
+    "halted.\n"
+    "A new version that would close a secret or break a quorum is held back: the status names the previous one, and a\n"
+    "message says why. Revocations, halts and withdrawals go out all the same, and the exit code is 0.\n"
+    "Running nodes take it by themselves, from their own folder or a configuration server.\n";
+
+struct given {
+    const char *network, *config, *key, *name, *out, *expires, *level, *table, *issued;
+    struct cli_list root_keys, root_names, approvers, standings;
+    struct renew_changes changes;
+};
+
+static size_t copy_list(const char **to, const struct cli_list *from)
+{
+    for (size_t i = 0; i < from->count; i++)
+        to[i] = from->at[i];
+    return from->count;
+}
+
+/* ---- what is revoked by key or hash */
+
+struct search { /* for one approver */
+    const char *name;
+    struct renew_changes *changes;
+    bool found, is_full;
+};
+
+static bool revoke_hash(struct renew_changes *c, enum revoked_kind kind, const uint8_t hash[HASH_LEN])
+{
+    struct revocation r = {.kind = kind};
+    memcpy(r.hash, hash, HASH_LEN);
+    for (size_t i = 0; i < c->revoke_hash_count; i++)
+        if (c->revoke_hashes[i].kind == kind && memcmp(c->revoke_hashes[i].hash, hash, HASH_LEN) == 0)
+            return true;
+    if (c->revoke_hash_count == RENEW_CHANGES_MAX)
+        return false;
+    c->revoke_hashes[c->revoke_hash_count++] = r;
+    return true;
+}
+
+static void revoke_keys(struct search *s, const struct approver_set *set)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        if (strcmp(set->people[i].key.name, s->name) != 0)
+            continue;
+        s->found = true;
+        s->is_full = s->is_full || !revoke_hash(s->changes, REVOKED_APPROVER, set->people[i].key.public);
+    }
+}
+
+static void revoke_in_policy(void *arg, struct document *d)
+{
+    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.approver_set_count; i++)
+        revoke_keys(arg, &d->policy.approver_sets[i]);
+}
+
+/* Of a person every key that any policy here has under that name. */
+static int find_hashes(struct given *g, const struct shelf *shelf, struct err *err)
+{
+    struct search s = {.changes = &g->changes};
+    for (size_t i = 0; i < g->approvers.count; i++) {
+        s.name = g->approvers.at[i];
+        s.found = false;
+        shelf_each(shelf, revoke_in_policy, &s);
+        if (!s.found)
+            return err_set(err, ERR_NOT_FOUND, "no policy here has an approver '%.70s'", s.name);
+    }
+    for (size_t i = 0; i < g->standings.count; i++) {
+        uint8_t hash[HASH_LEN];
+        TRY(cli_value(text_hex(g->standings.at[i], "--revoke-standing", hash, HASH_LEN, err), err));
+        s.is_full = s.is_full || !revoke_hash(&g->changes, REVOKED_STANDING, hash);
+    }
+    return s.is_full ? err_set(err, ERR_USAGE, "more than %d keys and hashes at once", RENEW_CHANGES_MAX) : 0;
+}
+
+/* ---- what was before */
+
+/* Whatever else stands there is written over. */
+static void add_out(struct folder *found, const char *out, struct err *ret_left)
+{
+    static const char head[] = "enfilade: status/";
+    struct err why = {0};
+    struct stat st;
+    if (stat(out, &st) != 0 || !S_ISREG(st.st_mode) || folder_add(found, out, &why) == 0)
+        return;
+    struct bytes text = found->count > 0 ? buf_view(&found->at[found->count - 1]->note) : BYTES_NONE;
+    if (text.len >= strlen(head) && memcmp(text.p, head, strlen(head)) == 0)
+        *ret_left = why;
+}
+
+static void said_already(const struct err *why)
+{
+    (void)why;
+}
+
+/* Puts every status that is at hand on the shelf. ret_left: why one could not be used, code 0 when all could. */
+static int recall(const struct cli_shelf *s, const char *out, struct err *ret_left, struct err *err)
+{
+    struct folder found = {.skips_envelope = said_already};
+    struct err damaged = {0};
+    int rc = s->config->documents != NULL ? folder_read(s->config->documents, &found, err) : 0;
+    if (rc == 0)
+        add_out(&found, out, &damaged);
+    folder_sort(&found);
+    if (rc == 0)
+        rc = desk_put(s->shelf, &found, DOCUMENT_STATUS, ret_left, err);
+    if (damaged.code != 0)
+        *ret_left = damaged;
+    folder_done(&found);
+    return rc;
+}
+
+static void find_changed(void *arg, struct document *d)
+{
+    const struct document **ret = arg;
+    if (d->version > 1 && (d->type == DOCUMENT_ROOT || d->type == DOCUMENT_ROSTER || d->type == DOCUMENT_POLICY))
+        *ret = d;
+}
+
+/* No status is at hand. A new network has none yet; one that has been at work had one, and what it revoked would be
+ * forgotten. Only inventories are changed before anything is in force: each device enrolled makes the next version. */
+static int check_new(const struct shelf *s, const struct err *left, struct err *err)
+{
+    static const char remedy[] = "bring the newest status, from any node or configuration server; --first begins anew, "
+                                 "without what was revoked and halted";
+    const struct document *changed = NULL;
+    if (left->code != 0)
+        return err_set(err, ERR_USAGE, "the last status cannot be used (%.400s): %s", left->text, remedy);
+    shelf_each(s, find_changed, &changed);
+    if (changed != NULL)
+        return err_set(err, ERR_USAGE,
+                       "there is no status here, and this is no new network (its %s%s%s is version %llu): %s",
+                       document_type_name(changed->type), changed->name[0] != '\0' ? " " : "", changed->name,
+                       (unsigned long long)changed->version, remedy);
+    return 0;
+}
+
+/* ---- the next one */
+
+/* Would somebody who holds what is here take it? What it lacks may come later by `document sign`, unless root keys were
+ * given: then this should have been all. */
+static int check_note(const struct given *g, struct shelf *s, struct bytes note, struct err *err)
+{
+    enum shelf_outcome outcome;
+    const struct document *d;
+    struct err why = {0};
+    int rc = shelf_offer(s, note, g->out, now_ms(), &outcome, &d, &why);
+    if (rc == 0)
+        return 0;
+    if (g->root_keys.count > 0 && !g->changes.first)
+        return err_set(err, ERR_USAGE, "%s; nothing was written", why.text);
+    fprintf(stderr, "enfilade: not in force as it is: %s\n", why.text);
+    return 0;
+}
+
+/* A status that no key of its role has signed is of no use, and must not take the place of one that is. */
+static int check_signer(const struct given *g, const struct role_keys *role, struct bytes note, struct err *err)
+{
+    struct stat st;
+    struct bytes text;
+    if (stat(g->out, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size == 0)
+        return 0;
+    for (size_t i = 0; i < role->count; i++) {
+        bool is_signed = false;
+        if (note_verify(note, &role->keys[i], 1, &is_signed, &text, NULL) == 0 && is_signed)
+            return 0;
+    }
+    return err_set(err, ERR_USAGE,
+                   "%s is not a key of the role status under this name in the newest root here, which has %s; %s was "
+                   "not overwritten",
+                   g->key, role->keys[0].name, g->out);
+}
+
+/* Is `path` in the folder of documents, from where it is handed on? */
+static bool is_among(const char *path, const char *documents)
+{
+    char folder[PATH_MAX] = ".", a[PATH_MAX], b[PATH_MAX];
+    const char *slash = strrchr(path, '/');
+    if (slash != NULL)
+        snprintf(folder, sizeof(folder), "%.*s", slash == path ? 1 : (int)(slash - path), path);
+    return documents != NULL && realpath(folder, a) != NULL && realpath(documents, b) != NULL && strcmp(a, b) == 0;
+}
+
+static int sign_status(const struct given *g, struct shelf *s, const char *documents, uint64_t span_ms, struct err *err)
+{
+    struct buf note;
+    const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
+    TRY(raise_check(s, &g->changes, err));
+    TRY(renew_status(s, &g->changes, now_ms(), span_ms, &note, err));
+    const struct role_keys *role = &root->root.role[ROLE_ROOT];
+    const struct next_signers who = {.keys = role->keys, .count = role->count};
+    int rc = signing_add(&note, g->key, g->name, &who, err);
+    if (rc == 0)
+        rc = signing_add_all(&note, &g->root_keys, &g->root_names, &who, err);
+    if (rc == 0)
+        rc = check_signer(g, &root->root.role[ROLE_STATUS], buf_view(&note), err);
+    if (rc == 0)
+        rc = check_note(g, s, buf_view(&note), err);
+    if (rc == 0 && is_among(g->out, documents))
+        rc = desk_keep_step(s, DOCUMENT_STATUS, documents, err);
+    if (rc == 0)
+        rc = desk_carry_parts(s, buf_view(&note), NULL, g->out, err);
+    if (rc == 0)
+        rc = file_write(g->out, buf_view(&note), 0644, err);
+    if (rc == 0 && is_among(g->out, documents))
+        named_serve(s, documents, shelf_last_status(s), documents);
+    buf_done(&note);
+    return rc;
+}
+
+static int by_config(struct given *g, uint64_t span_ms, struct err *err)
+{
+    struct cli_shelf shelf = {.config = NULL};
+    struct err left;
+    TRY(config_load(cli_config(g->config), &shelf.config, err));
+    int rc = depot_open_signer(shelf.config, desk_say_left_out, &shelf.depot, err);
+    if (rc != 0) {
+        cli_shelf_close(&shelf);
+        return rc;
+    }
+    shelf.shelf = depot_shelf(shelf.depot);
+    rc = recall(&shelf, g->out, &left, err);
+    if (rc == 0 && !g->changes.first && shelf_last_status(shelf.shelf) == NULL)
+        rc = check_new(shelf.shelf, &left, err);
+    if (rc == 0)
+        rc = find_hashes(g, shelf.shelf, err);
+    g->changes.documents = shelf.config->documents;
+    if (rc == 0 && g->changes.withdraw_older)
+        rc = withdrawn_tell(shelf.shelf, shelf.config->documents, err);
+    if (rc == 0)
+        rc = sign_status(g, shelf.shelf, shelf.config->documents, span_ms, err);
+    cli_shelf_close(&shelf);
+    return rc;
+}
+
+static int by_network(struct given *g, uint64_t span_ms, struct err *err)
+{
+    struct ceremony c;
+    TRY(ceremony_open(g->network, &c, err));
+    int rc = raise_check(c.shelf, &g->changes, err);
+    if (rc == 0)
+        rc = find_hashes(g, c.shelf, err);
+    char documents[PATH_MAX];
+    if (rc == 0 && g->changes.withdraw_older && (rc = ceremony_path(&c, documents, err, "config")) == 0)
+        rc = withdrawn_tell(c.shelf, documents, err);
+    if (rc == 0)
+        rc = ceremony_status(&c, &g->changes, span_ms, err);
+    ceremony_close(&c);
+    return rc;
+}
+
+static int read_and_sign(struct given *g, uint64_t span_ms, struct err *err)
+{
+    struct buf rows = {0};
+    struct expired expired = {.records = {0}};
+    size_t count;
+    int rc = g->table != NULL ? device_table_read(g->table, false, &rows, &count, err) : 0;
+    if (rc == 0 && g->issued != NULL)
+        rc = expired_read(&expired, g->issued, DOCUMENT_ENVELOPE, now_ms(), err);
+    g->changes.revoke_rows = buf_view(&rows);
+    g->changes.expired = &expired;
+    if (rc == 0)
+        rc = g->network != NULL ? by_network(g, span_ms, err) : by_config(g, span_ms, err);
+    g->changes.expired = NULL;
+    expired_done(&expired);
+    buf_done(&rows);
+    return rc;
+}
+
+int document_status(int argc, char **argv)
+{
+    struct given g = {.expires = "3d"};
+    struct renew_changes *c = &g.changes;
+    struct cli_list words = {.count = 0}, nodes = words, devices = words, halt_nodes = words, halt_policies = words;
+    const struct cli_option options[] = {{"network", &g.network, NULL, NULL},
+                                         {"config", &g.config, NULL, NULL},
+                                         {"key", &g.key, NULL, NULL},
+                                         {"name", &g.name, NULL, NULL},
+                                         {"out", &g.out, NULL, NULL},
+                                         {"expires", &g.expires, NULL, NULL},
+                                         {"level", &g.level, NULL, NULL},
+                                         {"root-key", NULL, NULL, &g.root_keys},
+                                         {"root-name", NULL, NULL, &g.root_names},
+                                         {"revoke-node", NULL, NULL, &nodes},
+                                         {"revoke-device", NULL, NULL, &devices},
+                                         {"revoke-devices", &g.table, NULL, NULL},
+                                         {"compact", NULL, &c->compacts, NULL},
+                                         {"issued", &g.issued, NULL, NULL},
+                                         {"revoke-approver", NULL, NULL, &g.approvers},
+                                         {"revoke-standing", NULL, NULL, &g.standings},
+                                         {"halt-node", NULL, NULL, &halt_nodes},
+                                         {"halt-policy", NULL, NULL, &halt_policies},
+                                         {"halt-network", NULL, &c->halt_network, NULL},
+                                         {"withdraw-older", NULL, &c->withdraw_older, NULL},
+                                         {"lift-halts", NULL, &c->lift_halts, NULL},
+                                         {"lift-revocations", NULL, &c->lift_revocations, NULL},
+                                         {OUTAGE_OPTION, NULL, &c->allows_outage, NULL},
+                                         {"first", NULL, &c->first, NULL}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count != 0 || (g.network == NULL && (g.key == NULL || g.name == NULL || g.out == NULL)))
+        return cli_usage("document status: --network, or --key, --name and --out");
+    if (g.issued != NULL && !c->compacts)
+        return cli_usage("document status: --issued goes with --compact");
+    c->revoke_node_count = copy_list(c->revoke_nodes, &nodes);
+    c->revoke_device_count = copy_list(c->revoke_devices, &devices);
+    c->halt_node_count = copy_list(c->halt_nodes, &halt_nodes);
+    c->halt_policy_count = copy_list(c->halt_policies, &halt_policies);
+    struct err err = {0};
+    uint64_t span_ms, level = 0;
+    int rc = secret_setup(&err);
+    if (rc == 0 && g.level != NULL)
+        rc = cli_value(text_u64(g.level, "--level", LEVEL_FIRST, LEVEL_NEWEST, &level, &err), &err);
+    c->level = (unsigned)level;
+    if (rc == 0)
+        rc = cli_span(g.expires, "expires", &span_ms, &err);
+    if (rc == 0)
+        rc = read_and_sign(&g, span_ms, &err);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+}

@@ -1,0 +1,79 @@
+/* evidence: the verb `evidence`, with `show`. */
+#include "orchestrator/admin/evidence/verify.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/evidence/exhibit.h"
+#include <jansson.h>
+#include <string.h>
+
+static const char help[] = "enfilade evidence show | verify\n"
+                           "\n"
+                           "  show     what a piece of evidence says, of whatever format\n"
+                           "  verify   whether it is genuine and acceptable\n";
+
+static const char show_help[] =
+    "enfilade evidence show [--json] FILE\n"
+    "\n"
+    "Recognises the format of a report, quote or token, and prints what it says. FILE may be a\n"
+    "folder with all its parts. Nothing of it is vouched for: that is `evidence verify`.\n"
+    "\n"
+    "  --json   print format, caveats and claims as JSON\n";
+
+static void show_value(const char *name, json_t *value, int depth, struct buf *out)
+{
+    bool is_list = json_array_size(value) > 0 && !json_is_number(json_array_get(value, 0));
+    size_t start = out->len;
+    buf_printf(out, "%*s", 2 * depth, "");
+    buf_printable(out, bytes_str(name));
+    if (!json_is_object(value) && !is_list) {
+        char *text = json_dumps(value, JSON_ENCODE_ANY);
+        buf_printf(out, "%*s ", out->len - start < 24 ? (int)(24 - (out->len - start)) : 0, "");
+        buf_printable(out, bytes_str(json_is_string(value) ? json_string_value(value) : text));
+        free(text);
+    }
+    buf_str(out, "\n");
+    for (void *at = json_object_iter(value); at != NULL; at = json_object_iter_next(value, at))
+        show_value(json_object_iter_key(at), json_object_iter_value(at), depth + 1, out);
+    for (size_t i = 0; is_list && i < json_array_size(value); i++)
+        show_value("-", json_array_get(value, i), depth + 1, out);
+}
+
+static int show_words(const struct evidence_format *f, const struct claims *c)
+{
+    char title[128];
+    struct buf out;
+    buf_init(&out, 16 * PIECE_PART_MAX);
+    (void)snprintf(title, sizeof(title), "%s (format %s), not verified", f->title, f->name);
+    show_value(title, c->fields, 0, &out);
+    for (size_t i = 0; i < c->caveat_count; i++)
+        buf_printf(&out, "caveat %s: %s\n", c->caveats[i]->name, c->caveats[i]->words);
+    return cli_print(&out);
+}
+
+static int show(int argc, char **argv)
+{
+    bool json = false;
+    struct cli_list words = {.count = 0};
+    int code = cli_parse(argc, argv, &(struct cli_option){"json", .flag = &json}, 1, show_help, &words);
+    if (code != CLI_GO)
+        return code;
+    if (words.count != 1)
+        return cli_usage("evidence show needs one file");
+    struct err err = {.code = 0};
+    struct exhibit x = {.format = NULL};
+    struct inquiry q = exhibit_inquiry(&x, cli_now_s_ms(), &err);
+    if (exhibit_open(&x, words.at[0], NULL, &err) != 0 || evidence_verify(x.format, &q) == ERR_NOMEM)
+        code = cli_fail(&err, json);
+    else if (json)
+        code = verify_print(json_object(), x.format, &q.claims) ? EXIT_DONE : EXIT_INTERNAL;
+    else
+        code = show_words(x.format, &q.claims);
+    claims_done(&q.claims);
+    exhibit_close(&x);
+    return code;
+}
+
+int verb_evidence(int argc, char **argv)
+{
+    static const struct cli_sub subs[] = {{"show", show}, {"verify", verify_verb}};
+    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
+}

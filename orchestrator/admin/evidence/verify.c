@@ -1,0 +1,253 @@
+/* verify: one piece of evidence judged as a node would, with a verdict for programs. */
+#include "orchestrator/admin/evidence/verify.h"
+#include "common/evidence/kit/jose.h"
+#include "common/evidence/suggest.h"
+#include "orchestrator/admin/evidence/wanted.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/evidence/exhibit.h"
+#include <string.h>
+
+static const char help[] = "enfilade evidence verify --format F --at UNIX [options] DIR\n"
+                           "\n"
+                           "Verifies the evidence in DIR, a file for each part, up to the vendors' built-in roots.\n"
+                           "Without a policy: no debugging, VMPL 0, TCB UpToDate, Intel's collateral complete.\n"
+                           "\n"
+                           "  --format F          tpm2, snp, tdx, sgx, nitro, cca, psa, ear, azure or nvidia\n"
+                           "  --at UNIX           the time at which it is judged, in seconds since 1970\n"
+                           "  --nonce HEX         what it must be bound to\n"
+                           "  --policy FILE       a policy, or one factor as `policy reference` writes it\n"
+                           "  --collateral FILE   of enfilade-collateral, in the place of what lies in DIR\n"
+                           "  --trust-given       also trust root*.pem, ak_pub.pem, iak_pub.pem, verifier_pub.pem and\n"
+                           "                      platform_key.jwk of DIR\n"
+                           "  --allow-tcb STATUS  accept this status of Intel's too; several times\n"
+                           "  --allow-vmpl N      accept a VMPL up to N\n"
+                           "  --allow-debug       accept what can be debugged\n"
+                           "  --no-collateral     judge signatures and certificates only\n"
+                           "\n"
+                           "Prints JSON: verdict, reason, text, checks, format, caveats, claims.\n"
+                           "Exit codes: 0 accept, 3 reject, 2 unreadable or wrong call.\n";
+
+#define ITEMS_MAX (256u * 1024u * 1024u)
+
+struct trial {
+    const char *format, *at, *nonce_hex, *policy, *collateral, *vmpl;
+    bool trust_given, json;
+    struct cli_list tcb;
+
+    struct leeway leeway;
+    struct bytes nonce;
+    struct exhibit x;
+    struct wanted wanted;
+    struct message *items;
+    struct inquiry q;
+    struct err err;
+};
+
+/* Whether it may have expired is the policy's business. */
+static bool is_genuine(const struct trial *t, size_t i, struct piece *item, struct collateral_label *label,
+                       struct err *why)
+{
+    int rc = piece_view(&t->items->pieces.pieces.at[i], item, why);
+    if (rc == 0)
+        rc = evidence_endorse(item, t->q.now_ms, label, why);
+    return rc == 0 || rc == ERR_EXPIRED;
+}
+
+static bool find_item(const void *arg, const char *name, struct piece *ret)
+{
+    const struct trial *t = arg;
+    for (size_t i = 0; i < t->items->pieces.pieces.count; i++) {
+        struct collateral_label label = {.name = ""};
+        if (is_genuine(t, i, ret, &label, NULL) && strcmp(label.name, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static int read_items(struct trial *t)
+{
+    struct buf file;
+    int rc = file_read(t->collateral, ITEMS_MAX, &file, &t->err);
+    if (rc == 0)
+        rc = message_unpack(MESSAGE_PIECES, buf_view(&file), &t->items, &t->err);
+    buf_done(&file);
+    for (size_t i = 0; rc == 0 && i < t->items->pieces.pieces.count; i++) {
+        struct err why = {0};
+        if (!is_genuine(t, i, &(struct piece){.count = 0}, &(struct collateral_label){.name = ""}, &why))
+            (void)fprintf(stderr, "enfilade: %s: item %zu is not used: %s\n", t->collateral, i + 1, why.text);
+    }
+    t->q.collateral = (struct collateral){find_item, t};
+    return rc != 0 ? err_wrap(&t->err, rc, "%s", t->collateral) : 0;
+}
+
+static int read_nonce(struct trial *t)
+{
+    t->nonce = jose_hex(&t->x.owner, t->nonce_hex);
+    if (t->nonce.len == 0)
+        return err_set(&t->err, ERR_USAGE, "--nonce: must be bytes in hex");
+    uint8_t *field = inquiry_alloc(&t->x.owner, 64);
+    if (field != NULL && t->x.format->binding == BY_FIELD && t->nonce.len < 64)
+        t->nonce = BYTES(memcpy(field, t->nonce.p, t->nonce.len), 64);
+    return 0;
+}
+
+static int read_policy(struct trial *t)
+{
+    TRY(wanted_read(&t->wanted, t->policy, &t->err));
+    if (!evidence_is_asked(&t->wanted.all, t->x.format))
+        return err_set(&t->err, ERR_USAGE, "%s asks for no evidence of format %s", t->policy, t->format);
+    if (evidence_anchors(&t->wanted.all, t->x.format, &t->x.anchors) != 0)
+        return err_set(&t->err, ERR_USAGE, "%s has too many keys: give one stage's factor", t->policy);
+    return 0;
+}
+
+static int prepare(struct trial *t, const char *folder)
+{
+    const struct evidence_format *f;
+    t->q = exhibit_inquiry(&t->x, 0, &t->err);
+    t->leeway.tcb = t->tcb.at;
+    t->leeway.tcb_count = t->tcb.count;
+    TRY(wanted_format(t->format, &f, &t->err));
+    TRY(wanted_time(t->at, &t->q.now_ms, &t->err));
+    TRY(exhibit_open(&t->x, folder, f, &t->err));
+    if (t->vmpl != NULL)
+        TRY(text_u64(t->vmpl, "--allow-vmpl", 0, 3, &t->leeway.vmpl, &t->err));
+    if (t->nonce_hex != NULL)
+        TRY(read_nonce(t));
+    if (t->policy != NULL)
+        TRY(read_policy(t));
+    if (t->collateral != NULL)
+        TRY(read_items(t));
+    if (t->leeway.no_collateral)
+        t->q.collateral = (struct collateral){NULL, NULL};
+    return t->trust_given ? exhibit_trust(&t->x, &t->err) : 0;
+}
+
+static int note(struct trial *t, enum check passed, enum check failed, const struct finding *found)
+{
+    if (failed == CHECK_NONE)
+        return inquiry_note(&t->q, passed, 0);
+    return inquiry_note(&t->q, failed,
+                        err_set(&t->err, ERR_EVIDENCE, "expected %s; found: %s", found->expected, found->actual));
+}
+
+static int judge_against(struct trial *t, const struct reference *want)
+{
+    struct finding found = {"", ""};
+    claims_done(&t->q.claims);
+    t->q.wanted = want;
+    TRY(evidence_verify(t->x.format, &t->q));
+    if (t->nonce.len > 0)
+        TRY(REQUIRE(&t->q, NONCE, claims_check_nonce(&t->q.claims, t->nonce) == 0,
+                    "it is bound to another nonce, or to none"));
+    enum check failed = match_claims(t->x.format, want, &t->q.claims, &t->leeway, &found);
+    return note(t, want != NULL ? CHECK_POLICY : CHECK_DEBUG, failed, &found);
+}
+
+/* Factors that are not about this format are left out. */
+static int judge_tree(struct trial *t, const struct factor *f)
+{
+    int rc = 0;
+    if (f->kind == FACTOR_LEAF)
+        return judge_against(t, f->terms);
+    for (size_t i = 0; i < f->child_count; i++) {
+        if (!evidence_is_asked(&f->children[i], t->x.format))
+            continue;
+        rc = judge_tree(t, &f->children[i]);
+        if ((rc != 0) == (f->kind == FACTOR_ALL))
+            break;
+    }
+    return rc;
+}
+
+static int judge_manifest(struct trial *t, const char *path)
+{
+    struct wanted w = {.policy = NULL};
+    struct finding found = {"", ""};
+    struct buf text;
+    buf_init(&text, SUGGEST_MAX);
+    int rc = wanted_of_manifests(LIST_OF(path), t->q.now_ms, &text, &t->err);
+    if (rc == 0 || rc == ERR_EVIDENCE)
+        rc = inquiry_note(&t->q, CHECK_MANIFEST, rc);
+    if (rc == 0)
+        rc = wanted_parse(&w, buf_view(&text), path, &t->err);
+    if (rc == 0)
+        rc = note(t, CHECK_MEASUREMENT, match_values(&w.reference, &t->q.claims, &found), &found);
+    wanted_done(&w);
+    buf_done(&text);
+    return rc;
+}
+
+static int judge(struct trial *t, const char *folder)
+{
+    const char **path;
+    TRY(prepare(t, folder));
+    TRY(t->policy != NULL ? judge_tree(t, &t->wanted.all) : judge_against(t, NULL));
+    TRY(exhibit_list(&t->x, t->x.format->manifests, &path, &t->err));
+    for (; *path != NULL; path++)
+        TRY(judge_manifest(t, *path));
+    return 0;
+}
+
+bool verify_print(json_t *head, const struct evidence_format *f, const struct claims *c)
+{
+    json_t *caveats = json_array();
+    bool ok = true;
+    for (size_t i = 0; i < c->caveat_count; i++)
+        ok &= json_array_append_new(caveats, json_string(c->caveats[i]->name)) == 0;
+    ok &= json_object_update_new(
+              head, json_pack("{sssosO}", "format", f->name, "caveats", caveats, "claims", c->fields)) == 0;
+    ok = ok && json_dumpf(head, stdout, JSON_ENSURE_ASCII | JSON_INDENT(2)) == 0 && putchar('\n') != EOF;
+    json_decref(head);
+    return ok;
+}
+
+static int print_verdict(const struct trial *t, bool accepts)
+{
+    const struct claims *c = &t->q.claims;
+    json_t *checks = json_object();
+    for (enum check k = CHECK_FORMAT; k < CHECK_COUNT; k++)
+        if (k == c->failed || (c->passed >> k & 1) != 0)
+            (void)json_object_set_new(checks, check_code(k), json_boolean(k != c->failed));
+    json_t *head = json_pack("{ssssso?so}", "verdict", accepts ? "accept" : "reject", "reason", check_code(c->failed),
+                             "text", json_string(accepts ? "" : t->err.text), "checks", checks);
+    if (!verify_print(head, t->x.format, c))
+        return EXIT_INTERNAL;
+    return accepts ? EXIT_DONE : EXIT_DENIED;
+}
+
+int verify_verb(int argc, char **argv)
+{
+    struct trial t = {.format = NULL};
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {
+        {"format", .value = &t.format},
+        {"at", .value = &t.at},
+        {"nonce", .value = &t.nonce_hex},
+        {"policy", .value = &t.policy},
+        {"collateral", .value = &t.collateral},
+        {"trust-given", .flag = &t.trust_given},
+        {"allow-tcb", .list = &t.tcb},
+        {"allow-vmpl", .value = &t.vmpl},
+        {"allow-debug", .flag = &t.leeway.debug},
+        {"no-collateral", .flag = &t.leeway.no_collateral},
+        {"json", .flag = &t.json},
+    };
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (code != CLI_GO)
+        return code;
+    if (t.format == NULL || t.at == NULL || words.count != 1)
+        return cli_usage("evidence verify needs --format, --at and one folder");
+    int rc = judge(&t, words.at[0]);
+    if (rc == 0 || t.q.claims.failed != CHECK_NONE) {
+        code = print_verdict(&t, rc == 0);
+    } else {
+        t.err.code = rc == ERR_NOMEM ? rc : ERR_USAGE;
+        code = cli_fail(&t.err, t.json);
+    }
+    claims_done(&t.q.claims);
+    message_free(t.items);
+    wanted_done(&t.wanted);
+    exhibit_close(&t.x);
+    return code;
+}

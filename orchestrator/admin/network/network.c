@@ -1,0 +1,241 @@
+/* network: enfilade network: init, status and publish. */
+#include "common/documents/devices.h"
+#include "common/documents/folder.h"
+#include "common/documents/shelf_parts.h"
+#include "common/documents/succession.h"
+#include "orchestrator/admin/document/ceremony.h"
+#include "orchestrator/admin/document/named.h"
+#include "orchestrator/admin/document/outage.h"
+#include "orchestrator/cli/cli.h"
+#include <stdlib.h>
+#include <string.h>
+
+static const char help[] =
+    "enfilade network init DIR ...           make the keys, documents and configuration of a whole network\n"
+    "enfilade network status ...             ask every node of this host how it is\n"
+    "enfilade network publish DIR FILE...    put signed documents and chains where a network made by init looks for "
+    "them;\n"
+    "                                        running nodes take them by themselves. All are put there or none. An\n"
+    "                                        envelope in another's place needs a higher generation (`seal\n"
+    "                                        --generation`), a policy a higher version. With a root that gives a role\n"
+    "                                        other keys belongs what these signed anew, in one command; with one\n"
+    "                                        that gives the root role other keys, the next roster. Rosters\n"
+    "                                        add or remove one node at a time, or the root role signs them too.\n"
+    "                                        A roster or status that would close a secret or break a quorum is\n"
+    "                                        refused, unless the status revokes, halts or withdraws something\n"
+    "  --allow-outage                        with publish: publish it anyway\n";
+
+static int not_newer(const struct document_claim *claim, uint64_t held, struct err *err)
+{
+    bool envelope = claim->type == DOCUMENT_ENVELOPE;
+    if (envelope && claim->version == 1)
+        return err_set(err, ERR_STALE,
+                       "another secret has the id %s already. To add this one beside it, seal it again with --new. "
+                       "Only to overwrite the other one, seal it with --generation %llu",
+                       claim->name, (unsigned long long)held + 1);
+    return err_set(err, ERR_STALE, "%s %llu cannot take the place of %s %llu, which is there; %s %llu or higher",
+                   envelope ? "generation" : "version", (unsigned long long)claim->version,
+                   envelope ? "generation" : "version", (unsigned long long)held,
+                   envelope ? "seal it with --generation" : "issue version", (unsigned long long)held + 1);
+}
+
+/* The shelf keeps older policies and envelopes beside newer ones; the folder has one file for all, and a secret is lost
+ * with its envelope. Under one generation it takes the same secret alone, with other dates. */
+static int offer_newer(struct ceremony *c, const struct document_claim *claim, struct bytes note,
+                       const struct document **ret_held, struct err *err)
+{
+    const struct document *there = shelf_find(c->shelf, claim->type, bytes_str(claim->name));
+    bool envelope = claim->type == DOCUMENT_ENVELOPE;
+    uint64_t version = there != NULL && (envelope || claim->type == DOCUMENT_POLICY) ? there->version : 0;
+    if (claim->version < version)
+        return not_newer(claim, version, err);
+    if (envelope && there == NULL && claim->version > 1)
+        fprintf(stderr, "enfilade: warning: envelope %s replaces nothing: no earlier generation is here\n",
+                claim->name);
+    int rc = ceremony_offer(c, note, ret_held, err);
+    bool other =
+        envelope && claim->version == version &&
+        (rc == ERR_EQUIVOCATION || (rc == 0 && shelf_find(c->shelf, claim->type, bytes_str(claim->name)) != *ret_held));
+    return other ? not_newer(claim, version, err) : rc;
+}
+
+/* Signed documents must hold under what is there already; chains are put there as they are. ret: what to publish. */
+static int take_file(struct ceremony *c, const char *path, struct buf *ret, struct err *err)
+{
+    struct document_claim claim;
+    const struct document *held = NULL;
+    int rc = cli_read_note(path, ret, err);
+    if (rc == 0)
+        rc = document_peek(buf_view(ret), &claim, err);
+    if (rc == 0 && (claim.type == DOCUMENT_INVENTORY || claim.type == DOCUMENT_STATUS))
+        shelf_look_beside(c->shelf, path);
+    if (rc == 0 && claim.type != DOCUMENT_CHAIN)
+        rc = offer_newer(c, &claim, buf_view(ret), &held, err);
+    if (rc == 0 && held != NULL)
+        rc = held->type == DOCUMENT_INVENTORY ? devices_check_distinct(held, NULL, err)
+                                              : parts_need_all(held->parts, err);
+    if (rc == 0 && held != NULL) {
+        buf_done(ret);
+        buf_init(ret, NOTE_MAX);
+        buf_put(ret, held->note);
+        rc = buf_ok(ret) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    }
+    return rc != 0 ? err_wrap(err, rc, "%s", path) : 0;
+}
+
+/* A root that gives a role other keys ends what the old ones signed: without its successor nobody could go on. */
+static int check_holds(const struct shelf *shelf, const struct document_claim *d, const char *path, struct err *err)
+{
+    if (d->type == DOCUMENT_ENVELOPE || d->type == DOCUMENT_CHAIN ||
+        shelf_find(shelf, d->type, bytes_str(d->name)) != NULL)
+        return 0;
+    return err_set(err, ERR_DOCUMENTS,
+                   "%s would no longer hold: the new root gives its role other keys. Sign the next %s with them and "
+                   "publish both in one command, the root first",
+                   path, document_type_name(d->type));
+}
+
+static int check_folder(const struct ceremony *c, struct err *err)
+{
+    char path[PATH_MAX];
+    struct folder folder = {0};
+    TRY(ceremony_path(c, path, err, "config"));
+    int rc = folder_read(path, &folder, err);
+    for (size_t i = 0; rc == 0 && i < folder.count; i++)
+        rc = check_holds(c->shelf, &folder.at[i]->claim, folder.at[i]->path, err);
+    folder_done(&folder);
+    return rc;
+}
+
+struct publication {
+    struct ceremony ceremony;
+    char documents[PATH_MAX];
+    struct document *roster, *status; /* those before; referenced, or NULL */
+    bool allows_outage;
+};
+
+/* Read backwards, a status that revokes, halts or withdraws more takes something back. */
+static bool stops_more(const struct shelf *s, const struct document *before, const struct document *after)
+{
+    const struct root *root = &shelf_find(s, DOCUMENT_ROOT, BYTES_NONE)->root;
+    struct document lists = *after;
+    lists.status.document_count = 0;
+    return succession_status(&lists, before, root, root, NULL) == ERR_THRESHOLD;
+}
+
+static int check_outage(const struct publication *p, struct err *err)
+{
+    const struct shelf *s = p->ceremony.shelf;
+    const struct document *status = shelf_last_status(s), *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
+    const struct outage_change change = {.shelf = s,
+                                         .documents = p->documents,
+                                         .status_before = p->status,
+                                         .status_after = status,
+                                         .roster_before = p->roster,
+                                         .roster_after = roster};
+    struct outage_report r;
+    if (p->status == NULL)
+        return 0;
+    const struct status_entry *named = named_entry(&status->status, DOCUMENT_ROSTER, "");
+    bool stops = stops_more(s, p->status, status);
+    bool has_other_roster = roster != p->roster && roster != NULL && named != NULL && named->version < roster->version;
+    int rc = outage_check(&change, &r, err);
+    if (rc == 0)
+        rc = outage_refuse(&r, p->allows_outage || (stops && !has_other_roster), false, err);
+    if (rc != 0 && stops && ceremony_publish(&p->ceremony, status->note, err) == 0)
+        (void)err_set(err, rc,
+                      "the status was published, because it revokes, halts or withdraws; the other files were not: %s. "
+                      "--" OUTAGE_OPTION " publishes them anyway",
+                      r.first);
+    outage_done(&r);
+    return rc;
+}
+
+/* A policy is not in force before a status names it, so its signatures can be collected here. */
+static void warn_of_unsigned(const struct shelf *s, struct bytes note)
+{
+    struct document_claim claim;
+    if (document_peek(note, &claim, NULL) != 0 || claim.type != DOCUMENT_POLICY || claim.version == 1)
+        return;
+    const struct document *d = shelf_find(s, DOCUMENT_POLICY, bytes_str(claim.name));
+    for (size_t i = 0; d != NULL && i < d->policy.owner_count; i++)
+        if (!d->policy.owner_signed[i])
+            (void)fprintf(stderr,
+                          "enfilade: owner %s has not signed policy %s yet; no status names it while it would "
+                          "close this owner's secrets\n",
+                          d->policy.owners[i].name, d->name);
+}
+
+/* All of them or none. */
+static int publish_files(struct publication *p, char **files, size_t count, struct buf *notes, struct err *err)
+{
+    struct ceremony *c = &p->ceremony;
+    struct document *roster = shelf_find(c->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    struct document *status = shelf_find(c->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    p->roster = roster != NULL ? document_ref(roster) : NULL;
+    p->status = status != NULL ? document_ref(status) : NULL;
+    TRY(ceremony_path(c, p->documents, err, "config"));
+    named_keep(c->shelf, p->documents, status);
+    for (size_t i = 0; i < count; i++)
+        TRY(take_file(c, files[i], &notes[i], err));
+    TRY(check_folder(c, err));
+    for (size_t i = 0; i < count; i++) {
+        struct document_claim claim;
+        TRY(document_peek(buf_view(&notes[i]), &claim, err));
+        TRY(check_holds(c->shelf, &claim, files[i], err));
+    }
+    TRY(check_outage(p, err));
+    for (size_t i = 0; i < count; i++) {
+        TRY(ceremony_publish(c, buf_view(&notes[i]), err));
+        warn_of_unsigned(c->shelf, buf_view(&notes[i]));
+    }
+    return ceremony_serve_named(c, err);
+}
+
+/* There may be more than a cli_list holds: they are moved to the front of argv. Returns as cli_parse does. */
+static int take_words(int argc, char **argv, bool *ret_allows_outage, size_t *ret_count)
+{
+    const struct cli_option option = {OUTAGE_OPTION, .flag = ret_allows_outage};
+    bool only_words = false;
+    *ret_count = 0;
+    for (int i = 0; i < argc; i++) {
+        struct cli_list word = {.count = only_words};
+        int exit_code = only_words ? CLI_GO : cli_parse(1, &argv[i], &option, 1, help, &word);
+        if (exit_code != CLI_GO)
+            return exit_code;
+        only_words = only_words || strcmp(argv[i], "--") == 0;
+        if (word.count > 0)
+            argv[(*ret_count)++] = argv[i];
+    }
+    return CLI_GO;
+}
+
+static int network_publish(int argc, char **argv)
+{
+    struct err err = {0};
+    struct publication p = {.roster = NULL};
+    size_t count;
+    int exit_code = take_words(argc, argv, &p.allows_outage, &count);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (count < 2)
+        return cli_usage("network publish: name the network's folder and files");
+    struct buf *notes = calloc(count, sizeof(*notes));
+    int rc = notes != NULL ? ceremony_open(argv[0], &p.ceremony, &err) : err_set(&err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        rc = publish_files(&p, argv + 1, count - 1, notes, &err);
+    for (size_t i = 0; notes != NULL && i < count; i++)
+        buf_done(&notes[i]);
+    free(notes);
+    document_unref(p.roster);
+    document_unref(p.status);
+    ceremony_close(&p.ceremony);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+}
+
+int verb_network(int argc, char **argv)
+{
+    static const struct cli_sub subs[] = {
+        {"init", network_init}, {"status", network_status}, {"publish", network_publish}};
+    return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
+}

@@ -1,0 +1,179 @@
+/* admit: who may come into the roster, and who may leave it. */
+#include "common/walk/derive.h"
+#include "orchestrator/admin/node/reach.h"
+#include "orchestrator/admin/node/verbs.h"
+#include "orchestrator/admin/pile.h"
+#include "proto/level.h"
+#include <string.h>
+
+#define SPREAD "bring the documents to the configuration server or, without one, to every node"
+#define RESEAL "have owners run `enfilade reseal`; see `enfilade network status --envelopes`"
+
+struct sealed_to {
+    const char *node;
+    size_t count;
+};
+
+static bool is_revoked(const struct shelf *s, const char *name)
+{
+    const struct document *status = shelf_last_status(s);
+    return status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(name));
+}
+
+static int count_envelope(void *arg, const struct pile_envelope *e, struct err *err)
+{
+    struct sealed_to *l = arg;
+    const struct envelope *sealed = &e->document->envelope;
+    bool is_member = false;
+    (void)err;
+    for (size_t i = 0; i < sealed->stage_count; i++)
+        for (size_t k = 0; k < sealed->stages[i].count; k++)
+            is_member = is_member || strcmp(sealed->stages[i].members[k].node, l->node) == 0;
+    l->count += is_member;
+    return 0;
+}
+
+static int count_envelopes(const struct amend *a, struct sealed_to *l, struct err *err)
+{
+    struct pile pile = {.is_quiet = a->order->json};
+    int rc = pile_add_shelf(&pile, a->shelf, err);
+    if (rc == 0)
+        rc = pile_add_bulk(&pile, a->folder.text, err);
+    if (rc == 0)
+        rc = pile_each(&pile, a->shelf, NULL, count_envelope, l, err);
+    pile_done(&pile);
+    return rc;
+}
+
+/* ret_goes: the name, or NULL when it has left already. */
+static int check_leaving(const struct amend *a, const char *name, const char **ret_goes, struct err *err)
+{
+    struct sealed_to sealed = {.node = name};
+    *ret_goes = NULL;
+    if (listing_in_force(a->shelf, name) == NULL)
+        return is_revoked(a->shelf, name) ? 0 : err_set(err, ERR_NOT_FOUND, "the roster has no node %s", name);
+    TRY(count_envelopes(a, &sealed, err));
+    order_say(a->order, "envelopes here that are sealed to %s: %zu", name, sealed.count);
+    *ret_goes = name;
+    return 0;
+}
+
+static int check_address(const struct amend *a, const struct roster_node *n, struct err *err)
+{
+    const struct document *roster = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    for (size_t i = 0; roster != NULL && i < roster->roster.count; i++) {
+        const struct roster_node *other = &roster->roster.nodes[i];
+        if (strcmp(other->name, n->name) == 0 || bytes_is(bytes_str(a->order->replace), other->name))
+            continue;
+        if (strcmp(other->addresses[0], n->addresses[0]) == 0 ||
+            (n->gossip[0] != '\0' && strcmp(other->gossip, n->gossip) == 0))
+            return err_set(err, ERR_USAGE,
+                           "%s has an address of %s: repeat its join with another --address or --gossip", n->name,
+                           other->name);
+    }
+    return 0;
+}
+
+/* No status could name such a roster, and older nodes could not read it. */
+static int check_level(const struct amend *a, const struct roster_node *n, struct err *err)
+{
+    if (n->profile != DERIVE_PROFILE_HOST || shelf_last_status(a->shelf) == NULL ||
+        shelf_level(a->shelf) >= LEVEL_SHARES)
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "%s has profile %u: raise the network first, with `enfilade document status --level %u`", n->name,
+                   (unsigned)n->profile, LEVEL_SHARES);
+}
+
+/* ret_comes: the node, or NULL when the roster has it just so. */
+static int check_coming(const struct amend *a, const struct roster_node *n, const struct roster_node **ret_comes,
+                        struct err *err)
+{
+    const struct roster_node *listed = listing_in_force(a->shelf, n->name);
+    char fields[LISTING_CHANGES_MAX] = " node";
+    *ret_comes = NULL;
+    TRY(listing_check_name(a->shelf, n, err));
+    if (listed != NULL && !listing_differs(listed, n, fields))
+        return 0;
+    TRY(check_address(a, n, err));
+    TRY(check_level(a, n, err));
+    if (listed != NULL && (n->roles & NODE_HSM) != 0 && memcmp(listed->identity_key, n->identity_key, HASH_LEN) != 0)
+        TRY(reach_check_down(a->order, listed, err));
+    order_say(a->order, "%s at %s, region %s, operator %s, vendor %s: new%s", n->name, n->addresses[0], n->region,
+              n->operator_, n->vendor, fields);
+    *ret_comes = n;
+    return 0;
+}
+
+/* The old node is still listed. The new one catches up first, if it can start without the old. */
+static int end_halfway(const struct amend *a, struct order_result result, struct err *err)
+{
+    const struct order *o = a->order;
+    struct note_key mirrors[ROSTER_MIRRORS_MAX];
+    size_t count = roster_mirrors(shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE), bytes_str(result.node), mirrors);
+    if (committee_quorum(count) == count)
+        return order_end(o, result, err,
+                         "first run `enfilade node remove %s` here, or %s would wait for it; then "
+                         "`enfilade node start` on its host",
+                         o->replace, result.node);
+    return order_end(o, result, err,
+                     SPREAD "; run `enfilade node start` on its host; when it has caught up "
+                            "(`enfilade audit status`), run `enfilade node remove %s` here",
+                     o->replace);
+}
+
+/* Where old and new quorums would not overlap, it takes two rosters. If the old node is dead,
+ * adding the new one first may raise the quorum above the mirrors that serve; then the old one goes
+ * first. */
+static int replace(struct amend *a, const struct roster_node *comes, const char *goes, struct err *err)
+{
+    bool interrupts = false;
+    int rc = amend_roster(a, comes, goes, err);
+    if (rc != ERR_THRESHOLD)
+        return rc;
+    TRY(amend_would_interrupt(a, comes, NULL, &interrupts, err));
+    if (interrupts) {
+        order_say(a->order, "%s is removed first, so that the quorums hold until %s serves", goes, comes->name);
+        TRY(amend_roster(a, NULL, goes, err));
+    }
+    return amend_roster(a, comes, NULL, err);
+}
+
+int admit_run(struct amend *a, struct err *err)
+{
+    const struct order *o = a->order;
+    const struct roster_node *comes = NULL;
+    const char *goes = NULL;
+    char fingerprint[2 * HASH_LEN + 1];
+    struct listing entry;
+    TRY(listing_read(o->word, a->network, &entry, err));
+    TRY(listing_write(&entry, a->network, NULL, fingerprint, err));
+    if (bytes_is(bytes_str(o->replace), entry.node.name))
+        return err_set(err, ERR_USAGE, "%s cannot replace itself: join under a new name", o->replace);
+    TRY(check_coming(a, &entry.node, &comes, err));
+    if (o->replace != NULL)
+        TRY(check_leaving(a, o->replace, &goes, err));
+    if (comes != NULL)
+        TRY(goes != NULL ? replace(a, comes, goes, err) : amend_roster(a, comes, NULL, err));
+    TRY(amend_status(a, err));
+    const struct order_result result = {entry.node.name, "admitted", NULL, fingerprint};
+    if (shelf_last_status(a->shelf) == NULL)
+        return order_end(o, result, err,
+                         "sign a status (`enfilade document status`), then run `enfilade node "
+                         "start` on its host");
+    if (goes != NULL && listing_in_force(a->shelf, goes) != NULL)
+        return end_halfway(a, result, err);
+    return order_end(o, result, err, SPREAD "; run `enfilade node start` on its host%s",
+                     o->replace != NULL ? "; " RESEAL : "");
+}
+
+int admit_remove(struct amend *a, struct err *err)
+{
+    const char *goes = NULL;
+    TRY(check_leaving(a, a->order->word, &goes, err));
+    if (goes != NULL)
+        TRY(amend_roster(a, NULL, goes, err));
+    TRY(amend_status(a, err));
+    return order_end(a->order, (struct order_result){.node = a->order->word, .state = "removed"}, err,
+                     SPREAD "; stop the node; " RESEAL);
+}

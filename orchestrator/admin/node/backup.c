@@ -1,0 +1,173 @@
+/* backup: a folder with all that another host needs to become this node.
+ *
+ * Only a move takes the store along: any other copy of it is outdated by the next entry. */
+#include "common/base/file.h"
+#include "orchestrator/admin/node/host_config.h"
+#include "orchestrator/admin/node/host_units.h"
+#include "orchestrator/admin/node/verbs.h"
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define UNFINISHED "unfinished" /* marks the folder as ours, and becomes BACKUP_SUMS */
+
+static const char *const files[] = {"node.yaml", "identity.pem",  "identity.key", "tokend.yaml",   "pin",
+                                    "log-pin",   "softhsm2.conf", "tokens.tar",   "documents.tar", "store.tar"};
+#define FILE_COUNT (sizeof(files) / sizeof(files[0]))
+
+static bool is_empty(const char *folder)
+{
+    DIR *dir = opendir(folder);
+    size_t count = 0;
+    if (dir == NULL)
+        return false;
+    while (readdir(dir) != NULL)
+        count++;
+    (void)closedir(dir);
+    return count <= 2;
+}
+
+static int begin(const char *to, struct err *err)
+{
+    TRY(file_make_folder(to, 0700, err));
+    if (!is_empty(to) && !path_exists(to, UNFINISHED))
+        return err_set(err, ERR_USAGE, "%s %s: name a new folder", to,
+                       path_exists(to, BACKUP_SUMS) ? "holds a finished backup" : "is not empty");
+    for (size_t i = 0; i < FILE_COUNT; i++)
+        (void)remove(path_in(to, files[i]).text);
+    return path_exists(to, UNFINISHED) ? 0 : file_write_private(path_in(to, UNFINISHED).text, bytes_str("\n"), err);
+}
+
+static int finish(const char *to, struct err *err)
+{
+    const struct path sums = path_in(to, UNFINISHED);
+    struct user_command sum = {.words = {"sha256sum"}, .folder = to, .out = sums.text};
+    struct user_command sync = {.words = {"sync", UNFINISHED}, .folder = to};
+    for (size_t i = 0, count = 0; i < FILE_COUNT; i++) {
+        if (!path_exists(to, files[i]))
+            continue;
+        sum.words[1 + count] = sync.words[2 + count] = files[i];
+        count++;
+    }
+    TRY(user_run(USER_SELF, &sum, err));
+    TRY(user_run(USER_SELF, &sync, err));
+    if (rename(sums.text, path_in(to, BACKUP_SUMS).text) != 0)
+        return file_fault(sums.text, errno, "renamed", err);
+    return file_sync_folder(sums.text, err);
+}
+
+static int pack(const struct user *u, const char *folder, const char *what, struct path to, struct err *err)
+{
+    const struct user_command c = {
+        .words = {"tar", "--create", "--file=-", "--sparse", "--dereference", what}, .folder = folder, .out = to.text};
+    return user_run(u, &c, err);
+}
+
+/* Keeps softhsm2.conf without its line that names the token folder. */
+static int save_softhsm_conf(const struct host *h, const char *path, const char *to, struct path *ret_tokens,
+                             struct err *err)
+{
+    struct buf text, rest;
+    int rc = user_read(&h->token_user, path, &text, err);
+    buf_init(&rest, text.len + 1);
+    ret_tokens->text[0] = '\0';
+    for (char *left = rc == 0 ? buf_cstr(&text) : NULL; left != NULL;) {
+        const char *line = strsep(&left, "\r\n");
+        if (sscanf(line, " directories.tokendir = %4095[^#]", ret_tokens->text) != 1 && line[0] != '\0')
+            buf_printf(&rest, "%s\n", line);
+    }
+    for (size_t len = strlen(ret_tokens->text); len > 0 && ret_tokens->text[len - 1] == ' ';)
+        ret_tokens->text[--len] = '\0';
+    if (rc == 0 && (ret_tokens->text[0] == '\0' || !buf_ok(&rest)))
+        rc = err_set(err, ERR_CONFIG, "%s names no directories.tokendir", path);
+    if (rc == 0)
+        rc = file_write(path_in(to, "softhsm2.conf").text, buf_view(&rest), 0600, err);
+    buf_done(&text);
+    buf_done(&rest);
+    return rc;
+}
+
+static int save_pins(const struct host *h, const struct host_token *t, const char *to, struct err *err)
+{
+    char next[PATH_MAX + 4];
+    (void)snprintf(next, sizeof(next), "%s.new", t->pin.text);
+    if (host_has(h, next))
+        return err_set(err, ERR_USAGE, "a change of the PIN was cut off: `enfilade node rotate pin` finishes it");
+    if (t->log_pin.text[0] != '\0')
+        TRY(user_copy_secret(&h->token_user, t->log_pin.text, USER_SELF, path_in(to, "log-pin").text, err));
+    return user_copy_secret(&h->token_user, t->pin.text, USER_SELF, path_in(to, "pin").text, err);
+}
+
+static int save_token(const struct host *h, const char *to, struct err *err)
+{
+    struct host_token token;
+    struct path tokens;
+    int lock = -1; /* that of enfilade-tokend: PIN and tokens must be of one moment */
+    TRY(host_config_read_token(h, h->etc.text, &token, err));
+    TRY(path_copy(path_in(h->etc.text, "tokend.yaml").text, path_in(to, "tokend.yaml").text, err));
+    if (token.softhsm.text[0] == '\0')
+        return save_pins(h, &token, to, err);
+    TRY(save_softhsm_conf(h, token.softhsm.text, to, &tokens, err));
+    TRY(path_lock(tokens.text, LOCK_SH | LOCK_NB, &lock, err));
+    int rc = save_pins(h, &token, to, err);
+    if (rc == 0)
+        rc = pack(&h->token_user, tokens.text, ".", path_in(to, "tokens.tar"), err);
+    (void)close(lock);
+    return rc;
+}
+
+static int save(const struct host *h, const char *config, const char *to, struct err *err)
+{
+    order_say(h->order, "copying %s to %s", h->name, to);
+    TRY(path_copy(path_in(h->etc.text, config).text, path_in(to, "node.yaml").text, err));
+    TRY(path_copy(h->identity.text, path_in(to, "identity.pem").text, err));
+    TRY(pack(USER_SELF, h->documents.text, ".", path_in(to, "documents.tar"), err));
+    if (h->is_hsm)
+        return save_token(h, to, err);
+    return user_copy_secret(&h->node_user, h->identity_key.text, USER_SELF, path_in(to, "identity.key").text, err);
+}
+
+static const char *hsm_advice(const struct host *h)
+{
+    return h->is_hsm ? ". Keys in another HSM than SoftHSM are not in it: use the vendor's tool" : "";
+}
+
+int backup_run(struct host *h, struct err *err)
+{
+    const char *to = h->order->word;
+    TRY(host_config_read(h, "node.yaml", err));
+    TRY(begin(to, err));
+    TRY(save(h, "node.yaml", to, err));
+    TRY(finish(to, err));
+    return order_end(h->order, (struct order_result){h->name, "saved", to, NULL}, err,
+                     "encrypt the folder and keep it off this host: it holds the node's secrets%s", hsm_advice(h));
+}
+
+/* Without node.yaml nothing starts here again, so the store stays the log's last word. */
+static int leave(const struct host *h, struct err *err)
+{
+    const struct path config = path_in(h->etc.text, "node.yaml");
+    if (rename(config.text, path_in(h->etc.text, HOST_MOVED).text) != 0 && errno != ENOENT)
+        return file_fault(config.text, errno, "renamed", err);
+    return file_sync_folder(config.text, err);
+}
+
+int backup_move(struct host *h, struct err *err)
+{
+    const char *to = h->order->word, *config = host_has(h, HOST_MOVED) ? HOST_MOVED : "node.yaml";
+    TRY(host_config_read(h, config, err));
+    TRY(begin(to, err));
+    TRY(host_units_stop(h, err));
+    TRY(save(h, config, to, err));
+    if (path_exists(h->state.text, "store"))
+        TRY(pack(&h->node_user, h->state.text, "store", path_in(to, "store.tar"), err));
+    TRY(leave(h, err));
+    TRY(finish(to, err));
+    return order_end(h->order, (struct order_result){h->name, "moved", to, NULL}, err,
+                     "take the folder, which holds the node's secrets, to `enfilade node restore` "
+                     "on the new host; erase this host once that serves%s",
+                     hsm_advice(h));
+}

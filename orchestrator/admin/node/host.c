@@ -1,0 +1,160 @@
+/* host: the places of deploy/systemd, or one folder for all. */
+#include "orchestrator/admin/node/host.h"
+#include "common/base/file.h"
+#include "orchestrator/admin/document/named.h"
+#include "orchestrator/admin/document/outage.h"
+#include "orchestrator/base/words.h"
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+static int find_installed(struct host *h, struct err *err)
+{
+    if (getuid() != 0)
+        return err_set(err, ERR_USAGE, "run this as root, or name a plain folder with --dir");
+    h->vault = (struct path){"/var/lib/enfilade-tokend"};
+    h->state = (struct path){"/var/lib/enfilade-node"};
+    h->run = (struct path){"/run/enfilade"};
+    TRY(user_find("enfilade-node", &h->node_user, err));
+    return user_find("enfilade-tokend", &h->token_user, err);
+}
+
+int host_open(const struct order *o, bool is_new, struct host *ret, struct err *err)
+{
+    const char *etc = o->dir != NULL ? o->dir : "/etc/enfilade";
+    *ret = (struct host){.order = o, .is_installed = o->dir == NULL, .lock = -1, .store_lock = -1};
+    if (ret->is_installed)
+        TRY(find_installed(ret, err));
+    if (is_new)
+        TRY(user_folder(USER_SELF, etc, ret->is_installed ? 0755 : 0700, err));
+    if (realpath(etc, ret->etc.text) == NULL)
+        return file_fault(etc, errno, "opened", err);
+    if (!ret->is_installed) {
+        ret->vault = ret->run = ret->etc;
+        ret->state = path_in(ret->etc.text, "state");
+    }
+    ret->documents = path_in(ret->etc.text, "documents");
+    ret->root = path_in(ret->documents.text, "root.note");
+    ret->identity = path_in(ret->etc.text, "identity.pem");
+    ret->identity_key = path_in(ret->is_installed ? ret->state.text : ret->etc.text, "identity.key");
+    return path_lock(ret->etc.text, LOCK_EX | LOCK_NB, &ret->lock, err);
+}
+
+void host_close(struct host *h)
+{
+    binder_done(&h->binder);
+    if (h->store_lock >= 0)
+        (void)close(h->store_lock);
+    if (h->lock >= 0)
+        (void)close(h->lock);
+}
+
+bool host_has(const struct host *h, const char *file)
+{
+    return path_exists(h->etc.text, file);
+}
+
+int host_read_documents(struct host *h, struct err *err)
+{
+    struct binder *b = &h->binder;
+    const char *given = h->order->documents;
+    binder_done(b);
+    if (host_has(h, h->root.text))
+        TRY(folder_add(&b->files, h->root.text, err));
+    if (given != NULL && host_has(h, h->documents.text))
+        TRY(folder_read(h->documents.text, &b->files, err));
+    TRY(binder_read(b, given != NULL ? given : h->documents.text, h->root_hash, err));
+    words_copy(h->network, sizeof(h->network), b->root->network);
+    return 0;
+}
+
+/* A root that this host does not have yet must come with the successors of what it ends. The status
+ * is taken in any case, since it may revoke something. */
+static int check_root(const struct host *h, struct err *err)
+{
+    const struct shelf *s = h->binder.shelf;
+    const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
+    const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
+    struct err why = {0};
+    if (h->order->allow_outage || binder_has(&h->binder, root, h->documents.text) ||
+        outage_check_root(s, shelf_last_status(s), true, &why) == 0)
+        return 0;
+    if (status != NULL)
+        TRY(binder_put(&h->binder, status, h->documents.text, err));
+    return err_set(err, why.code, "the new root was not taken: %s; --" OUTAGE_OPTION " takes it anyway", why.text);
+}
+
+/* A roster that the status names was checked when that status was signed. Any newer one would be in
+ * force here unchecked. If it is refused, the other documents are still taken. */
+static int check_roster(const struct host *h, struct err *err)
+{
+    const struct shelf *s = h->binder.shelf;
+    const struct document *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
+    const struct document *status = shelf_last_status(s);
+    const struct status_entry *named = status != NULL ? named_entry(&status->status, DOCUMENT_ROSTER, "") : NULL;
+    if (roster == NULL || named == NULL || named->version >= roster->version ||
+        binder_has(&h->binder, roster, h->documents.text))
+        return 0;
+    struct document *before = named_find(s, h->documents.text, named);
+    before = before != NULL ? before : named_find(s, h->order->documents, named);
+    const struct outage_change change = {.shelf = s,
+                                         .documents = h->order->documents,
+                                         .status_before = status,
+                                         .status_after = status,
+                                         .roster_before = before,
+                                         .roster_after = roster,
+                                         .is_quiet = h->order->json};
+    struct outage_report r;
+    int rc = outage_check(&change, &r, err);
+    if (rc == 0)
+        rc = outage_refuse(&r, h->order->allow_outage, h->order->json, err);
+    if (rc == ERR_USAGE && binder_save(&h->binder, roster, h->documents.text, err) == 0)
+        (void)err_set(err, rc,
+                      "the new roster was not taken, because %s. The other documents were; "
+                      "--" OUTAGE_OPTION " takes it anyway",
+                      r.first);
+    outage_done(&r);
+    document_unref(before);
+    return rc;
+}
+
+int host_take_documents(struct host *h, struct err *err)
+{
+    int lock = -1; /* `enfilade renew` may write there too */
+    TRY(user_folder(USER_SELF, h->documents.text, 0755, err));
+    TRY(path_lock(h->documents.text, LOCK_EX, &lock, err));
+    int rc = host_read_documents(h, err);
+    if (rc == 0)
+        rc = check_root(h, err);
+    if (rc == 0)
+        rc = check_roster(h, err);
+    if (rc == 0)
+        rc = binder_save(&h->binder, NULL, h->documents.text, err);
+    (void)close(lock);
+    return rc;
+}
+
+int host_read_entry(struct host *h, struct err *err)
+{
+    if (host_has(h, HOST_PENDING))
+        return listing_read(path_in(h->etc.text, HOST_PENDING).text, h->network, &h->me, err);
+    const struct roster_node *listed = listing_in_force(h->binder.shelf, h->name);
+    if (listed == NULL)
+        return err_set(err, ERR_NOT_FOUND,
+                       "the roster has no node %s: bring the newest with --documents. A node that "
+                       "was removed joins under a new name",
+                       h->name);
+    listing_init(&h->me, listed);
+    return 0;
+}
+
+int host_keep_entry(struct host *h, struct err *err)
+{
+    char fingerprint[2 * HASH_LEN + 1], fields[LISTING_CHANGES_MAX];
+    const struct roster_node *listed = listing_in_force(h->binder.shelf, h->name);
+    TRY(listing_check_name(h->binder.shelf, &h->me.node, err));
+    if (listed != NULL && !listing_differs(listed, &h->me.node, fields) && !host_has(h, HOST_PENDING))
+        return 0;
+    return listing_write(&h->me, h->network, path_in(h->etc.text, HOST_PENDING).text, fingerprint, err);
+}

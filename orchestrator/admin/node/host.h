@@ -1,0 +1,44 @@
+/* host: the node of this machine: its folders, its users, its documents. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_NODE_HOST_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_NODE_HOST_H
+
+#include "orchestrator/admin/node/binder.h"
+#include "orchestrator/admin/node/listing.h"
+#include "orchestrator/admin/node/path.h"
+#include "orchestrator/admin/node/user.h"
+
+/* Files in `etc` that say how far a command came. */
+#define HOST_PENDING "pending.entry" /* what the roster must list before the node starts */
+#define HOST_MOVED "node.yaml.moved" /* node.yaml, once the node has left */
+#define HOST_RESTORED "restored"     /* the checksums of the backup that it came from */
+
+struct host {
+    const struct order *order;
+    bool is_installed; /* else a plain folder, with one user and no units */
+    struct user node_user, token_user;
+    struct path etc, vault, run; /* configuration; tokend's files; its socket */
+    int lock, store_lock;
+    /* The defaults, or what node.yaml says. */
+    name_text network, name;
+    bool is_hsm;
+    uint8_t root_hash[HASH_LEN];
+    struct path state, documents, root, identity, identity_key;
+    struct binder binder;
+    struct listing me;
+};
+
+/* Locks the host against other commands: ERR_BUSY. is_new: its folder may be made. host_close after
+ * a failure too. */
+MUST_CHECK int host_open(const struct order *o, bool is_new, struct host *ret, struct err *err);
+void host_close(struct host *h);
+bool host_has(const struct host *h, const char *file);
+/* Reads the host's documents and those of --documents into the binder. Writes nothing. */
+MUST_CHECK int host_read_documents(struct host *h, struct err *err);
+/* The same, and keeps what is new. */
+MUST_CHECK int host_take_documents(struct host *h, struct err *err);
+/* Fills `me` with the pending entry, else the roster's. ERR_NOT_FOUND. */
+MUST_CHECK int host_read_entry(struct host *h, struct err *err);
+/* `me` becomes the pending entry, unless the roster has just that. */
+MUST_CHECK int host_keep_entry(struct host *h, struct err *err);
+
+#endif

@@ -1,0 +1,260 @@
+/* host_config: reads top-level keys without a schema, and replaces them line by line. */
+#include "orchestrator/admin/node/host_config.h"
+#include "common/base/plain.h"
+#include "common/net/address.h"
+#include <stdarg.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#define TEXT_MAX 65536u
+#define CLAIM(key, array)                                                                                              \
+    {                                                                                                                  \
+        key, array, sizeof(array)                                                                                      \
+    }
+
+/* ---- texts */
+
+static int read_text(const char *path, struct buf *ret, struct err *err)
+{
+    struct buf typed;
+    buf_init(ret, TEXT_MAX);
+    int rc = file_read(path, TEXT_MAX, &typed, err);
+    if (rc == 0)
+        rc = plain_text(buf_view(&typed), ret, NULL, err);
+    if (rc != 0)
+        buf_done(ret);
+    buf_done(&typed);
+    return rc;
+}
+
+static int read_keys(const char *path, const struct yaml_claim *claims, size_t count, struct err *err)
+{
+    struct buf text;
+    int rc = read_text(path, &text, err);
+    if (rc == 0) {
+        rc = yaml_scan_claims(buf_view(&text), true, claims, count, err);
+        buf_done(&text);
+    }
+    return rc != 0 ? cli_value(err_wrap(err, rc, "%s", path), err) : 0;
+}
+
+/* The key's line goes, with the indented lines and list items below it. */
+static void drop(struct buf *text, const char *key)
+{
+    struct cursor c = {buf_view(text)};
+    struct buf kept;
+    size_t len = strlen(key);
+    bool is_inside = false;
+    buf_init(&kept, TEXT_MAX);
+    kept.failed = text->failed;
+    while (c.left.len > 0) {
+        struct bytes line = c.left;
+        if (cursor_line(&c, &line) != 0)
+            c.left = BYTES_NONE;
+        bool is_remark = line.len == 0 || line.p[0] == '#';
+        if (!is_remark && strchr(" -]}", line.p[0]) == NULL)
+            is_inside = line.len > len && memcmp(line.p, key, len) == 0 && strchr(": ", line.p[len]) != NULL;
+        if (is_remark || !is_inside)
+            buf_printf(&kept, "%.*s\n", (int)line.len, (const char *)line.p);
+    }
+    buf_done(text);
+    *text = kept;
+}
+
+__attribute__((format(printf, 3, 4))) static void set(struct buf *text, const char *key, const char *format, ...)
+{
+    char value[2 * PATH_MAX];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(value, sizeof(value), format, args);
+    va_end(args);
+    drop(text, key);
+    buf_printf(text, "%s: %s\n", key, value);
+}
+
+static void set_path(const struct host *h, struct buf *text, const char *key, struct path p)
+{
+    set(text, key, "%s", path_from(h->etc.text, &p));
+}
+
+/* Frees the text. A layout that `drop` does not know leaves a key twice, which the scan finds. */
+static int write_text(const struct host *h, const char *file, struct buf *text, struct err *err)
+{
+    int rc = buf_ok(text) && yaml_scan(buf_view(text), true, NULL) == 0
+                 ? file_write(path_in(h->etc.text, file).text, buf_view(text), 0644, err)
+                 : err_set(err, ERR_CONFIG, "%s cannot be edited: begin a line with each key", file);
+    buf_done(text);
+    return rc;
+}
+
+/* ---- reading */
+
+int host_config_check_here(const struct host *h, struct err *err)
+{
+    if (!host_has(h, HOST_MOVED))
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "the node of %s has moved away, and must not run here again. To use this host "
+                   "anew, empty that folder%s",
+                   h->etc.text, h->is_installed ? ", /var/lib/enfilade-node and /var/lib/enfilade-tokend" : "");
+}
+
+int host_config_identify(struct host *h, const char *path, struct err *err)
+{
+    char role[16], hash[2 * HASH_LEN + 1];
+    const struct yaml_claim claims[] = {CLAIM("network", h->network), CLAIM("name", h->name), CLAIM("role", role),
+                                        CLAIM("root_hash", hash)};
+    TRY(read_keys(path, claims, sizeof(claims) / sizeof(claims[0]), err));
+    h->is_hsm = strcasecmp(role, "hsm") == 0;
+    if (text_name(h->name, "name", err) != 0 || text_hex(hash, "root_hash", h->root_hash, HASH_LEN, err) != 0)
+        return cli_value(err_wrap(err, ERR_FORMAT, "%s", path), err);
+    return 0;
+}
+
+/* Each claim is the text of a struct path, and is resolved against the folder. */
+static int read_paths(const char *folder, const char *file, const struct yaml_claim *claims, size_t count,
+                      struct err *err)
+{
+    TRY(read_keys(path_in(folder, file).text, claims, count, err));
+    for (size_t i = 0; i < count; i++) {
+        struct path whole = path_in(folder, claims[i].ret);
+        memcpy(claims[i].ret, whole.text, strlen(whole.text) + 1);
+    }
+    return 0;
+}
+
+int host_config_read(struct host *h, const char *file, struct err *err)
+{
+    const struct yaml_claim places[] = {CLAIM("state", h->state.text), CLAIM("documents", h->documents.text),
+                                        CLAIM("root", h->root.text), CLAIM("identity", h->identity.text),
+                                        CLAIM("identity_key", h->identity_key.text)};
+    if (!host_has(h, file)) {
+        TRY(host_config_check_here(h, err));
+        return err_set(err, ERR_USAGE, "%s has no node.yaml: `enfilade node join` or `restore` comes first",
+                       h->etc.text);
+    }
+    TRY(host_config_identify(h, path_in(h->etc.text, file).text, err));
+    TRY(read_paths(h->etc.text, file, places, sizeof(places) / sizeof(places[0]), err));
+    if (h->documents.text[0] == '\0')
+        return err_set(err, ERR_CONFIG, "%s/%s: name a folder as `documents`", h->etc.text, file);
+    return 0;
+}
+
+int host_config_read_token(const struct host *h, const char *folder, struct host_token *ret, struct err *err)
+{
+    name_text network, node;
+    const struct yaml_claim names[] = {CLAIM("network", network), CLAIM("node", node),
+                                       CLAIM("tag_profile", ret->tag_profile)};
+    const struct yaml_claim places[] = {
+        CLAIM("pin_file", ret->pin.text),         CLAIM("log_pin_file", ret->log_pin.text),
+        CLAIM("softhsm_conf", ret->softhsm.text), CLAIM("identity", ret->identity.text),
+        CLAIM("socket", ret->socket.text),        CLAIM("module", ret->module.text)};
+    TRY(read_keys(path_in(folder, "tokend.yaml").text, names, sizeof(names) / sizeof(names[0]), err));
+    if (strcmp(network, h->network) != 0 || strcmp(node, h->name) != 0)
+        return err_set(err, ERR_CONFIG, "%s/tokend.yaml is for %s/%s: it must say `network: %s` and `node: %s`", folder,
+                       network, node, h->network, h->name);
+    return read_paths(folder, "tokend.yaml", places, sizeof(places) / sizeof(places[0]), err);
+}
+
+/* ---- writing */
+
+int host_config_write_token(const struct host *h, const char *from, struct err *err)
+{
+    struct host_token old = {.softhsm = {"softhsm2.conf"}};
+    struct buf text;
+    if (from != NULL) {
+        TRY(host_config_read_token(h, from, &old, err));
+        TRY(read_text(path_in(from, "tokend.yaml").text, &text, err));
+    } else {
+        buf_init(&text, TEXT_MAX);
+        buf_printf(&text,
+                   "enfilade: tokend/v1\nnetwork: %s\nnode: %s\n"
+                   "module: /usr/lib/softhsm/libsofthsm2.so\n"
+                   "token: enfilade\nlog_token: enfilade-log\nprofile: 1\n",
+                   h->network, h->name);
+    }
+    if (old.softhsm.text[0] != '\0')
+        set_path(h, &text, "softhsm_conf", path_in(h->vault.text, "softhsm2.conf"));
+    if (old.log_pin.text[0] != '\0')
+        set_path(h, &text, "log_pin_file", path_in(h->vault.text, "log-pin"));
+    set_path(h, &text, "pin_file", path_in(h->vault.text, "pin"));
+    set_path(h, &text, "identity", path_in(h->vault.text, "identity.pem"));
+    set_path(h, &text, "socket", path_in(h->run.text, "tokend.sock"));
+    drop(&text, "uid");
+    if (h->is_installed)
+        set(&text, "uid", "%u", (unsigned)h->node_user.uid);
+    return write_text(h, "tokend.yaml", &text, err);
+}
+
+static const char *listen_of(const struct order *o)
+{
+    return o->listen != NULL ? o->listen : o->address;
+}
+
+int host_config_check_listen(const struct order *o, struct err *err)
+{
+    struct sockaddr_storage address;
+    if (listen_of(o) == NULL || address_parse(listen_of(o), &address) == 0)
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "a node cannot listen on '%s': give a numeric address, such as --listen 0.0.0.0:7600", listen_of(o));
+}
+
+static void set_listen(const struct host *h, struct buf *text)
+{
+    const char *listen = h->order->listen, *port = strrchr(h->me.node.gossip, ':');
+    if (listen_of(h->order) == NULL)
+        return;
+    set(text, "listen", "[\"%s\"]", listen_of(h->order));
+    drop(text, "gossip_listen");
+    if (listen != NULL && port != NULL)
+        set(text, "gossip_listen", "\"%.*s%s\"", (int)(strrchr(listen, ':') - listen), listen, port);
+}
+
+static void set_trust(const struct host *h, struct buf *text)
+{
+    char hash[2 * HASH_LEN + 1];
+    hex_encode(BYTES_OF(h->root_hash), hash);
+    set_path(h, text, "root", h->root);
+    set(text, "root_hash", "%s", hash);
+    set_path(h, text, "documents", h->documents);
+}
+
+static int write_operator(const struct host *h, struct err *err)
+{
+    struct buf text;
+    buf_init(&text, TEXT_MAX);
+    buf_printf(&text, "enfilade: client/v1\nnetwork: %s\n", h->network);
+    set_trust(h, &text);
+    set(&text, "nodes", "[{node: %s, control: %s/control, config: node.yaml}]", h->name,
+        path_from(h->etc.text, &h->state));
+    return write_text(h, "operator.yaml", &text, err);
+}
+
+int host_config_write(const struct host *h, const char *from, struct err *err)
+{
+    struct host_token token = {0};
+    struct buf text;
+    if (!host_has(h, "operator.yaml"))
+        TRY(write_operator(h, err));
+    if (h->is_hsm)
+        TRY(host_config_read_token(h, h->etc.text, &token, err));
+    if (from != NULL) {
+        TRY(read_text(path_in(from, "node.yaml").text, &text, err));
+    } else {
+        buf_init(&text, TEXT_MAX);
+        buf_printf(&text, "enfilade: node/v1\nnetwork: %s\nname: %s\nrole: %s\n", h->network, h->name,
+                   h->is_hsm ? "hsm" : "config");
+    }
+    set_path(h, &text, "state", h->state);
+    set_listen(h, &text);
+    set_trust(h, &text);
+    set_path(h, &text, "identity", h->identity);
+    if (!h->is_hsm)
+        set_path(h, &text, "identity_key", h->identity_key);
+    else if (h->is_installed)
+        set(&text, "token", "{socket: %s, uid: %u}", token.socket.text, (unsigned)h->token_user.uid);
+    else
+        set(&text, "token", "{socket: %s}", path_from(h->etc.text, &token.socket));
+    return write_text(h, "node.yaml", &text, err);
+}

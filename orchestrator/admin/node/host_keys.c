@@ -1,0 +1,151 @@
+/* host_keys: runs enfilade-tokend as its user, and reads the public files that it leaves. */
+#include "orchestrator/admin/node/host_keys.h"
+#include "common/walk/derive.h"
+#include "orchestrator/admin/document/ceremony.h"
+#include "orchestrator/admin/node/host_config.h"
+#include <string.h>
+
+#define IDENTITY_MS (3650 * DAY_MS)
+#define IDENTITY_BACK_MS 600000u /* clocks differ */
+
+int host_keys_prepare(const struct host *h, struct err *err)
+{
+    if (h->is_hsm) {
+        TRY(user_folder(&h->token_user, h->vault.text, 0700, err));
+        TRY(user_folder(&h->token_user, h->run.text, 0750, err));
+    }
+    return user_folder(&h->node_user, h->state.text, 0700, err);
+}
+
+static int run_tokend(const struct host *h, const char *verb, const char *out, struct err *err)
+{
+    char program[CLI_PROGRAM_MAX];
+    const struct path config = path_in(h->etc.text, "tokend.yaml");
+    const struct user_command c = {.words = {cli_program("enfilade-tokend", program), verb, "--config", config.text,
+                                             out != NULL ? "--out" : NULL, out,
+                                             h->order->existing ? "--existing" : NULL}};
+    TRY(host_keys_prepare(h, err));
+    return user_run(&h->token_user, &c, err);
+}
+
+/* ---- the public halves */
+
+static int parse_log_key(const struct host *h, const char *text, const char *key, struct note_key *ret, struct err *err)
+{
+    (void)snprintf(ret->name, sizeof(ret->name), "%s/%s/%s", h->network, h->name, key);
+    return text_base64_exact(text, key, ret->public, sizeof(ret->public), err);
+}
+
+static int parse_public(struct host *h, struct bytes text, struct err *err)
+{
+    enum { VALUE_MAX = 128 };
+    struct roster_node *n = &h->me.node;
+    char profile[VALUE_MAX], kem[VALUE_MAX], seal[VALUE_MAX], peer[VALUE_MAX], log[VALUE_MAX], mirror[VALUE_MAX];
+    const struct yaml_claim claims[] = {{"profile", profile, VALUE_MAX}, {"kem", kem, VALUE_MAX},
+                                        {"seal", seal, VALUE_MAX},       {"peer", peer, VALUE_MAX},
+                                        {"log", log, VALUE_MAX},         {"mirror", mirror, VALUE_MAX}};
+    TRY(yaml_claims(text, claims, sizeof(claims) / sizeof(claims[0]), err));
+    TRY(text_u64(profile, "profile", DERIVE_PROFILE_MIN, DERIVE_PROFILE_MAX, &n->profile, err));
+    TRY(text_base64_exact(kem, "kem", n->kem, sizeof(n->kem), err));
+    TRY(text_base64_exact(seal, "seal", n->seal, sizeof(n->seal), err));
+    TRY(text_base64_exact(peer, "peer", n->peer, sizeof(n->peer), err));
+    TRY(parse_log_key(h, log, "log", &n->log, err));
+    return parse_log_key(h, mirror, "mirror", &n->mirror, err);
+}
+
+static int take_public(struct host *h, const char *folder, struct err *err)
+{
+    struct buf text;
+    int rc = user_read(&h->token_user, path_in(folder, "public.yaml").text, &text, err);
+    if (rc == 0)
+        rc = parse_public(h, buf_view(&text), err);
+    if (rc == 0)
+        rc = file_write(path_in(h->etc.text, "public.yaml").text, buf_view(&text), 0644, err);
+    buf_done(&text);
+    return rc;
+}
+
+/* Into h->me, and into the file that the node reads. */
+static int take_certificate(struct host *h, struct bytes der, struct err *err)
+{
+    struct buf pem;
+    if (der.len > sizeof(h->me.identity))
+        return err_set(err, ERR_CONFIG, "the identity certificate is too long");
+    memcpy(h->me.identity, der.p, der.len);
+    h->me.node.identity.len = der.len;
+    int rc = identity_cert_to_pem(der, &pem) == 0 ? file_write(h->identity.text, buf_view(&pem), 0644, err)
+                                                  : err_set(err, ERR_NOMEM, "out of memory");
+    buf_done(&pem);
+    return rc;
+}
+
+static int take_identity(struct host *h, const char *path, struct err *err)
+{
+    struct buf pem, der = {0};
+    int rc = user_read(&h->token_user, path, &pem, err);
+    if (rc == 0)
+        rc = identity_cert_from_pem(buf_view(&pem), &der, err);
+    if (rc == 0)
+        rc = take_certificate(h, buf_view(&der), err);
+    buf_done(&pem);
+    buf_done(&der);
+    return rc;
+}
+
+/* ---- new keys */
+
+static int make_software_identity(struct host *h, struct err *err)
+{
+    const struct path made = path_in(h->etc.text, "identity.key.new");
+    struct buf der = {0};
+    void *key = NULL;
+    TRY(host_keys_prepare(h, err));
+    if (identity_key_new(&key) != 0)
+        return err_set(err, ERR_INTERNAL, "no key could be made");
+    (void)remove(made.text);
+    int rc = identity_key_save(key, made.text, err);
+    if (rc == 0)
+        rc = user_copy_secret(USER_SELF, made.text, &h->node_user, h->identity_key.text, err);
+    if (rc == 0)
+        rc = identity_self_signed(key, h->name, now_ms() - IDENTITY_BACK_MS, now_ms() + IDENTITY_MS, &der, err);
+    if (rc == 0)
+        rc = take_certificate(h, buf_view(&der), err);
+    (void)remove(made.text);
+    identity_key_free(key);
+    buf_done(&der);
+    return rc;
+}
+
+int host_keys_make(struct host *h, struct err *err)
+{
+    struct host_token token;
+    if (!h->is_hsm)
+        return host_has(h, h->identity.text) ? take_identity(h, h->identity.text, err) : make_software_identity(h, err);
+    TRY(host_config_read_token(h, h->etc.text, &token, err));
+    if (!host_has(h, token.identity.text)) {
+        order_say(h->order, "making the keys of %s", h->name);
+        TRY(run_tokend(h, "init", h->vault.text, err));
+    }
+    TRY(take_public(h, host_has(h, "public.yaml") ? h->etc.text : h->vault.text, err));
+    return take_identity(h, token.identity.text, err);
+}
+
+int host_keys_replace(struct host *h, const char *key, struct err *err)
+{
+    const struct path out = path_in(h->vault.text, "rotated");
+    struct host_token token;
+    order_say(h->order, "making a new %s key for %s", key, h->name);
+    if (!h->is_hsm)
+        return make_software_identity(h, err);
+    TRY(host_config_read_token(h, h->etc.text, &token, err));
+    user_remove(&h->token_user, out.text);
+    TRY(run_tokend(h, key, out.text, err));
+    TRY(take_public(h, out.text, err));
+    user_remove(&h->token_user, out.text);
+    return take_identity(h, token.identity.text, err);
+}
+
+int host_keys_change_pin(const struct host *h, struct err *err)
+{
+    return run_tokend(h, "pin", NULL, err);
+}

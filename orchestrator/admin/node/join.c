@@ -1,0 +1,92 @@
+/* join: an empty host becomes a node that waits for its place in the roster. */
+#include "orchestrator/admin/node/host_config.h"
+#include "orchestrator/admin/node/host_keys.h"
+#include "orchestrator/admin/node/verbs.h"
+#include "orchestrator/base/words.h"
+
+static int take_order(struct host *h, struct err *err)
+{
+    const struct order *o = h->order;
+    uint8_t root_hash[HASH_LEN];
+    if (o->address == NULL || o->region == NULL || o->operator_ == NULL || o->root_hash == NULL)
+        return err_set(err, ERR_USAGE, "join needs --address, --region, --operator and --root-hash");
+    bool is_hsm = o->role == NULL || strcmp(o->role, "hsm") == 0;
+    if (!is_hsm && strcmp(o->role, "config") != 0)
+        return err_set(err, ERR_USAGE, "--role: hsm or config");
+    TRY(cli_value(text_name(o->word, "the node's name", err), err));
+    TRY(cli_value(text_hex(o->root_hash, "--root-hash", root_hash, HASH_LEN, err), err));
+    if (host_has(h, "node.yaml")) {
+        TRY(host_config_read(h, "node.yaml", err));
+        if (strcmp(h->name, o->word) != 0 || h->is_hsm != is_hsm || memcmp(h->root_hash, root_hash, HASH_LEN) != 0)
+            return err_set(err, ERR_USAGE,
+                           "%s has node %s/%s already, with another name, role or root: a host has one node",
+                           h->etc.text, h->network, h->name);
+    } else if (host_has(h, HOST_RESTORED)) {
+        return err_set(err, ERR_USAGE, "a restore was begun in %s: repeat that", h->etc.text);
+    }
+    words_copy(h->name, sizeof(h->name), o->word);
+    memcpy(h->root_hash, root_hash, HASH_LEN);
+    h->is_hsm = is_hsm;
+    return 0;
+}
+
+static int check_tags(const struct host *h, const char *given, struct err *err)
+{
+    uint64_t profile = 1, wanted = shelf_find(h->binder.shelf, DOCUMENT_ROOT, BYTES_NONE)->root.tag_profile;
+    if (given[0] != '\0')
+        TRY(cli_value(text_u64(given, "tag_profile", 1, UINT8_MAX, &profile, err), err));
+    if (profile == wanted)
+        return 0;
+    return err_set(err, ERR_CONFIG,
+                   "this network needs a %s/tokend.yaml with `tag_profile: %u`: `enfilade-tokend "
+                   "probe` says whether an HSM fits",
+                   h->etc.text, (unsigned)wanted);
+}
+
+static int check_token(const struct host *h, bool *ret_has_keys, struct err *err)
+{
+    struct host_token token;
+    *ret_has_keys = false;
+    if (h->order->existing && !(h->is_hsm && host_has(h, "tokend.yaml")))
+        return err_set(err, ERR_USAGE, "--existing needs your HSM's %s/tokend.yaml: `enfilade-tokend probe` prints one",
+                       h->etc.text);
+    if (!h->is_hsm)
+        return 0;
+    if (!host_has(h, "tokend.yaml"))
+        return check_tags(h, "", err);
+    TRY(host_config_read_token(h, h->etc.text, &token, err));
+    if (strstr(token.module.text, "softhsm") == NULL && h->order->vendor == NULL)
+        return err_set(err, ERR_USAGE, "name the maker of this HSM with --vendor");
+    *ret_has_keys = host_has(h, token.identity.text);
+    return check_tags(h, token.tag_profile, err);
+}
+
+static int describe(struct host *h, struct err *err)
+{
+    struct roster_node *n = &h->me.node;
+    listing_init(&h->me, NULL);
+    words_copy(n->name, sizeof(n->name), h->name);
+    (void)snprintf(n->vendor, sizeof(n->vendor), "%s", h->is_hsm ? "softhsm" : "software");
+    n->roles = h->is_hsm ? NODE_HSM | NODE_MIRROR : NODE_CONFIG;
+    TRY(listing_describe(&h->me, h->order, err));
+    return host_config_check_listen(h->order, err);
+}
+
+int join_run(struct host *h, struct err *err)
+{
+    bool has_keys;
+    TRY(host_config_check_here(h, err));
+    TRY(take_order(h, err));
+    TRY(describe(h, err));
+    TRY(host_read_documents(h, err));
+    TRY(check_token(h, &has_keys, err));
+    if (!has_keys) /* before any is made for a name that cannot be had */
+        TRY(listing_check_name(h->binder.shelf, &h->me.node, err));
+    TRY(host_take_documents(h, err));
+    if (h->is_hsm && !host_has(h, "tokend.yaml"))
+        TRY(host_config_write_token(h, NULL, err));
+    TRY(host_keys_make(h, err));
+    TRY(host_keep_entry(h, err));
+    TRY(host_config_write(h, host_has(h, "node.yaml") ? h->etc.text : NULL, err));
+    return start_or_apply(h, err);
+}

@@ -1,0 +1,186 @@
+/* node: the command line of `enfilade node`: a table of commands with their help. */
+#include "orchestrator/admin/document/outage.h"
+#include "orchestrator/admin/node/verbs.h"
+#include <string.h>
+
+static const char help[] = "enfilade node COMMAND: the life of a node or configuration server\n"
+                           "\n"
+                           "On its host, as root:\n"
+                           "  join NAME     make keys and configuration, and its entry for the roster\n"
+                           "  start         take the newest documents and start it\n"
+                           "  rotate KEY    another pin, mirror key or identity key\n"
+                           "  backup DIR    save its keys and configuration while it serves\n"
+                           "  move DIR      stop it here for good, and pack it with its log\n"
+                           "  restore DIR   make an empty host the node of a backup or move\n"
+                           "Where the roster is signed:\n"
+                           "  admit ENTRY   sign the next roster and status, with this entry\n"
+                           "  remove NAME   the same, without this node\n"
+                           "\n"
+                           "Each has its own --help, names the next step, and can be repeated after an interruption.\n";
+
+/* clang-format off */
+#define JSON "  --json             the result as JSON\n"
+#define HOST "  --dir DIR          a plain folder in place of /etc/enfilade, its users and units\n" JSON
+#define DOCUMENTS \
+    "  --documents DIR    a copy of the network's documents; what verifies is taken\n" \
+    "  --wait SPAN        wait up to SPAN (1h, say) for a roster there that admits the node\n" \
+    "  --allow-outage     take a new root or roster even if it closes secrets or breaks a quorum\n"
+#define ENTRY "  --out FILE         the entry; default NAME.entry\n"
+#define ADDRESSES \
+    "  --address ADDRESS  HOST:PORT where workloads call\n" \
+    "  --gossip ADDRESS   where other nodes call; default: port 7700 of that host\n" \
+    "  --listen ADDRESS   numeric; needed when the address is a name or is translated\n" \
+    "  --region NAME      what policies may ask for\n" \
+    "  --operator NAME    the same; it also decides who confirms whose log\n"
+#define DOWN "  --down NAME        do not call this node: you know that it is down; repeatable\n"
+#define SIGNER \
+    "  --config FILE      client.yaml; roster and status go into its folder of documents\n" \
+    "  --keys DIR         the signing keys at hand, *.pem. Exit code 4 names a missing one\n" \
+    "  --network DIR      in place of both: a network made by `network init`\n" \
+    "  --lose-secrets     remove a node although envelopes cannot open without it\n" \
+    "  --allow-outage     publish the roster even if it closes secrets or breaks a quorum\n" JSON
+
+/* A command takes exactly the options that its help lists. */
+static const struct command {
+    const char *name, *argument; /* NULL: it takes none */
+    int (*on_host)(struct host *h, struct err *err);
+    int (*on_roster)(struct amend *a, struct err *err);
+    bool makes_host;
+    const char *help;
+} commands[] = {
+    {"join", "NAME", .on_host = join_run, .makes_host = true, .help =
+     "enfilade node join NAME: makes keys, configuration and the entry for the roster\n\n"
+     "A tokend.yaml that is there is used; without one the keys go into SoftHSM.\n\n"
+     "  --root-hash HEX    of the first root document, from somebody you trust\n"
+     ADDRESSES
+     "  --role ROLE        hsm (default), or config for a configuration server\n"
+     "  --vendor NAME      the maker of the HSM; default softhsm\n"
+     "  --existing         the token exists: as `enfilade-tokend init --existing`\n"
+     DOCUMENTS ENTRY HOST},
+    {"start", NULL, .on_host = start_run, .help =
+     "enfilade node start: takes documents, then starts the node or has it read them\n\n"
+     "Exit code 4 while the roster lacks its entry, or its mirrors do not answer.\n\n"
+     DOCUMENTS HOST},
+    {"rotate", "KEY", .on_host = rotate_run, .help =
+     "enfilade node rotate pin|mirror|identity: another PIN or key under the same name\n\n"
+     "The PIN changes while the node serves. For a key it stops until its entry is admitted.\n"
+     "The keys log, seal, kem and peer change only with the name.\n\n"
+     DOCUMENTS ENTRY HOST},
+    {"backup", "DIR", .on_host = backup_run, .help =
+     "enfilade node backup DIR: saves configuration, documents, PIN and SoftHSM's tokens\n\n"
+     "DIR is a new folder, and is not encrypted. The log is not in it: the mirrors have that.\n\n"
+     HOST},
+    {"move", "DIR", .on_host = backup_move, .help =
+     "enfilade node move DIR: stops the node here for good, and saves it with its store\n\n"
+     "DIR is a new folder, and is not encrypted. `enfilade node restore` takes it.\n\n"
+     HOST},
+    {"restore", "DIR", .on_host = restore_run, .makes_host = true, .help =
+     "enfilade node restore DIR: makes an empty host the node of a backup or move\n\n"
+     "It keeps its name and its shares. A new identity key shuts every other copy out.\n\n"
+     ADDRESSES DOWN
+     "  --lose-log         for a node without mirrors: accept that its log begins anew\n"
+     DOCUMENTS ENTRY HOST},
+    {"admit", "ENTRY", .on_roster = admit_run, .help =
+     "enfilade node admit ENTRY: signs the next roster, with this entry, and its status\n\n"
+     "First compare `sha256sum ENTRY` with the fingerprint that the node's operator saw.\n\n"
+     "  --replace NAME     remove this node too, in an order that keeps the quorums\n"
+     DOWN SIGNER},
+    {"remove", "NAME", .on_roster = admit_remove, .help =
+     "enfilade node remove NAME: revokes the name, and signs a roster and status without it\n\n"
+     DOWN SIGNER},
+};
+/* clang-format on */
+
+static size_t keep_listed(struct cli_option *options, size_t count, const char *text)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < count; i++) {
+        char line[32];
+        (void)snprintf(line, sizeof(line), "\n  --%s ", options[i].name);
+        if (strstr(text, line) != NULL)
+            options[kept++] = options[i];
+    }
+    return kept;
+}
+
+static int parse(const struct command *c, int argc, char **argv, struct order *o)
+{
+    const char *wait = NULL;
+    struct cli_list words = {.count = 0};
+    struct err err = {0};
+    struct cli_option options[] = {
+        {"dir", .value = &o->dir},
+        {"documents", .value = &o->documents},
+        {"root-hash", .value = &o->root_hash},
+        {"out", .value = &o->out},
+        {"role", .value = &o->role},
+        {"address", .value = &o->address},
+        {"listen", .value = &o->listen},
+        {"gossip", .value = &o->gossip},
+        {"region", .value = &o->region},
+        {"operator", .value = &o->operator_},
+        {"vendor", .value = &o->vendor},
+        {"config", .value = &o->config},
+        {"keys", .value = &o->keys},
+        {"network", .value = &o->network},
+        {"replace", .value = &o->replace},
+        {"wait", .value = &wait},
+        {"down", .list = &o->down},
+        {"existing", .flag = &o->existing},
+        {"lose-secrets", .flag = &o->lose_secrets},
+        {OUTAGE_OPTION, .flag = &o->allow_outage},
+        {"lose-log", .flag = &o->lose_log},
+        {"json", .flag = &o->json},
+    };
+    size_t count = keep_listed(options, sizeof(options) / sizeof(options[0]), c->help);
+    int exit_code = cli_parse(argc, argv, options, count, c->help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (c->argument == NULL && words.count != 0)
+        return cli_usage("node %s takes only options", c->name);
+    if (c->argument != NULL && words.count != 1)
+        return cli_usage("node %s takes one %s", c->name, c->argument);
+    o->word = words.at[0];
+    return wait == NULL || cli_span(wait, "wait", &o->wait_ms, &err) == 0 ? CLI_GO : cli_fail(&err, o->json);
+}
+
+static int run_on_host(const struct command *c, const struct order *o, struct err *err)
+{
+    struct host h;
+    int rc = host_open(o, c->makes_host, &h, err);
+    if (rc == 0)
+        rc = c->on_host(&h, err);
+    host_close(&h);
+    return rc;
+}
+
+static int run_on_roster(const struct command *c, const struct order *o, struct err *err)
+{
+    struct amend a;
+    int rc = amend_open(o, &a, err);
+    if (rc == 0)
+        rc = c->on_roster(&a, err);
+    amend_close(&a);
+    return rc;
+}
+
+static int run(const struct command *c, int argc, char **argv)
+{
+    struct order o = {0};
+    struct err err = {0};
+    int exit_code = parse(c, argc, argv, &o);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    int rc = secret_setup(&err);
+    if (rc == 0)
+        rc = c->on_host != NULL ? run_on_host(c, &o, &err) : run_on_roster(c, &o, &err);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, o.json);
+}
+
+int verb_node(int argc, char **argv)
+{
+    for (size_t i = 0; argc > 0 && i < sizeof(commands) / sizeof(commands[0]); i++)
+        if (strcmp(argv[0], commands[i].name) == 0)
+            return run(&commands[i], argc - 1, argv + 1);
+    return cli_dispatch(argc, argv, NULL, 0, help);
+}

@@ -1,0 +1,59 @@
+/* path: file names as values. */
+#include "orchestrator/admin/node/path.h"
+#include "common/base/file.h"
+#include "common/base/yaml.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define COPY_MAX 65536u
+
+struct path path_in(const char *folder, const char *name)
+{
+    struct path p;
+    int len = name[0] == '/' ? snprintf(p.text, sizeof(p.text), "%s", name)
+                             : snprintf(p.text, sizeof(p.text), "%s/%s", folder, name);
+    if (len < 0 || len >= PATH_MAX || folder[0] == '\0' || name[0] == '\0')
+        p.text[0] = '\0';
+    return p;
+}
+
+bool path_exists(const char *folder, const char *name)
+{
+    return access(path_in(folder, name).text, F_OK) == 0;
+}
+
+const char *path_from(const char *folder, const struct path *p)
+{
+    size_t len = strlen(folder);
+    return strncmp(p->text, folder, len) == 0 && p->text[len] == '/' ? p->text + len + 1 : p->text;
+}
+
+int path_lock(const char *folder, int how, int *ret_fd, struct err *err)
+{
+    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return file_fault(folder, errno, "opened", err);
+    if (flock(fd, how) == 0) {
+        *ret_fd = fd;
+        return 0;
+    }
+    int error = errno;
+    (void)close(fd);
+    if (error != EWOULDBLOCK)
+        return file_fault(folder, error, "locked", err);
+    return err_set(err, ERR_BUSY, "another command is at work in %s: let it end first", folder);
+}
+
+int path_copy(const char *from, const char *to, struct err *err)
+{
+    struct buf text;
+    int rc = file_read(from, COPY_MAX, &text, err);
+    if (rc == 0)
+        rc = file_write(to, buf_view(&text), 0644, err);
+    buf_done(&text);
+    return rc;
+}

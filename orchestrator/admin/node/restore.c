@@ -1,0 +1,208 @@
+/* restore: an empty host becomes the node of a backup.
+ *
+ * An HSM node gets a new identity key. The roster has one identity for a name, mirrors talk to no
+ * other, and a node appends nothing before its mirrors have answered: so of all copies that exist
+ * only one can continue the log. */
+#include "orchestrator/admin/node/host_config.h"
+#include "orchestrator/admin/node/host_keys.h"
+#include "orchestrator/admin/node/reach.h"
+#include "orchestrator/admin/node/verbs.h"
+#include <string.h>
+
+#define CONF_MAX 65536u
+
+static int check_backup(const char *from, struct err *err)
+{
+    const struct user_command c = {.words = {"sha256sum", "--check", "--strict", "--status", BACKUP_SUMS},
+                                   .folder = from};
+    if (!path_exists(from, BACKUP_SUMS))
+        return err_set(err, ERR_USAGE, "%s is not a finished folder of `enfilade node backup` or `move`", from);
+    if (user_run(USER_SELF, &c, NULL) != 0)
+        return err_set(err, ERR_INTEGRITY,
+                       "%s is damaged: `sha256sum --check " BACKUP_SUMS "` in it names the file; copy that again",
+                       from);
+    return 0;
+}
+
+static bool is_begun(const struct host *h, const char *from)
+{
+    struct buf ours, theirs = {0};
+    bool same = user_read(USER_SELF, path_in(h->etc.text, HOST_RESTORED).text, &ours, NULL) == 0 &&
+                user_read(USER_SELF, path_in(from, BACKUP_SUMS).text, &theirs, NULL) == 0 &&
+                bytes_equal(buf_view(&ours), buf_view(&theirs));
+    buf_done(&ours);
+    buf_done(&theirs);
+    return same;
+}
+
+static int check_empty(const struct host *h, struct err *err)
+{
+    const char *const places[][2] = {
+        {h->etc.text, "node.yaml"},         {h->etc.text, "tokend.yaml"}, {h->vault.text, "pin"},
+        {h->vault.text, "log-pin"},         {h->vault.text, "tokens"},    {h->state.text, "store"},
+        {h->etc.text, h->identity_key.text}};
+    for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
+        if (path_exists(places[i][0], places[i][1]))
+            return err_set(err, ERR_USAGE, "%s exists, and restore never writes over a node: move it away",
+                           path_in(places[i][0], places[i][1]).text);
+    return 0;
+}
+
+/* While the roster has the backup's identity, no other copy has run since. */
+static bool has_listed_identity(const char *from, const struct roster_node *listed)
+{
+    struct buf der;
+    bool same = identity_cert_load(path_in(from, "identity.pem").text, &der, NULL) == 0 &&
+                bytes_equal(buf_view(&der), BYTES(listed->identity.der, listed->identity.len));
+    buf_done(&der);
+    return same;
+}
+
+/* Will the new copy know every entry that the old one signed? */
+static int check_log(const struct host *h, const struct roster_node *listed, bool has_store, struct err *err)
+{
+    const struct document *roster = shelf_find(h->binder.shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    struct note_key mirrors[ROSTER_MIRRORS_MAX];
+    TRY(reach_check_down(h->order, listed, err));
+    if (has_store)
+        return 0;
+    if (roster_mirrors(roster, bytes_str(h->name), mirrors) == 0 && !h->order->lose_log)
+        return err_set(err, ERR_USAGE,
+                       "nobody mirrors the log of %s, so it would begin anew and contradict its "
+                       "old receipts. Use `enfilade node move` if the old disk can be read; else "
+                       "add --lose-log, and reseal to a new node",
+                       h->name);
+    return reach_check_mirrors(h->order, roster, h->name, err);
+}
+
+/* Fills h->me. Writes nothing. */
+static int check_network(struct host *h, const char *from, bool *ret_has_store, struct err *err)
+{
+    TRY(host_read_documents(h, err));
+    int rc = shelf_fresh(h->binder.shelf, now_ms(), err);
+    if (rc != 0)
+        return err_wrap(err, rc, "--documents must be those in force today");
+    const struct roster_node *listed = listing_in_force(h->binder.shelf, h->name);
+    if (listed == NULL)
+        return err_set(err, ERR_USAGE, "%s is not in the roster: join under a new name", h->name);
+    TRY(listing_check_name(h->binder.shelf, listed, err));
+    listing_init(&h->me, listed);
+    TRY(listing_describe(&h->me, h->order, err));
+    *ret_has_store = path_exists(from, "store.tar") && has_listed_identity(from, listed);
+    return h->is_hsm ? check_log(h, listed, *ret_has_store, err) : 0;
+}
+
+/* Returns when the disk has it. modes: as chmod(1) takes them. */
+static int unpack(const struct user *u, struct path archive, const char *folder, const char *modes, struct err *err)
+{
+    const struct user_command make = {.words = {"mkdir", "-p", "-m", "0700", folder}};
+    const struct user_command tar = {
+        .words = {"tar", "--extract", "--file=-", "--no-same-owner"}, .folder = folder, .in = archive.text};
+    const struct user_command set_modes = {.words = {"chmod", "-R", modes, folder}};
+    const struct user_command sync = {.words = {"find", folder, "-type", "d,f", "-exec", "sync", "{}", "+"}};
+    TRY(user_run(u, &make, err));
+    TRY(user_run(u, &tar, err));
+    TRY(user_run(u, &set_modes, err));
+    return user_run(u, &sync, err);
+}
+
+static int put_softhsm(const struct host *h, const char *from, const char *conf, struct err *err)
+{
+    const struct path tokens = path_in(h->vault.text, "tokens");
+    struct buf rest, text;
+    user_remove(&h->token_user, tokens.text); /* of an interrupted restore */
+    TRY(unpack(&h->token_user, path_in(from, "tokens.tar"), tokens.text, "go=", err));
+    int rc = user_read(USER_SELF, path_in(from, "softhsm2.conf").text, &rest, err);
+    buf_init(&text, CONF_MAX);
+    buf_printf(&text, "directories.tokendir = %s\n", tokens.text);
+    buf_put(&text, buf_view(&rest));
+    if (rc == 0)
+        rc = buf_ok(&text) ? user_write(&h->token_user, conf, buf_view(&text), err)
+                           : err_set(err, ERR_NOMEM, "out of memory");
+    buf_done(&rest);
+    buf_done(&text);
+    return rc;
+}
+
+/* One that is there stays: an HSM may have got another PIN since the backup. */
+static int put_pin(const struct host *h, struct path from, const char *to, struct err *err)
+{
+    if (to[0] == '\0' || host_has(h, to))
+        return 0;
+    return user_copy_secret(USER_SELF, from.text, &h->token_user, to, err);
+}
+
+static int put_token(struct host *h, const char *from, struct err *err)
+{
+    const struct note_key mirror = h->me.node.mirror;
+    struct host_token token;
+    if (!host_has(h, "tokend.yaml")) /* else the operator may have mended it since the last try */
+        TRY(host_config_write_token(h, from, err));
+    TRY(host_config_read_token(h, h->etc.text, &token, err));
+    if (token.softhsm.text[0] != '\0')
+        TRY(put_softhsm(h, from, token.softhsm.text, err));
+    TRY(put_pin(h, path_in(from, "pin"), token.pin.text, err));
+    TRY(put_pin(h, path_in(from, "log-pin"), token.log_pin.text, err));
+    TRY(host_keys_replace(h, "identity", err));
+    bool was_retired = !bytes_equal(BYTES_OF(mirror.public), BYTES_OF(h->me.node.mirror.public));
+    return was_retired ? host_keys_replace(h, "mirror", err) : 0;
+}
+
+/* A configuration server has no log. It keeps its key, by which workloads know it. */
+static int put_server_key(struct host *h, const char *from, struct err *err)
+{
+    if (!has_listed_identity(from, &h->me.node))
+        return host_keys_replace(h, "identity", err);
+    TRY(user_copy_secret(USER_SELF, path_in(from, "identity.key").text, &h->node_user, h->identity_key.text, err));
+    return path_copy(path_in(from, "identity.pem").text, h->identity.text, err);
+}
+
+/* A folder that is there stays: it may be the newer one. */
+static int put_documents(struct host *h, const char *from, struct err *err)
+{
+    const struct path unpacked = path_in(h->etc.text, "documents.new");
+    TRY(unpack(USER_SELF, path_in(from, "documents.tar"), unpacked.text, "a+rX", err));
+    if (rename(unpacked.text, h->documents.text) != 0)
+        cli_remove_folder(unpacked.text);
+    return host_take_documents(h, err);
+}
+
+static int put_node(struct host *h, const char *from, struct err *err)
+{
+    bool has_store = false;
+    TRY(host_config_identify(h, path_in(from, "node.yaml").text, err));
+    TRY(check_network(h, from, &has_store, err));
+    order_say(h->order, "restoring %s %s its store", h->name, has_store ? "with" : "without");
+    TRY(path_copy(path_in(from, BACKUP_SUMS).text, path_in(h->etc.text, HOST_RESTORED).text, err));
+    TRY(put_documents(h, from, err));
+    TRY(host_keys_prepare(h, err));
+    if (has_store)
+        TRY(unpack(&h->node_user, path_in(from, "store.tar"), h->state.text, "go=", err));
+    return h->is_hsm ? put_token(h, from, err) : put_server_key(h, from, err);
+}
+
+/* All is in place; only the addresses may be others this time. */
+static int resume(struct host *h, struct err *err)
+{
+    TRY(host_config_read(h, "node.yaml", err));
+    TRY(host_take_documents(h, err));
+    TRY(host_read_entry(h, err));
+    return listing_describe(&h->me, h->order, err);
+}
+
+int restore_run(struct host *h, struct err *err)
+{
+    const char *from = h->order->word;
+    bool is_in_place = host_has(h, "node.yaml");
+    if (h->order->documents == NULL)
+        return err_set(err, ERR_USAGE, "restore needs today's --documents: a backup knows no later revocation");
+    TRY(host_config_check_here(h, err));
+    TRY(host_config_check_listen(h->order, err));
+    TRY(check_backup(from, err));
+    if (!is_begun(h, from))
+        TRY(check_empty(h, err));
+    TRY(is_in_place ? resume(h, err) : put_node(h, from, err));
+    TRY(host_keep_entry(h, err));
+    TRY(host_config_write(h, is_in_place ? h->etc.text : from, err)); /* last: now it could start */
+    return start_or_apply(h, err);
+}

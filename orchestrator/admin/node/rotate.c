@@ -1,0 +1,73 @@
+/* rotate: another PIN or key under the same name, where the name allows it. */
+#include "orchestrator/admin/node/host_config.h"
+#include "orchestrator/admin/node/host_keys.h"
+#include "orchestrator/admin/node/host_units.h"
+#include "orchestrator/admin/node/verbs.h"
+#include <string.h>
+
+static const struct {
+    const char *key;
+    const char *tie; /* what ties it to the node's name; NULL: nothing */
+} keys[] = {
+    {"pin", NULL},
+    {"mirror", NULL},
+    {"identity", NULL},
+    {"log", "mirrors and receipts know its log by that key"},
+    {"seal", "its shares are sealed to that key"},
+    {"kem", "that key is made only together with the seal key"},
+    {"peer", "that key is made only together with the seal key"},
+    {"all", "its log and its shares depend on its keys"},
+};
+
+static int check_key(const struct host *h, const char *key, struct err *err)
+{
+    if (!h->is_hsm && strcmp(key, "identity") != 0)
+        return err_set(err, ERR_USAGE, "a configuration server has one key: identity");
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        if (strcmp(key, keys[i].key) != 0)
+            continue;
+        if (keys[i].tie == NULL)
+            return 0;
+        return err_set(err, ERR_USAGE,
+                       "%s needs a new name for this, since %s. Nothing was changed. Run `enfilade node join` "
+                       "and `admit` for a new node, `enfilade reseal`, then `enfilade node remove %s`",
+                       h->name, keys[i].tie, h->name);
+    }
+    return err_set(err, ERR_USAGE, "there is no key '%s': pin, mirror or identity", key);
+}
+
+/* A repeated rotation hands out the same entry again. Any other pending entry is ERR_USAGE. */
+static int check_pending(const struct host *h, const char *key, struct err *err)
+{
+    const struct roster_node *listed = listing_in_force(h->binder.shelf, h->name);
+    char fields[LISTING_CHANGES_MAX];
+    if (listed != NULL && listing_differs(listed, &h->me.node, fields) && strstr(fields, key) != NULL)
+        return 0;
+    return err_set(err, ERR_USAGE,
+                   "no key was made, since the last change of %s is not finished: `enfilade node "
+                   "start` comes first",
+                   h->name);
+}
+
+int rotate_run(struct host *h, struct err *err)
+{
+    const char *key = h->order->word;
+    TRY(host_config_read(h, "node.yaml", err));
+    TRY(check_key(h, key, err));
+    if (strcmp(key, "pin") == 0) {
+        TRY(host_keys_change_pin(h, err));
+        return order_end(h->order, (struct order_result){.node = h->name, .state = "rotated"}, err,
+                         "run `enfilade node backup`, and destroy older backups: they have the old PIN");
+    }
+    TRY(host_take_documents(h, err));
+    TRY(host_read_entry(h, err));
+    TRY(listing_check_name(h->binder.shelf, &h->me.node, err));
+    if (host_has(h, HOST_PENDING)) {
+        TRY(check_pending(h, key, err));
+    } else {
+        TRY(host_units_stop(h, err));
+        TRY(host_keys_replace(h, key, err));
+        TRY(host_keep_entry(h, err));
+    }
+    return start_or_apply(h, err);
+}

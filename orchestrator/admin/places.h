@@ -1,0 +1,26 @@
+/* places: errors that point at a stage or a factor in a policy's text. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_PLACES_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_PLACES_H
+
+#include "common/documents/document.h"
+
+#define PLACE_PATH_MAX 200
+
+struct place {
+    const struct document *policy;
+    const char *source;
+    const struct policy_stage *stage;
+    const struct factor *factor; /* in that stage's tree; NULL: the stage itself */
+};
+
+/* "templates[1].stages[0].factors.all[2].time.zone"; key is NULL, or what follows the place. */
+void place_path(const struct place *at, const char *key, char ret[PLACE_PATH_MAX]);
+/* ERR_CONFIG: "SOURCE: line N, column C: PATH: policy NAME: stage NAME: …". */
+MUST_CHECK int place_fail(const struct place *at, const char *key, struct err *err, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+/* Calls visit for each leaf of each stage; its error ends that. */
+typedef int (*place_visit)(void *arg, const struct place *at, struct err *err);
+MUST_CHECK int place_each_leaf(const struct document *policy, const char *source, place_visit visit, void *arg,
+                               struct err *err);
+
+#endif

@@ -1,0 +1,94 @@
+/* diff: `enfilade policy diff`. */
+#include "orchestrator/admin/policy/diff_inside.h"
+#include "orchestrator/admin/policy/verbs.h"
+#include "orchestrator/admin/sound.h"
+#include "orchestrator/admin/zones.h"
+#include <inttypes.h>
+
+static const char help[] =
+    "enfilade policy diff OLD NEW: does the new version of a policy weaken anything?\n"
+    "\n"
+    "A stage that admits more comes with an example that the nodes' judges have confirmed. What cannot\n"
+    "be proven harmless stands under \"Cannot tell\". Of the envelopes that are known it says which need\n"
+    "their owner's signature on NEW, and which must be sealed again.\n"
+    "\n" SCENE_HELP "  --json             the same for programs\n"
+    "\n"
+    "Exit code 0: nothing is weaker; 3: something is, or may be.\n";
+
+/* The old text as a renewal would make it: its zones for the new one's time. */
+static int as_renewed(const struct document *was, const char *path, const struct document *now, struct document **ret,
+                      struct err *err)
+{
+    struct span when = zones_span(now);
+    struct buf text;
+    buf_init(&text, DOCUMENT_MAX);
+    buf_put(&text, was->text);
+    int rc = buf_ok(&text) ? zones_write(&text, path, &when, err) : err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        rc = document_parse(buf_view(&text), path, ret, err);
+    buf_done(&text);
+    return rc;
+}
+
+static int report(const struct document *was, const struct document *now, const struct remarks *r, bool json)
+{
+    const char *verdict = r->count[TOPIC_WEAKER] > 0    ? "weaker"
+                          : r->count[TOPIC_UNKNOWN] > 0 ? "cannot tell"
+                                                        : "not weaker";
+    struct output o;
+    output_begin(&o, json);
+    if (json) {
+        json_text(o.json, "policy", now->name);
+        json_number(o.json, "old", was->version);
+        json_number(o.json, "new", now->version);
+        json_text(o.json, "verdict", verdict);
+        remarks_write_json(r, o.json);
+    } else {
+        buf_printf(&o.out, "policy %s, version %" PRIu64 " to %" PRIu64 ": %s\n", now->name, was->version, now->version,
+                   verdict);
+        remarks_write(r, &o.out);
+    }
+    int code = output_print(&o);
+    return code == EXIT_DONE && r->count[TOPIC_WEAKER] + r->count[TOPIC_UNKNOWN] > 0 ? EXIT_DENIED : code;
+}
+
+static int compare(struct scene *s, const char *old_path, const char *new_path, bool json)
+{
+    struct document *was = NULL, *now = NULL, *renewed = NULL;
+    struct remarks r = {.first = NULL};
+    struct buf file = {.p = NULL};
+    struct err err = {.code = 0};
+    bool is_read = scene_read_policy(s, old_path, NULL, &was, &err) == 0 &&
+                   scene_read_policy(s, new_path, &file, &now, &err) == 0 && scene_gather(s, now, &err) == 0 &&
+                   as_renewed(was, old_path, now, &renewed, &err) == 0;
+    if (is_read) {
+        if (zones_check(was, old_path, &err) != 0)
+            remarks_warn(&r, TOPIC_UNKNOWN, "zones", "", "%s", err.text);
+        if (sound_check(now, new_path, &err) != 0)
+            remarks_warn(&r, TOPIC_SIGNING, "unsound", "", "%s", err.text);
+        diff_rules(renewed, now, &r);
+        diff_envelopes(s, was, buf_view(&file), &r);
+    }
+    int code = is_read ? report(was, now, &r, json) : cli_fail(&err, json);
+    remarks_done(&r);
+    buf_done(&file);
+    document_unref(renewed);
+    document_unref(now);
+    document_unref(was);
+    return code;
+}
+
+int policy_diff(int argc, char **argv)
+{
+    struct scene s = {.config = NULL};
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {SCENE_OPTIONS(&s), {"json", .flag = &s.json}};
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (code != CLI_GO)
+        return code;
+    if (words.count != 2)
+        return cli_usage("policy diff: name the old policy and the new one");
+    code = compare(&s, words.at[0], words.at[1], s.json);
+    scene_done(&s);
+    return code;
+}

@@ -1,0 +1,13 @@
+/* diff_inside: the two halves of `policy diff`. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_POLICY_DIFF_INSIDE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_DIFF_INSIDE_H
+
+#include "orchestrator/admin/policy/remarks.h"
+#include "orchestrator/admin/policy/scene.h"
+
+/* All that `now` allows and `was` does not is WEAKER or UNKNOWN. The zones of both cover the span of `now`. */
+void diff_rules(const struct document *was, const struct document *now, struct remarks *r);
+/* What becomes of sealed secrets under s->policy; file is its note or text. */
+void diff_envelopes(const struct scene *s, const struct document *was, struct bytes file, struct remarks *r);
+
+#endif

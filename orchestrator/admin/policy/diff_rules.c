@@ -1,0 +1,285 @@
+/* diff_rules: every key of a policy against its earlier version.
+ *
+ * Each function asks one way: what does b allow that a does not? Asked the other way round, the same
+ * functions find what has become stricter. A new key of policies needs its lines here. */
+#include "common/admission/guest.h"
+#include "common/admission/rules.h"
+#include "common/factors/leaves.h"
+#include "common/factors/quota.h"
+#include "orchestrator/admin/policy/diff_inside.h"
+#include "orchestrator/admin/policy/phrase.h"
+#include "orchestrator/admin/sound.h"
+#include "orchestrator/admin/zones.h"
+#include <inttypes.h>
+#include <string.h>
+
+#define DAY_MS 86400000u
+
+struct pass {
+    struct remarks *r;
+    struct span when;
+    bool is_forward; /* b is the new version */
+};
+
+/* b allows it, a does not. */
+static void allows(const struct pass *p, const char *code, const char *what, const char *name)
+{
+    const char *blank = name[0] != '\0' ? " " : "";
+    if (p->is_forward)
+        remarks_warn(p->r, TOPIC_WEAKER, code, name, "now allows %s%s%s", what, blank, name);
+    else
+        remarks_note(p->r, TOPIC_STRICTER, code, name, "no longer allows %s%s%s", what, blank, name);
+}
+
+/* a demands it, b does not. */
+static void drops(const struct pass *p, const char *code, const char *what)
+{
+    if (p->is_forward)
+        remarks_warn(p->r, TOPIC_WEAKER, code, "", "no longer demands %s", what);
+    else
+        remarks_note(p->r, TOPIC_STRICTER, code, "", "now demands %s", what);
+}
+
+static void loosens(const struct pass *p, bool does, const char *key, uint64_t a, uint64_t b)
+{
+    if (does && p->is_forward)
+        remarks_warn(p->r, TOPIC_WEAKER, key, "", "%s goes from %" PRIu64 " to %" PRIu64, key, a, b);
+    else if (does)
+        remarks_note(p->r, TOPIC_STRICTER, key, "", "%s goes from %" PRIu64 " to %" PRIu64, key, b, a);
+}
+
+static void doubt(const struct pass *p, const char *code, const char *why)
+{
+    if (p->is_forward)
+        remarks_warn(p->r, TOPIC_UNKNOWN, code, "", "%s", why);
+}
+
+/* ---- factors */
+
+static void compare_trees(const struct pass *p, const struct factor *a, const struct factor *b)
+{
+    struct situation found;
+    struct phrase who = {""};
+    enum answer more = search_excess(b, a, p->when, &found);
+    if (more == ANSWER_YES) {
+        phrase_situation(&who, &found, b, a);
+        if (p->is_forward)
+            remarks_warn(p->r, TOPIC_WEAKER, "factors", "", "now admits, for example, %s", who.text);
+        else
+            remarks_note(p->r, TOPIC_STRICTER, "factors", "", "now refuses, for example, %s", who.text);
+    }
+    if (more == ANSWER_UNKNOWN)
+        doubt(p, "factors",
+              "its factors could not be proven as strict as before, and no example shows that they are not");
+    situation_done(&found);
+}
+
+/* Counters go by `per` and window, so under another window counting begins anew. */
+static void compare_quota(const struct pass *p, const struct factor *old, const struct factor *b)
+{
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    const struct quota_terms *a = quota_of(old);
+    size_t count = factors_leaves(b, leaves);
+    bool has_other = false;
+    struct phrase words = {""};
+    for (size_t i = 0; i < count; i++) {
+        const struct quota_terms *q = quota_of(leaves[i]);
+        has_other |= q != NULL;
+        if (q != NULL && q->per == a->per && q->window_ms == a->window_ms) {
+            loosens(p, q->count > a->count, "quota", a->count, q->count);
+            return;
+        }
+    }
+    phrase_leaf(&words, "", old);
+    if (has_other && p->is_forward)
+        remarks_warn(p->r, TOPIC_UNKNOWN, "quota", "", "\"%s\" is gone; the other quotas count differently",
+                     words.text);
+    else
+        drops(p, "quota", words.text);
+}
+
+/* Who approves, and how many, is the trees' matter. */
+static void compare_approvals(const struct pass *p, const struct approvals_terms *a, const struct approvals_terms *b)
+{
+    if (a == NULL || b == NULL)
+        return;
+    loosens(p, b->within_ms > a->within_ms, "within_s", a->within_ms / 1000, b->within_ms / 1000);
+    loosens(p, b->standing_uses > a->standing_uses, "standing.uses", a->standing_uses, b->standing_uses);
+    loosens(p, b->standing_lifetime_ms > a->standing_lifetime_ms, "standing.lifetime_s", a->standing_lifetime_ms / 1000,
+            b->standing_lifetime_ms / 1000);
+    if (strcmp(a->text, b->text) != 0)
+        doubt(p, "text", "approvers will read another text");
+}
+
+/* ---- a stage */
+
+static void compare_filter(const struct pass *p, enum trait trait, struct filter a, struct filter b)
+{
+    if (a.count > 0 && b.count == 0)
+        allows(p, trait_name(trait), "members of any", trait_name(trait));
+    for (size_t i = 0; i < b.count; i++)
+        if (!sound_filter_allows(a, b.names[i]))
+            allows(p, trait_name(trait), trait_name(trait), b.names[i]);
+}
+
+static void compare_stages(const struct pass *p, const struct policy_stage *a, const struct policy_stage *b)
+{
+    static const char *const least_keys[TRAIT_COUNT] = {"min_regions", "min_operators", "min_vendors"};
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    size_t count = factors_leaves(&a->factors, leaves);
+    loosens(p, b->need < a->need, "need", a->need, b->need);
+    for (enum trait t = 0; t < TRAIT_COUNT; t++) {
+        compare_filter(p, t, sound_filter(a, t), sound_filter(b, t));
+        loosens(p, rules_least(b, t) < rules_least(a, t), least_keys[t], rules_least(a, t), rules_least(b, t));
+    }
+    if (a->audit == AUDIT_CONFIRMED && b->audit != a->audit)
+        drops(p, "audit", "audit: confirmed");
+    if (a->shares == SHARES_IN_TOKEN && b->shares != a->shares)
+        drops(p, "shares", "shares: in_token");
+    if (a->order == ORDER_IN_TURN && b->order != a->order)
+        drops(p, "order", "order: in_turn");
+    compare_trees(p, &a->factors, &b->factors);
+    compare_approvals(p, approvals_in(&a->factors), approvals_in(&b->factors));
+    for (size_t i = 0; i < count; i++)
+        if (quota_of(leaves[i]) != NULL)
+            compare_quota(p, leaves[i], &b->factors);
+}
+
+/* ---- a template */
+
+static const struct policy_stage *find_stage(const struct policy_template *t, const char *name)
+{
+    for (size_t i = 0; i < t->stage_count; i++)
+        if (strcmp(t->stages[i].name, name) == 0)
+            return &t->stages[i];
+    return NULL;
+}
+
+static void compare_apart(const struct pass *p, const struct policy_template *a, const struct policy_apart *rule,
+                          const struct policy_template *b)
+{
+    const char *one = a->stages[rule->stage[0]].name, *other = a->stages[rule->stage[1]].name;
+    const struct policy_stage *x = find_stage(b, one), *y = find_stage(b, other);
+    struct phrase words = {""};
+    phrase_add(&words, "", "that %s and %s share no %s", one, other, trait_name(rule->by));
+    if (x == NULL || y == NULL || !sound_keeps_apart(b, (size_t)(x - b->stages), (size_t)(y - b->stages), rule->by))
+        drops(p, "apart", words.text);
+}
+
+/* Counters go by the names of template and stage. */
+static void note_lost_quota(const struct pass *p, const struct policy_stage *gone)
+{
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    size_t count = factors_leaves(&gone->factors, leaves);
+    bool has_quota = false;
+    for (size_t i = 0; i < count; i++)
+        has_quota |= quota_of(leaves[i]) != NULL;
+    if (has_quota && p->is_forward)
+        remarks_note(p->r, TOPIC_CHANGED, "quota", "", "if it was renamed, its quotas start at zero");
+}
+
+static void compare_templates(const struct pass *p, const struct policy_template *a, const struct policy_template *b)
+{
+    const struct policy_stage *last = b->stages;
+    for (p->r->stage = a->stages; p->r->stage < a->stages + a->stage_count; p->r->stage++) {
+        const struct policy_stage *same = find_stage(b, p->r->stage->name);
+        if (same == NULL) {
+            drops(p, "stage", "this stage");
+            note_lost_quota(p, p->r->stage);
+            continue;
+        }
+        if (same < last)
+            doubt(p, "stages", "it has moved before a stage that it used to follow");
+        last = same;
+        compare_stages(p, p->r->stage, same);
+    }
+    p->r->stage = NULL;
+    for (enum trait t = 0; t < TRAIT_COUNT; t++) {
+        struct phrase words = {""};
+        phrase_add(&words, "", "a distinct %s of each member", trait_name(t));
+        if ((a->distinct & ~b->distinct & 1u << t) != 0)
+            drops(p, "distinct", words.text);
+    }
+    for (size_t i = 0; i < a->apart_count; i++)
+        compare_apart(p, a, &a->apart[i], b);
+}
+
+/* ---- the whole */
+
+static void compare_ways(const struct pass *p, const struct policy *a, const struct policy *b)
+{
+    const struct policy_template *last = a->templates;
+    for (const struct policy_template *t = b->templates; t < b->templates + b->template_count; t++) {
+        const struct policy_template *same = policy_template(a, t->name);
+        p->r->template = t;
+        if (same == NULL && p->is_forward)
+            doubt(p, "template",
+                  "a way to open that is new, or renamed: its quotas start at zero, and `policy lint` tells what it "
+                  "asks");
+        else if (same == NULL)
+            allows(p, "template", "this way to open", "");
+        if (same == NULL)
+            continue;
+        if (same < last)
+            doubt(p, "templates", "it now counts as stronger than a template that it used to precede");
+        last = same;
+        compare_templates(p, same, t);
+    }
+    p->r->template = NULL;
+}
+
+/* A class binds only the workload that names it, but that one relies on it. */
+static void compare_class(const struct pass *p, const struct policy *a, const struct policy *b,
+                          const struct policy_class *class)
+{
+    const struct policy_class *same = policy_class(a, class->name);
+    struct phrase words = {""};
+    phrase_add(&words, "", "class %s to use template", class->name);
+    if (same == NULL)
+        remarks_note(p->r, TOPIC_CHANGED, "class", class->name, "class %s is %s", class->name,
+                     p->is_forward ? "new" : "gone");
+    for (size_t i = 0; same != NULL && i < b->template_count; i++) {
+        const struct policy_template *t = policy_template(a, b->templates[i].name);
+        if ((class->templates >> i & 1) != 0 && (t == NULL || (same->templates >> (t - a->templates) & 1) == 0))
+            allows(p, "class", words.text, b->templates[i].name);
+    }
+}
+
+static uint64_t days_of(const struct document *d)
+{
+    return (d->expires_ms - d->issued_ms + DAY_MS / 2) / DAY_MS;
+}
+
+static void compare_policies(const struct pass *p, const struct document *from, const struct document *to)
+{
+    const struct policy *a = &from->policy, *b = &to->policy;
+    for (size_t i = 0; i < b->operation_count; i++)
+        if (!sound_filter_allows((struct filter){a->operations, a->operation_count}, b->operations[i]))
+            allows(p, "operation", "operation", b->operations[i]);
+    for (size_t i = 0; i < b->owner_count; i++) {
+        size_t j = 0;
+        while (j < a->owner_count && memcmp(a->owners[j].public, b->owners[i].public, ED25519_PUBLIC_LEN) != 0)
+            j++;
+        if (j == a->owner_count)
+            allows(p, "owner", "envelopes of a key named", b->owners[i].name);
+    }
+    loosens(p, b->chain_lifetime_ms > a->chain_lifetime_ms, "chain_lifetime_s", a->chain_lifetime_ms / 1000,
+            b->chain_lifetime_ms / 1000);
+    loosens(p, days_of(to) > days_of(from), "days-valid", days_of(from), days_of(to));
+    if (guest_check_policy(to, NULL) == 0 && guest_check_policy(from, NULL) != 0)
+        allows(p, "guests", "workloads without a device CA's certificate", "");
+    compare_ways(p, a, b);
+    for (size_t i = 0; i < b->class_count; i++)
+        compare_class(p, a, b, &b->classes[i]);
+}
+
+void diff_rules(const struct document *was, const struct document *now, struct remarks *r)
+{
+    struct pass forward = {r, zones_span(now), true}, back = {r, zones_span(now), false};
+    if (strcmp(was->name, now->name) != 0 || strcmp(was->network, now->network) != 0)
+        doubt(&forward, "name", "it has another name or network: the old policy stays in force, and quotas begin anew");
+    else if (now->version <= was->version)
+        remarks_note(r, TOPIC_CHANGED, "version", "", "nodes take it only with a version above %" PRIu64, was->version);
+    compare_policies(&forward, was, now);
+    compare_policies(&back, now, was);
+}

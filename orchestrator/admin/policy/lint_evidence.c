@@ -1,0 +1,82 @@
+/* lint_evidence: evidence that proves less than it seems to. */
+#include "common/documents/devices.h"
+#include "common/evidence/boot_pcrs.h"
+#include "common/evidence/chip.h"
+#include "common/factors/evidence.h"
+#include "common/factors/leaves.h"
+#include "common/factors/vouched.h"
+#include "orchestrator/admin/policy/lint_inside.h"
+#include "orchestrator/admin/policy/phrase.h"
+
+static void warn(void *remarks, const char *code, const char *subject, const char *text)
+{
+    remarks_warn(remarks, TOPIC_FACTORS, code, subject, "%s", text);
+}
+
+void lint_evidence(const struct reference *want, struct remarks *r)
+{
+    for (const struct caveat *const *c = want->known->allowable; c != NULL && *c != NULL; c++)
+        if (reference_allows(want, *c))
+            remarks_warn(r, TOPIC_FACTORS, "caveat", (*c)->name, "%s evidence passes although %s", want->format,
+                         (*c)->words);
+    boot_pcrs_check(want, warn, r);
+}
+
+struct chips {
+    size_t untied, impossible;
+    struct phrase names; /* of the impossible ones */
+};
+
+static int count_chip(void *chips, const struct device *d)
+{
+    struct chips *c = chips;
+    c->untied += d->chip_id_len == 0;
+    if (d->chip_id_len > 0 && !chip_is_possible(d->chip_id_len) && c->impossible++ < 3)
+        phrase_add(&c->names, ", ", "%s", d->id);
+    return 0;
+}
+
+static bool is_not_tied_by_chip(const struct factor *leaf, const void *arg)
+{
+    (void)arg;
+    return evidence_of(leaf) == NULL || evidence_of(leaf)->chips == NULL || reference_needs_enrolment(leaf->terms);
+}
+
+static bool compares_chips(const struct policy *p)
+{
+    for (size_t s = 0; s < p->stage_count; s++) {
+        const struct factor *leaves[FACTOR_LEAVES_MAX];
+        size_t count = factors_leaves(&p->stages[s].factors, leaves);
+        for (size_t i = 0; i < count; i++)
+            if (!is_not_tied_by_chip(leaves[i], NULL))
+                return true;
+    }
+    return false;
+}
+
+static bool asks_vouchers(const struct policy *p)
+{
+    for (size_t s = 0; s < p->stage_count; s++)
+        if (vouched_is_asked(&p->stages[s].factors))
+            return true;
+    return false;
+}
+
+void lint_chips(const struct scene *s, struct remarks *r)
+{
+    struct chips c = {.untied = 0};
+    if (s->inventory == NULL || !compares_chips(&s->policy->policy))
+        return;
+    if (devices_each(s->inventory, count_chip, &c, NULL) != 0)
+        remarks_note(r, TOPIC_FACTORS, "chips-unknown", "", "a part of the inventory is not here, nor are its chips");
+    if (c.untied > 0) /* an enroller who kept such a key passes the vouchers too */
+        (asks_vouchers(&s->policy->policy) ? remarks_warn : remarks_note)(
+            r, TOPIC_FACTORS, "no-chip", "",
+            "devices without a `chip` in the inventory: %zu. Their keys pass with another machine's evidence",
+            c.untied);
+    if (c.impossible > 0)
+        remarks_warn(r, TOPIC_FACTORS, "impossible-chip", "",
+                     "devices whose `chip` no evidence can name: %zu (%s). It is ignored below level 3, and refuses "
+                     "their evidence from then on: enrol them again with --chip",
+                     c.impossible, c.names.text);
+}

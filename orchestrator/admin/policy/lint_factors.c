@@ -1,0 +1,274 @@
+/* lint_factors: what a workload must have to get through, and whose approval. */
+#include "common/admission/guest.h"
+#include "common/documents/devices.h"
+#include "common/documents/draft.h"
+#include "common/factors/device.h"
+#include "common/factors/evidence.h"
+#include "common/factors/leaves.h"
+#include "common/factors/network.h"
+#include "common/factors/quota.h"
+#include "common/factors/time.h"
+#include "orchestrator/admin/places.h"
+#include "orchestrator/admin/policy/lint_inside.h"
+#include "orchestrator/admin/policy/phrase.h"
+#include "orchestrator/admin/zones.h"
+#include <limits.h>
+#include <string.h>
+
+/* ---- the weakest way */
+
+/* How hard it is to come by for somebody who should not: only the order matters. */
+static unsigned effort_of(const struct factor *leaf)
+{
+    static const struct {
+        const struct factor_type *type;
+        unsigned effort;
+    } rows[] = {{&quota_factor, 0},  {&time_factor, 1},        {&network_factor, 2}, {&device_ca_factor, 3},
+                {&device_factor, 4}, {&device_name_factor, 5}, {&vouched_factor, 7}};
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+        if (rows[i].type == leaf->type)
+            return rows[i].effort;
+    if (leaf->type == &approvals_factor)
+        return 8 * approvals_in(leaf)->count;
+    return evidence_of(leaf) != NULL && evidence_of(leaf)->subject == OF_TEE ? 12 : 10;
+}
+
+struct way {
+    unsigned effort; /* UINT_MAX: there is none */
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    size_t count;
+};
+
+static struct way easiest(const struct factor *f, struct span when)
+{
+    struct way ways[FACTOR_CHILDREN_MAX], sum = {.effort = 0};
+    if (search_meets(f, NULL, when) == ANSWER_NO)
+        return (struct way){.effort = UINT_MAX};
+    if (f->kind == FACTOR_LEAF)
+        return (struct way){effort_of(f), {f}, 1};
+    for (size_t i = 0; i < f->child_count; i++)
+        ways[i] = easiest(&f->children[i], when);
+    for (size_t i = 0; i < f->child_count; i++) {
+        size_t easier = 0;
+        for (size_t j = 0; j < f->child_count; j++)
+            easier += ways[j].effort < ways[i].effort || (ways[j].effort == ways[i].effort && j < i);
+        if (easier >= factors_need(f) || ways[i].effort == UINT_MAX)
+            continue;
+        sum.effort += ways[i].effort;
+        for (size_t j = 0; j < ways[i].count; j++)
+            sum.leaves[sum.count++] = ways[i].leaves[j];
+    }
+    return sum;
+}
+
+struct price {
+    unsigned nodes, effort;
+};
+
+static struct price tell_way(const struct scene *s, const struct policy_template *t, struct remarks *r)
+{
+    struct price sum = {0, 0};
+    for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
+        struct way way = easiest(&r->stage->factors, zones_span(s->policy));
+        struct phrase words = {""};
+        for (size_t i = 0; i < way.count; i++)
+            phrase_leaf(&words, "; ", way.leaves[i]);
+        remarks_note(r, TOPIC_WEAKEST, "way", "", "%u node%s for %s", r->stage->need,
+                     r->stage->need == 1 ? " asks" : "s ask", words.text);
+        sum.nodes += r->stage->need;
+        sum.effort += way.effort;
+    }
+    r->stage = NULL;
+    remarks_note(r, TOPIC_WEAKEST, "nodes", "", "without any of that, it takes %u node%s taken over", sum.nodes,
+                 phrase_plural(sum.nodes));
+    return sum;
+}
+
+/* ---- what can be done without */
+
+static bool is_not_of(const struct factor *leaf, const void *type)
+{
+    return leaf->type != type;
+}
+
+static bool suits_anybody(const struct factor *leaf, const void *arg)
+{
+    (void)arg;
+    return leaf->type == &time_factor || leaf->type == &network_factor || leaf->type == &quota_factor;
+}
+
+static bool suits_strangers(const struct factor *leaf, const void *arg)
+{
+    return suits_anybody(leaf, arg) || leaf->type == &device_ca_factor || evidence_suits_guests(leaf) ||
+           (leaf->type == &approvals_factor &&
+            !approver_is_requester(approvals_in(leaf)->set, approvals_in(leaf)->set->people, ""));
+}
+
+static bool suits_one_approver(const struct factor *leaf, const void *person)
+{
+    const struct approvals_terms *t = approvals_in(leaf);
+    return t == NULL || (t->count == 1 && approver_by_key(t->set, person) != NULL);
+}
+
+static bool suits_the_others(const struct factor *leaf, const void *person)
+{
+    const struct approvals_terms *t = approvals_in(leaf);
+    return t == NULL || t->set->count - (approver_by_key(t->set, person) != NULL) >= t->count;
+}
+
+static bool is_in_earlier_set(const struct policy *p, size_t set, const uint8_t *key)
+{
+    for (size_t i = 0; i < set; i++)
+        if (approver_by_key(&p->approver_sets[i], key) != NULL)
+            return true;
+    return false;
+}
+
+static void tell_approvers(const struct policy *p, const struct policy_template *t, struct remarks *r)
+{
+    bool asks = false;
+    for (size_t i = 0; i < t->stage_count; i++)
+        asks |= approvals_in(&t->stages[i].factors) != NULL;
+    if (lint_template_holds(t, is_not_of, &approvals_factor)) {
+        if (asks)
+            remarks_note(r, TOPIC_WEAKEST, "no-approval", "", "there is a way through without any approval");
+        return;
+    }
+    for (size_t set = 0; set < p->approver_set_count; set++) {
+        for (size_t i = 0; i < p->approver_sets[set].count; i++) {
+            const struct note_key *who = &p->approver_sets[set].people[i].key;
+            if (is_in_earlier_set(p, set, who->public))
+                continue;
+            if (lint_template_holds(t, suits_one_approver, who->public))
+                remarks_warn(r, TOPIC_ALONE, "approver", who->name,
+                             "approver %s alone gives all approval that is needed", who->name);
+            if (!lint_template_holds(t, suits_the_others, who->public))
+                remarks_warn(r, TOPIC_FAILURE, "approver", who->name, "nothing opens while approver %s is away",
+                             who->name);
+        }
+    }
+}
+
+static void tell_gaps(const struct scene *s, const struct policy_template *t, struct remarks *r)
+{
+    bool is_confirmed = false;
+    if (lint_template_holds(t, is_not_of, &evidence_factor))
+        remarks_warn(r, TOPIC_WEAKEST, "no-evidence", "",
+                     "there is a way through without evidence: no stage knows what runs behind the device's key");
+    if (guest_check_policy(s->policy, NULL) == 0)
+        remarks_note(r, TOPIC_WEAKEST, "guests", "", "workloads that nobody enrolled are admitted, by their evidence");
+    else if (lint_template_holds(t, suits_strangers, NULL))
+        remarks_warn(
+            r, TOPIC_WEAKEST, "not-enrolled", "",
+            "a device that no inventory lists gets through with a device CA's certificate, and cannot be revoked");
+    for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
+        is_confirmed |= r->stage->audit == AUDIT_CONFIRMED;
+        if (lint_stage_holds(r->stage, suits_anybody, NULL))
+            remarks_warn(r, TOPIC_FACTORS, "anybody", "", "it can be passed without showing who or what calls");
+    }
+    r->stage = NULL;
+    if (!is_confirmed)
+        remarks_warn(r, TOPIC_FACTORS, "unconfirmed", "",
+                     "no stage has audit: confirmed, so a secret may leave before another node knows of it");
+}
+
+/* ---- factors that do not do what they seem to */
+
+static void tell_clashes(const struct policy_template *t, struct span when, struct remarks *r)
+{
+    for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++)
+        for (const struct policy_stage *before = t->stages; before < r->stage; before++)
+            if (search_meets(&before->factors, &r->stage->factors, when) == ANSWER_NO)
+                remarks_warn(r, TOPIC_FACTORS, "clash", before->name,
+                             "no workload meets both it and stage %s at one time and from one address", before->name);
+    r->stage = NULL;
+}
+
+static void tell_networks(const struct network_terms *t, struct remarks *r)
+{
+    static const uint8_t first[16] = {[10] = 0xff, 0xff};
+    for (struct cidr *c = t->cidrs; c < t->cidrs + t->cidr_count; c++) {
+        char text[NETWORK_TEXT_MAX];
+        network_address_text(c->address, text);
+        if (c->prefix <= 96 && network_holds(&(struct network_terms){c, 1}, first))
+            remarks_warn(r, TOPIC_FACTORS, "any-address", "", "%s/%u admits every IPv4 address", text,
+                         network_prefix(c));
+    }
+}
+
+static int fits_pattern(void *pattern, const struct device *d)
+{
+    return device_pattern_matches(pattern, d->id);
+}
+
+static void tell_patterns(const struct document *inventory, const struct device_name_terms *t, struct remarks *r)
+{
+    for (const struct device_pattern *p = t->patterns; p < t->patterns + t->count; p++) {
+        struct phrase pattern = {""};
+        bool fits =
+            devices_each(inventory, fits_pattern, (void *)p, NULL) != 0; /* or may, in a part that is not here */
+        phrase_add(&pattern, "", "%s%s%s", p->head, p->has_star ? "*" : "", p->tail);
+        if (!fits)
+            remarks_warn(r, TOPIC_FACTORS, "no-device", pattern.text, "no device of the inventory fits %s",
+                         pattern.text);
+    }
+}
+
+static void tell_tree(const struct scene *s, const struct factor *f, struct remarks *r)
+{
+    char path[PLACE_PATH_MAX];
+    if (search_meets(f, NULL, zones_span(s->policy)) == ANSWER_NO) {
+        place_path(&(struct place){s->policy, "", r->stage, f}, NULL, path);
+        remarks_warn(r, TOPIC_FACTORS, "dead", path, "nobody can meet the factor in line %u",
+                     draft_line(s->policy, path));
+        return;
+    }
+    for (size_t i = 0; i < f->child_count; i++)
+        tell_tree(s, &f->children[i], r);
+    if (evidence_of(f) != NULL)
+        lint_evidence(f->terms, r);
+    if (f->type == &network_factor)
+        tell_networks(f->terms, r);
+    if (f->type == &device_name_factor && s->inventory != NULL)
+        tell_patterns(s->inventory, f->terms, r);
+}
+
+static void tell_person(const struct scene *s, const struct approver *who, struct remarks *r)
+{
+    if (s->status != NULL && status_revokes(s->status, REVOKED_APPROVER, BYTES_OF(who->key.public)))
+        remarks_warn(r, TOPIC_FACTORS, "revoked", who->key.name,
+                     "approver %s is revoked: fewer can approve than it seems", who->key.name);
+    /* A mistyped id would let a person approve their own request. */
+    for (size_t i = 0; s->inventory != NULL && i < who->device_count; i++)
+        if (devices_by_id(s->inventory, bytes_str(who->devices[i]), &(struct device){.id = ""}, NULL) == ERR_NOT_FOUND)
+            remarks_warn(r, TOPIC_FACTORS, "no-device", who->devices[i],
+                         "approver %s's own device %s is not in the inventory", who->key.name, who->devices[i]);
+}
+
+void lint_factors(const struct scene *s, struct remarks *r)
+{
+    const struct policy *p = &s->policy->policy;
+    struct price before = {0, 0};
+    for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++) {
+        r->template = t;
+        struct price own = tell_way(s, t, r);
+        if (t > p->templates && (own.nodes < before.nodes || own.effort < before.effort))
+            remarks_warn(r, TOPIC_WEAKEST, "order", t[-1].name,
+                         "it %s than %s, which stands before it: what is sealed for that opens this way too",
+                         own.nodes < before.nodes ? "takes fewer nodes" : "seems to ask for less", t[-1].name);
+        before = own;
+        tell_gaps(s, t, r);
+        tell_approvers(p, t, r);
+        lint_roles(s, t, r);
+        tell_clashes(t, zones_span(s->policy), r);
+        for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++)
+            tell_tree(s, &r->stage->factors, r);
+        r->stage = NULL;
+    }
+    r->template = NULL;
+    lint_other_roles(r);
+    lint_chips(s, r);
+    for (size_t i = 0; i < p->approver_set_count; i++)
+        for (size_t j = 0; j < p->approver_sets[i].count; j++)
+            tell_person(s, &p->approver_sets[i].people[j], r);
+}

@@ -1,0 +1,310 @@
+/* lint_nodes: what a part of the network could do alone, and what the others can do without it.
+ *
+ * Both are the search for a lineup. Who holds enough shares is bound by no rule of diversity, so
+ * the first is asked under a template without them. */
+#include "common/admission/lineup.h"
+#include "common/admission/losses.h"
+#include "common/admission/rules.h"
+#include "common/factors/search.h"
+#include "orchestrator/admin/policy/lint_inside.h"
+#include "orchestrator/admin/policy/phrase.h"
+#include "orchestrator/admin/sound.h"
+#include <string.h>
+
+#define NODES_MAX 1000 /* of a roster */
+#define BY_NAME TRAIT_COUNT
+
+struct party { /* the nodes with this value of a trait, or the one of this name */
+    unsigned by;
+    const char *value;
+};
+
+struct question {
+    const struct scene *scene;
+    const struct policy_template *template;
+    struct party party;
+    bool is_alone; /* with its nodes only; else with all others */
+};
+
+static const char *kind_of(struct party p)
+{
+    return p.by == BY_NAME ? "node" : trait_name(p.by);
+}
+
+static const char *value_of(const struct roster_node *n, unsigned by)
+{
+    return by == BY_NAME ? n->name : rules_trait(n, by);
+}
+
+/* A revoked node serves no walk, but keeps its shares. */
+static bool is_there(const struct question *q, const struct roster_node *n)
+{
+    const struct document *status = q->scene->status;
+    if (strcmp(value_of(n, q->party.by), q->party.value) == 0)
+        return q->is_alone;
+    return !q->is_alone && (status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(n->name)));
+}
+
+static bool is_member(const struct envelope_stage *stage, const struct roster_node *n)
+{
+    for (size_t i = 0; i < stage->count; i++)
+        if (strcmp(stage->members[i].node, n->name) == 0)
+            return true;
+    return false;
+}
+
+/* Again and again the one that has least in common with those taken. */
+static void take_varied(const struct roster_node **some, size_t count, struct pool_stage *to)
+{
+    unsigned shared[NODES_MAX] = {0};
+    while (to->count < SLOT_MAX && to->count < count) {
+        size_t best = 0;
+        for (size_t i = 1; i < count; i++)
+            best = shared[i] < shared[best] ? i : best;
+        to->node[to->count++] = some[best];
+        shared[best] = SLOT_MAX * TRAIT_COUNT; /* more than any other can reach */
+        for (size_t i = 0; i < count; i++)
+            for (enum trait t = 0; t < TRAIT_COUNT; t++)
+                shared[i] += strcmp(rules_trait(some[i], t), rules_trait(some[best], t)) == 0;
+    }
+}
+
+/* Each stage begins elsewhere in the roster, so that they get different nodes of a large one. False: some were left
+ * out. */
+static bool fill_stage(const struct question *q, size_t index, const struct envelope_stage *sealed,
+                       struct pool_stage *to)
+{
+    const struct roster *all = q->scene->roster;
+    const struct policy_stage *stage = &q->template->stages[index];
+    const struct roster_node *some[NODES_MAX];
+    size_t count = 0;
+    to->need = sealed != NULL ? sealed->need : stage->need;
+    for (size_t i = 0; i < all->count && count < NODES_MAX; i++) {
+        const struct roster_node *n = &all->nodes[(i + index * all->count / q->template->stage_count) % all->count];
+        bool is_admitted = (sealed != NULL && q->is_alone) || rules_filters(stage, n, NULL) == 0;
+        if ((n->roles & NODE_HSM) != 0 && is_admitted && is_there(q, n) && (sealed == NULL || is_member(sealed, n)))
+            some[count++] = n;
+    }
+    take_varied(some, count, to);
+    return count <= SLOT_MAX;
+}
+
+/* Of a larger network every node has a committee of its own, which is not judged here. */
+static bool can_confirm(const struct question *q)
+{
+    const struct roster *all = q->scene->roster;
+    struct losses l = {.bears = 0};
+    size_t mirrors = 0, there = 0;
+    bool is_asked = false;
+    for (size_t i = 0; i < q->template->stage_count; i++)
+        is_asked |= q->template->stages[i].audit == AUDIT_CONFIRMED;
+    for (const struct roster_node *n = all->nodes; n < all->nodes + all->count; n++) {
+        mirrors += (n->roles & NODE_MIRROR) != 0;
+        there += (n->roles & NODE_MIRROR) != 0 && is_there(q, n);
+    }
+    if (!is_asked || mirrors > COMMITTEE_MAX + 1)
+        return true;
+    losses_mirrors(&l, mirrors - (mirrors > 0), there - (there > 0)); /* nobody mirrors itself */
+    return l.bears >= 0;
+}
+
+static struct policy_template without_rules(const struct policy_template *t, struct policy_stage room[STAGE_MAX])
+{
+    for (size_t i = 0; i < t->stage_count; i++)
+        room[i] = (struct policy_stage){.need = t->stages[i].need};
+    return (struct policy_template){.stages = room, .stage_count = t->stage_count};
+}
+
+/* sharing NULL: one that is yet to be sealed. *ret_tight: a stage has no member to spare. */
+static enum answer has_lineup(const struct question *q, const struct envelope_sharing *sharing, bool *ret_tight)
+{
+    static const struct needs none;
+    struct policy_stage room[STAGE_MAX];
+    struct policy_template bare = without_rules(q->template, room);
+    struct pool pool = {.template = q->is_alone ? &bare : q->template, .stage_count = bare.stage_count};
+    struct lineup_offer offers[STAGE_MAX] = {{.count = 0}};
+    struct lineup found;
+    size_t needed = 0, there = 0;
+    bool is_whole = true;
+    for (size_t i = 0; i < pool.stage_count; i++) {
+        is_whole &= fill_stage(q, i, sharing != NULL ? &sharing->stages[i] : NULL, &pool.stages[i]);
+        if (pool.stages[i].count < pool.stages[i].need)
+            return ANSWER_NO;
+        for (; offers[i].count < pool.stages[i].count; offers[i].count++)
+            offers[i].member[offers[i].count] = (uint8_t)offers[i].count;
+        *ret_tight |= pool.stages[i].count == pool.stages[i].need;
+        needed += pool.stages[i].need;
+    }
+    for (size_t i = 0; i < q->scene->roster->count; i++)
+        there += (q->scene->roster->nodes[i].roles & NODE_HSM) != 0 && is_there(q, &q->scene->roster->nodes[i]);
+    if (there < needed)
+        return ANSWER_NO;
+    int rc = lineup_find(&pool, offers, &none, &found, NULL);
+    return rc == 0 ? ANSWER_YES : rc == ERR_UNAVAILABLE && is_whole ? ANSWER_NO : ANSWER_UNKNOWN;
+}
+
+bool lint_can_walk(const struct scene *s, const struct policy_template *t, const struct envelope_sharing *sharing)
+{
+    return has_lineup(&(struct question){s, t, {BY_NAME, ""}, false}, sharing, &(bool){false}) != ANSWER_NO;
+}
+
+struct tally {              /* over the envelopes that are sealed for the template, or the one that could be */
+    size_t count[3];        /* by enum answer */
+    struct phrase which[3]; /* the first few of each */
+    bool is_tight, is_sealed;
+};
+
+static struct tally ask(const struct question *q)
+{
+    struct tally t = {.is_tight = false};
+    size_t named[3] = {0};
+    for (size_t i = 0; i < q->scene->kind_count; i++) {
+        const struct document *d = q->scene->kinds[i].envelope;
+        const struct envelope_sharing *sharing = envelope_sharing(&d->envelope, q->template->name);
+        if (sharing == NULL || sharing->stage_count != q->template->stage_count)
+            continue;
+        enum answer a = has_lineup(q, sharing, &t.is_tight);
+        t.count[a] += q->scene->kinds[i].count;
+        if (named[a] < 3) {
+            phrase_add(&t.which[a], ", ", "envelope %s (%s)", d->name, d->envelope.operation);
+            named[a]++;
+        }
+        t.is_sealed = true;
+    }
+    for (size_t a = 0; a < 3; a++)
+        if (t.count[a] > named[a])
+            phrase_add(&t.which[a], " ", "and %zu more", t.count[a] - named[a]);
+    if (!t.is_sealed)
+        t.count[has_lineup(q, NULL, &t.is_tight)]++;
+    return t;
+}
+
+/* False: it could not. */
+static bool tell_alone(struct question q, struct remarks *r)
+{
+    const char *kind = kind_of(q.party), *name = q.party.value;
+    q.is_alone = true;
+    struct tally t = ask(&q);
+    if (t.count[ANSWER_YES] > 0 && t.is_sealed)
+        remarks_warn(r, TOPIC_ALONE, kind, name, "%s %s holds enough shares of every stage of %s", kind, name,
+                     t.which[ANSWER_YES].text);
+    else if (t.count[ANSWER_YES] > 0)
+        remarks_warn(r, TOPIC_ALONE, kind, name, "%s %s could hold enough shares of every stage, if it is sealed so",
+                     kind, name);
+    else if (t.count[ANSWER_UNKNOWN] > 0)
+        remarks_warn(r, TOPIC_ALONE, "unknown", name, "cannot tell of %s %s: there are too many choices", kind, name);
+    return t.count[ANSWER_YES] + t.count[ANSWER_UNKNOWN] > 0;
+}
+
+/* False: the others go on without it. */
+static bool tell_loss(const struct question *q, bool *ret_tight, struct remarks *r)
+{
+    const char *kind = kind_of(q->party), *name = q->party.value;
+    struct tally t = ask(q);
+    *ret_tight = t.is_tight && t.is_sealed;
+    if (t.count[ANSWER_NO] > 0)
+        remarks_warn(r, TOPIC_FAILURE, kind, name, "without %s %s too few members are left for %s", kind, name,
+                     t.is_sealed ? t.which[ANSWER_NO].text : "any secret");
+    else if (!can_confirm(q))
+        remarks_warn(r, TOPIC_FAILURE, kind, name, "without %s %s too few mirrors are left to confirm an entry", kind,
+                     name);
+    else if (t.count[ANSWER_UNKNOWN] > 0)
+        remarks_warn(r, TOPIC_FAILURE, "unknown", name, "cannot tell of %s %s: there are too many choices", kind, name);
+    else
+        return false;
+    return true;
+}
+
+static bool is_first_with(const struct roster *all, size_t index, unsigned by)
+{
+    for (size_t i = 0; i < index; i++)
+        if ((all->nodes[i].roles & NODE_HSM) != 0 &&
+            strcmp(value_of(&all->nodes[i], by), value_of(&all->nodes[index], by)) == 0)
+            return false;
+    return (all->nodes[index].roles & NODE_HSM) != 0;
+}
+
+static void tell_lost_nodes(const struct phrase groups[3], bool is_sealed, struct remarks *r)
+{
+    if (groups[0].text[0] != '\0')
+        remarks_note(r, TOPIC_LOST, "shuts", "", "%s: secrets may stay shut, see above", groups[0].text);
+    if (groups[1].text[0] != '\0')
+        remarks_note(r, TOPIC_LOST, "tight", "", "%s: all opens, but a stage has no member to spare", groups[1].text);
+    if (groups[2].text[0] != '\0')
+        remarks_note(r, TOPIC_LOST, "spare", "", "%s: others stand in%s", groups[2].text,
+                     is_sealed ? "" : ", where a secret is sealed with members to spare");
+}
+
+static void tell_template(const struct scene *s, const struct policy_template *t, struct remarks *r)
+{
+    struct question q = {s, t, {BY_NAME, ""}, false};
+    struct phrase lost[3] = {{""}, {""}, {""}};
+    bool has_alone = false, has_failure = false;
+    struct tally now = ask(&q);
+    bool is_shut = now.count[ANSWER_NO] > 0 || !can_confirm(&q);
+    if (is_shut)
+        remarks_warn(r, TOPIC_FAILURE, "shut", "", "even with no node lost there are too few %s%s",
+                     now.count[ANSWER_NO] > 0 ? "members for " : "mirrors to confirm an entry",
+                     now.count[ANSWER_NO] == 0 ? ""
+                     : now.is_sealed           ? now.which[ANSWER_NO].text
+                                               : "any secret");
+    for (unsigned by = 0; by <= BY_NAME; by++) {
+        for (size_t i = 0; i < s->roster->count; i++) {
+            bool is_tight = false;
+            if (!is_first_with(s->roster, i, by))
+                continue;
+            q.party = (struct party){by, value_of(&s->roster->nodes[i], by)};
+            has_alone |= tell_alone(q, r);
+            bool shuts = is_shut || tell_loss(&q, &is_tight, r);
+            has_failure |= shuts;
+            if (by == BY_NAME)
+                phrase_add(&lost[shuts ? 0 : is_tight ? 1 : 2], ", ", "%s", q.party.value);
+        }
+    }
+    if (!has_alone)
+        remarks_note(r, TOPIC_ALONE, "none", "", "no single node, operator, region or vendor");
+    if (!has_failure)
+        remarks_note(r, TOPIC_FAILURE, "none", "", "no single node, operator, region or vendor");
+    tell_lost_nodes(lost, now.is_sealed, r);
+}
+
+/* Without a roster, only the stages' lists of names keep a party out. */
+static void tell_filters(const struct policy_template *t, enum trait trait, struct remarks *r)
+{
+    const char *kind = trait_name(trait);
+    size_t first = 0;
+    while (first < t->stage_count && sound_filter(&t->stages[first], trait).count == 0)
+        first++;
+    if (first == t->stage_count) {
+        remarks_note(r, TOPIC_ALONE, kind, "", "any %s that a secret has enough members of in every stage", kind);
+        return;
+    }
+    struct filter some = sound_filter(&t->stages[first], trait);
+    for (size_t i = 0; i < some.count; i++) {
+        bool is_everywhere = true;
+        for (size_t j = 0; j < t->stage_count; j++)
+            is_everywhere &= sound_filter_allows(sound_filter(&t->stages[j], trait), some.names[i]);
+        if (is_everywhere)
+            remarks_note(r, TOPIC_ALONE, kind, some.names[i], "%s %s, which every stage allows", kind, some.names[i]);
+    }
+}
+
+void lint_nodes(const struct scene *s, struct remarks *r)
+{
+    const struct policy *p = &s->policy->policy;
+    for (r->template = p->templates; r->template <p->templates + p->template_count; r->template ++) {
+        if (s->roster != NULL)
+            tell_template(s, r->template, r);
+        for (enum trait trait = 0; s->roster == NULL && trait < TRAIT_COUNT; trait++)
+            tell_filters(r->template, trait, r);
+    }
+    r->template = NULL;
+    scene_tell_unjudged(s, TOPIC_FAILURE, r);
+    if (s->roster != NULL && s->envelope_count == 0) {
+        struct losses l = {.bears = 0};
+        losses_policy(&l, s->policy, &(struct document){.roster = *s->roster});
+        if (l.bears == 0)
+            remarks_warn(r, TOPIC_LOST, "no-spare", "", "however it is sealed, some node's loss shuts a secret: %s",
+                         l.why);
+    }
+}

@@ -1,0 +1,158 @@
+/* lint_roles: which holders of signing keys could get a secret without its workload.
+ *
+ * They are taken to be at an allowed address at an allowed time. They cannot forge a vendor's evidence, nor approvals.
+ */
+#include "common/factors/device.h"
+#include "common/factors/evidence.h"
+#include "common/factors/network.h"
+#include "common/factors/quota.h"
+#include "common/factors/time.h"
+#include "orchestrator/admin/policy/lint_inside.h"
+#include "orchestrator/admin/policy/phrase.h"
+#include <string.h>
+
+struct holder {
+    bool has_ca, has_inventory;
+    bool has_verifier;             /* a key that the policy trusts to sign evidence */
+    const struct note_key *signer; /* NULL, or a key that signs vouchers */
+    bool has_all_signers;
+};
+
+static bool gives_rule(const struct reference *want, enum rule_kind kind, const char *key)
+{
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
+        const struct claim_rule *rule = &want->known->rules[i];
+        if (want->terms[i].is_given && rule->kind == kind && (key == NULL || strcmp(rule->key, key) == 0))
+            return true;
+    }
+    return false;
+}
+
+/* The owner of a TPM extends its PCRs to any value, and anybody can buy a certified one. In a cloud project only its
+ * members can start one. The host of a TEE that may be debugged reads the secret from its memory. */
+static bool can_show(const struct holder *h, const struct reference *want)
+{
+    if (reference_needs_enrolment(want))
+        return h->has_inventory;
+    if (want->known->is_enrolled)
+        return !gives_rule(want, RULE_TEXT, "gce_project");
+    return want->known->subject == OF_ACCESSORY || reference_allows(want, &caveat_debug) ||
+           (h->has_verifier && gives_rule(want, RULE_KEYS, NULL));
+}
+
+static bool can_vouch(const struct holder *h, const struct vouched_terms *t)
+{
+    struct vouchers own = {.count = 0};
+    if (h->signer != NULL)
+        vouchers_add(&own, h->signer);
+    return h->has_inventory && (h->has_all_signers || vouched_holds(t, &own));
+}
+
+static bool can_meet(const struct factor *leaf, const void *holder)
+{
+    const struct holder *h = holder;
+    if (evidence_of(leaf) != NULL)
+        return can_show(h, leaf->terms);
+    if (leaf->type == &vouched_factor)
+        return can_vouch(h, leaf->terms);
+    if (leaf->type == &device_factor || leaf->type == &device_name_factor)
+        return h->has_inventory;
+    if (leaf->type == &device_ca_factor)
+        return h->has_ca;
+    return leaf->type == &time_factor || leaf->type == &network_factor || leaf->type == &quota_factor;
+}
+
+static bool can_open(const struct policy_template *t, struct holder h)
+{
+    return lint_template_holds(t, can_meet, &h);
+}
+
+/* A role that takes several people is no single point. Without a root document, assume that it takes one. */
+static void tell_role(const struct scene *s, enum role role, const char *subject, const char *text, struct remarks *r)
+{
+    unsigned threshold = s->root != NULL ? s->root->root.role[role].threshold : 1;
+    if (threshold > 1)
+        remarks_note(r, TOPIC_ALONE, "role", subject, "%s (it takes %u keys of that role)", text, threshold);
+    else
+        remarks_warn(r, TOPIC_ALONE, "role", subject, "%s", text);
+}
+
+static void tell_signers(const struct policy_template *t, struct remarks *r)
+{
+    struct vouchers told = {.count = 0};
+    for (size_t s = 0; s < t->stage_count; s++) {
+        const struct note_key *key;
+        for (size_t i = 0; (key = vouched_signer(&t->stages[s].factors, i)) != NULL; i++) {
+            if (vouchers_have(&told, key) ||
+                !can_open(t, (struct holder){.has_ca = true, .has_inventory = true, .signer = key}))
+                continue;
+            vouchers_add(&told, key);
+            remarks_note(r, TOPIC_ALONE, "voucher", key->name, "%s, but only together with whoever enrols devices",
+                         key->name);
+        }
+    }
+    if (told.count == 0 && can_open(t, (struct holder){.has_ca = true, .has_inventory = true, .has_all_signers = true}))
+        remarks_note(r, TOPIC_ALONE, "vouchers", "",
+                     "several signers of vouchers, but only together with whoever enrols devices");
+}
+
+static void tell_enrolment(const struct scene *s, const struct policy_template *t, struct remarks *r)
+{
+    if (!can_open(t, (struct holder){.has_ca = true, .has_inventory = true})) {
+        tell_signers(t, r);
+        return;
+    }
+    tell_role(
+        s, ROLE_INVENTORY, "inventory",
+        "whoever signs the inventory and has the key of a device CA or of any device: they can enrol a machine of "
+        "their own, and set its TPM's PCRs. Add the factor `vouched`",
+        r);
+    tell_role(s, ROLE_ROOT, "root", "whoever signs the root: they appoint the inventory's signers and the device CAs",
+              r);
+}
+
+static bool asks_for_evidence(const struct factor *f)
+{
+    bool does = evidence_of(f) != NULL;
+    for (size_t i = 0; i < f->child_count && !does; i++)
+        does = asks_for_evidence(&f->children[i]);
+    return does;
+}
+
+/* The inventory may change between two stages of one walk. */
+static void tell_unvouched_stages(const struct policy_template *t, struct remarks *r)
+{
+    bool has_vouchers = false;
+    for (size_t s = 0; s < t->stage_count; s++)
+        has_vouchers |= vouched_is_asked(&t->stages[s].factors);
+    for (r->stage = t->stages; has_vouchers && r->stage < t->stages + t->stage_count; r->stage++)
+        if (asks_for_evidence(&r->stage->factors) && !vouched_is_asked(&r->stage->factors))
+            remarks_warn(r, TOPIC_FACTORS, "unvouched", "",
+                         "it compares evidence with the inventory alone: add `vouched` to this stage too");
+    r->stage = NULL;
+}
+
+void lint_roles(const struct scene *s, const struct policy_template *t, struct remarks *r)
+{
+    if (can_open(t, (struct holder){.has_ca = true}))
+        remarks_warn(
+            r, TOPIC_ALONE, "role", "device-ca", "%s",
+            can_open(t, (struct holder){.has_ca = false})
+                ? "the holder of a device CA's key, and anybody else whom the nodes let connect: no stage asks "
+                  "for more than they can get for themselves"
+                : "the holder of a device CA's key, or of any certificate that it issued");
+    else if (can_open(t, (struct holder){.has_verifier = true}))
+        remarks_warn(r, TOPIC_ALONE, "role", "verifier",
+                     "the holder of a key that an evidence factor lists in `keys`: they can sign any evidence");
+    tell_enrolment(s, t, r);
+    tell_unvouched_stages(t, r);
+}
+
+void lint_other_roles(struct remarks *r)
+{
+    remarks_note(r, TOPIC_ALONE, "role", "owner",
+                 "an owner knows what they sealed, and together with the policy's signers can change its rules");
+    remarks_note(r, TOPIC_ALONE, "role", "roster",
+                 "whoever signs the roster or the root can add nodes of their own, and open what is later sealed or "
+                 "resealed to those nodes; not what is sealed already");
+}

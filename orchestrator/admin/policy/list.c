@@ -1,0 +1,143 @@
+/* list: the verb `list`. */
+#include "common/admission/guest.h"
+#include "orchestrator/admin/policy/outlook.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/seal/payload_file.h"
+#include <string.h>
+#include <unistd.h>
+
+static const char help[] =
+    "enfilade list [NAME...]: what this workload may open, and what is missing for the rest\n"
+    "\n"
+    "For each secret of client.yaml it fetches the documents, chooses the chain and makes the evidence\n"
+    "that `open` would, and checks them and the payload here. No stage is visited: nothing is logged, no quota is "
+    "used,\n"
+    "nobody is asked to approve. Each is ready, needs approval, or has something missing.\n"
+    "\n"
+    "  --config FILE   client.yaml\n"
+    "  --json          the same for programs\n"
+    "\n"
+    "Exit code 3: something is missing for a secret that was named.\n";
+
+static const char *const states[] = {
+    [OUTLOOK_READY] = "ready", [OUTLOOK_APPROVAL] = "approval", [OUTLOOK_MISSING] = "missing"};
+
+struct listing {
+    struct enf *e;
+    struct attesters *attesters;
+    struct json *json; /* NULL: text, printed secret by secret */
+    bool has_missing;
+};
+
+/* The check that `open` makes before it visits a node. */
+static bool has_payload(const struct listing *l, const struct document *envelope, struct remarks *r)
+{
+    struct payload_source source;
+    struct err why = {.code = 0};
+    int rc = payload_find(envelope, l->e->config->payload, &source, &why);
+    payload_source_done(&source);
+    if (rc != 0)
+        remarks_warn(r, TOPIC_OUTLOOK, "payload", "", "%s", why.text);
+    return rc == 0;
+}
+
+static enum outlook look_at(struct listing *l, const struct client_operation *op, struct papers *p, struct remarks *r)
+{
+    struct err why = {.code = 0};
+    (void)depot_need_inventory(l->e->depot); /* it says whether this device is enrolled */
+    if (open_papers(l->e, config_secret_name(op), NULL, p, &why) != 0 ||
+        (depot_is_guest(l->e->depot) && guest_check_policy(p->policy, &why) != 0)) {
+        remarks_warn(r, TOPIC_OUTLOOK, err_name(why.code), "", "%s", why.text);
+        return OUTLOOK_MISSING;
+    }
+    if (p->unheard.code == ERR_REVOKED) { /* the stored status may not say so */
+        remarks_warn(r, TOPIC_OUTLOOK, "device", "", "the device is revoked");
+        return OUTLOOK_MISSING;
+    }
+    bool is_whole = has_payload(l, p->envelope, r);
+    enum outlook nodes =
+        outlook_of(l->e, l->attesters, policy_template(&p->policy->policy, p->chain->chain.template), r);
+    return is_whole ? nodes : OUTLOOK_MISSING;
+}
+
+static void list_one(struct listing *l, const struct client_operation *op)
+{
+    struct papers p = {.chain = NULL};
+    struct remarks r = {.first = NULL};
+    struct buf out;
+    bool shows_progress = isatty(STDERR_FILENO);
+    if (shows_progress)
+        fprintf(stderr, "looking at %s ...", config_secret_name(op));
+    enum outlook state = look_at(l, op, &p, &r);
+    if (shows_progress)
+        fputs("\r\033[K", stderr);
+    l->has_missing |= state == OUTLOOK_MISSING;
+    if (l->json != NULL) {
+        json_open(l->json, NULL, '{');
+        json_text(l->json, "name", config_secret_name(op));
+        json_text(l->json, "operation", op->name);
+        json_hex(l->json, "envelope", BYTES_OF(op->envelope));
+        json_text(l->json, "policy", p.policy != NULL ? p.policy->name : "");
+        json_text(l->json, "template", p.chain != NULL ? p.chain->chain.template : "");
+        json_text(l->json, "state", states[state]);
+        remarks_write_json(&r, l->json);
+        json_close(l->json, '}');
+    } else {
+        buf_init(&out, REMARKS_OUTPUT_MAX);
+        buf_printf(&out, "%-8s  %s", states[state], config_secret_name(op));
+        if (p.policy != NULL)
+            buf_printf(&out, " (operation %s, policy %s)", op->name, p.policy->name);
+        buf_str(&out, "\n");
+        remarks_write(&r, &out);
+        (void)cli_print(&out); /* main tells of failed output */
+    }
+    remarks_done(&r);
+    papers_done(&p);
+}
+
+static int prepare(struct listing *l, const char *config, const struct cli_list *names, struct err *err)
+{
+    TRY(open_new(config, &l->e, err));
+    for (size_t i = 0; i < names->count; i++)
+        TRY(open_order_init(l->e, names->at[i], &(struct open_order){.wanted = NULL}, err));
+    TRY(attesters_new(&l->attesters, err));
+    for (size_t i = 0; i < l->e->config->attester_count; i++)
+        TRY(attesters_add(l->attesters, (const char *const *)l->e->config->attesters[i], err));
+    return 0;
+}
+
+static int list_all(struct listing *l, const struct cli_list *names, bool json)
+{
+    const struct client_config *c = l->e->config;
+    struct output o;
+    output_begin(&o, json);
+    l->json = o.json;
+    if (json)
+        json_open(o.json, "secrets", '[');
+    for (size_t i = 0; i < (names->count > 0 ? names->count : c->operation_count); i++) {
+        const struct client_operation *op = names->count > 0 ? config_secret(c, names->at[i]) : &c->operations[i];
+        list_one(l, op);
+    }
+    if (json)
+        json_close(o.json, ']');
+    l->json = NULL;
+    int code = output_print(&o);
+    return code == EXIT_DONE && names->count > 0 && l->has_missing ? EXIT_DENIED : code;
+}
+
+int verb_list(int argc, char **argv)
+{
+    const char *config = NULL;
+    bool json = false;
+    struct cli_list names = {.count = 0};
+    struct listing l = {.e = NULL};
+    struct err err = {.code = 0};
+    const struct cli_option options[] = {{"config", .value = &config}, {"json", .flag = &json}};
+    int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &names);
+    if (code != CLI_GO)
+        return code;
+    code = prepare(&l, cli_config(config), &names, &err) == 0 ? list_all(&l, &names, json) : cli_fail(&err, json);
+    attesters_free(l.attesters);
+    open_free(l.e);
+    return code;
+}

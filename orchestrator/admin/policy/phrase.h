@@ -1,0 +1,22 @@
+/* phrase: factors and workloads in words, for sentences of bounded length. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_POLICY_PHRASE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_PHRASE_H
+
+#include "common/factors/situation.h"
+
+struct phrase { /* zeroed: empty. What does not fit ends in "..." */
+    char text[1024];
+};
+
+/* All append; `between` comes first unless the phrase is empty. */
+void phrase_add(struct phrase *p, const char *between, const char *format, ...) __attribute__((format(printf, 3, 4)));
+void phrase_leaf(struct phrase *p, const char *between, const struct factor *leaf); /* what it asks for */
+/* Only what one of the two trees looks at. */
+void phrase_situation(struct phrase *p, struct situation *s, const struct factor *tree, const struct factor *other);
+
+static inline const char *phrase_plural(size_t count)
+{
+    return count == 1 ? "" : "s";
+}
+
+#endif

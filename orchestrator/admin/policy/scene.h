@@ -1,0 +1,60 @@
+/* scene: the policy that a user names, and what is known of its network.
+ *
+ * Nothing is decided by it, so files that the user names are taken at their word. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_POLICY_SCENE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_SCENE_H
+
+#include "common/documents/folder.h"
+#include "orchestrator/admin/pile.h"
+#include "orchestrator/admin/policy/remarks.h"
+#include "orchestrator/cli/cli.h"
+
+#define SCENE_KINDS_MAX 4096u
+
+#define SCENE_HELP                                                                                                     \
+    "  --config FILE      the network's documents, as this client.yaml has them\n"                                     \
+    "  --documents PATH   more of them, such as envelopes: a file or a folder (several times)\n"                       \
+    "  --spec FILE        or the nodes of a network that `network init` is yet to make\n" SCENE_SET_HELP
+#define SCENE_SET_HELP "  --set NAME=VALUE   what to put for @NAME@ in a draft (several times)\n"
+#define SCENE_OPTIONS(s_)                                                                                              \
+    {"config", .value = &(s_)->config}, {"documents", .list = &(s_)->documents}, {"spec", .value = &(s_)->spec},       \
+    {                                                                                                                  \
+        "set", .list = &(s_)->set                                                                                      \
+    }
+
+/* Of a policy's envelopes the first SCENE_KINDS_MAX / 4 stand for themselves; later ones join one that differs from
+ * them in nothing that a policy judges. */
+struct scene_kind {
+    struct document *envelope;
+    size_t count; /* with this one */
+    uint8_t shape[HASH_LEN];
+};
+
+struct scene { /* zeroed, then the options */
+    const char *config, *spec;
+    struct cli_list documents, set;
+    bool json;
+
+    uint64_t now_ms;             /* of drafts */
+    const struct roster *roster; /* these four: NULL where not known */
+    struct document *root, *inventory, *status;
+    struct scene_kind *kinds; /* of this policy's envelopes; the newest generation of each */
+    size_t kind_count, envelope_count;
+    size_t unjudged_count; /* envelopes for whose kind there was no room */
+
+    const struct document *policy;
+    struct document *roster_document;
+    struct roster planned;
+    struct pile pile;
+};
+
+/* A signed policy, a text, or a draft for `network init`, in which dates and keys get stand-ins. ret_file is NULL, or
+ * gets what was read; buf_done is the caller's then, also after an error. */
+MUST_CHECK int scene_read_policy(struct scene *s, const char *path, struct buf *ret_file, struct document **ret,
+                                 struct err *err);
+/* Without any option: by the usual client.yaml, if it is of the policy's network. */
+MUST_CHECK int scene_gather(struct scene *s, const struct document *policy, struct err *err);
+void scene_tell_unjudged(const struct scene *s, enum topic topic, struct remarks *r); /* if there are any */
+void scene_done(struct scene *s);
+
+#endif

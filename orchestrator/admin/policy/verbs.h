@@ -1,0 +1,10 @@
+/* verbs: the words of `enfilade policy` that this folder has, each in the file of its name. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_POLICY_VERBS_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_VERBS_H
+
+int policy_new(int argc, char **argv);
+int policy_lint(int argc, char **argv);
+int policy_test(int argc, char **argv);
+int policy_diff(int argc, char **argv);
+
+#endif

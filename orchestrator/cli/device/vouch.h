@@ -1,8 +1,0 @@
-/* vouch: `enfilade device describe` on a device, and `enfilade device vouch` at a signer's. */
-#ifndef ENFILADE_ORCHESTRATOR_CLI_VOUCH_H
-#define ENFILADE_ORCHESTRATOR_CLI_VOUCH_H
-
-int vouch_describe(int argc, char **argv);
-int vouch_sign(int argc, char **argv);
-
-#endif

@@ -1,7 +1,0 @@
-/* reference: `enfilade policy reference` writes a factor for evidence, or for an image. */
-#ifndef ENFILADE_CLI_REFERENCE_H
-#define ENFILADE_CLI_REFERENCE_H
-
-int policy_reference(int argc, char **argv);
-
-#endif
