@@ -99,7 +99,7 @@ class Linking(scene.Scene):
             self.assertNotRegex(command, r" -W| -O|_GNU_SOURCE|-UNDEBUG")
         for c in ours:
             self.assertRegex(c["command"], r"-DNDEBUG .*-UNDEBUG")
-            self.assertNotRegex(c["command"], r"MUTANTS|/node/|/cli/")
+            self.assertNotRegex(c["command"], r"MUTANTS|/node/|/cli/|/admin/")
 
     def test_a_client_is_configured_without_the_nodes_packages(self):
         configure = ["cmake", "-G", "Ninja", "-S", TOP, "-B", self.tmp / "client"]

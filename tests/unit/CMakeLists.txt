@@ -113,7 +113,7 @@ target_sources(members_test PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/resea
 enf_unit(renew enf_orchestrator enf_test_network)
 foreach(file pile document/expired document/hold document/named document/next_revoked document/outage document/renew
         document/reachable)
-  target_sources(renew_test PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/cli/${file}.c)
+  target_sources(renew_test PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/${file}.c)
 endforeach()
 enf_unit(parts enf_documents enf_test_network)
 add_library(enf_test_visit STATIC ${CMAKE_SOURCE_DIR}/tests/lib/visit_world.c)

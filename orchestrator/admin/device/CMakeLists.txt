@@ -1,2 +1,3 @@
-# enfilade device describe, vouch and --chip
-target_sources(enfilade PRIVATE chip_option.c describe.c vouch.c)
+# enfilade device.
+target_sources(enfilade PRIVATE chip_option.c describe.c device.c device_evidence.c enroll.c enroll_file.c fleet.c
+    prove.c vouch.c)
