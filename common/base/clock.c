@@ -19,16 +19,36 @@ static uint64_t read_ms(clockid_t id)
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
+uint64_t clock_system_now_ms(void)
+{
+    return read_ms(CLOCK_REALTIME);
+}
+
+uint64_t clock_system_monotonic_ms(void)
+{
+    return read_ms(CLOCK_BOOTTIME);
+}
+
 static uint64_t now_ms(void *arg)
 {
     (void)arg;
-    return read_ms(CLOCK_REALTIME);
+    return clock_system_now_ms();
 }
 
 static uint64_t monotonic_ms(void *arg)
 {
     (void)arg;
-    return read_ms(CLOCK_BOOTTIME);
+    return clock_system_monotonic_ms();
+}
+
+uint64_t clock_now_ms(const struct clock *c)
+{
+    return c->now_ms(c->arg);
+}
+
+uint64_t clock_monotonic_ms(const struct clock *c)
+{
+    return c->monotonic_ms(c->arg);
 }
 
 struct clock clock_system(void)

@@ -13,6 +13,12 @@ struct clock {
 };
 
 struct clock clock_system(void);
+uint64_t clock_now_ms(const struct clock *c);
+uint64_t clock_monotonic_ms(const struct clock *c);
+/* For code that is not given a clock. The monotonic one is CLOCK_BOOTTIME: do not mix it with times of CLOCK_MONOTONIC,
+ * such as those of uv_now. */
+uint64_t clock_system_now_ms(void);
+uint64_t clock_system_monotonic_ms(void);
 
 #define CLOCK_SKEW_MS 120000u /* how far two honest clocks may differ: of nodes, workloads and signers */
 

@@ -1,5 +1,6 @@
 /* file: whole files, read with a limit and replaced atomically; files of private keys. */
 #include "common/base/file.h"
+#include "common/base/io.h"
 #include "common/base/yaml.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -31,21 +32,13 @@ int file_fault(const char *path, int error, const char *doing, struct err *err)
     return err_set(err, ERR_IO, "%s: cannot be %s: %s", path, doing, strerror(error));
 }
 
-static int read_all(int fd, const char *path, size_t max, struct buf *b, struct err *err)
+int file_join(const char *directory, const char *name, char *ret_path, size_t size, struct err *err)
 {
-    uint8_t chunk[16384];
-    for (;;) {
-        ssize_t n = read(fd, chunk, sizeof(chunk));
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return file_fault(path, errno, "read", err);
-        if (n == 0)
-            return 0;
-        buf_put(b, BYTES(chunk, (size_t)n));
-        if (!buf_ok(b))
-            return err_set(err, ERR_CONFIG, "%s: longer than %zu bytes; is it the right file?", path, max);
-    }
+    int n = snprintf(ret_path, size, "%s/%s", directory, name);
+    if (n > 0 && (size_t)n < size)
+        return 0;
+    ret_path[0] = '\0';
+    return err_set(err, ERR_CONFIG, "%s/%s: the path is too long", directory, name);
 }
 
 int file_read(const char *path, size_t max, struct buf *ret_buf, struct err *err)
@@ -58,24 +51,15 @@ int file_read(const char *path, size_t max, struct buf *ret_buf, struct err *err
         return err_set(err, ERR_NOT_FOUND, "%s: no such file; check the path", path);
     if (fd < 0)
         return file_fault(path, errno, "opened", err);
-    int rc = read_all(fd, path, max, ret_buf, err);
+    int rc = io_read_all(fd, ret_buf);
+    if (rc == ERR_TOO_LONG)
+        rc = err_set(err, ERR_CONFIG, "%s: longer than %zu bytes; is it the right file?", path, max);
+    else if (rc != 0)
+        rc = file_fault(path, errno, "read", err);
     (void)close(fd);
     if (rc != 0)
         buf_done(ret_buf);
     return rc;
-}
-
-static bool write_all(int fd, struct bytes data)
-{
-    while (data.len > 0) {
-        ssize_t n = write(fd, data.p, data.len);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0)
-            return false;
-        data = BYTES(data.p + n, data.len - (size_t)n);
-    }
-    return true;
 }
 
 static bool sync_folder(const char *path)
@@ -108,7 +92,7 @@ static int replace(const char *path, struct bytes data, unsigned mode, struct er
     int fd = mkostemp(temporary, O_CLOEXEC);
     if (fd < 0)
         return file_fault(path, errno, "written", err);
-    bool ok = fchmod(fd, (mode_t)mode) == 0 && write_all(fd, data) && fsync(fd) == 0;
+    bool ok = fchmod(fd, (mode_t)mode) == 0 && io_write_all(fd, data) == 0 && fsync(fd) == 0;
     int saved = errno;
     if (close(fd) != 0 && ok) {
         ok = false;
@@ -137,7 +121,7 @@ int file_write(const char *path, struct bytes data, unsigned mode, struct err *e
     if (plain)
         ok = realpath(path, real) != NULL;
     else if (ok)
-        ok = write_all(fd, data) && (fsync(fd) == 0 || errno == EINVAL); /* most have nothing to sync */
+        ok = io_write_all(fd, data) == 0 && (fsync(fd) == 0 || errno == EINVAL); /* most have nothing to sync */
     int saved = errno;
     if (fd >= 0)
         (void)close(fd);
@@ -231,7 +215,7 @@ int file_write_private(const char *path, struct bytes text, struct err *err)
                        strerror(errno));
     if (fd < 0)
         return file_fault(path, errno, "written", err);
-    bool ok = write_all(fd, text) && fsync(fd) == 0;
+    bool ok = io_write_all(fd, text) == 0 && fsync(fd) == 0;
     int saved = errno;
     if (close(fd) != 0 && ok) {
         ok = false;

@@ -16,6 +16,9 @@ MUST_CHECK int file_read_private(const char *path, struct secret **ret_text, uns
 /* Makes the file with mode 0600 and syncs it; what is there already stays. On an error no file is left. ERR_CONFIG
  * (there is one, or the path leads nowhere), ERR_IO. */
 MUST_CHECK int file_write_private(const char *path, struct bytes text, struct err *err);
+/* Writes "directory/name" to ret_path, which holds `size` bytes. If the path does not fit, ret_path is empty and the
+ * result is ERR_CONFIG. */
+MUST_CHECK int file_join(const char *directory, const char *name, char *ret_path, size_t size, struct err *err);
 /* Makes the folder, unless it is there. ERR_CONFIG, ERR_IO as file_fault says. */
 MUST_CHECK int file_make_folder(const char *path, unsigned mode, struct err *err);
 /* What errno means when `path` cannot be `doing` ("read", "written", …): ERR_CONFIG for what the user can mend (a path

@@ -1,6 +1,7 @@
 /* tiles: writes and checks a folder of C2SP tlog-tiles. */
 #include "common/ledger/tiles.h"
 #include "common/base/file.h"
+#include "common/base/io.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/pruned.h"
 #include <errno.h>
@@ -51,10 +52,12 @@ static int io_error(const char *path, struct err *err)
     return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
 }
 
-static int join(const char *folder, const char *name, char ret[PATH_MAX], struct err *err)
+/* Leaves space for the suffix of a temporary name. */
+static int tile_path(const char *folder, const char *name, char ret[PATH_MAX], struct err *err)
 {
-    int n = snprintf(ret, PATH_MAX, "%s/%s", folder, name);
-    return n > 0 && n < PATH_MAX - 8 ? 0 : err_set(err, ERR_IO, "%s: the name is too long", folder);
+    return file_join(folder, name, ret, PATH_MAX - 8, err) == 0
+               ? 0
+               : err_set(err, ERR_IO, "%s: the path is too long", folder);
 }
 
 int tiles_make_folder(const char *folder, struct err *err)
@@ -78,18 +81,6 @@ static int make_folders(char *path, size_t from, struct err *err)
     return 0;
 }
 
-static int write_whole(int fd, struct bytes data)
-{
-    while (data.len > 0) {
-        ssize_t n = write(fd, data.p, data.len);
-        if (n < 0 && errno != EINTR)
-            return -1;
-        if (n > 0)
-            data = BYTES(data.p + n, data.len - (size_t)n);
-    }
-    return 0;
-}
-
 /* Everything of the folder onto the disk: one wait instead of one per file. */
 static int sync_folder(const char *folder, struct err *err)
 {
@@ -105,14 +96,14 @@ static int sync_folder(const char *folder, struct err *err)
 static int put_file(const char *folder, const char *name, struct bytes data, struct err *err)
 {
     char path[PATH_MAX], fresh[PATH_MAX + 8];
-    TRY(join(folder, name, path, err));
+    TRY(tile_path(folder, name, path, err));
     TRY(make_folders(path, strlen(folder) + 1, err));
     (void)snprintf(fresh, sizeof(fresh), "%s.new", path);
     int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, FILE_MODE);
     if (fd < 0)
         return io_error(fresh, err);
     (void)!fchmod(fd, FILE_MODE); /* whatever the umask; some file systems have no modes */
-    int rc = write_whole(fd, data) == 0 ? 0 : io_error(fresh, err);
+    int rc = io_write_all(fd, data) == 0 ? 0 : io_error(fresh, err);
     if (close(fd) != 0 && rc == 0)
         rc = io_error(fresh, err);
     if (rc == 0 && rename(fresh, path) != 0)
@@ -127,7 +118,7 @@ int tiles_put(const char *folder, const char *name, struct bytes data, struct er
     char path[PATH_MAX];
     if (data.len > 0)
         return put_file(folder, name, data, err);
-    TRY(join(folder, name, path, err));
+    TRY(tile_path(folder, name, path, err));
     return unlink(path) == 0 || errno == ENOENT ? 0 : io_error(path, err);
 }
 
@@ -135,25 +126,18 @@ int tiles_put(const char *folder, const char *name, struct bytes data, struct er
 static int get_file(const char *folder, const char *name, size_t max, struct buf *ret, struct err *err)
 {
     char path[PATH_MAX];
-    uint8_t piece[4096];
-    TRY(join(folder, name, path, err));
+    TRY(tile_path(folder, name, path, err));
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return errno == ENOENT || errno == ENOTDIR ? err_set(err, ERR_INTEGRITY, "%s is missing", path)
                                                    : io_error(path, err);
-    ssize_t n = 0;
     buf_init(ret, max);
-    while ((n = read(fd, piece, sizeof(piece))) != 0) {
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            break;
-        buf_put(ret, BYTES(piece, (size_t)n));
-    }
-    int rc = n < 0 ? io_error(path, err) : 0;
-    close(fd);
-    if (rc == 0 && !buf_ok(ret))
+    int rc = io_read_all(fd, ret);
+    if (rc == ERR_TOO_LONG)
         rc = err_set(err, ERR_INTEGRITY, "%s is longer than %zu bytes", path, max);
+    else if (rc != 0)
+        rc = io_error(path, err);
+    close(fd);
     if (rc != 0)
         buf_done(ret);
     return rc;
@@ -167,7 +151,7 @@ static int put_tile(const char *folder, const char *name, struct bytes data, str
     char path[PATH_MAX];
     struct stat st;
     struct buf there;
-    TRY(join(folder, name, path, err));
+    TRY(tile_path(folder, name, path, err));
     if (lstat(path, &st) != 0 || st.st_mode != (S_IFREG | FILE_MODE) ||
         get_file(folder, name, data.len, &there, NULL) != 0)
         return put_file(folder, name, data, err);
@@ -317,7 +301,7 @@ static void note_files(const struct check *c, uint64_t index, uint8_t io_files[H
         struct stat st = {.st_ino = 0};
         uint8_t all[HASH_LEN + 4 * 8];
         tiles_path(level, index, TILE_HASHES, name);
-        if (join(c->folder, name, path, NULL) == 0)
+        if (tile_path(c->folder, name, path, NULL) == 0)
             (void)!stat(path, &st); /* reading it will say what is wrong */
         const uint64_t facts[] = {st.st_ino, (uint64_t)st.st_size, (uint64_t)st.st_ctim.tv_sec,
                                   (uint64_t)st.st_ctim.tv_nsec};
@@ -379,7 +363,7 @@ static int skip_pruned(struct check *c, struct merkle_range *tiles)
     char path[PATH_MAX], name[TILES_PATH_MAX];
     while ((tiles->size + 1) * TILE_HASHES < c->size) {
         tiles_path(ENTRIES, tiles->size, TILE_HASHES, name);
-        TRY(join(c->folder, name, path, c->err));
+        TRY(tile_path(c->folder, name, path, c->err));
         if (access(path, F_OK) == 0)
             break;
         TRY(skip_tile(c, tiles));

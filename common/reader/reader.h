@@ -8,10 +8,10 @@
 #ifndef ENFILADE_READER_READER_H
 #define ENFILADE_READER_READER_H
 
+#include "common/base/arena.h"
 #include "common/base/yaml.h"
 #include "common/crypto/ec.h"
 #include "common/crypto/note.h"
-#include "common/reader/arena.h"
 
 #define SCALAR_MAX 512u /* bytes of an ordinary value */
 

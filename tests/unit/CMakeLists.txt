@@ -8,6 +8,8 @@ function(enf_unit name)
 endfunction()
 
 enf_unit(worker enf_base)
+enf_unit(io enf_base)
+target_link_options(io_test PRIVATE LINKER:--wrap=read,--wrap=write)
 enf_unit(message enf_proto PkgConfig::PROTOBUFC)
 enf_unit(level enf_net PkgConfig::PROTOBUFC)
 enf_unit(prescan enf_proto)

@@ -1,7 +1,7 @@
 /* candidates: two lists, each tried from its front; behind the secrets, the folder `envelopes`. */
 #include "orchestrator/admin/audit/candidates.h"
+#include "common/base/arena.h"
 #include "common/documents/devices.h"
-#include "common/reader/arena.h"
 #include "orchestrator/admin/control.h"
 #include "orchestrator/admin/pile.h"
 #include "orchestrator/base/config.h"

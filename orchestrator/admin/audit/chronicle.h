@@ -9,7 +9,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_CHRONICLE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_CHRONICLE_H
 
-#include "common/reader/arena.h"
+#include "common/base/arena.h"
 #include "orchestrator/admin/audit/audit.h"
 #include "orchestrator/admin/audit/coverage.h"
 #include "orchestrator/admin/audit/spool.h"
