@@ -417,7 +417,6 @@ static void clean_up(struct server *s)
     leaf_free(s->leaf);
     board_free(s->visits.board);
     denials_free(s->visits.denials);
-    chains_done(&s->visits.chains);
     limits_free(s->host.limits);
     limits_free(s->host.guest_limits);
     papers_forget(&s->papers);

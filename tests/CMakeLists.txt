@@ -48,6 +48,12 @@ add_test(NAME structure.calls COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_structur
          COMMAND_EXPAND_LISTS)
 set_tests_properties(structure structure.calls structure.self-test PROPERTIES LABELS unit)
 
+# What the process that holds the PIN may export. A sanitizer's runtime exports its interceptors.
+if(NOT SANITIZE)
+  add_test(NAME tokend.exports COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_tokend exports $<TARGET_FILE:enfilade-tokend>)
+  set_tests_properties(tokend.exports PROPERTIES LABELS unit)
+endif()
+
 # Layout is clang-format's business.
 add_test(NAME format COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_format ${CMAKE_SOURCE_DIR})
 set_tests_properties(format PROPERTIES LABELS unit SKIP_RETURN_CODE 77)

@@ -63,15 +63,9 @@ static int walk_tree(const struct factor *f, const struct appraise_facts *facts,
     return 0;
 }
 
-void appraise_init(struct appraise_verdict *v)
-{
-    v->code = ERR_POLICY;
-    v->count = 0;
-}
-
 int appraise(const struct factor *tree, const struct appraise_facts *facts, struct appraise_verdict *ret)
 {
-    appraise_init(ret);
+    *ret = (struct appraise_verdict){.code = ERR_POLICY};
     int code = ERR_POLICY;
     struct appraise_facts with_tree = *facts;
     with_tree.tree = tree;
@@ -82,9 +76,8 @@ int appraise(const struct factor *tree, const struct appraise_facts *facts, stru
 
 int appraise_names(const struct factor *tree, char (*ret_names)[APPRAISE_NAME_MAX], size_t max, size_t *ret_count)
 {
-    struct appraise_verdict v;
+    struct appraise_verdict v = {0};
     int code;
-    appraise_init(&v);
     TRY(walk_tree(tree, NULL, &v, &code, 0));
     if (v.count > max)
         return ERR_FULL;

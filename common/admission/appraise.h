@@ -25,8 +25,6 @@ struct appraise_verdict {
     size_t count;
 };
 
-/* No leaves, and no release. The room for leaves, 38 KB, is not cleared: that would empty the processor's cache. */
-void appraise_init(struct appraise_verdict *v);
 /* ERR_FULL when the tree has more leaves than APPRAISE_LEAVES_MAX (documents refuse such a policy too). */
 MUST_CHECK int appraise(const struct factor *tree, const struct appraise_facts *facts, struct appraise_verdict *ret);
 /* The names of the leaves, in the policy's order: what a Challenge asks. */

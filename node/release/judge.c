@@ -1,6 +1,5 @@
 /* judge: the checks of a Begin, cheap ones first, and those that are made again when documents have changed. */
 #include "common/admission/chain.h"
-#include "common/admission/chains.h"
 #include "common/admission/guest.h"
 #include "common/admission/link_life.h"
 #include "common/admission/rules.h"
@@ -438,7 +437,6 @@ int judge_begin(struct visit *v)
         return err_set(&v->err, ERR_CONFIG, "the request is for another network");
     if (!bytes_is(b->node, n->config->name) && !mutant("NODE_NAME"))
         return err_set(&v->err, ERR_IDENTITY, "the request is for another node");
-    v->chain = chains_find(&v->visits->chains, b->chain);
     return 0;
 }
 
@@ -473,7 +471,6 @@ int judge_documents(struct visit *v, struct wants *w)
     TRY(check_in_force(v));
     TRY(find_place(v));
     TRY(check_session_key(v));
-    chains_keep(&v->visits->chains, v->chain);
     return make_sid(v);
 }
 
@@ -485,10 +482,10 @@ bool judge_asks_mirrors(const struct visit *v)
 int judge_attest(struct visit *v)
 {
     struct node *n = v->node;
-    v->verdict = malloc(sizeof(*v->verdict));
+    v->verdict = calloc(1, sizeof(*v->verdict));
     if (v->verdict == NULL)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
-    appraise_init(v->verdict);
+    v->verdict->code = ERR_POLICY;
     if (n->clock.monotonic_ms(n->clock.arg) - v->challenged_ms > NODE_CHALLENGE_TTL_MS)
         return err_set(&v->err, ERR_NONCE, "the challenge's time is over");
     TRY(judge_today(v));

@@ -391,9 +391,7 @@ static int go_on(struct visit *v)
     switch (v->state) {
     case ARRIVED: /* with a Begin */
         TRY(judge_begin(v));
-        if (v->chain == NULL)
-            return begin_work(v, PARSING, workers, judge_parse);
-        __attribute__((fallthrough));
+        return begin_work(v, PARSING, workers, judge_parse);
     case PARSING: /* the chain can be read */
         TRY(judge_documents(v, &w));
         return w.count > 0 ? need_documents(v, &w) : admit(v);

@@ -83,7 +83,7 @@ struct wants {
     struct msg_document_want at[8];
     size_t count;
 };
-MUST_CHECK int judge_begin(struct visit *v);                        /* sets v->chain where it was parsed before */
+MUST_CHECK int judge_begin(struct visit *v);                        /* before the chain is parsed */
 MUST_CHECK int judge_parse(struct visit *v);                        /* worker: a hostile chain takes milliseconds */
 MUST_CHECK int judge_documents(struct visit *v, struct wants *ret); /* *ret filled: documents are needed first */
 MUST_CHECK int judge_walk(struct visit *v);                         /* worker: the chain, and the links so far */

@@ -2,7 +2,6 @@
 #ifndef ENFILADE_NODE_VISITS_H
 #define ENFILADE_NODE_VISITS_H
 
-#include "common/admission/chains.h"
 #include "node/base/node.h"
 #include "node/release/tally.h"
 #include "node/release/turns.h"
@@ -15,10 +14,9 @@ struct mesh;
 struct visits {
     struct node *node;
     struct denials *denials;
-    struct board *board;  /* NULL: role config */
-    struct mesh *mesh;    /* NULL: not started yet, or role config */
-    struct visit *first;  /* all that are under way, linked by visit.c: twins are found here */
-    struct chains chains; /* that were parsed lately */
+    struct board *board; /* NULL: role config */
+    struct mesh *mesh;   /* NULL: not started yet, or role config */
+    struct visit *first; /* all that are under way, linked by visit.c: twins are found here */
     struct turns turns;
     struct token *aside; /* serves LANE_SIDE (node/side.h) */
     struct tally tally;

@@ -4,15 +4,12 @@ target_link_libraries(enf_token PUBLIC enf_proto enf_crypto enf_base PkgConfig::
 
 # enf_tokend: what enfilade-tokend is made of, the only code that loads a PKCS#11 module.
 add_library(enf_tokend STATIC accept.c canary.c ceremony.c config.c door.c init.c keys.c leaf.c make.c master.c pin.c
-                              pkcs11.c probe.c probe_report.c release.c request.c serve.c shortcuts.c signer.c
+                              pkcs11.c probe.c probe_report.c release.c request.c serve.c signer.c
                               slots.c softhsm.c steps_host.c steps_token.c vault.c)
 # The headers of pkcs11 and libp11 are system headers to us.
 target_include_directories(enf_tokend SYSTEM PUBLIC ${P11KIT_INCLUDE_DIRS} ${P11_INCLUDE_DIRS})
 target_link_libraries(enf_tokend PUBLIC enf_token enf_admission enf_documents enf_ledger enf_net enf_walk enf_crypto enf_proto enf_base
                                         PkgConfig::P11 PkgConfig::P11KIT PkgConfig::JANSSON ${CMAKE_DL_LIBS})
-target_link_options(enf_tokend INTERFACE # shortcuts.h
-                    LINKER:--export-dynamic-symbol=d2i_ECPKParameters,--export-dynamic-symbol=d2i_PrivateKey
-                    LINKER:--export-dynamic-symbol=EVP_aes_256_cbc,--export-dynamic-symbol=RAND_bytes)
 
 add_executable(enfilade-tokend tokend.c)
 target_link_libraries(enfilade-tokend PRIVATE enf_tokend)

@@ -91,8 +91,7 @@ int pkcs11_environment(const struct tokend_config *c, struct err *err)
     return 0;
 }
 
-static int load_one(const char *field, const char *path, const char *parameters, CK_FLAGS flags, struct partition *t,
-                    struct err *err)
+static int load_one(const char *field, const char *path, const char *parameters, struct partition *t, struct err *err)
 {
     CK_FUNCTION_LIST *call = NULL;
     CK_C_GetFunctionList get;
@@ -105,7 +104,7 @@ static int load_one(const char *field, const char *path, const char *parameters,
     struct {
         CK_C_INITIALIZE_ARGS standard;
         void *reserved; /* NSS reads one more */
-    } args = {.standard = {.flags = flags}};
+    } args = {.standard = {.flags = CKF_OS_LOCKING_OK}};
     if (parameters[0] != '\0')
         args.standard.pReserved = (void *)(uintptr_t)parameters;
     CK_RV rv = call->C_Initialize(&args);
@@ -122,10 +121,9 @@ int pkcs11_load(const struct tokend_config *c, struct pkcs11 *ret, struct err *e
     first->accept = c->accept;
     log->accept = c->log_accept;
     TRY(pkcs11_environment(c, err));
-    CK_FLAGS flags = c->softhsm_conf[0] != '\0' && c->log_module[0] == '\0' ? 0 : CKF_OS_LOCKING_OK;
-    int rc = load_one("module", c->module, c->module_parameters, flags, first, err);
+    int rc = load_one("module", c->module, c->module_parameters, first, err);
     if (rc == 0 && c->log_module[0] != '\0')
-        rc = load_one("log_module", c->log_module, "", flags, log, err);
+        rc = load_one("log_module", c->log_module, "", log, err);
     else
         log->call = first->call;
     if (rc == 0)

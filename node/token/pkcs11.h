@@ -1,9 +1,8 @@
 /* pkcs11: the modules of one single-threaded process: load, find tokens, log in, and calls with words for their errors.
  *
  * Only processes that were forked for it load a module (tokend's workers and init). SoftHSM's habits that shape this
- * file: sessions stay open for ever (closing the last one logs out); leave with _exit, never exit, once a call may be
- * running; it is told that there are no threads, or it takes a lock for each piece of memory. Other modules, which may
- * have threads of their own, get CKF_OS_LOCKING_OK. Source: PKCS#11 2.40; SoftHSM 2.6.1. */
+ * file: always CKF_OS_LOCKING_OK; sessions stay open for ever (closing the last one logs out); leave with _exit, never
+ * exit, once a call may be running. Source: PKCS#11 2.40; SoftHSM 2.6.1. */
 #ifndef ENFILADE_NODE_TOKEN_PKCS11_H
 #define ENFILADE_NODE_TOKEN_PKCS11_H
 

@@ -2,7 +2,6 @@
 #include "node/token/release.h"
 #include "common/base/mutant.h"
 #include "common/walk/result.h"
-#include "node/token/shortcuts.h"
 
 const struct steps *release_steps(const struct vault *v)
 {
@@ -143,14 +142,12 @@ static int make_answer(struct vault *v, const struct release *r, const struct se
 int release_make(struct vault *v, const struct release *r, struct buf *ret_answer, struct err *err)
 {
     struct session_keys s = {.kek = {0}};
-    shortcuts_open(v->p.token[PKCS11_MAIN].is_softhsm);
     int rc = make_context(v, r, s.ctx, err);
     if (rc == 0)
         rc = derive_for_session(v, r, s.ctx, USE_WRAP, &s.kek, err);
     if (rc == 0)
         rc = make_answer(v, r, &s, ret_answer, err);
     release_steps(v)->drop(v, &s.kek);
-    shortcuts_open(false);
     wipe(s.ctx, sizeof(s.ctx));
     return rc;
 }

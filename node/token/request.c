@@ -200,16 +200,13 @@ int request_check(const struct msg_token_release *m, const struct request_self *
                        (unsigned long long)m->tag_profile);
     if (m->chain.len > CHAIN_MAX)
         return err_set(err, ERR_TOO_LONG, "the chain is longer than %u bytes", CHAIN_MAX);
-    struct document *chain = self->chains != NULL ? chains_find(self->chains, m->chain) : NULL;
-    if (chain == NULL)
-        TRY(document_parse(m->chain, "chain", &chain, err));
+    struct document *chain = NULL;
+    TRY(document_parse(m->chain, "chain", &chain, err));
     int rc = chain->type == DOCUMENT_CHAIN ? 0 : err_set(err, ERR_FORMAT, "the chain is another document");
     struct release r;
     memset(&r, 0, sizeof(r));
     if (rc == 0)
         rc = check(m, chain, self, &r, err);
-    if (rc == 0 && self->chains != NULL)
-        chains_keep(self->chains, chain);
     document_unref(chain);
     if (rc == 0)
         *ret = r;

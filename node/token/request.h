@@ -8,7 +8,6 @@
 #ifndef ENFILADE_NODE_TOKEN_REQUEST_H
 #define ENFILADE_NODE_TOKEN_REQUEST_H
 
-#include "common/admission/chains.h"
 #include "common/documents/stages.h"
 #include "proto/message.h"
 
@@ -38,7 +37,6 @@ struct request_self { /* who this tokend is */
     uint64_t profile;                 /* of derive with seal and kem */
     uint64_t tag_profile;             /* with peer; 0: the same */
     const uint8_t *kem, *seal, *peer; /* [65] own points */
-    struct chains *chains;            /* those that it has parsed before; may be NULL */
 };
 
 /* Names in *ret point into m. Errors (text for the operator): ERR_VERSION (tag profile), ERR_FORMAT, ERR_TOO_LONG (the

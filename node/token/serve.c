@@ -14,7 +14,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -25,9 +24,7 @@
 struct server {
     const struct tokend_config *config;
     int fd;
-    int line; /* an epoll descriptor, see line_up; -1: none */
     struct vault vault;
-    struct chains chains;
     uint64_t proven_ms;  /* of the last canary; monotonic */
     struct buf identity; /* DER */
     struct buf scratch;  /* what a reply's views point to */
@@ -82,7 +79,6 @@ static struct server *server_new(const struct tokend_config *c, int fd)
         return NULL;
     s->config = c;
     s->fd = fd;
-    s->line = -1;
     buf_init(&s->identity, IDENTITY_MAX);
     buf_init(&s->scratch, REPLY_MAX);
     return s;
@@ -153,7 +149,6 @@ static int on_release(struct server *s, const struct message *m, struct message 
 {
     struct request_self self = vault_self(&s->vault, s->config);
     struct release r;
-    self.chains = &s->chains;
     TRY(request_check(&m->token_release, &self, &r, err));
     if (r.input.use != KEY_USE_NONE)
         TRY(check_rules(s, &r, err));
@@ -295,35 +290,13 @@ static int unpack(struct bytes record, struct message **ret, struct err *err)
     return 0;
 }
 
-/* Of workers that wait in recv, the kernel wakes the one that has waited longest, whose memory has left the processor's
- * caches: that costs SoftHSM a tenth more. Of those that wait here, it wakes the oldest, and another only while that
- * one is busy. An HSM's workers go on taking turns, so that no session lies unused until the HSM drops it; so do these
- * where this fails. Source: epoll_ctl(2), EPOLLEXCLUSIVE. */
-static void line_up(struct server *s)
-{
-    struct epoll_event wanted = {.events = EPOLLIN | EPOLLEXCLUSIVE};
-    int line = keys_are_copies(&s->vault.keys) ? epoll_create1(EPOLL_CLOEXEC) : -1;
-    if (line >= 0 && epoll_ctl(line, EPOLL_CTL_ADD, s->fd, &wanted) == 0)
-        s->line = line;
-    else if (line >= 0)
-        (void)close(line);
-}
-
-/* As recv. EAGAIN: another worker has taken it. */
-static ssize_t await_record(struct server *s)
-{
-    struct epoll_event came;
-    bool has_come = s->line >= 0 && epoll_wait(s->line, &came, 1, -1) == 1;
-    return recv(s->fd, s->record, sizeof(s->record), MSG_TRUNC | (has_come ? MSG_DONTWAIT : 0));
-}
-
 /* One record; *ret_message NULL when the node closed. What cannot be unpacked is answered with id 0 and passed over. */
 static int receive(struct server *s, struct message **ret_message, struct err *err)
 {
     for (;;) {
         struct err why = {0};
-        ssize_t n = await_record(s);
-        if (n < 0 && (errno == EINTR || errno == EAGAIN))
+        ssize_t n = recv(s->fd, s->record, sizeof(s->record), MSG_TRUNC);
+        if (n < 0 && errno == EINTR)
             continue;
         *ret_message = NULL;
         if (n <= 0)
@@ -357,7 +330,6 @@ static int answer(struct server *s, struct message *m, struct err *err)
 
 static int serve(struct server *s, struct err *err, int *ret_exit)
 {
-    line_up(s);
     for (unsigned n = 0; n < s->config->requests; n++) {
         struct message *m = NULL;
         TRY(receive(s, &m, err));

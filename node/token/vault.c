@@ -1,6 +1,5 @@
 /* vault: open a token for serving, and sign with it. */
 #include "node/token/vault.h"
-#include "node/token/shortcuts.h"
 #include "node/token/softhsm.h"
 #include <string.h>
 #include <unistd.h>
@@ -110,10 +109,7 @@ int vault_sign(struct vault *v, enum key key, struct bytes data, uint8_t ret_sig
 {
     const struct partition *t = &v->p.token[key == KEY_IDENTITY ? PKCS11_MAIN : PKCS11_LOG];
     TRY(keys_confirm(&v->p, &v->keys, key, err));
-    shortcuts_open(t->is_softhsm);
-    int rc = sign(t, key == KEY_IDENTITY ? CKM_ECDSA : v->p.dialect.eddsa, v->keys.private[key], data, ret_sig, err);
-    shortcuts_open(false);
-    return rc;
+    return sign(t, key == KEY_IDENTITY ? CKM_ECDSA : v->p.dialect.eddsa, v->keys.private[key], data, ret_sig, err);
 }
 
 int vault_kept_sign(struct vault *v, const struct kept_key *key, const uint8_t digest[HASH_LEN],

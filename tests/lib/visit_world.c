@@ -258,7 +258,6 @@ static void stop(struct visit_world *w)
     world_until(&w->log, &stopped);
     uv_close((uv_handle_t *)&w->idle, NULL);
     denials_free(w->visits.denials);
-    chains_done(&w->visits.chains);
     world_close(&w->log);
 }
 

@@ -105,7 +105,6 @@ static void run_free(struct run *r)
 {
     struct node *p = &r->node;
     denials_free(r->visits.denials);
-    chains_done(&r->visits.chains);
     limits_free(r->host.limits);
     papers_forget(&r->papers);
     shelf_free(p->shelf);

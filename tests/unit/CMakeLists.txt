@@ -159,7 +159,6 @@ enf_unit(gossip_fork enf_test_gossip)
 enf_unit(gossip_frontier enf_test_gossip)
 enf_unit(gossip_net enf_test_gossip)
 enf_unit(gossip_wild enf_test_gossip)
-enf_unit(shortcuts enf_tokend)
 enf_unit(softhsm enf_tokend)
 target_link_options(softhsm_test PRIVATE -Wl,--wrap=readdir)
 

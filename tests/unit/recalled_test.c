@@ -1,5 +1,4 @@
-/* recalled_test: the tables of keys and chains that were met lately give each text its own, also when they overflow. */
-#include "common/admission/chains.h"
+/* recalled_test: the table of keys that were met lately gives each text its own, also when it overflows. */
 #include "common/evidence/kit/key.h"
 #include <openssl/x509.h>
 #include <setjmp.h>
@@ -38,40 +37,8 @@ static void test_keys(void **state)
     }
 }
 
-static struct bytes chain_text(int number, char ret[512])
-{
-    (void)snprintf(
-        ret, 512,
-        "enfilade: chain/v1\nnetwork: a.example\noperation: op-%d\npolicy: \"%064d\"\nenvelope: \"%064d\"\n"
-        "not_after: 2030-01-01T00:00:00Z\nstages:\n  - {name: gate, need: 1, members: [{slot: 1, node: n1}]}\n",
-        number, 1, 2);
-    return bytes_str(ret);
-}
-
-static void test_chains(void **state)
-{
-    (void)state;
-    struct chains known = {{NULL}};
-    struct err err = {0};
-    char room[512];
-    for (int i = 0; i < COUNT; i++) {
-        struct document *parsed = NULL;
-        struct bytes text = chain_text(i, room);
-        assert_null(chains_find(&known, text));
-        assert_int_equal(document_parse(text, "chain", &parsed, &err), 0);
-        chains_keep(&known, parsed);
-        document_unref(parsed);
-        struct document *found = chains_find(&known, text);
-        assert_non_null(found);
-        assert_true(bytes_equal(found->text, text));
-        document_unref(found);
-    }
-    chains_done(&known);
-    assert_null(chains_find(&known, chain_text(COUNT - 1, room)));
-}
-
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_keys), cmocka_unit_test(test_chains)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_keys)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

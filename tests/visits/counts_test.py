@@ -1,12 +1,10 @@
 # counts_test: what one warm visit asks of token, disk, OpenSSL and the allocator, at each place of a walk of four.
 """A node also works by its clock (sweeps, the token's canary), which only ever adds: so a visit's count is the least of many."""
-import pathlib
 import ssl
 import struct
 import time
 
 from rig import PROGRAMS, Rig
-import figures  # rig has set the path
 
 NAMES = ("allocations", "bytes", "cleared", "syncs", "parses", "yaml", "verified", "signed", "token calls", "hand-overs",
          "watches", "draws", "ciphers")  # counter.c
@@ -29,12 +27,6 @@ def read(rig):
             zip(NAMES, struct.unpack(f"{len(NAMES)}Q", (rig.dir / "counts" / str(rig.pid(node, program))).read_bytes()))}
 
 
-def read_workers(rig):
-    """{node: {worker: how often it has been given a processor}}"""
-    return {node: {pid: pathlib.Path(f"/proc/{pid}/schedstat").read_text().split()[2] for pid in figures.tree(rig.pid(node, "tokend"))}
-            for node in rig.nodes}
-
-
 def expected(links, before, after):
     """{(program, name): (at least, at most)}"""
     # Two keys from ECDH at three calls each with their halves' end, unwrap, wrap, three objects destroyed, a signature's two calls.
@@ -46,18 +38,12 @@ def expected(links, before, after):
         ("tokend", "signed"): (1, 1),
         ("tokend", "verified"): (0, 0),
         ("tokend", "syncs"): (0, 0),
-        ("tokend", "parses"): (0, 0),
-        ("tokend", "yaml"): (0, 0),
-        ("tokend", "draws"): (0, 1),  # from the random generator
-        ("tokend", "ciphers"): (0, 0),  # looked up by name
-        ("tokend", "allocations"): (1, LEEWAY * 3900),  # nearly all SoftHSM's
         ("node", "signed"): (0, 0),
         ("node", "verified"): (verified, verified),
         ("node", "syncs"): (1, 2),  # see check_syncs
         ("node", "hand-overs"): (1, 1),  # to a thread: the commit
         ("node", "watches"): (0, 0),  # epoll_ctl
         ("node", "parses"): (0, 0),
-        ("node", "yaml"): (0, 0),
         ("node", "allocations"): (1, LEEWAY * (460 + 75 * links)),
         ("node", "bytes"): (1, 320 * 1024),
         ("node", "cleared"): (1, LEEWAY * (70 + 8 * links) * 1024),  # bytes, which push others out of the processor's cache
@@ -84,15 +70,6 @@ def check_syncs(rig, readings, seconds):
             yield f"{node}: {count} syncs for {WALKS} visits in {seconds:.1f} s, must be at most {most}"
 
 
-def check_workers(rig, readings):
-    """The worker that has made the answer also signs."""
-    for node in rig.nodes:
-        count = min(len(after[node].items() - before[node].items()) for before, after in zip(readings, readings[1:]))
-        print(f"{node} tokend workers     {count:7} (at most 1)")
-        if count != 1:
-            yield f"{node}'s tokend: {count} workers ran for a visit, must be 1"
-
-
 def check_session(rig):
     kib = rig.session_bytes("n1", 200) / 1024
     print(f"an idle session: {kib:.1f} KiB")
@@ -103,14 +80,12 @@ def check_session(rig):
 def main():
     with Rig(1, 2, 1) as rig:
         start(rig)
-        rig.walks(8)  # a tokend's worker has met its neighbours and the chain
-        began, readings, workers = time.monotonic(), [read(rig)], [read_workers(rig)]
+        rig.walks(8)  # a tokend's worker has met its neighbours
+        began, readings = time.monotonic(), [read(rig)]
         for _ in range(WALKS):
             rig.walks(1)
             readings.append(read(rig))
-            workers.append(read_workers(rig))
-        wrong = [*check_syncs(rig, readings, time.monotonic() - began), *check_visits(rig, readings), *check_workers(rig, workers),
-                 *check_session(rig)]
+        wrong = [*check_syncs(rig, readings, time.monotonic() - began), *check_visits(rig, readings), *check_session(rig)]
     assert not wrong, "\n".join(wrong)
 
 

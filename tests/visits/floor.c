@@ -16,9 +16,8 @@
  *   | the entry: appended to a file, and fdatasync         | 1              |             |                     |
  *
  * Keys and contexts are made beforehand and the processor's caches are warm, as no visit finds them. The token is used
- * as cheaply as tokend knows how, which lowers that floor: with session copies of its keys, without locks, and with
- * node/token/shortcuts.h. What is derived is destroyed again. */
-#include "node/token/shortcuts.h"
+ * as cheaply as tokend knows how, which lowers that floor: with session copies of its keys. What is derived is
+ * destroyed again. */
 #include "node/token/steps.h"
 #include <fcntl.h>
 #include <openssl/evp.h>
@@ -153,7 +152,6 @@ static void token_wrap(struct held kek, struct held what, uint8_t ret[WRAPPED_LE
 static void token_release(const struct shape *s)
 {
     uint8_t out[ED25519_SIGNATURE_LEN];
-    shortcuts_open(true);
     struct held kek = token_derive(KEY_KEM, USE_WRAP), key = token_derive(KEY_SEAL, USE_UNWRAP), share = {0};
     need(steps_token.unwrap(&vault, key, BYTES_OF(token_sealed), &share, &err) == 0, "unwrapping");
     token_wrap(kek, share, out);
@@ -166,7 +164,6 @@ static void token_release(const struct shape *s)
     for (unsigned long i = 0; i < s->after; i++)
         token_wrap(kek, token_derive(KEY_PEER, USE_LEAVE), out);
     steps_token.drop(&vault, &kek);
-    shortcuts_open(false);
     need(vault_sign(&vault, KEY_LOG, BYTES(text, TEXT_LEN), out, &err) == 0, "signing");
 }
 
