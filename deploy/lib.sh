@@ -38,7 +38,7 @@ packages_need() {
     missing=$(packages_missing "$@")
     [ -n "$missing" ] || return 0
     by_hand="as root: apt-get update && apt-get install --no-install-recommends $(printf '%s' "$missing" | tr '\n' ' ')"
-    can_be_root || die "Debian packages are missing, and there is no sudo to install them with
+    can_be_root || die "Debian packages are missing, and sudo is not available to install them
 $by_hand" 2
     [ "$(id -u)" -eq 0 ] || failed=2
     say "installing what is missing:" $missing
@@ -61,7 +61,7 @@ packages_need_for_tests() {
     packages_need "$@"
     for server in "${new[@]}"; do
         if [ -d /run/systemd/system ] && [ -e "${server%:*}" ]; then
-            as_root systemctl disable --now "${server#*:}" || say "${server#*:} may still listen: systemctl disable --now ${server#*:}"
+            as_root systemctl disable --now "${server#*:}" || say "${server#*:} may still be listening; stop it with: systemctl disable --now ${server#*:}"
         fi
     done
 }
@@ -111,9 +111,9 @@ build_in() {
     local dir=$1 log=$1/build.log
     shift
     as_user mkdir -p "$dir" && as_user test -w "$dir" ||
-        die "$dir belongs to somebody else than $(invoking_user), who builds: remove it" 2
+        die "$dir is not writable by $(invoking_user), who runs the build: remove it" 2
     if is_moved "$dir"; then
-        say "$dir was made for a checkout at another place: it is built anew"
+        say "$dir was configured for a checkout at another path, so it is rebuilt"
         as_user rm -rf "$dir/CMakeCache.txt" "$dir/CMakeFiles" "$dir/.ninja_log" "$dir/.ninja_deps"
     fi
     # shellcheck disable=SC2016 # expanded by the inner shell

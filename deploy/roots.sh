@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# roots.sh: Debian systems in folders, for deploy/make-debs and tests/packages. Sourced after lib.sh.
+# roots.sh: creates Debian chroots for deploy/make-debs and tests/packages. Sourced after lib.sh.
 # $roots/RELEASE/base has apt alone; every other root there is a copy of it with more packages.
 
 roots=${ENFILADE_ROOTS:-$top/build/debian}
@@ -16,10 +16,10 @@ mirror() {
 logged() {
     "${@:2}" >"$1" 2>&1 && return
     tail -n 40 "$1" >&2
-    die "that failed; the whole log is $1"
+    die "the step failed; the whole log is $1"
 }
 
-# roots_lock RELEASE: its roots are ours, until we end or lock another's
+# roots_lock RELEASE: locks the chroots of a release until the script exits or locks another release
 roots_lock() {
     mkdir -p "$roots/$1"
     chmod 0700 "$roots" # they hold setuid programs that nobody updates
@@ -27,7 +27,7 @@ roots_lock() {
     flock -n 9 || { say "waiting for another user of $roots/$1"; flock 9; }
 }
 
-# root_run [--net] ROOT COMMAND…: its processes and mounts end with us; --net: without a network
+# root_run [--net] ROOT COMMAND…: runs a command whose processes and mounts end with the script; --net disables the network
 root_run() {
     local own=(--mount --pid --fork --kill-child)
     [ "$1" != --net ] || { own+=(--net); shift; }
@@ -50,7 +50,7 @@ root_install() {
 base_make() { # RELEASE
     local base=$roots/$1/base suite=${suites[$1]} uri=${ENFILADE_MIRROR:-$(mirror Debian)} sources
     [ -n "$uri" ] ||
-        die "apt knows no mirror of Debian: run apt-get update, or set ENFILADE_MIRROR=URI" 4
+        die "apt has no Debian mirror: run apt-get update, or set ENFILADE_MIRROR=URI" 4
     sources=("deb $uri $suite main")
     uri=$(mirror Debian-Security)
     [ -z "$uri" ] || sources+=("deb $uri $suite-security main")

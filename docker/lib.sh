@@ -12,7 +12,7 @@ export ENFILADE_IMAGE=${ENFILADE_IMAGE:-enfilade:local} ENFILADE_WORKLOAD_IMAGE=
 engine_ready() { command -v docker >/dev/null && timeout 20 docker version --format '{{.Server.Version}}' >/dev/null 2>&1; }
 
 engine_needed() {
-    command -v docker >/dev/null || die "there is no docker: apt-get install docker.io docker-compose" 2
+    command -v docker >/dev/null || die "docker is not installed: apt-get install docker.io docker-compose" 2
     engine_ready || die "no Docker engine answers (docker version fails): start it, and run this as a user who may use it" 4
 }
 

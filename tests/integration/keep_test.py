@@ -198,15 +198,15 @@ class KeepTest(unittest.TestCase):
         target = self.base / "other"
         self.quickstart("--stop", self.dir)  # when this test runs alone
         with socket.create_server(("127.0.0.14", world.PORT)):
-            self.refused(2, r"127\.0\.0\.14:7600 is taken by another program .*--stop DIR", target)
-        self.refused(2, r"has only \d+ MiB free: quickstart needs \d+ MiB; name another folder", target,
+            self.refused(2, r"127\.0\.0\.14:7600 is in use by another program .*--stop DIR", target)
+        self.refused(2, r"has only \d+ MiB free: quickstart needs \d+ MiB; choose another directory", target,
                      QUICKSTART_DISK_KIB=str(1 << 50))
         target.mkdir(exist_ok=True)
         (target / "mine").write_text("a file")
         (target / "quickstart").mkdir(exist_ok=True)  # a name that anybody may have there
-        self.refused(2, "is not empty and was not made by quickstart: name another folder", target)
+        self.refused(2, "is not empty and was not created by quickstart: choose another directory", target)
         self.assertEqual((target / "mine").read_text(), "a file")
-        self.refused(2, "holds no network of quickstart", "--stop", target)
+        self.refused(2, "does not contain a quickstart network", "--stop", target)
         self.assertEqual(self.quickstart("--bogus").code, 2)
         self.assertEqual(self.quickstart("--help").code, 0)
 

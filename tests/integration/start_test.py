@@ -80,10 +80,10 @@ class StartTest(unittest.TestCase):
         plain = subprocess.run(["cmake", "-S", copy, "-B", copy / "build/x"], capture_output=True, check=False)
         self.assertNotEqual(plain.returncode, 0, "by itself CMake refuses such a folder")
         code, said = self.shell(build, copy)
-        self.assertEqual((code, said.count("built anew")), (0, 1), said)
+        self.assertEqual((code, said.count("is rebuilt")), (0, 1), said)
         copy.rename(moved)
         code, said = self.shell(build, moved)
-        self.assertEqual((code, said.count("built anew")), (0, 1), said)
+        self.assertEqual((code, said.count("is rebuilt")), (0, 1), said)
         self.assertEqual([(place / "build/x/made").read_text() for place in (first, moved)], ["one", "two"])
 
 

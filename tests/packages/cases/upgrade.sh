@@ -54,7 +54,7 @@ for deb in enfilade{,-node}_*.deb; do
     rm -r later
 done
 pids=$(systemctl show -P MainPID enfilade-{node,tokend})
-apt-get install ./enfilade{,-node}_*.deb | grep 'still runs the programs from before'
+apt-get install ./enfilade{,-node}_*.deb | grep 'still running the previous version'
 test "$(systemctl show -P MainPID enfilade-{node,tokend})" = "$pids"
 test "$(systemctl is-enabled enfilade-node)" = enabled
 enfilade open unlock --config client.yaml | cmp - secret
