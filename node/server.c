@@ -4,9 +4,9 @@
 #include "common/base/log.h"
 #include "common/base/notify.h"
 #include "common/base/signals.h"
-#include "node/approvals/listener.h"
+#include "node/approvals/subscriber.h"
 #include "node/base/leaf.h"
-#include "node/collateral/saved.h"
+#include "node/collateral/collateral_store.h"
 #include "node/documents/intake.h"
 #include "node/documents/papers.h"
 #include "node/heap.h"
@@ -44,7 +44,7 @@ static void on_papers_changed(void *arg)
     struct server *s = arg;
     papers_flush(&s->papers);
     s->host.admits_guests = guest_is_expected(s->node.shelf);
-    s->host.admits_approvers = s->visits.board != NULL && listener_is_expected(s->node.shelf);
+    s->host.admits_approvers = s->visits.board != NULL && subscriber_approvers_exist(s->node.shelf);
     if (!papers_take_trust_changed(&s->papers))
         return;
     if (s->visits.mesh != NULL)
@@ -153,11 +153,11 @@ static void on_tick(uv_timer_t *timer)
         session_accept_again(&s->host, leaf_context(s->leaf));
     control_accept_again(s->control);
     on_papers_changed(s);
-    stocktake_tick(&s->stocktaker, &s->node, s->visits.mesh);
-    calendar_tick(&s->calendar, &s->node);
-    closed_tick(&s->closed, &s->node);
-    supply_tick(s->supply, s->leaf);
-    restock_tick(s->restock, s->leaf);
+    envelope_scan_tick(&s->envelope_scanner, &s->node, s->visits.mesh);
+    expiry_monitor_tick(&s->expiry_monitor, &s->node);
+    closed_secrets_tick(&s->closed, &s->node);
+    updater_tick(s->updater, s->leaf);
+    collateral_poll_tick(s->collateral_poll, s->leaf);
     if (s->ticks % TICKS_PER_MINUTE == 0)
         session_say_unsaid(&s->host);
     if (s->node.log == NULL)
@@ -166,12 +166,12 @@ static void on_tick(uv_timer_t *timer)
         sweep_tick(&s->sweep);
     if (s->listening) {
         session_check_listeners(&s->host);
-        listeners_tick(s->visits.board);
-        board_tick(s->visits.board);
+        subscriber_tick_all(s->visits.board);
+        approval_state_tick(s->visits.board);
     }
     session_disk(&s->host, sweep_is_hung(&s->sweep));
     if (s->node.config->metrics_listen != NULL)
-        pulse_tick(&s->pulse);
+        token_monitor_tick(&s->token_monitor);
     saying_refusal(s);
     if (s->opened)
         witnessing_tick(&s->witnessing);
@@ -278,11 +278,13 @@ static int load_papers(struct papers *p, bool is_check, struct err *err)
 static int load_collateral(struct server *s, struct err *err)
 {
     size_t damaged = 0;
-    TRY(saved_load(s->node.store, &s->node.stock, &damaged, err));
+    TRY(collateral_store_load(s->node.store, &s->node.stock, &damaged, err));
     if (damaged > 0)
         log_error("%zu stored items of collateral are damaged and left out: import them again", damaged);
-    s->deliveries.node = &s->node;
-    return restock_new(&s->deliveries, &s->loop, &s->restock) == 0 ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    s->collateral_batches.node = &s->node;
+    return collateral_poll_new(&s->collateral_batches, &s->loop, &s->collateral_poll) == 0
+               ? 0
+               : err_set(err, ERR_NOMEM, "out of memory");
 }
 
 /* What only shows when the token is there or the first client comes must not wait until then. */
@@ -321,18 +323,18 @@ static int prepare(struct server *s, struct err *err)
     if (denials_new(n, &s->visits.denials) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
     if (c->hsm)
-        TRY(board_new(n, denial_of_request, s->visits.denials, &s->visits.board, err));
+        TRY(approval_state_new(n, denial_of_request, s->visits.denials, &s->visits.board, err));
     s->host = (struct session_host){.visits = &s->visits,
                                     .papers = &s->papers,
-                                    .calendar = &s->calendar,
+                                    .expiry_monitor = &s->expiry_monitor,
                                     .loop = &s->loop,
                                     .papers_changed = on_papers_changed,
                                     .arg = s};
     s->host.limits = limits_new(c->connections, c->connections_per_address, c->begins_per_minute);
     s->host.guest_limits = limits_new((c->connections + 1) / 2, c->connections_per_address, c->begins_per_minute);
     s->host.admits_guests = guest_is_expected(n->shelf);
-    s->host.admits_approvers = c->hsm && listener_is_expected(n->shelf);
-    int rc = supply_new(&s->papers, &s->loop, on_papers_changed, s, &s->supply);
+    s->host.admits_approvers = c->hsm && subscriber_approvers_exist(n->shelf);
+    int rc = updater_new(&s->papers, &s->loop, on_papers_changed, s, &s->updater);
     return rc == 0 && s->host.limits != NULL && s->host.guest_limits != NULL ? 0
                                                                              : err_set(err, ERR_NOMEM, "out of memory");
 }
@@ -371,15 +373,15 @@ static int start_threads(struct server *s, struct err *err)
 
 static int start_metrics(struct server *s, struct err *err)
 {
-    const struct watched w = {.node = &s->node,
-                              .visits = &s->visits,
-                              .calendar = &s->calendar,
-                              .papers = &s->papers,
-                              .sweep = &s->sweep,
-                              .ask = s->ask,
-                              .pulse = &s->pulse,
-                              .is_listening = &s->listening,
-                              .waits_for = s->told};
+    const struct metrics_sources w = {.node = &s->node,
+                                      .visits = &s->visits,
+                                      .expiry_monitor = &s->expiry_monitor,
+                                      .papers = &s->papers,
+                                      .sweep = &s->sweep,
+                                      .ask = s->ask,
+                                      .token_monitor = &s->token_monitor,
+                                      .is_listening = &s->listening,
+                                      .waits_for = s->told};
     return metrics_start(&s->metrics, &s->loop, &w, err);
 }
 
@@ -387,7 +389,8 @@ static void start_service(struct server *s)
 {
     struct node *n = &s->node;
     struct err err = {.code = 0};
-    const struct control_parts parts = {n, &s->visits, &s->calendar, &s->papers, &s->sweep, &s->deliveries};
+    const struct control_parts parts = {n,          &s->visits, &s->expiry_monitor,
+                                        &s->papers, &s->sweep,  &s->collateral_batches};
     int rc = control_start(&s->loop, &parts, &s->control, &err);
     if (rc == 0 && n->config->hsm) {
         rc = ask_start(&s->loop, n->config->socket, n->config->token_uid, &s->ask, &err);
@@ -411,11 +414,11 @@ static void start_service(struct server *s)
 
 static void clean_up(struct server *s)
 {
-    supply_free(s->supply);
-    restock_free(s->restock);
+    updater_free(s->updater);
+    collateral_poll_free(s->collateral_poll);
     stock_unref(s->node.stock);
     leaf_free(s->leaf);
-    board_free(s->visits.board);
+    approval_state_free(s->visits.board);
     denials_free(s->visits.denials);
     limits_free(s->host.limits);
     limits_free(s->host.guest_limits);
@@ -459,7 +462,7 @@ int server_run(const struct node_config *config, struct err *err)
         return err_set(err, ERR_NOMEM, "out of memory");
     s->node = (struct node){.config = config, .clock = clock_system(), .rng = rng_system()};
     s->papers.node = s->visits.node = &s->node;
-    s->sweep.node = s->pulse.node = &s->node;
+    s->sweep.node = s->token_monitor.node = &s->node;
     s->node.started_ms = s->node.clock.monotonic_ms(s->node.clock.arg);
     if (!wait_for_late(s)) {
         free(s);

@@ -5,12 +5,12 @@
 #ifndef ENFILADE_NODE_SERVER_INSIDE_H
 #define ENFILADE_NODE_SERVER_INSIDE_H
 
-#include "node/collateral/restock.h"
-#include "node/documents/calendar.h"
-#include "node/documents/closed.h"
-#include "node/documents/supply.h"
+#include "node/collateral/collateral_poll.h"
+#include "node/documents/closed_secrets.h"
+#include "node/documents/expiry_monitor.h"
+#include "node/documents/updater.h"
 #include "node/metrics/metrics.h"
-#include "node/operator/stocktake.h"
+#include "node/operator/envelope_scan.h"
 #include "node/release/session.h"
 #include "node/release/sweep.h"
 #include "node/replication/mesh.h"
@@ -30,7 +30,7 @@ struct server {
     struct leaf *leaf;
     struct control *control;
     struct metrics metrics;
-    struct pulse pulse;
+    struct token_monitor token_monitor;
     struct witnessing witnessing;
     uv_tcp_t listener[NODE_LISTEN_MAX]; /* of the configuration's addresses */
     bool serves[NODE_LISTEN_MAX];
@@ -49,12 +49,12 @@ struct server {
     char told[ERR_TEXT_MAX];      /* its state, as the service manager heard it */
     char serving[ERR_TEXT_MAX];   /* the same when all is well; empty: not yet */
     size_t late_said;             /* so many addresses do not exist yet */
-    struct calendar calendar;
-    struct closed_scan closed;
-    struct stocktaker stocktaker;
-    struct supply *supply;
-    struct deliveries deliveries;
-    struct restock *restock;
+    struct expiry_monitor expiry_monitor;
+    struct closed_secrets_scan closed;
+    struct envelope_scanner envelope_scanner;
+    struct updater *updater;
+    struct collateral_batch_queue collateral_batches;
+    struct collateral_poll *collateral_poll;
     struct log_append start_entry;
 };
 

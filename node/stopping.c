@@ -117,8 +117,8 @@ void stopping_begin(struct server *s)
     for (size_t i = 0; i < s->listener_count; i++)
         uv_close((uv_handle_t *)&s->listener[i], NULL);
     (void)uv_timer_stop(&s->tick);
-    supply_stop(s->supply);
-    restock_stop(s->restock);
+    updater_stop(s->updater);
+    collateral_poll_stop(s->collateral_poll);
     s->drain_from_ms = uv_now(&s->loop);
     (void)uv_timer_start(&s->drain, on_drain, 0, 10);
 }

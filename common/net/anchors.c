@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-struct verified {
+struct verify_state {
     uint8_t leaf_hash[HASH_LEN];
     X509 *anchor;            /* the store's; NULL: the place is free */
     uint64_t from_ms, to_ms; /* while both are valid */
@@ -18,8 +18,8 @@ struct verified {
 struct anchors {
     struct bytes *unparsed; /* a client's, in one block with their bytes */
     size_t count;
-    struct verified *verified; /* a server's [ANCHORS_REMEMBERED] */
-    pthread_mutex_t lock;      /* of those */
+    struct verify_state *verified; /* a server's [ANCHORS_REMEMBERED] */
+    pthread_mutex_t lock;          /* of those */
 };
 
 static bool add(X509_STORE *store, struct bytes der)
@@ -76,7 +76,7 @@ static int keep_unparsed(struct anchors *a, const struct bytes *ders, size_t cou
 
 /* ---- a server */
 
-static struct verified *place_of(const struct anchors *a, const uint8_t hash[HASH_LEN])
+static struct verify_state *place_of(const struct anchors *a, const uint8_t hash[HASH_LEN])
 {
     return &a->verified[(hash[0] << 8 | hash[1]) % ANCHORS_REMEMBERED];
 }
@@ -84,13 +84,13 @@ static struct verified *place_of(const struct anchors *a, const uint8_t hash[HAS
 static X509 *recall(struct anchors *a, const uint8_t hash[HASH_LEN])
 {
     pthread_mutex_lock(&a->lock);
-    struct verified v = *place_of(a, hash);
+    struct verify_state v = *place_of(a, hash);
     pthread_mutex_unlock(&a->lock);
     uint64_t now = (uint64_t)time(NULL) * 1000; /* X509_verify_cert's clock */
     return memcmp(v.leaf_hash, hash, HASH_LEN) == 0 && v.from_ms <= now && now < v.to_ms ? v.anchor : NULL;
 }
 
-static bool limit_times(struct verified *v, const X509 *x)
+static bool limit_times(struct verify_state *v, const X509 *x)
 {
     uint64_t from, to;
     if (certificate_times_of(x, &from, &to) != 0)
@@ -107,7 +107,7 @@ static void remember(struct anchors *a, const uint8_t hash[HASH_LEN], X509_STORE
     if (X509_STORE_CTX_get_error(chain) != X509_V_OK || sk_X509_num(found) != 2 ||
         X509_STORE_CTX_get_num_untrusted(chain) != 1)
         return;
-    struct verified v = {.anchor = sk_X509_value(found, 1), .to_ms = UINT64_MAX};
+    struct verify_state v = {.anchor = sk_X509_value(found, 1), .to_ms = UINT64_MAX};
     if (!limit_times(&v, sk_X509_value(found, 0)) || !limit_times(&v, v.anchor))
         return;
     memcpy(v.leaf_hash, hash, HASH_LEN);

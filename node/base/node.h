@@ -41,9 +41,10 @@ struct node {
     struct shelf *shelf;
     struct stock *stock; /* the collateral in force; replaced, never changed */
     struct store *store;
-    size_t closed_count;         /* published secrets that cannot be opened (node/documents/closed.h) */
-    const struct census *census; /* of the stored envelopes (node/documents/census.h); NULL until they are counted */
-    struct worker_pool *workers; /* appraisal */
+    size_t closed_count; /* published secrets that cannot be opened (node/documents/closed_secrets.h) */
+    const struct envelope_summary *
+        envelope_summary; /* of the stored envelopes (node/documents/envelope_summary.h); NULL until they are counted */
+    struct worker_pool *workers;      /* appraisal */
     struct worker_pool *guest_worker; /* one thread: appraisal of guests, for which no device waits */
     struct worker_pool *store_thread; /* one thread */
     struct token *token;              /* role hsm; else NULL */

@@ -1,2 +1,2 @@
 # Collateral: how it arrives, stays and is handed on.
-target_sources(enf_node PRIVATE catalogue.c delivery.c restock.c saved.c)
+target_sources(enf_node PRIVATE collateral_reply.c collateral_batch.c collateral_poll.c collateral_store.c)

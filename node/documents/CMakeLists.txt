@@ -1,4 +1,4 @@
 # Documents: how they arrive, and what ends.
-target_sources(enf_node PRIVATE archive.c calendar.c census.c intake.c left_out.c notes.c outline.c papers.c papers_find.c
-    recall.c said.c supply.c supply_ask.c supply_bulk.c supply_folder.c supply_plan.c)
-target_sources(enf_node PRIVATE closed.c kept_rosters.c stored_parts.c supply_parts.c)
+target_sources(enf_node PRIVATE envelope_store.c expiry_monitor.c envelope_summary.c intake.c skipped.c notes.c envelope_layout.c papers.c papers_find.c
+    lazy_load.c log_once.c updater.c updater_poll.c updater_envelopes.c updater_watch.c updater_plan.c)
+target_sources(enf_node PRIVATE closed_secrets.c roster_history.c stored_parts.c updater_parts.c)

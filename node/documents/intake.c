@@ -5,7 +5,7 @@
  *                        └────────────◄─────────────┘── done */
 #include "node/documents/intake.h"
 #include "node/documents/notes.h"
-#include "node/documents/supply_parts.h"
+#include "node/documents/updater_parts.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,8 +15,8 @@ struct intake {
     struct worker_job job;
     struct papers *papers;
     const struct node *node;
-    const char *folder;        /* of the configuration, or NULL */
-    struct left_out *left_out; /* with a folder */
+    const char *folder;      /* of the configuration, or NULL */
+    struct skipped *skipped; /* with a folder */
     struct notes notes;
     bool lent; /* the notes are still the caller's */
     size_t next_note, offered_bytes;
@@ -37,7 +37,7 @@ static void intake_free(struct intake *i)
 {
     if (!i->lent)
         notes_done(&i->notes);
-    free(i->left_out);
+    free(i->skipped);
     free(i);
 }
 
@@ -45,8 +45,8 @@ static void intake_free(struct intake *i)
 static void finish(struct intake *i)
 {
     struct papers *p = i->papers;
-    if (i->left_out != NULL)
-        p->of_folder = *i->left_out;
+    if (i->skipped != NULL)
+        p->of_folder = *i->skipped;
     if (i->done != NULL)
         i->done(i->arg, i->accepted, i->first.code != 0 ? &i->first : NULL);
     p->intakes = i->next;
@@ -57,8 +57,8 @@ static void finish(struct intake *i)
 
 static void note_error(struct intake *i, const struct err *err)
 {
-    if (i->left_out != NULL)
-        left_out_add(i->left_out, DOCUMENT_NONE, err->text);
+    if (i->skipped != NULL)
+        skipped_add(i->skipped, DOCUMENT_NONE, err->text);
     if (i->refused != NULL)
         i->refused(i->arg, err);
     if (i->first.code == 0)
@@ -86,7 +86,7 @@ static void shelve(struct intake *i, bool cancelled)
     if (i->open_err.code != 0)
         note_error(i, &i->open_err);
     if (i->open_err.code == ERR_FULL && i->folder == NULL)
-        left_out_add(&i->papers->of_peers, item->claim.type, i->open_err.text);
+        skipped_add(&i->papers->of_peers, item->claim.type, i->open_err.text);
     if (i->papers->unwritten_count >= UNWRITTEN_MAX)
         papers_flush(i->papers);
     shelf_judges_done(&i->judges);
@@ -107,9 +107,9 @@ static void on_gathered(void *arg)
 static void open_done(struct worker_job *job, bool cancelled)
 {
     struct intake *i = (struct intake *)job;
-    struct supply_parts *gatherer = i->papers->gatherer;
+    struct updater_parts *gatherer = i->papers->gatherer;
     if (cancelled || i->open_err.code != 0 || gatherer == NULL ||
-        !supply_parts_gather(gatherer, i->opened, on_gathered, i))
+        !updater_parts_gather(gatherer, i->opened, on_gathered, i))
         shelve(i, cancelled);
 }
 
@@ -270,8 +270,8 @@ int intake_folder_each(struct papers *p, void (*refused)(void *arg, const struct
     struct intake *i = intake_new(p, done, arg);
     if (i == NULL)
         return ERR_NOMEM;
-    i->left_out = calloc(1, sizeof(*i->left_out));
-    if (i->left_out == NULL) {
+    i->skipped = calloc(1, sizeof(*i->skipped));
+    if (i->skipped == NULL) {
         intake_free(i);
         return ERR_NOMEM;
     }

@@ -3,10 +3,10 @@
 #include "common/base/log.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
-#include "node/documents/archive.h"
-#include "node/documents/kept_rosters.h"
+#include "node/documents/envelope_store.h"
+#include "node/documents/lazy_load.h"
 #include "node/documents/notes.h"
-#include "node/documents/recall.h"
+#include "node/documents/roster_history.h"
 #include "node/documents/stored_parts.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,11 +56,11 @@ static int put_document(struct store_txn *t, const struct paper *p, struct err *
     const struct document *d = p->document;
     struct buf key;
     if (d->type == DOCUMENT_ENVELOPE)
-        return archive_put(t, d, err);
+        return envelope_store_put(t, d, err);
     put_key(&key, d->type, d->name, d->version, d->hash);
     int rc = buf_ok(&key) ? 0 : ERR_NOMEM;
     if (rc == 0 && d->type == DOCUMENT_ROSTER)
-        rc = kept_rosters_put(t, buf_view(&key), d, err);
+        rc = roster_history_put(t, buf_view(&key), d, err);
     if (rc == 0 && p->is_held)
         rc = store_put(t, STORE_DOCUMENTS, buf_view(&key), d->note, false, err);
     buf_str(&key, "step");
@@ -76,7 +76,7 @@ static int delete_document(struct store_txn *t, const struct note_item *item)
 {
     struct buf key;
     if (item->claim.type == DOCUMENT_ENVELOPE)
-        return archive_delete(t, item->text, NULL);
+        return envelope_store_delete(t, item->text, NULL);
     put_key(&key, item->claim.type, item->claim.name, item->claim.version, item->hash);
     int rc = buf_ok(&key) ? store_delete(t, STORE_DOCUMENTS, buf_view(&key)) : ERR_NOMEM;
     buf_done(&key);
@@ -221,7 +221,7 @@ bool papers_has_put_away(const struct papers *p, const struct note_item *item)
     struct store_txn *t = NULL;
     struct bytes stored;
     bool has = item->claim.type == DOCUMENT_ENVELOPE && shelf_is_partial(p->node->shelf, DOCUMENT_ENVELOPE) &&
-               store_begin(p->node->store, false, &t, NULL) == 0 && archive_note(t, item->hash, &stored) == 0 &&
+               store_begin(p->node->store, false, &t, NULL) == 0 && envelope_store_note(t, item->hash, &stored) == 0 &&
                bytes_equal(stored, item->text);
     store_abort(t);
     return has;
@@ -236,9 +236,9 @@ static void took(struct papers *p, const struct document *d, enum origin origin)
 {
     struct document *mine = shelf_find_hash(p->node->shelf, d->type, d->hash);
     p->node->counters.documents++;
-    left_out_mended(&p->of_peers, d->type);
+    skipped_resolve(&p->of_peers, d->type);
     if (origin == OFFERED && !is_kept_by_hash(d->type)) /* it takes the place of the damaged one */
-        left_out_mended(&p->of_store, d->type);
+        skipped_resolve(&p->of_store, d->type);
     p->trust_changed = p->trust_changed || is_trust(d->type);
     if (origin == OFFERED && mine != NULL && d->type != DOCUMENT_CHAIN)
         add_unwritten(p, mine); /* chains come from the folder, again with each start */
@@ -353,7 +353,7 @@ static void say_unread(struct papers *p, enum document_type type, int code, cons
                    "a stored %s is %s and left out; what it said is not known here before the next one comes: %.600s",
                    document_type_name(type), code == ERR_FULL ? "one too many" : "damaged", why);
     log_line(code == ERR_FULL ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, "%s", words);
-    left_out_add(&p->of_store, type, words);
+    skipped_add(&p->of_store, type, words);
 }
 
 /* Too many are no reason to stay away. Of more envelopes than fit none is read now: each is recalled when it is needed.
@@ -364,12 +364,12 @@ static int read_stored(struct papers *p, enum document_type type, struct notes *
     struct stored s = {.type = document_type_name(type), .notes = notes};
     s.max = type == DOCUMENT_ENVELOPE ? SHELF_ENVELOPES_MAX : type == DOCUMENT_POLICY ? SHELF_VERSIONS_MAX : NOTES_MAX;
     TRY(store_begin(p->node->store, false, &t, err));
-    s.rc = type == DOCUMENT_ENVELOPE && archive_exceeds(t, s.max) ? ERR_FULL : 0;
+    s.rc = type == DOCUMENT_ENVELOPE && envelope_store_exceeds(t, s.max) ? ERR_FULL : 0;
     int rc = s.rc == 0 ? store_scan(t, STORE_DOCUMENTS, bytes_str(s.type), on_stored, &s) : 0;
     if (s.rc == ERR_FULL && type == DOCUMENT_POLICY) {
         notes_done(notes);
         shelf_set_partial(p->node->shelf, type);
-        s.rc = recall_newest_policies(t, notes);
+        s.rc = lazy_load_newest_policies(t, notes);
     }
     store_abort(t);
     if (s.rc == ERR_FULL && type == DOCUMENT_ENVELOPE) {
@@ -470,9 +470,9 @@ static int load_stored(struct papers *p, struct err *err)
 {
     static const enum document_type order[] = {DOCUMENT_ROOT,   DOCUMENT_ROSTER,   DOCUMENT_INVENTORY, DOCUMENT_POLICY,
                                                DOCUMENT_STATUS, DOCUMENT_ENVELOPE, DOCUMENT_CHAIN};
-    if (recall_attach(p->node) != 0)
+    if (lazy_load_attach(p->node) != 0)
         return err_set(err, ERR_NOMEM, "out of memory");
-    int rc = archive_catch_up(p->node->store, err);
+    int rc = envelope_store_migrate(p->node->store, err);
     for (size_t i = 0; i < sizeof(order) / sizeof(order[0]) && rc == 0; i++) {
         struct notes notes = {.count = 0};
         rc = read_stored(p, order[i], &notes, err);
@@ -496,7 +496,7 @@ static bool has_missed_one(const struct node *n, enum document_type type)
 
 static void leave_out(struct papers *p, const struct err *why, bool is_mistake)
 {
-    left_out_add(&p->of_folder, DOCUMENT_NONE, why->text);
+    skipped_add(&p->of_folder, DOCUMENT_NONE, why->text);
     if (is_mistake && p->mistake.code == 0)
         p->mistake = *why; /* the caller says it */
     else

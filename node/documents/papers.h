@@ -7,11 +7,11 @@
 #define ENFILADE_NODE_PAPERS_H
 
 #include "node/base/node.h"
-#include "node/documents/left_out.h"
+#include "node/documents/skipped.h"
 
 struct intake;
 struct note_item;
-struct supply_parts;
+struct updater_parts;
 
 #define PAPERS_UNWRITTEN_MAX 2048u /* more than a shelf holds */
 struct papers {
@@ -20,14 +20,14 @@ struct papers {
     size_t unwritten_count, writing;                  /* writing: on its way */
     bool trust_changed;
     /* What was not taken: of the store at the start, of the folder at its last reading, of peers for want of room. */
-    struct left_out of_store, of_folder, of_peers;
-    struct err mistake;            /* the folder's first at the start, for the caller to say; code 0: none */
-    unsigned damaged_parts;        /* a bit for each type of which the store lacks a part */
-    struct supply_parts *gatherer; /* supply.c's, for the intakes; or NULL */
-    struct intake *intakes;        /* intake.c's: the first one works, the others wait */
+    struct skipped of_store, of_folder, of_peers;
+    struct err mistake;             /* the folder's first at the start, for the caller to say; code 0: none */
+    unsigned damaged_parts;         /* a bit for each type of which the store lacks a part */
+    struct updater_parts *gatherer; /* updater.c's, for the intakes; or NULL */
+    struct intake *intakes;         /* intake.c's: the first one works, the others wait */
 };
 
-/* The pinned root, then what is stored (envelopes only if all fit on the shelf: recall.h), then the folder of the
+/* The pinned root, then what is stored (envelopes only if all fit on the shelf: lazy_load.h), then the folder of the
  * configuration. Before the loop runs. Only the root, or a store or folder that cannot be read at all, is an error: any
  * other document that cannot be taken is logged and left out, as while the node runs. */
 MUST_CHECK int papers_load(struct papers *p, struct err *err);

@@ -1,15 +1,15 @@
 /* metrics: the three pages. */
 #include "node/metrics/metrics.h"
-#include "node/metrics/ready.h"
-#include "node/metrics/series.h"
+#include "node/metrics/prometheus.h"
+#include "node/metrics/readiness.h"
 
 static enum http_code get_metrics(struct metrics *m, struct buf *body)
 {
-    const struct clock *c = &m->watched.node->clock;
+    const struct clock *c = &m->sources.node->clock;
     if (c->monotonic_ms(c->arg) >= m->page_until_ms) {
         buf_done(&m->page);
         buf_init(&m->page, HTTP_BODY_MAX);
-        if (series_write(&m->watched, &m->page) != 0)
+        if (prometheus_write(&m->sources, &m->page) != 0)
             return HTTP_UNAVAILABLE;
         m->page_until_ms = c->monotonic_ms(c->arg) + METRICS_KEEP_MS;
     }
@@ -26,7 +26,7 @@ static enum http_code get_livez(struct buf *body)
 static enum http_code get_readyz(const struct metrics *m, struct buf *body)
 {
     struct err why = {.code = 0};
-    int rc = ready_check(&m->watched, &why);
+    int rc = readiness_check(&m->sources, &why);
     if (rc == 0)
         return get_livez(body);
     buf_printf(body, "%s: %s\n", err_name(rc), why.text);
@@ -45,10 +45,10 @@ static enum http_code on_get(void *arg, struct bytes path, struct buf *body)
     return HTTP_NOT_FOUND;
 }
 
-int metrics_start(struct metrics *m, uv_loop_t *loop, const struct watched *w, struct err *err)
+int metrics_start(struct metrics *m, uv_loop_t *loop, const struct metrics_sources *w, struct err *err)
 {
     const struct http_site site = {.page = on_get, .type = "text/plain; version=0.0.4; charset=utf-8", .arg = m};
-    m->watched = *w;
+    m->sources = *w;
     int rc = http_start(loop, w->node->config->metrics_listen, &site, &m->http, err);
     return rc == 0 ? 0 : err_wrap(err, rc, "field metrics_listen");
 }

@@ -3,19 +3,19 @@
 #define ENFILADE_NODE_METRICS_H
 
 #include "node/metrics/http.h"
-#include "node/metrics/watched.h"
+#include "node/metrics/metrics_sources.h"
 
 #define METRICS_KEEP_MS 250u /* a page is reused so long: it costs a look at every envelope */
 
 struct metrics { /* zero: not started */
-    struct watched watched;
+    struct metrics_sources sources;
     struct http *http;
     struct buf page;
     uint64_t page_until_ms; /* monotonic */
 };
 
 /* w is copied. ERR_CONFIG, ERR_NOMEM. */
-MUST_CHECK int metrics_start(struct metrics *m, uv_loop_t *loop, const struct watched *w, struct err *err);
+MUST_CHECK int metrics_start(struct metrics *m, uv_loop_t *loop, const struct metrics_sources *w, struct err *err);
 void metrics_stop(struct metrics *m); /* before any watched part stops; also if not started */
 
 #endif

@@ -3,13 +3,13 @@
 #include "common/base/log.h"
 #include "common/net/conn.h"
 #include "node/base/socket_path.h"
-#include "node/collateral/catalogue.h"
-#include "node/documents/calendar.h"
+#include "node/collateral/collateral_reply.h"
+#include "node/documents/expiry_monitor.h"
+#include "node/operator/envelope_scan.h"
 #include "node/operator/exposures.h"
 #include "node/operator/health.h"
-#include "node/operator/history.h"
-#include "node/operator/records.h"
-#include "node/operator/stocktake.h"
+#include "node/operator/history_query.h"
+#include "node/operator/records_query.h"
 #include "node/release/denial.h"
 #include "node/replication/mesh.h"
 #include "node/replication/scrub.h"
@@ -273,14 +273,14 @@ static void on_entries(struct client *c, const struct message *in)
 
 static void on_records(struct client *c, const struct message *in)
 {
-    int rc = records_read(c->control->parts.node, in, on_entries_read, c);
+    int rc = records_query_start(c->control->parts.node, in, on_entries_read, c);
     if (rc != 0)
         reply_error(c, rc);
 }
 
 static void on_margins(struct client *c, const struct message *in)
 {
-    int rc = stocktake_margins(c->control->parts.node, mesh_of(c), &in->margins_get, on_entries_read, c);
+    int rc = envelope_scan_margins(c->control->parts.node, mesh_of(c), &in->margins_get, on_entries_read, c);
     if (rc != 0)
         reply_error(c, rc);
 }
@@ -332,7 +332,7 @@ static void on_forks(struct client *c, const struct message *in)
 
 static void on_history(struct client *c, const struct message *in)
 {
-    int rc = history_read(c->control->parts.node, &in->history_get, on_entries_read, c);
+    int rc = history_query_start(c->control->parts.node, &in->history_get, on_entries_read, c);
     if (rc != 0)
         reply_error(c, rc);
 }
@@ -374,7 +374,7 @@ static void on_endings(struct client *c, const struct message *in)
         reply_error(c, ERR_NOMEM);
         return;
     }
-    calendar_each(c->control->parts.calendar, n, add_ending, l);
+    expiry_monitor_each(c->control->parts.expiry_monitor, n, add_ending, l);
     struct message m = {.type = MESSAGE_ENDINGS, .endings = {.endings = {l->at, l->count}}};
     reply(c, &m);
     free(l);
@@ -384,8 +384,8 @@ static void on_endings(struct client *c, const struct message *in)
 
 static void on_collateral_list(struct client *c, const struct message *in)
 {
-    struct catalogue_answer answer;
-    catalogue_answer(c->control->parts.node->stock, in, &answer);
+    struct collateral_reply answer;
+    collateral_reply(c->control->parts.node->stock, in, &answer);
     reply(c, &answer.message);
 }
 
@@ -405,7 +405,7 @@ static void on_imported(void *arg, const struct msg_collateral_taken *taken)
 
 static void on_import(struct client *c, const struct message *in)
 {
-    int rc = delivery_start(c->control->parts.deliveries, &in->collateral, on_imported, c);
+    int rc = collateral_batch_start(c->control->parts.collateral_batches, &in->collateral, on_imported, c);
     if (rc != 0)
         reply_error(c, rc);
 }

@@ -4,8 +4,8 @@
 #ifndef ENFILADE_NODE_CONTROL_H
 #define ENFILADE_NODE_CONTROL_H
 
-#include "node/collateral/delivery.h"
-#include "node/documents/calendar.h"
+#include "node/collateral/collateral_batch.h"
+#include "node/documents/expiry_monitor.h"
 #include "node/documents/papers.h"
 #include "node/release/sweep.h"
 #include "node/release/visits.h"
@@ -16,10 +16,10 @@ struct control;
 struct control_parts { /* what the operator may see */
     struct node *node;
     const struct visits *visits;
-    const struct calendar *calendar;
+    const struct expiry_monitor *expiry_monitor;
     const struct papers *papers;
     const struct sweep *sweep;
-    struct deliveries *deliveries;
+    struct collateral_batch_queue *collateral_batches;
 };
 /* Listens on <state>/control, mode 0600. ERR_CONFIG when the path is in use or too long. */
 MUST_CHECK int control_start(uv_loop_t *loop, const struct control_parts *parts, struct control **ret, struct err *err);

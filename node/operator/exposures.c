@@ -1,7 +1,7 @@
 /* exposures: a worker reads the stored envelopes, a portion at a time; then the token is asked for its keys. */
 #include "node/operator/exposures.h"
 #include "common/documents/revoked.h"
-#include "node/documents/archive.h"
+#include "node/documents/envelope_store.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +13,7 @@
 struct list {
     struct msg_exposure at[EXPOSURES_MAX];
     struct words {
-        struct card card;
+        struct envelope_record card;
         name_text policy;
         uint8_t key_id[HASH_LEN];
     } words[EXPOSURES_MAX];
@@ -25,7 +25,7 @@ struct search {
     const struct node *node;
     struct document *status, *policies[SHELF_POLICIES_MAX]; /* those in force that have templates */
     size_t policy_count, portion_count;
-    struct archive_place place;
+    struct envelope_store_cursor place;
     struct store_txn *txn; /* while a portion is read */
     uint64_t newest;       /* generation of the envelope whose cards are being read */
     bool is_listed;        /* one of its generations is */
@@ -83,7 +83,7 @@ static struct bytes owner_name(const struct policy *p, const uint8_t owner[ED255
     return BYTES_NONE;
 }
 
-static void add(struct search *s, struct list *l, const struct card *c, const struct document *d)
+static void add(struct search *s, struct list *l, const struct envelope_record *c, const struct document *d)
 {
     const struct envelope *e = &d->envelope;
     const struct policy *p = find_policy(s, bytes_str(e->policy_name));
@@ -113,11 +113,11 @@ static void add(struct search *s, struct list *l, const struct card *c, const st
     m->has_templates = p != NULL;
 }
 
-static int check_card(struct search *s, const struct card *c)
+static int check_card(struct search *s, const struct envelope_record *c)
 {
     struct bytes note, text;
     struct document *d = NULL;
-    TRY(archive_note(s->txn, c->hash, &note));
+    TRY(envelope_store_note(s->txn, c->hash, &note));
     if (is_plainly_safe(s, note))
         return 0;
     TRY(note_text(note, &text, NULL));
@@ -133,15 +133,15 @@ static int check_card(struct search *s, const struct card *c)
     return 0;
 }
 
-static bool on_card(void *arg, const struct card *c, enum archive_rank rank)
+static bool on_card(void *arg, const struct envelope_record *c, enum envelope_rank rank)
 {
     struct search *s = arg;
-    if (rank == ARCHIVE_NEWEST) {
+    if (rank == ENVELOPE_RANK_NEWEST) {
         s->newest = c->generation;
         s->is_listed = false;
     }
-    bool counts =
-        rank != ARCHIVE_RENEWED && !s->is_listed && !revoked_is_withdrawn(s->status, c->owner, c->id, c->generation);
+    bool counts = rank != ENVELOPE_RANK_RENEWED && !s->is_listed &&
+                  !revoked_is_withdrawn(s->status, c->owner, c->id, c->generation);
     if (counts && check_card(s, c) != 0)
         (void)err_set(&s->err, ERR_STORAGE, "a stored envelope cannot be read");
     return ++s->portion_count < PORTION && s->err.code == 0;
@@ -153,7 +153,7 @@ static void read_portion(struct worker_job *job)
     s->portion_count = 0;
     if (s->place.is_at_end || store_begin(s->node->store, false, &s->txn, &s->err) != 0)
         return;
-    int rc = archive_each(s->txn, &s->place, on_card, s);
+    int rc = envelope_store_each(s->txn, &s->place, on_card, s);
     if (rc != 0)
         (void)err_set(&s->err, rc, "%s", err_advice_text(rc));
     store_let_go(s->txn);

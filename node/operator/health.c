@@ -55,10 +55,10 @@ static void fill_losses(const struct node *n, const struct mesh *mesh, struct he
     h->message.health.unconfirmed = bytes_str(h->unconfirmed.text);
 }
 
-static void add_left_out(const struct left_out *l, struct msg_health *m)
+static void add_left_out(const struct skipped *l, struct msg_health *m)
 {
     m->left_out_count += l->count;
-    for (size_t i = 0; i < l->count && i < LEFT_OUT_NAMED; i++)
+    for (size_t i = 0; i < l->count && i < SKIPPED_LISTED; i++)
         m->left_out.at[m->left_out.count++].text = bytes_str(l->words[i]);
 }
 

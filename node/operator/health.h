@@ -15,7 +15,7 @@ MUST_CHECK int health_refusal(const struct node *n, const struct mesh *mesh, con
 struct health {
     struct message message; /* HEALTH; views of the rest, of papers and of mesh */
     struct msg_health_peer peers[HEALTH_PEERS_MAX];
-    struct msg_health_line left_out[3 * LEFT_OUT_NAMED], in_host[HEALTH_PEERS_MAX];
+    struct msg_health_line left_out[3 * SKIPPED_LISTED], in_host[HEALTH_PEERS_MAX];
     struct losses losses;
     struct err unconfirmed;
 };

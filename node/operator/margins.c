@@ -2,23 +2,23 @@
 #include "node/operator/margins.h"
 #include "common/admission/rules.h"
 #include "common/documents/shelf_archive.h"
-#include "node/documents/census.h"
-#include "node/documents/outline.h"
+#include "node/documents/envelope_layout.h"
+#include "node/documents/envelope_summary.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define VERDICTS 4096u
 
 struct stored { /* for cards: each outline is judged once for all that were sealed alike */
-    struct outline outline;
+    struct envelope_layout layout;
     struct verdict {
         bool is_set;
-        uint8_t outline[HASH_LEN];
+        uint8_t layout[HASH_LEN];
         int rank;
     } verdicts[VERDICTS];
 };
 
-struct margins_judge {
+struct margins_context {
     struct losses *least;
     struct margins *all;
     size_t best; /* of all, once it is full */
@@ -40,14 +40,14 @@ static bool is_lost(const struct document *status, const struct mesh *mesh, cons
     return rules_in_service(status, "", node, NULL) != 0 || (mesh != NULL && mesh_misses(mesh, node));
 }
 
-int margins_judge_new(const struct node *n, const struct mesh *mesh, const struct msg_margins_get *question,
-                      struct margins *all, struct losses *least, struct margins_judge **ret)
+int margins_context_new(const struct node *n, const struct mesh *mesh, const struct msg_margins_get *question,
+                        struct margins *all, struct losses *least, struct margins_context **ret)
 {
     struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
     if (roster == NULL || status == NULL)
         return ERR_DOCUMENTS;
-    struct margins_judge *o = calloc(1, sizeof(*o) + roster->roster.count * sizeof(bool));
+    struct margins_context *o = calloc(1, sizeof(*o) + roster->roster.count * sizeof(bool));
     bool is_partial = shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE);
     if (o == NULL || (is_partial && (o->stored = calloc(1, sizeof(*o->stored))) == NULL)) {
         free(o);
@@ -65,7 +65,7 @@ int margins_judge_new(const struct node *n, const struct mesh *mesh, const struc
     return 0;
 }
 
-void margins_judge_free(struct margins_judge *j)
+void margins_context_free(struct margins_context *j)
 {
     if (j == NULL)
         return;
@@ -85,7 +85,7 @@ static bool is_sealed_to(const struct envelope *e, const struct roster_node *n)
 
 static bool is_there(const void *arg, const char *node)
 {
-    const struct margins_judge *o = arg;
+    const struct margins_context *o = arg;
     const struct roster_node *n = roster_find(o->roster, bytes_str(node));
     return n != NULL && !o->is_lost[n - o->roster->roster.nodes] && is_sealed_to(o->envelope, n);
 }
@@ -103,14 +103,14 @@ static int rank_of(const struct msg_margin *m)
     return rank((int)m->bears - (int)m->lacks, m->lost.count > 0);
 }
 
-static bool is_wanted(const struct margins_judge *o, int its_rank)
+static bool is_wanted(const struct margins_context *o, int its_rank)
 {
     if (o->all == NULL)
         return o->least->why[0] == '\0' || its_rank < rank(o->least->bears, true);
     return o->all->message.margins.margins.count < MARGINS_MAX || its_rank < rank_of(&o->all->at[o->best]);
 }
 
-static size_t name_lost(const struct margins_judge *o, name_text ret[MARGINS_NAMED])
+static size_t name_lost(const struct margins_context *o, name_text ret[MARGINS_NAMED])
 {
     const struct envelope *e = o->envelope;
     size_t count = 0;
@@ -122,7 +122,7 @@ static size_t name_lost(const struct margins_judge *o, name_text ret[MARGINS_NAM
 }
 
 /* Where the answer is full, in the place of its best. */
-static void add_margin(struct margins_judge *o, const struct card *c, int bears)
+static void add_margin(struct margins_context *o, const struct envelope_record *c, int bears)
 {
     size_t *count = &o->all->message.margins.margins.count, index = *count < MARGINS_MAX ? (*count)++ : o->best;
     struct margin_words *w = &o->all->words[index];
@@ -143,7 +143,7 @@ static void add_margin(struct margins_judge *o, const struct card *c, int bears)
             o->best = i;
 }
 
-static void judge(struct margins_judge *o, const struct document *d, const struct card *c)
+static void judge(struct margins_context *o, const struct document *d, const struct envelope_record *c)
 {
     struct losses own = {0};
     o->envelope = &d->envelope;
@@ -154,15 +154,15 @@ static void judge(struct margins_judge *o, const struct document *d, const struc
 
 static void judge_held(void *arg, struct document *d)
 {
-    struct margins_judge *o = arg;
+    struct margins_context *o = arg;
     if (d->type != DOCUMENT_ENVELOPE || d->expires_ms <= o->now_ms ||
         d != shelf_find_envelope(o->shelf, d->envelope.owner, d->envelope.id))
         return;
-    struct card c = card_of(d);
+    struct envelope_record c = envelope_record_of(d);
     judge(o, d, &c);
 }
 
-void margins_judge_shelf(struct margins_judge *j, const struct shelf *s)
+void margins_add_shelf(struct margins_context *j, const struct shelf *s)
 {
     j->shelf = s;
     shelf_each(s, judge_held, j);
@@ -170,31 +170,31 @@ void margins_judge_shelf(struct margins_judge *j, const struct shelf *s)
 
 /* ---- more than the shelf holds */
 
-static bool read_outline(struct margins_judge *j, struct store_txn *t, const struct card *c)
+static bool read_outline(struct margins_context *j, struct store_txn *t, const struct envelope_record *c)
 {
-    struct outline *outline = &j->stored->outline;
+    struct envelope_layout *layout = &j->stored->layout;
     struct bytes text;
-    if (archive_outline(t, c, &text) != 0 || outline_read(text, outline) != 0)
+    if (envelope_store_layout(t, c, &text) != 0 || envelope_layout_read(text, layout) != 0)
         return false;
-    memcpy(outline->document.envelope.operation, c->operation, sizeof(name_text));
-    j->envelope = &outline->document.envelope;
+    memcpy(layout->document.envelope.operation, c->operation, sizeof(name_text));
+    j->envelope = &layout->document.envelope;
     return true;
 }
 
-void margins_judge_card(struct margins_judge *j, struct store_txn *t, const struct card *newest)
+void margins_add_record(struct margins_context *j, struct store_txn *t, const struct envelope_record *newest)
 {
     if (j->stored == NULL || newest->expires_ms <= j->now_ms)
         return;
-    const struct document *sealed = &j->stored->outline.document;
-    struct verdict *v = &j->stored->verdicts[((unsigned)newest->outline[0] << 8 | newest->outline[1]) % VERDICTS];
-    if (!v->is_set || memcmp(v->outline, newest->outline, HASH_LEN) != 0) {
+    const struct document *sealed = &j->stored->layout.document;
+    struct verdict *v = &j->stored->verdicts[((unsigned)newest->layout[0] << 8 | newest->layout[1]) % VERDICTS];
+    if (!v->is_set || memcmp(v->layout, newest->layout, HASH_LEN) != 0) {
         struct losses own = {0};
         name_text lost[MARGINS_NAMED];
         if (!read_outline(j, t, newest))
             return;
         losses_envelope(&own, sealed, is_there, j);
         *v = (struct verdict){.is_set = true, .rank = rank(own.bears, name_lost(j, lost) > 0)};
-        memcpy(v->outline, newest->outline, HASH_LEN);
+        memcpy(v->layout, newest->layout, HASH_LEN);
     }
     if (is_wanted(j, v->rank) && read_outline(j, t, newest))
         judge(j, sealed, newest);
@@ -202,11 +202,11 @@ void margins_judge_card(struct margins_judge *j, struct store_txn *t, const stru
 
 void margins_limit(const struct node *n, const struct mesh *mesh, struct losses *l)
 {
-    const struct losses *stored = n->census != NULL ? &n->census->least : NULL;
-    struct margins_judge *j = NULL;
+    const struct losses *stored = n->envelope_summary != NULL ? &n->envelope_summary->least : NULL;
+    struct margins_context *j = NULL;
     if (stored != NULL && stored->why[0] != '\0' && (l->why[0] == '\0' || stored->bears < l->bears))
         *l = *stored;
-    if (stored == NULL && margins_judge_new(n, mesh, NULL, NULL, l, &j) == 0)
-        margins_judge_shelf(j, n->shelf);
-    margins_judge_free(j);
+    if (stored == NULL && margins_context_new(n, mesh, NULL, NULL, l, &j) == 0)
+        margins_add_shelf(j, n->shelf);
+    margins_context_free(j);
 }

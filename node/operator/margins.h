@@ -6,7 +6,7 @@
 #define ENFILADE_OPERATOR_MARGINS_H
 
 #include "common/admission/losses.h"
-#include "node/documents/archive.h"
+#include "node/documents/envelope_store.h"
 #include "node/replication/mesh.h"
 
 #define MARGINS_MAX 1024 /* envelopes in one answer: the worst */
@@ -16,7 +16,7 @@ struct margins {
     struct message message; /* MARGINS; views of the rest */
     struct msg_margin at[MARGINS_MAX];
     struct margin_words {
-        struct card card;
+        struct envelope_record card;
         struct msg_health_line lost[MARGINS_NAMED];
         name_text names[MARGINS_NAMED];
     } words[MARGINS_MAX];
@@ -25,13 +25,14 @@ struct margins {
 /* Who was lost when it was made, and where its verdicts go: the worst into `all` (zero before) or, if that is NULL,
  * the tightest into `least`. Made and freed on the loop. question may be NULL. ERR_NOMEM; ERR_DOCUMENTS: the node has
  * no roster or no status. */
-struct margins_judge;
-MUST_CHECK int margins_judge_new(const struct node *n, const struct mesh *mesh, const struct msg_margins_get *question,
-                                 struct margins *all, struct losses *least, struct margins_judge **ret);
-void margins_judge_free(struct margins_judge *j);
-void margins_judge_shelf(struct margins_judge *j, const struct shelf *s);
+struct margins_context;
+MUST_CHECK int margins_context_new(const struct node *n, const struct mesh *mesh,
+                                   const struct msg_margins_get *question, struct margins *all, struct losses *least,
+                                   struct margins_context **ret);
+void margins_context_free(struct margins_context *j);
+void margins_add_shelf(struct margins_context *j, const struct shelf *s);
 /* Any thread, one at a time. Only if the shelf was partial. */
-void margins_judge_card(struct margins_judge *j, struct store_txn *t, const struct card *newest);
+void margins_add_record(struct margins_context *j, struct store_txn *t, const struct envelope_record *newest);
 
 /* Shows l the shelf's envelopes or, where the store has more, what its last census found. */
 void margins_limit(const struct node *n, const struct mesh *mesh, struct losses *l);

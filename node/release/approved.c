@@ -1,7 +1,7 @@
 /* approved: a visit's dealings with approvers: who has approved it, or else its request on the board. */
 #include "common/base/mutant.h"
-#include "node/approvals/board.h"
-#include "node/approvals/uses.h"
+#include "node/approvals/approval_state.h"
+#include "node/approvals/standing_uses.h"
 #include "node/release/visit_inside.h"
 #include "node/store/salts.h"
 #include <stdio.h>
@@ -123,7 +123,7 @@ int approved_judge(struct visit *v)
     struct consent_tally tally = {.count = 0};
     if (p == NULL)
         return 0;
-    board_tally(v->visits->board, &p->c, v->now_ms, &tally);
+    approval_state_tally(v->visits->board, &p->c, v->now_ms, &tally);
     for (size_t i = 0; i < p->brought_count; i++)
         if (p->brought[i].kind != APPROVAL_STANDING &&
             consent_judge(&p->c, v->status, v->now_ms, &p->brought[i], &p->left_out) == 0)
@@ -132,7 +132,7 @@ int approved_judge(struct visit *v)
         return refused(v, tally.no);
     p->answered = tally.count;
     if (p->is_needed &&
-        (tally.count == p->c.terms->count || board_standing(v->visits->board, &p->c, v->now_ms, &tally)))
+        (tally.count == p->c.terms->count || approval_state_standing(v->visits->board, &p->c, v->now_ms, &tally)))
         keep(p, tally.yes, tally.count);
     return 0;
 }
@@ -143,12 +143,12 @@ int approved_still(struct visit *v)
     struct consent_tally tally = {.count = 0};
     if (p == NULL)
         return 0;
-    board_tally(v->visits->board, &p->c, v->now_ms, &tally);
+    approval_state_tally(v->visits->board, &p->c, v->now_ms, &tally);
     if (tally.no != NULL && !mutant("REFUSAL"))
         return refused(v, tally.no);
     for (size_t i = 0; i < p->count; i++)
         TRY(consent_judge(&p->c, v->status, v->now_ms, &p->by[i], &v->err));
-    if (is_standing(p) && board_is_withdrawn(v->visits->board, p->by))
+    if (is_standing(p) && approval_state_is_withdrawn(v->visits->board, p->by))
         return err_set(&v->err, ERR_APPROVALS, "the standing approval was withdrawn a moment ago");
     return 0;
 }
@@ -158,7 +158,7 @@ int approved_still(struct visit *v)
 int approved_look(struct visit *v, struct store_txn *t, struct err *err)
 {
     struct approved *p = v->approved;
-    int rc = is_standing(p) ? uses_check(t, p->by, v->node->config->name, &p->used, &p->left_out) : 0;
+    int rc = is_standing(p) ? standing_uses_check(t, p->by, v->node->config->name, &p->used, &p->left_out) : 0;
     if (rc == ERR_APPROVALS)
         p->count = 0;
     else if (rc != 0)
@@ -178,7 +178,7 @@ int approved_write(struct visit *v, struct store_txn *t, uint64_t entry_index, s
     struct approved *p = v->approved;
     if (p == NULL || p->count == 0)
         return 0;
-    int rc = is_standing(p) && !v->grant_found ? uses_take(t, p->by, v->node->config->name, &p->used, err) : 0;
+    int rc = is_standing(p) && !v->grant_found ? standing_uses_take(t, p->by, v->node->config->name, &p->used, err) : 0;
     if (rc != 0)
         return rc == ERR_APPROVALS ? err_set(err, ERR_BUSY, "the last use was taken a moment ago") : rc;
     return salts_put_approvals(t, entry_index, p->by, p->count, err);
@@ -190,9 +190,9 @@ void approved_granted(struct visit *v)
 {
     struct approved *p = v->approved;
     if (is_standing(p))
-        board_used(v->visits->board, p->by, p->used);
+        approval_state_set_used(v->visits->board, p->by, p->used);
     if (p != NULL)
-        board_granted(v->visits->board, &p->c);
+        approval_state_granted(v->visits->board, &p->c);
 }
 
 /* The request ends with the links of the earlier stages, at the latest. */
@@ -202,7 +202,7 @@ int approved_file(struct visit *v, uint64_t *ret_until_ms)
     const struct msg_begin *b = &v->begin->begin;
     uint64_t wait_ms = least(v->attest->attest.wait_ms, p->c.terms->within_ms);
     if (p->by[0].kind == APPROVAL_STANDING)
-        board_used(v->visits->board, p->by, p->used);
+        approval_state_set_used(v->visits->board, p->by, p->used);
     if (wait_ms == 0) {
         (void)err_set(&v->err, ERR_APPROVALS, "%u of the %u approvals of %s, and the workload does not wait%s%.400s",
                       p->answered, p->c.terms->count, p->c.terms->of, p->left_out.code != 0 ? "; " : "",
@@ -221,5 +221,5 @@ int approved_file(struct visit *v, uint64_t *ret_until_ms)
                                         .reason = bytes_str(p->c.asked.reason),
                                         .until_ms = least(v->now_ms + wait_ms, v->links_end_ms),
                                         .is_guest = v->peer.is_guest};
-    return board_file(v->visits->board, &p->c, v->policy, &request, ret_until_ms, &v->err);
+    return approval_state_add_request(v->visits->board, &p->c, v->policy, &request, ret_until_ms, &v->err);
 }

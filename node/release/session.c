@@ -16,8 +16,8 @@
 #include "node/release/session.h"
 #include "common/base/log.h"
 #include "common/base/mutant.h"
-#include "node/approvals/listener.h"
-#include "node/collateral/catalogue.h"
+#include "node/approvals/subscriber.h"
+#include "node/collateral/collateral_reply.h"
 #include "node/documents/intake.h"
 #include "node/release/peer.h"
 #include <stdlib.h>
@@ -158,14 +158,15 @@ static bool is_sending(void *arg)
     return conn_is_sending(((struct session *)arg)->conn);
 }
 
-static const struct listener_io listener_io = {on_board_send, is_sending, on_visit_finished};
+static const struct subscriber_io subscriber_io = {on_board_send, is_sending, on_visit_finished};
 
 static void on_listen(struct session *s, struct message *m)
 {
-    struct board *b = s->host->visits->board;
-    int rc = b == NULL                  ? ERR_STAGE
-             : m->type == MESSAGE_AWAIT ? listener_await(b, &s->listener, &listener_io, s, s->peer.key_hash, &m->await)
-                                        : listener_watch(b, &s->listener, &listener_io, s, s->peer.key_hash, &m->watch);
+    struct approval_state *b = s->host->visits->board;
+    int rc = b == NULL ? ERR_STAGE
+             : m->type == MESSAGE_AWAIT
+                 ? subscriber_await(b, &s->listener, &subscriber_io, s, s->peer.key_hash, &m->await)
+                 : subscriber_watch(b, &s->listener, &subscriber_io, s, s->peer.key_hash, &m->watch);
     const struct message no = {.type = MESSAGE_DENY, .deny = {.code = err_wire(rc)}};
     message_free(m);
     conn_deadline(s->conn, rc == 0 ? 0 : BEGIN_MS, "idle");
@@ -175,7 +176,7 @@ static void on_listen(struct session *s, struct message *m)
 
 static void on_post(struct session *s, struct message *m)
 {
-    listener_post(&s->listener, m->post.note);
+    subscriber_post(&s->listener, m->post.note);
     message_free(m);
 }
 
@@ -198,14 +199,14 @@ static bool shut_out(struct session *s, const struct message *m)
     const struct message no = {.type = MESSAGE_DENY, .deny = {.code = err_wire(ERR_REVOKED)}};
     struct err why = {.code = 0};
     if (is_certificate_over(s)) { /* it may have a new one for its next connection */
-        listener_leave(&s->listener);
+        subscriber_leave(&s->listener);
         conn_abort(s->conn, ERR_TLS, "its certificate has expired, or its CA has left the root document");
         return true;
     }
     s->is_revoked = peer_check_revoked(s->host->visits->node->shelf, &s->peer, &why) != 0;
     if (!s->is_revoked || (m != NULL && peer_may_while_revoked(m)))
         return false;
-    listener_leave(&s->listener);
+    subscriber_leave(&s->listener);
     if (strangers_take_line(&s->host->strangers, why.text))
         log_warn("a request from %s is refused: %s", s->peer.address_text, why.text);
     tally_denial(&s->host->visits->tally, ERR_REVOKED);
@@ -231,8 +232,8 @@ static bool allowed(void *arg, enum message_type type)
     if (s->visit != NULL)
         return type == MESSAGE_ATTEST && visit_is_challenged(s->visit);
     if (s->listener.board != NULL)
-        return type == MESSAGE_POST ? listener_may_post(&s->listener)
-                                    : type == MESSAGE_GET_DOCUMENTS && listener_is_approver(&s->listener);
+        return type == MESSAGE_POST ? subscriber_may_post(&s->listener)
+                                    : type == MESSAGE_GET_DOCUMENTS && subscriber_is_approver(&s->listener);
     if (type == MESSAGE_WATCH)
         return true;
     if (s->peer.is_guest && (!s->host->admits_guests || (type == MESSAGE_DOCUMENTS && !s->was_asked)))
@@ -319,7 +320,7 @@ static void on_get_documents(struct session *s, struct message *m)
 {
     struct msg_note notes[PAPERS_REPLY_MAX];
     struct message reply = {.type = MESSAGE_DOCUMENTS};
-    bool is_approver = listener_is_approver(&s->listener);
+    bool is_approver = subscriber_is_approver(&s->listener);
     reply.documents.notes.at = notes;
     papers_find(s->host->visits->node->shelf, s->is_revoked || (s->peer.is_guest && !is_approver),
                 m->get_documents.wants.at, m->get_documents.wants.count, notes, &reply.documents.notes.count);
@@ -330,8 +331,8 @@ static void on_get_documents(struct session *s, struct message *m)
 
 static void on_get_collateral(struct session *s, struct message *m)
 {
-    struct catalogue_answer answer;
-    catalogue_answer(s->host->visits->node->stock, m, &answer);
+    struct collateral_reply answer;
+    collateral_reply(s->host->visits->node->stock, m, &answer);
     send_message(s, &answer.message);
     message_free(m);
     conn_deadline(s->conn, IDLE_MS, "idle");
@@ -431,8 +432,8 @@ static void on_ready(struct conn *c, void *arg)
     sha256(peer.issuer_der, s->peer.issuer_hash);
     s->peer.not_after_ms = peer.not_after_ms;
     s->is_device = peer_has_device_ca(shelf_find(s->host->visits->node->shelf, DOCUMENT_ROOT, BYTES_NONE), &s->peer);
-    if (s->host->calendar != NULL && !peer.is_guest)
-        calendar_saw(s->host->calendar, s->host->visits->node, &peer);
+    if (s->host->expiry_monitor != NULL && !peer.is_guest)
+        expiry_monitor_add_peer(s->host->expiry_monitor, s->host->visits->node, &peer);
     s->ready = true;
     conn_deadline(c, BEGIN_MS, "waiting for the first request");
 }
@@ -464,7 +465,7 @@ static void on_close(struct conn *c, void *arg, const struct err *why)
         visit_detach(s->visit);
     if (s->intake != NULL)
         detach_intake(s);
-    listener_leave(&s->listener);
+    subscriber_leave(&s->listener);
     session_free(s);
 }
 

@@ -4,7 +4,7 @@
 
 #include "common/net/conn.h"
 #include "common/net/limits.h"
-#include "node/documents/calendar.h"
+#include "node/documents/expiry_monitor.h"
 #include "node/documents/papers.h"
 #include "node/release/strangers.h"
 #include "node/release/visits.h"
@@ -16,11 +16,11 @@ struct session;
 struct session_host {
     struct visits *visits;
     struct papers *papers;
-    struct calendar *calendar; /* what ends soon, or NULL */
+    struct expiry_monitor *expiry_monitor; /* what ends soon, or NULL */
     struct limits *limits;
     struct limits *guest_limits; /* after their handshake guests count here alone */
     bool admits_guests;          /* by the policies in force (common/admission/guest.h) */
-    bool admits_approvers;       /* likewise: they come as guests (node/approvals/listener.h) */
+    bool admits_approvers;       /* likewise: they come as guests (node/approvals/subscriber.h) */
     uv_loop_t *loop;
     bool is_disk_hung; /* session_disk's */
     void (*papers_changed)(void *arg);

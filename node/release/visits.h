@@ -7,16 +7,16 @@
 #include "node/release/turns.h"
 
 struct visit;
-struct board;
+struct approval_state;
 struct denials;
 struct mesh;
 
 struct visits {
     struct node *node;
     struct denials *denials;
-    struct board *board; /* NULL: role config */
-    struct mesh *mesh;   /* NULL: not started yet, or role config */
-    struct visit *first; /* all that are under way, linked by visit.c: twins are found here */
+    struct approval_state *board; /* NULL: role config */
+    struct mesh *mesh;            /* NULL: not started yet, or role config */
+    struct visit *first;          /* all that are under way, linked by visit.c: twins are found here */
     struct turns turns;
     struct token *aside; /* serves LANE_SIDE (node/side.h) */
     struct tally tally;

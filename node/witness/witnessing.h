@@ -5,8 +5,8 @@
 #include "node/base/node.h"
 
 struct witnessing { /* zero: not started */
-    struct witness_desk *desk;
-    struct submit *submit;
+    struct witness_server *server;
+    struct witness_client *submit;
 };
 
 /* ERR_CONFIG, ERR_IO, ERR_NOMEM; witnessing_stop is due then too. */

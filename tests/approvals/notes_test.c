@@ -1,5 +1,5 @@
 /* notes_test: what approvers sign reads back as written and proves its entry; uses are counted, also lost ones. */
-#include "node/approvals/uses.h"
+#include "node/approvals/standing_uses.h"
 #include "node/ledger/lost.h"
 #include "node/store/salts.h"
 #include "tests/lib/scratch.h"
@@ -204,13 +204,13 @@ static void lost_grants_count_as_uses(void **state)
     uint64_t count = 0;
     (void)state;
     assert_int_equal(store_begin(store, true, &t, NULL), 0);
-    assert_int_equal(uses_take(t, &a, "n2", &count, NULL), ERR_APPROVALS);
+    assert_int_equal(standing_uses_take(t, &a, "n2", &count, NULL), ERR_APPROVALS);
     assert_int_equal(lost_put(t, &before, NULL), 0);
     assert_int_equal(lost_put(t, &since, NULL), 0);
-    assert_int_equal(uses_take(t, &a, "n1", &count, NULL), 0);
-    assert_int_equal(uses_take(t, &a, "n1", &count, NULL), 0);
+    assert_int_equal(standing_uses_take(t, &a, "n1", &count, NULL), 0);
+    assert_int_equal(standing_uses_take(t, &a, "n1", &count, NULL), 0);
     assert_int_equal(count, 3);
-    assert_int_equal(uses_take(t, &a, "n1", &count, NULL), ERR_APPROVALS);
+    assert_int_equal(standing_uses_take(t, &a, "n1", &count, NULL), ERR_APPROVALS);
     store_abort(t);
 }
 

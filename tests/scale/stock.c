@@ -4,7 +4,7 @@
  *
  * For sizes that nodes would take a quarter of an hour to verify. No ledger gets entries for them. */
 #include "common/base/yaml.h"
-#include "node/documents/archive.h"
+#include "node/documents/envelope_store.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -58,7 +58,7 @@ static int put_copies(struct stock_order *o, uint64_t count, struct err *err)
     for (uint64_t i = 0; i < count; i++) {
         TRY(next_copy(o, err));
         for (size_t k = 0; k < o->store_count; k++)
-            TRY(archive_put(t[k], o->envelope, err));
+            TRY(envelope_store_put(t[k], o->envelope, err));
     }
     for (size_t k = 0; k < o->store_count; k++)
         TRY(store_commit(t[k], err));

@@ -3,7 +3,7 @@
  * A simulated node takes no part in gossip (tests/sim/node.c gives it no mesh); the gossip core has a simulator of its
  * own. This keeps nng, TLS and their threads out of this process. */
 #include "node/base/leaf.h"
-#include "node/documents/supply_parts.h"
+#include "node/documents/updater_parts.h"
 #include "node/replication/carrier/nng.h"
 #include <assert.h>
 
@@ -14,7 +14,7 @@
     }
 
 /* Nor does one ask others for the parts of a document. */
-bool supply_parts_gather(struct supply_parts *g, struct document *d, void (*done)(void *arg), void *arg)
+bool updater_parts_gather(struct updater_parts *g, struct document *d, void (*done)(void *arg), void *arg)
 {
     (void)g, (void)d, (void)done, (void)arg;
     NEVER(false)

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/net/certificate.h"
-#include "node/documents/calendar.h"
+#include "node/documents/expiry_monitor.h"
 #include "tests/lib/network.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +20,7 @@
 static struct network net;
 static struct node node;
 static struct node_config config;
-static struct calendar calendar;
+static struct expiry_monitor expiry_monitor;
 static uint64_t now_ms;
 
 static uint64_t read_clock(void *arg)
@@ -46,7 +46,7 @@ static int begin(void **state)
     now_ms = NETWORK_NOW_MS;
     (void)strcpy(config.name, "n1");
     node = (struct node){.config = &config, .clock = {read_clock, read_clock, NULL}};
-    calendar = (struct calendar){.next_ms = 0};
+    expiry_monitor = (struct expiry_monitor){.next_ms = 0};
     assert_int_equal(shelf_new(NETWORK_NAME, net.root->hash, &node.shelf), 0);
     offer(net.root_text, KEYS_ROOT);
     offer(net.roster_text, KEY_BIT(KEY_ROSTER));
@@ -74,7 +74,7 @@ static const char *said_from(uint64_t at, unsigned seconds)
     assert_non_null(log);
     assert_true(dup2(fileno(log), STDERR_FILENO) >= 0);
     for (now_ms = at; seconds-- > 0; now_ms += 1000)
-        calendar_tick(&calendar, &node);
+        expiry_monitor_tick(&expiry_monitor, &node);
     assert_true(dup2(saved, STDERR_FILENO) >= 0);
     (void)close(saved);
     rewind(log);
@@ -105,7 +105,7 @@ static void once_for_each_step(void **state)
         assert_int_equal(count(log, step == 0 ? "document status`; without it" : "document status`; until the new one"),
                          1);
     }
-    calendar = (struct calendar){.next_ms = 0}; /* a restart */
+    expiry_monitor = (struct expiry_monitor){.next_ms = 0}; /* a restart */
     assert_int_equal(count(said_from(now_ms, 100), "the status document, version 1, has expired at "), 1);
 }
 
@@ -148,7 +148,7 @@ static void list(void *arg, const struct expiry_item *i, enum expiry_step step)
 static void devices_are(const char *expected)
 {
     char text[1024] = "";
-    calendar_each(&calendar, &node, list, text);
+    expiry_monitor_each(&expiry_monitor, &node, list, text);
     assert_string_equal(text, expected);
 }
 
@@ -159,10 +159,10 @@ static void certificates_of_devices(void **state)
     memcpy(peer.key_hash, net.inventory->inventory.devices[0].key_hash, HASH_LEN);
     struct tls_peer stranger = peer;
     stranger.key_hash[0] ^= 1;
-    calendar_saw(&calendar, &node, &stranger);
+    expiry_monitor_add_peer(&expiry_monitor, &node, &stranger);
     devices_are("");
-    calendar_saw(&calendar, &node, &peer);
-    calendar_saw(&calendar, &node, &peer);
+    expiry_monitor_add_peer(&expiry_monitor, &node, &peer);
+    expiry_monitor_add_peer(&expiry_monitor, &node, &peer);
     char expected[80];
     (void)snprintf(expected, sizeof(expected), "%s %d ", net.inventory->inventory.devices[0].id, EXPIRY_DAYS_14);
     devices_are(expected);
@@ -174,7 +174,7 @@ static void certificates_of_devices(void **state)
     now_ms++; /* it may have another by now, that only other nodes have seen */
     devices_are("");
     peer.not_after_ms += 365 * DAY_MS; /* renewed */
-    calendar_saw(&calendar, &node, &peer);
+    expiry_monitor_add_peer(&expiry_monitor, &node, &peer);
     devices_are("");
 }
 

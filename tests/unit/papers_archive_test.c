@@ -10,9 +10,9 @@
 #include "common/documents/parts_make.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
-#include "node/documents/archive.h"
-#include "node/documents/recall.h"
-#include "node/operator/stocktake.h"
+#include "node/documents/envelope_store.h"
+#include "node/documents/lazy_load.h"
+#include "node/operator/envelope_scan.h"
 #include "tests/lib/papers_case.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,7 +33,7 @@ static uint64_t bytes_of_owner(void)
     struct store_txn *t = NULL;
     uint64_t bytes = 0;
     assert_int_equal(store_begin(world.log.store, false, &t, NULL), 0);
-    assert_int_equal(archive_bytes(t, net->vkey[KEY_OWNER].public, &bytes), 0);
+    assert_int_equal(envelope_store_bytes(t, net->vkey[KEY_OWNER].public, &bytes), 0);
     store_abort(t);
     return bytes;
 }
@@ -55,7 +55,7 @@ static void an_owner_who_sends_too_much_shuts_out_nobody_else(void **state)
     case_offer(policy, KEY_BIT(KEY_POLICY));
     case_flush();
     memcpy(key + 6, net->vkey[KEY_OWNER].public, ED25519_PUBLIC_LEN);
-    u64be_put((1u << 30) / RECALL_OWNER_PART - 100, share);
+    u64be_put((1u << 30) / STORE_DIVISOR_PER_OWNER - 100, share);
     store_record(BYTES_OF(key), BYTES_OF(share));
     case_offer(world.envelope_text, KEY_BIT(KEY_OWNER));
     assert_int_equal(told.code, ERR_FULL);
@@ -68,12 +68,12 @@ static void an_owner_who_sends_too_much_shuts_out_nobody_else(void **state)
 
 static void take_stock(void)
 {
-    struct stocktaker taker = {.is_taking = false};
-    stocktake_tick(&taker, &world.node, NULL);
+    struct envelope_scanner taker = {.is_taking = false};
+    envelope_scan_tick(&taker, &world.node, NULL);
     assert_true(taker.is_taking);
     while (taker.is_taking)
         uv_run(&world.log.loop, UV_RUN_ONCE);
-    world.node.census = NULL;
+    world.node.envelope_summary = NULL;
 }
 
 /* Release 0.1 stored the notes alone, here more than a shelf holds. */

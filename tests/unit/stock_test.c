@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/collateral/saved.h"
+#include "node/collateral/collateral_store.h"
 #include "tests/lib/visit_world.h"
 #include <stdio.h>
 
@@ -121,10 +121,10 @@ static void the_store_gives_back_all_but_the_damaged(void **state)
         assert_int_equal(put(first, label(i, 1, 2, 3), i), 1);
     struct stock *next = copy(first);
     assert_int_equal(put(next, label(3, 1, 2, 3), 30) + put(next, label(4, 2, 2, 3), 40), 2);
-    assert_int_equal(saved_write(w.log.store, NULL, first, &err), 0);
-    assert_int_equal(saved_write(w.log.store, first, next, &err), 0);
+    assert_int_equal(collateral_store_write(w.log.store, NULL, first, &err), 0);
+    assert_int_equal(collateral_store_write(w.log.store, first, next, &err), 0);
     copy_record(w.log.store, "collateral/00002", "collateral/00001");
-    assert_int_equal(saved_load(w.log.store, &loaded, &damaged, &err), 0);
+    assert_int_equal(collateral_store_load(w.log.store, &loaded, &damaged, &err), 0);
     stock_digest(next, written);
     stock_digest(loaded, read);
     assert_memory_equal(written, read, HASH_LEN);

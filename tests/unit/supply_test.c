@@ -6,9 +6,9 @@
 
 #include <cmocka.h>
 
-#include "node/documents/said.h"
-#include "node/documents/supply_folder.h"
-#include "node/documents/supply_plan.h"
+#include "node/documents/log_once.h"
+#include "node/documents/updater_plan.h"
+#include "node/documents/updater_watch.h"
 #include "tests/lib/network.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,11 +61,11 @@ static void offer_rest(void)
 
 /* ---- whom */
 
-static void turn_is(const char *me, enum plan_status age, size_t turn, const char *expected)
+static void turn_is(const char *me, enum updater_plan_status age, size_t turn, const char *expected)
 {
     char names[128] = "";
     const struct roster_node *n;
-    for (size_t tried = 0; (n = plan_server(shelf, me, age, turn, tried)) != NULL; tried++) {
+    for (size_t tried = 0; (n = updater_plan_server(shelf, me, age, turn, tried)) != NULL; tried++) {
         strcat(names, n->name);
         strcat(names, " ");
     }
@@ -75,13 +75,13 @@ static void turn_is(const char *me, enum plan_status age, size_t turn, const cha
 static void configuration_servers_are_asked_in_turn(void **state)
 {
     (void)state;
-    turn_is("n1", PLAN_OVER, 0, ""); /* no roster */
+    turn_is("n1", UPDATER_STATUS_EXPIRED, 0, ""); /* no roster */
     offer_roster();
-    turn_is("n1", PLAN_FINE, 0, "n2 n5 ");
-    turn_is("n1", PLAN_ENDING, 1, "n5 n2 ");
-    turn_is("n2", PLAN_FINE, 0, "n5 ");
-    turn_is("n1", PLAN_OVER, 0, "n2 n5 n3 n4 n6 "); /* all others keep documents too */
-    turn_is("n1", PLAN_OVER, 1, "n5 n2 n4 n6 n3 ");
+    turn_is("n1", UPDATER_STATUS_VALID, 0, "n2 n5 ");
+    turn_is("n1", UPDATER_STATUS_EXPIRING, 1, "n5 n2 ");
+    turn_is("n2", UPDATER_STATUS_VALID, 0, "n5 ");
+    turn_is("n1", UPDATER_STATUS_EXPIRED, 0, "n2 n5 n3 n4 n6 "); /* all others keep documents too */
+    turn_is("n1", UPDATER_STATUS_EXPIRED, 1, "n5 n2 n4 n6 n3 ");
 }
 
 static void nobody_asks_who_is_revoked(void **state)
@@ -90,7 +90,7 @@ static void nobody_asks_who_is_revoked(void **state)
     char *text = network_replace(net.status_text, "revocations:\n", "revocations:\n  - {kind: node, id: n2}\n");
     offer_roster();
     offer(text, KEY_BIT(KEY_STATUS));
-    turn_is("n1", PLAN_FINE, 0, "n5 ");
+    turn_is("n1", UPDATER_STATUS_VALID, 0, "n5 ");
     free(text);
 }
 
@@ -103,7 +103,7 @@ static void what_a_status_names_and_is_missing(void **state)
     static const enum document_type expected[] = {DOCUMENT_ROSTER, DOCUMENT_INVENTORY, DOCUMENT_POLICY,
                                                   DOCUMENT_STATUS};
     offer(net.root_text, KEYS_ROOT);
-    assert_int_equal(plan_wants(shelf, net.status, wants), 4);
+    assert_int_equal(updater_plan_wants(shelf, net.status, wants), 4);
     for (size_t i = 0; i < 4; i++) {
         assert_int_equal(wants[i].type, expected[i]);
         assert_int_equal(wants[i].by_hash, expected[i] == DOCUMENT_POLICY);
@@ -111,9 +111,9 @@ static void what_a_status_names_and_is_missing(void **state)
     assert_memory_equal(wants[2].hash, net.policy->hash, HASH_LEN);
     offer_roster();
     offer_rest();
-    assert_int_equal(plan_wants(shelf, net.status, wants), 0);
+    assert_int_equal(updater_plan_wants(shelf, net.status, wants), 0);
     net.status->status.documents[0].version++; /* a newer root: the one held can judge it */
-    assert_int_equal(plan_wants(shelf, net.status, wants), 2);
+    assert_int_equal(updater_plan_wants(shelf, net.status, wants), 2);
     assert_int_equal(wants[0].type, DOCUMENT_ROOT);
 }
 
@@ -121,12 +121,12 @@ static void a_lower_version_counts_under_a_newer_root(void **state)
 {
     (void)state;
     offer_roster();
-    assert_true(plan_is_ahead(shelf, net.status));
+    assert_true(updater_plan_is_ahead(shelf, net.status));
     offer_rest();
     shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)->version++;
-    assert_false(plan_is_ahead(shelf, net.status));
+    assert_false(updater_plan_is_ahead(shelf, net.status));
     net.status->status.documents[0].version++;
-    assert_true(plan_is_ahead(shelf, net.status));
+    assert_true(updater_plan_is_ahead(shelf, net.status));
 }
 
 static void an_envelope_that_ends(void **state)
@@ -138,8 +138,8 @@ static void an_envelope_that_ends(void **state)
     offer_rest();
     offer(net.envelope_text, KEY_BIT(KEY_OWNER));
     for (size_t turn = 100; turn < 116; turn++) {
-        assert_false(plan_envelope(shelf, NETWORK_NOW_MS, turn, &want));
-        asked += plan_envelope(shelf, NETWORK_EXPIRES_MS - 1, turn, &want);
+        assert_false(updater_plan_envelope(shelf, NETWORK_NOW_MS, turn, &want));
+        asked += updater_plan_envelope(shelf, NETWORK_EXPIRES_MS - 1, turn, &want);
     }
     assert_int_equal(asked, 2);
     assert_int_equal(want.type, DOCUMENT_ENVELOPE);
@@ -153,16 +153,16 @@ static void soon_when_the_status_ends(void **state)
 {
     (void)state;
     uint64_t quarter = (NETWORK_EXPIRES_MS - NETWORK_ISSUED_MS) / 4;
-    assert_int_equal(plan_status(shelf, NETWORK_NOW_MS), PLAN_OVER);
+    assert_int_equal(updater_plan_status(shelf, NETWORK_NOW_MS), UPDATER_STATUS_EXPIRED);
     offer_roster();
     offer_rest();
-    assert_int_equal(plan_status(shelf, NETWORK_EXPIRES_MS - quarter - 1), PLAN_FINE);
-    assert_int_equal(plan_status(shelf, NETWORK_EXPIRES_MS - quarter), PLAN_ENDING);
-    assert_int_equal(plan_status(shelf, NETWORK_EXPIRES_MS), PLAN_OVER);
-    assert_int_equal(plan_pause_ms(PLAN_FINE, 0), 45000);
-    assert_in_range(plan_pause_ms(PLAN_FINE, UINT16_MAX), 74990, 75000);
-    assert_in_range(plan_pause_ms(PLAN_ENDING, UINT16_MAX), 11250, 18750);
-    assert_in_range(plan_pause_ms(PLAN_OVER, 0), 11250, 18750);
+    assert_int_equal(updater_plan_status(shelf, NETWORK_EXPIRES_MS - quarter - 1), UPDATER_STATUS_VALID);
+    assert_int_equal(updater_plan_status(shelf, NETWORK_EXPIRES_MS - quarter), UPDATER_STATUS_EXPIRING);
+    assert_int_equal(updater_plan_status(shelf, NETWORK_EXPIRES_MS), UPDATER_STATUS_EXPIRED);
+    assert_int_equal(updater_plan_pause_ms(UPDATER_STATUS_VALID, 0), 45000);
+    assert_in_range(updater_plan_pause_ms(UPDATER_STATUS_VALID, UINT16_MAX), 74990, 75000);
+    assert_in_range(updater_plan_pause_ms(UPDATER_STATUS_EXPIRING, UINT16_MAX), 11250, 18750);
+    assert_in_range(updater_plan_pause_ms(UPDATER_STATUS_EXPIRED, 0), 11250, 18750);
 }
 
 /* ---- the folder */
@@ -177,10 +177,10 @@ static void put(const char *folder, const char *name, const char *text)
     assert_int_equal(fclose(f), 0);
 }
 
-static bool looks_new(const char *folder, struct folder_view *last)
+static bool looks_new(const char *folder, struct directory_snapshot *last)
 {
-    struct folder_view now;
-    folder_look(folder, &now);
+    struct directory_snapshot now;
+    updater_watch_snapshot(folder, &now);
     bool is_new = memcmp(&now, last, sizeof(now)) != 0;
     *last = now;
     return is_new;
@@ -190,7 +190,7 @@ static void a_change_is_seen_from_outside(void **state)
 {
     (void)state;
     char folder[] = "/tmp/enfilade-supply-XXXXXX", from[64], to[64];
-    struct folder_view v = {{0}};
+    struct directory_snapshot v = {{0}};
     assert_non_null(mkdtemp(folder));
     assert_false(looks_new(folder, &v));
     put(folder, "a.note", "one");
@@ -217,30 +217,30 @@ static void a_change_is_seen_from_outside(void **state)
 static void it_is_taken_in_when_it_rests(void **state)
 {
     (void)state;
-    struct folder_watch w = {.is_taken = false};
-    struct folder_view a = {{1}}, b = {{2}}, c = {{3}};
-    assert_false(folder_is_due(&w, &a, 1000));
-    assert_true(folder_is_due(&w, &a, 3000)); /* at the start too: something may have come since it was loaded */
-    assert_false(folder_is_due(&w, &a, 5000));
-    assert_false(folder_is_due(&w, &b, 7000)); /* half written */
-    assert_false(folder_is_due(&w, &c, 9000));
-    assert_true(folder_is_due(&w, &c, 11000));
-    for (uint64_t i = 0; i < FOLDER_RESTLESS_MS / 2000; i++) /* somebody writes all the time */
-        assert_false(folder_is_due(&w, i % 2 == 0 ? &a : &b, 13000 + 2000 * i));
-    assert_true(folder_is_due(&w, &b, 13000 + FOLDER_RESTLESS_MS));
+    struct updater_watch w = {.is_taken = false};
+    struct directory_snapshot a = {{1}}, b = {{2}}, c = {{3}};
+    assert_false(updater_watch_is_due(&w, &a, 1000));
+    assert_true(updater_watch_is_due(&w, &a, 3000)); /* at the start too: something may have come since it was loaded */
+    assert_false(updater_watch_is_due(&w, &a, 5000));
+    assert_false(updater_watch_is_due(&w, &b, 7000)); /* half written */
+    assert_false(updater_watch_is_due(&w, &c, 9000));
+    assert_true(updater_watch_is_due(&w, &c, 11000));
+    for (uint64_t i = 0; i < UPDATER_WATCH_UNSTABLE_MS / 2000; i++) /* somebody writes all the time */
+        assert_false(updater_watch_is_due(&w, i % 2 == 0 ? &a : &b, 13000 + 2000 * i));
+    assert_true(updater_watch_is_due(&w, &b, 13000 + UPDATER_WATCH_UNSTABLE_MS));
 }
 
 static void what_was_refused_is_tried_again_later(void **state)
 {
     (void)state;
-    struct folder_watch w = {.is_taken = false};
-    struct folder_view a = {{1}};
-    assert_false(folder_is_due(&w, &a, 1000));
-    assert_true(folder_is_due(&w, &a, 3000));
+    struct updater_watch w = {.is_taken = false};
+    struct directory_snapshot a = {{1}};
+    assert_false(updater_watch_is_due(&w, &a, 1000));
+    assert_true(updater_watch_is_due(&w, &a, 3000));
     w.was_refused = true;
-    assert_false(folder_is_due(&w, &a, 3000 + FOLDER_AGAIN_MS - 1));
-    assert_true(folder_is_due(&w, &a, 3000 + FOLDER_AGAIN_MS));
-    assert_false(folder_is_due(&w, &a, 3000 + 2 * FOLDER_AGAIN_MS)); /* nothing was refused this time */
+    assert_false(updater_watch_is_due(&w, &a, 3000 + UPDATER_WATCH_RETRY_MS - 1));
+    assert_true(updater_watch_is_due(&w, &a, 3000 + UPDATER_WATCH_RETRY_MS));
+    assert_false(updater_watch_is_due(&w, &a, 3000 + 2 * UPDATER_WATCH_RETRY_MS)); /* nothing was refused this time */
 }
 
 /* ---- once */
@@ -248,18 +248,18 @@ static void what_was_refused_is_tried_again_later(void **state)
 static void everything_is_said_once(void **state)
 {
     (void)state;
-    static struct said said;
+    static struct log_once said;
     char text[16];
-    assert_true(said_first(&said, "a"));
-    assert_true(said_first(&said, "b"));
-    assert_false(said_first(&said, "a"));
-    said_forget(&said, "a");
-    assert_true(said_first(&said, "a"));
-    for (unsigned i = 0; i < SAID_MAX; i++) {
+    assert_true(log_once_is_new(&said, "a"));
+    assert_true(log_once_is_new(&said, "b"));
+    assert_false(log_once_is_new(&said, "a"));
+    log_once_forget(&said, "a");
+    assert_true(log_once_is_new(&said, "a"));
+    for (unsigned i = 0; i < LOG_ONCE_MAX; i++) {
         (void)snprintf(text, sizeof(text), "%u", i);
-        assert_true(said_first(&said, text));
+        assert_true(log_once_is_new(&said, text));
     }
-    assert_true(said_first(&said, "b")); /* bounded: the oldest is forgotten */
+    assert_true(log_once_is_new(&said, "b")); /* bounded: the oldest is forgotten */
 }
 
 #define T(name) cmocka_unit_test_setup_teardown(name, begin, end)

@@ -1,9 +1,9 @@
 # enfilade audit.
 target_sources(enfilade PRIVATE audit.c audit_evidence.c audit_export.c audit_policy.c audit_verbs.c audit_receipt.c
-               audit_report.c audit_status.c audit_trust.c audit_verify.c candidates.c chronicle.c
-               chronicle_batches.c chronicle_figures.c chronicle_names.c chronicle_walks.c
-               audit_lookup.c coverage.c history.c key_input.c progress.c spool.c verified.c verify_copies.c
-               leaves.c ledger_export.c page_figures.c page_nodes.c page_text.c page_walks.c)
+               audit_report.c audit_status.c audit_trust.c audit_verify.c candidates.c walk_history.c
+               walk_history_batches.c walk_history_stats.c walk_history_names.c walk_history_outcomes.c
+               audit_lookup.c coverage.c history.c key_input.c progress.c temp_file.c verify_state.c verify_copies.c
+               leaves.c ledger_export.c html_stats.c html_nodes.c html_text.c html_walks.c)
 
 # web/NAME.EXT becomes asset_NAME_EXT() of assets.h.
 set(assets "#include \"orchestrator/admin/audit/assets.h\"\n")

@@ -51,20 +51,20 @@ static int read_file(const char *path, struct sought *ret, struct err *err)
     return rc;
 }
 
-static void print_walk(const struct chronicle *c, const struct passage *p)
+static void print_walk(const struct walk_history *c, const struct walk_record *p)
 {
     char time[CLOCK_TEXT_LEN + 1], walk[2 * WALK_ID_LEN + 1];
     clock_text(p->events[0]->time_ms, time);
     hex_encode(BYTES_OF(p->events[0]->walk_id), walk);
-    printf("%s  %s  %s  device %s, operation %s, walk %s, entries", time, chronicle_use_name(p),
-           chronicle_outcome_name(p->outcome), p->device != NULL ? p->device : "not known",
+    printf("%s  %s  %s  device %s, operation %s, walk %s, entries", time, walk_history_use_name(p),
+           walk_history_outcome_name(p->outcome), p->device != NULL ? p->device : "not known",
            p->operation != NULL ? p->operation : "not known", walk);
     for (size_t i = 0; i < p->event_count; i++)
-        printf(" %s:%" PRIu64, chronicle_node(c, p->events[i]), p->events[i]->index);
+        printf(" %s:%" PRIu64, walk_history_node(c, p->events[i]), p->events[i]->index);
     printf("\n");
 }
 
-static bool is_pruned(const struct chronicle *c)
+static bool is_pruned(const struct walk_history *c)
 {
     for (size_t i = 0; i < c->coverage.keyed_count; i++)
         if (c->source[i].read_count < c->source[i].size)
@@ -73,7 +73,7 @@ static bool is_pruned(const struct chronicle *c)
 }
 
 /* "Never" is said only when the input of every granted walk is known. */
-static int conclude(const struct chronicle *c, struct json *j, int exit_code)
+static int conclude(const struct walk_history *c, struct json *j, int exit_code)
 {
     struct gap gap = {.is_missing = true};
     if (c->figures.total.count[OUTCOME_GRANTED] > 0)
@@ -106,14 +106,14 @@ static int lookup_work(const struct audit_given *g, struct cli_shelf *shelf, str
         TRY(cli_value(text_hex(g->digest, "--digest", sought.digest, HASH_LEN, err), err));
     else
         TRY(read_file(g->words.at[0], &sought, err));
-    struct chronicle c = {
+    struct walk_history c = {
         .filter = {.digest = BYTES_OF(sought.digest), .point = sought.is_jwe ? BYTES_OF(sought.point) : BYTES_NONE}};
     int rc = report_gather(g, shelf, &c, j, ret_exit, err);
-    for (size_t i = 0; rc == 0 && j == NULL && i < c.passage_count; i++)
-        print_walk(&c, &c.passages[i]);
+    for (size_t i = 0; rc == 0 && j == NULL && i < c.walk_record_count; i++)
+        print_walk(&c, &c.walk_records[i]);
     if (rc == 0)
         *ret_exit = conclude(&c, j, *ret_exit);
-    chronicle_done(&c);
+    walk_history_done(&c);
     return rc;
 }
 

@@ -3,8 +3,8 @@
 #include "common/base/clock.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/audit/assets.h"
+#include "orchestrator/admin/audit/html.h"
 #include "orchestrator/admin/audit/key_input.h"
-#include "orchestrator/admin/audit/page.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -34,10 +34,10 @@ static int read_moment(const char *text, const char *option, bool is_end, uint64
     return 0;
 }
 
-static int read_filter(const struct audit_given *g, struct chronicle_filter *ret, struct err *err)
+static int read_filter(const struct audit_given *g, struct walk_history_filter *ret, struct err *err)
 {
-    *ret = (struct chronicle_filter){0,      UINT64_MAX,  g->device, g->operation, g->node, OUTCOME_COUNT,
-                                     g->use, ret->digest, ret->point};
+    *ret = (struct walk_history_filter){0,      UINT64_MAX,  g->device, g->operation, g->node, OUTCOME_COUNT,
+                                        g->use, ret->digest, ret->point};
     if (g->use != NULL && strcmp(g->use, "open") != 0 && strcmp(g->use, "sign") != 0 && strcmp(g->use, "decrypt") != 0)
         return err_set(err, ERR_USAGE, "--use: '%s' is none of open, sign, decrypt", g->use);
     TRY(read_moment(g->since, "--since", false, &ret->since_ms, err));
@@ -45,7 +45,7 @@ static int read_filter(const struct audit_given *g, struct chronicle_filter *ret
     if (ret->since_ms >= ret->until_ms)
         return err_set(err, ERR_USAGE, "audit report: --since must lie before --until");
     for (enum outcome o = 0; g->outcome != NULL && o < OUTCOME_COUNT; o++)
-        if (strcmp(g->outcome, chronicle_outcome_name(o)) == 0)
+        if (strcmp(g->outcome, walk_history_outcome_name(o)) == 0)
             ret->outcome = o;
     if (g->outcome != NULL && ret->outcome == OUTCOME_COUNT)
         return err_set(err, ERR_USAGE, "--outcome: '%s' is none of granted, refused, unfinished", g->outcome);
@@ -60,15 +60,15 @@ static void put_known(struct json *j, const char *key, const char *text)
         json_text(j, key, text);
 }
 
-static void put_passage(struct json *j, const struct chronicle *c, const struct passage *p)
+static void put_passage(struct json *j, const struct walk_history *c, const struct walk_record *p)
 {
     json_open(j, NULL, '{');
     json_hex(j, "walk", p->events[0]->has_walk ? BYTES_OF(p->events[0]->walk_id) : BYTES_NONE);
     json_number(j, "time_ms", p->events[0]->time_ms);
-    json_text(j, "outcome", chronicle_outcome_name(p->outcome));
+    json_text(j, "outcome", walk_history_outcome_name(p->outcome));
     put_known(j, "device", p->device);
     put_known(j, "operation", p->operation);
-    put_known(j, "use", chronicle_use_name(p));
+    put_known(j, "use", walk_history_use_name(p));
     if (p->input.use != KEY_USE_NONE)
         json_hex(j, "input", key_input_bytes(&p->input));
     if (p->has_false_input)
@@ -90,7 +90,7 @@ static void put_passage(struct json *j, const struct chronicle *c, const struct 
     for (size_t i = 0; i < p->event_count; i++) {
         const struct event *e = p->events[i];
         json_open(j, NULL, '{');
-        json_text(j, "node", chronicle_node(c, e));
+        json_text(j, "node", walk_history_node(c, e));
         json_number(j, "index", e->index);
         json_text(j, "type", entry_type_name(e->type));
         json_text(j, "code", e->code != 0 ? err_name(err_from_wire((unsigned)e->code)) : "ok");
@@ -117,7 +117,7 @@ void report_put_gap(struct json *j, const struct gap *gap)
 
 /* ---- gaps: those of the logs, and then the report's own */
 
-static bool next_gap(const struct chronicle *c, size_t *place, struct gap *ret)
+static bool next_gap(const struct walk_history *c, size_t *place, struct gap *ret)
 {
     const size_t first_own = c->coverage.count + 1;
     if (*place < first_own && coverage_next_gap(&c->coverage, place, ret))
@@ -142,7 +142,7 @@ static bool next_gap(const struct chronicle *c, size_t *place, struct gap *ret)
 
 /* ---- the page */
 
-static void put_filter(const struct audit_given *g, const struct chronicle_filter *f, struct buf *out)
+static void put_filter(const struct audit_given *g, const struct walk_history_filter *f, struct buf *out)
 {
     const char *const given[][2] = {{"device", g->device},
                                     {"operation", g->operation},
@@ -154,20 +154,20 @@ static void put_filter(const struct audit_given *g, const struct chronicle_filte
     for (int is_end = 0; is_end <= 1; is_end++)
         if ((is_end ? g->until : g->since) != NULL) {
             buf_printf(out, "%s %s <b>", out->len == before ? lead : ",", is_end ? "before" : "since");
-            page_time(out, PAGE_MOMENT, is_end ? f->until_ms : f->since_ms);
+            html_time(out, HTML_DATE_TIME, is_end ? f->until_ms : f->since_ms);
             buf_str(out, "</b>");
         }
     for (size_t i = 0; i < sizeof(given) / sizeof(given[0]); i++)
         if (given[i][1] != NULL) {
             buf_printf(out, "%s with %s <b>", out->len == before ? lead : ",", given[i][0]);
-            page_text(out, given[i][1]);
+            html_text(out, given[i][1]);
             buf_str(out, "</b>");
         }
     if (out->len > before)
         buf_str(out, ".</p>\n");
 }
 
-static void put_gaps(const struct chronicle *c, struct buf *out)
+static void put_gaps(const struct walk_history *c, struct buf *out)
 {
     struct gap gap;
     bool is_incomplete = false;
@@ -175,7 +175,7 @@ static void put_gaps(const struct chronicle *c, struct buf *out)
         if (!gap.is_missing)
             continue;
         buf_str(out, is_incomplete ? "<li>" : "<div class=\"alarm\">This report is INCOMPLETE.<ul><li>");
-        page_text(out, gap.text);
+        html_text(out, gap.text);
         buf_str(out, "</li>\n");
         is_incomplete = true;
     }
@@ -183,7 +183,7 @@ static void put_gaps(const struct chronicle *c, struct buf *out)
 }
 
 /* Is there one? */
-static bool put_notes(const struct chronicle *c, struct buf *out)
+static bool put_notes(const struct walk_history *c, struct buf *out)
 {
     struct gap gap;
     size_t before = out->len;
@@ -191,21 +191,21 @@ static bool put_notes(const struct chronicle *c, struct buf *out)
         if (gap.is_missing)
             continue;
         buf_str(out, "<p class=\"note\">");
-        page_text(out, gap.text);
+        html_text(out, gap.text);
         buf_str(out, "</p>\n");
     }
     return out->len > before;
 }
 
 /* What nobody should have to scroll for. */
-static void put_verdict(const struct chronicle *c, size_t fork_count, struct buf *out)
+static void put_verdict(const struct walk_history *c, size_t fork_count, struct buf *out)
 {
     uint64_t entry_count = 0;
     size_t before = out->len;
     put_gaps(c, out);
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
         entry_count += c->source[i].read_count;
-        if (chronicle_is_altered(&c->source[i]))
+        if (walk_history_is_altered(&c->source[i]))
             buf_printf(out, "<p class=\"alarm\">A copy of the log of %s was altered: see Nodes, below.</p>\n",
                        c->coverage.logs[i].name);
     }
@@ -220,12 +220,12 @@ static void put_verdict(const struct chronicle *c, size_t fork_count, struct buf
     if (has_alarm)
         return;
     buf_str(out, has_note ? "<p>The " : "<p class=\"good\">&check; All ");
-    page_number(out, entry_count);
+    html_number(out, entry_count);
     buf_str(out, has_note ? " entries that were read" : " entries");
     buf_str(out, " were recomputed and lead to the checkpoints that their nodes signed.</p>\n");
 }
 
-static void put_head(const struct chronicle *c, struct buf *out)
+static void put_head(const struct walk_history *c, struct buf *out)
 {
     const char *network = c->shelf->config->network;
     buf_str(out,
@@ -233,29 +233,29 @@ static void put_head(const struct chronicle *c, struct buf *out)
             "<meta name=\"viewport\" content=\"width=device-width\">"
             "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'\">"
             "<title>Enfilade audit: ");
-    page_text(out, network);
+    html_text(out, network);
     buf_str(out, "</title>\n<style>");
     buf_put(out, asset_report_css());
     buf_str(out, "</style></head><body>\n<h1>Audit of ");
-    page_text(out, network);
+    html_text(out, network);
     buf_str(out, "</h1>\n<p class=\"dim\">Made ");
-    page_time(out, PAGE_MOMENT, cli_now_s_ms());
+    html_time(out, HTML_DATE_TIME, cli_now_s_ms());
     buf_str(out, " from the nodes' logs. All times are UTC.</p>\n");
 }
 
-static int write_page(const struct audit_given *g, const struct chronicle *c, struct err *err)
+static int write_page(const struct audit_given *g, const struct walk_history *c, struct err *err)
 {
     struct audit_trust trust;
     struct buf out, nodes;
     TRY(audit_trust_history(&c->history, &trust, err));
     buf_init(&out, PAGE_MAX);
     buf_init(&nodes, PAGE_MAX);
-    size_t fork_count = page_nodes(c, &trust, &nodes);
+    size_t fork_count = html_nodes(c, &trust, &nodes);
     put_head(c, &out);
     put_verdict(c, fork_count, &out);
     put_filter(g, &c->filter, &out);
-    page_figures(c, &out);
-    int rc = page_walks(c, &out, err);
+    html_stats(c, &out);
+    int rc = html_walks(c, &out, err);
     buf_put(&out, buf_view(&nodes));
     buf_str(&out, "</body></html>\n");
     if (rc == 0)
@@ -270,7 +270,7 @@ static int write_page(const struct audit_given *g, const struct chronicle *c, st
 
 /* ---- the command */
 
-static int tell_gaps(const struct chronicle *c, struct json *j)
+static int tell_gaps(const struct walk_history *c, struct json *j)
 {
     struct gap gap;
     int exit_code = EXIT_DONE;
@@ -284,14 +284,14 @@ static int tell_gaps(const struct chronicle *c, struct json *j)
 }
 
 /* What is wrong with a log, and a list that is cut, is said on stderr. */
-static int judge_logs(const struct chronicle *c, int exit_code)
+static int judge_logs(const struct walk_history *c, int exit_code)
 {
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
         const struct source *s = &c->source[i];
-        if (chronicle_is_altered(s) || (s->holder == NULL && s->err.code != ERR_NOT_FOUND && s->err.code != 0))
+        if (walk_history_is_altered(s) || (s->holder == NULL && s->err.code != ERR_NOT_FOUND && s->err.code != 0))
             (void)fprintf(stderr, "enfilade: the log of %s: %s %s\n", c->coverage.logs[i].name,
-                          chronicle_is_altered(s) ? "ALTERED" : "NOT READ", s->err.text);
-        exit_code = chronicle_is_altered(s) ? EXIT_INTEGRITY : exit_code;
+                          walk_history_is_altered(s) ? "ALTERED" : "NOT READ", s->err.text);
+        exit_code = walk_history_is_altered(s) ? EXIT_INTEGRITY : exit_code;
     }
     if (c->figures.false_input_count > 0) {
         (void)fprintf(stderr, "enfilade: a node has stored an input for a key that its log entry does not commit to\n");
@@ -307,7 +307,7 @@ static int judge_logs(const struct chronicle *c, int exit_code)
     return exit_code;
 }
 
-int report_gather(const struct audit_given *g, struct cli_shelf *shelf, struct chronicle *c, struct json *j,
+int report_gather(const struct audit_given *g, struct cli_shelf *shelf, struct walk_history *c, struct json *j,
                   int *ret_exit, struct err *err)
 {
     uint64_t most = LISTED_DEFAULT;
@@ -319,24 +319,24 @@ int report_gather(const struct audit_given *g, struct cli_shelf *shelf, struct c
     TRY(history_load(shelf, &c->history, err));
     history_load_names(&c->history);
     TRY(coverage_init(&c->coverage, &c->history, &g->without, err));
-    TRY(chronicle_read(c, err));
-    TRY(chronicle_tell(c, err));
+    TRY(walk_history_read(c, err));
+    TRY(walk_history_build(c, err));
     *ret_exit = judge_logs(c, tell_gaps(c, j));
-    for (size_t i = 0; j != NULL && i < c->passage_count; i++)
-        put_passage(j, c, &c->passages[i]);
+    for (size_t i = 0; j != NULL && i < c->walk_record_count; i++)
+        put_passage(j, c, &c->walk_records[i]);
     return 0;
 }
 
 static int report_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
-    struct chronicle c = {.shelf = NULL};
+    struct walk_history c = {.shelf = NULL};
     if (g->out == NULL && j == NULL)
         return err_set(err, ERR_USAGE, "audit report: --out FILE says where the page goes; --json prints the walks");
     int rc = report_gather(g, shelf, &c, j, ret_exit, err);
     if (rc == 0 && g->out != NULL)
         rc = write_page(g, &c, err);
-    chronicle_done(&c);
+    walk_history_done(&c);
     return rc;
 }
 

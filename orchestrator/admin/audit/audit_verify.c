@@ -76,7 +76,7 @@ static void tell_verdict(struct verifying *v, const char *node, const struct til
 }
 
 struct following {
-    struct resumed resumed;
+    struct verify_resume resumed;
     const struct tiles_report *report;
     const char *name;
 };
@@ -85,10 +85,10 @@ static void on_place(void *arg, const struct tiles_place *place, bool is_first)
 {
     struct following *f = arg;
     if (is_first)
-        resumed_begin(&f->resumed, place, f->report->minimum);
+        verify_resume_begin(&f->resumed, place, f->report->minimum);
     else
-        resumed_step(&f->resumed, place, f->report->checkpoint.size);
-    progress_say("verifying", f->name, place->range.size, f->report->checkpoint.size);
+        verify_resume_step(&f->resumed, place, f->report->checkpoint.size);
+    progress_report("verifying", f->name, place->range.size, f->report->checkpoint.size);
 }
 
 /* is_kept false: the folder is gone after this run. */
@@ -96,18 +96,18 @@ static int verify_tiles(struct verifying *v, const char *folder, bool is_kept, c
                         struct bytes note, struct tiles_report *ret, struct err *err)
 {
     char path[PATH_MAX];
-    struct verified nothing = {.skipped = 0};
+    struct verify_state nothing = {.skipped = 0};
     struct following f = {.report = ret, .name = is_kept ? folder : log->log.name};
     struct tiles_place from;
     is_kept = is_kept && realpath(folder, path) != NULL;
-    resumed_open(&f.resumed, is_kept ? &v->verified : &nothing, &log->log, is_kept ? path : "", &from);
+    verify_resume_open(&f.resumed, is_kept ? &v->verified : &nothing, &log->log, is_kept ? path : "", &from);
     int rc = tiles_resume(folder, &log->log, &from, on_place, &f, ret, err);
-    if (rc == 0 && (log->demanded || verified_is_kept(f.resumed.verified)))
+    if (rc == 0 && (log->demanded || verify_state_is_enabled(f.resumed.verified)))
         rc = check_same(note, &ret->checkpoint, err);
     if (rc == 0)
-        rc = resumed_holds(&f.resumed, note, ret->minimum, err);
+        rc = verify_resume_finish(&f.resumed, note, ret->minimum, err);
     if (rc != 0)
-        resumed_forget(&f.resumed);
+        verify_resume_forget(&f.resumed);
     return rc;
 }
 
@@ -137,7 +137,7 @@ static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
     (void)snprintf(name, sizeof(name), "%.*s", AUDIT_STR(node));
     tell_verdict(v, log != NULL ? name : folder, r, &err);
     if (rc == 0)
-        coverage_read(&v->coverage, name, r->checkpoint.size);
+        coverage_mark_read(&v->coverage, name, r->checkpoint.size);
     if (rc != 0)
         verifying_worse(v,
                         rc == ERR_IO || rc == ERR_NOT_FOUND || rc == ERR_CONFIG ? (int)err_exit(rc) : EXIT_INTEGRITY);
@@ -150,10 +150,10 @@ static bool verify_long(struct verifying *v, const struct client_node *n, const 
 {
     const struct err none = {0};
     struct tiles_report report;
-    if (author == NULL || n->control == NULL || !verified_is_kept(&v->verified) || v->verified.is_anew)
+    if (author == NULL || n->control == NULL || !verify_state_is_enabled(&v->verified) || v->verified.is_anew)
         return false;
     struct message *status = control_get(n->control, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL);
-    bool is_long = status != NULL && status->status.tree_size >= VERIFIED_LONG;
+    bool is_long = status != NULL && status->status.tree_size >= VERIFY_STATE_LONG;
     message_free(status);
     if (!is_long || !verify_running(v, n, author, &report))
         return false;
@@ -240,7 +240,7 @@ static int verify_nodes(struct verifying *v, const struct history *h, const stru
     return rc;
 }
 
-static void tell_skipped(const struct verified *v)
+static void tell_skipped(const struct verify_state *v)
 {
     char since[CLOCK_TEXT_LEN + 1];
     if (v->skipped == 0)
@@ -263,7 +263,7 @@ static int verify_work(const struct audit_given *g, struct cli_shelf *shelf, str
     TRY(audit_trust_gather(g, shelf, &history, &v.trust, err));
     v.roster = history.roster;
     const char *state = g->state != NULL || shelf->config == NULL ? g->state : shelf->config->state;
-    verified_open(&v.verified, state, g->all);
+    verify_state_open(&v.verified, state, g->all);
     for (size_t i = 0; i < g->words.count; i++)
         verify_folder(&v, g->words.at[i], true);
     int rc = g->words.count == 0 && v.roster != NULL ? verify_nodes(&v, &history, &g->without, err) : 0;

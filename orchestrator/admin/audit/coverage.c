@@ -138,7 +138,7 @@ void coverage_done(struct coverage *c)
 
 /* ---- reading */
 
-void coverage_see(struct coverage *c, struct bytes entry)
+void coverage_add_entry(struct coverage *c, struct bytes entry)
 {
     struct message *m = NULL;
     /* The first field of an entry is its type, so other entries need not be parsed. */
@@ -154,7 +154,7 @@ void coverage_see(struct coverage *c, struct bytes entry)
     message_free(m);
 }
 
-void coverage_read(struct coverage *c, const char *node, uint64_t size)
+void coverage_mark_read(struct coverage *c, const char *node, uint64_t size)
 {
     struct covered_log *log = coverage_find(c, bytes_str(node));
     if (log == NULL)

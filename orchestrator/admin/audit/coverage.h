@@ -37,9 +37,9 @@ MUST_CHECK int coverage_init(struct coverage *c, const struct history *h, const 
 void coverage_done(struct coverage *c);
 struct covered_log *coverage_find(const struct coverage *c, struct bytes name); /* NULL */
 /* For each entry that is read, of any type. */
-void coverage_see(struct coverage *c, struct bytes entry);
+void coverage_add_entry(struct coverage *c, struct bytes entry);
 /* A whole copy of this size has led to its author's checkpoint. */
-void coverage_read(struct coverage *c, const char *node, uint64_t size);
+void coverage_mark_read(struct coverage *c, const char *node, uint64_t size);
 
 struct gap {
     const char *node; /* NULL: it is not about one log */

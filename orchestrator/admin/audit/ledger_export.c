@@ -64,7 +64,7 @@ static int read_entry(void *arg, uint64_t index, struct bytes *ret_view)
     *ret_view = f->page->entries.entries.at[index - f->page->entries.from].entry;
     merkle_leaf(*ret_view, leaf);
     merkle_range_append(&f->range, leaf, on_node, f);
-    progress_say("exporting", f->node->node, index, f->size);
+    progress_report("exporting", f->node->node, index, f->size);
     return f->err.code;
 }
 

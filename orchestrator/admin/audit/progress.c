@@ -20,7 +20,7 @@ void progress_begin(void)
     due_ms = now_ms() + EVERY_MS;
 }
 
-void progress_say_slow(const char *doing, const char *name, uint64_t done, uint64_t all)
+void progress_report_slow(const char *doing, const char *name, uint64_t done, uint64_t all)
 {
     if (now_ms() < due_ms)
         return;
@@ -28,8 +28,8 @@ void progress_say_slow(const char *doing, const char *name, uint64_t done, uint6
     progress_begin();
 }
 
-void progress_say(const char *doing, const char *name, uint64_t done, uint64_t all)
+void progress_report(const char *doing, const char *name, uint64_t done, uint64_t all)
 {
     if (done > 0 && done % EVERY_ENTRIES == 0)
-        progress_say_slow(doing, name, done, all);
+        progress_report_slow(doing, name, done, all);
 }

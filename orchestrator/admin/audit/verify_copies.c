@@ -14,7 +14,7 @@
 #define PAUSE_NS 200000000L
 
 struct copies {
-    struct verified *verified;
+    struct verify_state *verified;
     struct coverage *coverage;
     const struct roster_node *author;
     bool is_alone;            /* nothing is compared with the one copy that is read */
@@ -30,7 +30,7 @@ struct reading {
     char name[2 * NAME_MAX_LEN + 16];
     struct audit_copy copy;
     struct tiles_place place;
-    struct resumed resumed;
+    struct verify_resume resumed;
     bool has_begun, has_met; /* met: it has come to an entry that the first copy has too */
     uint64_t signed_size;    /* by the newest note that came along */
     bool incomplete;         /* fewer entries than that, or none of them signed: nothing is known of them */
@@ -79,19 +79,19 @@ static int read_leaf(void *arg, uint64_t index, struct bytes entry, struct err *
     struct reading *r = arg;
     uint8_t leaf[HASH_LEN];
     if (!r->has_begun) {
-        resumed_begin(&r->resumed, &r->place, r->copy.minimum);
+        verify_resume_begin(&r->resumed, &r->place, r->copy.minimum);
         r->place.said = r->resumed.from > 0 ? r->place.said : 0;
         r->has_begun = true;
     }
     merkle_leaf(entry, leaf);
-    coverage_see(r->copies->coverage, entry);
+    coverage_add_entry(r->copies->coverage, entry);
     if (!r->copies->is_alone)
         TRY(compare_leaf(r, index, leaf, err));
     merkle_range_append(&r->place.range, leaf, NULL, NULL);
     TRY(pruned_said(entry, &r->place.said, err));
     if (r->copy.note.len > 0 && !r->differs && !r->differs_before)
-        resumed_step(&r->resumed, &r->place, r->copy.size);
-    progress_say("verifying", r->name, index, r->copy.size);
+        verify_resume_step(&r->resumed, &r->place, r->copy.size);
+    progress_report("verifying", r->name, index, r->copy.size);
     return 0;
 }
 
@@ -127,7 +127,7 @@ static int judge_copy(struct reading *r, struct err *err)
     if (r->differs_before)
         return err_set(err, ERR_INTEGRITY, "its first %" PRIu64 " entries are not those that %s holds", r->index,
                        o->first);
-    return resumed_holds(&r->resumed, note, r->copy.minimum, err);
+    return verify_resume_finish(&r->resumed, note, r->copy.minimum, err);
 }
 
 /* Reads and judges one copy. What does not hold, or not whole, is compared with nothing that comes after it. */
@@ -137,19 +137,19 @@ static int read_copy(struct copies *c, const struct client_node *holder, struct 
     *r = (struct reading){.copies = c, .copy.range = &r->place.range};
     (void)snprintf(r->name, sizeof(r->name), "%s%s%s", c->author->name, c->is_alone ? "" : " at ",
                    c->is_alone ? "" : holder->node);
-    resumed_open(&r->resumed, c->verified, &c->author->log, r->name, &r->place);
+    verify_resume_open(&r->resumed, c->verified, &c->author->log, r->name, &r->place);
     int rc = audit_read(holder, c->author->name, read_leaf, r, &r->copy, err);
     if (rc == 0)
         rc = judge_copy(r, err);
     buf_done(&r->copy.note);
     if (rc != 0 && err_exit(rc) == EXIT_INTEGRITY)
-        resumed_forget(&r->resumed);
+        verify_resume_forget(&r->resumed);
     if (rc != 0 || r->incomplete)
         c->leaf_count = count;
     else if (c->first == NULL && r->place.range.size > 0)
         c->first = holder->node;
     if (rc == 0 && !r->incomplete && r->signed_size > 0)
-        coverage_read(c->coverage, c->author->name, r->signed_size);
+        coverage_mark_read(c->coverage, c->author->name, r->signed_size);
     return rc;
 }
 

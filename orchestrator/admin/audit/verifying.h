@@ -4,14 +4,14 @@
 
 #include "orchestrator/admin/audit/audit_trust.h"
 #include "orchestrator/admin/audit/coverage.h"
-#include "orchestrator/admin/audit/verified.h"
+#include "orchestrator/admin/audit/verify_state.h"
 #include <inttypes.h>
 
 struct verifying {
     const struct document *roster; /* NULL: policy files judge */
     struct audit_trust trust;
     struct coverage coverage; /* empty when folders are verified */
-    struct verified verified;
+    struct verify_state verified;
     FILE *out;         /* for plain text */
     struct json *json; /* NULL: plain */
     int exit_code;

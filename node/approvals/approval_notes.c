@@ -1,0 +1,174 @@
+/* approval_notes: the notes on the board: how they come and go, and what they add up to. */
+#include "common/base/mutant.h"
+#include "node/approvals/approval_internal.h"
+#include <stdlib.h>
+#include <string.h>
+
+static bool is_answer(const struct approval *a)
+{
+    return a->kind == APPROVAL_YES || a->kind == APPROVAL_NO;
+}
+
+static bool is_by(const struct approval *a, const struct approval *b)
+{
+    return memcmp(a->signer.public, b->signer.public, ED25519_PUBLIC_LEN) == 0;
+}
+
+static bool is_about(const struct approval *a, enum approval_kind kind, const uint8_t subject[HASH_LEN])
+{
+    return a->kind == kind && memcmp(a->subject, subject, HASH_LEN) == 0;
+}
+
+static struct row_key key_of(const struct approval *a)
+{
+    struct row_key key = {.kind = ROW_NOTE};
+    struct th *t = th_begin("note");
+    th_add(t, BYTES_OF(a->hash));
+    th_add(t, BYTES_OF(a->signer.public));
+    th_finish(t, key.hash);
+    return key;
+}
+
+static void unpin(struct approval_entry **at)
+{
+    struct approval_entry *p = *at;
+    *at = p->next;
+    free(p);
+}
+
+/* ---- what they add up to */
+
+static bool withdraws(const struct approval *a, const struct approval *standing)
+{
+    return is_about(a, APPROVAL_WITHDRAWAL, standing->subject) && strcmp(a->policy, standing->policy) == 0;
+}
+
+bool approval_state_is_withdrawn(const struct approval_state *b, const struct approval *standing)
+{
+    for (const struct approval_entry *p = b->notes; p != NULL && !mutant("STANDING_WITHDRAWN"); p = p->next)
+        if (withdraws(&p->a, standing))
+            return true;
+    return false;
+}
+
+void approval_state_tally(const struct approval_state *b, const struct consent_case *c, uint64_t now_ms,
+                          struct consent_tally *tally)
+{
+    for (const struct approval_entry *p = b->notes; p != NULL; p = p->next)
+        if (is_answer(&p->a))
+            consent_add(c, approval_state_status(b), now_ms, &p->a, tally);
+}
+
+bool approval_state_standing(const struct approval_state *b, const struct consent_case *c, uint64_t now_ms,
+                             struct consent_tally *ret)
+{
+    bool found = false;
+    for (const struct approval_entry *p = b->notes; p != NULL; p = p->next) {
+        struct consent_tally tally = {.count = 0};
+        uint64_t share = p->a.kind == APPROVAL_STANDING ? consent_share(&p->a, b->node->config->name) : 0;
+        if (share == 0 || consent_judge(c, approval_state_status(b), now_ms, &p->a, NULL) != 0 ||
+            approval_state_is_withdrawn(b, &p->a))
+            continue;
+        for (const struct approval_entry *other = p; other != NULL; other = other->next)
+            if (is_about(&other->a, APPROVAL_STANDING, p->a.subject))
+                consent_add(c, approval_state_status(b), now_ms, &other->a, &tally);
+        if (tally.count < c->terms->count)
+            continue;
+        *ret = tally;
+        found = true;
+        if (p->used < share)
+            break;
+    }
+    return found;
+}
+
+/* ---- coming and going */
+
+/* One that could not be written for want of room would leave a standing approval in force. */
+static bool is_first_withdrawal(const struct approval_state *b, const struct approval *a)
+{
+    for (const struct approval_entry *p = b->notes; p != NULL; p = p->next)
+        if (p->a.kind == APPROVAL_STANDING && withdraws(a, &p->a))
+            return a->expires_ms >= p->a.expires_ms && !approval_state_is_withdrawn(b, &p->a);
+    return false;
+}
+
+static int make_room(struct approval_state *b, const struct approval *a, struct err *err)
+{
+    struct approval_entry **oldest = NULL;
+    size_t all = 0, own = 0;
+    for (struct approval_entry **at = &b->notes; *at != NULL; at = &(*at)->next, all++) {
+        own += is_by(&(*at)->a, a);
+        if (is_by(&(*at)->a, a) && is_answer(&(*at)->a) &&
+            (oldest == NULL || (*at)->a.issued_ms < (*oldest)->a.issued_ms))
+            oldest = at;
+    }
+    if ((all < APPROVAL_STATE_NOTES_MAX && own < APPROVAL_STATE_NOTES_PER_PERSON) || is_first_withdrawal(b, a))
+        return 0;
+    if (oldest == NULL)
+        return err_set(err, ERR_FULL, "it keeps %zu notes, %zu of them yours; they go when they expire", all, own);
+    struct row_key key = key_of(&(*oldest)->a);
+    approval_table_delete(b->node, &key);
+    unpin(oldest);
+    return 0;
+}
+
+static int append(struct approval_state *b, const struct approval *a, const struct approval **ret)
+{
+    struct approval_entry **end = &b->notes, *p = calloc(1, sizeof(*p));
+    if (p == NULL)
+        return ERR_NOMEM;
+    p->a = *a;
+    for (; *end != NULL; end = &(*end)->next)
+        p->used = is_about(&(*end)->a, APPROVAL_STANDING, a->subject) ? (*end)->used : p->used;
+    *end = p;
+    *ret = &p->a;
+    return 0;
+}
+
+int approval_notes_add(struct approval_state *b, const struct approval *a, const struct approval **ret, struct err *err)
+{
+    *ret = NULL;
+    for (const struct approval_entry *p = b->notes; p != NULL; p = p->next)
+        if (is_by(&p->a, a) && memcmp(p->a.hash, a->hash, HASH_LEN) == 0)
+            return 0;
+    TRY(make_room(b, a, err));
+    return append(b, a, ret) == 0 ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+int approval_notes_save(struct approval_state *b, const struct approval *a, approval_table_done done, void *arg,
+                        struct row_job **ret)
+{
+    struct row_key key = key_of(a);
+    struct buf value;
+    buf_init(&value, ED25519_PUBLIC_LEN + APPROVAL_MAX);
+    buf_put(&value, BYTES_OF(a->signer.public));
+    approval_note(a, &value);
+    int rc = buf_ok(&value) ? approval_table_write(b->node, &key, a->expires_ms, buf_view(&value), done, arg, ret)
+                            : ERR_NOMEM;
+    buf_done(&value);
+    return rc;
+}
+
+int approval_notes_load(struct approval_state *b, struct bytes value)
+{
+    struct cursor c = {value};
+    struct bytes key;
+    struct approval a;
+    const struct approval *kept = NULL;
+    int rc = cursor_take(&c, ED25519_PUBLIC_LEN, &key);
+    if (rc == 0)
+        rc = approval_open(c.left, key.p, &a, NULL);
+    if (rc != 0)
+        return rc == ERR_NOMEM ? rc : ERR_INTEGRITY;
+    return append(b, &a, &kept);
+}
+
+void approval_notes_expire(struct approval_state *b, uint64_t now_ms)
+{
+    for (struct approval_entry **at = &b->notes; *at != NULL;)
+        if ((*at)->a.expires_ms <= now_ms)
+            unpin(at);
+        else
+            at = &(*at)->next;
+}

@@ -1,0 +1,305 @@
+/* approval_state: the life of requests. */
+#include "common/base/log.h"
+#include "common/base/mutant.h"
+#include "node/approvals/approval_internal.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define TICKS_PER_SWEEP 600u
+
+static struct row_key key_of(const struct request *r)
+{
+    struct row_key key = {.kind = ROW_REQUEST};
+    struct th *t = th_begin("request");
+    th_add(t, BYTES_OF(r->c.asked.subject));
+    th_add_u64(t, r->record->request.stage);
+    th_finish(t, key.hash);
+    return key;
+}
+
+struct request *request_find(const struct approval_state *b, struct bytes sid, uint64_t stage)
+{
+    struct request *r = b->requests;
+    while (r != NULL && (r->record->request.stage != stage || !bytes_equal(sid, BYTES_OF(r->c.asked.subject))))
+        r = r->next;
+    return r;
+}
+
+/* Takes over record, also when it fails. */
+static struct request *request_new(struct approval_state *b, const struct consent_case *c, struct document *policy,
+                                   struct message *record)
+{
+    struct request **end = &b->requests, *r = calloc(1, sizeof(*r));
+    if (r == NULL) {
+        message_free(record);
+        return NULL;
+    }
+    *r = (struct request){
+        .c = *c, .policy = document_ref(policy), .record = record, .alone_ms = approval_state_monotonic_ms(b)};
+    while (*end != NULL)
+        end = &(*end)->next;
+    *end = r;
+    return r;
+}
+
+static void request_free(struct approval_state *b, struct request *r)
+{
+    struct request **at = &b->requests;
+    while (*at != r)
+        at = &(*at)->next;
+    *at = r->next;
+    document_unref(r->policy);
+    message_free(r->record);
+    free(r);
+}
+
+/* code: what its waiter hears. */
+static void request_end(struct approval_state *b, struct request *r, int code)
+{
+    struct row_key key = key_of(r);
+    bool was_announced = r->is_announced;
+    subscriber_deny(r->waiter, code);
+    request_free(b, r);
+    if (!was_announced)
+        return;
+    approval_table_delete(b->node, &key);
+    subscriber_notify_approvers(b);
+}
+
+static struct consent_tally tally_of(const struct approval_state *b, const struct request *r, uint64_t now_ms)
+{
+    struct consent_tally tally = {.count = 0};
+    approval_state_tally(b, &r->c, now_ms, &tally);
+    return tally;
+}
+
+/* ---- filing */
+
+static void make_room(struct approval_state *b)
+{
+    struct request *oldest = NULL;
+    size_t filed = 0;
+    for (struct request *r = b->requests; r != NULL; r = r->next) {
+        filed += !r->is_announced;
+        oldest = oldest == NULL && !r->is_announced ? r : oldest;
+    }
+    if (filed >= APPROVAL_STATE_REQUESTS_MAX)
+        request_free(b, oldest);
+}
+
+static int pack(const struct msg_request *request, struct buf *ret, struct err *err)
+{
+    const struct message m = {.type = MESSAGE_REQUEST, .request = *request};
+    buf_init(ret, message_max(MESSAGE_REQUEST));
+    return message_pack(&m, ret, err);
+}
+
+static int file_new(struct approval_state *b, const struct consent_case *c, struct document *policy,
+                    const struct msg_request *request, struct err *err)
+{
+    struct message *record = NULL;
+    struct buf packed;
+    int rc = pack(request, &packed, err);
+    if (rc == 0)
+        rc = message_unpack(MESSAGE_REQUEST, buf_view(&packed), &record, err);
+    buf_done(&packed);
+    if (rc != 0)
+        return err_wrap(err, rc, "no request for approval can be made of it");
+    make_room(b);
+    return request_new(b, c, policy, record) != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+int approval_state_add_request(struct approval_state *b, const struct consent_case *c, struct document *policy,
+                               const struct msg_request *request, uint64_t *ret_until_ms, struct err *err)
+{
+    struct request *r = request_find(b, BYTES_OF(c->asked.subject), request->stage);
+    *ret_until_ms = r != NULL ? r->record->request.until_ms : request->until_ms;
+    if (r == NULL)
+        return file_new(b, c, policy, request, err);
+    if (strcmp(r->c.asked.reason, c->asked.reason) != 0)
+        return err_set(err, ERR_APPROVALS, "this session has asked with another reason before");
+    r->again = false;
+    r->alone_ms = approval_state_monotonic_ms(b);
+    return 0;
+}
+
+static bool is_same_device(const struct msg_request *a, const struct msg_request *b)
+{
+    return a->is_guest != 0 ? b->is_guest != 0 : bytes_equal(a->device_key, b->device_key);
+}
+
+static int check_bounds(const struct approval_state *b, const struct request *r)
+{
+    size_t all = 0, own = 0;
+    uint64_t now_ms = 0;
+    TRY(node_now(b->node, &now_ms, NULL));
+    for (const struct request *o = b->requests; o != NULL; o = o->next) {
+        all += o->is_announced;
+        own += o->is_announced && is_same_device(&r->record->request, &o->record->request) &&
+               tally_of(b, o, now_ms).count < o->c.terms->count;
+    }
+    if (own >= APPROVAL_STATE_REQUESTS_PER_DEVICE && !mutant("REQUESTS_BOUND"))
+        return ERR_RATE;
+    return all < APPROVAL_STATE_REQUESTS_MAX ? 0 : ERR_FULL;
+}
+
+/* Should the write fail, the request is served all the same; after a restart its workload files it again. */
+int request_announce(struct approval_state *b, struct request *r)
+{
+    const struct approval *asked = &r->c.asked;
+    struct row_key key = key_of(r);
+    struct err err = {.code = 0};
+    struct buf packed;
+    char id[CONSENT_ID_LEN + 1];
+    TRY(check_bounds(b, r));
+    int rc = pack(&r->record->request, &packed, &err);
+    if (rc == 0)
+        rc = approval_table_write(b->node, &key, r->record->request.until_ms, buf_view(&packed), NULL, NULL, NULL);
+    buf_done(&packed);
+    TRY(rc);
+    r->is_announced = true;
+    consent_id(asked, id);
+    log_info("request %s waits for %u of %s: operation %s, device %s", id, r->c.terms->count, r->c.terms->of,
+             asked->operation, asked->device[0] != '\0' ? asked->device : "(not enrolled)");
+    return 0;
+}
+
+/* ---- what becomes of them */
+
+void request_apply_note(struct approval_state *b, const struct approval *a, uint64_t now_ms)
+{
+    for (struct request *r = b->requests; r != NULL; r = r->next) {
+        struct consent_tally standing;
+        struct err why = {.code = 0};
+        if (consent_judge(&r->c, approval_state_status(b), now_ms, a, NULL) != 0)
+            continue;
+        if (a->kind == APPROVAL_STANDING)
+            r->again = r->again || approval_state_standing(b, &r->c, now_ms, &standing);
+        if (r->is_announced && tally_of(b, r, now_ms).no == a) {
+            (void)err_set(&why, ERR_REFUSED, "%s" LANGUAGE_QUOTE "%s", a->signer.name, a->comment);
+            b->denied(b->arg, &r->record->request, &r->c, r->policy, a, &why);
+        }
+        subscriber_notify(r->waiter);
+    }
+    subscriber_notify_approvers(b);
+}
+
+void approval_state_set_used(struct approval_state *b, const struct approval *standing, uint64_t count)
+{
+    for (struct approval_entry *p = b->notes; p != NULL; p = p->next)
+        if (p->a.kind == APPROVAL_STANDING && memcmp(p->a.subject, standing->subject, HASH_LEN) == 0 &&
+            p->used < count) {
+            p->used = count;
+            subscriber_notify_approvers(b);
+        }
+}
+
+void approval_state_granted(struct approval_state *b, const struct consent_case *c)
+{
+    struct request *r = b->requests;
+    while (r != NULL && (memcmp(r->c.asked.subject, c->asked.subject, HASH_LEN) != 0 ||
+                         strcmp(r->c.asked.stage, c->asked.stage) != 0))
+        r = r->next;
+    if (r != NULL)
+        request_end(b, r, ERR_NOT_FOUND);
+}
+
+/* One that was answered has its entry already, or is granted by another member. */
+static void lapse(struct approval_state *b, struct request *r, uint64_t now_ms, const char *how)
+{
+    struct consent_tally tally = tally_of(b, r, now_ms);
+    struct err why = {.code = 0};
+    (void)err_set(&why, ERR_APPROVALS, "%u of the %u approvals of %s when %s", tally.count, r->c.terms->count,
+                  r->c.terms->of, how);
+    if (r->is_announced && !r->again && tally.no == NULL && tally.count < r->c.terms->count)
+        b->denied(b->arg, &r->record->request, &r->c, r->policy, NULL, &why);
+    request_end(b, r, ERR_APPROVALS);
+}
+
+void approval_state_tick(struct approval_state *b)
+{
+    uint64_t now_ms = 0;
+    if (node_now(b->node, &now_ms, NULL) != 0)
+        return; /* nothing leaves by a clock that is not believed */
+    for (struct request *r = b->requests, *next = NULL; r != NULL; r = next) {
+        next = r->next;
+        if (r->record->request.until_ms <= now_ms)
+            lapse(b, r, now_ms, "the time was up");
+        else if (r->waiter == NULL && approval_state_monotonic_ms(b) - r->alone_ms > APPROVAL_STATE_GRACE_MS)
+            lapse(b, r, now_ms, "the workload had left");
+    }
+    approval_notes_expire(b, now_ms);
+    if (++b->ticks % TICKS_PER_SWEEP == 0)
+        approval_table_sweep(b->node);
+}
+
+/* ---- life */
+
+/* One whose documents have left the shelf could not be granted any more. */
+static int load_request(struct approval_state *b, struct bytes value)
+{
+    struct message *record = NULL;
+    struct document *chain = NULL;
+    struct consent_case c;
+    if (message_unpack(MESSAGE_REQUEST, value, &record, NULL) != 0)
+        return 0;
+    int rc = consent_request(b->node->shelf, &record->request, &chain, &c);
+    struct document *policy =
+        rc == 0 ? shelf_find_hash(b->node->shelf, DOCUMENT_POLICY, chain->chain.policy_hash) : NULL;
+    document_unref(chain);
+    if (policy == NULL || record->request.address.len != 16) {
+        message_free(record);
+        return 0;
+    }
+    struct request *r = request_new(b, &c, policy, record);
+    if (r == NULL)
+        return ERR_NOMEM;
+    r->is_announced = true;
+    return 0;
+}
+
+/* Notes come before their uses. A damaged one ends the start: it may have been a withdrawal. */
+static int load_row(void *arg, const struct row_key *key, struct bytes value)
+{
+    struct approval standing = {.kind = APPROVAL_STANDING};
+    struct cursor c = {value};
+    uint64_t count = 0;
+    if (key->kind == ROW_NOTE)
+        return approval_notes_load(arg, value);
+    if (key->kind == ROW_REQUEST)
+        return load_request(arg, value);
+    memcpy(standing.subject, key->hash, HASH_LEN);
+    if (cursor_u64be(&c, &count) == 0)
+        approval_state_set_used(arg, &standing, count);
+    return 0;
+}
+
+int approval_state_new(struct node *n, approval_denied_callback denied, void *arg, struct approval_state **ret,
+                       struct err *err)
+{
+    struct store_txn *t = NULL;
+    struct approval_state *b = calloc(1, sizeof(*b));
+    if (b == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    *b = (struct approval_state){.node = n, .denied = denied, .arg = arg};
+    int rc = store_begin(n->store, false, &t, err);
+    if (rc == 0 && !mutant("BOARD_KEPT") && (rc = approval_table_each(t, load_row, b)) != 0)
+        (void)err_set(err, rc, "%s/store: requests and approvals cannot be read: %s", n->config->state,
+                      err_advice_text(rc));
+    store_abort(t);
+    if (rc == 0)
+        *ret = b;
+    else
+        approval_state_free(b);
+    return rc;
+}
+
+void approval_state_free(struct approval_state *b)
+{
+    if (b == NULL)
+        return;
+    while (b->requests != NULL)
+        request_free(b, b->requests);
+    approval_notes_expire(b, UINT64_MAX);
+    free(b);
+}

@@ -1,0 +1,185 @@
+/* subscriber: who may listen, and what an approver may pin. */
+#include "common/base/log.h"
+#include "common/base/mutant.h"
+#include "node/approvals/approval_internal.h"
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- who is an approver */
+
+/* In any policy in force; key NULL: is anybody? */
+static bool has_approver(const struct shelf *s, const uint8_t *key)
+{
+    const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
+        const struct status_entry *e = &status->status.documents[i];
+        const struct document *p = e->type == DOCUMENT_POLICY ? shelf_policy_in_force(s, bytes_str(e->name)) : NULL;
+        if (p != NULL && (key != NULL ? consent_approver(p, key) != NULL : p->policy.approver_set_count > 0))
+            return true;
+    }
+    return false;
+}
+
+bool subscriber_approvers_exist(const struct shelf *s)
+{
+    return shelf_level(s) >= LEVEL_APPROVALS && has_approver(s, NULL);
+}
+
+static int check_approver(const struct approval_state *b, const uint8_t *key, uint64_t expires_ms)
+{
+    uint64_t now_ms = 0;
+    TRY(node_now(b->node, &now_ms, NULL));
+    if (!has_approver(b->node->shelf, key))
+        return ERR_APPROVALS;
+    if (status_revokes(approval_state_status(b), REVOKED_APPROVER, BYTES(key, ED25519_PUBLIC_LEN)))
+        return ERR_REVOKED;
+    return expires_ms > now_ms && expires_ms - now_ms <= APPROVAL_PASS_MAX_MS + CLOCK_SKEW_MS ? 0 : ERR_EXPIRED;
+}
+
+static int check_pass(const struct approval_state *b, const uint8_t tls_key_hash[HASH_LEN],
+                      const struct msg_watch *watch)
+{
+    struct buf text;
+    if (watch->key.len != ED25519_PUBLIC_LEN)
+        return ERR_FORMAT;
+    buf_init(&text, APPROVAL_MAX);
+    approval_pass(b->node->config->network, tls_key_hash, watch->expires_ms, &text);
+    int rc = buf_ok(&text) ? ed25519_verify(watch->key.p, buf_view(&text), watch->signature) : ERR_NOMEM;
+    buf_done(&text);
+    return rc == 0 || mutant("APPROVER_PASS") ? check_approver(b, watch->key.p, watch->expires_ms) : rc;
+}
+
+/* ---- coming and going */
+
+static void join(struct approval_state *b, struct listener *l, const struct subscriber_io *io, void *arg)
+{
+    *l = (struct listener){.board = b, .io = io, .arg = arg, .next = b->listeners};
+    b->listeners = l;
+}
+
+void subscriber_leave(struct listener *l)
+{
+    struct approval_state *b = l->board;
+    bool was_waiting = l->request != NULL;
+    if (b != NULL)
+        subscriber_remove(l);
+    if (b != NULL && was_waiting)
+        subscriber_notify_approvers(b);
+}
+
+int subscriber_await(struct approval_state *b, struct listener *l, const struct subscriber_io *io, void *arg,
+                     const uint8_t tls_key_hash[HASH_LEN], const struct msg_await *await)
+{
+    struct request *r = request_find(b, await->sid, await->stage);
+    if (r == NULL || !bytes_equal(r->record->request.device_key, BYTES(tls_key_hash, HASH_LEN)))
+        return ERR_NOT_FOUND;
+    if (!r->is_announced)
+        TRY(request_announce(b, r));
+    subscriber_deny(r->waiter, ERR_CLOSED);
+    join(b, l, io, arg);
+    l->request = r;
+    r->waiter = l;
+    subscriber_notify(l);
+    subscriber_notify_approvers(b);
+    return 0;
+}
+
+int subscriber_watch(struct approval_state *b, struct listener *l, const struct subscriber_io *io, void *arg,
+                     const uint8_t tls_key_hash[HASH_LEN], const struct msg_watch *watch)
+{
+    TRY(check_pass(b, tls_key_hash, watch));
+    join(b, l, io, arg);
+    memcpy(l->key, watch->key.p, ED25519_PUBLIC_LEN);
+    l->expires_ms = watch->expires_ms;
+    subscriber_notify(l);
+    return 0;
+}
+
+bool subscriber_is_approver(const struct listener *l)
+{
+    return l->board != NULL && l->request == NULL;
+}
+
+bool subscriber_may_post(const struct listener *l)
+{
+    return subscriber_is_approver(l) && l->post == NULL;
+}
+
+void subscriber_tick_all(struct approval_state *b)
+{
+    const struct document *status = approval_state_status(b);
+    bool is_new = status != NULL && status->version != b->status_version;
+    b->status_version = status != NULL ? status->version : 0;
+    for (struct listener *l = b->listeners, *next = NULL; l != NULL; l = next) {
+        bool is_due = ++l->quiet_ticks >= SUBSCRIBER_QUIET_TICKS || is_new;
+        int rc = is_due && l->request == NULL ? check_approver(b, l->key, l->expires_ms) : 0;
+        next = l->next;
+        l->sent = 0;
+        if (rc != 0)
+            subscriber_deny(l, rc);
+        else if (is_due || l->has_news)
+            subscriber_notify(l);
+    }
+}
+
+/* ---- Post */
+
+static void on_posted(void *arg, const struct err *err)
+{
+    struct listener *l = arg;
+    struct message m = {.type = MESSAGE_POSTED};
+    if (err != NULL)
+        m.posted = (struct msg_posted){err_wire(err->code), bytes_str(err->text)};
+    l->post = NULL;
+    l->io->send(l->arg, &m);
+}
+
+/* Only whether it may take room here; whether it counts is judged at each visit. */
+static int check_note(const struct listener *l, const struct approval *a, uint64_t now_ms, struct err *err)
+{
+    bool is_answer = a->kind == APPROVAL_YES || a->kind == APPROVAL_NO;
+    uint64_t most_ms = (is_answer ? APPROVALS_WITHIN_MAX_S : STANDING_LIFETIME_MAX_S) * UINT64_C(1000);
+    if (strcmp(a->network, l->board->node->config->network) != 0 || !subscriber_approves_policy(l, a->policy))
+        return err_set(err, ERR_APPROVALS, "this key is no approver of policy %s", a->policy);
+    if (a->expires_ms <= now_ms || a->expires_ms - now_ms > most_ms + CLOCK_SKEW_MS ||
+        a->issued_ms > now_ms + CLOCK_SKEW_MS)
+        return err_set(err, ERR_EXPIRED, "it is not valid now: is the clock of your host right?");
+    return 0;
+}
+
+/* It counts from this moment on, and is acknowledged when it is on the disk. */
+static int post(struct listener *l, struct bytes note, struct err *err)
+{
+    static const char *const deeds[] = {[APPROVAL_YES] = "approves request",
+                                        [APPROVAL_NO] = "refuses request",
+                                        [APPROVAL_STANDING] = "signs standing approval",
+                                        [APPROVAL_WITHDRAWAL] = "withdraws standing approval"};
+    struct approval_state *b = l->board;
+    struct approval a;
+    const struct approval *pinned = NULL;
+    uint64_t now_ms = 0;
+    char id[CONSENT_ID_LEN + 1];
+    TRY(check_approver(b, l->key, l->expires_ms));
+    TRY(node_now(b->node, &now_ms, err));
+    TRY(approval_open(note, l->key, &a, err));
+    TRY(check_note(l, &a, now_ms, err));
+    TRY(approval_notes_add(b, &a, &pinned, err));
+    int rc = approval_notes_save(b, &a, on_posted, l, &l->post);
+    if (pinned == NULL)
+        return rc;
+    consent_id(&a, id);
+    log_info("%s %s %s", consent_approver(shelf_policy_in_force(b->node->shelf, bytes_str(a.policy)), l->key)->key.name,
+             deeds[a.kind], id);
+    request_apply_note(b, pinned, now_ms);
+    return rc;
+}
+
+void subscriber_post(struct listener *l, struct bytes note)
+{
+    struct err err = {.code = 0};
+    int rc = post(l, note, &err);
+    if (rc != 0 && err.code == 0)
+        (void)err_set(&err, rc, "%s", err_advice_text(rc));
+    if (rc != 0)
+        on_posted(l, &err);
+}

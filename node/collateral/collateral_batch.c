@@ -1,0 +1,142 @@
+/* collateral_batch: one batch at a time, since each makes the next stock from the last.
+ *
+ *   waiting ── endorsing ── the next stock ── saving ──────── in force
+ *              a worker     the loop          store thread    the loop */
+#include "node/collateral/collateral_batch.h"
+#include "common/evidence/evidence.h"
+#include "node/collateral/collateral_store.h"
+#include <assert.h>
+#include <stdlib.h>
+
+struct parcel {
+    struct stock_item *item; /* its label is blank until it is endorsed */
+    struct err err;
+    bool is_new;
+};
+
+struct collateral_batch {
+    struct worker_job job;
+    struct collateral_batch_queue *all;
+    uint64_t now_ms;
+    struct parcel parcels[STOCK_BATCH_MAX];
+    size_t count;
+    struct stock *stock; /* the next one */
+    struct err err;      /* of the whole batch */
+    collateral_batch_done done;
+    void *arg;
+    struct collateral_batch *next;
+};
+
+static int begin(struct collateral_batch *d);
+
+static void collateral_batch_free(struct collateral_batch *d)
+{
+    for (size_t i = 0; i < d->count; i++)
+        stock_item_unref(d->parcels[i].item);
+    stock_unref(d->stock);
+    free(d);
+}
+
+/* It stays the first while done runs, which may start another. */
+static void finish(struct collateral_batch *d, int rc)
+{
+    struct collateral_batch_queue *all = d->all;
+    struct msg_collateral_outcome outcomes[STOCK_BATCH_MAX];
+    if (rc != 0)
+        (void)err_wrap(&d->err, rc, "not saved");
+    for (size_t i = 0; i < d->count; i++) {
+        const struct parcel *p = &d->parcels[i];
+        const struct err *why = p->err.code != 0 ? &p->err : &d->err;
+        outcomes[i] = (struct msg_collateral_outcome){p->is_new && rc == 0, err_wire(why->code), bytes_str(why->text)};
+    }
+    d->done(d->arg, &(struct msg_collateral_taken){{outcomes, d->count}});
+    all->first = d->next;
+    collateral_batch_free(d);
+    if (all->first != NULL && begin(all->first) != 0)
+        finish(all->first, ERR_BUSY);
+}
+
+static void save_run(struct worker_job *job)
+{
+    struct collateral_batch *d = (struct collateral_batch *)job;
+    const struct node *n = d->all->node;
+    d->err.code = collateral_store_write(n->store, n->stock, d->stock, &d->err);
+}
+
+static void save_done(struct worker_job *job, bool cancelled)
+{
+    struct collateral_batch *d = (struct collateral_batch *)job;
+    struct node *n = d->all->node;
+    int rc = cancelled ? ERR_CLOSED : d->err.code;
+    if (rc == 0) {
+        stock_unref(n->stock);
+        n->stock = stock_ref(d->stock);
+    }
+    finish(d, rc);
+}
+
+static int endorse(struct stock_item *item, uint64_t now_ms, struct err *err)
+{
+    struct piece piece;
+    TRY(piece_view(&item->piece, &piece, err));
+    return evidence_endorse(&piece, now_ms, &item->label, err);
+}
+
+static void endorse_run(struct worker_job *job)
+{
+    struct collateral_batch *d = (struct collateral_batch *)job;
+    for (struct parcel *p = d->parcels; p < d->parcels + d->count; p++)
+        if (p->err.code == 0)
+            p->err.code = endorse(p->item, d->now_ms, &p->err);
+}
+
+static void endorse_done(struct worker_job *job, bool cancelled)
+{
+    struct collateral_batch *d = (struct collateral_batch *)job;
+    const struct node *n = d->all->node;
+    bool any = false;
+    int rc = cancelled ? ERR_CLOSED : stock_copy(n->stock, &d->stock);
+    for (struct parcel *p = d->parcels; rc == 0 && p < d->parcels + d->count; p++) {
+        if (p->err.code == 0)
+            p->err.code = stock_put(d->stock, p->item, d->now_ms, &p->is_new, &p->err);
+        any = any || p->is_new;
+    }
+    d->job = (struct worker_job){.run = save_run, .done = save_done};
+    if (!any)
+        finish(d, rc);
+    else if (worker_submit(n->store_thread, &d->job) != 0)
+        finish(d, ERR_BUSY);
+}
+
+static int begin(struct collateral_batch *d)
+{
+    const struct node *n = d->all->node;
+    d->now_ms = n->clock.now_ms(n->clock.arg);
+    d->job = (struct worker_job){.run = endorse_run, .done = endorse_done};
+    return worker_submit(n->workers, &d->job);
+}
+
+int collateral_batch_start(struct collateral_batch_queue *all, const struct msg_collateral *batch,
+                           collateral_batch_done done, void *arg)
+{
+    static const struct collateral_label blank = {.name = "an item"};
+    struct collateral_batch **last = &all->first;
+    assert(batch->items.count <= STOCK_BATCH_MAX);
+    for (size_t count = 1; *last != NULL; last = &(*last)->next)
+        if (++count > COLLATERAL_BATCHES_MAX)
+            return ERR_BUSY;
+    struct collateral_batch *d = malloc(sizeof(*d));
+    if (d == NULL)
+        return ERR_NOMEM;
+    *d = (struct collateral_batch){.all = all, .count = batch->items.count, .done = done, .arg = arg};
+    for (size_t i = 0; i < d->count; i++) {
+        struct parcel *p = &d->parcels[i];
+        p->err.code = stock_item_new(&blank, &batch->items.at[i], &p->item, &p->err);
+    }
+    if (all->first == NULL && begin(d) != 0) {
+        collateral_batch_free(d);
+        return ERR_BUSY;
+    }
+    *last = d;
+    return 0;
+}

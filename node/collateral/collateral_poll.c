@@ -1,0 +1,262 @@
+/* collateral_poll: each server in turn, on one connection.
+ *
+ *   RESTING ──▶ LISTING ──▶ GETTING ──▶ TAKING      an empty page ends it
+ *               a page ◀─── a batch ◀── delivery */
+#include "node/collateral/collateral_poll.h"
+#include "common/base/log.h"
+#include "common/collateral/needs.h"
+#include "node/documents/log_once.h"
+#include "node/documents/updater_plan.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define SERVER_MS 60000u /* then it is the next server's turn, whatever this one still offers */
+
+struct collateral_poll {
+    struct collateral_batch_queue *to;
+    const struct node *node;
+    uv_loop_t *loop;
+    enum { RESTING, LISTING, GETTING, TAKING } state;
+    uint64_t next_ms;                               /* monotonic: of the next turn */
+    size_t tried;                                   /* servers in this turn */
+    uint8_t exhausted[UPDATER_TRIES_MAX][HASH_LEN]; /* digests of stocks that have no news for us */
+    struct log_once logged;
+    struct call {
+        name_text server;
+        struct dial *dial;
+        struct message *page;
+        size_t next_label, asked, taken;
+        uint8_t digest[HASH_LEN]; /* of the first page */
+        struct err why;           /* the first thing that went wrong */
+    } call;
+};
+
+static uint64_t monotonic_ms(const struct collateral_poll *r)
+{
+    return r->node->clock.monotonic_ms(r->node->clock.arg);
+}
+
+static void hang_up(struct call *c)
+{
+    dial_close(c->dial);
+    c->dial = NULL;
+}
+
+static void rest(struct collateral_poll *r)
+{
+    struct call *c = &r->call;
+    if (c->taken > 0)
+        log_info("%zu new items of collateral from %s", c->taken, c->server);
+    if (c->why.code == 0)
+        log_once_forget(&r->logged, c->server);
+    else if (log_once_is_new(&r->logged, c->server))
+        log_warn("collateral from %s: %s; it is asked again now and then", c->server, c->why.text);
+    hang_up(c);
+    message_free(c->page);
+    *c = (struct call){.dial = NULL};
+    r->state = RESTING;
+    r->tried++;
+}
+
+/* ---- questions */
+
+static void ask(struct collateral_poll *r, const struct message *m)
+{
+    struct err err = {.code = 0};
+    r->state = m->type == MESSAGE_COLLATERAL_GET ? GETTING : LISTING;
+    int rc = conn_send(dial_conn(r->call.dial), m, &err);
+    if (rc != 0)
+        conn_abort(dial_conn(r->call.dial), rc, err.text);
+}
+
+static void ask_page(struct collateral_poll *r, struct bytes after)
+{
+    ask(r, &(struct message){.type = MESSAGE_COLLATERAL_LIST_GET,
+                             .collateral_list_get = {after, BYTES_OF(r->exhausted[r->tried])}});
+}
+
+/* What has expired is passed over for good, so only by a clock that the status bears out. */
+static bool is_wanted(const struct node *n, const struct msg_collateral_label *m)
+{
+    struct collateral_label label = {"", m->serial, m->issued_ms, m->expires_ms};
+    uint64_t passed_ms = 0;
+    if (m->name.len == 0 || m->name.len > NAME_MAX_LEN || m->size == 0 || m->size > STOCK_ITEM_MAX)
+        return false;
+    memcpy(label.name, m->name.p, m->name.len);
+    (void)!node_stamp(n, &passed_ms, NULL);
+    return m->expires_ms > passed_ms && stock_lacks(n->stock, &label);
+}
+
+static void ask_next(struct collateral_poll *r)
+{
+    struct call *c = &r->call;
+    const struct msg_collateral_list *page = &c->page->collateral_list;
+    struct msg_collateral_name names[STOCK_BATCH_MAX];
+    uint64_t bytes = 0;
+    c->asked = 0;
+    while (c->next_label < page->labels.count && c->asked < STOCK_BATCH_MAX && bytes < STOCK_BATCH_BYTES) {
+        const struct msg_collateral_label *label = &page->labels.at[c->next_label++];
+        if (!is_wanted(r->node, label))
+            continue;
+        names[c->asked++].name = label->name;
+        bytes += label->size;
+    }
+    if (c->asked > 0)
+        ask(r, &(struct message){.type = MESSAGE_COLLATERAL_GET, .collateral_get = {{names, c->asked}}});
+    else
+        ask_page(r, page->labels.at[page->labels.count - 1].name);
+}
+
+/* ---- answers */
+
+static void on_taken(void *arg, const struct msg_collateral_taken *taken)
+{
+    struct collateral_poll *r = arg;
+    struct call *c = &r->call;
+    for (size_t i = 0; i < taken->outcomes.count; i++) {
+        const struct msg_collateral_outcome *o = &taken->outcomes.at[i];
+        c->taken += o->is_new;
+        if (o->code != 0 && c->why.code == 0)
+            (void)err_set(&c->why, err_from_wire((unsigned)o->code), "an item is not accepted: %.*s", (int)o->text.len,
+                          (const char *)o->text.p);
+    }
+    if (c->dial != NULL)
+        ask_next(r);
+    else
+        rest(r);
+}
+
+static void on_items(struct collateral_poll *r, struct message *m)
+{
+    if (m->collateral.items.count < r->call.asked)
+        (void)err_set(&r->call.why, ERR_NOT_FOUND, "it sent fewer items than it had listed");
+    r->state = TAKING;
+    int rc = collateral_batch_start(r->to, &m->collateral, on_taken, r);
+    message_free(m);
+    if (rc == 0)
+        return;
+    (void)err_set(&r->call.why, rc, "too busy to look at it");
+    rest(r);
+}
+
+static void on_page(struct collateral_poll *r, struct message *m)
+{
+    struct call *c = &r->call;
+    if (c->page == NULL && m->collateral_list.digest.len == HASH_LEN)
+        memcpy(c->digest, m->collateral_list.digest.p, HASH_LEN);
+    message_free(c->page);
+    c->page = m;
+    c->next_label = 0;
+    if (m->collateral_list.labels.count > 0) {
+        ask_next(r);
+        return;
+    }
+    if (c->why.code == 0)
+        memcpy(r->exhausted[r->tried], c->digest, HASH_LEN);
+    rest(r);
+}
+
+/* ---- the connection */
+
+static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
+{
+    (void)peer;
+    conn_deadline(c, SERVER_MS, "not all of it came within a minute");
+    if (tls_level(conn_tls(c)) >= LEVEL_COLLATERAL)
+        ask_page(arg, BYTES_NONE);
+    else
+        conn_abort(c, ERR_VERSION, "its release serves none: upgrade it");
+}
+
+static void on_message(void *arg, struct message *m)
+{
+    if (m->type == MESSAGE_COLLATERAL)
+        on_items(arg, m);
+    else
+        on_page(arg, m);
+}
+
+static void on_close(void *arg, const struct err *why)
+{
+    struct collateral_poll *r = arg;
+    r->call.why = *why;
+    hang_up(&r->call);
+    if (r->state != TAKING)
+        rest(r);
+}
+
+static bool allowed(void *arg, enum message_type type)
+{
+    const struct collateral_poll *r = arg;
+    return (r->state == LISTING && type == MESSAGE_COLLATERAL_LIST) ||
+           (r->state == GETTING && type == MESSAGE_COLLATERAL);
+}
+
+static int call(struct collateral_poll *r, const struct leaf *l, const struct roster_node *server)
+{
+    static const struct dial_events events = {on_ready, on_message, on_close, allowed};
+    struct call *c = &r->call;
+    struct tls_context *tls = NULL;
+    memcpy(c->server, server->name, sizeof(c->server));
+    r->state = LISTING;
+    TRY(tls_context_toward(leaf_context(l), BYTES(server->identity.der, server->identity.len), &tls, &c->why));
+    int rc = dial_start(r->loop, tls, &(struct dial_target){.node = server}, &events, r, &c->dial, &c->why);
+    tls_context_unref(tls);
+    return rc;
+}
+
+/* ---- turns */
+
+static void note_missing(void *arg, const struct expiry_item *i, enum expiry_step step)
+{
+    (void)step;
+    if (strcmp(i->type, EXPIRY_COLLATERAL_MISSING) == 0)
+        *(enum updater_plan_status *)arg = UPDATER_STATUS_EXPIRED;
+}
+
+static void end_turn(struct collateral_poll *r)
+{
+    const struct node *n = r->node;
+    enum updater_plan_status haste = UPDATER_STATUS_VALID;
+    uint16_t chance = 0;
+    (void)!n->rng.fill(n->rng.arg, (uint8_t *)&chance, sizeof(chance));
+    needs_each(n->shelf, n->stock, n->clock.now_ms(n->clock.arg), note_missing, &haste);
+    r->tried = 0;
+    r->next_ms = monotonic_ms(r) + updater_plan_pause_ms(haste, chance);
+}
+
+void collateral_poll_tick(struct collateral_poll *r, const struct leaf *l)
+{
+    const struct node *n = r->node;
+    if (r->state != RESTING || l == NULL || leaf_context(l) == NULL || monotonic_ms(r) < r->next_ms ||
+        !needs_any(n->shelf))
+        return;
+    const struct roster_node *server =
+        updater_plan_server(n->shelf, n->config->name, UPDATER_STATUS_VALID, 0, r->tried);
+    if (server == NULL)
+        end_turn(r);
+    else if (call(r, l, server) != 0)
+        rest(r);
+}
+
+int collateral_poll_new(struct collateral_batch_queue *to, uv_loop_t *loop, struct collateral_poll **ret)
+{
+    struct collateral_poll *r = malloc(sizeof(*r));
+    if (r == NULL)
+        return ERR_NOMEM;
+    *r = (struct collateral_poll){.to = to, .node = to->node, .loop = loop};
+    *ret = r;
+    return 0;
+}
+
+void collateral_poll_stop(struct collateral_poll *r)
+{
+    hang_up(&r->call);
+}
+
+void collateral_poll_free(struct collateral_poll *r)
+{
+    if (r != NULL)
+        message_free(r->call.page);
+    free(r);
+}

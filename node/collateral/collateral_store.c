@@ -1,0 +1,128 @@
+/* collateral_store: between items and their records. */
+#include "node/collateral/collateral_store.h"
+#include <stdio.h>
+#include <string.h>
+
+#define PREFIX "collateral/"
+#define PREFIX_LEN (sizeof(PREFIX) - 1)
+
+static void checksum(struct bytes key, struct bytes rest, uint8_t ret[HASH_LEN])
+{
+    struct th *t = th_begin("collateral-record");
+    th_add(t, key);
+    th_add(t, rest);
+    th_finish(t, ret);
+}
+
+static int write_item(struct store_txn *t, const struct stock_item *item, struct err *err)
+{
+    static const uint8_t blank[HASH_LEN];
+    char key[PREFIX_LEN + sizeof(name_text)];
+    struct msg_piece piece = item->piece;
+    const struct message m = {.type = MESSAGE_PIECES, .pieces = {{&piece, 1}}};
+    struct buf b;
+    (void)snprintf(key, sizeof(key), PREFIX "%s", item->label.name);
+    buf_init(&b, 2 * STOCK_ITEM_MAX);
+    buf_put(&b, BYTES_OF(blank));
+    buf_u64be(&b, item->label.serial);
+    buf_u64be(&b, item->label.issued_ms);
+    buf_u64be(&b, item->label.expires_ms);
+    int rc = buf_ok(&b) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0 && item->size > 0)
+        rc = message_pack(&m, &b, err);
+    if (rc == 0) {
+        checksum(bytes_str(key), BYTES(b.p + HASH_LEN, b.len - HASH_LEN), b.p);
+        rc = store_put(t, STORE_DOCUMENTS, bytes_str(key), buf_view(&b), false, err);
+    }
+    buf_done(&b);
+    return rc;
+}
+
+/* No name leaves a stock, so `before` is walked along. */
+static int write_changes(struct store_txn *t, const struct stock *before, const struct stock *next, struct err *err)
+{
+    for (size_t i = 0, old = 0; i < stock_count(next); i++) {
+        const struct stock_item *item = stock_at(next, i);
+        if (old < stock_count(before) && stock_at(before, old) == item) {
+            old++;
+            continue;
+        }
+        TRY(write_item(t, item, err));
+        old = stock_after(before, bytes_str(item->label.name));
+    }
+    return 0;
+}
+
+int collateral_store_write(struct store *store, const struct stock *before, const struct stock *next, struct err *err)
+{
+    struct store_txn *t = NULL;
+    TRY(store_begin(store, true, &t, err));
+    int rc = write_changes(t, before, next, err);
+    if (rc == 0)
+        return store_commit(t, err);
+    store_abort(t);
+    return rc;
+}
+
+static int read_item(struct bytes key, struct bytes record, struct stock_item **ret)
+{
+    static const struct msg_piece nothing;
+    struct collateral_label label = {.serial = 0};
+    struct cursor c = {record};
+    struct bytes stored;
+    struct message *m = NULL;
+    uint8_t sum[HASH_LEN];
+    TRY(cursor_take(&c, HASH_LEN, &stored));
+    checksum(key, c.left, sum);
+    if (!bytes_equal(stored, BYTES_OF(sum)) || key.len - PREFIX_LEN > NAME_MAX_LEN)
+        return ERR_INTEGRITY;
+    memcpy(label.name, key.p + PREFIX_LEN, key.len - PREFIX_LEN);
+    TRY(cursor_u64be(&c, &label.serial));
+    TRY(cursor_u64be(&c, &label.issued_ms));
+    TRY(cursor_u64be(&c, &label.expires_ms));
+    TRY(message_unpack(MESSAGE_PIECES, c.left, &m, NULL));
+    int rc = stock_item_new(&label, m->pieces.pieces.count > 0 ? m->pieces.pieces.at : &nothing, ret, NULL);
+    message_free(m);
+    return rc;
+}
+
+struct loading {
+    struct stock *stock;
+    size_t damaged;
+    bool lacks_memory;
+};
+
+static bool on_record(void *arg, struct bytes key, struct bytes record)
+{
+    struct loading *l = arg;
+    struct stock_item *item = NULL;
+    bool is_new = false;
+    if (key.len < PREFIX_LEN || memcmp(key.p, PREFIX, PREFIX_LEN) != 0)
+        return false;
+    int rc = read_item(key, record, &item);
+    if (rc == 0)
+        rc = stock_put(l->stock, item, 0, &is_new, NULL);
+    stock_item_unref(item);
+    l->damaged += rc != 0;
+    l->lacks_memory = rc == ERR_NOMEM;
+    return !l->lacks_memory;
+}
+
+int collateral_store_load(struct store *store, struct stock **ret, size_t *ret_damaged, struct err *err)
+{
+    struct loading l = {.stock = NULL};
+    struct store_txn *t = NULL;
+    TRY(store_begin(store, false, &t, err));
+    int rc = stock_copy(NULL, &l.stock);
+    if (rc == 0)
+        rc = store_scan(t, STORE_DOCUMENTS, bytes_str(PREFIX), on_record, &l);
+    store_abort(t);
+    rc = l.lacks_memory ? ERR_NOMEM : rc;
+    if (rc != 0) {
+        stock_unref(l.stock);
+        return err_set(err, rc, "the stored collateral cannot be read: %s", err_advice_text(rc));
+    }
+    *ret = l.stock;
+    *ret_damaged = l.damaged;
+    return 0;
+}

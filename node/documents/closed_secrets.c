@@ -1,0 +1,83 @@
+/* closed_secrets: scans the shelf again whenever its documents have changed, and every ten minutes. */
+#include "node/documents/closed_secrets.h"
+#include "common/admission/impact.h"
+#include "common/base/log.h"
+#include "common/documents/revoked.h"
+#include <stdio.h>
+#include <string.h>
+
+#define PER_TICK 32u     /* envelopes: a few milliseconds */
+#define LOGGED_MAX 8u    /* in one scan */
+#define AGAIN_MS 600000u /* envelopes expire without any change */
+
+struct portion {
+    struct closed_secrets_scan *scan;
+    const struct shelf *shelf;
+    struct impact_state state;
+    uint64_t now_ms;
+    size_t seen, end;
+};
+
+static void look_at(void *arg, struct document *d)
+{
+    struct portion *p = arg;
+    const struct envelope *e = &d->envelope;
+    struct err why = {.code = 0};
+    if (d->type != DOCUMENT_ENVELOPE)
+        return;
+    size_t place = p->seen++;
+    if (place < p->scan->next || place >= p->end)
+        return;
+    const struct document *policy = shelf_policy_in_force(p->shelf, bytes_str(e->policy_name));
+    if (policy == NULL || d->expires_ms <= p->now_ms || d != shelf_find_envelope(p->shelf, e->owner, e->id) ||
+        status_halts(p->state.status, BYTES_NONE, bytes_str(e->policy_name)) ||
+        revoked_is_withdrawn(p->state.status, e->owner, e->id, d->version) ||
+        impact_opens(&p->state, policy, d, &why) == 0 || why.code == ERR_NOMEM)
+        return;
+    const struct note_key *owner = impact_owner(policy, e->owner);
+    char line[2 * ERR_TEXT_MAX];
+    (void)snprintf(line, sizeof(line),
+                   "secret %s (envelope %s) of %s cannot be opened under version %llu of policy %s: %s", e->operation,
+                   d->name, owner != NULL ? owner->name : "a former owner", (unsigned long long)policy->version,
+                   policy->name, why.text);
+    if (p->scan->count++ < LOGGED_MAX && log_once_is_new(&p->scan->logged, line))
+        log_warn("%s", line);
+}
+
+/* Independent of the order. A policy's note grows when an owner signs it. */
+static void add_input(void *arg, struct document *d)
+{
+    uint8_t *inputs = arg;
+    for (size_t i = 0; i < HASH_LEN; i++)
+        inputs[i] ^= d->hash[i];
+    inputs[d->hash[0] % HASH_LEN] ^= (uint8_t)d->note.len;
+    inputs[(d->hash[0] + 1) % HASH_LEN] ^= (uint8_t)(d->note.len >> 8);
+}
+
+void closed_secrets_tick(struct closed_secrets_scan *c, struct node *n)
+{
+    struct portion p = {.scan = c,
+                        .shelf = n->shelf,
+                        .state = {.roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE),
+                                  .status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE)},
+                        .now_ms = n->clock.now_ms(n->clock.arg)};
+    if (p.state.roster == NULL || p.state.status == NULL)
+        return;
+    if (!c->is_running) { /* a scan is never restarted, so that it ends on a shelf that changes all the time */
+        uint8_t inputs[HASH_LEN] = {(uint8_t)(p.now_ms / AGAIN_MS)};
+        shelf_each(n->shelf, add_input, inputs);
+        if (memcmp(inputs, c->inputs, HASH_LEN) == 0)
+            return;
+        memcpy(c->inputs, inputs, HASH_LEN);
+        c->next = c->count = 0;
+    }
+    p.end = c->next + PER_TICK;
+    shelf_each(n->shelf, look_at, &p);
+    c->next = p.end;
+    c->is_running = p.end < p.seen;
+    if (c->is_running)
+        return;
+    n->closed_count = c->count;
+    if (c->count == 0)
+        c->logged = (struct log_once){.next = 0};
+}

@@ -1,0 +1,380 @@
+/* envelope_store: records and cards of envelopes. */
+#include "node/documents/envelope_store.h"
+#include "node/documents/envelope_layout.h"
+#include <string.h>
+
+#define NOTE_PREFIX "envelope/"
+#define CARD_PREFIX "card/"
+
+struct key {
+    uint8_t at[128];
+    size_t len;
+};
+
+/* ---- keys */
+
+static void key_add(struct key *k, struct bytes part)
+{
+    if (part.len > 0)
+        memcpy(k->at + k->len, part.p, part.len);
+    k->len += part.len;
+}
+
+static struct key key_of(const char *prefix, struct bytes rest)
+{
+    struct key k = {.len = 0};
+    key_add(&k, bytes_str(prefix));
+    key_add(&k, rest);
+    return k;
+}
+
+static struct bytes view(const struct key *k)
+{
+    return BYTES(k->at, k->len);
+}
+
+static bool starts_with(struct bytes key, const char *prefix)
+{
+    return key.len >= strlen(prefix) && memcmp(key.p, prefix, strlen(prefix)) == 0;
+}
+
+static struct key note_key(const uint8_t id[ENVELOPE_ID_LEN], const uint8_t hash[HASH_LEN])
+{
+    char hex[2 * HASH_LEN + 1];
+    hex_encode(BYTES(id, ENVELOPE_ID_LEN), hex);
+    struct key k = key_of(NOTE_PREFIX, bytes_str(hex));
+    key_add(&k, bytes_str("/"));
+    hex_encode(BYTES(hash, HASH_LEN), hex);
+    key_add(&k, bytes_str(hex));
+    return k;
+}
+
+static struct key card_key(const struct envelope_record *c)
+{
+    uint8_t numbers[16];
+    struct key k = key_of(CARD_PREFIX, BYTES_OF(c->id));
+    key_add(&k, BYTES_OF(c->owner));
+    u64be_put(~c->generation, numbers);
+    u64be_put(~c->issued_ms, numbers + 8);
+    key_add(&k, BYTES_OF(numbers));
+    return k;
+}
+
+static struct key bytes_key(const uint8_t *owner)
+{
+    return key_of("bytes/", BYTES(owner, owner != NULL ? ED25519_PUBLIC_LEN : 0));
+}
+
+static int get(struct store_txn *t, struct key k, struct bytes *ret)
+{
+    return store_get(t, STORE_DOCUMENTS, view(&k), ret);
+}
+
+static int put(struct store_txn *t, struct key k, struct bytes value, struct err *err)
+{
+    return store_put(t, STORE_DOCUMENTS, view(&k), value, false, err);
+}
+
+static int drop(struct store_txn *t, struct key k)
+{
+    int rc = store_delete(t, STORE_DOCUMENTS, view(&k));
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* ---- cards */
+
+struct envelope_record envelope_record_of(const struct document *envelope)
+{
+    struct envelope_record c = {
+        .generation = envelope->version, .issued_ms = envelope->issued_ms, .expires_ms = envelope->expires_ms};
+    memcpy(c.id, envelope->envelope.id, ENVELOPE_ID_LEN);
+    memcpy(c.owner, envelope->envelope.owner, ED25519_PUBLIC_LEN);
+    memcpy(c.hash, envelope->hash, HASH_LEN);
+    return c;
+}
+
+bool envelope_record_is_same_secret(const struct envelope_record *a, const struct envelope_record *b)
+{
+    return memcmp(a->id, b->id, ENVELOPE_ID_LEN) == 0 && memcmp(a->owner, b->owner, ED25519_PUBLIC_LEN) == 0;
+}
+
+static int take(struct cursor *c, void *ret, size_t len)
+{
+    struct bytes part;
+    TRY(cursor_take(c, len, &part));
+    memcpy(ret, part.p, len);
+    return 0;
+}
+
+static int card_read(struct bytes key, struct bytes value, struct envelope_record *ret)
+{
+    struct cursor k = {BYTES(key.p + strlen(CARD_PREFIX), key.len - strlen(CARD_PREFIX))}, v = {value};
+    TRY(take(&k, ret->id, ENVELOPE_ID_LEN));
+    TRY(take(&k, ret->owner, ED25519_PUBLIC_LEN));
+    TRY(cursor_u64be(&k, &ret->generation));
+    TRY(cursor_u64be(&k, &ret->issued_ms));
+    ret->generation = ~ret->generation;
+    ret->issued_ms = ~ret->issued_ms;
+    TRY(take(&v, ret->hash, HASH_LEN));
+    TRY(cursor_u64be(&v, &ret->expires_ms));
+    TRY(take(&v, ret->layout, HASH_LEN));
+    if (v.left.len >= sizeof(ret->operation))
+        return ERR_FORMAT;
+    ret->operation[v.left.len] = '\0';
+    return take(&v, ret->operation, v.left.len);
+}
+
+struct scan {
+    struct envelope_store_cursor *place;
+    int rc;
+    bool (*visit)(void *arg, const struct envelope_record *c, enum envelope_rank rank); /* NULL: the first is wanted */
+    void *arg;
+};
+
+static enum envelope_rank rank_after(const struct envelope_store_cursor *p, const struct envelope_record *c)
+{
+    return !p->has_begun || !envelope_record_is_same_secret(c, &p->last) ? ENVELOPE_RANK_NEWEST
+           : c->generation != p->last.generation                         ? ENVELOPE_RANK_OLDER
+                                                                         : ENVELOPE_RANK_RENEWED;
+}
+
+static bool on_card(void *arg, struct bytes key, struct bytes value)
+{
+    struct scan *s = arg;
+    struct envelope_record c;
+    if (!starts_with(key, CARD_PREFIX))
+        return false;
+    if (card_read(key, value, &c) != 0) {
+        s->rc = ERR_STORAGE;
+        return false;
+    }
+    bool goes_on = s->visit != NULL && s->visit(s->arg, &c, rank_after(s->place, &c));
+    *s->place =
+        (struct envelope_store_cursor){.has_begun = true, .is_at_end = goes_on, .last = c}; /* unless another comes */
+    return goes_on;
+}
+
+int envelope_store_seek(struct store_txn *t, const struct envelope_record *from, struct envelope_record *ret)
+{
+    struct envelope_store_cursor place = {.has_begun = false};
+    struct scan s = {.place = &place};
+    struct key k = card_key(from);
+    TRY(store_scan(t, STORE_DOCUMENTS, view(&k), on_card, &s));
+    TRY(s.rc);
+    if (!place.has_begun)
+        return ERR_NOT_FOUND;
+    *ret = place.last;
+    return 0;
+}
+
+int envelope_store_each(struct store_txn *t, struct envelope_store_cursor *place,
+                        bool (*visit)(void *arg, const struct envelope_record *c, enum envelope_rank rank), void *arg)
+{
+    struct scan s = {.place = place, .visit = visit, .arg = arg};
+    struct key from = place->has_begun ? card_key(&place->last) : key_of(CARD_PREFIX, BYTES_NONE);
+    if (place->has_begun)
+        key_add(&from, BYTES("", 1));
+    place->is_at_end = true;
+    TRY(store_scan(t, STORE_DOCUMENTS, view(&from), on_card, &s));
+    return s.rc;
+}
+
+/* ---- reading */
+
+bool envelope_store_has(struct store_txn *t, const uint8_t hash[HASH_LEN])
+{
+    struct bytes id;
+    return get(t, key_of("hash/", BYTES(hash, HASH_LEN)), &id) == 0;
+}
+
+static bool on_hash(void *arg, struct bytes key, struct bytes value)
+{
+    size_t *left = arg;
+    (void)value;
+    return starts_with(key, "hash/") && --*left > 0;
+}
+
+bool envelope_store_exceeds(struct store_txn *t, size_t count)
+{
+    size_t left = count + 1;
+    return store_scan(t, STORE_DOCUMENTS, bytes_str("hash/"), on_hash, &left) == 0 && left == 0;
+}
+
+int envelope_store_note(struct store_txn *t, const uint8_t hash[HASH_LEN], struct bytes *ret)
+{
+    struct bytes id;
+    TRY(get(t, key_of("hash/", BYTES(hash, HASH_LEN)), &id));
+    return id.len == ENVELOPE_ID_LEN ? get(t, note_key(id.p, hash), ret) : ERR_STORAGE;
+}
+
+int envelope_store_layout(struct store_txn *t, const struct envelope_record *c, struct bytes *ret)
+{
+    return get(t, key_of("outline/", BYTES_OF(c->layout)), ret);
+}
+
+int envelope_store_bytes(struct store_txn *t, const uint8_t *owner, uint64_t *ret)
+{
+    struct cursor c = {BYTES_NONE};
+    int rc = get(t, bytes_key(owner), &c.left);
+    *ret = 0;
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    return cursor_u64be(&c, ret) == 0 ? 0 : ERR_STORAGE;
+}
+
+/* ---- writing */
+
+static int count(struct store_txn *t, const uint8_t *owner, size_t more, size_t less, struct err *err)
+{
+    const uint8_t *accounts[] = {owner, NULL};
+    for (size_t i = 0; i < 2; i++) {
+        uint64_t bytes = 0;
+        uint8_t value[8];
+        TRY(envelope_store_bytes(t, accounts[i], &bytes));
+        u64be_put(bytes + more > less ? bytes + more - less : 0, value);
+        TRY(put(t, bytes_key(accounts[i]), BYTES_OF(value), err));
+    }
+    return 0;
+}
+
+static int put_card(struct store_txn *t, const struct document *d, struct err *err)
+{
+    struct envelope_record c = envelope_record_of(d);
+    struct buf layout, value;
+    buf_init(&layout, ENVELOPE_LAYOUT_MAX);
+    buf_init(&value, 256);
+    envelope_layout_write(&d->envelope, &layout);
+    sha256(buf_view(&layout), c.layout);
+    buf_put(&value, BYTES_OF(c.hash));
+    buf_u64be(&value, c.expires_ms);
+    buf_put(&value, BYTES_OF(c.layout));
+    buf_str(&value, d->envelope.operation);
+    int rc = buf_ok(&layout) && buf_ok(&value) ? put(t, card_key(&c), buf_view(&value), err) : ERR_NOMEM;
+    if (rc == 0)
+        rc = put(t, key_of("outline/", BYTES_OF(c.layout)), buf_view(&layout), err);
+    buf_done(&layout);
+    buf_done(&value);
+    return rc;
+}
+
+int envelope_store_put(struct store_txn *t, const struct document *envelope, struct err *err)
+{
+    const struct envelope *e = &envelope->envelope;
+    struct bytes before = BYTES_NONE;
+    size_t replaced = envelope_store_note(t, envelope->hash, &before) == 0 ? before.len : 0;
+    TRY(put(t, note_key(e->id, envelope->hash), envelope->note, err));
+    TRY(put(t, key_of("hash/", BYTES_OF(envelope->hash)), BYTES_OF(e->id), err));
+    TRY(put_card(t, envelope, err));
+    return count(t, e->owner, envelope->note.len, replaced, err);
+}
+
+static int delete_card(struct store_txn *t, const struct envelope_record *c, struct err *err)
+{
+    struct bytes note = BYTES_NONE;
+    if (envelope_store_note(t, c->hash, &note) == 0)
+        TRY(count(t, c->owner, 0, note.len, err));
+    TRY(drop(t, note_key(c->id, c->hash)));
+    TRY(drop(t, key_of("hash/", BYTES_OF(c->hash))));
+    return drop(t, card_key(c));
+}
+
+/* Unverified: what this node stored itself. */
+static int parse(struct bytes note, struct document **ret)
+{
+    struct bytes text;
+    struct document *d = NULL;
+    TRY(note_text(note, &text, NULL));
+    TRY(document_parse(text, "store", &d, NULL));
+    if (d->type != DOCUMENT_ENVELOPE) {
+        document_unref(d);
+        return ERR_FORMAT;
+    }
+    *ret = d;
+    return 0;
+}
+
+int envelope_store_delete(struct store_txn *t, struct bytes note, struct err *err)
+{
+    struct document *d = NULL;
+    TRY(parse(note, &d));
+    struct envelope_record c = envelope_record_of(d);
+    document_unref(d);
+    return delete_card(t, &c, err);
+}
+
+static int finish(struct store_txn *t, int rc, const char *what, struct err *err)
+{
+    if (rc == 0)
+        return store_commit(t, err);
+    store_abort(t);
+    return err_set(err, rc, "the stored envelopes cannot be %s: %s", what, err_advice_text(rc));
+}
+
+int envelope_store_delete_records(struct store *s, const struct envelope_record *cards, size_t count, struct err *err)
+{
+    struct store_txn *t = NULL;
+    TRY(store_begin(s, true, &t, err));
+    int rc = 0;
+    for (size_t i = 0; i < count && rc == 0; i++)
+        rc = delete_card(t, &cards[i], err);
+    return finish(t, rc, "deleted", err);
+}
+
+/* ---- a store of release 0.1 */
+
+struct record {
+    struct key key;
+    struct bytes note; /* empty: there is none */
+};
+
+static bool on_record(void *arg, struct bytes key, struct bytes value)
+{
+    struct record *r = arg;
+    if (!starts_with(key, NOTE_PREFIX) || key.len >= sizeof(r->key.at))
+        return false;
+    r->key = key_of("", key);
+    r->note = value;
+    return false;
+}
+
+static int next_record(struct store_txn *t, struct record *r)
+{
+    struct key after = r->key;
+    key_add(&after, BYTES("", 1));
+    r->note = BYTES_NONE;
+    return store_scan(t, STORE_DOCUMENTS, view(&after), on_record, r);
+}
+
+/* A damaged one stays as it is: loading names it. */
+static int add_cards(struct store_txn *t, struct bytes note, struct err *err)
+{
+    struct document *d = NULL;
+    int rc = parse(note, &d);
+    if (rc != 0)
+        return rc == ERR_NOMEM ? rc : 0;
+    if (!envelope_store_has(t, d->hash)) {
+        rc = put(t, key_of("hash/", BYTES_OF(d->hash)), BYTES_OF(d->envelope.id), err);
+        rc = rc != 0 ? rc : put_card(t, d, err);
+        rc = rc != 0 ? rc : count(t, d->envelope.owner, note.len, 0, err);
+    }
+    document_unref(d);
+    return rc;
+}
+
+int envelope_store_migrate(struct store *s, struct err *err)
+{
+    struct store_txn *t = NULL;
+    struct record r = {.key = key_of(NOTE_PREFIX, BYTES_NONE)};
+    struct bytes all;
+    TRY(store_begin(s, false, &t, err));
+    bool is_due = get(t, bytes_key(NULL), &all) == ERR_NOT_FOUND && next_record(t, &r) == 0 && r.note.len > 0;
+    store_abort(t);
+    if (!is_due)
+        return 0;
+    r.key = key_of(NOTE_PREFIX, BYTES_NONE);
+    TRY(store_begin(s, true, &t, err));
+    int rc = 0;
+    while (rc == 0 && (rc = next_record(t, &r)) == 0 && r.note.len > 0)
+        rc = add_cards(t, r.note, err);
+    return finish(t, rc, "indexed", err);
+}

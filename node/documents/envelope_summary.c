@@ -1,0 +1,42 @@
+/* envelope_summary: envelopes by their step of expiry. */
+#include "node/documents/envelope_summary.h"
+
+static void keep_first(uint64_t *first_ms, uint64_t ms)
+{
+    if (*first_ms == 0 || ms < *first_ms)
+        *first_ms = ms;
+}
+
+void envelope_summary_add(struct envelope_summary *c, const struct envelope_record *newest)
+{
+    struct envelope_summary_step *s = &c->steps[expiry_step(newest->issued_ms, newest->expires_ms, c->now_ms)];
+    keep_first(&c->first_end_ms, newest->expires_ms);
+    if (s->count < ENVELOPE_SUMMARY_LISTED)
+        s->named[s->count] = *newest;
+    else
+        keep_first(&s->first_end_ms, newest->expires_ms);
+    s->count++;
+}
+
+bool envelope_summary_covers_expiry(const struct envelope_summary *c)
+{
+    return c != NULL && c->is_source;
+}
+
+void envelope_summary_each_expiring(const struct envelope_summary *c,
+                                    void (*ending)(void *arg, const struct expiry_item *i, enum expiry_step step),
+                                    void *arg)
+{
+    for (enum expiry_step step = EXPIRY_OVER; step != EXPIRY_FAR; step--) {
+        const struct envelope_summary_step *s = &c->steps[step];
+        for (size_t i = 0; i < s->count && i < ENVELOPE_SUMMARY_LISTED; i++) {
+            char id[2 * ENVELOPE_ID_LEN + 1];
+            hex_encode(BYTES_OF(s->named[i].id), id);
+            ending(arg, &(struct expiry_item){"envelope", id, s->named[i].generation, s->named[i].expires_ms}, step);
+        }
+        if (s->count > ENVELOPE_SUMMARY_LISTED)
+            ending(arg,
+                   &(struct expiry_item){EXPIRY_ENVELOPE_MORE, "", s->count - ENVELOPE_SUMMARY_LISTED, s->first_end_ms},
+                   step);
+    }
+}

@@ -1,0 +1,205 @@
+/* lazy_load: brings stored envelopes and policies back to the shelf, and bounds what an owner may store. */
+#include "node/documents/lazy_load.h"
+#include "common/documents/shelf_archive.h"
+#include "node/documents/envelope_store.h"
+#include <string.h>
+
+/* ---- policies: "policy/" name "/" hash, a few for each name and year */
+
+struct search {
+    char hash[2 * HASH_LEN + 1];
+    struct bytes note;
+};
+
+static const char prefix[] = "policy/";
+
+static bool on_policy(void *arg, struct bytes key, struct bytes value)
+{
+    struct search *s = arg;
+    size_t len = strlen(s->hash);
+    if (key.len < len + strlen(prefix) || memcmp(key.p, prefix, strlen(prefix)) != 0)
+        return false;
+    if (memcmp(key.p + key.len - len, s->hash, len) == 0)
+        s->note = value;
+    return s->note.len == 0;
+}
+
+static int find_note(struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN], struct bytes *ret)
+{
+    struct search s = {.note = BYTES_NONE};
+    if (type == DOCUMENT_ENVELOPE)
+        return envelope_store_note(t, hash, ret);
+    hex_encode(BYTES(hash, HASH_LEN), s.hash);
+    TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(prefix), on_policy, &s));
+    *ret = s.note;
+    return s.note.len > 0 ? 0 : ERR_NOT_FOUND;
+}
+
+struct newest {
+    struct notes *notes;
+    struct document_claim claim; /* the highest so far, of the name that is being read */
+    struct bytes note;
+    int rc;
+};
+
+static void keep_newest(struct newest *n)
+{
+    if (n->rc == 0 && n->note.len > 0)
+        n->rc = notes_add(n->notes, n->note, "store");
+    n->note = BYTES_NONE;
+}
+
+static bool on_version(void *arg, struct bytes key, struct bytes value)
+{
+    struct newest *n = arg;
+    struct document_claim claim;
+    if (key.len < strlen(prefix) || memcmp(key.p, prefix, strlen(prefix)) != 0)
+        return false;
+    if (document_peek(value, &claim, NULL) != 0) {
+        n->rc = notes_add(n->notes, value, "store");
+        return n->rc == 0;
+    }
+    if (strcmp(claim.name, n->claim.name) != 0)
+        keep_newest(n);
+    if (n->note.len == 0 || claim.version > n->claim.version) {
+        n->claim = claim;
+        n->note = value;
+    }
+    return n->rc == 0;
+}
+
+int lazy_load_newest_policies(struct store_txn *t, struct notes *ret)
+{
+    struct newest n = {.notes = ret};
+    TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(prefix), on_version, &n));
+    keep_newest(&n);
+    store_let_go(t);
+    return n.rc;
+}
+
+static bool holds(void *arg, const struct document *d)
+{
+    const struct node *n = arg;
+    struct store_txn *t = NULL;
+    struct bytes note;
+    bool is_there = store_begin(n->store, false, &t, NULL) == 0 && find_note(t, d->type, d->hash, &note) == 0 &&
+                    bytes_equal(note, d->note);
+    store_abort(t);
+    return is_there;
+}
+
+/* ---- bringing back */
+
+/* What is withdrawn, or whose signers have lost their place, is as if it were not there. */
+static int bring(const struct node *n, struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN])
+{
+    struct bytes note;
+    if (shelf_find_hash(n->shelf, type, hash) != NULL)
+        return 0;
+    int rc = find_note(t, type, hash, &note);
+    if (rc == 0)
+        rc = shelf_bring_back(n->shelf, note, NULL);
+    return rc == ERR_FULL || rc == ERR_NOMEM || rc == ERR_STORAGE ? rc : 0;
+}
+
+/* The first card of that secret from there on, if there is one. */
+static int bring_next(const struct node *n, struct store_txn *t, struct envelope_record from, uint64_t generation,
+                      uint64_t issued_ms)
+{
+    struct envelope_record c;
+    from.generation = generation;
+    from.issued_ms = issued_ms;
+    int rc = envelope_store_seek(t, &from, &c);
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    bool is_meant =
+        envelope_record_is_same_secret(&c, &from) && (generation == UINT64_MAX || c.generation == generation);
+    return is_meant ? bring(n, t, DOCUMENT_ENVELOPE, c.hash) : 0;
+}
+
+static void bring_newest_of_each_owner(const struct node *n, struct store_txn *t, struct bytes name)
+{
+    struct envelope_record from = {.generation = UINT64_MAX, .issued_ms = UINT64_MAX}, c;
+    if (hex_decode(name, from.id, ENVELOPE_ID_LEN) != 0)
+        return;
+    for (unsigned i = 0; i < LAZY_LOAD_OWNERS_MAX && envelope_store_seek(t, &from, &c) == 0; i++) {
+        if (memcmp(c.id, from.id, ENVELOPE_ID_LEN) != 0 || bring(n, t, DOCUMENT_ENVELOPE, c.hash) != 0)
+            return;
+        from = c;
+        from.generation = 0; /* behind all of this owner */
+    }
+}
+
+/* The newest generation first: an older one is never here without it. */
+static void bring_envelope(const struct node *n, struct store_txn *t, const uint8_t hash[HASH_LEN])
+{
+    struct bytes note, text;
+    struct document *d = NULL;
+    if (envelope_store_note(t, hash, &note) == 0 && note_text(note, &text, NULL) == 0 &&
+        document_parse(text, "store", &d, NULL) == 0 && d->type == DOCUMENT_ENVELOPE &&
+        bring_next(n, t, envelope_record_of(d), UINT64_MAX, UINT64_MAX) == 0)
+        (void)bring(n, t, DOCUMENT_ENVELOPE, hash);
+    document_unref(d);
+}
+
+static void recall(void *arg, enum document_type type, struct bytes name, const uint8_t *hash)
+{
+    const struct node *n = arg;
+    struct store_txn *t = NULL;
+    if (store_begin(n->store, false, &t, NULL) != 0)
+        return;
+    if (type == DOCUMENT_ENVELOPE && hash != NULL)
+        bring_envelope(n, t, hash);
+    else if (type == DOCUMENT_ENVELOPE)
+        bring_newest_of_each_owner(n, t, name);
+    else if (hash != NULL) /* the newest of a name never leaves */
+        (void)bring(n, t, type, hash);
+    store_abort(t);
+}
+
+/* ---- a newcomer */
+
+static int check_share(const struct node *n, struct store_txn *t, const struct document *d, struct err *err)
+{
+    uint64_t store = (uint64_t)(n->config->store_gib > 0 ? n->config->store_gib : 1) << 30, own = 0, all = 0;
+    TRY(envelope_store_bytes(t, d->envelope.owner, &own));
+    TRY(envelope_store_bytes(t, NULL, &all));
+    bool is_own = own + d->note.len > store / STORE_DIVISOR_PER_OWNER;
+    if ((!is_own && all + d->note.len <= store / STORE_DIVISOR_ALL_OWNERS) || envelope_store_has(t, d->hash))
+        return 0;
+    return err_set(err, ERR_FULL,
+                   "envelope %s, version %llu: %s envelopes have used their %llu MiB of the store; withdraw old "
+                   "generations or raise store_gib in the limits of node.yaml, and restart",
+                   d->name, (unsigned long long)d->version, is_own ? "its owner's" : "all owners'",
+                   (unsigned long long)(store / (is_own ? STORE_DIVISOR_PER_OWNER : STORE_DIVISOR_ALL_OWNERS)) >> 20);
+}
+
+/* All texts of one generation differ in their dates alone: any of them will do, and the one of the same time. */
+static int bring_rivals(const struct node *n, struct store_txn *t, const struct document *d)
+{
+    TRY(bring_next(n, t, envelope_record_of(d), UINT64_MAX, UINT64_MAX));
+    TRY(bring_next(n, t, envelope_record_of(d), d->version, UINT64_MAX));
+    return bring_next(n, t, envelope_record_of(d), d->version, d->issued_ms);
+}
+
+static int admit(void *arg, const struct document *d, struct err *err)
+{
+    const struct node *n = arg;
+    struct store_txn *t = NULL;
+    struct err why = {.code = 0};
+    int rc = store_begin(n->store, false, &t, &why);
+    if (rc == 0)
+        rc = check_share(n, t, d, &why);
+    if (rc == 0 && shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE))
+        rc = bring_rivals(n, t, d);
+    store_abort(t);
+    if (rc != 0 && why.code == 0)
+        return err_set(err, rc, "envelope %s cannot be compared with the stored ones: %s", d->name,
+                       err_advice_text(rc));
+    return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
+}
+
+int lazy_load_attach(struct node *n)
+{
+    return shelf_set_archive(n->shelf, &(struct shelf_archive){holds, recall, admit, n});
+}

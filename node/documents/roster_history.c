@@ -1,0 +1,76 @@
+/* roster_history: rows of the table of documents, in the order of issue. */
+#include "node/documents/roster_history.h"
+#include <string.h>
+
+#define PREFIX "kept-roster/"
+#define PREFIX_LEN (sizeof(PREFIX) - 1)
+#define KEY_LEN (PREFIX_LEN + 8 + HASH_LEN)
+
+struct scan {
+    bool (*visit)(void *arg, struct bytes note); /* NULL: the rows are only counted */
+    void *arg;
+    size_t count;
+    uint8_t oldest[KEY_LEN];
+};
+
+static bool on_row(void *arg, struct bytes key, struct bytes value)
+{
+    struct scan *s = arg;
+    if (key.len != KEY_LEN || memcmp(key.p, PREFIX, PREFIX_LEN) != 0)
+        return false;
+    if (s->count++ == 0)
+        memcpy(s->oldest, key.p, KEY_LEN);
+    return s->visit == NULL || s->visit(s->arg, value);
+}
+
+int roster_history_each(struct store_txn *t, bool (*visit)(void *arg, struct bytes note), void *arg)
+{
+    struct scan s = {.visit = visit, .arg = arg};
+    return store_scan(t, STORE_DOCUMENTS, bytes_str(PREFIX), on_row, &s);
+}
+
+static int put(struct store_txn *t, const struct document *roster, struct bytes note, struct err *err)
+{
+    uint8_t key[KEY_LEN];
+    struct scan s = {.count = 0};
+    memcpy(key, PREFIX, PREFIX_LEN);
+    u64be_put(roster->issued_ms, key + PREFIX_LEN);
+    memcpy(key + PREFIX_LEN + 8, roster->hash, HASH_LEN);
+    TRY(store_put(t, STORE_DOCUMENTS, BYTES_OF(key), note, false, err));
+    TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(PREFIX), on_row, &s));
+    return s.count > ROSTER_HISTORY_MAX ? store_delete(t, STORE_DOCUMENTS, BYTES_OF(s.oldest)) : 0;
+}
+
+/* A damaged one is skipped: it must not keep its successor from being stored. */
+static int put_replaced(struct store_txn *t, struct bytes stored, struct err *err)
+{
+    struct document *roster = NULL;
+    struct bytes text;
+    struct buf note;
+    if (note_text(stored, &text, NULL) != 0 || document_parse(text, "store", &roster, NULL) != 0)
+        return 0;
+    buf_init(&note, NOTE_MAX);
+    buf_put(&note, stored); /* a view ends with the first write */
+    int rc = buf_ok(&note) ? put(t, roster, buf_view(&note), err) : ERR_NOMEM;
+    buf_done(&note);
+    document_unref(roster);
+    return rc;
+}
+
+static bool is_other(void *stored, struct bytes note)
+{
+    struct bytes *wanted = stored;
+    if (bytes_equal(note, *wanted))
+        *wanted = BYTES_NONE;
+    return wanted->len > 0;
+}
+
+int roster_history_put(struct store_txn *t, struct bytes key, const struct document *roster, struct err *err)
+{
+    struct bytes replaced = BYTES_NONE;
+    if (store_get(t, STORE_DOCUMENTS, key, &replaced) == 0)
+        TRY(roster_history_each(t, is_other, &replaced)); /* empties it if it is kept already */
+    if (replaced.len > 0)
+        TRY(put_replaced(t, replaced, err));
+    return put(t, roster, roster->note, err);
+}

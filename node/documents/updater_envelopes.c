@@ -1,0 +1,236 @@
+/* updater_envelopes: a sweep of the folder of envelopes.
+ *
+ *   tick ── reading ──┬── intake ──┬── reading …     until the folder is at its end
+ *           a worker  │            └── tick          while the disk is behind
+ *                     └── nothing is due */
+#include "node/documents/updater_envelopes.h"
+#include "common/base/log.h"
+#include "node/documents/envelope_store.h"
+#include "node/documents/intake.h"
+#include "node/documents/notes.h"
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#define PORTION 256u    /* new files: a quarter of a shelf, which keeps them until they are written */
+#define LOOKS_MAX 4096u /* files in one job: others need the worker too */
+#define LET_GO 64u /* looks: each touches the store somewhere else, and the kernel maps 64 KiB or more around that */
+#define SWEEP_TICKS 60u
+#define AGAIN_TICKS 600u
+#define PROGRESS 10000u /* accepted ones between two lines */
+#define SETTLED_S 2     /* file times are coarse */
+
+struct updater_envelopes {
+    struct worker_job job;
+    struct papers *papers;
+    void (*changed)(void *arg);
+    void *arg;
+    bool is_reading, is_stopped, was_refused;
+    struct intake *intake;
+    unsigned ticks, ticks_refused; /* since the last sweep; since the last of all files */
+    uint64_t status_version;       /* at the last of all files */
+    size_t accepted, refused;      /* in this sweep */
+    struct err first;              /* refusal */
+    /* the job's while it is reading */
+    char path[PATH_MAX];
+    DIR *dir; /* NULL between sweeps */
+    bool is_due, has_ended;
+    struct stat seen;        /* the folder, when the last sweep began */
+    time_t began_s, since_s; /* files unchanged since then are done */
+    struct notes notes;
+};
+
+/* ---- in a worker */
+
+static void begin(struct updater_envelopes *b)
+{
+    struct stat st;
+    if (stat(b->path, &st) != 0)
+        return;
+    bool is_other = st.st_ino != b->seen.st_ino || st.st_dev != b->seen.st_dev;
+    if (!b->is_due && !is_other && st.st_ctime == b->seen.st_ctime && st.st_ctime < b->since_s)
+        return;
+    b->began_s = time(NULL);
+    if (is_other || b->began_s < b->since_s)
+        b->since_s = 0;
+    b->seen = st;
+    b->dir = opendir(b->path);
+}
+
+static bool is_done(const struct updater_envelopes *b, const struct dirent *e)
+{
+    struct stat st;
+    return b->since_s != 0 && e->d_type != DT_LNK && fstatat(dirfd(b->dir), e->d_name, &st, 0) == 0 &&
+           st.st_ctime < b->since_s;
+}
+
+static bool is_stored(struct store_txn *t, struct bytes note)
+{
+    struct bytes text;
+    uint8_t hash[HASH_LEN];
+    if (t == NULL || note_text(note, &text, NULL) != 0)
+        return false;
+    sha256(text, hash);
+    return envelope_store_has(t, hash);
+}
+
+static void refuse(struct updater_envelopes *b, const struct err *why)
+{
+    if (b->refused++ == 0)
+        b->first = *why;
+}
+
+static void read_file(struct updater_envelopes *b, struct store_txn *t, const char *name)
+{
+    char path[PATH_MAX + 260];
+    struct buf note = {0};
+    struct err why = {.code = 0};
+    (void)snprintf(path, sizeof(path), "%s/%s", b->path, name);
+    int rc = file_read(path, NOTE_MAX, &note, &why);
+    if (rc == 0 && !is_stored(t, buf_view(&note)) && notes_add(&b->notes, buf_view(&note), path) != 0)
+        rc = err_set(&why, ERR_NOMEM, "%s: out of memory", name);
+    if (rc != 0)
+        refuse(b, &why);
+    buf_done(&note);
+}
+
+static void read_run(struct worker_job *job)
+{
+    struct updater_envelopes *b = (struct updater_envelopes *)job;
+    struct store_txn *t = NULL;
+    if (b->dir == NULL)
+        begin(b);
+    if (b->dir == NULL)
+        return;
+    if (store_begin(b->papers->node->store, false, &t, NULL) != 0)
+        t = NULL;
+    for (unsigned i = 0; i < LOOKS_MAX && b->notes.count < PORTION && !b->has_ended; i++) {
+        const struct dirent *e = readdir(b->dir);
+        b->has_ended = e == NULL;
+        if (e != NULL && folder_takes(e->d_name) && !is_done(b, e))
+            read_file(b, t, e->d_name);
+        if (t != NULL && (i % LET_GO == LET_GO - 1 || b->has_ended))
+            store_let_go(t);
+    }
+    store_abort(t);
+}
+
+/* ---- on the loop */
+
+static void step(struct updater_envelopes *b);
+
+static void end(struct updater_envelopes *b)
+{
+    (void)closedir(b->dir);
+    b->dir = NULL;
+    b->is_due = b->has_ended = false;
+    b->since_s = b->began_s - SETTLED_S;
+    b->ticks = 0;
+    if (b->accepted > 0)
+        log_info("%zu new documents from %s", b->accepted, b->path);
+    if (b->refused > 0) {
+        log_warn("%zu files of %s are not taken; the first: %s", b->refused, b->path, b->first.text);
+        skipped_add(&b->papers->of_peers, DOCUMENT_ENVELOPE, b->first.text);
+        b->was_refused = true;
+    }
+    b->accepted = b->refused = 0;
+}
+
+static void on_refused(void *arg, const struct err *err)
+{
+    refuse(arg, err);
+}
+
+static void on_taken(void *arg, unsigned accepted, const struct err *err)
+{
+    struct updater_envelopes *b = arg;
+    (void)err;
+    b->intake = NULL;
+    if ((b->accepted + accepted) / PROGRESS > b->accepted / PROGRESS)
+        log_info("%s: %zu taken so far", b->path, b->accepted + accepted);
+    b->accepted += accepted;
+    if (accepted > 0)
+        b->changed(b->arg);
+    step(b);
+}
+
+static void read_done(struct worker_job *job, bool cancelled)
+{
+    struct updater_envelopes *b = (struct updater_envelopes *)job;
+    b->is_reading = false;
+    if (!cancelled && b->dir != NULL)
+        step(b);
+}
+
+static void step(struct updater_envelopes *b)
+{
+    struct papers *p = b->papers;
+    if (b->is_stopped || b->is_reading || b->intake != NULL || p->unwritten_count + p->writing > PORTION)
+        return;
+    if (b->notes.count > 0) /* too busy: at the next tick */
+        (void)!intake_notes(p, &b->notes, on_refused, on_taken, b, &b->intake);
+    else if (b->dir != NULL && b->has_ended)
+        end(b);
+    else {
+        b->job = (struct worker_job){.run = read_run, .done = read_done};
+        b->is_reading = worker_submit(p->node->workers, &b->job) == 0;
+    }
+}
+
+/* A refused envelope may have waited for its policy, which comes with a status. */
+static void plan(struct updater_envelopes *b)
+{
+    const struct document *status = shelf_last_status(b->papers->node->shelf);
+    uint64_t version = status != NULL ? status->version : 0;
+    b->is_due = ++b->ticks >= SWEEP_TICKS;
+    if (b->was_refused && (version != b->status_version || ++b->ticks_refused >= AGAIN_TICKS)) {
+        b->was_refused = false;
+        b->ticks_refused = 0;
+        b->since_s = 0;
+    }
+    b->status_version = version;
+}
+
+void updater_envelopes_tick(struct updater_envelopes *b)
+{
+    if (b->path[0] == '\0' || b->is_reading)
+        return;
+    if (b->dir == NULL)
+        plan(b);
+    step(b);
+}
+
+int updater_envelopes_new(struct papers *p, void (*changed)(void *arg), void *arg, struct updater_envelopes **ret)
+{
+    struct updater_envelopes *b = calloc(1, sizeof(*b));
+    if (b == NULL)
+        return ERR_NOMEM;
+    b->papers = p;
+    b->changed = changed;
+    b->arg = arg;
+    if (p->node->config->documents != NULL)
+        (void)snprintf(b->path, sizeof(b->path), "%s/envelopes", p->node->config->documents);
+    *ret = b;
+    return 0;
+}
+
+void updater_envelopes_stop(struct updater_envelopes *b)
+{
+    b->is_stopped = true;
+    if (b->intake != NULL)
+        intake_detach(b->intake);
+    b->intake = NULL;
+}
+
+void updater_envelopes_free(struct updater_envelopes *b)
+{
+    if (b == NULL)
+        return;
+    if (b->dir != NULL)
+        (void)closedir(b->dir);
+    notes_done(&b->notes);
+    free(b);
+}

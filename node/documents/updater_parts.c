@@ -1,0 +1,248 @@
+/* updater_parts: first the index, then the parts; each from the shelf, else from the folder, else from another node.
+ *
+ *   IDLE ──▶ step ──┬──▶ READING  the folder, in a worker ────────────────────────────────┐
+ *             ▲     ├──▶ ASKING   for 64 at once ──▶ READING  the answer, in a worker ────┤
+ *             │     └──▶ IDLE     whole, or nobody has more                               │
+ *             └───────────────────────────────────────────────────────────────────────────┘
+ *
+ * The intake waits meanwhile, and with it a status that names this inventory and the workload that brought it: so a
+ * node that is told of a new version does not refuse everybody while it fetches the two or three parts that changed. */
+#include "node/documents/updater_parts.h"
+#include "common/base/log.h"
+#include "common/documents/shelf_parts.h"
+#include "node/documents/log_once.h"
+#include "node/documents/notes.h"
+#include "node/documents/updater_plan.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define AGAIN_MS 4000u /* after nobody had them: a workload that brings the same document again holds nothing up */
+
+struct updater_parts {
+    struct worker_job job;
+    const struct node *node;
+    uv_loop_t *loop;
+    const struct leaf *leaf;
+    bool has_ticked, stopped;
+    size_t turn;
+    uint8_t in_vain[HASH_LEN]; /* an index, and until when nobody is asked for its parts */
+    uint64_t in_vain_ms;
+    struct log_once logged;
+    struct gathering {
+        struct document *document; /* NULL: idle */
+        void (*done)(void *arg);
+        void *arg;
+        bool has_looked[2]; /* into the folder: for the index, for parts */
+        bool has_grown, awaits_tick;
+        size_t tried;
+        name_text server;
+        struct tls_context *tls;
+        struct fetch *fetch;
+        struct notes answer;
+        struct err why; /* the last thing that went wrong */
+    } now;
+};
+
+static bool step(struct updater_parts *g);
+
+static uint64_t monotonic_ms(const struct updater_parts *g)
+{
+    return g->node->clock.monotonic_ms(g->node->clock.arg);
+}
+
+static void hang_up(struct gathering *w)
+{
+    fetch_free(w->fetch);
+    tls_context_unref(w->tls);
+    w->fetch = NULL;
+    w->tls = NULL;
+}
+
+static void end(struct updater_parts *g)
+{
+    struct gathering *w = &g->now;
+    const struct document *d = w->document;
+    if (w->tried > 0 && !parts_is_whole(d->parts)) {
+        memcpy(g->in_vain, d->parts->hash, HASH_LEN);
+        g->in_vain_ms = monotonic_ms(g) + AGAIN_MS;
+        g->turn++;
+    }
+    if (!parts_is_whole(d->parts) && w->why.code != 0 && log_once_is_new(&g->logged, w->why.text))
+        log_warn("parts of the %s, version %llu: %s", document_type_name(d->type), (unsigned long long)d->version,
+                 w->why.text);
+    hang_up(w);
+    *w = (struct gathering){.document = NULL};
+}
+
+static void go_on(struct updater_parts *g)
+{
+    void (*done)(void *arg) = g->now.done;
+    void *arg = g->now.arg;
+    if (step(g))
+        return;
+    end(g);
+    done(arg);
+}
+
+/* ---- in a worker */
+
+static void note_result(struct gathering *w, int rc, const struct err *why)
+{
+    w->has_grown = w->has_grown || rc == 0;
+    if (rc != 0 && rc != ERR_NOT_FOUND)
+        w->why = *why;
+}
+
+static void read_folder(struct worker_job *job)
+{
+    struct updater_parts *g = (struct updater_parts *)job;
+    struct parts *p = g->now.document->parts;
+    const char *folder = g->node->config->documents;
+    struct err why = {.code = 0};
+    if (p->count == 0) {
+        note_result(&g->now, parts_take_file(p, folder, p->hash, &why), &why);
+        return; /* most of what it names is on the shelf */
+    }
+    for (unsigned i = 0; i < p->count; i++)
+        if (p->at[i] == NULL)
+            note_result(&g->now, parts_take_file(p, folder, p->hashes[i], &why), &why);
+}
+
+static void read_answer(struct worker_job *job)
+{
+    struct gathering *w = &((struct updater_parts *)job)->now;
+    struct err why = {.code = 0};
+    w->has_grown = false;
+    for (size_t i = 0; i < w->answer.count; i++)
+        note_result(w, parts_take(w->document->parts, w->answer.at[i].text, w->server, &why), &why);
+    w->tried += !w->has_grown;
+}
+
+static void on_read(struct worker_job *job, bool cancelled)
+{
+    struct updater_parts *g = (struct updater_parts *)job;
+    g->stopped = g->stopped || cancelled;
+    notes_done(&g->now.answer);
+    go_on(g);
+}
+
+static bool start_reading(struct updater_parts *g, void (*run)(struct worker_job *job))
+{
+    g->job = (struct worker_job){.run = run, .done = on_read};
+    return worker_submit(g->node->workers, &g->job) == 0;
+}
+
+/* ---- asking */
+
+static void on_answer(void *arg, const struct msg_documents *documents, const struct err *err)
+{
+    struct updater_parts *g = arg;
+    struct gathering *w = &g->now;
+    int rc = err != NULL ? err_set(&w->why, err->code, "%s: %.600s", w->server, err->text) : 0;
+    for (size_t i = 0; rc == 0 && i < documents->notes.count; i++)
+        rc = notes_add(&w->answer, documents->notes.at[i].text, w->server);
+    hang_up(w);
+    if (rc == 0 && start_reading(g, read_answer))
+        return;
+    notes_done(&w->answer);
+    w->tried++;
+    go_on(g);
+}
+
+static int ask(struct updater_parts *g, const struct roster_node *server)
+{
+    struct gathering *w = &g->now;
+    const uint8_t *missing[FETCH_WANTS_MAX];
+    struct fetch_want wants[FETCH_WANTS_MAX];
+    size_t count = parts_missing(w->document->parts, missing, FETCH_WANTS_MAX);
+    for (size_t i = 0; i < count; i++) {
+        wants[i] = (struct fetch_want){.type = w->document->type, .name = PARTS_WANT, .by_hash = true};
+        memcpy(wants[i].hash, missing[i], HASH_LEN);
+    }
+    struct bytes identity = BYTES(server->identity.der, server->identity.len);
+    struct tls_settings s = {
+        .leaf_der = leaf_der(g->leaf), .leaf_key = leaf_key(g->leaf), .anchors = &identity, .anchor_count = 1};
+    struct dial_target to = {.node = server};
+    memcpy(w->server, server->name, sizeof(w->server));
+    TRY(tls_context_new(&s, &w->tls, &w->why));
+    return fetch_start(g->loop, w->tls, &to, wants, count, on_answer, g, &w->fetch, &w->why);
+}
+
+static bool start_asking(struct updater_parts *g)
+{
+    struct gathering *w = &g->now;
+    w->awaits_tick = !g->has_ticked; /* in a node's first second: it brings the certificate to call with */
+    if (w->awaits_tick)
+        return true;
+    if (g->leaf == NULL || leaf_key(g->leaf) == NULL ||
+        (monotonic_ms(g) < g->in_vain_ms && memcmp(g->in_vain, w->document->parts->hash, HASH_LEN) == 0))
+        return false;
+    for (;; w->tried++) {
+        const struct roster_node *server =
+            updater_plan_server(g->node->shelf, g->node->config->name, UPDATER_STATUS_EXPIRED, g->turn, w->tried);
+        if (server == NULL || ask(g, server) == 0)
+            return server != NULL;
+        hang_up(w);
+    }
+}
+
+/* False: nothing more can be done. */
+static bool step(struct updater_parts *g)
+{
+    struct gathering *w = &g->now;
+    struct parts *p = w->document->parts;
+    w->awaits_tick = false;
+    shelf_share_parts(g->node->shelf, p);
+    if (parts_is_whole(p) || g->stopped)
+        return false;
+    if (g->node->config->documents != NULL && !w->has_looked[p->count > 0]) {
+        w->has_looked[p->count > 0] = true;
+        if (start_reading(g, read_folder))
+            return true;
+    }
+    return start_asking(g);
+}
+
+/* ---- from outside */
+
+int updater_parts_new(const struct node *n, uv_loop_t *loop, struct updater_parts **ret)
+{
+    struct updater_parts *g = calloc(1, sizeof(*g));
+    if (g == NULL)
+        return ERR_NOMEM;
+    g->node = n;
+    g->loop = loop;
+    *ret = g;
+    return 0;
+}
+
+void updater_parts_tick(struct updater_parts *g, const struct leaf *l)
+{
+    g->leaf = l;
+    g->has_ticked = true;
+    if (g->now.awaits_tick)
+        go_on(g);
+}
+
+bool updater_parts_gather(struct updater_parts *g, struct document *d, void (*done)(void *arg), void *arg)
+{
+    if (!shelf_wants_parts(g->node->shelf, d))
+        return false;
+    g->now = (struct gathering){.document = d, .done = done, .arg = arg};
+    if (step(g))
+        return true;
+    end(g);
+    return false;
+}
+
+void updater_parts_stop(struct updater_parts *g)
+{
+    g->stopped = true;
+    if (g->now.fetch != NULL || g->now.awaits_tick) /* else a worker has it, or nobody */
+        go_on(g);
+}
+
+void updater_parts_free(struct updater_parts *g)
+{
+    free(g);
+}

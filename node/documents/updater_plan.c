@@ -1,0 +1,153 @@
+/* updater_plan: the order of servers, and what is missing. */
+#include "node/documents/updater_plan.h"
+#include "common/documents/expiry.h"
+#include <string.h>
+
+#define MINUTE_MS 60000u
+#define ENVELOPE_TURNS 8u
+
+enum updater_plan_status updater_plan_status(const struct shelf *s, uint64_t now_ms)
+{
+    const struct document *d = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
+    enum expiry_step step = d != NULL ? expiry_step(d->issued_ms, d->expires_ms, now_ms) : EXPIRY_OVER;
+    return step == EXPIRY_OVER  ? UPDATER_STATUS_EXPIRED
+           : step == EXPIRY_FAR ? UPDATER_STATUS_VALID
+                                : UPDATER_STATUS_EXPIRING;
+}
+
+/* ---- whom */
+
+static bool can_be_asked(const struct shelf *s, const struct roster_node *n, const char *me, bool config)
+{
+    const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
+    return ((n->roles & NODE_CONFIG) != 0) == config && strcmp(n->name, me) != 0 &&
+           (status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(n->name)));
+}
+
+static size_t count(const struct shelf *s, const struct document *roster, const char *me, bool config)
+{
+    size_t found = 0;
+    for (size_t i = 0; i < roster->roster.count; i++)
+        found += can_be_asked(s, &roster->roster.nodes[i], me, config);
+    return found;
+}
+
+static const struct roster_node *nth(const struct shelf *s, const struct document *roster, const char *me, bool config,
+                                     size_t n)
+{
+    for (size_t i = 0; i < roster->roster.count; i++)
+        if (can_be_asked(s, &roster->roster.nodes[i], me, config) && n-- == 0)
+            return &roster->roster.nodes[i];
+    return NULL;
+}
+
+const struct roster_node *updater_plan_server(const struct shelf *s, const char *me, enum updater_plan_status age,
+                                              size_t turn, size_t tried)
+{
+    const struct document *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
+    if (roster == NULL || tried >= UPDATER_TRIES_MAX)
+        return NULL;
+    size_t servers = count(s, roster, me, true);
+    if (tried < servers)
+        return nth(s, roster, me, true, (turn + tried) % servers);
+    size_t others = age == UPDATER_STATUS_EXPIRED ? count(s, roster, me, false) : 0;
+    return tried - servers < others ? nth(s, roster, me, false, (turn + tried - servers) % others) : NULL;
+}
+
+/* ---- for what */
+
+/* Policies stand beside one another, each asked for by its hash; of all others the newest counts. */
+static bool is_missing(const struct shelf *s, const struct status_entry *e)
+{
+    if (e->type == DOCUMENT_POLICY)
+        return shelf_find_hash(s, e->type, e->hash) == NULL;
+    const struct document *held = shelf_find(s, e->type, BYTES_NONE);
+    return held == NULL || held->version < e->version;
+}
+
+bool updater_plan_is_ahead(const struct shelf *s, const struct document *status)
+{
+    const struct document *ours = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
+    for (size_t i = 0; i < status->status.document_count; i++)
+        if (status->status.documents[i].type == DOCUMENT_ROOT && is_missing(s, &status->status.documents[i]))
+            return true;
+    return ours == NULL || status->version >= ours->version;
+}
+
+size_t updater_plan_wants(const struct shelf *s, const struct document *status, struct fetch_want ret[FETCH_WANTS_MAX])
+{
+    size_t found = 0;
+    for (size_t i = 0; i < status->status.document_count && found < FETCH_WANTS_MAX - 1; i++) {
+        const struct status_entry *e = &status->status.documents[i];
+        if (!is_missing(s, e))
+            continue;
+        ret[found] = (struct fetch_want){.type = e->type, .by_hash = e->type == DOCUMENT_POLICY};
+        memcpy(ret[found].name, e->name, sizeof(e->name));
+        memcpy(ret[found++].hash, e->hash, HASH_LEN);
+    }
+    if (found > 0)
+        ret[found++] = (struct fetch_want){.type = DOCUMENT_STATUS};
+    return found;
+}
+
+static bool lacks_signature(const struct document *policy)
+{
+    for (size_t i = 0; policy != NULL && i < policy->policy.owner_count; i++)
+        if (!policy->policy.owner_signed[i])
+            return true;
+    return false;
+}
+
+size_t updater_plan_signatures(const struct shelf *s, size_t turn, struct fetch_want *ret, size_t max)
+{
+    const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
+    size_t found = 0, count = status != NULL ? status->status.document_count : 0;
+    for (size_t i = 0; i < count && found < max; i++) {
+        const struct status_entry *e = &status->status.documents[(turn * max + i) % count];
+        if (e->type != DOCUMENT_POLICY || !lacks_signature(shelf_find_hash(s, e->type, e->hash)))
+            continue;
+        ret[found] = (struct fetch_want){.type = e->type, .by_hash = true};
+        memcpy(ret[found].name, e->name, sizeof(e->name));
+        memcpy(ret[found++].hash, e->hash, HASH_LEN);
+    }
+    return found;
+}
+
+struct ending {
+    size_t count, chosen;
+    struct fetch_want *want;
+};
+
+static void count_envelope(void *arg, const struct document *d, enum expiry_step step)
+{
+    struct ending *e = arg;
+    (void)step;
+    if (d->type != DOCUMENT_ENVELOPE)
+        return;
+    if (e->want != NULL && e->count == e->chosen) {
+        *e->want = (struct fetch_want){.type = d->type};
+        memcpy(e->want->name, d->name, sizeof(d->name));
+    }
+    e->count++;
+}
+
+bool updater_plan_envelope(const struct shelf *s, uint64_t now_ms, size_t turn, struct fetch_want *ret)
+{
+    struct ending all = {.count = 0};
+    if (turn % ENVELOPE_TURNS != 0)
+        return false;
+    expiry_each(s, now_ms, count_envelope, &all);
+    if (all.count == 0)
+        return false;
+    struct ending one = {.chosen = turn / ENVELOPE_TURNS % all.count, .want = ret};
+    expiry_each(s, now_ms, count_envelope, &one);
+    return true;
+}
+
+/* ---- when */
+
+uint64_t updater_plan_pause_ms(enum updater_plan_status age, uint16_t random)
+{
+    uint64_t pause = age == UPDATER_STATUS_VALID ? MINUTE_MS : MINUTE_MS / 4;
+    return pause - pause / 4 + pause / 2 * random / 65536;
+}

@@ -1,0 +1,61 @@
+/* updater_watch: what a folder looks like from outside, and when that is reason enough to read it. */
+#include "node/documents/updater_watch.h"
+#include "common/documents/folder.h"
+#include "common/documents/parts.h"
+#include <dirent.h>
+#include <string.h>
+#include <sys/stat.h>
+
+/* Independent of the order in which the folder lists them. */
+static void add_file(struct directory_snapshot *v, const char *name, const struct stat *st)
+{
+    uint64_t facts[] = {(uint64_t)st->st_size,         (uint64_t)st->st_ino,         (uint64_t)st->st_mtim.tv_sec,
+                        (uint64_t)st->st_mtim.tv_nsec, (uint64_t)st->st_ctim.tv_sec, (uint64_t)st->st_ctim.tv_nsec};
+    uint8_t text[256 + sizeof(facts)] = {0}, one[HASH_LEN];
+    size_t len = strnlen(name, 256);
+    memcpy(text, name, len);
+    memcpy(text + len, facts, sizeof(facts));
+    sha256(BYTES(text, len + sizeof(facts)), one);
+    for (size_t i = 0; i < HASH_LEN; i++)
+        v->hash[i] ^= one[i];
+}
+
+void updater_watch_snapshot(const char *path, struct directory_snapshot *ret)
+{
+    struct stat st;
+    DIR *dir = opendir(path);
+    *ret = (struct directory_snapshot){{0}};
+    if (dir == NULL)
+        return;
+    for (struct dirent *e = readdir(dir); e != NULL; e = readdir(dir))
+        if ((folder_takes(e->d_name) || strcmp(e->d_name, PARTS_FOLDER) == 0) &&
+            fstatat(dirfd(dir), e->d_name, &st, 0) == 0)
+            add_file(ret, e->d_name, &st);
+    (void)closedir(dir);
+}
+
+static bool same(const struct directory_snapshot *a, const struct directory_snapshot *b)
+{
+    return memcmp(a->hash, b->hash, HASH_LEN) == 0;
+}
+
+bool updater_watch_is_due(struct updater_watch *w, const struct directory_snapshot *now, uint64_t now_ms)
+{
+    bool rests = same(&w->seen, now);
+    w->seen = *now;
+    if (w->is_taken && same(&w->taken, now)) {
+        w->restless_ms = 0;
+        if (!w->was_refused || now_ms - w->taken_ms < UPDATER_WATCH_RETRY_MS)
+            return false;
+    } else {
+        w->restless_ms = w->restless_ms != 0 ? w->restless_ms : now_ms;
+        if (!rests && now_ms - w->restless_ms < UPDATER_WATCH_UNSTABLE_MS)
+            return false;
+    }
+    w->is_taken = true;
+    w->was_refused = false;
+    w->taken = *now;
+    w->taken_ms = now_ms;
+    w->restless_ms = 0;
+    return true;
+}

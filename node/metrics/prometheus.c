@@ -1,0 +1,218 @@
+/* prometheus: one function for each subject, one call for each family.
+ *
+ * Label values are constants or names of nodes and networks, whose alphabet needs no escaping. */
+#include "node/metrics/prometheus.h"
+#include "node/documents/envelope_summary.h"
+#include "node/metrics/readiness.h"
+#include "node/operator/health.h"
+#include "node/replication/scrub.h"
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+/* ---- the format */
+
+struct family {
+    struct buf *out;
+    const char *name;
+};
+
+static struct family family(struct buf *out, const char *type, const char *name, const char *help)
+{
+    buf_printf(out, "# HELP enfilade_%s %s\n# TYPE enfilade_%s %s\n", name, help, name, type);
+    return (struct family){out, name};
+}
+
+static struct family gauge(struct buf *out, const char *name, const char *help)
+{
+    return family(out, "gauge", name, help);
+}
+
+static struct family counter(struct buf *out, const char *name, const char *help)
+{
+    return family(out, "counter", name, help);
+}
+
+static void put(struct family f, double value)
+{
+    buf_printf(f.out, "enfilade_%s %.15g\n", f.name, value);
+}
+
+static void put_by(struct family f, const char *label, const char *text, double value)
+{
+    buf_printf(f.out, "enfilade_%s{%s=\"%s\"} %.15g\n", f.name, label, text, value);
+}
+
+static double seconds(uint64_t ms)
+{
+    return (double)ms / 1000;
+}
+
+static void put_times(struct family f, const char *phase, const struct tally_times *t)
+{
+    for (size_t i = 0; i < TALLY_BOUNDS; i++)
+        buf_printf(f.out, "enfilade_%s_bucket{phase=\"%s\",le=\"%g\"} %" PRIu64 "\n", f.name, phase,
+                   seconds(tally_bounds_ms[i]), t->within[i]);
+    buf_printf(f.out, "enfilade_%s_bucket{phase=\"%s\",le=\"+Inf\"} %" PRIu64 "\n", f.name, phase, t->count);
+    buf_printf(f.out, "enfilade_%s_sum{phase=\"%s\"} %.3f\n", f.name, phase, seconds(t->sum_ms));
+    buf_printf(f.out, "enfilade_%s_count{phase=\"%s\"} %" PRIu64 "\n", f.name, phase, t->count);
+}
+
+/* ---- every role */
+
+static void write_node(const struct metrics_sources *w, struct buf *out)
+{
+    const struct node *n = w->node;
+    const struct node_config *c = n->config;
+    struct err why = {.code = 0};
+    int refusal = readiness_check(w, &why);
+    struct family f = gauge(out, "node_info", "Who this is.");
+    buf_printf(out, "enfilade_%s{network=\"%s\",node=\"%s\",role=\"%s\",version=\"%s\"} 1\n", f.name, c->network,
+               c->name, c->hsm ? "hsm" : "config", ENFILADE_VERSION);
+    put(gauge(out, "uptime_seconds", "Time since the start."),
+        seconds(n->clock.monotonic_ms(n->clock.arg) - n->started_ms));
+    put(gauge(out, "ready", "0 while every workload is refused."), refusal == 0);
+    f = gauge(out, "refusing", "Why every workload is refused; absent while ready.");
+    if (refusal != 0)
+        put_by(f, "code", err_name(refusal), 1);
+    put(counter(out, "connections_total", "Connections to the workloads' port."), (double)n->counters.connections);
+    put(counter(out, "connections_refused_total", "Connections closed by a limit."), (double)n->counters.refused);
+}
+
+static void note_end(void *arg, const struct document *d, enum expiry_step step)
+{
+    uint64_t *first_ms = arg;
+    (void)step;
+    if (first_ms[d->type] == 0 || d->expires_ms < first_ms[d->type])
+        first_ms[d->type] = d->expires_ms;
+}
+
+static void write_documents(const struct node *n, const struct msg_health *health, struct buf *out)
+{
+    uint64_t first_ms[DOCUMENT_TYPE_COUNT] = {0};
+    double now_ms = (double)n->clock.now_ms(n->clock.arg);
+    expiry_each(n->shelf, UINT64_MAX, note_end, first_ms); /* by then all have ended */
+    if (envelope_summary_covers_expiry(n->envelope_summary))
+        first_ms[DOCUMENT_ENVELOPE] = n->envelope_summary->first_end_ms;
+    struct family f = gauge(out, "document_remaining_seconds", "Until the first of a type ends.");
+    for (enum document_type type = 0; type < DOCUMENT_TYPE_COUNT; type++)
+        if (first_ms[type] != 0)
+            put_by(f, "type", document_type_name(type), ((double)first_ms[type] - now_ms) / 1000);
+    put(gauge(out, "documents_left_out", "Documents that the node cannot take."), (double)health->left_out_count);
+    put(gauge(out, "secrets_closed", "Published secrets that the documents in force do not open."),
+        (double)n->closed_count);
+}
+
+static void count_ending(void *arg, const struct expiry_item *i, enum expiry_step step)
+{
+    uint64_t *count = arg;
+    bool is_many = strcmp(i->type, EXPIRY_COLLATERAL_MORE) == 0 || strcmp(i->type, EXPIRY_ENVELOPE_MORE) == 0;
+    count[step] += is_many ? i->version : 1;
+}
+
+static void write_endings(const struct metrics_sources *w, struct buf *out)
+{
+    static const char *const steps[] = {
+        [EXPIRY_DAYS_14] = "14d", [EXPIRY_DAYS_3] = "3d", [EXPIRY_DAY_1] = "1d", [EXPIRY_OVER] = "over"};
+    uint64_t count[COUNT(steps)] = {0};
+    expiry_monitor_each(w->expiry_monitor, w->node, count_ending, count);
+    struct family f = gauge(out, "endings", "Documents, certificates and collateral to renew.");
+    for (size_t i = EXPIRY_DAYS_14; i < COUNT(steps); i++)
+        put_by(f, "within", steps[i], (double)count[i]);
+}
+
+/* ---- role hsm */
+
+static void write_visits(const struct visits *v, struct buf *out)
+{
+#define CODE(name, wire, advice, exit_, text) ERR_##name,
+    static const int codes[] = {ERR_TABLE(CODE)}; /* all, or rate() would miss the first of each */
+#undef CODE
+    const struct node_counters *c = &v->node->counters;
+    put(counter(out, "releases_total", "Shares released."), (double)c->releases);
+    put(counter(out, "reissues_total", "Earlier answers sent again."), (double)c->reissues);
+    put(counter(out, "busy_total", "Visits told to come back."), (double)c->busy);
+    struct family f = counter(out, "denials_total", "Visits denied.");
+    for (size_t i = 0; i < COUNT(codes); i++)
+        put_by(f, "code", err_name(codes[i]), (double)v->tally.denied[err_wire(codes[i])]);
+    f = family(out, "histogram", "phase_seconds", "Duration of a visit's phases.");
+    for (enum tally_phase p = PHASE_PARSE; p < PHASE_COUNT; p++)
+        put_times(f, tally_phase_name(p), &v->tally.phase[p]);
+}
+
+static void write_token(const struct metrics_sources *w, struct buf *out)
+{
+    struct ask_figures a = ask_figures(w->ask);
+    put(gauge(out, "token_up", "1 while the token works."), token_monitor_is_healthy(w->token_monitor));
+    put(gauge(out, "token_queue", "Requests that wait for the token."), (double)a.queue);
+    struct family f = counter(out, "token_restarts_total", "Restarts of tokend and its workers.");
+    put_by(f, "process", "tokend", (double)a.tokend_restarts);
+    put_by(f, "process", "worker", (double)a.worker_restarts);
+}
+
+static void write_store(struct store *s, struct buf *out)
+{
+    struct store_fill fill;
+    if (store_fill(s, &fill, NULL) != 0)
+        return;
+    put(gauge(out, "store_used_bytes", "What the store holds."), (double)fill.used);
+    put(gauge(out, "store_limit_bytes", "What store_gib and the disk allow."), (double)fill.limit);
+}
+
+static void write_peers(const struct msg_audit *a, struct buf *out)
+{
+    static const char *const states[] = {"connected", "lost", "unseen", "gone", "damaged", "frozen"};
+    struct family f = gauge(out, "peers", "Other nodes, as in audit status.");
+    for (size_t i = 0; i < COUNT(states); i++) {
+        unsigned count = 0;
+        for (size_t k = 0; k < a->peers.count; k++)
+            count += bytes_is(a->peers.at[k].state, states[i]);
+        put_by(f, "state", states[i], count);
+    }
+}
+
+static void put_lag(void *arg, const char *mirror, uint64_t entry_count)
+{
+    put_by(*(struct family *)arg, "mirror", mirror, (double)entry_count);
+}
+
+static void write_ledger(const struct mesh *m, const struct losses *losses, struct buf *out)
+{
+    struct msg_audit a;
+    mesh_audit(m, &a);
+    write_peers(&a, out);
+    put(gauge(out, "log_entries", "Signed entries of the own log."), (double)a.signed_size);
+    put(gauge(out, "unverified_entries", "Stored entries that are still to be verified."), (double)scrub_left(m));
+    if (losses->why[0] != '\0')
+        put(gauge(out, "spare_nodes", "Further lost nodes that every secret bears."), losses->bears);
+    if (a.mirrors == 0)
+        return;
+    put(gauge(out, "log_unconfirmed_entries", "Own entries without a quorum of cosignatures."),
+        a.signed_size > a.confirmed_size ? (double)(a.signed_size - a.confirmed_size) : 0);
+    put(gauge(out, "confirmation_age_seconds", "Since the newest confirmation, or the start."),
+        seconds(mesh_confirmation_age_ms(m)));
+    struct family f = gauge(out, "mirror_lag_entries", "Own entries that a mirror lacks.");
+    mesh_each_lag(m, put_lag, &f);
+}
+
+int prometheus_write(const struct metrics_sources *w, struct buf *out)
+{
+    struct health *health = calloc(1, sizeof(*health));
+    if (health == NULL)
+        return ERR_NOMEM;
+    health_fill(w->papers, w->visits->mesh, health);
+    write_node(w, out);
+    write_documents(w->node, &health->message.health, out);
+    write_endings(w, out);
+    if (w->node->config->hsm) {
+        write_visits(w->visits, out);
+        write_token(w, out);
+        write_store(w->node->store, out);
+    }
+    if (w->visits->mesh != NULL)
+        write_ledger(w->visits->mesh, &health->losses, out);
+    free(health);
+    return buf_ok(out) ? 0 : ERR_NOMEM;
+}

@@ -1,0 +1,33 @@
+/* token_monitor: one question at a time. */
+#include "node/metrics/token_monitor.h"
+#include <string.h>
+
+static void on_answer(void *arg, const struct message *reply, const struct err *err)
+{
+    struct token_monitor *p = arg;
+    (void)err;
+    p->is_asking = false;
+    /* A token that has served others meanwhile is only overloaded. */
+    p->has_failed = reply == NULL && p->node->counters.releases == p->releases;
+}
+
+void token_monitor_tick(struct token_monitor *p)
+{
+    const struct node *n = p->node;
+    uint64_t now_ms = n->clock.monotonic_ms(n->clock.arg);
+    bool is_in_doubt = p->has_failed || strcmp(n->token->health(n->token), "ok") != 0;
+    if (p->is_asking || (now_ms < p->next_ms && !is_in_doubt))
+        return;
+    struct message m = {.type = MESSAGE_TOKEN_PUBLIC_GET};
+    p->is_asking = n->token->ask(n->token, &m, TOKEN_MONITOR_DEADLINE_MS, on_answer, p) == 0;
+    if (!p->is_asking)
+        on_answer(p, NULL, NULL);
+    p->next_ms = now_ms + TOKEN_MONITOR_PERIOD_MS;
+    p->releases = n->counters.releases;
+}
+
+bool token_monitor_is_healthy(const struct token_monitor *p)
+{
+    const struct token *t = p->node->token;
+    return !p->has_failed && strcmp(t->health(t), "absent") != 0;
+}

@@ -1,0 +1,175 @@
+/* records_query: copies rows out of the store, and makes a message of them. */
+#include "node/operator/records_query.h"
+#include "common/ledger/policy_file.h"
+#include "node/ledger/own_heads.h"
+#include "node/ledger/tree_rows.h"
+#include "node/release/denial.h"
+#include "node/store/salts.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define ROWS_MAX 1024u
+#define BYTES_MAX ((size_t)1024 * 1024) /* of the rows of one answer */
+
+struct reading {
+    struct worker_job job;
+    const struct node *node;
+    enum message_type type; /* of the answer */
+    uint8_t from[DENIAL_ID_LEN + 1];
+    size_t from_len;
+    struct newest newest;
+    struct buf values;
+    bool with_inputs;
+    size_t count;
+    struct msg_salt salts[ROWS_MAX]; /* until answer_of only the lengths; the bytes follow each other in values */
+    struct msg_note notes[ROWS_MAX];
+    struct err err;
+    void (*done)(void *arg, const struct message *answer, const struct err *err);
+    void *arg;
+};
+
+static void reading_free(struct reading *r)
+{
+    newest_done(&r->newest);
+    buf_done(&r->values);
+    free(r);
+}
+
+static bool add_row(struct reading *r, struct bytes value, struct bytes approvals, struct bytes input)
+{
+    if (value.len + approvals.len + input.len > BYTES_MAX - r->values.len)
+        return false;
+    buf_put(&r->values, value);
+    buf_put(&r->values, approvals);
+    buf_put(&r->values, input);
+    r->salts[r->count].salt.len = value.len;
+    r->salts[r->count].approvals.len = approvals.len;
+    r->salts[r->count].input.len = input.len;
+    return ++r->count < ROWS_MAX;
+}
+
+static bool take_denial(void *arg, struct bytes key, struct bytes value)
+{
+    (void)key;
+    return add_row(arg, value, BYTES_NONE, BYTES_NONE);
+}
+
+struct row {
+    uint64_t index; /* UINT64_MAX: there is none */
+    struct bytes value;
+};
+
+static bool take_first(void *arg, struct bytes key, struct bytes value)
+{
+    *(struct row *)arg = (struct row){tree_index(key), value};
+    return false;
+}
+
+/* Of two tables: an approver's refusal has a signed text, and no salt. */
+static int read_salts(struct reading *r, struct store_txn *t)
+{
+    for (;;) {
+        struct row salt = {.index = UINT64_MAX}, approvals = salt;
+        TRY(store_scan(t, STORE_SALTS, BYTES(r->from, r->from_len), take_first, &salt));
+        TRY(store_scan(t, STORE_APPROVED, BYTES(r->from, r->from_len), take_first, &approvals));
+        uint64_t index = salt.index < approvals.index ? salt.index : approvals.index;
+        struct bytes input = BYTES_NONE;
+        int rc = r->with_inputs ? salts_get_input(t, index, &input) : 0;
+        if (rc != 0 && rc != ERR_NOT_FOUND)
+            return rc;
+        r->salts[r->count].index = index;
+        if (index == UINT64_MAX || !add_row(r, salt.index == index ? salt.value : BYTES_NONE,
+                                            approvals.index == index ? approvals.value : BYTES_NONE, input))
+            return 0;
+        tree_key(index + 1, r->from);
+    }
+}
+
+static void read_run(struct worker_job *job)
+{
+    struct reading *r = (struct reading *)job;
+    if (r->type == MESSAGE_HEADS) {
+        r->err.code = own_heads_read(r->node->store, &r->newest, &r->err);
+        return;
+    }
+    struct store_txn *t = NULL;
+    int rc = store_begin(r->node->store, false, &t, &r->err);
+    if (rc == 0)
+        rc = r->type == MESSAGE_SALTS ? read_salts(r, t)
+                                      : store_scan(t, STORE_DENIALS, BYTES(r->from, r->from_len), take_denial, r);
+    store_abort(t);
+    r->err.code = rc == 0 && !buf_ok(&r->values) ? ERR_NOMEM : rc;
+}
+
+static struct message answer_of(struct reading *r)
+{
+    const struct buf *note = r->newest.note;
+    const uint8_t *next = r->values.p;
+    for (size_t i = 0; i < r->count; i++) {
+        struct msg_salt *row = &r->salts[i];
+        row->salt.p = next;
+        row->approvals.p = row->salt.p + row->salt.len;
+        row->input.p = row->approvals.p + row->approvals.len;
+        next = row->input.p + row->input.len;
+        r->notes[i].text = row->salt;
+    }
+    if (r->type == MESSAGE_SALTS)
+        return (struct message){.type = r->type, .salts = {.salts = {r->salts, r->count}}};
+    if (r->type == MESSAGE_DENIALS)
+        return (struct message){.type = r->type, .denials = {.records = {r->notes, r->count}}};
+    for (size_t i = 0; i < r->node->config->witness_count; i++)
+        policy_file_witness(&r->node->config->witnesses[i].key, &r->newest.witnesses);
+    return (struct message){.type = r->type,
+                            .heads = {buf_view(&note[NEWEST_SIGNED]), buf_view(&note[NEWEST_CONFIRMED]),
+                                      buf_view(&note[NEWEST_WITNESSED]), buf_view(&r->newest.witnesses)}};
+}
+
+static void on_read(struct worker_job *job, bool cancelled)
+{
+    struct reading *r = (struct reading *)job;
+    if (cancelled)
+        (void)err_set(&r->err, ERR_CLOSED, "the node is stopping");
+    if (r->err.code != 0) {
+        r->done(r->arg, NULL, &r->err);
+    } else {
+        const struct message answer = answer_of(r);
+        r->done(r->arg, &answer, NULL);
+    }
+    reading_free(r);
+}
+
+static void take_question(struct reading *r, const struct message *question)
+{
+    r->type = question->type == MESSAGE_SALTS_GET     ? MESSAGE_SALTS
+              : question->type == MESSAGE_DENIALS_GET ? MESSAGE_DENIALS
+                                                      : MESSAGE_HEADS;
+    if (r->type == MESSAGE_SALTS) {
+        tree_key(question->salts_get.from, r->from);
+        r->from_len = sizeof(uint64_t);
+        r->with_inputs = question->salts_get.with_inputs != 0;
+    } else if (r->type == MESSAGE_DENIALS && question->denials_get.after.len == DENIAL_ID_LEN) {
+        memcpy(r->from, question->denials_get.after.p, DENIAL_ID_LEN);
+        r->from_len = DENIAL_ID_LEN + 1; /* with a zero behind it: the next key that there could be */
+    }
+}
+
+int records_query_start(const struct node *n, const struct message *question,
+                        void (*done)(void *arg, const struct message *answer, const struct err *err), void *arg)
+{
+    if (!n->config->hsm)
+        return ERR_NOT_FOUND;
+    struct reading *r = calloc(1, sizeof(*r));
+    if (r == NULL)
+        return ERR_NOMEM;
+    r->job = (struct worker_job){.run = read_run, .done = on_read};
+    r->node = n;
+    r->done = done;
+    r->arg = arg;
+    newest_init(&r->newest);
+    buf_init(&r->values, BYTES_MAX);
+    take_question(r, question);
+    if (worker_submit(n->store_thread, &r->job) == 0)
+        return 0;
+    reading_free(r);
+    return ERR_BUSY;
+}

@@ -1,0 +1,143 @@
+/* witness_server: between HTTP and the cosigner's thread. */
+#include "node/witness/witness_server.h"
+#include "common/base/log.h"
+#include "common/ledger/cosign.h"
+#include "common/ledger/submission.h"
+#include "node/witness/cosigner.h"
+#include <stdlib.h>
+
+#define ANSWER_MAX 2048u
+#define QUIET_MS 60000u /* between two messages about its disk, which anybody can provoke */
+
+struct witness_server {
+    const struct node *node;
+    struct cosigner *cosigner;
+    struct worker_pool *thread;
+    struct http *http; /* NULL: stopping */
+    uint64_t quiet_until_ms;
+};
+
+struct request {
+    struct worker_job job;
+    struct witness_server *server;
+    uint64_t number, now_s;
+    struct buf text;
+    struct cosigner_answer answer;
+};
+
+static void request_free(struct request *r)
+{
+    buf_done(&r->text);
+    buf_done(&r->answer.body);
+    free(r);
+}
+
+static void request_run(struct worker_job *job)
+{
+    struct request *r = (struct request *)job;
+    cosigner_add(r->server->cosigner, buf_view(&r->text), r->now_s, &r->answer);
+}
+
+static void say(struct witness_server *d, const struct err *alarm)
+{
+    uint64_t now_ms = d->node->clock.monotonic_ms(d->node->clock.arg);
+    if (alarm->code == 0 || (alarm->code != ERR_EQUIVOCATION && now_ms < d->quiet_until_ms))
+        return;
+    log_error("as a witness: %s", alarm->text);
+    if (alarm->code != ERR_EQUIVOCATION)
+        d->quiet_until_ms = now_ms + QUIET_MS;
+}
+
+static void on_judged(struct worker_job *job, bool cancelled)
+{
+    struct request *r = (struct request *)job;
+    const struct cosigner_answer *a = &r->answer;
+    say(r->server, &a->alarm);
+    if (!cancelled && r->server->http != NULL)
+        http_answer(r->server->http, r->number, buf_ok(&a->body) ? a->code : HTTP_FAILED, a->type, buf_view(&a->body));
+    request_free(r);
+}
+
+static int submit(struct witness_server *d, uint64_t number, struct bytes body)
+{
+    struct request *r = calloc(1, sizeof(*r));
+    if (r == NULL)
+        return ERR_NOMEM;
+    *r = (struct request){.job = {.run = request_run, .done = on_judged},
+                          .server = d,
+                          .number = number,
+                          .now_s = d->node->clock.now_ms(d->node->clock.arg) / 1000};
+    buf_init(&r->text, HTTP_POST_MAX);
+    buf_init(&r->answer.body, ANSWER_MAX);
+    buf_put(&r->text, body);
+    int rc = buf_ok(&r->text) ? worker_submit(d->thread, &r->job) : ERR_NOMEM;
+    if (rc != 0)
+        request_free(r);
+    return rc;
+}
+
+static void on_post(void *arg, uint64_t number, struct bytes path, struct bytes body)
+{
+    struct witness_server *d = arg;
+    if (!bytes_is(path, SUBMISSION_PATH))
+        http_answer(d->http, number, HTTP_NOT_FOUND, NULL, bytes_str("POST to " SUBMISSION_PATH "\n"));
+    else if (submit(d, number, body) != 0)
+        http_answer(d->http, number, HTTP_UNAVAILABLE, NULL, bytes_str("busy: try again\n"));
+}
+
+static enum http_code on_get(void *arg, struct bytes path, struct buf *body)
+{
+    const struct witness_server *d = arg;
+    if (!bytes_is(path, "/")) {
+        buf_str(body, "GET / for this witness's key, or POST to " SUBMISSION_PATH "\n");
+        return HTTP_NOT_FOUND;
+    }
+    cosign_key_text(cosigner_key(d->cosigner), body);
+    buf_str(body, "\n");
+    return HTTP_OK;
+}
+
+static void say_key(const struct witness_server *d)
+{
+    struct buf key;
+    buf_init(&key, ANSWER_MAX);
+    cosign_key_text(cosigner_key(d->cosigner), &key);
+    log_info("a witness of %zu logs on %s, with the key %.*s", d->node->config->witness_log_count,
+             d->node->config->witness_listen, (int)key.len, (const char *)key.p);
+    buf_done(&key);
+}
+
+static void desk_free(void *arg)
+{
+    struct witness_server *d = arg;
+    cosigner_close(d->cosigner);
+    free(d);
+}
+
+int witness_server_start(const struct node *n, uv_loop_t *loop, struct witness_server **ret, struct err *err)
+{
+    struct witness_server *d = calloc(1, sizeof(*d));
+    if (d == NULL || worker_start(loop, 1, WITNESS_SERVER_QUEUE_MAX, &d->thread) != 0) {
+        free(d);
+        return err_set(err, ERR_NOMEM, "no memory or no thread for the witness");
+    }
+    const struct http_site site = {on_get, on_post, "text/plain; charset=utf-8", d};
+    d->node = n;
+    *ret = d;
+    TRY(cosigner_open(n->config, &d->cosigner, err));
+    int rc = http_start(loop, n->config->witness_listen, &site, &d->http, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "field witness_listen");
+    say_key(d);
+    return 0;
+}
+
+void witness_server_stop(struct witness_server *d)
+{
+    if (d == NULL)
+        return;
+    if (d->http != NULL)
+        http_stop(d->http);
+    d->http = NULL;
+    worker_stop(d->thread, desk_free, d);
+}

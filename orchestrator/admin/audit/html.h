@@ -1,0 +1,23 @@
+/* html: a chronicle as one HTML page that needs no script and no other file. Each part appends to `out`. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_HTML_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_HTML_H
+
+#include "orchestrator/admin/audit/audit_trust.h"
+#include "orchestrator/admin/audit/walk_history.h"
+
+/* html_text.c. Whatever came from a node or a document goes through html_text. */
+void html_text(struct buf *out, const char *text);
+void html_bytes(struct buf *out, struct bytes text);
+void html_number(struct buf *out, uint64_t n); /* 12,345 */
+enum html_time { HTML_DAY, HTML_LONG_DAY, HTML_WEEK, HTML_CLOCK, HTML_DATE_TIME };
+void html_time(struct buf *out, enum html_time form, uint64_t ms);     /* UTC */
+void html_tally(struct buf *out, const uint64_t count[OUTCOME_COUNT]); /* "7 granted, 2 refused" */
+
+/* html_stats.c: totals, time line, weeks, reasons. */
+void html_stats(const struct walk_history *c, struct buf *out);
+/* html_walks.c: the list, and the choices that hide some of them. ERR_NOMEM. */
+MUST_CHECK int html_walks(const struct walk_history *c, struct buf *out, struct err *err);
+/* html_nodes.c: logs, mirrors and forks; asks the nodes. Returns how many proofs of forks they keep. */
+size_t html_nodes(const struct walk_history *c, const struct audit_trust *trust, struct buf *out);
+
+#endif
