@@ -1,5 +1,6 @@
 /* cli: options, errors and files for all verbs. */
 #include "orchestrator/cli/cli.h"
+#include "common/base/abort_unless.h"
 #include "common/base/clock.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/typed.h"
@@ -8,7 +9,6 @@
 #include "orchestrator/admin/sound.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/json.h"
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -79,67 +79,37 @@ int cli_dispatch(int argc, char **argv, const struct cli_sub *subs, size_t count
     return cli_usage("unknown word '%s'", argv[0]);
 }
 
-static const struct cli_option *find_option(const struct cli_option *options, size_t count, const char *name,
-                                            size_t name_len)
+int cli_parse_many(int argc, char **argv, const struct cli_option *options, size_t count, const char *help,
+                   const char **operands, size_t operand_max, size_t *operand_count)
 {
-    for (size_t i = 0; i < count; i++) {
-        if (strlen(options[i].name) == name_len && memcmp(options[i].name, name, name_len) == 0)
-            return &options[i];
-    }
-    return NULL;
-}
+    struct cli_option table[CLI_OPTIONS_MAX + 1];
+    struct err err = {0};
+    bool wants_help = false;
+    ABORT_UNLESS(count <= CLI_OPTIONS_MAX);
+    for (size_t i = 0; i < count; i++)
+        table[i] = options[i];
+    table[count] = (struct cli_option){"help", .flag = &wants_help, .letter = 'h'};
 
-static bool list_add(struct cli_list *list, const char *value)
-{
-    if (list->count == CLI_LIST_MAX)
-        return false;
-    list->at[list->count++] = value;
-    return true;
-}
-
-/* Takes one option; *i moves over its value. */
-static int take_option(const struct cli_option *options, size_t count, int argc, char **argv, int *i)
-{
-    const char *name = argv[*i] + 2, *equals = strchr(name, '=');
-    size_t name_len = equals != NULL ? (size_t)(equals - name) : strlen(name);
-    const struct cli_option *o = find_option(options, count, name, name_len);
-    if (o == NULL)
-        return cli_usage("unknown option '%s'", argv[*i]);
-    if (o->flag != NULL) {
-        *o->flag = true;
-        return equals == NULL ? CLI_GO : cli_usage("--%s takes no value", o->name);
+    struct options parser = {.argc = argc, .argv = argv, .table = table, .count = count + 1};
+    int rc;
+    while ((rc = options_next(&parser, &err)) == OPTIONS_MORE) {
+        if (wants_help) {
+            fputs(help, stdout);
+            return EXIT_DONE;
+        }
+        if (parser.option != NULL)
+            continue;
+        if (*operand_count == operand_max)
+            return cli_usage("too many arguments: at most %zu are allowed", operand_max);
+        operands[(*operand_count)++] = parser.text;
     }
-    if (equals == NULL && *i + 1 == argc)
-        return cli_usage("--%s needs a value", o->name);
-    const char *value = equals != NULL ? equals + 1 : argv[++*i];
-    if (o->value != NULL)
-        *o->value = value;
-    else if (!list_add(o->list, value))
-        return cli_usage("--%s stands there too often", o->name);
-    return CLI_GO;
+    return rc == 0 ? CLI_GO : cli_usage("%s", err.text);
 }
 
 int cli_parse(int argc, char **argv, const struct cli_option *options, size_t count, const char *help,
               struct cli_list *words)
 {
-    bool only_words = false;
-    for (int i = 0; i < argc; i++) {
-        int rc = CLI_GO;
-        if (!only_words && strcmp(argv[i], "--") == 0)
-            only_words = true;
-        else if (!only_words && (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)) {
-            fputs(help, stdout);
-            return EXIT_DONE;
-        } else if (!only_words && strncmp(argv[i], "--", 2) == 0)
-            rc = take_option(options, count, argc, argv, &i);
-        else if (!only_words && argv[i][0] == '-' && isalpha((unsigned char)argv[i][1]) && argv[i][2] == '\0')
-            rc = cli_usage("unknown option '%s': they have two dashes and a word", argv[i]);
-        else if (!list_add(words, argv[i]))
-            rc = cli_usage("too many arguments: at most %d", CLI_LIST_MAX);
-        if (rc != CLI_GO)
-            return rc;
-    }
-    return CLI_GO;
+    return cli_parse_many(argc, argv, options, count, help, words->at, CLI_LIST_MAX, &words->count);
 }
 
 const char *cli_config(const char *given)

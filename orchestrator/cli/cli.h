@@ -3,10 +3,9 @@
 #define ENFILADE_ORCHESTRATOR_CLI_H
 
 #include "common/base/bytes.h"
+#include "common/base/options.h"
 #include "orchestrator/walk/open.h"
 #include <stdio.h>
-
-#define CLI_LIST_MAX 64
 
 /* Each verb gets the arguments after its own name and returns an exit code. One file per verb. */
 typedef int (*cli_verb)(int argc, char **argv);
@@ -39,23 +38,16 @@ struct cli_sub {
 /* Finds argv[0] among the subverbs and runs it; --help or none prints help. */
 int cli_dispatch(int argc, char **argv, const struct cli_sub *subs, size_t count, const char *help);
 
-struct cli_list {
-    const char *at[CLI_LIST_MAX];
-    size_t count;
-};
-/* "--name VALUE" or "--name=VALUE" (value), "--name" (flag), "--name VALUE" several times (list). Exactly one pointer
- * is set. */
-struct cli_option {
-    const char *name; /* without the dashes */
-    const char **value;
-    bool *flag;
-    struct cli_list *list;
-};
+
 #define CLI_GO (-1)
+#define CLI_OPTIONS_MAX 48 /* in the table of one command */
 /* Options anywhere before "--"; the rest goes to words in order, also "-". Returns CLI_GO, or the exit code to leave
  * with (help was printed, or an error that names the option and the remedy). */
 int cli_parse(int argc, char **argv, const struct cli_option *options, size_t count, const char *help,
               struct cli_list *words);
+/* The same for a command that takes more than CLI_LIST_MAX operands. They are appended to operands[..operand_max]. */
+int cli_parse_many(int argc, char **argv, const struct cli_option *options, size_t count, const char *help,
+                   const char **operands, size_t operand_max, size_t *operand_count);
 
 /* --config, else $ENFILADE_CONFIG, else /etc/enfilade/client.yaml */
 const char *cli_config(const char *given);

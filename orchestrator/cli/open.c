@@ -51,8 +51,7 @@ int verb_open(int argc, char **argv)
     const char *out = NULL;
     struct walk_call call = {0};
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {WALK_CALL_OPTIONS(call), {"out-fd", &out, NULL, NULL}};
-    walk_call_prepare(argc, argv);
+    const struct cli_option options[] = {WALK_CALL_OPTIONS(call), {"out-fd", .value = &out}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

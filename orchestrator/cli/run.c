@@ -191,9 +191,8 @@ int verb_run(int argc, char **argv)
     bool exec = false;
     struct walk_call call = {0};
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {WALK_CALL_OPTIONS(call), {"exec", NULL, &exec, NULL}, {"fd", &fd, NULL, NULL}};
+    const struct cli_option options[] = {WALK_CALL_OPTIONS(call), {"exec", .flag = &exec}, {"fd", .value = &fd}};
     int ours = split(argc, argv);
-    walk_call_prepare(ours, argv);
     int exit_code = cli_parse(ours, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

@@ -11,14 +11,6 @@
 #define EXPLANATION_MAX (64u * 1024u)
 #define REMINDER_MS 60000 /* that we still wait, for the same reason */
 
-void walk_call_prepare(int argc, char **argv)
-{
-    static char forever[] = "--wait=forever";
-    for (int i = 0; i < argc; i++)
-        if (strcmp(argv[i], "--wait") == 0)
-            argv[i] = forever;
-}
-
 /* Over what client.yaml says. */
 static int set_options(const struct walk_call *c, struct open_order *o, struct err *err)
 {

@@ -15,10 +15,11 @@ struct walk_call {
 
 /* clang-format off */
 #define WALK_CALL_OPTIONS(c) \
-    {"config", &(c).config, NULL, NULL}, {"chain", &(c).chain, NULL, NULL}, {"need", NULL, NULL, &(c).needs}, \
-    {"explain", NULL, &(c).explain, NULL}, {"wait", &(c).wait, NULL, NULL}, {"report", &(c).report, NULL, NULL}, \
-    {"reason", &(c).reason, NULL, NULL}, {"wait-for-approval", &(c).approval_wait, NULL, NULL}, \
-    {"table", NULL, &(c).table, NULL}, {"json", NULL, &(c).json, NULL}
+    {"config", .value = &(c).config}, {"chain", .value = &(c).chain}, {"need", .list = &(c).needs}, \
+    {"explain", .flag = &(c).explain}, {"wait", .value = &(c).wait, .implied = "forever"}, \
+    {"report", .value = &(c).report}, \
+    {"reason", .value = &(c).reason}, {"wait-for-approval", .value = &(c).approval_wait}, \
+    {"table", .flag = &(c).table}, {"json", .flag = &(c).json}
 
 #define WALK_CALL_HELP \
     "  --config FILE    client.yaml (default: $ENFILADE_CONFIG, else /etc/enfilade/client.yaml)\n" \
@@ -34,7 +35,6 @@ struct walk_call {
     "  --json           errors as JSON on stderr\n"
 /* clang-format on */
 
-void walk_call_prepare(int argc, char **argv); /* before cli_parse, which knows no option whose value may be left out */
 /* Opens the secret of that name into the sink (walk/open.h), says what there is to say, and closes all connections.
  * Returns the exit code. */
 int walk_call_run(struct walk_call *c, const char *name, open_begin begin, open_sink sink, void *arg);

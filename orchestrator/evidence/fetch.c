@@ -1,9 +1,10 @@
 /* fetch: the program enfilade-collateral, the only one that speaks to the vendors. */
 #include "common/base/clock.h"
+#include "common/base/options.h"
 #include "orchestrator/evidence/exhibit.h"
 #include "orchestrator/evidence/http.h"
-#include <getopt.h>
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define OUTPUT_MAX (256u * 1024u * 1024u)
@@ -116,7 +117,7 @@ static int tell(int rc, const struct err *err)
 }
 
 /* One machine's trouble does not keep the collateral of the others from being renewed. */
-static int fetch_all(struct run *run, char **paths)
+static int fetch_all(struct run *run, const char *const *paths)
 {
     struct err err = {.code = 0};
     int code = EXIT_DONE;
@@ -141,22 +142,34 @@ static bool take_url(struct run *run, const char *option)
     return false;
 }
 
-static int parse_and_fetch(struct run *run, int argc, char **argv)
+/* paths has space for all arguments and a final NULL. */
+static int parse_and_fetch(struct run *run, int argc, char **argv, const char **paths)
 {
-    static const struct option options[] = {
-        {"out", required_argument, NULL, 'o'}, {"url", required_argument, NULL, 'u'}, {"json", no_argument, NULL, 'j'},
-        {"help", no_argument, NULL, 'h'},      {"version", no_argument, NULL, 'v'},   {0},
+    const char *url = NULL;
+    bool wants_help = false, wants_version = false, ok = true;
+    const struct cli_option table[] = {
+        {"out", .value = &run->out},         {"url", .value = &url},
+        {"json", .flag = &run->json},        {"help", .flag = &wants_help, .letter = 'h'},
+        {"version", .flag = &wants_version},
     };
-    bool ok = true;
-    for (int c; (c = getopt_long(argc, argv, "h", options, NULL)) != -1;) {
-        if (c == 'h' || c == 'v')
-            return fputs(c == 'h' ? help : "enfilade-collateral " ENFILADE_VERSION "\n", stdout) == EOF;
-        run->out = c == 'o' ? optarg : run->out;
-        run->json |= c == 'j';
-        ok = ok && c != '?' && (c != 'u' || take_url(run, optarg));
+    struct options parser = {
+        .argc = argc, .argv = argv, .table = table, .count = sizeof(table) / sizeof(table[0]), .gnu_syntax = true};
+    struct err err = {.code = 0};
+    size_t path_count = 0;
+    for (int rc; (rc = options_next(&parser, &err)) != 0;) {
+        if (wants_help || wants_version)
+            return fputs(wants_help ? help : "enfilade-collateral " ENFILADE_VERSION "\n", stdout) == EOF;
+        if (rc != OPTIONS_MORE) {
+            fprintf(stderr, "enfilade-collateral: %s\n", err.text);
+            ok = false;
+        } else if (parser.option == NULL) {
+            paths[path_count++] = parser.text;
+        } else if (parser.option->value == &url) {
+            ok = ok && take_url(run, url);
+        }
     }
-    if (ok && run->out != NULL && optind < argc)
-        return fetch_all(run, argv + optind);
+    if (ok && run->out != NULL && path_count > 0)
+        return fetch_all(run, paths);
     fputs(help, stderr);
     return EXIT_USAGE;
 }
@@ -165,7 +178,9 @@ int main(int argc, char **argv)
 {
     struct run run = {.urls = json_object(), .items = json_object()};
     buf_init(&run.file, OUTPUT_MAX);
-    int code = parse_and_fetch(&run, argc, argv);
+    const char **paths = calloc((size_t)argc + 1, sizeof(*paths));
+    int code = paths != NULL ? parse_and_fetch(&run, argc - 1, argv + 1, paths) : EXIT_INTERNAL;
+    free(paths);
     buf_done(&run.file);
     inquiry_release(&run.owner);
     json_decref(run.urls);

@@ -1,7 +1,7 @@
 /* manifest: the program enfilade-manifest, which keeps XML out of all others. */
+#include "common/base/options.h"
 #include "common/evidence/nvidia/nvidia_rim.h"
 #include "common/evidence/suggest.h"
-#include <string.h>
 
 #define MANIFEST_MAX (512u * 1024u)
 
@@ -43,9 +43,14 @@ int main(int argc, char **argv)
 {
     struct err err = {.code = 0};
     uint64_t now_s;
-    if (argc == 2 && strcmp(argv[1], "--help") == 0)
+    bool wants_help = false, wants_version = false;
+    const struct cli_option table[] = {{"help", .flag = &wants_help}, {"version", .flag = &wants_version}};
+    struct options parser = {.argc = 1, .argv = argv + 1, .table = table, .count = 2};
+    /* An option counts only as the sole argument, so that any name can follow the time as a file. */
+    bool has_option = argc == 2 && options_next(&parser, NULL) == OPTIONS_MORE;
+    if (has_option && wants_help)
         return fputs(help, stdout) == EOF;
-    if (argc == 2 && strcmp(argv[1], "--version") == 0)
+    if (has_option && wants_version)
         return puts("enfilade-manifest " ENFILADE_VERSION) == EOF;
     if (argc < 3 || text_u64(argv[1], "UNIX", 0, UINT64_MAX / 1000, &now_s, NULL) != 0) {
         fputs(help, stderr);

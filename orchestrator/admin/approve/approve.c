@@ -400,23 +400,23 @@ static int parse_and_run(struct desk *d, int argc, char **argv)
     struct cli_list words = {.count = 0};
     struct err err = {0};
     const char *usage = "";
-    const struct cli_option options[] = {{"config", &d->config_path, NULL, NULL},
-                                         {"key", &d->place.key, NULL, NULL},
-                                         {"module", &d->place.module, NULL, NULL},
-                                         {"token", &d->place.token, NULL, NULL},
-                                         {"key-label", &d->place.label, NULL, NULL},
-                                         {"pin-file", &d->place.pin_file, NULL, NULL},
-                                         {"name", &d->name, NULL, NULL},
-                                         {"comment", &w->comment, NULL, NULL},
-                                         {"operation", &w->operation, NULL, NULL},
-                                         {"secret", &w->secret, NULL, NULL},
-                                         {"stage", &w->stage, NULL, NULL},
-                                         {"uses", &w->uses, NULL, NULL},
-                                         {"until", &w->until, NULL, NULL},
-                                         {"device", NULL, NULL, &w->devices},
-                                         {"node", NULL, NULL, &w->nodes},
-                                         {"watch", NULL, &d->watches, NULL},
-                                         {"json", NULL, &d->as_json, NULL}};
+    const struct cli_option options[] = {{"config", .value = &d->config_path},
+                                         {"key", .value = &d->place.key},
+                                         {"module", .value = &d->place.module},
+                                         {"token", .value = &d->place.token},
+                                         {"key-label", .value = &d->place.label},
+                                         {"pin-file", .value = &d->place.pin_file},
+                                         {"name", .value = &d->name},
+                                         {"comment", .value = &w->comment},
+                                         {"operation", .value = &w->operation},
+                                         {"secret", .value = &w->secret},
+                                         {"stage", .value = &w->stage},
+                                         {"uses", .value = &w->uses},
+                                         {"until", .value = &w->until},
+                                         {"device", .list = &w->devices},
+                                         {"node", .list = &w->nodes},
+                                         {"watch", .flag = &d->watches},
+                                         {"json", .flag = &d->as_json}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

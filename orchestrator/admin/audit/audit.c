@@ -57,13 +57,13 @@ const char audit_help[] =
 
 static int parse(int argc, char **argv, struct audit_given *g)
 {
-#define VALUE(option, bit) {#option, &g->option, NULL, NULL},
-    const struct cli_option options[] = {AUDIT_VALUES(VALUE){"config", &g->config, NULL, NULL},
-                                         {"policy", NULL, NULL, &g->policies},
-                                         {"without", NULL, NULL, &g->without},
-                                         {"pairs", NULL, &g->pairs, NULL},
-                                         {"all", NULL, &g->all, NULL},
-                                         {"json", NULL, &g->json, NULL}};
+#define VALUE(option, bit) {#option, .value = &g->option},
+    const struct cli_option options[] = {AUDIT_VALUES(VALUE){"config", .value = &g->config},
+                                         {"policy", .list = &g->policies},
+                                         {"without", .list = &g->without},
+                                         {"pairs", .flag = &g->pairs},
+                                         {"all", .flag = &g->all},
+                                         {"json", .flag = &g->json}};
 #undef VALUE
     return cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), audit_help, &g->words);
 }

@@ -79,7 +79,7 @@ static int run(int argc, char **argv, collateral_deed deed, size_t file_count)
     bool json = false;
     struct cli_list words = {.count = 0};
     const struct cli_option options[] = {
-        {"config", &config, NULL, NULL}, {"control", &control, NULL, NULL}, {"json", NULL, &json, NULL}};
+        {"config", .value = &config}, {"control", .value = &control}, {"json", .flag = &json}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

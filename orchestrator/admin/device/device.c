@@ -68,17 +68,17 @@ struct given {
 
 static int parse(int argc, char **argv, struct given *g)
 {
-    const struct cli_option options[] = {{"id", &g->id, NULL, NULL},
-                                         {"network", &g->network, NULL, NULL},
-                                         {"out", &g->out, NULL, NULL},
-                                         {"ca-cert", &g->ca_cert, NULL, NULL},
-                                         {"ca-key", &g->ca_key, NULL, NULL},
-                                         {"inventory", &g->inventory, NULL, NULL},
-                                         {"key", &g->key, NULL, NULL},
-                                         {"secret", &g->secret, NULL, NULL},
-                                         {"certificate", &g->certificate, NULL, NULL},
-                                         {"inventory-out", &g->inventory_out, NULL, NULL},
-                                         {"chip", &g->chip, NULL, NULL},
+    const struct cli_option options[] = {{"id", .value = &g->id},
+                                         {"network", .value = &g->network},
+                                         {"out", .value = &g->out},
+                                         {"ca-cert", .value = &g->ca_cert},
+                                         {"ca-key", .value = &g->ca_key},
+                                         {"inventory", .value = &g->inventory},
+                                         {"key", .value = &g->key},
+                                         {"secret", .value = &g->secret},
+                                         {"certificate", .value = &g->certificate},
+                                         {"inventory-out", .value = &g->inventory_out},
+                                         {"chip", .value = &g->chip},
                                          PROVE_OPTIONS(g->tpm)};
     int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g->words);
     if (code == CLI_GO && g->chip != NULL && !g->takes_chip)

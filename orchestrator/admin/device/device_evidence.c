@@ -238,9 +238,9 @@ int device_evidence(int argc, char **argv)
 {
     struct given g = {0};
     const struct cli_option options[] = {
-        {"out", &g.out, NULL, NULL},   {"config", &g.config, NULL, NULL},  {"attester", &g.kind, NULL, NULL},
-        {"set", NULL, NULL, &g.set},   {"format", NULL, NULL, &g.formats}, {"pcrs", NULL, NULL, &g.pcrs},
-        {"bind", &g.bind, NULL, NULL}, {"json", NULL, &g.json, NULL},      {"boot-age", NULL, &g.boot_age, NULL}};
+        {"out", .value = &g.out},   {"config", .value = &g.config},  {"attester", .value = &g.kind},
+        {"set", .list = &g.set},   {"format", .list = &g.formats}, {"pcrs", .list = &g.pcrs},
+        {"bind", .value = &g.bind}, {"json", .flag = &g.json},      {"boot-age", .flag = &g.boot_age}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g.words);
     if (exit_code != CLI_GO)
         return exit_code;

@@ -152,10 +152,10 @@ static bool has_one_place(const struct given *g)
 int fleet_enroll(int argc, char **argv)
 {
     struct given g = {.network = NULL};
-    const struct cli_option options[] = {{"network", &g.network, NULL, NULL},
-                                         {"inventory", &g.inventory, NULL, NULL},
-                                         {"out", &g.out, NULL, NULL},
-                                         {"new-keys", NULL, &g.new_keys, NULL}};
+    const struct cli_option options[] = {{"network", .value = &g.network},
+                                         {"inventory", .value = &g.inventory},
+                                         {"out", .value = &g.out},
+                                         {"new-keys", .flag = &g.new_keys}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), enroll_help, &g.words);
     if (exit_code != CLI_GO)
         return exit_code;
@@ -244,7 +244,7 @@ int fleet_list(int argc, char **argv)
 {
     struct given g = {.network = NULL};
     const struct cli_option options[] = {
-        {"network", &g.network, NULL, NULL}, {"inventory", &g.inventory, NULL, NULL}, {"json", NULL, &g.json, NULL}};
+        {"network", .value = &g.network}, {"inventory", .value = &g.inventory}, {"json", .flag = &g.json}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), list_help, &g.words);
     if (exit_code != CLI_GO)
         return exit_code;
@@ -313,10 +313,10 @@ static int compact(const struct given *g, struct start *s, struct sifting *sifti
 int fleet_compact(int argc, char **argv)
 {
     struct given g = {.network = NULL};
-    const struct cli_option options[] = {{"network", &g.network, NULL, NULL},
-                                         {"inventory", &g.inventory, NULL, NULL},
-                                         {"out", &g.out, NULL, NULL},
-                                         {"issued", &g.issued, NULL, NULL}};
+    const struct cli_option options[] = {{"network", .value = &g.network},
+                                         {"inventory", .value = &g.inventory},
+                                         {"out", .value = &g.out},
+                                         {"issued", .value = &g.issued}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), compact_help, &g.words);
     if (exit_code != CLI_GO)
         return exit_code;

@@ -13,9 +13,9 @@ struct prove_options {
 };
 /* Rows of a table of struct cli_option, and their help. */
 #define PROVE_OPTIONS(o)                                                                                               \
-    {"tcti", &(o).tcti, NULL, NULL}, {"ak", &(o).ak, NULL, NULL}, {"ek", &(o).ek, NULL, NULL},                         \
-        {"ek-cert", &(o).ek_cert, NULL, NULL}, {"ek-roots", NULL, NULL, &(o).roots},                                   \
-        {"software-tpm", NULL, &(o).software, NULL},
+    {"tcti", .value = &(o).tcti}, {"ak", .value = &(o).ak}, {"ek", .value = &(o).ek},                         \
+        {"ek-cert", .value = &(o).ek_cert}, {"ek-roots", .list = &(o).roots},                                   \
+        {"software-tpm", .flag = &(o).software},
 #define PROVE_HELP                                                                                                     \
     "  --ek-roots PATH    certificates of the TPM vendors that you trust: a file or a folder\n"                        \
     "                     (several times). Without it nothing shows that the TPM is genuine\n"                         \

@@ -86,7 +86,7 @@ static int chain_judge(int argc, char **argv)
 {
     const char *config = NULL;
     struct cli_list words = {.count = 0}, files = {.count = 0};
-    const struct cli_option options[] = {{"config", &config, NULL, NULL}, {"documents", NULL, NULL, &files}};
+    const struct cli_option options[] = {{"config", .value = &config}, {"documents", .list = &files}};
     int exit_code = cli_parse(argc, argv, options, 2, help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

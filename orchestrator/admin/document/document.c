@@ -159,7 +159,7 @@ static int show(int argc, char **argv)
     const char *since = NULL;
     struct cli_list words = {.count = 0};
     const struct cli_option options[] = {
-        {"json", NULL, &json, NULL}, {"hash", NULL, &hash_only, NULL}, {"since", &since, NULL, NULL}};
+        {"json", .flag = &json}, {"hash", .flag = &hash_only}, {"since", .value = &since}};
     struct err err = {0};
     struct buf file;
     struct document *d = NULL;
@@ -223,7 +223,7 @@ static int make_key(int argc, char **argv)
 {
     const char *name = NULL;
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"name", &name, NULL, NULL}};
+    const struct cli_option options[] = {{"name", .value = &name}};
     struct err err = {0};
     struct ed25519_key *key = NULL;
     struct note_key vkey;
@@ -247,7 +247,7 @@ static int show_vkey(int argc, char **argv)
 {
     const char *name = NULL, *path = NULL;
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"name", &name, NULL, NULL}, {"key", &path, NULL, NULL}};
+    const struct cli_option options[] = {{"name", .value = &name}, {"key", .value = &path}};
     struct err err = {0};
     struct ed25519_key *key = NULL;
     struct note_key vkey;
@@ -367,7 +367,7 @@ static int sign(int argc, char **argv)
     const char *key = NULL, *name = NULL, *config = NULL;
     struct cli_list words = {.count = 0};
     const struct cli_option options[] = {
-        {"key", &key, NULL, NULL}, {"name", &name, NULL, NULL}, {"config", &config, NULL, NULL}};
+        {"key", .value = &key}, {"name", .value = &name}, {"config", .value = &config}};
     struct err err = {0};
     int exit_code = cli_parse(argc, argv, options, 3, help, &words);
     if (exit_code != CLI_GO)
@@ -407,7 +407,7 @@ static int verify(int argc, char **argv)
 {
     const char *config = NULL;
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"config", &config, NULL, NULL}};
+    const struct cli_option options[] = {{"config", .value = &config}};
     struct err err = {0};
     struct cli_shelf shelf = {0};
     int exit_code = cli_parse(argc, argv, options, 1, help, &words);

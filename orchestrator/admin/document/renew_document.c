@@ -337,9 +337,9 @@ int document_renew(int argc, char **argv)
     struct given g = {.file = NULL};
     struct cli_list words = {.count = 0};
     struct err err = {0};
-    const struct cli_option options[] = {{"network", &g.network, NULL, NULL}, {"key", NULL, NULL, &g.keys},
-                                         {"name", NULL, NULL, &g.names},      {"expires", &g.expires, NULL, NULL},
-                                         {"out", &g.out, NULL, NULL},         {"config", &g.config, NULL, NULL}};
+    const struct cli_option options[] = {{"network", .value = &g.network}, {"key", .list = &g.keys},
+                                         {"name", .list = &g.names},      {"expires", .value = &g.expires},
+                                         {"out", .value = &g.out},         {"config", .value = &g.config}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

@@ -373,11 +373,11 @@ int verb_renew(int argc, char **argv)
     struct renewal r = {.status_ms = STATUS_SPAN_MS};
     const char *every = NULL, *status = NULL;
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"config", &r.config, NULL, NULL},
-                                         {"keys", &r.keys, NULL, NULL},
-                                         {"network", &r.network, NULL, NULL},
-                                         {"status", &status, NULL, NULL},
-                                         {"every", &every, NULL, NULL}};
+    const struct cli_option options[] = {{"config", .value = &r.config},
+                                         {"keys", .value = &r.keys},
+                                         {"network", .value = &r.network},
+                                         {"status", .value = &status},
+                                         {"every", .value = &every}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

@@ -391,9 +391,9 @@ int network_init(int argc, char **argv)
     const char *from = NULL, *module = "/usr/lib/softhsm/libsofthsm2.so", *run_dir = NULL, *tokend = NULL;
     struct prove_options tpm = {0};
     struct cli_list words = {.count = 0}, set = {.count = 0};
-    const struct cli_option options[] = {{"from", &from, NULL, NULL},       {"module", &module, NULL, NULL},
-                                         {"run-dir", &run_dir, NULL, NULL}, {"tokend", &tokend, NULL, NULL},
-                                         {"set", NULL, NULL, &set},         PROVE_OPTIONS(tpm)};
+    const struct cli_option options[] = {{"from", .value = &from},       {"module", .value = &module},
+                                         {"run-dir", .value = &run_dir}, {"tokend", .value = &tokend},
+                                         {"set", .list = &set},         PROVE_OPTIONS(tpm)};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

@@ -278,26 +278,26 @@ int verb_seal(int argc, char **argv)
 {
     struct given g = {0};
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"operation", &g.operation, NULL, NULL},
-                                         {"policy", &g.policy, NULL, NULL},
-                                         {"stage", NULL, NULL, &g.stages},
-                                         {"weakest", &g.weakest, NULL, NULL},
-                                         {"owner-key", &g.owner_key, NULL, NULL},
-                                         {"in", &g.in, NULL, NULL},
-                                         {"self", NULL, &g.self, NULL},
-                                         {"pcr", NULL, NULL, &g.pcrs},
-                                         {"use", &g.use, NULL, NULL},
-                                         {"public-key", &g.public_key, NULL, NULL},
-                                         {"out", &g.out, NULL, NULL},
-                                         {"payload", &g.payload, NULL, NULL},
-                                         {"id", &g.id, NULL, NULL},
-                                         {"new", NULL, &g.is_new, NULL},
-                                         {"replaces", &g.replaces, NULL, NULL},
-                                         {"generation", &g.generation, NULL, NULL},
-                                         {"expires", &g.expires, NULL, NULL},
-                                         {"config", &g.config, NULL, NULL},
-                                         {"documents", NULL, NULL, &g.documents},
-                                         {"json", NULL, &g.json, NULL}};
+    const struct cli_option options[] = {{"operation", .value = &g.operation},
+                                         {"policy", .value = &g.policy},
+                                         {"stage", .list = &g.stages},
+                                         {"weakest", .value = &g.weakest},
+                                         {"owner-key", .value = &g.owner_key},
+                                         {"in", .value = &g.in},
+                                         {"self", .flag = &g.self},
+                                         {"pcr", .list = &g.pcrs},
+                                         {"use", .value = &g.use},
+                                         {"public-key", .value = &g.public_key},
+                                         {"out", .value = &g.out},
+                                         {"payload", .value = &g.payload},
+                                         {"id", .value = &g.id},
+                                         {"new", .flag = &g.is_new},
+                                         {"replaces", .value = &g.replaces},
+                                         {"generation", .value = &g.generation},
+                                         {"expires", .value = &g.expires},
+                                         {"config", .value = &g.config},
+                                         {"documents", .list = &g.documents},
+                                         {"json", .flag = &g.json}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

@@ -151,7 +151,7 @@ int agent_files(int argc, char **argv)
 {
     const char *config = NULL, *agent = NULL;
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"config", &config, NULL, NULL}, {"agent", &agent, NULL, NULL}};
+    const struct cli_option options[] = {{"config", .value = &config}, {"agent", .value = &agent}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

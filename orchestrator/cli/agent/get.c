@@ -98,7 +98,7 @@ int agent_get(int argc, char **argv)
     const char *sockets = NULL;
     bool json = false;
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"sockets", &sockets, NULL, NULL}, {"json", NULL, &json, NULL}};
+    const struct cli_option options[] = {{"sockets", .value = &sockets}, {"json", .flag = &json}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

@@ -229,7 +229,7 @@ int agent_serve(int argc, char **argv)
     const char *config = NULL;
     bool json = false;
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {{"config", &config, NULL, NULL}, {"json", NULL, &json, NULL}};
+    const struct cli_option options[] = {{"config", .value = &config}, {"json", .flag = &json}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

@@ -192,7 +192,6 @@ static int use_key(enum key_use use, int argc, char **argv)
         {"jwk", .flag = &w.as_jwk}, {"digest", .value = &w.digest}, {"raw", .flag = &w.is_raw}, /* sign's two: last */
     };
     size_t count = sizeof(options) / sizeof(options[0]) - (use == KEY_USE_SIGN ? 0 : 2);
-    walk_call_prepare(argc, argv);
     int code = cli_parse(argc, argv, options, count, use == KEY_USE_SIGN ? sign_help : decrypt_help, &words);
     if (code != CLI_GO)
         return code;
