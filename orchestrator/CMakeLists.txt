@@ -22,12 +22,6 @@ endif()
 include(linking/install.cmake)
 
 add_executable(enfilade)
-# First, so that the loader looks there first: most of the 6,000 symbols that it binds at each start are OpenSSL's.
-target_link_libraries(enfilade PRIVATE ${pkgcfg_lib_OPENSSL_crypto} ${pkgcfg_lib_OPENSSL_ssl})
-if(NOT SANITIZE)
-  target_link_libraries(enfilade PRIVATE c) # most of the others are libc's
-  target_link_options(enfilade PRIVATE -static-libgcc) # one library less to load, for two functions
-endif()
 add_subdirectory(cli)
 add_subdirectory(admin)
 add_subdirectory(evidence)

@@ -2,7 +2,6 @@
  *
  * A quote is waiting, under way (held by the thread) or made; the lists are under `lock`. */
 #include "orchestrator/attest/quoter.h"
-#include "common/crypto/narrow.h"
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -121,7 +120,6 @@ static void release(struct quoter *q)
 static void *thread_main(void *arg)
 {
     struct quoter *q = arg;
-    narrow_follow();
     for (struct quote *quote; (quote = take(q)) != NULL;) {
         quote->rc = attesters_make(q->attesters, &quote->order, &quote->result, &quote->err);
         hand_back(q, quote);

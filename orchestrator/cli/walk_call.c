@@ -2,7 +2,6 @@
 #include "orchestrator/cli/walk_call.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/base/retry.h"
-#include "orchestrator/cli/brief.h"
 #include "orchestrator/cli/walk_report.h"
 #include <signal.h>
 #include <stdlib.h>
@@ -96,7 +95,6 @@ int walk_call_run(struct walk_call *c, const char *name, open_begin begin, open_
     uint64_t wait_ms = 0;
     if (check(c, &wait_ms, &err) != 0)
         return cli_usage("%s", err.text);
-    brief_setup();
     signal(SIGPIPE, SIG_IGN); /* also of connections that a node closed */
     bool quiet = getenv("TSS2_LOG") == NULL && setenv("TSS2_LOG", "all+NONE", 0) == 0; /* our error has its words */
     report.progress = !c->json;
