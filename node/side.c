@@ -62,7 +62,7 @@ static void knock(struct side *s, uint64_t now_ms)
     struct message m = {.type = MESSAGE_TOKEN_PUBLIC_GET};
     struct err err = {.code = 0};
     s->retry_ms = now_ms + SIDE_RETRY_MS;
-    if (ask_start_aside(s->loop, s->path, s->peer_uid, &s->ask, &err) != 0)
+    if (ask_start_spare(s->loop, s->path, s->peer_uid, &s->ask, &err) != 0)
         log_warn("the token is crowded, and its spare workers cannot be asked: %s", err.text);
     else
         (void)!ask_by(s->ask, &m, KNOCK_MS, on_answered, s); /* no door: the next tick gives up */

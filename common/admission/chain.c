@@ -1,6 +1,6 @@
 /* chain: judges a chain by the signed documents, rule by rule. */
 #include "common/admission/chain.h"
-#include "common/admission/pin.h"
+#include "common/admission/measurement_pin.h"
 #include "common/admission/rules.h"
 #include "common/base/mutant.h"
 #include "common/documents/revoked.h"
@@ -167,7 +167,7 @@ static int check_need(const struct policy_stage *p, const struct envelope_stage 
     return 0;
 }
 
-static int check_stage(const struct judged *j, size_t s, struct pool_stage *ret)
+static int check_stage(const struct judged *j, size_t s, struct member_pool_stage *ret)
 {
     const struct policy_stage *p = &j->template->stages[s];
     const struct envelope_stage *e = &j->sharing->stages[s];
@@ -189,14 +189,14 @@ static int check_stage(const struct judged *j, size_t s, struct pool_stage *ret)
     return 0;
 }
 
-static int fill_pool(const struct judged *j, struct pool *ret)
+static int fill_pool(const struct judged *j, struct member_pool *ret)
 {
     size_t count = j->chain->stage_count;
     TRY(check_template(j));
     if (count != j->template->stage_count || count != j->sharing->stage_count || count > STAGE_MAX)
         return err_set(j->err, ERR_CHAIN, "the chain has %zu stages, the envelope %zu, the policy %zu", count,
                        j->sharing->stage_count, j->template->stage_count);
-    *ret = (struct pool){.template = j->template, .stage_count = count};
+    *ret = (struct member_pool){.template = j->template, .stage_count = count};
     for (size_t s = 0; s < count; s++)
         TRY(check_stage(j, s, &ret->stages[s]));
     return 0;
@@ -204,9 +204,9 @@ static int fill_pool(const struct judged *j, struct pool *ret)
 
 static int check_stages(const struct judged *j)
 {
-    struct pool pool;
+    struct member_pool pool;
     TRY(fill_pool(j, &pool));
-    return lineup_check_listing(&pool, j->chain->lineup, j->err);
+    return member_pool_check(&pool, j->chain->lineup, j->err);
 }
 
 /* ---- keys and pins */
@@ -228,7 +228,7 @@ static int check_pins(const struct judged *j)
         const struct envelope_stage *e = &j->sharing->stages[s];
         if (e->pin.count > 0 && j->status->level < LEVEL_KEYS)
             return err_set(j->err, ERR_POLICY, "an envelope with a pin needs a network of level %u", LEVEL_KEYS);
-        if (e->pin.count > 0 && !pin_holds_in(&j->template->stages[s].factors))
+        if (e->pin.count > 0 && !measurement_pin_is_enforceable(&j->template->stages[s].factors))
             return err_set(j->err, ERR_POLICY,
                            "stage %s is pinned to a measurement, and policy %s lets it be passed without one", e->name,
                            j->policy->name);
@@ -266,22 +266,23 @@ int chain_check(const struct chain_world *w, const struct document *chain, uint6
     return 0;
 }
 
-int chain_pool(const struct chain_world *w, const struct document *chain, struct pool *ret, struct err *err)
+int chain_member_pool(const struct chain_world *w, const struct document *chain, struct member_pool *ret,
+                      struct err *err)
 {
     const struct judged j = gather(w, chain, 0, err);
     return fill_pool(&j, ret);
 }
 
-int chain_check_lineup(const struct chain_world *w, const struct document *chain, const struct chain_seat *seats,
-                       size_t count, struct err *err)
+int chain_check_member_set(const struct chain_world *w, const struct document *chain,
+                           const struct chain_position *seats, size_t count, struct err *err)
 {
-    struct pool pool;
-    struct lineup taken = {{0}};
+    struct member_pool pool;
+    struct member_set taken = {{0}};
     if (chain->chain.lineup == LINEUP_ANY || mutant("LINEUP"))
         return 0;
-    TRY(chain_pool(w, chain, &pool, err));
-    for (const struct chain_seat *seat = seats; seat < seats + count; seat++) {
-        const struct pool_stage *s = seat->stage - 1 < pool.stage_count ? &pool.stages[seat->stage - 1] : NULL;
+    TRY(chain_member_pool(w, chain, &pool, err));
+    for (const struct chain_position *seat = seats; seat < seats + count; seat++) {
+        const struct member_pool_stage *s = seat->stage - 1 < pool.stage_count ? &pool.stages[seat->stage - 1] : NULL;
         unsigned m = 0;
         while (s != NULL && m < s->count && s->slot[m] != seat->slot)
             m++;
@@ -290,5 +291,5 @@ int chain_check_lineup(const struct chain_world *w, const struct document *chain
                            (unsigned long long)seat->stage);
         taken.members[seat->stage - 1] |= (uint16_t)(1u << m);
     }
-    return lineup_check(&pool, &taken, err);
+    return member_set_check(&pool, &taken, err);
 }

@@ -5,7 +5,7 @@
 #ifndef ENFILADE_ADMISSION_CHAIN_H
 #define ENFILADE_ADMISSION_CHAIN_H
 
-#include "common/admission/lineup.h"
+#include "common/admission/member_set.h"
 
 struct chain_world {
     const struct document *policy, *envelope, *roster, *status;
@@ -15,21 +15,22 @@ struct chain_world {
  * envelope (its owner is the policy's, and the envelope names the policy by hash or its owner signed the policy); both
  * list the operation and have the chain's template, which its class may use; stage names and order are equal in all
  * three, members are the envelope's (slot and node), `need` equals the envelope's and is not below the policy's, at
- * least `need` members, member filters, lineup_check_listing, roster seal key and profile equal the envelope's, nobody
+ * least `need` members, member filters, member_pool_check, roster seal key and profile equal the envelope's, nobody
  * revoked, generation not withdrawn, no halt, not_after in (now, now + chain_lifetime], an input only for the use of
  * the envelope's key, every pinned stage demands a measurement. Errors: ERR_CHAIN, ERR_STALE (the status names another
  * version of the policy), ERR_POLICY, ERR_REVOKED, ERR_HALTED, ERR_EXPIRED; text says which rule. */
 MUST_CHECK int chain_check(const struct chain_world *w, const struct document *chain, uint64_t now_ms, struct err *err);
 
 /* Its members as the roster knows them, in its order. Errors: chain_check's for template and stages. */
-MUST_CHECK int chain_pool(const struct chain_world *w, const struct document *chain, struct pool *ret, struct err *err);
+MUST_CHECK int chain_member_pool(const struct chain_world *w, const struct document *chain, struct member_pool *ret,
+                                 struct err *err);
 
-struct chain_seat {
+struct chain_position {
     uint64_t stage, slot; /* from 1 */
 };
 /* May these members of an admissible chain serve one walk? A node asks it of those whose links it is shown, and itself.
  * ERR_CHAIN. */
-MUST_CHECK int chain_check_lineup(const struct chain_world *w, const struct document *chain,
-                                  const struct chain_seat *seats, size_t count, struct err *err);
+MUST_CHECK int chain_check_member_set(const struct chain_world *w, const struct document *chain,
+                                      const struct chain_position *seats, size_t count, struct err *err);
 
 #endif

@@ -1,7 +1,7 @@
 /* generate: a lineup for each template, the cheapest of them, and its stand-ins. All by chain_check's own rules, and
  * chain_check judges the result. */
 #include "common/admission/generate.h"
-#include "common/admission/explain.h"
+#include "common/admission/chain_explain.h"
 #include "common/admission/preference.h"
 #include "common/admission/rules.h"
 #include "common/documents/write.h"
@@ -15,27 +15,27 @@ static const struct needs no_needs;
 
 /* ---- one template's members */
 
-static void list(struct pool_stage *to, const struct pool_stage *from, unsigned member)
+static void list(struct member_pool_stage *to, const struct member_pool_stage *from, unsigned member)
 {
     to->node[to->count] = from->node[member];
     to->slot[to->count++] = from->slot[member];
 }
 
-static void rank(const struct chain_wish *wish, struct pool_stage *s)
+static void rank(const struct chain_request *request, struct member_pool_stage *s)
 {
-    const struct pool_stage all = *s;
+    const struct member_pool_stage all = *s;
     uint8_t order[SLOT_MAX];
-    preference_order(wish, &all, order);
+    preference_order(request, &all, order);
     s->count = 0;
     for (unsigned i = 0; i < all.count; i++)
         list(s, &all, order[i]);
 }
 
-static int gather_stage(const struct chain_world *w, const struct chain_wish *wish, const struct policy_stage *p,
-                        const struct envelope_stage *e, struct pool_stage *ret, struct err *err)
+static int gather_stage(const struct chain_world *w, const struct chain_request *request, const struct policy_stage *p,
+                        const struct envelope_stage *e, struct member_pool_stage *ret, struct err *err)
 {
     struct err why = {0};
-    *ret = (struct pool_stage){.need = e->need};
+    *ret = (struct member_pool_stage){.need = e->need};
     if (strcmp(p->name, e->name) != 0 || e->need < p->need)
         return err_set(err, ERR_CHAIN, "the envelope needs %u in stage %s, the policy wants at least %u in stage %s",
                        e->need, e->name, p->need, p->name);
@@ -46,7 +46,7 @@ static int gather_stage(const struct chain_world *w, const struct chain_wish *wi
             ret->slot[ret->count++] = m->slot;
         }
     }
-    rank(wish, ret);
+    rank(request, ret);
     bool forbidden = why.code == ERR_HALTED || why.code == ERR_REVOKED;
     if (ret->count < e->need)
         return err_set(err, forbidden ? why.code : ERR_UNAVAILABLE,
@@ -55,7 +55,8 @@ static int gather_stage(const struct chain_world *w, const struct chain_wish *wi
     return 0;
 }
 
-static int gather(const struct chain_world *w, const struct chain_wish *wish, struct pool *pool, struct err *err)
+static int gather(const struct chain_world *w, const struct chain_request *request, struct member_pool *pool,
+                  struct err *err)
 {
     const struct policy_template *t = pool->template;
     const struct envelope *e = &w->envelope->envelope;
@@ -70,22 +71,22 @@ static int gather(const struct chain_world *w, const struct chain_wish *wish, st
                        t->stage_count);
     pool->stage_count = t->stage_count;
     for (size_t s = 0; s < t->stage_count; s++)
-        TRY(gather_stage(w, wish, &t->stages[s], &sharing->stages[s], &pool->stages[s], err));
+        TRY(gather_stage(w, request, &t->stages[s], &sharing->stages[s], &pool->stages[s], err));
     return 0;
 }
 
 /* ---- its lineup */
 
-static int find(const struct chain_wish *wish, const struct needs *needs, bool only_up, struct candidate *c)
+static int find(const struct chain_request *request, const struct needs *needs, bool only_up, struct candidate *c)
 {
-    struct lineup_offer offers[STAGE_MAX] = {{0}};
+    struct member_candidates offers[STAGE_MAX] = {{0}};
     only_up = only_up || needs->latency_ms > 0;
     for (size_t s = 0; s < c->pool.stage_count; s++) {
-        const struct pool_stage *from = &c->pool.stages[s];
-        struct lineup_offer *offer = &offers[s];
+        const struct member_pool_stage *from = &c->pool.stages[s];
+        struct member_candidates *offer = &offers[s];
         unsigned allowed = 0;
         for (unsigned m = 0; m < from->count; m++) {
-            struct chain_hint hint = preference_hint(wish, from->node[m]);
+            struct chain_hint hint = preference_hint(request, from->node[m]);
             allowed += needs_allow(needs, from->node[m]);
             if (!needs_allow(needs, from->node[m]) || (only_up && hint.down))
                 continue;
@@ -98,22 +99,22 @@ static int find(const struct chain_wish *wish, const struct needs *needs, bool o
                            c->pool.template->stages[s].name, from->need, by_region ? allowed : offer->count,
                            by_region ? "in the regions that may be used" : "that answered in time");
     }
-    int rc = lineup_find(&c->pool, offers, needs, &c->lineup, &c->why);
+    int rc = member_set_find(&c->pool, offers, needs, &c->lineup, &c->why);
     if (rc == ERR_UNAVAILABLE && needs != &no_needs)
         return err_set(&c->why, rc, "no members that may serve together are as different and as quick as needed");
     return rc;
 }
 
-static int line_up(const struct chain_wish *wish, struct candidate *c)
+static int line_up(const struct chain_request *request, struct candidate *c)
 {
-    int rc = find(wish, wish->needs, true, c);
+    int rc = find(request, request->needs, true, c);
     c->cost[COST_DOWN] = rc != 0;
-    if (rc != 0 && !wish->only_up)
-        rc = find(wish, wish->needs, false, c);
-    if (rc != ERR_UNAVAILABLE || wish->needs == &no_needs)
+    if (rc != 0 && !request->only_up)
+        rc = find(request, request->needs, false, c);
+    if (rc != ERR_UNAVAILABLE || request->needs == &no_needs)
         return rc;
     struct err with_needs = c->why; /* are they what is in the way? */
-    TRY(find(wish, &no_needs, wish->only_up, c));
+    TRY(find(request, &no_needs, request->only_up, c));
     return err_set(&c->why, ERR_NEEDS, "%s", with_needs.text);
 }
 
@@ -127,27 +128,27 @@ static int check_class(const struct policy *p, const struct policy_template *t, 
     return 0;
 }
 
-static void price(const struct chain_wish *wish, struct candidate *c)
+static void price(const struct chain_request *request, struct candidate *c)
 {
     for (size_t s = 0; s < c->pool.stage_count; s++) {
         const struct policy_stage *p = &c->pool.template->stages[s];
         uint64_t ms = 0;
         for (unsigned m = 0; m < c->pool.stages[s].count; m++)
-            if (lineup_has(&c->lineup, s, m))
-                ms = lineup_latency(p, ms, preference_hint(wish, c->pool.stages[s].node[m]).latency_ms);
+            if (member_set_has(&c->lineup, s, m))
+                ms = member_set_add_latency(p, ms, preference_hint(request, c->pool.stages[s].node[m]).latency_ms);
         c->cost[COST_PEOPLE] += approvals_in(&p->factors) != NULL;
         c->cost[COST_VISITS] += c->pool.stages[s].need;
         c->cost[COST_LATENCY] += ms;
     }
 }
 
-static int consider(const struct chain_world *w, const struct chain_wish *wish, struct candidate *c)
+static int consider(const struct chain_world *w, const struct chain_request *request, struct candidate *c)
 {
-    TRY(gather(w, wish, &c->pool, &c->why));
-    TRY(check_class(&w->policy->policy, c->pool.template, wish->needs->class, &c->why));
-    TRY(line_up(wish, c));
+    TRY(gather(w, request, &c->pool, &c->why));
+    TRY(check_class(&w->policy->policy, c->pool.template, request->needs->class, &c->why));
+    TRY(line_up(request, c));
     c->why.code = 0;
-    price(wish, c);
+    price(request, c);
     return 0;
 }
 
@@ -189,22 +190,23 @@ static int refuse(const struct candidate *all, size_t count, struct err *err)
 /* ---- the chain */
 
 /* The lineup, and behind it whoever else a chain of that kind may list. Returns how many of those. */
-static unsigned list_all(const struct candidate *c, const struct needs *needs, enum chain_lineup kind, struct pool *ret)
+static unsigned list_all(const struct candidate *c, const struct needs *needs, enum chain_lineup kind,
+                         struct member_pool *ret)
 {
     unsigned more = 0;
     *ret = c->pool;
     for (size_t s = 0; s < c->pool.stage_count; s++) {
         ret->stages[s].count = 0;
         for (unsigned m = 0; m < c->pool.stages[s].count; m++)
-            if (lineup_has(&c->lineup, s, m))
+            if (member_set_has(&c->lineup, s, m))
                 list(&ret->stages[s], &c->pool.stages[s], m);
     }
     for (size_t s = 0; s < c->pool.stage_count; s++)
         for (unsigned m = 0; m < c->pool.stages[s].count; m++) {
-            if (lineup_has(&c->lineup, s, m) || !needs_allow(needs, c->pool.stages[s].node[m]))
+            if (member_set_has(&c->lineup, s, m) || !needs_allow(needs, c->pool.stages[s].node[m]))
                 continue;
             list(&ret->stages[s], &c->pool.stages[s], m);
-            bool fits = lineup_check_listing(ret, kind, NULL) == 0;
+            bool fits = member_pool_check(ret, kind, NULL) == 0;
             ret->stages[s].count -= !fits;
             more += fits;
         }
@@ -222,28 +224,28 @@ static uint64_t lifetime(const struct policy *p, const struct policy_template *t
     return wanted_ms == 0 || wanted_ms > most ? most : wanted_ms;
 }
 
-static int render(const struct chain_world *w, const struct chain_wish *wish, const struct candidate *c,
+static int render(const struct chain_world *w, const struct chain_request *request, const struct candidate *c,
                   struct buf *ret_text, struct err *err)
 {
     struct document d = {.type = DOCUMENT_CHAIN,
                          .expires_ms =
-                             wish->now_ms + lifetime(&w->policy->policy, c->pool.template, wish->lifetime_ms)};
+                             request->now_ms + lifetime(&w->policy->policy, c->pool.template, request->lifetime_ms)};
     struct chain_stage stages[STAGE_MAX];
     struct chain_member members[STAGE_MAX][SLOT_MAX];
-    struct pool listed, wider;
-    unsigned more = list_all(c, wish->needs, LINEUP_ANY, &listed);
-    if (w->status->status.level >= LEVEL_TEMPLATES && list_all(c, wish->needs, LINEUP_JUDGED, &wider) > more) {
+    struct member_pool listed, wider;
+    unsigned more = list_all(c, request->needs, LINEUP_ANY, &listed);
+    if (w->status->status.level >= LEVEL_TEMPLATES && list_all(c, request->needs, LINEUP_JUDGED, &wider) > more) {
         listed = wider;
         d.chain.lineup = LINEUP_JUDGED;
     }
     memcpy(d.network, w->policy->network, sizeof(d.network));
-    memcpy(d.chain.operation, wish->operation, strlen(wish->operation) + 1);
+    memcpy(d.chain.operation, request->operation, strlen(request->operation) + 1);
     memcpy(d.chain.policy_hash, w->policy->hash, HASH_LEN);
     memcpy(d.chain.envelope_hash, w->envelope->hash, HASH_LEN);
     memcpy(d.chain.template, listed.template->name, sizeof(d.chain.template));
-    memcpy(d.chain.class, wish->needs->class, sizeof(d.chain.class));
+    memcpy(d.chain.class, request->needs->class, sizeof(d.chain.class));
     for (size_t i = 0; i < listed.stage_count; i++) {
-        const struct pool_stage *s = &listed.stages[i];
+        const struct member_pool_stage *s = &listed.stages[i];
         stages[i] = (struct chain_stage){.need = s->need, .members = members[i], .count = s->count};
         memcpy(stages[i].name, listed.template->stages[i].name, sizeof(stages[i].name));
         for (size_t k = 0; k < s->count; k++) {
@@ -265,38 +267,38 @@ static int judge(const struct chain_world *w, struct bytes text, uint64_t now_ms
     return rc;
 }
 
-static struct chain_wish completed(const struct chain_wish *wish)
+static struct chain_request completed(const struct chain_request *request)
 {
-    struct chain_wish whole = *wish;
+    struct chain_request whole = *request;
     if (whole.needs == NULL || needs_are_none(whole.needs))
         whole.needs = &no_needs;
     return whole;
 }
 
-int chain_choose(const struct chain_world *w, const struct chain_wish *given, struct buf *ret_text, struct err *err)
+int chain_choose(const struct chain_world *w, const struct chain_request *given, struct buf *ret_text, struct err *err)
 {
-    const struct chain_wish wish = completed(given);
+    const struct chain_request request = completed(given);
     const struct policy *p = &w->policy->policy;
     const struct candidate *best = NULL;
     size_t count = 0;
     buf_init(ret_text, CHAIN_MAX);
-    TRY(text_name(wish.operation, "operation", err));
+    TRY(text_name(request.operation, "operation", err));
     TRY(rules_not_halted(w->status, w->policy->name, err)); /* else each node would be called halted */
     struct candidate *all = calloc(TEMPLATES_MAX, sizeof(*all));
     if (all == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++) {
-        if (wish.template != NULL && strcmp(wish.template, t->name) != 0)
+        if (request.template != NULL && strcmp(request.template, t->name) != 0)
             continue;
         struct candidate *c = &all[count++];
         c->pool.template = t;
-        if (consider(w, &wish, c) == 0 && (best == NULL || is_cheaper(c, best)))
+        if (consider(w, &request, c) == 0 && (best == NULL || is_cheaper(c, best)))
             best = c;
     }
-    if (wish.explanation != NULL)
-        explain_choice(wish.needs, all, count, best, wish.explanation);
-    int rc = best != NULL ? render(w, &wish, best, ret_text, err) : refuse(all, count, err);
-    if (rc == 0 && (rc = judge(w, buf_view(ret_text), wish.now_ms, err)) != 0)
+    if (request.explanation != NULL)
+        chain_explain(request.needs, all, count, best, request.explanation);
+    int rc = best != NULL ? render(w, &request, best, ret_text, err) : refuse(all, count, err);
+    if (rc == 0 && (rc = judge(w, buf_view(ret_text), request.now_ms, err)) != 0)
         buf_done(ret_text);
     free(all);
     return rc;
@@ -305,21 +307,21 @@ int chain_choose(const struct chain_world *w, const struct chain_wish *given, st
 int chain_generate(const struct chain_world *w, const char *operation, uint64_t now_ms, uint64_t lifetime_ms,
                    const struct chain_hint *hints, size_t hint_count, struct buf *ret_text, struct err *err)
 {
-    const struct chain_wish wish = {
+    const struct chain_request request = {
         .operation = operation, .now_ms = now_ms, .lifetime_ms = lifetime_ms, .hints = hints, .hint_count = hint_count};
-    return chain_choose(w, &wish, ret_text, err);
+    return chain_choose(w, &request, ret_text, err);
 }
 
-int chain_meets(const struct chain_world *w, const struct document *chain, const struct chain_wish *given,
+int chain_meets(const struct chain_world *w, const struct document *chain, const struct chain_request *given,
                 struct err *err)
 {
-    const struct chain_wish wish = completed(given);
+    const struct chain_request request = completed(given);
     struct candidate c = {.cost = {0}};
-    if (wish.needs == &no_needs)
+    if (request.needs == &no_needs)
         return 0;
-    TRY(chain_pool(w, chain, &c.pool, err));
-    if (check_class(&w->policy->policy, c.pool.template, wish.needs->class, &c.why) != 0 ||
-        find(&wish, wish.needs, false, &c) != 0)
+    TRY(chain_member_pool(w, chain, &c.pool, err));
+    if (check_class(&w->policy->policy, c.pool.template, request.needs->class, &c.why) != 0 ||
+        find(&request, request.needs, false, &c) != 0)
         return err_set(err, ERR_NEEDS, "the chain does not meet the needs: %s", c.why.text);
     return 0;
 }

@@ -3,7 +3,7 @@
 #define ENFILADE_ADMISSION_GENERATE_H
 
 #include "common/admission/chain.h"
-#include "common/admission/wish.h"
+#include "common/admission/chain_request.h"
 
 /* Each template that envelope and class allow gets a lineup, if it has one: the first in the order of
  * preference.h. Under a latency budget the hints'
@@ -13,14 +13,14 @@
  *
  * The result has passed chain_check, whose errors it has. Further ERR_NEEDS: there are chains, but none for these
  * needs; ERR_UNAVAILABLE: a stage has too few members (ERR_HALTED or ERR_REVOKED when the last one refused is);
- * ERR_FULL: lineup_find's. ret_text is initialised here. */
-MUST_CHECK int chain_choose(const struct chain_world *w, const struct chain_wish *wish, struct buf *ret_text,
+ * ERR_FULL: member_set_find's. ret_text is initialised here. */
+MUST_CHECK int chain_choose(const struct chain_world *w, const struct chain_request *request, struct buf *ret_text,
                             struct err *err);
 /* The same without needs. */
 MUST_CHECK int chain_generate(const struct chain_world *w, const char *operation, uint64_t now_ms, uint64_t lifetime_ms,
                               const struct chain_hint *hints, size_t hint_count, struct buf *ret_text, struct err *err);
 /* Can an admissible chain that somebody else wrote be walked as the wish needs it? ERR_NEEDS. */
-MUST_CHECK int chain_meets(const struct chain_world *w, const struct document *chain, const struct chain_wish *wish,
-                           struct err *err);
+MUST_CHECK int chain_meets(const struct chain_world *w, const struct document *chain,
+                           const struct chain_request *request, struct err *err);
 
 #endif

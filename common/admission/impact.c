@@ -1,7 +1,7 @@
 /* impact: asks the chain generator about each secret, before and after. */
 #include "common/admission/impact.h"
 #include "common/admission/generate.h"
-#include "common/admission/losses.h"
+#include "common/admission/tolerance.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -60,12 +60,12 @@ static bool is_member_there(const void *arg, const char *name)
 static int estimate(const struct impact_state *s, const struct document *policy, const struct document *envelope,
                     struct err *err)
 {
-    struct losses l = {.bears = 0};
+    struct tolerance l = {.bears = 0};
     const struct note_key *owner = impact_owner(policy, envelope->envelope.owner);
     if (policy != NULL && (owner == NULL || (!policy->policy.owner_signed[owner - policy->policy.owners] &&
                                              memcmp(envelope->envelope.policy_hash, policy->hash, HASH_LEN) != 0)))
         return err_set(err, ERR_POLICY, "its owner did not sign this version of policy %s", policy->name);
-    losses_envelope(&l, envelope, is_member_there, s);
+    tolerance_add_envelope(&l, envelope, is_member_there, s);
     return l.bears >= 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "%s", l.why);
 }
 
@@ -106,16 +106,16 @@ int impact_opens(const struct impact_state *s, const struct document *policy, co
     status.status.halt_count = status.status.withdrawal_count = 0;
     status.parts = NULL;
 
-    struct chain_wish wish = {.operation = e.envelope.operation, .now_ms = ANY_TIME_MS, .only_up = true};
+    struct chain_request request = {.operation = e.envelope.operation, .now_ms = ANY_TIME_MS, .only_up = true};
     struct chain_hint *down = NULL;
     struct buf chain;
     if (s->nodes != NULL) {
-        wish.hints = down = calloc((size_t)STAGES_ALL_MAX * SLOT_MAX, sizeof(*down));
+        request.hints = down = calloc((size_t)STAGES_ALL_MAX * SLOT_MAX, sizeof(*down));
         if (down == NULL)
             return err_set(err, ERR_NOMEM, "out of memory");
-        wish.hint_count = list_down(s, &p.policy, &e.envelope, down);
+        request.hint_count = list_down(s, &p.policy, &e.envelope, down);
     }
-    int rc = chain_choose(&(struct chain_world){&p, &e, &roster, &status}, &wish, &chain, err);
+    int rc = chain_choose(&(struct chain_world){&p, &e, &roster, &status}, &request, &chain, err);
     buf_done(&chain);
     free(down);
     return rc;

@@ -9,12 +9,12 @@ struct entrant {
     uint64_t latency_ms, lot;
 };
 
-struct chain_hint preference_hint(const struct chain_wish *wish, const struct roster_node *node)
+struct chain_hint preference_hint(const struct chain_request *request, const struct roster_node *node)
 {
     struct chain_hint found = {.down = false};
-    for (size_t i = 0; i < wish->hint_count; i++)
-        if (strcmp(wish->hints[i].node, node->name) == 0)
-            found = wish->hints[i];
+    for (size_t i = 0; i < request->hint_count; i++)
+        if (strcmp(request->hints[i].node, node->name) == 0)
+            found = request->hints[i];
     return found;
 }
 
@@ -57,19 +57,19 @@ static void level_latencies(struct entrant *sorted, unsigned count)
     }
 }
 
-void preference_order(const struct chain_wish *wish, const struct pool_stage *s, uint8_t ret[SLOT_MAX])
+void preference_order(const struct chain_request *request, const struct member_pool_stage *s, uint8_t ret[SLOT_MAX])
 {
     struct entrant all[SLOT_MAX];
     for (unsigned m = 0; m < s->count; m++) {
-        struct chain_hint hint = preference_hint(wish, s->node[m]);
+        struct chain_hint hint = preference_hint(request, s->node[m]);
         all[m] = (struct entrant){.member = (uint8_t)m,
                                   .is_down = hint.down,
-                                  .is_far = strcmp(s->node[m]->region, wish->needs->near) != 0,
+                                  .is_far = strcmp(s->node[m]->region, request->needs->near) != 0,
                                   .latency_ms = hint.latency_ms,
-                                  .lot = wish->spread != 0 ? lot_of(wish->spread, s->node[m]->name) : s->slot[m]};
+                                  .lot = request->spread != 0 ? lot_of(request->spread, s->node[m]->name) : s->slot[m]};
     }
     qsort(all, s->count, sizeof(all[0]), compare);
-    if (wish->spread != 0) {
+    if (request->spread != 0) {
         level_latencies(all, s->count);
         qsort(all, s->count, sizeof(all[0]), compare);
     }
@@ -77,7 +77,7 @@ void preference_order(const struct chain_wish *wish, const struct pool_stage *s,
         ret[m] = all[m].member;
 }
 
-bool preference_binds(const struct needs *n)
+bool preference_spans_stages(const struct needs *n)
 {
     for (size_t t = 0; n != NULL && t < TRAIT_COUNT; t++)
         if (n->least[t] > 0)
@@ -85,12 +85,12 @@ bool preference_binds(const struct needs *n)
     return n != NULL && n->latency_ms > 0;
 }
 
-bool preference_is_none(const struct chain_wish *wish)
+bool preference_is_none(const struct chain_request *request)
 {
-    return wish->hint_count == 0 && wish->needs->near[0] == '\0' && !preference_binds(wish->needs);
+    return request->hint_count == 0 && request->needs->near[0] == '\0' && !preference_spans_stages(request->needs);
 }
 
-bool preference_is_left_open(const struct document *chain)
+bool preference_allows_any_order(const struct document *chain)
 {
     static const char start[] = "\n# spread:";
     return memmem(chain->text.p, chain->text.len, start, sizeof(start) - 1) != NULL;

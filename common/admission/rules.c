@@ -123,7 +123,7 @@ const char *rules_trait(const struct roster_node *n, enum trait trait)
     return trait == TRAIT_REGION ? n->region : trait == TRAIT_OPERATOR ? n->operator_ : n->vendor;
 }
 
-unsigned rules_least(const struct policy_stage *p, enum trait trait)
+unsigned rules_min_distinct(const struct policy_stage *p, enum trait trait)
 {
     return trait == TRAIT_REGION ? p->min_regions : trait == TRAIT_OPERATOR ? p->min_operators : p->min_vendors;
 }
@@ -136,17 +136,17 @@ int rules_diverse(const struct policy_stage *p, const struct roster_node *const 
         for (size_t i = 0; i < count; i++)
             values[i] = rules_trait(nodes[i], t);
         unsigned found = least_distinct(values, count, need);
-        if (found < rules_least(p, t))
+        if (found < rules_min_distinct(p, t))
             return err_set(err, ERR_CHAIN,
                            "stage %s: some %u of the listed members have %u distinct %ss, the policy wants %u", p->name,
-                           need, found, trait_name(t), rules_least(p, t));
+                           need, found, trait_name(t), rules_min_distinct(p, t));
     }
     return 0;
 }
 
 /* ---- two members */
 
-int rules_once(const struct roster_node *a, const struct roster_node *b, struct err *err)
+int rules_check_different_nodes(const struct roster_node *a, const struct roster_node *b, struct err *err)
 {
     if (strcmp(a->name, b->name) == 0)
         return err_set(err, ERR_CHAIN, "node %s is listed twice", a->name);
@@ -163,10 +163,10 @@ static bool is_apart(const struct policy_template *t, size_t a, size_t b, enum t
     return false;
 }
 
-int rules_together(const struct policy_template *t, size_t at_a, const struct roster_node *a, size_t at_b,
-                   const struct roster_node *b, struct err *err)
+int rules_check_pair(const struct policy_template *t, size_t at_a, const struct roster_node *a, size_t at_b,
+                     const struct roster_node *b, struct err *err)
 {
-    TRY(rules_once(a, b, err));
+    TRY(rules_check_different_nodes(a, b, err));
     for (enum trait trait = 0; trait < TRAIT_COUNT; trait++) {
         bool distinct = (t->distinct & 1u << trait) != 0;
         if ((distinct || is_apart(t, at_a, at_b, trait)) && strcmp(rules_trait(a, trait), rules_trait(b, trait)) == 0)

@@ -23,10 +23,11 @@ MUST_CHECK int rules_diverse(const struct policy_stage *p, const struct roster_n
                              unsigned need, struct err *err);
 /* May node a serve stage `at_a` (from 0) in a walk in which node b serves stage `at_b`, which may be the same? Not if
  * they are one node, or the template's `distinct` or `apart` forbid it. ERR_CHAIN. */
-MUST_CHECK int rules_together(const struct policy_template *t, size_t at_a, const struct roster_node *a, size_t at_b,
-                              const struct roster_node *b, struct err *err);
-MUST_CHECK int rules_once(const struct roster_node *a, const struct roster_node *b, struct err *err); /* two nodes? */
+MUST_CHECK int rules_check_pair(const struct policy_template *t, size_t at_a, const struct roster_node *a, size_t at_b,
+                                const struct roster_node *b, struct err *err);
+MUST_CHECK int rules_check_different_nodes(const struct roster_node *a, const struct roster_node *b,
+                                           struct err *err); /* two nodes? */
 const char *rules_trait(const struct roster_node *n, enum trait trait);
-unsigned rules_least(const struct policy_stage *p, enum trait trait); /* its min_regions, and so on */
+unsigned rules_min_distinct(const struct policy_stage *p, enum trait trait); /* its min_regions, and so on */
 
 #endif

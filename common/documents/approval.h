@@ -1,8 +1,8 @@
 /* approval: what approvers sign: a yes or no to one session, a standing approval, its withdrawal.
  *
  * Each is a signed note with one signature. Its text has one spelling, that of approval_text, so a struct gives its
- * note back byte for byte and no comment can hide in one. They never reach a shelf. common/documents/consent.h says
- * when one counts; deploy/manual/approvals.md shows the texts. Pure. */
+ * note back byte for byte and no comment can hide in one. They never reach a shelf. common/documents/approval_check.h
+ * says when one counts; deploy/manual/approvals.md shows the texts. Pure. */
 #ifndef ENFILADE_DOCUMENTS_APPROVAL_H
 #define ENFILADE_DOCUMENTS_APPROVAL_H
 
@@ -14,7 +14,7 @@
 #define APPROVAL_FROM_MAX 63u
 #define STANDING_DEVICES_MAX 8u
 
-typedef char approval_words[APPROVALS_WORDS_MAX + 1];
+typedef char approval_string[APPROVALS_WORDS_MAX + 1];
 
 enum approval_kind { APPROVAL_YES, APPROVAL_NO, APPROVAL_STANDING, APPROVAL_WITHDRAWAL };
 
@@ -28,18 +28,18 @@ struct approval {
     name_text network, policy;
     uint64_t issued_ms, expires_ms;
     uint8_t subject[HASH_LEN]; /* yes, no: the sid. Else the hash of the standing approval */
-    approval_words comment;    /* the approver's own; may be empty */
+    approval_string comment;   /* the approver's own; may be empty */
 
     /* all but a withdrawal */
     name_text operation, stage;
     uint8_t secret[ENVELOPE_ID_LEN];
-    approval_words text; /* the policy's */
+    approval_string text; /* the policy's */
 
     /* yes, no */
-    name_text device;     /* "": not enrolled */
-    approval_words input; /* what the secret's key is to sign or decrypt; empty: the secret is opened */
+    name_text device;      /* "": not enrolled */
+    approval_string input; /* what the secret's key is to sign or decrypt; empty: the secret is opened */
     char from[APPROVAL_FROM_MAX + 1];
-    approval_words reason; /* the workload's; may be empty */
+    approval_string reason; /* the workload's; may be empty */
 
     /* standing */
     name_text devices[STANDING_DEVICES_MAX]; /* none: any */

@@ -52,7 +52,7 @@ int devices_by_key(const struct document *inventory, const uint8_t key_hash[HASH
         *ret = *listed;
         return 0;
     }
-    TRY(parts_find(inventory->parts, part_place(PART_DEVICES, values[DEVICE_KEY]), values, &row, err));
+    TRY(parts_find(inventory->parts, part_shard_key(PART_DEVICES, values[DEVICE_KEY]), values, &row, err));
     if (row == NULL)
         return ERR_NOT_FOUND;
     device_unpack(row, ret);
@@ -185,11 +185,11 @@ static int check_column(struct comparing *c, struct bytes listed, struct parts *
 
 int devices_check_distinct(const struct document *inventory, const struct document *checked, struct err *err)
 {
-    struct parts *known = checked != NULL && parts_is_whole(checked->parts) ? checked->parts : NULL;
+    struct parts *known = checked != NULL && parts_is_complete(checked->parts) ? checked->parts : NULL;
     struct buf listed;
     if (inventory->parts == NULL) /* its parser has seen to it */
         return 0;
-    TRY(parts_need_all(inventory->parts, err));
+    TRY(parts_load_all(inventory->parts, err));
     buf_init(&listed, (size_t)INVENTORY_LISTED_MAX * sizeof(struct device));
     for (size_t i = 0; i < inventory->inventory.count; i++)
         device_pack(&inventory->inventory.devices[i], &listed);

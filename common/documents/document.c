@@ -1,7 +1,7 @@
 /* document: verifies a note's signatures, then parses its text; owns what it parsed. */
 #include "common/documents/document.h"
 #include "common/base/mutant.h"
-#include "common/documents/blame.h"
+#include "common/documents/diagnose.h"
 #include "common/documents/parts.h"
 #include "common/documents/schema.h"
 #include "common/factors/tree.h"
@@ -27,7 +27,7 @@ const struct schema *schema_find(enum document_type type)
 /* To whoever reads a document it is malformed, whatever it is instead. */
 static int blame(struct bytes text, struct err *err)
 {
-    (void)blame_text(text, err);
+    (void)diagnose_text(text, err);
     if (err != NULL)
         err->code = ERR_FORMAT;
     return ERR_FORMAT;
@@ -96,21 +96,21 @@ static int check_text(struct bytes text, enum document_type type, struct err *er
     return 0;
 }
 
-static int fill(struct document *d, bool spares_certificates, const char *source, struct err *err)
+static int fill(struct document *d, bool skips_certificates, const char *source, struct err *err)
 {
     const struct schema *schema = schema_find(d->type);
     void *raw = NULL;
-    TRY(parts_named(d->text, source, &d->parts, err));
+    TRY(parts_from_text(d->text, source, &d->parts, err));
     TRY(yaml_load_signed(d->text, source, schema->raw, &raw, err));
     struct reader r = {.text = d->text, .source = source, .err = err, .memory = &d->memory};
-    r.spares_certificates = spares_certificates;
+    r.skips_certificates = skips_certificates;
     int rc = schema->read(&r, raw, d);
     yaml_release(schema->raw, raw);
     return rc;
 }
 
 /* A document from the text within note; note is copied, source names it in errors. */
-static int parse(struct bytes note, struct bytes text, bool spares_certificates, const char *source,
+static int parse(struct bytes note, struct bytes text, bool skips_certificates, const char *source,
                  struct document **ret, struct err *err)
 {
     enum document_type type;
@@ -128,7 +128,7 @@ static int parse(struct bytes note, struct bytes text, bool spares_certificates,
         d->note = BYTES(copy, note.len);
         d->text = BYTES(copy + (text.p - note.p), text.len);
         sha256(d->text, d->hash);
-        rc = fill(d, spares_certificates, source, err);
+        rc = fill(d, skips_certificates, source, err);
     }
     if (rc == 0)
         *ret = d;
@@ -243,8 +243,8 @@ static int check_network(const struct document *d, struct document_trust trust, 
     return 0;
 }
 
-static int open_signed(struct bytes note, enum document_type type, struct document_trust trust,
-                       bool spares_certificates, const char *source, struct document **ret, struct err *err)
+static int open_signed(struct bytes note, enum document_type type, struct document_trust trust, bool skips_certificates,
+                       const char *source, struct document **ret, struct err *err)
 {
     struct bytes text;
     struct document *d = NULL;
@@ -255,7 +255,7 @@ static int open_signed(struct bytes note, enum document_type type, struct docume
         rc = check_before(note, type, trust, err);
     if (rc != 0)
         return err_wrap(err, rc, "%s", source);
-    TRY(parse(note, text, spares_certificates, source, &d, err));
+    TRY(parse(note, text, skips_certificates, source, &d, err));
     rc = check_network(d, trust, err);
     if (rc == 0 && rules[type].after != NULL)
         rc = rules[type].after(d, trust, err);
@@ -268,7 +268,7 @@ static int open_signed(struct bytes note, enum document_type type, struct docume
     return 0;
 }
 
-static int open_any(struct bytes note, struct document_trust trust, bool spares_certificates, const char *source,
+static int open_any(struct bytes note, struct document_trust trust, bool skips_certificates, const char *source,
                     struct document **ret, struct err *err)
 {
     enum document_type type;
@@ -279,7 +279,7 @@ static int open_any(struct bytes note, struct document_trust trust, bool spares_
         return err_set(err, rc, "%s: %s", source, inner.text);
     if (type == DOCUMENT_CHAIN)
         return parse(note, note, false, source, ret, err);
-    return open_signed(note, type, trust, spares_certificates, source, ret, err);
+    return open_signed(note, type, trust, skips_certificates, source, ret, err);
 }
 
 int document_open(struct bytes note, struct document_trust trust, const char *source, struct document **ret,
@@ -288,8 +288,8 @@ int document_open(struct bytes note, struct document_trust trust, const char *so
     return open_any(note, trust, false, source, ret, err);
 }
 
-int document_open_sparing(struct bytes note, struct document_trust trust, const char *source, struct document **ret,
-                          struct err *err)
+int document_open_skipping_certificates(struct bytes note, struct document_trust trust, const char *source,
+                                        struct document **ret, struct err *err)
 {
     return open_any(note, trust, true, source, ret, err);
 }

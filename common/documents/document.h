@@ -24,8 +24,8 @@ MUST_CHECK int document_open(struct bytes note, struct document_trust trust, con
 /* The same for a workload: the certificates in a root or roster are taken as the bytes that were signed, and
  * identity_key is the hash of those. To parse and verify one costs 0.4 ms; whoever signs the document does that, and so
  * does every node. A workload needs only those of the nodes that it dials, and TLS judges these. */
-MUST_CHECK int document_open_sparing(struct bytes note, struct document_trust trust, const char *source,
-                                     struct document **ret, struct err *err);
+MUST_CHECK int document_open_skipping_certificates(struct bytes note, struct document_trust trust, const char *source,
+                                                   struct document **ret, struct err *err);
 /* Type, name, version, network and policy name as the text claims them, before any verification: to choose the trust.
  */
 struct document_claim {

@@ -270,7 +270,7 @@ static int put_scalar(const struct writer *w, const yaml_node_t *n, struct bytes
 static int begin_line(const struct writer *w, size_t depth, yaml_mark_t from)
 {
     struct buf *text = &w->out->text;
-    struct draft_place place = {(uint32_t)from.line + 1, (uint32_t)from.column + 1};
+    struct draft_position place = {(uint32_t)from.line + 1, (uint32_t)from.column + 1};
     if (!buf_ok(text))
         return fail(w->err, from, "the document is too long");
     if (depth >= YAML_DEPTH_MAX)
@@ -372,7 +372,7 @@ int draft_convert(struct bytes text, struct draft *ret, struct err *err)
 {
     struct writer w = {.source = text, .out = ret, .err = err};
     buf_init(&ret->text, DOCUMENT_MAX);
-    buf_init(&ret->places, sizeof(struct draft_place) * DOCUMENT_MAX);
+    buf_init(&ret->places, sizeof(struct draft_position) * DOCUMENT_MAX);
     if (text.len == 0 || memmem(text.p, text.len, "enfilade", strlen("enfilade")) == NULL)
         return ERR_NOT_FOUND;
     TRY(check_characters(text, err));
@@ -391,7 +391,7 @@ void draft_done(struct draft *d)
 
 /* ---- from the signed form back to the draft */
 
-static bool find_place(struct bytes places, size_t line, struct draft_place *ret)
+static bool find_place(struct bytes places, size_t line, struct draft_position *ret)
 {
     if (line == 0 || line > places.len / sizeof(*ret))
         return false;
@@ -406,14 +406,14 @@ int draft_attach(struct document *d, struct bytes places, struct err *err)
     uint8_t *copy = arena_alloc(&d->memory, places.len, 1);
     if (copy == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    d->draft_places = BYTES(memcpy(copy, places.p, places.len), places.len);
+    d->draft_positions = BYTES(memcpy(copy, places.p, places.len), places.len);
     return 0;
 }
 
 unsigned draft_line(const struct document *d, const char *field)
 {
-    struct draft_place place = {.line = yaml_line(d->text, field)};
-    (void)find_place(d->draft_places, place.line, &place);
+    struct draft_position place = {.line = yaml_line(d->text, field)};
+    (void)find_place(d->draft_positions, place.line, &place);
     return place.line;
 }
 
@@ -421,7 +421,7 @@ void draft_locate(struct bytes places, struct err *err)
 {
     static const char word[] = ": line ";
     char old[ERR_TEXT_MAX];
-    struct draft_place place;
+    struct draft_position place;
     if (err == NULL)
         return;
     (void)snprintf(old, sizeof(old), "%s", err->text);

@@ -8,7 +8,7 @@
 
 #include "common/documents/document.h"
 
-struct draft_place { /* both count from 1 */
+struct draft_position { /* both count from 1 */
     uint32_t line, column;
 };
 

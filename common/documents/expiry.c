@@ -105,7 +105,7 @@ void expiry_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX])
                    i->name[0] != '\0' ? "-" : "", i->name, version);
 }
 
-void expiry_words(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_WORDS_MAX])
+void expiry_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX])
 {
     const struct manner *m = manner_of(i);
     bool is_over = now_ms >= i->expires_ms;
@@ -113,20 +113,20 @@ void expiry_words(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_
     clock_text(i->expires_ms, at);
     expiry_remedy(i, command);
     if (strcmp(i->type, EXPIRY_COLLATERAL_MISSING) == 0) {
-        (void)snprintf(ret, EXPIRY_WORDS_MAX,
+        (void)snprintf(ret, EXPIRY_MESSAGE_MAX,
                        "a policy asks for %.64s evidence, and no collateral for it is here and in date: add it with "
                        "`%s`; until then such evidence is refused",
                        i->name, command);
         return;
     }
     if (strcmp(i->type, EXPIRY_COLLATERAL_MORE) == 0) {
-        (void)snprintf(ret, EXPIRY_WORDS_MAX,
+        (void)snprintf(ret, EXPIRY_MESSAGE_MAX,
                        "%llu more items of collateral %s, the first at %s: see `enfilade collateral list`",
                        (unsigned long long)i->version, is_over ? "have expired" : "expire", at);
         return;
     }
     if (strcmp(i->type, EXPIRY_ENVELOPE_MORE) == 0) {
-        (void)snprintf(ret, EXPIRY_WORDS_MAX,
+        (void)snprintf(ret, EXPIRY_MESSAGE_MAX,
                        "%llu more envelopes %s, the first at %s: their owners renew them with `%s`",
                        (unsigned long long)i->version, is_over ? "have expired" : "expire", at, command);
         return;
@@ -137,7 +137,7 @@ void expiry_words(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_
         (void)snprintf(what_to_do, sizeof(what_to_do), ": renew it with `%s`", command);
     else if (m != NULL)
         (void)snprintf(what_to_do, sizeof(what_to_do), ": %s", m->deed);
-    (void)snprintf(ret, EXPIRY_WORDS_MAX, "the %.64s%s%.64s%s %s at %s%s%s", m != NULL ? m->what : i->type,
+    (void)snprintf(ret, EXPIRY_MESSAGE_MAX, "the %.64s%s%.64s%s %s at %s%s%s", m != NULL ? m->what : i->type,
                    i->name[0] != '\0' ? " " : "", i->name, version, is_over ? "has expired" : "expires", at, what_to_do,
                    m == NULL || !m->stops ? ""
                    : is_over              ? "; until the new one is here nothing is released"

@@ -28,9 +28,9 @@ struct expiry_item {
 #define EXPIRY_COLLATERAL_MORE "collateral-more"
 #define EXPIRY_COLLATERAL_MISSING "collateral-missing"
 #define EXPIRY_REMEDY_MAX 160
-#define EXPIRY_WORDS_MAX 480
+#define EXPIRY_MESSAGE_MAX 480
 void expiry_remedy(const struct expiry_item *i, char ret[EXPIRY_REMEDY_MAX]); /* the command that renews it, if any */
 /* "the status document, version 3, expires at 2026-11-24T19:00:00Z: renew it with `…`; without it nothing is …" */
-void expiry_words(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_WORDS_MAX]);
+void expiry_message(const struct expiry_item *i, uint64_t now_ms, char ret[EXPIRY_MESSAGE_MAX]);
 
 #endif

@@ -1,7 +1,7 @@
 /* folder: reads the documents of a folder. */
 #include "common/documents/folder.h"
 #include "common/base/file.h"
-#include "common/documents/typed.h"
+#include "common/documents/user_text.h"
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -85,7 +85,7 @@ static int add_file(struct folder *f, const char *path, struct folder_file **ret
 
 static int tell_apart(struct folder_file *file, struct err *err)
 {
-    TRY(typed_check(buf_view(&file->note), file->path, err));
+    TRY(user_text_check(buf_view(&file->note), file->path, err));
     int rc = document_peek(buf_view(&file->note), &file->claim, err);
     return rc != 0 ? err_wrap(err, rc, "%s", file->path) : 0;
 }

@@ -88,7 +88,7 @@ int part_row_compare(enum part_list list, const struct part_row *a, const struct
     return order;
 }
 
-uint16_t part_place(enum part_list list, struct bytes key_or_id)
+uint16_t part_shard_key(enum part_list list, struct bytes key_or_id)
 {
     uint8_t hash[HASH_LEN];
     const uint8_t *p = key_or_id.p; /* a device's key is a hash already */
@@ -99,9 +99,9 @@ uint16_t part_place(enum part_list list, struct bytes key_or_id)
     return (uint16_t)(p[0] << 8 | p[1]);
 }
 
-uint16_t part_row_place(enum part_list list, const struct part_row *row)
+uint16_t part_row_shard_key(enum part_list list, const struct part_row *row)
 {
-    return part_place(list, part_row_value(row, layouts[list].placing));
+    return part_shard_key(list, part_row_value(row, layouts[list].placing));
 }
 
 unsigned part_number(uint16_t place, unsigned of)
@@ -215,7 +215,7 @@ static int read_rows(struct cursor *c, struct part *p, struct buf *rows, const c
         const char *wrong = read_row(p->list, line, room);
         if (wrong != NULL)
             return err_set(err, ERR_FORMAT, "%s: line %zu: the %s is malformed", source, i + 3, wrong);
-        if (part_number(part_row_place(p->list, row), p->of) != p->number)
+        if (part_number(part_row_shard_key(p->list, row), p->of) != p->number)
             return err_set(err, ERR_FORMAT, "%s: line %zu: belongs into another part", source, i + 3);
         if (i > 0 && part_row_compare(p->list, (const struct part_row *)(rows->p + p->starts[i - 1]), row) >= 0)
             return err_set(err, ERR_FORMAT, "%s: line %zu: repeated, or out of order", source, i + 3);

@@ -36,8 +36,8 @@ void part_row_pack(enum part_list list, const struct bytes values[PART_COLUMNS_M
 /* By what tells rows apart: a device's key; what is revoked, its id and its owner. */
 int part_row_compare(enum part_list list, const struct part_row *a, const struct part_row *b);
 /* Where a row belongs: the first 16 bits of a device's key, or of SHA-256 of the id that is revoked. */
-uint16_t part_place(enum part_list list, struct bytes key_or_id);
-uint16_t part_row_place(enum part_list list, const struct part_row *row);
+uint16_t part_shard_key(enum part_list list, struct bytes key_or_id);
+uint16_t part_row_shard_key(enum part_list list, const struct part_row *row);
 unsigned part_number(uint16_t place, unsigned of);
 
 /* ---- a part */

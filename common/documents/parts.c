@@ -8,23 +8,23 @@
 
 /* ---- folders */
 
-void parts_folders_add(struct parts_folders *f, struct bytes folder)
+void parts_dirs_add(struct parts_dirs *f, struct bytes folder)
 {
-    for (size_t i = 0; i < PARTS_FOLDERS_MAX; i++)
+    for (size_t i = 0; i < PARTS_DIRS_MAX; i++)
         if (f->at[i] != NULL && bytes_is(folder, f->at[i]))
             return;
     free(f->at[f->next]);
     f->at[f->next] = strndup((const char *)folder.p, folder.len); /* without memory nothing is found there */
-    f->next = (f->next + 1) % PARTS_FOLDERS_MAX;
+    f->next = (f->next + 1) % PARTS_DIRS_MAX;
 }
 
-void parts_folders_done(struct parts_folders *f)
+void parts_dirs_done(struct parts_dirs *f)
 {
-    for (size_t i = 0; i < PARTS_FOLDERS_MAX; i++)
+    for (size_t i = 0; i < PARTS_DIRS_MAX; i++)
         free(f->at[i]);
 }
 
-struct bytes parts_folder_of(const char *path)
+struct bytes parts_dir_of(const char *path)
 {
     const char *slash = strrchr(path, '/');
     return slash == NULL ? bytes_str(".") : BYTES(path, slash == path ? 1 : (size_t)(slash - path));
@@ -49,7 +49,7 @@ static bool begins_with(struct bytes text, const char *first)
     return text.len >= strlen(first) && memcmp(text.p, first, strlen(first)) == 0;
 }
 
-int parts_named(struct bytes text, const char *source, struct parts **ret, struct err *err)
+int parts_from_text(struct bytes text, const char *source, struct parts **ret, struct err *err)
 {
     const size_t head = strlen(PARTS_LINE);
     bool is_inventory = begins_with(text, "enfilade: inventory/v1\n"), is_named = false;
@@ -84,7 +84,7 @@ void parts_unref(struct parts *p)
         return;
     for (unsigned i = 0; i < p->count; i++)
         part_unref(p->at[i]);
-    parts_folders_done(&p->folders);
+    parts_dirs_done(&p->folders);
     free(p->hashes);
     free(p->at);
     free(p);
@@ -135,7 +135,7 @@ static bool hold(struct parts *p, struct part *part)
     return true;
 }
 
-int parts_take(struct parts *p, struct bytes text, const char *source, struct err *err)
+int parts_add(struct parts *p, struct bytes text, const char *source, struct err *err)
 {
     uint8_t hash[HASH_LEN];
     enum part_list list;
@@ -172,7 +172,7 @@ void parts_share(struct parts *p, const struct parts *from)
             (void)hold(p, from->at[i]); /* one too many stays missing, and is refused when it comes */
 }
 
-bool parts_is_whole(const struct parts *p)
+bool parts_is_complete(const struct parts *p)
 {
     return p == NULL || (p->count > 0 && p->held == p->count);
 }
@@ -191,20 +191,20 @@ size_t parts_missing(const struct parts *p, const uint8_t **ret, size_t max)
 int parts_path(const char *folder, const uint8_t hash[HASH_LEN], struct buf *ret, struct err *err)
 {
     buf_init(ret, PATH_MAX);
-    buf_printf(ret, "%s/" PARTS_FOLDER "/", folder);
+    buf_printf(ret, "%s/" PARTS_DIR "/", folder);
     buf_hex(ret, BYTES(hash, HASH_LEN));
     buf_str(ret, ".part");
     return buf_cstr(ret) != NULL ? 0 : err_set(err, ERR_TOO_LONG, "%.200s: the path is too long", folder);
 }
 
-int parts_take_file(struct parts *p, const char *folder, const uint8_t hash[HASH_LEN], struct err *err)
+int parts_add_file(struct parts *p, const char *folder, const uint8_t hash[HASH_LEN], struct err *err)
 {
     struct buf path, text = {0};
     struct err why = {0};
     int rc = parts_path(folder, hash, &path, &why);
     if (rc == 0)
         rc = file_read(buf_cstr(&path), DOCUMENT_MAX, &text, &why);
-    if (rc == 0 && (rc = parts_take(p, buf_view(&text), buf_cstr(&path), &why)) == ERR_NOT_FOUND) {
+    if (rc == 0 && (rc = parts_add(p, buf_view(&text), buf_cstr(&path), &why)) == ERR_NOT_FOUND) {
         why = (struct err){0};
         rc = err_set(&why, ERR_INTEGRITY, "%s was changed: replace it by a node's or a configuration server's",
                      buf_cstr(&path));
@@ -221,9 +221,9 @@ static int look_for(struct parts *p, const uint8_t hash[HASH_LEN], struct part *
 {
     char hex[2 * HASH_LEN + 1];
     struct err damaged = {0};
-    for (size_t i = 0; i < PARTS_FOLDERS_MAX; i++) {
+    for (size_t i = 0; i < PARTS_DIRS_MAX; i++) {
         struct err why = {0};
-        int rc = p->folders.at[i] != NULL ? parts_take_file(p, p->folders.at[i], hash, &why) : ERR_NOT_FOUND;
+        int rc = p->folders.at[i] != NULL ? parts_add_file(p, p->folders.at[i], hash, &why) : ERR_NOT_FOUND;
         if (rc == 0 && (place == NULL || *place != NULL))
             return 0;
         if (rc != 0 && rc != ERR_NOT_FOUND)
@@ -233,35 +233,35 @@ static int look_for(struct parts *p, const uint8_t hash[HASH_LEN], struct part *
         return err_set(err, ERR_DOCUMENTS, "%s", damaged.text);
     hex_encode(BYTES(hash, HASH_LEN), hex);
     return err_set(err, ERR_DOCUMENTS,
-                   "a part of the %s is missing here (" PARTS_FOLDER "/%s.part): the folder `" PARTS_FOLDER
+                   "a part of the %s is missing here (" PARTS_DIR "/%s.part): the folder `" PARTS_DIR
                    "` belongs beside it",
                    p->list == PART_DEVICES ? "inventory" : "status", hex);
 }
 
-int parts_need_index(struct parts *p, struct err *err)
+int parts_load_index(struct parts *p, struct err *err)
 {
     return p->count > 0 ? 0 : look_for(p, p->hash, NULL, err);
 }
 
-int parts_need(struct parts *p, unsigned number, struct err *err)
+int parts_load(struct parts *p, unsigned number, struct err *err)
 {
     return p->at[number] != NULL ? 0 : look_for(p, p->hashes[number], &p->at[number], err);
 }
 
-int parts_need_place(struct parts *p, uint16_t place, struct err *err)
+int parts_load_shard(struct parts *p, uint16_t place, struct err *err)
 {
-    TRY(parts_need_index(p, err));
-    return parts_need(p, part_number(place, p->count), err);
+    TRY(parts_load_index(p, err));
+    return parts_load(p, part_number(place, p->count), err);
 }
 
-int parts_need_all(struct parts *p, struct err *err)
+int parts_load_all(struct parts *p, struct err *err)
 {
     int rc = 0;
-    if (parts_is_whole(p))
+    if (parts_is_complete(p))
         return 0;
-    TRY(parts_need_index(p, err));
+    TRY(parts_load_index(p, err));
     for (unsigned i = 0; i < p->count; i++)
-        if (parts_need(p, i, rc == 0 ? err : NULL) != 0)
+        if (parts_load(p, i, rc == 0 ? err : NULL) != 0)
             rc = ERR_DOCUMENTS;
     return rc;
 }
@@ -270,7 +270,7 @@ int parts_find(struct parts *p, uint16_t place, const struct bytes values[PART_C
                const struct part_row **ret, struct err *err)
 {
     if (p != NULL)
-        TRY(parts_need_place(p, place, err));
+        TRY(parts_load_shard(p, place, err));
     *ret = p != NULL ? part_find(p->at[part_number(place, p->count)], values) : NULL;
     return 0;
 }
@@ -280,11 +280,11 @@ int parts_each(struct parts *p, struct parts *other, parts_visit visit, void *ar
     struct err lack = {0};
     if (p == NULL || (other != NULL && memcmp(p->hash, other->hash, HASH_LEN) == 0))
         return 0;
-    TRY(parts_need_index(p, err));
-    if (other != NULL && parts_need_index(other, NULL) != 0)
+    TRY(parts_load_index(p, err));
+    if (other != NULL && parts_load_index(other, NULL) != 0)
         other = NULL;
     for (unsigned i = 0; i < p->count; i++) {
-        if (parts_have_in_common(p, other, i) || parts_need(p, i, lack.code == 0 ? &lack : NULL) != 0)
+        if (parts_have_in_common(p, other, i) || parts_load(p, i, lack.code == 0 ? &lack : NULL) != 0)
             continue;
         for (size_t k = 0; k < p->at[i]->count; k++)
             TRY(visit(arg, part_row(p->at[i], k)));

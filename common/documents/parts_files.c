@@ -11,10 +11,10 @@
 
 #define NAMED_MAX ((size_t)256 * PARTS_MAX * HASH_LEN) /* bytes: with more documents in a folder nothing is swept */
 
-void parts_look_beside(struct parts *p, const char *path)
+void parts_search_near(struct parts *p, const char *path)
 {
     if (p != NULL)
-        parts_folders_add(&p->folders, parts_folder_of(path));
+        parts_dirs_add(&p->folders, parts_dir_of(path));
 }
 
 /* ---- adding */
@@ -22,7 +22,7 @@ void parts_look_beside(struct parts *p, const char *path)
 static bool link_from_folders(const struct parts *p, const uint8_t hash[HASH_LEN], const char *path)
 {
     bool is_linked = false;
-    for (size_t i = 0; i < PARTS_FOLDERS_MAX && !is_linked; i++) {
+    for (size_t i = 0; i < PARTS_DIRS_MAX && !is_linked; i++) {
         struct buf from = {0};
         is_linked = p->folders.at[i] != NULL && parts_path(p->folders.at[i], hash, &from, NULL) == 0 &&
                     link(buf_cstr(&from), path) == 0;
@@ -39,7 +39,7 @@ static int save_one(struct parts *p, unsigned number, const char *folder, struct
     buf_init(&text, DOCUMENT_MAX);
     int rc = parts_path(folder, hash, &path, err);
     if (rc == 0 && access(buf_cstr(&path), F_OK) != 0 && !link_from_folders(p, hash, buf_cstr(&path))) {
-        rc = number < p->count ? parts_need(p, number, err) : 0;
+        rc = number < p->count ? parts_load(p, number, err) : 0;
         if (rc == 0)
             rc = parts_write_text(p, hash, &text) && buf_ok(&text)
                      ? file_write(buf_cstr(&path), buf_view(&text), 0644, err)
@@ -71,8 +71,9 @@ static bool add_named_by_file(const char *folder, const char *name, struct buf *
     if (n < 0 || n >= PATH_MAX || stat(path, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size > (off_t)NOTE_MAX ||
         (strstr(name, ".note") == NULL && strstr(name, ".yaml") == NULL && strstr(name, ".yml") == NULL))
         return true;
-    bool is_known = file_read(path, NOTE_MAX, &text, NULL) == 0 && parts_named(buf_view(&text), path, &p, NULL) == 0;
-    if (p != NULL && parts_take_file(p, folder, p->hash, NULL) == 0)
+    bool is_known =
+        file_read(path, NOTE_MAX, &text, NULL) == 0 && parts_from_text(buf_view(&text), path, &p, NULL) == 0;
+    if (p != NULL && parts_add_file(p, folder, p->hash, NULL) == 0)
         add_named(p, named);
     parts_unref(p);
     buf_done(&text);
@@ -108,7 +109,7 @@ static void remove_others(const char *parts_folder, struct buf *named, uint64_t 
         if (strlen(e->d_name) > digits && strcmp(e->d_name + digits, ".part") == 0 &&
             hex_decode(BYTES(e->d_name, digits), hash, HASH_LEN) == 0 &&
             bsearch(hash, named->p, count, HASH_LEN, compare_hashes) == NULL &&
-            fstatat(dirfd(dir), e->d_name, &st, 0) == 0 && (uint64_t)st.st_mtime * 1000 + PARTS_SPARED_MS < now_ms)
+            fstatat(dirfd(dir), e->d_name, &st, 0) == 0 && (uint64_t)st.st_mtime * 1000 + PARTS_GRACE_MS < now_ms)
             (void)unlinkat(dirfd(dir), e->d_name, 0); /* what stays is only in the way */
     }
     (void)closedir(dir);
@@ -120,11 +121,11 @@ static int save(struct parts *p, bool all, const char *folder, uint64_t now_ms, 
     struct buf named;
     if (p == NULL)
         return 0;
-    int n = snprintf(inner, sizeof(inner), "%s/" PARTS_FOLDER, folder);
+    int n = snprintf(inner, sizeof(inner), "%s/" PARTS_DIR, folder);
     if (n < 0 || n >= PATH_MAX)
         return err_set(err, ERR_TOO_LONG, "%.200s: the path is too long", folder);
-    parts_folders_add(&p->folders, bytes_str(folder));
-    TRY(parts_need_index(p, err));
+    parts_dirs_add(&p->folders, bytes_str(folder));
+    TRY(parts_load_index(p, err));
     TRY(file_make_folder(inner, 0755, err));
     for (unsigned i = 0; i <= p->count; i++)
         if (all || i == p->count || p->at[i] != NULL)
@@ -142,7 +143,7 @@ int parts_save(struct parts *p, const char *folder, uint64_t now_ms, struct err 
     return save(p, true, folder, now_ms, err);
 }
 
-int parts_save_held(struct parts *p, const char *folder, uint64_t now_ms, struct err *err)
+int parts_save_loaded(struct parts *p, const char *folder, uint64_t now_ms, struct err *err)
 {
     return p != NULL && p->count > 0 ? save(p, false, folder, now_ms, err) : 0;
 }

@@ -49,11 +49,11 @@ static uint64_t generation_of(const struct part_row *row)
     return generation;
 }
 
-uint16_t revoked_envelope_place(const uint8_t id[ENVELOPE_ID_LEN])
+uint16_t revoked_envelope_shard_key(const uint8_t id[ENVELOPE_ID_LEN])
 {
     char text[ID_TEXT_LEN + 1];
     hex_encode(BYTES(id, ENVELOPE_ID_LEN), text);
-    return part_place(PART_REVOKED, bytes_str(text));
+    return part_shard_key(PART_REVOKED, bytes_str(text));
 }
 
 /* ---- finding */
@@ -64,7 +64,7 @@ static int find_row(const struct document *status, const struct bytes values[PAR
     *ret = NULL;
     if (status->parts == NULL)
         return 0;
-    return parts_find(status->parts, part_place(PART_REVOKED, values[REVOKED_ID]), values, ret, err);
+    return parts_find(status->parts, part_shard_key(PART_REVOKED, values[REVOKED_ID]), values, ret, err);
 }
 
 static bool is_listed(const struct status *s, enum revoked_kind kind, struct bytes id_or_hash)

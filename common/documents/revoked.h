@@ -17,7 +17,7 @@ MUST_CHECK int revoked_least_generation(const struct document *status, const uin
 /* Is it known to be withdrawn? For tidying: who decides whether it opens asks the function above. */
 bool revoked_is_withdrawn(const struct document *status, const uint8_t owner[ED25519_PUBLIC_LEN],
                           const uint8_t id[ENVELOPE_ID_LEN], uint64_t generation);
-uint16_t revoked_envelope_place(const uint8_t id[ENVELOPE_ID_LEN]); /* part_place */
+uint16_t revoked_envelope_shard_key(const uint8_t id[ENVELOPE_ID_LEN]); /* part_shard_key */
 
 /* Either may be NULL. What is not 0 ends the visits, and is returned. */
 struct revoked_visits {

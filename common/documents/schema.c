@@ -19,7 +19,7 @@ static int parse_certificate(struct reader *r, const char *key, const char *text
 {
     struct bytes der;
     TRY(read_base64(r, key, text, CERTIFICATE_MAX, &der));
-    if (r->spares_certificates && der.len > 0) {
+    if (r->skips_certificates && der.len > 0) {
         *ret = (struct certificate){(uint8_t *)der.p, der.len};
         return 0;
     }
@@ -51,7 +51,7 @@ int read_identity(struct reader *r, const char *key, const char *text, const cha
 {
     X509 *x = NULL;
     TRY(parse_certificate(r, key, text, ret, &x));
-    if (r->spares_certificates) {
+    if (r->skips_certificates) {
         sha256(BYTES(ret->der, ret->len), ret_key);
         return 0;
     }

@@ -81,7 +81,7 @@ void shelf_free(struct shelf *s)
         document_unref(s->incomplete[i]);
         parts_unref(s->lent[i]);
     }
-    parts_folders_done(&s->folders);
+    parts_dirs_done(&s->folders);
     arena_done(&s->part_texts);
     free(s);
 }
@@ -156,7 +156,7 @@ struct document *shelf_find_envelope(const struct shelf *s, const uint8_t owner[
     return best;
 }
 
-void shelf_forget_before(struct shelf *s, const struct document *envelope)
+void shelf_drop_superseded(struct shelf *s, const struct document *envelope)
 {
     const struct envelope *e = &envelope->envelope;
     for (size_t i = s->envelopes.count; i-- > 0;) {
@@ -264,7 +264,7 @@ int shelf_fresh(const struct shelf *s, uint64_t now_ms, struct err *err)
     const struct document *status = s->in_force[IN_FORCE_STATUS];
     if (s->incomplete[IN_FORCE_STATUS] != NULL)
         return err_set(err, ERR_STATUS,
-                       "parts of the status document, version %llu, are missing here; put the folder `" PARTS_FOLDER
+                       "parts of the status document, version %llu, are missing here; put the folder `" PARTS_DIR
                        "` beside it on the configuration servers",
                        (unsigned long long)s->incomplete[IN_FORCE_STATUS]->version);
     if (status == NULL)
@@ -290,9 +290,9 @@ const struct status_entry *shelf_missing_inventory(const struct shelf *s)
     return NULL;
 }
 
-void shelf_spare_certificates(struct shelf *s)
+void shelf_skip_certificate_checks(struct shelf *s)
 {
-    s->spares_certificates = true;
+    s->skips_certificates = true;
 }
 
 void shelf_postpone_inventory(struct shelf *s, bool postpones)
@@ -300,7 +300,7 @@ void shelf_postpone_inventory(struct shelf *s, bool postpones)
     s->postpones_inventory = postpones;
 }
 
-void shelf_forgo_inventory(struct shelf *s)
+void shelf_ignore_inventory(struct shelf *s)
 {
     s->forgoes_inventory = true;
 }

@@ -65,7 +65,7 @@ struct document *shelf_find_envelope(const struct shelf *s, const uint8_t owner[
                                      const uint8_t id[ENVELOPE_ID_LEN]);
 /* Drops the envelopes that this one, which shelf_find_envelope gave, has superseded. For a workload, which opens no
  * others; a node keeps them for workloads that lag behind. */
-void shelf_forget_before(struct shelf *s, const struct document *envelope);
+void shelf_drop_superseded(struct shelf *s, const struct document *envelope);
 /* The newest status ever accepted, even if its signers have lost their role since, or NULL: the next one may not take
  * back what it says. */
 const struct document *shelf_last_status(const struct shelf *s);
@@ -86,10 +86,10 @@ void shelf_each(const struct shelf *s, void (*visit)(void *arg, struct document 
 /* Is everything there and fresh: root, roster, inventory, status unexpired, and not older than the status says?
  * ERR_STATUS, ERR_EXPIRED, ERR_STALE, ERR_DOCUMENTS. */
 MUST_CHECK int shelf_fresh(const struct shelf *s, uint64_t now_ms, struct err *err);
-/* For a workload: what is offered from now on is opened by document_open_sparing. */
-void shelf_spare_certificates(struct shelf *s);
+/* For a workload: what is offered from now on is opened by document_open_skipping_certificates. */
+void shelf_skip_certificate_checks(struct shelf *s);
 /* For a guest, who is given none: from now on shelf_fresh does not ask for the inventory. */
-void shelf_forgo_inventory(struct shelf *s);
+void shelf_ignore_inventory(struct shelf *s);
 /* For a workload, which can do without: while this is set, shelf_fresh judges the inventory only if it is not behind
  * the status. Nodes hand out one of up to INVENTORY_SHORT_MAX bytes, and no other, by the name INVENTORY_SHORT. */
 #define INVENTORY_SHORT "short"

@@ -43,7 +43,7 @@ static void touch(struct row *r, struct document *d)
         }
 }
 
-void shelf_recall(const struct shelf *s, enum document_type type, struct bytes name, const uint8_t *hash)
+void shelf_load_archived(const struct shelf *s, enum document_type type, struct bytes name, const uint8_t *hash)
 {
     if (!shelf_is_partial(s, type))
         return;
@@ -97,7 +97,7 @@ static bool is_within_names(const struct shelf *s, const struct document *newcom
     return others < SHELF_POLICIES_MAX;
 }
 
-void shelf_make_room(struct shelf *s, const struct document *newcomer)
+void shelf_evict_for(struct shelf *s, const struct document *newcomer)
 {
     struct row *r = shelf_row(s, newcomer->type);
     bool is_envelope = newcomer->type == DOCUMENT_ENVELOPE;

@@ -1,8 +1,8 @@
 /* shelf_archive: a shelf with an archive behind it, of whose envelopes and older policies it holds those used last.
  *
  * Such a shelf makes room by letting go of what the archive holds. From then on it is partial: whoever looks for an
- * envelope or an older policy calls shelf_recall first. While it holds any generation of an envelope, it holds the
- * newest. The shelf's thread. */
+ * envelope or an older policy calls shelf_load_archived first. While it holds any generation of an envelope, it holds
+ * the newest. The shelf's thread. */
 #ifndef ENFILADE_DOCUMENTS_SHELF_ARCHIVE_H
 #define ENFILADE_DOCUMENTS_SHELF_ARCHIVE_H
 
@@ -26,8 +26,8 @@ bool shelf_is_partial(const struct shelf *s, enum document_type type);
 void shelf_set_partial(struct shelf *s, enum document_type type); /* the archive has more than was restored */
 /* Afterwards the shelf_find functions find it, if the archive has it. What is in force does not change, hence const;
  * but others of that type may leave the shelf. Does nothing unless the shelf is partial. hash: NULL for by name. */
-void shelf_recall(const struct shelf *s, enum document_type type, struct bytes name, const uint8_t *hash);
+void shelf_load_archived(const struct shelf *s, enum document_type type, struct bytes name, const uint8_t *hash);
 /* For the archive: verified again, like shelf_restore, but a policy may be older than the newest. */
-MUST_CHECK int shelf_bring_back(struct shelf *s, struct bytes note, struct err *err);
+MUST_CHECK int shelf_restore_archived(struct shelf *s, struct bytes note, struct err *err);
 
 #endif

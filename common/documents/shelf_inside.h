@@ -15,7 +15,7 @@ enum { IN_FORCE_ROSTER, IN_FORCE_INVENTORY, IN_FORCE_STATUS, IN_FORCE_COUNT };
 
 struct shelf {
     name_text network;
-    bool pinned, forgoes_inventory, postpones_inventory, spares_certificates;
+    bool pinned, forgoes_inventory, postpones_inventory, skips_certificates;
     uint8_t root_hash[HASH_LEN];
     struct row roots, policies, envelopes, chains; /* roots: the last one is in force */
     struct document *in_force[IN_FORCE_COUNT];
@@ -26,7 +26,7 @@ struct shelf {
     bool needs_whole;
     struct document *incomplete[IN_FORCE_COUNT];
     struct parts *lent[IN_FORCE_COUNT];
-    struct parts_folders folders;
+    struct parts_dirs folders;
     struct arena part_texts;
     struct shelf_archive archive; /* all zero: there is none */
 };
@@ -35,7 +35,7 @@ int shelf_slot(enum document_type type); /* IN_FORCE_*, or -1 */
 struct row *shelf_row(const struct shelf *s, enum document_type type);
 void shelf_row_remove(struct row *r, size_t i);
 /* Where its row is full, one that the archive holds leaves, if one can be spared. */
-void shelf_make_room(struct shelf *s, const struct document *newcomer);
+void shelf_evict_for(struct shelf *s, const struct document *newcomer);
 struct document *shelf_root(const struct shelf *s);
 /* The root before the one that a root of this version claims to follow. */
 const struct document *shelf_root_before(const struct shelf *s, uint64_t version);

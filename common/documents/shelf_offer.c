@@ -91,7 +91,7 @@ static bool is_disposable(const struct offer *o, const struct document *d)
 /* Takes ownership of d on success. */
 static int row_add(struct offer *o, struct row *r, struct document *d)
 {
-    shelf_make_room(o->s, d);
+    shelf_evict_for(o->s, d);
     for (size_t i = 0; d->type != DOCUMENT_ROOT && r->count == r->max && i < r->count; i++)
         if (is_disposable(o, r->at[i])) {
             shelf_row_remove(r, i);
@@ -111,8 +111,8 @@ static int row_add(struct offer *o, struct row *r, struct document *d)
 static int open_note(const struct offer *o, struct document_trust trust, struct document **ret)
 {
     if (o->opened == NULL || o->by.root != trust.root || o->by.policy != trust.policy)
-        return (o->s->spares_certificates ? document_open_sparing : document_open)(o->note, trust, o->source, ret,
-                                                                                   o->err);
+        return (o->s->skips_certificates ? document_open_skipping_certificates : document_open)(o->note, trust,
+                                                                                                o->source, ret, o->err);
     *ret = document_ref(o->opened);
     return 0;
 }
@@ -246,7 +246,7 @@ static bool keep_newest(struct document **place, struct document *d)
 /* Rosters are only compared with their neighbours: who missed one takes the next. */
 static bool keep_step(struct shelf *s, struct document *d)
 {
-    return d->type != DOCUMENT_ROSTER && (!s->needs_whole || parts_is_whole(d->parts)) && is_signed_by_root(s, d) &&
+    return d->type != DOCUMENT_ROSTER && (!s->needs_whole || parts_is_complete(d->parts)) && is_signed_by_root(s, d) &&
            keep_newest(&s->step[shelf_slot(d->type)], d);
 }
 
@@ -258,14 +258,14 @@ static int check_whole(const struct offer *o, struct document *d)
     struct err why = {0};
     if (!s->needs_whole)
         return 0;
-    if (!parts_is_whole(d->parts)) {
+    if (!parts_is_complete(d->parts)) {
         if (*incomplete == NULL || (*incomplete)->version <= d->version) { /* the same again may have more by now */
             struct document *earlier = *incomplete;
             *incomplete = document_ref(d);
             document_unref(earlier);
         }
         return err_set(o->err, ERR_DOCUMENTS,
-                       "%s: parts of this %s, version %llu, are missing; put the folder `" PARTS_FOLDER "` beside it",
+                       "%s: parts of this %s, version %llu, are missing; put the folder `" PARTS_DIR "` beside it",
                        o->source, document_type_name(d->type), (unsigned long long)d->version);
     }
     int rc = d->type == DOCUMENT_INVENTORY ? devices_check_distinct(d, s->in_force[IN_FORCE_INVENTORY], &why) : 0;
@@ -595,7 +595,7 @@ int shelf_restore(struct shelf *s, struct bytes note, const char *source, enum s
     return 0;
 }
 
-int shelf_bring_back(struct shelf *s, struct bytes note, struct err *err)
+int shelf_restore_archived(struct shelf *s, struct bytes note, struct err *err)
 {
     struct offer o = {.s = s, .note = note, .source = "store", .restore = true, .is_recalled = true, .err = err};
     return take(&o);

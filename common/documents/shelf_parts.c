@@ -14,7 +14,7 @@ static int slot_of(const struct parts *p)
     return p->list == PART_DEVICES ? IN_FORCE_INVENTORY : IN_FORCE_STATUS;
 }
 
-void shelf_need_whole(struct shelf *s)
+void shelf_require_all_parts(struct shelf *s)
 {
     s->needs_whole = true;
 }
@@ -27,7 +27,7 @@ const struct document *shelf_incomplete(const struct shelf *s, enum document_typ
 
 bool shelf_wants_parts(const struct shelf *s, const struct document *d)
 {
-    if (parts_is_whole(d->parts))
+    if (parts_is_complete(d->parts))
         return false;
     const struct document *held = shelf_find(s, d->type, BYTES_NONE);
     return held == NULL || d->version > held->version ||
@@ -36,14 +36,14 @@ bool shelf_wants_parts(const struct shelf *s, const struct document *d)
 
 static void add_folders(const struct shelf *s, struct parts *p)
 {
-    for (size_t i = 0; p != NULL && i < PARTS_FOLDERS_MAX; i++)
+    for (size_t i = 0; p != NULL && i < PARTS_DIRS_MAX; i++)
         if (s->folders.at[i] != NULL)
-            parts_folders_add(&p->folders, bytes_str(s->folders.at[i]));
+            parts_dirs_add(&p->folders, bytes_str(s->folders.at[i]));
 }
 
-void shelf_look_beside(struct shelf *s, const char *path)
+void shelf_search_parts_near(struct shelf *s, const char *path)
 {
-    parts_folders_add(&s->folders, parts_folder_of(path));
+    parts_dirs_add(&s->folders, parts_dir_of(path));
     for (size_t i = 0; i < IN_FORCE_COUNT; i++) {
         add_folders(s, parts_of(s->in_force[i]));
         add_folders(s, parts_of(s->last[i]));
@@ -60,11 +60,11 @@ void shelf_share_parts(const struct shelf *s, struct parts *p)
                                         parts_of(s->incomplete[slot]), s->lent[slot]};
     add_folders(s, p);
     for (unsigned round = 0; round < 2; round++) /* the last one may bring the index */
-        for (size_t i = 0; i < sizeof(held) / sizeof(held[0]) && !parts_is_whole(p); i++)
+        for (size_t i = 0; i < sizeof(held) / sizeof(held[0]) && !parts_is_complete(p); i++)
             parts_share(p, held[i]);
 }
 
-void shelf_lend_parts(const struct shelf *s, struct parts *p)
+void shelf_preload_parts(const struct shelf *s, struct parts *p)
 {
     if (p == NULL)
         return;

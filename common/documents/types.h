@@ -109,7 +109,7 @@ struct document {
     uint8_t hash[HASH_LEN];         /* SHA-256 of the text */
     uint64_t issued_ms, expires_ms; /* chain: issued_ms is 0, expires_ms is not_after */
     struct bytes note, text;        /* as received, owned */
-    struct bytes draft_places;      /* owned; empty unless the text was made from a draft (draft.h) */
+    struct bytes draft_positions;   /* owned; empty unless the text was made from a draft (draft.h) */
     union {
         struct root root;
         struct roster roster;

@@ -1,7 +1,7 @@
 /* zone: the offsets from UTC that a policy states for the time zones that it names.
  *
  * They are signed with the policy, so every node judges alike, whichever tzdata it has or lacks.
- * The signer's tzdata gives them: orchestrator/admin/zones.h. */
+ * The signer's tzdata gives them: orchestrator/admin/time_zones.h. */
 #ifndef ENFILADE_FACTORS_ZONE_H
 #define ENFILADE_FACTORS_ZONE_H
 

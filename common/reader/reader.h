@@ -25,7 +25,7 @@ struct reader {
     char at[128];         /* "nodes[3]", or "" at the top */
     char field[256];
     const struct zones *zones; /* NULL, or those that the text defines: common/factors/zone.h */
-    bool spares_certificates;  /* see document_open_sparing */
+    bool skips_certificates;   /* see document_open_skipping_certificates */
 };
 
 /* ---- libcyaml's fields; a mapping's schema is a list of them */

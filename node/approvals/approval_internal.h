@@ -8,7 +8,7 @@
 #include "node/approvals/subscriber.h"
 
 struct request {
-    struct consent_case c;
+    struct approval_context c;
     struct document *policy; /* referenced: c points into it */
     struct message *record;  /* MESSAGE_REQUEST */
     struct listener *waiter; /* or NULL */

@@ -51,27 +51,27 @@ bool approval_state_is_withdrawn(const struct approval_state *b, const struct ap
     return false;
 }
 
-void approval_state_tally(const struct approval_state *b, const struct consent_case *c, uint64_t now_ms,
-                          struct consent_tally *tally)
+void approval_state_tally(const struct approval_state *b, const struct approval_context *c, uint64_t now_ms,
+                          struct approval_tally *tally)
 {
     for (const struct approval_entry *p = b->notes; p != NULL; p = p->next)
         if (is_answer(&p->a))
-            consent_add(c, approval_state_status(b), now_ms, &p->a, tally);
+            approval_tally_add(c, approval_state_status(b), now_ms, &p->a, tally);
 }
 
-bool approval_state_standing(const struct approval_state *b, const struct consent_case *c, uint64_t now_ms,
-                             struct consent_tally *ret)
+bool approval_state_standing(const struct approval_state *b, const struct approval_context *c, uint64_t now_ms,
+                             struct approval_tally *ret)
 {
     bool found = false;
     for (const struct approval_entry *p = b->notes; p != NULL; p = p->next) {
-        struct consent_tally tally = {.count = 0};
-        uint64_t share = p->a.kind == APPROVAL_STANDING ? consent_share(&p->a, b->node->config->name) : 0;
-        if (share == 0 || consent_judge(c, approval_state_status(b), now_ms, &p->a, NULL) != 0 ||
+        struct approval_tally tally = {.count = 0};
+        uint64_t share = p->a.kind == APPROVAL_STANDING ? approval_uses_for_node(&p->a, b->node->config->name) : 0;
+        if (share == 0 || approval_check(c, approval_state_status(b), now_ms, &p->a, NULL) != 0 ||
             approval_state_is_withdrawn(b, &p->a))
             continue;
         for (const struct approval_entry *other = p; other != NULL; other = other->next)
             if (is_about(&other->a, APPROVAL_STANDING, p->a.subject))
-                consent_add(c, approval_state_status(b), now_ms, &other->a, &tally);
+                approval_tally_add(c, approval_state_status(b), now_ms, &other->a, &tally);
         if (tally.count < c->terms->count)
             continue;
         *ret = tally;

@@ -26,7 +26,7 @@ struct request *request_find(const struct approval_state *b, struct bytes sid, u
 }
 
 /* Takes over record, also when it fails. */
-static struct request *request_new(struct approval_state *b, const struct consent_case *c, struct document *policy,
+static struct request *request_new(struct approval_state *b, const struct approval_context *c, struct document *policy,
                                    struct message *record)
 {
     struct request **end = &b->requests, *r = calloc(1, sizeof(*r));
@@ -66,9 +66,9 @@ static void request_end(struct approval_state *b, struct request *r, int code)
     subscriber_notify_approvers(b);
 }
 
-static struct consent_tally tally_of(const struct approval_state *b, const struct request *r, uint64_t now_ms)
+static struct approval_tally tally_of(const struct approval_state *b, const struct request *r, uint64_t now_ms)
 {
-    struct consent_tally tally = {.count = 0};
+    struct approval_tally tally = {.count = 0};
     approval_state_tally(b, &r->c, now_ms, &tally);
     return tally;
 }
@@ -94,7 +94,7 @@ static int pack(const struct msg_request *request, struct buf *ret, struct err *
     return message_pack(&m, ret, err);
 }
 
-static int file_new(struct approval_state *b, const struct consent_case *c, struct document *policy,
+static int file_new(struct approval_state *b, const struct approval_context *c, struct document *policy,
                     const struct msg_request *request, struct err *err)
 {
     struct message *record = NULL;
@@ -109,7 +109,7 @@ static int file_new(struct approval_state *b, const struct consent_case *c, stru
     return request_new(b, c, policy, record) != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
-int approval_state_add_request(struct approval_state *b, const struct consent_case *c, struct document *policy,
+int approval_state_add_request(struct approval_state *b, const struct approval_context *c, struct document *policy,
                                const struct msg_request *request, uint64_t *ret_until_ms, struct err *err)
 {
     struct request *r = request_find(b, BYTES_OF(c->asked.subject), request->stage);
@@ -150,7 +150,7 @@ int request_announce(struct approval_state *b, struct request *r)
     struct row_key key = key_of(r);
     struct err err = {.code = 0};
     struct buf packed;
-    char id[CONSENT_ID_LEN + 1];
+    char id[APPROVAL_SHORT_ID_LEN + 1];
     TRY(check_bounds(b, r));
     int rc = pack(&r->record->request, &packed, &err);
     if (rc == 0)
@@ -158,7 +158,7 @@ int request_announce(struct approval_state *b, struct request *r)
     buf_done(&packed);
     TRY(rc);
     r->is_announced = true;
-    consent_id(asked, id);
+    approval_short_id(asked, id);
     log_info("request %s waits for %u of %s: operation %s, device %s", id, r->c.terms->count, r->c.terms->of,
              asked->operation, asked->device[0] != '\0' ? asked->device : "(not enrolled)");
     return 0;
@@ -169,9 +169,9 @@ int request_announce(struct approval_state *b, struct request *r)
 void request_apply_note(struct approval_state *b, const struct approval *a, uint64_t now_ms)
 {
     for (struct request *r = b->requests; r != NULL; r = r->next) {
-        struct consent_tally standing;
+        struct approval_tally standing;
         struct err why = {.code = 0};
-        if (consent_judge(&r->c, approval_state_status(b), now_ms, a, NULL) != 0)
+        if (approval_check(&r->c, approval_state_status(b), now_ms, a, NULL) != 0)
             continue;
         if (a->kind == APPROVAL_STANDING)
             r->again = r->again || approval_state_standing(b, &r->c, now_ms, &standing);
@@ -194,7 +194,7 @@ void approval_state_set_used(struct approval_state *b, const struct approval *st
         }
 }
 
-void approval_state_granted(struct approval_state *b, const struct consent_case *c)
+void approval_state_granted(struct approval_state *b, const struct approval_context *c)
 {
     struct request *r = b->requests;
     while (r != NULL && (memcmp(r->c.asked.subject, c->asked.subject, HASH_LEN) != 0 ||
@@ -207,7 +207,7 @@ void approval_state_granted(struct approval_state *b, const struct consent_case 
 /* One that was answered has its entry already, or is granted by another member. */
 static void lapse(struct approval_state *b, struct request *r, uint64_t now_ms, const char *how)
 {
-    struct consent_tally tally = tally_of(b, r, now_ms);
+    struct approval_tally tally = tally_of(b, r, now_ms);
     struct err why = {.code = 0};
     (void)err_set(&why, ERR_APPROVALS, "%u of the %u approvals of %s when %s", tally.count, r->c.terms->count,
                   r->c.terms->of, how);
@@ -240,10 +240,10 @@ static int load_request(struct approval_state *b, struct bytes value)
 {
     struct message *record = NULL;
     struct document *chain = NULL;
-    struct consent_case c;
+    struct approval_context c;
     if (message_unpack(MESSAGE_REQUEST, value, &record, NULL) != 0)
         return 0;
-    int rc = consent_request(b->node->shelf, &record->request, &chain, &c);
+    int rc = approval_context_from_request(b->node->shelf, &record->request, &chain, &c);
     struct document *policy =
         rc == 0 ? shelf_find_hash(b->node->shelf, DOCUMENT_POLICY, chain->chain.policy_hash) : NULL;
     document_unref(chain);

@@ -11,7 +11,7 @@ static int count(struct store_txn *t, const struct approval *standing, const cha
 {
     struct row_key key = {.kind = ROW_USES};
     struct cursor row;
-    uint64_t share = consent_share(standing, node), used = 0, lost = 0;
+    uint64_t share = approval_uses_for_node(standing, node), used = 0, lost = 0;
     uint8_t value[8];
     memcpy(key.hash, standing->hash, HASH_LEN);
     int rc = approval_table_get(t, &key, &row.left);

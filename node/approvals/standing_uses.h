@@ -5,7 +5,7 @@
 #ifndef ENFILADE_NODE_APPROVALS_STANDING_USES_H
 #define ENFILADE_NODE_APPROVALS_STANDING_USES_H
 
-#include "common/documents/consent.h"
+#include "common/documents/approval_check.h"
 #include "node/store/store.h"
 
 /* Is some of this node's share left? *ret_count: how much of it is gone, also with ERR_APPROVALS, which says that all

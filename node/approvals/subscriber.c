@@ -14,7 +14,7 @@ static bool has_approver(const struct shelf *s, const uint8_t *key)
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         const struct document *p = e->type == DOCUMENT_POLICY ? shelf_policy_in_force(s, bytes_str(e->name)) : NULL;
-        if (p != NULL && (key != NULL ? consent_approver(p, key) != NULL : p->policy.approver_set_count > 0))
+        if (p != NULL && (key != NULL ? approval_find_approver(p, key) != NULL : p->policy.approver_set_count > 0))
             return true;
     }
     return false;
@@ -158,7 +158,7 @@ static int post(struct listener *l, struct bytes note, struct err *err)
     struct approval a;
     const struct approval *pinned = NULL;
     uint64_t now_ms = 0;
-    char id[CONSENT_ID_LEN + 1];
+    char id[APPROVAL_SHORT_ID_LEN + 1];
     TRY(check_approver(b, l->key, l->expires_ms));
     TRY(node_now(b->node, &now_ms, err));
     TRY(approval_open(note, l->key, &a, err));
@@ -167,8 +167,9 @@ static int post(struct listener *l, struct bytes note, struct err *err)
     int rc = approval_notes_save(b, &a, on_posted, l, &l->post);
     if (pinned == NULL)
         return rc;
-    consent_id(&a, id);
-    log_info("%s %s %s", consent_approver(shelf_policy_in_force(b->node->shelf, bytes_str(a.policy)), l->key)->key.name,
+    approval_short_id(&a, id);
+    log_info("%s %s %s",
+             approval_find_approver(shelf_policy_in_force(b->node->shelf, bytes_str(a.policy)), l->key)->key.name,
              deeds[a.kind], id);
     request_apply_note(b, pinned, now_ms);
     return rc;

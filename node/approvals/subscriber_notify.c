@@ -22,7 +22,7 @@ static void show(struct shown *s, const struct approval *a)
 
 static void show_answers(struct shown *s, const struct approval_state *b, const struct request *r, uint64_t now_ms)
 {
-    struct consent_tally tally = {.count = 0};
+    struct approval_tally tally = {.count = 0};
     approval_state_tally(b, &r->c, now_ms, &tally);
     if (tally.no != NULL)
         show(s, tally.no);
@@ -50,7 +50,7 @@ static void send_pending(struct listener *l, struct shown *s, uint64_t now_ms)
 
 bool subscriber_approves_policy(const struct listener *l, const char *policy)
 {
-    return consent_approver(shelf_policy_in_force(l->board->node->shelf, bytes_str(policy)), l->key) != NULL;
+    return approval_find_approver(shelf_policy_in_force(l->board->node->shelf, bytes_str(policy)), l->key) != NULL;
 }
 
 static void send_board(struct listener *l, struct shown *s, uint64_t now_ms)

@@ -5,7 +5,7 @@
 #ifndef ENFILADE_NODE_DOCUMENTS_ENVELOPE_SUMMARY_H
 #define ENFILADE_NODE_DOCUMENTS_ENVELOPE_SUMMARY_H
 
-#include "common/admission/losses.h"
+#include "common/admission/tolerance.h"
 #include "common/documents/expiry.h"
 #include "node/documents/envelope_store.h"
 
@@ -17,7 +17,7 @@ struct envelope_summary { /* zeroed, then these two */
      * those that nobody opened since: warnings about them would be false. */
     bool is_source;
 
-    struct losses least;
+    struct tolerance least;
     uint64_t first_end_ms; /* 0: there is no envelope */
     struct envelope_summary_step {
         size_t count;

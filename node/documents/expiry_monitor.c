@@ -90,12 +90,12 @@ struct speaker {
 static void say(void *arg, const struct expiry_item *i, enum expiry_step step)
 {
     const struct speaker *s = arg;
-    char key[256], words[EXPIRY_WORDS_MAX];
+    char key[256], words[EXPIRY_MESSAGE_MAX];
     (void)snprintf(key, sizeof(key), "%s %s %llu %llu %d", i->type, i->name, (unsigned long long)i->version,
                    (unsigned long long)i->expires_ms, (int)step);
     if (!log_once_is_new(&s->expiry_monitor->logged, key))
         return;
-    expiry_words(i, s->now_ms, words);
+    expiry_message(i, s->now_ms, words);
     log_warn("%s", words);
 }
 

@@ -98,7 +98,7 @@ static int bring(const struct node *n, struct store_txn *t, enum document_type t
         return 0;
     int rc = find_note(t, type, hash, &note);
     if (rc == 0)
-        rc = shelf_bring_back(n->shelf, note, NULL);
+        rc = shelf_restore_archived(n->shelf, note, NULL);
     return rc == ERR_FULL || rc == ERR_NOMEM || rc == ERR_STORAGE ? rc : 0;
 }
 

@@ -314,7 +314,7 @@ unsigned papers_shelve(struct papers *p, struct document *d, const struct shelf_
     const struct document *mine = NULL, *step = shelf_step(n->shelf, d->type);
     struct err why = {.code = 0};
     uint64_t now_ms = n->clock.now_ms(n->clock.arg);
-    shelf_lend_parts(n->shelf, d->parts); /* in case it is opened again */
+    shelf_preload_parts(n->shelf, d->parts); /* in case it is opened again */
     int rc = shelf_offer_opened(n->shelf, d, judges, policy, source, now_ms, &outcome, &mine, &why);
     if (rc == 0 && outcome == SHELF_ACCEPTED)
         took(p, mine, OFFERED);
@@ -462,7 +462,7 @@ static void follow_status(struct node *n)
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
         if (status->status.documents[i].type == DOCUMENT_POLICY)
-            shelf_recall(n->shelf, DOCUMENT_POLICY, BYTES_NONE, status->status.documents[i].hash);
+            shelf_load_archived(n->shelf, DOCUMENT_POLICY, BYTES_NONE, status->status.documents[i].hash);
 }
 
 /* Each type finds on the shelf what judges it. */
@@ -533,7 +533,7 @@ int papers_load(struct papers *p, struct err *err)
     const struct node *n = p->node;
     struct buf root;
     p->mistake = (struct err){.code = 0};
-    shelf_need_whole(n->shelf);
+    shelf_require_all_parts(n->shelf);
     buf_init(&root, NOTE_MAX);
     int rc = file_read(n->config->root, NOTE_MAX, &root, err);
     if (rc == 0) {

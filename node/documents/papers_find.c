@@ -130,7 +130,7 @@ static void recall_all(const struct shelf *s, const struct msg_document_want *wa
         if (!shelf_is_partial(s, type) || (hash == NULL && type != DOCUMENT_ENVELOPE))
             continue;
         recalls += hash == NULL || shelf_find_hash(s, type, hash) == NULL;
-        shelf_recall(s, type, w->name, hash);
+        shelf_load_archived(s, type, w->name, hash);
     }
 }
 

@@ -23,7 +23,7 @@ static int take_stored(struct store_txn *t, struct parts *p, const uint8_t hash[
     const struct key k = key_of(hash);
     struct bytes text;
     TRY(store_get(t, STORE_DOCUMENTS, BYTES_OF(k.at), &text));
-    return parts_take(p, text, "store", NULL);
+    return parts_add(p, text, "store", NULL);
 }
 
 /* ---- writing */
@@ -112,7 +112,7 @@ static bool take(const struct node *n, struct store_txn *t, struct parts *p, con
     if (t != NULL && take_stored(t, p, hash) == 0)
         return true;
     if (n->config->documents != NULL)
-        (void)!parts_take_file(p, n->config->documents, hash, NULL); /* the shelf says that it is missing */
+        (void)!parts_add_file(p, n->config->documents, hash, NULL); /* the shelf says that it is missing */
     return false;
 }
 
@@ -120,7 +120,7 @@ bool stored_parts_lend(const struct node *n, struct bytes note)
 {
     struct parts *p = NULL;
     struct store_txn *t = NULL;
-    if (parts_named(note, "", &p, NULL) != 0 || p == NULL)
+    if (parts_from_text(note, "", &p, NULL) != 0 || p == NULL)
         return true;
     if (n->store == NULL || store_begin(n->store, false, &t, NULL) != 0)
         t = NULL;
@@ -131,7 +131,7 @@ bool stored_parts_lend(const struct node *n, struct bytes note)
         if (p->at[i] == NULL && !take(n, t, p, p->hashes[i]))
             has_all = false;
     store_abort(t);
-    shelf_lend_parts(n->shelf, p);
+    shelf_preload_parts(n->shelf, p);
     parts_unref(p);
     return has_all;
 }

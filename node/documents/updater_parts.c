@@ -62,12 +62,12 @@ static void end(struct updater_parts *g)
 {
     struct gathering *w = &g->now;
     const struct document *d = w->document;
-    if (w->tried > 0 && !parts_is_whole(d->parts)) {
+    if (w->tried > 0 && !parts_is_complete(d->parts)) {
         memcpy(g->in_vain, d->parts->hash, HASH_LEN);
         g->in_vain_ms = monotonic_ms(g) + AGAIN_MS;
         g->turn++;
     }
-    if (!parts_is_whole(d->parts) && w->why.code != 0 && log_once_is_new(&g->logged, w->why.text))
+    if (!parts_is_complete(d->parts) && w->why.code != 0 && log_once_is_new(&g->logged, w->why.text))
         log_warn("parts of the %s, version %llu: %s", document_type_name(d->type), (unsigned long long)d->version,
                  w->why.text);
     hang_up(w);
@@ -100,12 +100,12 @@ static void read_folder(struct worker_job *job)
     const char *folder = g->node->config->documents;
     struct err why = {.code = 0};
     if (p->count == 0) {
-        note_result(&g->now, parts_take_file(p, folder, p->hash, &why), &why);
+        note_result(&g->now, parts_add_file(p, folder, p->hash, &why), &why);
         return; /* most of what it names is on the shelf */
     }
     for (unsigned i = 0; i < p->count; i++)
         if (p->at[i] == NULL)
-            note_result(&g->now, parts_take_file(p, folder, p->hashes[i], &why), &why);
+            note_result(&g->now, parts_add_file(p, folder, p->hashes[i], &why), &why);
 }
 
 static void read_answer(struct worker_job *job)
@@ -114,7 +114,7 @@ static void read_answer(struct worker_job *job)
     struct err why = {.code = 0};
     w->has_grown = false;
     for (size_t i = 0; i < w->answer.count; i++)
-        note_result(w, parts_take(w->document->parts, w->answer.at[i].text, w->server, &why), &why);
+        note_result(w, parts_add(w->document->parts, w->answer.at[i].text, w->server, &why), &why);
     w->tried += !w->has_grown;
 }
 
@@ -193,7 +193,7 @@ static bool step(struct updater_parts *g)
     struct parts *p = w->document->parts;
     w->awaits_tick = false;
     shelf_share_parts(g->node->shelf, p);
-    if (parts_is_whole(p) || g->stopped)
+    if (parts_is_complete(p) || g->stopped)
         return false;
     if (g->node->config->documents != NULL && !w->has_looked[p->count > 0]) {
         w->has_looked[p->count > 0] = true;

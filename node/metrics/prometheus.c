@@ -178,7 +178,7 @@ static void put_lag(void *arg, const char *mirror, uint64_t entry_count)
     put_by(*(struct family *)arg, "mirror", mirror, (double)entry_count);
 }
 
-static void write_ledger(const struct mesh *m, const struct losses *losses, struct buf *out)
+static void write_ledger(const struct mesh *m, const struct tolerance *losses, struct buf *out)
 {
     struct msg_audit a;
     mesh_audit(m, &a);

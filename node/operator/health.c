@@ -45,7 +45,7 @@ static void fill_losses(const struct node *n, const struct mesh *mesh, struct he
 {
     size_t connected = 0, mirrors = mesh_mirrors(mesh, &connected);
     if (demand_of(n->shelf).confirmed > 0) {
-        losses_mirrors(&h->losses, mirrors, connected);
+        tolerance_add_mirrors(&h->losses, mirrors, connected);
         (void)!mesh_may_confirm(mesh, &h->unconfirmed);
     }
     margins_limit(n, mesh, &h->losses);

@@ -2,7 +2,7 @@
 #ifndef ENFILADE_NODE_HEALTH_H
 #define ENFILADE_NODE_HEALTH_H
 
-#include "common/admission/losses.h"
+#include "common/admission/tolerance.h"
 #include "node/documents/papers.h"
 #include "node/replication/mesh.h"
 
@@ -16,7 +16,7 @@ struct health {
     struct message message; /* HEALTH; views of the rest, of papers and of mesh */
     struct msg_health_peer peers[HEALTH_PEERS_MAX];
     struct msg_health_line left_out[3 * SKIPPED_LISTED], in_host[HEALTH_PEERS_MAX];
-    struct losses losses;
+    struct tolerance losses;
     struct err unconfirmed;
 };
 void health_fill(const struct papers *p, const struct mesh *mesh, struct health *ret); /* *ret is zero before */

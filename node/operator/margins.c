@@ -19,7 +19,7 @@ struct stored { /* for cards: each outline is judged once for all that were seal
 };
 
 struct margins_context {
-    struct losses *least;
+    struct tolerance *least;
     struct margins *all;
     size_t best; /* of all, once it is full */
     uint64_t now_ms;
@@ -41,7 +41,7 @@ static bool is_lost(const struct document *status, const struct mesh *mesh, cons
 }
 
 int margins_context_new(const struct node *n, const struct mesh *mesh, const struct msg_margins_get *question,
-                        struct margins *all, struct losses *least, struct margins_context **ret)
+                        struct margins *all, struct tolerance *least, struct margins_context **ret)
 {
     struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
@@ -145,9 +145,9 @@ static void add_margin(struct margins_context *o, const struct envelope_record *
 
 static void judge(struct margins_context *o, const struct document *d, const struct envelope_record *c)
 {
-    struct losses own = {0};
+    struct tolerance own = {0};
     o->envelope = &d->envelope;
-    losses_envelope(o->all != NULL ? &own : o->least, d, is_there, o);
+    tolerance_add_envelope(o->all != NULL ? &own : o->least, d, is_there, o);
     if (o->all != NULL)
         add_margin(o, c, own.bears);
 }
@@ -188,11 +188,11 @@ void margins_add_record(struct margins_context *j, struct store_txn *t, const st
     const struct document *sealed = &j->stored->layout.document;
     struct verdict *v = &j->stored->verdicts[((unsigned)newest->layout[0] << 8 | newest->layout[1]) % VERDICTS];
     if (!v->is_set || memcmp(v->layout, newest->layout, HASH_LEN) != 0) {
-        struct losses own = {0};
+        struct tolerance own = {0};
         name_text lost[MARGINS_NAMED];
         if (!read_outline(j, t, newest))
             return;
-        losses_envelope(&own, sealed, is_there, j);
+        tolerance_add_envelope(&own, sealed, is_there, j);
         *v = (struct verdict){.is_set = true, .rank = rank(own.bears, name_lost(j, lost) > 0)};
         memcpy(v->layout, newest->layout, HASH_LEN);
     }
@@ -200,9 +200,9 @@ void margins_add_record(struct margins_context *j, struct store_txn *t, const st
         judge(j, sealed, newest);
 }
 
-void margins_limit(const struct node *n, const struct mesh *mesh, struct losses *l)
+void margins_limit(const struct node *n, const struct mesh *mesh, struct tolerance *l)
 {
-    const struct losses *stored = n->envelope_summary != NULL ? &n->envelope_summary->least : NULL;
+    const struct tolerance *stored = n->envelope_summary != NULL ? &n->envelope_summary->least : NULL;
     struct margins_context *j = NULL;
     if (stored != NULL && stored->why[0] != '\0' && (l->why[0] == '\0' || stored->bears < l->bears))
         *l = *stored;

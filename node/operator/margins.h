@@ -5,7 +5,7 @@
 #ifndef ENFILADE_OPERATOR_MARGINS_H
 #define ENFILADE_OPERATOR_MARGINS_H
 
-#include "common/admission/losses.h"
+#include "common/admission/tolerance.h"
 #include "node/documents/envelope_store.h"
 #include "node/replication/mesh.h"
 
@@ -27,7 +27,7 @@ struct margins {
  * no roster or no status. */
 struct margins_context;
 MUST_CHECK int margins_context_new(const struct node *n, const struct mesh *mesh,
-                                   const struct msg_margins_get *question, struct margins *all, struct losses *least,
+                                   const struct msg_margins_get *question, struct margins *all, struct tolerance *least,
                                    struct margins_context **ret);
 void margins_context_free(struct margins_context *j);
 void margins_add_shelf(struct margins_context *j, const struct shelf *s);
@@ -35,6 +35,6 @@ void margins_add_shelf(struct margins_context *j, const struct shelf *s);
 void margins_add_record(struct margins_context *j, struct store_txn *t, const struct envelope_record *newest);
 
 /* Shows l the shelf's envelopes or, where the store has more, what its last census found. */
-void margins_limit(const struct node *n, const struct mesh *mesh, struct losses *l);
+void margins_limit(const struct node *n, const struct mesh *mesh, struct tolerance *l);
 
 #endif

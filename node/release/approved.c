@@ -11,7 +11,7 @@
 #define BROUGHT_MAX 32u /* as many as an Attest takes */
 
 struct approved {
-    struct consent_case c;
+    struct approval_context c;
     bool is_needed;           /* the other factors are not enough */
     struct approval *brought; /* by the Attest, as far as the set's people signed them */
     size_t brought_count;
@@ -64,18 +64,18 @@ uint64_t approved_until_ms(const struct visit *v)
 int approved_open(struct visit *v, bool is_needed)
 {
     const struct msg_attest *a = &v->attest->attest;
-    const struct consent_session s = {.chain = v->chain,
-                                      .policy = v->policy,
-                                      .envelope = v->envelope,
-                                      .stage = v->begin->begin.stage,
-                                      .sid = v->sid,
-                                      .device = bytes_str(v->device != NULL ? v->device->id : ""),
-                                      .reason = a->reason};
+    const struct approval_session s = {.chain = v->chain,
+                                       .policy = v->policy,
+                                       .envelope = v->envelope,
+                                       .stage = v->begin->begin.stage,
+                                       .sid = v->sid,
+                                       .device = bytes_str(v->device != NULL ? v->device->id : ""),
+                                       .reason = a->reason};
     size_t count = a->approvals.count < BROUGHT_MAX ? a->approvals.count : BROUGHT_MAX;
     struct approved *p = v->approved = calloc(1, sizeof(*p));
     if (p == NULL || (p->brought = calloc(count + 1, sizeof(*p->brought))) == NULL)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
-    if (v->visits->board == NULL || consent_case(&s, &p->c) != 0)
+    if (v->visits->board == NULL || approval_context_init(&s, &p->c) != 0)
         return err_set(&v->err, ERR_APPROVALS, "nobody can be asked for this visit");
     p->is_needed = is_needed;
     for (size_t i = 0; i < count; i++)
@@ -120,14 +120,14 @@ static int refused(struct visit *v, const struct approval *no)
 int approved_judge(struct visit *v)
 {
     struct approved *p = v->approved;
-    struct consent_tally tally = {.count = 0};
+    struct approval_tally tally = {.count = 0};
     if (p == NULL)
         return 0;
     approval_state_tally(v->visits->board, &p->c, v->now_ms, &tally);
     for (size_t i = 0; i < p->brought_count; i++)
         if (p->brought[i].kind != APPROVAL_STANDING &&
-            consent_judge(&p->c, v->status, v->now_ms, &p->brought[i], &p->left_out) == 0)
-            consent_add(&p->c, v->status, v->now_ms, &p->brought[i], &tally);
+            approval_check(&p->c, v->status, v->now_ms, &p->brought[i], &p->left_out) == 0)
+            approval_tally_add(&p->c, v->status, v->now_ms, &p->brought[i], &tally);
     if (tally.no != NULL && !mutant("REFUSAL"))
         return refused(v, tally.no);
     p->answered = tally.count;
@@ -140,14 +140,14 @@ int approved_judge(struct visit *v)
 int approved_still(struct visit *v)
 {
     struct approved *p = v->approved;
-    struct consent_tally tally = {.count = 0};
+    struct approval_tally tally = {.count = 0};
     if (p == NULL)
         return 0;
     approval_state_tally(v->visits->board, &p->c, v->now_ms, &tally);
     if (tally.no != NULL && !mutant("REFUSAL"))
         return refused(v, tally.no);
     for (size_t i = 0; i < p->count; i++)
-        TRY(consent_judge(&p->c, v->status, v->now_ms, &p->by[i], &v->err));
+        TRY(approval_check(&p->c, v->status, v->now_ms, &p->by[i], &v->err));
     if (is_standing(p) && approval_state_is_withdrawn(v->visits->board, p->by))
         return err_set(&v->err, ERR_APPROVALS, "the standing approval was withdrawn a moment ago");
     return 0;

@@ -1,5 +1,5 @@
 /* attested: is the evidence of an Attest made for this visit, and does it meet the stage's factors? */
-#include "common/admission/pin.h"
+#include "common/admission/measurement_pin.h"
 #include "common/base/mutant.h"
 #include "common/documents/voucher.h"
 #include "common/factors/presented.h"
@@ -61,7 +61,8 @@ int attested_judge(struct visit *v)
     if (a->evidence.count > APPRAISE_EVIDENCE_MAX)
         return err_set(&v->err, ERR_EVIDENCE, "more than %d pieces of evidence", APPRAISE_EVIDENCE_MAX);
     presented_verify(&p, a->evidence.at, a->evidence.count);
-    pin_sift(&envelope_stage_of(&v->envelope->envelope, &v->chain->chain, v->begin->begin.stage)->pin, p.at, p.count);
+    measurement_pin_filter(&envelope_stage_of(&v->envelope->envelope, &v->chain->chain, v->begin->begin.stage)->pin,
+                           p.at, p.count);
     int rc = judge_factors(v, p.at, p.count);
     presented_done(&p);
     return rc;

@@ -301,7 +301,7 @@ static void on_request_denied(void *arg, struct bytes denial_id)
     (void)denial_id;
 }
 
-void denial_of_request(void *arg, const struct msg_request *request, const struct consent_case *c,
+void denial_of_request(void *arg, const struct msg_request *request, const struct approval_context *c,
                        const struct document *policy, const struct approval *no, const struct err *why)
 {
     char from[APPROVAL_FROM_MAX + 1];

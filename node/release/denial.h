@@ -10,7 +10,7 @@
 #define ENFILADE_NODE_DENIAL_H
 
 #include "common/admission/appraise.h"
-#include "common/documents/consent.h"
+#include "common/documents/approval_check.h"
 #include "node/base/node.h"
 
 #define DENIAL_ID_LEN 16
@@ -43,7 +43,7 @@ typedef void (*denial_done)(void *arg, struct bytes denial_id);
 void denial_write(struct denials *d, const struct denial_facts *f, denial_done done, void *arg);
 /* The same for a request that ends on the board, where no visit is under way: a approval_denied_callback; arg: the
  * denials. */
-void denial_of_request(void *arg, const struct msg_request *request, const struct consent_case *c,
+void denial_of_request(void *arg, const struct msg_request *request, const struct approval_context *c,
                        const struct document *policy, const struct approval *no, const struct err *why);
 /* Reads a record back, on the store thread's transaction. ERR_NOT_FOUND. */
 MUST_CHECK int denial_find(struct store_txn *t, struct bytes denial_id, struct bytes *ret_explain);

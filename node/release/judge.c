@@ -1,7 +1,7 @@
 /* judge: the checks of a Begin, cheap ones first, and those that are made again when documents have changed. */
 #include "common/admission/chain.h"
 #include "common/admission/guest.h"
-#include "common/admission/link_life.h"
+#include "common/admission/link_expiry.h"
 #include "common/admission/rules.h"
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
@@ -57,8 +57,8 @@ static int take_documents(struct visit *v, struct wants *w)
     if (!mutant("NEWER_NAMED"))
         want_newer(v, w);
     const struct chain *c = &v->chain->chain;
-    shelf_recall(n->shelf, DOCUMENT_POLICY, BYTES_NONE, c->policy_hash);
-    shelf_recall(n->shelf, DOCUMENT_ENVELOPE, BYTES_NONE, c->envelope_hash);
+    shelf_load_archived(n->shelf, DOCUMENT_POLICY, BYTES_NONE, c->policy_hash);
+    shelf_load_archived(n->shelf, DOCUMENT_ENVELOPE, BYTES_NONE, c->envelope_hash);
     struct document *policy = shelf_find_hash(n->shelf, DOCUMENT_POLICY, c->policy_hash);
     struct document *envelope = shelf_find_hash(n->shelf, DOCUMENT_ENVELOPE, c->envelope_hash);
     if (policy == NULL)
@@ -164,23 +164,23 @@ static int renew(struct visit *v)
     return v->peer.is_guest ? 0 : find_device(v); /* a denial names it as it is called now */
 }
 
-static struct link_life_walk life_of(const struct visit *v)
+static struct link_expiry_walk life_of(const struct visit *v)
 {
-    return (struct link_life_walk){.policy = v->policy, .chain = v->chain, .status = v->status};
+    return (struct link_expiry_walk){.policy = v->policy, .chain = v->chain, .status = v->status};
 }
 
 /* The approvals and time windows on which the earlier stages were passed. */
 static int check_link_lives(struct visit *v, struct err *err)
 {
-    const struct link_life_walk w = life_of(v);
+    const struct link_expiry_walk w = life_of(v);
     const struct msg_begin *b = &v->begin->begin;
-    return link_life_check(&w, b->links.at, b->links.count, v->now_ms, &v->links_end_ms, err);
+    return link_expiry_check(&w, b->links.at, b->links.count, v->now_ms, &v->links_end_ms, err);
 }
 
 uint64_t judge_link_end(const struct visit *v)
 {
-    const struct link_life_walk w = life_of(v);
-    return link_life_end(&w, v->begin->begin.stage, v->verdict, v->now_ms, approved_until_ms(v));
+    const struct link_expiry_walk w = life_of(v);
+    return link_expiry_time(&w, v->begin->begin.stage, v->verdict, v->now_ms, approved_until_ms(v));
 }
 
 /* Documents may have changed since Begin. Before anything is granted, and once more where the bytes are handed over,
@@ -375,10 +375,10 @@ static struct chain_world world_of(const struct visit *v)
 static int judge_lineup(struct visit *v)
 {
     struct chain_world w = world_of(v);
-    struct chain_seat seats[LINK_COUNT_MAX + 1] = {{v->begin->begin.stage, v->begin->begin.slot}};
+    struct chain_position seats[LINK_COUNT_MAX + 1] = {{v->begin->begin.stage, v->begin->begin.slot}};
     for (size_t i = 0; i < v->seen->count; i++)
-        seats[i + 1] = (struct chain_seat){v->seen->at[i].stage, v->seen->at[i].slot};
-    return chain_check_lineup(&w, v->chain, seats, v->seen->count + 1, &v->err);
+        seats[i + 1] = (struct chain_position){v->seen->at[i].stage, v->seen->at[i].slot};
+    return chain_check_member_set(&w, v->chain, seats, v->seen->count + 1, &v->err);
 }
 
 int judge_chain(struct visit *v)

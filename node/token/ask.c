@@ -506,9 +506,9 @@ int ask_start(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask *
     return start(loop, path, "", peer_uid, ret, err);
 }
 
-int ask_start_aside(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask **ret, struct err *err)
+int ask_start_spare(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask **ret, struct err *err)
 {
-    return start(loop, path, ASK_SIDE_SUFFIX, peer_uid, ret, err);
+    return start(loop, path, ASK_SPARE_SUFFIX, peer_uid, ret, err);
 }
 
 void ask_stop(struct ask *a, void (*stopped)(void *arg), void *arg)

@@ -18,7 +18,7 @@
 #define ASK_RESEND_MAX 10 /* then a request fails with ERR_TOKEN */
 
 #define ASK_LEAF_SUFFIX ".leaf" /* to the name of tokend's socket: those of its two other doors */
-#define ASK_SIDE_SUFFIX ".side"
+#define ASK_SPARE_SUFFIX ".side"
 
 typedef struct uv_loop_s uv_loop_t;
 
@@ -38,7 +38,7 @@ struct ask;
 /* path: tokend's socket; leaf requests go to its leaf door. peer_uid: the uid tokend must run under. */
 MUST_CHECK int ask_start(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask **ret, struct err *err);
 /* The same for its side door, behind which are the spare workers. */
-MUST_CHECK int ask_start_aside(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask **ret, struct err *err);
+MUST_CHECK int ask_start_spare(uv_loop_t *loop, const char *path, unsigned peer_uid, struct ask **ret, struct err *err);
 struct token *ask_token(struct ask *a);
 
 struct ask_figures {

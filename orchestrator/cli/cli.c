@@ -3,10 +3,10 @@
 #include "common/base/abort_unless.h"
 #include "common/base/clock.h"
 #include "common/documents/shelf_parts.h"
-#include "common/documents/typed.h"
+#include "common/documents/user_text.h"
 #include "common/evidence/evidence.h"
 #include "common/factors/evidence.h"
-#include "orchestrator/admin/sound.h"
+#include "orchestrator/admin/precheck.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/json.h"
 #include <errno.h>
@@ -207,17 +207,17 @@ uint64_t cli_now_s_ms(void)
 int cli_read_note(const char *path, struct buf *ret, struct err *err)
 {
     TRY(file_read(path, NOTE_MAX, ret, err));
-    return typed_check(buf_view(ret), path, err);
+    return user_text_check(buf_view(ret), path, err);
 }
 
 int cli_read_typed(const char *path, struct buf *ret_file, struct document **ret, struct err *err)
 {
     struct buf file;
-    char said[TYPED_SAID_MAX];
+    char said[USER_TEXT_NOTICE_MAX];
     buf_init(ret_file, NOTE_MAX);
     int rc = file_read(path, NOTE_MAX, &file, err);
     if (rc == 0)
-        rc = sound_read(buf_view(&file), path, ret_file, said, ret, err);
+        rc = precheck_read(buf_view(&file), path, ret_file, said, ret, err);
     if (rc == 0 && said[0] != '\0')
         fprintf(stderr, "enfilade: %s: %s\n", path, said);
     buf_done(&file);
@@ -251,7 +251,7 @@ static int offer_file(struct cli_shelf *s, const char *path, struct err *err)
             s->shelf = s->own;
     }
     if (rc == 0)
-        shelf_look_beside(s->shelf, path);
+        shelf_search_parts_near(s->shelf, path);
     if (rc == 0)
         rc = shelf_offer(s->shelf, buf_view(&note), path, now_ms(), &outcome, &doc, err);
     if (rc == 0)

@@ -38,7 +38,6 @@ struct cli_sub {
 /* Finds argv[0] among the subverbs and runs it; --help or none prints help. */
 int cli_dispatch(int argc, char **argv, const struct cli_sub *subs, size_t count, const char *help);
 
-
 #define CLI_GO (-1)
 #define CLI_OPTIONS_MAX 48 /* in the table of one command */
 /* Options anywhere before "--"; the rest goes to words in order, also "-". Returns CLI_GO, or the exit code to leave
@@ -74,7 +73,7 @@ uint64_t cli_now_s_ms(void);
 /* Reads a whole note. ERR_CONFIG: whoever named the file meant another one. */
 MUST_CHECK int cli_read_note(const char *path, struct buf *ret, struct err *err);
 /* A document as its author typed it, or a note; what an editor added is left out, and told on stderr.
- * common/documents/typed.h has the errors; buf_done(ret_file) is the caller's, also after one. */
+ * common/documents/user_text.h has the errors; buf_done(ret_file) is the caller's, also after one. */
 MUST_CHECK int cli_read_typed(const char *path, struct buf *ret_file, struct document **ret, struct err *err);
 /* A policy that asks for evidence which no node can verify would never be met. Other documents pass. ERR_CONFIG. */
 MUST_CHECK int cli_check_policy(const struct document *d, struct err *err);

@@ -5,8 +5,8 @@
 #include "common/documents/shelf_parts.h"
 #include "common/net/identity.h"
 #include "orchestrator/base/loop.h"
+#include "orchestrator/documents/change_stamp.h"
 #include "orchestrator/documents/depot_inside.h"
-#include "orchestrator/documents/stamp.h"
 #include "orchestrator/documents/state.h"
 #include <errno.h>
 #include <limits.h>
@@ -44,14 +44,14 @@ static void see_refused(struct depot *d, struct bytes note, const char *source)
     document_unref(doc);
 }
 
-static int load_aside(void *arg, const struct folder_file *f, bool state, struct err *err);
+static int load_deferred(void *arg, const struct folder_file *f, bool state, struct err *err);
 
 /* A document counts, whether it can be saved or not. */
 static int offer(struct depot *d, struct bytes note, const char *source, uint64_t at_ms, bool save, struct err *err)
 {
     enum shelf_outcome outcome;
     const struct document *doc = NULL;
-    TRY(aside_give(&d->aside, note, load_aside, d, err));
+    TRY(deferred_policies_load(&d->deferred, note, load_deferred, d, err));
     int rc = shelf_offer(d->shelf, note, source, at_ms, &outcome, &doc, err);
     if (rc == ERR_STALE)
         return 0;
@@ -165,7 +165,7 @@ static int load_one(struct depot *d, const struct folder_file *f, bool state, st
     struct err why = {0};
     if (f->claim.type == DOCUMENT_CHAIN)
         return keep_chain(d, f, err);
-    shelf_look_beside(d->shelf, f->path);
+    shelf_search_parts_near(d->shelf, f->path);
     int rc = state ? offer_timeless(d, buf_view(&f->note), f->path, false, &why)
                    : depot_offer(d, buf_view(&f->note), f->path, &why);
     d->has_untimely = d->has_untimely || rc == ERR_EXPIRED;
@@ -190,7 +190,7 @@ static int load_one(struct depot *d, const struct folder_file *f, bool state, st
     return 0;
 }
 
-static int load_aside(void *arg, const struct folder_file *f, bool state, struct err *err)
+static int load_deferred(void *arg, const struct folder_file *f, bool state, struct err *err)
 {
     return load_one(arg, f, state, err);
 }
@@ -228,7 +228,7 @@ static bool is_on_shelf(void *shelf, const char *path, struct bytes note)
     struct looking l = {.note = note};
     shelf_each(shelf, compare_with, &l);
     if (l.found)
-        shelf_look_beside(shelf, path);
+        shelf_search_parts_near(shelf, path);
     return l.found;
 }
 
@@ -241,7 +241,7 @@ static int load_folder(struct depot *d, const char *path, bool state, struct err
                             .skips_envelope = d->skips_envelope};
     int rc = folder_read(path, &folder, err);
     if (rc == 0 && d->pool != NULL)
-        aside_take(&d->aside, state, &folder, d->shelf);
+        deferred_policies_take(&d->deferred, state, &folder, d->shelf);
     while (rc == 0 && !state && d->chain_count > 0) /* of an earlier reading */
         document_unref(d->chains[--d->chain_count]);
     for (size_t i = 0; rc == 0 && i < folder.count; i++)
@@ -267,7 +267,7 @@ bool depot_is_guest(const struct depot *d)
 
 static int become_guest(struct depot *d, struct err *err)
 {
-    shelf_forgo_inventory(d->shelf);
+    shelf_ignore_inventory(d->shelf);
     if (identity_key_new(&d->leaf_key) != 0)
         return err_set(err, ERR_INTERNAL, "no key could be made for this workload");
     return identity_guest(d->leaf_key, &d->leaf, err);
@@ -287,7 +287,7 @@ static int read_device(const struct client_config *c, struct buf *leaf, void **k
 
 static uint64_t stamp_device(const struct client_config *c)
 {
-    return stamp_file(c->device_certificate) + stamp_file(c->device_key);
+    return change_stamp_file(c->device_certificate) + change_stamp_file(c->device_key);
 }
 
 static int load_device(struct depot *d, struct err *err)
@@ -312,7 +312,7 @@ static int load_device(struct depot *d, struct err *err)
 
 static int load_documents(struct depot *d, struct err *err)
 {
-    d->documents_stamp = stamp_folder(d->config->documents);
+    d->documents_stamp = change_stamp_directory(d->config->documents);
     d->has_untimely = false;
     d->read_ms = now_ms();
     return load_folder(d, d->config->documents, false, err);
@@ -361,7 +361,7 @@ static int open_depot(const struct client_config *config, uv_loop_t *loop, bool 
     buf_init(&d->envelope, NOTE_MAX);
     int rc = shelf_new(config->network, config->root_hash, &d->shelf);
     if (rc == 0 && postpones) {
-        shelf_spare_certificates(d->shelf);
+        shelf_skip_certificate_checks(d->shelf);
         rc = dial_pool_new(&d->pool);
     }
     if (rc != 0)
@@ -407,7 +407,7 @@ void depot_close(struct depot *d)
     buf_done(&d->leaf);
     buf_done(&d->chain);
     buf_done(&d->envelope);
-    aside_done(&d->aside);
+    deferred_policies_done(&d->deferred);
     shelf_free(d->shelf);
     free(d);
 }
@@ -502,7 +502,7 @@ int depot_refresh(struct depot *d, struct err *err)
     int rc = 0;
     if (c->device_certificate != NULL && stamp_device(c) != d->device_stamp)
         rc = load_device(d, err);
-    if (c->documents != NULL && (stamp_folder(c->documents) != d->documents_stamp || is_time_to_read(d)))
+    if (c->documents != NULL && (change_stamp_directory(c->documents) != d->documents_stamp || is_time_to_read(d)))
         TRY(load_documents(d, err));
     return rc;
 }

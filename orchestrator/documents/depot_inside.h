@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_DOCUMENTS_DEPOT_INSIDE_H
 #define ENFILADE_ORCHESTRATOR_DOCUMENTS_DEPOT_INSIDE_H
 
-#include "orchestrator/documents/aside.h"
+#include "orchestrator/documents/deferred_policies.h"
 #include "orchestrator/documents/depot.h"
 #include "orchestrator/documents/depot_parts.h"
 
@@ -16,11 +16,11 @@ struct depot {
     uint8_t tls_roster[HASH_LEN];              /* the roster that tls was made from */
     struct document *chains[SHELF_CHAINS_MAX]; /* of the documents folder */
     size_t chain_count;
-    struct aside aside;         /* a workload's */
-    folder_skip skips_envelope; /* NULL, or told of an envelope that cannot be taken, which is then no error */
-    bool strict;                /* a document that no longer fits is an error, unless it is an envelope */
-    struct err passed_over;     /* else: why the last such one was left out */
-    bool keeps;                 /* there is a state folder */
+    struct deferred_policies deferred; /* a workload's */
+    folder_skip skips_envelope;        /* NULL, or told of an envelope that cannot be taken, which is then no error */
+    bool strict;                       /* a document that no longer fits is an error, unless it is an envelope */
+    struct err passed_over;            /* else: why the last such one was left out */
+    bool keeps;                        /* there is a state folder */
     bool saves_no_envelopes, postpones_inventory;
     uint64_t documents_stamp, device_stamp; /* before they were read last */
     bool has_untimely;                      /* the folder had a document that was not valid then ... */

@@ -29,7 +29,7 @@ static size_t count_places(const struct depot_parts *n)
 
 void depot_parts_add_envelope(struct depot_parts *n, const uint8_t id[ENVELOPE_ID_LEN])
 {
-    uint16_t place = revoked_envelope_place(id);
+    uint16_t place = revoked_envelope_shard_key(id);
     for (size_t i = 0; i < count_places(n); i++)
         if (n->places[i] == place)
             return;
@@ -40,7 +40,7 @@ static void want_place(struct wanting *w, enum document_type type, uint16_t plac
 {
     struct parts *p = parts_in_force(w->shelf, type);
     shelf_share_parts(w->shelf, p);
-    if (p == NULL || parts_need_place(p, place, NULL) == 0)
+    if (p == NULL || parts_load_shard(p, place, NULL) == 0)
         return;
     struct fetch_want *want = &w->at[w->count++];
     *want = (struct fetch_want){.type = type};
@@ -54,7 +54,7 @@ static void want_all(struct wanting *w, enum document_type type)
     if (p == NULL)
         return;
     shelf_share_parts(w->shelf, p);
-    size_t count = parts_need_all(p, NULL) != 0 ? parts_missing(p, missing, FETCH_WANTS_MAX - w->count) : 0;
+    size_t count = parts_load_all(p, NULL) != 0 ? parts_missing(p, missing, FETCH_WANTS_MAX - w->count) : 0;
     for (size_t i = 0; i < count; i++, w->count++) {
         w->at[w->count] = (struct fetch_want){.type = type, .name = PARTS_WANT, .by_hash = true};
         memcpy(w->at[w->count].hash, missing[i], HASH_LEN);
@@ -79,9 +79,9 @@ size_t depot_parts_wants(const struct depot_parts *n, const struct shelf *s, str
         want_place(&w, DOCUMENT_STATUS, n->places[i]);
     int rc = n->needs_device ? find_device(n, s, &own, NULL) : ERR_NOT_FOUND;
     if (rc == ERR_DOCUMENTS)
-        want_place(&w, DOCUMENT_INVENTORY, part_place(PART_DEVICES, BYTES_OF(n->device_key)));
+        want_place(&w, DOCUMENT_INVENTORY, part_shard_key(PART_DEVICES, BYTES_OF(n->device_key)));
     if (rc == 0)
-        want_place(&w, DOCUMENT_STATUS, part_place(PART_REVOKED, bytes_str(own.id)));
+        want_place(&w, DOCUMENT_STATUS, part_shard_key(PART_REVOKED, bytes_str(own.id)));
     return w.count;
 }
 
@@ -92,7 +92,7 @@ bool depot_parts_take(const struct shelf *s, const struct msg_documents *answer)
         bool is_taken = false;
         for (size_t k = 0; k < TYPE_COUNT && !is_taken && parts_is_text(answer->notes.at[i].text); k++) {
             struct parts *p = parts_in_force(s, types[k]);
-            is_taken = !parts_is_whole(p) && parts_take(p, answer->notes.at[i].text, "", NULL) == 0;
+            is_taken = !parts_is_complete(p) && parts_add(p, answer->notes.at[i].text, "", NULL) == 0;
         }
         has_grown = has_grown || is_taken;
     }
@@ -102,7 +102,7 @@ bool depot_parts_take(const struct shelf *s, const struct msg_documents *answer)
 int depot_parts_save(const struct shelf *s, const char *state, uint64_t now_ms, struct err *err)
 {
     for (size_t i = 0; i < TYPE_COUNT; i++)
-        TRY(parts_save_held(parts_in_force(s, types[i]), state, now_ms, err));
+        TRY(parts_save_loaded(parts_in_force(s, types[i]), state, now_ms, err));
     return 0;
 }
 
@@ -112,9 +112,9 @@ int depot_parts_check(const struct depot_parts *n, const struct shelf *s, const 
     struct parts *revoked = parts_in_force(s, DOCUMENT_STATUS);
     struct device own;
     if (revoked != NULL)
-        TRY(parts_need_place(revoked, revoked_envelope_place(id), err));
+        TRY(parts_load_shard(revoked, revoked_envelope_shard_key(id), err));
     int rc = n->needs_device ? find_device(n, s, &own, err) : ERR_NOT_FOUND;
     if (rc == 0 && revoked != NULL)
-        return parts_need_place(revoked, part_place(PART_REVOKED, bytes_str(own.id)), err);
+        return parts_load_shard(revoked, part_shard_key(PART_REVOKED, bytes_str(own.id)), err);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }

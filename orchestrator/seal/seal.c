@@ -307,7 +307,7 @@ static int check_openable(const struct seal_order *o, const struct document *env
 {
     struct chain_world w = {.policy = o->policy, .envelope = envelope, .roster = o->roster, .status = o->status};
     for (size_t i = 0; o->status != NULL && i < envelope->envelope.sharing_count; i++) {
-        const struct chain_wish wish = {
+        const struct chain_request wish = {
             .operation = o->operation, .now_ms = o->issued_ms, .template = envelope->envelope.sharings[i].template};
         struct buf text;
         int rc = chain_choose(&w, &wish, &text, err);

@@ -1,7 +1,7 @@
 /* client: the workload's side of one visit. */
 #include "orchestrator/walk/client.h"
 #include "common/admission/appraise.h"
-#include "common/admission/pin.h"
+#include "common/admission/measurement_pin.h"
 #include "common/documents/shelf.h"
 #include "common/documents/voucher.h"
 #include "orchestrator/walk/people.h"
@@ -234,7 +234,7 @@ static void on_challenge(struct client *c, const struct msg_challenge *m)
     }
     wants_add(c->order.factors, &order);
     for (size_t i = 0; c->order.pin != NULL && i < order.count; i++)
-        pin_registers(c->order.pin, order.wants[i].format, &order.wants[i].registers);
+        measurement_pin_registers(c->order.pin, order.wants[i].format, &order.wants[i].registers);
     if (c->order.quoter == NULL || !attesters_may_make(quoter_attesters(c->order.quoter), &order)) {
         send_attest(c, &(struct attest_result){.count = 0});
         return;

@@ -10,10 +10,10 @@ static const int severities[] = {[EXPIRY_DAYS_14] = ENF_NOTE,
 static void say(struct notices *n, const struct expiry_item *i, uint64_t from_ms, uint64_t now_ms)
 {
     enum expiry_step step = expiry_step(from_ms, i->expires_ms, now_ms);
-    char text[EXPIRY_WORDS_MAX];
+    char text[EXPIRY_MESSAGE_MAX];
     if (step == EXPIRY_FAR)
         return;
-    expiry_words(i, now_ms, text);
+    expiry_message(i, now_ms, text);
     notices_add(n, &(struct enf_notice){.severity = severities[step],
                                         .what = i->type,
                                         .name = i->name,

@@ -1,6 +1,6 @@
 /* harvest: a Release judged and opened. */
 #include "orchestrator/walk/harvest.h"
-#include "common/admission/link_life.h"
+#include "common/admission/link_expiry.h"
 #include "common/base/clock.h"
 #include "common/ledger/entry.h"
 #include "common/walk/result.h"
@@ -159,9 +159,9 @@ static int read_body(const struct harvest_order *o, struct bytes body, struct ha
     TRY(link_parse(body, &m, err));
     g->roster_version = m->link_body.roster_version;
     g->status_version = m->link_body.status_version;
-    const struct link_life_walk life = {.policy = o->policy, .chain = o->chain};
+    const struct link_expiry_walk life = {.policy = o->policy, .chain = o->chain};
     g->is_oddly_dated = m->link_body.issued_ms > o->expect->now_ms ||
-                        (m->link_body.not_after_ms != o->chain->expires_ms && !link_life_is_limited(&life, o->stage));
+                        (m->link_body.not_after_ms != o->chain->expires_ms && !link_expiry_is_limited(&life, o->stage));
     size_t used = 0;
     for (size_t i = 0; i < m->link_body.factors.count; i++) {
         struct bytes name = m->link_body.factors.at[i].name;

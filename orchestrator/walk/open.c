@@ -302,25 +302,25 @@ static uint64_t draw_spread(const struct enf *e)
     return !e->config->keeps_order && rng.fill(rng.arg, (uint8_t *)&spread, sizeof(spread)) == 0 ? spread : 0;
 }
 
-static struct papers_search search_for(struct enf *e, const struct open_order *o)
+static struct walk_inputs_request search_for(struct enf *e, const struct open_order *o)
 {
-    return (struct papers_search){.config = e->config,
-                                  .depot = e->depot,
-                                  .loop = e->loop,
-                                  .notices = &e->notices,
-                                  .until_ms = e->until_ms,
-                                  .wanted = o->wanted,
-                                  .needs = &o->needs,
-                                  .health = &e->health,
-                                  .spread = draw_spread(e),
-                                  .explanation = o->explanation};
+    return (struct walk_inputs_request){.config = e->config,
+                                        .depot = e->depot,
+                                        .loop = e->loop,
+                                        .notices = &e->notices,
+                                        .until_ms = e->until_ms,
+                                        .wanted = o->wanted,
+                                        .needs = &o->needs,
+                                        .health = &e->health,
+                                        .spread = draw_spread(e),
+                                        .explanation = o->explanation};
 }
 
 static int find_papers(struct enf *e, const struct open_order *o, struct papers *ret, struct err *err)
 {
-    const struct papers_search s = search_for(e, o);
+    const struct walk_inputs_request s = search_for(e, o);
     e->doing = "the search for documents and chain (a server, the state folder or the chain's file)";
-    int rc = papers_gather(&s, o->wanted->name, o->chain_path, ret, err);
+    int rc = walk_inputs_gather(&s, o->wanted->name, o->chain_path, ret, err);
     tell_state(e);
     if (rc == 0)
         tell_endings(e, ret);
@@ -374,7 +374,7 @@ int open_look(struct enf *e, const struct open_order *order, bool warm, struct e
     int rc = find_papers(e, order, &p, err);
     if (rc == 0 && warm)
         warm_up(e, p.chain);
-    papers_done(&p);
+    walk_inputs_done(&p);
     return rc;
 }
 
@@ -388,11 +388,11 @@ static void remember(struct enf *e, const struct papers *p)
 static int walk_chains(struct enf *e, const struct open_order *o, struct papers *p, struct secret **ret_key,
                        struct err *err)
 {
-    const struct papers_search s = search_for(e, o);
+    const struct walk_inputs_request s = search_for(e, o);
     for (int i = 1;; i++) {
         int rc = walk_to_key(e, o, p, ret_key, err);
         if (rc == 0 || rc == ERR_CANCELLED || err_exit(rc) != EXIT_UNAVAILABLE || i == CHAINS_MAX ||
-            !choice_again(&s, p))
+            !chain_selection_retry(&s, p))
             return rc;
         if (err != NULL)
             *err = (struct err){0};
@@ -440,11 +440,11 @@ static int unseal_once(struct enf *e, const struct open_order *o, struct err *er
     int rc = o->usage.use != KEY_USE_NONE ? use_key(e, o, &p, err) : open_payload(e, o, &p, err);
     if (rc != 0 && err != NULL && err->code == 0)
         err_set(err, rc, "%s", err_advice_text(rc));
-    if (rc == ERR_DEADLINE && p.unheard.code != 0)
-        err_wrap(err, rc, "%s; then", p.unheard.text);
+    if (rc == ERR_DEADLINE && p.fetch_error.code != 0)
+        err_wrap(err, rc, "%s; then", p.fetch_error.text);
     if (rc == ERR_CLOCK) /* signed documents say best which clock is wrong */
         (void)!depot_clock(e->depot, now_ms(), err);
-    papers_done(&p);
+    walk_inputs_done(&p);
     return rc;
 }
 

@@ -6,7 +6,7 @@
 #define ENFILADE_ORCHESTRATOR_OPEN_H
 
 #include "orchestrator/base/notices.h"
-#include "orchestrator/documents/papers.h"
+#include "orchestrator/documents/walk_inputs.h"
 #include "orchestrator/seal/usage.h"
 #include "orchestrator/walk/walk.h"
 

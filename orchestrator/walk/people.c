@@ -9,7 +9,7 @@
 #include "common/base/clock.h"
 #include "common/base/language.h"
 #include "common/base/mutant.h"
-#include "common/documents/consent.h"
+#include "common/documents/approval_check.h"
 #include "common/documents/devices.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,8 +38,8 @@ struct hold { /* at one member */
 struct people {
     struct people_order order;
     const struct chain_stage *stage;
-    approval_words reason; /* as it is sent and signed */
-    struct consent_case c;
+    approval_string reason; /* as it is sent and signed */
+    struct approval_context c;
     struct approval notes[NOTES_MAX]; /* each counted when it came */
     size_t note_count;
     struct buf sent;
@@ -75,21 +75,21 @@ static int make_case(struct people *p)
     const struct document *inventory = shelf_find(depot_shelf(p->order.depot), DOCUMENT_INVENTORY, BYTES_NONE);
     struct device device;
     bool is_enrolled = devices_by_key(inventory, p->order.device_key, &device, NULL) == 0;
-    const struct consent_session s = {.chain = p->order.chain,
-                                      .policy = p->order.policy,
-                                      .envelope = p->order.envelope,
-                                      .stage = p->order.stage,
-                                      .sid = p->order.sid,
-                                      .device = bytes_str(is_enrolled ? device.id : ""),
-                                      .reason = bytes_str(p->reason)};
-    return consent_case(&s, &p->c);
+    const struct approval_session s = {.chain = p->order.chain,
+                                       .policy = p->order.policy,
+                                       .envelope = p->order.envelope,
+                                       .stage = p->order.stage,
+                                       .sid = p->order.sid,
+                                       .device = bytes_str(is_enrolled ? device.id : ""),
+                                       .reason = bytes_str(p->reason)};
+    return approval_context_init(&s, &p->c);
 }
 
-static struct consent_tally tally_of(const struct people *p)
+static struct approval_tally tally_of(const struct people *p)
 {
-    struct consent_tally tally = {.count = 0};
+    struct approval_tally tally = {.count = 0};
     for (size_t i = 0; i < p->note_count; i++)
-        consent_add(&p->c, status_of(p), now_ms(), &p->notes[i], &tally);
+        approval_tally_add(&p->c, status_of(p), now_ms(), &p->notes[i], &tally);
     return tally;
 }
 
@@ -98,7 +98,7 @@ static void collect(struct people *p, struct bytes note)
     struct approval a;
     size_t i = 0;
     if (approval_open_in(note, p->c.terms->set, &a, NULL) != 0 || a.kind == APPROVAL_STANDING ||
-        consent_judge(&p->c, status_of(p), now_ms(), &a, NULL) != 0)
+        approval_check(&p->c, status_of(p), now_ms(), &a, NULL) != 0)
         return;
     while (i < p->note_count && strcmp(p->notes[i].signer.name, a.signer.name) != 0)
         i++;
@@ -129,7 +129,7 @@ void people_attest(struct people *p, struct msg_attest *attest)
 {
     if (p == NULL)
         return;
-    struct consent_tally tally = tally_of(p);
+    struct approval_tally tally = tally_of(p);
     size_t end[NOTES_MAX + 1] = {0};
     p->sent.len = 0;
     for (size_t i = 0; i < tally.count; i++) {
@@ -227,7 +227,7 @@ static void hold_dial(struct hold *h)
 
 /* ---- words */
 
-static void write_count(const struct people *p, const struct consent_tally *tally, struct buf *out)
+static void write_count(const struct people *p, const struct approval_tally *tally, struct buf *out)
 {
     buf_printf(out, "%u of %u", tally->count, p->c.terms->count);
     for (size_t i = 0; i < tally->count; i++)
@@ -237,7 +237,7 @@ static void write_count(const struct people *p, const struct consent_tally *tall
             buf_printf(out, "; %s does not answer", p->holds[i].node);
 }
 
-static void tell(const struct people *p, const struct consent_tally *tally, const char *id)
+static void tell(const struct people *p, const struct approval_tally *tally, const char *id)
 {
     char until[CLOCK_TEXT_LEN + 1];
     struct buf text;
@@ -255,7 +255,7 @@ static void tell(const struct people *p, const struct consent_tally *tally, cons
     buf_done(&text);
 }
 
-static void say_too_late(const struct people *p, const struct consent_tally *tally, const char *id, struct err *ret)
+static void say_too_late(const struct people *p, const struct approval_tally *tally, const char *id, struct err *ret)
 {
     struct buf count;
     buf_init(&count, (size_t)8 * ERR_TEXT_MAX);
@@ -269,7 +269,7 @@ static void say_too_late(const struct people *p, const struct consent_tally *tal
 }
 
 /* Every member is out. That its time is up a node may see a moment before we do. */
-static void say_unkept(const struct people *p, const struct consent_tally *tally, const char *id, struct err *ret)
+static void say_unkept(const struct people *p, const struct approval_tally *tally, const char *id, struct err *ret)
 {
     const struct hold *h = p->holds;
     for (size_t i = 0; i < p->stage->count; i++)
@@ -294,7 +294,7 @@ static void stop(struct people *p)
 }
 
 /* Approvals are not spent on a visit that must fail for members who are away: they may be restarting. */
-static bool is_over(const struct people *p, const struct consent_tally *tally, const char *id, struct err *ret)
+static bool is_over(const struct people *p, const struct approval_tally *tally, const char *id, struct err *ret)
 {
     size_t away = 0, in = 0;
     language_text comment;
@@ -318,11 +318,11 @@ static bool is_over(const struct people *p, const struct consent_tally *tally, c
 static void people_step(uv_timer_t *timer)
 {
     struct people *p = timer->data;
-    struct consent_tally tally = tally_of(p);
+    struct approval_tally tally = tally_of(p);
     struct err err = {0};
-    char id[CONSENT_ID_LEN + 1];
+    char id[APPROVAL_SHORT_ID_LEN + 1];
     uint64_t now = uv_now(p->order.loop), wake_ms = p->end_ms;
-    consent_id(&p->c.asked, id);
+    approval_short_id(&p->c.asked, id);
     if (tally.no == NULL)
         tell(p, &tally, id);
     if (is_over(p, &tally, id, &err)) {
@@ -368,7 +368,7 @@ void people_wait(struct people *p, unsigned members, people_done done, void *arg
 int people_new(const struct people_order *order, struct people **ret, struct err *err)
 {
     const struct chain *chain = &order->chain->chain;
-    approval_words reason = "";
+    approval_string reason = "";
     struct err why = {0};
     *ret = NULL;
     if (language_encode(bytes_str(order->wishes.reason), reason, &why) != 0)

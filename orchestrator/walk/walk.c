@@ -27,7 +27,7 @@ static void tell(struct attempt *a, int result, const char *detail, struct bytes
 
 static void note_health(const struct attempt *a, bool down)
 {
-    health_note(a->walk->in.health, member_of(a)->node, down, 0, uv_now(a->walk->in.loop));
+    node_hints_record(a->walk->in.health, member_of(a)->node, down, 0, uv_now(a->walk->in.loop));
 }
 
 /* ---- ends */

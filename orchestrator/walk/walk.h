@@ -6,7 +6,7 @@
 #define ENFILADE_ORCHESTRATOR_WALK_H
 
 #include "orchestrator/documents/depot.h"
-#include "orchestrator/documents/health.h"
+#include "orchestrator/documents/node_hints.h"
 #include "orchestrator/enfilade.h"
 #include "orchestrator/walk/client.h"
 #include "orchestrator/walk/harvest.h"

@@ -1,5 +1,5 @@
 /* walk_grants: what members gave, from a Release to the stage's secret. */
-#include "common/admission/link_life.h"
+#include "common/admission/link_expiry.h"
 #include "common/base/clock.h"
 #include "orchestrator/walk/walk_inside.h"
 #include <assert.h>
@@ -19,24 +19,24 @@ static void expect_link(const struct walk *w, struct links_expect *ret)
     memcpy(ret->envelope_hash, w->in.envelope->hash, HASH_LEN);
 }
 
-static struct link_life_walk life_of(const struct walk *w)
+static struct link_expiry_walk life_of(const struct walk *w)
 {
-    return (struct link_life_walk){
+    return (struct link_expiry_walk){
         .policy = w->in.policy, .chain = w->in.chain, .status = shelf_last_status(depot_shelf(w->in.depot))};
 }
 
 int walk_grants_hold(const struct walk *w, uint64_t at_ms, struct err *err)
 {
-    const struct link_life_walk life = life_of(w);
-    return link_life_check(&life, w->links, w->link_count, at_ms, NULL, err);
+    const struct link_expiry_walk life = life_of(w);
+    return link_expiry_check(&life, w->links, w->link_count, at_ms, NULL, err);
 }
 
 /* May a later node refuse this new link although we lose no time? It is honest if its approval was about to expire. */
 static bool ends_early(const struct walk *w, const struct msg_link *link)
 {
-    const struct link_life_walk life = life_of(w);
-    uint64_t needed_until_ms = now_ms() + link_life_allowance(&life, w->stage) + CLOCK_SKEW_MS;
-    return link_life_check(&life, link, 1, needed_until_ms, NULL, NULL) != 0;
+    const struct link_expiry_walk life = life_of(w);
+    uint64_t needed_until_ms = now_ms() + link_expiry_allowance(&life, w->stage) + CLOCK_SKEW_MS;
+    return link_expiry_check(&life, link, 1, needed_until_ms, NULL, NULL) != 0;
 }
 
 int walk_grants_take(struct attempt *a, const struct msg_release *release, struct harvested *g, struct err *err)

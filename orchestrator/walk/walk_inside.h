@@ -30,7 +30,7 @@ struct walk {
     struct ec_key *e;
     uint8_t point[EC_POINT_LEN];
     struct document *roster;    /* in force */
-    struct pool listed;         /* the chain's members */
+    struct member_pool listed;  /* the chain's members */
     struct document *listed_by; /* the roster that they point into */
     struct report report;
 
@@ -92,7 +92,7 @@ bool patience_postpones(const struct attempt *a, int code, bool was_turned_away)
 /* walk_grants.c */
 MUST_CHECK int walk_grants_take(struct attempt *a, const struct msg_release *release, struct harvested *g,
                                 struct err *err);
-/* link_life_check of the links of the stages that are done. */
+/* link_expiry_check of the links of the stages that are done. */
 MUST_CHECK int walk_grants_hold(const struct walk *w, uint64_t at_ms, struct err *err);
 /* `need` shares into the stage's secret; then nobody needs the shares, nor the tags that led here. Words in w->err. */
 MUST_CHECK int walk_grants_combine(struct walk *w);

@@ -13,8 +13,8 @@ static bool is_barred(const struct walk *w, unsigned stage, unsigned member)
 static uint16_t complete(void *arg, const uint8_t *members, unsigned count)
 {
     const struct walk *w = arg;
-    struct lineup_offer offers[STAGE_MAX] = {{0}};
-    struct lineup found;
+    struct member_candidates offers[STAGE_MAX] = {{0}};
+    struct member_set found;
     struct needs variety = {.latency_ms = 0};
     unsigned now = w->stage - 1;
     for (unsigned s = 0; s < w->listed.stage_count; s++)
@@ -25,7 +25,7 @@ static uint16_t complete(void *arg, const uint8_t *members, unsigned count)
     memcpy(offers[now].member, members, count);
     if (w->in.needs != NULL)
         memcpy(variety.least, w->in.needs->least, sizeof(variety.least));
-    return lineup_find(&w->listed, offers, &variety, &found, NULL) == 0 ? found.members[now] : 0;
+    return member_set_find(&w->listed, offers, &variety, &found, NULL) == 0 ? found.members[now] : 0;
 }
 
 int walk_lineup_init(struct walk *w, struct err *err)
@@ -35,14 +35,14 @@ int walk_lineup_init(struct walk *w, struct err *err)
                                       .roster = w->roster,
                                       .status = shelf_find(depot_shelf(w->in.depot), DOCUMENT_STATUS, BYTES_NONE)};
     w->listed_by = document_ref(w->roster);
-    return chain_pool(&world, w->in.chain, &w->listed, err);
+    return chain_member_pool(&world, w->in.chain, &w->listed, err);
 }
 
 /* The chain's text stays one for all workloads: it is the session that says who is asked first. */
 static void order_of(const struct walk *w, unsigned stage, uint8_t ret[SLOT_MAX])
 {
     static const struct needs none;
-    struct chain_wish wish = {.needs = w->in.needs != NULL ? w->in.needs : &none};
+    struct chain_request wish = {.needs = w->in.needs != NULL ? w->in.needs : &none};
     memcpy(&wish.spread, w->session.sid, sizeof(wish.spread));
     if (w->in.health != NULL) {
         wish.hints = w->in.health->hints;

@@ -1,5 +1,5 @@
 /* life_test: does a later node find the end of a link by itself, whatever its issuer wrote? */
-#include "common/admission/link_life.h"
+#include "common/admission/link_expiry.h"
 #include "common/base/clock.h"
 #include "common/factors/approvals.h"
 #include "common/factors/network.h"
@@ -39,7 +39,7 @@ static uint64_t end_of(struct factor first, struct factor last, const char *met,
     struct policy_template way = {.stages = stages, .stage_count = 2};
     const struct document policy = {.policy = {.templates = &way, .template_count = 1}};
     const struct document chain = {.expires_ms = CHAIN_END_MS};
-    const struct link_life_walk walk = {.policy = &policy, .chain = &chain};
+    const struct link_expiry_walk walk = {.policy = &policy, .chain = &chain};
     struct msg_factor factor = {bytes_str(met)};
     struct msg_approver alice = {.name = bytes_str("alice")};
     const bool is_approved = strcmp(met, "approvals") == 0;
@@ -55,10 +55,11 @@ static uint64_t end_of(struct factor first, struct factor last, const char *met,
     assert_int_equal(message_pack(&body, &body_bytes, NULL), 0);
     assert_int_equal(message_pack(&entry, &entry_bytes, NULL), 0);
     const struct msg_link link = {.body = buf_view(&body_bytes), .entry = buf_view(&entry_bytes)};
-    assert_int_equal(link_life_check(&walk, &link, 1, MIDNIGHT_MS, &end_ms, NULL), 0);
-    assert_int_equal(link_life_check(&walk, &link, 1, end_ms - 1, NULL, NULL), 0);
+    assert_int_equal(link_expiry_check(&walk, &link, 1, MIDNIGHT_MS, &end_ms, NULL), 0);
+    assert_int_equal(link_expiry_check(&walk, &link, 1, end_ms - 1, NULL, NULL), 0);
     if (end_ms < CHAIN_END_MS)
-        assert_int_equal(link_life_check(&walk, &link, 1, end_ms, NULL, NULL), is_approved ? ERR_APPROVALS : ERR_TIME);
+        assert_int_equal(link_expiry_check(&walk, &link, 1, end_ms, NULL, NULL),
+                         is_approved ? ERR_APPROVALS : ERR_TIME);
     buf_done(&body_bytes);
     buf_done(&entry_bytes);
     return end_ms;

@@ -56,7 +56,7 @@ static int choose(char **words, size_t count, struct err *err)
 {
     static struct chain_hint hints[WORDS_MAX];
     struct needs needs = {.latency_ms = 0};
-    struct chain_wish wish = {.operation = "open", .now_ms = NOW_MS, .needs = &needs, .hints = hints};
+    struct chain_request wish = {.operation = "open", .now_ms = NOW_MS, .needs = &needs, .hints = hints};
     struct buf text;
     for (size_t i = 0; i < count; i++) {
         char *colon = strchr(words[i], ':');
@@ -78,7 +78,7 @@ static int choose(char **words, size_t count, struct err *err)
 
 static int check(char **words, size_t count, struct err *err)
 {
-    struct chain_seat seats[WORDS_MAX];
+    struct chain_position seats[WORDS_MAX];
     struct document *chain = NULL;
     for (size_t i = 0; i < count; i++) {
         char *colon = NULL;
@@ -88,7 +88,7 @@ static int check(char **words, size_t count, struct err *err)
     TRY(parse("chain", &chain, err));
     int rc = chain_check(&world, chain, NOW_MS, err);
     if (rc == 0)
-        rc = chain_check_lineup(&world, chain, seats, count, err);
+        rc = chain_check_member_set(&world, chain, seats, count, err);
     document_unref(chain);
     return rc;
 }

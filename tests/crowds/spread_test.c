@@ -13,7 +13,7 @@
 static struct network net;                /* gate: 1 of n1 n2 n3; vault: 2 of n4 n5 n6; regions r1 r2 r3 r1 r2 r3 */
 static unsigned asked[1 + NETWORK_NODES]; /* by the number in a node's name */
 
-static void count(struct chain_wish wish)
+static void count(struct chain_request wish)
 {
     const struct chain_world w = {
         .policy = net.policy, .envelope = net.envelope, .roster = net.roster, .status = net.status};
@@ -52,7 +52,7 @@ static void expect_shared(const char *numbers, unsigned visits)
 static void equal_members_get_equal_shares(void **state)
 {
     (void)state;
-    count((struct chain_wish){.spread = 1});
+    count((struct chain_request){.spread = 1});
     expect_shared("123", 1);
     expect_shared("456", 2);
 }
@@ -60,7 +60,7 @@ static void equal_members_get_equal_shares(void **state)
 static void without_a_spread_they_stand_by_slot(void **state)
 {
     (void)state;
-    count((struct chain_wish){.spread = 0});
+    count((struct chain_request){.spread = 0});
     expect_shared("1", 1);
     expect_shared("45", 2);
 }
@@ -70,7 +70,7 @@ static void health_and_region_win(void **state)
     (void)state;
     const struct chain_hint hints[] = {{.node = "n2", .down = true}};
     const struct needs needs = {.near = "r2"};
-    count((struct chain_wish){.spread = 1, .needs = &needs, .hints = hints, .hint_count = 1});
+    count((struct chain_request){.spread = 1, .needs = &needs, .hints = hints, .hint_count = 1});
     expect_shared("13", 1);
     expect_shared("5", 1);
     expect_shared("46", 1);
@@ -82,7 +82,7 @@ static void only_large_differences_of_latency_count(void **state)
     const struct chain_hint hints[] = {
         {"n1", false, 20}, {"n2", false, 33}, {"n3", false, 46}, /* steps do not add up */
         {"n4", false, 81}, {"n5", false, 2},  {"n6", false, 80}};
-    count((struct chain_wish){.spread = 1, .hints = hints, .hint_count = 6});
+    count((struct chain_request){.spread = 1, .hints = hints, .hint_count = 6});
     expect_shared("12", 1);
     expect_shared("5", 1);
     expect_shared("46", 1);
@@ -94,7 +94,7 @@ static void a_budget_holds_against_the_lot(void **state)
     const struct chain_hint hints[] = {{"n1", false, 20}, {"n2", false, 21}, {"n3", false, 24},
                                        {"n4", false, 10}, {"n5", false, 10}, {"n6", false, 10}};
     const struct needs needs = {.latency_ms = 32};
-    count((struct chain_wish){.spread = 1, .needs = &needs, .hints = hints, .hint_count = 6});
+    count((struct chain_request){.spread = 1, .needs = &needs, .hints = hints, .hint_count = 6});
     expect_shared("12", 1);
     expect_shared("456", 2);
 }

@@ -1,5 +1,5 @@
 /* devices_fuzz: tables of devices; what is accepted has as many rows as it says, each of which a part can hold. */
-#include "common/documents/parts_make.h"
+#include "common/documents/parts_build.h"
 #include "orchestrator/admin/document/device_table.h"
 #include <stdlib.h>
 
@@ -10,7 +10,7 @@ static size_t count_rows(struct bytes rows)
     size_t count = 0;
     for (const struct part_row *row; (row = part_row_next(PART_DEVICES, &rows)) != NULL; count++) {
         struct parts *parts = NULL;
-        if (parts_make(PART_DEVICES, part_row_bytes(PART_DEVICES, row), &parts, NULL) != 0)
+        if (parts_build(PART_DEVICES, part_row_bytes(PART_DEVICES, row), &parts, NULL) != 0)
             abort();
         parts_unref(parts);
     }

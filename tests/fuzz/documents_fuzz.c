@@ -74,7 +74,7 @@ static void check_index(struct bytes text)
     int rc = parts_new(PART_DEVICES, hash, &p);
     assert(rc == 0);
     buf_init(&again, DOCUMENT_MAX);
-    if (parts_take(p, text, "fuzz", NULL) == 0) {
+    if (parts_add(p, text, "fuzz", NULL) == 0) {
         parts_write_index(p, &again);
         assert(bytes_equal(buf_view(&again), text));
     }

@@ -1,6 +1,6 @@
 /* documents_seeds: writes one good text and note of each document type into a folder, to begin fuzzing from. */
 #include "common/documents/devices.h"
-#include "common/documents/parts_make.h"
+#include "common/documents/parts_build.h"
 #include "common/documents/revoked.h"
 #include "tests/lib/network.h"
 #include <stdio.h>
@@ -19,7 +19,7 @@ static void save(const char *folder, const char *name, struct bytes data)
 static void save_parts(const char *folder, struct document d, struct buf *rows)
 {
     static const char *const endings[] = {"index", "part", "with-parts"};
-    if (parts_make(d.type == DOCUMENT_INVENTORY ? PART_DEVICES : PART_REVOKED, buf_view(rows), &d.parts, NULL) != 0)
+    if (parts_build(d.type == DOCUMENT_INVENTORY ? PART_DEVICES : PART_REVOKED, buf_view(rows), &d.parts, NULL) != 0)
         abort();
     for (size_t i = 0; i < 3; i++) {
         char name[64];

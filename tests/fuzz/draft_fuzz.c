@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         size_t lines = 0;
         for (size_t i = 0; i < first.text.len; i++)
             lines += first.text.p[i] == '\n';
-        if (lines * sizeof(struct draft_place) != first.places.len)
+        if (lines * sizeof(struct draft_position) != first.places.len)
             abort();
         if (draft_convert(buf_view(&first.text), &second, &err) == 0 &&
             !bytes_equal(buf_view(&first.text), buf_view(&second.text)))

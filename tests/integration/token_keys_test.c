@@ -9,7 +9,7 @@
 
 #include "common/base/yaml.h"
 #include "common/net/identity.h"
-#include "node/token/pkcs11.h"
+#include "node/tokend/pkcs11.h"
 #include "proto/frame.h"
 #include "tests/lib/token_case.h"
 #include <dirent.h>

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "common/base/yaml.h"
-#include "node/token/pkcs11.h"
+#include "node/tokend/pkcs11.h"
 #include "tests/lib/token_case.h"
 #include <fcntl.h>
 #include <poll.h>

@@ -1,6 +1,6 @@
 /* rules_test: inputs and pins in documents, in chain_check and against claims. */
 #include "common/admission/chain.h"
-#include "common/admission/pin.h"
+#include "common/admission/measurement_pin.h"
 #include "tests/lib/network.h"
 #include <jansson.h>
 #include <setjmp.h>
@@ -93,12 +93,12 @@ static void every_piece_of_another_measurement_is_put_aside(void **state)
     const size_t count = sizeof(all) / sizeof(all[0]), good = 4;
     struct registers quoted = {.bank = {0}};
     (void)state;
-    assert_int_equal(pin_add(&pin, all[0].format, &all[3].claims, &(struct err){0}), ERR_EVIDENCE);
+    assert_int_equal(measurement_pin_add(&pin, all[0].format, &all[3].claims, &(struct err){0}), ERR_EVIDENCE);
     for (size_t i = 0; i < 2; i++)
-        assert_int_equal(pin_add(&pin, all[i].format, &all[i].claims, NULL), 0);
-    pin_registers(&pin, "tpm2", &quoted);
+        assert_int_equal(measurement_pin_add(&pin, all[i].format, &all[i].claims, NULL), 0);
+    measurement_pin_registers(&pin, "tpm2", &quoted);
     assert_int_equal(quoted.bank[BANK_SHA256], 1u << 7 | 1u << 14);
-    pin_sift(&pin, all, count);
+    measurement_pin_filter(&pin, all, count);
     for (size_t i = 0; i < count; i++) {
         assert_int_equal(all[i].code, i < good ? 0 : ERR_EVIDENCE);
         claims_done(&all[i].claims);

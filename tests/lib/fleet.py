@@ -25,7 +25,7 @@ def run(w, *arguments):
     return done
 
 
-def next_text(note):
+def next_version_text(note):
     """The text of this note under the next version."""
     return re.sub(r"\nversion: (\d+)\n", lambda found: f"\nversion: {int(found[1]) + 1}\n", note.partition("\n\n")[0], 1) + "\n"
 
@@ -39,7 +39,7 @@ def level_two(w):
     """Without asking the nodes, which `document status --level 2` would."""
     note = (w.net / "config/status.note").read_text()
     if "# network-level: 2\n" not in note:
-        (w.dir / "status.note").write_text(sign(w, "status", next_text(note) + "# network-level: 2\n"))
+        (w.dir / "status.note").write_text(sign(w, "status", next_version_text(note) + "# network-level: 2\n"))
         run(w, "network", "publish", w.net, w.dir / "status.note")
 
 

@@ -16,7 +16,7 @@ SPEC = small.SPEC.replace("[dba]", "[dba, web]") + \
 small.POLICY = small.POLICY.replace('"@owner:dba@"', '"@owner:dba@", "@owner:web@"')
 
 
-def next_text(path, *changes):
+def next_version_text(path, *changes):
     """The text of a note with the next version, and with these (old, new) replacements."""
     text = path.read_text().partition("\n\n— ")[0] + "\n"
     text = re.sub(r"(?m)^version: (\d+)", lambda found: f"version: {int(found[1]) + 1}", text, count=1)

@@ -5,7 +5,7 @@ import re
 import shutil
 import unittest
 
-from apart import HSM, Apart, next_text, small, world
+from apart import HSM, Apart, next_version_text, small, world
 
 
 class Case(unittest.TestCase):
@@ -26,7 +26,7 @@ class Case(unittest.TestCase):
 
     def roster_without_final_stage(self):
         """Neither n3 nor n4 can open its share any more."""
-        text = next_text(self.w.served / "roster.note")
+        text = next_version_text(self.w.served / "roster.note")
         seals = re.findall(r"seal: (\S+)", text)
         text = text.replace(seals[2], "@").replace(seals[3], seals[2]).replace("@", seals[3])
         return self.w.signed("next-roster", text, "roster")
@@ -89,7 +89,7 @@ class Policies(Case):
     def test_a_version_waits_for_its_owner(self):
         w = self.w
         w.localnet("start")
-        draft = w.signed("draft", next_text(self.policy), "policy", "owner-web")
+        draft = w.signed("draft", next_version_text(self.policy), "policy", "owner-web")
         shutil.copy(draft, self.policy)
         w.jump(small.DAY // 2)
         before = w.notes()["status.note"]
@@ -112,7 +112,7 @@ class Policies(Case):
     def test_a_late_signature_reaches_every_node_and_stays(self):
         w = self.w
         w.localnet("start")
-        draft = w.signed("draft", next_text(self.policy), "policy", "owner-web")
+        draft = w.signed("draft", next_version_text(self.policy), "policy", "owner-web")
         shutil.copy(draft, self.policy)
         w.sign_status("--allow-outage")
         w.spread()
@@ -132,16 +132,16 @@ class Policies(Case):
     def test_a_signer_without_envelopes_or_the_previous_version(self):
         copy = self.w.dir / "copy"
         shutil.copytree(self.w.served, copy, ignore=shutil.ignore_patterns(".*", "envelope-*"))
-        shutil.copy(self.w.signed("draft", next_text(self.policy), "policy", "owner-web"), copy / self.policy.name)
+        shutil.copy(self.w.signed("draft", next_version_text(self.policy), "policy", "owner-web"), copy / self.policy.name)
         self.assertIn("owner year.example/owner/dba has not signed", self.w.sign_status(documents=copy).err)
         self.assertEqual(self.w.named("policy", copy), 1)
 
     def test_other_ways_to_close_a_secret_even_during_a_halt(self):
         self.w.sign_status("--halt-network")
         dba = re.search(r'"year.example/owner/dba[^"]*", ', self.policy.read_text())[0]
-        texts = {"not an owner": next_text(self.policy, (dba, "")),
-                 "does not list operation": next_text(self.policy, ("[unlock]", "[other]")),
-                 "wants at least 2": next_text(self.policy, ("final, need: 1", "final, need: 2"))}
+        texts = {"not an owner": next_version_text(self.policy, (dba, "")),
+                 "does not list operation": next_version_text(self.policy, ("[unlock]", "[other]")),
+                 "wants at least 2": next_version_text(self.policy, ("final, need: 1", "final, need: 2"))}
         for why, text in texts.items():
             shutil.copy(self.w.signed("draft", text, "policy", "owner-web", "owner-dba"), self.policy)
             self.assertRegex(self.w.sign_status().err, f"owner/dba would close: .*{why}")
@@ -179,7 +179,7 @@ class Statuses(Case):
 
     def test_a_policy_of_a_higher_level_stops_no_revocation_or_renewal(self):
         owner = re.search(r'"year.example/owner/dba[^"]*"', self.policy.read_text())[0]
-        text = next_text(self.policy, ("device: enrolled", f"vouched: {{count: 1, by: [{owner}]}}"))
+        text = next_version_text(self.policy, ("device: enrolled", f"vouched: {{count: 1, by: [{owner}]}}"))
         for name, text in ((self.policy.name, text), ("policy-new.note", text.replace("name: plain", "name: new"))):
             shutil.copy(self.w.signed("draft", text, "policy", "owner-web", "owner-dba"), self.w.served / name)
         self.refused(("document", "status", "--config", self.w.desk, *self.w.key("status"), "--out", self.w.served / "status.note"),
@@ -212,7 +212,7 @@ class Statuses(Case):
         w.sign_status("--revoke-device", "lost")
         self.assertIn("status-step.note", w.notes())
         old, new = (w.run("document", "vkey", *w.key(holder)).out.strip() for holder in ("status", "owner-web"))
-        shutil.copy(w.signed("root", next_text(w.served / "root.note", (old, new)), "root-a", "root-b"), w.served / "root-2.note")
+        shutil.copy(w.signed("root", next_version_text(w.served / "root.note", (old, new)), "root-a", "root-b"), w.served / "root-2.note")
         w.run("document", "status", "--config", w.desk, *w.key("owner-web"), *roots, "--out", w.served / "status.note")
         self.assertIn("id: lost", self.status())
 
@@ -226,7 +226,7 @@ class Statuses(Case):
         shutil.copytree(w.served, desk)
         roots = [word for holder in ("root-a", "root-b") for word in ("--root-key", w.key(holder)[1])]
         old, new = (w.run("document", "vkey", *w.key(holder)).out.strip() for holder in ("status", "owner-web"))
-        shutil.copy(w.signed("root", next_text(desk / "root.note", (old, new)), "root-a", "root-b"), desk / "root-2.note")
+        shutil.copy(w.signed("root", next_version_text(desk / "root.note", (old, new)), "root-a", "root-b"), desk / "root-2.note")
         w.run("document", "status", "--config", w.desk_for(desk), *w.key("owner-web"), *roots, "--out", desk / "status.note")
         w.localnet("stop", "c1")
         for name in ("root-2.note", "status.note"):
@@ -242,12 +242,12 @@ class RostersAndRoots(Case):
         """A root that gives this role to the key of the owner web."""
         web = self.w.run("document", "vkey", *self.w.key("owner-web")).out.strip()
         old = self.w.run("document", "vkey", *self.w.key(role)).out.strip()
-        return self.w.signed("root-2.note", next_text(self.w.served / "root.note", (old, web)), "root-a", "root-b")
+        return self.w.signed("root-2.note", next_version_text(self.w.served / "root.note", (old, web)), "root-a", "root-b")
 
     def test_a_revocation_goes_out_beside_a_harmful_roster_and_a_good_policy(self):
         w = self.w
         shutil.copy(self.roster_without_final_stage(), w.served / "roster.note")
-        shutil.copy(w.signed("draft", next_text(self.policy), "policy", "owner-web", "owner-dba"), self.policy)
+        shutil.copy(w.signed("draft", next_version_text(self.policy), "policy", "owner-web", "owner-dba"), self.policy)
         self.assertRegex(w.sign_status("--revoke-device", "lost").err, r"(?s)held back: roster.*secret unlock.*seal key")
         self.assertEqual((w.named("roster"), w.named("policy")), (1, 2))
         self.assertIn("id: lost", (w.served / "status.note").read_text())
@@ -271,7 +271,7 @@ class RostersAndRoots(Case):
 
     def test_nodes_that_start_later_have_the_policy_in_force(self):
         w = self.w
-        done = w.run("network", "publish", w.net, w.signed("draft", next_text(self.policy), "policy"))
+        done = w.run("network", "publish", w.net, w.signed("draft", next_version_text(self.policy), "policy"))
         self.assertIn("owner/dba has not signed", done.err)
         w.run("document", "status", "--network", w.net)
         w.localnet("start")
@@ -296,7 +296,7 @@ class RostersAndRoots(Case):
 
     def test_what_cannot_work_is_not_signed(self):
         w, draft = self.w, self.w.dir / "draft"
-        root = next_text(w.served / "root.note")
+        root = next_version_text(w.served / "root.note")
         ca = re.search(r"MII[\w+/=]+", root)[0]
         for bits, days, why in ((512, 3650, "weak"), (2048, 1, "before this document does")):
             made = world.execute(["openssl", "req", "-x509", "-newkey", f"rsa:{bits}", "-nodes", "-keyout", w.dir / "ca.key",
@@ -304,7 +304,7 @@ class RostersAndRoots(Case):
             self.assertEqual(made.code, 0, made)
             draft.write_text(root.replace(ca, base64.b64encode((w.dir / "ca.der").read_bytes()).decode()))
             self.refused(("document", "sign", *w.key("root-a"), draft, draft), rf"device_cas\[0\].*{why}")
-        draft.write_text(next_text(w.served / "roster.note", (".12:7600", ".12.5:7600")))
+        draft.write_text(next_version_text(w.served / "roster.note", (".12:7600", ".12.5:7600")))
         self.refused(("document", "sign", *w.key("roster"), draft, draft), "n2.*addresses")
         self.refused(("document", "renew", w.served / "root.note", *w.key("root-a")[:2], *w.key("root-b")[:2],
                       "--expires", "9000d"), "before this document does")

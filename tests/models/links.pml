@@ -1,4 +1,4 @@
-/* links: how long an approval or a time window counts at later stages (common/admission/link_life.h).
+/* links: how long an approval or a time window counts at later stages (common/admission/link_expiry.h).
  *
  * One walk of three stages, one node each. Stage 0 rests on an approval, or with -DWINDOW on a time window; stage 1 on an
  * approval; stage 2 on neither. Time passes and revocations reach each node at any moment, also between the check after

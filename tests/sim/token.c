@@ -3,7 +3,7 @@
 #include "common/crypto/keywrap.h"
 #include "common/ledger/checkpoint.h"
 #include "common/walk/derive.h"
-#include "node/token/request.h"
+#include "node/tokend/request.h"
 #include "tests/sim/node.h"
 #include "tests/sim/oracle.h"
 #include <assert.h>

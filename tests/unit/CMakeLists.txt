@@ -112,7 +112,7 @@ enf_unit(depot enf_orchestrator enf_test_network)
 target_link_options(depot_test PRIVATE LINKER:--wrap=fetch_start LINKER:--wrap=tls_context_new)
 enf_unit(seal enf_orchestrator enf_test_network)
 enf_unit(members enf_orchestrator)
-target_sources(members_test PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/reseal/members.c)
+target_sources(members_test PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/reseal/next_members.c)
 enf_unit(renew enf_orchestrator enf_test_network)
 foreach(file pile document/expired document/hold document/named document/next_revoked document/outage document/renew
         document/reachable)

@@ -65,10 +65,10 @@ static void test_words(void **state)
     };
     (void)state;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        char command[EXPIRY_REMEDY_MAX], words[EXPIRY_WORDS_MAX];
+        char command[EXPIRY_REMEDY_MAX], words[EXPIRY_MESSAGE_MAX];
         expiry_remedy(&rows[i].item, command);
         assert_string_equal(command, rows[i].command);
-        expiry_words(&rows[i].item, 2 * HOUR, words);
+        expiry_message(&rows[i].item, 2 * HOUR, words);
         if (rows[i].words != NULL)
             assert_string_equal(words, rows[i].words);
     }

@@ -1,6 +1,6 @@
 /* members_test: who follows a lost member. The envelope needs 2 of n0, n1, n2; n3 and n4 are spare. */
 #include "common/walk/derive.h"
-#include "orchestrator/admin/reseal/members.h"
+#include "orchestrator/admin/reseal/next_members.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -15,8 +15,8 @@ static struct envelope_member sealed[3];
 static struct envelope_stage stage = {"gate", 2, sealed, 3, .pin.count = 0};
 static struct policy_stage rules;
 static struct document roster, policy, envelope, status;
-static struct wishes wishes;
-static struct members members;
+static struct member_overrides wishes;
+static struct next_members members;
 
 static int set_up(void **state)
 {
@@ -45,7 +45,7 @@ static unsigned chosen(const char *changes)
     unsigned count = 0;
     for (unsigned i = 0; i < ENVELOPES; i++) {
         (void)snprintf(envelope.name, sizeof(envelope.name), "%032x", i);
-        assert_int_equal(members_choose(&w, &wishes, &members, NULL), 0);
+        assert_int_equal(next_members_choose(&w, &wishes, &members, NULL), 0);
         count += strcmp(members.changes, changes) == 0;
     }
     return count;
@@ -78,7 +78,7 @@ static void test_a_share_leaves_the_tokens_only_by_name(void **state)
     (void)state;
     nodes[3].profile = DERIVE_PROFILE_HOST;
     assert_int_equal(chosen("n0 by n4"), ENVELOPES);
-    wishes.at[wishes.count++] = (struct wish){"n0", "n3", false};
+    wishes.at[wishes.count++] = (struct member_override){"n0", "n3", false};
     assert_int_equal(chosen("n0 by n3"), ENVELOPES);
 }
 
@@ -87,11 +87,11 @@ static void test_a_rotated_node_stays(void **state)
     (void)state;
     roster.roster.nodes = nodes;
     assert_int_equal(chosen(""), ENVELOPES);
-    assert_true(members_match(&members, &envelope, &roster));
+    assert_true(next_members_match(&members, &envelope, &roster));
     nodes[1].seal[0] = 9;
     nodes[2].profile = DERIVE_PROFILE_HOST;
     assert_int_equal(chosen("n1 with its new key, n2 with its new key of profile 4"), ENVELOPES);
-    assert_false(members_match(&members, &envelope, &roster));
+    assert_false(next_members_match(&members, &envelope, &roster));
 }
 
 int main(void)

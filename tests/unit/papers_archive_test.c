@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/documents/devices.h"
-#include "common/documents/parts_make.h"
+#include "common/documents/parts_build.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
 #include "node/documents/envelope_store.h"
@@ -187,7 +187,7 @@ static void offer_devices(unsigned count, uint64_t version, unsigned more_keys, 
         sha256(bytes_str(one.id), one.key_hash);
         device_pack(&one, &rows);
     }
-    assert_int_equal(parts_make(PART_DEVICES, buf_view(&rows), &d.parts, NULL), 0);
+    assert_int_equal(parts_build(PART_DEVICES, buf_view(&rows), &d.parts, NULL), 0);
     memcpy(ret_last, d.parts->hashes[d.parts->count - 1], HASH_LEN);
     d.version = version;
     char *text = network_write(&d), *note = network_sign(net, text, KEY_BIT(KEY_INVENTORY) | more_keys);

@@ -1,6 +1,6 @@
 /* parts_test: long lists in parts: their one spelling, and what a node's shelf lets follow what. */
 #include "common/documents/devices.h"
-#include "common/documents/parts_make.h"
+#include "common/documents/parts_build.h"
 #include "common/documents/revoked.h"
 #include "common/documents/shelf_parts.h"
 #include "tests/lib/network.h"
@@ -82,7 +82,7 @@ static void add_revoked_but(unsigned left_out)
 static struct parts *make(enum part_list list)
 {
     struct parts *p = NULL;
-    assert_int_equal(parts_make(list, buf_view(&rows), &p, &err), 0);
+    assert_int_equal(parts_build(list, buf_view(&rows), &p, &err), 0);
     buf_done(&rows);
     return p;
 }
@@ -97,7 +97,7 @@ static struct parts *without(const struct parts *whole, uint16_t place)
         buf_init(&text, DOCUMENT_MAX);
         assert_true(parts_write_text(whole, i == 0 ? whole->hash : whole->hashes[i - 1], &text));
         if (i == 0 || i - 1 != part_number(place, whole->count))
-            assert_int_equal(parts_take(p, buf_view(&text), "copy", &err), 0);
+            assert_int_equal(parts_add(p, buf_view(&text), "copy", &err), 0);
         buf_done(&text);
     }
     return p;
@@ -125,7 +125,7 @@ static int offer_parts(enum document_type type, struct parts *p, unsigned more_k
     if (type == DOCUMENT_STATUS)
         d.status.level = 2;
     char *text = network_write(&d);
-    shelf_lend_parts(shelf, p);
+    shelf_preload_parts(shelf, p);
     parts_unref(p);
     int rc = offer_text(text, SIGNED_BY(type) | more_keys);
     free(text);
@@ -164,7 +164,7 @@ static int open_shelf(void **state)
 static int open_node(void **state)
 {
     (void)open_shelf(state);
-    shelf_need_whole(shelf);
+    shelf_require_all_parts(shelf);
     add_devices_but(COUNT);
     assert_int_equal(offer_rows(DOCUMENT_INVENTORY, 0), 0);
     add_revoked_but(COUNT);
@@ -243,10 +243,10 @@ static void a_part_counts_by_its_hash(void **state)
     assert_non_null(id);
     id = memmem(id + 2, text.len - (size_t)(id + 2 - text.p), " d", 2);
     id[1] = 'e';
-    assert_int_equal(parts_take(p, buf_view(&text), "test", &err), ERR_NOT_FOUND);
+    assert_int_equal(parts_add(p, buf_view(&text), "test", &err), ERR_NOT_FOUND);
     id[1] = 'd';
-    assert_int_equal(parts_take(p, buf_view(&text), "test", &err), 0);
-    assert_true(parts_is_whole(p));
+    assert_int_equal(parts_add(p, buf_view(&text), "test", &err), 0);
+    assert_true(parts_is_complete(p));
     buf_done(&text);
     parts_unref(p);
     parts_unref(whole);
@@ -290,7 +290,7 @@ static void one_enrolment_needs_one_part(void **state)
     buf_init(&index, DOCUMENT_MAX);
     parts_write_index(next, &index);
     assert_int_equal(parts_new(PART_DEVICES, next->hash, &p), 0);
-    assert_int_equal(parts_take(p, buf_view(&index), "test", &err), 0);
+    assert_int_equal(parts_add(p, buf_view(&index), "test", &err), 0);
     shelf_share_parts(shelf, p);
     assert_int_equal(p->count, 4);
     assert_int_equal(parts_missing(p, missing, PARTS_MAX), 1);
@@ -376,8 +376,8 @@ static void a_node_that_lacks_a_part_refuses_everybody(void **state)
     revoked_pack_device("d1", &rows);
     struct parts *next = make(PART_REVOKED);
     assert_int_equal(shelf_fresh(shelf, NETWORK_NOW_MS, &err), 0);
-    refused(offer_parts(DOCUMENT_STATUS, without(next, part_place(PART_REVOKED, bytes_str("d1"))), 0), ERR_DOCUMENTS,
-            "parts of this status");
+    refused(offer_parts(DOCUMENT_STATUS, without(next, part_shard_key(PART_REVOKED, bytes_str("d1"))), 0),
+            ERR_DOCUMENTS, "parts of this status");
     refused(shelf_fresh(shelf, NETWORK_NOW_MS, &err), ERR_STATUS, "parts of the status");
     assert_int_equal(offer_parts(DOCUMENT_STATUS, next, 0), 0);
     assert_int_equal(shelf_fresh(shelf, NETWORK_NOW_MS, &err), 0);
@@ -400,7 +400,7 @@ static void a_workload_does_not_guess_what_a_missing_part_says(void **state)
     (void)state;
     add_revoked_but(COUNT);
     struct parts *whole = make(PART_REVOKED);
-    assert_int_equal(offer_parts(DOCUMENT_STATUS, without(whole, revoked_envelope_place(own.envelope)), 0), 0);
+    assert_int_equal(offer_parts(DOCUMENT_STATUS, without(whole, revoked_envelope_shard_key(own.envelope)), 0), 0);
     refused(revoked_least_generation(held(DOCUMENT_STATUS), own.owner, own.envelope, &least, &err), ERR_DOCUMENTS,
             "a part of the status is missing");
     assert_int_equal(offer_parts(DOCUMENT_STATUS, whole, 0), 0);

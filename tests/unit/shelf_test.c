@@ -797,7 +797,7 @@ static void generations_stand_beside_one_another(void **state)
     assert_int_equal(offer_changed(net.envelope_text, "policy: db-policy\n", "policy: web-policy\n", key),
                      ERR_DOCUMENTS);
     const struct document *newest = shelf_find_envelope(shelf, net.envelope->envelope.owner, net.envelope->envelope.id);
-    shelf_forget_before(shelf, newest);
+    shelf_drop_superseded(shelf, newest);
     assert_null(shelf_find_hash(shelf, DOCUMENT_ENVELOPE, net.envelope->hash));
     assert_ptr_equal(shelf_find(shelf, DOCUMENT_ENVELOPE, bytes_str(net.envelope->name)), newest);
 }

@@ -7,10 +7,10 @@
 #include <cmocka.h>
 
 #include "common/net/identity.h"
-#include "node/token/pkcs11.h"
-#include "node/token/serve.h"
-#include "node/token/softhsm.h"
-#include "node/token/vault.h"
+#include "node/tokend/pkcs11.h"
+#include "node/tokend/serve.h"
+#include "node/tokend/softhsm.h"
+#include "node/tokend/vault.h"
 #include "proto/frame.h"
 #include <dirent.h>
 #include <fcntl.h>

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "common/documents/typed.h"
+#include "common/documents/user_text.h"
 #include "tests/lib/network.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -52,10 +52,10 @@ static void save(const char *text, unsigned ways, struct buf *out)
     }
 }
 
-static int read_typed(struct bytes file, struct buf *out, char said[TYPED_SAID_MAX], struct err *err)
+static int read_typed(struct bytes file, struct buf *out, char said[USER_TEXT_NOTICE_MAX], struct err *err)
 {
     struct document *d = NULL;
-    int rc = typed_document(file, "t", out, said, &d, err);
+    int rc = user_text_parse(file, "t", out, said, &d, err);
     assert_int_equal(rc == 0, d != NULL);
     document_unref(d);
     return rc;
@@ -80,7 +80,7 @@ static void what_is_signed_is_plain(void **state)
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct buf typed, got;
         struct err err = {0};
-        char said[TYPED_SAID_MAX];
+        char said[USER_TEXT_NOTICE_MAX];
         save(net.policy_text, rows[i].ways, &typed);
         if (read_typed(buf_view(&typed), &got, said, &err) != 0)
             fail_msg("row %zu: %s", i, err.text);
@@ -100,7 +100,7 @@ static void notes_stay_as_they_are(void **state)
     for (unsigned ways = 0; ways < 4; ways++) {
         struct buf typed, got;
         struct err err = {0};
-        char said[TYPED_SAID_MAX];
+        char said[USER_TEXT_NOTICE_MAX];
         struct document *d = NULL;
         save(note, ways, &typed);
         int rc = read_typed(buf_view(&typed), &got, said, &err);
@@ -152,7 +152,7 @@ static void mistakes_are_the_users_and_named(void **state)
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct buf got;
         struct err err = {0};
-        char said[TYPED_SAID_MAX];
+        char said[USER_TEXT_NOTICE_MAX];
         assert_int_equal(read_typed(bytes_str(rows[i].file), &got, said, &err), ERR_CONFIG);
         if (strstr(err.text, rows[i].words) == NULL)
             fail_msg("%s\n got:    %s\n wanted: %s", rows[i].file, err.text, rows[i].words);

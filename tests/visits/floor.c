@@ -18,7 +18,7 @@
  * Keys and contexts are made beforehand and the processor's caches are warm, as no visit finds them. The token is used
  * as cheaply as tokend knows how, which lowers that floor: with session copies of its keys. What is derived is
  * destroyed again. */
-#include "node/token/steps.h"
+#include "node/tokend/release_ops.h"
 #include <fcntl.h>
 #include <openssl/evp.h>
 #include <sodium/core.h>
@@ -135,35 +135,35 @@ static void raw_open(void)
 static struct vault vault;
 static uint8_t token_sealed[WRAPPED_LEN];
 
-static struct held token_derive(enum key key, enum use use)
+static struct key_handle token_derive(enum key key, enum use use)
 {
     const struct derivation d = {vault.p.dialect.profile, key, vault.keys.public[KEY_IDENTITY], context, use};
-    struct held made = {0};
-    need(steps_token.derive(&vault, &d, &made, &err) == 0, "deriving");
+    struct key_handle made = {0};
+    need(release_ops_token.derive(&vault, &d, &made, &err) == 0, "deriving");
     return made;
 }
 
-static void token_wrap(struct held kek, struct held what, uint8_t ret[WRAPPED_LEN])
+static void token_wrap(struct key_handle kek, struct key_handle what, uint8_t ret[WRAPPED_LEN])
 {
-    need(steps_token.wrap(&vault, kek, what, ret, WRAPPED_LEN, &err) == 0, "wrapping");
-    steps_token.drop(&vault, &what);
+    need(release_ops_token.wrap(&vault, kek, what, ret, WRAPPED_LEN, &err) == 0, "wrapping");
+    release_ops_token.drop(&vault, &what);
 }
 
 static void token_release(const struct shape *s)
 {
     uint8_t out[ED25519_SIGNATURE_LEN];
-    struct held kek = token_derive(KEY_KEM, USE_WRAP), key = token_derive(KEY_SEAL, USE_UNWRAP), share = {0};
-    need(steps_token.unwrap(&vault, key, BYTES_OF(token_sealed), &share, &err) == 0, "unwrapping");
+    struct key_handle kek = token_derive(KEY_KEM, USE_WRAP), key = token_derive(KEY_SEAL, USE_UNWRAP), share = {0};
+    need(release_ops_token.unwrap(&vault, key, BYTES_OF(token_sealed), &share, &err) == 0, "unwrapping");
     token_wrap(kek, share, out);
-    steps_token.drop(&vault, &key);
+    release_ops_token.drop(&vault, &key);
     for (unsigned long i = 0; i < s->before; i++) {
         key = token_derive(KEY_PEER, USE_ENCRYPT);
-        need(steps_token.lock(&vault, key, bytes_str("a"), bytes_str("b"), out, &err) == 0, "locking");
-        steps_token.drop(&vault, &key);
+        need(release_ops_token.lock(&vault, key, bytes_str("a"), bytes_str("b"), out, &err) == 0, "locking");
+        release_ops_token.drop(&vault, &key);
     }
     for (unsigned long i = 0; i < s->after; i++)
-        token_wrap(kek, token_derive(KEY_PEER, USE_LEAVE), out);
-    steps_token.drop(&vault, &kek);
+        token_wrap(kek, token_derive(KEY_PEER, USE_EXPORT), out);
+    release_ops_token.drop(&vault, &kek);
     need(vault_sign(&vault, KEY_LOG, BYTES(text, TEXT_LEN), out, &err) == 0, "signing");
 }
 
@@ -172,9 +172,9 @@ static void token_open(const char *path)
     static struct tokend_config c;
     need(secret_setup(&err) == 0 && tokend_config_load(path, &c, &err) == 0 && vault_open(&c, &vault, &err) == 0,
          "opening the token");
-    struct held key = token_derive(KEY_SEAL, USE_WRAP);
-    token_wrap(key, token_derive(KEY_PEER, USE_LEAVE), token_sealed);
-    steps_token.drop(&vault, &key);
+    struct key_handle key = token_derive(KEY_SEAL, USE_WRAP);
+    token_wrap(key, token_derive(KEY_PEER, USE_EXPORT), token_sealed);
+    release_ops_token.drop(&vault, &key);
 }
 
 /* ---- a visit */

@@ -44,7 +44,7 @@ struct desk { /* one run */
     bool as_json, watches;
     struct pen_place place;
     struct standing_wishes wishes; /* its comment is that of every answer */
-    approval_words comment;        /* as it is signed */
+    approval_string comment;       /* as it is signed */
     struct pen pen;
     struct client_config *config;
     struct rounds rounds;
@@ -169,8 +169,9 @@ static int give(struct desk *d, const struct matter *m, bool is_yes, struct err 
 
 static int find_mine(struct desk *d, struct matter **ret, struct err *err)
 {
-    if (!asks_first(d) && strlen(d->id) != CONSENT_ID_LEN)
-        return err_set(err, ERR_USAGE, "without a terminal the whole id is needed, %u characters", CONSENT_ID_LEN);
+    if (!asks_first(d) && strlen(d->id) != APPROVAL_SHORT_ID_LEN)
+        return err_set(err, ERR_USAGE, "without a terminal the whole id is needed, %u characters",
+                       APPROVAL_SHORT_ID_LEN);
     int rc = docket_find(&d->docket, d->id, ret, err);
     if (rc != 0 && !d->as_json)
         say_gaps(d);
@@ -226,7 +227,7 @@ static int do_standing(struct desk *d, struct err *err)
 /* ---- watching */
 
 struct seen { /* ids that were shown; the oldest makes room */
-    char id[2 * DOCKET_MAX][CONSENT_ID_LEN + 1];
+    char id[2 * DOCKET_MAX][APPROVAL_SHORT_ID_LEN + 1];
     size_t count;
     uint8_t gaps[HASH_LEN]; /* of what was last said on stderr */
 };
@@ -248,7 +249,7 @@ static struct matter *next_unseen(const struct docket *docket, struct seen *seen
 }
 
 /* False: the input has ended. */
-static bool ask_why_not(approval_words ret)
+static bool ask_why_not(approval_string ret)
 {
     language_text typed;
     while (terminal_ask("Why not? One line, which the requester will read: ", typed, sizeof(typed))) {
@@ -266,7 +267,7 @@ static bool ask_about(struct desk *d, const struct matter *m)
 {
     struct err err = {0};
     char line[16];
-    approval_words words = "";
+    approval_string words = "";
     if (!terminal_ask("Approve it? [y]es, [n]o, Enter to leave it to others: ", line, sizeof(line)))
         return false;
     bool is_yes = strcmp(line, "y") == 0 || strcmp(line, "yes") == 0;

@@ -149,7 +149,7 @@ static struct matter *enter(struct docket *d, struct matter *new, const char *no
 {
     if (member_of(new, node) == NULL)
         return NULL;
-    consent_id(&new->c.asked, new->id);
+    approval_short_id(&new->c.asked, new->id);
     for (size_t i = 0; i < d->count; i++) {
         const struct approval *a = &d->matters[i]->c.asked, *b = &new->c.asked;
         if (strcmp(d->matters[i]->id, new->id) == 0 && memcmp(a->subject, b->subject, HASH_LEN) == 0 &&
@@ -185,7 +185,7 @@ static int read_request(const struct shelf *shelf, const struct msg_request *req
                         struct err *err)
 {
     struct document *chain = NULL;
-    int rc = consent_request(shelf, request, &chain, &ret->c);
+    int rc = approval_context_from_request(shelf, request, &chain, &ret->c);
     if (rc != 0)
         err_set(err, rc, "%s", rc == ERR_DOCUMENTS ? "its policy or envelope cannot be had" : "it is malformed");
     else {
@@ -279,7 +279,7 @@ static void settle(const struct docket *d, const struct rounds *r, struct matter
         if (matter_is_standing(m))
             add_to_standing(m, status, d->notes[i]);
         else if (d->notes[i]->kind != APPROVAL_STANDING)
-            consent_add(&m->c, status, now_ms(), d->notes[i], &m->tally);
+            approval_tally_add(&m->c, status, now_ms(), d->notes[i], &m->tally);
     m->me = approver_by_key(m->c.terms->set, r->pen->public);
     m->bar = find_bar(m, status);
 }

@@ -7,7 +7,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_APPROVE_DOCKET_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_APPROVE_DOCKET_H
 
-#include "common/documents/consent.h"
+#include "common/documents/approval_check.h"
 #include "orchestrator/admin/approve/rounds.h"
 
 #define DOCKET_MAX 1024u /* matters */
@@ -21,14 +21,14 @@ struct member { /* of the stage, or one that counts a standing approval */
 };
 
 struct matter { /* a request, or a standing approval */
-    char id[CONSENT_ID_LEN + 1];
-    struct consent_case c;   /* asked: what a yes signs; a standing approval whole */
-    struct document *policy; /* referenced */
+    char id[APPROVAL_SHORT_ID_LEN + 1];
+    struct approval_context c; /* asked: what a yes signs; a standing approval whole */
+    struct document *policy;   /* referenced */
     struct member members[SLOT_MAX];
     size_t member_count;
     uint64_t until_ms;
     bool is_awaited;
-    struct consent_tally tally; /* no: the refusal or the withdrawal */
+    struct approval_tally tally; /* no: the refusal or the withdrawal */
     const struct approver *me;
     const char *bar; /* why my yes would change nothing; NULL: it would */
 };

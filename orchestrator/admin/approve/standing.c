@@ -170,7 +170,7 @@ int standing_draft(const struct standing_wishes *w, struct rounds *r, struct mat
     approval_text(a, &text);
     sha256(buf_view(&text), a->subject);
     buf_done(&text);
-    consent_id(a, ret->id);
+    approval_short_id(a, ret->id);
     ret->c.need = stage->need;
     ret->until_ms = a->expires_ms;
     ret->me = approver_by_key(ret->c.terms->set, r->pen->public);

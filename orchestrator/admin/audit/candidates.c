@@ -3,7 +3,7 @@
 #include "common/base/arena.h"
 #include "common/documents/devices.h"
 #include "orchestrator/admin/control.h"
-#include "orchestrator/admin/pile.h"
+#include "orchestrator/admin/envelope_index.h"
 #include "orchestrator/base/config.h"
 #include <stdlib.h>
 #include <string.h>
@@ -22,7 +22,7 @@ struct candidates {
     struct arena memory;
     const struct cli_shelf *shelf;
     size_t envelope_count; /* on it */
-    struct pile bulk;
+    struct envelope_index bulk;
     bool has_bulk; /* it is read when the first secret is missed */
 };
 
@@ -136,14 +136,14 @@ struct trial {
     const uint8_t *hash;
 };
 
-static bool card_opens(void *arg, const struct pile_card *card)
+static bool card_opens(void *arg, const struct envelope_header *card)
 {
     const struct trial *t = arg;
     return opens(t->candidates->secrets.label, t->salt, BYTES_OF(card->owner), BYTES_OF(card->id), t->hash);
 }
 
 /* The shelf, which tells a walk's stages, is never filled so far that it lets go of any: walks point to them. */
-static int take_found(void *arg, const struct pile_envelope *e, struct err *err)
+static int take_found(void *arg, const struct indexed_envelope *e, struct err *err)
 {
     struct candidates *c = ((const struct trial *)arg)->candidates;
     const struct envelope *found = &e->document->envelope;
@@ -164,10 +164,10 @@ const struct candidate *candidates_secret(struct candidates *c, struct bytes sal
     struct err why = {.code = 0};
     if (known != NULL)
         return known;
-    if (!c->has_bulk && pile_add_bulk(&c->bulk, c->shelf->config->documents, &why) != 0)
+    if (!c->has_bulk && envelope_index_add_bulk(&c->bulk, c->shelf->config->documents, &why) != 0)
         (void)fprintf(stderr, "enfilade: some secrets stay without a name: %s\n", why.text);
     c->has_bulk = c->bulk.is_quiet = true; /* from now on the report tells the progress */
-    bool is_found = pile_each(&c->bulk, NULL, card_opens, take_found, &trial, &why) > 0;
+    bool is_found = envelope_index_each(&c->bulk, NULL, card_opens, take_found, &trial, &why) > 0;
     return is_found ? open_commitment(&c->secrets, salt, hash) : NULL;
 }
 
@@ -196,7 +196,7 @@ void candidates_free(struct candidates *c)
 {
     if (c == NULL)
         return;
-    pile_done(&c->bulk);
+    envelope_index_done(&c->bulk);
     arena_done(&c->memory);
     free(c);
 }

@@ -95,7 +95,7 @@ static void take_inventory(struct history *h, struct bytes note, const char *sou
         return;
     struct document *d = open_any(h, note, DOCUMENT_INVENTORY);
     if (d != NULL && d->parts != NULL && h->shelf->config->documents != NULL)
-        parts_folders_add(&d->parts->folders, bytes_str(h->shelf->config->documents));
+        parts_dirs_add(&d->parts->folders, bytes_str(h->shelf->config->documents));
     if (d != NULL)
         h->inventories[h->inventory_count++] = d;
     (void)source;
@@ -104,7 +104,7 @@ static void take_inventory(struct history *h, struct bytes note, const char *sou
 /* Of the inventory that was taken last. */
 static void take_part(struct history *h, struct bytes text, const char *source)
 {
-    (void)!parts_take(h->inventories[h->inventory_count - 1]->parts, text, source, NULL);
+    (void)!parts_add(h->inventories[h->inventory_count - 1]->parts, text, source, NULL);
 }
 
 /* ---- asking one node */

@@ -29,7 +29,7 @@ bool verify_state_is_enabled(const struct verify_state *v);
 /* One reading of one copy. */
 struct verify_resume {
     struct verify_state *verified;
-    char head_path[PATH_MAX], place_path[PATH_MAX];
+    char head_path[PATH_MAX], policy_location_path[PATH_MAX];
     struct checkpoint head; /* that held before; size 0: none */
     bool contradicts;       /* this copy has another root at that size */
     uint64_t from;          /* the first entry that was read, if that is not the first that is there */

@@ -177,6 +177,6 @@ int enroll_inventory(const char *path, struct document **ret, struct err *err)
         rc = err_set(err, ERR_USAGE, "%s is not an inventory", path);
     }
     if (rc == 0)
-        parts_look_beside((*ret)->parts, path);
+        parts_search_near((*ret)->parts, path);
     return rc;
 }

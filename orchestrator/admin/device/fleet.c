@@ -1,14 +1,14 @@
 /* fleet: enfilade device enroll many, device list, device compact. */
 #include "orchestrator/admin/device/fleet.h"
 #include "common/documents/folder.h"
+#include "common/documents/parts_build.h"
 #include "common/documents/parts_files.h"
-#include "common/documents/parts_make.h"
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/device/enroll.h"
 #include "orchestrator/admin/document/ceremony.h"
 #include "orchestrator/admin/document/desk.h"
 #include "orchestrator/admin/document/device_table.h"
-#include "orchestrator/admin/document/expired.h"
+#include "orchestrator/admin/document/issued_archive.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
 #include "proto/level.h"
@@ -80,7 +80,7 @@ static struct document *status_beside(const char *path, const char *network)
 {
     struct folder found = {.leaves_out = is_no_status};
     struct document *d = NULL;
-    struct bytes text, folder = parts_folder_of(path);
+    struct bytes text, folder = parts_dir_of(path);
     char name[PATH_MAX];
     (void)snprintf(name, sizeof(name), "%.*s", (int)folder.len, (const char *)folder.p);
     (void)!folder_read(name, &found, NULL);
@@ -88,7 +88,7 @@ static struct document *status_beside(const char *path, const char *network)
         if (strcmp(found.at[i]->claim.network, network) == 0 &&
             note_text(buf_view(&found.at[i]->note), &text, NULL) == 0 &&
             document_parse(text, found.at[i]->path, &d, NULL) == 0)
-            parts_look_beside(d->parts, path);
+            parts_search_near(d->parts, path);
     folder_done(&found);
     return d;
 }
@@ -126,8 +126,8 @@ int fleet_write_next(const struct document *old, const char *old_path, struct de
     struct buf text;
     changes.level = status != NULL ? status->status.level : LEVEL_FIRST;
     document_unref(status);
-    TRY(next_devices(old, &changes, now_ms(), INVENTORY_SPAN_MS, &text, &parts, err));
-    parts_look_beside(parts, old_path);
+    TRY(next_inventory(old, &changes, now_ms(), INVENTORY_SPAN_MS, &text, &parts, err));
+    parts_search_near(parts, old_path);
     int rc = desk_save_parts(parts, out, err);
     if (rc == 0)
         rc = file_write(out, buf_view(&text), 0644, err);
@@ -257,7 +257,7 @@ int fleet_list(int argc, char **argv)
     buf_init(&out, 2 * PARTS_PACKED_MAX);
     int rc = start_open(&g, &s, &err);
     if (rc == 0 && s.status != NULL)
-        rc = parts_need_all(s.status->parts, &err);
+        rc = parts_load_all(s.status->parts, &err);
     if (rc == 0)
         rc = devices_each(s.inventory, pack, &rows, &err);
     if (rc == 0)
@@ -275,7 +275,7 @@ int fleet_list(int argc, char **argv)
 
 struct sifting {
     const struct document *status;
-    struct expired expired;
+    struct issued_archive expired;
     size_t left_count, kept_count;
 };
 
@@ -284,7 +284,7 @@ static bool leaves(void *arg, const struct device *d)
     struct sifting *s = arg;
     if (revoked_check_device(s->status, bytes_str(d->id), NULL) != ERR_REVOKED)
         return false;
-    bool is_over = expired_key(&s->expired, d->key_hash);
+    bool is_over = issued_archive_key_expired(&s->expired, d->key_hash);
     s->left_count += is_over;
     s->kept_count += !is_over;
     return is_over;
@@ -297,11 +297,12 @@ static int compact(const struct given *g, struct start *s, struct sifting *sifti
     if (s->status == NULL)
         return err_set(err, ERR_USAGE, "no status lies beside the inventory: it tells who is revoked");
     sifting->status = s->status;
-    TRY(parts_need_all(s->status->parts, err));
+    TRY(parts_load_all(s->status->parts, err));
     if (g->issued == NULL && g->network != NULL)
         TRY(ceremony_path(&s->ceremony, own, err, "devices"));
     if (g->issued != NULL || g->network != NULL)
-        TRY(expired_read(&sifting->expired, g->issued != NULL ? g->issued : own, DOCUMENT_INVENTORY, now_ms(), err));
+        TRY(issued_archive_read(&sifting->expired, g->issued != NULL ? g->issued : own, DOCUMENT_INVENTORY, now_ms(),
+                                err));
     TRY(make_next(g, s, (struct device_changes){.leaves = leaves, .arg = sifting}, err));
     fprintf(stderr,
             "enfilade: revoked devices that leave: %zu; that stay, since a certificate may be "
@@ -326,7 +327,7 @@ int fleet_compact(int argc, char **argv)
     struct sifting sifting = {.status = NULL};
     struct err err = {0};
     int rc = compact(&g, &s, &sifting, &err);
-    expired_done(&sifting.expired);
+    issued_archive_done(&sifting.expired);
     start_close(&s);
     return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
 }

@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_DEVICE_FLEET_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_DEVICE_FLEET_H
 
-#include "orchestrator/admin/document/next_devices.h"
+#include "orchestrator/admin/document/next_inventory.h"
 
 int fleet_enroll(int argc, char **argv); /* device enroll many */
 int fleet_list(int argc, char **argv);

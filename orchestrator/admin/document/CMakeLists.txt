@@ -1,4 +1,4 @@
 # enfilade document, chain and renew.
-target_sources(enfilade PRIVATE bears.c ceremony.c chain.c changes.c desk.c device_table.c document.c expired.c hold.c
-    keyring.c named.c next.c next_devices.c next_revoked.c outage.c raise.c reachable.c renew.c renew_bulk.c
-    renew_document.c renewal.c signing.c status_document.c withdrawn.c)
+target_sources(enfilade PRIVATE fault_tolerance.c ceremony.c chain.c parts_diff.c desk.c device_table.c document.c issued_archive.c hold_back.c
+    keyring.c active_versions.c next_version.c next_inventory.c next_revocations.c outage.c level_check.c node_probe.c renew.c renew_envelopes.c
+    document_renew_command.c renew_command.c signing.c status_document.c withdrawal_report.c)

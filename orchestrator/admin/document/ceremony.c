@@ -2,8 +2,8 @@
 #include "orchestrator/admin/document/ceremony.h"
 #include "common/base/file.h"
 #include "common/documents/parts_files.h"
+#include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/desk.h"
-#include "orchestrator/admin/document/named.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/documents/depot.h"
 #include <errno.h>
@@ -172,7 +172,7 @@ int ceremony_publish(const struct ceremony *c, struct bytes note, struct err *er
 {
     struct publishing p = {.note = note};
     TRY(file_name(note, p.name, err));
-    TRY(parts_named(note, p.name, &p.parts, err));
+    TRY(parts_from_text(note, p.name, &p.parts, err));
     if (c->shelf != NULL)
         shelf_share_parts(c->shelf, p.parts);
     int rc = each_place(c, publish_to, &p, err);
@@ -189,7 +189,7 @@ static int serve_named_in(void *arg, const char *folder, struct err *err)
 {
     const struct serving *s = arg;
     (void)err;
-    named_serve(s->shelf, s->documents, shelf_last_status(s->shelf), folder);
+    active_versions_serve(s->shelf, s->documents, shelf_last_status(s->shelf), folder);
     return 0;
 }
 
@@ -346,8 +346,8 @@ int ceremony_inventory(struct ceremony *c, struct device_changes changes, struct
     if (old == NULL)
         return err_set(err, ERR_DOCUMENTS, "%s/config has no inventory any more: put the newest one there", c->folder);
     changes.level = shelf_level(c->shelf);
-    TRY(next_devices(old, &changes, now_ms(), INVENTORY_SPAN_MS, &text, &parts, err));
-    shelf_lend_parts(c->shelf, parts);
+    TRY(next_inventory(old, &changes, now_ms(), INVENTORY_SPAN_MS, &text, &parts, err));
+    shelf_preload_parts(c->shelf, parts);
     parts_unref(parts);
     int rc = ceremony_issue(c, buf_view(&text), roles, 1 + CEREMONY_ROOT_THRESHOLD, err);
     buf_done(&text);

@@ -10,7 +10,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_CEREMONY_H
 
 #include "common/documents/shelf.h"
-#include "orchestrator/admin/document/next_devices.h"
+#include "orchestrator/admin/document/next_inventory.h"
 #include "orchestrator/admin/document/renew.h"
 #include <dirent.h>
 #include <limits.h>
@@ -52,7 +52,8 @@ MUST_CHECK int ceremony_publish(const struct ceremony *c, struct bytes note, str
  * follows the newest in any folder of documents here; without one it has to be the `first`. */
 MUST_CHECK int ceremony_status(struct ceremony *c, const struct renew_changes *changes, uint64_t span_ms,
                                struct err *err);
-/* Gives every folder of documents the policies in force, where a newer version has taken their file (named_serve). */
+/* Gives every folder of documents the policies in force, where a newer version has taken their file
+ * (active_versions_serve). */
 MUST_CHECK int ceremony_serve_named(const struct ceremony *c, struct err *err);
 /* Next inventory, signed and published; then the status, compacted if devices may leave. The root keys sign too: a
  * device of `network init` may get its first TPM. */

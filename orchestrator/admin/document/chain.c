@@ -46,7 +46,7 @@ static void print_chain(const struct document *d)
         printf("template %s%s%s\n", c->template, c->class[0] != '\0' ? ", class " : "", c->class);
     if (c->lineup == LINEUP_JUDGED)
         puts("not all of these may serve together: each node judges those who did");
-    if (preference_is_left_open(d))
+    if (preference_allows_any_order(d))
         puts("workloads that get it from a configuration server ask the members of a stage in any order");
     for (size_t i = 0; i < c->stage_count; i++) {
         printf("stage %zu %s: %u of", i + 1, c->stages[i].name, c->stages[i].need);
@@ -148,7 +148,7 @@ static int take_needs(const struct request *r, const struct client_operation *kn
 }
 
 /* Else all workloads that get this chain from a configuration server would ask its first members. */
-static int leave_open(const struct client_config *config, const struct chain_wish *wish, struct buf *text)
+static int leave_open(const struct client_config *config, const struct chain_request *wish, struct buf *text)
 {
     if (preference_is_none(wish) && (config == NULL || !config->keeps_order))
         buf_put(text, bytes_str(PREFERENCE_SPREAD_LINE));
@@ -163,12 +163,12 @@ static int generate(struct cli_shelf *s, struct request *r, struct buf *text, st
     const char *operation = known != NULL ? known->name : r->operation;
     struct search search = {.operation = operation, .expected = known};
     struct needs needs;
-    struct chain_wish wish = {.operation = operation,
-                              .now_ms = now_ms(),
-                              .needs = &needs,
-                              .hints = hints,
-                              .hint_count = avoid->count,
-                              .explanation = &r->explanation};
+    struct chain_request wish = {.operation = operation,
+                                 .now_ms = now_ms(),
+                                 .needs = &needs,
+                                 .hints = hints,
+                                 .hint_count = avoid->count,
+                                 .explanation = &r->explanation};
     TRY(cli_span(r->lifetime != NULL ? r->lifetime : "1h", "lifetime", &wish.lifetime_ms, err));
     TRY(take_needs(r, known, &needs, err));
     for (size_t i = 0; i < avoid->count; i++) {
@@ -212,22 +212,22 @@ static int generate_online(struct request *r, struct buf *text, struct err *err)
     if (rc == 0)
         rc = take_needs(r, order.wanted, &order.needs, err);
     if (rc == 0) {
-        const struct papers_search s = {.config = e->config,
-                                        .depot = e->depot,
-                                        .loop = e->loop,
-                                        .notices = &e->notices,
-                                        .until_ms = loop_now_ms(e->loop) + order.deadline_ms,
-                                        .wanted = order.wanted,
-                                        .needs = &order.needs,
-                                        .health = &health,
-                                        .explanation = &r->explanation};
-        rc = papers_gather(&s, order.wanted->name, NULL, &p, err);
+        const struct walk_inputs_request s = {.config = e->config,
+                                              .depot = e->depot,
+                                              .loop = e->loop,
+                                              .notices = &e->notices,
+                                              .until_ms = loop_now_ms(e->loop) + order.deadline_ms,
+                                              .wanted = order.wanted,
+                                              .needs = &order.needs,
+                                              .health = &health,
+                                              .explanation = &r->explanation};
+        rc = walk_inputs_gather(&s, order.wanted->name, NULL, &p, err);
     }
     if (rc == 0)
         buf_put(text, p.chain->text);
     if (rc == 0 && p.is_generated)
-        rc = leave_open(e->config, &(struct chain_wish){.needs = &order.needs}, text);
-    papers_done(&p);
+        rc = leave_open(e->config, &(struct chain_request){.needs = &order.needs}, text);
+    walk_inputs_done(&p);
     open_free(e);
     return rc;
 }

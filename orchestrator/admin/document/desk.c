@@ -15,7 +15,7 @@ static int put_file(struct shelf *s, const struct folder_file *f, struct err *re
     uint8_t hash[HASH_LEN];
     char hex[2 * HASH_LEN + 1];
     if (f->claim.type == DOCUMENT_INVENTORY || f->claim.type == DOCUMENT_STATUS)
-        shelf_look_beside(s, f->path);
+        shelf_search_parts_near(s, f->path);
     int rc = shelf_restore(s, buf_view(&f->note), f->path, &outcome, &d, &why);
     if (rc == 0 || rc == ERR_STALE)
         return 0;
@@ -47,7 +47,7 @@ int desk_put(struct shelf *s, const struct folder *f, enum document_type type, s
 
 int desk_save_parts(struct parts *p, const char *path, struct err *err)
 {
-    struct bytes in = parts_folder_of(path);
+    struct bytes in = parts_dir_of(path);
     struct stat st;
     char folder[PATH_MAX];
     if (stat(path, &st) == 0 && !S_ISREG(st.st_mode)) /* a pipe, a terminal: nothing lies beside it */
@@ -60,11 +60,11 @@ int desk_carry_parts(const struct shelf *s, struct bytes note, const char *from,
 {
     struct parts *p = NULL;
     struct err why = {0};
-    TRY(parts_named(note, path, &p, err));
+    TRY(parts_from_text(note, path, &p, err));
     if (s != NULL)
         shelf_share_parts(s, p);
     if (from != NULL)
-        parts_look_beside(p, from);
+        parts_search_near(p, from);
     int rc = desk_save_parts(p, path, &why);
     parts_unref(p);
     if (rc == ERR_DOCUMENTS)

@@ -2,7 +2,7 @@
  * only stripped. Extra columns hold any text, quoted as in RFC 4180. */
 #include "orchestrator/admin/document/device_table.h"
 #include "common/base/plain.h"
-#include "common/documents/parts_make.h"
+#include "common/documents/parts_build.h"
 #include <ctype.h>
 #include <string.h>
 #include <strings.h>

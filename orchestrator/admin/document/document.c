@@ -5,11 +5,11 @@
 #include "common/documents/devices.h"
 #include "common/documents/parts_files.h"
 #include "common/factors/approvals.h"
-#include "orchestrator/admin/document/bears.h"
-#include "orchestrator/admin/document/changes.h"
 #include "orchestrator/admin/document/desk.h"
-#include "orchestrator/admin/places.h"
-#include "orchestrator/admin/sound.h"
+#include "orchestrator/admin/document/fault_tolerance.h"
+#include "orchestrator/admin/document/parts_diff.h"
+#include "orchestrator/admin/policy_location.h"
+#include "orchestrator/admin/precheck.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
 #include <inttypes.h>
@@ -19,7 +19,7 @@
 #define ROWS_SHOWN_MAX 20u /* to a signer: so many that left, and as many that came */
 
 int document_status(int argc, char **argv); /* status_document.c */
-int document_renew(int argc, char **argv);  /* renew_document.c */
+int document_renew(int argc, char **argv);  /* document_renew_command.c */
 
 static const char help[] =
     "enfilade document show FILE [--json]     what a document says of itself (unverified), its hash, its signers\n"
@@ -67,7 +67,7 @@ static int print_approval_text(void *out, const struct place *at, struct err *er
 static void print_approval_texts(const struct document *d, FILE *out)
 {
     if (d->type == DOCUMENT_POLICY)
-        (void)!place_each_leaf(d, "", print_approval_text, out, NULL);
+        (void)!policy_location_each_leaf(d, "", print_approval_text, out, NULL);
 }
 
 /* Names on the signature lines, unverified: "— name base64". */
@@ -135,7 +135,7 @@ static struct document *read_quietly(const char *path, struct err *err)
     struct buf file;
     struct document *d = NULL;
     if (file_read(path, NOTE_MAX, &file, err) == 0 && document_parse(text_of(buf_view(&file)), path, &d, err) == 0)
-        parts_look_beside(d->parts, path);
+        parts_search_near(d->parts, path);
     buf_done(&file);
     return d;
 }
@@ -144,11 +144,11 @@ static int show_since(const struct document *d, const char *path, const char *si
 {
     struct err err = {0};
     struct document *old = read_quietly(since, &err);
-    parts_look_beside(d->parts, path);
+    parts_search_near(d->parts, path);
     if (old != NULL && (old->type != d->type || (d->type != DOCUMENT_INVENTORY && d->type != DOCUMENT_STATUS)))
         (void)err_set(&err, ERR_USAGE, "--since compares two inventories, or two statuses");
     else if (old != NULL)
-        (void)!changes_print(old->parts, d->parts, SIZE_MAX, stdout, &err);
+        (void)!parts_diff_print(old->parts, d->parts, SIZE_MAX, stdout, &err);
     document_unref(old);
     return err.code == 0 ? EXIT_DONE : cli_fail(&err, false);
 }
@@ -271,14 +271,14 @@ static int fit_network(const struct document *policy, const char *source, const 
     const struct shelf *own = is_open && strcmp(s.config->network, policy->network) == 0 ? s.shelf : NULL;
     const struct document *roster = own != NULL ? shelf_find(own, DOCUMENT_ROSTER, BYTES_NONE) : NULL;
     const struct document *root = own != NULL ? shelf_find(own, DOCUMENT_ROOT, BYTES_NONE) : NULL;
-    int rc = sound_check_names(policy, source, roster != NULL ? &roster->roster : NULL,
-                               root != NULL ? &root->root : NULL, &why);
+    int rc = precheck_names(policy, source, roster != NULL ? &roster->roster : NULL, root != NULL ? &root->root : NULL,
+                            &why);
     if (rc != 0 && config != NULL) {
         *err = why;
     } else {
         if (rc != 0 || (!is_open && config != NULL))
             fprintf(stderr, "enfilade: warning: %s\n", why.text);
-        bears_say(policy, own);
+        fault_tolerance_print(policy, own);
     }
     if (is_open)
         cli_shelf_close(&s);
@@ -312,10 +312,10 @@ static void say_changes(const struct document *d, const char *in, const char *ou
 {
     struct err why = {0};
     struct document *old = find_before(d, out, config);
-    parts_look_beside(d->parts, in);
+    parts_search_near(d->parts, in);
     if (old != NULL && (d->parts != NULL || old->parts != NULL)) {
         fprintf(stderr, "enfilade: since version %" PRIu64 ":\n", old->version);
-        if (changes_print(old->parts, d->parts, ROWS_SHOWN_MAX, stderr, &why) != 0)
+        if (parts_diff_print(old->parts, d->parts, ROWS_SHOWN_MAX, stderr, &why) != 0)
             fprintf(stderr, "enfilade: warning: %s\n", why.text);
     } else if (d->parts != NULL) {
         fprintf(stderr, "enfilade: %s names parts; `enfilade document show %s --since OLD` says what changed in them\n",
@@ -336,7 +336,7 @@ static int sign_file(const char *in, const char *out, const char *key_path, cons
     if (rc == 0 && d->type == DOCUMENT_CHAIN)
         rc = err_set(err, ERR_USAGE, "%s: nobody signs a chain", in);
     if (rc == 0)
-        rc = sound_check(d, in, err);
+        rc = precheck_document(d, in, err);
     if (rc == 0)
         rc = ed25519_key_load(key_path, &key, err);
     if (rc == 0)
@@ -351,7 +351,7 @@ static int sign_file(const char *in, const char *out, const char *key_path, cons
         rc = desk_carry_parts(NULL, d->text, in, out, err);
     if (rc == 0)
         rc = file_write(out, buf_view(&note), 0644, err);
-    if (rc == 0 && d->draft_places.len > 0)
+    if (rc == 0 && d->draft_positions.len > 0)
         fwrite(d->text.p, 1, d->text.len, stderr);
     if (rc == 0)
         print_approval_texts(d, stderr);
@@ -389,10 +389,10 @@ static int verify_parts(const struct shelf *s, const struct cli_list *files, str
         struct parts *named = NULL;
         int rc = cli_read_note(files->at[i], &note, err);
         if (rc == 0)
-            rc = parts_named(buf_view(&note), files->at[i], &named, err);
+            rc = parts_from_text(buf_view(&note), files->at[i], &named, err);
         if (named != NULL && (rc = document_parse(text_of(buf_view(&note)), files->at[i], &d, err)) == 0) {
             shelf_share_parts(s, d->parts);
-            rc = d->type == DOCUMENT_INVENTORY ? devices_check_distinct(d, NULL, err) : parts_need_all(d->parts, err);
+            rc = d->type == DOCUMENT_INVENTORY ? devices_check_distinct(d, NULL, err) : parts_load_all(d->parts, err);
         }
         document_unref(d);
         parts_unref(named);

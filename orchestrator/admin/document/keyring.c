@@ -83,7 +83,7 @@ static int sign_as(const struct keyring *k, const struct note_key *names, size_t
     return 0;
 }
 
-int keyring_sign(const struct keyring *k, const struct next_signers *who, struct buf *note, struct err *err)
+int keyring_sign(const struct keyring *k, const struct required_signers *who, struct buf *note, struct err *err)
 {
     TRY(sign_as(k, who->keys, who->count, who->need, note, err));
     return sign_as(k, who->owners, who->owner_count, who->owner_count, note, err);

@@ -3,7 +3,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_KEYRING_H
 
 #include "common/crypto/note.h"
-#include "orchestrator/admin/document/next.h"
+#include "orchestrator/admin/document/next_version.h"
 
 #define KEYRING_MAX 256
 
@@ -16,6 +16,7 @@ MUST_CHECK int keyring_open(const char *folder, struct keyring *ret, struct err 
 void keyring_close(struct keyring *k); /* empty is fine */
 
 /* Adds what signatures it can, no more than are needed. note: a text or a note. */
-MUST_CHECK int keyring_sign(const struct keyring *k, const struct next_signers *who, struct buf *note, struct err *err);
+MUST_CHECK int keyring_sign(const struct keyring *k, const struct required_signers *who, struct buf *note,
+                            struct err *err);
 
 #endif

@@ -1,11 +1,11 @@
 /* outage: gathers documents, envelopes and the nodes' answers, and puts the findings into words. */
 #include "orchestrator/admin/document/outage.h"
 #include "common/admission/impact.h"
-#include "common/admission/losses.h"
+#include "common/admission/tolerance.h"
 #include "common/documents/revoked.h"
-#include "orchestrator/admin/document/named.h"
-#include "orchestrator/admin/document/reachable.h"
-#include "orchestrator/admin/pile.h"
+#include "orchestrator/admin/document/active_versions.h"
+#include "orchestrator/admin/document/node_probe.h"
+#include "orchestrator/admin/envelope_index.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -76,7 +76,7 @@ static bool is_out_of_service(const struct outage_change *c, const char *name)
 }
 
 /* asked, k->nodes: first the old roster's nodes, then the new roster's. A node that both list is asked once. */
-static int ask_nodes(struct checking *k, struct reachable_node *asked, size_t old_count, struct err *err)
+static int ask_nodes(struct checking *k, struct node_probe *asked, size_t old_count, struct err *err)
 {
     const struct document *before = k->before.roster;
     const struct roster *after = &k->after.roster->roster;
@@ -89,7 +89,7 @@ static int ask_nodes(struct checking *k, struct reachable_node *asked, size_t ol
             (old == NULL || !is_same_server(n, old)))
             asked[i].node = n;
     }
-    TRY(reachable_ask(asked, old_count + after->count, SURVEY_MS, err));
+    TRY(node_probe_run(asked, old_count + after->count, SURVEY_MS, err));
     for (size_t i = 0; i < old_count + after->count; i++)
         any_answers = any_answers || asked[i].level > 0;
     for (size_t i = 0; i < old_count; i++)
@@ -98,7 +98,7 @@ static int ask_nodes(struct checking *k, struct reachable_node *asked, size_t ol
                         : asked[i].node != NULL && !bytes_is(bytes_str(k->change->replaced), asked[i].node->name);
     for (size_t i = 0; i < after->count; i++) {
         const struct roster_node *old = before != NULL ? roster_find(before, bytes_str(after->nodes[i].name)) : NULL;
-        const struct reachable_node *own = &asked[old_count + i];
+        const struct node_probe *own = &asked[old_count + i];
         if (old != NULL && (own->node == NULL || !any_answers))
             k->nodes[old_count + i].serves = k->nodes[old - before->roster.nodes].serves;
         else
@@ -111,7 +111,7 @@ static int find_serving(struct checking *k, struct err *err)
 {
     size_t old_count = k->before.roster != NULL ? k->before.roster->roster.count : 0;
     size_t count = old_count + k->after.roster->roster.count;
-    struct reachable_node *asked = calloc(count + 1, sizeof(*asked));
+    struct node_probe *asked = calloc(count + 1, sizeof(*asked));
     k->nodes = calloc(count + 1, sizeof(*k->nodes));
     if (asked == NULL || k->nodes == NULL) {
         free(asked);
@@ -133,7 +133,7 @@ static int find_serving(struct checking *k, struct err *err)
 static bool needs_quorums(const struct checking *k)
 {
     for (const struct policy_change *p = k->policies; p < k->policies + ENTRIES_MAX; p++)
-        if (p->is_compared && (p->after == NULL || losses_asks_mirrors(p->after)))
+        if (p->is_compared && (p->after == NULL || tolerance_depends_on_mirrors(p->after)))
             return true;
     return false;
 }
@@ -167,7 +167,7 @@ static int find_policies(struct checking *k, struct err *err)
     const struct status *after = &c->status_after->status;
     for (size_t i = 0; i < after->document_count && i < ENTRIES_MAX; i++) {
         const struct status_entry *is = &after->documents[i];
-        const struct status_entry *was = named_entry(&c->status_before->status, is->type, is->name);
+        const struct status_entry *was = active_versions_entry(&c->status_before->status, is->type, is->name);
         struct policy_change *p = &k->policies[i];
         if (is->type != DOCUMENT_POLICY || was == NULL)
             continue;
@@ -215,7 +215,7 @@ static void check_absent_owners(struct checking *k, size_t entry)
 static struct policy_change *find_change(struct checking *k, const struct envelope *e)
 {
     const struct status *after = &k->change->status_after->status;
-    const struct status_entry *entry = named_entry(after, DOCUMENT_POLICY, e->policy_name);
+    const struct status_entry *entry = active_versions_entry(after, DOCUMENT_POLICY, e->policy_name);
     size_t i = entry != NULL ? (size_t)(entry - after->documents) : ENTRIES_MAX;
     return i < ENTRIES_MAX && k->policies[i].is_compared ? &k->policies[i] : NULL;
 }
@@ -231,7 +231,7 @@ static const struct note_key *find_owner(struct checking *k, const struct envelo
 }
 
 /* Not left to the shelf, which refuses the envelopes of an owner whom the new policy has dropped. */
-static int verify_envelope(void *arg, const struct pile_envelope *e, struct err *err)
+static int verify_envelope(void *arg, const struct indexed_envelope *e, struct err *err)
 {
     const struct policy_change *p = find_change(arg, &e->document->envelope);
     const struct note_key *owner = find_owner(arg, &e->document->envelope);
@@ -251,7 +251,7 @@ static bool is_in_use(const struct outage_change *c, const struct document *d)
 }
 
 /* An envelope that has expired can be renewed, so it must not lose its members; it holds back no policy. */
-static int check_secret(void *arg, const struct pile_envelope *e, struct err *err)
+static int check_secret(void *arg, const struct indexed_envelope *e, struct err *err)
 {
     struct checking *k = arg;
     const struct document *d = e->document;
@@ -284,13 +284,13 @@ static int check_secret(void *arg, const struct pile_envelope *e, struct err *er
 static int check_secrets(struct checking *k, struct err *err)
 {
     const struct outage_change *c = k->change;
-    struct pile pile = {.is_quiet = c->is_quiet, .verify = verify_envelope};
-    int rc = pile_add_shelf(&pile, c->shelf, err);
+    struct envelope_index envelopes = {.is_quiet = c->is_quiet, .verify = verify_envelope};
+    int rc = envelope_index_add_shelf(&envelopes, c->shelf, err);
     if (rc == 0)
-        rc = pile_add_documents(&pile, c->documents, err);
+        rc = envelope_index_add_documents(&envelopes, c->documents, err);
     if (rc == 0)
-        rc = pile_each(&pile, NULL, NULL, check_secret, k, err);
-    pile_done(&pile);
+        rc = envelope_index_each(&envelopes, NULL, NULL, check_secret, k, err);
+    envelope_index_done(&envelopes);
     return rc;
 }
 
@@ -374,7 +374,8 @@ static int lacks_successor(const char *type, const char *name, struct err *err)
 int outage_check_root(const struct shelf *s, const struct document *status, bool with_status, struct err *err)
 {
     const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
-    const struct status_entry *named = status != NULL ? named_entry(&status->status, DOCUMENT_ROOT, "") : NULL;
+    const struct status_entry *named =
+        status != NULL ? active_versions_entry(&status->status, DOCUMENT_ROOT, "") : NULL;
     if (root == NULL || named == NULL || named->version >= root->version)
         return 0;
     for (size_t i = 0; i < status->status.document_count; i++) {

@@ -5,11 +5,11 @@
 #include "common/documents/write.h"
 #include "common/factors/leaves.h"
 #include "common/walk/derive.h"
-#include "orchestrator/admin/document/expired.h"
-#include "orchestrator/admin/document/hold.h"
-#include "orchestrator/admin/document/named.h"
-#include "orchestrator/admin/document/next_revoked.h"
-#include "orchestrator/admin/pile.h"
+#include "orchestrator/admin/document/active_versions.h"
+#include "orchestrator/admin/document/hold_back.h"
+#include "orchestrator/admin/document/issued_archive.h"
+#include "orchestrator/admin/document/next_revocations.h"
+#include "orchestrator/admin/envelope_index.h"
 #include "orchestrator/base/words.h"
 #include "proto/level.h"
 #include <stdio.h>
@@ -46,7 +46,7 @@ static void add_document(void *arg, struct document *d)
 
 static struct status_entry *find_entry(const struct status *s, const struct status_entry *e)
 {
-    return named_entry(s, e->type, e->name);
+    return active_versions_entry(s, e->type, e->name);
 }
 
 /* Whoever holds the one that was named first refuses the other, and everything with it. */
@@ -252,7 +252,7 @@ struct revoking {
     const struct renew_changes *changes;
     const struct document *inventory;
     struct row_set ids; /* of its parts */
-    struct next_revoked next;
+    struct next_revocations next;
 };
 
 static bool is_enrolled(const struct revoking *r, const char *id)
@@ -271,9 +271,9 @@ static bool drops_device(void *arg, const char *id)
 /* No node opens an envelope that has expired. */
 static bool drops_withdrawal(void *arg, const struct withdrawal *w)
 {
-    static const struct expired nothing;
+    static const struct issued_archive nothing;
     const struct renew_changes *c = ((const struct revoking *)arg)->changes;
-    return c->compacts && expired_generations(c->expired != NULL ? c->expired : &nothing, w);
+    return c->compacts && issued_archive_generations_expired(c->expired != NULL ? c->expired : &nothing, w);
 }
 
 static int check_compacting(const struct revoking *r, struct err *err)
@@ -289,23 +289,23 @@ static int revoke_device(struct revoking *r, const char *id)
     static const struct status none;
     if (!is_enrolled(r, id) && revoked_check_device(r->next.last, bytes_str(id), NULL) != ERR_REVOKED)
         TRY(check_name((struct names){.f = r->f, .last = &none, .wanted = id}, "device", add_devices, r->next.err));
-    return next_revoked_device(&r->next, id);
+    return next_revocations_device(&r->next, id);
 }
 
-static bool has_older(void *arg, const struct pile_card *c)
+static bool has_older(void *arg, const struct envelope_header *c)
 {
     (void)arg;
     return c->generation > 1;
 }
 
-static int withdraw_older(void *arg, const struct pile_envelope *e, struct err *err)
+static int withdraw_older(void *arg, const struct indexed_envelope *e, struct err *err)
 {
     const struct document *d = e->document;
     (void)err; /* next_revoked has it */
     struct withdrawal w = {.least_generation = d->version};
     memcpy(w.envelope, d->envelope.id, sizeof(w.envelope));
     memcpy(w.owner, d->envelope.owner, sizeof(w.owner));
-    return next_revoked_withdraw(arg, &w);
+    return next_revocations_withdraw(arg, &w);
 }
 
 static int revoke_all(struct revoking *r, const struct document *last, struct document *d, struct err *err)
@@ -318,7 +318,7 @@ static int revoke_all(struct revoking *r, const struct document *last, struct do
         TRY(check_compacting(r, err));
     if (c->compacts || c->revoke_device_count > 0 || rows.len > 0)
         TRY(devices_index(r->inventory, NULL, &r->ids, err));
-    TRY(next_revoked_init(&r->next, last, c->compacts || c->lift_revocations ? &drops : NULL, &d->status, err));
+    TRY(next_revocations_init(&r->next, last, c->compacts || c->lift_revocations ? &drops : NULL, &d->status, err));
     for (size_t i = 0; i < c->revoke_device_count; i++)
         TRY(revoke_device(r, c->revoke_devices[i]));
     for (const struct part_row *row; (row = part_row_next(PART_DEVICES, &rows)) != NULL;) {
@@ -326,8 +326,8 @@ static int revoke_all(struct revoking *r, const struct document *last, struct do
         TRY(revoke_device(r, one.id));
     }
     if (c->withdraw_older)
-        TRY(pile_each_of(r->f->shelf, c->documents, has_older, withdraw_older, &r->next, err));
-    return next_revoked_parts(&r->next, &d->parts);
+        TRY(envelope_index_each_of(r->f->shelf, c->documents, has_older, withdraw_older, &r->next, err));
+    return next_revocations_parts(&r->next, &d->parts);
 }
 
 static int add_revoked(const struct filling *f, const struct renew_changes *changes, const struct document *last,
@@ -336,7 +336,7 @@ static int add_revoked(const struct filling *f, const struct renew_changes *chan
     struct revoking r = {.f = f, .changes = changes, .ids = {.column = DEVICE_ID}};
     r.inventory = shelf_find(f->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
     int rc = revoke_all(&r, last, d, err);
-    next_revoked_done(&r.next);
+    next_revocations_done(&r.next);
     row_set_done(&r.ids);
     return rc;
 }
@@ -445,7 +445,8 @@ int renew_status(const struct shelf *s, const struct renew_changes *changes, uin
     if (rc == 0 && last != NULL && cannot_wait(changes))
         hold_back_by_level(s, &last->status, &d.status);
     if (rc == 0 && last != NULL)
-        hold_back(s, &(struct hold_options){changes->documents, changes->allows_outage, changes->is_roster_checked},
+        hold_back(s,
+                  &(struct hold_back_options){changes->documents, changes->allows_outage, changes->is_roster_checked},
                   last, &d);
     if (rc == 0)
         rc = check_levels(s, changes->first, &d.status, err);
@@ -455,8 +456,8 @@ int renew_status(const struct shelf *s, const struct renew_changes *changes, uin
         rc = f.full ? err_set(err, ERR_FULL, "too many policies; halt one and take its document away")
                     : document_write(&d, ret_text, err);
     if (rc == 0)
-        named_keep(s, changes->documents, &d);
-    shelf_lend_parts(s, d.parts);
+        active_versions_save(s, changes->documents, &d);
+    shelf_preload_parts(s, d.parts);
     parts_unref(d.parts);
     free(d.status.documents);
     free(d.status.revocations);

@@ -6,7 +6,7 @@
 
 #define RENEW_CHANGES_MAX 64
 
-struct expired;
+struct issued_archive;
 
 /* What the next status says beyond the last one. */
 struct renew_changes {
@@ -24,9 +24,9 @@ struct renew_changes {
     /* Drops the revocations of devices that the inventory does not list, and the withdrawals of what `expired` (or
      * NULL) has; moves a long text into parts. Needs the root threshold too. */
     bool compacts;
-    const struct expired *expired;
+    const struct issued_archive *expired;
     unsigned level;         /* the network's from now on; 0: as before */
-    bool allows_outage;     /* names the newest documents, even if that closes secrets (hold.h) */
+    bool allows_outage;     /* names the newest documents, even if that closes secrets (hold_back.h) */
     bool is_roster_checked; /* the caller has run outage_check on the newest roster */
     bool is_renewal;        /* like a revocation, it does not wait for a policy that needs a higher level */
     bool first;             /* begins anew: version 1, whatever was before */
@@ -34,8 +34,8 @@ struct renew_changes {
 
 /* Names root, roster, inventory and the newest version of every policy that the shelf holds, and of those that it does
  * not hold what the last status names, unless they are halted. Revocations, halts and withdrawals go on from the last
- * status, if any. A harmful version is held back (hold.h), and `documents` gets the copies of named.h.
- * ret_text is initialised here; its parts are lent to the shelf (shelf_lend_parts). ERR_NOT_FOUND: what
+ * status, if any. A harmful version is held back (hold_back.h), and `documents` gets the copies of active_versions.h.
+ * ret_text is initialised here; its parts are lent to the shelf (shelf_preload_parts). ERR_NOT_FOUND: what
  * shall be revoked or halted is in no document: the text has the names that are. ERR_USAGE: the last status named
  * another document under a version that is named now. */
 MUST_CHECK int renew_status(const struct shelf *s, const struct renew_changes *changes, uint64_t now_ms,

@@ -10,8 +10,8 @@ static const char *find_name(const struct note_key *keys, size_t count, const ui
     return NULL;
 }
 
-static int name_key(const struct next_signers *who, const struct ed25519_key *key, const char *path, const char **ret,
-                    struct err *err)
+static int name_key(const struct required_signers *who, const struct ed25519_key *key, const char *path,
+                    const char **ret, struct err *err)
 {
     uint8_t public[ED25519_PUBLIC_LEN];
     ed25519_key_public(key, public);
@@ -22,7 +22,7 @@ static int name_key(const struct next_signers *who, const struct ed25519_key *ke
     return name != NULL ? 0 : err_set(err, ERR_USAGE, "%s: this key is none of those that may sign here", path);
 }
 
-int signing_add(struct buf *note, const char *key_path, const char *name, const struct next_signers *who,
+int signing_add(struct buf *note, const char *key_path, const char *name, const struct required_signers *who,
                 struct err *err)
 {
     struct buf next;
@@ -43,7 +43,7 @@ int signing_add(struct buf *note, const char *key_path, const char *name, const 
 }
 
 int signing_add_all(struct buf *note, const struct cli_list *keys, const struct cli_list *names,
-                    const struct next_signers *who, struct err *err)
+                    const struct required_signers *who, struct err *err)
 {
     if (names->count != 0 && names->count != keys->count)
         return err_set(err, ERR_USAGE, "%zu keys and %zu names: give each key its name, or none", keys->count,

@@ -1,14 +1,14 @@
 /* status_document: enfilade document status: the next status document, signed. */
 #include "common/factors/approvals.h"
+#include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/ceremony.h"
 #include "orchestrator/admin/document/desk.h"
 #include "orchestrator/admin/document/device_table.h"
-#include "orchestrator/admin/document/expired.h"
-#include "orchestrator/admin/document/named.h"
+#include "orchestrator/admin/document/issued_archive.h"
+#include "orchestrator/admin/document/level_check.h"
 #include "orchestrator/admin/document/outage.h"
-#include "orchestrator/admin/document/raise.h"
 #include "orchestrator/admin/document/signing.h"
-#include "orchestrator/admin/document/withdrawn.h"
+#include "orchestrator/admin/document/withdrawal_report.h"
 #include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
@@ -238,10 +238,10 @@ static int sign_status(const struct given *g, struct shelf *s, const char *docum
 {
     struct buf note;
     const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
-    TRY(raise_check(s, &g->changes, err));
+    TRY(level_check_nodes(s, &g->changes, err));
     TRY(renew_status(s, &g->changes, now_ms(), span_ms, &note, err));
     const struct role_keys *role = &root->root.role[ROLE_ROOT];
-    const struct next_signers who = {.keys = role->keys, .count = role->count};
+    const struct required_signers who = {.keys = role->keys, .count = role->count};
     int rc = signing_add(&note, g->key, g->name, &who, err);
     if (rc == 0)
         rc = signing_add_all(&note, &g->root_keys, &g->root_names, &who, err);
@@ -256,7 +256,7 @@ static int sign_status(const struct given *g, struct shelf *s, const char *docum
     if (rc == 0)
         rc = file_write(g->out, buf_view(&note), 0644, err);
     if (rc == 0 && is_among(g->out, documents))
-        named_serve(s, documents, shelf_last_status(s), documents);
+        active_versions_serve(s, documents, shelf_last_status(s), documents);
     buf_done(&note);
     return rc;
 }
@@ -279,7 +279,7 @@ static int by_config(struct given *g, uint64_t span_ms, struct err *err)
         rc = find_hashes(g, shelf.shelf, err);
     g->changes.documents = shelf.config->documents;
     if (rc == 0 && g->changes.withdraw_older)
-        rc = withdrawn_tell(shelf.shelf, shelf.config->documents, err);
+        rc = withdrawal_report_print(shelf.shelf, shelf.config->documents, err);
     if (rc == 0)
         rc = sign_status(g, shelf.shelf, shelf.config->documents, span_ms, err);
     cli_shelf_close(&shelf);
@@ -290,12 +290,12 @@ static int by_network(struct given *g, uint64_t span_ms, struct err *err)
 {
     struct ceremony c;
     TRY(ceremony_open(g->network, &c, err));
-    int rc = raise_check(c.shelf, &g->changes, err);
+    int rc = level_check_nodes(c.shelf, &g->changes, err);
     if (rc == 0)
         rc = find_hashes(g, c.shelf, err);
     char documents[PATH_MAX];
     if (rc == 0 && g->changes.withdraw_older && (rc = ceremony_path(&c, documents, err, "config")) == 0)
-        rc = withdrawn_tell(c.shelf, documents, err);
+        rc = withdrawal_report_print(c.shelf, documents, err);
     if (rc == 0)
         rc = ceremony_status(&c, &g->changes, span_ms, err);
     ceremony_close(&c);
@@ -305,17 +305,17 @@ static int by_network(struct given *g, uint64_t span_ms, struct err *err)
 static int read_and_sign(struct given *g, uint64_t span_ms, struct err *err)
 {
     struct buf rows = {0};
-    struct expired expired = {.records = {0}};
+    struct issued_archive expired = {.records = {0}};
     size_t count;
     int rc = g->table != NULL ? device_table_read(g->table, false, &rows, &count, err) : 0;
     if (rc == 0 && g->issued != NULL)
-        rc = expired_read(&expired, g->issued, DOCUMENT_ENVELOPE, now_ms(), err);
+        rc = issued_archive_read(&expired, g->issued, DOCUMENT_ENVELOPE, now_ms(), err);
     g->changes.revoke_rows = buf_view(&rows);
     g->changes.expired = &expired;
     if (rc == 0)
         rc = g->network != NULL ? by_network(g, span_ms, err) : by_config(g, span_ms, err);
     g->changes.expired = NULL;
-    expired_done(&expired);
+    issued_archive_done(&expired);
     buf_done(&rows);
     return rc;
 }

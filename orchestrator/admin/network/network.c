@@ -3,8 +3,8 @@
 #include "common/documents/folder.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/succession.h"
+#include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/ceremony.h"
-#include "orchestrator/admin/document/named.h"
 #include "orchestrator/admin/document/outage.h"
 #include "orchestrator/cli/cli.h"
 #include <stdlib.h>
@@ -68,12 +68,12 @@ static int take_file(struct ceremony *c, const char *path, struct buf *ret, stru
     if (rc == 0)
         rc = document_peek(buf_view(ret), &claim, err);
     if (rc == 0 && (claim.type == DOCUMENT_INVENTORY || claim.type == DOCUMENT_STATUS))
-        shelf_look_beside(c->shelf, path);
+        shelf_search_parts_near(c->shelf, path);
     if (rc == 0 && claim.type != DOCUMENT_CHAIN)
         rc = offer_newer(c, &claim, buf_view(ret), &held, err);
     if (rc == 0 && held != NULL)
         rc = held->type == DOCUMENT_INVENTORY ? devices_check_distinct(held, NULL, err)
-                                              : parts_need_all(held->parts, err);
+                                              : parts_load_all(held->parts, err);
     if (rc == 0 && held != NULL) {
         buf_done(ret);
         buf_init(ret, NOTE_MAX);
@@ -136,7 +136,7 @@ static int check_outage(const struct publication *p, struct err *err)
     struct outage_report r;
     if (p->status == NULL)
         return 0;
-    const struct status_entry *named = named_entry(&status->status, DOCUMENT_ROSTER, "");
+    const struct status_entry *named = active_versions_entry(&status->status, DOCUMENT_ROSTER, "");
     bool stops = stops_more(s, p->status, status);
     bool has_other_roster = roster != p->roster && roster != NULL && named != NULL && named->version < roster->version;
     int rc = outage_check(&change, &r, err);
@@ -175,7 +175,7 @@ static int publish_files(struct publication *p, char **files, size_t count, stru
     p->roster = roster != NULL ? document_ref(roster) : NULL;
     p->status = status != NULL ? document_ref(status) : NULL;
     TRY(ceremony_path(c, p->documents, err, "config"));
-    named_keep(c->shelf, p->documents, status);
+    active_versions_save(c->shelf, p->documents, status);
     for (size_t i = 0; i < count; i++)
         TRY(take_file(c, files[i], &notes[i], err));
     TRY(check_folder(c, err));

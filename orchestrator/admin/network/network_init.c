@@ -5,11 +5,11 @@
 #include "common/documents/write.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/device/enroll.h"
-#include "orchestrator/admin/document/bears.h"
-#include "orchestrator/admin/fit.h"
+#include "orchestrator/admin/document/fault_tolerance.h"
 #include "orchestrator/admin/network/network_files.h"
 #include "orchestrator/admin/network/template.h"
-#include "orchestrator/admin/sound.h"
+#include "orchestrator/admin/network_precheck.h"
+#include "orchestrator/admin/precheck.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
 #include <dirent.h>
@@ -164,7 +164,7 @@ static int issue_document(struct init *in, const struct document *d, const char 
                           struct err *err)
 {
     struct buf text;
-    TRY(fit_check(d, in->now_ms, err));
+    TRY(network_precheck(d, in->now_ms, err));
     TRY(document_write(d, &text, err));
     if (d->type == DOCUMENT_ROOT)
         sha256(buf_view(&text), in->root_hash);
@@ -277,7 +277,7 @@ static int fill_policy(struct init *in, struct buf *ret_text, struct err *err)
 static int issue_policy(struct init *in, struct document **ret, struct err *err)
 {
     struct buf filled, text = {0};
-    char said[TYPED_SAID_MAX];
+    char said[USER_TEXT_NOTICE_MAX];
     const char *source = in->spec.policy[0] != '\0' ? in->spec.policy : "policy";
     const char *roles[SPEC_NAMES_MAX + 1] = {"policy"};
     char names[SPEC_NAMES_MAX][NAME_MAX_LEN + 8];
@@ -288,9 +288,9 @@ static int issue_policy(struct init *in, struct document **ret, struct err *err)
     buf_init(&filled, DOCUMENT_MAX);
     int rc = fill_policy(in, &filled, err);
     if (rc == 0)
-        rc = sound_read(buf_view(&filled), source, &text, said, ret, err);
+        rc = precheck_read(buf_view(&filled), source, &text, said, ret, err);
     if (rc == 0)
-        rc = sound_check(*ret, source, err);
+        rc = precheck_document(*ret, source, err);
     if (rc == 0)
         rc = ceremony_issue(&in->c, buf_view(&text), roles, in->spec.owner_count + 1, err);
     buf_done(&filled);
@@ -371,7 +371,7 @@ static int fill_folder(struct init *in, struct err *err)
     if (rc == 0)
         rc = write_client(in, policy, err);
     if (rc == 0)
-        bears_say(policy, in->c.shelf);
+        fault_tolerance_print(policy, in->c.shelf);
     document_unref(policy);
     return rc;
 }
@@ -393,7 +393,7 @@ int network_init(int argc, char **argv)
     struct cli_list words = {.count = 0}, set = {.count = 0};
     const struct cli_option options[] = {{"from", .value = &from},       {"module", .value = &module},
                                          {"run-dir", .value = &run_dir}, {"tokend", .value = &tokend},
-                                         {"set", .list = &set},         PROVE_OPTIONS(tpm)};
+                                         {"set", .list = &set},          PROVE_OPTIONS(tpm)};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

@@ -2,10 +2,10 @@
 #include "common/base/clock.h"
 #include "common/documents/expiry.h"
 #include "orchestrator/admin/control.h"
-#include "orchestrator/admin/network/envelopes.h"
-#include "orchestrator/admin/network/exposed.h"
-#include "orchestrator/admin/network/glance.h"
-#include "orchestrator/admin/network/health.h"
+#include "orchestrator/admin/network/exposure_report.h"
+#include "orchestrator/admin/network/health_report.h"
+#include "orchestrator/admin/network/margin_report.h"
+#include "orchestrator/admin/network/network_watch.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
 #include <inttypes.h>
@@ -46,9 +46,9 @@ static void print_endings(const struct msg_endings *m)
     struct clock clock = clock_system();
     for (size_t i = 0; i < m->endings.count; i++) {
         struct ending e;
-        char words[EXPIRY_WORDS_MAX];
+        char words[EXPIRY_MESSAGE_MAX];
         take_ending(&m->endings.at[i], &e);
-        expiry_words(&e.item, clock.now_ms(clock.arg), words);
+        expiry_message(&e.item, clock.now_ms(clock.arg), words);
         printf("%-14s %s\n", "", words);
     }
 }
@@ -126,7 +126,7 @@ static void put_status(struct json *j, const struct msg_status *s, const struct 
     json_close(j, '}');
     if (endings != NULL)
         put_endings(j, endings);
-    health_put(j, health);
+    health_report_node_json(j, health);
 }
 
 static void put_failure(struct json *j, const char *node, const struct err *err)
@@ -139,8 +139,8 @@ static void put_failure(struct json *j, const char *node, const struct err *err)
 }
 
 /* Returns the exit code. */
-static int ask_node(const struct client_node *n, const struct exposed *exposed, size_t place, struct json *j,
-                    struct health_sum *sum)
+static int ask_node(const struct client_node *n, const struct exposure_report *exposed, size_t place, struct json *j,
+                    struct health_report *sum)
 {
     struct message question = {.type = MESSAGE_STATUS_GET}, *answer = NULL;
     struct err err = {0};
@@ -157,20 +157,20 @@ static int ask_node(const struct client_node *n, const struct exposed *exposed, 
     struct message *endings = control_get(n->control, MESSAGE_ENDINGS_GET, MESSAGE_ENDINGS, NULL);
     struct message *more = control_get(n->control, MESSAGE_HEALTH_GET, MESSAGE_HEALTH, NULL);
     const struct msg_health *health = more != NULL ? &more->health : NULL;
-    health_sum_add(sum, s->node, health);
+    health_report_add(sum, s->node, health);
     bool well = (bytes_is(s->token, "ok") && (s->ledger.len == 0 || bytes_is(s->ledger, "ready")) &&
                  s->refuses.len == 0 && (health == NULL || health->unconfirmed.len == 0)) ||
                 bytes_is(s->role, "config");
-    well = well && health_closed(s) == 0;
+    well = well && health_report_closed_secrets(s) == 0;
     if (j != NULL) {
         put_status(j, s, endings != NULL ? &endings->endings : NULL, health);
-        exposed_put(exposed, place, j);
+        exposure_report_json(exposed, place, j);
         json_close(j, '}');
     } else {
         print_row(s);
     }
     if (j == NULL)
-        health_print(s, health);
+        health_report_print_node(s, health);
     if (j == NULL && endings != NULL)
         print_endings(&endings->endings);
     message_free(more);
@@ -183,10 +183,10 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
 {
     struct buf b;
     struct json j;
-    struct health_sum sum;
-    struct exposed exposed = {.codes = {0}};
-    exposed_ask(&exposed, c);
-    health_sum_init(&sum);
+    struct health_report sum;
+    struct exposure_report exposed = {.codes = {0}};
+    exposure_report_query(&exposed, c);
+    health_report_init(&sum);
     buf_init(&b, 16u * 1024 * 1024);
     json_start(&j, &b);
     json_open(&j, NULL, '[');
@@ -198,13 +198,13 @@ static int show_nodes(const struct client_config *c, const struct cli_list *lost
         exit_code = rc != EXIT_DONE ? rc : exit_code;
     }
     if (!json) {
-        envelopes_sum_up(c, lost);
-        exposed_print(&exposed, c);
-        health_sum_print(&sum);
+        margin_report_summary(c, lost);
+        exposure_report_print(&exposed, c);
+        health_report_print(&sum);
     }
-    exit_code = health_sum_is_well(&sum) ? exit_code : EXIT_UNAVAILABLE;
-    health_sum_done(&sum);
-    exposed_done(&exposed);
+    exit_code = health_report_is_ok(&sum) ? exit_code : EXIT_UNAVAILABLE;
+    health_report_done(&sum);
+    exposure_report_done(&exposed);
     json_close(&j, ']');
     buf_str(&b, "\n");
     if (!json)
@@ -235,7 +235,7 @@ int network_status(int argc, char **argv)
     struct client_config *c = NULL;
     if (config_load(cli_config(config), &c, &err) != 0)
         return cli_fail(&err, json);
-    exit_code = watch ? glance_watch(c) : envelopes ? envelopes_list(c, &lost, json) : show_nodes(c, &lost, json);
+    exit_code = watch ? network_watch(c) : envelopes ? margin_report_list(c, &lost, json) : show_nodes(c, &lost, json);
     config_free(c);
     return exit_code;
 }

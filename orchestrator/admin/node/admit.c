@@ -1,8 +1,8 @@
 /* admit: who may come into the roster, and who may leave it. */
 #include "common/walk/derive.h"
-#include "orchestrator/admin/node/reach.h"
+#include "orchestrator/admin/envelope_index.h"
+#include "orchestrator/admin/node/fork_guard.h"
 #include "orchestrator/admin/node/verbs.h"
-#include "orchestrator/admin/pile.h"
 #include "proto/level.h"
 #include <string.h>
 
@@ -20,7 +20,7 @@ static bool is_revoked(const struct shelf *s, const char *name)
     return status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(name));
 }
 
-static int count_envelope(void *arg, const struct pile_envelope *e, struct err *err)
+static int count_envelope(void *arg, const struct indexed_envelope *e, struct err *err)
 {
     struct sealed_to *l = arg;
     const struct envelope *sealed = &e->document->envelope;
@@ -33,37 +33,37 @@ static int count_envelope(void *arg, const struct pile_envelope *e, struct err *
     return 0;
 }
 
-static int count_envelopes(const struct amend *a, struct sealed_to *l, struct err *err)
+static int count_envelopes(const struct roster_change *a, struct sealed_to *l, struct err *err)
 {
-    struct pile pile = {.is_quiet = a->order->json};
-    int rc = pile_add_shelf(&pile, a->shelf, err);
+    struct envelope_index envelopes = {.is_quiet = a->command->json};
+    int rc = envelope_index_add_shelf(&envelopes, a->shelf, err);
     if (rc == 0)
-        rc = pile_add_bulk(&pile, a->folder.text, err);
+        rc = envelope_index_add_bulk(&envelopes, a->folder.text, err);
     if (rc == 0)
-        rc = pile_each(&pile, a->shelf, NULL, count_envelope, l, err);
-    pile_done(&pile);
+        rc = envelope_index_each(&envelopes, a->shelf, NULL, count_envelope, l, err);
+    envelope_index_done(&envelopes);
     return rc;
 }
 
 /* ret_goes: the name, or NULL when it has left already. */
-static int check_leaving(const struct amend *a, const char *name, const char **ret_goes, struct err *err)
+static int check_leaving(const struct roster_change *a, const char *name, const char **ret_goes, struct err *err)
 {
     struct sealed_to sealed = {.node = name};
     *ret_goes = NULL;
-    if (listing_in_force(a->shelf, name) == NULL)
+    if (roster_entry_current(a->shelf, name) == NULL)
         return is_revoked(a->shelf, name) ? 0 : err_set(err, ERR_NOT_FOUND, "the roster has no node %s", name);
     TRY(count_envelopes(a, &sealed, err));
-    order_say(a->order, "envelopes here that are sealed to %s: %zu", name, sealed.count);
+    node_command_progress(a->command, "envelopes here that are sealed to %s: %zu", name, sealed.count);
     *ret_goes = name;
     return 0;
 }
 
-static int check_address(const struct amend *a, const struct roster_node *n, struct err *err)
+static int check_address(const struct roster_change *a, const struct roster_node *n, struct err *err)
 {
     const struct document *roster = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     for (size_t i = 0; roster != NULL && i < roster->roster.count; i++) {
         const struct roster_node *other = &roster->roster.nodes[i];
-        if (strcmp(other->name, n->name) == 0 || bytes_is(bytes_str(a->order->replace), other->name))
+        if (strcmp(other->name, n->name) == 0 || bytes_is(bytes_str(a->command->replace), other->name))
             continue;
         if (strcmp(other->addresses[0], n->addresses[0]) == 0 ||
             (n->gossip[0] != '\0' && strcmp(other->gossip, n->gossip) == 0))
@@ -75,7 +75,7 @@ static int check_address(const struct amend *a, const struct roster_node *n, str
 }
 
 /* No status could name such a roster, and older nodes could not read it. */
-static int check_level(const struct amend *a, const struct roster_node *n, struct err *err)
+static int check_level(const struct roster_change *a, const struct roster_node *n, struct err *err)
 {
     if (n->profile != DERIVE_PROFILE_HOST || shelf_last_status(a->shelf) == NULL ||
         shelf_level(a->shelf) >= LEVEL_SHARES)
@@ -86,94 +86,95 @@ static int check_level(const struct amend *a, const struct roster_node *n, struc
 }
 
 /* ret_comes: the node, or NULL when the roster has it just so. */
-static int check_coming(const struct amend *a, const struct roster_node *n, const struct roster_node **ret_comes,
-                        struct err *err)
+static int check_coming(const struct roster_change *a, const struct roster_node *n,
+                        const struct roster_node **ret_comes, struct err *err)
 {
-    const struct roster_node *listed = listing_in_force(a->shelf, n->name);
-    char fields[LISTING_CHANGES_MAX] = " node";
+    const struct roster_node *listed = roster_entry_current(a->shelf, n->name);
+    char fields[ROSTER_ENTRY_CHANGES_MAX] = " node";
     *ret_comes = NULL;
-    TRY(listing_check_name(a->shelf, n, err));
-    if (listed != NULL && !listing_differs(listed, n, fields))
+    TRY(roster_entry_check_name(a->shelf, n, err));
+    if (listed != NULL && !roster_entry_differs(listed, n, fields))
         return 0;
     TRY(check_address(a, n, err));
     TRY(check_level(a, n, err));
     if (listed != NULL && (n->roles & NODE_HSM) != 0 && memcmp(listed->identity_key, n->identity_key, HASH_LEN) != 0)
-        TRY(reach_check_down(a->order, listed, err));
-    order_say(a->order, "%s at %s, region %s, operator %s, vendor %s: new%s", n->name, n->addresses[0], n->region,
-              n->operator_, n->vendor, fields);
+        TRY(fork_guard_check_down(a->command, listed, err));
+    node_command_progress(a->command, "%s at %s, region %s, operator %s, vendor %s: new%s", n->name, n->addresses[0],
+                          n->region, n->operator_, n->vendor, fields);
     *ret_comes = n;
     return 0;
 }
 
 /* The old node is still listed. The new one catches up first, if it can start without the old. */
-static int end_halfway(const struct amend *a, struct order_result result, struct err *err)
+static int end_halfway(const struct roster_change *a, struct node_command_result result, struct err *err)
 {
-    const struct order *o = a->order;
+    const struct order *o = a->command;
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
     size_t count = roster_mirrors(shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE), bytes_str(result.node), mirrors);
     if (committee_quorum(count) == count)
-        return order_end(o, result, err,
-                         "first run `enfilade node remove %s` here, or %s would wait for it; then "
-                         "`enfilade node start` on its host",
-                         o->replace, result.node);
-    return order_end(o, result, err,
-                     SPREAD "; run `enfilade node start` on its host; when it has caught up "
-                            "(`enfilade audit status`), run `enfilade node remove %s` here",
-                     o->replace);
+        return node_command_finish(o, result, err,
+                                   "first run `enfilade node remove %s` here, or %s would wait for it; then "
+                                   "`enfilade node start` on its host",
+                                   o->replace, result.node);
+    return node_command_finish(o, result, err,
+                               SPREAD "; run `enfilade node start` on its host; when it has caught up "
+                                      "(`enfilade audit status`), run `enfilade node remove %s` here",
+                               o->replace);
 }
 
 /* Where old and new quorums would not overlap, it takes two rosters. If the old node is dead,
  * adding the new one first may raise the quorum above the mirrors that serve; then the old one goes
  * first. */
-static int replace(struct amend *a, const struct roster_node *comes, const char *goes, struct err *err)
+static int replace(struct roster_change *a, const struct roster_node *comes, const char *goes, struct err *err)
 {
     bool interrupts = false;
-    int rc = amend_roster(a, comes, goes, err);
+    int rc = roster_change_publish(a, comes, goes, err);
     if (rc != ERR_THRESHOLD)
         return rc;
-    TRY(amend_would_interrupt(a, comes, NULL, &interrupts, err));
+    TRY(roster_change_would_interrupt(a, comes, NULL, &interrupts, err));
     if (interrupts) {
-        order_say(a->order, "%s is removed first, so that the quorums hold until %s serves", goes, comes->name);
-        TRY(amend_roster(a, NULL, goes, err));
+        node_command_progress(a->command, "%s is removed first, so that the quorums hold until %s serves", goes,
+                              comes->name);
+        TRY(roster_change_publish(a, NULL, goes, err));
     }
-    return amend_roster(a, comes, NULL, err);
+    return roster_change_publish(a, comes, NULL, err);
 }
 
-int admit_run(struct amend *a, struct err *err)
+int admit_run(struct roster_change *a, struct err *err)
 {
-    const struct order *o = a->order;
+    const struct order *o = a->command;
     const struct roster_node *comes = NULL;
     const char *goes = NULL;
     char fingerprint[2 * HASH_LEN + 1];
     struct listing entry;
-    TRY(listing_read(o->word, a->network, &entry, err));
-    TRY(listing_write(&entry, a->network, NULL, fingerprint, err));
+    TRY(roster_entry_read(o->word, a->network, &entry, err));
+    TRY(roster_entry_write(&entry, a->network, NULL, fingerprint, err));
     if (bytes_is(bytes_str(o->replace), entry.node.name))
         return err_set(err, ERR_USAGE, "%s cannot replace itself: join under a new name", o->replace);
     TRY(check_coming(a, &entry.node, &comes, err));
     if (o->replace != NULL)
         TRY(check_leaving(a, o->replace, &goes, err));
     if (comes != NULL)
-        TRY(goes != NULL ? replace(a, comes, goes, err) : amend_roster(a, comes, NULL, err));
-    TRY(amend_status(a, err));
-    const struct order_result result = {entry.node.name, "admitted", NULL, fingerprint};
+        TRY(goes != NULL ? replace(a, comes, goes, err) : roster_change_publish(a, comes, NULL, err));
+    TRY(roster_change_publish_status(a, err));
+    const struct node_command_result result = {entry.node.name, "admitted", NULL, fingerprint};
     if (shelf_last_status(a->shelf) == NULL)
-        return order_end(o, result, err,
-                         "sign a status (`enfilade document status`), then run `enfilade node "
-                         "start` on its host");
-    if (goes != NULL && listing_in_force(a->shelf, goes) != NULL)
+        return node_command_finish(o, result, err,
+                                   "sign a status (`enfilade document status`), then run `enfilade node "
+                                   "start` on its host");
+    if (goes != NULL && roster_entry_current(a->shelf, goes) != NULL)
         return end_halfway(a, result, err);
-    return order_end(o, result, err, SPREAD "; run `enfilade node start` on its host%s",
-                     o->replace != NULL ? "; " RESEAL : "");
+    return node_command_finish(o, result, err, SPREAD "; run `enfilade node start` on its host%s",
+                               o->replace != NULL ? "; " RESEAL : "");
 }
 
-int admit_remove(struct amend *a, struct err *err)
+int admit_remove(struct roster_change *a, struct err *err)
 {
     const char *goes = NULL;
-    TRY(check_leaving(a, a->order->word, &goes, err));
+    TRY(check_leaving(a, a->command->word, &goes, err));
     if (goes != NULL)
-        TRY(amend_roster(a, NULL, goes, err));
-    TRY(amend_status(a, err));
-    return order_end(a->order, (struct order_result){.node = a->order->word, .state = "removed"}, err,
-                     SPREAD "; stop the node; " RESEAL);
+        TRY(roster_change_publish(a, NULL, goes, err));
+    TRY(roster_change_publish_status(a, err));
+    return node_command_finish(a->command, (struct node_command_result){.node = a->command->word, .state = "removed"},
+                               err, SPREAD "; stop the node; " RESEAL);
 }

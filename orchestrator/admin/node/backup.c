@@ -121,7 +121,7 @@ static int save_token(const struct host *h, const char *to, struct err *err)
 
 static int save(const struct host *h, const char *config, const char *to, struct err *err)
 {
-    order_say(h->order, "copying %s to %s", h->name, to);
+    node_command_progress(h->command, "copying %s to %s", h->name, to);
     TRY(path_copy(path_in(h->etc.text, config).text, path_in(to, "node.yaml").text, err));
     TRY(path_copy(h->identity.text, path_in(to, "identity.pem").text, err));
     TRY(pack(USER_SELF, h->documents.text, ".", path_in(to, "documents.tar"), err));
@@ -137,13 +137,14 @@ static const char *hsm_advice(const struct host *h)
 
 int backup_run(struct host *h, struct err *err)
 {
-    const char *to = h->order->word;
+    const char *to = h->command->word;
     TRY(host_config_read(h, "node.yaml", err));
     TRY(begin(to, err));
     TRY(save(h, "node.yaml", to, err));
     TRY(finish(to, err));
-    return order_end(h->order, (struct order_result){h->name, "saved", to, NULL}, err,
-                     "encrypt the folder and keep it off this host: it holds the node's secrets%s", hsm_advice(h));
+    return node_command_finish(h->command, (struct node_command_result){h->name, "saved", to, NULL}, err,
+                               "encrypt the folder and keep it off this host: it holds the node's secrets%s",
+                               hsm_advice(h));
 }
 
 /* Without node.yaml nothing starts here again, so the store stays the log's last word. */
@@ -157,7 +158,7 @@ static int leave(const struct host *h, struct err *err)
 
 int backup_move(struct host *h, struct err *err)
 {
-    const char *to = h->order->word, *config = host_has(h, HOST_MOVED) ? HOST_MOVED : "node.yaml";
+    const char *to = h->command->word, *config = host_has(h, HOST_MOVED) ? HOST_MOVED : "node.yaml";
     TRY(host_config_read(h, config, err));
     TRY(begin(to, err));
     TRY(host_units_stop(h, err));
@@ -166,8 +167,8 @@ int backup_move(struct host *h, struct err *err)
         TRY(pack(&h->node_user, h->state.text, "store", path_in(to, "store.tar"), err));
     TRY(leave(h, err));
     TRY(finish(to, err));
-    return order_end(h->order, (struct order_result){h->name, "moved", to, NULL}, err,
-                     "take the folder, which holds the node's secrets, to `enfilade node restore` "
-                     "on the new host; erase this host once that serves%s",
-                     hsm_advice(h));
+    return node_command_finish(h->command, (struct node_command_result){h->name, "moved", to, NULL}, err,
+                               "take the folder, which holds the node's secrets, to `enfilade node restore` "
+                               "on the new host; erase this host once that serves%s",
+                               hsm_advice(h));
 }

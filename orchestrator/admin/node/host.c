@@ -1,7 +1,7 @@
 /* host: the places of deploy/systemd, or one folder for all. */
 #include "orchestrator/admin/node/host.h"
 #include "common/base/file.h"
-#include "orchestrator/admin/document/named.h"
+#include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/outage.h"
 #include "orchestrator/base/words.h"
 #include <errno.h>
@@ -23,7 +23,7 @@ static int find_installed(struct host *h, struct err *err)
 int host_open(const struct order *o, bool is_new, struct host *ret, struct err *err)
 {
     const char *etc = o->dir != NULL ? o->dir : "/etc/enfilade";
-    *ret = (struct host){.order = o, .is_installed = o->dir == NULL, .lock = -1, .store_lock = -1};
+    *ret = (struct host){.command = o, .is_installed = o->dir == NULL, .lock = -1, .store_lock = -1};
     if (ret->is_installed)
         TRY(find_installed(ret, err));
     if (is_new)
@@ -58,7 +58,7 @@ bool host_has(const struct host *h, const char *file)
 int host_read_documents(struct host *h, struct err *err)
 {
     struct binder *b = &h->binder;
-    const char *given = h->order->documents;
+    const char *given = h->command->documents;
     binder_done(b);
     if (host_has(h, h->root.text))
         TRY(folder_add(&b->files, h->root.text, err));
@@ -77,7 +77,7 @@ static int check_root(const struct host *h, struct err *err)
     const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     struct err why = {0};
-    if (h->order->allow_outage || binder_has(&h->binder, root, h->documents.text) ||
+    if (h->command->allow_outage || binder_has(&h->binder, root, h->documents.text) ||
         outage_check_root(s, shelf_last_status(s), true, &why) == 0)
         return 0;
     if (status != NULL)
@@ -92,23 +92,24 @@ static int check_roster(const struct host *h, struct err *err)
     const struct shelf *s = h->binder.shelf;
     const struct document *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
     const struct document *status = shelf_last_status(s);
-    const struct status_entry *named = status != NULL ? named_entry(&status->status, DOCUMENT_ROSTER, "") : NULL;
+    const struct status_entry *named =
+        status != NULL ? active_versions_entry(&status->status, DOCUMENT_ROSTER, "") : NULL;
     if (roster == NULL || named == NULL || named->version >= roster->version ||
         binder_has(&h->binder, roster, h->documents.text))
         return 0;
     struct document *before = named_find(s, h->documents.text, named);
-    before = before != NULL ? before : named_find(s, h->order->documents, named);
+    before = before != NULL ? before : named_find(s, h->command->documents, named);
     const struct outage_change change = {.shelf = s,
-                                         .documents = h->order->documents,
+                                         .documents = h->command->documents,
                                          .status_before = status,
                                          .status_after = status,
                                          .roster_before = before,
                                          .roster_after = roster,
-                                         .is_quiet = h->order->json};
+                                         .is_quiet = h->command->json};
     struct outage_report r;
     int rc = outage_check(&change, &r, err);
     if (rc == 0)
-        rc = outage_refuse(&r, h->order->allow_outage, h->order->json, err);
+        rc = outage_refuse(&r, h->command->allow_outage, h->command->json, err);
     if (rc == ERR_USAGE && binder_save(&h->binder, roster, h->documents.text, err) == 0)
         (void)err_set(err, rc,
                       "the new roster was not taken, because %s. The other documents were; "
@@ -119,7 +120,7 @@ static int check_roster(const struct host *h, struct err *err)
     return rc;
 }
 
-int host_take_documents(struct host *h, struct err *err)
+int host_import_documents(struct host *h, struct err *err)
 {
     int lock = -1; /* `enfilade renew` may write there too */
     TRY(user_folder(USER_SELF, h->documents.text, 0755, err));
@@ -138,23 +139,23 @@ int host_take_documents(struct host *h, struct err *err)
 int host_read_entry(struct host *h, struct err *err)
 {
     if (host_has(h, HOST_PENDING))
-        return listing_read(path_in(h->etc.text, HOST_PENDING).text, h->network, &h->me, err);
-    const struct roster_node *listed = listing_in_force(h->binder.shelf, h->name);
+        return roster_entry_read(path_in(h->etc.text, HOST_PENDING).text, h->network, &h->me, err);
+    const struct roster_node *listed = roster_entry_current(h->binder.shelf, h->name);
     if (listed == NULL)
         return err_set(err, ERR_NOT_FOUND,
                        "the roster has no node %s: bring the newest with --documents. A node that "
                        "was removed joins under a new name",
                        h->name);
-    listing_init(&h->me, listed);
+    roster_entry_init(&h->me, listed);
     return 0;
 }
 
-int host_keep_entry(struct host *h, struct err *err)
+int host_save_entry(struct host *h, struct err *err)
 {
-    char fingerprint[2 * HASH_LEN + 1], fields[LISTING_CHANGES_MAX];
-    const struct roster_node *listed = listing_in_force(h->binder.shelf, h->name);
-    TRY(listing_check_name(h->binder.shelf, &h->me.node, err));
-    if (listed != NULL && !listing_differs(listed, &h->me.node, fields) && !host_has(h, HOST_PENDING))
+    char fingerprint[2 * HASH_LEN + 1], fields[ROSTER_ENTRY_CHANGES_MAX];
+    const struct roster_node *listed = roster_entry_current(h->binder.shelf, h->name);
+    TRY(roster_entry_check_name(h->binder.shelf, &h->me.node, err));
+    if (listed != NULL && !roster_entry_differs(listed, &h->me.node, fields) && !host_has(h, HOST_PENDING))
         return 0;
-    return listing_write(&h->me, h->network, path_in(h->etc.text, HOST_PENDING).text, fingerprint, err);
+    return roster_entry_write(&h->me, h->network, path_in(h->etc.text, HOST_PENDING).text, fingerprint, err);
 }

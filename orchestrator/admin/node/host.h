@@ -3,8 +3,8 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_NODE_HOST_H
 
 #include "orchestrator/admin/node/binder.h"
-#include "orchestrator/admin/node/listing.h"
 #include "orchestrator/admin/node/path.h"
+#include "orchestrator/admin/node/roster_entry.h"
 #include "orchestrator/admin/node/user.h"
 
 /* Files in `etc` that say how far a command came. */
@@ -13,7 +13,7 @@
 #define HOST_RESTORED "restored"     /* the checksums of the backup that it came from */
 
 struct host {
-    const struct order *order;
+    const struct order *command;
     bool is_installed; /* else a plain folder, with one user and no units */
     struct user node_user, token_user;
     struct path etc, vault, run; /* configuration; tokend's files; its socket */
@@ -35,10 +35,10 @@ bool host_has(const struct host *h, const char *file);
 /* Reads the host's documents and those of --documents into the binder. Writes nothing. */
 MUST_CHECK int host_read_documents(struct host *h, struct err *err);
 /* The same, and keeps what is new. */
-MUST_CHECK int host_take_documents(struct host *h, struct err *err);
+MUST_CHECK int host_import_documents(struct host *h, struct err *err);
 /* Fills `me` with the pending entry, else the roster's. ERR_NOT_FOUND. */
 MUST_CHECK int host_read_entry(struct host *h, struct err *err);
 /* `me` becomes the pending entry, unless the roster has just that. */
-MUST_CHECK int host_keep_entry(struct host *h, struct err *err);
+MUST_CHECK int host_save_entry(struct host *h, struct err *err);
 
 #endif

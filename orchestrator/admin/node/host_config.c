@@ -202,10 +202,10 @@ int host_config_check_listen(const struct order *o, struct err *err)
 
 static void set_listen(const struct host *h, struct buf *text)
 {
-    const char *listen = h->order->listen, *port = strrchr(h->me.node.gossip, ':');
-    if (listen_of(h->order) == NULL)
+    const char *listen = h->command->listen, *port = strrchr(h->me.node.gossip, ':');
+    if (listen_of(h->command) == NULL)
         return;
-    set(text, "listen", "[\"%s\"]", listen_of(h->order));
+    set(text, "listen", "[\"%s\"]", listen_of(h->command));
     drop(text, "gossip_listen");
     if (listen != NULL && port != NULL)
         set(text, "gossip_listen", "\"%.*s%s\"", (int)(strrchr(listen, ':') - listen), listen, port);

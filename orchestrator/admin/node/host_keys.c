@@ -23,7 +23,7 @@ static int run_tokend(const struct host *h, const char *verb, const char *out, s
     const struct path config = path_in(h->etc.text, "tokend.yaml");
     const struct user_command c = {.words = {cli_program("enfilade-tokend", program), verb, "--config", config.text,
                                              out != NULL ? "--out" : NULL, out,
-                                             h->order->existing ? "--existing" : NULL}};
+                                             h->command->existing ? "--existing" : NULL}};
     TRY(host_keys_prepare(h, err));
     return user_run(&h->token_user, &c, err);
 }
@@ -123,7 +123,7 @@ int host_keys_make(struct host *h, struct err *err)
         return host_has(h, h->identity.text) ? take_identity(h, h->identity.text, err) : make_software_identity(h, err);
     TRY(host_config_read_token(h, h->etc.text, &token, err));
     if (!host_has(h, token.identity.text)) {
-        order_say(h->order, "making the keys of %s", h->name);
+        node_command_progress(h->command, "making the keys of %s", h->name);
         TRY(run_tokend(h, "init", h->vault.text, err));
     }
     TRY(take_public(h, host_has(h, "public.yaml") ? h->etc.text : h->vault.text, err));
@@ -134,7 +134,7 @@ int host_keys_replace(struct host *h, const char *key, struct err *err)
 {
     const struct path out = path_in(h->vault.text, "rotated");
     struct host_token token;
-    order_say(h->order, "making a new %s key for %s", key, h->name);
+    node_command_progress(h->command, "making a new %s key for %s", key, h->name);
     if (!h->is_hsm)
         return make_software_identity(h, err);
     TRY(host_config_read_token(h, h->etc.text, &token, err));

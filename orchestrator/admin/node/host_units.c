@@ -19,7 +19,7 @@ bool host_units_exist(const struct host *h)
 int host_units_stop(struct host *h, struct err *err)
 {
     if (host_units_exist(h)) {
-        order_say(h->order, "stopping %s", h->name);
+        node_command_progress(h->command, "stopping %s", h->name);
         TRY(SYSTEMCTL(err, "disable", NODE, TOKEND));
         TRY(SYSTEMCTL(err, "stop", NODE)); /* first: it needs its token to the end */
         TRY(SYSTEMCTL(err, "stop", TOKEND));
@@ -61,7 +61,7 @@ int host_units_start(struct host *h, bool is_changed, struct err *err)
         return SYSTEMCTL(err, "reload", NODE);
     if (SYSTEMCTL(NULL, "is-failed", NODE) == 0)
         TRY(SYSTEMCTL(err, "reset-failed", NODE));
-    order_say(h->order, "starting %s%s", h->name, h->is_hsm ? "; it serves once its mirrors answer" : "");
+    node_command_progress(h->command, "starting %s%s", h->name, h->is_hsm ? "; it serves once its mirrors answer" : "");
     TRY(SYSTEMCTL(err, "start", "--no-block", NODE));
     return await(h, err);
 }

@@ -6,7 +6,7 @@
 
 static int take_order(struct host *h, struct err *err)
 {
-    const struct order *o = h->order;
+    const struct order *o = h->command;
     uint8_t root_hash[HASH_LEN];
     if (o->address == NULL || o->region == NULL || o->operator_ == NULL || o->root_hash == NULL)
         return err_set(err, ERR_USAGE, "join needs --address, --region, --operator and --root-hash");
@@ -47,7 +47,7 @@ static int check_token(const struct host *h, bool *ret_has_keys, struct err *err
 {
     struct host_token token;
     *ret_has_keys = false;
-    if (h->order->existing && !(h->is_hsm && host_has(h, "tokend.yaml")))
+    if (h->command->existing && !(h->is_hsm && host_has(h, "tokend.yaml")))
         return err_set(err, ERR_USAGE, "--existing needs your HSM's %s/tokend.yaml: `enfilade-tokend probe` prints one",
                        h->etc.text);
     if (!h->is_hsm)
@@ -55,7 +55,7 @@ static int check_token(const struct host *h, bool *ret_has_keys, struct err *err
     if (!host_has(h, "tokend.yaml"))
         return check_tags(h, "", err);
     TRY(host_config_read_token(h, h->etc.text, &token, err));
-    if (strstr(token.module.text, "softhsm") == NULL && h->order->vendor == NULL)
+    if (strstr(token.module.text, "softhsm") == NULL && h->command->vendor == NULL)
         return err_set(err, ERR_USAGE, "name the maker of this HSM with --vendor");
     *ret_has_keys = host_has(h, token.identity.text);
     return check_tags(h, token.tag_profile, err);
@@ -64,12 +64,12 @@ static int check_token(const struct host *h, bool *ret_has_keys, struct err *err
 static int describe(struct host *h, struct err *err)
 {
     struct roster_node *n = &h->me.node;
-    listing_init(&h->me, NULL);
+    roster_entry_init(&h->me, NULL);
     words_copy(n->name, sizeof(n->name), h->name);
     (void)snprintf(n->vendor, sizeof(n->vendor), "%s", h->is_hsm ? "softhsm" : "software");
     n->roles = h->is_hsm ? NODE_HSM | NODE_MIRROR : NODE_CONFIG;
-    TRY(listing_describe(&h->me, h->order, err));
-    return host_config_check_listen(h->order, err);
+    TRY(roster_entry_apply_options(&h->me, h->command, err));
+    return host_config_check_listen(h->command, err);
 }
 
 int join_run(struct host *h, struct err *err)
@@ -81,12 +81,12 @@ int join_run(struct host *h, struct err *err)
     TRY(host_read_documents(h, err));
     TRY(check_token(h, &has_keys, err));
     if (!has_keys) /* before any is made for a name that cannot be had */
-        TRY(listing_check_name(h->binder.shelf, &h->me.node, err));
-    TRY(host_take_documents(h, err));
+        TRY(roster_entry_check_name(h->binder.shelf, &h->me.node, err));
+    TRY(host_import_documents(h, err));
     if (h->is_hsm && !host_has(h, "tokend.yaml"))
         TRY(host_config_write_token(h, NULL, err));
     TRY(host_keys_make(h, err));
-    TRY(host_keep_entry(h, err));
+    TRY(host_save_entry(h, err));
     TRY(host_config_write(h, host_has(h, "node.yaml") ? h->etc.text : NULL, err));
-    return start_or_apply(h, err);
+    return start_or_write_entry(h, err);
 }

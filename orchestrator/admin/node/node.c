@@ -44,7 +44,7 @@ static const char help[] = "enfilade node COMMAND: the life of a node or configu
 static const struct command {
     const char *name, *argument; /* NULL: it takes none */
     int (*on_host)(struct host *h, struct err *err);
-    int (*on_roster)(struct amend *a, struct err *err);
+    int (*on_roster)(struct roster_change *a, struct err *err);
     bool makes_host;
     const char *help;
 } commands[] = {
@@ -156,11 +156,11 @@ static int run_on_host(const struct command *c, const struct order *o, struct er
 
 static int run_on_roster(const struct command *c, const struct order *o, struct err *err)
 {
-    struct amend a;
-    int rc = amend_open(o, &a, err);
+    struct roster_change a;
+    int rc = roster_change_open(o, &a, err);
     if (rc == 0)
         rc = c->on_roster(&a, err);
-    amend_close(&a);
+    roster_change_close(&a);
     return rc;
 }
 

@@ -3,9 +3,9 @@
  * An HSM node gets a new identity key. The roster has one identity for a name, mirrors talk to no
  * other, and a node appends nothing before its mirrors have answered: so of all copies that exist
  * only one can continue the log. */
+#include "orchestrator/admin/node/fork_guard.h"
 #include "orchestrator/admin/node/host_config.h"
 #include "orchestrator/admin/node/host_keys.h"
-#include "orchestrator/admin/node/reach.h"
 #include "orchestrator/admin/node/verbs.h"
 #include <string.h>
 
@@ -63,16 +63,16 @@ static int check_log(const struct host *h, const struct roster_node *listed, boo
 {
     const struct document *roster = shelf_find(h->binder.shelf, DOCUMENT_ROSTER, BYTES_NONE);
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
-    TRY(reach_check_down(h->order, listed, err));
+    TRY(fork_guard_check_down(h->command, listed, err));
     if (has_store)
         return 0;
-    if (roster_mirrors(roster, bytes_str(h->name), mirrors) == 0 && !h->order->lose_log)
+    if (roster_mirrors(roster, bytes_str(h->name), mirrors) == 0 && !h->command->lose_log)
         return err_set(err, ERR_USAGE,
                        "nobody mirrors the log of %s, so it would begin anew and contradict its "
                        "old receipts. Use `enfilade node move` if the old disk can be read; else "
                        "add --lose-log, and reseal to a new node",
                        h->name);
-    return reach_check_mirrors(h->order, roster, h->name, err);
+    return fork_guard_check_mirrors(h->command, roster, h->name, err);
 }
 
 /* Fills h->me. Writes nothing. */
@@ -82,12 +82,12 @@ static int check_network(struct host *h, const char *from, bool *ret_has_store, 
     int rc = shelf_fresh(h->binder.shelf, now_ms(), err);
     if (rc != 0)
         return err_wrap(err, rc, "--documents must be those in force today");
-    const struct roster_node *listed = listing_in_force(h->binder.shelf, h->name);
+    const struct roster_node *listed = roster_entry_current(h->binder.shelf, h->name);
     if (listed == NULL)
         return err_set(err, ERR_USAGE, "%s is not in the roster: join under a new name", h->name);
-    TRY(listing_check_name(h->binder.shelf, listed, err));
-    listing_init(&h->me, listed);
-    TRY(listing_describe(&h->me, h->order, err));
+    TRY(roster_entry_check_name(h->binder.shelf, listed, err));
+    roster_entry_init(&h->me, listed);
+    TRY(roster_entry_apply_options(&h->me, h->command, err));
     *ret_has_store = path_exists(from, "store.tar") && has_listed_identity(from, listed);
     return h->is_hsm ? check_log(h, listed, *ret_has_store, err) : 0;
 }
@@ -164,7 +164,7 @@ static int put_documents(struct host *h, const char *from, struct err *err)
     TRY(unpack(USER_SELF, path_in(from, "documents.tar"), unpacked.text, "a+rX", err));
     if (rename(unpacked.text, h->documents.text) != 0)
         cli_remove_folder(unpacked.text);
-    return host_take_documents(h, err);
+    return host_import_documents(h, err);
 }
 
 static int put_node(struct host *h, const char *from, struct err *err)
@@ -172,7 +172,7 @@ static int put_node(struct host *h, const char *from, struct err *err)
     bool has_store = false;
     TRY(host_config_identify(h, path_in(from, "node.yaml").text, err));
     TRY(check_network(h, from, &has_store, err));
-    order_say(h->order, "restoring %s %s its store", h->name, has_store ? "with" : "without");
+    node_command_progress(h->command, "restoring %s %s its store", h->name, has_store ? "with" : "without");
     TRY(path_copy(path_in(from, BACKUP_SUMS).text, path_in(h->etc.text, HOST_RESTORED).text, err));
     TRY(put_documents(h, from, err));
     TRY(host_keys_prepare(h, err));
@@ -185,24 +185,24 @@ static int put_node(struct host *h, const char *from, struct err *err)
 static int resume(struct host *h, struct err *err)
 {
     TRY(host_config_read(h, "node.yaml", err));
-    TRY(host_take_documents(h, err));
+    TRY(host_import_documents(h, err));
     TRY(host_read_entry(h, err));
-    return listing_describe(&h->me, h->order, err);
+    return roster_entry_apply_options(&h->me, h->command, err);
 }
 
 int restore_run(struct host *h, struct err *err)
 {
-    const char *from = h->order->word;
+    const char *from = h->command->word;
     bool is_in_place = host_has(h, "node.yaml");
-    if (h->order->documents == NULL)
+    if (h->command->documents == NULL)
         return err_set(err, ERR_USAGE, "restore needs today's --documents: a backup knows no later revocation");
     TRY(host_config_check_here(h, err));
-    TRY(host_config_check_listen(h->order, err));
+    TRY(host_config_check_listen(h->command, err));
     TRY(check_backup(from, err));
     if (!is_begun(h, from))
         TRY(check_empty(h, err));
     TRY(is_in_place ? resume(h, err) : put_node(h, from, err));
-    TRY(host_keep_entry(h, err));
+    TRY(host_save_entry(h, err));
     TRY(host_config_write(h, is_in_place ? h->etc.text : from, err)); /* last: now it could start */
-    return start_or_apply(h, err);
+    return start_or_write_entry(h, err);
 }

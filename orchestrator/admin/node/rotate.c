@@ -39,9 +39,9 @@ static int check_key(const struct host *h, const char *key, struct err *err)
 /* A repeated rotation hands out the same entry again. Any other pending entry is ERR_USAGE. */
 static int check_pending(const struct host *h, const char *key, struct err *err)
 {
-    const struct roster_node *listed = listing_in_force(h->binder.shelf, h->name);
-    char fields[LISTING_CHANGES_MAX];
-    if (listed != NULL && listing_differs(listed, &h->me.node, fields) && strstr(fields, key) != NULL)
+    const struct roster_node *listed = roster_entry_current(h->binder.shelf, h->name);
+    char fields[ROSTER_ENTRY_CHANGES_MAX];
+    if (listed != NULL && roster_entry_differs(listed, &h->me.node, fields) && strstr(fields, key) != NULL)
         return 0;
     return err_set(err, ERR_USAGE,
                    "no key was made, since the last change of %s is not finished: `enfilade node "
@@ -51,23 +51,23 @@ static int check_pending(const struct host *h, const char *key, struct err *err)
 
 int rotate_run(struct host *h, struct err *err)
 {
-    const char *key = h->order->word;
+    const char *key = h->command->word;
     TRY(host_config_read(h, "node.yaml", err));
     TRY(check_key(h, key, err));
     if (strcmp(key, "pin") == 0) {
         TRY(host_keys_change_pin(h, err));
-        return order_end(h->order, (struct order_result){.node = h->name, .state = "rotated"}, err,
-                         "run `enfilade node backup`, and destroy older backups: they have the old PIN");
+        return node_command_finish(h->command, (struct node_command_result){.node = h->name, .state = "rotated"}, err,
+                                   "run `enfilade node backup`, and destroy older backups: they have the old PIN");
     }
-    TRY(host_take_documents(h, err));
+    TRY(host_import_documents(h, err));
     TRY(host_read_entry(h, err));
-    TRY(listing_check_name(h->binder.shelf, &h->me.node, err));
+    TRY(roster_entry_check_name(h->binder.shelf, &h->me.node, err));
     if (host_has(h, HOST_PENDING)) {
         TRY(check_pending(h, key, err));
     } else {
         TRY(host_units_stop(h, err));
         TRY(host_keys_replace(h, key, err));
-        TRY(host_keep_entry(h, err));
+        TRY(host_save_entry(h, err));
     }
-    return start_or_apply(h, err);
+    return start_or_write_entry(h, err);
 }

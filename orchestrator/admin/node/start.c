@@ -8,10 +8,10 @@
 
 static int check_listed(const struct host *h, struct err *err)
 {
-    const struct roster_node *listed = listing_in_force(h->binder.shelf, h->name);
+    const struct roster_node *listed = roster_entry_current(h->binder.shelf, h->name);
     const struct err *left = &h->binder.left;
-    char fields[LISTING_CHANGES_MAX] = " entry";
-    if (listed != NULL && !listing_differs(listed, &h->me.node, fields))
+    char fields[ROSTER_ENTRY_CHANGES_MAX] = " entry";
+    if (listed != NULL && !roster_entry_differs(listed, &h->me.node, fields))
         return 0;
     return err_set(err, ERR_UNAVAILABLE,
                    "the roster lacks the new%s of %s: have %s/" HOST_PENDING
@@ -23,9 +23,9 @@ static int check_listed(const struct host *h, struct err *err)
 static int await_roster(struct host *h, struct err *err)
 {
     int rc = check_listed(h, err);
-    for (uint64_t ms = 0; rc != 0 && ms < h->order->wait_ms; ms += LOOK_MS) {
+    for (uint64_t ms = 0; rc != 0 && ms < h->command->wait_ms; ms += LOOK_MS) {
         (void)sleep(LOOK_MS / 1000);
-        rc = host_take_documents(h, err);
+        rc = host_import_documents(h, err);
         if (rc == 0)
             rc = check_listed(h, err);
     }
@@ -49,42 +49,42 @@ static int check_identity(const struct host *h, struct err *err)
 static int start(struct host *h, struct err *err)
 {
     const char *etc = h->etc.text;
-    struct order_result result = {.node = h->name, .state = "ready"};
+    struct node_command_result result = {.node = h->name, .state = "ready"};
     TRY(await_roster(h, err));
-    TRY(listing_check_name(h->binder.shelf, &h->me.node, err));
+    TRY(roster_entry_check_name(h->binder.shelf, &h->me.node, err));
     TRY(check_identity(h, err));
     if (h->binder.left.code != 0)
-        order_say(h->order, "left out: %s", h->binder.left.text);
+        node_command_progress(h->command, "left out: %s", h->binder.left.text);
     if (host_units_exist(h))
         TRY(host_units_start(h, host_has(h, HOST_PENDING), err));
     (void)remove(path_in(etc, HOST_PENDING).text);
     if (!host_units_exist(h))
-        return order_end(h->order, result, err, "in %s, run %s`enfilade-node run --config node.yaml`", etc,
-                         h->is_hsm ? "`enfilade-tokend run --config tokend.yaml` and " : "");
+        return node_command_finish(h->command, result, err, "in %s, run %s`enfilade-node run --config node.yaml`", etc,
+                                   h->is_hsm ? "`enfilade-tokend run --config tokend.yaml` and " : "");
     result.state = "serving";
-    return order_end(h->order, result, err, "see `enfilade network status --config %s/operator.yaml`", etc);
+    return node_command_finish(h->command, result, err, "see `enfilade network status --config %s/operator.yaml`", etc);
 }
 
-int start_or_apply(struct host *h, struct err *err)
+int start_or_write_entry(struct host *h, struct err *err)
 {
-    const struct order *o = h->order;
+    const struct order *o = h->command;
     char usual[sizeof(h->name) + 8], fingerprint[2 * HASH_LEN + 1];
     if (check_listed(h, NULL) == 0)
         return start(h, err);
     (void)snprintf(usual, sizeof(usual), "%s.entry", h->name);
     const char *file = o->out != NULL ? o->out : usual;
-    TRY(listing_write(&h->me, h->network, file, fingerprint, err));
-    TRY(order_end(o, (struct order_result){h->name, "pending", file, fingerprint}, err,
-                  "where the roster is signed, run `enfilade node admit %s`; then %s", file,
-                  o->wait_ms > 0 ? "copy the documents here: this command waits for them"
-                                 : "here `enfilade node start --documents DIR`"));
+    TRY(roster_entry_write(&h->me, h->network, file, fingerprint, err));
+    TRY(node_command_finish(o, (struct node_command_result){h->name, "pending", file, fingerprint}, err,
+                            "where the roster is signed, run `enfilade node admit %s`; then %s", file,
+                            o->wait_ms > 0 ? "copy the documents here: this command waits for them"
+                                           : "here `enfilade node start --documents DIR`"));
     return o->wait_ms > 0 ? start(h, err) : 0;
 }
 
 int start_run(struct host *h, struct err *err)
 {
     TRY(host_config_read(h, "node.yaml", err));
-    TRY(host_take_documents(h, err));
+    TRY(host_import_documents(h, err));
     TRY(host_read_entry(h, err));
     return start(h, err);
 }

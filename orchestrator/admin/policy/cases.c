@@ -6,7 +6,7 @@
 #include "common/factors/network.h"
 #include "common/factors/time.h"
 #include "common/factors/tree.h"
-#include "orchestrator/admin/zones.h"
+#include "orchestrator/admin/time_zones.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -147,12 +147,12 @@ static bool weekday_parse(const char *text, struct time_terms *ret)
 static int read_weekday(struct reading *g, const char *text, uint64_t *ret_ms)
 {
     struct time_terms t = {.days = 0};
-    struct span when = zones_span(g->policy);
+    struct span when = time_zones_span(g->policy);
     struct zone_table table;
     struct err why = {.code = 0};
     if (!weekday_parse(text, &t))
         return read_fail(&g->r, ERR_FORMAT, "time", "must be like \"tue 09:30 Europe/Berlin\" or 2027-03-28T01:00:00Z");
-    if (t.zone_name[0] != '\0' && zones_table(t.zone_name, when, &table, &why) != 0)
+    if (t.zone_name[0] != '\0' && time_zones_table(t.zone_name, when, &table, &why) != 0)
         return read_fail(&g->r, ERR_FORMAT, "time", "%.200s", why.text);
     t.zone = t.zone_name[0] != '\0' ? &table.zone : NULL;
     for (*ret_ms = g->policy->issued_ms; *ret_ms < when.until_ms; *ret_ms = time_next_edge(&t, *ret_ms))
@@ -164,7 +164,7 @@ static int read_weekday(struct reading *g, const char *text, uint64_t *ret_ms)
 static int read_when(struct reading *g, struct situation *to)
 {
     const char *text = source_of(g, g->own->time != NULL)->time;
-    struct span when = zones_span(g->policy);
+    struct span when = time_zones_span(g->policy);
     if (text == NULL)
         return find_leaf(&g->policy->policy, is_time) != NULL ? missing(g, "time") : 0;
     if (clock_parse(text, &to->at_ms) != 0)

@@ -1,8 +1,8 @@
 /* diff: `enfilade policy diff`. */
 #include "orchestrator/admin/policy/diff_inside.h"
 #include "orchestrator/admin/policy/verbs.h"
-#include "orchestrator/admin/sound.h"
-#include "orchestrator/admin/zones.h"
+#include "orchestrator/admin/precheck.h"
+#include "orchestrator/admin/time_zones.h"
 #include <inttypes.h>
 
 static const char help[] =
@@ -19,11 +19,11 @@ static const char help[] =
 static int as_renewed(const struct document *was, const char *path, const struct document *now, struct document **ret,
                       struct err *err)
 {
-    struct span when = zones_span(now);
+    struct span when = time_zones_span(now);
     struct buf text;
     buf_init(&text, DOCUMENT_MAX);
     buf_put(&text, was->text);
-    int rc = buf_ok(&text) ? zones_write(&text, path, &when, err) : err_set(err, ERR_NOMEM, "out of memory");
+    int rc = buf_ok(&text) ? time_zones_write(&text, path, &when, err) : err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0)
         rc = document_parse(buf_view(&text), path, ret, err);
     buf_done(&text);
@@ -62,9 +62,9 @@ static int compare(struct scene *s, const char *old_path, const char *new_path, 
                    scene_read_policy(s, new_path, &file, &now, &err) == 0 && scene_gather(s, now, &err) == 0 &&
                    as_renewed(was, old_path, now, &renewed, &err) == 0;
     if (is_read) {
-        if (zones_check(was, old_path, &err) != 0)
+        if (time_zones_check(was, old_path, &err) != 0)
             remarks_warn(&r, TOPIC_UNKNOWN, "zones", "", "%s", err.text);
-        if (sound_check(now, new_path, &err) != 0)
+        if (precheck_document(now, new_path, &err) != 0)
             remarks_warn(&r, TOPIC_SIGNING, "unsound", "", "%s", err.text);
         diff_rules(renewed, now, &r);
         diff_envelopes(s, was, buf_view(&file), &r);

@@ -3,7 +3,7 @@
 #include "orchestrator/admin/policy/diff_inside.h"
 #include "orchestrator/admin/policy/lint_inside.h"
 #include "orchestrator/admin/policy/phrase.h"
-#include "orchestrator/admin/sound.h"
+#include "orchestrator/admin/precheck.h"
 #include <string.h>
 
 static const struct note_key *find_owner(const struct policy *p, const uint8_t key[ED25519_PUBLIC_LEN])
@@ -67,7 +67,8 @@ static void tell_envelope(const struct scene *s, const struct scene_kind *kind, 
         phrase_add(&who, ", ", "like %zu more,", kind->count - 1);
     for (size_t i = 0; i < e->sharing_count; i++)
         fitting += check_sharing(s, &e->sharings[i], &why) == 0;
-    if (owner == NULL || !sound_filter_allows((struct filter){p->operations, p->operation_count}, e->operation)) {
+    if (owner == NULL ||
+        !precheck_filter_allows((struct trait_filter){p->operations, p->operation_count}, e->operation)) {
         remarks_warn(r, TOPIC_ENVELOPES, "shut", d->name, "%s no longer opens: its %s is not listed", who.text,
                      owner == NULL ? "owner" : "operation");
         return;

@@ -8,8 +8,8 @@
 #include "common/factors/quota.h"
 #include "orchestrator/admin/policy/diff_inside.h"
 #include "orchestrator/admin/policy/phrase.h"
-#include "orchestrator/admin/sound.h"
-#include "orchestrator/admin/zones.h"
+#include "orchestrator/admin/precheck.h"
+#include "orchestrator/admin/time_zones.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -113,12 +113,12 @@ static void compare_approvals(const struct pass *p, const struct approvals_terms
 
 /* ---- a stage */
 
-static void compare_filter(const struct pass *p, enum trait trait, struct filter a, struct filter b)
+static void compare_filter(const struct pass *p, enum trait trait, struct trait_filter a, struct trait_filter b)
 {
     if (a.count > 0 && b.count == 0)
         allows(p, trait_name(trait), "members of any", trait_name(trait));
     for (size_t i = 0; i < b.count; i++)
-        if (!sound_filter_allows(a, b.names[i]))
+        if (!precheck_filter_allows(a, b.names[i]))
             allows(p, trait_name(trait), trait_name(trait), b.names[i]);
 }
 
@@ -129,8 +129,9 @@ static void compare_stages(const struct pass *p, const struct policy_stage *a, c
     size_t count = factors_leaves(&a->factors, leaves);
     loosens(p, b->need < a->need, "need", a->need, b->need);
     for (enum trait t = 0; t < TRAIT_COUNT; t++) {
-        compare_filter(p, t, sound_filter(a, t), sound_filter(b, t));
-        loosens(p, rules_least(b, t) < rules_least(a, t), least_keys[t], rules_least(a, t), rules_least(b, t));
+        compare_filter(p, t, precheck_filter(a, t), precheck_filter(b, t));
+        loosens(p, rules_min_distinct(b, t) < rules_min_distinct(a, t), least_keys[t], rules_min_distinct(a, t),
+                rules_min_distinct(b, t));
     }
     if (a->audit == AUDIT_CONFIRMED && b->audit != a->audit)
         drops(p, "audit", "audit: confirmed");
@@ -162,7 +163,7 @@ static void compare_apart(const struct pass *p, const struct policy_template *a,
     const struct policy_stage *x = find_stage(b, one), *y = find_stage(b, other);
     struct phrase words = {""};
     phrase_add(&words, "", "that %s and %s share no %s", one, other, trait_name(rule->by));
-    if (x == NULL || y == NULL || !sound_keeps_apart(b, (size_t)(x - b->stages), (size_t)(y - b->stages), rule->by))
+    if (x == NULL || y == NULL || !precheck_keeps_apart(b, (size_t)(x - b->stages), (size_t)(y - b->stages), rule->by))
         drops(p, "apart", words.text);
 }
 
@@ -254,7 +255,7 @@ static void compare_policies(const struct pass *p, const struct document *from, 
 {
     const struct policy *a = &from->policy, *b = &to->policy;
     for (size_t i = 0; i < b->operation_count; i++)
-        if (!sound_filter_allows((struct filter){a->operations, a->operation_count}, b->operations[i]))
+        if (!precheck_filter_allows((struct trait_filter){a->operations, a->operation_count}, b->operations[i]))
             allows(p, "operation", "operation", b->operations[i]);
     for (size_t i = 0; i < b->owner_count; i++) {
         size_t j = 0;
@@ -275,7 +276,7 @@ static void compare_policies(const struct pass *p, const struct document *from, 
 
 void diff_rules(const struct document *was, const struct document *now, struct remarks *r)
 {
-    struct pass forward = {r, zones_span(now), true}, back = {r, zones_span(now), false};
+    struct pass forward = {r, time_zones_span(now), true}, back = {r, time_zones_span(now), false};
     if (strcmp(was->name, now->name) != 0 || strcmp(was->network, now->network) != 0)
         doubt(&forward, "name", "it has another name or network: the old policy stays in force, and quotas begin anew");
     else if (now->version <= was->version)

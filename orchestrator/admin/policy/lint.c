@@ -2,7 +2,7 @@
 #include "orchestrator/admin/policy/lint_inside.h"
 #include "orchestrator/admin/policy/phrase.h"
 #include "orchestrator/admin/policy/verbs.h"
-#include "orchestrator/admin/sound.h"
+#include "orchestrator/admin/precheck.h"
 #include <inttypes.h>
 
 static const char help[] =
@@ -45,10 +45,10 @@ static int report(const struct scene *s, const char *path, bool is_strict, bool 
     struct remarks r = {.first = NULL};
     struct err why = {.code = 0};
     struct output o;
-    bool is_sound = sound_check(s->policy, path, &why) == 0;
+    bool is_sound = precheck_document(s->policy, path, &why) == 0;
     if (!is_sound)
         remarks_warn(&r, TOPIC_SIGNING, "unsound", "", "%s", why.text);
-    if (sound_check_names(s->policy, path, s->roster, s->root != NULL ? &s->root->root : NULL, &why) != 0)
+    if (precheck_names(s->policy, path, s->roster, s->root != NULL ? &s->root->root : NULL, &why) != 0)
         remarks_warn(&r, TOPIC_SIGNING, "dangling", "", "%s", why.text);
     if (is_sound) {
         lint_factors(s, &r);

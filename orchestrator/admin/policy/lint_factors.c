@@ -8,10 +8,10 @@
 #include "common/factors/network.h"
 #include "common/factors/quota.h"
 #include "common/factors/time.h"
-#include "orchestrator/admin/places.h"
 #include "orchestrator/admin/policy/lint_inside.h"
 #include "orchestrator/admin/policy/phrase.h"
-#include "orchestrator/admin/zones.h"
+#include "orchestrator/admin/policy_location.h"
+#include "orchestrator/admin/time_zones.h"
 #include <limits.h>
 #include <string.h>
 
@@ -69,7 +69,7 @@ static struct price tell_way(const struct scene *s, const struct policy_template
 {
     struct price sum = {0, 0};
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
-        struct way way = easiest(&r->stage->factors, zones_span(s->policy));
+        struct way way = easiest(&r->stage->factors, time_zones_span(s->policy));
         struct phrase words = {""};
         for (size_t i = 0; i < way.count; i++)
             phrase_leaf(&words, "; ", way.leaves[i]);
@@ -216,9 +216,9 @@ static void tell_patterns(const struct document *inventory, const struct device_
 
 static void tell_tree(const struct scene *s, const struct factor *f, struct remarks *r)
 {
-    char path[PLACE_PATH_MAX];
-    if (search_meets(f, NULL, zones_span(s->policy)) == ANSWER_NO) {
-        place_path(&(struct place){s->policy, "", r->stage, f}, NULL, path);
+    char path[POLICY_LOCATION_PATH_MAX];
+    if (search_meets(f, NULL, time_zones_span(s->policy)) == ANSWER_NO) {
+        policy_location_path(&(struct place){s->policy, "", r->stage, f}, NULL, path);
         remarks_warn(r, TOPIC_FACTORS, "dead", path, "nobody can meet the factor in line %u",
                      draft_line(s->policy, path));
         return;
@@ -260,7 +260,7 @@ void lint_factors(const struct scene *s, struct remarks *r)
         tell_gaps(s, t, r);
         tell_approvers(p, t, r);
         lint_roles(s, t, r);
-        tell_clashes(t, zones_span(s->policy), r);
+        tell_clashes(t, time_zones_span(s->policy), r);
         for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++)
             tell_tree(s, &r->stage->factors, r);
         r->stage = NULL;

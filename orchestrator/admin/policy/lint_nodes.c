@@ -2,13 +2,13 @@
  *
  * Both are the search for a lineup. Who holds enough shares is bound by no rule of diversity, so
  * the first is asked under a template without them. */
-#include "common/admission/lineup.h"
-#include "common/admission/losses.h"
+#include "common/admission/member_set.h"
 #include "common/admission/rules.h"
+#include "common/admission/tolerance.h"
 #include "common/factors/search.h"
 #include "orchestrator/admin/policy/lint_inside.h"
 #include "orchestrator/admin/policy/phrase.h"
-#include "orchestrator/admin/sound.h"
+#include "orchestrator/admin/precheck.h"
 #include <string.h>
 
 #define NODES_MAX 1000 /* of a roster */
@@ -54,7 +54,7 @@ static bool is_member(const struct envelope_stage *stage, const struct roster_no
 }
 
 /* Again and again the one that has least in common with those taken. */
-static void take_varied(const struct roster_node **some, size_t count, struct pool_stage *to)
+static void take_varied(const struct roster_node **some, size_t count, struct member_pool_stage *to)
 {
     unsigned shared[NODES_MAX] = {0};
     while (to->count < SLOT_MAX && to->count < count) {
@@ -72,7 +72,7 @@ static void take_varied(const struct roster_node **some, size_t count, struct po
 /* Each stage begins elsewhere in the roster, so that they get different nodes of a large one. False: some were left
  * out. */
 static bool fill_stage(const struct question *q, size_t index, const struct envelope_stage *sealed,
-                       struct pool_stage *to)
+                       struct member_pool_stage *to)
 {
     const struct roster *all = q->scene->roster;
     const struct policy_stage *stage = &q->template->stages[index];
@@ -93,7 +93,7 @@ static bool fill_stage(const struct question *q, size_t index, const struct enve
 static bool can_confirm(const struct question *q)
 {
     const struct roster *all = q->scene->roster;
-    struct losses l = {.bears = 0};
+    struct tolerance l = {.bears = 0};
     size_t mirrors = 0, there = 0;
     bool is_asked = false;
     for (size_t i = 0; i < q->template->stage_count; i++)
@@ -104,7 +104,7 @@ static bool can_confirm(const struct question *q)
     }
     if (!is_asked || mirrors > COMMITTEE_MAX + 1)
         return true;
-    losses_mirrors(&l, mirrors - (mirrors > 0), there - (there > 0)); /* nobody mirrors itself */
+    tolerance_add_mirrors(&l, mirrors - (mirrors > 0), there - (there > 0)); /* nobody mirrors itself */
     return l.bears >= 0;
 }
 
@@ -121,9 +121,9 @@ static enum answer has_lineup(const struct question *q, const struct envelope_sh
     static const struct needs none;
     struct policy_stage room[STAGE_MAX];
     struct policy_template bare = without_rules(q->template, room);
-    struct pool pool = {.template = q->is_alone ? &bare : q->template, .stage_count = bare.stage_count};
-    struct lineup_offer offers[STAGE_MAX] = {{.count = 0}};
-    struct lineup found;
+    struct member_pool pool = {.template = q->is_alone ? &bare : q->template, .stage_count = bare.stage_count};
+    struct member_candidates offers[STAGE_MAX] = {{.count = 0}};
+    struct member_set found;
     size_t needed = 0, there = 0;
     bool is_whole = true;
     for (size_t i = 0; i < pool.stage_count; i++) {
@@ -139,7 +139,7 @@ static enum answer has_lineup(const struct question *q, const struct envelope_sh
         there += (q->scene->roster->nodes[i].roles & NODE_HSM) != 0 && is_there(q, &q->scene->roster->nodes[i]);
     if (there < needed)
         return ANSWER_NO;
-    int rc = lineup_find(&pool, offers, &none, &found, NULL);
+    int rc = member_set_find(&pool, offers, &none, &found, NULL);
     return rc == 0 ? ANSWER_YES : rc == ERR_UNAVAILABLE && is_whole ? ANSWER_NO : ANSWER_UNKNOWN;
 }
 
@@ -273,17 +273,17 @@ static void tell_filters(const struct policy_template *t, enum trait trait, stru
 {
     const char *kind = trait_name(trait);
     size_t first = 0;
-    while (first < t->stage_count && sound_filter(&t->stages[first], trait).count == 0)
+    while (first < t->stage_count && precheck_filter(&t->stages[first], trait).count == 0)
         first++;
     if (first == t->stage_count) {
         remarks_note(r, TOPIC_ALONE, kind, "", "any %s that a secret has enough members of in every stage", kind);
         return;
     }
-    struct filter some = sound_filter(&t->stages[first], trait);
+    struct trait_filter some = precheck_filter(&t->stages[first], trait);
     for (size_t i = 0; i < some.count; i++) {
         bool is_everywhere = true;
         for (size_t j = 0; j < t->stage_count; j++)
-            is_everywhere &= sound_filter_allows(sound_filter(&t->stages[j], trait), some.names[i]);
+            is_everywhere &= precheck_filter_allows(precheck_filter(&t->stages[j], trait), some.names[i]);
         if (is_everywhere)
             remarks_note(r, TOPIC_ALONE, kind, some.names[i], "%s %s, which every stage allows", kind, some.names[i]);
     }
@@ -301,8 +301,8 @@ void lint_nodes(const struct scene *s, struct remarks *r)
     r->template = NULL;
     scene_tell_unjudged(s, TOPIC_FAILURE, r);
     if (s->roster != NULL && s->envelope_count == 0) {
-        struct losses l = {.bears = 0};
-        losses_policy(&l, s->policy, &(struct document){.roster = *s->roster});
+        struct tolerance l = {.bears = 0};
+        tolerance_add_policy(&l, s->policy, &(struct document){.roster = *s->roster});
         if (l.bears == 0)
             remarks_warn(r, TOPIC_LOST, "no-spare", "", "however it is sealed, some node's loss shuts a secret: %s",
                          l.why);

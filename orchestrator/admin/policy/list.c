@@ -50,7 +50,7 @@ static enum outlook look_at(struct listing *l, const struct client_operation *op
         remarks_warn(r, TOPIC_OUTLOOK, err_name(why.code), "", "%s", why.text);
         return OUTLOOK_MISSING;
     }
-    if (p->unheard.code == ERR_REVOKED) { /* the stored status may not say so */
+    if (p->fetch_error.code == ERR_REVOKED) { /* the stored status may not say so */
         remarks_warn(r, TOPIC_OUTLOOK, "device", "", "the device is revoked");
         return OUTLOOK_MISSING;
     }
@@ -92,7 +92,7 @@ static void list_one(struct listing *l, const struct client_operation *op)
         (void)cli_print(&out); /* main tells of failed output */
     }
     remarks_done(&r);
-    papers_done(&p);
+    walk_inputs_done(&p);
 }
 
 static int prepare(struct listing *l, const char *config, const struct cli_list *names, struct err *err)

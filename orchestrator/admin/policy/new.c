@@ -5,7 +5,7 @@
 #include "common/base/clock.h"
 #include "common/base/plain.h"
 #include "orchestrator/admin/policy/verbs.h"
-#include "orchestrator/admin/sound.h"
+#include "orchestrator/admin/precheck.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
 #include <stdlib.h>
@@ -241,16 +241,16 @@ static int take(struct answers *a, int question, const char *answer, struct err 
     struct buf draft, text;
     struct document *d = NULL;
     struct err why = {.code = 0};
-    char said[TYPED_SAID_MAX];
+    char said[USER_TEXT_NOTICE_MAX];
     if (strlen(answer) >= ANSWER_MAX || answer[strcspn(answer, "\"\\\n#{}")] != '\0')
         return err_set(err, ERR_USAGE, "an answer has fewer than %d characters, and none of \" \\ # { }", ANSWER_MAX);
     words_copy(a->at[question], ANSWER_MAX, answer);
     if (question == EVIDENCE)
         TRY(read_evidence(a, err));
     write_policy(a, &draft);
-    int rc = sound_read(buf_view(&draft), SOURCE, &text, said, &d, &why);
+    int rc = precheck_read(buf_view(&draft), SOURCE, &text, said, &d, &why);
     if (rc == 0)
-        rc = sound_check(d, SOURCE, &why);
+        rc = precheck_document(d, SOURCE, &why);
     document_unref(d);
     buf_done(&draft);
     buf_done(&text);

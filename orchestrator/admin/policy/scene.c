@@ -5,7 +5,7 @@
 #include "common/documents/parts_files.h"
 #include "orchestrator/admin/network/spec.h"
 #include "orchestrator/admin/network/template.h"
-#include "orchestrator/admin/sound.h"
+#include "orchestrator/admin/precheck.h"
 #include "orchestrator/base/words.h"
 #include <stdlib.h>
 #include <string.h>
@@ -73,10 +73,10 @@ static bool is_draft(const char *text)
 {
     struct buf file;
     struct document *d = NULL;
-    char said[TYPED_SAID_MAX];
+    char said[USER_TEXT_NOTICE_MAX];
     if (text == NULL || (strstr(text, "@network@") == NULL && strstr(text, "@issued@") == NULL))
         return false;
-    int rc = typed_document(bytes_str(text), "", &file, said, &d, &(struct err){.code = 0});
+    int rc = user_text_parse(bytes_str(text), "", &file, said, &d, &(struct err){.code = 0});
     document_unref(d);
     buf_done(&file);
     return rc != 0;
@@ -104,14 +104,14 @@ int scene_read_policy(struct scene *s, const char *path, struct buf *ret_file, s
 {
     struct buf file, text = {.p = NULL};
     struct document *d = NULL;
-    char said[TYPED_SAID_MAX];
+    char said[USER_TEXT_NOTICE_MAX];
     if (s->now_ms == 0)
         s->now_ms = cli_now_s_ms();
     int rc = file_read(path, NOTE_MAX, &file, err);
     if (rc == 0 && fill_draft(s, &file, err) != 0)
         rc = err_wrap(err, err->code, "%s", path);
     if (rc == 0)
-        rc = sound_read(buf_view(&file), path, &text, said, &d, err);
+        rc = precheck_read(buf_view(&file), path, &text, said, &d, err);
     if (rc == 0 && d->type != DOCUMENT_POLICY)
         rc = err_set(err, ERR_USAGE, "%s is no policy, but of type %s", path, document_type_name(d->type));
     buf_done(&file);
@@ -166,7 +166,7 @@ static int of_other_network(const struct scene *s, const char *path, const char 
     return err_set(err, ERR_USAGE, "%s is of network %s, the policy of %s", path, network, s->policy->network);
 }
 
-static int keep_envelope(void *arg, const struct pile_envelope *e, struct err *err)
+static int keep_envelope(void *arg, const struct indexed_envelope *e, struct err *err)
 {
     struct scene *s = arg;
     struct scene_kind own = {.count = 1};
@@ -208,10 +208,10 @@ static int add_config(struct scene *s, struct err *err)
     TRY(cli_shelf_open(path, NULL, &shelf, err));
     int rc = is_wanted(s, shelf.config->network) ? 0 : of_other_network(s, path, shelf.config->network, err);
     if (rc == 0)
-        rc = pile_add_shelf(&s->pile, shelf.shelf, err);
+        rc = envelope_index_add_shelf(&s->envelopes, shelf.shelf, err);
     if (rc == 0) {
         shelf_each(shelf.shelf, keep, s);
-        rc = pile_add_bulk(&s->pile, shelf.config->documents, err);
+        rc = envelope_index_add_bulk(&s->envelopes, shelf.config->documents, err);
     }
     cli_shelf_close(&shelf);
     return rc;
@@ -228,7 +228,7 @@ static int add_file(struct scene *s, const struct folder_file *file, struct err 
     if (note_text(buf_view(&file->note), &text, NULL) != 0)
         text = buf_view(&file->note);
     TRY(document_parse(text, file->path, &d, err));
-    parts_look_beside(d->parts, file->path);
+    parts_search_near(d->parts, file->path);
     keep(s, d);
     document_unref(d);
     return 0;
@@ -236,14 +236,14 @@ static int add_file(struct scene *s, const struct folder_file *file, struct err 
 
 static int add_documents(struct scene *s, struct err *err)
 {
-    struct folder all = {.leaves_out = pile_is_envelope};
+    struct folder all = {.leaves_out = envelope_index_accepts};
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < s->documents.count; i++) {
         struct stat st;
         const char *path = s->documents.at[i];
         rc = stat(path, &st) == 0 && S_ISDIR(st.st_mode) ? folder_read(path, &all, err) : folder_add(&all, path, err);
         if (rc == 0)
-            rc = pile_add_path(&s->pile, path, err);
+            rc = envelope_index_add_path(&s->envelopes, path, err);
     }
     for (size_t i = 0; rc == 0 && i < all.count; i++)
         rc = add_file(s, all.at[i], err);
@@ -275,7 +275,7 @@ static int add_spec(struct scene *s, struct err *err)
 int scene_gather(struct scene *s, const struct document *policy, struct err *err)
 {
     s->policy = policy;
-    s->pile = (struct pile){.policy = policy->name, .is_quiet = s->json};
+    s->envelopes = (struct envelope_index){.policy = policy->name, .is_quiet = s->json};
     s->kinds = calloc(SCENE_KINDS_MAX, sizeof(*s->kinds));
     if (s->kinds == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -284,7 +284,7 @@ int scene_gather(struct scene *s, const struct document *policy, struct err *err
     else if (s->spec == NULL && s->documents.count == 0)
         (void)!add_config(s, &(struct err){.code = 0});
     TRY(add_documents(s, err));
-    TRY(pile_each(&s->pile, NULL, NULL, keep_envelope, s, err));
+    TRY(envelope_index_each(&s->envelopes, NULL, NULL, keep_envelope, s, err));
     if (s->spec != NULL)
         TRY(add_spec(s, err));
     s->roster = s->spec != NULL ? &s->planned : s->roster_document != NULL ? &s->roster_document->roster : NULL;
@@ -309,6 +309,6 @@ void scene_done(struct scene *s)
     while (s->kind_count > 0)
         document_unref(s->kinds[--s->kind_count].envelope);
     free(s->kinds);
-    pile_done(&s->pile);
+    envelope_index_done(&s->envelopes);
     free(s->planned.nodes);
 }

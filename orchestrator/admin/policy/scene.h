@@ -5,7 +5,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_SCENE_H
 
 #include "common/documents/folder.h"
-#include "orchestrator/admin/pile.h"
+#include "orchestrator/admin/envelope_index.h"
 #include "orchestrator/admin/policy/remarks.h"
 #include "orchestrator/cli/cli.h"
 
@@ -45,7 +45,7 @@ struct scene { /* zeroed, then the options */
     const struct document *policy;
     struct document *roster_document;
     struct roster planned;
-    struct pile pile;
+    struct envelope_index envelopes;
 };
 
 /* A signed policy, a text, or a draft for `network init`, in which dates and keys get stand-ins. ret_file is NULL, or

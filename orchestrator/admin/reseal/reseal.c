@@ -1,7 +1,7 @@
 /* reseal: enfilade reseal: a batch of envelopes, one after the other. */
 #include "common/base/file.h"
-#include "orchestrator/admin/pile.h"
-#include "orchestrator/admin/reseal/successor.h"
+#include "orchestrator/admin/envelope_index.h"
+#include "orchestrator/admin/reseal/next_generation.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
@@ -41,22 +41,22 @@ static const char help[] =
 #define TRIES 8        /* the pauses double: a minute in all, which nodes count their rates by */
 #define PAUSE_MS 500u
 
-static const char *const outcomes[] = {[SUCCESSOR_NEEDLESS] = "unchanged",
-                                       [SUCCESSOR_THERE] = "done before",
-                                       [SUCCESSOR_DUE] = "due",
-                                       [SUCCESSOR_MADE] = "resealed"};
+static const char *const outcomes[] = {[NEXT_GENERATION_UNCHANGED] = "unchanged",
+                                       [NEXT_GENERATION_EXISTS] = "done before",
+                                       [NEXT_GENERATION_DUE] = "due",
+                                       [NEXT_GENERATION_CREATED] = "resealed"};
 
 struct batch {
     const char *config, *owner_key, *expires;
     struct cli_list inputs, replace, drop;
     bool json, is_newest;
 
-    struct successor_terms terms;
+    struct next_generation_options terms;
     struct ed25519_key *owner;
     int lock;
-    struct pile pile;
-    bool is_member[MEMBERS_WISHES_MAX]; /* of any of them: the node that this wish names */
-    size_t count, done, others, failed, had[SUCCESSOR_MADE + 1];
+    struct envelope_index envelopes;
+    bool is_member[MEMBER_OVERRIDES_MAX]; /* of any of them: the node that this wish names */
+    size_t count, done, others, failed, had[NEXT_GENERATION_CREATED + 1];
     size_t bound, exposed;
     struct enf *e;
     int exit_code;
@@ -64,23 +64,23 @@ struct batch {
 
 /* ---- what is asked */
 
-static int add_wish(struct wishes *all, const char *text, bool drop, struct err *err)
+static int add_wish(struct member_overrides *all, const char *text, bool drop, struct err *err)
 {
     const char *option = drop ? "--drop" : "--replace";
     size_t len = strcspn(text, drop ? "" : "=");
-    struct wish *w = &all->at[all->count++];
+    struct member_override *w = &all->at[all->count++];
     if (!name_ok(BYTES(text, len)) || (text[len] != '\0' && !name_ok(bytes_str(text + len + 1))))
         return err_set(err, ERR_USAGE, "%s: '%s' is no name of a node", option, text);
-    *w = (struct wish){.drop = drop};
+    *w = (struct member_override){.drop = drop};
     memcpy(w->node, text, len);
     words_copy(w->successor, sizeof(w->successor), text[len] != '\0' ? text + len + 1 : "");
-    for (const struct wish *other = all->at; other < w; other++)
+    for (const struct member_override *other = all->at; other < w; other++)
         if (strcmp(other->node, w->node) == 0)
             return err_set(err, ERR_USAGE, "%s: %s is named twice", option, w->node);
     return 0;
 }
 
-static bool is_own(void *arg, const struct pile_card *c)
+static bool is_own(void *arg, const struct envelope_header *c)
 {
     const struct batch *b = arg;
     uint8_t owner[ED25519_PUBLIC_LEN];
@@ -88,7 +88,7 @@ static bool is_own(void *arg, const struct pile_card *c)
     return memcmp(c->owner, owner, sizeof(owner)) == 0;
 }
 
-static bool count_other(void *arg, const struct pile_card *c)
+static bool count_other(void *arg, const struct envelope_header *c)
 {
     struct batch *b = arg;
     bool is_other = !is_own(b, c);
@@ -105,23 +105,23 @@ static bool is_member(const struct envelope *e, const char *node)
     return false;
 }
 
-static int count_job(void *arg, const struct pile_envelope *e, struct err *err)
+static int count_job(void *arg, const struct indexed_envelope *e, struct err *err)
 {
     struct batch *b = arg;
     (void)err;
     b->count++;
-    for (size_t i = 0; i < b->terms.wishes.count; i++)
-        b->is_member[i] |= is_member(&e->document->envelope, b->terms.wishes.at[i].node);
+    for (size_t i = 0; i < b->terms.overrides.count; i++)
+        b->is_member[i] |= is_member(&e->document->envelope, b->terms.overrides.at[i].node);
     return 0;
 }
 
 /* All are read once before the first is opened: a mistake shows now, not after hours. */
 static int read_jobs(struct batch *b, struct err *err)
 {
-    b->pile.is_quiet = b->json;
+    b->envelopes.is_quiet = b->json;
     for (size_t i = 0; i < b->inputs.count; i++)
-        TRY(pile_add_path(&b->pile, b->inputs.at[i], err));
-    TRY(pile_each(&b->pile, NULL, count_other, count_job, b, err));
+        TRY(envelope_index_add_path(&b->envelopes, b->inputs.at[i], err));
+    TRY(envelope_index_each(&b->envelopes, NULL, count_other, count_job, b, err));
     if (b->count == 0)
         return err_set(err, ERR_USAGE, "of the %zu envelopes there, none is signed by %s", b->others, b->owner_key);
     return 0;
@@ -142,20 +142,20 @@ static int lock_folder(struct batch *b, struct err *err)
 
 static int prepare(struct batch *b, struct err *err)
 {
-    struct wishes *wishes = &b->terms.wishes;
+    struct member_overrides *overrides = &b->terms.overrides;
     for (size_t i = 0; i < b->replace.count; i++)
-        TRY(add_wish(wishes, b->replace.at[i], false, err));
+        TRY(add_wish(overrides, b->replace.at[i], false, err));
     for (size_t i = 0; i < b->drop.count; i++)
-        TRY(add_wish(wishes, b->drop.at[i], true, err));
+        TRY(add_wish(overrides, b->drop.at[i], true, err));
     if (b->expires != NULL)
         TRY(cli_span(b->expires, "expires", &b->terms.span_ms, err));
     TRY(secret_setup(err));
     TRY(ed25519_key_load(b->owner_key, &b->owner, err));
     b->terms.owner = b->owner;
     TRY(read_jobs(b, err));
-    for (size_t i = 0; i < wishes->count; i++)
+    for (size_t i = 0; i < overrides->count; i++)
         if (!b->is_member[i])
-            (void)fprintf(stderr, "enfilade: none of these is sealed to %s\n", wishes->at[i].node);
+            (void)fprintf(stderr, "enfilade: none of these is sealed to %s\n", overrides->at[i].node);
     if (b->count > MANY && !b->is_newest && !b->terms.all && !b->json)
         (void)fprintf(stderr, "enfilade: a server is asked about each of the %zu; --newest is faster\n", b->count);
     return b->terms.dry_run ? 0 : lock_folder(b, err);
@@ -163,7 +163,7 @@ static int prepare(struct batch *b, struct err *err)
 
 /* ---- the batch */
 
-static void put_line(const struct document *d, const struct successor *s, const struct err *failure)
+static void put_line(const struct document *d, const struct next_generation *s, const struct err *failure)
 {
     struct buf line;
     struct json j;
@@ -187,14 +187,14 @@ static void put_line(const struct document *d, const struct successor *s, const 
     (void)cli_print(&line);
 }
 
-static const char *exposure_words(const struct successor *s)
+static const char *exposure_words(const struct next_generation *s)
 {
     if (s->binds)
         return "; the generation before is exposed";
     return s->stays_exposed ? "; it is exposed" : "";
 }
 
-static void report(const struct batch *b, const struct document *d, const struct successor *s,
+static void report(const struct batch *b, const struct document *d, const struct next_generation *s,
                    const struct err *failure)
 {
     if (b->json) {
@@ -209,13 +209,13 @@ static void report(const struct batch *b, const struct document *d, const struct
                s->members.changes[0] != '\0' ? ": " : "", s->members.changes, exposure_words(s));
 }
 
-static void run_job(struct batch *b, const struct pile_envelope *job)
+static void run_job(struct batch *b, const struct indexed_envelope *job)
 {
-    struct successor s;
+    struct next_generation s;
     struct err why;
     for (unsigned tries = 1;; tries++) {
         why = (struct err){0};
-        int rc = successor_make(b->e, &b->terms, job->note, job->document, &s, &why);
+        int rc = next_generation_make(b->e, &b->terms, job->note, job->document, &s, &why);
         why.code = rc;
         if (tries == TRIES || (rc != ERR_RATE && rc != ERR_BUSY && (rc != ERR_STALE || tries > 1)))
             break;
@@ -225,7 +225,7 @@ static void run_job(struct batch *b, const struct pile_envelope *job)
     (void)fflush(stdout);
     if (why.code == 0) {
         b->had[s.outcome]++;
-        b->bound += s.binds && s.outcome != SUCCESSOR_DUE;
+        b->bound += s.binds && s.outcome != NEXT_GENERATION_DUE;
         b->exposed += s.stays_exposed;
         b->terms.is_newest = b->is_newest; /* now this client has roster and status from a server */
         return;
@@ -235,7 +235,7 @@ static void run_job(struct batch *b, const struct pile_envelope *job)
         b->exit_code = (int)err_exit(why.code);
 }
 
-static int on_job(void *arg, const struct pile_envelope *job, struct err *err)
+static int on_job(void *arg, const struct indexed_envelope *job, struct err *err)
 {
     struct batch *b = arg;
     if (b->done++ % PER_CLIENT == 0) {
@@ -252,13 +252,13 @@ static int on_job(void *arg, const struct pile_envelope *job, struct err *err)
 static int run(struct batch *b, struct err *err)
 {
     TRY(prepare(b, err));
-    b->pile.is_quiet = true; /* each has its line */
-    TRY(pile_each(&b->pile, NULL, is_own, on_job, b, err));
-    enum successor_outcome work = b->terms.dry_run ? SUCCESSOR_DUE : SUCCESSOR_MADE;
+    b->envelopes.is_quiet = true; /* each has its line */
+    TRY(envelope_index_each(&b->envelopes, NULL, is_own, on_job, b, err));
+    enum next_generation_outcome work = b->terms.dry_run ? NEXT_GENERATION_DUE : NEXT_GENERATION_CREATED;
     (void)fprintf(stderr, "enfilade: %zu %s, %zu done before, %zu unchanged, %zu failed, %zu of other owners\n",
-                  b->had[work], outcomes[work], b->had[SUCCESSOR_THERE], b->had[SUCCESSOR_NEEDLESS], b->failed,
-                  b->others);
-    if (b->had[SUCCESSOR_MADE] > 0)
+                  b->had[work], outcomes[work], b->had[NEXT_GENERATION_EXISTS], b->had[NEXT_GENERATION_UNCHANGED],
+                  b->failed, b->others);
+    if (b->had[NEXT_GENERATION_CREATED] > 0)
         (void)fprintf(stderr, "enfilade: next, publish what is in %s\n", b->terms.folder);
     if (b->bound > 0)
         (void)fprintf(stderr,
@@ -291,7 +291,7 @@ int verb_reseal(int argc, char **argv)
         return cli_usage("reseal: --owner-key, --out and envelopes or their folder are needed");
     code = run(&b, &err) == 0 ? b.exit_code : cli_fail(&err, b.json);
     open_free(b.e);
-    pile_done(&b.pile);
+    envelope_index_done(&b.envelopes);
     ed25519_key_free(b.owner);
     if (b.lock >= 0)
         (void)close(b.lock);

@@ -2,8 +2,8 @@
 #include "orchestrator/seal/seal.h"
 #include "common/crypto/key_file.h"
 #include "orchestrator/admin/seal/seal_target.h"
-#include "orchestrator/admin/seal/self.h"
-#include "orchestrator/admin/seal/staffing.h"
+#include "orchestrator/admin/seal/self_measure.h"
+#include "orchestrator/admin/seal/stage_options.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/seal/payload_file.h"
 #include <errno.h>
@@ -211,7 +211,7 @@ static int seal_given(const struct given *g, struct cli_shelf *shelf, struct wor
     if (rc == 0)
         rc = offer_policy(g->policy, shelf, &o.policy, err);
     if (rc == 0)
-        rc = staffing_read(&g->stages, g->weakest, &o.policy->policy, stages, &o.stage_count, err);
+        rc = stage_options_parse(&g->stages, g->weakest, &o.policy->policy, stages, &o.stage_count, err);
     if (rc == 0 && g->self)
         rc = take_pins(g, shelf, &o, w, err);
     if (rc == 0)

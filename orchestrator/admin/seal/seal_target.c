@@ -1,7 +1,7 @@
 /* seal_target: the id and generation of a new envelope, from options, configuration and documents. */
 #include "orchestrator/admin/seal/seal_target.h"
 #include "common/base/rng.h"
-#include "orchestrator/admin/pile.h"
+#include "orchestrator/admin/envelope_index.h"
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -37,14 +37,14 @@ static void add_candidate(struct search *s, const uint8_t id[ENVELOPE_ID_LEN], c
                        name != NULL ? name : "", name != NULL ? ")" : "");
 }
 
-static bool is_wanted(void *arg, const struct pile_card *c)
+static bool is_wanted(void *arg, const struct envelope_header *c)
 {
     const struct search *s = arg;
     return memcmp(c->owner, s->request->owner, ED25519_PUBLIC_LEN) == 0 &&
            (s->id == NULL || memcmp(c->id, s->id, ENVELOPE_ID_LEN) == 0);
 }
 
-static int on_envelope(void *arg, const struct pile_envelope *found, struct err *err)
+static int on_envelope(void *arg, const struct indexed_envelope *found, struct err *err)
 {
     struct search *s = arg;
     const struct envelope *e = &found->document->envelope;
@@ -60,13 +60,13 @@ static int on_envelope(void *arg, const struct pile_envelope *found, struct err 
  * found can only lead to a refusal. */
 static int search_envelopes(struct search *s, const struct cli_shelf *shelf, struct err *err)
 {
-    struct pile pile = {.is_quiet = true};
-    int rc = pile_add_shelf(&pile, shelf->shelf, err);
+    struct envelope_index envelopes = {.is_quiet = true};
+    int rc = envelope_index_add_shelf(&envelopes, shelf->shelf, err);
     if (rc == 0 && s->config != NULL && s->config->documents != NULL)
-        rc = pile_add_path(&pile, s->config->documents, err);
+        rc = envelope_index_add_path(&envelopes, s->config->documents, err);
     if (rc == 0)
-        rc = pile_each(&pile, NULL, is_wanted, on_envelope, s, err);
-    pile_done(&pile);
+        rc = envelope_index_each(&envelopes, NULL, is_wanted, on_envelope, s, err);
+    envelope_index_done(&envelopes);
     return rc;
 }
 

@@ -1,0 +1,200 @@
+/* link_expiry: the end of a link, from its stage's factors. */
+#include "common/admission/link_expiry.h"
+#include "common/base/clock.h"
+#include "common/factors/approvals.h"
+#include "common/factors/time.h"
+
+#define EDGES_MAX 256 /* openings and closings of windows that are followed; a link ends at the last */
+
+_Static_assert(FACTOR_LEAVES_MAX <= 64, "a stage's leaves are the bits of a uint64_t");
+
+struct basis { /* on which a stage was passed */
+    uint64_t stage, issued_ms;
+    uint64_t met;               /* a bit for each leaf, in the policy's order */
+    uint64_t approved_until_ms; /* 0: nobody approved */
+};
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static const struct policy_template *template_of(const struct link_expiry_walk *w)
+{
+    return policy_template(&w->policy->policy, w->chain->chain.template);
+}
+
+static const struct policy_stage *stage_of(const struct link_expiry_walk *w, uint64_t stage)
+{
+    return &template_of(w)->stages[stage - 1];
+}
+
+/* ---- windows */
+
+static bool has_window(const struct factor *f)
+{
+    for (size_t i = 0; i < f->child_count; i++)
+        if (has_window(&f->children[i]))
+            return true;
+    return f->type == &time_factor;
+}
+
+struct moment {
+    uint64_t at_ms, met; /* met: the leaves that are still to come, the next in bit 0 */
+    uint64_t next_edge_ms;
+};
+
+/* Would the tree hold at that moment, if all but the time stayed as it was? */
+static bool holds(const struct factor *f, struct moment *m)
+{
+    if (f->kind == FACTOR_LEAF) {
+        bool was_met = (m->met & 1) != 0;
+        m->met >>= 1;
+        if (f->type != &time_factor)
+            return was_met;
+        m->next_edge_ms = least(m->next_edge_ms, time_next_edge(f->terms, m->at_ms));
+        return time_holds(f->terms, m->at_ms);
+    }
+    size_t met = 0;
+    for (size_t i = 0; i < f->child_count; i++)
+        met += holds(&f->children[i], m);
+    if (f->kind == FACTOR_ALL)
+        return met == f->child_count;
+    return met >= (f->kind == FACTOR_ANY ? 1 : f->at_least);
+}
+
+/* Windows that touch or overlap count as one. */
+static uint64_t window_end(const struct link_expiry_walk *w, const struct basis *b)
+{
+    const struct factor *tree = &stage_of(w, b->stage)->factors;
+    uint64_t at_ms = has_window(tree) ? b->issued_ms : UINT64_MAX;
+    for (int i = 0; i < EDGES_MAX && at_ms < w->chain->expires_ms; i++) {
+        struct moment m = {.at_ms = at_ms, .met = b->met, .next_edge_ms = UINT64_MAX};
+        if (!holds(tree, &m))
+            break;
+        at_ms = m.next_edge_ms;
+    }
+    return at_ms;
+}
+
+/* ---- the end */
+
+/* An approval may be dated ahead by the skew. A standing one counts as an approval that was given at the grant. */
+static uint64_t approvals_end(const struct link_expiry_walk *w, const struct basis *b)
+{
+    const struct approvals_terms *terms = approvals_in(&stage_of(w, b->stage)->factors);
+    if (terms == NULL || b->approved_until_ms == 0)
+        return UINT64_MAX;
+    return least(b->approved_until_ms, b->issued_ms + terms->within_ms + CLOCK_SKEW_MS);
+}
+
+uint64_t link_expiry_allowance(const struct link_expiry_walk *w, uint64_t stage)
+{
+    uint64_t sum_ms = 0;
+    while (stage < template_of(w)->stage_count) {
+        const struct approvals_terms *terms = approvals_in(&stage_of(w, ++stage)->factors);
+        sum_ms += terms != NULL ? terms->within_ms : 0;
+    }
+    return sum_ms;
+}
+
+static uint64_t with_allowance(const struct link_expiry_walk *w, uint64_t stage, uint64_t end_ms)
+{
+    return least(least(end_ms, w->chain->expires_ms) + link_expiry_allowance(w, stage), w->chain->expires_ms);
+}
+
+uint64_t link_expiry_time(const struct link_expiry_walk *w, uint64_t stage, const struct appraise_verdict *verdict,
+                          uint64_t issued_ms, uint64_t approved_until_ms)
+{
+    struct basis b = {.stage = stage, .issued_ms = issued_ms, .approved_until_ms = approved_until_ms};
+    for (size_t i = 0; i < verdict->count; i++)
+        b.met |= (uint64_t)verdict->leaf[i].met << i;
+    return with_allowance(w, stage, least(window_end(w, &b), approvals_end(w, &b)));
+}
+
+bool link_expiry_is_limited(const struct link_expiry_walk *w, uint64_t stage)
+{
+    const struct factor *tree = &stage_of(w, stage)->factors;
+    return has_window(tree) || approvals_in(tree) != NULL;
+}
+
+/* ---- at later stages */
+
+/* A link names the leaves that were met. Of several with one name all count, which can only make it last longer. */
+static uint64_t leaves_named(const struct factor *tree, const struct msg_link_body *body)
+{
+    char names[APPRAISE_LEAVES_MAX][APPRAISE_NAME_MAX];
+    size_t count = 0;
+    uint64_t met = 0;
+    if (!has_window(tree) || appraise_names(tree, names, APPRAISE_LEAVES_MAX, &count) != 0)
+        return 0;
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; k < body->factors.count; k++)
+            met |= (uint64_t)bytes_is(body->factors.at[k].name, names[i]) << i;
+    return met;
+}
+
+static int check_approvers(const struct link_expiry_walk *w, const char *stage, const struct msg_entry *entry,
+                           struct err *err)
+{
+    for (size_t i = 0; i < entry->approvers.count && w->status != NULL; i++) {
+        const struct msg_approver *a = &entry->approvers.at[i];
+        if (status_revokes(w->status, REVOKED_APPROVER, a->key))
+            return err_set(err, ERR_APPROVALS, "%.*s approved stage %s and is revoked now; ask again", (int)a->name.len,
+                           (const char *)a->name.p, stage);
+        if (status_revokes(w->status, REVOKED_STANDING, a->text_hash))
+            return err_set(err, ERR_APPROVALS, "the standing approval for stage %s is revoked now; ask again", stage);
+    }
+    return 0;
+}
+
+/* *end_ms is lowered to this link's end. The chain's own end is not reported here. */
+static int check_parsed(const struct link_expiry_walk *w, const struct msg_link_body *body,
+                        const struct msg_entry *entry, uint64_t now_ms, uint64_t *end_ms, struct err *err)
+{
+    const struct policy_stage *stage = stage_of(w, body->stage);
+    const struct basis b = {.stage = body->stage,
+                            .issued_ms = least(body->issued_ms, w->chain->expires_ms),
+                            .met = leaves_named(&stage->factors, body),
+                            .approved_until_ms = entry->approvers.count > 0 ? UINT64_MAX : 0};
+    char when[CLOCK_TEXT_LEN + 1];
+    TRY(check_approvers(w, stage->name, entry, err));
+    uint64_t by_window_ms = with_allowance(w, b.stage, window_end(w, &b));
+    uint64_t own_ms = least(least(by_window_ms, with_allowance(w, b.stage, approvals_end(w, &b))), body->not_after_ms);
+    *end_ms = least(*end_ms, own_ms);
+    if (now_ms < own_ms || own_ms == w->chain->expires_ms)
+        return 0;
+    clock_text(own_ms, when);
+    if (own_ms < by_window_ms && (entry->approvers.count > 0 || !has_window(&stage->factors)))
+        return err_set(err, ERR_APPROVALS, "the approval of stage %s counted until %s; ask again", stage->name, when);
+    return err_set(err, ERR_TIME, "stage %s was passed in a time window, which counted until %s", stage->name, when);
+}
+
+static int check_link(const struct link_expiry_walk *w, const struct msg_link *link, uint64_t now_ms, uint64_t *end_ms,
+                      struct err *err)
+{
+    struct message *body = NULL, *entry = NULL;
+    TRY(message_unpack(MESSAGE_LINK_BODY, link->body, &body, err));
+    uint64_t stage = body->link_body.stage;
+    bool is_limited = stage >= 1 && stage <= template_of(w)->stage_count && link_expiry_is_limited(w, stage);
+    int rc = is_limited ? message_unpack(MESSAGE_ENTRY, link->entry, &entry, err) : 0;
+    if (is_limited && rc == 0)
+        rc = check_parsed(w, &body->link_body, &entry->entry, now_ms, end_ms, err);
+    message_free(entry);
+    message_free(body);
+    return rc;
+}
+
+int link_expiry_check(const struct link_expiry_walk *w, const struct msg_link *links, size_t count, uint64_t now_ms,
+                      uint64_t *ret_end_ms, struct err *err)
+{
+    uint64_t end_ms = w->chain->expires_ms;
+    bool is_limited = false;
+    for (uint64_t stage = 1; stage < template_of(w)->stage_count; stage++)
+        is_limited = is_limited || link_expiry_is_limited(w, stage);
+    for (size_t i = 0; is_limited && i < count; i++)
+        TRY(check_link(w, &links[i], now_ms, &end_ms, err));
+    if (ret_end_ms != NULL)
+        *ret_end_ms = end_ms;
+    return 0;
+}

@@ -1,0 +1,140 @@
+/* measurement_pin: measurements by the rules of the formats. */
+#include "common/admission/measurement_pin.h"
+#include "common/factors/evidence.h"
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LIST_MAX 255 /* fields of a TH */
+#define BANK_REGISTERS 32u
+
+static bool is_measurement(const struct claim_rule *rule)
+{
+    return (rule->flags & RULE_SUGGESTED) != 0 && rule->check == CHECK_NONE &&
+           (rule->kind == RULE_HEX || rule->kind == RULE_REGISTERS);
+}
+
+bool measurement_pin_supports(const struct evidence_format *f)
+{
+    for (const struct claim_rule *rule = f->rules; f->subject != OF_ACCESSORY && rule->key != NULL; rule++)
+        if (is_measurement(rule) && (rule->flags & RULE_NAMES) != 0)
+            return true;
+    return false;
+}
+
+bool measurement_pin_is_enforceable(const struct factor *tree)
+{
+    size_t without = 0;
+    if (tree->kind == FACTOR_LEAF)
+        return evidence_of(tree) != NULL && measurement_pin_supports(evidence_of(tree));
+    for (size_t i = 0; i < tree->child_count; i++)
+        without += !measurement_pin_is_enforceable(&tree->children[i]);
+    return without < (tree->kind == FACTOR_ALL ? tree->child_count : tree->kind == FACTOR_ANY ? 1 : tree->at_least);
+}
+
+/* The claim's text; of a list, as of the parts of a firmware, a hash. "": it has none. */
+static void value_of(const struct claims *c, struct pin_value *v)
+{
+    const json_t *claim = claims_at(c, v->claim);
+    uint8_t hash[HASH_LEN];
+    v->value[0] = '\0';
+    if (json_is_string(claim) && json_string_length(claim) < sizeof(v->value))
+        memcpy(v->value, json_string_value(claim), json_string_length(claim) + 1);
+    if (json_array_size(claim) == 0 || json_array_size(claim) > LIST_MAX)
+        return;
+    struct th *t = th_begin("pin-list");
+    for (size_t i = 0; i < json_array_size(claim); i++)
+        th_add(t, bytes_str(json_string_value(json_array_get(claim, i))));
+    th_finish(t, hash);
+    hex_encode(BYTES_OF(hash), v->value);
+}
+
+/* ---- at a node */
+
+static bool matches(const struct pin *pin, struct appraise_evidence *e)
+{
+    bool is_pinned = false;
+    for (const struct pin_value *want = pin->values; want < pin->values + pin->count; want++) {
+        struct pin_value is = *want;
+        if (strcmp(want->format, e->format->name) != 0)
+            continue;
+        is_pinned = true;
+        value_of(&e->claims, &is);
+        if (strcmp(is.value, want->value) == 0)
+            continue;
+        (void)snprintf(e->why, sizeof(e->why), "the envelope is pinned to another measurement: %s = %.64s, not %.64s",
+                       want->claim, is.value[0] != '\0' ? is.value : "absent", want->value);
+        return false;
+    }
+    if (!is_pinned)
+        (void)snprintf(e->why, sizeof(e->why), "the envelope is pinned to a measurement of another format");
+    return is_pinned;
+}
+
+void measurement_pin_filter(const struct pin *pin, struct appraise_evidence *all, size_t count)
+{
+    for (size_t i = 0; i < count && pin->count > 0; i++)
+        if (all[i].code == 0 && measurement_pin_supports(all[i].format) && !matches(pin, &all[i]))
+            all[i].code = ERR_EVIDENCE;
+}
+
+/* ---- at the workload */
+
+void measurement_pin_registers(const struct pin *pin, const char *format, struct registers *to)
+{
+    static const char *const banks[BANK_COUNT] = {"pcrs.sha256.", "pcrs.sha384.", "pcrs.sha512."};
+    for (size_t i = 0; i < pin->count; i++)
+        for (size_t b = 0; b < BANK_COUNT && strcmp(pin->values[i].format, format) == 0; b++) {
+            size_t len = strlen(banks[b]);
+            if (strncmp(pin->values[i].claim, banks[b], len) != 0)
+                continue;
+            unsigned long index = strtoul(pin->values[i].claim + len, NULL, 10);
+            to->bank[b] |= index < BANK_REGISTERS ? 1u << index : 0;
+        }
+}
+
+static bool is_suggested(const struct claim_rule *rule, const char *index)
+{
+    for (size_t i = 0; rule->words != NULL && rule->words[i] != NULL; i++)
+        if (strcmp(rule->words[i], index) == 0)
+            return true;
+    return rule->words == NULL;
+}
+
+static int add_rule(struct pin *pin, const char *format, const struct claim_rule *rule, const struct claims *c)
+{
+    bool is_bank = rule->kind == RULE_REGISTERS;
+    for (unsigned i = 0; i <= (is_bank ? rule->number : 0); i++) {
+        struct pin_value v = {.format = ""};
+        char index[16];
+        (void)snprintf(index, sizeof(index), ".%u", i);
+        (void)snprintf(v.format, sizeof(v.format), "%s", format);
+        (void)snprintf(v.claim, sizeof(v.claim), "%s%s", rule->claim, is_bank ? index : "");
+        value_of(c, &v);
+        if (v.value[0] == '\0' || (is_bank && !is_suggested(rule, index + 1)))
+            continue;
+        if (pin->count == PIN_VALUES_MAX)
+            return ERR_FULL;
+        pin->values[pin->count++] = v;
+    }
+    return 0;
+}
+
+int measurement_pin_add(struct pin *pin, const struct evidence_format *f, const struct claims *c, struct err *err)
+{
+    bool is_named = false, is_whole = true;
+    for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++) {
+        size_t before = pin->count;
+        if (!is_measurement(rule))
+            continue;
+        if (add_rule(pin, f->name, rule, c) != 0)
+            return err_set(err, ERR_FULL, "a measurement of more than %d values", PIN_VALUES_MAX);
+        is_named |= pin->count > before && (rule->flags & RULE_NAMES) != 0;
+        is_whole &= pin->count > before || (rule->flags & RULE_NEEDED) == 0;
+    }
+    if (!is_named || !is_whole)
+        return err_set(err, ERR_EVIDENCE, "this evidence of format %s shows no measurement", f->name);
+    context_pin(pin->values, pin->count, pin->hash);
+    return 0;
+}

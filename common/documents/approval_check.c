@@ -1,0 +1,210 @@
+/* approval_check: compares what an approver signed with the session, the policy, the status and the time. */
+#include "common/documents/approval_check.h"
+#include "common/base/clock.h"
+#include "common/base/mutant.h"
+#include "common/documents/shelf_archive.h"
+#include <string.h>
+
+/* ---- the case */
+
+static void describe_input(const struct chain_input *input, approval_string ret)
+{
+    bool signs = input->use == KEY_USE_SIGN;
+    const char *head = signs ? "signs the digest " : "decrypts for the sender key ";
+    if (input->use == KEY_USE_NONE)
+        return;
+    memcpy(ret, head, strlen(head) + 1);
+    hex_encode(signs ? BYTES_OF(input->digest) : BYTES_OF(input->point), ret + strlen(head));
+}
+
+int approval_context_init(const struct approval_session *s, struct approval_context *ret)
+{
+    const struct chain *chain = &s->chain->chain;
+    const struct policy_template *way = policy_template(&s->policy->policy, chain->template);
+    if (way == NULL || s->stage == 0 || s->stage > way->stage_count || s->stage > chain->stage_count)
+        return ERR_NOT_FOUND;
+    const struct policy_stage *stage = &way->stages[s->stage - 1];
+    const struct approvals_terms *terms = approvals_in(&stage->factors);
+    if (terms == NULL)
+        return ERR_NOT_FOUND;
+    if (!approvals_words_ok(s->reason) || (s->device.len > 0 && !name_ok(s->device)))
+        return ERR_FORMAT;
+    *ret = (struct approval_context){.terms = terms, .need = chain->stages[s->stage - 1].need};
+    struct approval *a = &ret->asked;
+    memcpy(a->network, s->policy->network, sizeof(a->network));
+    memcpy(a->policy, s->policy->policy.name, sizeof(a->policy));
+    memcpy(a->operation, chain->operation, sizeof(a->operation));
+    memcpy(a->stage, stage->name, sizeof(a->stage));
+    memcpy(a->secret, s->envelope->envelope.id, sizeof(a->secret));
+    memcpy(a->text, terms->text, sizeof(a->text));
+    memcpy(a->subject, s->sid, HASH_LEN);
+    describe_input(&chain->input, a->input);
+    if (s->device.len > 0)
+        memcpy(a->device, s->device.p, s->device.len);
+    if (s->reason.len > 0)
+        memcpy(a->reason, s->reason.p, s->reason.len);
+    return 0;
+}
+
+int approval_context_from_request(const struct shelf *shelf, const struct msg_request *request,
+                                  struct document **ret_chain, struct approval_context *ret)
+{
+    struct document *chain = NULL;
+    uint8_t sid[HASH_LEN];
+    if (request->eid.len != HASH_LEN || request->device_key.len != HASH_LEN || request->client_nonce.len != NONCE_LEN ||
+        request->from.len > APPROVAL_FROM_MAX || document_parse(request->chain, "chain", &chain, NULL) != 0)
+        return ERR_FORMAT;
+    *ret_chain = chain;
+    if (chain->type != DOCUMENT_CHAIN)
+        return ERR_FORMAT;
+    shelf_load_archived(shelf, DOCUMENT_ENVELOPE, BYTES_NONE, chain->chain.envelope_hash);
+    struct approval_session s = {.chain = chain,
+                                 .policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash),
+                                 .envelope = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, chain->chain.envelope_hash),
+                                 .stage = request->stage,
+                                 .sid = sid,
+                                 .device = request->device,
+                                 .reason = request->reason};
+    if (s.policy == NULL || s.envelope == NULL)
+        return ERR_DOCUMENTS;
+    struct sid_fields f = {.network = bytes_str(s.policy->network)};
+    memcpy(f.eid, request->eid.p, HASH_LEN);
+    memcpy(f.client_key_hash, request->device_key.p, HASH_LEN);
+    memcpy(f.client_nonce, request->client_nonce.p, NONCE_LEN);
+    memcpy(f.chain_hash, chain->hash, HASH_LEN);
+    context_sid(&f, sid);
+    return approval_context_init(&s, ret);
+}
+
+/* ---- one note; each function says why it does not count, or NULL */
+
+static bool is_revoked(const struct document *status, enum revoked_kind kind, const uint8_t what[HASH_LEN])
+{
+    return status_revokes(status, kind, BYTES(what, HASH_LEN)) && !mutant("APPROVAL_REVOKED");
+}
+
+static const char *fault_of_signer(const struct approval_context *c, const struct document *status,
+                                   const struct approval *a)
+{
+    const struct approver *who = approver_by_key(c->terms->set, a->signer.public);
+    if (who == NULL || strcmp(who->key.name, a->signer.name) != 0)
+        return "is not of this stage's approvers";
+    if (is_revoked(status, REVOKED_APPROVER, a->signer.public))
+        return "is revoked as an approver";
+    if (a->kind != APPROVAL_NO && approver_is_requester(c->terms->set, who, c->asked.device))
+        return "is the requester";
+    return NULL;
+}
+
+static const char *fault_of_time(const struct approval *a, uint64_t lifetime_ms, uint64_t now_ms)
+{
+    if (mutant("APPROVAL_EXPIRY"))
+        return NULL;
+    if (a->expires_ms - a->issued_ms > lifetime_ms)
+        return "signed for longer than the policy allows";
+    if (a->issued_ms > now_ms + CLOCK_SKEW_MS)
+        return "signed with a date in the future";
+    return a->expires_ms <= now_ms ? "signed an approval that has expired" : NULL;
+}
+
+static bool is_same_matter(const struct approval *a, const struct approval *b)
+{
+    return strcmp(a->network, b->network) == 0 && strcmp(a->policy, b->policy) == 0 &&
+           strcmp(a->operation, b->operation) == 0 && strcmp(a->stage, b->stage) == 0 &&
+           memcmp(a->secret, b->secret, sizeof(a->secret)) == 0 && strcmp(a->text, b->text) == 0;
+}
+
+/* `from` is not compared: members may see one workload at different addresses. A no holds whatever its signer was told
+ * of device and reason, or a workload could shed it by giving the next member another reason. */
+static const char *fault_of_answer(const struct approval_context *c, const struct approval *a)
+{
+    if (memcmp(a->subject, c->asked.subject, HASH_LEN) != 0 && !mutant("APPROVAL_SESSION"))
+        return "signed for another session";
+    bool is_same =
+        a->kind == APPROVAL_NO || (strcmp(a->input, c->asked.input) == 0 && strcmp(a->device, c->asked.device) == 0 &&
+                                   strcmp(a->reason, c->asked.reason) == 0);
+    return (is_same && is_same_matter(a, &c->asked)) || mutant("APPROVAL_TEXT") ? NULL : "signed another text";
+}
+
+/* Each member counts by itself, and an opening takes one unit at `need` of them: with no more than uses × need units
+ * on all members together, no choice of alternates makes more openings than `uses`. */
+static const char *fault_of_standing(const struct approval_context *c, const struct document *status,
+                                     const struct approval *a)
+{
+    uint64_t units = 0;
+    bool names_device = a->device_count == 0;
+    for (size_t i = 0; i < a->share_count; i++)
+        units += a->shares[i].uses;
+    for (size_t i = 0; i < a->device_count; i++)
+        names_device = names_device || strcmp(a->devices[i], c->asked.device) == 0;
+    if (!is_same_matter(a, &c->asked) || !names_device)
+        return "signed a standing approval for something else";
+    if (a->uses > c->terms->standing_uses)
+        return "signed for more uses than the policy allows";
+    if (units > a->uses * c->need && !mutant("STANDING_SHARES"))
+        return "gave the members more uses together than the standing approval has";
+    return is_revoked(status, REVOKED_STANDING, a->hash) ? "signed a standing approval that is revoked" : NULL;
+}
+
+int approval_check(const struct approval_context *c, const struct document *status, uint64_t now_ms,
+                   const struct approval *a, struct err *err)
+{
+    bool is_standing = a->kind == APPROVAL_STANDING;
+    const char *fault = a->kind == APPROVAL_WITHDRAWAL ? "signed a withdrawal"
+                        : is_standing                  ? fault_of_standing(c, status, a)
+                                                       : fault_of_answer(c, a);
+    if (fault == NULL)
+        fault = fault_of_signer(c, status, a);
+    if (fault == NULL)
+        fault = fault_of_time(a, is_standing ? c->terms->standing_lifetime_ms : c->terms->within_ms, now_ms);
+    return fault == NULL ? 0 : err_set(err, ERR_APPROVALS, "%s %s", a->signer.name, fault);
+}
+
+/* ---- all of them */
+
+void approval_tally_add(const struct approval_context *c, const struct document *status, uint64_t now_ms,
+                        const struct approval *a, struct approval_tally *tally)
+{
+    if (approval_check(c, status, now_ms, a, NULL) != 0)
+        return;
+    if (a->kind == APPROVAL_NO) {
+        tally->no = tally->no != NULL ? tally->no : a;
+        return;
+    }
+    for (size_t i = 0; i < tally->count && !mutant("APPROVAL_DISTINCT"); i++)
+        if (memcmp(tally->yes[i]->signer.public, a->signer.public, ED25519_PUBLIC_LEN) == 0)
+            return;
+    if (tally->count < c->terms->count)
+        tally->yes[tally->count++] = a;
+}
+
+void approval_short_id(const struct approval *a, char ret[APPROVAL_SHORT_ID_LEN + 1])
+{
+    uint8_t hash[HASH_LEN];
+    memcpy(hash, a->subject, HASH_LEN);
+    if (a->kind == APPROVAL_YES || a->kind == APPROVAL_NO) {
+        struct th *t = th_begin("request-id");
+        th_add(t, BYTES_OF(a->subject));
+        th_add_str(t, a->stage);
+        th_add_str(t, a->device);
+        th_add_str(t, a->reason);
+        th_finish(t, hash);
+    }
+    hex_encode(BYTES(hash, APPROVAL_SHORT_ID_LEN / 2), ret);
+}
+
+uint64_t approval_uses_for_node(const struct approval *standing, const char *node)
+{
+    for (size_t i = 0; i < standing->share_count; i++)
+        if (strcmp(standing->shares[i].node, node) == 0)
+            return standing->shares[i].uses;
+    return mutant("STANDING_COUNTERS") ? standing->uses : 0;
+}
+
+const struct approver *approval_find_approver(const struct document *policy, const uint8_t key[ED25519_PUBLIC_LEN])
+{
+    const struct approver *who = NULL;
+    for (size_t i = 0; policy != NULL && who == NULL && i < policy->policy.approver_set_count; i++)
+        who = approver_by_key(&policy->policy.approver_sets[i], key);
+    return who;
+}

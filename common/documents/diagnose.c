@@ -1,0 +1,129 @@
+/* diagnose: what stands there instead of a document's first line. */
+#include "common/documents/diagnose.h"
+#include "common/documents/types.h"
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#define FIRST_LINE "the first line must be \"enfilade: TYPE/v1\""
+
+static const struct {
+    unsigned change;
+    const char *words;
+} changes_said[] = {
+    {PLAIN_MARK, "a byte-order mark"},
+    {PLAIN_UTF16, "UTF-16"},
+    {PLAIN_RETURNS, "Windows line ends"},
+    {PLAIN_BLANKS, "blanks at line ends"},
+};
+
+void diagnose_describe_changes(unsigned changes, char ret[DIAGNOSE_CHANGES_MAX])
+{
+    size_t n = 0;
+    ret[0] = '\0';
+    for (size_t i = 0; i < sizeof(changes_said) / sizeof(changes_said[0]); i++)
+        if ((changes & changes_said[i].change) != 0 && n < DIAGNOSE_CHANGES_MAX)
+            n += (size_t)snprintf(ret + n, DIAGNOSE_CHANGES_MAX - n, "%s%s", n > 0 ? ", " : "", changes_said[i].words);
+}
+
+/* Signature lines begin with a dash that no text of ours has. */
+bool diagnose_has_signatures(struct bytes plain)
+{
+    static const char begin[] = "\n\n\xe2\x80\x94 ";
+    return plain.len > 0 && memmem(plain.p, plain.len, begin, sizeof(begin) - 1) != NULL;
+}
+
+int diagnose_changed_note(unsigned changes, struct err *err)
+{
+    char words[DIAGNOSE_CHANGES_MAX];
+    diagnose_describe_changes(changes & DIAGNOSE_EDITOR_CHANGES, words);
+    return err_set(err, ERR_INTEGRITY,
+                   "changed after it was signed: it has %s now; take the file as its signers made it", words);
+}
+
+/* ---- what stands there instead */
+
+bool diagnose_resembles_first_line(struct bytes line)
+{
+    char word[40];
+    size_t n = 0;
+    for (size_t i = 0; i < line.len && line.p[i] != '#' && n < sizeof(word) - 1; i++)
+        if (strchr(" \t\"'", line.p[i]) == NULL)
+            word[n++] = (char)tolower(line.p[i]);
+    word[n] = '\0';
+    char *slash = strrchr(word, '/');
+    if (strncmp(word, "enfilade:", 9) != 0 || slash == NULL || strcmp(slash, "/v1") != 0)
+        return false;
+    return document_type_from(BYTES(word + 9, (size_t)(slash - word) - 9)) != DOCUMENT_NONE;
+}
+
+/* What looks like the first line, but for a character that people do not see. */
+static int blame_character(struct bytes line, struct err *err)
+{
+    struct cursor c = {line};
+    if (line.len < 8 || strncasecmp((const char *)line.p, "enfilade", 8) != 0)
+        return 0;
+    while (c.left.len > 0) {
+        const uint8_t *at = c.left.p;
+        if (plain_next(&c) == PLAIN_ASCII)
+            continue;
+        (void)plain_refuse(line, (size_t)(at - line.p), err);
+        err->code = ERR_CONFIG;
+        return ERR_CONFIG;
+    }
+    return 0;
+}
+
+static int blame_line(struct bytes line, bool later, struct err *err)
+{
+    static const struct {
+        const char *begin, *words;
+    } rows[] = {
+        {"#", "a comment stands before the first line"},
+        {"---", "a document marker stands before the first line"},
+        {"-----BEGIN ", "this is a key or a certificate (PEM), not a document"},
+        {"{", "this is JSON, not a document"},
+        {"```", "a Markdown fence (```) stands before the first line"},
+        {"enfilade: ", "of a format that this program does not know"},
+    };
+    struct err inner = {0};
+    if (blame_character(line, &inner) != 0)
+        return err_set(err, inner.code, "%s", inner.text);
+    const char *words = line.len == 0 ? "an empty line stands before the first line" : NULL;
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+        if (line.len >= strlen(rows[i].begin) && memcmp(line.p, rows[i].begin, strlen(rows[i].begin)) == 0)
+            words = rows[i].words;
+    if (diagnose_resembles_first_line(line))
+        words = "written in another way: small letters, one space behind the colon, nothing else";
+    else if (words == NULL)
+        words = later ? "other lines stand before it" : "this is no document, or its beginning is missing";
+    return err_set(err, ERR_CONFIG, "line 1: " FIRST_LINE ": %s", words);
+}
+
+int diagnose_text(struct bytes text, struct err *err)
+{
+    struct buf plain;
+    struct bytes line = BYTES_NONE;
+    struct err inner = {0};
+    unsigned changes = 0;
+    char words[DIAGNOSE_CHANGES_MAX];
+    int rc = plain_text(text, &plain, &changes, &inner);
+    struct cursor c = {buf_view(&plain)};
+    if (cursor_line(&c, &line) != 0)
+        line = c.left;
+    diagnose_describe_changes(changes, words);
+    if (rc != 0)
+        rc = err_set(err, ERR_CONFIG, "no document: %s", inner.text);
+    else if (plain.len == 0)
+        rc = err_set(err, ERR_CONFIG, "no document: the file is empty");
+    else if ((changes & DIAGNOSE_EDITOR_CHANGES) != 0 && diagnose_has_signatures(buf_view(&plain)))
+        rc = diagnose_changed_note(changes, err);
+    else if (changes != 0 && diagnose_resembles_first_line(line))
+        rc = err_set(err, ERR_CONFIG, "line 1: " FIRST_LINE ": the text has %s; save it as UTF-8 with Unix line ends",
+                     words);
+    else
+        rc = blame_line(line, memmem(plain.p, plain.len, "\nenfilade: ", 11) != NULL, err);
+    buf_done(&plain);
+    return rc;
+}

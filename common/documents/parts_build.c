@@ -1,0 +1,125 @@
+/* parts_build: sorts rows, cuts them into parts, and has the parser judge each. */
+#include "common/documents/parts_build.h"
+#include <stdlib.h>
+#include <string.h>
+
+struct placed {
+    const struct part_row *row;
+    enum part_list list;
+    unsigned number;
+    uint16_t place;
+};
+
+struct cutting {
+    enum part_list list;
+    struct placed *at;
+    size_t count;
+    unsigned of;
+    struct buf *texts; /* [of] */
+};
+
+/* Returns how many there are; ret may be NULL. */
+static size_t list_rows(enum part_list list, struct bytes rows, struct placed *ret)
+{
+    size_t count = 0;
+    for (const struct part_row *row; (row = part_row_next(list, &rows)) != NULL; count++)
+        if (ret != NULL)
+            ret[count] = (struct placed){.row = row, .list = list, .place = part_row_shard_key(list, row)};
+    return count;
+}
+
+static int compare(const void *a_, const void *b_)
+{
+    const struct placed *a = a_, *b = b_;
+    int order = a->number != b->number ? (a->number < b->number ? -1 : 1) : part_row_compare(a->list, a->row, b->row);
+    return order != 0 ? order : a->row < b->row ? -1 : a->row > b->row;
+}
+
+static void drop_repeated(struct cutting *c)
+{
+    size_t kept = 0;
+    qsort(c->at, c->count, sizeof(*c->at), compare);
+    for (size_t i = 0; i < c->count; i++)
+        if (i + 1 == c->count || part_row_compare(c->list, c->at[i].row, c->at[i + 1].row) != 0)
+            c->at[kept++] = c->at[i];
+    c->count = kept;
+}
+
+/* A power of two: all parts change only when the list has doubled. */
+static void cut(struct cutting *c)
+{
+    for (c->of = 1; c->of < PARTS_MAX && c->count > (size_t)c->of * PART_ROWS_MEAN;)
+        c->of *= 2;
+    for (size_t i = 0; i < c->count; i++)
+        c->at[i].number = part_number(c->at[i].place, c->of);
+    if (c->list != PART_DEVICES) /* whose order is that of their places */
+        qsort(c->at, c->count, sizeof(*c->at), compare);
+}
+
+static bool write_texts(struct cutting *c, struct buf *index)
+{
+    uint8_t hash[HASH_LEN];
+    size_t next = 0;
+    buf_str(index, PARTS_FIRST_LINE);
+    for (unsigned i = 0; i < c->of; i++) {
+        buf_init(&c->texts[i], PARTS_PACKED_MAX);
+        part_write_head(c->list, i, c->of, &c->texts[i]);
+        for (; next < c->count && c->at[next].number == i; next++)
+            part_write_row(c->list, c->at[next].row, &c->texts[i]);
+        if (!buf_ok(&c->texts[i]))
+            return false;
+        sha256(buf_view(&c->texts[i]), hash);
+        buf_hex(index, BYTES_OF(hash));
+        buf_str(index, "\n");
+    }
+    return buf_ok(index);
+}
+
+static int make(struct cutting *c, struct parts **ret, struct err *err)
+{
+    struct buf index;
+    struct parts *p = NULL;
+    uint8_t hash[HASH_LEN];
+    buf_init(&index, DOCUMENT_MAX);
+    bool is_written = write_texts(c, &index);
+    sha256(buf_view(&index), hash);
+    int rc = is_written && parts_new(c->list, hash, &p) == 0 ? parts_add(p, buf_view(&index), "the new index", err)
+                                                             : err_set(err, ERR_NOMEM, "out of memory");
+    for (unsigned i = 0; i < c->of; i++) {
+        if (rc == 0)
+            rc = parts_add(p, buf_view(&c->texts[i]), "a new part", err);
+        buf_done(&c->texts[i]);
+    }
+    buf_done(&index);
+    if (rc == 0)
+        *ret = p;
+    else
+        parts_unref(p);
+    return rc;
+}
+
+int parts_build(enum part_list list, struct bytes rows, struct parts **ret, struct err *err)
+{
+    struct cutting c = {.list = list, .count = list_rows(list, rows, NULL)};
+    *ret = NULL;
+    if (c.count == 0)
+        return 0;
+    c.at = calloc(c.count, sizeof(*c.at));
+    c.texts = calloc(PARTS_MAX, sizeof(*c.texts));
+    int rc = ERR_NOMEM;
+    if (c.at == NULL || c.texts == NULL) {
+        (void)err_set(err, rc, "out of memory");
+    } else {
+        (void)list_rows(list, rows, c.at);
+        drop_repeated(&c);
+        cut(&c);
+        rc = c.count <= PARTS_ROWS_MAX
+                 ? make(&c, ret, err)
+                 : err_set(err, ERR_FULL, "more than %u %s` drops what is over", PARTS_ROWS_MAX,
+                           list == PART_DEVICES ? "devices: `enfilade device compact"
+                                                : "revocations and withdrawals: `enfilade document status --compact");
+    }
+    free(c.at);
+    free(c.texts);
+    return rc;
+}

@@ -1,0 +1,197 @@
+/* canary: one release and two signatures against our own software. */
+#include "node/tokend/canary.h"
+#include "common/base/mutant.h"
+#include "common/walk/result.h"
+#include "common/walk/share.h"
+#include "node/tokend/release.h"
+#include <string.h>
+
+struct canary {
+    struct ec_key *e, *before, *after; /* the walker and its two other doors */
+    struct secret *share;
+    struct share_fields fields;
+    struct sealed_share sealed;
+    struct release release;
+    const struct owner_key *key; /* NULL, or the one that it uses */
+};
+
+static void canary_done(struct canary *c)
+{
+    ec_key_free(c->e);
+    ec_key_free(c->before);
+    ec_key_free(c->after);
+    secret_free(c->share);
+}
+
+static void neighbour_init(struct neighbour *n, const struct ec_key *key, const char *name, const uint8_t sid[HASH_LEN],
+                           uint64_t profile, bool is_before)
+{
+    struct bytes self = bytes_str("canary"), other = bytes_str(name);
+    uint8_t link_hash[HASH_LEN];
+    sha256(other, link_hash);
+    n->node = other;
+    n->slot = 1;
+    ec_key_point(key, n->point);
+    context_tag(profile, sid, is_before ? other : self, is_before ? self : other, link_hash, n->ctx_tag);
+}
+
+static int canary_init(struct canary *c, const struct vault *v)
+{
+    TRY(ec_key_new(&c->e));
+    TRY(ec_key_new(&c->before));
+    TRY(ec_key_new(&c->after));
+    TRY(secret_random(SHARE_LEN, &c->share));
+    c->fields = (struct share_fields){.profile = v->p.dialect.profile,
+                                      .network = bytes_str("canary"),
+                                      .policy_name = bytes_str("canary"),
+                                      .generation = 1,
+                                      .stage = 2,
+                                      .slot = 1};
+    TRY(share_seal(&c->fields, v->keys.public[KEY_SEAL], c -> share, &c -> sealed));
+    struct release *r = &c->release;
+    memcpy(r->point, c->sealed.point, sizeof(r->point));
+    memcpy(r->sealed, c->sealed.sealed, sizeof(r->sealed));
+    ec_key_point(c->e, r->session_key);
+    context_share(&c->fields, r->ctx_share);
+    r->session =
+        (struct session_fields){.profile = v->p.dialect.profile, .node = bytes_str("canary"), .stage = 2, .slot = 1};
+    ec_point_spki_hash(r->session_key, r->session.sid);
+    ec_point_spki_hash(v->keys.public[KEY_KEM], r -> session.kem_hash);
+    r->previous_count = r->next_count = 1;
+    neighbour_init(&r->previous[0], c->before, "canary-before", r->session.sid, v->p.dialect.tag_profile, true);
+    neighbour_init(&r->next[0], c->after, "canary-after", r->session.sid, v->p.dialect.tag_profile, false);
+    if (c->key == NULL)
+        return 0;
+    r->input.use = c->key->use;
+    memcpy(r->key_id, c->key->id, HASH_LEN);
+    ec_key_point(c->after, r->input.point);
+    sha256(BYTES_OF(r->input.point), r->input.digest);
+    return 0;
+}
+
+/* The workload's side: the tag of the member before, its lock, KEK. */
+static int software_kek(const struct canary *c, const struct vault *v, struct session_fields *f,
+                        struct secret **ret_kek)
+{
+    struct secret *tag = NULL;
+    struct bytes peer = BYTES(v->keys.public[KEY_PEER], EC_POINT_LEN);
+    TRY(derive(v->p.dialect.tag_profile, c->before, peer, c->release.previous[0].ctx_tag, &tag));
+    f->lock_count = mutant("LOCKS") ? 0 : 1; /* else this very check refuses the mutant's start */
+    int rc = derive_lock(tag, c->release.previous[0].node, f->node, f->lock[0]);
+    if (rc == 0)
+        rc = share_kek(c->e, v->keys.public[KEY_KEM], f, ret_kek);
+    secret_free(tag);
+    return rc;
+}
+
+static int compare_share(const struct canary *c, const struct secret *kek, struct bytes wrapped, struct err *err)
+{
+    struct secret *share = NULL;
+    int rc = share_open(kek, wrapped, &c->fields, c->sealed.commitment, &share);
+    if (rc != 0 || !secret_equal(share, c->share))
+        rc = err_set(err, ERR_KEYS, "canary: the released share is not the sealed one (kem, seal, peer or profile)");
+    secret_free(share);
+    return rc;
+}
+
+static int compare_tag(const struct canary *c, const struct vault *v, const struct secret *kek, struct bytes wrapped,
+                       struct err *err)
+{
+    struct secret *tag = NULL, *want = NULL;
+    struct bytes peer = BYTES(v->keys.public[KEY_PEER], EC_POINT_LEN);
+    int rc = share_open_tag(kek, wrapped, &tag);
+    if (rc == 0)
+        rc = derive(v->p.dialect.tag_profile, c->after, peer, c->release.next[0].ctx_tag, &want);
+    if (rc != 0 || !secret_equal(tag, want))
+        rc = err_set(err, ERR_KEYS, "canary: the minted tag is not the one that the next door derives (peer)");
+    secret_free(tag);
+    secret_free(want);
+    return rc;
+}
+
+static int compare_result(const struct canary *c, const struct result_session *s, struct bytes wrapped, struct err *err)
+{
+    struct secret *got = NULL, *want = NULL;
+    int rc = result_open(s, c->key->use, wrapped, &got);
+    if (rc == 0 && c->key->use == KEY_USE_SIGN)
+        rc = ec_verify(c->key->public, c->release.input.digest, secret_borrow(got).p);
+    else if (rc == 0)
+        rc = ec_ecdh(c->after, BYTES_OF(c->key->public), &want);
+    if (rc != 0 || (want != NULL && !secret_equal(got, want)))
+        rc = err_set(err, ERR_KEYS, "canary: what the key makes does not belong to its public half");
+    secret_free(got);
+    secret_free(want);
+    return rc;
+}
+
+static int compare(const struct canary *c, const struct vault *v, struct bytes answer, struct err *err)
+{
+    struct message *m = NULL;
+    struct secret *kek = NULL;
+    TRY(message_unpack(MESSAGE_ANSWER, answer, &m, err));
+    struct session_fields f = c->release.session;
+    int rc = software_kek(c, v, &f, &kek);
+    if (rc != 0)
+        rc = err_set(err, rc, "canary: no session key in software");
+    else if (m->answer.tags.count != 1)
+        rc = err_set(err, ERR_KEYS, "canary: %zu tags instead of one", m->answer.tags.count);
+    if (rc == 0)
+        rc = compare_share(c, kek, m->answer.share, err);
+    if (rc == 0)
+        rc = compare_tag(c, v, kek, m->answer.tags.at[0].tag, err);
+    if (rc == 0 && c->key != NULL)
+        rc = compare_result(c, &(struct result_session){c->e, v->keys.public[KEY_KEM], &f, kek}, m->answer.result, err);
+    wipe(&f, sizeof(f));
+    secret_free(kek);
+    message_free(m);
+    return rc;
+}
+
+int canary_owner_key(struct vault *v, const struct owner_key *key, struct err *err)
+{
+    struct canary c = {.key = key};
+    struct buf answer;
+    buf_init(&answer, message_max(MESSAGE_ANSWER));
+    int rc = canary_init(&c, v);
+    if (rc != 0)
+        rc = err_set(err, rc, "canary: cannot be made");
+    else if ((rc = release_make(v, &c.release, &answer, err)) != 0)
+        rc = err_wrap(err, rc, "canary");
+    else
+        rc = compare(&c, v, buf_view(&answer), err);
+    canary_done(&c);
+    buf_done(&answer);
+    return rc;
+}
+
+int canary_release(struct vault *v, struct err *err)
+{
+    if (release_ops_for(v) == &release_ops_token)
+        TRY(release_ops_token_check(v, err));
+    return canary_owner_key(v, NULL, err);
+}
+
+static int check_signature(struct vault *v, enum key key, const char *label, struct err *err)
+{
+    uint8_t sig[ED25519_SIGNATURE_LEN];
+    struct bytes text = bytes_str("canary");
+    TRY(vault_sign(v, key, text, sig, err));
+    if (ed25519_verify(v->keys.public[key], text, BYTES_OF(sig)) != 0)
+        return err_set(err, ERR_KEYS, "canary: key %s: the private key does not belong to the public one", label);
+    return 0;
+}
+
+int canary_signatures(struct vault *v, struct err *err)
+{
+    TRY(check_signature(v, KEY_LOG, "log", err));
+    return check_signature(v, KEY_MIRROR, "mirror", err);
+}
+
+int canary_run(struct vault *v, struct err *err)
+{
+    int rc = canary_release(v, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "profile: %u with tag_profile %u fails (enfilade-tokend probe says what fits)",
+                        (unsigned)v->p.dialect.profile, (unsigned)v->p.dialect.tag_profile);
+    return canary_signatures(v, err);
+}

@@ -1,0 +1,54 @@
+/* config: tokend's configuration file, enfilade: tokend/v1. Its schema with an example stands in
+ * deploy/manual/configuration.md.
+ *
+ * Relative paths are relative to the folder of the file. The PIN itself is never in it: only the name of its file. */
+#ifndef ENFILADE_NODE_TOKEND_CONFIG_H
+#define ENFILADE_NODE_TOKEND_CONFIG_H
+
+#include "common/base/yaml.h"
+#include <sys/types.h>
+
+#define TOKEND_WORKERS_MAX 16
+#define TOKEND_SPARE_WORKERS 2 /* one for a share, one for signatures (node/side.h) */
+#define TOKEND_REQUESTS 4000   /* SoftHSM leaks about 2 KB of each release */
+#define TOKEND_REQUESTS_MAX 1000000
+#define TOKEND_LABEL_MAX 32 /* CK_TOKEN_INFO.label */
+#define TOKEND_PATH_MAX 512
+#define TOKEND_TIMEOUT_S 30
+#define TOKEND_SECONDS_MAX 86400
+
+struct dialect { /* how a token derives, and how it wants to be asked */
+    uint64_t profile, tag_profile;
+    bool is_point_der;                   /* the other side's point of an ECDH goes in as an OCTET STRING */
+    unsigned long ecdh, key_wrap, eddsa; /* numbers of mechanisms */
+};
+struct dialect tokend_config_dialect(void); /* the standard's, with profile 1 */
+
+struct tokend_config {
+    char path[TOKEND_PATH_MAX]; /* of the file itself */
+    char network[NAME_MAX_LEN + 1], node[NAME_MAX_LEN + 1];
+    char module[TOKEND_PATH_MAX];
+    char module_parameters[TOKEND_PATH_MAX];                         /* for C_Initialize; "": none */
+    char log_module[TOKEND_PATH_MAX], log_pin_file[TOKEND_PATH_MAX]; /* "": as for `token` */
+    char softhsm_conf[TOKEND_PATH_MAX];                              /* "" when not given */
+    char pin_file[TOKEND_PATH_MAX];
+    char identity[TOKEND_PATH_MAX];  /* identity certificate, PEM */
+    char token[TOKEND_PATH_MAX];     /* a label or a URI */
+    char log_token[TOKEND_PATH_MAX]; /* "": all keys are in `token` */
+    struct dialect dialect;
+    unsigned accept, log_accept;  /* sets of waiver.h */
+    unsigned timeout_s;           /* a request that hangs so long in the token ends its worker */
+    unsigned wait_s;              /* at the start, for a token that is not there */
+    char socket[TOKEND_PATH_MAX]; /* its folder should be a tmpfs (softhsm.h); at most 100 bytes: leaf requests come to
+                                     this name + ".leaf" */
+    uid_t uid;                    /* the node's */
+    unsigned workers, spare_workers;
+    unsigned requests; /* that a worker answers before it leaves and another comes */
+};
+
+/* ERR_NOT_FOUND, ERR_IO, ERR_CONFIG; the text names file and field. */
+MUST_CHECK int tokend_config_load(const char *path, struct tokend_config *ret, struct err *err);
+/* An error of the start gets the file put before, and the line of the field that it begins with. */
+void tokend_config_place(const struct tokend_config *c, struct err *err);
+
+#endif

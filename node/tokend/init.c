@@ -1,0 +1,239 @@
+/* init: makes the PIN, two tokens, all keys and the identity certificate of a new node; later other keys. */
+#include "node/tokend/init.h"
+#include "common/base/clock.h"
+#include "common/base/file.h"
+#include "common/net/identity.h"
+#include "node/tokend/canary.h"
+#include "node/tokend/door.h"
+#include "node/tokend/leaf.h"
+#include "node/tokend/provision.h"
+#include "node/tokend/softhsm.h"
+#include "node/tokend/vault.h"
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define IDENTITY_YEARS_MS (10ull * 365 * 24 * 3600 * 1000)
+#define IDENTITY_BACK_MS (5ull * 60 * 1000) /* clocks differ */
+
+static int join(const char *folder, const char *name, char ret[TOKEND_PATH_MAX], struct err *err)
+{
+    int n = snprintf(ret, TOKEND_PATH_MAX, "%s/%s", folder, name);
+    return n > 0 && n < TOKEND_PATH_MAX ? 0 : err_set(err, ERR_CONFIG, "%s/%s: the path is too long", folder, name);
+}
+
+static int make_folder(const char *path, struct err *err)
+{
+    if (mkdir(path, 0700) != 0 && errno != EEXIST)
+        return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
+    if (access(path, W_OK) != 0)
+        return err_set(err, ERR_IO, "%s cannot be written: name another folder with --out", path);
+    return 0;
+}
+
+/* ---- what the ceremony takes away */
+
+/* What is there already is what an interrupted init wrote, or somebody else's. */
+static int put_file(const char *path, struct bytes text, struct err *err)
+{
+    struct buf there;
+    int rc = file_read(path, 64 * 1024, &there, err);
+    if (rc == ERR_NOT_FOUND)
+        return file_write(path, text, 0644, err);
+    bool same = rc == 0 && bytes_equal(buf_view(&there), text);
+    buf_done(&there);
+    return same ? 0 : provision_check_absent(path, err);
+}
+
+static int write_public(const struct tokend_config *c, const struct keys *k, const char *path, struct err *err)
+{
+    static const struct {
+        const char *name;
+        enum key key;
+    } rows[] = {{"kem", KEY_KEM}, {"seal", KEY_SEAL}, {"peer", KEY_PEER}, {"log", KEY_LOG}, {"mirror", KEY_MIRROR}};
+    struct buf text;
+    buf_init(&text, 4096);
+    buf_printf(&text, "name: %s\nprofile: %llu\n", c->node, (unsigned long long)c->dialect.profile);
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        buf_printf(&text, "%s: ", rows[i].name);
+        buf_base64(&text, keys_public(k, rows[i].key));
+        buf_str(&text, "\n");
+    }
+    int rc = buf_ok(&text) ? put_file(path, buf_view(&text), err) : err_set(err, ERR_NOMEM, "no memory");
+    buf_done(&text);
+    return rc;
+}
+
+/* A new certificate of the identity key, as PEM. */
+static int certify(const struct tokend_config *c, struct buf *ret_pem, struct err *err)
+{
+    struct tokend_config mine;
+    struct leaf_key *key = NULL;
+    struct secret *pin = NULL;
+    struct buf der;
+    struct clock clock = clock_system();
+    uint64_t now = clock.now_ms(clock.arg);
+    TRY(pkcs11_pin(c->pin_file, &pin, err));
+    int rc = softhsm_copy(c, &mine, err);
+    if (rc == 0)
+        rc = leaf_key_open(&mine, pin, &key, err);
+    secret_free(pin);
+    buf_init(&der, 8 * 1024);
+    if (rc == 0)
+        rc = identity_self_signed(leaf_key_pkey(key), c->node, now - IDENTITY_BACK_MS, now + IDENTITY_YEARS_MS, &der,
+                                  err);
+    leaf_key_close(key);
+    softhsm_drop(c, getpid());
+    if (rc == 0 && identity_cert_to_pem(buf_view(&der), ret_pem) != 0)
+        rc = err_set(err, ERR_NOMEM, "no memory");
+    buf_done(&der);
+    return rc;
+}
+
+/* The certificate that an interrupted init left, if it is of this key. */
+static int take_certificate(const char *path, const struct keys *k, struct buf *ret_pem, struct err *err)
+{
+    uint8_t want[HASH_LEN], got[HASH_LEN];
+    struct buf der;
+    buf_init(&der, 8 * 1024);
+    TRY(file_read(path, ret_pem->max, ret_pem, err));
+    ec_point_spki_hash(k->public[KEY_IDENTITY], want);
+    bool ours = identity_cert_from_pem(buf_view(ret_pem), &der, err) == 0 &&
+                identity_cert_key_hash(buf_view(&der), got) == 0 && memcmp(want, got, HASH_LEN) == 0;
+    buf_done(&der);
+    return ours ? 0 : provision_check_absent(path, err);
+}
+
+/* In the configured place last: that is what says that init is done. */
+static int write_identity(const struct tokend_config *c, const struct keys *k, const char *out, struct err *err)
+{
+    struct buf pem;
+    buf_init(&pem, 16 * 1024);
+    int rc = access(out, F_OK) == 0 ? take_certificate(out, k, &pem, err) : certify(c, &pem, err);
+    if (rc == 0)
+        rc = put_file(out, buf_view(&pem), err);
+    if (rc == 0)
+        rc = put_file(c->identity, buf_view(&pem), err);
+    buf_done(&pem);
+    return rc;
+}
+
+/* The files, from keys that are whole. */
+static int write_files(const struct tokend_config *c, const char *public, const char *identity, struct err *err)
+{
+    struct vault v;
+    int rc = vault_open(c, &v, err);
+    if (rc != 0)
+        return err_wrap(err, rc,
+                        "%s exists, but its keys do not serve (to make others, remove it and the tokens; for an HSM's "
+                        "partition, give init --existing)",
+                        c->pin_file);
+    vault_close(c, &v); /* for libp11 */
+    TRY(write_public(c, &v.keys, public, err));
+    return write_identity(c, &v.keys, identity, err);
+}
+
+int init_open_to_write(const struct tokend_config *c, struct pkcs11 *p, struct err *err)
+{
+    struct secret *pin = NULL;
+    TRY(pkcs11_load(c, p, err));
+    TRY(pkcs11_pin(c->pin_file, &pin, err));
+    int rc = pkcs11_login(p, c, pin, true, err);
+    secret_free(pin);
+    return rc;
+}
+
+static int complete_keys(const struct tokend_config *c, struct err *err)
+{
+    struct vault v = {.stuck = false};
+    struct keys keys;
+    int lock = -1;
+    if (access(c->pin_file, F_OK) != 0)
+        return err_set(err, ERR_CONFIG, "pin_file: write the token's PIN into %s, with mode 0400", c->pin_file);
+    TRY(softhsm_lock(c, true, &lock, err));
+    int rc = init_open_to_write(c, &v.p, err);
+    if (rc == 0)
+        rc = keys_create(&v.p, err);
+    rc = provision_verify_keys(&v, rc, &keys, err);
+    (void)syncfs(lock); /* SoftHSM does not */
+    (void)close(lock);
+    return rc;
+}
+
+int init_run(const struct tokend_config *c, const char *out, bool is_existing, struct err *err)
+{
+    char identity[TOKEND_PATH_MAX], public[TOKEND_PATH_MAX];
+    TRY(join(out, "identity.pem", identity, err));
+    TRY(join(out, "public.yaml", public, err));
+    TRY(make_folder(out, err));
+    TRY(provision_check_absent(c->identity, err));
+    TRY(secret_setup(err));
+    if (is_existing) {
+        TRY(complete_keys(c, err));
+    } else if (access(c->pin_file, F_OK) != 0) {
+        TRY(provision_check_absent(identity, err));
+        TRY(provision_check_absent(public, err));
+        TRY(provision_tokens(c, err));
+    }
+    TRY(provision_finish(c, err));
+    return write_files(c, public, identity, err);
+}
+
+/* ---- another mirror or identity key */
+
+/* ret_is_elsewhere: the key is not in SoftHSM's folder. */
+static int replace_key(const struct tokend_config *c, enum key key, struct keys *ret, bool *ret_is_elsewhere,
+                       struct err *err)
+{
+    struct vault v = {.stuck = false};
+    int rc = init_open_to_write(c, &v.p, err);
+    *ret_is_elsewhere = c->log_module[0] != '\0' && !v.p.token[key == KEY_MIRROR ? PKCS11_LOG : PKCS11_MAIN].is_softhsm;
+    if (rc == 0)
+        rc = keys_replace(&v.p, key, err);
+    return provision_verify_keys(&v, rc, ret, err);
+}
+
+static int certify_anew(const struct tokend_config *c, struct err *err)
+{
+    struct buf pem;
+    buf_init(&pem, 16 * 1024);
+    int rc = certify(c, &pem, err);
+    if (rc == 0)
+        rc = file_write(c->identity, buf_view(&pem), 0644, err);
+    buf_done(&pem);
+    return rc;
+}
+
+/* public.yaml comes last: while it is not there, the same command may be given again. */
+static int change_key(const struct tokend_config *c, enum key key, const char *public, struct err *err)
+{
+    struct tokend_config copy;
+    struct keys keys;
+    bool is_elsewhere = false;
+    TRY(provision_check_absent(public, err));
+    TRY(softhsm_copy_beside(c, &copy, err));
+    int rc = replace_key(&copy, key, &keys, &is_elsewhere, err);
+    if (rc == 0 && !is_elsewhere)
+        rc = softhsm_exchange(c, &copy, err);
+    softhsm_drop_beside(c);
+    if (rc == 0 && key == KEY_IDENTITY)
+        rc = certify_anew(c, err);
+    return rc == 0 ? write_public(c, &keys, public, err) : rc;
+}
+
+int init_replace(const struct tokend_config *c, enum key key, const char *out, struct err *err)
+{
+    char public[TOKEND_PATH_MAX];
+    int lock = -1;
+    TRY(join(out, "public.yaml", public, err));
+    TRY(make_folder(out, err));
+    TRY(secret_setup(err));
+    TRY(softhsm_lock(c, true, &lock, err));
+    int rc = door_clear(c->socket, err); /* who serves now would go on with a key that is gone */
+    if (rc == 0)
+        rc = change_key(c, key, public, err);
+    (void)close(lock);
+    return rc;
+}

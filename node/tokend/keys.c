@@ -1,0 +1,594 @@
+/* keys: the table of a node's keys, creation, read-back, session copies.
+ *
+ * Session copies save a quarter of a release's time. The read-back detects what a holder of the
+ * PIN has changed in the modifiable originals. */
+#include "node/tokend/keys.h"
+#include "common/base/mutant.h"
+#include <stdio.h>
+#include <string.h>
+
+enum usage { USAGE_SIGN, USAGE_DERIVE };
+
+static const struct row {
+    const char *label;
+    enum pkcs11_token token;
+    enum usage usage;
+    CK_MECHANISM_TYPE mechanism;
+    size_t public_len;
+} rows[KEY_COUNT] = {
+#define KEY_ROW(name, label, token, usage, mechanism, len) {label, PKCS11_##token, USAGE_##usage, mechanism, len},
+    KEY_TABLE(KEY_ROW)
+#undef KEY_ROW
+};
+
+static const uint8_t oid_p256[] = {0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07}; /* secp256r1 */
+static const uint8_t oid_ed25519[] = {0x06, 0x03, 0x2b, 0x65, 0x70};                            /* RFC 8410 */
+
+/* SoftHSM answers with the other spelling of PKCS#11 3.0: PrintableString "edwards25519". */
+static const uint8_t name_ed25519[] = {0x13, 0x0c, 'e', 'd', 'w', 'a', 'r', 'd', 's', '2', '5', '5', '1', '9'};
+
+/* What a flag must be, and whether it may stand in a template for generation (the others the token sets by itself). */
+enum must { NO, YES, IF_SIGN, IF_DERIVE };
+struct flag {
+    CK_ATTRIBUTE_TYPE type;
+    const char *name;
+    enum must must;
+    bool written;
+};
+#define FLAG(name, must, written)                                                                                      \
+    {                                                                                                                  \
+        CKA_##name, #name, must, written                                                                               \
+    }
+static const struct flag private_flags[] = {
+    FLAG(PRIVATE, YES, true),
+    FLAG(SENSITIVE, YES, true),
+    FLAG(EXTRACTABLE, NO, true),
+    FLAG(DERIVE, IF_DERIVE, true),
+    FLAG(SIGN, IF_SIGN, true),
+    FLAG(SIGN_RECOVER, NO, true),
+    FLAG(DECRYPT, NO, true),
+    FLAG(UNWRAP, NO, true),
+    FLAG(ALWAYS_SENSITIVE, YES, false),
+    FLAG(NEVER_EXTRACTABLE, YES, false),
+    FLAG(ALWAYS_AUTHENTICATE, NO, false),
+    FLAG(WRAP_WITH_TRUSTED, NO, false),
+};
+static const struct flag in_use = FLAG(MODIFIABLE, NO, true); /* of the copy, where there is one */
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define LABEL_MAX 64
+#define VALUE_MAX 128
+#define KEPT_LABEL_ID_LEN 8 /* bytes of the id that its label repeats */
+#define RULE_PREFIX KEYS_OWNER_PREFIX "rule-"
+#define SHARED_KEYS_MAX 4096
+
+struct pair { /* one key, where it lives */
+    const struct row *row;
+    const struct partition *token;
+    CK_MECHANISM_TYPE mechanism;
+    char label[LABEL_MAX];
+    struct bytes id; /* of a kept key; else empty */
+};
+
+struct unmet_rules { /* the rules that keys break and `accept` could name */
+    unsigned set;
+    struct err first;
+};
+
+static struct pair pair_of(const struct pkcs11 *p, size_t key, const char *prefix)
+{
+    struct pair k = {.row = &rows[key], .token = &p->token[rows[key].token], .mechanism = rows[key].mechanism};
+    if (k.mechanism == CKM_ECDH1_DERIVE)
+        k.mechanism = p->dialect.ecdh;
+    else if (k.mechanism == CKM_EDDSA)
+        k.mechanism = p->dialect.eddsa;
+    (void)snprintf(k.label, sizeof(k.label), "%s%s", prefix, k.row->label);
+    return k;
+}
+
+static bool must_be(const struct flag *f, const struct row *row)
+{
+    return f->must == YES || f->must == (row->usage == USAGE_SIGN ? IF_SIGN : IF_DERIVE);
+}
+
+static bool is_ed25519(const struct row *row)
+{
+    return row->public_len == ED25519_PUBLIC_LEN;
+}
+
+static struct bytes row_oid(const struct row *row)
+{
+    return is_ed25519(row) ? BYTES_OF(oid_ed25519) : BYTES_OF(oid_p256);
+}
+
+struct bytes keys_public(const struct keys *k, enum key key)
+{
+    return BYTES(k->public[key], rows[key].public_len);
+}
+
+bool keys_are_session_copies(const struct keys *k)
+{
+    for (size_t i = 0; i < KEY_COUNT; i++)
+        if (!k->is_copy[i])
+            return false;
+    return true;
+}
+
+/* ---- finding and reading */
+
+/* All objects of the token that match; at most max. Modules may hand them out in pieces. */
+static int find(const struct partition *token, struct template *t, CK_OBJECT_HANDLE *ret, CK_ULONG max,
+                CK_ULONG *ret_count, struct err *err)
+{
+    CK_RV rv = CKR_OK;
+    CK_ULONG more = 1;
+    TRY(pkcs11_ok(token->call->C_FindObjectsInit(token->session, t->at, t->count), err, "C_FindObjectsInit"));
+    for (*ret_count = 0; rv == CKR_OK && more > 0 && *ret_count < max; *ret_count += more)
+        rv = token->call->C_FindObjects(token->session, ret + *ret_count, max - *ret_count, &more);
+    CK_RV final = token->call->C_FindObjectsFinal(token->session);
+    TRY(pkcs11_ok(rv, err, "C_FindObjects"));
+    return pkcs11_ok(final, err, "C_FindObjectsFinal");
+}
+
+static int find_half(const struct pair *k, CK_OBJECT_CLASS class, CK_OBJECT_HANDLE ret[2], CK_ULONG *ret_count,
+                     struct err *err)
+{
+    struct template t = {.count = 0};
+    template_number(&t, CKA_CLASS, class);
+    template_bytes(&t, CKA_LABEL, bytes_str(k->label));
+    if (k->id.len > 0)
+        template_bytes(&t, CKA_ID, k->id);
+    return find(k->token, &t, ret, 2, ret_count, err);
+}
+
+static int find_one(const struct pair *k, CK_OBJECT_CLASS class, CK_OBJECT_HANDLE *ret, struct err *err)
+{
+    CK_OBJECT_HANDLE at[2];
+    CK_ULONG count = 0;
+    TRY(find_half(k, class, at, &count, err));
+    if (count != 1)
+        return err_set(err, ERR_KEYS, "key %s: the token holds %s %s key", k->label,
+                       count == 0 ? "no" : "more than one", class == CKO_PRIVATE_KEY ? "private" : "public");
+    *ret = at[0];
+    return 0;
+}
+
+struct value {
+    uint8_t at[VALUE_MAX];
+    size_t len; /* 0: the token does not know the attribute, or it is longer than any of ours */
+};
+
+static int read_value(const struct partition *token, CK_OBJECT_HANDLE o, CK_ATTRIBUTE_TYPE type, struct value *ret,
+                      struct err *err)
+{
+    CK_ATTRIBUTE a = {type, ret->at, sizeof(ret->at)};
+    CK_RV rv = token->call->C_GetAttributeValue(token->session, o, &a, 1);
+    ret->len = rv == CKR_OK && a.ulValueLen <= sizeof(ret->at) ? a.ulValueLen : 0;
+    if (rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_BUFFER_TOO_SMALL)
+        return 0;
+    return pkcs11_ok(rv, err, "C_GetAttributeValue");
+}
+
+static bool is_value(const struct value *v, struct bytes want)
+{
+    return bytes_equal(BYTES(v->at, v->len), want);
+}
+
+/* ---- making and removing */
+
+static void private_template(struct template *t, const struct pair *k)
+{
+    if ((k->token->accept & WAIVER_BIT(ALLOWED_MECHANISMS)) == 0)
+        template_number(t, CKA_ALLOWED_MECHANISMS, k->mechanism);
+    for (const struct flag *f = private_flags; f < private_flags + COUNT(private_flags); f++)
+        if (f->written && (must_be(f, k->row) || (k->token->accept & waiver_find(f->name)) == 0))
+            template_flag(t, f->type, must_be(f, k->row));
+}
+
+static void public_template(struct template *t, const struct pair *k)
+{
+    template_bytes(t, CKA_EC_PARAMS, row_oid(k->row));
+    /* NSS tests each new key that may sign. */
+    bool may_sign = k->row->usage == USAGE_SIGN || (k->token->accept & WAIVER_BIT(SIGN)) != 0;
+    template_flag(t, CKA_VERIFY, may_sign);
+    template_flag(t, CKA_WRAP, false);
+    template_flag(t, CKA_ENCRYPT, false);
+    if (!k->token->is_softhsm)
+        return; /* the rest protects nothing, and not all take it; release 0.1 looks for it */
+    template_flag(t, CKA_PRIVATE, false);
+    template_flag(t, CKA_VERIFY_RECOVER, false);
+    template_flag(t, CKA_DERIVE, false);
+}
+
+static int create_one(const struct pair *k, bool is_stored, struct err *err)
+{
+    struct template half[2] = {{.count = 0}, {.count = 0}}; /* public, private */
+    const struct partition *token = k->token;
+    bool is_trial = strcmp(k->label, k->row->label) != 0;
+    uint8_t id[] = {(uint8_t)(k->row - rows + 1), is_trial ? 0xee : 0xef}; /* small ones are often taken */
+    public_template(&half[0], k);
+    private_template(&half[1], k);
+    for (size_t i = 0; i < 2; i++) {
+        template_bytes(&half[i], CKA_LABEL, bytes_str(k->label));
+        template_bytes(&half[i], CKA_ID, k->id.len > 0 ? k->id : BYTES(id, token->is_softhsm ? 1 : 2));
+        template_flag(&half[i], CKA_TOKEN, is_stored);
+        if ((token->accept & WAIVER_BIT(MODIFIABLE)) == 0) /* last: SoftHSM refuses what follows FALSE */
+            template_flag(&half[i], CKA_MODIFIABLE, i == 1 && token->is_softhsm);
+    }
+    CK_MECHANISM m = {is_ed25519(k->row) ? CKM_EC_EDWARDS_KEY_PAIR_GEN : CKM_EC_KEY_PAIR_GEN, NULL, 0};
+    CK_OBJECT_HANDLE made[2];
+    CK_RV rv = token->call->C_GenerateKeyPair(token->session, &m, half[0].at, half[0].count, half[1].at, half[1].count,
+                                              &made[0], &made[1]);
+    return pkcs11_ok(rv, err, "key %s: C_GenerateKeyPair", k->label);
+}
+
+static int remove_half(const struct pair *k, CK_OBJECT_CLASS class, struct err *err)
+{
+    CK_OBJECT_HANDLE at[2];
+    CK_ULONG count = 0;
+    TRY(find_half(k, class, at, &count, err));
+    for (CK_ULONG i = 0; i < count; i++)
+        TRY(pkcs11_ok(k->token->call->C_DestroyObject(k->token->session, at[i]), err, "key %s: C_DestroyObject",
+                      k->label));
+    return 0;
+}
+
+static int remove_one(const struct pair *k, struct err *err)
+{
+    TRY(remove_half(k, CKO_PRIVATE_KEY, err));
+    return remove_half(k, CKO_PUBLIC_KEY, err);
+}
+
+int keys_create(struct pkcs11 *p, struct err *err)
+{
+    TRY(keys_check_no_foreign(p, err));
+    for (size_t i = 0; i < KEY_COUNT; i++) {
+        struct pair k = pair_of(p, i, "");
+        CK_OBJECT_HANDLE at[2];
+        CK_ULONG count = 0;
+        TRY(find_half(&k, CKO_PRIVATE_KEY, at, &count, err));
+        int rc = count == 0 ? create_one(&k, true, err) : 0;
+        if (rc != 0)
+            return err_wrap(err, rc, "the token does not make a key (enfilade-tokend probe says what fits)");
+    }
+    return 0;
+}
+
+int keys_replace(struct pkcs11 *p, enum key key, struct err *err)
+{
+    struct pair k = pair_of(p, key, "");
+    TRY(remove_one(&k, err));
+    return create_one(&k, true, err);
+}
+
+/* ---- comparing */
+
+/* An error, unless the rule is one that `accept` names, or could: those are collected. */
+static int differs(const struct pair *k, const char *name, const char *how, struct unmet_rules *lacks, struct err *err)
+{
+    unsigned rule = waiver_find(name);
+    if (rule == 0)
+        return err_set(err, ERR_KEYS, "key %s: attribute %s is %s", k->label, name, how);
+    if (lacks->set == 0)
+        (void)err_set(&lacks->first, ERR_KEYS, "key %s: attribute %s is %s", k->label, name, how);
+    lacks->set |= rule & ~k->token->accept;
+    return 0;
+}
+
+static int compare_flag(const struct pair *k, CK_OBJECT_HANDLE o, const struct flag *f, struct unmet_rules *lacks,
+                        struct err *err)
+{
+    struct value v;
+    bool want = must_be(f, k->row);
+    TRY(read_value(k->token, o, f->type, &v, err));
+    if (v.len == 0 && !f->written && !want)
+        return 0; /* an optional restriction that this token does not have */
+    if (v.len != sizeof(CK_BBOOL))
+        return differs(k, f->name, want ? "missing and must be TRUE" : "missing and must be FALSE", lacks, err);
+    if ((v.at[0] != CK_FALSE) == want || mutant("KEY_ATTRIBUTES"))
+        return 0;
+    return differs(k, f->name, want ? "FALSE and must be TRUE" : "TRUE and must be FALSE", lacks, err);
+}
+
+static int compare_private(const struct pair *k, CK_OBJECT_HANDLE o, struct unmet_rules *lacks, struct err *err)
+{
+    struct value v;
+    TRY(read_value(k->token, o, CKA_ALLOWED_MECHANISMS, &v, err));
+    if (!is_value(&v, BYTES(&k->mechanism, sizeof(k->mechanism))))
+        TRY(differs(k, "ALLOWED_MECHANISMS", "not what it must be", lacks, err));
+    for (size_t i = 0; i < COUNT(private_flags); i++)
+        TRY(compare_flag(k, o, &private_flags[i], lacks, err));
+    return 0;
+}
+
+/* EC_POINT is the point, or a DER OCTET STRING of it. That it is the private key's, the canary shows. */
+static int read_public(const struct pair *k, uint8_t *ret, struct err *err)
+{
+    CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
+    struct value v;
+    size_t len = k->row->public_len;
+    TRY(find_one(k, CKO_PUBLIC_KEY, &o, err));
+    TRY(read_value(k->token, o, CKA_EC_PARAMS, &v, err));
+    if (!is_value(&v, row_oid(k->row)) && !(is_ed25519(k->row) && is_value(&v, BYTES_OF(name_ed25519))))
+        return err_set(err, ERR_KEYS, "key %s: attribute EC_PARAMS is not what it must be: %s", k->label,
+                       is_ed25519(k->row) ? "Ed25519" : "P-256");
+    TRY(read_value(k->token, o, CKA_EC_POINT, &v, err));
+    size_t head = v.len == len + 2 && v.at[0] == 0x04 && v.at[1] == len ? 2 : 0;
+    if (v.len != head + len || (!is_ed25519(k->row) && ec_point_check(BYTES(v.at + head, len)) != 0))
+        return err_set(err, ERR_KEYS, "key %s: attribute EC_POINT is not a public key", k->label);
+    memcpy(ret, v.at + head, len);
+    return 0;
+}
+
+/* {TOKEN=F, MODIFIABLE=F} and nothing else: that is all SoftHSM takes, in this order. */
+static bool copy_one(const struct partition *token, CK_OBJECT_HANDLE *o)
+{
+    struct template t = {.count = 0};
+    CK_OBJECT_HANDLE copy = CK_INVALID_HANDLE;
+    template_flag(&t, CKA_TOKEN, false);
+    template_flag(&t, CKA_MODIFIABLE, false);
+    if (!token->is_softhsm || token->call->C_CopyObject(token->session, *o, t.at, t.count, &copy) != CKR_OK)
+        return false;
+    *o = copy;
+    return true;
+}
+
+static int load_pair(const struct pair *k, CK_OBJECT_HANDLE *ret, bool *ret_is_copy, uint8_t *ret_public,
+                     struct unmet_rules *lacks, struct err *err)
+{
+    TRY(find_one(k, CKO_PRIVATE_KEY, ret, err));
+    TRY(compare_private(k, *ret, lacks, err));
+    TRY(read_public(k, ret_public, err));
+    *ret_is_copy = copy_one(k->token, ret);
+    if (*ret_is_copy)
+        TRY(compare_private(k, *ret, lacks, err));
+    return compare_flag(k, *ret, &in_use, lacks, err);
+}
+
+static int load_one(struct pkcs11 *p, size_t key, struct keys *keys, struct unmet_rules *lacks, struct err *err)
+{
+    struct pair k = pair_of(p, key, keys->prefix);
+    return load_pair(&k, &keys->private[key], &keys -> is_copy[key], keys -> public[key], lacks, err);
+}
+
+static const char *accept_field(enum pkcs11_token token)
+{
+    return token == PKCS11_MAIN ? "accept" : "log_accept";
+}
+
+static int refuse_lacks(const struct unmet_rules *lacks, enum pkcs11_token token, struct err *err)
+{
+    char names[WAIVER_NAMES_MAX];
+    if (lacks->set == 0)
+        return 0;
+    return err_set(err, ERR_KEYS, "%s; if nobody has changed it and the HSM can do no better, add %s: [%s]",
+                   lacks->first.text, accept_field(token), waiver_names(lacks->set, names));
+}
+
+static enum pkcs11_token home(const struct pkcs11 *p, size_t key)
+{
+    return p->is_one_token ? PKCS11_MAIN : rows[key].token;
+}
+
+static bool has_prefix(const struct value *label, const char *prefix)
+{
+    return label->len >= strlen(prefix) && memcmp(label->at, prefix, strlen(prefix)) == 0;
+}
+
+/* Labels are any bytes: "kem", a NUL and more is not "kem". */
+static bool is_ours(const struct pkcs11 *p, enum pkcs11_token token, const struct value *label)
+{
+    for (size_t k = 0; k < KEY_COUNT; k++)
+        if (home(p, k) == token && is_value(label, bytes_str(rows[k].label)))
+            return true;
+    return token == PKCS11_MAIN && has_prefix(label, KEYS_OWNER_PREFIX);
+}
+
+/* Nothing that can use or be used as a key may stand beside ours. Other workers' session objects do not count. */
+static int refuse_strangers(struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT_CLASS class, struct err *err)
+{
+    struct template t = {.count = 0};
+    template_number(&t, CKA_CLASS, class);
+    template_flag(&t, CKA_TOKEN, true);
+    CK_OBJECT_HANDLE at[KEY_COUNT + KEYS_OWNER_MAX * (1 + KEYS_RULES_MAX) + 1];
+    CK_ULONG count = 0;
+    TRY(find(&p->token[token], &t, at, COUNT(at), &count, err));
+    for (CK_ULONG i = 0; i < count; i++) {
+        struct value label;
+        TRY(read_value(&p->token[token], at[i], CKA_LABEL, &label, err));
+        if (class == CKO_PRIVATE_KEY && is_ours(p, token, &label))
+            continue;
+        for (size_t k = 0; k < label.len; k++)
+            if (label.at[k] < 0x20 || label.at[k] > 0x7e)
+                label.at[k] = '?';
+        return err_set(err, ERR_KEYS,
+                       "the %s token holds a %s key that is not ours (label \"%.*s\"); if it is shared on purpose, add "
+                       "%s: [OTHER_KEYS]",
+                       token == PKCS11_MAIN ? "main" : "log", class == CKO_PRIVATE_KEY ? "private" : "secret",
+                       (int)label.len, (const char *)label.at, accept_field(token));
+    }
+    return 0;
+}
+
+int keys_check_no_foreign(struct pkcs11 *p, struct err *err)
+{
+    for (int token = 0; token < (p->is_one_token ? 1 : PKCS11_TOKEN_COUNT); token++) {
+        if ((p->token[token].accept & WAIVER_BIT(OTHER_KEYS)) != 0)
+            continue;
+        TRY(refuse_strangers(p, (enum pkcs11_token)token, CKO_PRIVATE_KEY, err));
+        TRY(refuse_strangers(p, (enum pkcs11_token)token, CKO_SECRET_KEY, err));
+    }
+    return 0;
+}
+
+int keys_load(struct pkcs11 *p, struct keys *ret, struct err *err)
+{
+    struct keys k = {.prefix = ""};
+    struct unmet_rules lacks[PKCS11_TOKEN_COUNT] = {{.set = 0}, {.set = 0}};
+    TRY(keys_check_no_foreign(p, err));
+    for (size_t i = 0; i < KEY_COUNT; i++)
+        TRY(load_one(p, i, &k, &lacks[home(p, i)], err));
+    TRY(refuse_lacks(&lacks[PKCS11_MAIN], PKCS11_MAIN, err));
+    TRY(refuse_lacks(&lacks[PKCS11_LOG], PKCS11_LOG, err));
+    *ret = k;
+    return 0;
+}
+
+int keys_check_handle(struct pkcs11 *p, const struct keys *k, enum key key, struct err *err)
+{
+    struct value label;
+    if (k->is_copy[key])
+        return 0;
+    struct pair pair = pair_of(p, key, k->prefix);
+    TRY(read_value(pair.token, k->private[key], CKA_LABEL, &label, err));
+    if (!is_value(&label, bytes_str(pair.label)))
+        return err_set(err, ERR_TOKEN, "key %s: its handle is another object's now", pair.label);
+    return 0;
+}
+
+/* ---- kept keys */
+
+static struct pair kept_pair(const struct pkcs11 *p, const struct owner_key *key)
+{
+    struct pair k = pair_of(p, key->use == KEY_USE_SIGN ? KEY_IDENTITY : KEY_KEM, "");
+    char hex[2 * KEPT_LABEL_ID_LEN + 1];
+    hex_encode(BYTES(key->id, KEPT_LABEL_ID_LEN), hex);
+    (void)snprintf(k.label, sizeof(k.label), KEYS_OWNER_PREFIX "%s-%s", context_use_name(key->use), hex);
+    k.id = BYTES_OF(key->id);
+    return k;
+}
+
+static int name_kept(struct pkcs11 *p, CK_OBJECT_HANDLE o, const struct value *label, struct owner_key *ret,
+                     struct err *err)
+{
+    struct value id;
+    TRY(read_value(&p->token[PKCS11_MAIN], o, CKA_ID, &id, err));
+    for (enum key_use use = KEY_USE_SIGN; use <= KEY_USE_DECRYPT && id.len == HASH_LEN; use++) {
+        *ret = (struct owner_key){.use = use};
+        memcpy(ret->id, id.at, HASH_LEN);
+        struct pair k = kept_pair(p, ret);
+        if (is_value(label, bytes_str(k.label)))
+            return 0;
+    }
+    return err_set(err, ERR_KEYS,
+                   "the main token holds a key " KEYS_OWNER_PREFIX "... that `enfilade-tokend key` did not make");
+}
+
+int keys_owner_list(struct pkcs11 *p, struct owner_key ret[KEYS_OWNER_MAX], size_t *ret_count, struct err *err)
+{
+    struct template t = {.count = 0};
+    CK_OBJECT_HANDLE at[SHARED_KEYS_MAX];
+    CK_ULONG count = 0;
+    template_number(&t, CKA_CLASS, CKO_PRIVATE_KEY);
+    template_flag(&t, CKA_TOKEN, true);
+    TRY(find(&p->token[PKCS11_MAIN], &t, at, COUNT(at), &count, err));
+    *ret_count = 0;
+    for (CK_ULONG i = 0; i < count; i++) {
+        struct value label;
+        TRY(read_value(&p->token[PKCS11_MAIN], at[i], CKA_LABEL, &label, err));
+        if (!has_prefix(&label, KEYS_OWNER_PREFIX) || has_prefix(&label, RULE_PREFIX))
+            continue;
+        if (*ret_count == KEYS_OWNER_MAX)
+            return err_set(err, ERR_KEYS, "the main token holds more than %d keys of owners", KEYS_OWNER_MAX);
+        TRY(name_kept(p, at[i], &label, &ret[(*ret_count)++], err));
+    }
+    for (size_t i = 0; i < *ret_count; i++)
+        TRY(keys_rules_read(p, &ret[i], err));
+    return 0;
+}
+
+int keys_owner_create(struct pkcs11 *p, const struct owner_key *k, struct err *err)
+{
+    struct pair pair = kept_pair(p, k);
+    TRY(remove_half(&pair, CKO_PUBLIC_KEY, err)); /* what an interrupted removal left */
+    return create_one(&pair, true, err);
+}
+
+int keys_owner_remove(struct pkcs11 *p, const struct owner_key *k, struct err *err)
+{
+    struct pair pair = kept_pair(p, k);
+    return remove_one(&pair, err);
+}
+
+int keys_owner_load(struct pkcs11 *p, struct owner_key *k, struct err *err)
+{
+    struct pair pair = kept_pair(p, k);
+    struct unmet_rules lacks = {.set = 0};
+    TRY(load_pair(&pair, &k->private, &k->is_copy, k->public, &lacks, err));
+    return refuse_lacks(&lacks, PKCS11_MAIN, err);
+}
+
+bool keys_owner_confirm(struct pkcs11 *p, const struct owner_key *k)
+{
+    struct value id;
+    struct err ignored = {0};
+    return k->is_copy || (read_value(&p->token[PKCS11_MAIN], k->private, CKA_ID, &id, &ignored) == 0 &&
+                          is_value(&id, BYTES_OF(k->id)));
+}
+
+/* ---- the rules of kept keys */
+
+static struct pair rule_pair(const struct pkcs11 *p, const struct owner_key *key, struct bytes rule)
+{
+    struct pair k = pair_of(p, KEY_IDENTITY, "");
+    char hex[2 * KEPT_LABEL_ID_LEN + 1];
+    hex_encode(BYTES(key->id, KEPT_LABEL_ID_LEN), hex);
+    (void)snprintf(k.label, sizeof(k.label), RULE_PREFIX "%s", hex);
+    k.id = rule;
+    return k;
+}
+
+int keys_rules_read(struct pkcs11 *p, struct owner_key *k, struct err *err)
+{
+    struct pair pair = rule_pair(p, k, BYTES_NONE);
+    struct template t = {.count = 0};
+    CK_OBJECT_HANDLE at[KEYS_RULES_MAX + 1];
+    CK_ULONG count = 0;
+    template_number(&t, CKA_CLASS, CKO_PRIVATE_KEY);
+    template_bytes(&t, CKA_LABEL, bytes_str(pair.label));
+    TRY(find(pair.token, &t, at, COUNT(at), &count, err));
+    for (CK_ULONG i = 0; i < count; i++) {
+        struct value id;
+        TRY(read_value(pair.token, at[i], CKA_ID, &id, err));
+        if (i == KEYS_RULES_MAX || id.len != HASH_LEN)
+            return err_set(err, ERR_KEYS, "the main token holds a key %s that `enfilade-tokend key` did not make",
+                           pair.label);
+        memcpy(k->rules[i], id.at, HASH_LEN);
+    }
+    k->rule_count = count;
+    return 0;
+}
+
+int keys_rule_create(struct pkcs11 *p, const struct owner_key *k, const uint8_t rule[HASH_LEN], struct err *err)
+{
+    struct pair pair = rule_pair(p, k, BYTES(rule, HASH_LEN));
+    TRY(remove_half(&pair, CKO_PUBLIC_KEY, err)); /* what an interrupted removal left */
+    return create_one(&pair, true, err);
+}
+
+int keys_rule_remove(struct pkcs11 *p, const struct owner_key *k, const uint8_t rule[HASH_LEN], struct err *err)
+{
+    struct pair pair = rule_pair(p, k, BYTES(rule, HASH_LEN));
+    return remove_one(&pair, err);
+}
+
+/* ---- trials */
+
+int keys_trial_create(struct pkcs11 *p, enum key key, bool is_stored, struct keys *k, struct err *err)
+{
+    struct pair pair = pair_of(p, key, KEYS_TRIAL);
+    struct unmet_rules lacks = {.set = 0};
+    k->prefix = KEYS_TRIAL;
+    TRY(remove_one(&pair, err));
+    TRY(create_one(&pair, is_stored, err));
+    TRY(load_one(p, key, k, &lacks, err));
+    return refuse_lacks(&lacks, PKCS11_MAIN, err);
+}
+
+int keys_trial_remove_all(struct pkcs11 *p, struct err *err)
+{
+    for (size_t i = 0; i < KEY_COUNT; i++) {
+        struct pair pair = pair_of(p, i, KEYS_TRIAL);
+        TRY(remove_one(&pair, err));
+    }
+    return 0;
+}

@@ -1,0 +1,85 @@
+/* keys: the six keys of a node: their one table, creation, comparison with what the token holds, session copies.
+ *
+ * Every usage attribute of a private key is written when it is made and read back at every start, but for those that
+ * the configuration does without (waiver.h). In SoftHSM session copies serve, which are faster; their originals stay
+ * MODIFIABLE, since it copies no others. */
+#ifndef ENFILADE_NODE_TOKEND_KEYS_H
+#define ENFILADE_NODE_TOKEND_KEYS_H
+
+#include "common/crypto/ec.h"
+#include "common/walk/context.h"
+#include "node/tokend/pkcs11.h"
+
+/* X(name, label, token, usage, mechanism, public key length) */
+#define KEY_TABLE(X)                                                                                                   \
+    X(IDENTITY, "identity", MAIN, SIGN, CKM_ECDSA, EC_POINT_LEN)                                                       \
+    X(KEM, "kem", MAIN, DERIVE, CKM_ECDH1_DERIVE, EC_POINT_LEN)                                                        \
+    X(SEAL, "seal", MAIN, DERIVE, CKM_ECDH1_DERIVE, EC_POINT_LEN)                                                      \
+    X(PEER, "peer", MAIN, DERIVE, CKM_ECDH1_DERIVE, EC_POINT_LEN)                                                      \
+    X(LOG, "log", LOG, SIGN, CKM_EDDSA, ED25519_PUBLIC_LEN)                                                            \
+    X(MIRROR, "mirror", LOG, SIGN, CKM_EDDSA, ED25519_PUBLIC_LEN)
+enum key {
+#define KEY_ENUM(name, label, token, usage, mechanism, len) KEY_##name,
+    KEY_TABLE(KEY_ENUM)
+#undef KEY_ENUM
+        KEY_COUNT
+};
+
+struct keys {
+    CK_OBJECT_HANDLE private[KEY_COUNT];
+    bool is_copy[KEY_COUNT];
+    uint8_t public[KEY_COUNT][EC_POINT_LEN]; /* points; Ed25519 keys take the first 32 bytes */
+    const char *prefix;                      /* of their labels */
+};
+struct bytes keys_public(const struct keys *k, enum key key);
+bool keys_are_session_copies(const struct keys *k); /* all of them */
+
+/* Makes the keys that are not there (sessions opened for writing). ERR_KEYS, ERR_TOKEN. */
+MUST_CHECK int keys_create(struct pkcs11 *p, struct err *err);
+/* Removes this key, which may be missing already, and makes another in its place. Sessions as for keys_create. */
+MUST_CHECK int keys_replace(struct pkcs11 *p, enum key key, struct err *err);
+/* ERR_KEYS: there are private or secret keys that are not in the table. */
+MUST_CHECK int keys_check_no_foreign(struct pkcs11 *p, struct err *err);
+/* That; then compares every attribute of every key, reads the public keys, makes the session copies and compares those
+ * too. ERR_KEYS names key and attribute, and what `accept` would have to say; ERR_TOKEN. */
+MUST_CHECK int keys_load(struct pkcs11 *p, struct keys *ret, struct err *err);
+/* Before each use: a module that has connected anew may have given the handle to another key. ERR_TOKEN. */
+MUST_CHECK int keys_check_handle(struct pkcs11 *p, const struct keys *k, enum key key, struct err *err);
+
+/* ---- Keys beside the table, which owners have asked for (owner_key.h). Their labels begin with this. */
+#define KEYS_OWNER_PREFIX "enf-kept-"
+#define KEYS_OWNER_MAX 256
+#define KEYS_RULES_MAX 2 /* of one key: one, or two while it is being changed */
+struct owner_key {
+    enum key_use use;
+    uint8_t id[HASH_LEN]; /* CKA_ID */
+    CK_OBJECT_HANDLE private;
+    bool is_copy;
+    uint8_t public[EC_POINT_LEN];
+    uint8_t rules[KEYS_RULES_MAX][HASH_LEN]; /* context_key_weakest; a walk must meet all of them */
+    size_t rule_count;
+};
+/* Use, id and rules of each that the token holds. ERR_KEYS: too many, or one with such a label is not what it says. */
+MUST_CHECK int keys_owner_list(struct pkcs11 *p, struct owner_key ret[KEYS_OWNER_MAX], size_t *ret_count,
+                               struct err *err);
+/* Of use and id; with the attributes of `identity` or `kem`, and errors as for those. */
+MUST_CHECK int keys_owner_create(struct pkcs11 *p, const struct owner_key *k, struct err *err);
+MUST_CHECK int keys_owner_remove(struct pkcs11 *p, const struct owner_key *k, struct err *err);
+MUST_CHECK int keys_owner_load(struct pkcs11 *p, struct owner_key *k, struct err *err); /* fills in the rest */
+bool keys_owner_confirm(struct pkcs11 *p, const struct owner_key *k);
+
+/* A rule names a kept key's weakest template. It is a key pair that is never used: its label names the kept key, its
+ * CKA_ID is the rule. So it needs no attribute to change, is backed up and replicated like the key, and stops a tokend
+ * of release 0.2, which would not enforce it. ERR_KEYS: too many; ERR_TOKEN. */
+MUST_CHECK int keys_rules_read(struct pkcs11 *p, struct owner_key *k, struct err *err);
+MUST_CHECK int keys_rule_create(struct pkcs11 *p, const struct owner_key *k, const uint8_t rule[HASH_LEN],
+                                struct err *err);
+MUST_CHECK int keys_rule_remove(struct pkcs11 *p, const struct owner_key *k, const uint8_t rule[HASH_LEN],
+                                struct err *err);
+
+/* For probe: a key under another label, made and compared like the real one. Errors as above. */
+#define KEYS_TRIAL "enfilade-probe-"
+MUST_CHECK int keys_trial_create(struct pkcs11 *p, enum key key, bool is_stored, struct keys *k, struct err *err);
+MUST_CHECK int keys_trial_remove_all(struct pkcs11 *p, struct err *err); /* removes them all */
+
+#endif

@@ -1,0 +1,139 @@
+/* pin: a new PIN, for a new node or in the place of the old one. */
+#include "node/tokend/pin.h"
+#include "common/base/file.h"
+#include "node/tokend/pkcs11.h"
+#include "node/tokend/softhsm.h"
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PIN_BYTES 32
+#define PIN_PATH_MAX (TOKEND_PATH_MAX + 8)
+
+int pin_random(struct secret **ret, struct err *err)
+{
+    struct secret *raw = NULL, *hex = NULL;
+    int rc = secret_random(PIN_BYTES, &raw);
+    if (rc == 0)
+        rc = secret_new(2 * PIN_BYTES + 1, &hex);
+    if (rc == 0) {
+        hex_encode(secret_borrow(raw), (char *)secret_write(hex));
+        rc = secret_copy(BYTES(secret_borrow(hex).p, 2 * PIN_BYTES), ret); /* without the NUL */
+    }
+    secret_free(raw);
+    secret_free(hex);
+    return rc == 0 ? 0 : err_set(err, rc, "pin: no randomness or memory");
+}
+
+/* link() refuses an existing name. */
+int pin_write(const char *path, const struct secret *pin, struct err *err)
+{
+    char temp[PIN_PATH_MAX + 8];
+    (void)snprintf(temp, sizeof(temp), "%s.part", path);
+    (void)unlink(temp); /* of one that was cut off */
+    int rc = file_write_private(temp, secret_borrow(pin), err);
+    if (rc != 0)
+        return err_wrap(err, rc, "pin_file");
+    if (chmod(temp, 0400) != 0 || link(temp, path) != 0)
+        rc = err_set(err, errno == EEXIST ? ERR_USAGE : ERR_IO, "pin_file: %s: %s", path, strerror(errno));
+    (void)unlink(temp);
+    return rc == 0 ? file_sync_folder(path, err) : rc;
+}
+
+/* ---- change */
+
+struct change {
+    const struct tokend_config *config;
+    struct secret *old, *new;
+    char new_path[PIN_PATH_MAX];
+    bool is_taken; /* by the first token */
+    bool resumed;  /* the new PIN is that of a change that was cut off */
+};
+
+static int take_pins(struct change *x, struct err *err)
+{
+    TRY(pkcs11_pin(x->config->pin_file, &x->old, err));
+    (void)snprintf(x->new_path, sizeof(x->new_path), "%s.new", x->config->pin_file);
+    x->resumed = access(x->new_path, F_OK) == 0;
+    if (x->resumed)
+        return pkcs11_pin(x->new_path, &x->new, err);
+    TRY(pin_random(&x->new, err));
+    return pin_write(x->new_path, x->new, err);
+}
+
+static CK_RV login(CK_FUNCTION_LIST *call, CK_SESSION_HANDLE s, const struct secret *pin)
+{
+    struct bytes text = secret_borrow(pin);
+    return call->C_Login(s, CKU_USER, (CK_UTF8CHAR *)(uintptr_t)text.p, text.len);
+}
+
+static int change_one(struct change *x, CK_FUNCTION_LIST *call, const char *label, struct err *err)
+{
+    CK_SLOT_ID slot;
+    CK_SESSION_HANDLE s;
+    CK_TOKEN_INFO info;
+    struct bytes old = secret_borrow(x->old), new = secret_borrow(x->new);
+    TRY(pkcs11_find(call, label, &slot, err));
+    TRY(pkcs11_ok(call->C_GetTokenInfo(slot, &info), err, "token %s: C_GetTokenInfo", label));
+    TRY(pkcs11_pin_allowed(info.flags, label, err));
+    TRY(pkcs11_ok(call->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &s), err,
+                  "token %s: C_OpenSession", label));
+    CK_RV rv = login(call, s, x->old);
+    if (rv == CKR_PIN_INCORRECT && x->resumed && login(call, s, x->new) == CKR_OK)
+        return 0;              /* it has the new one already */
+    if (rv != CKR_PIN_EXPIRED) /* then C_SetPIN is what it waits for, without a login */
+        TRY(pkcs11_pin_verdict(rv, x->config->pin_file, label, err));
+    rv = call->C_SetPIN(s, (CK_UTF8CHAR *)(uintptr_t)old.p, old.len, (CK_UTF8CHAR *)(uintptr_t) new.p, new.len);
+    bool is_unfit = rv == CKR_PIN_LEN_RANGE || rv == CKR_PIN_INVALID;
+    if (is_unfit && x->is_taken) /* to write over the new PIN would lose the first token */
+        return err_set(err, ERR_CONFIG,
+                       "token %s: its rules refuse the PIN that the other token took: keep %s, name a copy of pin_file "
+                       "as log_pin_file, and give this command again",
+                       label, x->new_path);
+    if (is_unfit)
+        return err_set(err, ERR_CONFIG,
+                       "token %s: its rules refuse the new PIN (it takes %lu to %lu characters): write one that fits "
+                       "into %s, and give this command again",
+                       label, info.ulMinPinLen, info.ulMaxPinLen, x->new_path);
+    return pkcs11_ok(rv, err, "token %s: C_SetPIN", label);
+}
+
+static int change_tokens(struct change *x, struct err *err)
+{
+    struct tokend_config mine;
+    struct pkcs11 p = {.is_one_token = false};
+    bool is_shared = x->config->log_token[0] != '\0' && x->config->log_pin_file[0] == '\0';
+    TRY(softhsm_copy(x->config, &mine, err));
+    int rc = pkcs11_load(&mine, &p, err);
+    if (rc == 0)
+        rc = change_one(x, p.token[PKCS11_MAIN].call, mine.token, err);
+    x->is_taken = rc == 0;
+    if (rc == 0 && is_shared)
+        rc = change_one(x, p.token[PKCS11_LOG].call, mine.log_token, err);
+    pkcs11_unload(&p);
+    if (rc == 0)
+        rc = softhsm_put_back(x->config, &mine, is_shared && mine.log_module[0] == '\0' ? 2 : 1, err);
+    softhsm_drop(x->config, getpid());
+    return rc;
+}
+
+int pin_change(const struct tokend_config *c, struct err *err)
+{
+    struct change x = {.config = c};
+    int lock = -1;
+    TRY(secret_setup(err));
+    TRY(softhsm_lock(c, true, &lock, err));
+    int rc = take_pins(&x, err);
+    if (rc == 0)
+        rc = change_tokens(&x, err);
+    if (rc == 0 && rename(x.new_path, c->pin_file) != 0)
+        rc = err_set(err, ERR_IO, "pin_file: %s: %s", c->pin_file, strerror(errno));
+    if (rc == 0)
+        rc = file_sync_folder(c->pin_file, err);
+    (void)close(lock);
+    secret_free(x.old);
+    secret_free(x.new);
+    return rc;
+}

@@ -1,0 +1,420 @@
+/* pkcs11: load a module, find tokens, log in. */
+#include "node/tokend/pkcs11.h"
+#include "common/base/file.h"
+#include "common/base/log.h"
+#include "node/tokend/pkcs11_slots.h"
+#include <assert.h>
+#include <dlfcn.h>
+#include <errno.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PIN_LEN_MAX 255
+
+#define RV(name)                                                                                                       \
+    {                                                                                                                  \
+        name, #name                                                                                                    \
+    }
+static const struct {
+    CK_RV rv;
+    const char *name;
+} rv_names[] = {
+    RV(CKR_HOST_MEMORY),
+    RV(CKR_GENERAL_ERROR),
+    RV(CKR_FUNCTION_FAILED),
+    RV(CKR_FUNCTION_NOT_SUPPORTED),
+    RV(CKR_SESSION_CLOSED),
+    RV(CKR_SESSION_COUNT),
+    RV(CKR_ARGUMENTS_BAD),
+    RV(CKR_ATTRIBUTE_READ_ONLY),
+    RV(CKR_ATTRIBUTE_SENSITIVE),
+    RV(CKR_ATTRIBUTE_TYPE_INVALID),
+    RV(CKR_ATTRIBUTE_VALUE_INVALID),
+    RV(CKR_DEVICE_ERROR),
+    RV(CKR_DEVICE_MEMORY),
+    RV(CKR_DEVICE_REMOVED),
+    RV(CKR_KEY_HANDLE_INVALID),
+    RV(CKR_KEY_SIZE_RANGE),
+    RV(CKR_KEY_TYPE_INCONSISTENT),
+    RV(CKR_KEY_FUNCTION_NOT_PERMITTED),
+    RV(CKR_KEY_UNEXTRACTABLE),
+    RV(CKR_MECHANISM_INVALID),
+    RV(CKR_MECHANISM_PARAM_INVALID),
+    RV(CKR_OBJECT_HANDLE_INVALID),
+    RV(CKR_PIN_INCORRECT),
+    RV(CKR_PIN_INVALID),
+    RV(CKR_PIN_LEN_RANGE),
+    RV(CKR_PIN_EXPIRED),
+    RV(CKR_PIN_LOCKED),
+    RV(CKR_SESSION_HANDLE_INVALID),
+    RV(CKR_TEMPLATE_INCOMPLETE),
+    RV(CKR_TEMPLATE_INCONSISTENT),
+    RV(CKR_TOKEN_NOT_PRESENT),
+    RV(CKR_USER_NOT_LOGGED_IN),
+    RV(CKR_WRAPPED_KEY_INVALID),
+    RV(CKR_WRAPPED_KEY_LEN_RANGE),
+    RV(CKR_CRYPTOKI_NOT_INITIALIZED),
+};
+
+static const char *rv_name(CK_RV rv)
+{
+    for (size_t i = 0; i < sizeof(rv_names) / sizeof(rv_names[0]); i++)
+        if (rv_names[i].rv == rv)
+            return rv_names[i].name;
+    return "CKR";
+}
+
+int pkcs11_ok(CK_RV rv, struct err *err, const char *format, ...)
+{
+    if (rv == CKR_OK)
+        return 0;
+    char what[200];
+    va_list ap;
+    va_start(ap, format);
+    (void)vsnprintf(what, sizeof(what), format, ap);
+    va_end(ap);
+    bool is_unable = rv == CKR_MECHANISM_INVALID || rv == CKR_MECHANISM_PARAM_INVALID ||
+                     rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_FUNCTION_NOT_SUPPORTED;
+    return err_set(err, is_unable ? ERR_CONFIG : ERR_TOKEN, "%s: %s (0x%lx)", what, rv_name(rv), rv);
+}
+
+int pkcs11_environment(const struct tokend_config *c, struct err *err)
+{
+    if (c->softhsm_conf[0] != '\0' && setenv("SOFTHSM2_CONF", c->softhsm_conf, 1) != 0)
+        return err_set(err, ERR_NOMEM, "SOFTHSM2_CONF: %s", strerror(errno));
+    return 0;
+}
+
+static int load_one(const char *field, const char *path, const char *parameters, struct partition *t, struct err *err)
+{
+    CK_FUNCTION_LIST *call = NULL;
+    CK_C_GetFunctionList get;
+    if ((t->library = dlopen(path, RTLD_NOW | RTLD_LOCAL)) == NULL)
+        return err_set(err, ERR_CONFIG, "%s: %s", field, dlerror());
+    void *symbol = dlsym(t->library, "C_GetFunctionList");
+    memcpy(&get, &symbol, sizeof(get));
+    if (symbol == NULL || get(&call) != CKR_OK)
+        return err_set(err, ERR_CONFIG, "%s: %s is not a PKCS#11 module", field, path);
+    struct {
+        CK_C_INITIALIZE_ARGS standard;
+        void *reserved; /* NSS reads one more */
+    } args = {.standard = {.flags = CKF_OS_LOCKING_OK}};
+    if (parameters[0] != '\0')
+        args.standard.pReserved = (void *)(uintptr_t)parameters;
+    CK_RV rv = call->C_Initialize(&args);
+    if (rv != CKR_CRYPTOKI_ALREADY_INITIALIZED) /* two paths may lead to one library */
+        TRY(pkcs11_ok(rv, err, "%s %s: C_Initialize", field, path));
+    t->call = call;
+    return 0;
+}
+
+int pkcs11_load(const struct tokend_config *c, struct pkcs11 *ret, struct err *err)
+{
+    struct pkcs11 p = {.is_one_token = c->log_token[0] == '\0', .dialect = c->dialect};
+    struct partition *first = &p.token[PKCS11_MAIN], *log = &p.token[PKCS11_LOG];
+    first->accept = c->accept;
+    log->accept = c->log_accept;
+    TRY(pkcs11_environment(c, err));
+    int rc = load_one("module", c->module, c->module_parameters, first, err);
+    if (rc == 0 && c->log_module[0] != '\0')
+        rc = load_one("log_module", c->log_module, "", log, err);
+    else
+        log->call = first->call;
+    if (rc == 0)
+        *ret = p;
+    else
+        pkcs11_unload(&p);
+    return rc;
+}
+
+void pkcs11_unload(struct pkcs11 *p)
+{
+    for (struct partition *t = p->token; t < p->token + PKCS11_TOKEN_COUNT; t++) {
+        if (t->library != NULL && t->call != NULL)
+            (void)t->call->C_Finalize(NULL);
+        if (t->library != NULL)
+            (void)dlclose(t->library);
+        *t = (struct partition){0};
+    }
+}
+
+/* Padded with blanks, and perhaps not printable. */
+static void copy_serial(const CK_TOKEN_INFO *info, char *ret)
+{
+    size_t len = sizeof(info->serialNumber);
+    while (len > 0 && info->serialNumber[len - 1] == ' ')
+        len--;
+    for (size_t i = 0; i < len; i++)
+        ret[i] = info->serialNumber[i] > 0x20 && info->serialNumber[i] < 0x7f ? (char)info->serialNumber[i] : '?';
+    ret[len] = '\0';
+}
+
+int pkcs11_find(CK_FUNCTION_LIST *call, const char *name, CK_SLOT_ID *ret_slot, struct err *err)
+{
+    struct pkcs11_slots found;
+    CK_TOKEN_INFO info;
+    char serial[2][sizeof(info.serialNumber) + 1];
+    const char *kind = pkcs11_slots_is_uri(name) ? "URI" : "label";
+    TRY(pkcs11_ok(pkcs11_slots_find(call, name, &found), err, "C_GetSlotList"));
+    if (found.count == 0)
+        return err_set(err, ERR_NOT_FOUND,
+                       "no token has the %s \"%s\"; %senfilade-tokend probe MODULE lists those that are there", kind,
+                       name, pkcs11_slots_is_uri(name) ? "" : "enfilade-tokend init makes it, ");
+    *ret_slot = found.id[0];
+    if (found.count == 1)
+        return 0;
+    for (size_t i = 0; i < 2; i++) {
+        TRY(pkcs11_ok(call->C_GetTokenInfo(found.id[i], &info), err, "C_GetTokenInfo"));
+        copy_serial(&info, serial[i]);
+    }
+    return err_set(err, ERR_KEYS,
+                   "%lu tokens have the %s \"%s\", with the serial numbers %s and %s: name one as "
+                   "pkcs11:serial=NUMBER, or remove the one that is not "
+                   "this node's with the token's own tool (SoftHSM: softhsm2-util --delete-token --serial NUMBER)",
+                   found.count, kind, name, serial[0], serial[1]);
+}
+
+static int open_session(struct partition *t, const char *name, bool write, struct err *err)
+{
+    static const char softhsm[] = "SoftHSM";
+    CK_TOKEN_INFO info;
+    TRY(pkcs11_find(t->call, name, &t->slot, err));
+    TRY(pkcs11_ok(t->call->C_GetTokenInfo(t->slot, &info), err, "token %s: C_GetTokenInfo", name));
+    TRY(pkcs11_pin_allowed(info.flags, name, err));
+    t->is_softhsm = memcmp(info.manufacturerID, softhsm, sizeof(softhsm) - 1) == 0;
+    if (!write && t->call->C_OpenSession(t->slot, CKF_SERIAL_SESSION, NULL, NULL, &t->session) == CKR_OK)
+        return 0; /* CloudHSM has no sessions that only read */
+    CK_RV rv = t->call->C_OpenSession(t->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &t->session);
+    return pkcs11_ok(rv, err, "token %s: C_OpenSession", name);
+}
+
+static int login_one(struct partition *t, const char *name, const char *pin_file, const struct secret *pin, bool write,
+                     struct err *err)
+{
+    CK_RV verdict = CKR_OK;
+    TRY(pkcs11_pin_try(pin_file, err));
+    int rc = open_session(t, name, write, err);
+    if (rc == 0) {
+        verdict =
+            t->call->C_Login(t->session, CKU_USER, (CK_UTF8CHAR *)(uintptr_t)secret_borrow(pin).p, secret_len(pin));
+        rc = pkcs11_pin_verdict(verdict, pin_file, name, err);
+    }
+    pkcs11_pin_tried(verdict);
+    return rc;
+}
+
+int pkcs11_login(struct pkcs11 *p, const struct tokend_config *c, const struct secret *pin, bool write, struct err *err)
+{
+    struct partition *log = &p->token[PKCS11_LOG];
+    struct secret *log_pin = NULL;
+    TRY(login_one(&p->token[PKCS11_MAIN], c->token, c->pin_file, pin, write, err));
+    if (p->is_one_token) {
+        *log = p->token[PKCS11_MAIN];
+        log->library = NULL;
+        return 0;
+    }
+    if (c->log_pin_file[0] == '\0')
+        return login_one(log, c->log_token, c->pin_file, pin, write, err);
+    TRY(pkcs11_pin(c->log_pin_file, &log_pin, err));
+    int rc = login_one(log, c->log_token, c->log_pin_file, log_pin, write, err);
+    secret_free(log_pin);
+    return rc;
+}
+
+/* ---- states of the PIN */
+
+int pkcs11_pin_allowed(CK_FLAGS flags, const char *label, struct err *err)
+{
+    if ((flags & CKF_USER_PIN_LOCKED) != 0)
+        return err_set(err, ERR_CONFIG,
+                       "token %s: its PIN is locked after wrong tries (CKF_USER_PIN_LOCKED): its security officer "
+                       "unlocks it with the token's own tool",
+                       label);
+    if ((flags & CKF_USER_PIN_FINAL_TRY) != 0)
+        return err_set(err, ERR_CONFIG,
+                       "token %s: one more wrong PIN locks it (CKF_USER_PIN_FINAL_TRY), so tokend does not try: log in "
+                       "once with the token's own tool, and put that PIN into pin_file",
+                       label);
+    if ((flags & CKF_USER_PIN_COUNT_LOW) != 0)
+        log_warn("token %s: somebody tried a wrong PIN since the last login (CKF_USER_PIN_COUNT_LOW)", label);
+    return 0;
+}
+
+static bool is_refusal(CK_RV verdict)
+{
+    return verdict == CKR_PIN_INCORRECT || verdict == CKR_PIN_INVALID || verdict == CKR_PIN_LEN_RANGE ||
+           verdict == CKR_PIN_LOCKED || verdict == CKR_PIN_EXPIRED;
+}
+
+int pkcs11_pin_verdict(CK_RV rv, const char *pin_file, const char *label, struct err *err)
+{
+    if (rv == CKR_USER_ALREADY_LOGGED_IN)
+        return 0;
+    if (rv == CKR_PIN_LOCKED)
+        return err_set(err, ERR_CONFIG,
+                       "token %s: its PIN is locked (CKR_PIN_LOCKED): its security officer unlocks it with the token's "
+                       "own tool; then start tokend again",
+                       label);
+    if (rv == CKR_PIN_EXPIRED)
+        return err_set(err, ERR_CONFIG,
+                       "token %s: its PIN has expired (CKR_PIN_EXPIRED): enfilade-tokend pin gives it another one",
+                       label);
+    if (is_refusal(rv))
+        return err_set(err, ERR_CONFIG, "pin_file: %s does not hold the PIN of token %s (%s)", pin_file, label,
+                       rv_name(rv));
+    return pkcs11_ok(rv, err, "token %s: C_Login", label);
+}
+
+/* ---- the PIN's file */
+
+struct pin_file {
+    dev_t device;
+    ino_t inode;
+    struct timespec changed;
+};
+struct pin_tries {
+    pthread_mutex_t turn;    /* to log in */
+    struct pin_file refused; /* last */
+    CK_RV why;
+};
+static struct pin_file read_last;
+static struct pin_tries not_shared = {.turn = PTHREAD_MUTEX_INITIALIZER};
+static struct pin_tries *tries = &not_shared; /* in memory that tokend's processes share */
+
+int pkcs11_pin_share(struct err *err)
+{
+    pthread_mutexattr_t a;
+    struct pin_tries *p = mmap(NULL, sizeof(*p), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (p == MAP_FAILED)
+        return err_set(err, ERR_NOMEM, "shared memory: %s", strerror(errno));
+    if (pthread_mutexattr_init(&a) != 0 || pthread_mutexattr_setpshared(&a, PTHREAD_PROCESS_SHARED) != 0 ||
+        pthread_mutexattr_setrobust(&a, PTHREAD_MUTEX_ROBUST) != 0 || pthread_mutex_init(&p->turn, &a) != 0)
+        return err_set(err, ERR_NOMEM, "shared memory: no lock");
+    tries = p;
+    return 0;
+}
+
+static bool was_refused(const struct pin_file *f)
+{
+    const struct pin_file *r = &tries->refused;
+    return r->inode != 0 && r->inode == f->inode && r->device == f->device && r->changed.tv_sec == f->changed.tv_sec &&
+           r->changed.tv_nsec == f->changed.tv_nsec;
+}
+
+static int say_refused(const char *path, struct err *err)
+{
+    return err_set(err, ERR_CONFIG,
+                   "pin_file: the token refused the PIN of %s (%s); it is not tried again before the file changes or "
+                   "tokend is started anew",
+                   path, rv_name(tries->why));
+}
+
+int pkcs11_pin_try(const char *path, struct err *err)
+{
+    int rc = pthread_mutex_lock(&tries->turn);
+    if (rc == EOWNERDEAD) /* it died while it logged in, without a verdict */
+        rc = pthread_mutex_consistent(&tries->turn);
+    if (rc != 0)
+        return err_set(err, ERR_INTERNAL, "pin_file: no turn to log in: %s", strerror(rc));
+    if (!was_refused(&read_last))
+        return 0;
+    (void)pthread_mutex_unlock(&tries->turn);
+    return say_refused(path, err);
+}
+
+void pkcs11_pin_tried(CK_RV verdict)
+{
+    if (is_refusal(verdict)) {
+        tries->refused = read_last;
+        tries->why = verdict;
+    }
+    (void)pthread_mutex_unlock(&tries->turn);
+}
+
+static int say_length(const char *path, struct err *err)
+{
+    return err_set(err, ERR_CONFIG, "pin_file: %s must hold 1 to %d bytes", path, PIN_LEN_MAX);
+}
+
+/* What the file is, before it is opened: the refused PIN is not even read. (Without a turn: the try looks again.) */
+static int check_pin_file(const char *path, struct pin_file *ret, struct err *err)
+{
+    struct stat st;
+    if (lstat(path, &st) != 0)
+        return err_set(err, ERR_CONFIG, "pin_file: %s: %s; enfilade-tokend init makes it", path, strerror(errno));
+    if (!S_ISREG(st.st_mode))
+        return err_set(err, ERR_CONFIG, "pin_file: %s is not a plain file", path);
+    if (st.st_uid != geteuid() || (st.st_mode & 077) != 0)
+        return err_set(err, ERR_CONFIG, "pin_file: %s must belong to uid %u with mode 0400", path, (unsigned)geteuid());
+    struct pin_file file = {st.st_dev, st.st_ino, st.st_ctim};
+    if (was_refused(&file))
+        return say_refused(path, err);
+    if (st.st_size < 1)
+        return say_length(path, err);
+    *ret = file;
+    return 0;
+}
+
+/* Without what editors and echo add to it. */
+static struct bytes bare_pin(struct bytes text)
+{
+    static const uint8_t mark[] = {0xef, 0xbb, 0xbf};
+    if (text.len >= sizeof(mark) && memcmp(text.p, mark, sizeof(mark)) == 0)
+        text = BYTES(text.p + sizeof(mark), text.len - sizeof(mark));
+    if (text.len > 0 && text.p[text.len - 1] == '\n') {
+        text.len--;
+        text.len -= text.len > 0 && text.p[text.len - 1] == '\r';
+    }
+    return text;
+}
+
+int pkcs11_pin(const char *path, struct secret **ret_pin, struct err *err)
+{
+    struct secret *text = NULL;
+    unsigned uid = 0;
+    TRY(check_pin_file(path, &read_last, err));
+    int rc = file_read_private(path, &text, &uid, err);
+    if (rc != 0 && rc != ERR_NOMEM && err != NULL)
+        err->code = ERR_CONFIG; /* whatever it is: it is empty, went away, or became another file */
+    if (rc != 0)
+        return err_wrap(err, rc != ERR_NOMEM ? ERR_CONFIG : rc, "pin_file");
+    struct bytes pin = bare_pin(secret_borrow(text));
+    if (uid != geteuid())
+        rc = err_set(err, ERR_CONFIG, "pin_file: %s changed while it was read", path);
+    else if (pin.len < 1 || pin.len > PIN_LEN_MAX)
+        rc = say_length(path, err);
+    else if (secret_copy(pin, ret_pin) != 0)
+        rc = err_set(err, ERR_NOMEM, "pin_file: no memory");
+    secret_free(text);
+    return rc;
+}
+
+static void put(struct template *t, CK_ATTRIBUTE_TYPE type, const void *value, size_t len)
+{
+    assert(t->count < TEMPLATE_MAX);
+    t->at[t->count++] = (CK_ATTRIBUTE){type, (void *)(uintptr_t)value, len};
+}
+
+void template_flag(struct template *t, CK_ATTRIBUTE_TYPE type, bool value)
+{
+    static const CK_BBOOL no = CK_FALSE, yes = CK_TRUE;
+    put(t, type, value ? &yes : &no, sizeof(CK_BBOOL));
+}
+
+void template_number(struct template *t, CK_ATTRIBUTE_TYPE type, CK_ULONG value)
+{
+    assert(t->count < TEMPLATE_MAX);
+    t->number[t->count] = value;
+    put(t, type, &t->number[t->count], sizeof(CK_ULONG));
+}
+
+void template_bytes(struct template *t, CK_ATTRIBUTE_TYPE type, struct bytes value)
+{
+    put(t, type, value.p, value.len);
+}

@@ -1,0 +1,25 @@
+/* pkcs11_slots: which tokens of a module a name means: a label, or a URI of RFC 7512. */
+#ifndef ENFILADE_NODE_TOKEND_PKCS11_SLOTS_H
+#define ENFILADE_NODE_TOKEND_PKCS11_SLOTS_H
+
+#include "common/base/bytes.h"
+#include <p11-kit/pkcs11.h>
+
+#define PKCS11_SLOTS_MAX 256
+#define PKCS11_SLOTS_ANY "pkcs11:"
+#define PKCS11_SLOTS_URI_MAX 192
+
+struct pkcs11_slots {
+    CK_SLOT_ID id[PKCS11_SLOTS_MAX];
+    CK_ULONG count;
+};
+
+bool pkcs11_slots_is_uri(const char *name);
+/* ERR_CONFIG; the text never repeats a URI, which may hold a PIN. */
+MUST_CHECK int pkcs11_slots_check_name(const char *name, const char *field, struct err *err);
+/* Those with an initialised token of that name. */
+MUST_CHECK CK_RV pkcs11_slots_find(CK_FUNCTION_LIST *call, const char *name, struct pkcs11_slots *ret);
+/* The URI of a token, by label and serial number. */
+MUST_CHECK CK_RV pkcs11_slots_uri(CK_FUNCTION_LIST *call, CK_SLOT_ID slot, char ret[PKCS11_SLOTS_URI_MAX]);
+
+#endif

@@ -1,0 +1,271 @@
+/* probe: trials of a token. */
+#include "node/tokend/probe.h"
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "node/tokend/canary.h"
+#include "node/tokend/release.h"
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define MEASURE_MS 200
+#define TRIAL_SECONDS 120
+
+/* RFC 3394 under the standard's number, Luna's and CloudHSM's. */
+static const CK_MECHANISM_TYPE key_wraps[] = {CKM_AES_KEY_WRAP, 0x80000170, 0x80002109};
+static const uint64_t best_first[] = {3, 2, 1, DERIVE_PROFILE_HOST};
+static const uint8_t any_ctx[HASH_LEN];
+
+struct trial {
+    const struct probe_options *order;
+    struct probe *found;
+    struct vault vault;
+};
+
+static void set_accept(struct trial *t, unsigned accept)
+{
+    t->vault.p.token[PKCS11_MAIN].accept = t->vault.p.token[PKCS11_LOG].accept = accept;
+}
+
+static int make_keys(struct trial *t, enum key first, enum key last, struct err *err)
+{
+    (void)alarm(TRIAL_SECONDS);
+    for (enum key key = first; key <= last; key++)
+        TRY(keys_trial_create(&t->vault.p, key, t->order->has_stored_keys, &t->vault.keys, err));
+    return 0;
+}
+
+static int try_ed25519(struct trial *t, struct err *err)
+{
+    TRY(make_keys(t, KEY_LOG, KEY_MIRROR, err));
+    return canary_signatures(&t->vault, err);
+}
+
+static int derive_any(struct vault *v, enum use use, struct key_handle *ret)
+{
+    const struct derivation d = {v->p.dialect.profile, KEY_SEAL, v->keys.public[KEY_KEM], any_ctx, use};
+    return release_ops_for(v)->derive(v, &d, ret, NULL);
+}
+
+static unsigned measure(struct vault *v)
+{
+    struct clock clock = clock_system();
+    uint64_t begin_ms = clock.monotonic_ms(clock.arg), spent_ms = 0, count = 0;
+    for (struct key_handle key = {0}; spent_ms < MEASURE_MS; count++) {
+        if (derive_any(v, USE_UNWRAP, &key) != 0)
+            return 0;
+        release_ops_for(v)->drop(v, &key);
+        spent_ms = clock.monotonic_ms(clock.arg) - begin_ms;
+    }
+    return (unsigned)(count * 1000 / spent_ms);
+}
+
+/* ---- profiles */
+
+/* A vendor's number means something else to another vendor. */
+static bool is_worth_trying(const struct partition *token, CK_MECHANISM_TYPE key_wrap)
+{
+    CK_MECHANISM_INFO info;
+    return key_wrap == CKM_AES_KEY_WRAP ||
+           (token->call->C_GetMechanismInfo(token->slot, key_wrap, &info) == CKR_OK && (info.flags & CKF_WRAP) != 0);
+}
+
+static void try_tags(struct vault *v, struct probe_profile *p)
+{
+    for (unsigned tag = DERIVE_PROFILE_MIN; tag <= DERIVE_TAG_PROFILE_MAX; tag++) {
+        struct err why = {0};
+        (void)alarm(TRIAL_SECONDS);
+        v->p.dialect.tag_profile = tag;
+        if (canary_release(v, &why) == 0)
+            p->tags |= 1u << tag;
+        else if (p->why.code == 0 && (tag == v->p.dialect.profile || tag == DERIVE_TAG_PROFILE_MAX))
+            p->why = why;
+    }
+}
+
+static void try_profile(struct vault *v, uint64_t profile, struct probe_profile *p)
+{
+    v->p.dialect.profile = profile;
+    for (size_t i = 0; i < sizeof(key_wraps) / sizeof(key_wraps[0]); i++) {
+        if (!is_worth_trying(&v->p.token[PKCS11_MAIN], key_wraps[i]))
+            continue;
+        for (int der = 0; der < 2 && p->tags == 0; der++) {
+            v->p.dialect.key_wrap = key_wraps[i];
+            v->p.dialect.is_point_der = der;
+            try_tags(v, p);
+        }
+    }
+    p->dialect = v->p.dialect;
+    if (p->tags != 0)
+        p->per_second = measure(v);
+}
+
+static bool choose(struct probe *found, uint64_t wanted_tag)
+{
+    for (size_t i = 0; i < sizeof(best_first) / sizeof(best_first[0]); i++) {
+        const struct probe_profile *p = &found->profile[best_first[i]];
+        for (unsigned tag = DERIVE_PROFILE_MIN; tag <= DERIVE_TAG_PROFILE_MAX; tag++) {
+            if ((p->tags & 1u << tag) == 0 || (wanted_tag != 0 && wanted_tag != tag))
+                continue;
+            found->config.dialect = p->dialect;
+            found->config.dialect.tag_profile = tag;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- rules of usage */
+
+static int try_with(struct trial *t, unsigned accept, struct err *err)
+{
+    uint8_t sig[ED25519_SIGNATURE_LEN];
+    set_accept(t, accept);
+    TRY(make_keys(t, KEY_IDENTITY, KEY_PEER, err));
+    TRY(vault_sign(&t->vault, KEY_IDENTITY, BYTES(t->vault.keys.public[KEY_KEM], HASH_LEN), sig, err));
+    TRY(canary_release(&t->vault, err));
+    return t->found->has_ed25519 ? try_ed25519(t, err) : 0;
+}
+
+/* From doing without all rules, takes back each that the token bears. */
+static int find_lacks(struct trial *t, struct err *err)
+{
+    unsigned accept = WAIVER_ALL;
+    if (try_with(t, 0, err) == 0)
+        return 0;
+    for (unsigned i = 0; i < WAIVER_COUNT; i++)
+        if (try_with(t, accept & ~(1u << i), err) == 0)
+            accept &= ~(1u << i);
+    t->found->config.accept |= accept;
+    return try_with(t, accept, err);
+}
+
+static bool takes_ecb(const struct partition *token, struct key_handle key)
+{
+    uint8_t block[16] = {0};
+    CK_ULONG len = sizeof(block);
+    CK_MECHANISM m = {CKM_AES_ECB, NULL, 0};
+    return token->call->C_EncryptInit(token->session, &m, key.object) == CKR_OK &&
+           token->call->C_Encrypt(token->session, block, len, block, &len) == CKR_OK;
+}
+
+/* With derived keys of any profile that keeps them in the token, be it the chosen one or not. */
+static void find_lapses(struct vault *v, struct probe *found)
+{
+    struct key_handle kek = {0}, tag = {0};
+    uint8_t out[WRAPPED_TAG_LEN];
+    size_t profile = DERIVE_PROFILE_HOST - 1;
+    while (profile > 0 && found->profile[profile].tags == 0)
+        profile--;
+    if (profile == 0)
+        return;
+    v->p.dialect = found->profile[profile].dialect;
+    if (derive_any(v, USE_WRAP, &kek) == 0 && derive_any(v, USE_ENCRYPT, &tag) == 0) {
+        if (release_ops_token.wrap(v, kek, tag, out, sizeof(out), NULL) == 0)
+            found->unenforced[found->unenforced_count++] = "EXTRACTABLE";
+        if (release_ops_token.lock(v, kek, bytes_str("a"), bytes_str("b"), out, NULL) == 0)
+            found->unenforced[found->unenforced_count++] = "ENCRYPT";
+        if (takes_ecb(&v->p.token[PKCS11_MAIN], tag))
+            found->config.accept |= WAIVER_BIT(ALLOWED_MECHANISMS); /* NSS does not store it either */
+    }
+    release_ops_token.drop(v, &kek);
+    release_ops_token.drop(v, &tag);
+}
+
+/* ---- the whole */
+
+static int try_all(struct trial *t, struct err *err)
+{
+    struct probe *found = t->found;
+    TRY(keys_trial_remove_all(&t->vault.p, err)); /* of one that was cut off */
+    if (keys_check_no_foreign(&t->vault.p, err) == ERR_KEYS)
+        found->config.accept = WAIVER_BIT(OTHER_KEYS);
+    set_accept(t, WAIVER_ALL);
+    int rc = make_keys(t, KEY_IDENTITY, KEY_PEER, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "no P-256 keys to try with (%s)",
+                        t->order->has_stored_keys ? "may this user make keys?" : "some HSMs need --stored-keys");
+    found->is_tried = true;
+    found->has_ed25519 = try_ed25519(t, err) == 0;
+    log_info("trying the profiles");
+    for (uint64_t i = DERIVE_PROFILE_MIN; i <= DERIVE_PROFILE_MAX; i++)
+        try_profile(&t->vault, i, &found->profile[i]);
+    found->fits = choose(found, t->order->tag_profile);
+    if (!found->fits)
+        return 0;
+    log_info("trying the rules of usage");
+    t->vault.p.dialect = found->config.dialect;
+    TRY(find_lacks(t, err));
+    find_lapses(&t->vault, found);
+    return 0;
+}
+
+static int list_tokens(CK_FUNCTION_LIST *call, struct probe *found, struct err *err)
+{
+    struct pkcs11_slots slots;
+    TRY(pkcs11_ok(pkcs11_slots_find(call, found->config.token, &slots), err, "C_GetSlotList"));
+    for (size_t i = 0; i < slots.count; i++)
+        TRY(pkcs11_ok(pkcs11_slots_uri(call, slots.id[i], found->tokens[i]), err, "C_GetTokenInfo"));
+    found->token_count = slots.count;
+    return 0;
+}
+
+static int try_token(struct trial *t, struct err *err)
+{
+    struct secret *pin = NULL;
+    if (t->found->token_count != 1)
+        return err_set(err, ERR_USAGE,
+                       "%zu tokens match: name one with --token; without --token and --pin-file all are listed",
+                       t->found->token_count);
+    TRY(secret_setup(err));
+    TRY(pkcs11_pin(t->found->config.pin_file, &pin, err));
+    int rc = pkcs11_login(&t->vault.p, &t->found->config, pin, true, err);
+    secret_free(pin);
+    TRY(rc);
+    t->found->is_softhsm = t->vault.p.token[PKCS11_MAIN].is_softhsm;
+    rc = try_all(t, err);
+    int removed = keys_trial_remove_all(&t->vault.p, rc == 0 ? err : NULL);
+    return rc != 0 ? rc : removed;
+}
+
+static int take_text(const char *text, char ret[TOKEND_PATH_MAX], struct err *err)
+{
+    if (text != NULL && snprintf(ret, TOKEND_PATH_MAX, "%s", text) >= TOKEND_PATH_MAX)
+        return err_set(err, ERR_USAGE, "an argument is longer than %d bytes", TOKEND_PATH_MAX - 1);
+    return 0;
+}
+
+/* The configuration will be read in another folder. */
+static int take_path(const char *path, char ret[TOKEND_PATH_MAX], struct err *err)
+{
+    char real[PATH_MAX];
+    if (path == NULL)
+        return 0;
+    if (realpath(path, real) == NULL)
+        return err_set(err, ERR_USAGE, "%s: %s", path, strerror(errno));
+    return take_text(path[0] == '/' ? path : real, ret, err);
+}
+
+int probe_run(const struct probe_options *o, struct probe *ret, struct err *err)
+{
+    struct trial t = {.order = o, .found = ret};
+    struct tokend_config *c = &ret->config;
+    c->dialect = tokend_config_dialect();
+    TRY(take_path(o->module, c->module, err));
+    TRY(take_path(o->pin_file, c->pin_file, err));
+    TRY(take_path(getenv("SOFTHSM2_CONF"), c->softhsm_conf, err));
+    TRY(take_text(o->parameters, c->module_parameters, err));
+    TRY(take_text(o->token != NULL ? o->token : PKCS11_SLOTS_ANY, c->token, err));
+    TRY(pkcs11_slots_check_name(c->token, "--token", err));
+    (void)alarm(TRIAL_SECONDS);
+    TRY(pkcs11_load(c, &t.vault.p, err));
+    int rc = list_tokens(t.vault.p.token[PKCS11_MAIN].call, ret, err);
+    if (rc == 0 && o->pin_file != NULL)
+        rc = try_token(&t, err);
+    pkcs11_unload(&t.vault.p);
+    (void)alarm(0);
+    return rc;
+}

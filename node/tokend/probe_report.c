@@ -1,0 +1,131 @@
+/* probe_report: what probe found, for people or for programs. */
+#include "node/tokend/probe.h"
+#include "node/tokend/waiver.h"
+#include <jansson.h>
+#include <stdio.h>
+
+#define TEXT_MAX 8192
+
+static const char *const profile_names[] = {NULL, "ECDH, then AES-CBC", "ECDH with the X9.63 KDF", "ECDH, then HKDF",
+                                            "plain ECDH; shares pass through host memory"};
+
+static void put_quoted(struct buf *out, const char *key, const char *text)
+{
+    buf_printf(out, "%s: \"", key);
+    for (; *text != '\0'; text++)
+        buf_printf(out, "%s%c", *text == '"' || *text == '\\' ? "\\" : "", *text);
+    buf_str(out, "\"\n");
+}
+
+static void put_configuration(const struct probe *p, struct buf *out)
+{
+    const struct tokend_config *c = &p->config;
+    char names[WAIVER_NAMES_MAX];
+    put_quoted(out, "module", c->module);
+    if (c->module_parameters[0] != '\0')
+        put_quoted(out, "module_parameters", c->module_parameters);
+    if (p->is_softhsm)
+        put_quoted(out, "softhsm_conf", c->softhsm_conf[0] != '\0' ? c->softhsm_conf : "/etc/softhsm/softhsm2.conf");
+    else
+        buf_str(out, "wait_s: 300\n");
+    put_quoted(out, "token", p->tokens[0]);
+    put_quoted(out, "pin_file", c->pin_file);
+    buf_printf(out, "profile: %u\ntag_profile: %u\n", (unsigned)c->dialect.profile, (unsigned)c->dialect.tag_profile);
+    if (c->dialect.is_point_der)
+        buf_str(out, "ecdh_point: der\n");
+    if (c->dialect.key_wrap != CKM_AES_KEY_WRAP)
+        buf_printf(out, "wrap_mechanism: 0x%lx\n", c->dialect.key_wrap);
+    if (c->accept != 0)
+        buf_printf(out, "accept: [%s]\n", waiver_names(c->accept, names));
+}
+
+static void print_profile(unsigned number, const struct probe_profile *p)
+{
+    (void)printf("# profile %u (%s) ", number, profile_names[number]);
+    if (p->tags == 0) {
+        (void)printf("does not work:\n#     %s\n", p->why.text);
+        return;
+    }
+    (void)printf("works:\n#     %u derivations a second, with tag_profile", p->per_second);
+    for (unsigned tag = DERIVE_PROFILE_MIN; tag <= DERIVE_TAG_PROFILE_MAX; tag++)
+        if ((p->tags & 1u << tag) != 0)
+            (void)printf(" %u%s", tag, p->tags >> tag > 1 ? " or" : "\n");
+}
+
+static void print_words(const struct probe *p, const char *configuration)
+{
+    for (size_t i = 0; i < p->token_count; i++)
+        (void)printf("# token %s\n", p->tokens[i]);
+    if (!p->is_tried) {
+        (void)puts(p->token_count > 0 ? "# To try one, add --token URI and --pin-file FILE."
+                                      : "# No initialised token is there: make one with the vendor's tool.");
+        return;
+    }
+    for (unsigned i = DERIVE_PROFILE_MIN; i <= DERIVE_PROFILE_MAX; i++)
+        print_profile(i, &p->profile[i]);
+    (void)puts(p->has_ed25519 ? "# Ed25519 works: the log and mirror keys can live here."
+                              : "# No Ed25519: add log_module and log_token for the log and mirror keys.");
+    for (unsigned i = 0; i < WAIVER_COUNT; i++)
+        if ((p->config.accept & 1u << i) != 0)
+            (void)printf("# Cannot be had: %s: %s.\n", waivers_table[i].name, waivers_table[i].loss);
+    for (size_t i = 0; i < p->unenforced_count; i++)
+        (void)printf("# Not enforced: the token takes %s and does what it forbids.\n", p->unenforced[i]);
+    if (p->fits && p->config.accept == 0)
+        (void)puts("# It has every attribute that tokend sets.");
+    if (p->fits)
+        (void)printf("# For tokend.yaml; tag_profile must be the root's (--tag-profile):\n%s", configuration);
+}
+
+/* NULL once anything has failed. */
+static json_t *with(json_t *array, json_t *item)
+{
+    if (json_array_append_new(array, item) == 0)
+        return array;
+    json_decref(array);
+    return NULL;
+}
+
+static json_t *profile_json(int number, const struct probe_profile *p)
+{
+    json_t *tags = json_array();
+    for (unsigned tag = DERIVE_PROFILE_MIN; tag <= DERIVE_TAG_PROFILE_MAX; tag++)
+        if ((p->tags & 1u << tag) != 0)
+            tags = with(tags, json_integer(tag));
+    return json_pack("{s:i, s:b, s:o, s:i, s:s*}", "profile", number, "works", p->tags != 0, "tag_profiles", tags,
+                     "derivations_per_s", (int)p->per_second, "why", p->tags == 0 ? p->why.text : NULL);
+}
+
+static bool print_json(const struct probe *p, const char *configuration)
+{
+    json_t *tokens = json_array(), *profiles = json_array(), *lacks = json_array(), *unenforced = json_array();
+    for (size_t i = 0; i < p->token_count; i++)
+        tokens = with(tokens, json_string(p->tokens[i]));
+    for (int i = DERIVE_PROFILE_MIN; p->is_tried && i <= DERIVE_PROFILE_MAX; i++)
+        profiles = with(profiles, profile_json(i, &p->profile[i]));
+    for (unsigned i = 0; i < WAIVER_COUNT; i++)
+        if ((p->config.accept & 1u << i) != 0)
+            lacks = with(lacks, json_string(waivers_table[i].name));
+    for (size_t i = 0; i < p->unenforced_count; i++)
+        unenforced = with(unenforced, json_string(p->unenforced[i]));
+    json_t *all = json_pack("{s:o, s:o, s:o?, s:o, s:o, s:s?}", "tokens", tokens, "profiles", profiles, "ed25519",
+                            p->is_tried ? json_boolean(p->has_ed25519) : NULL, "lacks", lacks, "not_enforced",
+                            unenforced, "configuration", p->fits ? configuration : NULL);
+    bool good = json_dumpf(all, stdout, JSON_INDENT(2)) == 0 && puts("") >= 0;
+    json_decref(all);
+    return good;
+}
+
+int probe_report(const struct probe *p, bool is_json, struct err *err)
+{
+    struct buf text;
+    buf_init(&text, TEXT_MAX);
+    put_configuration(p, &text);
+    const char *configuration = buf_cstr(&text);
+    bool good = configuration != NULL;
+    if (good && is_json)
+        good = print_json(p, configuration);
+    else if (good)
+        print_words(p, configuration);
+    buf_done(&text);
+    return good && fflush(stdout) == 0 ? 0 : err_set(err, ERR_IO, "the report cannot be written");
+}

@@ -1,0 +1,153 @@
+/* release: from a sealed share to the bytes of an Answer. */
+#include "node/tokend/release.h"
+#include "common/base/mutant.h"
+#include "common/walk/result.h"
+
+const struct release_ops *release_ops_for(const struct vault *v)
+{
+    return v->p.dialect.profile == DERIVE_PROFILE_HOST ? &release_ops_host : &release_ops_token;
+}
+
+static int derive_tag(struct vault *v, const struct neighbour *n, enum use use, struct key_handle *ret, struct err *err)
+{
+    const struct derivation d = {v->p.dialect.tag_profile, KEY_PEER, n->point, n->ctx_tag, use};
+    return release_ops_for(v)->derive(v, &d, ret, err);
+}
+
+/* lock of one member before; the tag may only encrypt, and is gone afterwards. */
+static int make_lock(struct vault *v, const struct neighbour *a, struct bytes node, uint8_t ret_lock[32],
+                     struct err *err)
+{
+    struct key_handle tag = {0};
+    TRY(derive_tag(v, a, USE_ENCRYPT, &tag, err));
+    int rc = release_ops_for(v)->lock(v, tag, a->node, node, ret_lock, err);
+    release_ops_for(v)->drop(v, &tag);
+    return rc;
+}
+
+/* Secret: it is made of the locks. */
+static int make_context(struct vault *v, const struct release *r, uint8_t ret[HASH_LEN], struct err *err)
+{
+    struct session_fields f = r->session;
+    int rc = 0;
+    for (size_t i = 0; i < r->previous_count && rc == 0; i++)
+        rc = make_lock(v, &r->previous[i], f.node, f.lock[i], err);
+    f.lock_count = mutant("LOCKS") ? 0 : r->previous_count; /* without them the answer opens for whoever holds E */
+    if (rc == 0)
+        context_session(&f, ret);
+    wipe(&f, sizeof(f));
+    return rc;
+}
+
+static int derive_for_session(struct vault *v, const struct release *r, const uint8_t ctx[HASH_LEN], enum use use,
+                              struct key_handle *ret, struct err *err)
+{
+    const struct derivation d = {v->p.dialect.profile, KEY_KEM, r->session_key, ctx, use};
+    return release_ops_for(v)->derive(v, &d, ret, err);
+}
+
+/* The share is open between two steps that follow each other at once. */
+static int rewrap_share(struct vault *v, const struct release *r, struct key_handle kek, uint8_t ret[SEALED_LEN],
+                        struct err *err)
+{
+    const struct release_ops *steps = release_ops_for(v);
+    const struct derivation d = {v->p.dialect.profile, KEY_SEAL, r->point, r->ctx_share, USE_UNWRAP};
+    struct key_handle key = {0}, share = {0};
+    TRY(steps->derive(v, &d, &key, err));
+    int rc = steps->unwrap(v, key, BYTES_OF(r->sealed), &share, err);
+    if (rc == 0)
+        rc = steps->wrap(v, kek, share, ret, SEALED_LEN, err);
+    steps->drop(v, &share);
+    steps->drop(v, &key);
+    return rc;
+}
+
+static int mint_tag(struct vault *v, struct key_handle kek, const struct neighbour *b, uint8_t ret[WRAPPED_TAG_LEN],
+                    struct err *err)
+{
+    struct key_handle tag = {0};
+    TRY(derive_tag(v, b, USE_EXPORT, &tag, err));
+    int rc = release_ops_for(v)->wrap(v, kek, tag, ret, WRAPPED_TAG_LEN, err);
+    release_ops_for(v)->drop(v, &tag);
+    return rc;
+}
+
+/* ---- the use of a kept key */
+
+struct session_keys {
+    uint8_t ctx[HASH_LEN];
+    struct key_handle kek;
+};
+
+static int sign(struct vault *v, const struct release *r, const struct owner_key *key, const struct session_keys *s,
+                uint8_t ret[RESULT_WRAPPED_MAX], struct err *err)
+{
+    uint8_t ctx[HASH_LEN], cover[32], sig[EC_SIGNATURE_LEN];
+    struct key_handle made = {0};
+    context_signature(s->ctx, ctx);
+    int rc = derive_for_session(v, r, ctx, USE_ENCRYPT, &made, err);
+    if (rc == 0)
+        rc = release_ops_for(v)->lock(v, made, r->session.node, r->session.node, cover, err);
+    if (rc == 0)
+        rc = vault_owner_sign(v, key, r->input.digest, sig, err);
+    if (rc == 0 && result_wrap_signature(cover, sig, ret) != 0)
+        rc = err_set(err, ERR_NOMEM, "the signature cannot be wrapped");
+    release_ops_for(v)->drop(v, &made);
+    wipe(ctx, sizeof(ctx));
+    wipe(cover, sizeof(cover));
+    wipe(sig, sizeof(sig));
+    return rc;
+}
+
+static int use_key(struct vault *v, const struct release *r, const struct session_keys *s,
+                   uint8_t ret[RESULT_WRAPPED_MAX], struct err *err)
+{
+    const struct owner_key *key = vault_owner_key(v, r->input.use, r->key_id);
+    struct key_handle z = {0};
+    if (key == NULL)
+        return err_set(err, ERR_KEYS,
+                       "no key to %s with for this owner, policy and envelope: see `enfilade-tokend key`",
+                       context_use_name(r->input.use));
+    if (r->input.use == KEY_USE_SIGN)
+        return sign(v, r, key, s, ret, err);
+    int rc = release_ops_for(v)->agree(v, key, r->input.point, &z, err);
+    if (rc == 0)
+        rc = release_ops_for(v)->wrap(v, s->kek, z, ret, result_wrapped_len(KEY_USE_DECRYPT), err);
+    release_ops_for(v)->drop(v, &z);
+    return rc;
+}
+
+/* ---- the answer */
+
+static int make_answer(struct vault *v, const struct release *r, const struct session_keys *s, struct buf *ret_answer,
+                       struct err *err)
+{
+    uint8_t wrapped[SEALED_LEN], tag[SLOT_MAX][WRAPPED_TAG_LEN], result[RESULT_WRAPPED_MAX];
+    struct msg_wrapped_tag at[SLOT_MAX];
+    struct message m = {.type = MESSAGE_ANSWER, .answer = {.share = BYTES_OF(wrapped)}};
+    TRY(rewrap_share(v, r, s->kek, wrapped, err));
+    for (size_t i = 0; i < r->next_count; i++) {
+        TRY(mint_tag(v, s->kek, &r->next[i], tag[i], err));
+        at[i] = (struct msg_wrapped_tag){r->next[i].slot, BYTES_OF(tag[i])};
+    }
+    m.answer.tags.at = at;
+    m.answer.tags.count = r->next_count;
+    if (r->input.use != KEY_USE_NONE) {
+        TRY(use_key(v, r, s, result, err));
+        m.answer.result = BYTES(result, result_wrapped_len(r->input.use));
+    }
+    return message_pack(&m, ret_answer, err);
+}
+
+int release_make(struct vault *v, const struct release *r, struct buf *ret_answer, struct err *err)
+{
+    struct session_keys s = {.kek = {0}};
+    int rc = make_context(v, r, s.ctx, err);
+    if (rc == 0)
+        rc = derive_for_session(v, r, s.ctx, USE_WRAP, &s.kek, err);
+    if (rc == 0)
+        rc = make_answer(v, r, &s, ret_answer, err);
+    release_ops_for(v)->drop(v, &s.kek);
+    wipe(s.ctx, sizeof(s.ctx));
+    return rc;
+}

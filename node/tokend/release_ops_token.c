@@ -1,0 +1,204 @@
+/* release_ops_token: the steps of a release by handles only. */
+#include "node/tokend/release_ops.h"
+#include <string.h>
+
+#define KEY_LEN 32
+#define PROFILE_X963 2
+#define PROFILE_HKDF 3
+
+/* PKCS#11 3.0 §2.62, which Debian 12's header lacks. */
+#define HKDF_DERIVE 0x402aUL
+#define HKDF_SALT_NULL 1UL
+struct hkdf_params {
+    CK_BBOOL extract, expand;
+    CK_MECHANISM_TYPE hash;
+    CK_ULONG salt_type;
+    const CK_BYTE *salt;
+    CK_ULONG salt_len;
+    CK_OBJECT_HANDLE salt_key;
+    const CK_BYTE *info;
+    CK_ULONG info_len;
+};
+
+static const struct partition *token_of(const struct vault *v)
+{
+    return &v->p.token[PKCS11_MAIN];
+}
+
+/* What a key may do, and nothing else. One that leaves, wrapped under KEK, has no use of its own. */
+static void usage_template(const struct vault *v, struct template *t, enum use use)
+{
+    template_number(t, CKA_CLASS, CKO_SECRET_KEY);
+    template_flag(t, CKA_TOKEN, false);
+    template_flag(t, CKA_PRIVATE, true);
+    template_flag(t, CKA_SENSITIVE, true);
+    template_flag(t, CKA_EXTRACTABLE, use == USE_EXPORT);
+    template_flag(t, CKA_DERIVE, use == USE_CBC_DATA || use == USE_HKDF);
+    template_flag(t, CKA_ENCRYPT, use == USE_ENCRYPT);
+    template_flag(t, CKA_DECRYPT, false);
+    template_flag(t, CKA_WRAP, use == USE_WRAP);
+    template_flag(t, CKA_UNWRAP, use == USE_UNWRAP);
+    template_flag(t, CKA_SIGN, false);
+    template_flag(t, CKA_VERIFY, false);
+    if ((token_of(v)->accept & WAIVER_BIT(COPYABLE)) == 0)
+        template_flag(t, CKA_COPYABLE, false);
+    if ((token_of(v)->accept & WAIVER_BIT(MODIFIABLE)) == 0)
+        template_flag(t, CKA_MODIFIABLE, false); /* last */
+}
+
+static void derived_template(const struct vault *v, struct template *t, enum use use)
+{
+    const CK_MECHANISM_TYPE key_wrap = v->p.dialect.key_wrap;
+    const CK_MECHANISM_TYPE mechanism[] = {
+        [USE_CBC_DATA] = CKM_AES_CBC_ENCRYPT_DATA,
+        [USE_HKDF] = HKDF_DERIVE,
+        [USE_UNWRAP] = key_wrap,
+        [USE_WRAP] = key_wrap,
+        [USE_ENCRYPT] = CKM_AES_CBC,
+        [USE_EXPORT] = key_wrap,
+    };
+    template_number(t, CKA_KEY_TYPE, use == USE_HKDF ? CKK_GENERIC_SECRET : CKK_AES);
+    template_number(t, CKA_VALUE_LEN, KEY_LEN);
+    if ((token_of(v)->accept & WAIVER_BIT(ALLOWED_MECHANISMS)) == 0)
+        template_number(t, CKA_ALLOWED_MECHANISMS, mechanism[use]);
+    usage_template(v, t, use);
+}
+
+/* In profile 2 the key itself, else what it is expanded from. */
+static int ecdh(struct vault *v, const struct derivation *d, CK_OBJECT_HANDLE *ret, struct err *err)
+{
+    struct template t = {.count = 0};
+    if (d->profile == PROFILE_X963) {
+        derived_template(v, &t, d->use);
+        return vault_ecdh(v, d->key, d->point, BYTES(d->ctx, HASH_LEN), &t, ret, err);
+    }
+    derived_template(v, &t, d->profile == PROFILE_HKDF ? USE_HKDF : USE_CBC_DATA);
+    return vault_ecdh(v, d->key, d->point, BYTES_NONE, &t, ret, err);
+}
+
+static int expand(struct vault *v, const struct derivation *d, CK_OBJECT_HANDLE z, struct key_handle *ret,
+                  struct err *err)
+{
+    const struct partition *token = token_of(v);
+    CK_AES_CBC_ENCRYPT_DATA_PARAMS cbc = {{0}, (CK_BYTE *)(uintptr_t)d->ctx, HASH_LEN};
+    struct hkdf_params hkdf = {CK_TRUE, CK_TRUE,           CKM_SHA256, HKDF_SALT_NULL, NULL,
+                               0,       CK_INVALID_HANDLE, d->ctx,     HASH_LEN};
+    CK_MECHANISM m = {CKM_AES_CBC_ENCRYPT_DATA, &cbc, sizeof(cbc)};
+    CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
+    struct template t = {.count = 0};
+    if (d->profile == PROFILE_HKDF)
+        m = (CK_MECHANISM){HKDF_DERIVE, &hkdf, sizeof(hkdf)};
+    derived_template(v, &t, d->use);
+    TRY(pkcs11_ok(token->call->C_DeriveKey(token->session, &m, z, t.at, t.count, &made), err, "C_DeriveKey (%s)",
+                  d->profile == PROFILE_HKDF ? "HKDF" : "CBC data"));
+    ret->object = made;
+    return 0;
+}
+
+/* The ECDH half with a neighbour, from the cache or made and kept in place of the least recently used one. */
+static int neighbour_z(struct vault *v, const struct derivation *d, CK_OBJECT_HANDLE *ret_z, struct err *err)
+{
+    size_t oldest = 0;
+    v->tick++;
+    for (size_t i = 0; i < VAULT_PEER_MAX; i++) {
+        if (v->peer[i].z != CK_INVALID_HANDLE && memcmp(v->peer[i].point, d->point, EC_POINT_LEN) == 0) {
+            v->peer[i].used = v->tick;
+            *ret_z = v->peer[i].z;
+            return 0;
+        }
+        if (v->peer[i].used < v->peer[oldest].used)
+            oldest = i;
+    }
+    CK_OBJECT_HANDLE z = CK_INVALID_HANDLE;
+    TRY(ecdh(v, d, &z, err));
+    vault_destroy(v, &v->peer[oldest].z);
+    memcpy(v->peer[oldest].point, d->point, EC_POINT_LEN);
+    v->peer[oldest].z = z;
+    v->peer[oldest].used = v->tick;
+    *ret_z = z;
+    return 0;
+}
+
+static int derive_key(struct vault *v, const struct derivation *d, struct key_handle *ret, struct err *err)
+{
+    CK_OBJECT_HANDLE z = CK_INVALID_HANDLE;
+    if (d->profile == PROFILE_X963)
+        return ecdh(v, d, &ret->object, err);
+    if (d->key == KEY_PEER && v->keys.is_copy[KEY_PEER]) { /* elsewhere handles may not last */
+        TRY(neighbour_z(v, d, &z, err));
+        return expand(v, d, z, ret, err);
+    }
+    TRY(ecdh(v, d, &z, err));
+    int rc = expand(v, d, z, ret, err);
+    vault_destroy(v, &z);
+    return rc;
+}
+
+static int unwrap(struct vault *v, struct key_handle key, struct bytes sealed, struct key_handle *ret, struct err *err)
+{
+    const struct partition *token = token_of(v);
+    CK_MECHANISM m = {v->p.dialect.key_wrap, NULL, 0};
+    CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
+    struct template t = {.count = 0};
+    template_number(&t, CKA_KEY_TYPE, CKK_GENERIC_SECRET);
+    usage_template(v, &t, USE_EXPORT);
+    CK_RV rv = token->call->C_UnwrapKey(token->session, &m, key.object, (CK_BYTE *)(uintptr_t)sealed.p, sealed.len,
+                                        t.at, t.count, &made);
+    TRY(pkcs11_ok(rv, err, "the sealed share does not open under this node's seal key: C_UnwrapKey"));
+    ret->object = made;
+    return 0;
+}
+
+static int wrap(struct vault *v, struct key_handle kek, struct key_handle what, uint8_t *ret, size_t len,
+                struct err *err)
+{
+    const struct partition *token = token_of(v);
+    CK_MECHANISM m = {v->p.dialect.key_wrap, NULL, 0};
+    CK_ULONG got = len;
+    TRY(pkcs11_ok(token->call->C_WrapKey(token->session, &m, kek.object, what.object, ret, &got), err, "C_WrapKey"));
+    return got == len ? 0 : err_set(err, ERR_TOKEN, "C_WrapKey made %lu bytes instead of %zu", got, len);
+}
+
+static int lock(struct vault *v, struct key_handle tag, struct bytes a, struct bytes node, uint8_t ret[32],
+                struct err *err)
+{
+    const struct partition *token = token_of(v);
+    uint8_t iv[16] = {0}, data[HASH_LEN];
+    CK_MECHANISM m = {CKM_AES_CBC, iv, sizeof(iv)};
+    CK_ULONG len = sizeof(data);
+    context_lock(a, node, data);
+    TRY(pkcs11_ok(token->call->C_EncryptInit(token->session, &m, tag.object), err, "C_EncryptInit"));
+    TRY(pkcs11_ok(token->call->C_Encrypt(token->session, data, sizeof(data), ret, &len), err, "C_Encrypt"));
+    return len == sizeof(data) ? 0 : err_set(err, ERR_TOKEN, "C_Encrypt made %lu bytes", len);
+}
+
+static int agree(struct vault *v, const struct owner_key *key, const uint8_t *point, struct key_handle *ret,
+                 struct err *err)
+{
+    struct template t = {.count = 0};
+    derived_template(v, &t, USE_EXPORT);
+    return vault_owner_ecdh(v, key, point, &t, &ret->object, err);
+}
+
+static void drop(struct vault *v, struct key_handle *h)
+{
+    vault_destroy(v, &h->object);
+}
+
+const struct release_ops release_ops_token = {derive_key, unwrap, wrap, lock, agree, drop};
+
+int release_ops_token_check(struct vault *v, struct err *err)
+{
+    static const uint8_t ctx[HASH_LEN];
+    const struct derivation d = {v->p.dialect.profile, KEY_SEAL, v->keys.public[KEY_KEM], ctx, USE_UNWRAP};
+    uint8_t value[KEY_LEN];
+    CK_ATTRIBUTE a = {CKA_VALUE, value, sizeof(value)};
+    CK_OBJECT_HANDLE o = CK_INVALID_HANDLE;
+    TRY(ecdh(v, &d, &o, err));
+    CK_RV rv = token_of(v)->call->C_GetAttributeValue(token_of(v)->session, o, &a, 1);
+    wipe(value, sizeof(value));
+    vault_destroy(v, &o);
+    if (rv == CKR_OK && a.ulValueLen == sizeof(value))
+        return err_set(err, ERR_KEYS, "the host can read what this token derives, which only profile 4 allows");
+    return 0;
+}

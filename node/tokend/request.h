@@ -1,0 +1,56 @@
+/* request: is this exactly what the token may do: a release as the chain allows it, a cosignature on another's log?
+ * Pure: no token, no files, no clock.
+ *
+ * Everything that decides which locks go into an answer comes from the chain text and tokend's own configuration:
+ * network, node, the previous stage's members and `need`, the next stage's members. The request only fills in what
+ * those are not: points and hashes. The result holds everything that the token then works on, with no pointer into the
+ * request but names. */
+#ifndef ENFILADE_NODE_TOKEND_REQUEST_H
+#define ENFILADE_NODE_TOKEND_REQUEST_H
+
+#include "common/documents/stages.h"
+#include "proto/message.h"
+
+struct neighbour {
+    struct bytes node;
+    uint64_t slot;
+    uint8_t point[EC_POINT_LEN];
+    uint8_t ctx_tag[HASH_LEN];
+};
+
+struct release {
+    uint8_t point[EC_POINT_LEN]; /* R */
+    uint8_t sealed[SEALED_LEN];
+    uint8_t session_key[EC_POINT_LEN]; /* E */
+    uint8_t ctx_share[HASH_LEN];
+    struct session_fields session; /* all but the locks */
+    size_t previous_count, next_count;
+    struct neighbour previous[SLOT_MAX], next[SLOT_MAX]; /* in slot order */
+    struct chain_input input;                            /* the chain's, in its last stage; else none */
+    uint8_t key_id[HASH_LEN];                            /* of the key for it */
+    uint8_t met[TEMPLATES_MAX][HASH_LEN];                /* the rules of that key that this walk would meet */
+    size_t met_count;
+};
+
+struct request_self { /* who this tokend is */
+    struct bytes network, node;
+    uint64_t profile;                 /* of derive with seal and kem */
+    uint64_t tag_profile;             /* with peer; 0: the same */
+    const uint8_t *kem, *seal, *peer; /* [65] own points */
+};
+
+/* Names in *ret point into m. Errors (text for the operator): ERR_VERSION (tag profile), ERR_FORMAT, ERR_TOO_LONG (the
+ * chain text does not parse, a field has the wrong length), ERR_NETWORK (another network's chain), ERR_STAGE (this node
+ * is not at that stage and slot), ERR_LINK (previous members: other number than `need`, unlisted, out of order, twice;
+ * prevhash), ERR_CHAIN (next members are not exactly the chain's), ERR_SESSION_KEY (E off the curve or one of our own
+ * keys). */
+MUST_CHECK int request_check(const struct msg_token_release *m, const struct request_self *self, struct release *ret,
+                             struct err *err);
+
+/* What the mirror key signs for this request, made from its fields (common/ledger/cosign.h). ERR_FORMAT (a field has
+ * not its length or range, the origin is not "<network>/<node>/log"), ERR_NETWORK (another network's log), ERR_IDENTITY
+ * (this node's own log: a node never cosigns itself), ERR_NOMEM. */
+MUST_CHECK int request_cosign(const struct msg_token_cosign *m, const struct request_self *self, struct buf *ret_text,
+                              struct err *err);
+
+#endif

@@ -1,0 +1,132 @@
+/* vault: open a token for serving, and sign with it. */
+#include "node/tokend/vault.h"
+#include "node/tokend/softhsm.h"
+#include <string.h>
+#include <unistd.h>
+
+static int enter(const struct tokend_config *c, const struct secret *pin, struct vault *v, struct err *err)
+{
+    TRY(pkcs11_load(c, &v->p, err));
+    return pkcs11_login(&v->p, c, pin, false, err);
+}
+
+int vault_load(struct vault *v, struct err *err)
+{
+    TRY(keys_load(&v->p, &v->keys, err));
+    TRY(keys_owner_list(&v->p, v->owner_keys, &v->owner_key_count, err));
+    for (size_t i = 0; i < v->owner_key_count; i++)
+        TRY(keys_owner_load(&v->p, &v->owner_keys[i], err));
+    return 0;
+}
+
+const struct owner_key *vault_owner_key(struct vault *v, enum key_use use, const uint8_t id[HASH_LEN])
+{
+    for (const struct owner_key *k = v->owner_keys; k < v->owner_keys + v->owner_key_count; k++)
+        if (k->use == use && memcmp(k->id, id, HASH_LEN) == 0)
+            return keys_owner_confirm(&v->p, k) ? k : NULL;
+    return NULL;
+}
+
+int vault_open(const struct tokend_config *c, struct vault *ret, struct err *err)
+{
+    memset(ret, 0, sizeof(*ret));
+    struct tokend_config mine;
+    struct secret *pin = NULL;
+    TRY(pkcs11_pin(c->pin_file, &pin, err)); /* before the copy: pkcs11.h says why */
+    int rc = softhsm_stamp(c, &ret->stamp, err);
+    if (rc == 0)
+        rc = softhsm_copy(c, &mine, err);
+    if (rc == 0)
+        rc = enter(&mine, pin, ret, err);
+    secret_free(pin);
+    if (rc == 0)
+        rc = vault_load(ret, err);
+    if (rc != 0 || keys_are_session_copies(&ret->keys))
+        softhsm_drop(c, getpid()); /* from here on there are session objects only */
+    return rc;
+}
+
+void vault_close(const struct tokend_config *c, struct vault *v)
+{
+    pkcs11_unload(&v->p);
+    softhsm_drop(c, getpid());
+}
+
+void vault_destroy(struct vault *v, CK_OBJECT_HANDLE *o)
+{
+    const struct partition *t = &v->p.token[PKCS11_MAIN];
+    if (*o != CK_INVALID_HANDLE && t->call->C_DestroyObject(t->session, *o) != CKR_OK)
+        v->stuck = true;
+    *o = CK_INVALID_HANDLE;
+}
+
+static int ecdh(struct vault *v, CK_OBJECT_HANDLE key, const uint8_t point[EC_POINT_LEN], struct bytes kdf_data,
+                struct template *t, CK_OBJECT_HANDLE *ret, struct err *err)
+{
+    const struct partition *token = &v->p.token[PKCS11_MAIN];
+    uint8_t der[2 + EC_POINT_LEN] = {0x04, EC_POINT_LEN};
+    size_t skip = v->p.dialect.is_point_der ? 0 : 2;
+    CK_OBJECT_HANDLE made = CK_INVALID_HANDLE;
+    memcpy(der + 2, point, EC_POINT_LEN);
+    CK_ECDH1_DERIVE_PARAMS params = {kdf_data.len > 0 ? CKD_SHA256_KDF : CKD_NULL, kdf_data.len,
+                                     (CK_BYTE *)(uintptr_t)kdf_data.p, sizeof(der) - skip, der + skip};
+    CK_MECHANISM m = {v->p.dialect.ecdh, &params, sizeof(params)};
+    TRY(pkcs11_ok(token->call->C_DeriveKey(token->session, &m, key, t->at, t->count, &made), err,
+                  "C_DeriveKey (ECDH)"));
+    *ret = made;
+    return 0;
+}
+
+int vault_ecdh(struct vault *v, enum key key, const uint8_t point[EC_POINT_LEN], struct bytes kdf_data,
+               struct template *t, CK_OBJECT_HANDLE *ret, struct err *err)
+{
+    TRY(keys_check_handle(&v->p, &v->keys, key, err));
+    return ecdh(v, v->keys.private[key], point, kdf_data, t, ret, err);
+}
+
+int vault_owner_ecdh(struct vault *v, const struct owner_key *key, const uint8_t point[EC_POINT_LEN],
+                     struct template *t, CK_OBJECT_HANDLE *ret, struct err *err)
+{
+    return ecdh(v, key->private, point, BYTES_NONE, t, ret, err);
+}
+
+static int sign(const struct partition *t, CK_MECHANISM_TYPE mechanism, CK_OBJECT_HANDLE key, struct bytes data,
+                uint8_t ret_sig[ED25519_SIGNATURE_LEN], struct err *err)
+{
+    CK_MECHANISM m = {mechanism, NULL, 0};
+    uint8_t sig[ED25519_SIGNATURE_LEN];
+    CK_ULONG len = sizeof(sig);
+    TRY(pkcs11_ok(t->call->C_SignInit(t->session, &m, key), err, "C_SignInit"));
+    TRY(pkcs11_ok(t->call->C_Sign(t->session, (CK_BYTE *)(uintptr_t)data.p, data.len, sig, &len), err, "C_Sign"));
+    if (len != sizeof(sig))
+        return err_set(err, ERR_TOKEN, "C_Sign made %lu bytes", len);
+    memcpy(ret_sig, sig, sizeof(sig));
+    return 0;
+}
+
+int vault_sign(struct vault *v, enum key key, struct bytes data, uint8_t ret_sig[ED25519_SIGNATURE_LEN],
+               struct err *err)
+{
+    const struct partition *t = &v->p.token[key == KEY_IDENTITY ? PKCS11_MAIN : PKCS11_LOG];
+    TRY(keys_check_handle(&v->p, &v->keys, key, err));
+    return sign(t, key == KEY_IDENTITY ? CKM_ECDSA : v->p.dialect.eddsa, v->keys.private[key], data, ret_sig, err);
+}
+
+int vault_owner_sign(struct vault *v, const struct owner_key *key, const uint8_t digest[HASH_LEN],
+                     uint8_t ret_sig[EC_SIGNATURE_LEN], struct err *err)
+{
+    return sign(&v->p.token[PKCS11_MAIN], CKM_ECDSA, key->private, BYTES(digest, HASH_LEN), ret_sig, err);
+}
+
+struct request_self vault_self(const struct vault *v, const struct tokend_config *c)
+{
+    return (struct request_self){
+        .network = bytes_str(c->network),
+        .node = bytes_str(c->node),
+        .profile = c->dialect.profile,
+        .tag_profile = c->dialect.tag_profile,
+        .kem = v->keys.public[KEY_KEM],
+        .seal = v->keys.public[KEY_SEAL],
+        .peer = v->keys.public[KEY_PEER],
+    };
+}

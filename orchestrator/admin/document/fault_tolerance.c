@@ -1,0 +1,41 @@
+/* fault_tolerance: common/admission/tolerance in a sentence. */
+#include "orchestrator/admin/document/fault_tolerance.h"
+#include "common/admission/tolerance.h"
+#include "common/walk/committee.h"
+#include <stdio.h>
+
+static size_t nodes_to_bear_one(const struct document *policy)
+{
+    size_t nodes = 0;
+    for (size_t i = 0; i < policy->policy.template_count; i++) {
+        const struct policy_template *t = &policy->policy.templates[i];
+        size_t own = 0;
+        for (size_t s = 0; s < t->stage_count; s++)
+            own += t->stages[s].need + 1;
+        nodes = own > nodes ? own : nodes;
+    }
+    while (tolerance_depends_on_mirrors(policy) && committee_quorum(nodes - 1) + 2 > nodes)
+        nodes++;
+    return nodes;
+}
+
+void fault_tolerance_print(const struct document *policy, const struct shelf *s)
+{
+    const struct document *roster = s != NULL ? shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE) : NULL;
+    struct tolerance l = {.bears = 0};
+    if (roster == NULL) {
+        fprintf(
+            stderr,
+            "enfilade: note: policy %s bears a lost node from %zu nodes on; with --config it is judged by the roster\n",
+            policy->name, nodes_to_bear_one(policy));
+        return;
+    }
+    tolerance_add_policy(&l, policy, roster);
+    if (l.bears > 0)
+        fprintf(stderr, "enfilade: note: policy %s bears up to %d lost node%s: %s\n", policy->name, l.bears,
+                l.bears > 1 ? "s" : "", l.why);
+    else
+        fprintf(stderr, "enfilade: warning: policy %s %s: %s; to bear one takes at least %zu nodes\n", policy->name,
+                l.bears == 0 ? "bears no lost node" : "opens nothing, even with no node lost", l.why,
+                nodes_to_bear_one(policy));
+}

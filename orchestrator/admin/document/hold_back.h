@@ -1,0 +1,22 @@
+/* hold_back: keeps a new version out of the next status if it would close a secret or break a quorum.
+ *
+ * The status then names the previous version, and everything else in it goes out: a revocation is never held back, and
+ * the status never expires because of another document. A version that has expired is not kept. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_HOLD_BACK_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_HOLD_BACK_H
+
+#include "common/documents/shelf.h"
+
+struct hold_back_options {
+    const char *documents;  /* the folder of documents, or NULL */
+    bool allows_outage;     /* only warn */
+    bool is_roster_checked; /* the caller has run outage_check on the newest roster */
+};
+
+/* next: the draft of the status after `last`, which names the newest documents; its entries are changed in place, and
+ * have room for SHELF_POLICIES_MAX + 3. Says on stderr what it holds back, and why. If the check itself fails, every
+ * new roster and policy is held back. */
+void hold_back(const struct shelf *s, const struct hold_back_options *o, const struct document *last,
+               struct document *next);
+
+#endif

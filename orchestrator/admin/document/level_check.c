@@ -1,0 +1,83 @@
+/* level_check: one TLS handshake with each node, all at once.
+ *
+ * Asking the nodes themselves covers what no control socket of this host knows: configuration
+ * servers, and nodes that are nobody's neighbours here. */
+#include "orchestrator/admin/document/level_check.h"
+#include "orchestrator/admin/document/node_probe.h"
+#include "proto/level.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+#define SURVEY_MS 20000u
+
+/* By name: a halt of the whole network excuses nobody. */
+static bool is_excused(const struct document *status, const char *node, bool by_halts, bool by_revocations)
+{
+    for (size_t i = 0; by_halts && status != NULL && i < status->status.halt_count; i++)
+        if (bytes_is(bytes_str(node), status->status.halts[i].node))
+            return true;
+    return by_revocations && status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(node));
+}
+
+static int judge(const struct roster *r, const struct node_probe *all, const struct document *last, unsigned level,
+                 struct err *err)
+{
+    struct buf older, silent;
+    int rc = 0;
+    buf_init(&older, ERR_TEXT_MAX / 2);
+    buf_init(&silent, ERR_TEXT_MAX / 2);
+    for (size_t i = 0; i < r->count; i++) {
+        if (all[i].node == NULL || all[i].level >= level)
+            continue;
+        if (all[i].level == 0 && is_excused(last, r->nodes[i].name, true, true)) {
+            fprintf(stderr,
+                    "enfilade: warning: %s does not answer; it must not come back with a release below level %u\n",
+                    r->nodes[i].name, level);
+            continue;
+        }
+        buf_printf(all[i].level > 0 ? &older : &silent, " %s", r->nodes[i].name);
+        rc = all[i].level > 0 || rc == ERR_VERSION ? ERR_VERSION : ERR_UNAVAILABLE;
+    }
+    if (rc == ERR_VERSION)
+        (void)err_set(err, rc, "level %u is refused: an older release runs on%.*s; upgrade first", level,
+                      (int)older.len, (const char *)older.p);
+    if (rc == ERR_UNAVAILABLE)
+        (void)err_set(err, rc,
+                      "level %u is refused: no answer from%.*s; start what is down, or halt it first (--halt-node)",
+                      level, (int)silent.len, (const char *)silent.p);
+    buf_done(&older);
+    buf_done(&silent);
+    return rc;
+}
+
+int level_check_nodes(const struct shelf *s, const struct renew_changes *changes, struct err *err)
+{
+    const struct document *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
+    const struct document *last = shelf_last_status(s);
+    const unsigned level = changes->level != 0 ? changes->level : shelf_level(s);
+    const bool lifts = level > LEVEL_FIRST && roster != NULL && (changes->lift_halts || changes->lift_revocations);
+    if (level == shelf_level(s) && !lifts)
+        return 0;
+    if (level < shelf_level(s))
+        return err_set(err, ERR_USAGE,
+                       "--level: the network is at level %u, and what was written since stays: it cannot be lowered",
+                       shelf_level(s));
+    if (roster == NULL)
+        return err_set(err, ERR_DOCUMENTS, "--level: the roster is not here");
+    const struct roster *r = &roster->roster;
+    struct node_probe *all = calloc(r->count, sizeof(*all));
+    if (all == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; i < r->count; i++) {
+        bool returns = is_excused(last, r->nodes[i].name, true, true); /* it was halted or revoked */
+        if (returns ? is_excused(last, r->nodes[i].name, !changes->lift_halts, !changes->lift_revocations)
+                    : level == shelf_level(s))
+            continue;
+        all[i].node = &r->nodes[i];
+    }
+    int rc = node_probe_run(all, r->count, SURVEY_MS, err);
+    if (rc == 0)
+        rc = judge(r, all, last, level, err);
+    free(all);
+    return rc;
+}

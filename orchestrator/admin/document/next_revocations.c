@@ -1,0 +1,156 @@
+/* next_revocations: the first few stand in the text, all later ones in parts (NEXT_LISTED_MAX). */
+#include "orchestrator/admin/document/next_revocations.h"
+#include "common/documents/parts_build.h"
+#include "orchestrator/admin/document/next_inventory.h"
+#include "orchestrator/base/words.h"
+#include "proto/level.h"
+#include <string.h>
+
+static const struct revoked_drops no_drops;
+
+static size_t count_listed(const struct status *s)
+{
+    size_t count = s->withdrawal_count;
+    for (size_t i = 0; i < s->revocation_count; i++)
+        count += s->revocations[i].kind == REVOKED_DEVICE;
+    return count;
+}
+
+static int too_many(const struct next_revocations *r, const char *what)
+{
+    return err_set(r->err, ERR_FULL,
+                   "the status is full: more than %d %s need a network of level %u. Upgrade every node, then give "
+                   "--level %u",
+                   STATUS_LISTED_MAX, what, LEVEL_PARTS, LEVEL_PARTS);
+}
+
+static int list_device(struct next_revocations *r, const char *id)
+{
+    if (r->next->revocation_count >= STATUS_LISTED_MAX)
+        return too_many(r, "revocations");
+    struct revocation *v = &r->next->revocations[r->next->revocation_count++];
+    *v = (struct revocation){.kind = REVOKED_DEVICE};
+    words_copy(v->id, sizeof(v->id), id);
+    return 0;
+}
+
+static int list_withdrawal(struct next_revocations *r, const struct withdrawal *w)
+{
+    if (r->next->withdrawal_count == STATUS_LISTED_MAX)
+        return too_many(r, "withdrawals");
+    r->next->withdrawals[r->next->withdrawal_count++] = *w;
+    return 0;
+}
+
+/* ---- what was */
+
+static bool drops_device(const struct next_revocations *r, const char *id)
+{
+    return r->drops->device != NULL && r->drops->device(r->drops->arg, id);
+}
+
+static bool drops_withdrawal(const struct next_revocations *r, const struct withdrawal *w)
+{
+    return r->drops->withdrawal != NULL && r->drops->withdrawal(r->drops->arg, w);
+}
+
+static int keep_device(void *arg, const char *id)
+{
+    struct next_revocations *r = arg;
+    if (!drops_device(r, id))
+        revoked_pack_device(id, &r->kept);
+    return 0;
+}
+
+static int keep_withdrawal(void *arg, const struct withdrawal *w)
+{
+    struct next_revocations *r = arg;
+    struct withdrawal highest = *w; /* a hand may have written it into the text as well */
+    TRY(revoked_least_generation(r->last, w->owner, w->envelope, &highest.least_generation, r->err));
+    if (!drops_withdrawal(r, &highest))
+        revoked_pack_withdrawal(&highest, &r->kept);
+    return 0;
+}
+
+int next_revocations_init(struct next_revocations *r, const struct document *last, const struct revoked_drops *drops,
+                          struct status *next, struct err *err)
+{
+    *r = (struct next_revocations){.last = last, .next = next, .drops = drops != NULL ? drops : &no_drops, .err = err};
+    r->has_changed_parts = drops != NULL;
+    buf_init(&r->kept, 2 * PARTS_PACKED_MAX);
+    buf_init(&r->added, PARTS_PACKED_MAX);
+    if (last == NULL)
+        return 0;
+    const struct status *s = &last->status;
+    bool moves = r->drops->moves && next->level >= LEVEL_PARTS && count_listed(s) > NEXT_LISTED_MAX;
+    for (size_t i = 0; i < s->revocation_count; i++) {
+        const char *id = s->revocations[i].id;
+        if (s->revocations[i].kind == REVOKED_DEVICE)
+            TRY(moves ? keep_device(r, id) : drops_device(r, id) ? 0 : list_device(r, id));
+    }
+    for (size_t i = 0; i < s->withdrawal_count; i++) {
+        const struct withdrawal *w = &s->withdrawals[i];
+        TRY(moves ? keep_withdrawal(r, w) : drops_withdrawal(r, w) ? 0 : list_withdrawal(r, w));
+    }
+    return 0;
+}
+
+/* ---- what comes */
+
+static bool has_room(const struct next_revocations *r)
+{
+    return r->next->level < LEVEL_PARTS ||
+           (r->added.len == 0 && r->kept.len == 0 && count_listed(r->next) < NEXT_LISTED_MAX);
+}
+
+int next_revocations_device(struct next_revocations *r, const char *id)
+{
+    const struct document listed = {.type = DOCUMENT_STATUS, .status = *r->next};
+    int rc = r->drops->device != NULL ? 0 : revoked_check_device(r->last, bytes_str(id), NULL);
+    if (rc == ERR_REVOKED || status_revokes(&listed, REVOKED_DEVICE, bytes_str(id)))
+        return 0;
+    if (has_room(r))
+        return list_device(r, id);
+    revoked_pack_device(id, &r->added);
+    return 0;
+}
+
+int next_revocations_withdraw(struct next_revocations *r, const struct withdrawal *w)
+{
+    uint64_t least = 0;
+    TRY(revoked_least_generation(r->last, w->owner, w->envelope, &least, r->err));
+    if (least >= w->least_generation)
+        return 0;
+    for (size_t i = 0; i < r->next->withdrawal_count; i++) {
+        struct withdrawal *listed = &r->next->withdrawals[i];
+        if (memcmp(listed->envelope, w->envelope, sizeof(w->envelope)) == 0 &&
+            memcmp(listed->owner, w->owner, sizeof(w->owner)) == 0) {
+            listed->least_generation = w->least_generation;
+            return 0;
+        }
+    }
+    if (least == 0 && has_room(r))
+        return list_withdrawal(r, w);
+    revoked_pack_withdrawal(w, &r->added);
+    return 0;
+}
+
+int next_revocations_parts(struct next_revocations *r, struct parts **ret)
+{
+    const struct revoked_visits keep = {keep_device, keep_withdrawal, r};
+    if (!r->has_changed_parts && r->added.len == 0 && buf_ok(&r->added)) {
+        *ret = r->last != NULL && r->last->parts != NULL ? parts_ref(r->last->parts) : NULL;
+        return 0;
+    }
+    TRY(revoked_each_in_parts(r->last, NULL, &keep, r->err));
+    buf_put(&r->kept, buf_view(&r->added)); /* the later of two counts */
+    if (!buf_ok(&r->kept) || !buf_ok(&r->added))
+        return err_set(r->err, ERR_NOMEM, "out of memory");
+    return parts_build(PART_REVOKED, buf_view(&r->kept), ret, r->err);
+}
+
+void next_revocations_done(struct next_revocations *r)
+{
+    buf_done(&r->kept);
+    buf_done(&r->added);
+}

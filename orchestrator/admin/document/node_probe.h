@@ -1,0 +1,15 @@
+/* node_probe: which nodes answer on the port for workloads, and at which level. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_NODE_PROBE_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_NODE_PROBE_H
+
+#include "common/documents/document.h"
+
+struct node_probe {
+    const struct roster_node *node; /* NULL: not asked */
+    unsigned level;                 /* the result; 0: no answer with the roster's identity */
+};
+
+/* One TLS handshake with each node, all at once. ERR_NOMEM. */
+MUST_CHECK int node_probe_run(struct node_probe *nodes, size_t count, uint64_t limit_ms, struct err *err);
+
+#endif

@@ -1,0 +1,398 @@
+/* renew_command: enfilade renew: what ends by the calendar is renewed in time, with the keys that this host holds. */
+#include "common/base/clock.h"
+#include "common/documents/expiry.h"
+#include "orchestrator/admin/document/active_versions.h"
+#include "orchestrator/admin/document/ceremony.h"
+#include "orchestrator/admin/document/desk.h"
+#include "orchestrator/admin/document/renew_envelopes.h"
+#include "orchestrator/admin/network_precheck.h"
+#include "orchestrator/cli/cli.h"
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <time.h>
+
+static const char help[] =
+    "enfilade renew: renews every document that is past half of its time; the status past an eighth, so twice a day\n"
+    "\n"
+    "  --config FILE   client.yaml whose folder of documents is the one that a configuration server serves:\n"
+    "                  what is renewed goes there, and nodes and workloads fetch it\n"
+    "  --keys DIR      the signing keys that this host holds, *.pem: the status key, and any others\n"
+    "or\n"
+    "  --network DIR   a network made by `network init`, which has all keys\n"
+    "\n"
+    "  --status SPAN   how long a new status holds; default 3d\n"
+    "  --every SPAN    go on, once in SPAN (12h, say); SIGHUP: now; SIGTERM: ends. Without it: once, as from a timer\n"
+    "\n"
+    "The envelopes of the folder `envelopes` come last, after the status.\n"
+    "Nothing is written that lacks a signature: what would need a key that is not here is named, with the command for\n"
+    "whoever holds it. Exit code 4 when such a document ends soon.\n"
+    "A new version that would close a secret or break a quorum is held back: the status is renewed, and names the\n"
+    "previous one. Exit code 4 when that one ends soon; `enfilade document status --allow-outage` overrides it.\n";
+
+#define RETRY_MS (5u * 60u * 1000u)
+
+struct renewal {
+    const char *config, *network, *keys;
+    uint64_t status_ms;
+    /* of one round */
+    char documents[PATH_MAX];
+    DIR *lock; /* of the folder that is written to: one at a time */
+    struct keyring ring;
+    struct shelf *shelf;
+    struct folder found;
+    size_t urgent_count; /* documents that end soon and cannot be renewed here; they keep no other from it */
+    int urgent_code;     /* of the last of them */
+    size_t round_count;  /* that were written in this round */
+};
+
+static void say(const char *what, const struct document *d)
+{
+    char until[CLOCK_TEXT_LEN + 1];
+    clock_text(d->expires_ms, until);
+    fprintf(stderr, "enfilade: %s %s%s%s, version %" PRIu64 ", until %s\n", what, document_type_name(d->type),
+            d->name[0] != '\0' ? " " : "", d->name, d->version, until);
+}
+
+/* ---- what is there */
+
+static int lock_folder(struct renewal *r, struct err *err)
+{
+    r->lock = opendir(r->documents);
+    if (r->lock == NULL)
+        return err_set(err, ERR_CONFIG, "%s: cannot be read: %s", r->documents, strerror(errno));
+    return flock(dirfd(r->lock), LOCK_EX) == 0
+               ? 0
+               : err_set(err, ERR_IO, "%s: cannot be locked: %s", r->documents, strerror(errno));
+}
+
+/* Expired ones too: they are most in need of this. */
+static int put_documents(struct renewal *r, struct err *err)
+{
+    struct err left;
+    r->found.skips_envelope = desk_say_left_out;
+    TRY(folder_read(r->documents, &r->found, err));
+    folder_sort(&r->found);
+    TRY(desk_put(r->shelf, &r->found, DOCUMENT_NONE, &left, err));
+    if (left.code != 0)
+        desk_say_left_out(&left);
+    return shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE) != NULL
+               ? 0
+               : err_set(err, ERR_CONFIG, "%s has no root document that can be used", r->documents);
+}
+
+static int open_configured(struct renewal *r, struct err *err)
+{
+    struct client_config *c = NULL;
+    TRY(config_load(cli_config(r->config), &c, err));
+    int rc = c->documents != NULL ? 0 : err_set(err, ERR_CONFIG, "%s: `documents` is missing", cli_config(r->config));
+    if (rc == 0) {
+        snprintf(r->documents, sizeof(r->documents), "%s", c->documents);
+        rc = lock_folder(r, err);
+    }
+    if (rc == 0 && shelf_new(c->network, c->root_hash, &r->shelf) != 0)
+        rc = err_set(err, ERR_NOMEM, "out of memory");
+    if (rc == 0)
+        rc = folder_add(&r->found, c->root, err);
+    config_free(c);
+    return rc == 0 ? keyring_open(r->keys, &r->ring, err) : rc;
+}
+
+/* Its own root is believed, as by all commands that take --network. */
+static int open_network(struct renewal *r, struct err *err)
+{
+    char path[PATH_MAX];
+    struct ceremony c = {.folder = r->network};
+    TRY(ceremony_path(&c, r->documents, err, "config"));
+    TRY(ceremony_path(&c, path, err, "config/root.note"));
+    TRY(lock_folder(r, err));
+    TRY(folder_add(&r->found, path, err));
+    if (shelf_new(r->found.at[0]->claim.network, NULL, &r->shelf) != 0)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    TRY(ceremony_path(&c, path, err, "keys"));
+    return keyring_open(path, &r->ring, err);
+}
+
+static void close_round(struct renewal *r)
+{
+    keyring_close(&r->ring);
+    shelf_free(r->shelf);
+    folder_done(&r->found);
+    if (r->lock != NULL)
+        (void)closedir(r->lock);
+    r->shelf = NULL;
+    r->found = (struct folder){0};
+    r->lock = NULL;
+}
+
+/* ---- one document */
+
+/* Where the one before lies; a root, which configurations pin, gets a file beside it. */
+static void place_of(const struct renewal *r, const struct document *old, const struct document *next,
+                     char ret[PATH_MAX])
+{
+    for (size_t i = 0; next->type != DOCUMENT_ROOT && i < r->found.count; i++)
+        if (bytes_equal(buf_view(&r->found.at[i]->note), old->note)) {
+            snprintf(ret, PATH_MAX, "%s", r->found.at[i]->path);
+            return;
+        }
+    char version[24] = "";
+    if (next->type == DOCUMENT_ROOT)
+        snprintf(version, sizeof(version), "-%" PRIu64, next->version);
+    snprintf(ret, PATH_MAX, "%.*s/%s%s%s%s.note", PATH_MAX - 256, r->documents, document_type_name(next->type),
+             next->name[0] != '\0' ? "-" : "", next->name, version);
+}
+
+static int publish(struct renewal *r, const struct document *old, struct bytes note, struct err *err)
+{
+    enum shelf_outcome outcome;
+    const struct document *next = NULL;
+    char path[PATH_MAX];
+    TRY(shelf_offer(r->shelf, note, "the next version", now_ms(), &outcome, &next, err));
+    place_of(r, old, next, path);
+    TRY(desk_keep_step(r->shelf, next->type, r->documents, err));
+    TRY(file_write(path, next->note, 0644, err));
+    r->round_count++;
+    say("renewed", next);
+    return 0;
+}
+
+static void fails(struct renewal *r, const struct document *d, int code, const char *why)
+{
+    char until[CLOCK_TEXT_LEN + 1];
+    clock_text(d->expires_ms, until);
+    fprintf(stderr, "enfilade: %s%s%s, version %" PRIu64 ", ends at %s, and %s\n", document_type_name(d->type),
+            d->name[0] != '\0' ? " " : "", d->name, d->version, until, why);
+    if (expiry_step(d->issued_ms, d->expires_ms, now_ms()) == EXPIRY_FAR)
+        return;
+    r->urgent_code = code;
+    r->urgent_count++;
+}
+
+/* Not ours to renew: said each time, and an error once it presses. */
+static void lacks(struct renewal *r, const struct document *d, const struct buf *missing)
+{
+    struct err why = {0};
+    err_set(&why, ERR_UNAVAILABLE, "renewing it takes the signature of %.*s: `enfilade document renew` there",
+            (int)missing->len, (const char *)missing->p);
+    fails(r, d, why.code, why.text);
+}
+
+/* text is signed here, as far as the keys go. */
+static int sign_and_publish(struct renewal *r, const struct document *old, struct buf *text, struct err *err)
+{
+    struct required_signers who;
+    struct buf missing;
+    TRY(next_version_signers(r->shelf, old, &who, err));
+    TRY(keyring_sign(&r->ring, &who, text, err));
+    TRY(next_version_missing_signers(&who, buf_view(text), &missing, err));
+    int rc = 0;
+    if (missing.len > 0)
+        lacks(r, old, &missing);
+    else
+        rc = publish(r, old, buf_view(text), err);
+    buf_done(&missing);
+    return rc;
+}
+
+/* ---- one round */
+
+struct due {
+    struct document **at;
+    size_t count, max;
+};
+
+static void count_due(void *arg, struct document *d)
+{
+    struct due *due = arg;
+    if (due->at != NULL && due->count < due->max)
+        due->at[due->count] = document_ref(d);
+    due->count++;
+}
+
+static void renew_one(struct renewal *r, const struct document *d, uint64_t now)
+{
+    struct buf text;
+    struct err why = {0};
+    int rc = next_version_text(r->shelf, d, now, 0, &text, &why);
+    if (rc == 0) {
+        struct err unfit = {0}; /* only a warning: letting the document expire would stop every secret */
+        if (network_precheck_text(buf_view(&text), now, &unfit) != 0)
+            fprintf(stderr, "enfilade: warning: %s\n", unfit.text);
+        rc = sign_and_publish(r, d, &text, &why);
+        buf_done(&text);
+    }
+    if (rc != 0) {
+        err_wrap(&why, rc, "cannot be renewed");
+        fails(r, d, rc, why.text);
+    }
+}
+
+static int renew_due(struct renewal *r, struct err *err)
+{
+    struct due due = {.at = NULL};
+    uint64_t now = now_ms();
+    active_versions_save(r->shelf, r->documents, shelf_last_status(r->shelf)); /* before their files are overwritten */
+    next_version_each_due(r->shelf, now, count_due, &due);
+    due = (struct due){.max = due.count, .at = calloc(due.count + 1, sizeof(*due.at))};
+    if (due.at == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    next_version_each_due(r->shelf, now, count_due, &due);
+    for (size_t i = 0; i < due.count; i++) {
+        renew_one(r, due.at[i], now);
+        document_unref(due.at[i]);
+    }
+    free(due.at);
+    return 0;
+}
+
+/* Does the text of the next status name another document than the last one does? */
+static bool names_more(const struct document *last, struct bytes text)
+{
+    struct document *next = NULL;
+    bool differs = document_parse(text, "the next status", &next, NULL) != 0;
+    for (size_t i = 0; !differs && i < next->status.document_count; i++) {
+        const struct status_entry *is = &next->status.documents[i];
+        const struct status_entry *was = active_versions_entry(&last->status, is->type, is->name);
+        differs = was == NULL || memcmp(was->hash, is->hash, HASH_LEN) != 0;
+    }
+    document_unref(next);
+    return differs;
+}
+
+/* While its successor is held back, the version in force keeps ageing. */
+static void check_held_back(struct renewal *r)
+{
+    const struct status *status = &shelf_last_status(r->shelf)->status;
+    for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
+        const struct document *newest = shelf_find(r->shelf, e->type, bytes_str(e->name));
+        struct document *d =
+            newest != NULL && newest->version > e->version ? named_find(r->shelf, r->documents, e) : NULL;
+        if (d != NULL)
+            fails(r, d, ERR_UNAVAILABLE, "its next version is not in force");
+        document_unref(d);
+    }
+}
+
+/* Each time that the timer comes, which is every 11 to 13 hours: so more than two of its three days are always left. */
+static bool status_is_due(const struct document *last, uint64_t now)
+{
+    return now >= last->issued_ms + (last->expires_ms - last->issued_ms) / 8;
+}
+
+static int renew_the_status(struct renewal *r, struct err *err)
+{
+    const struct renew_changes changes = {.documents = r->documents, .is_renewal = true};
+    struct document *last = shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    struct buf text;
+    if (last == NULL)
+        return err_set(err, ERR_STATUS,
+                       "%s has no status to go on from: `enfilade document status` makes the first one", r->documents);
+    TRY(renew_status(r->shelf, &changes, now_ms(), r->status_ms, &text, err));
+    (void)document_ref(last);
+    bool is_due = status_is_due(last, now_ms()) || names_more(last, buf_view(&text));
+    int rc = is_due ? sign_and_publish(r, last, &text, err) : 0;
+    buf_done(&text);
+    document_unref(last);
+    active_versions_serve(r->shelf, r->documents, shelf_last_status(r->shelf), r->documents);
+    check_held_back(r);
+    return rc;
+}
+
+static int renew_the_bulk(struct renewal *r, struct err *err)
+{
+    struct renew_envelopes_counts counts;
+    (void)flock(dirfd(r->lock), LOCK_UN);
+    TRY(renew_envelopes(r->shelf, r->documents, &r->ring, now_ms(), &counts, err));
+    r->round_count += counts.renewed;
+    r->urgent_count += counts.urgent;
+    if (counts.urgent > 0)
+        r->urgent_code = counts.urgent_code;
+    return 0;
+}
+
+static int renew_round(struct renewal *r, struct err *err)
+{
+    r->urgent_count = r->round_count = 0;
+    int rc = r->network != NULL ? open_network(r, err) : open_configured(r, err);
+    if (rc == 0)
+        rc = put_documents(r, err);
+    if (rc == 0)
+        rc = renew_due(r, err);
+    if (rc == 0)
+        rc = renew_the_status(r, err);
+    if (rc == 0 && renew_envelopes_exist(r->documents))
+        rc = renew_the_bulk(r, err);
+    if (rc == 0 && r->round_count == 0)
+        say("nothing is due;", shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE));
+    close_round(r);
+    return rc != 0 || r->urgent_count == 0
+               ? rc
+               : err_set(err, r->urgent_code, "could not be renewed here, and end soon: %zu; see above",
+                         r->urgent_count);
+}
+
+/* ---- for ever */
+
+/* Until it is time again, or somebody asks (SIGHUP). False: it shall end. */
+static bool wait_ms(const sigset_t *set, uint64_t ms)
+{
+    const struct timespec span = {.tv_sec = (time_t)(ms / 1000), .tv_nsec = (long)(ms % 1000) * 1000000};
+    int number;
+    do
+        number = sigtimedwait(set, NULL, &span);
+    while (number < 0 && errno == EINTR);
+    return number < 0 || number == SIGHUP;
+}
+
+static int renew_for_ever(struct renewal *r, uint64_t every_ms)
+{
+    sigset_t set;
+    (void)sigemptyset(&set);
+    (void)sigaddset(&set, SIGTERM);
+    (void)sigaddset(&set, SIGINT);
+    (void)sigaddset(&set, SIGHUP);
+    (void)sigprocmask(SIG_BLOCK, &set, NULL);
+    for (;;) {
+        struct err err = {0};
+        uint64_t next_ms = every_ms;
+        if (renew_round(r, &err) != 0) {
+            (void)cli_fail(&err, false);
+            next_ms = every_ms < RETRY_MS ? every_ms : RETRY_MS;
+        }
+        if (!wait_ms(&set, next_ms))
+            return EXIT_DONE;
+    }
+}
+
+int verb_renew(int argc, char **argv)
+{
+    struct renewal r = {.status_ms = STATUS_SPAN_MS};
+    const char *every = NULL, *status = NULL;
+    struct cli_list words = {.count = 0};
+    const struct cli_option options[] = {{"config", .value = &r.config},
+                                         {"keys", .value = &r.keys},
+                                         {"network", .value = &r.network},
+                                         {"status", .value = &status},
+                                         {"every", .value = &every}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (words.count != 0 || (r.network == NULL) == (r.keys == NULL) || (r.network != NULL && r.config != NULL))
+        return cli_usage("renew: --keys with --config, or --network alone");
+    struct err err = {0};
+    uint64_t every_ms = 0;
+    int rc = secret_setup(&err);
+    if (rc == 0 && every != NULL)
+        rc = cli_span(every, "every", &every_ms, &err);
+    if (rc == 0 && status != NULL)
+        rc = cli_span(status, "status", &r.status_ms, &err);
+    if (rc == 0 && every != NULL)
+        return renew_for_ever(&r, every_ms);
+    if (rc == 0)
+        rc = renew_round(&r, &err);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+}

@@ -1,0 +1,101 @@
+/* renew_envelopes: the envelopes pass one at a time, and none comes onto the shelf. */
+#include "orchestrator/admin/document/renew_envelopes.h"
+#include "common/base/clock.h"
+#include "common/base/file.h"
+#include "common/base/yaml.h"
+#include "common/documents/expiry.h"
+#include "orchestrator/admin/envelope_index.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define NAMED_MAX 10u /* failures */
+
+struct renewing {
+    const struct shelf *shelf;
+    const struct keyring *keys;
+    uint64_t now_ms;
+    struct renew_envelopes_counts counts;
+    size_t failed_count;
+};
+
+static bool is_due(void *arg, const struct envelope_header *c)
+{
+    const struct renewing *r = arg;
+    return next_version_is_due(&(struct document){.issued_ms = c->issued_ms, .expires_ms = c->expires_ms}, r->now_ms);
+}
+
+static int write_next(const struct renewing *r, const struct indexed_envelope *e, struct err *err)
+{
+    struct required_signers who;
+    struct buf note;
+    TRY(next_version_signers(r->shelf, e->document, &who, err));
+    TRY(next_version_text(r->shelf, e->document, r->now_ms, 0, &note, err));
+    size_t unsigned_len = note.len;
+    int rc = keyring_sign(r->keys, &who, &note, err);
+    if (rc == 0 && note.len == unsigned_len)
+        rc = err_set(err, ERR_UNAVAILABLE, "that takes the signature of %s: run `enfilade renew` with that key",
+                     who.keys->name);
+    if (rc == 0)
+        rc = file_write(e->path, buf_view(&note), 0644, err);
+    buf_done(&note);
+    return rc;
+}
+
+static int renew_one(void *arg, const struct indexed_envelope *e, struct err *err)
+{
+    struct renewing *r = arg;
+    struct err why = {.code = 0};
+    char until[CLOCK_TEXT_LEN + 1];
+    (void)err;
+    if (e->path == NULL) /* the shelf's are the caller's */
+        return 0;
+    int rc = write_next(r, e, &why);
+    if (rc == 0) {
+        r->counts.renewed++;
+        return 0;
+    }
+    clock_text(e->document->expires_ms, until);
+    if (r->failed_count++ < NAMED_MAX)
+        (void)fprintf(stderr, "enfilade: %s ends at %s, and cannot be renewed: %s\n", e->path, until, why.text);
+    if (expiry_step(e->document->issued_ms, e->document->expires_ms, r->now_ms) != EXPIRY_FAR) {
+        r->counts.urgent++;
+        r->counts.urgent_code = rc;
+    }
+    return 0;
+}
+
+static void path_of(const char *documents, char ret[PATH_MAX])
+{
+    (void)snprintf(ret, PATH_MAX, "%.*s/envelopes", PATH_MAX - 16, documents);
+}
+
+bool renew_envelopes_exist(const char *documents)
+{
+    char path[PATH_MAX];
+    path_of(documents, path);
+    return access(path, F_OK) == 0;
+}
+
+int renew_envelopes(const struct shelf *s, const char *documents, const struct keyring *keys, uint64_t now_ms,
+                    struct renew_envelopes_counts *ret, struct err *err)
+{
+    struct renewing r = {.shelf = s, .keys = keys, .now_ms = now_ms};
+    char path[PATH_MAX];
+    path_of(documents, path);
+    int lock = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (lock < 0)
+        return file_fault(path, errno, "opened", err);
+    int rc = flock(lock, LOCK_EX) == 0 ? envelope_index_each_of(s, documents, is_due, renew_one, &r, err)
+                                       : file_fault(path, errno, "locked", err);
+    (void)close(lock);
+    TRY(rc);
+    if (r.counts.renewed + r.failed_count > 0)
+        (void)fprintf(stderr, "enfilade: %s: %zu renewed, %zu due but not renewed\n", path, r.counts.renewed,
+                      r.failed_count);
+    *ret = r.counts;
+    return 0;
+}

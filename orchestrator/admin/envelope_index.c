@@ -1,0 +1,355 @@
+/* envelope_index: a sorted list of the heads of envelopes, with where each one lies. */
+#include "orchestrator/admin/envelope_index.h"
+#include "common/base/clock.h"
+#include "common/base/yaml_scan.h"
+#include "common/documents/folder.h"
+#include "common/documents/revoked.h"
+#include "common/documents/user_text.h"
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define FIRST_PROGRESS_MS 1000u
+#define PROGRESS_MS 5000u
+
+struct envelope_index_entry {
+    struct envelope_header card;
+    struct document *held;     /* a shelf's, referenced; or NULL, and then */
+    const char *folder, *name; /* these two together are its path */
+    bool is_named;             /* by the user: what is wrong with it is an error */
+};
+
+static bool is_progress_due(struct envelope_index *p)
+{
+    struct clock clock = clock_system();
+    uint64_t now_ms = clock.monotonic_ms(clock.arg);
+    if (p->progress_ms == 0)
+        p->progress_ms = now_ms + FIRST_PROGRESS_MS;
+    if (p->is_quiet || now_ms < p->progress_ms)
+        return false;
+    p->progress_ms = now_ms + PROGRESS_MS;
+    return true;
+}
+
+static int leave_out(struct envelope_index *p, bool is_named, const struct err *why, struct err *err)
+{
+    if (is_named || why->code == ERR_NOMEM)
+        return err_set(err, why->code, "%s", why->text);
+    if (p->left_count++ == 0)
+        p->left = *why;
+    return 0;
+}
+
+/* ---- adding */
+
+bool envelope_index_accepts(struct bytes text)
+{
+    static const char first[] = "enfilade: envelope/v1\n";
+    return text.len >= strlen(first) && memcmp(text.p, first, strlen(first)) == 0;
+}
+
+static struct envelope_header card_of(const struct document *d)
+{
+    struct envelope_header c = {.generation = d->version, .issued_ms = d->issued_ms, .expires_ms = d->expires_ms};
+    memcpy(c.id, d->envelope.id, sizeof(c.id));
+    memcpy(c.owner, d->envelope.owner, sizeof(c.owner));
+    return c;
+}
+
+static int add_item(struct envelope_index *p, const struct envelope_index_entry *item, struct err *err)
+{
+    if (p->count == ENVELOPE_INDEX_MAX)
+        return err_set(err, ERR_FULL, "more than %u envelopes; take the files of older generations away",
+                       ENVELOPE_INDEX_MAX);
+    if (p->count == p->size) {
+        size_t size = p->size + p->size / 2 + 64;
+        struct envelope_index_entry *at = realloc(p->at, size * sizeof(*at));
+        if (at == NULL)
+            return err_set(err, ERR_NOMEM, "out of memory");
+        p->at = at;
+        p->size = size;
+    }
+    p->at[p->count++] = *item;
+    p->is_sorted = false;
+    return 0;
+}
+
+struct adding {
+    struct envelope_index *pile;
+    const char *folder; /* kept; how the paths begin */
+    bool is_named;
+    size_t file_count;
+    struct err *err;
+    int rc;
+};
+
+static void add_held(void *arg, struct document *d)
+{
+    struct adding *a = arg;
+    const char *policy = a->pile->policy;
+    if (a->rc != 0 || d->type != DOCUMENT_ENVELOPE || (policy != NULL && strcmp(d->envelope.policy_name, policy) != 0))
+        return;
+    a->rc = add_item(a->pile, &(struct envelope_index_entry){.card = card_of(d), .held = d}, a->err);
+    if (a->rc == 0)
+        (void)document_ref(d);
+}
+
+int envelope_index_add_shelf(struct envelope_index *p, const struct shelf *s, struct err *err)
+{
+    struct adding a = {.pile = p, .err = err};
+    shelf_each(s, add_held, &a);
+    return a.rc;
+}
+
+/* These keys stand before the shares, where the reading stops: it costs a tenth of a parse. */
+static int read_head(struct bytes note, struct envelope_header *ret, name_text ret_policy, struct err *err)
+{
+    name_text id, owner, generation, issued, expires;
+    const struct yaml_claim claims[] = {{"id", id, sizeof(id)},
+                                        {"owner", owner, sizeof(owner)},
+                                        {"generation", generation, sizeof(generation)},
+                                        {"policy", ret_policy, sizeof(name_text)},
+                                        {"issued", issued, sizeof(issued)},
+                                        {"expires", expires, sizeof(expires)}};
+    struct bytes text;
+    TRY(note_text(note, &text, err));
+    TRY(yaml_claims(text, claims, sizeof(claims) / sizeof(claims[0]), err));
+    TRY(text_hex(id, "id", ret->id, sizeof(ret->id), err));
+    TRY(text_hex(owner, "owner", ret->owner, sizeof(ret->owner), err));
+    TRY(text_u64(generation, "generation", 1, UINT64_MAX, &ret->generation, err));
+    TRY(text_time(issued, "issued", &ret->issued_ms, err));
+    return text_time(expires, "expires", &ret->expires_ms, err);
+}
+
+static const char *keep(struct envelope_index *p, const char *text)
+{
+    char *kept = arena_alloc(&p->memory, 1, strlen(text) + 1);
+    return kept != NULL ? memcpy(kept, text, strlen(text) + 1) : NULL;
+}
+
+static int add_file(void *arg, const char *path, struct bytes note, const struct err *unread)
+{
+    struct adding *a = arg;
+    struct envelope_index *p = a->pile;
+    struct envelope_index_entry item = {.folder = a->folder, .is_named = a->is_named};
+    struct err why = {.code = 0};
+    name_text policy;
+    a->file_count++;
+    if (is_progress_due(p))
+        (void)fprintf(stderr, "enfilade: %s: %zu files are read\n", a->folder, a->file_count);
+    if (unread != NULL || user_text_check(note, path, &why) != 0)
+        return leave_out(p, a->is_named, unread != NULL ? unread : &why, a->err);
+    if (!envelope_index_accepts(note))
+        return 0;
+    if (read_head(note, &item.card, policy, &why) != 0) {
+        (void)err_wrap(&why, why.code, "%s", path);
+        return leave_out(p, a->is_named, &why, a->err);
+    }
+    if (p->policy != NULL && strcmp(policy, p->policy) != 0)
+        return 0;
+    item.name = keep(p, path + strlen(a->folder));
+    return item.name != NULL ? add_item(p, &item, a->err) : err_set(a->err, ERR_NOMEM, "out of memory");
+}
+
+static int add_folder(struct envelope_index *p, const char *path, bool is_named, struct err *err)
+{
+    struct adding a = {.pile = p, .folder = keep(p, path), .is_named = is_named, .err = err};
+    return a.folder != NULL ? folder_each(path, add_file, &a, err) : err_set(err, ERR_NOMEM, "out of memory");
+}
+
+static bool is_folder(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
+int envelope_index_add_bulk(struct envelope_index *p, const char *documents, struct err *err)
+{
+    char path[PATH_MAX];
+    if (documents == NULL)
+        return 0;
+    if (snprintf(path, sizeof(path), "%s/envelopes", documents) >= PATH_MAX)
+        return err_set(err, ERR_TOO_LONG, "%.200s…: the path is too long", documents);
+    return is_folder(path) ? add_folder(p, path, false, err) : 0;
+}
+
+int envelope_index_add_documents(struct envelope_index *p, const char *documents, struct err *err)
+{
+    if (documents != NULL && is_folder(documents))
+        TRY(add_folder(p, documents, false, err));
+    return envelope_index_add_bulk(p, documents, err);
+}
+
+int envelope_index_add_path(struct envelope_index *p, const char *path, struct err *err)
+{
+    if (is_folder(path)) {
+        TRY(add_folder(p, path, true, err));
+        return envelope_index_add_bulk(p, path, err);
+    }
+    struct adding a = {.pile = p, .folder = "", .is_named = true, .err = err};
+    struct buf note;
+    int rc = file_read(path, NOTE_MAX, &note, err);
+    if (rc == 0)
+        rc = add_file(&a, path, buf_view(&note), NULL);
+    buf_done(&note);
+    return rc;
+}
+
+/* ---- one after the other */
+
+static int by_secret(const struct envelope_header *a, const struct envelope_header *b)
+{
+    int order = memcmp(a->id, b->id, sizeof(a->id));
+    return order != 0 ? order : memcmp(a->owner, b->owner, sizeof(a->owner));
+}
+
+/* Of one secret the newest first; of two alike a shelf's, which is verified already. */
+static int in_order(const void *x, const void *y)
+{
+    const struct envelope_index_entry *a = x, *b = y;
+    int order = by_secret(&a->card, &b->card);
+    if (order != 0)
+        return order;
+    if (a->card.generation != b->card.generation)
+        return a->card.generation > b->card.generation ? -1 : 1;
+    if (a->card.issued_ms != b->card.issued_ms)
+        return a->card.issued_ms > b->card.issued_ms ? -1 : 1;
+    if (a->held != NULL || b->held != NULL)
+        return (a->held == NULL) - (b->held == NULL);
+    return strcmp(b->name, a->name);
+}
+
+static int open_note(const struct shelf *judge, struct bytes note, const char *path, struct document **ret,
+                     struct err *err)
+{
+    static const uint8_t none[HASH_LEN]; /* whether the shelf has it too does not matter */
+    struct document_claim claim;
+    struct shelf_judges judges;
+    const struct document *policy = NULL;
+    struct bytes text;
+    int rc = judge == NULL ? note_text(note, &text, err) : document_peek(note, &claim, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s", path);
+    if (judge == NULL)
+        return document_parse(text, path, ret, err);
+    rc = shelf_judges(judge, &claim, none, &judges) && judges.policy_count > 0
+             ? shelf_judges_open(&judges, note, path, ret, &policy, err)
+             : err_set(err, ERR_DOCUMENTS, "%s: its policy %s is not here", path, claim.policy);
+    shelf_judges_done(&judges);
+    return rc;
+}
+
+struct turn { /* of one envelope */
+    struct indexed_envelope envelope;
+    struct buf note;
+    char path[PATH_MAX];
+};
+
+static int turn_open(struct turn *t, const struct envelope_index_entry *item, const struct shelf *judge,
+                     struct err *err)
+{
+    struct indexed_envelope *e = &t->envelope;
+    if (item->held != NULL) {
+        *e = (struct indexed_envelope){.document = document_ref(item->held), .note = item->held->note};
+        return 0;
+    }
+    (void)snprintf(t->path, sizeof(t->path), "%s%s", item->folder, item->name);
+    TRY(file_read(t->path, NOTE_MAX, &t->note, err));
+    *e = (struct indexed_envelope){.note = buf_view(&t->note), .path = t->path};
+    TRY(open_note(judge, e->note, t->path, &e->document, err));
+    assert(e->document != NULL);
+    struct envelope_header now =
+        e->document->type == DOCUMENT_ENVELOPE ? card_of(e->document) : (struct envelope_header){0};
+    if (by_secret(&now, &item->card) != 0)
+        return err_set(err, ERR_STALE, "%s: was replaced by another document meanwhile", t->path);
+    return 0;
+}
+
+static void turn_done(struct turn *t)
+{
+    document_unref(t->envelope.document);
+    buf_done(&t->note);
+}
+
+struct showing {
+    const struct shelf *judge;
+    envelope_index_filter wants;
+    envelope_index_visit visit;
+    void *arg;
+};
+
+static bool is_wanted(const struct showing *s, struct envelope_header c)
+{
+    const struct document *status = s->judge != NULL ? shelf_find(s->judge, DOCUMENT_STATUS, BYTES_NONE) : NULL;
+    return (s->wants == NULL || s->wants(s->arg, &c)) &&
+           (status == NULL || !revoked_is_withdrawn(status, c.owner, c.id, c.generation));
+}
+
+/* items: those of one secret. Which of them is the true newest shows only when it is opened. */
+static int show_secret(struct envelope_index *p, const struct envelope_index_entry *items, size_t count,
+                       const struct showing *s, struct err *err)
+{
+    bool is_any_wanted = false, is_shown = false;
+    int rc = 0;
+    for (size_t i = 0; i < count && !is_any_wanted; i++)
+        is_any_wanted = is_wanted(s, items[i].card);
+    for (size_t i = 0; i < count && is_any_wanted && !is_shown && rc == 0; i++) {
+        struct turn t = {.envelope.document = NULL};
+        struct err why = {.code = 0};
+        why.code = turn_open(&t, &items[i], s->judge, &why);
+        if (why.code == 0 && p->verify != NULL && t.envelope.path != NULL)
+            why.code = p->verify(s->arg, &t.envelope, &why);
+        is_shown = why.code == 0;
+        if (!is_shown)
+            rc = leave_out(p, items[i].is_named, &why, err);
+        else if (is_wanted(s, card_of(t.envelope.document)))
+            rc = s->visit(s->arg, &t.envelope, err);
+        turn_done(&t);
+    }
+    return rc;
+}
+
+int envelope_index_each(struct envelope_index *p, const struct shelf *judge, envelope_index_filter wants,
+                        envelope_index_visit visit, void *arg, struct err *err)
+{
+    const struct showing s = {judge, wants, visit, arg};
+    if (p->count > 1 && !p->is_sorted)
+        qsort(p->at, p->count, sizeof(*p->at), in_order);
+    p->is_sorted = true;
+    for (size_t first = 0, end = 0; first < p->count; first = end) {
+        while (end < p->count && by_secret(&p->at[first].card, &p->at[end].card) == 0)
+            end++;
+        TRY(show_secret(p, p->at + first, end - first, &s, err));
+        if (is_progress_due(p))
+            (void)fprintf(stderr, "enfilade: %zu of %zu envelopes are done\n", end, p->count);
+    }
+    if (p->left_count > 0)
+        (void)fprintf(stderr, "enfilade: files left out of the folder of envelopes: %zu; the first: %s\n",
+                      p->left_count, p->left.text);
+    p->left_count = 0;
+    return 0;
+}
+
+void envelope_index_done(struct envelope_index *p)
+{
+    for (size_t i = 0; i < p->count; i++)
+        document_unref(p->at[i].held);
+    free(p->at);
+    arena_done(&p->memory);
+    *p = (struct envelope_index){.count = 0};
+}
+
+int envelope_index_each_of(const struct shelf *s, const char *documents, envelope_index_filter wants,
+                           envelope_index_visit visit, void *arg, struct err *err)
+{
+    struct envelope_index p = {.count = 0};
+    int rc = envelope_index_add_shelf(&p, s, err);
+    if (rc == 0)
+        rc = envelope_index_add_bulk(&p, documents, err);
+    if (rc == 0)
+        rc = envelope_index_each(&p, s, wants, visit, arg, err);
+    envelope_index_done(&p);
+    return rc;
+}

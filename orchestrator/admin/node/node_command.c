@@ -1,0 +1,51 @@
+/* node_command: progress and results, as lines or as JSON. */
+#include "orchestrator/admin/node/node_command.h"
+#include "orchestrator/cli/json.h"
+#include <stdarg.h>
+
+#define NEXT_MAX 16384u
+#define RESULT_MAX 65536u
+
+void node_command_progress(const struct order *o, const char *format, ...)
+{
+    va_list args;
+    if (o->json)
+        return;
+    va_start(args, format);
+    fputs("enfilade: ", stderr);
+    vfprintf(stderr, format, args);
+    fputs("\n", stderr);
+    va_end(args);
+}
+
+int node_command_finish(const struct order *o, struct node_command_result result, struct err *err, const char *format,
+                        ...)
+{
+    char next[NEXT_MAX];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(next, sizeof(next), format, args);
+    va_end(args);
+    const char *const rows[][2] = {{"node", result.node},
+                                   {"state", result.state},
+                                   {"file", result.file},
+                                   {"fingerprint", result.fingerprint},
+                                   {"next", next}};
+    struct buf out;
+    struct json j;
+    buf_init(&out, RESULT_MAX);
+    json_start(&j, &out);
+    if (o->json)
+        json_open(&j, NULL, '{');
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        if (rows[i][1] != NULL && o->json)
+            json_text(&j, rows[i][0], rows[i][1]);
+        else if (rows[i][1] != NULL)
+            buf_printf(&out, "%-12s %s\n", rows[i][0], rows[i][1]);
+    }
+    if (o->json) {
+        json_close(&j, '}');
+        buf_str(&out, "\n");
+    }
+    return cli_print(&out) == EXIT_DONE ? 0 : err_set(err, ERR_IO, "done, but not reported");
+}

@@ -1,0 +1,299 @@
+/* roster_change: revocation, roster, status, in an order in which every stop leaves a working network. */
+#include "orchestrator/admin/node/roster_change.h"
+#include "common/documents/succession.h"
+#include "common/documents/write.h"
+#include "orchestrator/admin/document/active_versions.h"
+#include "orchestrator/admin/document/outage.h"
+#include "orchestrator/admin/network_precheck.h"
+#include "orchestrator/base/words.h"
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define FIRST_SPAN_MS (30 * DAY_MS)
+#define DRAFT "roster.draft" /* no *.note, so nodes pass it over */
+
+static int open_configured(struct roster_change *a, const struct client_config *c, struct err *err)
+{
+    if (c->documents == NULL)
+        return err_set(err, ERR_CONFIG, "%s: `documents` is missing", cli_config(a->command->config));
+    words_copy(a->folder.text, sizeof(a->folder.text), c->documents);
+    words_copy(a->network, sizeof(a->network), c->network);
+    TRY(path_lock(a->folder.text, LOCK_EX, &a->lock, err));
+    TRY(folder_add(&a->binder.files, c->root, err));
+    TRY(binder_read(&a->binder, a->folder.text, c->root_hash, err));
+    a->shelf = a->binder.shelf;
+    if (a->binder.left.code != 0)
+        node_command_progress(a->command, "left out: %s", a->binder.left.text);
+    return keyring_open(a->command->keys, &a->ring, err);
+}
+
+static int open_network(struct roster_change *a, const char *folder, struct err *err)
+{
+    TRY(ceremony_open(folder, &a->ceremony, err));
+    a->shelf = a->ceremony.shelf;
+    a->folder = path_in(folder, "config");
+    words_copy(a->network, sizeof(a->network), a->ceremony.network);
+    return keyring_open(path_in(folder, "keys").text, &a->ring, err);
+}
+
+int roster_change_open(const struct order *o, struct roster_change *ret, struct err *err)
+{
+    struct client_config *c = NULL;
+    *ret = (struct roster_change){.command = o, .lock = -1};
+    if ((o->network == NULL) == (o->keys == NULL) || (o->network != NULL && o->config != NULL))
+        return err_set(err, ERR_USAGE, "give --keys with --config, or --network alone");
+    if (o->network != NULL)
+        return open_network(ret, o->network, err);
+    TRY(config_load(cli_config(o->config), &c, err));
+    int rc = open_configured(ret, c, err);
+    config_free(c);
+    return rc;
+}
+
+void roster_change_close(struct roster_change *a)
+{
+    keyring_close(&a->ring);
+    binder_done(&a->binder);
+    ceremony_close(&a->ceremony);
+    if (a->lock >= 0)
+        (void)close(a->lock);
+}
+
+/* ERR_UNAVAILABLE: the text names who has yet to sign. */
+static int sign(const struct roster_change *a, enum document_type type, struct buf *note, struct err *err)
+{
+    struct required_signers who;
+    struct buf missing;
+    TRY(next_version_signers(a->shelf, &(struct document){.type = type}, &who, err));
+    TRY(keyring_sign(&a->ring, &who, note, err));
+    TRY(next_version_missing_signers(&who, buf_view(note), &missing, err));
+    int rc = missing.len == 0 ? 0
+                              : err_set(err, ERR_UNAVAILABLE, "the next %s needs the signature of %.*s",
+                                        document_type_name(type), (int)missing.len, (const char *)missing.p);
+    buf_done(&missing);
+    return rc;
+}
+
+static int publish(struct roster_change *a, struct bytes note, struct err *err)
+{
+    enum shelf_outcome outcome;
+    const struct document *d = NULL;
+    TRY(shelf_offer(a->shelf, note, "the next version", now_ms(), &outcome, &d, err));
+    TRY(a->command->network != NULL ? ceremony_publish(&a->ceremony, d->note, err)
+                                    : binder_put(&a->binder, d, a->folder.text, err));
+    node_command_progress(a->command, "%s %" PRIu64 " is in %s", document_type_name(d->type), d->version,
+                          a->folder.text);
+    return 0;
+}
+
+/* ---- status */
+
+static int issue_status(struct roster_change *a, const char *revoked, struct err *err)
+{
+    const struct renew_changes changes = {.revoke_nodes = {revoked},
+                                          .revoke_node_count = revoked != NULL,
+                                          .documents = a->folder.text,
+                                          .is_roster_checked = a->is_roster_checked};
+    const struct document *last = shelf_last_status(a->shelf);
+    uint64_t span_ms = last->expires_ms - last->issued_ms;
+    struct err why = {0};
+    struct buf note;
+    if (a->command->network != NULL)
+        return ceremony_status(&a->ceremony, &changes, span_ms, err);
+    TRY(renew_status(a->shelf, &changes, now_ms(), span_ms, &note, err));
+    int rc = sign(a, DOCUMENT_STATUS, &note, &why);
+    rc = rc == 0 ? publish(a, buf_view(&note), err)
+                 : err_set(err, rc, "%s: have its holder run `enfilade document status%s%s%s`, then repeat this",
+                           why.text, revoked != NULL ? " --revoke-node " : "", revoked != NULL ? revoked : "",
+                           revoked == NULL && a->command->allow_outage ? " --" OUTAGE_OPTION : "");
+    buf_done(&note);
+    return rc;
+}
+
+int roster_change_publish_status(struct roster_change *a, struct err *err)
+{
+    const struct document *status = shelf_last_status(a->shelf),
+                          *roster = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    if (status == NULL || roster == NULL)
+        return 0;
+    for (size_t i = 0; i < status->status.document_count; i++)
+        if (status_entry_names(&status->status.documents[i], roster))
+            return 0;
+    return issue_status(a, NULL, err);
+}
+
+/* Mirrors keep a log under its author's name, so the name must never come back. */
+static int retire_name(struct roster_change *a, const char *name, struct err *err)
+{
+    const struct document *status = shelf_last_status(a->shelf);
+    if (name == NULL || status == NULL || status_revokes(status, REVOKED_NODE, bytes_str(name)))
+        return 0;
+    return issue_status(a, name, err);
+}
+
+/* ---- roster */
+
+/* A second roster under a version that is out already would split the network. */
+static int check_newest(const struct roster_change *a, const struct document *last, struct err *err)
+{
+    struct buf text;
+    if (last == NULL && (shelf_last_status(a->shelf) != NULL || a->binder.left.code != 0))
+        return err_set(err, ERR_CONFIG, "%s has no usable roster: bring the newest", a->folder.text);
+    if (last == NULL)
+        return 0;
+    int rc = next_version_text(a->shelf, last, now_ms(), 0, &text, err);
+    if (rc == 0)
+        buf_done(&text);
+    return rc == ERR_STALE
+               ? err_set(err, rc, "the status names another roster than %s has: bring that one", a->folder.text)
+               : rc;
+}
+
+static void list_nodes(const struct roster *last, const struct roster_node *comes, const char *goes,
+                       struct roster *next)
+{
+    for (size_t i = 0; i < last->count; i++) {
+        const struct roster_node *n = &last->nodes[i];
+        if (comes != NULL && strcmp(n->name, comes->name) == 0) {
+            n = comes;
+            comes = NULL;
+        }
+        if (goes == NULL || strcmp(n->name, goes) != 0)
+            next->nodes[next->count++] = *n;
+    }
+    if (comes != NULL)
+        next->nodes[next->count++] = *comes;
+}
+
+/* The draft, if it says just what `next` does, dates apart: signatures never go on another text. */
+static int read_draft(const char *path, struct document next, struct buf *ret_note, struct err *err)
+{
+    struct document *draft = NULL;
+    struct buf text = {0};
+    TRY(cli_read_typed(path, ret_note, &draft, err));
+    next.expires_ms = draft->issued_ms + (next.expires_ms - next.issued_ms);
+    next.issued_ms = draft->issued_ms;
+    int rc = document_write(&next, &text, err);
+    if (rc == 0 && !bytes_equal(buf_view(&text), draft->text))
+        rc = err_set(err, ERR_USAGE, "%s is the draft of another change: finish that first, or delete the file", path);
+    buf_done(&text);
+    document_unref(draft);
+    return rc;
+}
+
+static int sign_roster(struct roster_change *a, const struct document *next, struct buf *ret_note, struct err *err)
+{
+    const struct path draft = path_in(a->folder.text, DRAFT);
+    struct err why = {0};
+    TRY(path_exists(a->folder.text, DRAFT) ? read_draft(draft.text, *next, ret_note, err)
+                                           : document_write(next, ret_note, err));
+    int rc = sign(a, DOCUMENT_ROSTER, ret_note, &why);
+    if (rc != ERR_UNAVAILABLE)
+        return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
+    TRY(file_write(draft.text, buf_view(ret_note), 0644, err));
+    return err_set(err, rc, "%s: have %s signed (`enfilade document sign`), put it back and repeat this", why.text,
+                   draft.text);
+}
+
+static int issue_roster(struct roster_change *a, const struct document *next, const char *goes, struct err *err)
+{
+    struct buf note = {0};
+    int rc = sign_roster(a, next, &note, err);
+    if (rc == 0)
+        rc = retire_name(a, goes, err);
+    if (rc == 0)
+        rc = publish(a, buf_view(&note), err);
+    if (rc == 0)
+        (void)remove(path_in(a->folder.text, DRAFT).text);
+    a->is_roster_checked = rc == 0;
+    buf_done(&note);
+    return rc;
+}
+
+/* The caller frees ret->roster.nodes, also after a failure. */
+static int draft_roster(const struct roster_change *a, const struct roster_node *comes, const char *goes,
+                        struct document *ret, struct err *err)
+{
+    static const struct document none = {.expires_ms = FIRST_SPAN_MS};
+    const struct document *last = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    *ret = (struct document){.type = DOCUMENT_ROSTER, .issued_ms = cli_now_s_ms()};
+    TRY(check_newest(a, last, err));
+    if (last == NULL)
+        last = &none;
+    ret->version = last->version + 1;
+    ret->expires_ms = ret->issued_ms + (last->expires_ms - last->issued_ms);
+    words_copy(ret->network, sizeof(ret->network), a->network);
+    ret->roster = last->roster;
+    ret->roster.count = 0;
+    ret->roster.nodes = calloc(last->roster.count + 1, sizeof(*ret->roster.nodes));
+    if (ret->roster.nodes == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    list_nodes(&last->roster, comes, goes, &ret->roster);
+    TRY(network_precheck(ret, now_ms(), err));
+    return succession_roster(last, ret, err);
+}
+
+/* Before the first status nothing is in force, so nothing can close. */
+static int find_outage(const struct roster_change *a, const struct document *next, struct outage_report *ret,
+                       struct err *err)
+{
+    const struct document *status = shelf_last_status(a->shelf);
+    const struct outage_change change = {.shelf = a->shelf,
+                                         .documents = a->folder.text,
+                                         .status_before = status,
+                                         .status_after = status,
+                                         .roster_before = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE),
+                                         .roster_after = next,
+                                         .down = &a->command->down,
+                                         .replaced = a->command->replace,
+                                         .is_quiet = a->command->json};
+    return status != NULL ? outage_check(&change, ret, err) : 0;
+}
+
+static int check_outage(const struct roster_change *a, const struct document *next, const char *goes, struct err *err)
+{
+    const struct order *o = a->command;
+    struct outage_report r = {.count = 0};
+    int rc = find_outage(a, next, &r, err);
+    bool is_allowed = o->allow_outage || (o->lose_secrets && r.count == r.closed_count);
+    if (rc == 0)
+        rc = outage_refuse(&r, is_allowed, o->json, err);
+    if (rc == ERR_USAGE && goes != NULL && r.closed_count > 0 && !o->lose_secrets)
+        (void)err_set(err, rc,
+                      "without %s, %zu of the envelopes here would never open again: run `enfilade "
+                      "reseal` while it serves, or restore its backup. --lose-secrets gives them up. "
+                      "The first: %s",
+                      goes, r.closed_count, r.first);
+    outage_done(&r);
+    return rc;
+}
+
+int roster_change_would_interrupt(const struct roster_change *a, const struct roster_node *comes, const char *goes,
+                                  bool *ret, struct err *err)
+{
+    struct document next;
+    struct outage_report r = {.count = 0};
+    int rc = draft_roster(a, comes, goes, &next, err);
+    if (rc == 0)
+        rc = find_outage(a, &next, &r, err);
+    *ret = r.count > r.closed_count;
+    outage_done(&r);
+    free(next.roster.nodes);
+    return rc;
+}
+
+int roster_change_publish(struct roster_change *a, const struct roster_node *comes, const char *goes, struct err *err)
+{
+    struct document next;
+    int rc = draft_roster(a, comes, goes, &next, err);
+    if (rc == 0)
+        rc = check_outage(a, &next, goes, err);
+    if (rc == 0) {
+        active_versions_save(a->shelf, a->folder.text, shelf_last_status(a->shelf));
+        rc = issue_roster(a, &next, goes, err);
+    }
+    free(next.roster.nodes);
+    return rc;
+}

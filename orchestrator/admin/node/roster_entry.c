@@ -1,0 +1,162 @@
+/* roster_entry: a roster of one node. */
+#include "orchestrator/admin/node/roster_entry.h"
+#include "common/documents/write.h"
+#include "common/net/address.h"
+#include "orchestrator/base/words.h"
+#include <assert.h>
+
+#define GOSSIP_PORT 7700
+
+void roster_entry_init(struct listing *l, const struct roster_node *from)
+{
+    memset(l, 0, sizeof(*l));
+    if (from != NULL) {
+        assert(from->address_count <= ROSTER_ENTRY_ADDRESSES_MAX && from->identity.len <= sizeof(l->identity));
+        l->node = *from;
+        memcpy(l->addresses, from->addresses, from->address_count * sizeof(l->addresses[0]));
+        memcpy(l->identity, from->identity.der, from->identity.len);
+    }
+    l->node.addresses = l->addresses;
+    l->node.identity.der = l->identity;
+}
+
+static int take_address(const char *given, const char *option, char ret[64], struct err *err)
+{
+    struct address address;
+    struct err why = {0};
+    if (address_read(given, &address, &why) != 0)
+        return err_set(err, ERR_USAGE, "%s: %s", option, why.text);
+    if (strlen(given) >= 64)
+        return err_set(err, ERR_USAGE, "%s: longer than 63 characters", option);
+    words_copy(ret, 64, given);
+    return 0;
+}
+
+static int take_name(const char *given, const char *option, name_text ret, struct err *err)
+{
+    if (given == NULL)
+        return 0;
+    TRY(cli_value(text_name(given, option, err), err));
+    words_copy(ret, sizeof(name_text), given);
+    return 0;
+}
+
+int roster_entry_apply_options(struct listing *l, const struct order *o, struct err *err)
+{
+    struct roster_node *n = &l->node;
+    char usual[80];
+    const char *gossip = o->gossip;
+    if (o->address != NULL) {
+        TRY(take_address(o->address, "--address", l->addresses[0], err));
+        n->address_count = 1;
+        (void)snprintf(usual, sizeof(usual), "%.*s:%d", (int)(strrchr(o->address, ':') - o->address), o->address,
+                       GOSSIP_PORT);
+        if (gossip == NULL && (n->roles & NODE_MIRROR) != 0)
+            gossip = usual;
+    }
+    if (gossip != NULL)
+        TRY(take_address(gossip, "--gossip", n->gossip, err));
+    if (strcmp(n->gossip, l->addresses[0]) == 0)
+        return err_set(err, ERR_USAGE, "--address and --gossip need a port each");
+    TRY(take_name(o->region, "--region", n->region, err));
+    TRY(take_name(o->operator_, "--operator", n->operator_, err));
+    return take_name(o->vendor, "--vendor", n->vendor, err);
+}
+
+int roster_entry_read(const char *path, const char *network, struct listing *ret, struct err *err)
+{
+    struct buf file;
+    struct document *d = NULL;
+    int rc = cli_read_typed(path, &file, &d, err);
+    if (rc == 0 && (d->type != DOCUMENT_ROSTER || d->roster.count != 1))
+        rc = err_set(err, ERR_CONFIG, "%s is not an entry as `enfilade node join` writes it", path);
+    if (rc == 0 && strcmp(d->network, network) != 0)
+        rc = err_set(err, ERR_CONFIG, "%s is for network %s, not %s", path, d->network, network);
+    if (rc == 0)
+        roster_entry_init(ret, &d->roster.nodes[0]);
+    document_unref(d);
+    buf_done(&file);
+    return rc;
+}
+
+int roster_entry_write(struct listing *l, const char *network, const char *path, char ret_fingerprint[2 * HASH_LEN + 1],
+                       struct err *err)
+{
+    struct document d = {.type = DOCUMENT_ROSTER,
+                         .version = 1,
+                         .issued_ms = 1000,
+                         .expires_ms = 2000,
+                         .roster = {.nodes = &l->node, .count = 1}};
+    struct buf text;
+    uint8_t hash[HASH_LEN];
+    words_copy(d.network, sizeof(d.network), network);
+    TRY(document_write(&d, &text, err));
+    sha256(buf_view(&text), hash);
+    hex_encode(BYTES_OF(hash), ret_fingerprint);
+    int rc = path != NULL ? file_write(path, buf_view(&text), 0644, err) : 0;
+    buf_done(&text);
+    return rc;
+}
+
+const struct roster_node *roster_entry_current(const struct shelf *s, const char *name)
+{
+    const struct document *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
+    return roster != NULL ? roster_find(roster, bytes_str(name)) : NULL;
+}
+
+#define SAME(field) bytes_equal(BYTES_OF(a->field), BYTES_OF(b->field))
+
+/* What logs and envelopes depend on. */
+static bool same_member(const struct roster_node *a, const struct roster_node *b)
+{
+    return SAME(log.public) && SAME(seal) && SAME(kem) && SAME(peer) && a->profile == b->profile &&
+           ((a->roles ^ b->roles) & NODE_HSM) == 0;
+}
+
+static bool same_addresses(const struct roster_node *a, const struct roster_node *b)
+{
+    bool same = a->address_count == b->address_count;
+    for (size_t i = 0; same && i < a->address_count; i++)
+        same = strcmp(a->addresses[i], b->addresses[i]) == 0;
+    return same;
+}
+
+bool roster_entry_differs(const struct roster_node *a, const struct roster_node *b,
+                          char ret_fields[ROSTER_ENTRY_CHANGES_MAX])
+{
+    const struct {
+        const char *name;
+        bool same;
+    } fields[] = {
+        {" keys", same_member(a, b)},
+        {" identity", bytes_equal(BYTES(a->identity.der, a->identity.len), BYTES(b->identity.der, b->identity.len))},
+        {" mirror", SAME(mirror.public)},
+        {" roles", a->roles == b->roles},
+        {" addresses", same_addresses(a, b)},
+        {" gossip", strcmp(a->gossip, b->gossip) == 0},
+        {" region", strcmp(a->region, b->region) == 0},
+        {" operator", strcmp(a->operator_, b->operator_) == 0},
+        {" vendor", strcmp(a->vendor, b->vendor) == 0},
+    };
+    ret_fields[0] = '\0';
+    for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+        size_t len = strlen(ret_fields);
+        if (!fields[i].same)
+            words_copy(ret_fields + len, ROSTER_ENTRY_CHANGES_MAX - len, fields[i].name);
+    }
+    return ret_fields[0] != '\0';
+}
+
+int roster_entry_check_name(const struct shelf *s, const struct roster_node *n, struct err *err)
+{
+    const struct document *status = shelf_last_status(s);
+    const struct roster_node *listed = roster_entry_current(s, n->name);
+    if (status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(n->name)))
+        return err_set(err, ERR_USAGE, "%s was removed or revoked: join under a new name", n->name);
+    if (listed != NULL && !same_member(listed, n))
+        return err_set(err, ERR_USAGE,
+                       "the roster has %s with other keys, on which its log and its shares depend: restore "
+                       "its backup, or join under a new name and admit that with --replace %s",
+                       n->name, n->name);
+    return 0;
+}

@@ -1,0 +1,246 @@
+/* next_generation: the secret goes from the old payload to the new one in locked pieces of 64 KiB. */
+#include "orchestrator/admin/reseal/next_generation.h"
+#include "common/base/file.h"
+#include "orchestrator/base/words.h"
+#include "orchestrator/seal/payload_file.h"
+#include <errno.h>
+#include <limits.h>
+#include <unistd.h>
+
+struct making {
+    struct enf *e;
+    const struct next_generation_options *terms;
+    struct next_generation *result;
+    struct client_operation wanted;
+    struct papers papers;
+    struct chain_world world;
+    char path[PATH_MAX], payload_path[PATH_MAX];
+    struct payload_source old_payload;
+    struct secret *key;
+    FILE *payload;
+    struct buf note;
+};
+
+/* ---- what is to be done */
+
+static int read_present(const struct making *m, struct document **ret, struct err *err)
+{
+    struct document_trust trust = {.policy = m->world.policy};
+    struct buf note = {0};
+    int rc = file_read(m->path, NOTE_MAX, &note, err);
+    if (rc == 0)
+        rc = document_open(buf_view(&note), trust, m->path, ret, err);
+    buf_done(&note);
+    return rc;
+}
+
+/* Is it exposed, and would one that is sealed now not be? */
+static bool can_bind(const struct making *m, const struct envelope *e)
+{
+    return envelope_is_exposed(e, &m->world.policy->policy) && seal_binds(m->world.status);
+}
+
+static int judge_present(const struct making *m, const struct document *present, struct err *err)
+{
+    const struct envelope *old = &m->world.envelope->envelope, *there = &present->envelope;
+    bool is_ours = present->type == DOCUMENT_ENVELOPE && memcmp(there->id, old->id, sizeof(old->id)) == 0 &&
+                   memcmp(there->owner, old->owner, sizeof(old->owner)) == 0;
+    bool is_old = is_ours && memcmp(there->dek_commitment, old->dek_commitment, HASH_LEN) == 0;
+    bool fits = is_ours && next_members_match(&m->result->members, present, m->world.roster) && !can_bind(m, there);
+    if (fits && (is_old || there->generation == old->generation + 1)) {
+        m->result->outcome = NEXT_GENERATION_EXISTS;
+        m->result->generation = there->generation;
+    } else if (!is_old) {
+        return err_set(err, ERR_EQUIVOCATION,
+                       "%s does not follow generation %llu with today's members: remove it if it "
+                       "was never published, else give it as input",
+                       m->path, (unsigned long long)old->generation);
+    }
+    return 0;
+}
+
+/* false: the documents at hand do not suffice. */
+static bool look_up(struct making *m)
+{
+    const struct shelf *s = depot_shelf(m->e->depot);
+    const struct document *d = shelf_find_envelope(s, m->wanted.owner.public, m->wanted.envelope);
+    m->world =
+        (struct chain_world){.envelope = d,
+                             .policy = d != NULL ? shelf_policy_in_force(s, bytes_str(d->envelope.policy_name)) : NULL,
+                             .roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE),
+                             .status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE)};
+    return m->world.policy != NULL && shelf_fresh(s, now_ms(), NULL) == 0;
+}
+
+static int plan(struct making *m, struct err *err)
+{
+    struct next_generation *r = m->result;
+    struct document *present = NULL;
+    if (!look_up(m))
+        return err_set(err, ERR_STALE, "its documents are no longer in force");
+    TRY(next_members_choose(&m->world, &m->terms->overrides, &r->members, err));
+    struct envelope next = m->world.envelope->envelope;
+    r->binds = can_bind(m, &next);
+    bool is_due = r->members.changes[0] != '\0' || m->terms->all || r->binds;
+    next.is_bound = is_due ? seal_binds(m->world.status) : next.is_bound;
+    r->stays_exposed = envelope_is_exposed(&next, &m->world.policy->policy);
+    r->outcome = is_due ? NEXT_GENERATION_DUE : NEXT_GENERATION_UNCHANGED;
+    r->generation = m->world.envelope->version + is_due;
+    if (access(m->path, F_OK) != 0 && errno == ENOENT)
+        return 0;
+    TRY(read_present(m, &present, err));
+    int rc = judge_present(m, present, err);
+    document_unref(present);
+    return rc;
+}
+
+/* Unasked, a server may hold the very generation that would be made here, of another secret. */
+static int ask_servers(struct making *m, struct err *err)
+{
+    walk_inputs_done(&m->papers);
+    TRY(open_papers(m->e, m->wanted.name, NULL, &m->papers, err));
+    if (m->e->config->server_count > 0 && !m->papers.is_confirmed)
+        return err_set(err, m->papers.fetch_error.code, "no server says which generation is the newest: %s",
+                       m->papers.fetch_error.text);
+    return 0;
+}
+
+/* ---- doing it */
+
+static int read_piece(void *arg, struct secret *room, size_t *ret_len, struct err *err)
+{
+    struct making *m = arg;
+    *ret_len = 0;
+    return m->old_payload.left > 0 ? payload_read(&m->old_payload, room, ret_len, err) : 0;
+}
+
+static int write_chunk(void *arg, struct bytes chunk, struct err *err)
+{
+    const struct making *m = arg;
+    if (fwrite(chunk.p, 1, chunk.len, m->payload) != chunk.len)
+        return file_fault(m->payload_path, errno, "written", err);
+    return 0;
+}
+
+/* One that is there was left by an interrupted run: no envelope names it. */
+static int create_payload(struct making *m, struct err *err)
+{
+    char name[PAYLOAD_NAME_MAX];
+    payload_file_name(m->wanted.envelope, m->result->generation, name);
+    if (snprintf(m->payload_path, PATH_MAX, "%s/%s", m->terms->folder, name) >= PATH_MAX)
+        return err_set(err, ERR_USAGE, "--out: the path is too long");
+    m->payload = fopen(m->payload_path, "we");
+    return m->payload != NULL ? 0 : file_fault(m->payload_path, errno, "written", err);
+}
+
+static int seal_anew(struct making *m, struct err *err)
+{
+    const struct document *old = m->papers.envelope;
+    uint64_t issued_ms = now_ms() / 1000 * 1000, span_ms = m->terms->span_ms;
+    struct pin pins[STAGES_ALL_MAX];
+    for (size_t i = 0; i < old->envelope.stage_count; i++)
+        pins[i] = old->envelope.stages[i].pin;
+    struct seal_order o = {.operation = old->envelope.operation,
+                           .policy = m->papers.policy,
+                           .roster = m->world.roster,
+                           .status = m->world.status,
+                           .generation = m->result->generation,
+                           .issued_ms = issued_ms,
+                           .expires_ms = span_ms > 0 ? issued_ms + span_ms : old->expires_ms,
+                           .stages = m->result->members.stages,
+                           .stage_count = m->result->members.stage_count,
+                           .pins = pins,
+                           .key = old->envelope.key,
+                           .owner = m->terms->owner,
+                           .read = read_piece,
+                           .write = m->old_payload.file != NULL ? write_chunk : NULL,
+                           .arg = m};
+    memcpy(o.id, old->envelope.id, sizeof(o.id));
+    TRY(payload_unlock(old, &m->old_payload, m->key, err));
+    if (o.write != NULL)
+        TRY(create_payload(m, err));
+    TRY(seal(&o, &m->note, err));
+    if (m->payload != NULL && (fflush(m->payload) != 0 || fsync(fileno(m->payload)) != 0))
+        return file_fault(m->payload_path, errno, "written", err);
+    return file_write(m->path, buf_view(&m->note), 0644, err);
+}
+
+/* Only opening proves that the secret was sealed for a template. A thief of the owner key can list
+ * one whose shares are useless, and the next generation would have real ones. */
+static void warn_of_unopened(const struct making *m)
+{
+    const struct policy *p = &m->papers.policy->policy;
+    const struct policy_template *opened = policy_template(p, m->papers.chain->chain.template);
+    for (const struct policy_template *t = p->templates; opened != NULL && t < opened; t++)
+        if (envelope_sharing(&m->papers.envelope->envelope, t->name) != NULL)
+            (void)fprintf(stderr,
+                          "enfilade: warning: envelope %s was opened under template %s, and is "
+                          "also sealed for the weaker %s, which it lists. Publish it only if you "
+                          "sealed it so\n",
+                          m->papers.envelope->name, opened->name, t->name);
+}
+
+static int make(struct making *m, struct bytes note, struct err *err)
+{
+    /* Twice: the servers may lack the note, or this client the policy that judges it. */
+    bool is_taken = depot_offer(m->e->depot, note, "the file", NULL) == 0;
+    if (is_taken && m->terms->is_newest && plan(m, &(struct err){0}) == 0 &&
+        (m->result->outcome != NEXT_GENERATION_DUE || m->terms->dry_run))
+        return 0;
+    TRY(ask_servers(m, err));
+    int rc = depot_offer(m->e->depot, note, "the file", err);
+    if (rc != 0 && rc != ERR_EXPIRED) /* they may have it renewed */
+        return rc;
+    TRY(plan(m, err));
+    if (m->result->outcome != NEXT_GENERATION_DUE || m->terms->dry_run)
+        return 0;
+    TRY(payload_find(m->papers.envelope, m->e->config->payload, &m->old_payload, err));
+    TRY(open_key(m->e, &m->papers, &m->key, err));
+    TRY(plan(m, err)); /* the walk may have brought newer documents */
+    if (m->world.envelope != m->papers.envelope || m->result->outcome != NEXT_GENERATION_DUE)
+        return err_set(err, ERR_STALE, "its documents were replaced while it was opened");
+    warn_of_unopened(m);
+    TRY(seal_anew(m, err));
+    m->result->outcome = NEXT_GENERATION_CREATED;
+    return 0;
+}
+
+/* The owner's key has its name from the signature: the policy may not be here yet. */
+static int take_name(void *arg, struct bytes text, struct bytes name, struct bytes blob, struct err *err)
+{
+    struct note_key *owner = arg, named = *owner;
+    uint8_t id[4];
+    (void)text;
+    (void)err;
+    (void)snprintf(named.name, sizeof(named.name), "%.*s", (int)name.len, (const char *)name.p);
+    note_key_id(&named, id);
+    if (memcmp(id, blob.p, sizeof(id)) == 0)
+        *owner = named;
+    return 0;
+}
+
+int next_generation_make(struct enf *e, const struct next_generation_options *terms, struct bytes note,
+                         const struct document *given, struct next_generation *ret, struct err *err)
+{
+    struct making m = {.e = e, .terms = terms, .result = ret};
+    const struct client_config usual = *e->config;
+    struct bytes text;
+    words_copy(m.wanted.name, sizeof(m.wanted.name), given->envelope.operation);
+    memcpy(m.wanted.envelope, given->envelope.id, ENVELOPE_ID_LEN);
+    ed25519_key_public(terms->owner, m.wanted.owner.public);
+    TRY(note_each(note, take_name, &m.wanted.owner, &text, err));
+    if (snprintf(m.path, PATH_MAX, "%s/envelope-%s.note", terms->folder, given->name) >= PATH_MAX)
+        return err_set(err, ERR_USAGE, "--out: the path is too long");
+    buf_init(&m.note, NOTE_MAX);
+    e->config->operations = &m.wanted; /* the owner's key stands for a line in client.yaml */
+    e->config->operation_count = 1;
+    int rc = make(&m, note, err);
+    *e->config = usual;
+    if (m.payload != NULL)
+        (void)fclose(m.payload);
+    payload_source_done(&m.old_payload);
+    secret_free(m.key);
+    walk_inputs_done(&m.papers);
+    buf_done(&m.note);
+    return rc;
+}

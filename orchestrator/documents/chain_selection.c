@@ -1,0 +1,230 @@
+/* chain_selection: a chain from a file, from the configuration server, or from the generator. */
+#include "orchestrator/documents/chain_selection.h"
+#include "common/admission/preference.h"
+#include "common/documents/user_text.h"
+#include "orchestrator/base/loop.h"
+#include "orchestrator/documents/latency_probe.h"
+#include <string.h>
+
+#define CHAIN_LIFETIME_MS 3600000 /* of generated chains, when the policy allows that much */
+
+static struct chain_world world_of(const struct walk_inputs_request *s, const struct document *policy,
+                                   const struct document *envelope)
+{
+    const struct shelf *shelf = depot_shelf(s->depot);
+    return (struct chain_world){.policy = policy,
+                                .envelope = envelope,
+                                .roster = shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE),
+                                .status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)};
+}
+
+static struct chain_request wish_of(const struct walk_inputs_request *s, const char *operation)
+{
+    return (struct chain_request){.operation = operation,
+                                  .now_ms = now_ms(),
+                                  .lifetime_ms = CHAIN_LIFETIME_MS,
+                                  .needs = s->needs,
+                                  .hints = s->health != NULL ? s->health->hints : NULL,
+                                  .hint_count = s->health != NULL ? s->health->count : 0,
+                                  .explanation = s->explanation};
+}
+
+static void say(const struct walk_inputs_request *s, const char *words, const char *more)
+{
+    if (s->explanation != NULL)
+        buf_printf(s->explanation, "%s%s\n", words, more);
+}
+
+static int check_chain(const struct walk_inputs_request *s, struct document *chain, struct document *envelope,
+                       struct papers *ret, struct err *err)
+{
+    struct shelf *shelf = depot_shelf(s->depot);
+    struct document *policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
+    if (chain->chain.input.use != KEY_USE_NONE) /* else a server could choose what is signed */
+        return err_set(err, ERR_CHAIN, "the chain says what to %s: that is for the caller to say",
+                       context_use_name(chain->chain.input.use));
+    if (policy == NULL)
+        return err_set(err, ERR_DOCUMENTS, "the policy that the chain names is not here");
+    const struct chain_world w = world_of(s, policy, envelope);
+    const struct chain_request wish = wish_of(s, chain->chain.operation);
+    TRY(chain_check(&w, chain, wish.now_ms, err));
+    TRY(chain_meets(&w, chain, &wish, err));
+    ret->chain = document_ref(chain);
+    ret->policy = document_ref(policy);
+    ret->envelope = document_ref(envelope);
+    return 0;
+}
+
+static bool is_for(const struct document *chain, const char *operation)
+{
+    return chain->type == DOCUMENT_CHAIN && strcmp(chain->chain.operation, operation) == 0;
+}
+
+static int try_chain(const struct walk_inputs_request *s, const char *operation, struct bytes text, const char *source,
+                     struct document *envelope, struct papers *ret, struct err *err)
+{
+    struct document *chain = NULL;
+    int rc = document_parse(text, source, &chain, err);
+    if (rc == 0 && !is_for(chain, operation))
+        rc = err_set(err, ERR_CHAIN, "%s is not a chain for '%s'", source, operation);
+    if (rc == 0)
+        rc = check_chain(s, chain, envelope, ret, err);
+    document_unref(chain);
+    return rc;
+}
+
+static int generate_chain(const struct walk_inputs_request *s, const struct chain_request *wish,
+                          struct document *envelope, struct papers *ret, struct err *err)
+{
+    const char *policy = envelope->envelope.policy_name;
+    const struct chain_world w = world_of(s, shelf_policy_in_force(depot_shelf(s->depot), bytes_str(policy)), envelope);
+    struct buf text;
+    if (w.policy == NULL)
+        return err_set(err, ERR_DOCUMENTS,
+                       "policy '%s' is not in force, or its version that the status names is not here", policy);
+    int rc = chain_choose(&w, wish, &text, err);
+    if (rc == 0)
+        rc = try_chain(s, wish->operation, buf_view(&text), "generated chain", envelope, ret, err);
+    ret->is_generated = rc == 0;
+    buf_done(&text);
+    return rc;
+}
+
+/* All members of the envelope are listed, and any of them may serve together. */
+static bool leaves_free_choice(const struct papers *p)
+{
+    const struct chain *c = &p->chain->chain;
+    for (size_t i = 0; i < c->stage_count; i++)
+        if (c->stages[i].count != envelope_stage_of(&p->envelope->envelope, c, i + 1)->count)
+            return false;
+    return c->lineup == LINEUP_ANY;
+}
+
+/* Where it can, the walk chooses among equal members: then the chain's text is the same from walk to walk, and nodes
+ * need not parse it again. Where one member's choice narrows another's, the generator must draw the lots. */
+static int generate_spread(const struct walk_inputs_request *s, const char *operation, struct document *envelope,
+                           struct papers *ret, struct err *err)
+{
+    struct chain_request wish = wish_of(s, operation);
+    size_t said_len = s->explanation != NULL ? s->explanation->len : 0;
+    if (s->spread != 0 && !preference_spans_stages(s->needs)) {
+        TRY(generate_chain(s, &wish, envelope, ret, err));
+        ret->is_spread = leaves_free_choice(ret);
+        if (ret->is_spread) {
+            say(s, "equal members take turns: ", "another may be asked in the place of one that is named here");
+            return 0;
+        }
+        document_unref(ret->chain);
+        document_unref(ret->policy);
+        document_unref(ret->envelope);
+        ret->chain = ret->policy = ret->envelope = NULL;
+        if (s->explanation != NULL)
+            s->explanation->len = said_len;
+    }
+    wish.spread = s->spread;
+    return generate_chain(s, &wish, envelope, ret, err);
+}
+
+static int chain_from_file(const struct walk_inputs_request *s, const char *operation, const char *path,
+                           struct document *envelope, struct papers *ret, struct err *err)
+{
+    struct buf file, text = {0};
+    struct document *chain = NULL;
+    char said[USER_TEXT_NOTICE_MAX];
+    int rc = file_read(path, NOTE_MAX, &file, err);
+    if (rc == 0)
+        rc = user_text_parse(buf_view(&file), path, &text, said, &chain, err);
+    if (rc == 0 && !is_for(chain, operation))
+        rc = err_set(err, ERR_USAGE, "%s is not a chain for '%s'", path, operation);
+    if (rc == 0)
+        rc = check_chain(s, chain, envelope, ret, err);
+    if (rc == ERR_STALE) { /* asks for another try, but the file would be the same: enf_unseal answers "policy" */
+        rc = ERR_POLICY;
+        if (err != NULL)
+            err->code = rc;
+    }
+    if (rc == 0)
+        say(s, "chosen: the chain in ", path);
+    document_unref(chain);
+    buf_done(&file);
+    buf_done(&text);
+    return rc;
+}
+
+static int look_around(const struct walk_inputs_request *s, const struct document *envelope, struct err *err)
+{
+    const struct latency_probe_request order = {.loop = s->loop,
+                                                .depot = s->depot,
+                                                .source = s->config->source,
+                                                .envelope = &envelope->envelope,
+                                                .needs = s->needs,
+                                                .until_ms = s->until_ms};
+    if (s->health == NULL)
+        return 0;
+    node_hints_expire(s->health, loop_now_ms(s->loop));
+    return s->needs != NULL && s->needs->latency_ms > 0 ? latency_probe_run(&order, s->health, err) : 0;
+}
+
+int chain_selection_make(const struct walk_inputs_request *s, const char *operation, const char *path,
+                         struct document *envelope, struct papers *ret, struct err *err)
+{
+    TRY(look_around(s, envelope, err));
+    if (path != NULL)
+        return chain_from_file(s, operation, path, envelope, ret, err);
+    struct bytes text = depot_chain(s->depot, operation);
+    struct err given = {0};
+    if (text.len > 0 && try_chain(s, operation, text, "the configured chain", envelope, ret, &given) == 0) {
+        say(s, "chosen: the chain that the operators have written for ", operation);
+        ret->is_spread = s->spread != 0 && preference_allows_any_order(ret->chain);
+        return 0;
+    }
+    if (given.code != 0)
+        say(s, "the chain that the operators have written: no: ", given.text);
+    /* A chain that is not admissible (any more) is no reason to stop: the policy says which others are. */
+    int rc = generate_spread(s, operation, envelope, ret, err);
+    if (rc == ERR_HALTED && given.code == rc) /* the same words */
+        return rc;
+    return rc != 0 && given.code != 0 ? err_wrap(err, rc, "%s; and no other", given.text) : rc;
+}
+
+static bool lists(const struct chain_stage *s, unsigned slot)
+{
+    for (size_t i = 0; i < s->count; i++)
+        if (s->members[i].slot == slot)
+            return true;
+    return false;
+}
+
+static bool is_new_way(const struct chain *old, const struct chain *c)
+{
+    bool is_new = strcmp(old->template, c->template) != 0 || old->stage_count != c->stage_count;
+    for (size_t s = 0; !is_new && s < c->stage_count; s++)
+        for (unsigned m = 0; m < c->stages[s].need; m++)
+            is_new = is_new || !lists(&old->stages[s], c->stages[s].members[m].slot);
+    return is_new;
+}
+
+bool chain_selection_retry(const struct walk_inputs_request *s, struct papers *p)
+{
+    struct chain_request wish = wish_of(s, p->chain->chain.operation);
+    struct papers other = {.chain = NULL};
+    struct buf words;
+    if (!p->is_generated || loop_now_ms(s->loop) >= s->until_ms)
+        return false;
+    buf_init(&words, CHAIN_MAX);
+    wish.only_up = true;
+    wish.spread = s->spread;
+    wish.explanation = &words;
+    bool found = generate_chain(s, &wish, p->envelope, &other, NULL) == 0 && other.policy == p->policy &&
+                 is_new_way(&p->chain->chain, &other.chain->chain);
+    if (found && s->explanation != NULL)
+        buf_printf(s->explanation, "too few members answered, so once more:\n%.*s", (int)words.len,
+                   (const char *)words.p);
+    buf_done(&words);
+    document_unref(found ? p->chain : other.chain);
+    document_unref(other.policy);
+    document_unref(other.envelope);
+    p->is_spread = p->is_spread && !found;
+    p->chain = found ? other.chain : p->chain;
+    return found;
+}

@@ -1,0 +1,61 @@
+/* deferred_policies: two lists of files; one that was given keeps its place, without a type. */
+#include "orchestrator/documents/deferred_policies.h"
+#include <stdlib.h>
+#include <string.h>
+
+void deferred_policies_take(struct deferred_policies *a, bool is_state, struct folder *from, const struct shelf *s)
+{
+    struct folder *to = is_state ? &a->of_state : &a->of_documents;
+    size_t policies = 0, kept = 0;
+    for (size_t i = 0; i < from->count; i++)
+        policies += from->at[i]->claim.type == DOCUMENT_POLICY;
+    folder_done(to);
+    *to = (struct folder){.at = policies > DEFERRED_POLICIES_THRESHOLD ? calloc(policies, sizeof(struct folder_file *))
+                                                                       : NULL};
+    if (to->at == NULL) /* without memory too: then all are judged now */
+        return;
+    for (size_t i = 0; i < from->count; i++) {
+        struct folder_file *f = from->at[i];
+        if (f->claim.type == DOCUMENT_POLICY && shelf_find(s, DOCUMENT_POLICY, bytes_str(f->claim.name)) == NULL)
+            to->at[to->count++] = f;
+        else
+            from->at[kept++] = f;
+    }
+    from->count = kept;
+}
+
+static int give_of(struct folder *list, bool is_state, const char *name, deferred_policies_loader load, void *arg,
+                   struct err *err)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        struct folder_file *f = list->at[i];
+        if (f->claim.type != DOCUMENT_POLICY || strcmp(f->claim.name, name) != 0)
+            continue;
+        TRY(load(arg, f, is_state, err));
+        f->claim.type = DOCUMENT_NONE;
+    }
+    return 0;
+}
+
+int deferred_policies_load(struct deferred_policies *a, struct bytes note, deferred_policies_loader load, void *arg,
+                           struct err *err)
+{
+    struct document_claim claim;
+    if (a->is_giving || a->of_state.count + a->of_documents.count == 0 || document_peek(note, &claim, NULL) != 0 ||
+        (claim.type != DOCUMENT_POLICY && claim.type != DOCUMENT_ENVELOPE))
+        return 0;
+    const char *name = claim.type == DOCUMENT_POLICY ? claim.name : claim.policy;
+    a->is_giving = true;
+    int rc = give_of(&a->of_state, true, name, load, arg, err);
+    if (rc == 0)
+        rc = give_of(&a->of_documents, false, name, load, arg, err);
+    a->is_giving = false;
+    return rc;
+}
+
+void deferred_policies_done(struct deferred_policies *a)
+{
+    folder_done(&a->of_state);
+    folder_done(&a->of_documents);
+    *a = (struct deferred_policies){.is_giving = false};
+}

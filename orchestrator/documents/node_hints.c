@@ -1,0 +1,50 @@
+/* node_hints: a small table, searched from its start. */
+#include "orchestrator/documents/node_hints.h"
+#include "orchestrator/base/words.h"
+
+const struct chain_hint *node_hints_find(const struct health *h, const char *node)
+{
+    for (size_t i = 0; i < h->count; i++)
+        if (strcmp(h->hints[i].node, node) == 0)
+            return &h->hints[i];
+    return NULL;
+}
+
+static size_t place_for(struct health *h, const char *node)
+{
+    const struct chain_hint *known = node_hints_find(h, node);
+    size_t at = 0;
+    if (known != NULL)
+        return (size_t)(known - h->hints);
+    if (h->count < NODE_HINTS_MAX)
+        at = h->count++;
+    else
+        for (size_t i = 1; i < h->count; i++)
+            at = h->seen_ms[i] < h->seen_ms[at] ? i : at;
+    h->hints[at] = (struct chain_hint){.down = false};
+    words_copy(h->hints[at].node, sizeof(h->hints[at].node), node);
+    return at;
+}
+
+void node_hints_record(struct health *h, const char *node, bool down, uint64_t latency_ms, uint64_t now_ms)
+{
+    if (h == NULL)
+        return;
+    size_t at = place_for(h, node);
+    if (down || latency_ms > 0 || h->hints[at].latency_ms == 0)
+        h->seen_ms[at] = now_ms;
+    if (latency_ms > 0)
+        h->hints[at].latency_ms = latency_ms;
+    h->hints[at].down = down;
+}
+
+void node_hints_expire(struct health *h, uint64_t now_ms)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < h->count; i++)
+        if (now_ms < h->seen_ms[i] + NODE_HINTS_TTL_MS) {
+            h->hints[kept] = h->hints[i];
+            h->seen_ms[kept++] = h->seen_ms[i];
+        }
+    h->count = kept;
+}

@@ -1,0 +1,320 @@
+/* walk_inputs: documents gathered from whoever has them. */
+#include "orchestrator/documents/walk_inputs.h"
+#include "common/base/clock.h"
+#include "common/base/rng.h"
+#include "orchestrator/base/loop.h"
+#include "orchestrator/base/retry.h"
+#include "orchestrator/documents/chain_selection.h"
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#define NODES_ASKED_MAX 3
+#define WANTS_MAX 14    /* six documents, and twice four policies */
+#define ASK_PART 4      /* whoever is asked may use up this part of the time that is left */
+#define NO_WAY_MS 250   /* pause before this host's way to the network is looked for again */
+#define UNHEARD_MAX 400 /* characters */
+
+/* ---- documents */
+
+struct wants {
+    struct fetch_want at[WANTS_MAX];
+    size_t count;
+};
+
+/* Unless it is wanted already. */
+static void want(struct wants *all, enum document_type type, const char *name, const uint8_t *hash)
+{
+    struct fetch_want w = {.type = type, .by_hash = hash != NULL};
+    snprintf(w.name, sizeof(w.name), "%s", name);
+    if (hash != NULL)
+        memcpy(w.hash, hash, HASH_LEN);
+    for (const struct fetch_want *o = all->at; o < all->at + all->count; o++)
+        if (o->type == type && o->by_hash == w.by_hash && strcmp(o->name, w.name) == 0 &&
+            memcmp(o->hash, w.hash, HASH_LEN) == 0)
+            return;
+    assert(all->count < WANTS_MAX);
+    all->at[all->count++] = w;
+}
+
+/* What the status says of this policy, or NULL. */
+static const struct status_entry *named_policy(const struct shelf *shelf, const char *name)
+{
+    const struct document *status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE);
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
+        if (status->status.documents[i].type == DOCUMENT_POLICY && strcmp(status->status.documents[i].name, name) == 0)
+            return &status->status.documents[i];
+    return NULL;
+}
+
+/* The version of the envelope's policy that the status names; without one nobody can help. */
+static bool has_policy(const struct shelf *shelf, const struct document *envelope)
+{
+    const char *name = envelope->envelope.policy_name;
+    return named_policy(shelf, name) == NULL || shelf_policy_in_force(shelf, bytes_str(name)) != NULL;
+}
+
+/* The policies that an envelope and the operation's chain lean on, as far as their texts say. */
+static void want_policies(const struct walk_inputs_request *s, const char *operation, const struct envelope *e,
+                          struct wants *w)
+{
+    const struct status_entry *named = named_policy(depot_shelf(s->depot), e->policy_name);
+    struct bytes chain_text = depot_chain(s->depot, operation);
+    struct document *chain = NULL;
+    want(w, DOCUMENT_POLICY, e->policy_name, NULL);
+    want(w, DOCUMENT_POLICY, e->policy_name, e->policy_hash);
+    if (named != NULL) /* the newest may not be in force yet */
+        want(w, DOCUMENT_POLICY, named->name, named->hash);
+    if (chain_text.len > 0 && document_parse(chain_text, "chain", &chain, NULL) == 0 && chain->type == DOCUMENT_CHAIN)
+        want(w, DOCUMENT_POLICY, e->policy_name, chain->chain.policy_hash);
+    document_unref(chain);
+}
+
+/* Not verified, unless it is the one that we hold. NULL: there is none. */
+static struct document *fetched_envelope(const struct walk_inputs_request *s, const struct client_operation *op)
+{
+    struct document *d = shelf_find_envelope(depot_shelf(s->depot), op->owner.public, op->envelope);
+    struct bytes text;
+    if (d != NULL && bytes_equal(d->note, depot_envelope(s->depot)))
+        return document_ref(d);
+    if (note_text(depot_envelope(s->depot), &text, NULL) != 0 || document_parse(text, "envelope", &d, NULL) != 0)
+        return NULL;
+    if (d->type == DOCUMENT_ENVELOPE)
+        return d;
+    document_unref(d);
+    return NULL;
+}
+
+/* One question, with the policies of the envelope that we hold; a second only if the answer names others. */
+static int fetch_all(const struct walk_inputs_request *s, const struct client_operation *op, const char *envelope_hex,
+                     const struct client_server *at, struct err *err)
+{
+    const struct document *held = shelf_find_envelope(depot_shelf(s->depot), op->owner.public, op->envelope);
+    struct wants w = {.count = 0};
+    uint64_t now = loop_now_ms(s->loop), until_ms = now + (s->until_ms > now ? s->until_ms - now : 0) / ASK_PART;
+    want(&w, DOCUMENT_ROOT, "", NULL);
+    want(&w, DOCUMENT_ROSTER, "", NULL);
+    w.at[w.count++] = depot_inventory_want(s->depot);
+    want(&w, DOCUMENT_STATUS, "", NULL);
+    want(&w, DOCUMENT_ENVELOPE, envelope_hex, NULL);
+    want(&w, DOCUMENT_CHAIN, op->name, NULL);
+    if (held != NULL)
+        want_policies(s, op->name, &held->envelope, &w);
+    TRY(depot_fetch_now(s->depot, w.at, w.count, at, until_ms, err));
+    struct document *envelope = fetched_envelope(s, op);
+    if (envelope != NULL && !has_policy(depot_shelf(s->depot), envelope))
+        w.count = 0; /* it may have come before the status that lets it in: ask for all again */
+    size_t asked = w.count;
+    if (envelope != NULL)
+        want_policies(s, op->name, &envelope->envelope, &w);
+    document_unref(envelope);
+    if (w.count > asked)
+        TRY(depot_fetch_now(s->depot, w.at + asked, w.count - asked, at, until_ms, err));
+    if (depot_envelope(s->depot).len == 0)
+        return 0;
+    return depot_offer(s->depot, depot_envelope(s->depot), "the fetched envelope", err);
+}
+
+/* Do we hold what a walk starts from? Whether all of it is the newest, the nodes will tell. */
+static bool has_enough(const struct walk_inputs_request *s, const struct client_operation *op)
+{
+    const struct shelf *shelf = depot_shelf(s->depot);
+    const struct document *envelope = shelf_find_envelope(shelf, op->owner.public, op->envelope);
+    return shelf_fresh(shelf, now_ms(), NULL) == 0 && envelope != NULL && has_policy(shelf, envelope) &&
+           depot_has_parts(s->depot, op->envelope, NULL) == 0;
+}
+
+struct answers { /* to one round of questions */
+    unsigned asked, failed, no_way, busy;
+    bool is_confirmed;
+    struct err fetch_error;
+};
+
+/* The clock's fault explains all others, and so does a revocation. */
+static void count_answer(struct answers *a, const char *who, int rc, const struct err *why)
+{
+    a->asked++;
+    if (rc == 0)
+        return;
+    a->failed++;
+    a->busy += rc == ERR_BUSY;
+    a->no_way += rc == ERR_UNAVAILABLE;
+    size_t used = strlen(a->fetch_error.text);
+    bool explains = rc == ERR_CLOCK || rc == ERR_REVOKED;
+    if (a->fetch_error.code != 0 && !explains && used < UNHEARD_MAX)
+        snprintf(a->fetch_error.text + used, UNHEARD_MAX - used, "; nor %s", who);
+    else if (a->fetch_error.code == 0 || (explains && a->fetch_error.code != rc))
+        err_set(&a->fetch_error, rc, "%.*s", UNHEARD_MAX, why->text);
+}
+
+static void ask(const struct walk_inputs_request *s, const struct client_operation *op, const char *envelope_hex,
+                const struct client_server *at, struct answers *a)
+{
+    struct err why = {0};
+    int rc = fetch_all(s, op, envelope_hex, at, &why);
+    count_answer(a, at->node, rc, &why);
+}
+
+/* A configuration server that answers may lag behind, or lack something: then the next one is asked, at last some
+ * nodes. What they send certifies itself. */
+static struct answers ask_round(const struct walk_inputs_request *s, const struct client_operation *op,
+                                const char *envelope_hex)
+{
+    const struct client_config *c = s->config;
+    struct answers a = {0};
+    for (size_t i = 0; i < c->server_count && (a.asked == a.failed || !has_enough(s, op)); i++)
+        ask(s, op, envelope_hex, &c->servers[i], &a);
+    a.is_confirmed = a.asked > a.failed;
+    struct document *roster = shelf_find(depot_shelf(s->depot), DOCUMENT_ROSTER, BYTES_NONE);
+    roster = roster != NULL ? document_ref(roster) : NULL;
+    unsigned nodes = 0;
+    for (size_t i = 0; roster != NULL && i < roster->roster.count && nodes < NODES_ASKED_MAX; i++) {
+        struct client_server node = {.address = ""};
+        if (has_enough(s, op))
+            break;
+        if ((roster->roster.nodes[i].roles & NODE_HSM) == 0)
+            continue;
+        nodes++;
+        memcpy(node.node, roster->roster.nodes[i].name, sizeof(node.node));
+        ask(s, op, envelope_hex, &node, &a);
+    }
+    document_unref(roster);
+    return a;
+}
+
+/* False: there is no time for another round. */
+static bool wait_for_room(const struct walk_inputs_request *s, uint64_t began_ms)
+{
+    const struct rng rng = rng_system();
+    uint64_t now = loop_now_ms(s->loop), chance = 0;
+    (void)rng.fill(rng.arg, (uint8_t *)&chance, sizeof(chance));
+    uint64_t pause_ms = retry_pause_ms(now - began_ms, depot_retry_after_ms(s->depot), chance);
+    if (now + pause_ms >= s->until_ms)
+        return false;
+    loop_pause(s->loop, (unsigned)pause_ms);
+    return true;
+}
+
+static bool has_expired_roster(const struct walk_inputs_request *s)
+{
+    const struct document *roster = shelf_find(depot_shelf(s->depot), DOCUMENT_ROSTER, BYTES_NONE);
+    return roster != NULL && roster->expires_ms <= now_ms();
+}
+
+/* At boot the network may come later than we, and the whole rack may ask at once. */
+static struct answers fetch(const struct walk_inputs_request *s, const struct client_operation *op,
+                            const char *envelope_hex)
+{
+    for (uint64_t began_ms = loop_now_ms(s->loop);;) {
+        bool had_expired = has_expired_roster(s);
+        struct answers a = ask_round(s, op, envelope_hex);
+        if (had_expired && !has_expired_roster(s) && !has_enough(s, op))
+            a = ask_round(s, op, envelope_hex); /* the new roster may name other nodes to ask */
+        if (a.busy > 0 && !has_enough(s, op) && wait_for_room(s, began_ms))
+            continue;
+        if (a.asked == 0 || a.no_way < a.asked || has_enough(s, op) || loop_now_ms(s->loop) >= s->until_ms)
+            return a;
+        char text[ERR_TEXT_MAX];
+        snprintf(text, sizeof(text), "no network yet: waiting for it until the deadline (%.*s)", UNHEARD_MAX,
+                 a.fetch_error.text);
+        notices_add(s->notices,
+                    &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = "network", .text = text});
+        loop_pause(s->loop, NO_WAY_MS);
+    }
+}
+
+/* An envelope is only ever the expected one: this id, this owner, this operation. */
+static int find_envelope(const struct walk_inputs_request *s, const struct client_operation *op, const char *hex,
+                         struct document **ret, struct err *err)
+{
+    const struct shelf *shelf = depot_shelf(s->depot);
+    struct document *d = shelf_find_envelope(shelf, op->owner.public, op->envelope);
+    const struct err *left = depot_passed_over(s->depot);
+    if (d == NULL && shelf_find(shelf, DOCUMENT_ENVELOPE, bytes_str(hex)) != NULL)
+        return err_set(err, ERR_SIGNATURE, "envelope %s is not signed by the owner that is expected for '%s' (%s)", hex,
+                       op->name, op->owner.name);
+    if (d == NULL && left->code == 0 && depot_is_guest(s->depot))
+        return err_set(err, ERR_DOCUMENTS,
+                       "envelope %s is not here; without `device` in client.yaml it is handed out only if its policy "
+                       "admits workloads that nobody enrolled",
+                       hex);
+    if (d == NULL)
+        return err_set(err, ERR_DOCUMENTS, "envelope %s is not here%s%s", hex,
+                       left->code != 0 ? "; left out of what the folders have: " : "", left->text);
+    if (strcmp(d->envelope.operation, op->name) != 0)
+        return err_set(err, ERR_CHAIN, "envelope %s is for operation '%s', not '%s'", hex, d->envelope.operation,
+                       op->name);
+    shelf_drop_superseded(depot_shelf(s->depot), d);
+    *ret = d;
+    return 0;
+}
+
+/* Approvers sign the device's name, which only the inventory has. */
+static bool asks_people(const struct walk_inputs_request *s, const struct client_operation *op)
+{
+    const struct shelf *shelf = depot_shelf(s->depot);
+    const struct document *envelope = shelf_find_envelope(shelf, op->owner.public, op->envelope);
+    const struct document *policy =
+        envelope != NULL ? shelf_policy_in_force(shelf, bytes_str(envelope->envelope.policy_name)) : NULL;
+    return policy != NULL && policy->policy.approver_set_count > 0;
+}
+
+/* ---- both */
+
+static bool is_lack(int rc)
+{
+    return rc == ERR_STATUS || rc == ERR_DOCUMENTS || rc == ERR_EXPIRED || rc == ERR_STALE;
+}
+
+/* What is missing here is said by the shelf; why it is missing, by who was asked for it, or by the clock. */
+static int explain(const struct walk_inputs_request *s, const struct answers *a, int rc, struct err *err)
+{
+    const struct err *refused = depot_refusal(s->depot);
+    if (is_lack(rc))
+        TRY(depot_clock(s->depot, now_ms(), err));
+    if (is_lack(rc) && a->fetch_error.code == ERR_CLOCK)
+        return err_set(err, ERR_CLOCK, "%s", a->fetch_error.text);
+    if (is_lack(rc) && a->asked > 0 && a->failed == a->asked)
+        rc = a->fetch_error.code;
+    const struct err *why = a->fetch_error.code != 0 ? &a->fetch_error : refused;
+    if (why->code == 0)
+        return rc;
+    if (err != NULL)
+        err->code = rc;
+    return err_wrap(err, rc, "%s; with the documents at hand", why->text);
+}
+
+int walk_inputs_gather(const struct walk_inputs_request *s, const char *operation, const char *chain_path,
+                       struct papers *ret, struct err *err)
+{
+    const struct client_operation *op = s->wanted != NULL ? s->wanted : config_operation(s->config, operation);
+    if (op == NULL)
+        return err_set(err, ERR_NOT_FOUND, "the configuration knows no operation '%s'", operation);
+    char hex[2 * ENVELOPE_ID_LEN + 1];
+    hex_encode(BYTES_OF(op->envelope), hex);
+    depot_refusal_forget(s->depot);
+    struct answers answers = fetch(s, op, hex); /* what we hold may do without */
+    if (asks_people(s, op) && depot_need_inventory(s->depot) && !has_enough(s, op))
+        answers = fetch(s, op, hex);
+    struct document *envelope = NULL;
+    int rc = shelf_fresh(depot_shelf(s->depot), now_ms(), err);
+    if (rc == 0)
+        rc = find_envelope(s, op, hex, &envelope, err);
+    if (rc == 0)
+        rc = depot_has_parts(s->depot, op->envelope, err);
+    if (rc == 0)
+        rc = chain_selection_make(s, operation, chain_path, envelope, ret, err);
+    if (rc != 0)
+        return explain(s, &answers, rc, err);
+    ret->fetch_error = answers.fetch_error;
+    ret->is_confirmed = answers.is_confirmed;
+    return 0;
+}
+
+void walk_inputs_done(struct papers *p)
+{
+    document_unref(p->chain);
+    document_unref(p->policy);
+    document_unref(p->envelope);
+    *p = (struct papers){0};
+}
