@@ -114,8 +114,9 @@ enf_unit(seal enf_orchestrator enf_test_network)
 enf_unit(members enf_orchestrator)
 target_sources(members_test PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/reseal/next_members.c)
 enf_unit(renew enf_orchestrator enf_test_network)
-foreach(file pile document/expired document/hold document/named document/next_revoked document/outage document/renew
-        document/reachable)
+foreach(file envelope_index document/issued_archive document/hold_back document/active_versions document/next_revocations
+        document/outage document/renew
+        document/node_probe)
   target_sources(renew_test PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/${file}.c)
 endforeach()
 enf_unit(parts enf_documents enf_test_network)
