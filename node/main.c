@@ -111,8 +111,8 @@ static int do_init(const struct arguments *a, struct err *err)
 static int do_export(const struct arguments *a, struct err *err)
 {
     struct node_config *config = NULL;
-    enum newest_kind until = NEWEST_BEST;
-    TRY(newest_kind(a->until, &until, err));
+    enum checkpoint_set_kind until = CHECKPOINT_SET_BEST;
+    TRY(checkpoint_set_kind(a->until, &until, err));
     int rc = load_config(a, &config, err);
     if (rc == 0)
         rc = a->until != NULL ? export_until(config, a->out, until, err) : export_run(config, a->out, err);

@@ -416,7 +416,7 @@ static void clean_up(struct server *s)
 {
     updater_free(s->updater);
     collateral_poll_free(s->collateral_poll);
-    stock_unref(s->node.stock);
+    collateral_set_unref(s->node.stock);
     leaf_free(s->leaf);
     approval_state_free(s->visits.board);
     denials_free(s->visits.denials);
@@ -449,7 +449,7 @@ static bool wait_for_late(struct server *s)
     struct err what = {.code = 0};
     while (late_find(s->node.config, s->node.clock.now_ms(s->node.clock.arg), &what)) {
         saying_warn(s, what.text);
-        if (signals_end_within(TICK_MS))
+        if (signals_wait_for_stop(TICK_MS))
             return false;
     }
     return true;

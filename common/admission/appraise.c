@@ -13,13 +13,13 @@ static void name_leaf(const struct factor *f, char ret[APPRAISE_NAME_MAX])
         (void)snprintf(ret, APPRAISE_NAME_MAX, "%s", f->type->name);
 }
 
-static void judge(const struct factor *f, const struct appraise_facts *x, struct appraise_leaf *ret)
+static void evaluate(const struct factor *f, const struct appraise_facts *x, struct appraise_leaf *ret)
 {
-    struct finding found = {"", ""};
-    ret->code = f->type->judge(f->terms, x, &found);
+    struct explanation found = {"", ""};
+    ret->code = f->type->evaluate(f->terms, x, &found);
     ret->met = ret->code == 0;
-    memcpy(ret->expected, found.expected, FINDING_MAX);
-    memcpy(ret->actual, found.actual, FINDING_MAX);
+    memcpy(ret->expected, found.expected, EXPLANATION_TEXT_MAX);
+    memcpy(ret->actual, found.actual, EXPLANATION_TEXT_MAX);
 }
 
 static int walk_tree(const struct factor *f, const struct appraise_facts *facts, struct appraise_verdict *v,
@@ -58,7 +58,7 @@ static int walk_tree(const struct factor *f, const struct appraise_facts *facts,
     *leaf = (struct appraise_leaf){.code = ERR_POLICY};
     name_leaf(f, leaf->name);
     if (facts != NULL)
-        judge(f, facts, leaf);
+        evaluate(f, facts, leaf);
     *ret_code = leaf->code;
     return 0;
 }

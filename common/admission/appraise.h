@@ -15,8 +15,8 @@
 struct appraise_leaf {
     char name[APPRAISE_NAME_MAX]; /* "evidence:tpm2", "device", "network", "time", "quota" */
     bool met;
-    int code;                                        /* 0 when met */
-    char expected[FINDING_MAX], actual[FINDING_MAX]; /* words for the operator */
+    int code;                                                          /* 0 when met */
+    char expected[EXPLANATION_TEXT_MAX], actual[EXPLANATION_TEXT_MAX]; /* words for the operator */
 };
 
 struct appraise_verdict {

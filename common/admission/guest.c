@@ -18,7 +18,7 @@ static bool can_meet(const struct factor *f, bool with_evidence)
 {
     size_t met = 0;
     if (f->kind == FACTOR_LEAF)
-        return evidence_asked(f) == NULL || (with_evidence && evidence_suits_guests(f));
+        return evidence_asked(f) == NULL || (with_evidence && evidence_allows_guests(f));
     for (size_t i = 0; i < f->child_count; i++)
         met += can_meet(&f->children[i], with_evidence);
     if (f->kind == FACTOR_ALL)

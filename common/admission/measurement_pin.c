@@ -18,7 +18,7 @@ static bool is_measurement(const struct claim_rule *rule)
 bool measurement_pin_supports(const struct evidence_format *f)
 {
     for (const struct claim_rule *rule = f->rules; f->subject != OF_ACCESSORY && rule->key != NULL; rule++)
-        if (is_measurement(rule) && (rule->flags & RULE_NAMES) != 0)
+        if (is_measurement(rule) && (rule->flags & RULE_IDENTIFIES) != 0)
             return true;
     return false;
 }
@@ -130,8 +130,8 @@ int measurement_pin_add(struct pin *pin, const struct evidence_format *f, const 
             continue;
         if (add_rule(pin, f->name, rule, c) != 0)
             return err_set(err, ERR_FULL, "a measurement of more than %d values", PIN_VALUES_MAX);
-        is_named |= pin->count > before && (rule->flags & RULE_NAMES) != 0;
-        is_whole &= pin->count > before || (rule->flags & RULE_NEEDED) == 0;
+        is_named |= pin->count > before && (rule->flags & RULE_IDENTIFIES) != 0;
+        is_whole &= pin->count > before || (rule->flags & RULE_REQUIRED) == 0;
     }
     if (!is_named || !is_whole)
         return err_set(err, ERR_EVIDENCE, "this evidence of format %s shows no measurement", f->name);

@@ -23,7 +23,7 @@ void signals_allow_reload(void)
 }
 
 /* Blocked, they also reach the first process of a container, which otherwise hears no signal without a handler. */
-bool signals_end_within(unsigned ms)
+bool signals_wait_for_stop(unsigned ms)
 {
     struct timespec most = {.tv_sec = ms / 1000, .tv_nsec = (long)(ms % 1000) * 1000000};
     sigset_t end, before;

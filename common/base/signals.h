@@ -7,6 +7,6 @@
 void signals_hold_reload(void);  /* the first thing that a program does; threads and children inherit it */
 void signals_allow_reload(void); /* once its handler stands; on the thread that has called the first one */
 /* True when SIGTERM or SIGINT came within ms. For a program that waits before it has a loop. */
-bool signals_end_within(unsigned ms);
+bool signals_wait_for_stop(unsigned ms);
 
 #endif

@@ -1,6 +1,6 @@
 /* yaml: the pre-scan, then libcyaml. */
 #include "common/base/yaml.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include "common/base/yaml_trace.h"
 #include <stdio.h>
 #include <string.h>
@@ -13,11 +13,11 @@ static int load(struct bytes text, bool typed, const char *source, const cyaml_s
     if (rc != 0)
         return err_set(err, rc, "%s: %s", source, inner.text);
     struct trace t = {0};
-    cyaml_config_t config = trace_config(&t);
+    cyaml_config_t config = yaml_trace_config(&t);
     cyaml_data_t *data = NULL;
     cyaml_err_t code = cyaml_load_data(text.p, text.len, &config, schema, &data, NULL);
     if (code != CYAML_OK)
-        return trace_fail(&t, code, schema, text, source, err);
+        return yaml_trace_fail(&t, code, schema, text, source, err);
     if (data == NULL)
         return err_set(err, ERR_FORMAT, "%s: line 1: the text is empty", source);
     *ret_data = data;
@@ -47,7 +47,7 @@ int yaml_load(struct bytes text, const char *source, const cyaml_schema_value_t 
 {
     struct buf plain;
     struct err inner = {0};
-    int rc = plain_text(text, &plain, NULL, &inner);
+    int rc = normalize_text(text, &plain, NULL, &inner);
     rc = rc == 0 ? load(buf_view(&plain), true, source, schema, ret_data, err)
                  : err_set(err, rc, "%s: %s", source, inner.text);
     if (rc == ERR_FORMAT)
@@ -62,7 +62,7 @@ int yaml_load(struct bytes text, const char *source, const cyaml_schema_value_t 
 
 void yaml_release(const cyaml_schema_value_t *schema, void *data)
 {
-    cyaml_config_t config = trace_config(NULL);
+    cyaml_config_t config = yaml_trace_config(NULL);
     if (data != NULL)
         (void)cyaml_free(&config, schema, data, 0);
 }

@@ -10,7 +10,7 @@
 #include "common/base/yaml_scan.h"
 #include <cyaml/cyaml.h>
 
-/* What a user of this host wrote, as his editor saved it (plain.h); a "---" may stand in front, accents anywhere.
+/* What a user of this host wrote, as his editor saved it (normalize.h); a "---" may stand in front, accents anywhere.
  * Values are UTF-8 without control characters. schema is a mapping schema with CYAML_FLAG_POINTER; every scalar in it
  * is a string or a strict enum. *ret_data is freed with yaml_free and the same schema. ERR_CONFIG, ERR_NOMEM; the text
  * reads "SOURCE: line N: FIELD: what is wrong", fields are spelled "nodes[3].kem" and count from 0. */

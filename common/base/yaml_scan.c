@@ -1,6 +1,6 @@
 /* yaml_scan: one walk over libyaml's events; a check, the line of a field and claims are what is asked on the way. */
 #include "common/base/yaml_scan.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,15 +42,15 @@ static int check_bytes(struct bytes text, bool typed, struct err *err)
             c.left = BYTES(at + 1, c.left.len - 1);
             continue;
         }
-        enum plain_kind kind = plain_next(&c);
+        enum normalize_kind kind = normalize_next(&c);
         if (*at == '\n')
             comment = false;
         else if (*at == '#' && (at == text.p || at[-1] == ' ' || at[-1] == '\t' || at[-1] == '\n'))
             comment = true;
-        bool fine = kind == PLAIN_ASCII ||
-                    (typed && (kind == PLAIN_LETTER || (kind == PLAIN_LOOKALIKE && (comment || *at == '\t'))));
+        bool fine = kind == NORMALIZE_ASCII ||
+                    (typed && (kind == NORMALIZE_LETTER || (kind == NORMALIZE_LOOKALIKE && (comment || *at == '\t'))));
         if (!fine)
-            return plain_refuse(text, (size_t)(at - text.p), err);
+            return normalize_reject(text, (size_t)(at - text.p), err);
     }
     return 0;
 }
@@ -129,8 +129,8 @@ static int check_scalar(const yaml_event_t *e, size_t line, bool typed, struct e
     struct cursor c = {BYTES(e->data.scalar.value, e->data.scalar.length)};
     while (c.left.len > 0) {
         bool control = *c.left.p < 0x20;
-        enum plain_kind kind = plain_next(&c);
-        if (control || kind == PLAIN_HIDDEN || (!typed && kind != PLAIN_ASCII))
+        enum normalize_kind kind = normalize_next(&c);
+        if (control || kind == NORMALIZE_HIDDEN || (!typed && kind != NORMALIZE_ASCII))
             return err_set(err, ERR_FORMAT, "line %zu: a tab, or an escape for what is not printable%s, in a value",
                            line, typed ? "" : " ASCII");
     }
@@ -345,7 +345,7 @@ static bool find_field(struct bytes text, struct find *f)
 {
     struct buf plain;
     bool found =
-        plain_text(text, &plain, NULL, NULL) == 0 && walk_text(buf_view(&plain), true, on_find, f, NULL, NULL) == 0;
+        normalize_text(text, &plain, NULL, NULL) == 0 && walk_text(buf_view(&plain), true, on_find, f, NULL, NULL) == 0;
     buf_done(&plain);
     return found;
 }

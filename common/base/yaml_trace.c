@@ -92,8 +92,8 @@ static void trace_words(const struct trace *t, const cyaml_schema_value_t *schem
         n += (size_t)snprintf(ret + n, WORDS_MAX - n, "%s %s", i == 0 ? ":" : ",", schema->enumeration.strings[i].str);
 }
 
-int trace_fail(struct trace *t, cyaml_err_t code, const cyaml_schema_value_t *schema, struct bytes text,
-               const char *source, struct err *err)
+int yaml_trace_fail(struct trace *t, cyaml_err_t code, const cyaml_schema_value_t *schema, struct bytes text,
+                    const char *source, struct err *err)
 {
     char path[FIELD_MAX], field[2 * FIELD_MAX], words[WORDS_MAX];
     if (code == CYAML_ERR_OOM)
@@ -116,7 +116,7 @@ int trace_fail(struct trace *t, cyaml_err_t code, const cyaml_schema_value_t *sc
                    t->message[0] != '\0' ? t->message : cyaml_strerror(code));
 }
 
-cyaml_config_t trace_config(struct trace *t)
+cyaml_config_t yaml_trace_config(struct trace *t)
 {
     return (cyaml_config_t){
         .log_fn = t != NULL ? on_cyaml_log : NULL,

@@ -21,9 +21,9 @@ struct trace {
 };
 
 /* How libcyaml is called; t collects what it says, and may be NULL. It must begin as {0}. */
-cyaml_config_t trace_config(struct trace *t);
+cyaml_config_t yaml_trace_config(struct trace *t);
 /* "SOURCE: line 3: stages[0].audit: …". Returns ERR_FORMAT or ERR_NOMEM. */
-int trace_fail(struct trace *t, cyaml_err_t code, const cyaml_schema_value_t *schema, struct bytes text,
-               const char *source, struct err *err);
+int yaml_trace_fail(struct trace *t, cyaml_err_t code, const cyaml_schema_value_t *schema, struct bytes text,
+                    const char *source, struct err *err);
 
 #endif

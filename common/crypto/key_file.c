@@ -1,7 +1,7 @@
 /* key_file: PEM and DER as people have them, and names for what they take for a key or a certificate. */
 #include "common/crypto/key_file.h"
 #include "common/base/file.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include "common/base/yaml.h"
 #include "common/crypto/ec.h"
 #include <openssl/asn1t.h>
@@ -142,7 +142,7 @@ static EVP_PKEY *parse_key(const struct secret *file, enum key_file_kind kind, e
     if (key != NULL)
         return key;
     *ret_content = content_of_der(secret_borrow(file));
-    if (*ret_content != NOTHING || plain_secret(file, &text, NULL) != 0)
+    if (*ret_content != NOTHING || normalize_secret(file, &text, NULL) != 0)
         return NULL;
     BIO *bio = BIO_new_mem_buf(secret_borrow(text).p, (int)secret_len(text));
     key = bio != NULL ? PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, &asked) : NULL;
@@ -215,7 +215,7 @@ static EVP_PKEY *parse_public(struct bytes file, enum content *ret_content)
     *ret_content = content_of_der(file);
     if (*ret_content != NOTHING)
         return d2i_PUBKEY(NULL, &file.p, (long)file.len);
-    bool is_text = plain_text(file, &text, NULL, NULL) == 0 && text.len > 0;
+    bool is_text = normalize_text(file, &text, NULL, NULL) == 0 && text.len > 0;
     *ret_content = is_text ? content_of_pem(buf_view(&text)) : NOTHING;
     BIO *bio = *ret_content == PUBLIC_KEY ? BIO_new_mem_buf(text.p, (int)text.len) : NULL;
     EVP_PKEY *key = bio != NULL ? PEM_read_bio_PUBKEY(bio, NULL, no_passphrase, &asked) : NULL;
@@ -314,7 +314,7 @@ int key_file_certificate(struct bytes file, void **ret_x509, struct err *err)
     EVP_PKEY *key = parse_der(file);
     enum content content = key != NULL ? KEY : content_of_der(file);
     EVP_PKEY_free(key);
-    bool pem = plain_text(file, &text, NULL, NULL) == 0 && content == NOTHING;
+    bool pem = normalize_text(file, &text, NULL, NULL) == 0 && content == NOTHING;
     int rc = pem ? choose(buf_view(&text), ret_x509, err) : refuse_certificate(content, err);
     buf_done(&text);
     ERR_clear_error();

@@ -1,7 +1,7 @@
 /* key_file: keys and certificates out of the files that people have.
  *
- * PEM or DER, however an editor saved it (common/base/plain.h), with text and other blocks around. What cannot be used
- * is refused by name, with the command that makes it usable. Nobody is ever asked for a passphrase. */
+ * PEM or DER, however an editor saved it (common/base/normalize.h), with text and other blocks around. What cannot be
+ * used is refused by name, with the command that makes it usable. Nobody is ever asked for a passphrase. */
 #ifndef ENFILADE_CRYPTO_KEY_FILE_H
 #define ENFILADE_CRYPTO_KEY_FILE_H
 

@@ -139,9 +139,9 @@ static int read_session(struct reader *r, const struct raw_approval *raw, struct
 {
     if (raw->device != NULL)
         TRY(read_name(r, "device", raw->device, a->device));
-    TRY(read_words(r, "input", raw->input, APPROVALS_WORDS_MAX, a->input));
+    TRY(read_words(r, "input", raw->input, APPROVALS_TEXT_MAX, a->input));
     TRY(read_words(r, "from", raw->from, APPROVAL_FROM_MAX, a->from));
-    TRY(read_words(r, "reason", raw->reason, APPROVALS_WORDS_MAX, a->reason));
+    TRY(read_words(r, "reason", raw->reason, APPROVALS_TEXT_MAX, a->reason));
     return read_hex(r, "session", raw->session, a->subject, HASH_LEN);
 }
 
@@ -177,13 +177,13 @@ static int read_approval(struct reader *r, const struct raw_approval *raw, struc
     TRY(read_time(r, "expires", raw->expires, &a->expires_ms));
     if (a->expires_ms <= a->issued_ms)
         return read_fail(r, ERR_FORMAT, "expires", "not after issued");
-    TRY(read_words(r, "comment", raw->comment, APPROVALS_WORDS_MAX, a->comment));
+    TRY(read_words(r, "comment", raw->comment, APPROVALS_TEXT_MAX, a->comment));
     if (a->kind == APPROVAL_WITHDRAWAL)
         return read_hex(r, "standing", raw->standing, a->subject, HASH_LEN);
     TRY(read_name(r, "operation", raw->operation, a->operation));
     TRY(read_hex(r, "secret", raw->secret, a->secret, ENVELOPE_ID_LEN));
     TRY(read_name(r, "stage", raw->stage, a->stage));
-    TRY(read_words(r, "text", raw->text, APPROVALS_WORDS_MAX, a->text));
+    TRY(read_words(r, "text", raw->text, APPROVALS_TEXT_MAX, a->text));
     return a->kind == APPROVAL_STANDING ? read_standing(r, raw, a) : read_session(r, raw, a);
 }
 
@@ -230,8 +230,7 @@ int approval_open(struct bytes note, const uint8_t key[ED25519_PUBLIC_LEN], stru
     TRY(parse(text, &a, err));
     buf_init(&again, APPROVAL_MAX);
     approval_note(&a, &again);
-    bool is_same =
-        buf_ok(&again) && bytes_equal(buf_view(&again), note) && approvals_words_ok(bytes_str(a.signer.name));
+    bool is_same = buf_ok(&again) && bytes_equal(buf_view(&again), note) && approvals_text_ok(bytes_str(a.signer.name));
     buf_done(&again);
     if (!is_same)
         return err_set(err, ERR_FORMAT, "an approval that is not spelled as `enfilade approve` writes it");

@@ -14,7 +14,7 @@
 #define APPROVAL_FROM_MAX 63u
 #define STANDING_DEVICES_MAX 8u
 
-typedef char approval_string[APPROVALS_WORDS_MAX + 1];
+typedef char approval_string[APPROVALS_TEXT_MAX + 1];
 
 enum approval_kind { APPROVAL_YES, APPROVAL_NO, APPROVAL_STANDING, APPROVAL_WITHDRAWAL };
 

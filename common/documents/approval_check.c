@@ -27,7 +27,7 @@ int approval_context_init(const struct approval_session *s, struct approval_cont
     const struct approvals_terms *terms = approvals_in(&stage->factors);
     if (terms == NULL)
         return ERR_NOT_FOUND;
-    if (!approvals_words_ok(s->reason) || (s->device.len > 0 && !name_ok(s->device)))
+    if (!approvals_text_ok(s->reason) || (s->device.len > 0 && !name_ok(s->device)))
         return ERR_FORMAT;
     *ret = (struct approval_context){.terms = terms, .need = chain->stages[s->stage - 1].need};
     struct approval *a = &ret->asked;

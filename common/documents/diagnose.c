@@ -12,10 +12,10 @@ static const struct {
     unsigned change;
     const char *words;
 } changes_said[] = {
-    {PLAIN_MARK, "a byte-order mark"},
-    {PLAIN_UTF16, "UTF-16"},
-    {PLAIN_RETURNS, "Windows line ends"},
-    {PLAIN_BLANKS, "blanks at line ends"},
+    {NORMALIZE_BOM, "a byte-order mark"},
+    {NORMALIZE_UTF16, "UTF-16"},
+    {NORMALIZE_CR, "Windows line ends"},
+    {NORMALIZE_TRAILING_SPACE, "blanks at line ends"},
 };
 
 void diagnose_describe_changes(unsigned changes, char ret[DIAGNOSE_CHANGES_MAX])
@@ -66,9 +66,9 @@ static int blame_character(struct bytes line, struct err *err)
         return 0;
     while (c.left.len > 0) {
         const uint8_t *at = c.left.p;
-        if (plain_next(&c) == PLAIN_ASCII)
+        if (normalize_next(&c) == NORMALIZE_ASCII)
             continue;
-        (void)plain_refuse(line, (size_t)(at - line.p), err);
+        (void)normalize_reject(line, (size_t)(at - line.p), err);
         err->code = ERR_CONFIG;
         return ERR_CONFIG;
     }
@@ -108,7 +108,7 @@ int diagnose_text(struct bytes text, struct err *err)
     struct err inner = {0};
     unsigned changes = 0;
     char words[DIAGNOSE_CHANGES_MAX];
-    int rc = plain_text(text, &plain, &changes, &inner);
+    int rc = normalize_text(text, &plain, &changes, &inner);
     struct cursor c = {buf_view(&plain)};
     if (cursor_line(&c, &line) != 0)
         line = c.left;

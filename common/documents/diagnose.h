@@ -4,11 +4,11 @@
 #ifndef ENFILADE_COMMON_DOCUMENTS_DIAGNOSE_H
 #define ENFILADE_COMMON_DOCUMENTS_DIAGNOSE_H
 
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 
 #define DIAGNOSE_CHANGES_MAX 200 /* bytes of words */
 /* What an editor changes that saves a file in its own way; blanks at line ends may be the author's. */
-#define DIAGNOSE_EDITOR_CHANGES (PLAIN_MARK | PLAIN_UTF16 | PLAIN_RETURNS)
+#define DIAGNOSE_EDITOR_CHANGES (NORMALIZE_BOM | NORMALIZE_UTF16 | NORMALIZE_CR)
 
 /* Says it in err. ERR_INTEGRITY: a note that an editor changed; ERR_CONFIG: anything else. */
 int diagnose_text(struct bytes text, struct err *err);

@@ -1,8 +1,8 @@
 /* draft: libyaml loads the draft as a tree, which is written out line by line. */
 #include "common/documents/draft.h"
 #include "common/base/clock.h"
-#include "common/base/language.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
+#include "common/base/unicode_line.h"
 #include "common/documents/parts.h"
 #include <ctype.h>
 #include <stdio.h>
@@ -27,7 +27,7 @@ static int fail(struct err *err, yaml_mark_t at, const char *what)
 static int refuse_character(struct bytes text, size_t at, struct err *err)
 {
     struct err why = {0};
-    (void)plain_refuse(text, at, &why);
+    (void)normalize_reject(text, at, &why);
     return err_set(err, ERR_CONFIG, "%s", why.text);
 }
 
@@ -45,7 +45,7 @@ static int check_characters(struct bytes text, struct err *err)
     for (struct cursor c = {text}; c.left.len > 0;) {
         struct bytes at = c.left;
         bool is_joiner = at.len >= 3 && starts_with(at, "\xe2\x80") && at.p[2] >= 0x8c && at.p[2] <= 0x8f;
-        if (plain_next(&c) == PLAIN_HIDDEN && !is_joiner)
+        if (normalize_next(&c) == NORMALIZE_HIDDEN && !is_joiner)
             return refuse_character(text, (size_t)(at.p - text.p), err);
     }
     return 0;
@@ -101,7 +101,7 @@ static int refuse_lookalike(struct bytes text, size_t fault_line, struct err *er
         const uint8_t *at = c.left.p;
         is_comment = *at == '#' || (is_comment && *at != '\n');
         line += *at == '\n';
-        if (plain_next(&c) == PLAIN_LOOKALIKE && !is_comment && line + 1 >= fault_line)
+        if (normalize_next(&c) == NORMALIZE_LOOKALIKE && !is_comment && line + 1 >= fault_line)
             return refuse_character(text, (size_t)(at - text.p), err);
     }
     return 0;
@@ -226,7 +226,7 @@ static int refuse_value(const struct writer *w, const yaml_node_t *n)
         size_t at = (size_t)(c.left.p - w->source.p);
         bool is_inside =
             column >= n->start_mark.column && (n->end_mark.line > n->start_mark.line || column < n->end_mark.column);
-        if (plain_next(&c) != PLAIN_ASCII && is_inside)
+        if (normalize_next(&c) != NORMALIZE_ASCII && is_inside)
             return refuse_character(w->source, at, w->err);
     }
     return fail(w->err, n->start_mark, "this value must be one line of printable ASCII");
@@ -235,11 +235,11 @@ static int refuse_value(const struct writer *w, const yaml_node_t *n)
 /* What approvers read. A block scalar ends with a line end, which is not part of it. */
 static int put_text(const struct writer *w, const yaml_node_t *n)
 {
-    char form[LANGUAGE_SIGNED_MAX + 1];
+    char form[UNICODE_LINE_SIGNED_MAX + 1];
     struct err why = {0};
     struct bytes value = scalar_of(n);
     value.len -= value.len > 0 && value.p[value.len - 1] == '\n';
-    if (language_encode(value, form, &why) != 0) {
+    if (unicode_line_encode(value, form, &why) != 0) {
         (void)err_wrap(&why, why.code, "text");
         return fail(w->err, n->start_mark, why.text);
     }

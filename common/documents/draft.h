@@ -1,8 +1,8 @@
 /* draft: any YAML that people and their libraries write for a document, rewritten in the signed form.
  *
  * The signed form of a draft depends on its keys and values alone. It has the type in its first line, one value on
- * each line, times in UTC, aliases written out, approvers' texts as common/base/language.h signs them, and no comment,
- * because some comment lines of a signed text have a meaning. Pure. */
+ * each line, times in UTC, aliases written out, approvers' texts as common/base/unicode_line.h signs them, and no
+ * comment, because some comment lines of a signed text have a meaning. Pure. */
 #ifndef ENFILADE_DOCUMENTS_DRAFT_H
 #define ENFILADE_DOCUMENTS_DRAFT_H
 
@@ -17,8 +17,8 @@ struct draft {
     struct buf places; /* for each of its lines the draft_place that it comes from */
 };
 
-/* text is plain (common/base/plain.h). No schema is checked here. draft_done(ret) after a failure too. ERR_NOT_FOUND:
- * it does not say that it is a document. ERR_CONFIG ("line N…: …"), ERR_NOMEM. */
+/* text is plain (common/base/normalize.h). No schema is checked here. draft_done(ret) after a failure too.
+ * ERR_NOT_FOUND: it does not say that it is a document. ERR_CONFIG ("line N…: …"), ERR_NOMEM. */
 MUST_CHECK int draft_convert(struct bytes text, struct draft *ret, struct err *err);
 void draft_done(struct draft *d);
 

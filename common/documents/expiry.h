@@ -24,7 +24,7 @@ struct expiry_item {
     uint64_t version, expires_ms;
 };
 #define EXPIRY_ENVELOPE_MORE "envelope-more" /* stands for as many as its version says */
-#define EXPIRY_COLLATERAL "collateral"       /* these types too: common/collateral/needs.h */
+#define EXPIRY_COLLATERAL "collateral"       /* these types too: common/collateral/collateral_expiry.h */
 #define EXPIRY_COLLATERAL_MORE "collateral-more"
 #define EXPIRY_COLLATERAL_MISSING "collateral-missing"
 #define EXPIRY_REMEDY_MAX 160

@@ -25,7 +25,7 @@ static int make_plain(struct bytes file, struct buf *ret, char ret_said[USER_TEX
     char words[DIAGNOSE_CHANGES_MAX];
     unsigned changes = 0;
     ret_said[0] = '\0';
-    int rc = plain_text(file, ret, &changes, err);
+    int rc = normalize_text(file, ret, &changes, err);
     if (rc != 0)
         return rc == ERR_NOMEM ? rc : err_set(err, ERR_CONFIG, "no document: %s", err != NULL ? err->text : "");
     *ret_note = diagnose_has_signatures(buf_view(ret));

@@ -10,8 +10,8 @@
 #define USER_TEXT_NOTICE_MAX 200 /* bytes of words */
 
 /* A file that a user hands over to be signed, or to be looked at before. A text without signatures becomes what is to
- * be signed: plain (common/base/plain.h), with a line end behind its last line; ret_said is "" or tells the user what
- * was changed. If that is not the signed form, it is converted as a draft (draft.h). A note stays byte for byte.
+ * be signed: plain (common/base/normalize.h), with a line end behind its last line; ret_said is "" or tells the user
+ * what was changed. If that is not the signed form, it is converted as a draft (draft.h). A note stays byte for byte.
  * ret_file is initialised here; buf_done is the caller's, also after an error. ERR_CONFIG: no document (empty, binary,
  * PEM, …), or its text has a mistake: "SOURCE: line N: …". ERR_INTEGRITY: an editor changed the note after it was
  * signed. ERR_FORMAT: the text of a note has a mistake, so others signed it. */

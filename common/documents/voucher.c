@@ -1,7 +1,7 @@
 /* voucher: compares each note with the text that the inventory's row would give. */
 #include "common/documents/voucher.h"
 #include "common/base/clock.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include "common/documents/schema.h"
 #include <stdio.h>
 #include <string.h>
@@ -161,7 +161,7 @@ int vouchers_load(const char *path, struct buf *ret_notes, struct err *err)
     buf_init(ret_notes, VOUCHERS_LEN_MAX);
     int rc = path != NULL ? file_read(path, 2 * VOUCHERS_LEN_MAX, &file, &why) : ERR_NOT_FOUND;
     if (rc == 0)
-        rc = plain_text(buf_view(&file), &text, NULL, &why);
+        rc = normalize_text(buf_view(&file), &text, NULL, &why);
     if (rc == 0 && text.len > 0) {
         buf_put(ret_notes, buf_view(&text));
         buf_str(ret_notes, text.p[text.len - 1] != '\n' ? "\n" : "");

@@ -1,8 +1,8 @@
 # enf_evidence: evidence in, verified claims out; one folder per format.
 add_library(enf_evidence STATIC
-    boot_pcrs.c chip.c claims.c compare.c evidence.c finding.c inquiry.c match.c piece.c reference.c
+    boot_pcrs.c chip.c claims.c reference_compare.c evidence.c explanation.c verification.c match.c piece.c reference.c
     reference_read.c suggest.c
-    kit/cose.c kit/field.c kit/item.c kit/jose.c kit/key.c kit/memo.c kit/test_roots.c
+    kit/cose.c kit/field.c kit/item.c kit/jose.c kit/key.c kit/signature_cache.c kit/test_roots.c
     kit/x509.c kit/x509_read.c
     azure/azure.c
     cca/cca.c

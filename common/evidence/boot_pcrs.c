@@ -13,7 +13,7 @@
 #define RESETTABLE_PCRS (PCR(16) | PCR(23))
 
 /* A PCR starts as zeros, or as ones while there was no dynamic launch. */
-static bool admits_unused(const struct listed *l)
+static bool admits_unused(const struct value_list *l)
 {
     for (size_t i = 0; i < l->count; i++)
         if (bytes_is_zero(l->decoded[i]) || l->texts[i][strspn(l->texts[i], "f")] == '\0')
@@ -30,7 +30,7 @@ void boot_pcrs_check(const struct reference *want, boot_pcrs_warn warn, void *ar
 {
     uint32_t named = 0, measured = 0;
     for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
-        const struct term *t = &want->terms[i];
+        const struct rule_value *t = &want->terms[i];
         for (size_t j = 0; is_of_tpm(&want->known->rules[i]) && j < t->count; j++) {
             named |= PCR(t->lists[j].index);
             measured |= admits_unused(&t->lists[j]) ? 0 : PCR(t->lists[j].index);

@@ -50,7 +50,7 @@ bool chip_is_possible(size_t len)
     return len == TURIN_LEN || len == INTEL_LEN || len == HASH_LEN || len == ARM_LEN || len == SNP_LEN;
 }
 
-void chip_describe_text(struct inquiry *q, struct bytes text)
+void chip_describe_text(struct verification *q, struct bytes text)
 {
     uint8_t hash[HASH_LEN];
     if (text.len == 0)

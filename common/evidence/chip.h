@@ -12,6 +12,6 @@ bool chip_is_named(const struct evidence_format *f, const struct claims *c, cons
 /* False: no format has ids of this length. Release 0.2 stored any value and compared none. */
 bool chip_is_possible(size_t len);
 /* For a verifier whose id is a text: writes its SHA-256 as the claim `machine_id`. */
-void chip_describe_text(struct inquiry *q, struct bytes text);
+void chip_describe_text(struct verification *q, struct bytes text);
 
 #endif

@@ -23,10 +23,10 @@ void evidence_names(struct buf *out)
         buf_printf(out, "%s%s", i > 0 ? ", " : "", evidence_formats[i]->name);
 }
 
-int evidence_verify(const struct evidence_format *f, struct inquiry *q)
+int evidence_verify(const struct evidence_format *f, struct verification *q)
 {
-    inquiry_begin(q);
-    int rc = inquiry_end(q, f->verify(q));
+    verification_begin(q);
+    int rc = verification_end(q, f->verify(q));
     return rc == 0 ? 0 : err_wrap(q->err, rc, "%s", f->name);
 }
 
@@ -41,11 +41,11 @@ int evidence_endorse(const struct piece *item, uint64_t now_ms, struct collatera
 {
     const struct evidence_format *f = evidence_find(item->format);
     struct collateral_label label = {.expires_ms = UINT64_MAX};
-    struct inquiry q = {.piece = item, .now_ms = now_ms, .err = err};
+    struct verification q = {.piece = item, .now_ms = now_ms, .err = err};
     if (f == NULL || f->endorse == NULL)
         return err_set(err, ERR_FORMAT, "collateral of an unknown format");
-    inquiry_begin(&q);
-    int rc = inquiry_end(&q, f->endorse(&q, &label));
+    verification_begin(&q);
+    int rc = verification_end(&q, f->endorse(&q, &label));
     claims_done(&q.claims);
     if (rc != 0)
         return err_wrap(err, rc, "%s", f->name);

@@ -6,7 +6,7 @@
 #define ENFILADE_EVIDENCE_EVIDENCE_H
 
 #include "common/evidence/device.h"
-#include "common/evidence/finding.h"
+#include "common/evidence/explanation.h"
 #include "common/evidence/format.h"
 
 #define EVIDENCE_MAX (64u * 1024u) /* bytes of one Evidence on the wire */
@@ -24,7 +24,7 @@ void evidence_names(struct buf *out);                           /* of all format
 /* The caller sets piece, now_ms and what else it has, and owes claims_done(&q->claims) whatever
  * comes of it. ERR_EVIDENCE, ERR_FORMAT, ERR_TOO_LONG, ERR_SIGNATURE, ERR_BIND: claims.failed has
  * the reason. ERR_NOMEM. */
-MUST_CHECK int evidence_verify(const struct evidence_format *f, struct inquiry *q);
+MUST_CHECK int evidence_verify(const struct evidence_format *f, struct verification *q);
 /* Was it made for this visit? ERR_BIND. */
 MUST_CHECK int evidence_check_bind(const struct evidence_format *f, const struct claims *c, const uint8_t bind[64]);
 

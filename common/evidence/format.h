@@ -2,7 +2,7 @@
 #ifndef ENFILADE_EVIDENCE_FORMAT_H
 #define ENFILADE_EVIDENCE_FORMAT_H
 
-#include "common/evidence/inquiry.h"
+#include "common/evidence/verification.h"
 
 enum rule_kind {
     RULE_HEX,       /* a list; the claim, or each of a list of claims, is one of them */
@@ -19,12 +19,12 @@ enum rule_kind {
 };
 
 enum {
-    RULE_NEEDED = 1,       /* a policy must have it */
-    RULE_NAMES = 2,        /* it names the workload: a policy must have one such */
+    RULE_REQUIRED = 1,     /* a policy must have it */
+    RULE_IDENTIFIES = 2,   /* it names the workload: a policy must have one such */
     RULE_SUGGESTED = 4,    /* `policy reference` writes it */
     RULE_DEFAULT = 8,      /* it holds where a policy lacks it: with `number`, or with `text` alone */
-    RULE_GRAVE = 16,       /* and even where there is no policy */
-    RULE_IF_THERE = 32,    /* the verifier leaves the claim out where the rule cannot apply */
+    RULE_ALWAYS = 16,      /* and even where there is no policy */
+    RULE_IF_PRESENT = 32,  /* the verifier leaves the claim out where the rule cannot apply */
     RULE_FIRST_LEVEL = 64, /* release 0.1 reads it */
 };
 
@@ -52,16 +52,16 @@ struct claim_rule { /* a table ends with one that has no key; formats may share 
 
 /* How collateral comes from a vendor's service; enfilade-collateral has the only one. */
 struct fetch_request {
-    const char *service, *usual_url; /* "amd", and where it is unless the operator says otherwise */
+    const char *service, *default_url; /* "amd", and where it is unless the operator says otherwise */
     char path[320];
     struct bytes post; /* with its media type; empty: GET */
     const char *post_type;
     const char *header; /* NULL, or the one of the answer that is wanted, percent-decoded */
 };
 struct fetcher {
-    MUST_CHECK int (*ask)(void *arg, struct inquiry *q, const struct fetch_request *r, struct bytes *ret_body,
+    MUST_CHECK int (*ask)(void *arg, struct verification *q, const struct fetch_request *r, struct bytes *ret_body,
                           struct bytes *ret_header);
-    MUST_CHECK int (*keep)(void *arg, struct inquiry *q, const struct piece *item);
+    MUST_CHECK int (*keep)(void *arg, struct verification *q, const struct piece *item);
     void *arg;
 };
 
@@ -83,7 +83,7 @@ struct evidence_format { /* <name>_format, in the folder <name>; lists end with 
     const char *const *parts; /* the evidence proper first */
     const char *bare_part;    /* NULL, or the part that may come without a message Pieces */
     /* Writes the claims, sets is_read, and then authenticates them. */
-    MUST_CHECK int (*verify)(struct inquiry *q);
+    MUST_CHECK int (*verify)(struct verification *q);
 
     const struct claim_rule *rules;
     const struct caveat *const *allowable;
@@ -93,8 +93,8 @@ struct evidence_format { /* <name>_format, in the folder <name>; lists end with 
     /* All NULL for a format without collateral. */
     const char *const *items; /* how the names of its items begin */
     const char *const *item_parts;
-    MUST_CHECK int (*endorse)(struct inquiry *q, struct collateral_label *label); /* q has an item */
-    MUST_CHECK int (*fetch)(struct inquiry *q, const struct fetcher *f);          /* q has evidence */
+    MUST_CHECK int (*endorse)(struct verification *q, struct collateral_label *label); /* q has an item */
+    MUST_CHECK int (*fetch)(struct verification *q, const struct fetcher *f);          /* q has evidence */
     const char *manifests; /* NULL, or a pattern of files with signed reference values */
 };
 #define LIST_OF(...) ((const char *const[]){__VA_ARGS__, NULL})
@@ -102,24 +102,24 @@ struct evidence_format { /* <name>_format, in the folder <name>; lists end with 
 
 /* ---- a policy's values for the rules of one format; the reader's memory owns them */
 
-struct listed {
+struct value_list {
     unsigned index; /* RULE_REGISTERS */
     const char **texts;
     struct bytes *decoded; /* all but RULE_TEXT and RULE_EACH */
     size_t count;
 };
-struct term {
+struct rule_value {
     bool is_given;
     uint64_t number;
-    struct listed *lists; /* one; RULE_REGISTERS: by ascending index */
+    struct value_list *lists; /* one; RULE_REGISTERS: by ascending index */
     size_t count;
 };
 struct reference {
     name_text format;
     const struct evidence_format *known; /* NULL: no evidence meets it */
     const char *why_unknown;             /* NULL, or what is wrong with it under a known name */
-    struct term *terms;                  /* one for each rule */
-    struct term allow;
+    struct rule_value *terms;            /* one for each rule */
+    struct rule_value allow;
 };
 
 #endif

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const struct listed no_values;
-static const struct term absent;
-static const struct leeway no_leeway;
+static const struct value_list no_values;
+static const struct rule_value absent;
+static const struct match_overrides no_overrides;
 
 static bool is_among(const char *text, const char *const *texts, size_t count)
 {
@@ -18,30 +18,31 @@ static bool is_among(const char *text, const char *const *texts, size_t count)
     return false;
 }
 
-static bool differs(const char *what, const char *should, size_t count, const char *is, struct finding *ret)
+static bool differs(const char *what, const char *should, size_t count, const char *is, struct explanation *ret)
 {
-    finding_expected(ret, "%s = %s%s", what, should != NULL ? should : "none",
-                     count > 1 ? " or another listed value" : "");
-    finding_actual(ret, "%s = %s", what, is != NULL ? is : "not in the evidence");
+    explanation_expected(ret, "%s = %s%s", what, should != NULL ? should : "none",
+                         count > 1 ? " or another listed value" : "");
+    explanation_actual(ret, "%s = %s", what, is != NULL ? is : "not in the evidence");
     return false;
 }
 
-static bool meets_list(const struct claim_rule *rule, const struct listed *l, const json_t *claim,
-                       const struct leeway *leeway, struct finding *ret)
+static bool meets_list(const struct claim_rule *rule, const struct value_list *l, const json_t *claim,
+                       const struct match_overrides *overrides, struct explanation *ret)
 {
     size_t usual = rule->text != NULL;
     size_t count = json_is_array(claim) ? json_array_size(claim) : 1;
     for (size_t i = 0; i < count; i++) {
         const char *is = json_string_value(json_is_array(claim) ? json_array_get(claim, i) : claim);
         if (is_among(is, l->texts, l->count) || is_among(is, &rule->text, usual) ||
-            (rule->check == CHECK_TCB && is_among(is, leeway->tcb, leeway->tcb_count)))
+            (rule->check == CHECK_TCB && is_among(is, overrides->tcb, overrides->tcb_count)))
             continue;
         return differs(rule->key, l->count > 0 ? l->texts[0] : rule->text, l->count + usual, is, ret);
     }
     return true;
 }
 
-static bool meets_each(const struct claim_rule *rule, const struct listed *l, const json_t *claim, struct finding *ret)
+static bool meets_each(const struct claim_rule *rule, const struct value_list *l, const json_t *claim,
+                       struct explanation *ret)
 {
     for (size_t i = 0; i < l->count; i++)
         if (json_object_get(claim, l->texts[i]) == NULL)
@@ -49,11 +50,11 @@ static bool meets_each(const struct claim_rule *rule, const struct listed *l, co
     return true;
 }
 
-static bool meets_registers(const struct claim_rule *rule, const struct term *t, const json_t *claim,
-                            struct finding *ret)
+static bool meets_registers(const struct claim_rule *rule, const struct rule_value *t, const json_t *claim,
+                            struct explanation *ret)
 {
     for (size_t i = 0; i < t->count; i++) {
-        const struct listed *l = &t->lists[i];
+        const struct value_list *l = &t->lists[i];
         char index[16], what[64];
         (void)snprintf(index, sizeof(index), "%u", l->index);
         (void)snprintf(what, sizeof(what), "%s %u", rule->text, l->index);
@@ -64,7 +65,7 @@ static bool meets_registers(const struct claim_rule *rule, const struct term *t,
     return true;
 }
 
-static bool meets_number(const struct claim_rule *rule, uint64_t bound, const json_t *claim, struct finding *ret)
+static bool meets_number(const struct claim_rule *rule, uint64_t bound, const json_t *claim, struct explanation *ret)
 {
     bool is_mask = rule->kind == RULE_BITS && json_is_string(claim);
     bool is_there = is_mask || (json_is_integer(claim) && json_integer_value(claim) >= 0);
@@ -74,90 +75,93 @@ static bool meets_number(const struct claim_rule *rule, uint64_t bound, const js
                      : rule->kind == RULE_BITS ? (is & bound) == bound
                                                : is == bound))
         return true;
-    finding_expected(ret, "%s = %" PRIu64, rule->key, bound);
+    explanation_expected(ret, "%s = %" PRIu64, rule->key, bound);
     if (is_there)
-        finding_actual(ret, "%s = %" PRIu64, rule->claim, is);
+        explanation_actual(ret, "%s = %" PRIu64, rule->claim, is);
     else
-        finding_actual(ret, "%s = not in the evidence", rule->claim);
+        explanation_actual(ret, "%s = not in the evidence", rule->claim);
     return false;
 }
 
-static bool meets(const struct claim_rule *rule, const struct term *t, const struct claims *c,
-                  const struct leeway *leeway, struct finding *ret)
+static bool meets(const struct claim_rule *rule, const struct rule_value *t, const struct claims *c,
+                  const struct match_overrides *overrides, struct explanation *ret)
 {
     if (rule->kind == RULE_COUNT)
         return true;
     const json_t *claim = claims_at(c, rule->claim);
-    const struct listed *l = t->count > 0 ? t->lists : &no_values;
+    const struct value_list *l = t->count > 0 ? t->lists : &no_values;
     uint64_t bound = t->is_given ? t->number : rule->number;
-    if (claim == NULL && (rule->flags & RULE_IF_THERE) != 0)
+    if (claim == NULL && (rule->flags & RULE_IF_PRESENT) != 0)
         return true;
-    if (rule->check == CHECK_VMPL && leeway->vmpl > bound)
-        bound = leeway->vmpl;
+    if (rule->check == CHECK_VMPL && overrides->vmpl > bound)
+        bound = overrides->vmpl;
     if (rule->kind >= RULE_LEAST)
         return meets_number(rule, bound, claim, ret);
     if (rule->kind == RULE_REGISTERS)
         return meets_registers(rule, t, claim, ret);
     if (rule->kind == RULE_EACH)
         return meets_each(rule, l, claim, ret);
-    if (rule->or_claim != NULL && meets_list(rule, l, claims_at(c, rule->or_claim), leeway, &(struct finding){"", ""}))
+    if (rule->or_claim != NULL &&
+        meets_list(rule, l, claims_at(c, rule->or_claim), overrides, &(struct explanation){"", ""}))
         return true;
-    return meets_list(rule, l, claim, leeway, ret);
+    return meets_list(rule, l, claim, overrides, ret);
 }
 
 /* Those that are given, and those with one of these flags. */
-static enum check match_rules(const struct claim_rule *rules, const struct term *terms, unsigned flags,
-                              const struct claims *c, const struct leeway *leeway, struct finding *ret)
+static enum check match_rules(const struct claim_rule *rules, const struct rule_value *terms, unsigned flags,
+                              const struct claims *c, const struct match_overrides *overrides, struct explanation *ret)
 {
     size_t count = 0;
     for (size_t i = 0; rules[i].key != NULL; i++) {
         const struct claim_rule *rule = &rules[i];
-        const struct term *t = terms != NULL ? &terms[i] : &absent;
+        const struct rule_value *t = terms != NULL ? &terms[i] : &absent;
         count += rule->kind == RULE_REGISTERS ? t->count : t->is_given;
-        if ((!t->is_given && (rule->flags & flags) == 0) || meets(rule, t, c, leeway, ret))
+        if ((!t->is_given && (rule->flags & flags) == 0) || meets(rule, t, c, overrides, ret))
             continue;
         if (rule->check != CHECK_NONE)
             return rule->check;
         return (rule->flags & RULE_SUGGESTED) != 0 ? CHECK_MEASUREMENT : CHECK_POLICY;
     }
-    finding_expected(ret, "%zu reference values", count);
-    finding_actual(ret, "the same, bound to this session");
+    explanation_expected(ret, "%zu reference values", count);
+    explanation_actual(ret, "the same, bound to this session");
     return CHECK_NONE;
 }
 
-static bool is_allowed(const struct caveat *caveat, const struct reference *want, const struct leeway *leeway)
+static bool is_allowed(const struct caveat *caveat, const struct reference *want,
+                       const struct match_overrides *overrides)
 {
-    if (((caveat == &caveat_unknown_key || caveat == &caveat_unmarked_ak) && leeway->enrolled) ||
-        (caveat == &caveat_debug && leeway->debug) || (caveat->check == CHECK_COLLATERAL && leeway->no_collateral))
+    if (((caveat == &caveat_unknown_key || caveat == &caveat_unmarked_ak) && overrides->enrolled) ||
+        (caveat == &caveat_debug && overrides->debug) ||
+        (caveat->check == CHECK_COLLATERAL && overrides->no_collateral))
         return true;
     return want != NULL ? reference_allows(want, caveat) : !caveat->is_grave;
 }
 
 enum check match_claims(const struct evidence_format *f, const struct reference *want, const struct claims *c,
-                        const struct leeway *leeway, struct finding *ret)
+                        const struct match_overrides *overrides, struct explanation *ret)
 {
     for (size_t i = 0; i < c->caveat_count; i++) {
         const struct caveat *caveat = c->caveats[i];
         const char *item = claims_text(c, "collateral");
-        if (is_allowed(caveat, want, leeway))
+        if (is_allowed(caveat, want, overrides))
             continue;
-        finding_expected(ret, "evidence without the caveat %s", caveat->name);
-        finding_actual(ret, "%s", caveat->words);
+        explanation_expected(ret, "evidence without the caveat %s", caveat->name);
+        explanation_actual(ret, "%s", caveat->words);
         if (caveat->check == CHECK_COLLATERAL && item != NULL)
-            finding_actual(ret, ": fetch and import %s", item);
+            explanation_actual(ret, ": fetch and import %s", item);
         return caveat->check;
     }
     if (want == NULL)
-        return match_rules(f->rules, NULL, RULE_GRAVE, c, leeway, ret);
-    return match_rules(f->rules, want->terms, RULE_GRAVE | RULE_DEFAULT, c, leeway, ret);
+        return match_rules(f->rules, NULL, RULE_ALWAYS, c, overrides, ret);
+    return match_rules(f->rules, want->terms, RULE_ALWAYS | RULE_DEFAULT, c, overrides, ret);
 }
 
-enum check match_values(const struct reference *want, const struct claims *c, struct finding *ret)
+enum check match_values(const struct reference *want, const struct claims *c, struct explanation *ret)
 {
-    return match_rules(want->known->rules, want->terms, 0, c, &no_leeway, ret);
+    return match_rules(want->known->rules, want->terms, 0, c, &no_overrides, ret);
 }
 
-bool match_default(const struct claim_rule *rule, const struct claims *c, struct finding *ret)
+bool match_default(const struct claim_rule *rule, const struct claims *c, struct explanation *ret)
 {
-    return (rule->flags & (RULE_DEFAULT | RULE_GRAVE)) == 0 || meets(rule, &absent, c, &no_leeway, ret);
+    return (rule->flags & (RULE_DEFAULT | RULE_ALWAYS)) == 0 || meets(rule, &absent, c, &no_overrides, ret);
 }

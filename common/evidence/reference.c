@@ -4,7 +4,7 @@
 #include <string.h>
 
 /* The next given term of that kind from *at on, which moves behind it; NULL: there is none. */
-static const struct term *next(const struct reference *want, enum rule_kind kind, size_t *at)
+static const struct rule_value *next(const struct reference *want, enum rule_kind kind, size_t *at)
 {
     while (want->known != NULL && want->known->rules[*at].key != NULL) {
         size_t i = (*at)++;
@@ -14,7 +14,7 @@ static const struct term *next(const struct reference *want, enum rule_kind kind
     return NULL;
 }
 
-static int add_all(const struct term *t, struct bytes to[TRUSTED_MAX], size_t *count)
+static int add_all(const struct rule_value *t, struct bytes to[TRUSTED_MAX], size_t *count)
 {
     for (size_t i = 0; t != NULL && i < t->lists->count; i++) {
         size_t at = 0;
@@ -37,7 +37,7 @@ int reference_anchors(const struct reference *want, struct anchors *to)
 void reference_registers(const struct reference *want, struct registers *to)
 {
     size_t at = 0;
-    for (const struct term *t; (t = next(want, RULE_REGISTERS, &at)) != NULL;) {
+    for (const struct rule_value *t; (t = next(want, RULE_REGISTERS, &at)) != NULL;) {
         size_t len = t->lists->decoded->len;
         size_t bank = len == 32 ? BANK_SHA256 : len == 48 ? BANK_SHA384 : BANK_SHA512;
         for (size_t i = 0; i < t->count && t->lists[i].index < 32; i++)
@@ -63,7 +63,7 @@ bool reference_allows(const struct reference *want, const struct caveat *caveat)
 
 uint64_t reference_devices(const struct reference *want)
 {
-    const struct term *t = next(want, RULE_COUNT, &(size_t){0});
+    const struct rule_value *t = next(want, RULE_COUNT, &(size_t){0});
     return t != NULL ? t->number : 1;
 }
 

@@ -109,7 +109,7 @@ static int read_value(struct reader *r, const char *place, const struct claim_ru
 }
 
 static int read_list(struct reader *r, const char *place, const struct claim_rule *rule, char **texts, size_t count,
-                     struct listed *ret)
+                     struct value_list *ret)
 {
     TRY(read_array(r, count, sizeof(*ret->texts), &ret->texts));
     TRY(read_array(r, count, sizeof(*ret->decoded), &ret->decoded));
@@ -124,7 +124,7 @@ static int read_list(struct reader *r, const char *place, const struct claim_rul
 }
 
 static int read_registers(struct reader *r, const char *place, const struct claim_rule *rule,
-                          const struct raw_register *raw, struct term *t)
+                          const struct raw_register *raw, struct rule_value *t)
 {
     for (size_t i = 0; i < t->count; i++) {
         char key[128];
@@ -140,13 +140,14 @@ static int read_registers(struct reader *r, const char *place, const struct clai
 
 /* ---- keys */
 
-static int read_term(struct reader *r, const struct raw_reference *raw, const struct claim_rule *rule, struct term *t)
+static int read_term(struct reader *r, const struct raw_reference *raw, const struct claim_rule *rule,
+                     struct rule_value *t)
 {
     const struct raw_key *given = &raw->key[index_of(rule->key)];
     char place[64];
     (void)snprintf(place, sizeof(place), "evidence.%s", rule->key);
     t->is_given = given->value != NULL;
-    if (!t->is_given && (rule->flags & RULE_NEEDED) != 0)
+    if (!t->is_given && (rule->flags & RULE_REQUIRED) != 0)
         return read_fail(r, ERR_FORMAT, place, "missing; add this key");
     if (!t->is_given)
         return 0;
@@ -180,11 +181,11 @@ static int refuse_foreign_keys(struct reader *r, const struct raw_reference *raw
     return 0;
 }
 
-static int need_a_name(struct reader *r, const struct evidence_format *f, const struct term *terms)
+static int need_a_name(struct reader *r, const struct evidence_format *f, const struct rule_value *terms)
 {
     char place[64] = "", others[128] = "";
     for (size_t i = 0; f->rules[i].key != NULL; i++) {
-        if ((f->rules[i].flags & RULE_NAMES) == 0)
+        if ((f->rules[i].flags & RULE_IDENTIFIES) == 0)
             continue;
         if (terms[i].is_given)
             return 0;

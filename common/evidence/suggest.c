@@ -25,7 +25,8 @@ json_t *suggest_of_claims(const struct evidence_format *f, const struct claims *
     return values;
 }
 
-static void add_value(struct inquiry *q, json_t *to, const char *key, const struct claim_rule *rule, const char *text)
+static void add_value(struct verification *q, json_t *to, const char *key, const struct claim_rule *rule,
+                      const char *text)
 {
     uint8_t data[HASH512_LEN];
     size_t len;
@@ -56,7 +57,7 @@ static const char *find(json_t *object, const char *key)
     return found;
 }
 
-static void add_from_json(struct inquiry *q, const struct claim_rule *rule, json_t *json)
+static void add_from_json(struct verification *q, const struct claim_rule *rule, json_t *json)
 {
     json_t *to = q->claims.fields;
     if (rule->kind == RULE_HEX)
@@ -75,9 +76,9 @@ static void add_from_json(struct inquiry *q, const struct claim_rule *rule, json
 
 json_t *suggest_of_text(const struct evidence_format *f, struct bytes text)
 {
-    struct inquiry q = {.piece = NULL};
+    struct verification q = {.piece = NULL};
     char word[256];
-    inquiry_begin(&q);
+    verification_begin(&q);
     while (text.len > 0 && isspace(text.p[text.len - 1]))
         text.len--;
     while (text.len > 0 && isspace(text.p[0]))
@@ -88,7 +89,7 @@ json_t *suggest_of_text(const struct evidence_format *f, struct bytes text)
     (void)snprintf(word, sizeof(word), "%.*s", (int)text.len, (const char *)text.p);
     if (json == NULL && f->rules->kind == RULE_HEX)
         add_value(&q, q.claims.fields, f->rules->key, f->rules, word);
-    if (inquiry_end(&q, 0) != 0)
+    if (verification_end(&q, 0) != 0)
         claims_done(&q.claims);
     return q.claims.fields;
 }
@@ -121,7 +122,7 @@ void suggest_write(const struct evidence_format *f, const json_t *values, struct
     buf_printf(out, "evidence:\n  format: %s\n", f->name);
     for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++) {
         const json_t *value = json_object_get(values, rule->key);
-        if (value == NULL && (rule->flags & RULE_NEEDED) != 0)
+        if (value == NULL && (rule->flags & RULE_REQUIRED) != 0)
             buf_printf(out, "  # %s: is needed too\n", rule->key);
         if (value == NULL)
             continue;

@@ -1,7 +1,7 @@
 # enf_factors: what a stage can demand; one file per type.
 set(types evidence device device_ca device_name network time quota approvals vouched)
 list(TRANSFORM types APPEND .c OUTPUT_VARIABLE sources)
-add_library(enf_factors STATIC aspects.c evidence_tree.c leaves.c presented.c search.c situation.c
+add_library(enf_factors STATIC solver_space.c evidence_tree.c leaves.c evidence_set.c solver.c hypothetical.c
             tree.c zone.c ${sources})
 enf_rows(enf_factors FACTOR_TYPES ${types})
 target_link_libraries(enf_factors PUBLIC enf_evidence)

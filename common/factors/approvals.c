@@ -26,12 +26,12 @@ static const cyaml_schema_field_t approvals_fields[] = {
     CYAML_FIELD_END,
 };
 
-bool approvals_words_ok(struct bytes words)
+bool approvals_text_ok(struct bytes words)
 {
     for (size_t i = 0; i < words.len; i++)
         if (words.p[i] < ' ' || words.p[i] > '~')
             return false;
-    return words.len <= APPROVALS_WORDS_MAX;
+    return words.len <= APPROVALS_TEXT_MAX;
 }
 
 static int read_approvals(struct reader *r, const void *raw, void *ret_terms)
@@ -42,9 +42,9 @@ static int read_approvals(struct reader *r, const void *raw, void *ret_terms)
     (void)snprintf(t->place, sizeof(t->place), "%s", r->at);
     TRY(read_unsigned(r, "approvals.count", given->count, 1, APPROVALS_COUNT_MAX, &t->count));
     TRY(read_name(r, "approvals.of", given->of, t->of));
-    if (!approvals_words_ok(bytes_str(given->text)))
+    if (!approvals_text_ok(bytes_str(given->text)))
         return read_fail(r, ERR_FORMAT, "approvals.text", "must be one line of at most %u ASCII characters",
-                         APPROVALS_WORDS_MAX);
+                         APPROVALS_TEXT_MAX);
     (void)snprintf(t->text, sizeof(t->text), "%s", given->text);
     TRY(read_u64(r, "approvals.within_s", given->within_s, 1, APPROVALS_WITHIN_MAX_S, &seconds));
     t->within_ms = seconds * 1000;
@@ -86,7 +86,7 @@ static bool has_approved(const struct appraise_facts *facts, const struct approv
     return facts->all_approve;
 }
 
-static int judge_approvals(const void *terms, const struct appraise_facts *facts, struct finding *ret)
+static int judge_approvals(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct approvals_terms *t = terms;
     const char *device = facts->device != NULL ? facts->device->id : "";
@@ -95,8 +95,8 @@ static int judge_approvals(const void *terms, const struct appraise_facts *facts
         const struct approver *who = &t->set->people[i];
         count += has_approved(facts, who) && !approver_is_requester(t->set, who, device);
     }
-    finding_expected(ret, "%u of %s, the requester aside", t->count, t->of);
-    finding_actual(ret, facts->all_approve ? "%u may approve for this device" : "%u approved", count);
+    explanation_expected(ret, "%u of %s, the requester aside", t->count, t->of);
+    explanation_actual(ret, facts->all_approve ? "%u may approve for this device" : "%u approved", count);
     return count >= t->count ? 0 : ERR_APPROVALS;
 }
 
@@ -105,7 +105,7 @@ const struct factor_type approvals_factor = {
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_approvals, approvals_fields)},
     .read = read_approvals,
     .terms_len = sizeof(struct approvals_terms),
-    .judge = judge_approvals,
+    .evaluate = judge_approvals,
     .level = factors_second_level,
 };
 

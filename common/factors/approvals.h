@@ -3,11 +3,11 @@
 #ifndef ENFILADE_FACTORS_APPROVALS_H
 #define ENFILADE_FACTORS_APPROVALS_H
 
-#include "common/base/language.h"
+#include "common/base/unicode_line.h"
 #include "common/factors/factor.h"
 
 #define APPROVALS_COUNT_MAX 16u
-#define APPROVALS_WORDS_MAX LANGUAGE_SIGNED_MAX /* of a signed text, reason or comment */
+#define APPROVALS_TEXT_MAX UNICODE_LINE_SIGNED_MAX /* of a signed text, reason or comment */
 #define APPROVALS_WITHIN_MAX_S 86400u
 #define STANDING_USES_MAX 1000000u
 #define STANDING_LIFETIME_MAX_S (UINT64_C(90) * 86400)
@@ -27,7 +27,7 @@ struct approvals_terms {
     unsigned count; /* 1..APPROVALS_COUNT_MAX people */
     name_text of;
     const struct approver_set *set; /* of that name; common/documents/approvers.h finds it */
-    char text[APPROVALS_WORDS_MAX + 1];
+    char text[APPROVALS_TEXT_MAX + 1];
     uint64_t within_ms;                           /* a request waits, and an approval holds, that long */
     uint64_t standing_uses, standing_lifetime_ms; /* the most that a standing approval gives; 0: none counts */
     char place[128];                              /* in the policy, for errors */
@@ -40,7 +40,7 @@ const struct approver *approver_by_key(const struct approver_set *set, const uin
 /* device: the requester's id in the inventory, "" when it has none. Where a set lists devices, one
  * without an id could be anybody's, and nobody may approve for it. */
 bool approver_is_requester(const struct approver_set *set, const struct approver *who, const char *device);
-/* Printable ASCII, at most APPROVALS_WORDS_MAX characters. */
-bool approvals_words_ok(struct bytes words);
+/* Printable ASCII, at most APPROVALS_TEXT_MAX characters. */
+bool approvals_text_ok(struct bytes words);
 
 #endif

@@ -12,14 +12,14 @@ static int read_device(struct reader *r, const void *raw, void *ret_terms)
     return 0;
 }
 
-static int judge_device(const void *terms, const struct appraise_facts *facts, struct finding *ret)
+static int judge_device(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     static const char unknown[] = "a key that the inventory does not list, or that is revoked";
     char key[2 * HASH_LEN + 1];
     (void)terms;
     hex_encode(BYTES(facts->device_key, HASH_LEN), key);
-    finding_expected(ret, "a device of the inventory");
-    finding_actual(ret, "%s (key %s)", facts->device != NULL ? facts->device->id : unknown, key);
+    explanation_expected(ret, "a device of the inventory");
+    explanation_actual(ret, "%s (key %s)", facts->device != NULL ? facts->device->id : unknown, key);
     return facts->device != NULL ? 0 : ERR_DEVICE;
 }
 
@@ -27,6 +27,6 @@ const struct factor_type device_factor = {
     .name = "device",
     .raw = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 1, SCALAR_MAX)},
     .read = read_device,
-    .judge = judge_device,
+    .evaluate = judge_device,
     .level = factors_first_level,
 };

@@ -36,19 +36,19 @@ bool device_ca_holds(const struct device_ca_terms *f, const uint8_t *hash)
     return false;
 }
 
-static int judge_ca(const void *terms, const struct appraise_facts *facts, struct finding *ret)
+static int judge_ca(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct device_ca_terms *f = terms;
     char hex[2 * HASH_LEN + 1];
     for (size_t i = 0; i < f->count; i++) {
         hex_encode(BYTES(f->hashes[i], SHOWN_LEN), hex);
-        finding_expected(ret, "%s %s...", i == 0 ? "a certificate of the CA" : " or", hex);
+        explanation_expected(ret, "%s %s...", i == 0 ? "a certificate of the CA" : " or", hex);
     }
     if (facts->device_ca != NULL) {
         hex_encode(BYTES(facts->device_ca, HASH_LEN), hex);
-        finding_actual(ret, "one of the CA %s", hex);
+        explanation_actual(ret, "one of the CA %s", hex);
     } else {
-        finding_actual(ret, "a self-signed one");
+        explanation_actual(ret, "a self-signed one");
     }
     return device_ca_holds(f, facts->device_ca) ? 0 : ERR_DEVICE;
 }
@@ -58,6 +58,6 @@ const struct factor_type device_ca_factor = {
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_cas, cas_fields)},
     .read = read_cas,
     .terms_len = sizeof(struct device_ca_terms),
-    .judge = judge_ca,
+    .evaluate = judge_ca,
     .level = factors_second_level,
 };

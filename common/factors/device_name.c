@@ -63,13 +63,13 @@ bool device_name_holds(const struct device_name_terms *f, const char *id)
     return false;
 }
 
-static int judge_name(const void *terms, const struct appraise_facts *facts, struct finding *ret)
+static int judge_name(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct device_name_terms *f = terms;
     for (const struct device_pattern *p = f->patterns; p < f->patterns + f->count; p++)
-        finding_expected(ret, "%s %s%s%s", p == f->patterns ? "a device enrolled as" : " or", p->head,
-                         p->has_star ? "*" : "", p->tail);
-    finding_actual(ret, "%s", facts->device != NULL ? facts->device->id : "not enrolled");
+        explanation_expected(ret, "%s %s%s%s", p == f->patterns ? "a device enrolled as" : " or", p->head,
+                             p->has_star ? "*" : "", p->tail);
+    explanation_actual(ret, "%s", facts->device != NULL ? facts->device->id : "not enrolled");
     return facts->device != NULL && device_name_holds(f, facts->device->id) ? 0 : ERR_DEVICE;
 }
 
@@ -78,6 +78,6 @@ const struct factor_type device_name_factor = {
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_names, names_fields)},
     .read = read_patterns,
     .terms_len = sizeof(struct device_name_terms),
-    .judge = judge_name,
+    .evaluate = judge_name,
     .level = factors_second_level,
 };

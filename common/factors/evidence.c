@@ -12,10 +12,10 @@ static int read_evidence(struct reader *r, const void *raw, void *ret_terms)
     return reference_read(r, raw, ret_terms);
 }
 
-static int none_holds(const struct reference *want, int code, const char *why, struct finding *ret)
+static int none_holds(const struct reference *want, int code, const char *why, struct explanation *ret)
 {
-    finding_expected(ret, "evidence of format %s, bound to this session", want->format);
-    finding_actual(ret, "%s", why);
+    explanation_expected(ret, "evidence of format %s, bound to this session", want->format);
+    explanation_actual(ret, "%s", why);
     return code;
 }
 
@@ -33,8 +33,8 @@ static bool meets_a_leaf(const struct appraise_evidence *e, const struct factor 
     const struct factor *leaves[FACTOR_LEAVES_MAX];
     size_t count = tree != NULL ? factors_leaves(tree, leaves) : 0;
     for (size_t i = 0; i < count; i++) {
-        struct leeway none = {.enrolled = false};
-        struct finding ignored = {"", ""};
+        struct match_overrides none = {.enrolled = false};
+        struct explanation ignored = {"", ""};
         if (evidence_of(leaves[i]) == e->format &&
             match_claims(e->format, leaves[i]->terms, &e->claims, &none, &ignored) == CHECK_NONE)
             return true;
@@ -65,33 +65,33 @@ static bool is_of_another_chip(const struct appraise_evidence *e, const struct a
     return !chip_is_named(e->format, &e->claims, d);
 }
 
-static int refuse_chip(const struct appraise_evidence *e, const struct device *d, struct finding *ret)
+static int refuse_chip(const struct appraise_evidence *e, const struct device *d, struct explanation *ret)
 {
     struct device named = {.chip_id_len = 0};
     char hex[2 * sizeof(d->chip_id) + 1];
     hex_encode(BYTES(d->chip_id, d->chip_id_len), hex);
-    finding_expected(ret, "the chip that the inventory lists for this device, %s", hex);
+    explanation_expected(ret, "the chip that the inventory lists for this device, %s", hex);
     bool has_chip = chip_take(e->format, &e->claims, &named);
     hex_encode(BYTES(named.chip_id, named.chip_id_len), hex);
-    finding_actual(ret, "%s%s", has_chip ? "the chip " : "evidence that names no chip", hex);
+    explanation_actual(ret, "%s%s", has_chip ? "the chip " : "evidence that names no chip", hex);
     return ERR_DEVICE;
 }
 
 static int judge_piece(const struct reference *want, const struct appraise_evidence *e,
-                       const struct appraise_facts *facts, struct finding *ret)
+                       const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct device *d = facts->device;
-    struct leeway leeway = {.enrolled = reference_needs_enrolment(want)};
+    struct match_overrides overrides = {.enrolled = reference_needs_enrolment(want)};
     if (e->code != 0)
         return none_holds(want, e->code, e->why, ret);
-    if (leeway.enrolled && !is_enrolled_key(&e->claims, d)) {
-        finding_expected(ret, "the attestation key that the inventory lists for this device");
-        finding_actual(ret, "another attestation key, or the device is not enrolled with one");
+    if (overrides.enrolled && !is_enrolled_key(&e->claims, d)) {
+        explanation_expected(ret, "the attestation key that the inventory lists for this device");
+        explanation_actual(ret, "another attestation key, or the device is not enrolled with one");
         return ERR_DEVICE;
     }
     if (is_of_another_chip(e, facts))
         return refuse_chip(e, d, ret);
-    return match_claims(e->format, want, &e->claims, &leeway, ret) == CHECK_NONE ? 0 : ERR_EVIDENCE;
+    return match_claims(e->format, want, &e->claims, &overrides, ret) == CHECK_NONE ? 0 : ERR_EVIDENCE;
 }
 
 /* met: a bit for each piece before the last one that counts already. */
@@ -104,13 +104,13 @@ static bool is_new_device(const struct appraise_evidence *all, size_t last, uint
 }
 
 /* Where too few pieces meet it, code and words are those of the last one that does not. */
-static int judge_evidence(const void *terms, const struct appraise_facts *facts, struct finding *ret)
+static int judge_evidence(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct reference *want = terms;
     uint64_t met = 0, count = 0, need = reference_devices(want);
     int code = none_holds(want, ERR_EVIDENCE, need > 1 ? "no more" : "none", ret);
     for (size_t i = 0; want->known != NULL && i < facts->evidence_count && code != 0; i++) {
-        struct finding found = {"", ""};
+        struct explanation found = {"", ""};
         if (facts->evidence[i].format != want->known)
             continue;
         int rc = judge_piece(want, &facts->evidence[i], facts, &found);
@@ -124,7 +124,7 @@ static int judge_evidence(const void *terms, const struct appraise_facts *facts,
         }
     }
     if (need > 1)
-        finding_actual(ret, " (%" PRIu64 " of %" PRIu64 " devices meet it)", count, need);
+        explanation_actual(ret, " (%" PRIu64 " of %" PRIu64 " devices meet it)", count, need);
     return code;
 }
 
@@ -139,7 +139,7 @@ const struct factor_type evidence_factor = {
     .init = reference_fields_init,
     .read = read_evidence,
     .terms_len = sizeof(struct reference),
-    .judge = judge_evidence,
+    .evaluate = judge_evidence,
     .level = level_of,
 };
 
@@ -155,7 +155,7 @@ const struct evidence_format *evidence_of(const struct factor *f)
     return f->type == &evidence_factor ? want->known : NULL;
 }
 
-bool evidence_suits_guests(const struct factor *leaf)
+bool evidence_allows_guests(const struct factor *leaf)
 {
     return evidence_of(leaf) != NULL && !reference_needs_enrolment(leaf->terms);
 }

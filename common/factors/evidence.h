@@ -8,7 +8,7 @@
 extern const struct factor_type evidence_factor;
 const char *evidence_asked(const struct factor *f);                /* the format; NULL: f is another factor */
 const struct evidence_format *evidence_of(const struct factor *f); /* NULL too when nothing meets it */
-bool evidence_suits_guests(const struct factor *leaf);             /* a workload that nobody enrolled can meet it */
+bool evidence_allows_guests(const struct factor *leaf);            /* a workload that nobody enrolled can meet it */
 bool evidence_needs_collateral(const struct factor *leaf);
 bool evidence_uses_item(const struct factor *leaf, const char *item_name);
 
@@ -19,7 +19,7 @@ MUST_CHECK int evidence_anchors(const struct factor *tree, const struct evidence
                                 struct anchors *to); /* adds them; ERR_FULL */
 struct registers evidence_registers(const struct factor *tree, const char *format);
 /* An accessory stands only where a TEE is needed too; the anchors fit. ERR_FORMAT. */
-MUST_CHECK int evidence_check_places(struct reader *r, const struct factor *top);
+MUST_CHECK int evidence_check_placement(struct reader *r, const struct factor *top);
 /* Before it is signed: every format is known, every key is one and no test key. ERR_CONFIG. */
 MUST_CHECK int evidence_check_usable(const struct factor *tree, struct err *err);
 

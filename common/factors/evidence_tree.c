@@ -56,7 +56,7 @@ static int check_accessories(struct reader *r, const struct factor *f)
     return 0;
 }
 
-int evidence_check_places(struct reader *r, const struct factor *top)
+int evidence_check_placement(struct reader *r, const struct factor *top)
 {
     for (const struct evidence_format *const *f = evidence_formats; *f != NULL; f++)
         if (evidence_anchors(top, *f, &(struct anchors){.key_count = 0}) != 0)

@@ -45,7 +45,7 @@ struct factor_type {          /* <name>_factor, in <name>.c */
     MUST_CHECK int (*read)(struct reader *r, const void *raw, void *ret_terms);
     size_t terms_len;
     /* 0 when met, or the code of the refusal; words in both cases. */
-    int (*judge)(const void *terms, const struct appraise_facts *facts, struct finding *ret);
+    int (*evaluate)(const void *terms, const struct appraise_facts *facts, struct explanation *ret);
     unsigned (*level)(const void *terms); /* the least that reads them; NULL: the newest */
 };
 

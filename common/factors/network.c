@@ -104,17 +104,17 @@ unsigned network_prefix(const struct cidr *c)
     return is_v4(c->address) ? c->prefix - 96 : c->prefix;
 }
 
-static int judge_network(const void *terms, const struct appraise_facts *facts, struct finding *ret)
+static int judge_network(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct network_terms *f = terms;
     char text[NETWORK_TEXT_MAX];
     for (size_t i = 0; i < f->cidr_count; i++) {
         const struct cidr *c = &f->cidrs[i];
         network_address_text(c->address, text);
-        finding_expected(ret, "%s%s/%u", i > 0 ? ", " : "", text, network_prefix(c));
+        explanation_expected(ret, "%s%s/%u", i > 0 ? ", " : "", text, network_prefix(c));
     }
     network_address_text(facts->address, text);
-    finding_actual(ret, "%s", text);
+    explanation_actual(ret, "%s", text);
     return network_holds(f, facts->address) || mutant("CLIENT_ADDRESS") ? 0 : ERR_NETWORK;
 }
 
@@ -123,6 +123,6 @@ const struct factor_type network_factor = {
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_network, network_fields)},
     .read = read_network,
     .terms_len = sizeof(struct network_terms),
-    .judge = judge_network,
+    .evaluate = judge_network,
     .level = factors_first_level,
 };

@@ -29,13 +29,13 @@ static int read_quota(struct reader *r, const void *raw, void *ret_terms)
 }
 
 /* Met as far as facts go: the node counts when everything else holds. */
-static int judge_quota(const void *terms, const struct appraise_facts *facts, struct finding *ret)
+static int judge_quota(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct quota_terms *q = terms;
     (void)facts;
-    finding_expected(ret, "at most %" PRIu64 " in %" PRIu64 " s", q->count, q->window_ms / 1000);
-    finding_expected(ret, " per %s", per_words[q->per].str);
-    finding_actual(ret, "counted when all else holds");
+    explanation_expected(ret, "at most %" PRIu64 " in %" PRIu64 " s", q->count, q->window_ms / 1000);
+    explanation_expected(ret, " per %s", per_words[q->per].str);
+    explanation_actual(ret, "counted when all else holds");
     return 0;
 }
 
@@ -44,7 +44,7 @@ const struct factor_type quota_factor = {
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_quota, quota_fields)},
     .read = read_quota,
     .terms_len = sizeof(struct quota_terms),
-    .judge = judge_quota,
+    .evaluate = judge_quota,
     .level = factors_first_level,
 };
 
@@ -66,7 +66,7 @@ static bool is_same_counter(const struct quota_terms *a, const struct quota_term
     return a != NULL && b != NULL && a->per == b->per && a->window_ms == b->window_ms;
 }
 
-int quota_check_places(struct reader *r, const struct factor *top)
+int quota_check_placement(struct reader *r, const struct factor *top)
 {
     for (size_t i = 0; i < top->child_count; i++) {
         const struct factor *f = &top->children[i];

@@ -18,6 +18,6 @@ extern const struct factor_type quota_factor;
 const struct quota_terms *quota_of(const struct factor *f); /* NULL: f is another factor */
 /* A quota stands alone or directly under the topmost all: under any or at_least it would be open
  * whether a unit is to be taken. No two share a counter. ERR_FORMAT. */
-MUST_CHECK int quota_check_places(struct reader *r, const struct factor *top);
+MUST_CHECK int quota_check_placement(struct reader *r, const struct factor *top);
 
 #endif

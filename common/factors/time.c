@@ -105,20 +105,20 @@ uint64_t time_next_edge(const struct time_terms *f, uint64_t at_ms)
     return edge_ms < change_ms ? edge_ms : change_ms;
 }
 
-static int judge_time(const void *terms, const struct appraise_facts *facts, struct finding *ret)
+static int judge_time(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct time_terms *f = terms;
     const char *zone = f->zone_name[0] != '\0' ? f->zone_name : "UTC";
     struct wall w;
     for (unsigned i = 0; i < 7; i++)
         if ((f->days >> i & 1) != 0)
-            finding_expected(ret, "%s%s", ret->expected[0] != '\0' ? " " : "", day_words[i].str);
-    finding_expected(ret, ", %02u:%02u", f->from_minute / 60, f->from_minute % 60);
-    finding_expected(ret, " to %02u:%02u %s", f->to_minute / 60, f->to_minute % 60, zone);
+            explanation_expected(ret, "%s%s", ret->expected[0] != '\0' ? " " : "", day_words[i].str);
+    explanation_expected(ret, ", %02u:%02u", f->from_minute / 60, f->from_minute % 60);
+    explanation_expected(ret, " to %02u:%02u %s", f->to_minute / 60, f->to_minute % 60, zone);
     if (read_wall(f, facts->now_ms, &w))
-        finding_actual(ret, "%s %02u:%02u %s", day_words[w.day].str, w.minute / 60, w.minute % 60, zone);
+        explanation_actual(ret, "%s %02u:%02u %s", day_words[w.day].str, w.minute / 60, w.minute % 60, zone);
     else
-        finding_actual(ret, "a time for which the policy's zones have no offset of %s", zone);
+        explanation_actual(ret, "a time for which the policy's zones have no offset of %s", zone);
     return time_holds(f, facts->now_ms) ? 0 : ERR_TIME;
 }
 
@@ -133,6 +133,6 @@ const struct factor_type time_factor = {
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_time, time_fields)},
     .read = read_window,
     .terms_len = sizeof(struct time_terms),
-    .judge = judge_time,
+    .evaluate = judge_time,
     .level = level_of,
 };

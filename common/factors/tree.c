@@ -136,6 +136,6 @@ int factors_read(struct reader *r, const struct raw_factor *raw, struct factor *
     size_t leaves = count_leaves(ret);
     if (leaves > FACTOR_LEAVES_MAX)
         return read_fail(r, ERR_FORMAT, NULL, "%zu factors, a stage has at most %d", leaves, FACTOR_LEAVES_MAX);
-    TRY(evidence_check_places(r, ret));
-    return quota_check_places(r, ret);
+    TRY(evidence_check_placement(r, ret));
+    return quota_check_placement(r, ret);
 }

@@ -49,22 +49,22 @@ bool vouched_holds(const struct vouched_terms *t, const struct vouchers *v)
     return count_signers(t, v) >= t->count;
 }
 
-static int judge_vouched(const void *terms, const struct appraise_facts *facts, struct finding *ret)
+static int judge_vouched(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const struct vouched_terms *t = terms;
     const struct vouchers *v = facts->vouchers;
-    finding_expected(ret, "a device vouched for by %u of", t->count);
+    explanation_expected(ret, "a device vouched for by %u of", t->count);
     for (size_t i = 0; i < t->signer_count; i++)
-        finding_expected(ret, "%s %s", i > 0 ? "," : "", t->signers[i].name);
+        explanation_expected(ret, "%s %s", i > 0 ? "," : "", t->signers[i].name);
     if (facts->device == NULL) {
-        finding_actual(ret, "a device that is not enrolled");
+        explanation_actual(ret, "a device that is not enrolled");
         return ERR_DEVICE;
     }
-    finding_actual(ret, "%u vouched for %s", count_signers(t, v), facts->device->id);
+    explanation_actual(ret, "%u vouched for %s", count_signers(t, v), facts->device->id);
     if (vouched_holds(t, v))
         return 0;
     if (v != NULL && v->why[0] != '\0')
-        finding_actual(ret, "; %s", v->why);
+        explanation_actual(ret, "; %s", v->why);
     return ERR_DEVICE;
 }
 
@@ -79,7 +79,7 @@ const struct factor_type vouched_factor = {
     .raw = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_vouched, vouched_fields)},
     .read = read_vouched,
     .terms_len = sizeof(struct vouched_terms),
-    .judge = judge_vouched,
+    .evaluate = judge_vouched,
     .level = level_of,
 };
 

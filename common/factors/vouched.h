@@ -20,7 +20,7 @@ struct vouchers { /* zeroed: none */
     /* Those who have signed for the device exactly as the inventory lists it. */
     uint8_t signers[VOUCHERS_MAX][ED25519_PUBLIC_LEN];
     size_t count;
-    char why[FINDING_MAX]; /* "", or why a voucher did not count */
+    char why[EXPLANATION_TEXT_MAX]; /* "", or why a voucher did not count */
 };
 
 bool vouchers_have(const struct vouchers *v, const struct note_key *signer);

@@ -45,7 +45,7 @@ static unsigned met_in(const struct quorum_group *g, uint64_t witnesses, uint64_
     return bits(g->witnesses & witnesses) + bits(g->groups & groups);
 }
 
-int quorum_judge(const struct quorum *q, struct bytes note, unsigned *ret_count, struct err *err)
+int quorum_verify(const struct quorum *q, struct bytes note, unsigned *ret_count, struct err *err)
 {
     bool has_signed[COSIGN_KEYS_MAX];
     uint64_t witnesses = 0, groups = 0;

@@ -25,6 +25,6 @@ void quorum_of_mirrors(const struct mirrors *mirrors, struct quorum *ret);
 unsigned quorum_least(const struct quorum *q); /* so many witnesses can meet it, if they are the right ones */
 /* ERR_QUORUM names a group that is short; *ret_count, the witnesses that cosigned, is set then too. ERR_FORMAT,
  * ERR_SIGNATURE (a line of one of them does not hold). */
-MUST_CHECK int quorum_judge(const struct quorum *q, struct bytes note, unsigned *ret_count, struct err *err);
+MUST_CHECK int quorum_verify(const struct quorum *q, struct bytes note, unsigned *ret_count, struct err *err);
 
 #endif

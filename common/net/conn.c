@@ -16,7 +16,7 @@
  * own bytes let a Begin in beside peers that fill it. The connection that exceeds it is closed,
  * not the largest: an honest newcomer with a whole roster is the largest. */
 #include "common/base/mutant.h"
-#include "common/net/conn_inside.h"
+#include "common/net/conn_internal.h"
 #include <arpa/inet.h>
 #include <pthread.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* conn_start: a conn's socket, accepted or dialled. */
-#include "common/net/conn_inside.h"
+#include "common/net/conn_internal.h"
 #include <arpa/inet.h>
 #include <assert.h>
 #include <netinet/tcp.h>

@@ -1,6 +1,6 @@
 /* tls: one SSL object between two memory BIOs, with our one set of parameters.
  *
- * OpenSSL builds the chain (anchors.h): a verification of our own is no faster and loses the checks of
+ * OpenSSL builds the chain (trust_store.h): a verification of our own is no faster and loses the checks of
  * key usage and EKU. An anchor ends the chain even if it is not self-signed, so a device CA may
  * be a company's intermediate without the company's root being trusted.
  *
@@ -11,9 +11,9 @@
 #include "common/base/mutant.h"
 #include "common/crypto/narrow.h"
 #include "common/net/alpn.h"
-#include "common/net/anchors.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
+#include "common/net/trust_store.h"
 #include "common/walk/context.h"
 #include <assert.h>
 #include <openssl/buffer.h>

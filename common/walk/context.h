@@ -108,7 +108,7 @@ struct session_fields {
     uint8_t lock[SLOT_MAX][32];
 };
 void context_session(const struct session_fields *f, uint8_t ret[HASH_LEN]);
-/* TH("signature", ctx_session): for the key that a signature travels under (result.h) */
+/* TH("signature", ctx_session): for the key that a signature travels under (key_result.h) */
 void context_signature(const uint8_t ctx_session[HASH_LEN], uint8_t ret[HASH_LEN]);
 
 /* TH("dek-salt", envelope id, generation) and TH("payload", owner key, envelope id, generation) */

@@ -176,7 +176,7 @@ void request_apply_note(struct approval_state *b, const struct approval *a, uint
         if (a->kind == APPROVAL_STANDING)
             r->again = r->again || approval_state_standing(b, &r->c, now_ms, &standing);
         if (r->is_announced && tally_of(b, r, now_ms).no == a) {
-            (void)err_set(&why, ERR_REFUSED, "%s" LANGUAGE_QUOTE "%s", a->signer.name, a->comment);
+            (void)err_set(&why, ERR_REFUSED, "%s" UNICODE_LINE_QUOTE "%s", a->signer.name, a->comment);
             b->denied(b->arg, &r->record->request, &r->c, r->policy, a, &why);
         }
         subscriber_notify(r->waiter);

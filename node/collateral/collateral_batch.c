@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 struct parcel {
-    struct stock_item *item; /* its label is blank until it is endorsed */
+    struct collateral_item *item; /* its label is blank until it is endorsed */
     struct err err;
     bool is_new;
 };
@@ -18,10 +18,10 @@ struct collateral_batch {
     struct worker_job job;
     struct collateral_batch_queue *all;
     uint64_t now_ms;
-    struct parcel parcels[STOCK_BATCH_MAX];
+    struct parcel parcels[COLLATERAL_BATCH_MAX];
     size_t count;
-    struct stock *stock; /* the next one */
-    struct err err;      /* of the whole batch */
+    struct collateral_set *stock; /* the next one */
+    struct err err;               /* of the whole batch */
     collateral_batch_done done;
     void *arg;
     struct collateral_batch *next;
@@ -32,8 +32,8 @@ static int begin(struct collateral_batch *d);
 static void collateral_batch_free(struct collateral_batch *d)
 {
     for (size_t i = 0; i < d->count; i++)
-        stock_item_unref(d->parcels[i].item);
-    stock_unref(d->stock);
+        collateral_item_unref(d->parcels[i].item);
+    collateral_set_unref(d->stock);
     free(d);
 }
 
@@ -41,7 +41,7 @@ static void collateral_batch_free(struct collateral_batch *d)
 static void finish(struct collateral_batch *d, int rc)
 {
     struct collateral_batch_queue *all = d->all;
-    struct msg_collateral_outcome outcomes[STOCK_BATCH_MAX];
+    struct msg_collateral_outcome outcomes[COLLATERAL_BATCH_MAX];
     if (rc != 0)
         (void)err_wrap(&d->err, rc, "not saved");
     for (size_t i = 0; i < d->count; i++) {
@@ -69,13 +69,13 @@ static void save_done(struct worker_job *job, bool cancelled)
     struct node *n = d->all->node;
     int rc = cancelled ? ERR_CLOSED : d->err.code;
     if (rc == 0) {
-        stock_unref(n->stock);
-        n->stock = stock_ref(d->stock);
+        collateral_set_unref(n->stock);
+        n->stock = collateral_set_ref(d->stock);
     }
     finish(d, rc);
 }
 
-static int endorse(struct stock_item *item, uint64_t now_ms, struct err *err)
+static int endorse(struct collateral_item *item, uint64_t now_ms, struct err *err)
 {
     struct piece piece;
     TRY(piece_view(&item->piece, &piece, err));
@@ -95,10 +95,10 @@ static void endorse_done(struct worker_job *job, bool cancelled)
     struct collateral_batch *d = (struct collateral_batch *)job;
     const struct node *n = d->all->node;
     bool any = false;
-    int rc = cancelled ? ERR_CLOSED : stock_copy(n->stock, &d->stock);
+    int rc = cancelled ? ERR_CLOSED : collateral_set_copy(n->stock, &d->stock);
     for (struct parcel *p = d->parcels; rc == 0 && p < d->parcels + d->count; p++) {
         if (p->err.code == 0)
-            p->err.code = stock_put(d->stock, p->item, d->now_ms, &p->is_new, &p->err);
+            p->err.code = collateral_set_put(d->stock, p->item, d->now_ms, &p->is_new, &p->err);
         any = any || p->is_new;
     }
     d->job = (struct worker_job){.run = save_run, .done = save_done};
@@ -121,7 +121,7 @@ int collateral_batch_start(struct collateral_batch_queue *all, const struct msg_
 {
     static const struct collateral_label blank = {.name = "an item"};
     struct collateral_batch **last = &all->first;
-    assert(batch->items.count <= STOCK_BATCH_MAX);
+    assert(batch->items.count <= COLLATERAL_BATCH_MAX);
     for (size_t count = 1; *last != NULL; last = &(*last)->next)
         if (++count > COLLATERAL_BATCHES_MAX)
             return ERR_BUSY;
@@ -131,7 +131,7 @@ int collateral_batch_start(struct collateral_batch_queue *all, const struct msg_
     *d = (struct collateral_batch){.all = all, .count = batch->items.count, .done = done, .arg = arg};
     for (size_t i = 0; i < d->count; i++) {
         struct parcel *p = &d->parcels[i];
-        p->err.code = stock_item_new(&blank, &batch->items.at[i], &p->item, &p->err);
+        p->err.code = collateral_item_new(&blank, &batch->items.at[i], &p->item, &p->err);
     }
     if (all->first == NULL && begin(d) != 0) {
         collateral_batch_free(d);

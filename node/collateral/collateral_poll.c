@@ -4,7 +4,7 @@
  *               a page ◀─── a batch ◀── delivery */
 #include "node/collateral/collateral_poll.h"
 #include "common/base/log.h"
-#include "common/collateral/needs.h"
+#include "common/collateral/collateral_expiry.h"
 #include "node/documents/log_once.h"
 #include "node/documents/updater_plan.h"
 #include <stdlib.h>
@@ -80,21 +80,21 @@ static bool is_wanted(const struct node *n, const struct msg_collateral_label *m
 {
     struct collateral_label label = {"", m->serial, m->issued_ms, m->expires_ms};
     uint64_t passed_ms = 0;
-    if (m->name.len == 0 || m->name.len > NAME_MAX_LEN || m->size == 0 || m->size > STOCK_ITEM_MAX)
+    if (m->name.len == 0 || m->name.len > NAME_MAX_LEN || m->size == 0 || m->size > COLLATERAL_ITEM_MAX)
         return false;
     memcpy(label.name, m->name.p, m->name.len);
     (void)!node_stamp(n, &passed_ms, NULL);
-    return m->expires_ms > passed_ms && stock_lacks(n->stock, &label);
+    return m->expires_ms > passed_ms && collateral_set_lacks(n->stock, &label);
 }
 
 static void ask_next(struct collateral_poll *r)
 {
     struct call *c = &r->call;
     const struct msg_collateral_list *page = &c->page->collateral_list;
-    struct msg_collateral_name names[STOCK_BATCH_MAX];
+    struct msg_collateral_name names[COLLATERAL_BATCH_MAX];
     uint64_t bytes = 0;
     c->asked = 0;
-    while (c->next_label < page->labels.count && c->asked < STOCK_BATCH_MAX && bytes < STOCK_BATCH_BYTES) {
+    while (c->next_label < page->labels.count && c->asked < COLLATERAL_BATCH_MAX && bytes < COLLATERAL_BATCH_BYTES) {
         const struct msg_collateral_label *label = &page->labels.at[c->next_label++];
         if (!is_wanted(r->node, label))
             continue;
@@ -220,7 +220,7 @@ static void end_turn(struct collateral_poll *r)
     enum updater_plan_status haste = UPDATER_STATUS_VALID;
     uint16_t chance = 0;
     (void)!n->rng.fill(n->rng.arg, (uint8_t *)&chance, sizeof(chance));
-    needs_each(n->shelf, n->stock, n->clock.now_ms(n->clock.arg), note_missing, &haste);
+    collateral_expiry_each(n->shelf, n->stock, n->clock.now_ms(n->clock.arg), note_missing, &haste);
     r->tried = 0;
     r->next_ms = monotonic_ms(r) + updater_plan_pause_ms(haste, chance);
 }
@@ -229,7 +229,7 @@ void collateral_poll_tick(struct collateral_poll *r, const struct leaf *l)
 {
     const struct node *n = r->node;
     if (r->state != RESTING || l == NULL || leaf_context(l) == NULL || monotonic_ms(r) < r->next_ms ||
-        !needs_any(n->shelf))
+        !collateral_is_needed(n->shelf))
         return;
     const struct roster_node *server =
         updater_plan_server(n->shelf, n->config->name, UPDATER_STATUS_VALID, 0, r->tried);

@@ -14,7 +14,7 @@ static void checksum(struct bytes key, struct bytes rest, uint8_t ret[HASH_LEN])
     th_finish(t, ret);
 }
 
-static int write_item(struct store_txn *t, const struct stock_item *item, struct err *err)
+static int write_item(struct store_txn *t, const struct collateral_item *item, struct err *err)
 {
     static const uint8_t blank[HASH_LEN];
     char key[PREFIX_LEN + sizeof(name_text)];
@@ -22,7 +22,7 @@ static int write_item(struct store_txn *t, const struct stock_item *item, struct
     const struct message m = {.type = MESSAGE_PIECES, .pieces = {{&piece, 1}}};
     struct buf b;
     (void)snprintf(key, sizeof(key), PREFIX "%s", item->label.name);
-    buf_init(&b, 2 * STOCK_ITEM_MAX);
+    buf_init(&b, 2 * COLLATERAL_ITEM_MAX);
     buf_put(&b, BYTES_OF(blank));
     buf_u64be(&b, item->label.serial);
     buf_u64be(&b, item->label.issued_ms);
@@ -39,21 +39,23 @@ static int write_item(struct store_txn *t, const struct stock_item *item, struct
 }
 
 /* No name leaves a stock, so `before` is walked along. */
-static int write_changes(struct store_txn *t, const struct stock *before, const struct stock *next, struct err *err)
+static int write_changes(struct store_txn *t, const struct collateral_set *before, const struct collateral_set *next,
+                         struct err *err)
 {
-    for (size_t i = 0, old = 0; i < stock_count(next); i++) {
-        const struct stock_item *item = stock_at(next, i);
-        if (old < stock_count(before) && stock_at(before, old) == item) {
+    for (size_t i = 0, old = 0; i < collateral_set_count(next); i++) {
+        const struct collateral_item *item = collateral_set_at(next, i);
+        if (old < collateral_set_count(before) && collateral_set_at(before, old) == item) {
             old++;
             continue;
         }
         TRY(write_item(t, item, err));
-        old = stock_after(before, bytes_str(item->label.name));
+        old = collateral_set_after(before, bytes_str(item->label.name));
     }
     return 0;
 }
 
-int collateral_store_write(struct store *store, const struct stock *before, const struct stock *next, struct err *err)
+int collateral_store_write(struct store *store, const struct collateral_set *before, const struct collateral_set *next,
+                           struct err *err)
 {
     struct store_txn *t = NULL;
     TRY(store_begin(store, true, &t, err));
@@ -64,7 +66,7 @@ int collateral_store_write(struct store *store, const struct stock *before, cons
     return rc;
 }
 
-static int read_item(struct bytes key, struct bytes record, struct stock_item **ret)
+static int read_item(struct bytes key, struct bytes record, struct collateral_item **ret)
 {
     static const struct msg_piece nothing;
     struct collateral_label label = {.serial = 0};
@@ -81,45 +83,45 @@ static int read_item(struct bytes key, struct bytes record, struct stock_item **
     TRY(cursor_u64be(&c, &label.issued_ms));
     TRY(cursor_u64be(&c, &label.expires_ms));
     TRY(message_unpack(MESSAGE_PIECES, c.left, &m, NULL));
-    int rc = stock_item_new(&label, m->pieces.pieces.count > 0 ? m->pieces.pieces.at : &nothing, ret, NULL);
+    int rc = collateral_item_new(&label, m->pieces.pieces.count > 0 ? m->pieces.pieces.at : &nothing, ret, NULL);
     message_free(m);
     return rc;
 }
 
 struct loading {
-    struct stock *stock;
+    struct collateral_set *stock;
     size_t damaged;
-    bool lacks_memory;
+    bool is_out_of_memory;
 };
 
 static bool on_record(void *arg, struct bytes key, struct bytes record)
 {
     struct loading *l = arg;
-    struct stock_item *item = NULL;
+    struct collateral_item *item = NULL;
     bool is_new = false;
     if (key.len < PREFIX_LEN || memcmp(key.p, PREFIX, PREFIX_LEN) != 0)
         return false;
     int rc = read_item(key, record, &item);
     if (rc == 0)
-        rc = stock_put(l->stock, item, 0, &is_new, NULL);
-    stock_item_unref(item);
+        rc = collateral_set_put(l->stock, item, 0, &is_new, NULL);
+    collateral_item_unref(item);
     l->damaged += rc != 0;
-    l->lacks_memory = rc == ERR_NOMEM;
-    return !l->lacks_memory;
+    l->is_out_of_memory = rc == ERR_NOMEM;
+    return !l->is_out_of_memory;
 }
 
-int collateral_store_load(struct store *store, struct stock **ret, size_t *ret_damaged, struct err *err)
+int collateral_store_load(struct store *store, struct collateral_set **ret, size_t *ret_damaged, struct err *err)
 {
     struct loading l = {.stock = NULL};
     struct store_txn *t = NULL;
     TRY(store_begin(store, false, &t, err));
-    int rc = stock_copy(NULL, &l.stock);
+    int rc = collateral_set_copy(NULL, &l.stock);
     if (rc == 0)
         rc = store_scan(t, STORE_DOCUMENTS, bytes_str(PREFIX), on_record, &l);
     store_abort(t);
-    rc = l.lacks_memory ? ERR_NOMEM : rc;
+    rc = l.is_out_of_memory ? ERR_NOMEM : rc;
     if (rc != 0) {
-        stock_unref(l.stock);
+        collateral_set_unref(l.stock);
         return err_set(err, rc, "the stored collateral cannot be read: %s", err_advice_text(rc));
     }
     *ret = l.stock;

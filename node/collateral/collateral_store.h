@@ -6,13 +6,14 @@
 #ifndef ENFILADE_NODE_COLLATERAL_COLLATERAL_STORE_H
 #define ENFILADE_NODE_COLLATERAL_COLLATERAL_STORE_H
 
-#include "common/collateral/stock.h"
+#include "common/collateral/collateral_set.h"
 #include "node/store/store.h"
 
 /* Before the loop runs. Damaged records are left out and counted. ERR_STORAGE, ERR_NOMEM. */
-MUST_CHECK int collateral_store_load(struct store *store, struct stock **ret, size_t *ret_damaged, struct err *err);
+MUST_CHECK int collateral_store_load(struct store *store, struct collateral_set **ret, size_t *ret_damaged,
+                                     struct err *err);
 /* Store thread: what `next` has and `before` has not, in one transaction. The same errors. */
-MUST_CHECK int collateral_store_write(struct store *store, const struct stock *before, const struct stock *next,
-                                      struct err *err);
+MUST_CHECK int collateral_store_write(struct store *store, const struct collateral_set *before,
+                                      const struct collateral_set *next, struct err *err);
 
 #endif

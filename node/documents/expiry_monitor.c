@@ -1,7 +1,7 @@
 /* expiry_monitor: the log's warnings about what ends. */
 #include "node/documents/expiry_monitor.h"
 #include "common/base/log.h"
-#include "common/collateral/needs.h"
+#include "common/collateral/collateral_expiry.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "common/net/certificate.h"
@@ -66,7 +66,7 @@ void expiry_monitor_each(const struct expiry_monitor *c, const struct node *n,
     expiry_each(n->shelf, l.now_ms, on_document, &l);
     if (l.is_counted)
         envelope_summary_each_expiring(n->envelope_summary, ending, arg);
-    needs_each(n->shelf, n->stock, l.now_ms, ending, arg);
+    collateral_expiry_each(n->shelf, n->stock, l.now_ms, ending, arg);
     if (me != NULL)
         look_at_certificate(&l, "identity", me->name, &me->identity);
     for (size_t i = 0; root != NULL && i < root->root.device_ca_count; i++) {

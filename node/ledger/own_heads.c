@@ -13,25 +13,25 @@ static void put_if_held(struct bytes note, uint64_t size, struct buf *ret)
         buf_put(ret, note);
 }
 
-static int read_notes(struct store_txn *t, struct newest *ret, struct err *err)
+static int read_notes(struct store_txn *t, struct checkpoint_set *ret, struct err *err)
 {
     struct bytes key, note;
     struct checkpoint head;
     struct mirror_record record;
     if (store_last(t, STORE_CHECKPOINTS, &key, &note) != 0)
         return 0;
-    buf_put(&ret->note[NEWEST_SIGNED], note);
+    buf_put(&ret->note[CHECKPOINT_SET_SIGNED], note);
     TRY(checkpoint_peek(note, &head, err));
     int rc = record_get(t, OWN_LOG, &record, err);
     if (rc == 0)
-        put_if_held(record.confirmed.note, head.size, &ret->note[NEWEST_CONFIRMED]);
+        put_if_held(record.confirmed.note, head.size, &ret->note[CHECKPOINT_SET_CONFIRMED]);
     record_done(&record);
     if (rc == 0 && store_get(t, STORE_META, WITNESSED, &note) == 0)
-        put_if_held(note, head.size, &ret->note[NEWEST_WITNESSED]);
+        put_if_held(note, head.size, &ret->note[CHECKPOINT_SET_WITNESSED]);
     return rc;
 }
 
-int own_heads_read(struct store *s, struct newest *ret, struct err *err)
+int own_heads_read(struct store *s, struct checkpoint_set *ret, struct err *err)
 {
     struct store_txn *t = NULL;
     TRY(store_begin(s, false, &t, err));

@@ -4,13 +4,13 @@
 #ifndef ENFILADE_NODE_LEDGER_OWN_HEADS_H
 #define ENFILADE_NODE_LEDGER_OWN_HEADS_H
 
+#include "common/ledger/checkpoint_set.h"
 #include "common/ledger/head.h"
-#include "common/ledger/newest.h"
 #include "common/ledger/submission.h"
 #include "node/store/store.h"
 
 /* Appends the notes, as stored, right or wrong. One whose entries are not here is left out. ERR_STORAGE. */
-MUST_CHECK int own_heads_read(struct store *s, struct newest *ret, struct err *err);
+MUST_CHECK int own_heads_read(struct store *s, struct checkpoint_set *ret, struct err *err);
 MUST_CHECK int own_heads_put_witnessed(struct store *s, struct bytes note, struct err *err);
 /* The proof from ret->old_size to size. ERR_NOT_FOUND: the hashes for it were pruned. ERR_PROOF, ERR_STORAGE. */
 MUST_CHECK int own_heads_prove(struct store *s, uint64_t size, struct submission *ret, struct err *err);

@@ -21,8 +21,8 @@
 struct reading {
     struct store *store;
     const struct node_config *config;
-    enum newest_kind until;
-    struct newest newest;
+    enum checkpoint_set_kind until;
+    struct checkpoint_set newest;
     struct bytes note; /* the checkpoint at which it ends */
     struct checkpoint head;
     uint64_t minimum;
@@ -74,7 +74,7 @@ static int read_entry(void *arg, uint64_t index, struct bytes *ret_view)
     return rc;
 }
 
-static int read_newest(void *arg, struct newest *ret, struct err *err)
+static int read_newest(void *arg, struct checkpoint_set *ret, struct err *err)
 {
     const struct reading *r = arg;
     for (size_t i = 0; i < r->config->witness_count; i++)
@@ -118,9 +118,9 @@ static int open_store(const struct node_config *config, struct store **ret, stru
 /* What there is to export: the rest is read as it was then, for the log only grows. */
 static int read_head(struct reading *r, struct err *err)
 {
-    const struct newest_source source = {read_newest, r, has_file(r->config->state, "control")};
+    const struct checkpoint_source source = {read_newest, r, has_file(r->config->state, "control")};
     struct store_txn *t = NULL;
-    TRY(newest_choose(&source, r->until, &r->newest, &r->note, &r->head, err));
+    TRY(checkpoint_set_choose(&source, r->until, &r->newest, &r->note, &r->head, err));
     TRY(store_begin(r->store, false, &t, err));
     int rc = tree_minimum(t, &r->minimum, err);
     if (rc == 0)
@@ -173,29 +173,29 @@ static int write_tiles(struct reading *r, const char *folder, struct err *err)
         rc = tiles_write(folder, &source, r->head.size, r->note, err);
         rc = look_again(r, folder, is_older, rc, &again, err);
     }
-    return rc == 0 ? newest_write(&r->newest, folder, r->head.size, err) : rc;
+    return rc == 0 ? checkpoint_set_write(&r->newest, folder, r->head.size, err) : rc;
 }
 
 int export_run(const struct node_config *config, const char *folder, struct err *err)
 {
-    return export_until(config, folder, NEWEST_BEST, err);
+    return export_until(config, folder, CHECKPOINT_SET_BEST, err);
 }
 
-int export_until(const struct node_config *config, const char *folder, enum newest_kind until, struct err *err)
+int export_until(const struct node_config *config, const char *folder, enum checkpoint_set_kind until, struct err *err)
 {
     struct reading *r = calloc(1, sizeof(*r));
     if (r == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
     r->config = config;
     r->until = until;
-    newest_init(&r->newest);
+    checkpoint_set_init(&r->newest);
     int rc = open_store(config, &r->store, err);
     if (rc == 0)
         rc = write_tiles(r, folder, err);
     if (rc == 0)
         (void)printf("%s: %llu entries of %s\n", folder, (unsigned long long)r->head.size, r->head.origin);
     store_close(r->store);
-    newest_done(&r->newest);
+    checkpoint_set_done(&r->newest);
     free(r);
     return rc;
 }

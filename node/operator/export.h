@@ -6,7 +6,7 @@
 #ifndef ENFILADE_NODE_EXPORT_H
 #define ENFILADE_NODE_EXPORT_H
 
-#include "common/ledger/newest.h"
+#include "common/ledger/checkpoint_set.h"
 #include "node/base/config.h"
 
 /* ERR_NOT_FOUND: nothing was signed yet, or the log came back from a snapshot without the hashes of its upper tiles;
@@ -14,7 +14,7 @@
  * what cannot be read or written. */
 MUST_CHECK int export_run(const struct node_config *config, const char *folder, struct err *err);
 /* The same up to the newest checkpoint of a kind. ERR_UNAVAILABLE: there is none. */
-MUST_CHECK int export_until(const struct node_config *config, const char *folder, enum newest_kind until,
+MUST_CHECK int export_until(const struct node_config *config, const char *folder, enum checkpoint_set_kind until,
                             struct err *err);
 /* Prints what opens the commitments of the node's own entries (node/store/salts.h): "index salt" lines, the salt in
  * hex. */

@@ -17,7 +17,7 @@ struct reading {
     enum message_type type; /* of the answer */
     uint8_t from[DENIAL_ID_LEN + 1];
     size_t from_len;
-    struct newest newest;
+    struct checkpoint_set newest;
     struct buf values;
     bool with_inputs;
     size_t count;
@@ -30,7 +30,7 @@ struct reading {
 
 static void reading_free(struct reading *r)
 {
-    newest_done(&r->newest);
+    checkpoint_set_done(&r->newest);
     buf_done(&r->values);
     free(r);
 }
@@ -120,8 +120,8 @@ static struct message answer_of(struct reading *r)
     for (size_t i = 0; i < r->node->config->witness_count; i++)
         policy_file_witness(&r->node->config->witnesses[i].key, &r->newest.witnesses);
     return (struct message){.type = r->type,
-                            .heads = {buf_view(&note[NEWEST_SIGNED]), buf_view(&note[NEWEST_CONFIRMED]),
-                                      buf_view(&note[NEWEST_WITNESSED]), buf_view(&r->newest.witnesses)}};
+                            .heads = {buf_view(&note[CHECKPOINT_SET_SIGNED]), buf_view(&note[CHECKPOINT_SET_CONFIRMED]),
+                                      buf_view(&note[CHECKPOINT_SET_WITNESSED]), buf_view(&r->newest.witnesses)}};
 }
 
 static void on_read(struct worker_job *job, bool cancelled)
@@ -165,7 +165,7 @@ int records_query_start(const struct node *n, const struct message *question,
     r->node = n;
     r->done = done;
     r->arg = arg;
-    newest_init(&r->newest);
+    checkpoint_set_init(&r->newest);
     buf_init(&r->values, BYTES_MAX);
     take_question(r, question);
     if (worker_submit(n->store_thread, &r->job) == 0)

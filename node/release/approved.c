@@ -111,7 +111,7 @@ static void explain(struct visit *v, int code, const char *words)
 static int refused(struct visit *v, const struct approval *no)
 {
     keep(v->approved, &no, 1);
-    (void)err_set(&v->err, ERR_REFUSED, "%s" LANGUAGE_QUOTE "%s", no->signer.name, no->comment);
+    (void)err_set(&v->err, ERR_REFUSED, "%s" UNICODE_LINE_QUOTE "%s", no->signer.name, no->comment);
     explain(v, ERR_REFUSED, v->err.text);
     return ERR_REFUSED;
 }

@@ -2,7 +2,7 @@
 #include "common/admission/measurement_pin.h"
 #include "common/base/mutant.h"
 #include "common/documents/voucher.h"
-#include "common/factors/presented.h"
+#include "common/factors/evidence_set.h"
 #include "node/release/visit_inside.h"
 #include <string.h>
 
@@ -52,18 +52,18 @@ int attested_judge(struct visit *v)
 {
     const struct msg_attest *a = &v->attest->attest;
     uint8_t bind[BIND_LEN];
-    struct presented p;
+    struct evidence_set p;
     make_bind(v, bind);
-    presented_init(&p, &v->stage->factors, bind, v->now_ms, v->collateral);
+    evidence_set_init(&p, &v->stage->factors, bind, v->now_ms, v->collateral);
     if (v->changed)
         TRY(judge_walk(v));
     v->changed = false;
     if (a->evidence.count > APPRAISE_EVIDENCE_MAX)
         return err_set(&v->err, ERR_EVIDENCE, "more than %d pieces of evidence", APPRAISE_EVIDENCE_MAX);
-    presented_verify(&p, a->evidence.at, a->evidence.count);
+    evidence_set_verify(&p, a->evidence.at, a->evidence.count);
     measurement_pin_filter(&envelope_stage_of(&v->envelope->envelope, &v->chain->chain, v->begin->begin.stage)->pin,
                            p.at, p.count);
     int rc = judge_factors(v, p.at, p.count);
-    presented_done(&p);
+    evidence_set_done(&p);
     return rc;
 }

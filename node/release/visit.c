@@ -52,7 +52,7 @@ static void visit_free(struct visit *v)
     struct document *held[] = {v->chain, v->root, v->roster, v->inventory, v->status, v->policy, v->envelope};
     for (size_t i = 0; i < sizeof(held) / sizeof(held[0]); i++)
         document_unref(held[i]);
-    stock_unref(v->stock);
+    collateral_set_unref(v->stock);
     message_free(v->begin);
     message_free(v->attest);
     message_free(v->grant_owner);
@@ -542,8 +542,8 @@ void visit_attest(struct visit *v, struct message *attest)
 {
     assert(v->state == CHALLENGED);
     v->attest = attest;
-    v->stock = stock_ref(v->node->stock);
-    v->collateral = stock_collateral(v->stock);
+    v->stock = collateral_set_ref(v->node->stock);
+    v->collateral = collateral_set_source(v->stock);
     visit_step(v);
 }
 

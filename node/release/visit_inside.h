@@ -57,7 +57,7 @@ struct visit {
     struct appraise_verdict *verdict;
     struct approved *approved;    /* approved.c's; NULL: the stage asks nobody */
     struct collateral collateral; /* as it was when the Attest came: a worker reads it */
-    struct stock *stock;          /* held for that */
+    struct collateral_set *stock; /* held for that */
 
     struct turn turn;
     struct worker_job job;

@@ -1,7 +1,7 @@
 /* canary: one release and two signatures against our own software. */
 #include "node/tokend/canary.h"
 #include "common/base/mutant.h"
-#include "common/walk/result.h"
+#include "common/walk/key_result.h"
 #include "common/walk/share.h"
 #include "node/tokend/release.h"
 #include <string.h>
@@ -109,10 +109,11 @@ static int compare_tag(const struct canary *c, const struct vault *v, const stru
     return rc;
 }
 
-static int compare_result(const struct canary *c, const struct result_session *s, struct bytes wrapped, struct err *err)
+static int compare_result(const struct canary *c, const struct key_result_session *s, struct bytes wrapped,
+                          struct err *err)
 {
     struct secret *got = NULL, *want = NULL;
-    int rc = result_open(s, c->key->use, wrapped, &got);
+    int rc = key_result_open(s, c->key->use, wrapped, &got);
     if (rc == 0 && c->key->use == KEY_USE_SIGN)
         rc = ec_verify(c->key->public, c->release.input.digest, secret_borrow(got).p);
     else if (rc == 0)
@@ -140,7 +141,8 @@ static int compare(const struct canary *c, const struct vault *v, struct bytes a
     if (rc == 0)
         rc = compare_tag(c, v, kek, m->answer.tags.at[0].tag, err);
     if (rc == 0 && c->key != NULL)
-        rc = compare_result(c, &(struct result_session){c->e, v->keys.public[KEY_KEM], &f, kek}, m->answer.result, err);
+        rc = compare_result(c, &(struct key_result_session){c->e, v->keys.public[KEY_KEM], &f, kek}, m->answer.result,
+                            err);
     wipe(&f, sizeof(f));
     secret_free(kek);
     message_free(m);

@@ -1,7 +1,7 @@
 /* release: from a sealed share to the bytes of an Answer. */
 #include "node/tokend/release.h"
 #include "common/base/mutant.h"
-#include "common/walk/result.h"
+#include "common/walk/key_result.h"
 
 const struct release_ops *release_ops_for(const struct vault *v)
 {
@@ -80,7 +80,7 @@ struct session_keys {
 };
 
 static int sign(struct vault *v, const struct release *r, const struct owner_key *key, const struct session_keys *s,
-                uint8_t ret[RESULT_WRAPPED_MAX], struct err *err)
+                uint8_t ret[KEY_RESULT_WRAPPED_MAX], struct err *err)
 {
     uint8_t ctx[HASH_LEN], cover[32], sig[EC_SIGNATURE_LEN];
     struct key_handle made = {0};
@@ -90,7 +90,7 @@ static int sign(struct vault *v, const struct release *r, const struct owner_key
         rc = release_ops_for(v)->lock(v, made, r->session.node, r->session.node, cover, err);
     if (rc == 0)
         rc = vault_owner_sign(v, key, r->input.digest, sig, err);
-    if (rc == 0 && result_wrap_signature(cover, sig, ret) != 0)
+    if (rc == 0 && key_result_wrap_signature(cover, sig, ret) != 0)
         rc = err_set(err, ERR_NOMEM, "the signature cannot be wrapped");
     release_ops_for(v)->drop(v, &made);
     wipe(ctx, sizeof(ctx));
@@ -100,7 +100,7 @@ static int sign(struct vault *v, const struct release *r, const struct owner_key
 }
 
 static int use_key(struct vault *v, const struct release *r, const struct session_keys *s,
-                   uint8_t ret[RESULT_WRAPPED_MAX], struct err *err)
+                   uint8_t ret[KEY_RESULT_WRAPPED_MAX], struct err *err)
 {
     const struct owner_key *key = vault_owner_key(v, r->input.use, r->key_id);
     struct key_handle z = {0};
@@ -112,7 +112,7 @@ static int use_key(struct vault *v, const struct release *r, const struct sessio
         return sign(v, r, key, s, ret, err);
     int rc = release_ops_for(v)->agree(v, key, r->input.point, &z, err);
     if (rc == 0)
-        rc = release_ops_for(v)->wrap(v, s->kek, z, ret, result_wrapped_len(KEY_USE_DECRYPT), err);
+        rc = release_ops_for(v)->wrap(v, s->kek, z, ret, key_result_wrapped_len(KEY_USE_DECRYPT), err);
     release_ops_for(v)->drop(v, &z);
     return rc;
 }
@@ -122,7 +122,7 @@ static int use_key(struct vault *v, const struct release *r, const struct sessio
 static int make_answer(struct vault *v, const struct release *r, const struct session_keys *s, struct buf *ret_answer,
                        struct err *err)
 {
-    uint8_t wrapped[SEALED_LEN], tag[SLOT_MAX][WRAPPED_TAG_LEN], result[RESULT_WRAPPED_MAX];
+    uint8_t wrapped[SEALED_LEN], tag[SLOT_MAX][WRAPPED_TAG_LEN], result[KEY_RESULT_WRAPPED_MAX];
     struct msg_wrapped_tag at[SLOT_MAX];
     struct message m = {.type = MESSAGE_ANSWER, .answer = {.share = BYTES_OF(wrapped)}};
     TRY(rewrap_share(v, r, s->kek, wrapped, err));
@@ -134,7 +134,7 @@ static int make_answer(struct vault *v, const struct release *r, const struct se
     m.answer.tags.count = r->next_count;
     if (r->input.use != KEY_USE_NONE) {
         TRY(use_key(v, r, s, result, err));
-        m.answer.result = BYTES(result, result_wrapped_len(r->input.use));
+        m.answer.result = BYTES(result, key_result_wrapped_len(r->input.use));
     }
     return message_pack(&m, ret_answer, err);
 }

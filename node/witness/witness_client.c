@@ -220,13 +220,13 @@ static void begin_errand(struct errand *e)
 static void read_run(struct worker_job *job)
 {
     struct witness_client *s = (struct witness_client *)job;
-    struct newest n;
-    newest_init(&n);
+    struct checkpoint_set n;
+    checkpoint_set_init(&n);
     int rc = own_heads_read(s->node->store, &n, &s->err);
     buf_done(&s->note);
-    s->note = n.note[s->is_alone ? NEWEST_SIGNED : NEWEST_CONFIRMED];
-    buf_init(&n.note[s->is_alone ? NEWEST_SIGNED : NEWEST_CONFIRMED], 0);
-    newest_done(&n);
+    s->note = n.note[s->is_alone ? CHECKPOINT_SET_SIGNED : CHECKPOINT_SET_CONFIRMED];
+    buf_init(&n.note[s->is_alone ? CHECKPOINT_SET_SIGNED : CHECKPOINT_SET_CONFIRMED], 0);
+    checkpoint_set_done(&n);
     if (rc != 0 || checkpoint_peek(buf_view(&s->note), &s->head, NULL) != 0)
         s->head.size = 0;
 }

@@ -67,7 +67,7 @@ static int check_usable(void *arg, const struct place *at, struct err *err)
 static int check_tree(struct place at, struct span when, struct err *err)
 {
     const struct factor *f = at.factor;
-    if (search_meets(f, NULL, when) != ANSWER_NO)
+    if (solver_can_meet(f, NULL, when) != ANSWER_NO)
         return 0;
     if (f->kind == FACTOR_LEAF)
         return policy_location_fail(&at, NULL, err, "nobody can meet this %s while the policy is valid", f->type->name);
@@ -75,7 +75,7 @@ static int check_tree(struct place at, struct span when, struct err *err)
         TRY(check_tree((struct place){at.policy, at.source, at.stage, &f->children[i]}, when, err));
         for (size_t j = 0; j < i; j++) {
             at.factor = &f->children[i];
-            if (search_meets(&f->children[j], at.factor, when) == ANSWER_NO)
+            if (solver_can_meet(&f->children[j], at.factor, when) == ANSWER_NO)
                 return policy_location_fail(&at, NULL, err,
                                             "nobody can meet this together with all[%zu]; is `any` meant?", j);
         }

@@ -5,7 +5,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_TIME_ZONES_H
 
 #include "common/documents/document.h"
-#include "common/factors/search.h"
+#include "common/factors/solver.h"
 #include "common/factors/zone.h"
 
 /* Whenever a node may judge by this policy; at least a week, so that every weekday is in it. */

@@ -1,6 +1,6 @@
 /* turn: a request becomes an order (walk/open.h), and what came of that an outcome. */
 #include "orchestrator/api/turn.h"
-#include "common/dial/warm.h"
+#include "common/dial/keepalive.h"
 #include "orchestrator/api/output.h"
 #include "orchestrator/api/queue.h"
 #include "orchestrator/base/retry.h"
@@ -85,7 +85,7 @@ static bool ask_servers(const struct turn *t, const struct open_order *order)
     if (loop_is_cancelled(t->e->loop))
         return false;
     tell_waiting(t, &why);
-    uint64_t now = request_now_ms(), usual_ms = t->r->is_warm ? WARM_ROUND_MS : TURN_ASK_MS;
+    uint64_t now = request_now_ms(), usual_ms = t->r->is_warm ? KEEPALIVE_ROUND_MS : TURN_ASK_MS;
     t->r->ask_ms = now + (why.code == 0 ? usual_ms : retry_pause_ms(now - t->r->began_ms, 0, now));
     return true;
 }

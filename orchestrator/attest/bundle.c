@@ -1,7 +1,7 @@
 /* bundle: tells DER from PEM by trying; OpenSSL reads both. */
 #include "orchestrator/attest/bundle.h"
 #include "common/base/file.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include "common/base/yaml.h"
 #include <dirent.h>
 #include <errno.h>
@@ -67,7 +67,7 @@ static int add_pem(struct bundle *b, struct bytes typed)
     static const char begin[] = "-----BEGIN ";
     struct buf plain;
     int rc = 0;
-    const char *text = plain_text(typed, &plain, NULL, NULL) == 0 ? buf_cstr(&plain) : NULL;
+    const char *text = normalize_text(typed, &plain, NULL, NULL) == 0 ? buf_cstr(&plain) : NULL;
     for (const char *at = text != NULL ? strstr(text, begin) : NULL; rc == 0 && at != NULL;) {
         const char *next = strstr(at + 1, begin);
         rc = add_block(b, BYTES(at, next != NULL ? (size_t)(next - at) : strlen(at)));

@@ -1,7 +1,7 @@
 /* exhibit: files into parts, and which format they are of. */
 #include "orchestrator/evidence/exhibit.h"
 #include "common/base/file.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include "common/evidence/kit/jose.h"
 #include "common/evidence/kit/x509.h"
 #include <dirent.h>
@@ -23,10 +23,10 @@ int exhibit_read(struct exhibit *x, const char *path, struct bytes *ret, struct 
     struct buf b;
     bool is_binary = fnmatch("*.bin", path, 0) == 0 || fnmatch("*.sig", path, 0) == 0;
     int rc = file_read(path, PIECE_PART_MAX, &b, err);
-    *ret = inquiry_keep(&x->owner, &b);
+    *ret = verification_take_buf(&x->owner, &b);
     if (rc == 0 && !is_binary && is_marked(*ret)) {
-        if (plain_text(*ret, &b, NULL, NULL) == 0)
-            *ret = inquiry_keep(&x->owner, &b);
+        if (normalize_text(*ret, &b, NULL, NULL) == 0)
+            *ret = verification_take_buf(&x->owner, &b);
         else
             buf_done(&b);
     }
@@ -36,7 +36,7 @@ int exhibit_read(struct exhibit *x, const char *path, struct bytes *ret, struct 
 static const char *path_of(struct exhibit *x, const char *name)
 {
     size_t len = strlen(x->folder) + strlen(name) + 2;
-    char *path = inquiry_alloc(&x->owner, len);
+    char *path = verification_alloc(&x->owner, len);
     if (path == NULL)
         return "";
     (void)snprintf(path, len, "%s/%s", x->folder, name);
@@ -71,7 +71,7 @@ static int read_as(struct exhibit *x, const char *path, const struct evidence_fo
 static bool reads_as(struct exhibit *x, const char *path, const struct evidence_format *f, const char *first)
 {
     struct err unused = {.code = 0};
-    struct inquiry q = exhibit_inquiry(x, 0, &unused);
+    struct verification q = exhibit_inquiry(x, 0, &unused);
     if (first == NULL || read_as(x, path, f, first, &unused) != 0)
         return false;
     int rc = evidence_verify(f, &q);
@@ -101,7 +101,7 @@ int exhibit_list(struct exhibit *x, const char *pattern, const char ***ret, stru
     int count = x->folder != NULL && pattern != NULL ? scandir(x->folder, &names, NULL, alphasort) : 0;
     if (count < 0)
         return err_set(err, ERR_CONFIG, "%s: %s", x->folder, strerror(errno));
-    const char **next = *ret = inquiry_alloc(&x->owner, ((size_t)count + 1) * sizeof(*next));
+    const char **next = *ret = verification_alloc(&x->owner, ((size_t)count + 1) * sizeof(*next));
     for (int i = 0; i < count; i++) {
         if (next != NULL && fnmatch(pattern, names[i]->d_name, FNM_EXTMATCH) == 0)
             *next++ = path_of(x, names[i]->d_name);
@@ -124,7 +124,7 @@ static int trust_roots(struct exhibit *x, struct err *err)
         if (x509_read(&x->owner, text, &some) != 0)
             continue;
         for (int i = 0; i < sk_X509_num(some); i++) {
-            uint8_t *hash = inquiry_alloc(&x->owner, HASH_LEN);
+            uint8_t *hash = verification_alloc(&x->owner, HASH_LEN);
             if (count == X509_GIVEN_MAX || x->anchors.root_count == TRUSTED_MAX)
                 return err_set(err, ERR_CONFIG, "%s: too many roots", *path);
             roots[count++] = sk_X509_value(some, i);
@@ -138,7 +138,7 @@ static int trust_roots(struct exhibit *x, struct err *err)
 
 int exhibit_trust(struct exhibit *x, struct err *err)
 {
-    struct inquiry *q = &x->owner;
+    struct verification *q = &x->owner;
     const char **path;
     TRY(exhibit_list(x, "@(ak_pub.pem|iak_pub.pem|verifier_pub.pem|platform_key.jwk)", &path, err));
     for (; *path != NULL && x->anchors.key_count < TRUSTED_MAX; path++) {
@@ -161,13 +161,13 @@ static bool find_item(const void *arg, const char *name, struct piece *ret)
     return x->item.count > 0;
 }
 
-struct inquiry exhibit_inquiry(const struct exhibit *x, uint64_t now_ms, struct err *err)
+struct verification exhibit_inquiry(const struct exhibit *x, uint64_t now_ms, struct err *err)
 {
-    return (struct inquiry){
+    return (struct verification){
         .piece = &x->piece, .now_ms = now_ms, .collateral = {find_item, x}, .anchors = &x->anchors, .err = err};
 }
 
 void exhibit_close(struct exhibit *x)
 {
-    inquiry_release(&x->owner);
+    verification_release(&x->owner);
 }

@@ -34,7 +34,7 @@ struct run {
     bool json;
     json_t *urls, *items; /* by service; expiry by name */
     struct answer *answers;
-    struct inquiry owner; /* of the answers */
+    struct verification owner; /* of the answers */
     struct buf file;
 };
 
@@ -44,7 +44,7 @@ static uint64_t now_ms(void)
     return clock.now_ms(clock.arg);
 }
 
-static int ask(void *arg, struct inquiry *q, const struct fetch_request *r, struct bytes *ret_body,
+static int ask(void *arg, struct verification *q, const struct fetch_request *r, struct bytes *ret_body,
                struct bytes *ret_header)
 {
     struct run *run = arg;
@@ -59,7 +59,7 @@ static int ask(void *arg, struct inquiry *q, const struct fetch_request *r, stru
     while (a != NULL && memcmp(a->question, question, HASH_LEN) != 0)
         a = a->next;
     if (a == NULL) {
-        a = inquiry_alloc(&run->owner, sizeof(*a));
+        a = verification_alloc(&run->owner, sizeof(*a));
         if (a == NULL)
             return err_set(q->err, ERR_NOMEM, "out of memory");
         memcpy(a->question, question, HASH_LEN);
@@ -67,7 +67,7 @@ static int ask(void *arg, struct inquiry *q, const struct fetch_request *r, stru
         run->answers = a;
         run->owner.err = &a->err;
         fprintf(stderr, "asking %s for %.72s\n", r->service, r->path);
-        a->err.code = http_ask(&run->owner, url != NULL ? url : r->usual_url, r, &a->body, &a->header);
+        a->err.code = http_ask(&run->owner, url != NULL ? url : r->default_url, r, &a->body, &a->header);
     }
     *ret_body = a->body;
     if (ret_header != NULL)
@@ -76,7 +76,7 @@ static int ask(void *arg, struct inquiry *q, const struct fetch_request *r, stru
     return a->err.code;
 }
 
-static int keep(void *arg, struct inquiry *q, const struct piece *item)
+static int keep(void *arg, struct verification *q, const struct piece *item)
 {
     struct run *run = arg;
     struct collateral_label label;
@@ -86,7 +86,7 @@ static int keep(void *arg, struct inquiry *q, const struct piece *item)
         return 0;
     TRY(piece_pack(item, &run->file, q->err));
     clock_text(label.expires_ms, until);
-    q->lacks_memory |= json_object_set_new(run->items, label.name, json_string(until)) != 0;
+    q->is_out_of_memory |= json_object_set_new(run->items, label.name, json_string(until)) != 0;
     if (!run->json)
         printf("%s until %s\n", label.name, until);
     return 0;
@@ -99,9 +99,9 @@ static int fetch_for(struct run *run, const char *path, struct err *err)
     if (rc == 0 && x.format->fetch == NULL) {
         fprintf(stderr, "%s: %s has no collateral\n", path, x.format->name);
     } else if (rc == 0) {
-        struct inquiry q = exhibit_inquiry(&x, now_ms(), err);
-        inquiry_begin(&q);
-        rc = inquiry_end(&q, x.format->fetch(&q, &(struct fetcher){ask, keep, run}));
+        struct verification q = exhibit_inquiry(&x, now_ms(), err);
+        verification_begin(&q);
+        rc = verification_end(&q, x.format->fetch(&q, &(struct fetcher){ask, keep, run}));
         claims_done(&q.claims);
     }
     exhibit_close(&x);
@@ -182,7 +182,7 @@ int main(int argc, char **argv)
     int code = paths != NULL ? parse_and_fetch(&run, argc - 1, argv + 1, paths) : EXIT_INTERNAL;
     free(paths);
     buf_done(&run.file);
-    inquiry_release(&run.owner);
+    verification_release(&run.owner);
     json_decref(run.urls);
     json_decref(run.items);
     return code;

@@ -24,10 +24,10 @@ static void release_list(void *list)
     curl_slist_free_all(list);
 }
 
-static CURL *prepare(struct inquiry *q, const char *url, const struct fetch_request *r)
+static CURL *prepare(struct verification *q, const char *url, const struct fetch_request *r)
 {
     char type[128];
-    CURL *curl = inquiry_own(q, curl_easy_init(), release_curl);
+    CURL *curl = verification_own(q, curl_easy_init(), release_curl);
     curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
     curl_easy_setopt(curl, CURLOPT_TIMEOUT, TIMEOUT_S);
@@ -35,7 +35,7 @@ static CURL *prepare(struct inquiry *q, const char *url, const struct fetch_requ
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
     if (r->post.len > 0) {
         (void)snprintf(type, sizeof(type), "Content-Type: %s", r->post_type);
-        struct curl_slist *headers = inquiry_own(q, curl_slist_append(NULL, type), release_list);
+        struct curl_slist *headers = verification_own(q, curl_slist_append(NULL, type), release_list);
         curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
         curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)r->post.len);
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, r->post.p);
@@ -43,7 +43,7 @@ static CURL *prepare(struct inquiry *q, const char *url, const struct fetch_requ
     return curl;
 }
 
-static int perform(struct inquiry *q, CURL *curl, const char *url, struct bytes *ret_body)
+static int perform(struct verification *q, CURL *curl, const char *url, struct bytes *ret_body)
 {
     for (int tries = 1;; tries++) {
         struct buf body;
@@ -55,7 +55,7 @@ static int perform(struct inquiry *q, CURL *curl, const char *url, struct bytes 
         curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
         curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &pause_s);
         if (code == CURLE_OK && status == 200) {
-            *ret_body = inquiry_keep(q, &body);
+            *ret_body = verification_take_buf(q, &body);
             return 0;
         }
         buf_done(&body);
@@ -70,7 +70,7 @@ static int perform(struct inquiry *q, CURL *curl, const char *url, struct bytes 
     }
 }
 
-int http_ask(struct inquiry *q, const char *base_url, const struct fetch_request *r, struct bytes *ret_body,
+int http_ask(struct verification *q, const char *base_url, const struct fetch_request *r, struct bytes *ret_body,
              struct bytes *ret_header)
 {
     char url[1024];
@@ -83,6 +83,6 @@ int http_ask(struct inquiry *q, const char *base_url, const struct fetch_request
         return 0;
     if (curl_easy_header(curl, r->header, 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
         return err_set(q->err, ERR_UNAVAILABLE, "%s: the answer lacks the header %s", url, r->header);
-    *ret_header = bytes_str(inquiry_own(q, curl_easy_unescape(curl, header->value, 0, NULL), curl_free));
+    *ret_header = bytes_str(verification_own(q, curl_easy_unescape(curl, header->value, 0, NULL), curl_free));
     return 0;
 }

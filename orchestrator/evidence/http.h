@@ -6,7 +6,7 @@
 
 /* base_url: http or https, without a path's last slash. A service that asks for patience is asked
  * again, four times at most. q owns the results. ERR_UNAVAILABLE. */
-MUST_CHECK int http_ask(struct inquiry *q, const char *base_url, const struct fetch_request *r, struct bytes *ret_body,
-                        struct bytes *ret_header);
+MUST_CHECK int http_ask(struct verification *q, const char *base_url, const struct fetch_request *r,
+                        struct bytes *ret_body, struct bytes *ret_header);
 
 #endif

@@ -12,7 +12,7 @@ static const char help[] = "enfilade-manifest UNIX FILE...\n"
                            "\n"
                            "Exit codes: 0 done, 2 usage, 3 a manifest is refused.\n";
 
-static int read_all(struct inquiry *q, char **paths)
+static int read_all(struct verification *q, char **paths)
 {
     json_t *to = field_set(q, q->claims.fields, "measurements", json_object());
     if (!nvidia_rim_init())
@@ -56,9 +56,9 @@ int main(int argc, char **argv)
         fputs(help, stderr);
         return EXIT_USAGE;
     }
-    struct inquiry q = {.now_ms = now_s * 1000, .err = &err};
-    inquiry_begin(&q);
-    int rc = inquiry_end(&q, read_all(&q, argv + 2));
+    struct verification q = {.now_ms = now_s * 1000, .err = &err};
+    verification_begin(&q);
+    int rc = verification_end(&q, read_all(&q, argv + 2));
     if (rc != 0)
         fprintf(stderr, "enfilade-manifest: %s\n", err.text);
     int code = rc == 0 ? print(q.claims.fields) : (int)err_exit(rc);

@@ -3,7 +3,7 @@
 #include "common/admission/link_expiry.h"
 #include "common/base/clock.h"
 #include "common/ledger/entry.h"
-#include "common/walk/result.h"
+#include "common/walk/key_result.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -116,13 +116,13 @@ static int open_tags(const struct harvest_order *o, const struct secret *kek, co
     return 0;
 }
 
-static int open_result(const struct harvest_order *o, const struct result_session *s, struct bytes wrapped,
+static int open_result(const struct harvest_order *o, const struct key_result_session *s, struct bytes wrapped,
                        struct harvested *g, struct err *err)
 {
     const struct chain *c = &o->chain->chain;
     if (o->stage < c->stage_count || c->input.use == KEY_USE_NONE)
         return wrapped.len == 0 ? 0 : err_set(err, ERR_FORMAT, "its answer has a result that nobody asked for");
-    int rc = result_open(s, c->input.use, wrapped, &g->result);
+    int rc = key_result_open(s, c->input.use, wrapped, &g->result);
     if (rc != 0)
         return err_set(err, rc, "the result of its key does not open under this session's key");
     if (c->input.use == KEY_USE_SIGN)
@@ -144,7 +144,7 @@ static int open_answer(const struct harvest_order *o, struct bytes answer, struc
     if (rc == 0)
         rc = open_tags(o, kek, &m->answer, g, err);
     if (rc == 0)
-        rc = open_result(o, &(struct result_session){o->e, o->node->kem, &f, kek}, m->answer.result, g, err);
+        rc = open_result(o, &(struct key_result_session){o->e, o->node->kem, &f, kek}, m->answer.result, g, err);
     wipe(&f, sizeof(f));
     secret_free(kek);
     message_free(m);

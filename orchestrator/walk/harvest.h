@@ -23,7 +23,7 @@ struct harvested {
     bool is_oddly_dated;                     /* its link holds now and by this clock, but perhaps not at a later node */
     bool is_shut; /* after an error: the share did not unwrap, for which a wrong tag before it is enough */
     struct secret *share;
-    struct secret *result; /* of the envelope's key (common/walk/result.h), at the end of a chain with an input */
+    struct secret *result; /* of the envelope's key (common/walk/key_result.h), at the end of a chain with an input */
     struct secret
         *tag[SLOT_MAX + 1]; /* for the next stage's member in this slot; NULL for others and in the last stage */
 };

@@ -1,7 +1,7 @@
 /* open: papers found, their chain walked, payload opened. */
 #include "orchestrator/walk/open.h"
 #include "common/base/rng.h"
-#include "common/dial/warm.h"
+#include "common/dial/keepalive.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/seal/payload_file.h"
 #include "orchestrator/walk/endings.h"
@@ -361,10 +361,10 @@ static void warm_up(struct enf *e, const struct document *chain)
     if (depot_tls(e->depot, &tls, NULL) != 0)
         return;
     const struct document *roster = shelf_find(depot_shelf(e->depot), DOCUMENT_ROSTER, BYTES_NONE);
-    struct warm *w = warm_start(e->loop, tls, e->pool, e->config->source, roster, chain);
+    struct keepalive *w = keepalive_start(e->loop, tls, e->pool, e->config->source, roster, chain);
     if (w != NULL)
-        (void)!loop_run_while(e->loop, warm_busy(w), loop_now_ms(e->loop) + WARM_MS);
-    warm_free(w);
+        (void)!loop_run_while(e->loop, keepalive_busy(w), loop_now_ms(e->loop) + WARM_MS);
+    keepalive_free(w);
 }
 
 int open_look(struct enf *e, const struct open_order *order, bool warm, struct err *err)

@@ -7,8 +7,8 @@
  * Every event ends in people_step, from a timer, which says whether the wait is over. */
 #include "orchestrator/walk/people.h"
 #include "common/base/clock.h"
-#include "common/base/language.h"
 #include "common/base/mutant.h"
+#include "common/base/unicode_line.h"
 #include "common/documents/approval_check.h"
 #include "common/documents/devices.h"
 #include <stdio.h>
@@ -297,7 +297,7 @@ static void stop(struct people *p)
 static bool is_over(const struct people *p, const struct approval_tally *tally, const char *id, struct err *ret)
 {
     size_t away = 0, in = 0;
-    language_text comment;
+    unicode_line_text comment;
     for (size_t i = 0; i < p->stage->count; i++) {
         away += p->holds[i].is_away;
         in += p->holds[i].state != OUT;
@@ -305,7 +305,7 @@ static bool is_over(const struct people *p, const struct approval_tally *tally, 
     bool is_worth_it = p->again || (p->has_news && tally->count == p->c.terms->count);
     if (tally->no != NULL)
         err_set(ret, ERR_REFUSED, "stage %s: %s said no to request %s%s%s", p->stage->name, tally->no->signer.name, id,
-                tally->no->comment[0] != '\0' ? ": " : "", language_show(tally->no->comment, comment));
+                tally->no->comment[0] != '\0' ? ": " : "", unicode_line_show(tally->no->comment, comment));
     else if (is_worth_it && p->stage->count - away >= p->stage->need)
         return true;
     else if (time_left_ms(p) == 0)
@@ -371,7 +371,7 @@ int people_new(const struct people_order *order, struct people **ret, struct err
     approval_string reason = "";
     struct err why = {0};
     *ret = NULL;
-    if (language_encode(bytes_str(order->wishes.reason), reason, &why) != 0)
+    if (unicode_line_encode(bytes_str(order->wishes.reason), reason, &why) != 0)
         return err_set(err, ERR_USAGE, "the reason must be one line that approvers can read: %s", why.text);
     if (approvals_in(&policy_template(&order->policy->policy, chain->template)->stages[order->stage - 1].factors) ==
         NULL)

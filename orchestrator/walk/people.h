@@ -27,7 +27,8 @@ struct people_order { /* borrowed until people_free */
 };
 
 struct people;
-/* *ret is NULL for a stage that asks nobody. ERR_USAGE: the reason is not a text that language_encode takes. ERR_NOMEM.
+/* *ret is NULL for a stage that asks nobody. ERR_USAGE: the reason is not a text that unicode_line_encode takes.
+ * ERR_NOMEM.
  */
 MUST_CHECK int people_new(const struct people_order *order, struct people **ret, struct err *err);
 void people_free(struct people *p); /* ends a wait without its done; NULL is fine */

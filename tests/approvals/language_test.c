@@ -1,6 +1,6 @@
 /* language_test: do texts in any language come back from their signed form, and is nothing hidden in one? */
-#include "common/base/language.h"
 #include "common/base/punycode.h"
+#include "common/base/unicode_line.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -10,22 +10,22 @@
 
 static const char *encoded(const char *typed)
 {
-    static char form[LANGUAGE_SIGNED_MAX + 1];
-    language_text back;
+    static char form[UNICODE_LINE_SIGNED_MAX + 1];
+    unicode_line_text back;
     struct err err = {0};
-    if (language_encode(bytes_str(typed), form, &err) != 0)
+    if (unicode_line_encode(bytes_str(typed), form, &err) != 0)
         fail_msg("%s: %s", typed, err.text);
     for (const char *c = form; *c != '\0'; c++)
         assert_in_range(*c, ' ', '~');
-    assert_string_equal(language_decode(form, back), typed);
+    assert_string_equal(unicode_line_decode(form, back), typed);
     return form;
 }
 
 static void is_refused(const char *typed, const char *words)
 {
-    char form[LANGUAGE_SIGNED_MAX + 1];
+    char form[UNICODE_LINE_SIGNED_MAX + 1];
     struct err err = {0};
-    assert_int_equal(language_encode(bytes_str(typed), form, &err), ERR_FORMAT);
+    assert_int_equal(unicode_line_encode(bytes_str(typed), form, &err), ERR_FORMAT);
     if (strstr(err.text, words) == NULL)
         fail_msg("'%s' lacks '%s'", err.text, words);
 }
@@ -79,14 +79,14 @@ static void test_hidden_characters_are_refused(void **state)
 
 static void test_length(void **state)
 {
-    char text[2 * LANGUAGE_SIGNED_MAX + 3] = "";
+    char text[2 * UNICODE_LINE_SIGNED_MAX + 3] = "";
     (void)state;
-    memset(text, 'a', LANGUAGE_SIGNED_MAX);
+    memset(text, 'a', UNICODE_LINE_SIGNED_MAX);
     assert_string_equal(encoded(text), text);
-    text[LANGUAGE_SIGNED_MAX] = 'a';
+    text[UNICODE_LINE_SIGNED_MAX] = 'a';
     is_refused(text, "too long");
     (void)snprintf(text + 192, 3, "é");
-    assert_int_equal(strlen(encoded(text)), LANGUAGE_SIGNED_MAX);
+    assert_int_equal(strlen(encoded(text)), UNICODE_LINE_SIGNED_MAX);
     (void)snprintf(text + 192, 4, "aé");
     is_refused(text, "too long");
 }
@@ -98,23 +98,23 @@ static void test_other_forms_are_shown_as_they_are(void **state)
     char hostile[32] = "xn--";
     const char *const forms[] = {hostile,        "xn--",          "xn--abc-", "xn--caf-DMA",      "xn---9ca",
                                  "xn--caf-dma9", "xn--caf-dma !", "xn--a",    "xn--999999999999a"};
-    language_text text;
+    unicode_line_text text;
     (void)state;
     assert_true(punycode_encode(&overridden, hostile + 4, 16) < 16);
     for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++)
-        assert_string_equal(language_show(forms[i], text), forms[i]);
+        assert_string_equal(unicode_line_show(forms[i], text), forms[i]);
 }
 
 static void test_showing(void **state)
 {
-    language_text text;
+    unicode_line_text text;
     struct buf out;
     (void)state;
-    assert_string_equal(language_show(encoded("café"), text), "café");
-    assert_string_equal(language_show(encoded("לא"), text), "\xe2\x81\xa8לא\xe2\x81\xa9");
+    assert_string_equal(unicode_line_show(encoded("café"), text), "café");
+    assert_string_equal(unicode_line_show(encoded("לא"), text), "\xe2\x81\xa8לא\xe2\x81\xa9");
     buf_init(&out, 256);
-    language_message(bytes_str("bob" LANGUAGE_QUOTE "xn--caf-dma"), true, &out);
-    language_message(bytes_str("; xn--caf-dma"), true, &out);
+    unicode_line_message(bytes_str("bob" UNICODE_LINE_QUOTE "xn--caf-dma"), true, &out);
+    unicode_line_message(bytes_str("; xn--caf-dma"), true, &out);
     assert_string_equal(buf_cstr(&out), "bob said no: café; xn--caf-dma");
     buf_done(&out);
 }

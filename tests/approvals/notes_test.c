@@ -119,7 +119,7 @@ static void the_longest_of_each_kind_fits(void **state)
         for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
             fill(names[i], NAME_MAX_LEN, 'n');
         for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-            fill(words[i], APPROVALS_WORDS_MAX, '\'');
+            fill(words[i], APPROVALS_TEXT_MAX, '\'');
         for (; a.device_count < STANDING_DEVICES_MAX; a.device_count++)
             fill(a.devices[a.device_count], NAME_MAX_LEN, 'd');
         a.uses = STANDING_USES_MAX;

@@ -1,5 +1,5 @@
 /* c2sp_test: what auditors and witnesses read beyond what nodes write, and at which checkpoint an export ends. */
-#include "common/ledger/newest.h"
+#include "common/ledger/checkpoint_set.h"
 #include "common/ledger/policy_file.h"
 #include "common/ledger/receipt.h"
 #include "common/ledger/submission.h"
@@ -78,7 +78,7 @@ static int judge(uint64_t signers, unsigned *ret_count)
     for (unsigned i = 0; i < COSIGN_KEYS_MAX; i++)
         if ((signers >> i & 1) != 0)
             cosign_line(&keys[i], cosignatures[i], &note);
-    int rc = quorum_judge(&policy.quorum, buf_view(&note), ret_count, NULL);
+    int rc = quorum_verify(&policy.quorum, buf_view(&note), ret_count, NULL);
     buf_done(&note);
     return rc;
 }
@@ -167,19 +167,19 @@ static void extra_and_submissions(void **state)
 /* ---- exports */
 
 struct story {
-    unsigned sizes[NEWEST_KINDS]; /* at the first reading; 0: none */
-    unsigned growth, read_count;  /* of the first two, with each reading */
+    unsigned sizes[CHECKPOINT_SET_KINDS]; /* at the first reading; 0: none */
+    unsigned growth, read_count;          /* of the first two, with each reading */
 };
 
-static int read_story(void *arg, struct newest *ret, struct err *err)
+static int read_story(void *arg, struct checkpoint_set *ret, struct err *err)
 {
     struct story *s = arg;
     (void)err;
-    for (unsigned kind = 0; kind < NEWEST_KINDS; kind++) {
+    for (unsigned kind = 0; kind < CHECKPOINT_SET_KINDS; kind++) {
         if (s->sizes[kind] == 0)
             continue;
         buf_printf(&ret->note[kind], "log\n%u\n" ROOT "\n\n",
-                   s->sizes[kind] + (kind != NEWEST_WITNESSED ? s->growth * s->read_count : 0));
+                   s->sizes[kind] + (kind != CHECKPOINT_SET_WITNESSED ? s->growth * s->read_count : 0));
         note_line("log", bytes_str("a signature"), &ret->note[kind]);
     }
     s->read_count++;
@@ -191,28 +191,28 @@ static void where_an_export_ends(void **state)
     (void)state;
     static const struct {
         struct story story;
-        enum newest_kind asked, taken;
+        enum checkpoint_set_kind asked, taken;
         unsigned size; /* 0: an error */
-    } rows[] = {{{{9, 9, 9}, 0, 0}, NEWEST_BEST, NEWEST_WITNESSED, 9},
-                {{{9, 9, 4}, 0, 0}, NEWEST_BEST, NEWEST_CONFIRMED, 9},
-                {{{9, 6, 4}, 1, 0}, NEWEST_BEST, NEWEST_CONFIRMED, 9}, /* a busy log: never all of it */
-                {{{9, 6, 6}, 0, 0}, NEWEST_BEST, NEWEST_SIGNED, 9},
-                {{{9, 0, 0}, 0, 0}, NEWEST_BEST, NEWEST_SIGNED, 9},
-                {{{9, 6, 4}, 0, 0}, NEWEST_CONFIRMED, NEWEST_CONFIRMED, 6},
-                {{{9, 9, 4}, 0, 0}, NEWEST_WITNESSED, NEWEST_WITNESSED, 4},
-                {{{9, 9, 0}, 0, 0}, NEWEST_WITNESSED, NEWEST_WITNESSED, 0}};
+    } rows[] = {{{{9, 9, 9}, 0, 0}, CHECKPOINT_SET_BEST, CHECKPOINT_SET_WITNESSED, 9},
+                {{{9, 9, 4}, 0, 0}, CHECKPOINT_SET_BEST, CHECKPOINT_SET_CONFIRMED, 9},
+                {{{9, 6, 4}, 1, 0}, CHECKPOINT_SET_BEST, CHECKPOINT_SET_CONFIRMED, 9}, /* a busy log: never all of it */
+                {{{9, 6, 6}, 0, 0}, CHECKPOINT_SET_BEST, CHECKPOINT_SET_SIGNED, 9},
+                {{{9, 0, 0}, 0, 0}, CHECKPOINT_SET_BEST, CHECKPOINT_SET_SIGNED, 9},
+                {{{9, 6, 4}, 0, 0}, CHECKPOINT_SET_CONFIRMED, CHECKPOINT_SET_CONFIRMED, 6},
+                {{{9, 9, 4}, 0, 0}, CHECKPOINT_SET_WITNESSED, CHECKPOINT_SET_WITNESSED, 4},
+                {{{9, 9, 0}, 0, 0}, CHECKPOINT_SET_WITNESSED, CHECKPOINT_SET_WITNESSED, 0}};
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct story story = rows[i].story;
-        const struct newest_source source = {read_story, &story, story.growth > 0};
-        struct newest n;
+        const struct checkpoint_source source = {read_story, &story, story.growth > 0};
+        struct checkpoint_set n;
         struct bytes note = BYTES_NONE;
         struct checkpoint c = {.size = 0};
-        newest_init(&n);
-        assert_int_equal(newest_choose(&source, rows[i].asked, &n, &note, &c, NULL),
+        checkpoint_set_init(&n);
+        assert_int_equal(checkpoint_set_choose(&source, rows[i].asked, &n, &note, &c, NULL),
                          rows[i].size > 0 ? 0 : ERR_UNAVAILABLE);
         assert_int_equal(c.size, rows[i].size);
         assert_ptr_equal(note.p, n.note[rows[i].taken].p);
-        newest_done(&n);
+        checkpoint_set_done(&n);
     }
 }
 

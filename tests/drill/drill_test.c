@@ -36,7 +36,7 @@ static struct appraise_leaf judge(const char *factors)
     struct appraise_verdict verdict;
     struct document *d = NULL;
     struct piece piece = {.count = 0};
-    struct inquiry q = {.piece = &piece};
+    struct verification q = {.piece = &piece};
     piece_add(&piece, "toy.bin", BYTES_OF(data));
     assert_int_equal(evidence_verify(e.format, &q), 0);
     e.claims = q.claims;

@@ -7,12 +7,12 @@ static int read_prefix(struct reader *r, const void *raw, void *ret_terms)
     return read_name(r, "prefix", raw, ret_terms);
 }
 
-static int judge_prefix(const void *terms, const struct appraise_facts *facts, struct finding *ret)
+static int judge_prefix(const void *terms, const struct appraise_facts *facts, struct explanation *ret)
 {
     const char *prefix = terms;
     const char *id = facts->device != NULL ? facts->device->id : "";
-    finding_expected(ret, "an id that begins with %s", prefix);
-    finding_actual(ret, "%s", id);
+    explanation_expected(ret, "an id that begins with %s", prefix);
+    explanation_actual(ret, "%s", id);
     return strncmp(id, prefix, strlen(prefix)) == 0 ? 0 : ERR_DEVICE;
 }
 
@@ -21,5 +21,5 @@ const struct factor_type prefix_factor = {
     .raw = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 1, SCALAR_MAX)},
     .read = read_prefix,
     .terms_len = sizeof(name_text),
-    .judge = judge_prefix,
+    .evaluate = judge_prefix,
 };

@@ -2,17 +2,17 @@
 #include "common/evidence/format.h"
 #include "common/evidence/kit/field.h"
 
-static int verify(struct inquiry *q)
+static int verify(struct verification *q)
 {
     struct bytes data = piece_part(q->piece, "toy.bin");
     TRY(REQUIRE(q, FORMAT, data.len == 65, "%zu bytes, must be 65", data.len));
-    inquiry_bound_to(q, field_at(data, 0, 64));
+    verification_set_report_data(q, field_at(data, 0, 64));
     field_number(q, q->claims.fields, "version", data.p[64]);
     q->claims.is_read = true;
     return 0;
 }
 
-static const struct claim_rule rules[] = {RULE("least", LEAST, "version", RULE_NAMES), RULES_END};
+static const struct claim_rule rules[] = {RULE("least", LEAST, "version", RULE_IDENTIFIES), RULES_END};
 
 const struct evidence_format toy_format = {
     .name = "toy",

@@ -47,12 +47,12 @@ static double one_round(const struct exhibit *x, uint64_t now_ms)
 {
     struct err err = {.code = 0};
     double start = processor_us();
-    struct inquiry q = exhibit_inquiry(x, now_ms, &err);
+    struct verification q = exhibit_inquiry(x, now_ms, &err);
     if (evidence_verify(x->format, &q) != 0) {
         fprintf(stderr, "%s\n", err.text);
         exit(EXIT_DENIED);
     }
-    (void)match_claims(x->format, NULL, &q.claims, &(struct leeway){0}, &(struct finding){"", ""});
+    (void)match_claims(x->format, NULL, &q.claims, &(struct match_overrides){0}, &(struct explanation){"", ""});
     claims_done(&q.claims);
     return processor_us() - start;
 }

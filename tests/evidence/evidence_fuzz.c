@@ -83,13 +83,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     struct exhibit x = cases[number];
     struct err err = {.code = 0};
-    struct inquiry q = exhibit_inquiry(&x, times_ms[number], &err);
+    struct verification q = exhibit_inquiry(&x, times_ms[number], &err);
     if (!replace(&x.piece, name, c.left) && !replace(&x.item, name, c.left))
         return 0;
     int rc = evidence_verify(x.format, &q);
     assert(rc != ERR_NOMEM && (rc == 0) == (q.claims.failed == CHECK_NONE));
     assert(rc != 0 || (q.claims.is_read && (q.claims.passed >> CHECK_SIGNATURE & 1) != 0));
-    (void)match_claims(x.format, NULL, &q.claims, &(struct leeway){0}, &(struct finding){"", ""});
+    (void)match_claims(x.format, NULL, &q.claims, &(struct match_overrides){0}, &(struct explanation){"", ""});
     json_decref(suggest_of_claims(x.format, &q.claims));
     claims_done(&q.claims);
     return 0;

@@ -8,7 +8,7 @@
 /* -1, or the number of its caveats. */
 static int outcome(const struct exhibit *x, uint64_t now_ms)
 {
-    struct inquiry q = exhibit_inquiry(x, now_ms, &(struct err){.code = 0});
+    struct verification q = exhibit_inquiry(x, now_ms, &(struct err){.code = 0});
     int rc = evidence_verify(x->format, &q);
     claims_done(&q.claims);
     return rc != 0 ? -1 : (int)q.claims.caveat_count;

@@ -17,7 +17,7 @@ struct quoted {
 static inline int quoted_verify(struct bytes data, struct quoted *ret, struct err *err)
 {
     struct piece piece = {.count = 0};
-    struct inquiry q = {.piece = &piece, .err = err};
+    struct verification q = {.piece = &piece, .err = err};
     struct claims *c = &q.claims;
     piece_add(&piece, tpm2_format.bare_part, data);
     int rc = evidence_verify(&tpm2_format, &q);

@@ -20,8 +20,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (note_sign(BYTES(data, size), "alice", key, &note, NULL) == 0 &&
         approval_open(buf_view(&note), public, &a, NULL) == 0) {
         approval_text(&a, &again);
-        if (!bytes_equal(buf_view(&again), BYTES(data, size)) || !approvals_words_ok(bytes_str(a.reason)) ||
-            !approvals_words_ok(bytes_str(a.comment)) || a.expires_ms <= a.issued_ms)
+        if (!bytes_equal(buf_view(&again), BYTES(data, size)) || !approvals_text_ok(bytes_str(a.reason)) ||
+            !approvals_text_ok(bytes_str(a.comment)) || a.expires_ms <= a.issued_ms)
             abort();
     }
     buf_done(&note);

@@ -55,7 +55,7 @@ static void any_policy(struct bytes input)
     if (policy_file_parse(input, &f, NULL) != 0)
         return;
     unsigned least = quorum_least(&f.quorum);
-    int rc = quorum_judge(&f.quorum, bytes_str("text\n\n\xe2\x80\x94 nobody AAAAAAAA\n"), &count, NULL);
+    int rc = quorum_verify(&f.quorum, bytes_str("text\n\n\xe2\x80\x94 nobody AAAAAAAA\n"), &count, NULL);
     if (least > f.quorum.witness_count || rc != (least == 0 ? 0 : ERR_QUORUM) ||
         (least == 0) != (f.quorum.top.need == 0))
         abort();

@@ -257,13 +257,13 @@ static void an_author_asks_a_quorum(void **state)
 
 static uint64_t stored_as_signed(void)
 {
-    struct newest n;
+    struct checkpoint_set n;
     struct checkpoint c = {.size = 0};
-    newest_init(&n);
+    checkpoint_set_init(&n);
     assert_int_equal(own_heads_read(w.log.store, &n, NULL), 0);
-    assert_int_equal(checkpoint_open(buf_view(&n.note[NEWEST_SIGNED]), &w.log.key, &c, NULL), 0);
-    assert_true(n.note[NEWEST_CONFIRMED].len > 0); /* which is left out if it is beyond the signed one */
-    newest_done(&n);
+    assert_int_equal(checkpoint_open(buf_view(&n.note[CHECKPOINT_SET_SIGNED]), &w.log.key, &c, NULL), 0);
+    assert_true(n.note[CHECKPOINT_SET_CONFIRMED].len > 0); /* which is left out if it is beyond the signed one */
+    checkpoint_set_done(&n);
     return c.size;
 }
 

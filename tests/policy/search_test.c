@@ -10,7 +10,7 @@
 #include "common/evidence/tpm2/tpm2.h"
 #include "common/factors/evidence.h"
 #include "common/factors/leaves.h"
-#include "common/factors/search.h"
+#include "common/factors/solver.h"
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -202,7 +202,7 @@ static uint64_t judged(const char *types, struct appraise_facts facts)
             const struct factor *f = leaves[side][i];
             const char *at = strstr(types, f->type->name);
             if (at != NULL && at[strlen(f->type->name)] == ' ' &&
-                f->type->judge(f->terms, &facts, &(struct finding){"", ""}) == 0)
+                f->type->evaluate(f->terms, &facts, &(struct explanation){"", ""}) == 0)
                 met |= UINT64_C(1) << (32 * side + i);
         }
     }
@@ -279,7 +279,7 @@ enum { MEETS, MEETS_BOTH, EXCEEDS, QUESTIONS };
 static void ask_all(const struct factor *a, const struct factor *b, enum answer said[QUESTIONS], bool real[QUESTIONS])
 {
     static struct masks all;
-    struct situation found;
+    struct hypothetical found;
     is_too_large = false;
     leaf_count[0] = factors_leaves(a, leaves[0]);
     leaf_count[1] = factors_leaves(b, leaves[1]);
@@ -291,10 +291,10 @@ static void ask_all(const struct factor *a, const struct factor *b, enum answer 
     find_workloads(false, &all);
     for (size_t i = 0; i < all.count; i++)
         real[EXCEEDS] |= holds(a, all.at[i], 0) && !holds(b, all.at[i], 1);
-    said[MEETS] = search_meets(a, NULL, when);
-    said[MEETS_BOTH] = search_meets(a, b, when);
-    said[EXCEEDS] = search_excess(a, b, when, &found);
-    situation_done(&found);
+    said[MEETS] = solver_can_meet(a, NULL, when);
+    said[MEETS_BOTH] = solver_can_meet(a, b, when);
+    said[EXCEEDS] = solver_admits_more(a, b, when, &found);
+    hypothetical_done(&found);
 }
 
 static void answers_are_those_of_brute_force(void **state)

@@ -78,7 +78,7 @@ static int judge_evidence(char **w, struct err *err)
 {
     struct buf data, bind;
     struct piece piece = {.count = 0};
-    struct inquiry q = {.piece = &piece, .err = err};
+    struct verification q = {.piece = &piece, .err = err};
     const struct evidence_format *f = evidence_find(bytes_str("tpm2"));
     TRY(load(w[1], &data, err));
     TRY(load(w[2], &bind, err));

@@ -12,7 +12,7 @@
 #define PER_COMMIT 100000u
 #define MAP_BYTES ((size_t)64 << 30)
 
-struct stock_order {
+struct collateral_set_order {
     const char *key_name;
     struct ed25519_key *key;
     struct document *envelope; /* id, hash and note are those of the last copy */
@@ -22,7 +22,7 @@ struct stock_order {
     size_t store_count;
 };
 
-static int read_original(struct stock_order *o, const char *path, struct err *err)
+static int read_original(struct collateral_set_order *o, const char *path, struct err *err)
 {
     struct bytes text;
     TRY(file_read(path, NOTE_MAX, &o->note, err));
@@ -37,7 +37,7 @@ static int read_original(struct stock_order *o, const char *path, struct err *er
 }
 
 /* Each id is the beginning of the hash of the copy before. */
-static int next_copy(struct stock_order *o, struct err *err)
+static int next_copy(struct collateral_set_order *o, struct err *err)
 {
     struct document *d = o->envelope;
     memcpy(d->envelope.id, d->hash, ENVELOPE_ID_LEN);
@@ -50,7 +50,7 @@ static int next_copy(struct stock_order *o, struct err *err)
     return 0;
 }
 
-static int put_copies(struct stock_order *o, uint64_t count, struct err *err)
+static int put_copies(struct collateral_set_order *o, uint64_t count, struct err *err)
 {
     struct store_txn *t[STORES_MAX] = {NULL};
     for (size_t k = 0; k < o->store_count; k++)
@@ -65,7 +65,7 @@ static int put_copies(struct stock_order *o, uint64_t count, struct err *err)
     return 0;
 }
 
-static int run(struct stock_order *o, int argc, char **argv, struct err *err)
+static int run(struct collateral_set_order *o, int argc, char **argv, struct err *err)
 {
     uint64_t count = 0;
     if (argc < 6 || argc > 5 + STORES_MAX)
@@ -86,7 +86,7 @@ static int run(struct stock_order *o, int argc, char **argv, struct err *err)
 
 int main(int argc, char **argv)
 {
-    static struct stock_order order; /* the process's end frees it */
+    static struct collateral_set_order order; /* the process's end frees it */
     struct err err = {.code = 0};
     int rc = run(&order, argc, argv, &err);
     if (rc != 0)

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/net/address.h"
-#include "common/net/conn_inside.h"
+#include "common/net/conn_internal.h"
 #include "tests/lib/parties.h"
 #include <errno.h>
 #include <fcntl.h>

@@ -72,7 +72,7 @@ static void policies_arrive(void **state)
     assert_int_equal(all->child_count, 3);
     assert_string_equal(all->children[0].type->name, "device");
     const struct reference *evidence = all->children[1].terms;
-    const struct term *tpm = evidence->terms;
+    const struct rule_value *tpm = evidence->terms;
     while (!tpm->is_given)
         tpm++;
     const struct network_terms *from = all->children[2].terms;

@@ -23,8 +23,8 @@
 static struct visit_world world;
 static uint8_t holder[HASH_LEN];
 
-bool __wrap_evidence_suits_guests(const struct factor *leaf);
-bool __wrap_evidence_suits_guests(const struct factor *leaf)
+bool __wrap_evidence_allows_guests(const struct factor *leaf);
+bool __wrap_evidence_allows_guests(const struct factor *leaf)
 {
     return evidence_registers(leaf, "tpm2").bank[BANK_SHA256] == 1u << 1;
 }

@@ -103,13 +103,13 @@ static void test_signals(void **state)
     assert_int_equal(reloads, 0);
     signals_allow_reload();
     assert_int_equal(reloads, 1);
-    assert_false(signals_end_within(1));
+    assert_false(signals_wait_for_stop(1));
     pid_t child = fork();
     if (child == 0) {
         usleep(10000);
         _exit(kill(getppid(), SIGTERM));
     }
-    assert_true(signals_end_within(60000));
+    assert_true(signals_wait_for_stop(60000));
 }
 
 int main(void)

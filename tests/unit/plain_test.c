@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,16 +29,16 @@ static void same_text_however_it_was_saved(void **state)
         {LITERAL("\n\n"), "\n\n", 0},
         {LITERAL("\xef\xbb\xbf"
                  "a\n"),
-         "a\n", PLAIN_MARK},
-        {LITERAL("a\r\n\r\nb\r\n"), "a\n\nb\n", PLAIN_RETURNS},
-        {LITERAL("a\r\r\nb"), "a\nb", PLAIN_RETURNS}, /* converted twice */
-        {LITERAL("a\rb\r"), "a\nb\n", PLAIN_RETURNS},
+         "a\n", NORMALIZE_BOM},
+        {LITERAL("a\r\n\r\nb\r\n"), "a\n\nb\n", NORMALIZE_CR},
+        {LITERAL("a\r\r\nb"), "a\nb", NORMALIZE_CR}, /* converted twice */
+        {LITERAL("a\rb\r"), "a\nb\n", NORMALIZE_CR},
         {LITERAL("a\rb\n"), "a\rb\n", 0}, /* ends no line: left for the reader to name */
-        {LITERAL("a  \n\t\n b \t"), "a\n\n b", PLAIN_BLANKS},
+        {LITERAL("a  \n\t\n b \t"), "a\n\n b", NORMALIZE_TRAILING_SPACE},
         {LITERAL("\xff\xfe"
                  "a\0\r\0\n\0\xe4\0\x3d\xd8\x00\xde"),
-         "a\n\xc3\xa4\xf0\x9f\x98\x80", PLAIN_UTF16 | PLAIN_RETURNS},
-        {LITERAL("\xfe\xff\0a\0\n\x20\x1c"), "a\n\xe2\x80\x9c", PLAIN_UTF16},
+         "a\n\xc3\xa4\xf0\x9f\x98\x80", NORMALIZE_UTF16 | NORMALIZE_CR},
+        {LITERAL("\xfe\xff\0a\0\n\x20\x1c"), "a\n\xe2\x80\x9c", NORMALIZE_UTF16},
         {LITERAL("M\xfcller\n"), "M\xfcller\n", 0}, /* not UTF-8: judged by who reads it */
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
@@ -46,12 +46,12 @@ static void same_text_however_it_was_saved(void **state)
         struct err err = {0};
         struct secret *typed = NULL, *same = NULL;
         unsigned changes = 77;
-        assert_int_equal(plain_text(rows[i].typed, &text, &changes, &err), 0);
+        assert_int_equal(normalize_text(rows[i].typed, &text, &changes, &err), 0);
         if (!bytes_is(buf_view(&text), rows[i].plain))
             fail_msg("row %zu: %.*s", i, (int)text.len, (const char *)text.p);
         assert_int_equal(changes, rows[i].changes);
         assert_int_equal(secret_copy(rows[i].typed, &typed), 0);
-        assert_int_equal(plain_secret(typed, &same, &err), 0);
+        assert_int_equal(normalize_secret(typed, &same, &err), 0);
         assert_true(bytes_equal(secret_borrow(same), buf_view(&text)));
         secret_free(typed);
         secret_free(same);
@@ -79,7 +79,7 @@ static void what_is_no_text_is_named(void **state)
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct buf text;
         struct err err = {0};
-        assert_int_equal(plain_text(rows[i].typed, &text, NULL, &err), ERR_FORMAT);
+        assert_int_equal(normalize_text(rows[i].typed, &text, NULL, &err), ERR_FORMAT);
         if (strstr(err.text, rows[i].words) == NULL)
             fail_msg("row %zu: %s", i, err.text);
         buf_done(&text);
@@ -103,9 +103,9 @@ static void characters_are_named_with_line_and_remedy(void **state)
         struct err err = {0};
         struct cursor c = {bytes_str(rows[i].text)};
         const uint8_t *at = c.left.p;
-        while (plain_next(&c) == PLAIN_ASCII || (*at == 0xc3 && c.left.len > 0))
+        while (normalize_next(&c) == NORMALIZE_ASCII || (*at == 0xc3 && c.left.len > 0))
             at = c.left.p;
-        assert_int_equal(plain_refuse(bytes_str(rows[i].text), (size_t)(at - bytes_str(rows[i].text).p), &err),
+        assert_int_equal(normalize_reject(bytes_str(rows[i].text), (size_t)(at - bytes_str(rows[i].text).p), &err),
                          ERR_FORMAT);
         if (strncmp(err.text, rows[i].words, strlen(rows[i].words)) != 0)
             fail_msg("%s", err.text);
@@ -170,9 +170,9 @@ static void random_texts_come_back(void **state)
         buf_init(&plain, 1000);
         buf_init(&typed, 1000);
         make_text(seed, &plain, &typed);
-        if (plain_text(buf_view(&typed), &got, NULL, &err) != 0 || !bytes_equal(buf_view(&got), buf_view(&plain)))
+        if (normalize_text(buf_view(&typed), &got, NULL, &err) != 0 || !bytes_equal(buf_view(&got), buf_view(&plain)))
             fail_msg("seed %u: %s", seed, err.text);
-        assert_int_equal(plain_text(buf_view(&got), &again, &changes, &err), 0); /* plain stays plain */
+        assert_int_equal(normalize_text(buf_view(&got), &again, &changes, &err), 0); /* plain stays plain */
         assert_true(bytes_equal(buf_view(&again), buf_view(&plain)));
         assert_int_equal(changes, 0);
         buf_done(&plain);
@@ -197,8 +197,8 @@ static void random_bytes_do_no_harm(void **state)
         for (size_t i = 0; i < len; i++)
             raw[i] = likely[draw(sizeof(likely))];
         struct buf once, twice;
-        if (plain_text(BYTES(raw, len), &once, NULL, NULL) == 0 && once.len > 0 && once.p[0] < 0x80 &&
-            plain_text(buf_view(&once), &twice, NULL, NULL) == 0) {
+        if (normalize_text(BYTES(raw, len), &once, NULL, NULL) == 0 && once.len > 0 && once.p[0] < 0x80 &&
+            normalize_text(buf_view(&once), &twice, NULL, NULL) == 0) {
             if (!bytes_equal(buf_view(&once), buf_view(&twice)))
                 fail_msg("seed %u", seed);
             buf_done(&twice);

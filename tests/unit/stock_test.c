@@ -13,16 +13,16 @@
 #define NOW_MS 1000
 
 /* 1: new; 0: known; or the error. */
-static int put(struct stock *s, struct collateral_label label, size_t len)
+static int put(struct collateral_set *s, struct collateral_label label, size_t len)
 {
-    static uint8_t data[STOCK_ITEM_MAX];
+    static uint8_t data[COLLATERAL_ITEM_MAX];
     struct msg_part part = {bytes_str("p"), BYTES(data, len)};
     struct msg_piece piece = {bytes_str("f"), {&part, 1}}, nothing = {.parts.count = 0};
-    struct stock_item *item = NULL;
+    struct collateral_item *item = NULL;
     bool is_new = false;
-    TRY(stock_item_new(&label, len > 0 ? &piece : &nothing, &item, NULL));
-    int rc = stock_put(s, item, NOW_MS, &is_new, NULL);
-    stock_item_unref(item);
+    TRY(collateral_item_new(&label, len > 0 ? &piece : &nothing, &item, NULL));
+    int rc = collateral_set_put(s, item, NOW_MS, &is_new, NULL);
+    collateral_item_unref(item);
     return rc != 0 ? rc : is_new;
 }
 
@@ -33,17 +33,17 @@ static struct collateral_label label(size_t n, uint64_t serial, uint64_t issued,
     return l;
 }
 
-static struct stock *copy(const struct stock *s)
+static struct collateral_set *copy(const struct collateral_set *s)
 {
-    struct stock *made = NULL;
-    assert_int_equal(stock_copy(s, &made), 0);
+    struct collateral_set *made = NULL;
+    assert_int_equal(collateral_set_copy(s, &made), 0);
     return made;
 }
 
 /* The length of the part that a verifier finds. */
-static size_t found(const struct stock *s, const char *name)
+static size_t found(const struct collateral_set *s, const char *name)
 {
-    struct collateral c = stock_collateral(s);
+    struct collateral c = collateral_set_source(s);
     struct piece p;
     return c.find(c.arg, name, &p) ? piece_part(&p, "p").len : 0;
 }
@@ -51,9 +51,9 @@ static size_t found(const struct stock *s, const char *name)
 static void the_newest_wins_and_a_snapshot_stays(void **state)
 {
     (void)state;
-    struct stock *old = copy(NULL);
+    struct collateral_set *old = copy(NULL);
     assert_int_equal(put(old, label(1, 5, 50, 500), 1), 1);
-    struct stock *s = copy(old);
+    struct collateral_set *s = copy(old);
     assert_int_equal(put(s, label(1, 5, 50, 500), 2), 0);
     assert_int_equal(put(s, label(1, 4, 60, 9000), 2), ERR_STALE);
     assert_int_equal(put(s, label(1, 5, 49, 9000), 2), ERR_STALE);
@@ -63,16 +63,16 @@ static void the_newest_wins_and_a_snapshot_stays(void **state)
     assert_int_equal(found(s, "00001"), 3);
     assert_int_equal(found(s, "00000"), 4);
     assert_int_equal(found(s, "0000") + found(old, "00000") + found(NULL, "00000"), 0);
-    stock_unref(s);
+    collateral_set_unref(s);
     assert_int_equal(found(old, "00001"), 1);
-    stock_unref(old);
+    collateral_set_unref(old);
 }
 
 static void what_has_expired_makes_room_but_is_remembered(void **state)
 {
     (void)state;
-    const size_t len = STOCK_ITEM_MAX - 2, fit = STOCK_BYTES_MAX / STOCK_ITEM_MAX;
-    struct stock *s = copy(NULL);
+    const size_t len = COLLATERAL_ITEM_MAX - 2, fit = COLLATERAL_SET_BYTES_MAX / COLLATERAL_ITEM_MAX;
+    struct collateral_set *s = copy(NULL);
     assert_int_equal(put(s, label(0, 1, 1, 2000), len + 1), ERR_TOO_LONG);
     for (size_t i = 0; i <= fit; i++)
         assert_int_equal(put(s, label(i, 1, 1, i == 7 ? NOW_MS : 2000), len), 1);
@@ -81,17 +81,17 @@ static void what_has_expired_makes_room_but_is_remembered(void **state)
     assert_int_equal(put(s, label(3, 2, 1, 2000), len / 2), 1);
     assert_int_equal(put(s, label(7, 0, 1, 2000), 1), ERR_STALE);
     assert_int_equal(put(s, label(7, 1, 1, NOW_MS), 1), 1);
-    stock_unref(s);
+    collateral_set_unref(s);
 }
 
 static void names_are_bounded(void **state)
 {
     (void)state;
-    struct stock *s = copy(NULL);
-    for (size_t i = 0; i <= STOCK_NAMES_MAX; i++)
-        assert_int_equal(put(s, label(i, 1, 1, 2000), 1), i < STOCK_NAMES_MAX ? 1 : ERR_FULL);
+    struct collateral_set *s = copy(NULL);
+    for (size_t i = 0; i <= COLLATERAL_SET_NAMES_MAX; i++)
+        assert_int_equal(put(s, label(i, 1, 1, 2000), 1), i < COLLATERAL_SET_NAMES_MAX ? 1 : ERR_FULL);
     assert_int_equal(put(s, label(9, 2, 1, 2000), 1), 1);
-    stock_unref(s);
+    collateral_set_unref(s);
 }
 
 static void copy_record(struct store *store, const char *from, const char *to)
@@ -112,27 +112,27 @@ static void the_store_gives_back_all_but_the_damaged(void **state)
 {
     (void)state;
     static struct visit_world w;
-    struct stock *first = copy(NULL), *loaded = NULL;
+    struct collateral_set *first = copy(NULL), *loaded = NULL;
     struct err err = {0};
     uint8_t written[HASH_LEN], read[HASH_LEN];
     size_t damaged = 0;
     visit_world_open(&w, NULL);
     for (size_t i = 0; i < 8; i += 2) /* the first is a label alone */
         assert_int_equal(put(first, label(i, 1, 2, 3), i), 1);
-    struct stock *next = copy(first);
+    struct collateral_set *next = copy(first);
     assert_int_equal(put(next, label(3, 1, 2, 3), 30) + put(next, label(4, 2, 2, 3), 40), 2);
     assert_int_equal(collateral_store_write(w.log.store, NULL, first, &err), 0);
     assert_int_equal(collateral_store_write(w.log.store, first, next, &err), 0);
     copy_record(w.log.store, "collateral/00002", "collateral/00001");
     assert_int_equal(collateral_store_load(w.log.store, &loaded, &damaged, &err), 0);
-    stock_digest(next, written);
-    stock_digest(loaded, read);
+    collateral_set_digest(next, written);
+    collateral_set_digest(loaded, read);
     assert_memory_equal(written, read, HASH_LEN);
     assert_int_equal(damaged, 1);
     assert_int_equal(found(loaded, "00004"), 40);
-    stock_unref(first);
-    stock_unref(next);
-    stock_unref(loaded);
+    collateral_set_unref(first);
+    collateral_set_unref(next);
+    collateral_set_unref(loaded);
     visit_world_close(&w);
 }
 

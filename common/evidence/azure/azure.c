@@ -37,7 +37,7 @@ struct hcl {
     struct dcap_quote tdx;
 };
 
-static int read_hcl(struct inquiry *q, struct hcl *h)
+static int read_hcl(struct verification *q, struct hcl *h)
 {
     static const char *const hashes[] = {"sha256", "sha384", "sha512"};
     struct cursor c = {piece_part(q->piece, "hcl_report.bin")};
@@ -53,14 +53,14 @@ static int read_hcl(struct inquiry *q, struct hcl *h)
                       .hardware = field_at(head, AT_HARDWARE, SNP_REPORT_LEN),
                       .claims = jose_parse(q, claims)};
     TRY(REQUIRE(q, FORMAT, h->claims != NULL, "the HCL report's claims are no JSON"));
-    q->lacks_memory |= EVP_Q_digest(NULL, hashes[hash - 1], NULL, claims.p, claims.len, h->report_data, NULL) != 1;
+    q->is_out_of_memory |= EVP_Q_digest(NULL, hashes[hash - 1], NULL, claims.p, claims.len, h->report_data, NULL) != 1;
     field_table(q, q->claims.fields, all, fields);
     field_set(q, q->claims.fields, "report_type", json_string(h->is_tdx ? "TDX" : "SNP"));
     field_set(q, q->claims.fields, "hash_type", json_string(hashes[hash - 1]));
     return 0;
 }
 
-static int read_all(struct inquiry *q, struct hcl *h)
+static int read_all(struct verification *q, struct hcl *h)
 {
     json_t *to = q->claims.fields;
     TRY(read_hcl(q, h));
@@ -71,8 +71,8 @@ static int read_all(struct inquiry *q, struct hcl *h)
     struct bytes user = bytes_str(jose_text(h->claims, "user-data")); /* hex: a hash, then more */
     field_text(q, to, "user_data", field_at(user, 0, user.len < 64 ? user.len : 64));
     field_text(q, to, "user_data_whole", user);
-    inquiry_caveat(q, !json_is_true(json_object_get(vm, "secure-boot")), &no_secure_boot);
-    inquiry_caveat(q, json_is_true(json_object_get(vm, "tpm-persisted")), &tpm_persisted);
+    verification_caveat(q, !json_is_true(json_object_get(vm, "secure-boot")), &no_secure_boot);
+    verification_caveat(q, json_is_true(json_object_get(vm, "tpm-persisted")), &tpm_persisted);
     q->claims.is_read = true;
     json_t *inner = field_set(q, to, h->is_tdx ? "tdx" : "snp", json_object());
     if (h->is_tdx)
@@ -83,7 +83,7 @@ static int read_all(struct inquiry *q, struct hcl *h)
     return 0;
 }
 
-static int authenticate_claims(struct inquiry *q, struct hcl *h)
+static int authenticate_claims(struct verification *q, struct hcl *h)
 {
     enum { TDREPORT_DATA = 128, TDREPORT_MRTD = 528 };
     struct bytes wanted = BYTES_OF(h->report_data);
@@ -98,7 +98,7 @@ static int authenticate_claims(struct inquiry *q, struct hcl *h)
     return REQUIRE(q, BINDING, is_same, "the TD quote vouches for other claims");
 }
 
-static EVP_PKEY *attestation_key(struct inquiry *q, const json_t *claims)
+static EVP_PKEY *attestation_key(struct verification *q, const json_t *claims)
 {
     const json_t *keys = json_object_get(claims, "keys");
     for (size_t i = 0; i < json_array_size(keys); i++)
@@ -108,7 +108,7 @@ static EVP_PKEY *attestation_key(struct inquiry *q, const json_t *claims)
 }
 
 /* As the attesters of Confidential Containers write them: each in hex, or as a list of bytes. */
-static struct bytes pcrs_of_json(struct inquiry *q, struct bytes text)
+static struct bytes pcrs_of_json(struct verification *q, struct bytes text)
 {
     struct bytes unused;
     struct buf all;
@@ -121,10 +121,10 @@ static struct bytes pcrs_of_json(struct inquiry *q, struct bytes text)
         for (size_t j = 0; j < json_array_size(one); j++)
             buf_u8(&all, (uint8_t)json_integer_value(json_array_get(one, j)));
     }
-    return inquiry_keep(q, &all);
+    return verification_take_buf(q, &all);
 }
 
-static int verify(struct inquiry *q)
+static int verify(struct verification *q)
 {
     struct bytes quote = piece_part(q->piece, "tpm_quote.msg"), pcrs = piece_part(q->piece, "pcrs.bin");
     struct tpm2_attest attest;
@@ -141,7 +141,7 @@ static int verify(struct inquiry *q)
         "the TPM's quote is not signed by the key HCLAkPub");
 }
 
-static int fetch(struct inquiry *q, const struct fetcher *f)
+static int fetch(struct verification *q, const struct fetcher *f)
 {
     struct hcl h;
     TRY(read_all(q, &h));
@@ -151,11 +151,11 @@ static int fetch(struct inquiry *q, const struct fetcher *f)
 }
 
 static const struct claim_rule rules[] = {
-    RULE("measurement", HEX, "measurement", RULE_NAMES | RULE_SUGGESTED, .len = 48),
-    RULE("id_key_digest", HEX, "snp.id_key_digest", RULE_NAMES, .len = 48),
-    TPM2_RULE("pcrs", "sha256", 32, RULE_NEEDED),
+    RULE("measurement", HEX, "measurement", RULE_IDENTIFIES | RULE_SUGGESTED, .len = 48),
+    RULE("id_key_digest", HEX, "snp.id_key_digest", RULE_IDENTIFIES, .len = 48),
+    TPM2_RULE("pcrs", "sha256", 32, RULE_REQUIRED),
     RULE("vm_id", TEXT, "vm_id", 0),
-    SNP_RULES("snp.", RULE_IF_THERE),
+    SNP_RULES("snp.", RULE_IF_PRESENT),
     DCAP_RULES("tdx."),
     RULES_END,
 };

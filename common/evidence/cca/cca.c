@@ -21,7 +21,8 @@ static bool is_one_of(const struct item *i, const char *const *texts)
     return *texts != NULL;
 }
 
-static int read_token(struct inquiry *q, const struct item *top, int64_t label, const char *name, struct token *ret)
+static int read_token(struct verification *q, const struct item *top, int64_t label, const char *name,
+                      struct token *ret)
 {
     const struct item *entry = item_get(top, label);
     char key[32];
@@ -41,7 +42,7 @@ static int read_token(struct inquiry *q, const struct item *top, int64_t label, 
     return 0;
 }
 
-static int read_platform(struct inquiry *q, const struct item *p)
+static int read_platform(struct verification *q, const struct item *p)
 {
     const char *const *profiles = LIST_OF("http://arm.com/CCA-SSD/1.0.0", "tag:arm.com,2023:cca_platform#1.0.0",
                                           "tag:arm.com,2024:cca_platform#2.0.0");
@@ -53,7 +54,7 @@ static int read_platform(struct inquiry *q, const struct item *p)
                    "the platform token lacks a mandatory claim");
 }
 
-static int read_realm(struct inquiry *q, const struct item *r)
+static int read_realm(struct verification *q, const struct item *r)
 {
     const char *const *profiles = LIST_OF("tag:arm.com,2023:realm#1.0.0", "tag:arm.com,2024:realm#2.0.0");
     const struct item *profile = item_get(r, PROFILE), *rems = item_get(r, REMS);
@@ -67,12 +68,12 @@ static int read_realm(struct inquiry *q, const struct item *r)
         ok = psa_is_hash(item_bytes(&rems->at[i]));
         field_indexed(q, to, i, rems->at[i].bytes);
     }
-    inquiry_bound_to(q, item_get(r, CHALLENGE)->bytes); /* the platform's is no nonce */
+    verification_set_report_data(q, item_get(r, CHALLENGE)->bytes); /* the platform's is no nonce */
     return REQUIRE(q, FORMAT, ok, "the realm token lacks a mandatory claim");
 }
 
 /* A raw point of P-384, or a COSE_Key. */
-static int read_rak(struct inquiry *q, struct bytes rak, EVP_PKEY **ret)
+static int read_rak(struct verification *q, struct bytes rak, EVP_PKEY **ret)
 {
     enum { KEY_TYPE = 1, TYPE_EC2 = 2, KEY_X = -2, KEY_Y = -3 };
     bool is_raw = rak.len == 97 && rak.p[0] == 0x04;
@@ -89,7 +90,7 @@ static int read_rak(struct inquiry *q, struct bytes rak, EVP_PKEY **ret)
 }
 
 /* Without the binding any genuine platform token would vouch for anybody's realm. */
-static int authenticate(struct inquiry *q, const struct token *platform, const struct token *realm)
+static int authenticate(struct verification *q, const struct token *platform, const struct token *realm)
 {
     struct bytes rak = item_bytes(item_get(&realm->claims, RAK));
     struct bytes hash = item_text(item_get(&realm->claims, RAK_HASH));
@@ -107,7 +108,7 @@ static int authenticate(struct inquiry *q, const struct token *platform, const s
                    "the platform vouches for another key than the realm's");
 }
 
-static int verify(struct inquiry *q)
+static int verify(struct verification *q)
 {
     struct item top;
     struct token platform, realm;
@@ -124,7 +125,7 @@ static int verify(struct inquiry *q)
 }
 
 static const struct claim_rule rules[] = {
-    RULE("rim", HEX, "realm.44238", RULE_NAMES | RULE_SUGGESTED),
+    RULE("rim", HEX, "realm.44238", RULE_IDENTIFIES | RULE_SUGGESTED),
     RULE("rems", REGISTERS, "rems", RULE_SUGGESTED, .number = 3, .text = "REM"),
     RULE("rpv", HEX, "realm.44235", RULE_SUGGESTED, .len = 64),
     RULE("platform_config", HEX, "platform.2401", 0),

@@ -3,18 +3,18 @@
 
 #define PADDING_MAX 8192 /* the quoting service fills its buffer with zeros */
 
-static bool vouches_for_key(struct inquiry *q, const struct dcap_quote *quote)
+static bool vouches_for_key(struct verification *q, const struct dcap_quote *quote)
 {
     struct buf both;
     uint8_t report_data[64] = {0};
     buf_init(&both, quote->key.len + quote->qe_auth.len);
     buf_put(&both, quote->key);
     buf_put(&both, quote->qe_auth);
-    sha256(inquiry_keep(q, &both), report_data);
+    sha256(verification_take_buf(q, &both), report_data);
     return bytes_equal(BYTES_OF(report_data), field_at(quote->qe_report, 320, 64));
 }
 
-int dcap_authenticate(struct inquiry *q, const struct dcap_quote *quote)
+int dcap_authenticate(struct verification *q, const struct dcap_quote *quote)
 {
     struct dcap_pck pck;
     TRY(dcap_pck_read(q, quote, &pck));
@@ -27,7 +27,7 @@ int dcap_authenticate(struct inquiry *q, const struct dcap_quote *quote)
     TRY(REQUIRE(q, KEY, key != NULL, "the attestation key is not on the curve"));
     TRY(REQUIRE(q, SIGNATURE, key_verify(key, "ES256", quote->signed_bytes, quote->signature),
                 "the quote's signature does not verify"));
-    TRY(dcap_collateral_judge(q, quote, &pck));
+    TRY(dcap_collateral_verify(q, quote, &pck));
     return REQUIRE(q, FORMAT, quote->trailing.len <= PADDING_MAX && bytes_is_zero(quote->trailing),
                    "%zu bytes after its end are no padding", quote->trailing.len);
 }

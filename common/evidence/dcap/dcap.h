@@ -31,35 +31,37 @@ struct dcap_pck {
 };
 
 /* dcap_quote.c. Writes all fields but the body's into `to`. */
-MUST_CHECK int dcap_quote_read(struct inquiry *q, struct bytes data, bool is_tdx, json_t *to, struct dcap_quote *ret);
+MUST_CHECK int dcap_quote_read(struct verification *q, struct bytes data, bool is_tdx, json_t *to,
+                               struct dcap_quote *ret);
 extern const struct field dcap_enclave_fields[];
 
 /* dcap_pck.c. Dates are not judged. */
-MUST_CHECK int dcap_pck_read(struct inquiry *q, const struct dcap_quote *quote, struct dcap_pck *ret);
+MUST_CHECK int dcap_pck_read(struct verification *q, const struct dcap_quote *quote, struct dcap_pck *ret);
 const char *dcap_pck_ca(const X509 *x); /* NULL: it is neither */
 extern const char *const dcap_pins[];
 
 /* dcap_tcb.c. From authentic TCB info and QE identity to the claims that DCAP_RULES read. */
-MUST_CHECK int dcap_tcb_judge(struct inquiry *q, const struct dcap_quote *quote, const struct dcap_pck *pck,
-                              const json_t *tcb_info, const json_t *qe_identity);
+MUST_CHECK int dcap_tcb_evaluate(struct verification *q, const struct dcap_quote *quote, const struct dcap_pck *pck,
+                                 const json_t *tcb_info, const json_t *qe_identity);
 extern const char *const dcap_statuses[]; /* all that a policy may allow */
 
 /* dcap_collateral.c */
-MUST_CHECK int dcap_collateral_judge(struct inquiry *q, const struct dcap_quote *quote, const struct dcap_pck *pck);
-MUST_CHECK int dcap_collateral_endorse(struct inquiry *q, struct collateral_label *label);
-MUST_CHECK int dcap_collateral_fetch(struct inquiry *q, const struct dcap_quote *quote, const struct fetcher *f);
+MUST_CHECK int dcap_collateral_verify(struct verification *q, const struct dcap_quote *quote,
+                                      const struct dcap_pck *pck);
+MUST_CHECK int dcap_collateral_endorse(struct verification *q, struct collateral_label *label);
+MUST_CHECK int dcap_collateral_fetch(struct verification *q, const struct dcap_quote *quote, const struct fetcher *f);
 #define DCAP_ITEM_PARTS "tcb_info.json", "qe_identity.json", "tcb_signing_chain.pem", "root_ca_crl.der", "pck_crl.der"
 
 /* dcap.c. All of the above, in order. */
-MUST_CHECK int dcap_authenticate(struct inquiry *q, const struct dcap_quote *quote);
+MUST_CHECK int dcap_authenticate(struct verification *q, const struct dcap_quote *quote);
 
 #define DCAP_CAVEATS &caveat_debug, &caveat_no_collateral, &caveat_stale_collateral
 /* Of the platform, for a quote whose fields stand at the path `at`. */
 /* clang-format off */
 #define DCAP_RULES(at) \
-    RULE("tcb_status", TEXT, "tcb_status", RULE_GRAVE | RULE_IF_THERE, .check = CHECK_TCB, \
+    RULE("tcb_status", TEXT, "tcb_status", RULE_ALWAYS | RULE_IF_PRESENT, .check = CHECK_TCB, \
          .text = "UpToDate", .words = dcap_statuses, .or_claim = "tcb_launch_status"), \
-    RULE("advisories", TEXT, "advisories", RULE_DEFAULT | RULE_IF_THERE, .check = CHECK_TCB), \
+    RULE("advisories", TEXT, "advisories", RULE_DEFAULT | RULE_IF_PRESENT, .check = CHECK_TCB), \
     RULE("max_tcb_age_days", MOST, "tcb_age_days", 0, .check = CHECK_TCB), \
     RULE("min_tcb_evaluation", LEAST, "tcb_eval_number", RULE_SUGGESTED, .check = CHECK_TCB), \
     RULE("fmspc", HEX, at "pck.fmspc", 0, .len = 6), \

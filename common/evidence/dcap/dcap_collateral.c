@@ -2,7 +2,7 @@
  */
 #include "common/base/clock.h"
 #include "common/evidence/dcap/dcap.h"
-#include "common/evidence/kit/memo.h"
+#include "common/evidence/kit/signature_cache.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -26,7 +26,7 @@ static void name_item(bool is_tdx, struct bytes fmspc, const char *ca, name_text
     (void)snprintf(ret, sizeof(name_text), "%s-%s-%s", format_of(is_tdx), hex, ca);
 }
 
-static int check_crl(struct inquiry *q, const struct reading *r, const char *part, const struct x509_chain *chain,
+static int check_crl(struct verification *q, const struct reading *r, const char *part, const struct x509_chain *chain,
                      size_t issuer)
 {
     struct validity valid;
@@ -36,7 +36,7 @@ static int check_crl(struct inquiry *q, const struct reading *r, const char *par
 }
 
 /* Only the bytes that are signed are read. */
-static int read_signed(struct inquiry *q, const struct reading *r, const char *part, const char *key,
+static int read_signed(struct verification *q, const struct reading *r, const char *part, const char *key,
                        const json_t **ret)
 {
     struct bytes text = piece_part(r->item, part), signed_bytes, unused;
@@ -50,11 +50,11 @@ static int read_signed(struct inquiry *q, const struct reading *r, const char *p
     th_add(t, signed_bytes);
     th_add_str(t, signature);
     th_finish(t, id);
-    if (!memo_get(id, NULL)) {
+    if (!signature_cache_get(id, NULL)) {
         TRY(REQUIRE(q, COLLATERAL,
                     key_verify(X509_get0_pubkey(r->signer.at[0]), "ES256", signed_bytes, jose_hex(q, signature)),
                     "the signature of %s does not verify", part));
-        memo_put(id, NULL);
+        signature_cache_put(id, NULL);
     }
     if (clock_parse(jose_text(body, "issueDate"), &valid.from_ms) != 0 ||
         clock_parse(jose_text(body, "nextUpdate"), &valid.until_ms) != 0)
@@ -75,7 +75,7 @@ static bool is_kind(const json_t *body, const char *id, uint64_t version)
 }
 
 /* root: Intel's certificate, where the item's chain may lack it. */
-static int read_item(struct inquiry *q, struct reading *r, struct bytes root)
+static int read_item(struct verification *q, struct reading *r, struct bytes root)
 {
     struct x509_given given = {{piece_part(r->item, "tcb_signing_chain.pem"), root}, dcap_pins, false};
     TRY(x509_chain(q, &given, &r->signer));
@@ -94,13 +94,13 @@ static int read_item(struct inquiry *q, struct reading *r, struct bytes root)
     return REQUIRE(q, COLLATERAL, fits, "the collateral is of another version or kind of TEE");
 }
 
-int dcap_collateral_judge(struct inquiry *q, const struct dcap_quote *quote, const struct dcap_pck *pck)
+int dcap_collateral_verify(struct verification *q, const struct dcap_quote *quote, const struct dcap_pck *pck)
 {
     struct collateral_label label = {.serial = 0};
     name_item(quote->is_tdx, pck->fmspc, pck->ca, label.name);
-    struct piece item = inquiry_collateral(q, label.name);
+    struct piece item = verification_collateral(q, label.name);
     struct reading r = {.item = &item, .is_tdx = quote->is_tdx, .label = &label};
-    inquiry_caveat(q, item.count == 0, &caveat_no_collateral);
+    verification_caveat(q, item.count == 0, &caveat_no_collateral);
     if (item.count == 0)
         return 0;
     for (const char *const *part = LIST_OF(DCAP_ITEM_PARTS); *part != NULL; part++)
@@ -109,10 +109,10 @@ int dcap_collateral_judge(struct inquiry *q, const struct dcap_quote *quote, con
     TRY(check_crl(q, &r, "root_ca_crl.der", &pck->chain, 2));
     TRY(check_crl(q, &r, "pck_crl.der", &pck->chain, 1));
     field_number(q, q->claims.fields, "tcb_eval_number", label.serial);
-    return dcap_tcb_judge(q, quote, pck, r.tcb_info, r.qe_identity);
+    return dcap_tcb_evaluate(q, quote, pck, r.tcb_info, r.qe_identity);
 }
 
-int dcap_collateral_endorse(struct inquiry *q, struct collateral_label *label)
+int dcap_collateral_endorse(struct verification *q, struct collateral_label *label)
 {
     struct reading r = {.item = q->piece, .is_tdx = bytes_is(q->piece->format, "tdx"), .label = label};
     struct x509_given given = {{piece_part(q->piece, "pck_crl_chain.pem")}, dcap_pins, false};
@@ -128,7 +128,7 @@ int dcap_collateral_endorse(struct inquiry *q, struct collateral_label *label)
     return 0;
 }
 
-static int fetch_part(struct inquiry *q, const struct fetcher *f, const struct fetch_request *r, const char *part,
+static int fetch_part(struct verification *q, const struct fetcher *f, const struct fetch_request *r, const char *part,
                       struct piece *item)
 {
     struct bytes body, chain = BYTES_NONE;
@@ -138,12 +138,12 @@ static int fetch_part(struct inquiry *q, const struct fetcher *f, const struct f
     return 0;
 }
 
-int dcap_collateral_fetch(struct inquiry *q, const struct dcap_quote *quote, const struct fetcher *f)
+int dcap_collateral_fetch(struct verification *q, const struct dcap_quote *quote, const struct fetcher *f)
 {
     static const struct fetch_request root_crl = {.service = "intel-root",
-                                                  .usual_url = "https://certificates.trustedservices.intel.com",
+                                                  .default_url = "https://certificates.trustedservices.intel.com",
                                                   .path = "/IntelSGXRootCA.der"};
-    struct fetch_request r = {.service = "intel", .usual_url = "https://api.trustedservices.intel.com"};
+    struct fetch_request r = {.service = "intel", .default_url = "https://api.trustedservices.intel.com"};
     const char *format = format_of(quote->is_tdx);
     struct piece item = {.format = bytes_str(format)};
     struct dcap_pck pck;

@@ -26,7 +26,7 @@ static struct cursor member(struct cursor sequence, uint8_t arc, uint8_t sub)
     return found;
 }
 
-static struct bytes octets(struct inquiry *q, json_t *to, const char *key, struct cursor value)
+static struct bytes octets(struct verification *q, json_t *to, const char *key, struct cursor value)
 {
     struct bytes data;
     if (x509_take(&value, V_ASN1_OCTET_STRING, &data) != 0)
@@ -35,7 +35,7 @@ static struct bytes octets(struct inquiry *q, json_t *to, const char *key, struc
     return data;
 }
 
-static void describe_platform(struct inquiry *q, json_t *to, struct cursor all)
+static void describe_platform(struct verification *q, json_t *to, struct cursor all)
 {
     static const char *const settings[] = {"cfg1", "cfg2", "cfg3"}; /* dynamic, cached keys, SMT */
     struct cursor value = member(all, 5, 0);
@@ -51,7 +51,7 @@ static void describe_platform(struct inquiry *q, json_t *to, struct cursor all)
     }
 }
 
-static int read_extension(struct inquiry *q, json_t *to, struct dcap_pck *p)
+static int read_extension(struct verification *q, json_t *to, struct dcap_pck *p)
 {
     struct cursor all = {x509_extension(p->chain.at[0], OID)}, tcb = member(all, 2, 0);
     json_t *components = field_set(q, to, "comp", json_array());
@@ -76,7 +76,7 @@ const char *dcap_pck_ca(const X509 *x)
     return bytes_is(x509_name(x), "Intel SGX PCK Processor CA") ? "processor" : NULL;
 }
 
-int dcap_pck_read(struct inquiry *q, const struct dcap_quote *quote, struct dcap_pck *ret)
+int dcap_pck_read(struct verification *q, const struct dcap_quote *quote, struct dcap_pck *ret)
 {
     if (quote->certificate_type != CERTIFIED_BY_CHAIN)
         return REFUSE(q, CHAIN, "the quote has no PCK certificates: its host needs a quote provider that adds them");

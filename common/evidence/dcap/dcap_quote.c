@@ -38,7 +38,7 @@ const struct field dcap_enclave_fields[] = {
     {0},
 };
 
-static int take_body(struct inquiry *q, struct cursor *c, uint64_t version, struct dcap_quote *d)
+static int take_body(struct verification *q, struct cursor *c, uint64_t version, struct dcap_quote *d)
 {
     static const size_t lens[] = {0, DCAP_ENCLAVE_LEN, DCAP_TD_LEN, DCAP_TD_15_LEN};
     uint64_t type;
@@ -52,7 +52,7 @@ static int take_body(struct inquiry *q, struct cursor *c, uint64_t version, stru
     return fits && d->body.len == lens[type] ? 0 : ERR_FORMAT;
 }
 
-static int take_signatures(struct inquiry *q, struct cursor *outer, uint64_t version, struct dcap_quote *d)
+static int take_signatures(struct verification *q, struct cursor *outer, uint64_t version, struct dcap_quote *d)
 {
     struct cursor c;
     TRY(field_take_sized(outer, 4, &c.left));
@@ -80,7 +80,7 @@ static int take_signatures(struct inquiry *q, struct cursor *outer, uint64_t ver
     return c.left.len == 0 ? 0 : ERR_FORMAT;
 }
 
-int dcap_quote_read(struct inquiry *q, struct bytes data, bool is_tdx, json_t *to, struct dcap_quote *ret)
+int dcap_quote_read(struct verification *q, struct bytes data, bool is_tdx, json_t *to, struct dcap_quote *ret)
 {
     struct dcap_quote d = {.is_tdx = is_tdx, .fields = to};
     struct cursor c = {data};

@@ -109,12 +109,13 @@ static bool converge(const json_t *const levels[LEVELS], enum status *ret)
     return true;
 }
 
-static bool is_hex_of(struct inquiry *q, const json_t *object, const char *key, struct bytes is)
+static bool is_hex_of(struct verification *q, const json_t *object, const char *key, struct bytes is)
 {
     return bytes_equal(jose_hex(q, jose_text(object, key)), is);
 }
 
-static bool is_masked(struct inquiry *q, const json_t *identity, const char *key, const char *mask_key, struct bytes is)
+static bool is_masked(struct verification *q, const json_t *identity, const char *key, const char *mask_key,
+                      struct bytes is)
 {
     uint8_t masked[16];
     struct bytes mask = jose_hex(q, jose_text(identity, mask_key));
@@ -125,7 +126,8 @@ static bool is_masked(struct inquiry *q, const json_t *identity, const char *key
     return is_hex_of(q, identity, key, BYTES(masked, is.len));
 }
 
-static int check_identities(struct inquiry *q, const struct dcap_quote *quote, const json_t *info, const json_t *qe)
+static int check_identities(struct verification *q, const struct dcap_quote *quote, const json_t *info,
+                            const json_t *qe)
 {
     struct bytes r = quote->qe_report, td = quote->body;
     bool is_qe = is_masked(q, qe, "miscselect", "miscselectMask", field_at(r, 16, 4)) &&
@@ -141,7 +143,7 @@ static int check_identities(struct inquiry *q, const struct dcap_quote *quote, c
                    "its TDX module is none that Intel lists");
 }
 
-static void add_advisory(struct inquiry *q, json_t *to, json_t *id)
+static void add_advisory(struct verification *q, json_t *to, json_t *id)
 {
     for (size_t i = 0; i < json_array_size(to); i++)
         if (json_equal(json_array_get(to, i), id))
@@ -149,7 +151,7 @@ static void add_advisory(struct inquiry *q, json_t *to, json_t *id)
     field_set(q, to, NULL, json_incref(id));
 }
 
-static void describe(struct inquiry *q, const json_t *const levels[LEVELS], enum status status)
+static void describe(struct verification *q, const json_t *const levels[LEVELS], enum status status)
 {
     json_t *to = q->claims.fields, *advisories = field_set(q, to, "advisories", json_array());
     const char *oldest = jose_text(levels[PLATFORM], "tcbDate");
@@ -167,8 +169,8 @@ static void describe(struct inquiry *q, const json_t *const levels[LEVELS], enum
         field_number(q, to, "tcb_age_days", q->now_ms > date_ms ? (q->now_ms - date_ms) / 86400000 : 0);
 }
 
-int dcap_tcb_judge(struct inquiry *q, const struct dcap_quote *quote, const struct dcap_pck *pck,
-                   const json_t *tcb_info, const json_t *qe_identity)
+int dcap_tcb_evaluate(struct verification *q, const struct dcap_quote *quote, const struct dcap_pck *pck,
+                      const json_t *tcb_info, const json_t *qe_identity)
 {
     const json_t *qe = identity_level(qe_identity, field_le(quote->qe_report, 258, 2));
     const json_t *launch[LEVELS] = {[QE] = qe}, *today[LEVELS] = {[QE] = qe};

@@ -20,7 +20,7 @@ static bool is_one_of(const char *text, const char *const *texts)
     return *texts != NULL;
 }
 
-static int read_jws(struct inquiry *q, struct bytes text, struct jws *ret)
+static int read_jws(struct verification *q, struct bytes text, struct jws *ret)
 {
     while (text.len > 0 && (text.p[text.len - 1] == '\n' || text.p[text.len - 1] == '\r'))
         text.len--;
@@ -36,7 +36,7 @@ static int read_jws(struct inquiry *q, struct bytes text, struct jws *ret)
 }
 
 /* *ms stays where the claim is absent. */
-static int read_date(struct inquiry *q, const json_t *payload, const char *key, uint64_t *ms)
+static int read_date(struct verification *q, const json_t *payload, const char *key, uint64_t *ms)
 {
     const json_t *claim = json_object_get(payload, key);
     double seconds = json_number_value(claim);
@@ -47,7 +47,7 @@ static int read_date(struct inquiry *q, const json_t *payload, const char *key, 
     return 0;
 }
 
-static int check_dates(struct inquiry *q, const json_t *payload)
+static int check_dates(struct verification *q, const json_t *payload)
 {
     uint64_t made_ms = UINT64_MAX, from_ms = 0, until_ms = UINT64_MAX;
     TRY(read_date(q, payload, "iat", &made_ms));
@@ -72,7 +72,7 @@ static bool is_affirming(const json_t *submod)
     return is && (vector == NULL || json_is_object(vector));
 }
 
-static int check_result(struct inquiry *q, const json_t *payload)
+static int check_result(struct verification *q, const json_t *payload)
 {
     const char *const *profiles =
         LIST_OF("tag:github.com,2023:veraison/ear", "tag:github.com,2024:confidential-containers/Trustee");
@@ -92,11 +92,11 @@ static int check_result(struct inquiry *q, const json_t *payload)
 }
 
 /* Verifiers write the nonce in either alphabet of base64, with or without padding. */
-static struct bytes read_nonce(struct inquiry *q, const json_t *payload)
+static struct bytes read_nonce(struct verification *q, const json_t *payload)
 {
     const char *text = jose_text(payload, "eat_nonce");
     size_t len = strcspn(text, "=");
-    uint8_t *url = inquiry_alloc(q, len);
+    uint8_t *url = verification_alloc(q, len);
     if (url == NULL || text[len + strspn(text + len, "=")] != '\0')
         return BYTES_NONE;
     for (size_t i = 0; i < len; i++)
@@ -105,20 +105,20 @@ static struct bytes read_nonce(struct inquiry *q, const json_t *payload)
 }
 
 /* The token's claims first: ours take the place of any that bear the same name. */
-static void describe(struct inquiry *q, const struct jws *t)
+static void describe(struct verification *q, const struct jws *t)
 {
     json_t *to = q->claims.fields, *submods = json_object_get(t->payload, "submods");
-    q->lacks_memory |= json_object_update(to, t->payload) != 0;
+    q->is_out_of_memory |= json_object_update(to, t->payload) != 0;
     (void)json_object_del(to, "signer");
     field_set(q, to, "header", json_incref(t->header));
     json_t *ids = field_set(q, to, "policy_ids", json_array());
     for (void *at = json_object_iter(submods); at != NULL; at = json_object_iter_next(submods, at))
         field_text(q, ids, NULL, bytes_str(jose_text(json_object_iter_value(at), "ear.appraisal-policy-id")));
-    inquiry_bound_to(q, read_nonce(q, t->payload));
+    verification_set_report_data(q, read_nonce(q, t->payload));
     q->claims.is_read = true;
 }
 
-static int verify(struct inquiry *q)
+static int verify(struct verification *q)
 {
     struct jws t;
     TRY(read_jws(q, piece_part(q->piece, "token.jwt"), &t));
@@ -132,8 +132,8 @@ static int verify(struct inquiry *q)
 }
 
 static const struct claim_rule rules[] = {
-    RULE("keys", KEYS, "signer", RULE_NEEDED | RULE_SUGGESTED, .check = CHECK_TRUST),
-    RULE("policy_ids", TEXT, "policy_ids", RULE_NAMES | RULE_SUGGESTED),
+    RULE("keys", KEYS, "signer", RULE_REQUIRED | RULE_SUGGESTED, .check = CHECK_TRUST),
+    RULE("policy_ids", TEXT, "policy_ids", RULE_IDENTIFIES | RULE_SUGGESTED),
     RULE("submods", EACH, "submods", RULE_SUGGESTED),
     RULE("max_age_s", MOST, "age_s", RULE_DEFAULT, .number = 300, .check = CHECK_TIME),
     RULES_END,

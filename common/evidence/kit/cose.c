@@ -11,7 +11,7 @@ static void put_string(struct buf *b, struct bytes data)
     buf_put(b, data);
 }
 
-static int read_algorithm(struct inquiry *q, struct cose *c)
+static int read_algorithm(struct verification *q, struct cose *c)
 {
     struct item header = {.kind = ITEM_NONE};
     if (c->protected.len > 0)
@@ -22,7 +22,7 @@ static int read_algorithm(struct inquiry *q, struct cose *c)
     return REQUIRE(q, FORMAT, item_get(&header, HEADER_CRITICAL)->kind == ITEM_NONE, "COSE: it has critical headers");
 }
 
-int cose_parse(struct inquiry *q, struct bytes data, struct cose *ret)
+int cose_parse(struct verification *q, struct bytes data, struct cose *ret)
 {
     static const enum item_kind kinds[] = {ITEM_BYTES, ITEM_MAP, ITEM_BYTES, ITEM_BYTES};
     struct item top;
@@ -45,7 +45,7 @@ int cose_parse(struct inquiry *q, struct bytes data, struct cose *ret)
     put_string(&b, c.protected);
     put_string(&b, BYTES_NONE);
     put_string(&b, c.payload);
-    c.signed_bytes = inquiry_keep(q, &b);
+    c.signed_bytes = verification_take_buf(q, &b);
     *ret = c;
     return 0;
 }

@@ -13,6 +13,6 @@ struct cose {
     struct bytes signed_bytes; /* its Sig_structure */
 };
 
-MUST_CHECK int cose_parse(struct inquiry *q, struct bytes data, struct cose *ret);
+MUST_CHECK int cose_parse(struct verification *q, struct bytes data, struct cose *ret);
 
 #endif

@@ -4,23 +4,23 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-json_t *field_set(struct inquiry *q, json_t *to, const char *key, json_t *value)
+json_t *field_set(struct verification *q, json_t *to, const char *key, json_t *value)
 {
     int rc = key != NULL ? json_object_set_new(to, key, value) : json_array_append_new(to, value);
-    q->lacks_memory |= rc != 0;
+    q->is_out_of_memory |= rc != 0;
     return rc == 0 ? value : NULL;
 }
 
-void field_hex(struct inquiry *q, json_t *to, const char *key, struct bytes data)
+void field_hex(struct verification *q, json_t *to, const char *key, struct bytes data)
 {
-    char *hex = inquiry_alloc(q, 2 * data.len + 1);
+    char *hex = verification_alloc(q, 2 * data.len + 1);
     if (hex == NULL)
         return;
     hex_encode(data, hex);
     field_set(q, to, key, json_stringn_nocheck(hex, 2 * data.len));
 }
 
-void field_text(struct inquiry *q, json_t *to, const char *key, struct bytes text)
+void field_text(struct verification *q, json_t *to, const char *key, struct bytes text)
 {
     struct buf b;
     buf_init(&b, 4 * text.len + 8);
@@ -29,7 +29,7 @@ void field_text(struct inquiry *q, json_t *to, const char *key, struct bytes tex
     buf_done(&b);
 }
 
-void field_printf(struct inquiry *q, json_t *to, const char *key, const char *format, ...)
+void field_printf(struct verification *q, json_t *to, const char *key, const char *format, ...)
 {
     va_list ap;
     va_start(ap, format);
@@ -37,7 +37,7 @@ void field_printf(struct inquiry *q, json_t *to, const char *key, const char *fo
     va_end(ap);
 }
 
-void field_number(struct inquiry *q, json_t *to, const char *key, uint64_t v)
+void field_number(struct verification *q, json_t *to, const char *key, uint64_t v)
 {
     if (v <= INT64_MAX)
         field_set(q, to, key, json_integer((json_int_t)v));
@@ -45,20 +45,20 @@ void field_number(struct inquiry *q, json_t *to, const char *key, uint64_t v)
         field_printf(q, to, key, "%" PRIu64, v);
 }
 
-void field_indexed(struct inquiry *q, json_t *to, unsigned index, struct bytes data)
+void field_indexed(struct verification *q, json_t *to, unsigned index, struct bytes data)
 {
     char key[16];
     (void)snprintf(key, sizeof(key), "%u", index);
     field_hex(q, to, key, data);
 }
 
-void field_age(struct inquiry *q, uint64_t made_ms)
+void field_age(struct verification *q, uint64_t made_ms)
 {
     uint64_t age_ms = q->now_ms > made_ms ? q->now_ms - made_ms : made_ms - q->now_ms;
     field_number(q, q->claims.fields, "age_s", age_ms / 1000);
 }
 
-void field_table(struct inquiry *q, json_t *to, struct bytes record, const struct field *table)
+void field_table(struct verification *q, json_t *to, struct bytes record, const struct field *table)
 {
     for (const struct field *f = table; f->name != NULL; f++) {
         if (f->as == AS_HEX)

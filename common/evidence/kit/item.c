@@ -58,13 +58,13 @@ static void on_text(void *i, cbor_data p, LENGTH len)
 }
 
 struct parser {
-    struct inquiry *q;
+    struct verification *q;
     struct cursor c;
     struct cbor_callbacks on;
     size_t count;
 };
 
-static struct parser parser_of(struct inquiry *q, struct bytes data)
+static struct parser parser_of(struct verification *q, struct bytes data)
 {
     struct parser p = {q, {data}, cbor_empty_callbacks, 0};
     p.on.uint8 = on_uint8;
@@ -119,7 +119,7 @@ static int make_room(struct parser *p, struct item *i, int64_t entries)
         return ERR_FORMAT;
     size_t count = (size_t)entries * (i->kind == ITEM_MAP ? 2 : 1);
     p->count += count;
-    i->at = p->count <= ITEMS_MAX ? inquiry_alloc(p->q, count * sizeof(*i)) : NULL;
+    i->at = p->count <= ITEMS_MAX ? verification_alloc(p->q, count * sizeof(*i)) : NULL;
     return i->at != NULL ? 0 : ERR_FORMAT;
 }
 
@@ -159,13 +159,13 @@ static int finish(const struct parser *p, int rc)
     return REQUIRE(p->q, FORMAT, p->c.left.len == 0, "CBOR: %zu bytes after its end", p->c.left.len);
 }
 
-int item_parse(struct inquiry *q, struct bytes data, struct item *ret)
+int item_parse(struct verification *q, struct bytes data, struct item *ret)
 {
     struct parser p = parser_of(q, data);
     return finish(&p, take(&p, 0, ret));
 }
 
-int item_parse_open(struct inquiry *q, struct bytes data, struct item *ret)
+int item_parse_open(struct verification *q, struct bytes data, struct item *ret)
 {
     if (data.len < 2 || data.p[0] != 0xbf || data.p[data.len - 1] != 0xff)
         return item_parse(q, data, ret);
@@ -198,7 +198,7 @@ struct bytes item_text(const struct item *i)
 }
 
 /* A text is quoted, so that "10" cannot stand in for claim 10. */
-static void describe_pair(struct inquiry *q, json_t *to, const struct item *key)
+static void describe_pair(struct verification *q, json_t *to, const struct item *key)
 {
     struct buf name;
     buf_init(&name, 4 * key->bytes.len + 32);
@@ -213,13 +213,13 @@ static void describe_pair(struct inquiry *q, json_t *to, const struct item *key)
     buf_done(&name);
 }
 
-void item_describe_pairs(struct inquiry *q, json_t *to, const struct item *map)
+void item_describe_pairs(struct verification *q, json_t *to, const struct item *map)
 {
     for (size_t i = 0; i < map->count; i++)
         describe_pair(q, to, &map->at[2 * i]);
 }
 
-void item_describe(struct inquiry *q, json_t *to, const char *key, const struct item *i)
+void item_describe(struct verification *q, json_t *to, const char *key, const struct item *i)
 {
     if (i->kind == ITEM_NUMBER) {
         field_set(q, to, key, json_integer(i->number));

@@ -18,15 +18,15 @@ struct item {
     struct item *at;    /* a map's: key, value, key, … */
 };
 
-MUST_CHECK int item_parse(struct inquiry *q, struct bytes data, struct item *ret);
+MUST_CHECK int item_parse(struct verification *q, struct bytes data, struct item *ret);
 /* The same, but the outermost item may be a map of indefinite length. */
-MUST_CHECK int item_parse_open(struct inquiry *q, struct bytes data, struct item *ret);
+MUST_CHECK int item_parse_open(struct verification *q, struct bytes data, struct item *ret);
 const struct item *item_get(const struct item *map, int64_t key);
 const struct item *item_named(const struct item *map, const char *key);
 struct bytes item_bytes(const struct item *i); /* empty for other kinds */
 struct bytes item_text(const struct item *i);
 /* As a claim: bytes in hex, keys as texts. */
-void item_describe(struct inquiry *q, json_t *to, const char *key, const struct item *i);
-void item_describe_pairs(struct inquiry *q, json_t *to, const struct item *map);
+void item_describe(struct verification *q, json_t *to, const char *key, const struct item *i);
+void item_describe_pairs(struct verification *q, json_t *to, const struct item *map);
 
 #endif

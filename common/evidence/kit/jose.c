@@ -8,13 +8,13 @@ static void release(void *json)
     json_decref(json);
 }
 
-json_t *jose_parse(struct inquiry *q, struct bytes text)
+json_t *jose_parse(struct verification *q, struct bytes text)
 {
     json_t *json = json_loadb((const char *)text.p, text.len, JSON_REJECT_DUPLICATES, NULL);
-    return inquiry_own(q, json, release);
+    return verification_own(q, json, release);
 }
 
-json_t *jose_slice(struct inquiry *q, struct bytes text, const char *key, struct bytes *ret_text)
+json_t *jose_slice(struct verification *q, struct bytes text, const char *key, struct bytes *ret_text)
 {
     const size_t flags = JSON_REJECT_DUPLICATES | JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY;
     char quoted[64];
@@ -29,7 +29,7 @@ json_t *jose_slice(struct inquiry *q, struct bytes text, const char *key, struct
     json_t *json = json_loadb((const char *)text.p + at, text.len - at, flags, &end);
     if (json != NULL)
         *ret_text = field_at(text, at, (size_t)end.position);
-    return inquiry_own(q, json, release);
+    return verification_own(q, json, release);
 }
 
 const char *jose_text(const json_t *object, const char *key)
@@ -38,10 +38,10 @@ const char *jose_text(const json_t *object, const char *key)
     return text != NULL ? text : "";
 }
 
-struct bytes jose_base64url(struct inquiry *q, struct bytes text)
+struct bytes jose_base64url(struct verification *q, struct bytes text)
 {
     size_t padded = (text.len + 3) / 4 * 4, len;
-    uint8_t *usual = inquiry_alloc(q, padded), *data = inquiry_alloc(q, padded);
+    uint8_t *usual = verification_alloc(q, padded), *data = verification_alloc(q, padded);
     if (usual == NULL || data == NULL)
         return BYTES_NONE;
     memset(usual, '=', padded);
@@ -53,21 +53,21 @@ struct bytes jose_base64url(struct inquiry *q, struct bytes text)
     return base64_decode(BYTES(usual, padded), data, padded, &len) == 0 ? BYTES(data, len) : BYTES_NONE;
 }
 
-struct bytes jose_hex(struct inquiry *q, const char *text)
+struct bytes jose_hex(struct verification *q, const char *text)
 {
     size_t len = strlen(text) / 2;
-    uint8_t *data = inquiry_alloc(q, len);
+    uint8_t *data = verification_alloc(q, len);
     if (data == NULL || OPENSSL_hexstr2buf_ex(data, len, &len, text, '\0') != 1)
         return BYTES_NONE;
     return BYTES(data, len);
 }
 
-static struct bytes number(struct inquiry *q, const json_t *jwk, const char *key)
+static struct bytes number(struct verification *q, const json_t *jwk, const char *key)
 {
     return jose_base64url(q, bytes_str(jose_text(jwk, key)));
 }
 
-EVP_PKEY *jose_key(struct inquiry *q, const json_t *jwk)
+EVP_PKEY *jose_key(struct verification *q, const json_t *jwk)
 {
     if (strcmp(jose_text(jwk, "kty"), "RSA") == 0)
         return key_own(q, key_rsa(number(q, jwk, "n"), number(q, jwk, "e")));

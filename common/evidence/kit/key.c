@@ -153,15 +153,15 @@ static void release(void *key)
     EVP_PKEY_free(key);
 }
 
-EVP_PKEY *key_own(struct inquiry *q, EVP_PKEY *key)
+EVP_PKEY *key_own(struct verification *q, EVP_PKEY *key)
 {
-    return inquiry_own(q, key, release);
+    return verification_own(q, key, release);
 }
 
-struct bytes key_spki(struct inquiry *q, EVP_PKEY *key)
+struct bytes key_spki(struct verification *q, EVP_PKEY *key)
 {
     int len = key != NULL ? i2d_PUBKEY(key, NULL) : 0;
-    uint8_t *der = len > 0 ? inquiry_alloc(q, (size_t)len) : NULL;
+    uint8_t *der = len > 0 ? verification_alloc(q, (size_t)len) : NULL;
     if (der == NULL || i2d_PUBKEY(key, &(uint8_t *){der}) != len)
         return BYTES_NONE;
     return BYTES(der, (size_t)len);
@@ -281,7 +281,7 @@ bool key_verify(EVP_PKEY *key, const char *alg, struct bytes data, struct bytes 
     return key_verify_ecdsa(key, c->md(), data, field_at(signature, 0, c->len), field_at(signature, c->len, c->len));
 }
 
-int key_verify_anchored(struct inquiry *q, const char *alg, struct bytes data, struct bytes signature)
+int key_verify_anchored(struct verification *q, const char *alg, struct bytes data, struct bytes signature)
 {
     TRY(REQUIRE(q, TRUST, q->anchors->key_count > 0, "no key is trusted to sign it"));
     for (size_t i = 0; i < q->anchors->key_count; i++) {
@@ -292,18 +292,18 @@ int key_verify_anchored(struct inquiry *q, const char *alg, struct bytes data, s
         struct buf text;
         buf_init(&text, 2 * spki.len);
         buf_base64(&text, spki);
-        field_text(q, q->claims.fields, "signer", inquiry_keep(q, &text));
-        inquiry_caveat(q, key_is_published(key), &caveat_test_key);
-        inquiry_pass(q, CHECK_SIGNATURE);
+        field_text(q, q->claims.fields, "signer", verification_take_buf(q, &text));
+        verification_caveat(q, key_is_published(key), &caveat_test_key);
+        verification_pass(q, CHECK_SIGNATURE);
         return 0;
     }
     return REFUSE(q, SIGNATURE, "none of the trusted keys has signed it with %s", alg);
 }
 
-struct bytes key_digest(struct inquiry *q, const EVP_MD *md, struct bytes data)
+struct bytes key_digest(struct verification *q, const EVP_MD *md, struct bytes data)
 {
     unsigned len = 0;
-    uint8_t *digest = inquiry_alloc(q, EVP_MAX_MD_SIZE);
-    q->lacks_memory |= digest == NULL || EVP_Digest(data.p, data.len, digest, &len, md, NULL) != 1;
+    uint8_t *digest = verification_alloc(q, EVP_MAX_MD_SIZE);
+    q->is_out_of_memory |= digest == NULL || EVP_Digest(data.p, data.len, digest, &len, md, NULL) != 1;
     return BYTES(digest, len);
 }

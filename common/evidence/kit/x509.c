@@ -1,7 +1,7 @@
 /* x509: what OpenSSL says of a chain or a CRL, asked once for the same bytes. */
 #include "common/evidence/kit/x509.h"
 #include "common/base/clock.h"
-#include "common/evidence/kit/memo.h"
+#include "common/evidence/kit/signature_cache.h"
 #include <openssl/pem.h>
 #include <string.h>
 
@@ -13,7 +13,7 @@ static bool is_test_root(const X509 *x)
            X509_NAME_cmp(X509_get_subject_name(x), X509_get_issuer_name(x)) == 0;
 }
 
-static bool is_trusted(const struct inquiry *q, const char *const *pins, const X509 *x, uint8_t ret_hash[HASH_LEN])
+static bool is_trusted(const struct verification *q, const char *const *pins, const X509 *x, uint8_t ret_hash[HASH_LEN])
 {
     char hex[2 * HASH_LEN + 1];
     bool found = false;
@@ -29,7 +29,7 @@ static bool is_trusted(const struct inquiry *q, const char *const *pins, const X
     return found;
 }
 
-static int read_all(struct inquiry *q, const struct x509_given *given, STACK_OF(X509) * *ret)
+static int read_all(struct verification *q, const struct x509_given *given, STACK_OF(X509) * *ret)
 {
     STACK_OF(X509) * more;
     TRY(x509_read(q, given->texts[0], ret));
@@ -44,7 +44,7 @@ static int read_all(struct inquiry *q, const struct x509_given *given, STACK_OF(
     return 0;
 }
 
-static int find_roots(struct inquiry *q, const char *const *pins, STACK_OF(X509) * all, STACK_OF(X509) * *ret)
+static int find_roots(struct verification *q, const char *const *pins, STACK_OF(X509) * all, STACK_OF(X509) * *ret)
 {
     uint8_t hash[HASH_LEN];
     bool has_test_root = false;
@@ -53,7 +53,7 @@ static int find_roots(struct inquiry *q, const char *const *pins, STACK_OF(X509)
         X509 *x = sk_X509_value(all, i);
         has_test_root |= is_test_root(x);
         if (is_trusted(q, pins, x, hash))
-            q->lacks_memory |= X509_add_cert(*ret, x, X509_ADD_FLAG_UP_REF) != 1;
+            q->is_out_of_memory |= X509_add_cert(*ret, x, X509_ADD_FLAG_UP_REF) != 1;
     }
     if (sk_X509_num(*ret) == 0 && has_test_root)
         return REFUSE(q, TEST_KEY, "its root is the test attester's, which a release refuses");
@@ -61,7 +61,7 @@ static int find_roots(struct inquiry *q, const char *const *pins, STACK_OF(X509)
 }
 
 /* Not X509_STRICT and no purpose: the leaves of AMD and AWS have neither key ids nor usages. */
-static int build(struct inquiry *q, const struct x509_given *given, STACK_OF(X509) * *ret)
+static int build(struct verification *q, const struct x509_given *given, STACK_OF(X509) * *ret)
 {
     STACK_OF(X509) * all, *roots;
     TRY(read_all(q, given, &all));
@@ -101,7 +101,7 @@ static void release_chain(void *chain)
     sk_X509_pop_free(chain, X509_free);
 }
 
-static void identify(const struct inquiry *q, const struct x509_given *given, uint8_t ret[HASH_LEN])
+static void identify(const struct verification *q, const struct x509_given *given, uint8_t ret[HASH_LEN])
 {
     struct th *t = th_begin("memo/chain");
     for (size_t i = 0; i < X509_GIVEN_MAX; i++)
@@ -113,15 +113,15 @@ static void identify(const struct inquiry *q, const struct x509_given *given, ui
     th_finish(t, ret);
 }
 
-int x509_chain(struct inquiry *q, const struct x509_given *given, struct x509_chain *ret)
+int x509_chain(struct verification *q, const struct x509_given *given, struct x509_chain *ret)
 {
     struct x509_chain c = {.valid = {0, UINT64_MAX}};
     STACK_OF(X509) *chain = NULL;
     identify(q, given, c.id);
-    bool is_known = memo_get(c.id, &chain);
+    bool is_known = signature_cache_get(c.id, &chain);
     if (!is_known)
         TRY(build(q, given, &chain));
-    int count = sk_X509_num(inquiry_own(q, chain, release_chain));
+    int count = sk_X509_num(verification_own(q, chain, release_chain));
     TRY(REQUIRE(q, CHAIN, count >= 2 && count <= X509_GIVEN_MAX, "a root alone is no chain"));
     for (; c.count < (size_t)count; c.count++) {
         X509 *x = c.at[c.count] = sk_X509_value(chain, (int)c.count);
@@ -135,17 +135,17 @@ int x509_chain(struct inquiry *q, const struct x509_given *given, struct x509_ch
     if (!is_known && given->is_exact && !is_same_text(given->texts[0], x509_pem(q, c.at, c.count)))
         return REFUSE(q, CHAIN, "something else than the chain stands among its certificates");
     if (!is_known)
-        memo_put(c.id, chain);
+        signature_cache_put(c.id, chain);
     *ret = c;
     return 0;
 }
 
-static bool is_valid(const struct inquiry *q, struct validity v)
+static bool is_valid(const struct verification *q, struct validity v)
 {
     return v.from_ms <= q->now_ms + q->skew_ms && q->now_ms <= v.until_ms;
 }
 
-int x509_in_date(struct inquiry *q, const struct x509_chain *chain)
+int x509_in_date(struct verification *q, const struct x509_chain *chain)
 {
     char from[CLOCK_TEXT_LEN + 1], until[CLOCK_TEXT_LEN + 1];
     clock_text(chain->valid.from_ms, from);
@@ -171,11 +171,12 @@ static X509_CRL *read_crl(struct bytes text)
     return crl;
 }
 
-int x509_crl(struct inquiry *q, struct bytes crl, const struct x509_chain *chain, size_t issuer, struct validity *ret)
+int x509_crl(struct verification *q, struct bytes crl, const struct x509_chain *chain, size_t issuer,
+             struct validity *ret)
 {
     uint8_t id[HASH_LEN];
     X509 *ca = chain->at[issuer];
-    X509_CRL *list = inquiry_own(q, read_crl(crl), release_crl);
+    X509_CRL *list = verification_own(q, read_crl(crl), release_crl);
     /* A critical extension makes it a part of a list, or a difference between two. */
     TRY(REQUIRE(q, COLLATERAL, list != NULL && X509_CRL_get_ext_by_critical(list, 1, -1) < 0,
                 "a CRL is missing, malformed or partial"));
@@ -186,10 +187,10 @@ int x509_crl(struct inquiry *q, struct bytes crl, const struct x509_chain *chain
     th_add(t, crl);
     th_add(t, BYTES(ASN1_STRING_get0_data(key), (size_t)ASN1_STRING_length(key)));
     th_finish(t, id);
-    if (!memo_get(id, NULL)) {
+    if (!signature_cache_get(id, NULL)) {
         TRY(REQUIRE(q, COLLATERAL, X509_CRL_verify(list, X509_get0_pubkey(ca)) == 1,
                     "the signature of a CRL does not verify"));
-        memo_put(id, NULL);
+        signature_cache_put(id, NULL);
     }
     *ret =
         (struct validity){x509_time_ms(X509_CRL_get0_lastUpdate(list)), x509_time_ms(X509_CRL_get0_nextUpdate(list))};
@@ -200,9 +201,9 @@ int x509_crl(struct inquiry *q, struct bytes crl, const struct x509_chain *chain
                    "the certificate %.*s is revoked", (int)name.len, (const char *)name.p);
 }
 
-void x509_collateral_dates(struct inquiry *q, struct validity v, struct collateral_label *label)
+void x509_collateral_dates(struct verification *q, struct validity v, struct collateral_label *label)
 {
-    inquiry_caveat(q, !is_valid(q, v), &caveat_stale_collateral);
+    verification_caveat(q, !is_valid(q, v), &caveat_stale_collateral);
     if (label != NULL && v.from_ms > label->issued_ms)
         label->issued_ms = v.from_ms;
     if (label != NULL && v.until_ms < label->expires_ms)

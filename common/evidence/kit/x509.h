@@ -29,17 +29,17 @@ struct x509_given {
 };
 
 /* Signatures, constraints and the root; not the dates. */
-MUST_CHECK int x509_chain(struct inquiry *q, const struct x509_given *given, struct x509_chain *ret);
-MUST_CHECK int x509_in_date(struct inquiry *q, const struct x509_chain *chain);
+MUST_CHECK int x509_chain(struct verification *q, const struct x509_given *given, struct x509_chain *ret);
+MUST_CHECK int x509_in_date(struct verification *q, const struct x509_chain *chain);
 /* Nothing is verified. */
-MUST_CHECK int x509_read(struct inquiry *q, struct bytes text, STACK_OF(X509) * *ret);
-struct bytes x509_pem(struct inquiry *q, X509 *const *certificates, size_t count);
+MUST_CHECK int x509_read(struct verification *q, struct bytes text, STACK_OF(X509) * *ret);
+struct bytes x509_pem(struct verification *q, X509 *const *certificates, size_t count);
 
 /* chain->at[issuer] has signed this CRL (DER or PEM), which does not list the certificate below. */
-MUST_CHECK int x509_crl(struct inquiry *q, struct bytes crl, const struct x509_chain *chain, size_t issuer,
+MUST_CHECK int x509_crl(struct verification *q, struct bytes crl, const struct x509_chain *chain, size_t issuer,
                         struct validity *ret);
 /* For collateral: the caveat, when it is not valid now. label, unless NULL, learns the dates. */
-void x509_collateral_dates(struct inquiry *q, struct validity v, struct collateral_label *label);
+void x509_collateral_dates(struct verification *q, struct validity v, struct collateral_label *label);
 /* The label of an item ends when one of its chains does. */
 void x509_label_chain(const struct x509_chain *chain, struct collateral_label *label);
 

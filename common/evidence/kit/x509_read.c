@@ -52,9 +52,9 @@ static bool add_pem(struct bytes text, STACK_OF(X509) * all)
     return sk_X509_num(all) > 0;
 }
 
-int x509_read(struct inquiry *q, struct bytes text, STACK_OF(X509) * *ret)
+int x509_read(struct verification *q, struct bytes text, STACK_OF(X509) * *ret)
 {
-    STACK_OF(X509) *all = inquiry_own(q, sk_X509_new_null(), release);
+    STACK_OF(X509) *all = verification_own(q, sk_X509_new_null(), release);
     bool is_der = text.len > 1 && text.p[0] == 0x30 && text.p[1] >= 0x80;
     if (all == NULL || (text.len > 0 && !(is_der ? add_der(text, all) : add_pem(text, all))))
         return REFUSE(q, CHAIN, "a certificate is malformed, or there are more than %d", X509_GIVEN_MAX);
@@ -62,7 +62,7 @@ int x509_read(struct inquiry *q, struct bytes text, STACK_OF(X509) * *ret)
     return 0;
 }
 
-struct bytes x509_pem(struct inquiry *q, X509 *const *certificates, size_t count)
+struct bytes x509_pem(struct verification *q, X509 *const *certificates, size_t count)
 {
     struct buf text;
     char *p = NULL;
@@ -73,7 +73,7 @@ struct bytes x509_pem(struct inquiry *q, X509 *const *certificates, size_t count
     long len = out != NULL ? BIO_get_mem_data(out, &p) : 0;
     buf_put(&text, BYTES(p, (size_t)len));
     BIO_free(out);
-    return inquiry_keep(q, &text);
+    return verification_take_buf(q, &text);
 }
 
 static struct bytes view(const ASN1_STRING *s)

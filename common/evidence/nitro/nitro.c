@@ -13,7 +13,7 @@
 
 static const char *const pins[] = {"641a0321a3e244efe456463195d606317ed7cdcc3c1756e09893f3c68f79bb5b", NULL};
 
-static int read_pcrs(struct inquiry *q, const struct item *pcrs)
+static int read_pcrs(struct verification *q, const struct item *pcrs)
 {
     bool ok = item_get(pcrs, 0)->kind == ITEM_BYTES;
     for (size_t i = 0; ok && i < pcrs->count; i++) {
@@ -26,7 +26,7 @@ static int read_pcrs(struct inquiry *q, const struct item *pcrs)
     bool is_debug = bytes_is_zero(item_get(pcrs, 0)->bytes);
     item_describe(q, q->claims.fields, "pcrs", pcrs);
     field_set(q, q->claims.fields, "debug_mode_all_zero_pcr0", json_boolean(is_debug));
-    inquiry_caveat(q, is_debug, &caveat_debug);
+    verification_caveat(q, is_debug, &caveat_debug);
     return 0;
 }
 
@@ -37,7 +37,7 @@ static struct bytes parent_instance(struct bytes module_id)
     return end != NULL ? BYTES(module_id.p, (size_t)(end - module_id.p)) : module_id;
 }
 
-static int read_document(struct inquiry *q, const struct item *d)
+static int read_document(struct verification *q, const struct item *d)
 {
     json_t *to = q->claims.fields;
     const struct item *made = item_named(d, "timestamp"), *id = item_named(d, "module_id");
@@ -60,11 +60,11 @@ static int read_document(struct inquiry *q, const struct item *d)
     json_t *keys = field_set(q, to, "keys", json_array());
     for (size_t i = 0; i < d->count; i++)
         item_describe(q, keys, NULL, &d->at[2 * i]);
-    inquiry_bound_to(q, item_named(d, "nonce")->bytes);
+    verification_set_report_data(q, item_named(d, "nonce")->bytes);
     return 0;
 }
 
-static void describe_envelope(struct inquiry *q, struct bytes data, const struct cose *c)
+static void describe_envelope(struct verification *q, struct bytes data, const struct cose *c)
 {
     json_t *to = q->claims.fields;
     field_number(q, to, "raw_len", data.len);
@@ -75,7 +75,7 @@ static void describe_envelope(struct inquiry *q, struct bytes data, const struct
 }
 
 /* At our time: at the document's own it would be valid for ever. */
-static int find_key(struct inquiry *q, const struct item *d, EVP_PKEY **ret)
+static int find_key(struct verification *q, const struct item *d, EVP_PKEY **ret)
 {
     const struct item *bundle = item_named(d, "cabundle");
     struct x509_given given = {{item_bytes(item_named(d, "certificate"))}, pins, false};
@@ -91,7 +91,7 @@ static int find_key(struct inquiry *q, const struct item *d, EVP_PKEY **ret)
     return REQUIRE(q, KEY, x509_may_sign(chain.at[0]), "its certificate is not for signing documents");
 }
 
-static int verify(struct inquiry *q)
+static int verify(struct verification *q)
 {
     struct bytes data = piece_part(q->piece, "attestation.cbor");
     struct cose c;
@@ -111,7 +111,7 @@ static int verify(struct inquiry *q)
 
 static const struct claim_rule rules[] = {
     /* Suggested: image, kernel, application. */
-    RULE("pcrs", REGISTERS, "pcrs", RULE_NAMES | RULE_SUGGESTED, .len = 48, .number = PCR_LAST, .text = "PCR",
+    RULE("pcrs", REGISTERS, "pcrs", RULE_IDENTIFIES | RULE_SUGGESTED, .len = 48, .number = PCR_LAST, .text = "PCR",
          .words = LIST_OF("0", "1", "2")),
     RULE("max_age_s", MOST, "age_s", RULE_DEFAULT, .number = 300, .check = CHECK_TIME),
     RULES_END,

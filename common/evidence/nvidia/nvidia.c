@@ -17,7 +17,7 @@ struct report {
     struct bytes opaque[OPAQUE_KNOWN];
 };
 
-static int read_blocks(struct inquiry *q, struct cursor c, size_t count)
+static int read_blocks(struct verification *q, struct cursor c, size_t count)
 {
     json_t *set = field_set(q, q->claims.fields, "measurements", json_object());
     json_t *all = field_set(q, q->claims.fields, "blocks", json_object()); /* zeros too */
@@ -55,7 +55,7 @@ static int read_opaque(struct cursor c, struct report *r)
     return 0;
 }
 
-static int read_report(struct inquiry *q, struct bytes data, struct report *r)
+static int read_report(struct verification *q, struct bytes data, struct report *r)
 {
     struct cursor c = {data}, record, opaque;
     struct bytes own_nonce;
@@ -78,7 +78,7 @@ static struct bytes before(struct bytes text, char end)
     return at != NULL ? BYTES(text.p, (size_t)(at - text.p)) : text;
 }
 
-static void describe(struct inquiry *q, const struct report *r)
+static void describe(struct verification *q, const struct report *r)
 {
     json_t *to = q->claims.fields;
     field_hex(q, to, "nonce", field_at(r->head, 4, 32));
@@ -89,13 +89,13 @@ static void describe(struct inquiry *q, const struct report *r)
     else
         field_set(q, to, "fwid", json_null());
     field_hex(q, to, "unauthenticated_tail", r->tail);
-    inquiry_bound_to(q, field_at(r->head, 4, 32));
-    inquiry_caveat(q, r->opaque[OPAQUE_FWID].p == NULL, &no_fwid);
+    verification_set_report_data(q, field_at(r->head, 4, 32));
+    verification_caveat(q, r->opaque[OPAQUE_FWID].p == NULL, &no_fwid);
     q->claims.is_read = true;
 }
 
 /* "GH100 A01 GSP FMC LF". People want to know it of a broken chain too. */
-static int read_chain(struct inquiry *q, struct x509_chain *ret)
+static int read_chain(struct verification *q, struct x509_chain *ret)
 {
     STACK_OF(X509) *all = NULL;
     int rc = nvidia_chain(q, ret);
@@ -120,7 +120,7 @@ static bool certifies(const X509 *leaf, struct bytes fwid)
     return memmem(dice.p, dice.len, wanted, sizeof(wanted)) != NULL;
 }
 
-static int verify(struct inquiry *q)
+static int verify(struct verification *q)
 {
     struct report r = {.head = BYTES_NONE};
     struct x509_chain chain;
@@ -136,9 +136,9 @@ static int verify(struct inquiry *q)
     if (r.opaque[OPAQUE_FWID].p != NULL)
         TRY(REQUIRE(q, BINDING, certifies(chain.at[0], r.opaque[OPAQUE_FWID]), "its certificate is for another FWID"));
     /* The boot ROM's key stays when the firmware changes. */
-    q->lacks_memory |= X509_pubkey_digest(chain.at[1], EVP_sha256(), q->claims.key_hash, NULL) != 1;
+    q->is_out_of_memory |= X509_pubkey_digest(chain.at[1], EVP_sha256(), q->claims.key_hash, NULL) != 1;
     field_hex(q, q->claims.fields, "device_id", BYTES_OF(q->claims.key_hash));
-    return nvidia_ocsp_judge(q, &chain);
+    return nvidia_ocsp_verify(q, &chain);
 }
 
 static const struct claim_rule rules[] = {
@@ -147,7 +147,7 @@ static const struct claim_rule rules[] = {
     RULE("vbios", HEX, "vbios", 0),
     RULE("device_id", HEX, "device_id", 0, .len = HASH_LEN),
     RULE("count", COUNT, NULL, 0),
-    RULE("measurements", REGISTERS, "blocks", RULE_NAMES | RULE_SUGGESTED, .number = 255, .text = "measurement"),
+    RULE("measurements", REGISTERS, "blocks", RULE_IDENTIFIES | RULE_SUGGESTED, .number = 255, .text = "measurement"),
     RULES_END,
 };
 

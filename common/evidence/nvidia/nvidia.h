@@ -9,9 +9,9 @@
 #include "common/evidence/kit/field.h"
 #include "common/evidence/kit/x509.h"
 
-MUST_CHECK int nvidia_chain(struct inquiry *q, struct x509_chain *ret); /* of the part chain.pem */
-MUST_CHECK int nvidia_ocsp_judge(struct inquiry *q, const struct x509_chain *chain);
-MUST_CHECK int nvidia_ocsp_endorse(struct inquiry *q, struct collateral_label *label);
-MUST_CHECK int nvidia_ocsp_fetch(struct inquiry *q, const struct fetcher *f);
+MUST_CHECK int nvidia_chain(struct verification *q, struct x509_chain *ret); /* of the part chain.pem */
+MUST_CHECK int nvidia_ocsp_verify(struct verification *q, const struct x509_chain *chain);
+MUST_CHECK int nvidia_ocsp_endorse(struct verification *q, struct collateral_label *label);
+MUST_CHECK int nvidia_ocsp_fetch(struct verification *q, const struct fetcher *f);
 
 #endif

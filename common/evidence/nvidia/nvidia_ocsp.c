@@ -5,7 +5,7 @@
 
 static const char *const pins[] = {"102bf659d5419614c9d8e6aecebc80454eb26b1df6a769ac720b9a690b167b48", NULL};
 
-int nvidia_chain(struct inquiry *q, struct x509_chain *ret)
+int nvidia_chain(struct verification *q, struct x509_chain *ret)
 {
     return x509_chain(q, &(struct x509_given){{piece_part(q->piece, "chain.pem")}, pins, false}, ret);
 }
@@ -15,11 +15,11 @@ static bool names_responder(const X509 *x)
     return X509_get_ext_by_NID(x, NID_info_access, -1) >= 0;
 }
 
-static void name_item(struct inquiry *q, const X509 *x, name_text ret)
+static void name_item(struct verification *q, const X509 *x, name_text ret)
 {
     uint8_t hash[HASH_LEN] = {0};
     char hex[HASH_LEN + 1];
-    q->lacks_memory |= X509_pubkey_digest(x, EVP_sha256(), hash, NULL) != 1;
+    q->is_out_of_memory |= X509_pubkey_digest(x, EVP_sha256(), hash, NULL) != 1;
     hex_encode(BYTES(hash, HASH_LEN / 2), hex);
     (void)snprintf(ret, sizeof(name_text), "nvidia-%s", hex);
 }
@@ -48,14 +48,14 @@ static bool is_signed(OCSP_BASICRESP *answer, const struct x509_chain *chain)
 }
 
 /* What it says of chain->at[i]. */
-static int read_answer(struct inquiry *q, struct bytes der, const struct x509_chain *chain, size_t i,
+static int read_answer(struct verification *q, struct bytes der, const struct x509_chain *chain, size_t i,
                        struct collateral_label *label, int *ret_status)
 {
     const EVP_MD *hashes[] = {EVP_sha384(), EVP_sha256(), EVP_sha1()}; /* they only name it */
     ASN1_GENERALIZEDTIME *from = NULL, *until = NULL;
     bool found = false;
     OCSP_RESPONSE *whole = der.len > 0 ? d2i_OCSP_RESPONSE(NULL, &der.p, (long)der.len) : NULL;
-    OCSP_BASICRESP *answer = inquiry_own(q, whole != NULL ? OCSP_response_get1_basic(whole) : NULL, release);
+    OCSP_BASICRESP *answer = verification_own(q, whole != NULL ? OCSP_response_get1_basic(whole) : NULL, release);
     OCSP_RESPONSE_free(whole);
     TRY(REQUIRE(q, COLLATERAL, answer != NULL && is_signed(answer, chain),
                 "an OCSP answer is malformed, or not signed for its issuer"));
@@ -69,7 +69,7 @@ static int read_answer(struct inquiry *q, struct bytes der, const struct x509_ch
     return 0;
 }
 
-int nvidia_ocsp_judge(struct inquiry *q, const struct x509_chain *chain)
+int nvidia_ocsp_verify(struct verification *q, const struct x509_chain *chain)
 {
     for (size_t i = 0; i + 1 < chain->count; i++) {
         name_text name;
@@ -77,8 +77,8 @@ int nvidia_ocsp_judge(struct inquiry *q, const struct x509_chain *chain)
         if (!names_responder(chain->at[i]))
             continue;
         name_item(q, chain->at[i], name);
-        struct piece item = inquiry_collateral(q, name);
-        inquiry_caveat(q, item.count == 0, &caveat_no_revocation);
+        struct piece item = verification_collateral(q, name);
+        verification_caveat(q, item.count == 0, &caveat_no_revocation);
         if (item.count == 0)
             continue;
         TRY(read_answer(q, piece_part(&item, "ocsp.der"), chain, i, NULL, &status));
@@ -88,7 +88,7 @@ int nvidia_ocsp_judge(struct inquiry *q, const struct x509_chain *chain)
     return 0;
 }
 
-int nvidia_ocsp_endorse(struct inquiry *q, struct collateral_label *label)
+int nvidia_ocsp_endorse(struct verification *q, struct collateral_label *label)
 {
     struct x509_chain chain;
     int status;
@@ -97,7 +97,7 @@ int nvidia_ocsp_endorse(struct inquiry *q, struct collateral_label *label)
     return read_answer(q, piece_part(q->piece, "ocsp.der"), &chain, 0, label, &status);
 }
 
-static struct bytes question(struct inquiry *q, const X509 *x, const X509 *issuer)
+static struct bytes question(struct verification *q, const X509 *x, const X509 *issuer)
 {
     OCSP_REQUEST *request = OCSP_REQUEST_new();
     OCSP_CERTID *id = OCSP_cert_to_id(EVP_sha384(), x, issuer);
@@ -114,13 +114,13 @@ static struct bytes question(struct inquiry *q, const X509 *x, const X509 *issue
         buf_put(&copy, BYTES(der, (size_t)len));
     OPENSSL_free(der);
     OCSP_REQUEST_free(request);
-    return inquiry_keep(q, &copy);
+    return verification_take_buf(q, &copy);
 }
 
-int nvidia_ocsp_fetch(struct inquiry *q, const struct fetcher *f)
+int nvidia_ocsp_fetch(struct verification *q, const struct fetcher *f)
 {
     struct fetch_request r = {.service = "nvidia",
-                              .usual_url = "https://ocsp.ndis.nvidia.com",
+                              .default_url = "https://ocsp.ndis.nvidia.com",
                               .path = "/",
                               .post_type = "application/ocsp-request"};
     struct x509_chain chain;

@@ -44,37 +44,37 @@ static xmlNode *child(xmlNode *n, const char *name)
     return n != NULL ? named(n->children, name) : NULL;
 }
 
-static const char *kept(struct inquiry *q, xmlChar *text)
+static const char *kept(struct verification *q, xmlChar *text)
 {
-    const char *owned = inquiry_own(q, text, xmlFree);
+    const char *owned = verification_own(q, text, xmlFree);
     return owned != NULL ? owned : "";
 }
 
-static const char *attribute(struct inquiry *q, xmlNode *n, const char *name)
+static const char *attribute(struct verification *q, xmlNode *n, const char *name)
 {
     return kept(q, xmlGetProp(n, (const xmlChar *)name));
 }
 
-static int find_signer(struct inquiry *q, xmlNode *signature, struct x509_chain *ret)
+static int find_signer(struct verification *q, xmlNode *signature, struct x509_chain *ret)
 {
     struct buf pem;
     xmlNode *n = child(child(child(signature, "KeyInfo"), "X509Data"), "X509Certificate");
     buf_init(&pem, 8 * PIECE_PART_MAX);
     for (; n != NULL; n = named(n->next, "X509Certificate"))
         buf_printf(&pem, "-----BEGIN CERTIFICATE-----%s-----END CERTIFICATE-----", kept(q, xmlNodeGetContent(n)));
-    TRY(x509_chain(q, &(struct x509_given){{inquiry_keep(q, &pem)}, pins, false}, ret));
+    TRY(x509_chain(q, &(struct x509_given){{verification_take_buf(q, &pem)}, pins, false}, ret));
     return x509_in_date(q, ret);
 }
 
 /* Over the whole document: no other reference, and no transform that could leave something out. */
-static bool is_signed(struct inquiry *q, xmlNode *signature, X509 *signer)
+static bool is_signed(struct verification *q, xmlNode *signature, X509 *signer)
 {
     xmlSecTransformId allowed[] = {
         xmlSecTransformEnvelopedId,     xmlSecTransformInclC14NId,           xmlSecTransformInclC14N11Id,
         xmlSecTransformExclC14NId,      xmlSecOpenSSLTransformSha256Id,      xmlSecOpenSSLTransformEcdsaSha256Id,
         xmlSecOpenSSLTransformSha384Id, xmlSecOpenSSLTransformEcdsaSha384Id,
     };
-    xmlSecDSigCtx *ctx = inquiry_own(q, xmlSecDSigCtxCreate(NULL), release_context);
+    xmlSecDSigCtx *ctx = verification_own(q, xmlSecDSigCtxCreate(NULL), release_context);
     if (ctx == NULL)
         return false;
     ctx->flags |= XMLSEC_DSIG_FLAGS_IGNORE_MANIFESTS;
@@ -89,7 +89,7 @@ static bool is_signed(struct inquiry *q, xmlNode *signature, X509 *signer)
            xmlSecDSigCtxVerify(ctx, signature) == 0 && ctx->status == xmlSecDSigStatusSucceeded;
 }
 
-static int read_resource(struct inquiry *q, xmlNode *n, json_t *to)
+static int read_resource(struct verification *q, xmlNode *n, json_t *to)
 {
     uint64_t index, count;
     char name[32];
@@ -108,11 +108,11 @@ static int read_resource(struct inquiry *q, xmlNode *n, json_t *to)
     return 0;
 }
 
-int nvidia_rim_read(struct inquiry *q, struct bytes xml, json_t *to)
+int nvidia_rim_read(struct verification *q, struct bytes xml, json_t *to)
 {
     const int options = XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING;
     xmlDoc *document =
-        inquiry_own(q, xmlReadMemory((const char *)xml.p, (int)xml.len, NULL, NULL, options), release_document);
+        verification_own(q, xmlReadMemory((const char *)xml.p, (int)xml.len, NULL, NULL, options), release_document);
     struct x509_chain chain;
     TRY(REQUIRE(q, FORMAT, document != NULL && document->intSubset == NULL, "no XML, or with a DTD"));
     xmlNode *top = named(document->children, "SoftwareIdentity"), *signature = child(top, "Signature");

@@ -9,6 +9,6 @@
 bool nvidia_rim_init(void); /* once */
 /* Verifies it at q->now_ms, and adds a list of hex values to `to` for each active measurement, by
  * its index in a report. ERR_EVIDENCE, also when `to` has that index already. */
-MUST_CHECK int nvidia_rim_read(struct inquiry *q, struct bytes xml, json_t *to);
+MUST_CHECK int nvidia_rim_read(struct verification *q, struct bytes xml, json_t *to);
 
 #endif

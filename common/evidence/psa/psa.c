@@ -13,7 +13,7 @@ bool psa_is_hash(struct bytes data)
     return data.len == 32 || data.len == 48 || data.len == 64;
 }
 
-static int read_software(struct inquiry *q, const struct item *all)
+static int read_software(struct verification *q, const struct item *all)
 {
     if (all->kind == ITEM_NONE)
         return 0;
@@ -29,7 +29,7 @@ static int read_software(struct inquiry *q, const struct item *all)
     return 0;
 }
 
-int psa_read(struct inquiry *q, const struct item *token, const struct psa_labels *labels)
+int psa_read(struct verification *q, const struct item *token, const struct psa_labels *labels)
 {
     struct bytes instance = item_bytes(item_get(token, labels->instance));
     struct bytes implementation = item_bytes(item_get(token, labels->implementation));
@@ -45,16 +45,16 @@ int psa_read(struct inquiry *q, const struct item *token, const struct psa_label
     return read_software(q, item_get(token, labels->software));
 }
 
-int psa_authenticate(struct inquiry *q, const struct cose *c)
+int psa_authenticate(struct verification *q, const struct cose *c)
 {
     json_int_t state = json_integer_value(claims_at(&q->claims, "lifecycle")) / 256;
     bool is_debug = state == DEBUG_OUTSIDE_ROOT || state == DEBUG_OF_ROOT;
-    inquiry_caveat(q, is_debug, &caveat_debug);
+    verification_caveat(q, is_debug, &caveat_debug);
     TRY(key_verify_anchored(q, c->alg, c->signed_bytes, c->signature));
     return REQUIRE(q, STATUS, state == SECURED || is_debug, "its lifecycle is not secured");
 }
 
-static int find_labels(struct inquiry *q, const struct item *token, const struct psa_labels **ret)
+static int find_labels(struct verification *q, const struct item *token, const struct psa_labels **ret)
 {
     const struct item *profile = item_get(token, psa_labels.profile);
     const struct item *legacy = item_get(token, legacy_labels.profile); /* it was optional */
@@ -66,7 +66,7 @@ static int find_labels(struct inquiry *q, const struct item *token, const struct
     return REQUIRE(q, FORMAT, is_known, "its profile is unknown");
 }
 
-static int check_mandatory(struct inquiry *q, const struct item *token, bool is_legacy)
+static int check_mandatory(struct verification *q, const struct item *token, bool is_legacy)
 {
     bool has_none = item_get(token, LEGACY_NO_SOFTWARE)->kind != ITEM_NONE;
     bool has_some = claims_at(&q->claims, "software") != NULL;
@@ -80,7 +80,7 @@ static int check_mandatory(struct inquiry *q, const struct item *token, bool is_
                    "it has no client id");
 }
 
-static int verify(struct inquiry *q)
+static int verify(struct verification *q)
 {
     const struct psa_labels *labels;
     struct cose c;
@@ -90,13 +90,13 @@ static int verify(struct inquiry *q)
     TRY(find_labels(q, &token, &labels));
     TRY(psa_read(q, &token, labels));
     item_describe_pairs(q, q->claims.fields, &token);
-    inquiry_bound_to(q, item_get(&token, labels->nonce)->bytes);
+    verification_set_report_data(q, item_get(&token, labels->nonce)->bytes);
     q->claims.is_read = true;
     TRY(check_mandatory(q, &token, labels == &legacy_labels));
     return psa_authenticate(q, &c);
 }
 
-static const struct claim_rule rules[] = {PSA_RULES(RULE_NAMES), RULES_END};
+static const struct claim_rule rules[] = {PSA_RULES(RULE_IDENTIFIES), RULES_END};
 
 const struct evidence_format psa_format = {
     .name = "psa",

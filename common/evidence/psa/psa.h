@@ -13,13 +13,13 @@ extern const struct psa_labels psa_labels;
 
 bool psa_is_hash(struct bytes data); /* 32, 48 or 64 bytes */
 /* Checks them, and writes the claims that PSA_RULES read. Software components may be absent. */
-MUST_CHECK int psa_read(struct inquiry *q, const struct item *token, const struct psa_labels *labels);
+MUST_CHECK int psa_read(struct verification *q, const struct item *token, const struct psa_labels *labels);
 /* Signature and lifecycle. */
-MUST_CHECK int psa_authenticate(struct inquiry *q, const struct cose *c);
+MUST_CHECK int psa_authenticate(struct verification *q, const struct cose *c);
 
 /* clang-format off */
 #define PSA_RULES(software_flags) \
-    RULE("keys", KEYS, "signer", RULE_NEEDED | RULE_SUGGESTED, .check = CHECK_TRUST), \
+    RULE("keys", KEYS, "signer", RULE_REQUIRED | RULE_SUGGESTED, .check = CHECK_TRUST), \
     RULE("implementation_id", HEX, "implementation_id", RULE_SUGGESTED, .len = 32), \
     RULE("instance_id", HEX, "instance_id", 0, .len = 33), \
     RULE("software", HEX, "software", RULE_SUGGESTED | (software_flags)), \

@@ -4,20 +4,20 @@
 #define ATTRIBUTE_INIT 1u
 #define ATTRIBUTE_DEBUG 2u
 
-static int verify(struct inquiry *q)
+static int verify(struct verification *q)
 {
     struct dcap_quote quote;
     json_t *body = field_set(q, q->claims.fields, "body", json_object());
     TRY(dcap_quote_read(q, piece_part(q->piece, "quote.bin"), false, q->claims.fields, &quote));
     uint64_t attributes = field_le(quote.body, 48, 8);
     field_table(q, body, quote.body, dcap_enclave_fields);
-    inquiry_bound_to(q, field_at(quote.body, 320, 64));
-    inquiry_caveat(q, (attributes & ATTRIBUTE_DEBUG) != 0, &caveat_debug);
+    verification_set_report_data(q, field_at(quote.body, 320, 64));
+    verification_caveat(q, (attributes & ATTRIBUTE_DEBUG) != 0, &caveat_debug);
     TRY(dcap_authenticate(q, &quote));
     return REQUIRE(q, STATUS, (attributes & ATTRIBUTE_INIT) != 0, "the enclave is not initialised");
 }
 
-static int fetch(struct inquiry *q, const struct fetcher *f)
+static int fetch(struct verification *q, const struct fetcher *f)
 {
     struct dcap_quote quote;
     TRY(dcap_quote_read(q, piece_part(q->piece, "quote.bin"), false, q->claims.fields, &quote));
@@ -25,8 +25,8 @@ static int fetch(struct inquiry *q, const struct fetcher *f)
 }
 
 static const struct claim_rule rules[] = {
-    RULE("mrenclave", HEX, "body.mrenclave", RULE_NAMES | RULE_SUGGESTED, .len = 32),
-    RULE("mrsigner", HEX, "body.mrsigner", RULE_NAMES, .len = 32, .with = "isv_prod_id"),
+    RULE("mrenclave", HEX, "body.mrenclave", RULE_IDENTIFIES | RULE_SUGGESTED, .len = 32),
+    RULE("mrsigner", HEX, "body.mrsigner", RULE_IDENTIFIES, .len = 32, .with = "isv_prod_id"),
     RULE("isv_prod_id", EQUAL, "body.isv_prod_id", 0, .with = "min_isv_svn"),
     RULE("min_isv_svn", LEAST, "body.isv_svn", 0, .with = "mrsigner"),
     RULE("config_id", HEX, "body.config_id", 0, .len = 64),

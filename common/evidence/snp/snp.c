@@ -12,36 +12,36 @@ const struct caveat snp_old_tcb = {"old-tcb", CHECK_TCB, false,
 const struct caveat snp_no_alias_check = {"no-alias-check", CHECK_POLICY, false,
                                           "its memory was not checked for aliases (BadRAM)"};
 
-int snp_authenticate(struct inquiry *q, struct snp_report *r, struct bytes leaf)
+int snp_authenticate(struct verification *q, struct snp_report *r, struct bytes leaf)
 {
     EVP_PKEY *key;
-    inquiry_caveat(q, (r->policy & POLICY_DEBUG) != 0, &caveat_debug);
-    inquiry_caveat(q, (r->policy & POLICY_MIGRATE_MA) != 0, &caveat_migration);
-    inquiry_caveat(q, r->version == 2, &snp_report_v2);
-    inquiry_caveat(q, (r->platform_info & PLATFORM_ALIAS_CHECKED) == 0, &snp_no_alias_check);
+    verification_caveat(q, (r->policy & POLICY_DEBUG) != 0, &caveat_debug);
+    verification_caveat(q, (r->policy & POLICY_MIGRATE_MA) != 0, &caveat_migration);
+    verification_caveat(q, r->version == 2, &snp_report_v2);
+    verification_caveat(q, (r->platform_info & PLATFORM_ALIAS_CHECKED) == 0, &snp_no_alias_check);
     int rc = snp_keys_find(q, r, leaf, &key);
     if (r->product != NULL) {
         field_set(q, q->claims.fields, "product", json_string(r->product->lower_name));
-        inquiry_caveat(q, r->product == &snp_products[SNP_MILAN], &snp_milan);
+        verification_caveat(q, r->product == &snp_products[SNP_MILAN], &snp_milan);
         for (size_t i = 0; i < SNP_COMPONENTS; i++)
-            inquiry_caveat(q, r->least[i] < r->product->floor[i], &snp_old_tcb);
+            verification_caveat(q, r->least[i] < r->product->floor[i], &snp_old_tcb);
     }
     TRY(rc);
     return REQUIRE(q, SIGNATURE, key_verify(key, "ES384", r->signed_bytes, BYTES_OF(r->signature)),
                    "the report's signature does not verify");
 }
 
-static int verify(struct inquiry *q)
+static int verify(struct verification *q)
 {
     struct snp_report r;
     TRY(snp_report_read(q, piece_part(q->piece, "report.bin"), q->claims.fields, &r));
-    inquiry_bound_to(q, r.report_data);
+    verification_set_report_data(q, r.report_data);
     if (json_integer_value(claims_at(&q->claims, "author_key_en")) == 1)
         field_set(q, q->claims.fields, "author", json_incref(claims_at(&q->claims, "author_key_digest")));
     return snp_authenticate(q, &r, piece_part(q->piece, "leaf.der"));
 }
 
-static int fetch(struct inquiry *q, const struct fetcher *f)
+static int fetch(struct verification *q, const struct fetcher *f)
 {
     struct snp_report r;
     TRY(snp_report_read(q, piece_part(q->piece, "report.bin"), q->claims.fields, &r));
@@ -49,10 +49,10 @@ static int fetch(struct inquiry *q, const struct fetcher *f)
 }
 
 static const struct claim_rule rules[] = {
-    RULE("measurement", HEX, "measurement", RULE_NAMES | RULE_SUGGESTED, .len = 48),
+    RULE("measurement", HEX, "measurement", RULE_IDENTIFIES | RULE_SUGGESTED, .len = 48),
     RULE("host_data", HEX, "host_data", RULE_SUGGESTED, .len = 32),
-    RULE("id_key_digest", HEX, "id_key_digest", RULE_NAMES, .len = 48),
-    RULE("author_key_digest", HEX, "author", RULE_NAMES, .len = 48),
+    RULE("id_key_digest", HEX, "id_key_digest", RULE_IDENTIFIES, .len = 48),
+    RULE("author_key_digest", HEX, "author", RULE_IDENTIFIES, .len = 48),
     RULE("family_id", HEX, "family_id", 0, .len = 16, .with = "id_key_digest"),
     RULE("image_id", HEX, "image_id", 0, .len = 16, .with = "id_key_digest"),
     SNP_RULES("", 0),

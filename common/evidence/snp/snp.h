@@ -33,17 +33,17 @@ struct snp_report {
 };
 
 /* snp_report.c. Writes its fields into `to`. */
-MUST_CHECK int snp_report_read(struct inquiry *q, struct bytes data, json_t *to, struct snp_report *ret);
+MUST_CHECK int snp_report_read(struct verification *q, struct bytes data, json_t *to, struct snp_report *ret);
 
 /* snp_keys.c. The certified, unrevoked key of this chip at this TCB, from `leaf` or else from
  * collateral. Sets r->product. */
-MUST_CHECK int snp_keys_find(struct inquiry *q, struct snp_report *r, struct bytes leaf, EVP_PKEY **ret);
-MUST_CHECK int snp_keys_endorse(struct inquiry *q, struct collateral_label *label);
-MUST_CHECK int snp_keys_fetch(struct inquiry *q, const struct snp_report *r, struct bytes leaf,
+MUST_CHECK int snp_keys_find(struct verification *q, struct snp_report *r, struct bytes leaf, EVP_PKEY **ret);
+MUST_CHECK int snp_keys_endorse(struct verification *q, struct collateral_label *label);
+MUST_CHECK int snp_keys_fetch(struct verification *q, const struct snp_report *r, struct bytes leaf,
                               const struct fetcher *f);
 
 /* snp.c. Adds the caveats, and the claims that SNP_RULES read. */
-MUST_CHECK int snp_authenticate(struct inquiry *q, struct snp_report *r, struct bytes leaf);
+MUST_CHECK int snp_authenticate(struct verification *q, struct snp_report *r, struct bytes leaf);
 
 extern const struct caveat snp_milan, snp_report_v2, snp_old_tcb, snp_no_alias_check;
 #define SNP_CAVEATS &snp_milan, &snp_report_v2, &snp_old_tcb, &snp_no_alias_check, &caveat_no_revocation
@@ -53,7 +53,7 @@ extern const struct caveat snp_milan, snp_report_v2, snp_old_tcb, snp_no_alias_c
     RULE("product", TEXT, "product", 0, .words = LIST_OF("milan", "genoa", "turin")), \
     RULE("chip_id", HEX, at "chip_id", 0, .len = 64), \
     RULE("provider", TEXT, "provider", 0), \
-    RULE("max_vmpl", MOST, at "vmpl", RULE_GRAVE | (flags_), .check = CHECK_VMPL), \
+    RULE("max_vmpl", MOST, at "vmpl", RULE_ALWAYS | (flags_), .check = CHECK_VMPL), \
     RULE("min_guest_svn", LEAST, at "guest_svn", 0, .with = "id_key_digest"), \
     RULE("min_fmc", LEAST, at "least_tcb.fmc", 0, .check = CHECK_TCB), \
     RULE("min_bl", LEAST, at "least_tcb.bl", 0, .check = CHECK_TCB), \

@@ -46,7 +46,7 @@ static const struct snp_product *signs_for(const X509 *x, bool is_vlek)
     return NULL;
 }
 
-static int read_tcb(struct inquiry *q, const X509 *leaf, const struct snp_product *p, uint8_t ret[SNP_COMPONENTS])
+static int read_tcb(struct verification *q, const X509 *leaf, const struct snp_product *p, uint8_t ret[SNP_COMPONENTS])
 {
     static const char *const oids[] = {OID "3.9", OID "3.1", OID "3.2", OID "3.3", OID "3.8"};
     for (size_t i = 0; i < SNP_COMPONENTS; i++) {
@@ -59,7 +59,7 @@ static int read_tcb(struct inquiry *q, const X509 *leaf, const struct snp_produc
     return 0;
 }
 
-static int check_leaf(struct inquiry *q, const struct snp_report *r, const X509 *leaf)
+static int check_leaf(struct verification *q, const struct snp_report *r, const X509 *leaf)
 {
     uint8_t tcb[SNP_COMPONENTS];
     TRY(read_tcb(q, leaf, r->product, tcb));
@@ -80,14 +80,14 @@ static int check_leaf(struct inquiry *q, const struct snp_report *r, const X509 
 }
 
 /* The report chooses the root. What the host gave, else what collateral has, leads there. */
-static int find_chain(struct inquiry *q, const struct snp_report *r, struct bytes leaf, struct x509_chain *ret)
+static int find_chain(struct verification *q, const struct snp_report *r, struct bytes leaf, struct x509_chain *ret)
 {
     const char *pins[SNP_PRODUCTS + 1] = {NULL};
     struct piece from = *q->piece;
     name_text name;
     if (leaf.len == 0) {
         name_chip(r->chip_id, r->reported, name);
-        from = inquiry_collateral(q, name);
+        from = verification_collateral(q, name);
         leaf = piece_part(&from, "leaf.der");
     }
     if (leaf.len == 0)
@@ -101,21 +101,21 @@ static int find_chain(struct inquiry *q, const struct snp_report *r, struct byte
         if (given.texts[1].len > 0 && given.texts[2].len > 0)
             continue;
         name_product(&snp_products[i], r->is_vlek, name);
-        from = inquiry_collateral(q, name);
+        from = verification_collateral(q, name);
         given.texts[2 * n + 1] = piece_part(&from, "intermediate.pem");
         given.texts[2 * n + 2] = piece_part(&from, "root_ark.pem");
     }
     return x509_chain(q, &given, ret);
 }
 
-static int check_revocation(struct inquiry *q, const struct snp_report *r, const struct x509_chain *chain)
+static int check_revocation(struct verification *q, const struct snp_report *r, const struct x509_chain *chain)
 {
     name_text name;
     struct validity valid;
     name_product(r->product, r->is_vlek, name);
-    struct piece item = inquiry_collateral(q, name);
+    struct piece item = verification_collateral(q, name);
     struct bytes crl = piece_part(&item, "crl.der");
-    inquiry_caveat(q, crl.len == 0, &caveat_no_revocation);
+    verification_caveat(q, crl.len == 0, &caveat_no_revocation);
     if (crl.len == 0)
         return 0;
     TRY(x509_crl(q, crl, chain, 2, &valid));
@@ -123,7 +123,7 @@ static int check_revocation(struct inquiry *q, const struct snp_report *r, const
     return 0;
 }
 
-int snp_keys_find(struct inquiry *q, struct snp_report *r, struct bytes leaf, EVP_PKEY **ret)
+int snp_keys_find(struct verification *q, struct snp_report *r, struct bytes leaf, EVP_PKEY **ret)
 {
     struct x509_chain chain;
     TRY(find_chain(q, r, leaf, &chain));
@@ -141,7 +141,7 @@ int snp_keys_find(struct inquiry *q, struct snp_report *r, struct bytes leaf, EV
 
 /* ---- collateral */
 
-static int endorse_chip(struct inquiry *q, const struct x509_chain *chain, struct collateral_label *label)
+static int endorse_chip(struct verification *q, const struct x509_chain *chain, struct collateral_label *label)
 {
     uint8_t tcb[SNP_COMPONENTS];
     const struct snp_product *p = signs_for(chain->at[1], false);
@@ -153,7 +153,7 @@ static int endorse_chip(struct inquiry *q, const struct x509_chain *chain, struc
     return 0;
 }
 
-int snp_keys_endorse(struct inquiry *q, struct collateral_label *label)
+int snp_keys_endorse(struct verification *q, struct collateral_label *label)
 {
     const char *pins[SNP_PRODUCTS + 1] = {NULL};
     struct bytes leaf = piece_part(q->piece, "leaf.der"), ask = piece_part(q->piece, "intermediate.pem");
@@ -177,10 +177,10 @@ int snp_keys_endorse(struct inquiry *q, struct collateral_label *label)
     return 0;
 }
 
-static int fetch_item(struct inquiry *q, const struct fetcher *f, const char *folder, const char *file,
+static int fetch_item(struct verification *q, const struct fetcher *f, const char *folder, const char *file,
                       const char *part)
 {
-    struct fetch_request r = {.service = "amd", .usual_url = "https://kdsintf.amd.com"};
+    struct fetch_request r = {.service = "amd", .default_url = "https://kdsintf.amd.com"};
     struct piece item = {.format = bytes_str("snp")};
     struct bytes body;
     (void)snprintf(r.path, sizeof(r.path), "%s/cert_chain", folder);
@@ -192,7 +192,7 @@ static int fetch_item(struct inquiry *q, const struct fetcher *f, const char *fo
     return f->keep(f->arg, q, &item);
 }
 
-static int fetch_for(struct inquiry *q, const struct snp_report *r, const struct snp_product *p, bool has_leaf,
+static int fetch_for(struct verification *q, const struct snp_report *r, const struct snp_product *p, bool has_leaf,
                      const struct fetcher *f)
 {
     char folder[32], id[2 * 64 + 1], fmc[16] = "", file[256];
@@ -209,7 +209,7 @@ static int fetch_for(struct inquiry *q, const struct snp_report *r, const struct
     return fetch_item(q, f, folder, file, "leaf.der");
 }
 
-int snp_keys_fetch(struct inquiry *q, const struct snp_report *r, struct bytes leaf, const struct fetcher *f)
+int snp_keys_fetch(struct verification *q, const struct snp_report *r, struct bytes leaf, const struct fetcher *f)
 {
     if (r->product == NULL && leaf.len == 0)
         return REFUSE(q, COLLATERAL, "a report of version 2 does not name its product: its host must give the VCEK");

@@ -102,7 +102,7 @@ static const struct snp_product *product_of(uint8_t family, uint8_t model)
     return family == 0x1a && model <= 0x11 ? &snp_products[SNP_TURIN] : NULL;
 }
 
-static void read_tcbs(struct inquiry *q, struct bytes data, json_t *to, struct snp_report *r)
+static void read_tcbs(struct verification *q, struct bytes data, json_t *to, struct snp_report *r)
 {
     static const struct field tcbs[] = {
         {"current_tcb", AS_HEX, AT_CURRENT_TCB, 8},
@@ -131,7 +131,7 @@ static void read_tcbs(struct inquiry *q, struct bytes data, json_t *to, struct s
     field_set(q, to, "turin_tcb_layout", json_boolean(first == SNP_FMC));
 }
 
-static void describe(struct inquiry *q, struct bytes data, json_t *to, const struct snp_report *r)
+static void describe(struct verification *q, struct bytes data, json_t *to, const struct snp_report *r)
 {
     const uint8_t *firmware = data.p + AT_FIRMWARE;
     field_table(q, to, data, fields);
@@ -146,7 +146,7 @@ static void describe(struct inquiry *q, struct bytes data, json_t *to, const str
 }
 
 /* PLATFORM_INFO is not among them: genuine reports have bits there that no document names. */
-static bool has_reserved(struct inquiry *q, struct bytes data, json_t *to, uint64_t version)
+static bool has_reserved(struct verification *q, struct bytes data, json_t *to, uint64_t version)
 {
     static const struct field ranges[] = {
         {"0x4c", AS_HEX, 0x4c, 4},
@@ -166,7 +166,7 @@ static bool has_reserved(struct inquiry *q, struct bytes data, json_t *to, uint6
     return has;
 }
 
-static int check(struct inquiry *q, struct bytes data, json_t *to, const struct snp_report *r)
+static int check(struct verification *q, struct bytes data, json_t *to, const struct snp_report *r)
 {
     uint64_t flags = field_le(data, AT_FLAGS, 4);
     TRY(REQUIRE(q, FORMAT, !has_reserved(q, data, to, r->version), "reserved bytes are not zero"));
@@ -180,7 +180,7 @@ static int check(struct inquiry *q, struct bytes data, json_t *to, const struct 
     return r->vmpl <= 3 ? 0 : REFUSE(q, VMPL, "the host asked for this report, not the guest");
 }
 
-int snp_report_read(struct inquiry *q, struct bytes data, json_t *to, struct snp_report *ret)
+int snp_report_read(struct verification *q, struct bytes data, json_t *to, struct snp_report *ret)
 {
     TRY(REQUIRE(q, FORMAT, data.len == SNP_REPORT_LEN, "the report has %zu bytes, must be %u", data.len,
                 SNP_REPORT_LEN));

@@ -35,7 +35,7 @@ static const struct field fields[] = {
 };
 static const struct field fields_15[] = {{"tee_tcb_svn2", AS_HEX, 584, 16}, {"mrservicetd", AS_HEX, 600, 48}, {0}};
 
-int tdx_read(struct inquiry *q, struct bytes data, json_t *to, struct dcap_quote *ret)
+int tdx_read(struct verification *q, struct bytes data, json_t *to, struct dcap_quote *ret)
 {
     json_t *body = field_set(q, to, "body", json_object());
     TRY(dcap_quote_read(q, data, true, to, ret));
@@ -43,22 +43,22 @@ int tdx_read(struct inquiry *q, struct bytes data, json_t *to, struct dcap_quote
     if (ret->body.len == DCAP_TD_15_LEN)
         field_table(q, body, ret->body, fields_15);
     uint64_t attributes = field_le(ret->body, AT_ATTRIBUTES, 8);
-    inquiry_caveat(q, (attributes & UNDER_DEBUG) != 0, &caveat_debug);
-    inquiry_caveat(q, (attributes >> BIT_MIGRATABLE & 1) != 0, &caveat_migration);
-    inquiry_caveat(q, (attributes >> BIT_SEPT_VE_DISABLE & 1) == 0, &tdx_sept_ve);
-    inquiry_caveat(q, (attributes >> BIT_PERFMON & 1) != 0, &tdx_perfmon);
+    verification_caveat(q, (attributes & UNDER_DEBUG) != 0, &caveat_debug);
+    verification_caveat(q, (attributes >> BIT_MIGRATABLE & 1) != 0, &caveat_migration);
+    verification_caveat(q, (attributes >> BIT_SEPT_VE_DISABLE & 1) == 0, &tdx_sept_ve);
+    verification_caveat(q, (attributes >> BIT_PERFMON & 1) != 0, &tdx_perfmon);
     return 0;
 }
 
-static int verify(struct inquiry *q)
+static int verify(struct verification *q)
 {
     struct dcap_quote quote;
     TRY(tdx_read(q, piece_part(q->piece, "quote.bin"), q->claims.fields, &quote));
-    inquiry_bound_to(q, field_at(quote.body, TDX_AT_REPORT_DATA, 64));
+    verification_set_report_data(q, field_at(quote.body, TDX_AT_REPORT_DATA, 64));
     return dcap_authenticate(q, &quote);
 }
 
-static int fetch(struct inquiry *q, const struct fetcher *f)
+static int fetch(struct verification *q, const struct fetcher *f)
 {
     struct dcap_quote quote;
     TRY(tdx_read(q, piece_part(q->piece, "quote.bin"), q->claims.fields, &quote));
@@ -66,7 +66,7 @@ static int fetch(struct inquiry *q, const struct fetcher *f)
 }
 
 static const struct claim_rule rules[] = {
-    RULE("mrtd", HEX, "body.mrtd", RULE_NAMES | RULE_SUGGESTED, .len = 48),
+    RULE("mrtd", HEX, "body.mrtd", RULE_IDENTIFIES | RULE_SUGGESTED, .len = 48),
     RULE("rtmr0", HEX, "body.rtmr0", RULE_SUGGESTED, .len = 48),
     RULE("rtmr1", HEX, "body.rtmr1", RULE_SUGGESTED, .len = 48),
     RULE("rtmr2", HEX, "body.rtmr2", RULE_SUGGESTED, .len = 48),

@@ -8,7 +8,7 @@
 #define TDX_AT_REPORT_DATA 520
 
 /* Writes its fields into `to` and adds its caveats; dcap_authenticate is to follow. */
-MUST_CHECK int tdx_read(struct inquiry *q, struct bytes data, json_t *to, struct dcap_quote *ret);
+MUST_CHECK int tdx_read(struct verification *q, struct bytes data, json_t *to, struct dcap_quote *ret);
 
 extern const struct caveat tdx_sept_ve, tdx_perfmon;
 #define TDX_CAVEATS DCAP_CAVEATS, &caveat_migration, &tdx_sept_ve, &tdx_perfmon

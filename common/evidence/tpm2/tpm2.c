@@ -20,7 +20,7 @@ struct quote {
     const struct msg_tpm_evidence *message; /* NULL: it came in parts */
 };
 
-static void describe_selection(struct inquiry *q, json_t *to, const struct tpm2_attest *a)
+static void describe_selection(struct verification *q, json_t *to, const struct tpm2_attest *a)
 {
     json_t *banks = field_set(q, to, "pcr_select", json_array());
     for (size_t b = 0; b < a->bank_count; b++) {
@@ -35,7 +35,7 @@ static void describe_selection(struct inquiry *q, json_t *to, const struct tpm2_
     field_hex(q, to, "pcr_digest", a->digest);
 }
 
-int tpm2_read_quote(struct inquiry *q, struct bytes data, json_t *to, struct tpm2_attest *ret)
+int tpm2_read_quote(struct verification *q, struct bytes data, json_t *to, struct tpm2_attest *ret)
 {
     int rc = tpm2_attest_parse(data, ret, q->err);
     if (ret->has_head) {
@@ -49,11 +49,11 @@ int tpm2_read_quote(struct inquiry *q, struct bytes data, json_t *to, struct tpm
         field_number(q, to, "safe", ret->safe);
         field_printf(q, to, "firmware_version", "0x%" PRIx64, ret->firmware);
         describe_selection(q, to, ret);
-        inquiry_bound_to(q, ret->extra_data);
+        verification_set_report_data(q, ret->extra_data);
         q->claims.is_read = true;
     }
-    return inquiry_note(q, rc != 0 && ret->has_head && ret->type == TPM_ST_ATTEST_QUOTE ? CHECK_PCRS : CHECK_FORMAT,
-                        rc);
+    return verification_record(
+        q, rc != 0 && ret->has_head && ret->type == TPM_ST_ATTEST_QUOTE ? CHECK_PCRS : CHECK_FORMAT, rc);
 }
 
 static void release(void *message)
@@ -74,7 +74,7 @@ static struct bytes either(struct bytes a, struct bytes b)
     return a.len > 0 ? a : b;
 }
 
-static int gather(struct inquiry *q, struct quote *ret)
+static int gather(struct verification *q, struct quote *ret)
 {
     const struct piece *p = q->piece;
     struct bytes whole = piece_part(p, tpm2_format.bare_part);
@@ -88,19 +88,19 @@ static int gather(struct inquiry *q, struct quote *ret)
         };
         return 0;
     }
-    TRY(inquiry_note(q, CHECK_FORMAT, message_unpack(MESSAGE_TPM_EVIDENCE, whole, &m, q->err)));
-    if (inquiry_own(q, m, release) == NULL)
+    TRY(verification_record(q, CHECK_FORMAT, message_unpack(MESSAGE_TPM_EVIDENCE, whole, &m, q->err)));
+    if (verification_own(q, m, release) == NULL)
         return ERR_NOMEM;
     const struct msg_tpm_evidence *e = &m->tpm_evidence;
     *ret = (struct quote){e->attest, e->signature, e->ak, BYTES_NONE, e};
     return 0;
 }
 
-static int read_public(struct inquiry *q, struct bytes public, const struct tpm2_signature *sig, EVP_PKEY **ret)
+static int read_public(struct verification *q, struct bytes public, const struct tpm2_signature *sig, EVP_PKEY **ret)
 {
     struct tpm2_public ak;
-    TRY(inquiry_note(q, CHECK_KEY, tpm2_public_parse(public, &ak, q->err)));
-    TRY(inquiry_note(q, CHECK_KEY, tpm2_public_check_ak(&ak, q->err)));
+    TRY(verification_record(q, CHECK_KEY, tpm2_public_parse(public, &ak, q->err)));
+    TRY(verification_record(q, CHECK_KEY, tpm2_public_check_ak(&ak, q->err)));
     TRY(REQUIRE(q, ALGORITHM, ak.scheme == sig->scheme && ak.scheme_hash == sig->hash->id,
                 "the signature is not of the key's scheme and hash"));
     sha256(public, q->claims.key_hash);
@@ -108,7 +108,7 @@ static int read_public(struct inquiry *q, struct bytes public, const struct tpm2
     return REQUIRE(q, KEY, *ret != NULL, "attestation key: it is no valid key");
 }
 
-static void describe_google(struct inquiry *q, const X509 *x)
+static void describe_google(struct verification *q, const X509 *x)
 {
     struct cursor whole = {x509_extension(x, GOOGLE_INSTANCE_OID)}, c;
     struct bytes zone, project, instance, number;
@@ -143,7 +143,7 @@ static bool is_marked_as_ak(const X509 *x)
     return is;
 }
 
-static int read_certificate(struct inquiry *q, struct bytes certificate, EVP_PKEY **key)
+static int read_certificate(struct verification *q, struct bytes certificate, EVP_PKEY **key)
 {
     struct x509_given given = {
         {certificate, piece_part(q->piece, "intermediate.pem"), piece_part(q->piece, "root.pem")}, pins, false};
@@ -154,16 +154,16 @@ static int read_certificate(struct inquiry *q, struct bytes certificate, EVP_PKE
     TRY(REQUIRE(q, KEY, x509_may_sign(chain.at[0]), "its certificate is not for signing quotes"));
     TRY(REQUIRE(q, KEY, *key == NULL || EVP_PKEY_eq(*key, certified) == 1, "its certificate is for another key"));
     field_hex(q, q->claims.fields, "ak_root", BYTES_OF(chain.root));
-    inquiry_caveat(q, !is_marked_as_ak(chain.at[0]), &caveat_unmarked_ak);
+    verification_caveat(q, !is_marked_as_ak(chain.at[0]), &caveat_unmarked_ak);
     uint8_t key_hash[HASH_LEN] = {0};
-    q->lacks_memory |= X509_pubkey_digest(chain.at[0], EVP_sha256(), key_hash, NULL) != 1;
+    q->is_out_of_memory |= X509_pubkey_digest(chain.at[0], EVP_sha256(), key_hash, NULL) != 1;
     field_hex(q, q->claims.fields, "machine_id", BYTES_OF(key_hash));
     describe_google(q, chain.at[0]);
     *key = certified;
     return 0;
 }
 
-static int find_key(struct inquiry *q, const struct quote *quote, const struct tpm2_signature *sig, EVP_PKEY **ret)
+static int find_key(struct verification *q, const struct quote *quote, const struct tpm2_signature *sig, EVP_PKEY **ret)
 {
     bool is_pinned = false;
     *ret = NULL;
@@ -176,22 +176,23 @@ static int find_key(struct inquiry *q, const struct quote *quote, const struct t
         *ret = *ret != NULL ? *ret : pinned;
         is_pinned |= pinned != NULL && EVP_PKEY_eq(*ret, pinned) == 1;
     }
-    inquiry_caveat(q, !is_pinned, &caveat_unknown_key);
+    verification_caveat(q, !is_pinned, &caveat_unknown_key);
     return *ret != NULL ? 0 : REFUSE(q, TRUST, "no key is trusted to sign it");
 }
 
 /* A quote's own clock never starts anew; TPM2_GetTime tells the time since power came. Waking from
  * sleep starts that anew too, so a machine that has slept gets no claim. */
-static int read_boot_age(struct inquiry *q, EVP_PKEY *key, const struct tpm2_attest *quote)
+static int read_boot_age(struct verification *q, EVP_PKEY *key, const struct tpm2_attest *quote)
 {
     struct bytes data = unwrap(piece_part(q->piece, "time.bin"));
     struct tpm2_signature sig;
     struct tpm2_time t;
     if (data.len == 0)
         return 0;
-    TRY(inquiry_note(q, CHECK_FORMAT, tpm2_time_parse(data, &t, q->err)));
-    TRY(inquiry_note(q, CHECK_ALGORITHM, tpm2_signature_parse(piece_part(q->piece, "time_sig.bin"), &sig, q->err)));
-    TRY(inquiry_note(q, CHECK_SIGNATURE, tpm2_signature_verify(key, data, &sig, q->err)));
+    TRY(verification_record(q, CHECK_FORMAT, tpm2_time_parse(data, &t, q->err)));
+    TRY(verification_record(q, CHECK_ALGORITHM,
+                            tpm2_signature_parse(piece_part(q->piece, "time_sig.bin"), &sig, q->err)));
+    TRY(verification_record(q, CHECK_SIGNATURE, tpm2_signature_verify(key, data, &sig, q->err)));
     TRY(REQUIRE(q, BINDING,
                 bytes_equal(t.head.extra_data, quote->extra_data) && t.head.reset_count == quote->reset_count &&
                     t.head.restart_count == quote->restart_count,
@@ -201,7 +202,7 @@ static int read_boot_age(struct inquiry *q, EVP_PKEY *key, const struct tpm2_att
     return 0;
 }
 
-static int verify(struct inquiry *q)
+static int verify(struct verification *q)
 {
     struct bytes values = piece_part(q->piece, "pcrs.bin");
     struct bytes of_tools = piece_part(q->piece, "pcrs_keylime.bin");
@@ -211,12 +212,12 @@ static int verify(struct inquiry *q)
     EVP_PKEY *key;
     TRY(gather(q, &quote));
     TRY(tpm2_read_quote(q, quote.attest, q->claims.fields, &a));
-    TRY(inquiry_note(q, CHECK_ALGORITHM, tpm2_signature_parse(quote.signature, &sig, q->err)));
+    TRY(verification_record(q, CHECK_ALGORITHM, tpm2_signature_parse(quote.signature, &sig, q->err)));
     TRY(find_key(q, &quote, &sig, &key));
-    TRY(inquiry_note(q, CHECK_SIGNATURE, tpm2_signature_verify(key, quote.attest, &sig, q->err)));
+    TRY(verification_record(q, CHECK_SIGNATURE, tpm2_signature_verify(key, quote.attest, &sig, q->err)));
     if (quote.message != NULL && a.extra_data.len != HASH_LEN)
-        return inquiry_note(q, CHECK_NONCE,
-                            err_set(q->err, ERR_BIND, "quote: extraData has %zu bytes, must be 32", a.extra_data.len));
+        return verification_record(
+            q, CHECK_NONCE, err_set(q->err, ERR_BIND, "quote: extraData has %zu bytes, must be 32", a.extra_data.len));
     TRY(read_boot_age(q, key, &a));
     if (quote.message != NULL)
         TRY(tpm2_pcrs_of_message(q, &a, quote.message, &values));
@@ -230,9 +231,9 @@ static const struct claim_rule rules[] = {
     RULE("gce_project", TEXT, "gce_project", RULE_SUGGESTED, .with = "ak_roots"),
     RULE("gce_zone", TEXT, "gce_zone", 0, .with = "gce_project"),
     RULE("gce_instance", TEXT, "gce_instance", 0, .with = "gce_project"),
-    TPM2_RULE("pcrs", "sha256", 32, RULE_NAMES | RULE_FIRST_LEVEL),
-    TPM2_RULE("pcrs_sha384", "sha384", 48, RULE_NAMES),
-    TPM2_RULE("pcrs_sha512", "sha512", 64, RULE_NAMES),
+    TPM2_RULE("pcrs", "sha256", 32, RULE_IDENTIFIES | RULE_FIRST_LEVEL),
+    TPM2_RULE("pcrs_sha384", "sha384", 48, RULE_IDENTIFIES),
+    TPM2_RULE("pcrs_sha512", "sha512", 64, RULE_IDENTIFIES),
     RULE("max_boot_age_s", MOST, "boot_age_s", 0, .check = CHECK_TIME),
     RULES_END,
 };

@@ -10,15 +10,16 @@
 extern const struct evidence_format tpm2_format;
 
 /* Writes its fields into `to`; its extraData is what the evidence is bound to. */
-MUST_CHECK int tpm2_read_quote(struct inquiry *q, struct bytes data, json_t *to, struct tpm2_attest *ret);
+MUST_CHECK int tpm2_read_quote(struct verification *q, struct bytes data, json_t *to, struct tpm2_attest *ret);
 
 /* tpm2_pcrs.c. values: the selected ones in the quote's order; empty: unknown. When they hash to
  * the quoted digest under the signature's hash, they become the claims `pcrs.BANK.INDEX`. */
-MUST_CHECK int tpm2_pcrs_check(struct inquiry *q, const struct tpm2_attest *a, const EVP_MD *md, struct bytes values);
+MUST_CHECK int tpm2_pcrs_check(struct verification *q, const struct tpm2_attest *a, const EVP_MD *md,
+                               struct bytes values);
 /* Such values from a TpmEvidence, and from the file that `tpm2_quote --pcr` writes. */
-MUST_CHECK int tpm2_pcrs_of_message(struct inquiry *q, const struct tpm2_attest *a, const struct msg_tpm_evidence *m,
-                                    struct bytes *ret);
-MUST_CHECK int tpm2_pcrs_of_tools(struct inquiry *q, struct bytes file, struct bytes *ret);
+MUST_CHECK int tpm2_pcrs_of_message(struct verification *q, const struct tpm2_attest *a,
+                                    const struct msg_tpm_evidence *m, struct bytes *ret);
+MUST_CHECK int tpm2_pcrs_of_tools(struct verification *q, struct bytes file, struct bytes *ret);
 
 #define TPM2_RULE(key_, bank, len_, flags_)                                                                            \
     RULE(key_, REGISTERS, "pcrs." bank, RULE_SUGGESTED | (flags_), .len = (len_), .number = TPM_PCR_COUNT - 1,         \

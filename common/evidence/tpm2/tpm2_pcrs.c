@@ -21,7 +21,7 @@ static size_t list_selected(const struct tpm2_attest *a, struct selected ret[TPM
     return count;
 }
 
-static const struct listed *wanted_for(const struct reference *want, struct selected pcr)
+static const struct value_list *wanted_for(const struct reference *want, struct selected pcr)
 {
     for (size_t r = 0; want->known->rules[r].key != NULL; r++) {
         const struct claim_rule *rule = &want->known->rules[r];
@@ -33,16 +33,16 @@ static const struct listed *wanted_for(const struct reference *want, struct sele
 }
 
 /* Of the policy's values those that hash to the digest; empty: none do. */
-static struct bytes guess(struct inquiry *q, const struct tpm2_attest *a, const EVP_MD *md)
+static struct bytes guess(struct verification *q, const struct tpm2_attest *a, const EVP_MD *md)
 {
     struct selected pcrs[TPM_BANKS_MAX * TPM_PCR_COUNT];
     size_t count = list_selected(a, pcrs);
-    uint8_t *values = inquiry_alloc(q, VALUES_MAX);
+    uint8_t *values = verification_alloc(q, VALUES_MAX);
     for (size_t n = 0, digits = 0; values != NULL && digits == 0 && n < GUESSES_MAX; n++) {
         size_t len = 0;
         digits = n;
         for (size_t i = 0; i < count; len += pcrs[i++].bank->len) {
-            const struct listed *l = wanted_for(q->wanted, pcrs[i]);
+            const struct value_list *l = wanted_for(q->wanted, pcrs[i]);
             if (l == NULL)
                 return BYTES_NONE;
             memcpy(values + len, l->decoded[digits % l->count].p, pcrs[i].bank->len);
@@ -54,7 +54,7 @@ static struct bytes guess(struct inquiry *q, const struct tpm2_attest *a, const 
     return BYTES_NONE;
 }
 
-int tpm2_pcrs_check(struct inquiry *q, const struct tpm2_attest *a, const EVP_MD *md, struct bytes values)
+int tpm2_pcrs_check(struct verification *q, const struct tpm2_attest *a, const EVP_MD *md, struct bytes values)
 {
     struct selected pcrs[TPM_BANKS_MAX * TPM_PCR_COUNT];
     size_t count = list_selected(a, pcrs), len = 0;
@@ -78,7 +78,7 @@ int tpm2_pcrs_check(struct inquiry *q, const struct tpm2_attest *a, const EVP_MD
     return 0;
 }
 
-int tpm2_pcrs_of_message(struct inquiry *q, const struct tpm2_attest *a, const struct msg_tpm_evidence *m,
+int tpm2_pcrs_of_message(struct verification *q, const struct tpm2_attest *a, const struct msg_tpm_evidence *m,
                          struct bytes *ret)
 {
     struct selected pcrs[TPM_BANKS_MAX * TPM_PCR_COUNT];
@@ -89,21 +89,21 @@ int tpm2_pcrs_of_message(struct inquiry *q, const struct tpm2_attest *a, const s
             return REFUSE(q, PCRS, "PCR values: the next must be that of PCR %u, which the quote selects",
                           pcrs[i].index);
         if (m->pcrs.at[i].value.len != pcrs[i].bank->len)
-            return inquiry_note(q, CHECK_PCRS,
-                                err_set(q->err, ERR_FORMAT, "PCR values: PCR %u has %zu bytes, not %zu", pcrs[i].index,
-                                        m->pcrs.at[i].value.len, pcrs[i].bank->len));
+            return verification_record(q, CHECK_PCRS,
+                                       err_set(q->err, ERR_FORMAT, "PCR values: PCR %u has %zu bytes, not %zu",
+                                               pcrs[i].index, m->pcrs.at[i].value.len, pcrs[i].bank->len));
     }
     if (count != m->pcrs.count)
         return REFUSE(q, PCRS, "PCR values: %zu more than the quote selects", m->pcrs.count - count);
     buf_init(&all, VALUES_MAX);
     for (size_t i = 0; i < count; i++)
         buf_put(&all, m->pcrs.at[i].value);
-    *ret = inquiry_keep(q, &all);
+    *ret = verification_take_buf(q, &all);
     return 0;
 }
 
 /* The structs of tpm2-tss as they lie in memory: a selection, a count, lists of eight digests. */
-int tpm2_pcrs_of_tools(struct inquiry *q, struct bytes file, struct bytes *ret)
+int tpm2_pcrs_of_tools(struct verification *q, struct bytes file, struct bytes *ret)
 {
     enum { HEAD_LEN = 136, DIGEST_LEN = 2 + 64, LIST_LEN = 4 + 8 * DIGEST_LEN };
     struct buf all;
@@ -117,6 +117,6 @@ int tpm2_pcrs_of_tools(struct inquiry *q, struct bytes file, struct bytes *ret)
             buf_put(&all, value);
         }
     }
-    *ret = inquiry_keep(q, &all);
+    *ret = verification_take_buf(q, &all);
     return REQUIRE(q, FORMAT, ok && ret->len > 0, "PCR values: not a file of tpm2_quote");
 }

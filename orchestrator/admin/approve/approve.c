@@ -1,5 +1,5 @@
 /* approve: enfilade approve: what an approver lists, answers and watches. */
-#include "common/base/language.h"
+#include "common/base/unicode_line.h"
 #include "orchestrator/admin/approve/answer.h"
 #include "orchestrator/admin/approve/card.h"
 #include "orchestrator/admin/approve/standing.h"
@@ -122,8 +122,8 @@ static int do_list(struct desk *d, struct err *err)
 /* A comment below the signed text, for a value that is encoded there. */
 static void put_reading(const char *key, const char *words, struct buf *out)
 {
-    language_text text;
-    if (strcmp(language_show(words, text), words) != 0)
+    unicode_line_text text;
+    if (strcmp(unicode_line_show(words, text), words) != 0)
         buf_printf(out, "# the %s reads: %s\n", key, text);
 }
 
@@ -251,10 +251,10 @@ static struct matter *next_unseen(const struct docket *docket, struct seen *seen
 /* False: the input has ended. */
 static bool ask_why_not(approval_string ret)
 {
-    language_text typed;
+    unicode_line_text typed;
     while (terminal_ask("Why not? One line, which the requester will read: ", typed, sizeof(typed))) {
         struct err err = {0};
-        if (language_encode(bytes_str(typed), ret, &err) != 0)
+        if (unicode_line_encode(bytes_str(typed), ret, &err) != 0)
             (void)cli_fail(&err, false);
         else if (ret[0] != '\0')
             return true;
@@ -428,7 +428,7 @@ static int parse_and_run(struct desk *d, int argc, char **argv)
                                w->until != NULL || w->devices.count + w->nodes.count > 0))
         return cli_usage(
             "--operation, --secret, --stage, --uses, --until, --device and --node go with `approve standing` alone");
-    if (language_encode(bytes_str(w->comment), d->comment, &err) != 0)
+    if (unicode_line_encode(bytes_str(w->comment), d->comment, &err) != 0)
         return cli_usage("--comment: %s", err.text);
     w->comment = w->comment != NULL ? d->comment : NULL;
     if (d->place.key == NULL && d->place.module == NULL)

@@ -1,7 +1,7 @@
 /* card: words for people, and JSON. */
 #include "orchestrator/admin/approve/card.h"
 #include "common/base/clock.h"
-#include "common/base/language.h"
+#include "common/base/unicode_line.h"
 #include <inttypes.h>
 #include <locale.h>
 #include <stdio.h>
@@ -61,12 +61,12 @@ static size_t line_len(struct bytes text)
 /* Somebody else's words: in short lines behind a bar, so that they cannot pass for lines of ours. */
 static void print_quote(const char *name, const char *words)
 {
-    language_text text;
-    for (struct bytes left = bytes_str(language_decode(words, text)); left.len > 0; name = "") {
+    unicode_line_text text;
+    for (struct bytes left = bytes_str(unicode_line_decode(words, text)); left.len > 0; name = "") {
         size_t len = line_len(left);
         struct buf line;
         buf_init(&line, sizeof(text));
-        language_isolate(BYTES(left.p, len), &line);
+        unicode_line_isolate(BYTES(left.p, len), &line);
         label(name);
         (void)printf("| %s\n", buf_cstr(&line) != NULL ? buf_cstr(&line) : words);
         buf_done(&line);
@@ -136,11 +136,11 @@ void card_print(const struct matter *m)
 {
     const struct approval *a = &m->c.asked;
     char secret[2 * ENVELOPE_ID_LEN + 1];
-    language_text text;
+    unicode_line_text text;
     hex_encode(BYTES_OF(a->secret), secret);
     (void)printf("%s %s\n", matter_is_standing(m) ? "standing approval" : "request", m->id);
     label("what");
-    (void)printf("%s\n", language_show(a->text, text));
+    (void)printf("%s\n", unicode_line_show(a->text, text));
     label("");
     (void)printf("operation %s, policy %s, stage %s\n", a->operation, a->policy, a->stage);
     label("");
@@ -164,8 +164,8 @@ void card_print(const struct matter *m)
 
 static void json_words(struct json *j, const char *key, const char *words)
 {
-    language_text text;
-    json_text(j, key, language_decode(words, text));
+    unicode_line_text text;
+    json_text(j, key, unicode_line_decode(words, text));
 }
 
 static void json_members(const struct matter *m, struct json *j)

@@ -1,5 +1,5 @@
 /* audit_export: enfilade audit export: a ledger's tiles, with a policy that judges them and a page that reads them. */
-#include "common/ledger/newest.h"
+#include "common/ledger/checkpoint_set.h"
 #include "common/ledger/tiles.h"
 #include "orchestrator/admin/audit/assets.h"
 #include "orchestrator/admin/audit/audit_trust.h"
@@ -85,7 +85,7 @@ static int make_policy(struct exporting *x, struct err *err)
         x->text.len = 0;
         return 0;
     }
-    rc = read_file(x, NEWEST_WITNESSES_FILE, &witnesses, err);
+    rc = read_file(x, CHECKPOINT_SET_WITNESSES_FILE, &witnesses, err);
     if (rc == 0 || rc == ERR_NOT_FOUND)
         rc = add_witnesses(x, buf_view(&witnesses), err);
     buf_done(&witnesses);
@@ -105,7 +105,7 @@ static int judge(struct exporting *x, struct bytes note, struct err *err)
     if (i == p->log_count)
         return err_set(err, ERR_NOT_FOUND, "the policy has no log %s", x->head.origin);
     TRY(checkpoint_open_any(note, &p->log[i], x->head.origin, &x->head, err));
-    TRY(quorum_judge(&p->quorum, note, &x->cosigned, err));
+    TRY(quorum_verify(&p->quorum, note, &x->cosigned, err));
     return p->quorum.top.need > 0 ? 0 : err_set(err, ERR_QUORUM, "the policy says quorum none");
 }
 
@@ -113,7 +113,7 @@ static int read_heads(struct exporting *x, struct err *err)
 {
     struct buf note;
     struct checkpoint witnessed;
-    if (read_file(x, NEWEST_WITNESSED_FILE, &note, NULL) == 0 &&
+    if (read_file(x, CHECKPOINT_SET_WITNESSED_FILE, &note, NULL) == 0 &&
         checkpoint_peek(buf_view(&note), &witnessed, NULL) == 0)
         x->witnessed_size = witnessed.size;
     buf_done(&note);

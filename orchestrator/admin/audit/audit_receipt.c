@@ -44,7 +44,7 @@ static int check(const struct audit_log *log, struct bytes entry, struct bytes r
     ret->size = c.size;
     ret->mirrors = (unsigned)log->quorum.witness_count;
     ret->quorum = quorum_least(&log->quorum);
-    int rc = quorum_judge(&log->quorum, r.checkpoint, &ret->cosigned, &why);
+    int rc = quorum_verify(&log->quorum, r.checkpoint, &ret->cosigned, &why);
     ret->is_confirmed = rc == 0 && ret->quorum > 0;
     if (rc != 0 && (rc != ERR_QUORUM || log->demanded))
         return err_set(err, rc, "%s", why.text);

@@ -1,6 +1,6 @@
 /* audit_trust: logs, mirrors and quorums out of policies or the roster. */
 #include "orchestrator/admin/audit/audit_trust.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include "orchestrator/cli/cli.h"
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +11,7 @@ int audit_trust_read(const char *path, struct buf *ret_text, struct policy_file 
     *ret_text = (struct buf){0};
     int rc = file_read(path, POLICY_FILE_MAX, &file, err);
     if (rc == 0)
-        rc = plain_text(buf_view(&file), ret_text, NULL, err);
+        rc = normalize_text(buf_view(&file), ret_text, NULL, err);
     if (rc == 0 && ret_text->len > 0 && ret_text->p[ret_text->len - 1] != '\n')
         buf_str(ret_text, "\n");
     if (rc == 0)

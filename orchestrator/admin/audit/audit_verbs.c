@@ -1,6 +1,6 @@
 /* audit_verbs: the table of `enfilade audit`; show, tail and explain; the others have files of their own. */
 #include "common/base/clock.h"
-#include "common/base/language.h"
+#include "common/base/unicode_line.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/audit/audit.h"
 #include "orchestrator/admin/control.h"
@@ -137,7 +137,7 @@ static void print_message(struct bytes message)
 {
     struct buf text;
     buf_init(&text, MESSAGE_TEXT_MAX);
-    language_message(message, true, &text);
+    unicode_line_message(message, true, &text);
     printf("%.*s", AUDIT_STR(buf_ok(&text) && text.len > 0 ? buf_view(&text) : message));
     buf_done(&text);
 }
@@ -146,7 +146,7 @@ static void put_message(struct json *j, const char *key, struct bytes message)
 {
     struct buf text;
     buf_init(&text, MESSAGE_TEXT_MAX);
-    language_message(message, false, &text);
+    unicode_line_message(message, false, &text);
     json_bytes(j, key, buf_ok(&text) && text.len > 0 ? buf_view(&text) : message);
     buf_done(&text);
 }

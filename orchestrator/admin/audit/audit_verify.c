@@ -128,7 +128,7 @@ static void verify_folder(struct verifying *v, const char *folder, bool is_kept)
     if (rc == 0)
         rc = verify_tiles(v, folder, is_kept, log, buf_view(&note), r, &err);
     if (rc == 0 && log->demanded)
-        rc = quorum_judge(&log->quorum, buf_view(&note), &cosigned, &err);
+        rc = quorum_verify(&log->quorum, buf_view(&note), &cosigned, &err);
     buf_done(&note);
     if (rc != 0 && err.code == 0)
         err_set(&err, rc, "%s", err_advice_text(rc));

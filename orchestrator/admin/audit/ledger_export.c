@@ -1,7 +1,7 @@
 /* ledger_export: by program, or entry by entry over the control socket. */
 #include "orchestrator/admin/audit/ledger_export.h"
+#include "common/ledger/checkpoint_set.h"
 #include "common/ledger/entry.h"
-#include "common/ledger/newest.h"
 #include "common/ledger/tiles.h"
 #include "orchestrator/admin/audit/leaves.h"
 #include "orchestrator/admin/audit/progress.h"
@@ -69,7 +69,7 @@ static int read_entry(void *arg, uint64_t index, struct bytes *ret_view)
 }
 
 /* A node of release 0.1 knows no HeadsGet: it gives its newest signed checkpoint with its entries. */
-static int fetch_newest(void *arg, struct newest *ret, struct err *err)
+static int fetch_newest(void *arg, struct checkpoint_set *ret, struct err *err)
 {
     const char *socket = *(const char **)arg;
     struct message question = {.type = MESSAGE_ENTRIES_GET, .entries_get = {.from = 0, .count = 1}};
@@ -77,10 +77,10 @@ static int fetch_newest(void *arg, struct newest *ret, struct err *err)
     TRY(control_ask(socket, &question, MESSAGE_ENTRIES, &answer, err));
     uint64_t minimum = answer->entries.from;
     struct message *heads = control_get(socket, MESSAGE_HEADS_GET, MESSAGE_HEADS, NULL);
-    buf_put(&ret->note[NEWEST_SIGNED], answer->entries.checkpoint);
+    buf_put(&ret->note[CHECKPOINT_SET_SIGNED], answer->entries.checkpoint);
     if (heads != NULL) {
-        buf_put(&ret->note[NEWEST_CONFIRMED], heads->heads.confirmed);
-        buf_put(&ret->note[NEWEST_WITNESSED], heads->heads.witnessed);
+        buf_put(&ret->note[CHECKPOINT_SET_CONFIRMED], heads->heads.confirmed);
+        buf_put(&ret->note[CHECKPOINT_SET_WITNESSED], heads->heads.witnessed);
         buf_put(&ret->witnesses, heads->heads.witnesses);
     }
     message_free(heads);
@@ -94,28 +94,29 @@ static int fetch_newest(void *arg, struct newest *ret, struct err *err)
 }
 
 /* The checkpoint decides how much is exported: entries that come later do not matter. */
-static int export_running(const struct client_node *node, const char *folder, enum newest_kind until, struct err *err)
+static int export_running(const struct client_node *node, const char *folder, enum checkpoint_set_kind until,
+                          struct err *err)
 {
     const char *socket = node->control;
-    const struct newest_source source = {fetch_newest, (void *)&socket, true};
+    const struct checkpoint_source source = {fetch_newest, (void *)&socket, true};
     struct fetching f = {.node = node};
     const struct tiles_source tiles = {read_node, read_entry, &f, 0};
-    struct newest newest;
+    struct checkpoint_set newest;
     struct checkpoint head = {.size = 0};
     struct bytes note = BYTES_NONE;
-    newest_init(&newest);
-    int rc = newest_choose(&source, until, &newest, &note, &head, err);
+    checkpoint_set_init(&newest);
+    int rc = checkpoint_set_choose(&source, until, &newest, &note, &head, err);
     f.size = head.size;
     if (rc == 0)
         rc = tiles_write(folder, &tiles, head.size, note, err);
     if (f.err.code != 0)
         rc = err_set(err, f.err.code, "%s", f.err.text);
     if (rc == 0)
-        rc = newest_write(&newest, folder, head.size, err);
+        rc = checkpoint_set_write(&newest, folder, head.size, err);
     for (unsigned i = 0; i < TILE_LEVELS; i++)
         leaves_done(&f.level[i]);
     message_free(f.page);
-    newest_done(&newest);
+    checkpoint_set_done(&newest);
     return rc;
 }
 
@@ -148,8 +149,8 @@ static bool runs_as_another(const struct client_node *node)
 int ledger_export(const struct client_node *node, const char *folder, const char *until, struct err *err)
 {
     struct err stored = {0}, running = {0};
-    enum newest_kind kind = NEWEST_BEST;
-    TRY(newest_kind(until, &kind, err));
+    enum checkpoint_set_kind kind = CHECKPOINT_SET_BEST;
+    TRY(checkpoint_set_kind(until, &kind, err));
     if (node->config == NULL && node->control == NULL)
         return err_set(err, ERR_CONFIG, "neither control socket nor node.yaml of %s is configured", node->node);
     TRY(tiles_make_folder(folder, err));

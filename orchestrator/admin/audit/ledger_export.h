@@ -6,7 +6,7 @@
 
 /* `enfilade-node export` reads tiles as they are stored, so that a check can say which one was altered: it is tried
  * first where node.yaml is known. Else, or when that fails, the entries are fetched over the control socket and the
- * tiles made from them. until: a word of newest_kind, or NULL. ERR_UNAVAILABLE: neither way works. */
+ * tiles made from them. until: a word of checkpoint_set_kind, or NULL. ERR_UNAVAILABLE: neither way works. */
 MUST_CHECK int ledger_export(const struct client_node *node, const char *folder, const char *until, struct err *err);
 
 #endif

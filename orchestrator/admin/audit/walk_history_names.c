@@ -1,5 +1,5 @@
 /* walk_history_names: who asked for what, who approved, and why it was refused, from the nodes' salts and records. */
-#include "common/base/language.h"
+#include "common/base/unicode_line.h"
 #include "common/documents/approval.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/audit/candidates.h"
@@ -65,7 +65,7 @@ static int name_approvers(struct walk_history *c, const struct event *e, struct 
     for (size_t i = 0; i < m->entry.approvers.count; i++) {
         struct approver_seen *who = approver_of(c, e, m->entry.approvers.at[i].name);
         struct approval a;
-        language_text text;
+        unicode_line_text text;
         struct err why = {0};
         if (who == NULL)
             continue;
@@ -75,9 +75,9 @@ static int name_approvers(struct walk_history *c, const struct event *e, struct 
         if (who->is_false || notes.len == 0)
             continue;
         who->is_checked = who->is_checked || e->policy != NULL;
-        who->comment = who->comment != NULL ? who->comment : keep(c, bytes_str(language_decode(a.comment, text)));
+        who->comment = who->comment != NULL ? who->comment : keep(c, bytes_str(unicode_line_decode(a.comment, text)));
         if (e->walk_record->reason == NULL)
-            e->walk_record->reason = keep(c, bytes_str(language_decode(a.reason, text)));
+            e->walk_record->reason = keep(c, bytes_str(unicode_line_decode(a.reason, text)));
     }
     message_free(m);
     return 0;
@@ -158,7 +158,7 @@ static const char *words_of(struct walk_history *c, const struct msg_explain *x)
 {
     struct buf words;
     buf_init(&words, WORDS_MAX);
-    language_message(x->text, false, &words);
+    unicode_line_message(x->text, false, &words);
     for (const struct msg_factor_result *f = x->factors.at; x->text.len == 0 && f < x->factors.at + x->factors.count;
          f++)
         if (f->met == 0)

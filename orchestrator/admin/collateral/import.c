@@ -1,5 +1,5 @@
 /* import: a file of collateral into one node, batch by batch. */
-#include "common/collateral/bundle.h"
+#include "common/collateral/collateral_file.h"
 #include "orchestrator/admin/collateral/collateral.h"
 #include "orchestrator/admin/control.h"
 #include <stdio.h>
@@ -14,12 +14,12 @@ struct tally {
 int import_read(const char *path, struct buf *ret, struct err *err)
 {
     struct err why = {0};
-    TRY(file_read(path, STOCK_BYTES_MAX, ret, err));
+    TRY(file_read(path, COLLATERAL_SET_BYTES_MAX, ret, err));
     struct cursor file = {buf_view(ret)};
     int rc = ret->len > 0 ? 0 : err_set(&why, ERR_FORMAT, "it is empty");
     while (rc == 0 && file.left.len > 0) {
         struct message *batch = NULL;
-        rc = bundle_next(&file, &batch, &why);
+        rc = collateral_file_next_batch(&file, &batch, &why);
         message_free(batch);
     }
     if (rc != 0)
@@ -61,7 +61,7 @@ static int send_all(const struct collateral_job *job, struct tally *t, struct er
 {
     for (struct cursor file = {job->file}; file.left.len > 0;) {
         struct message *batch = NULL, *answer = NULL, m = {.type = MESSAGE_COLLATERAL};
-        TRY(bundle_next(&file, &batch, err));
+        TRY(collateral_file_next_batch(&file, &batch, err));
         m.collateral = (struct msg_collateral){{batch->pieces.pieces.at, batch->pieces.pieces.count}};
         int rc = control_ask(job->socket, &m, MESSAGE_COLLATERAL_TAKEN, &answer, err);
         message_free(batch);

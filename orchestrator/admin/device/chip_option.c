@@ -11,7 +11,7 @@ static int read_evidence(const char *path, struct exhibit *x, struct device *to,
     TRY(exhibit_open(x, path, NULL, err));
     if (x->folder != NULL)
         TRY(exhibit_trust(x, err));
-    struct inquiry q = exhibit_inquiry(x, cli_now_s_ms(), &why);
+    struct verification q = exhibit_inquiry(x, cli_now_s_ms(), &why);
     bool is_verified = evidence_verify(x->format, &q) == 0;
     bool is_named = chip_take(x->format, &q.claims, to);
     claims_done(&q.claims);

@@ -1,7 +1,7 @@
 /* device_table: lines into cells, cells into devices. No value of a device can hold a separator, so its quotes are
  * only stripped. Extra columns hold any text, quoted as in RFC 4180. */
 #include "orchestrator/admin/document/device_table.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include "common/documents/parts_build.h"
 #include <ctype.h>
 #include <string.h>
@@ -334,8 +334,8 @@ int device_table_parse(struct bytes typed, const char *path, bool needs_keys, st
     struct buf text = {0};
     struct err why = {0};
     buf_init(ret_rows, PARTS_PACKED_MAX);
-    int rc = plain_text(typed, &text, NULL, &why) == 0 ? read_lines(&t, buf_view(&text), path, err)
-                                                       : err_set(err, ERR_CONFIG, "%s: %s", path, why.text);
+    int rc = normalize_text(typed, &text, NULL, &why) == 0 ? read_lines(&t, buf_view(&text), path, err)
+                                                           : err_set(err, ERR_CONFIG, "%s: %s", path, why.text);
     buf_done(&text);
     *ret_count = t.count;
     return rc;

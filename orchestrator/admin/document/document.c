@@ -1,7 +1,7 @@
 /* document: enfilade document: sign, show and verify what people sign. */
 #include "common/documents/document.h"
 #include "common/base/clock.h"
-#include "common/base/language.h"
+#include "common/base/unicode_line.h"
 #include "common/documents/devices.h"
 #include "common/documents/parts_files.h"
 #include "common/factors/approvals.h"
@@ -56,10 +56,10 @@ static struct bytes text_of(struct bytes file)
 /* A text in another language is signed as Punycode, which nobody can read. */
 static int print_approval_text(void *out, const struct place *at, struct err *err)
 {
-    language_text shown;
+    unicode_line_text shown;
     const struct approvals_terms *t = at->factor->terms;
     (void)err;
-    if (at->factor->type == &approvals_factor && strcmp(language_show(t->text, shown), t->text) != 0)
+    if (at->factor->type == &approvals_factor && strcmp(unicode_line_show(t->text, shown), t->text) != 0)
         fprintf(out, "# in stage %s, approvers read %s as: %s\n", at->stage->name, t->text, shown);
     return 0;
 }

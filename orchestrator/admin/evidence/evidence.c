@@ -60,7 +60,7 @@ static int show(int argc, char **argv)
         return cli_usage("evidence show needs one file");
     struct err err = {.code = 0};
     struct exhibit x = {.format = NULL};
-    struct inquiry q = exhibit_inquiry(&x, cli_now_s_ms(), &err);
+    struct verification q = exhibit_inquiry(&x, cli_now_s_ms(), &err);
     if (exhibit_open(&x, words.at[0], NULL, &err) != 0 || evidence_verify(x.format, &q) == ERR_NOMEM)
         code = cli_fail(&err, json);
     else if (json)

@@ -53,7 +53,7 @@ static int write_factor(struct request *r, const struct evidence_format *f, json
 {
     bool is_named = false;
     for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++)
-        is_named |= (rule->flags & RULE_NAMES) != 0 && json_object_get(values, rule->key) != NULL;
+        is_named |= (rule->flags & RULE_IDENTIFIES) != 0 && json_object_get(values, rule->key) != NULL;
     suggest_write(f, values, &r->out);
     json_decref(values);
     write_warnings(&r->out);
@@ -77,7 +77,7 @@ static void write_hints(const struct evidence_format *f, const struct claims *c,
                    caveat->name, caveat->words);
     }
     for (const struct claim_rule *rule = f->rules; rule->key != NULL; rule++) {
-        struct finding found = {"", ""};
+        struct explanation found = {"", ""};
         if (rule->check != CHECK_TIME && !match_default(rule, c, &found))
             buf_printf(out, "  # refused without %s: %s\n", rule->key, found.actual);
     }
@@ -86,7 +86,7 @@ static void write_hints(const struct evidence_format *f, const struct claims *c,
 static int of_evidence(struct request *r, struct err *err)
 {
     const struct evidence_format *f = r->x.format;
-    struct inquiry q = exhibit_inquiry(&r->x, r->now_ms, err);
+    struct verification q = exhibit_inquiry(&r->x, r->now_ms, err);
     if (r->trust_given)
         TRY(exhibit_trust(&r->x, err));
     if (evidence_verify(f, &q) != 0)

@@ -34,12 +34,12 @@ struct trial {
     bool trust_given, json;
     struct cli_list tcb;
 
-    struct leeway leeway;
+    struct match_overrides overrides;
     struct bytes nonce;
     struct exhibit x;
     struct wanted wanted;
     struct message *items;
-    struct inquiry q;
+    struct verification q;
     struct err err;
 };
 
@@ -85,7 +85,7 @@ static int read_nonce(struct trial *t)
     t->nonce = jose_hex(&t->x.owner, t->nonce_hex);
     if (t->nonce.len == 0)
         return err_set(&t->err, ERR_USAGE, "--nonce: must be bytes in hex");
-    uint8_t *field = inquiry_alloc(&t->x.owner, 64);
+    uint8_t *field = verification_alloc(&t->x.owner, 64);
     if (field != NULL && t->x.format->binding == BY_FIELD && t->nonce.len < 64)
         t->nonce = BYTES(memcpy(field, t->nonce.p, t->nonce.len), 64);
     return 0;
@@ -105,42 +105,42 @@ static int prepare(struct trial *t, const char *folder)
 {
     const struct evidence_format *f;
     t->q = exhibit_inquiry(&t->x, 0, &t->err);
-    t->leeway.tcb = t->tcb.at;
-    t->leeway.tcb_count = t->tcb.count;
+    t->overrides.tcb = t->tcb.at;
+    t->overrides.tcb_count = t->tcb.count;
     TRY(wanted_format(t->format, &f, &t->err));
     TRY(wanted_time(t->at, &t->q.now_ms, &t->err));
     TRY(exhibit_open(&t->x, folder, f, &t->err));
     if (t->vmpl != NULL)
-        TRY(text_u64(t->vmpl, "--allow-vmpl", 0, 3, &t->leeway.vmpl, &t->err));
+        TRY(text_u64(t->vmpl, "--allow-vmpl", 0, 3, &t->overrides.vmpl, &t->err));
     if (t->nonce_hex != NULL)
         TRY(read_nonce(t));
     if (t->policy != NULL)
         TRY(read_policy(t));
     if (t->collateral != NULL)
         TRY(read_items(t));
-    if (t->leeway.no_collateral)
+    if (t->overrides.no_collateral)
         t->q.collateral = (struct collateral){NULL, NULL};
     return t->trust_given ? exhibit_trust(&t->x, &t->err) : 0;
 }
 
-static int note(struct trial *t, enum check passed, enum check failed, const struct finding *found)
+static int note(struct trial *t, enum check passed, enum check failed, const struct explanation *found)
 {
     if (failed == CHECK_NONE)
-        return inquiry_note(&t->q, passed, 0);
-    return inquiry_note(&t->q, failed,
-                        err_set(&t->err, ERR_EVIDENCE, "expected %s; found: %s", found->expected, found->actual));
+        return verification_record(&t->q, passed, 0);
+    return verification_record(
+        &t->q, failed, err_set(&t->err, ERR_EVIDENCE, "expected %s; found: %s", found->expected, found->actual));
 }
 
 static int judge_against(struct trial *t, const struct reference *want)
 {
-    struct finding found = {"", ""};
+    struct explanation found = {"", ""};
     claims_done(&t->q.claims);
     t->q.wanted = want;
     TRY(evidence_verify(t->x.format, &t->q));
     if (t->nonce.len > 0)
         TRY(REQUIRE(&t->q, NONCE, claims_check_nonce(&t->q.claims, t->nonce) == 0,
                     "it is bound to another nonce, or to none"));
-    enum check failed = match_claims(t->x.format, want, &t->q.claims, &t->leeway, &found);
+    enum check failed = match_claims(t->x.format, want, &t->q.claims, &t->overrides, &found);
     return note(t, want != NULL ? CHECK_POLICY : CHECK_DEBUG, failed, &found);
 }
 
@@ -163,12 +163,12 @@ static int judge_tree(struct trial *t, const struct factor *f)
 static int judge_manifest(struct trial *t, const char *path)
 {
     struct wanted w = {.policy = NULL};
-    struct finding found = {"", ""};
+    struct explanation found = {"", ""};
     struct buf text;
     buf_init(&text, SUGGEST_MAX);
     int rc = wanted_of_manifests(LIST_OF(path), t->q.now_ms, &text, &t->err);
     if (rc == 0 || rc == ERR_EVIDENCE)
-        rc = inquiry_note(&t->q, CHECK_MANIFEST, rc);
+        rc = verification_record(&t->q, CHECK_MANIFEST, rc);
     if (rc == 0)
         rc = wanted_parse(&w, buf_view(&text), path, &t->err);
     if (rc == 0)
@@ -229,8 +229,8 @@ int verify_verb(int argc, char **argv)
         {"trust-given", .flag = &t.trust_given},
         {"allow-tcb", .list = &t.tcb},
         {"allow-vmpl", .value = &t.vmpl},
-        {"allow-debug", .flag = &t.leeway.debug},
-        {"no-collateral", .flag = &t.leeway.no_collateral},
+        {"allow-debug", .flag = &t.overrides.debug},
+        {"no-collateral", .flag = &t.overrides.no_collateral},
         {"json", .flag = &t.json},
     };
     int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);

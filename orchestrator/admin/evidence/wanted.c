@@ -1,6 +1,6 @@
 /* wanted: reads policies and single factors; asks enfilade-manifest. */
 #include "orchestrator/admin/evidence/wanted.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include "common/factors/tree.h"
 #include "orchestrator/cli/cli.h"
 #include <fcntl.h>
@@ -51,7 +51,7 @@ int wanted_read(struct wanted *w, const char *path, struct err *err)
     struct buf file, text = {.p = NULL};
     int rc = file_read(path, NOTE_MAX, &file, err);
     if (rc == 0)
-        rc = plain_text(buf_view(&file), &text, NULL, err);
+        rc = normalize_text(buf_view(&file), &text, NULL, err);
     if (rc == 0 && text.len > 0 && memmem(text.p, text.len, "enfilade: ", 10) != NULL)
         rc = read_policy(w, path, err);
     else if (rc == 0)

@@ -1,6 +1,6 @@
 /* network_files: node.yaml, tokend.yaml, client.yaml, and running enfilade-tokend init. */
 #include "orchestrator/admin/network/network_files.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include "common/net/identity.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
@@ -46,7 +46,7 @@ static int put_token(struct buf *b, const struct spec_node *n, const struct netw
         return 0;
     }
     TRY(file_read(n->token, FILE_MAX, &file, err));
-    int rc = plain_text(buf_view(&file), &plain, NULL, err);
+    int rc = normalize_text(buf_view(&file), &plain, NULL, err);
     buf_put(b, buf_view(&plain));
     buf_str(b, "\n");
     buf_done(&file);

@@ -1,7 +1,7 @@
 /* network_init: enfilade network init: a whole test network, keys first, documents last. */
 #include "common/base/clock.h"
 #include "common/base/file.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include "common/documents/write.h"
 #include "common/net/identity.h"
 #include "orchestrator/admin/device/enroll.h"
@@ -262,7 +262,7 @@ static int fill_policy(struct init *in, struct buf *ret_text, struct err *err)
     else if (rc == 0)
         put_default_policy(&in->spec, &file);
     if (rc == 0)
-        rc = plain_text(buf_view(&file), &plain, NULL, err);
+        rc = normalize_text(buf_view(&file), &plain, NULL, err);
     if (rc == 0)
         rc = template_fill(buf_view(&plain), &v->list, ret_text, err);
     for (size_t i = 0; v != NULL && i < in->spec.owner_count; i++)

@@ -1,6 +1,6 @@
 /* host_config: reads top-level keys without a schema, and replaces them line by line. */
 #include "orchestrator/admin/node/host_config.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include "common/net/address.h"
 #include <stdarg.h>
 #include <string.h>
@@ -20,7 +20,7 @@ static int read_text(const char *path, struct buf *ret, struct err *err)
     buf_init(ret, TEXT_MAX);
     int rc = file_read(path, TEXT_MAX, &typed, err);
     if (rc == 0)
-        rc = plain_text(buf_view(&typed), ret, NULL, err);
+        rc = normalize_text(buf_view(&typed), ret, NULL, err);
     if (rc != 0)
         buf_done(ret);
     buf_done(&typed);

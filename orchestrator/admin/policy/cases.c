@@ -52,7 +52,7 @@ static const cyaml_schema_field_t case_fields[] = {
     CYAML_FIELD_STRING_PTR("ca", OPTIONAL, struct raw_case, ca, 0, SCALAR_MAX),
     FIELD_TEXT_OPTIONAL("address", struct raw_case, address),
     FIELD_TEXT_OPTIONAL("time", struct raw_case, time),
-    CYAML_FIELD_SEQUENCE("shows", OPTIONAL, struct raw_case, shows, &piece_value, 0, PRESENTED_MAX),
+    CYAML_FIELD_SEQUENCE("shows", OPTIONAL, struct raw_case, shows, &piece_value, 0, EVIDENCE_SET_MAX),
     FIELD_TEXTS("approvers", CYAML_FLAG_OPTIONAL, struct raw_case, approvers, 0, APPROVALS_COUNT_MAX),
     FIELD_TEXTS("vouched_by", CYAML_FLAG_OPTIONAL, struct raw_case, vouched_by, 0, VOUCHERS_MAX),
     CYAML_FIELD_END,
@@ -161,7 +161,7 @@ static int read_weekday(struct reading *g, const char *text, uint64_t *ret_ms)
     return read_fail(&g->r, ERR_FORMAT, "time", "no clock there shows this while the policy is valid");
 }
 
-static int read_when(struct reading *g, struct situation *to)
+static int read_when(struct reading *g, struct hypothetical *to)
 {
     const char *text = source_of(g, g->own->time != NULL)->time;
     struct span when = time_zones_span(g->policy);
@@ -176,7 +176,7 @@ static int read_when(struct reading *g, struct situation *to)
     return 0;
 }
 
-static int read_where(struct reading *g, struct situation *to)
+static int read_where(struct reading *g, struct hypothetical *to)
 {
     const char *text = source_of(g, g->own->address != NULL)->address;
     if (text == NULL)
@@ -186,7 +186,7 @@ static int read_where(struct reading *g, struct situation *to)
     return 0;
 }
 
-static int read_who(struct reading *g, struct situation *to)
+static int read_who(struct reading *g, struct hypothetical *to)
 {
     const char *id = source_of(g, g->own->device != NULL)->device;
     if (id != NULL && id[0] != '\0')
@@ -198,7 +198,7 @@ static int read_who(struct reading *g, struct situation *to)
     return ca != NULL && to->has_ca ? read_hex(&g->r, "ca", ca, to->ca, HASH_LEN) : 0;
 }
 
-static int read_pieces(struct reading *g, struct situation *to)
+static int read_pieces(struct reading *g, struct hypothetical *to)
 {
     const struct raw_case *from = source_of(g, g->usual->shows_count == 0 || has_list(g, "shows", g->own->shows_count));
     char place[sizeof(g->r.at)];
@@ -211,14 +211,14 @@ static int read_pieces(struct reading *g, struct situation *to)
             return err_set(g->r.err, ERR_FORMAT, "%s", piece.why_unknown);
         if (piece.known == NULL)
             return read_fail(&g->r, ERR_FORMAT, "evidence.format", "there is no format %s", piece.format);
-        if (situation_show(to, &piece, NULL, 0) != 0)
-            return read_fail(&g->r, ERR_FORMAT, NULL, "a node looks at %d pieces at most", PRESENTED_MAX);
+        if (hypothetical_add_evidence(to, &piece, NULL, 0) != 0)
+            return read_fail(&g->r, ERR_FORMAT, NULL, "a node looks at %d pieces at most", EVIDENCE_SET_MAX);
     }
     return 0;
 }
 
 /* Sets may know a person under different keys: all of them sign. */
-static int read_approvers(struct reading *g, struct situation *to)
+static int read_approvers(struct reading *g, struct hypothetical *to)
 {
     const struct raw_case *from =
         source_of(g, g->usual->approvers_count == 0 || has_list(g, "approvers", g->own->approvers_count));
@@ -227,7 +227,7 @@ static int read_approvers(struct reading *g, struct situation *to)
         size_t before = to->approver_count;
         for (const struct approver_set *set = p->approver_sets;
              set != NULL && set < p->approver_sets + p->approver_set_count; set++)
-            for (size_t j = 0; j < set->count && to->approver_count < SITUATION_APPROVERS_MAX; j++)
+            for (size_t j = 0; j < set->count && to->approver_count < HYPOTHETICAL_APPROVERS_MAX; j++)
                 if (strcmp(set->people[j].key.name, from->approvers[i]) == 0)
                     to->approvers[to->approver_count++] = &set->people[j];
         if (to->approver_count == before)
@@ -251,7 +251,7 @@ static bool add_signer(const struct policy *p, const char *name, struct vouchers
     return is_known;
 }
 
-static int read_vouchers(struct reading *g, struct situation *to)
+static int read_vouchers(struct reading *g, struct hypothetical *to)
 {
     const struct raw_case *from =
         source_of(g, g->usual->vouched_by_count == 0 || has_list(g, "vouched_by", g->own->vouched_by_count));
@@ -321,7 +321,7 @@ static int read_cases(struct reading *g, const struct raw_file *raw, cases_visit
         int rc = read_case(g, &c);
         if (rc == 0)
             visit(arg, &c);
-        situation_done(&c.workload);
+        hypothetical_done(&c.workload);
         TRY(rc);
     }
     return 0;

@@ -5,11 +5,11 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_CASES_H
 
 #include "common/documents/document.h"
-#include "common/factors/situation.h"
+#include "common/factors/hypothetical.h"
 
 struct test_case { /* valid during the visit */
     const char *name;
-    struct situation workload;
+    struct hypothetical workload;
     unsigned templates; /* that it may walk: bits 1 << index */
     bool is_released;
     const char *stage; /* that refuses; NULL: whichever */

@@ -58,9 +58,9 @@ static void doubt(const struct pass *p, const char *code, const char *why)
 
 static void compare_trees(const struct pass *p, const struct factor *a, const struct factor *b)
 {
-    struct situation found;
+    struct hypothetical found;
     struct phrase who = {""};
-    enum answer more = search_excess(b, a, p->when, &found);
+    enum answer more = solver_admits_more(b, a, p->when, &found);
     if (more == ANSWER_YES) {
         phrase_situation(&who, &found, b, a);
         if (p->is_forward)
@@ -71,7 +71,7 @@ static void compare_trees(const struct pass *p, const struct factor *a, const st
     if (more == ANSWER_UNKNOWN)
         doubt(p, "factors",
               "its factors could not be proven as strict as before, and no example shows that they are not");
-    situation_done(&found);
+    hypothetical_done(&found);
 }
 
 /* Counters go by `per` and window, so under another window counting begins anew. */

@@ -42,7 +42,7 @@ struct way {
 static struct way easiest(const struct factor *f, struct span when)
 {
     struct way ways[FACTOR_CHILDREN_MAX], sum = {.effort = 0};
-    if (search_meets(f, NULL, when) == ANSWER_NO)
+    if (solver_can_meet(f, NULL, when) == ANSWER_NO)
         return (struct way){.effort = UINT_MAX};
     if (f->kind == FACTOR_LEAF)
         return (struct way){effort_of(f), {f}, 1};
@@ -99,7 +99,7 @@ static bool suits_anybody(const struct factor *leaf, const void *arg)
 
 static bool suits_strangers(const struct factor *leaf, const void *arg)
 {
-    return suits_anybody(leaf, arg) || leaf->type == &device_ca_factor || evidence_suits_guests(leaf) ||
+    return suits_anybody(leaf, arg) || leaf->type == &device_ca_factor || evidence_allows_guests(leaf) ||
            (leaf->type == &approvals_factor &&
             !approver_is_requester(approvals_in(leaf)->set, approvals_in(leaf)->set->people, ""));
 }
@@ -178,7 +178,7 @@ static void tell_clashes(const struct policy_template *t, struct span when, stru
 {
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++)
         for (const struct policy_stage *before = t->stages; before < r->stage; before++)
-            if (search_meets(&before->factors, &r->stage->factors, when) == ANSWER_NO)
+            if (solver_can_meet(&before->factors, &r->stage->factors, when) == ANSWER_NO)
                 remarks_warn(r, TOPIC_FACTORS, "clash", before->name,
                              "no workload meets both it and stage %s at one time and from one address", before->name);
     r->stage = NULL;
@@ -217,7 +217,7 @@ static void tell_patterns(const struct document *inventory, const struct device_
 static void tell_tree(const struct scene *s, const struct factor *f, struct remarks *r)
 {
     char path[POLICY_LOCATION_PATH_MAX];
-    if (search_meets(f, NULL, time_zones_span(s->policy)) == ANSWER_NO) {
+    if (solver_can_meet(f, NULL, time_zones_span(s->policy)) == ANSWER_NO) {
         policy_location_path(&(struct place){s->policy, "", r->stage, f}, NULL, path);
         remarks_warn(r, TOPIC_FACTORS, "dead", path, "nobody can meet the factor in line %u",
                      draft_line(s->policy, path));

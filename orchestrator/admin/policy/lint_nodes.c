@@ -5,7 +5,7 @@
 #include "common/admission/member_set.h"
 #include "common/admission/rules.h"
 #include "common/admission/tolerance.h"
-#include "common/factors/search.h"
+#include "common/factors/solver.h"
 #include "orchestrator/admin/policy/lint_inside.h"
 #include "orchestrator/admin/policy/phrase.h"
 #include "orchestrator/admin/precheck.h"

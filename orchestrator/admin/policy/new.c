@@ -3,7 +3,7 @@
  * An answer is checked by reading the policy that it would make, with samples for the answers that are
  * yet to come. So this file knows no rule of policies. */
 #include "common/base/clock.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include "orchestrator/admin/policy/verbs.h"
 #include "orchestrator/admin/precheck.h"
 #include "orchestrator/base/words.h"
@@ -215,7 +215,7 @@ static int read_evidence(struct answers *a, struct err *err)
         return 0;
     int rc = file_read(a->at[EVIDENCE], DOCUMENT_MAX, &file, err);
     if (rc == 0)
-        rc = cli_value(plain_text(buf_view(&file), &a->evidence, NULL, err), err);
+        rc = cli_value(normalize_text(buf_view(&file), &a->evidence, NULL, err), err);
     buf_done(&file);
     if (rc == 0 && (a->evidence.len == 0 || memmem(a->evidence.p, a->evidence.len, "evidence:", 9) == NULL))
         return err_set(err, ERR_USAGE, "%s has no factor `evidence:`; `enfilade policy reference` prints one",

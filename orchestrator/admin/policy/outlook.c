@@ -18,7 +18,7 @@
 struct self {
     uint8_t key[HASH_LEN], ca[HASH_LEN];
     struct appraise_facts facts;
-    struct presented shown;
+    struct evidence_set shown;
     struct err unmade; /* why an attester failed */
     struct device device;
     struct vouchers vouchers;
@@ -70,8 +70,8 @@ static void make_evidence(struct attesters *all, const struct factor *tree, stru
         (void)!attesters_make(all, &order, &made, &s->unmade);
     for (size_t i = 0; i < made.count; i++)
         pieces[i] = (struct msg_evidence){.format = bytes_str(made.at[i].format), .data = buf_view(&made.at[i].data)};
-    s->shown = (struct presented){.tree = tree, .bind = order.bind, .now_ms = s->facts.now_ms};
-    presented_verify(&s->shown, pieces, made.count);
+    s->shown = (struct evidence_set){.tree = tree, .bind = order.bind, .now_ms = s->facts.now_ms};
+    evidence_set_verify(&s->shown, pieces, made.count);
     s->shown.bind = NULL;
     s->facts.evidence = s->shown.at;
     s->facts.evidence_count = s->shown.count;
@@ -101,7 +101,7 @@ static bool may_meet_unverified(const struct self *s, const struct factor *leaf)
     for (size_t i = 0; format != NULL && format->items != NULL && i < s->shown.count; i++) {
         const struct appraise_evidence *e = &s->shown.at[i];
         enum check failed =
-            e->format == format ? match_values(leaf->terms, &e->claims, &(struct finding){"", ""}) : CHECK_FORMAT;
+            e->format == format ? match_values(leaf->terms, &e->claims, &(struct explanation){"", ""}) : CHECK_FORMAT;
         if (failed == CHECK_NONE || failed == CHECK_TCB)
             return true;
     }
@@ -115,8 +115,8 @@ struct judged {
 
 static void judge_leaf(const struct self *s, const struct factor *leaf, uint64_t bit, struct judged *to)
 {
-    struct finding f = {"", ""};
-    int code = leaf->type->judge(leaf->terms, &s->facts, &f);
+    struct explanation f = {"", ""};
+    int code = leaf->type->evaluate(leaf->terms, &s->facts, &f);
     bool is_met = code == 0;
     if (leaf->type == &network_factor || quota_of(leaf) != NULL ||
         (code == ERR_EVIDENCE && may_meet_unverified(s, leaf))) {
@@ -171,7 +171,7 @@ enum outlook outlook_of(struct enf *e, struct attesters *all, const struct polic
         find_vouchers(e, &r->stage->factors, &s);
         enum outlook own = judge_stage(&s, &r->stage->factors, r);
         worst = own > worst ? own : worst;
-        presented_done(&s.shown);
+        evidence_set_done(&s.shown);
     }
     r->template = NULL;
     r->stage = NULL;

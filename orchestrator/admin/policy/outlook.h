@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_POLICY_OUTLOOK_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_OUTLOOK_H
 
-#include "common/factors/presented.h"
+#include "common/factors/evidence_set.h"
 #include "orchestrator/admin/policy/remarks.h"
 #include "orchestrator/attest/attesters.h"
 #include "orchestrator/walk/open.h"

@@ -25,12 +25,12 @@ void phrase_add(struct phrase *p, const char *between, const char *format, ...)
 void phrase_leaf(struct phrase *p, const char *between, const struct factor *leaf)
 {
     static const uint8_t no_key[HASH_LEN];
-    struct finding f = {"", ""};
+    struct explanation f = {"", ""};
     const char *before = leaf->type == &network_factor     ? "an address in "
                          : leaf->type == &time_factor      ? "the time "
                          : leaf->type == &approvals_factor ? "approval by "
                                                            : "";
-    (void)leaf->type->judge(leaf->terms, &(struct appraise_facts){.device_key = no_key}, &f);
+    (void)leaf->type->evaluate(leaf->terms, &(struct appraise_facts){.device_key = no_key}, &f);
     if (evidence_asked(leaf) != NULL)
         phrase_add(p, between, "%s evidence", evidence_asked(leaf));
     else
@@ -46,10 +46,10 @@ static bool has_type(const struct factor *f, const struct factor_type *type)
 }
 
 /* What the first leaf of evidence that fails in `other` says of the pieces shown. */
-static void add_evidence(struct phrase *p, struct situation *s, const struct factor *other)
+static void add_evidence(struct phrase *p, struct hypothetical *s, const struct factor *other)
 {
     const struct factor *leaves[FACTOR_LEAVES_MAX];
-    struct appraise_facts facts = situation_facts(s, other);
+    struct appraise_facts facts = hypothetical_facts(s, other);
     size_t count = factors_leaves(other, leaves);
     if (s->evidence_count == 0 && has_type(other, &evidence_factor))
         phrase_add(p, ", ", "without evidence");
@@ -59,8 +59,8 @@ static void add_evidence(struct phrase *p, struct situation *s, const struct fac
             continue;
         phrase_add(p, ", ", "with %s evidence", format->name);
         for (size_t i = 0; i < count; i++) {
-            struct finding f = {"", ""};
-            if (evidence_of(leaves[i]) != format || leaves[i]->type->judge(leaves[i]->terms, &facts, &f) == 0)
+            struct explanation f = {"", ""};
+            if (evidence_of(leaves[i]) != format || leaves[i]->type->evaluate(leaves[i]->terms, &facts, &f) == 0)
                 continue;
             phrase_add(p, " ", "(%s)", f.actual);
             break;
@@ -83,7 +83,7 @@ static void add_vouchers(struct phrase *p, const struct vouchers *v, const struc
     }
 }
 
-void phrase_situation(struct phrase *p, struct situation *s, const struct factor *tree, const struct factor *other)
+void phrase_situation(struct phrase *p, struct hypothetical *s, const struct factor *tree, const struct factor *other)
 {
     char text[2 * HASH_LEN + 1];
     const char *id = s->device.id;

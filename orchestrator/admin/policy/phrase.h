@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_POLICY_PHRASE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_PHRASE_H
 
-#include "common/factors/situation.h"
+#include "common/factors/hypothetical.h"
 
 struct phrase { /* zeroed: empty. What does not fit ends in "..." */
     char text[1024];
@@ -12,7 +12,7 @@ struct phrase { /* zeroed: empty. What does not fit ends in "..." */
 void phrase_add(struct phrase *p, const char *between, const char *format, ...) __attribute__((format(printf, 3, 4)));
 void phrase_leaf(struct phrase *p, const char *between, const struct factor *leaf); /* what it asks for */
 /* Only what one of the two trees looks at. */
-void phrase_situation(struct phrase *p, struct situation *s, const struct factor *tree, const struct factor *other);
+void phrase_situation(struct phrase *p, struct hypothetical *s, const struct factor *tree, const struct factor *other);
 
 static inline const char *phrase_plural(size_t count)
 {

@@ -30,7 +30,7 @@ __attribute__((format(printf, 4, 0))) static void add(struct remarks *r, struct 
     struct remark *m = arena_alloc(&r->memory, 1, sizeof(*m) + size);
     r->count[head.topic]++;
     r->warning_count += head.is_warning;
-    r->lacks_memory |= m == NULL;
+    r->is_out_of_memory |= m == NULL;
     if (m == NULL)
         return;
     *m = head;
@@ -71,7 +71,7 @@ static void write_one(const struct remark *m, struct buf *out)
 
 void remarks_write(const struct remarks *r, struct buf *out)
 {
-    out->failed |= r->lacks_memory;
+    out->failed |= r->is_out_of_memory;
     for (enum topic t = 0; t < TOPIC_COUNT; t++) {
         if (r->count[t] > 0 && topics[t].heading != NULL)
             buf_printf(out, "\n%s\n", topics[t].heading);
@@ -83,7 +83,7 @@ void remarks_write(const struct remarks *r, struct buf *out)
 
 void remarks_write_json(const struct remarks *r, struct json *j)
 {
-    j->out->failed |= r->lacks_memory;
+    j->out->failed |= r->is_out_of_memory;
     json_open(j, "remarks", '[');
     for (const struct remark *m = r->first; m != NULL; m = m->next) {
         json_open(j, NULL, '{');

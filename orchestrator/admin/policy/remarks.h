@@ -34,7 +34,7 @@ struct remarks { /* zeroed: none */
     size_t count[TOPIC_COUNT], warning_count;
     struct remark *first, *last;
     struct arena memory;
-    bool lacks_memory;
+    bool is_out_of_memory;
 };
 
 /* code: a word for programs that never changes. subject: the node, operator, person and so on; or "". */

@@ -1,7 +1,7 @@
 /* scene: reads policies and drafts; collects roster, root, inventory, status and envelopes. */
 #include "orchestrator/admin/policy/scene.h"
 #include "common/base/clock.h"
-#include "common/base/plain.h"
+#include "common/base/normalize.h"
 #include "common/documents/parts_files.h"
 #include "orchestrator/admin/network/spec.h"
 #include "orchestrator/admin/network/template.h"
@@ -87,7 +87,7 @@ static int fill_draft(const struct scene *s, struct buf *file, struct err *err)
 {
     struct draft d = {.values.count = 0};
     struct buf plain;
-    const char *text = plain_text(buf_view(file), &plain, NULL, NULL) == 0 ? buf_cstr(&plain) : NULL;
+    const char *text = normalize_text(buf_view(file), &plain, NULL, NULL) == 0 ? buf_cstr(&plain) : NULL;
     int rc = 0;
     if (is_draft(text)) {
         file->len = 0;

@@ -35,10 +35,10 @@ struct verdict {
     struct phrase why;
 };
 
-static void judge_stage(struct run *run, const struct policy_stage *stage, struct situation *workload,
+static void judge_stage(struct run *run, const struct policy_stage *stage, struct hypothetical *workload,
                         struct verdict *v)
 {
-    struct appraise_facts facts = situation_facts(workload, &stage->factors);
+    struct appraise_facts facts = hypothetical_facts(workload, &stage->factors);
     struct appraise_verdict found;
     int code = appraise(&stage->factors, &facts, &found) == 0 ? found.code : ERR_POLICY;
     for (size_t i = 0; i < found.count; i++) {
@@ -53,7 +53,7 @@ static void judge_stage(struct run *run, const struct policy_stage *stage, struc
     }
 }
 
-static struct verdict judge_template(struct run *run, const struct policy_template *t, struct situation *workload)
+static struct verdict judge_template(struct run *run, const struct policy_template *t, struct hypothetical *workload)
 {
     struct verdict v = {.template = t};
     struct err why = {.code = 0};

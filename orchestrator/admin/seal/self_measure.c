@@ -22,7 +22,8 @@ static int read_piece(const struct msg_piece *given, const struct evidence_forma
 {
     struct piece piece;
     struct err why = {0};
-    struct inquiry q = {.piece = &piece, .now_ms = now_ms(), .anchors = &(struct anchors){.key_count = 0}, .err = &why};
+    struct verification q = {
+        .piece = &piece, .now_ms = now_ms(), .anchors = &(struct anchors){.key_count = 0}, .err = &why};
     TRY(piece_view(given, &piece, err));
     int verified = evidence_verify(f, &q), rc = measurement_pin_add(pin, f, &q.claims, err);
     claims_done(&q.claims);

@@ -1,0 +1,187 @@
+/* reference_compare: reads the rules as match.c does, with another reference in the place of claims. */
+#include "common/evidence/reference_compare.h"
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+static bool lists(const struct value_list *l, const char *text)
+{
+    for (size_t i = 0; l != NULL && i < l->count; i++)
+        if (strcmp(l->texts[i], text) == 0)
+            return true;
+    return false;
+}
+
+/* The one list of a term has the index 0. NULL: none. */
+static const struct value_list *list_at(const struct rule_value *t, unsigned index)
+{
+    for (size_t i = 0; i < t->count; i++)
+        if (t->lists[i].index == index)
+            return &t->lists[i];
+    return NULL;
+}
+
+static bool is_active(const struct claim_rule *rule, const struct rule_value *t)
+{
+    return t->is_given || (rule->flags & (RULE_DEFAULT | RULE_ALWAYS)) != 0;
+}
+
+static uint64_t bound_of(const struct claim_rule *rule, const struct rule_value *t)
+{
+    return t->is_given ? t->number : rule->number;
+}
+
+/* ---- one reference against another */
+
+/* usual: NULL, or a text that counts as listed. */
+static bool is_within(const struct value_list *some, const struct value_list *all, const char *usual)
+{
+    for (size_t i = 0; some != NULL && i < some->count; i++)
+        if (!lists(all, some->texts[i]) && (usual == NULL || strcmp(usual, some->texts[i]) != 0))
+            return false;
+    return true;
+}
+
+static bool registers_imply(const struct rule_value *a, const struct rule_value *b)
+{
+    for (size_t i = 0; i < b->count; i++) {
+        const struct value_list *own = list_at(a, b->lists[i].index);
+        if (own == NULL || !is_within(own, &b->lists[i], NULL))
+            return false;
+    }
+    return true;
+}
+
+static bool term_implies(const struct claim_rule *rule, const struct rule_value *a, const struct rule_value *b)
+{
+    uint64_t x = bound_of(rule, a), y = bound_of(rule, b);
+    if (rule->kind == RULE_COUNT || !is_active(rule, b))
+        return true;
+    if (!is_active(rule, a))
+        return false;
+    switch (rule->kind) {
+    case RULE_REGISTERS:
+        return registers_imply(a, b);
+    case RULE_EACH:
+        return is_within(list_at(b, 0), list_at(a, 0), NULL);
+    case RULE_LEAST:
+        return x >= y;
+    case RULE_MOST:
+        return x <= y;
+    case RULE_EQUAL:
+        return x == y;
+    case RULE_BITS:
+        return (x & y) == y;
+    default:
+        return is_within(list_at(a, 0), list_at(b, 0), rule->text);
+    }
+}
+
+bool reference_implies(const struct reference *a, const struct reference *b)
+{
+    if (a->known != b->known || reference_needs_enrolment(a) != reference_needs_enrolment(b) ||
+        reference_devices(a) < reference_devices(b) || !is_within(list_at(&a->allow, 0), list_at(&b->allow, 0), NULL))
+        return false;
+    for (size_t i = 0; a->known->rules[i].key != NULL; i++)
+        if (!term_implies(&a->known->rules[i], &a->terms[i], &b->terms[i]))
+            return false;
+    return true;
+}
+
+/* Accessories come in numbers, and keys of a policy's own may vouch for several parts of a machine.
+ */
+size_t reference_pins(const struct reference *want, struct pin ret[PINS_MAX])
+{
+    struct anchors own = {.key_count = 0};
+    size_t count = 0;
+    if (want->known == NULL || want->known->subject == OF_ACCESSORY || reference_anchors(want, &own) != 0 ||
+        own.key_count + own.root_count > 0)
+        return 0;
+    for (size_t i = 0; want->known->rules[i].key != NULL; i++) {
+        const struct claim_rule *rule = &want->known->rules[i];
+        if (rule->kind != RULE_REGISTERS && (rule->kind != RULE_HEX || rule->len == 0))
+            continue;
+        for (size_t j = 0; j < want->terms[i].count && count < PINS_MAX; j++)
+            ret[count++] = (struct pin){i, &want->terms[i].lists[j]};
+    }
+    return count;
+}
+
+/* ---- an example */
+
+struct example {
+    const struct reference *want, *const *others;
+    size_t other_count;
+};
+
+static json_t *pick(const struct example *e, size_t rule, const struct value_list *l)
+{
+    for (size_t v = 0; v < l->count; v++) {
+        bool is_taken = false;
+        for (size_t i = 0; i < e->other_count; i++)
+            is_taken |= e->others[i]->known == e->want->known &&
+                        lists(list_at(&e->others[i]->terms[rule], l->index), l->texts[v]);
+        if (!is_taken)
+            return json_string(l->texts[v]);
+    }
+    return json_string(l->texts[0]);
+}
+
+/* Takes both. NULL: out of memory. */
+static json_t *with(json_t *object, const char *key, json_t *value)
+{
+    if (json_object_set_new(object, key, value) == 0)
+        return object;
+    json_decref(object);
+    return NULL;
+}
+
+static json_t *value_of(const struct example *e, size_t i)
+{
+    const struct claim_rule *rule = &e->want->known->rules[i];
+    const struct rule_value *t = &e->want->terms[i];
+    if (rule->kind == RULE_BITS)
+        return json_sprintf("0x%" PRIx64, bound_of(rule, t));
+    if (rule->kind >= RULE_LEAST)
+        return json_integer((json_int_t)bound_of(rule, t));
+    if (!t->is_given)
+        return rule->text != NULL ? json_string(rule->text) : json_array();
+    if (rule->kind != RULE_REGISTERS && rule->kind != RULE_EACH)
+        return pick(e, i, t->lists);
+    json_t *object = json_object();
+    for (size_t j = 0; rule->kind == RULE_EACH && j < t->lists->count; j++)
+        object = with(object, t->lists->texts[j], json_true());
+    for (size_t j = 0; rule->kind == RULE_REGISTERS && j < t->count; j++) {
+        char index[16];
+        (void)snprintf(index, sizeof(index), "%u", t->lists[j].index);
+        object = with(object, index, pick(e, i, &t->lists[j]));
+    }
+    return object;
+}
+
+/* Takes the value. */
+static int set_claim(json_t *at, const char *path, json_t *value)
+{
+    for (size_t len; path[len = strcspn(path, ".")] == '.'; path += len + 1) {
+        if (json_object_getn(at, path, len) == NULL)
+            (void)json_object_setn_new(at, path, len, json_object());
+        at = json_object_getn(at, path, len);
+    }
+    return json_object_set_new(at, path, value) == 0 ? 0 : ERR_NOMEM;
+}
+
+int reference_example(const struct reference *want, const struct reference *const *others, size_t other_count,
+                      struct claims *ret)
+{
+    const struct example e = {want, others, other_count};
+    const struct evidence_format *f = want->known;
+    *ret = (struct claims){.fields = json_object(), .is_read = true};
+    for (size_t i = 0; f->allowable != NULL && f->allowable[i] != NULL; i++)
+        if (reference_allows(want, f->allowable[i]) && ret->caveat_count < CAVEATS_MAX)
+            ret->caveats[ret->caveat_count++] = f->allowable[i];
+    for (size_t i = 0; f->rules[i].key != NULL; i++)
+        if (f->rules[i].kind != RULE_COUNT && is_active(&f->rules[i], &want->terms[i]))
+            TRY(set_claim(ret->fields, f->rules[i].claim, value_of(&e, i)));
+    return 0;
+}

@@ -1,0 +1,28 @@
+/* evidence_set: the evidence of an Attest, verified as far as a stage asks for it.
+ *
+ * The work that a stranger can cause is bounded: formats that the stage does not name are not
+ * looked at, of the others two pieces each, and accessories only after a TEE has proven itself. */
+#ifndef ENFILADE_COMMON_FACTORS_EVIDENCE_SET_H
+#define ENFILADE_COMMON_FACTORS_EVIDENCE_SET_H
+
+#include "common/factors/factor.h"
+
+#define EVIDENCE_SET_MAX 24 /* pieces */
+
+struct evidence_set {
+    const struct factor *tree;
+    const uint8_t *bind; /* [64] */
+    uint64_t now_ms;
+    struct collateral collateral;
+
+    struct appraise_evidence at[EVIDENCE_SET_MAX];
+    size_t count;
+};
+
+/* Without pieces. Their room, 35 KB, is not cleared. */
+void evidence_set_init(struct evidence_set *p, const struct factor *tree, const uint8_t *bind, uint64_t now_ms,
+                       struct collateral collateral);
+void evidence_set_verify(struct evidence_set *p, const struct msg_evidence *all, size_t count);
+void evidence_set_done(struct evidence_set *p);
+
+#endif

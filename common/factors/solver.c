@@ -1,0 +1,163 @@
+/* solver: one choice for each aspect, depth first.
+ *
+ * Trees only gain by a leaf that is met. So a branch ends as soon as the wanted tree fails with all
+ * that may still be met, or the excluded one holds with what certainly is. */
+#include "common/factors/solver.h"
+#include "common/factors/evidence.h"
+#include "common/factors/leaves.h"
+#include "common/factors/solver_space.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define STEPS_MAX 500000 /* about a tenth of a second */
+#define JUDGING_STEPS 2000
+
+struct search {
+    struct solver_space a;
+    const struct choice *chosen[DIMENSIONS_MAX];
+    long steps_left;
+    bool has_doubt; /* the judges did not confirm a candidate */
+    struct hypothetical *found;
+};
+
+static bool is_judged_met(const struct search *s, size_t side)
+{
+    struct appraise_facts facts = hypothetical_facts(s->found, s->a.tree[side]);
+    uint64_t met = 0;
+    for (size_t i = 0; i < s->a.leaf_count[side]; i++) {
+        const struct factor *f = s->a.leaf[side][i];
+        if (f->type->evaluate(f->terms, &facts, &(struct explanation){"", ""}) == 0)
+            met |= UINT64_C(1) << i;
+    }
+    return factors_hold(s->a.tree[side], met);
+}
+
+static void take_choice(const struct search *s, enum dimension_kind kind, const struct choice *c)
+{
+    struct hypothetical *to = s->found;
+    if (kind == DIMENSION_TIME)
+        to->at_ms = c->at_ms;
+    if (kind == DIMENSION_ADDRESS)
+        memcpy(to->address, c->address, sizeof(to->address));
+    if (kind == DIMENSION_CA && c->ca != NULL)
+        memcpy(to->ca, c->ca, HASH_LEN);
+    if (kind == DIMENSION_VOUCHERS)
+        solver_space_vouchers(&s->a, c->signers, &to->vouchers);
+    if (kind == DIMENSION_DEVICE)
+        memcpy(to->device.id, c->id, sizeof(c->id));
+    if (kind == DIMENSION_DEVICE && c->is_approved)
+        solver_space_approvers(&s->a, c->id, to);
+}
+
+/* Shows no more evidence than the tree needs. */
+static int show_evidence(const struct search *s, uint64_t met)
+{
+    const struct reference *others[FACTOR_LEAVES_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < s->a.leaf_count[1]; i++)
+        if (evidence_of(s->a.leaf[1][i]) != NULL)
+            others[count++] = s->a.leaf[1][i]->terms;
+    for (size_t i = 0; i < s->a.leaf_count[0]; i++) {
+        uint64_t without = met & ~(UINT64_C(1) << i);
+        if (evidence_of(s->a.leaf[0][i]) == NULL)
+            continue;
+        if (factors_hold(s->a.tree[0], without))
+            met = without;
+        else
+            TRY(hypothetical_add_evidence(s->found, s->a.leaf[0][i]->terms, others, count));
+    }
+    return 0;
+}
+
+static bool is_confirmed(struct search *s, uint64_t met)
+{
+    hypothetical_done(s->found);
+    *s->found = (struct hypothetical){.has_ca = true};
+    for (size_t i = 0; i < s->a.count; i++)
+        take_choice(s, s->a.at[i].kind, s->chosen[i]);
+    bool is = show_evidence(s, met) == 0 && is_judged_met(s, 0) && !is_judged_met(s, 1);
+    s->steps_left -= JUDGING_STEPS;
+    s->has_doubt |= !is;
+    return is;
+}
+
+static bool descend(struct search *s, size_t depth, const uint64_t fails[2], uint64_t holds)
+{
+    const struct solver_space *a = &s->a;
+    if (s->steps_left-- <= 0 || !factors_hold(a->tree[0], ~fails[0]))
+        return false;
+    if (a->is_excluded ? factors_hold(a->tree[1], holds) : a->tree[1] != NULL && !factors_hold(a->tree[1], ~fails[1]))
+        return false;
+    if (depth == a->count)
+        return !a->is_excluded || is_confirmed(s, ~fails[0]);
+    for (size_t i = 0; i < a->at[depth].count; i++) {
+        const struct choice *c = s->chosen[depth] = &a->at[depth].choices[i];
+        const uint64_t more[2] = {fails[0] | c->fails[0], fails[1] | c->fails[1]};
+        if (descend(s, depth + 1, more, holds | c->holds))
+            return true;
+    }
+    return false;
+}
+
+/* ---- a shortcut for trees of one shape, however large */
+
+static bool has_shape_of(const struct factor *f, const struct factor *other)
+{
+    if (f->child_count != other->child_count || (f->child_count > 0 && factors_need(f) < factors_need(other)))
+        return false;
+    for (size_t i = 0; i < f->child_count; i++)
+        if (!has_shape_of(&f->children[i], &other->children[i]))
+            return false;
+    return true;
+}
+
+/* Whoever meets a leaf meets the one at its place in the excluded tree. */
+static bool follows_leaf_by_leaf(const struct solver_space *a)
+{
+    uint64_t follows = 0;
+    for (const struct dimension *x = a->at; x < a->at + a->count; x++) {
+        uint64_t always = UINT64_MAX;
+        for (size_t i = 0; i < x->count; i++)
+            always &= x->choices[i].fails[0] | x->choices[i].holds;
+        follows |= always;
+    }
+    return has_shape_of(a->tree[0], a->tree[1]) && (size_t)__builtin_popcountll(follows) == a->leaf_count[0];
+}
+
+static enum answer run(const struct factor *tree, const struct factor *second, struct span when,
+                       struct hypothetical *found)
+{
+    struct search *s = calloc(1, sizeof(*s));
+    enum answer answer = ANSWER_UNKNOWN;
+    if (s == NULL)
+        return answer;
+    s->a.tree[0] = tree;
+    s->a.tree[1] = second;
+    s->a.is_excluded = found != NULL;
+    s->a.from_ms = when.from_ms;
+    s->a.until_ms = when.until_ms;
+    s->steps_left = STEPS_MAX;
+    s->found = found;
+    solver_space_build(&s->a);
+    if (!s->a.is_cut) {
+        bool is_plain = found != NULL && follows_leaf_by_leaf(&s->a);
+        if (!is_plain && descend(s, 0, (const uint64_t[2]){0, 0}, 0))
+            answer = ANSWER_YES;
+        else if (s->steps_left > 0 && !s->has_doubt)
+            answer = ANSWER_NO;
+    }
+    free(s);
+    return answer;
+}
+
+enum answer solver_can_meet(const struct factor *tree, const struct factor *also, struct span when)
+{
+    return run(tree, also, when, NULL);
+}
+
+enum answer solver_admits_more(const struct factor *tree, const struct factor *other, struct span when,
+                               struct hypothetical *ret)
+{
+    *ret = (struct hypothetical){.at_ms = 0};
+    return run(tree, other, when, ret);
+}

@@ -1,0 +1,32 @@
+/* key_result: what the use of a key gives, on its way from the token to the workload.
+ *
+ *   decrypt   AES-KW(KEK, x of ECDH(key, point)), made in the token like a wrapped tag
+ *   sign      AES-KW(cover, r ‖ s)
+ *             cover = AES-256-CBC(derive(kem, E, ctx_signature), IV 0, TH("lock", node, node))
+ *
+ * A token hands a signature to its host, and many take no plain value in to wrap it. So it makes `cover`, as it makes
+ * a lock, and tokend wraps. Both keys need E and the tags of the stage before. */
+#ifndef ENFILADE_COMMON_WALK_KEY_RESULT_H
+#define ENFILADE_COMMON_WALK_KEY_RESULT_H
+
+#include "common/crypto/keywrap.h"
+#include "common/walk/derive.h"
+
+#define KEY_RESULT_Z_LEN 32
+#define KEY_RESULT_WRAPPED_MAX (EC_SIGNATURE_LEN + KEYWRAP_OVERHEAD)
+
+size_t key_result_wrapped_len(enum key_use use);
+MUST_CHECK int key_result_wrap_signature(const uint8_t cover[32], const uint8_t sig[EC_SIGNATURE_LEN],
+                                         uint8_t ret[KEY_RESULT_WRAPPED_MAX]);
+
+struct key_result_session { /* the workload's side of the last visit */
+    const struct ec_key *e;
+    const uint8_t *kem; /* [EC_POINT_LEN] */
+    const struct session_fields *fields;
+    const struct secret *kek;
+};
+/* r ‖ s, not yet verified; or x. ERR_FORMAT (its length), ERR_SIGNATURE (it does not unwrap). */
+MUST_CHECK int key_result_open(const struct key_result_session *s, enum key_use use, struct bytes wrapped,
+                               struct secret **ret);
+
+#endif
