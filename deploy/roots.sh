@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# roots.sh: creates Debian chroots for deploy/make-debs and tests/packages. Sourced after lib.sh.
+# roots.sh: creates Debian chroots for deploy/make-debs and tests/integration/packages. Sourced after lib.sh.
 # $roots/RELEASE/base has apt alone; every other root there is a copy of it with more packages.
 
 roots=${ENFILADE_ROOTS:-$top/build/debian}

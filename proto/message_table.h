@@ -1,5 +1,5 @@
 /* message_table: every message as a plain struct of borrowed views, and the one table of their names, type numbers and
- * largest sizes. tests/python reads the rows from here too. */
+ * largest sizes. tests/vectors/python reads the rows from here too. */
 #ifndef ENFILADE_PROTO_MESSAGE_TABLE_H
 #define ENFILADE_PROTO_MESSAGE_TABLE_H
 

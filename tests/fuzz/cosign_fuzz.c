@@ -1,11 +1,12 @@
-/* cosign_fuzz: cosigned checkpoints and policy files from strangers, under the keys of tests/tools/receipts. */
+/* cosign_fuzz: cosigned checkpoints and policy files from strangers, under the keys of
+ * tests/vectors/generators/receipts. */
 #include "common/ledger/policy_file.h"
 #include <stdlib.h>
 #include <string.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* tests/tools/receipts makes these: the corpus holds what they signed. */
+/* tests/vectors/generators/receipts makes these: the corpus holds what they signed. */
 static void key_init(uint8_t number, const char *name, struct note_key *ret)
 {
     uint8_t bytes[32] = {0xa5, number}, public[ED25519_PUBLIC_LEN];

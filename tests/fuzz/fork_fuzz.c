@@ -1,4 +1,4 @@
-/* fork_fuzz: proofs of forks from strangers, under the log key of tests/tools/receipts. */
+/* fork_fuzz: proofs of forks from strangers, under the log key of tests/vectors/generators/receipts. */
 #include "common/ledger/fork.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* link_fuzz: links from strangers at a door: u16be length ‖ body, u16be length ‖ entry, the rest is the receipt. The
- * log key is that of tests/tools/receipts, which made one link with it. */
+ * log key is that of tests/vectors/generators/receipts, which made one link with it. */
 #include "common/ledger/links.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* tpm: can bytes of a stranger hurt the verifier of TPM quotes, or make its parsers accept what they must not? */
 #include "common/evidence/evidence.h"
 #include "common/evidence/tpm2/tpm2_wire.h"
-#include "tests/evidence/quoted.h"
+#include "tests/lib/tpm_claims.h"
 #include <assert.h>
 #include <string.h>
 

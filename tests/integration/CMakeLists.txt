@@ -1,7 +1,7 @@
 # Real binaries against real (software) devices; label "integration", each test cleans up after itself.
 
 # attest: two software TPMs of its own.
-add_executable(attest_test attest_test.c)
+add_executable(attest_test attesters/attest_test.c)
 pkg_check_modules(ESYS REQUIRED IMPORTED_TARGET tss2-esys) # another way to the TPM than the product's
 target_link_libraries(attest_test PRIVATE enf_attest PkgConfig::TSS PkgConfig::ESYS PkgConfig::CMOCKA ${CMAKE_DL_LIBS})
 add_test(NAME integration.attest COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/attest.sh $<TARGET_FILE:attest_test>)
@@ -46,14 +46,14 @@ enf_world(cli 60)
 enf_world(inputs 60)
 enf_world(secret_ids 60)
 if(NOT SANITIZE) # these preload into nodes, read the memory of all of them, or build by themselves
-  add_library(ahead MODULE ahead.c) # what documents_test preloads to have a node know more than it said
+  add_library(ahead MODULE ../lib/shims/ahead.c) # what documents_test preloads to have a node know more than it said
   set(ahead "ENFILADE_AHEAD_LIBRARY=$<TARGET_FILE:ahead>")
-  add_library(nosync MODULE nosync.c) # what durable_test preloads to see that it would notice
+  add_library(nosync MODULE ../lib/shims/nosync.c) # what durable_test preloads to see that it would notice
   enf_world(durable 300 "ENFILADE_NOSYNC=$<TARGET_FILE:nosync>")
-  add_library(failio MODULE failio.c) # what tests/lib/failing.py preloads to fail the store's calls
+  add_library(failio MODULE ../lib/shims/failio.c) # what tests/lib/failing.py preloads to fail the store's calls
   enf_world(storage 300 "ENFILADE_FAILIO_LIBRARY=$<TARGET_FILE:failio>")
   enf_world(storage_mirror 300 "ENFILADE_FAILIO_LIBRARY=$<TARGET_FILE:failio>")
-  add_library(shift MODULE shift.c) # lets days pass in programs that preload it
+  add_library(shift MODULE ../lib/shims/shift.c) # lets days pass in programs that preload it
   set(shift "ENFILADE_SHIFT=$<TARGET_FILE:shift>")
   enf_world(prune 300 ${shift})
   enf_world(year 600 ${shift})
@@ -66,7 +66,7 @@ if(NOT SANITIZE) # these preload into nodes, read the memory of all of them, or 
   enf_world(guests 60 ${shift} "ENFILADE_BIN=${CMAKE_BINARY_DIR}/test-bin")
   enf_world(balancer 60 ${shift})
   enf_world(revoked 60 ${shift})
-  add_executable(vendor_node vendor.c ../../node/main.c ../../node/operator/erase.c ../../node/operator/export.c)
+  add_executable(vendor_node documents/fake_endorse.c ../../node/main.c ../../node/operator/erase.c ../../node/operator/export.c)
   target_link_libraries(vendor_node PRIVATE enf_node)
   target_compile_definitions(vendor_node PRIVATE ENFILADE_VERSION="test")
   target_link_options(vendor_node PRIVATE LINKER:--wrap=evidence_endorse)
@@ -95,7 +95,7 @@ endif()
 
 enf_world(documents 300 ${ahead})
 
-# Others' code judges what a real walk leaves behind: tests/go/verify.go, built by the test.
+# Others' code judges what a real walk leaves behind: tests/vectors/go/verify.go, built by the test.
 add_test(NAME strangers.go COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/strangers_test.py)
 set_tests_properties(strangers.go PROPERTIES LABELS integration TIMEOUT 1800
                      ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;ENFILADE_FLIP=$<TARGET_FILE:flip-entry>")
@@ -106,7 +106,7 @@ add_test(NAME strangers.receipts COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOU
 set_tests_properties(strangers.receipts PROPERTIES LABELS integration TIMEOUT 900
                      ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;ENFILADE_RECEIPTS=$<TARGET_FILE:receipts>")
 
-# Attacks (tests/ATTACKS.md): a client of our own making against a network of its own per file.
+# Attacks (tests/attacks/ATTACKS.md): a client of our own making against a network of its own per file.
 function(enf_attack name seconds label)
   math(EXPR seconds "3 * ${seconds}")
   add_test(NAME attack.${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/attack_${name}.py)

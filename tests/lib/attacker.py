@@ -27,7 +27,7 @@ GROWTH_MAX = 1 << 40 if os.environ.get("ENFILADE_SANITIZE") else 16 << 20
 
 
 def attack(rows, mutant=None):
-    """rows: of the table in tests/ATTACKS.md. mutant: the defence without which this attack must succeed."""
+    """rows: of the table in tests/attacks/ATTACKS.md. mutant: the defence without which this attack must succeed."""
     def register(function):
         ATTACKS.append((function.__name__, rows, mutant, function))
         return function

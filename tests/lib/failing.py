@@ -1,4 +1,4 @@
-# failing: tells a running node's storage calls to fail (tests/integration/failio.c), and counts that they did.
+# failing: tells a running node's storage calls to fail (tests/lib/shims/failio.c), and counts that they did.
 import contextlib
 import mmap
 import os

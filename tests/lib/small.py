@@ -1,5 +1,5 @@
 # small: a network of three HSM nodes that asks for no TPM, and whose clocks are its own.
-"""Its processes, and all that `run` and `enfilade` start, live at a time that `jump` sets ahead (tests/integration/shift.c, whose library
+"""Its processes, and all that `run` and `enfilade` start, live at a time that `jump` sets ahead (tests/lib/shims/shift.c, whose library
 ENFILADE_SHIFT names). Nothing is started yet."""
 import base64
 import hashlib

@@ -1,4 +1,4 @@
-# stranger: builds the programs of tests/go, which know nothing of this project.
+# stranger: builds the programs of tests/vectors/go, which know nothing of this project.
 import os
 
 import world
@@ -9,7 +9,7 @@ def go_verifier(folder, env=None, name="verify"):
     program = folder / name
     if program.exists():
         return program
-    built = world.execute(["go", "build", "-o", program, world.TOP / f"tests/go/{name}.go"],
+    built = world.execute(["go", "build", "-o", program, world.TOP / f"tests/vectors/go/{name}.go"],
                           {**(env or os.environ), "GO111MODULE": "off", "CGO_ENABLED": "0", "GOPATH": "/usr/share/gocode",
                            "GOCACHE": str(world.BIN.parent / "go-cache")}, 240)
     assert built.code == 0, f"deploy/packages' test line names what is needed: {built.err}"

@@ -25,7 +25,7 @@ def product_sources():
 
 
 def reference_sources():
-    return {p.name: p.read_text(encoding="utf-8") for p in (TOP / "tests/python/enfilade_ref").glob("*.py") if not p.name.startswith("vectors")}
+    return {p.name: p.read_text(encoding="utf-8") for p in (TOP / "tests/vectors/python/enfilade_ref").glob("*.py") if not p.name.startswith("vectors")}
 
 
 def field_name(arguments):

@@ -1,4 +1,4 @@
-add_executable(stock_envelopes stock.c)
+add_executable(stock_envelopes ../lib/programs/fill_envelopes.c)
 target_link_libraries(stock_envelopes PRIVATE enf_node)
 set_target_properties(stock_envelopes PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
 

@@ -9,7 +9,7 @@
 #include "common/evidence/evidence.h"
 #include "common/evidence/tpm2/tpm2_wire.h"
 #include "proto/message.h"
-#include "tests/evidence/quoted.h"
+#include "tests/lib/tpm_claims.h"
 #include <openssl/ecdsa.h>
 #include <openssl/evp.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* vectors: do both implementations agree, ours on the other's vectors and on its own of the day they were written? */
-#include "tests/tools/vectors.h"
+#include "tests/vectors/generators/vectors.h"
 #include <glob.h>
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
 # What one visit costs: counts as a test, times by `figures`.
-add_executable(visits_walker walker.c)
+add_executable(visits_walker ../lib/programs/warm_walks.c)
 target_link_libraries(visits_walker PRIVATE libenfilade)
-add_executable(visits_floor floor.c)
+add_executable(visits_floor ../bench/subjects/visit_baseline.c)
 target_link_libraries(visits_floor PRIVATE enf_tokend)
-add_library(visits_counter MODULE counter.c)
+add_library(visits_counter MODULE ../lib/shims/count_calls.c)
 target_include_directories(visits_counter SYSTEM PRIVATE ${P11KIT_INCLUDE_DIRS})
 target_link_libraries(visits_counter PRIVATE ${CMAKE_DL_LIBS})
 

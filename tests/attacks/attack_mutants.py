@@ -1,0 +1,129 @@
+#!/usr/bin/python3
+# attack_mutants: every defence that tests/attacks/ATTACKS.md names is left out once, and its attacks must then succeed.
+"""One network run by the mutants' build, in which one defence after the other is left out while it runs. An attack that is still
+answered as it must be, although its defence is gone, proves nothing: that fails here. Also: no released program knows of mutants."""
+import pathlib
+import re
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
+import builds  # noqa: E402
+import world as worlds  # noqa: E402
+from attacker import ATTACKS, Attacker, Missed  # noqa: E402
+import attack_begin  # noqa: E402,F401  (registers its attacks)
+import attack_documents  # noqa: E402,F401
+import attack_evidence  # noqa: E402,F401
+import attack_input  # noqa: E402,F401
+
+# These leave sessions behind that a stopping node waits for, or documents that it should not have: they come last, the worst at the end.
+LAST = ("ORDER", "POINT", "SLOT_ZERO", "QUOTA_RACE", "CURRENT", "FRESH", "HALTS", "REVOKED_NODE", "ROLLBACK", "THRESHOLD")
+AT_START = ("ANY_CERT", "NO_CERT", "TLS12")  # n1, which these attack, makes its TLS context once
+PROGRAMS = ("enfilade", "enfilade-node", "enfilade-tokend")
+# Names of mutants that the programs have as words of their own (names of errors, mostly).
+WORDS = {"BIND", "CHAIN", "COMMITMENT", "ONCE", "ORDER", "PLACE", "POINT", "QUORUM", "SHARE", "THRESHOLD"}
+
+
+def in_sources():
+    """Every defence that some build leaves out, by name."""
+    found = set()
+    for folder in ("common", "proto", "node", "orchestrator"):
+        for path in (worlds.TOP / folder).rglob("*.[ch]"):
+            text = path.read_text(encoding="utf-8")
+            found.update(re.findall(r'\bmutant\("(\w+)"\)', text))
+    return found
+
+
+def in_table():
+    """The last column of tests/attacks/ATTACKS.md's rows."""
+    rows = [line for line in (worlds.TOP / "tests/attacks/ATTACKS.md").read_text(encoding="utf-8").splitlines() if line.startswith("| ")]
+    return {name for row in rows for name in re.findall(r"\b[A-Z][A-Z0-9_]{3,}\b", row.split(" | ")[-1])}
+
+
+def programs_are_clean(released):
+    """The names of mutants stand in the mutant build, and in no program that is released."""
+    marks = {name.encode() for name in in_sources() - WORDS} | {b"ENFILADE_MUTANT"}
+    for program in PROGRAMS:
+        found = known(marks, (released / program).read_bytes())
+        if found:
+            raise AssertionError(f"{released / program} knows of {found}")
+    missing = marks - set(known(marks, b"".join((builds.folder() / program).read_bytes() for program in PROGRAMS)))
+    if missing:
+        raise AssertionError(f"the mutant build has no {missing}: so the search proves nothing")
+
+
+def known(marks, data):
+    return sorted(mark for mark in marks if mark in data)
+
+
+def table_is_whole():
+    """tests/attacks/ATTACKS.md names every attack, and the mutants that there are."""
+    text = (worlds.TOP / "tests/attacks/ATTACKS.md").read_text(encoding="utf-8")
+    missing = [word for name, _, mutant, _ in ATTACKS for word in (name, mutant)
+               if word and word != "honest_afterwards" and not re.search(rf"\b{word}\b", text)]
+    if missing:
+        raise AssertionError(f"tests/attacks/ATTACKS.md does not name {sorted(set(missing))}")
+    if in_sources() != in_table():
+        raise AssertionError(f"in tests/attacks/ATTACKS.md or in the sources alone: {sorted(in_sources() ^ in_table())}")
+
+
+def switch(world, mutant):
+    """Nodes and clients look at this link whenever they come to a defence."""
+    (world.tmp / "next").symlink_to(mutant)
+    (world.tmp / "next").rename(world.env["ENFILADE_MUTANT"])
+
+
+def restart(world, *nodes):
+    world.localnet("kill", *nodes)
+    world.localnet("start", *nodes)
+    # Who has just come back has too few mirrors for a moment, and refuses for that instead of for what is attacked.
+    worlds.until(lambda: world.enfilade("audit", "status").code == 0, 20, "all nodes are connected again")
+
+
+def seen_failing(attacker, function):
+    """-> what the attack met without its defence, or None when it was answered as if nothing were missing."""
+    try:
+        attacker.run_one(function)
+    except Missed as missed:
+        return str(missed)
+    return None
+
+
+def run(mutants):
+    """-> how many were not noticed"""
+    world, failed = worlds.World("attack-mutants", start=False), 0
+    try:
+        world.env["ENFILADE_MUTANT"] = str(world.tmp / "mutant")
+        world.localnet("start")
+        attacker = Attacker(world)
+        for mutant in mutants:
+            switch(world, mutant)
+            if mutant in AT_START:
+                restart(world, "n1")
+            for name, rows, _, function in [a for a in ATTACKS if a[2] == mutant]:
+                started = time.monotonic()
+                met = seen_failing(attacker, function)
+                failed += met is None
+                print(f"{mutant:16} {name:40} rows {rows:8} {time.monotonic() - started:5.2f} s  "
+                      f"{'NOT NOTICED' if met is None else 'noticed: ' + met[:90]}", flush=True)
+                gone = [node for node in worlds.HSM if not attacker.alive(node)]
+                if gone:  # the attack ended them
+                    restart(world, *gone)
+    finally:
+        world.close()
+    return failed
+
+
+def main():
+    table_is_whole()
+    programs_are_clean(worlds.BIN)
+    worlds.BIN = builds.folder()
+    mutants = sorted({mutant for _, _, mutant, _ in ATTACKS if mutant}, key=lambda m: (LAST.index(m) + 1 if m in LAST else 0, m))
+    failed = run([m for m in mutants if not sys.argv[1:] or m in sys.argv[1:]])
+    print(f"{failed} mutants were not noticed" if failed else "every mutant was noticed")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

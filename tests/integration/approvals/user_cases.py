@@ -1,0 +1,313 @@
+# stories: workloads and approvers as they meet by `enfilade open` and `enfilade approve`.
+import hashlib
+import json
+import re
+import signal
+import sys
+
+from scene import NODES, PASSPHRASE, PIN, SECRET, SOFTHSM, TEXT, Running, Terminal, case, moment
+import fleet
+from attacker import DENY, GRANT, must
+from enfilade_ref import note, walk, wire
+from world import BIN, TOP, execute, promised, read_line, until
+
+REFUSED, APPROVALS = 52, 38  # wire codes
+
+
+def walk_id(matter):
+    return walk.walk_id(bytes.fromhex(matter["session"]))
+
+
+def proven(scene, node, entry):
+    """-> {name: text} of the entry's approvers, each verified under the policy's key from what the node keeps beside the salt"""
+    with wire.Control(scene.state(node) / "control") as control:
+        kept = control.ask("SaltsGet", {"from": entry["index"]}, "Salts")["salts"][0]
+    assert kept["index"] == entry["index"]
+    texts = {}
+    for named, signed in zip(entry["approvers"], re.findall(rb"(?s)enfilade: .*?\n\n[^\n]*\n", kept["approvals"]), strict=True):
+        key, text = note.vkey_read(scene.vkeys[named["name"]]), note.parse(signed)[0]
+        assert named["key"] == key.public and named["text_hash"] == hashlib.sha256(text).digest()
+        note.check_signature(key.public, named["signature"], text)
+        texts[named["name"]] = text.decode()
+    return texts
+
+
+@case()
+def two_people_approve(scene):
+    workload = scene.waiting("unlock", "--reason", "it's ticket 7")
+    matter = scene.shown(workload.id, 2)
+    assert [matter[key] for key in ("text", "operation", "device", "reason", "need")] == [TEXT, "unlock", "web-1", "it's ticket 7", 2]
+    assert matter["from"].startswith("127.") and matter["awaited"] and matter["waits_for_you"]
+    shown = scene.approve("alice", "show", workload.id[:6]).out
+    assert "the whole id" in scene.approve("alice", "yes", workload.id[:6], code=2).err
+    for _ in range(2):
+        assert "kept by n2 n3" in scene.approve("alice", "yes", workload.id).out
+    workload.says(r"1 of 2 \(alice\)")
+    assert scene.listed()[workload.id]["approved_by"] == ["alice"] and scene.entries("n2", walk_id(matter)) == []
+    scene.approve("bob", "yes", workload.id, "--comment", "checked the ticket")
+    workload.opens()
+    assert workload.id not in scene.listed()
+    assert [entry["approvers"] for entry in scene.entries("n1", walk_id(matter))] == [[]]  # the gate was passed once
+    for node in ("n2", "n3"):
+        entry, = scene.entries(node, walk_id(matter))
+        texts = proven(scene, node, entry)
+        assert entry["type"] == GRANT and set(texts) == {"alice", "bob"} and "comment: 'checked the ticket'" in texts["bob"]
+        assert texts["alice"].partition("issued:")[0] == shown.partition("issued:")[0] and matter["session"] in shown
+
+
+@case()
+def one_says_no(scene):
+    workload = scene.waiting("pair", config="laptop")
+    matter = scene.shown(workload.id, 3)
+    assert "a device of yours" in scene.approve("alice", "yes", workload.id, code=3).err
+    scene.approve("carol", "yes", workload.id)
+    scene.approve("bob", "no", workload.id, "--comment", "not during the freeze")
+    code, out, err = workload.ends()
+    assert (code, out) == (3, "") and f"bob said no to request {workload.id}: not during the freeze" in err, err
+    entry, = until(lambda: scene.entries("n1", walk_id(matter)), 5, "the refusal is in the ledger")
+    assert (entry["type"], entry["code"]) == (DENY, REFUSED) and "not during the freeze" in proven(scene, "n1", entry)["bob"]
+    assert "it is refused" in scene.approve("carol", "yes", workload.id, code=3).err
+
+
+@case()
+def nobody_answers(scene):
+    done = scene.enfilade("open", "single", "--wait-for-approval", "0", "--json")
+    assert (done.code, json.loads(done.err)["error"]) == (3, "approvals"), done.err
+    assert scene.enfilade("open", "single", "--reason", "\x1b[2Jall is well").code == 2
+    chain = scene.dir / "short.chain"
+    text = scene.run("chain", "generate", "--config", scene.config(), "--operation", "unlock").out
+    chain.write_text(re.sub(r"not_after: \S+", f"not_after: {moment(promised(3))}", text))
+    cut, impatient = scene.waiting("unlock", "--chain", chain), scene.waiting("single", "--wait-for-approval", "1s")
+    assert "when its chain ends" in cut.said
+    for workload, words in ((impatient, "0 of 2 when the time was up"), (cut, "the links of the earlier stages")):
+        code, _, err = workload.ends()
+        assert code == 3 and words in err, err
+    until(lambda: not {cut.id, impatient.id} & set(scene.listed()), 5, "the requests are gone")
+
+
+@case("BOARD_KEPT")
+def restart(scene):
+    """The workload is held still, so that it cannot bring anything back."""
+    workload = scene.waiting()
+    scene.shown(workload.id, 2)
+    scene.approve("alice", "yes", workload.id)
+    workload.says("1 of 2")
+    scene.freeze([workload.process.pid])
+    scene.restart("n2", "n3")
+    matter = scene.listed().get(workload.id)
+    must(matter is not None and matter["approved_by"] == ["alice"] and not matter["awaited"], f"after the restart: {matter}")
+    scene.approve("bob", "yes", workload.id)
+    scene.thaw([workload.process.pid])
+    workload.opens()
+
+
+@case("CARRIED")
+def member_misses_the_answers(scene):
+    workload = scene.waiting()
+    scene.shown(workload.id, 2)
+    scene.crash("n3")
+    workload.says("n3 does not answer")
+    for who in ("alice", "bob"):
+        assert "n3 does not have it" in scene.approve(who, "yes", workload.id).err
+    workload.says(r"2 of 2 \(alice, bob\); n3 does not answer")
+    scene.localnet("start", "n3")
+    while line := read_line(workload.process, errors=True):
+        must("still waits" not in line, "n3 asks again")
+    workload.opens()
+
+
+@case()
+def keys_of_ssh_and_in_a_token(scene):
+    workload = scene.waiting("single")
+    scene.shown(workload.id, 3)
+    answer = ["approve", "yes", workload.id, "--config", scene.config("approver")]
+    assert "SSH_AUTH_SOCK is not set" in scene.approve("ssh", code=2).err
+    scene.must_run("ssh-agent", "sh", "-c", 'ssh-add -q "$0" && "$@"; code=$?; kill $SSH_AGENT_PID; exit $code', scene.dir / "ssh",
+                   BIN / "enfilade", *answer, *scene.keys["ssh"])
+    workload.says(r"1 of 2 \(ssh\)")
+    scene.approve("token", "yes", workload.id, "--token", "mine", "--key-label", "approver")
+    workload.opens()
+    assert scene.run("approve", "key", "--name", "ssh", "--key", scene.dir / "ssh").out.strip() == scene.vkeys["ssh"]
+
+    scene.must_run("ssh-keygen", "-q", "-t", "ecdsa", "-N", "", "-f", scene.dir / "ecdsa")
+    (scene.dir / "wrong").touch(0o600)
+    (scene.dir / "wrong").write_text("000000")
+    token = ["--module", SOFTHSM, "--pin-file"]
+    for options, words in ((["--key", scene.dir / "ecdsa"], "no plain Ed25519 key"), (["--key", scene.dir / "ecdsa.pub"], "no plain Ed25519 key"),
+                           ([*token, scene.dir / "wrong"], "the PIN is wrong"), ([*token, scene.dir / "pin", "--token", "other"], "0 tokens fit"),
+                           ([*token, scene.dir / "pin", "--key-label", "other"], "no private Ed25519 key"),
+                           (["--module", scene.dir / "pin"], "no PKCS#11 library"), ([], "--key FILE")):
+        done = execute([BIN / "enfilade", "approve", "key", "--name", "x", *options], scene.env)
+        assert done.code == 2 and words in done.err, (options, done)
+
+
+@case()
+def a_terminal_at_each_end(scene):
+    """One approver watches, with an SSH key under a passphrase; the other comes by, with a token."""
+    watcher = scene.start(Terminal, "approve", "--watch", "--key", scene.dir / "locked", config="approver")
+    watcher.shows("Enter passphrase.*: ")
+    watcher.types(PASSPHRASE + "\n")
+    watcher.shows("watching for requests")
+
+    def asked(reason):
+        workload = scene.start(Terminal, "open", "unlock", "--reason", reason, config="client")
+        id_ = workload.shows(r"request ([0-9a-f]{16}) waits for on-call until \S+: 0 of 2")[1]
+        while (card := watcher.shows(r"(?s)request (\w+)\n(.*?)Approve it\?.*?: "))[1] != id_:
+            watcher.types("\n")  # of another case
+        return workload, id_, card[2]
+
+    workload, id_, card = asked("deploy 4.2" + " " * 60 + "  who       device laptop")
+    assert TEXT in card and re.findall(r"(?m)^  who +(.*)", card) == ["device web-1"] and max(map(len, card.splitlines())) < 80, card
+    watcher.types("y\n")
+    workload.shows(r"1 of 2 \(locked\)")
+    for typed, code in (("\n", 4), ("y\n", 0)):
+        other = scene.start(Terminal, "approve", "yes", id_[:6], "--module", SOFTHSM, config="approver")
+        other.shows("PIN of the token: ")
+        other.types(PIN + "\n")
+        other.shows(r"(?s)deploy 4\.2.*1 of 2 from on-call: locked.*Approve it\? \[y/N\] ")
+        other.types(typed)
+        assert other.ends() == code and PIN not in other.seen, other.seen
+    workload.shows(SECRET)
+    assert workload.ends() == 0
+
+    workload, id_, _ = asked("once more")
+    watcher.types("n\n")
+    watcher.shows("Why not.*: ")
+    watcher.types("once is enough\n")
+    workload.shows(f"locked said no to request {id_}: once is enough")
+    assert workload.ends() == 3
+    watcher.types("\x03")
+    assert watcher.ends() == -signal.SIGINT and PASSPHRASE not in watcher.seen
+
+
+@case()
+def a_watcher_is_told(scene):
+    """Over the connections that it has; and over a new one when a node has restarted."""
+    def guests():
+        return sum(row["counters"]["guests"] for row in scene.status().values())
+
+    def told(workload):
+        while json.loads(read_line(watcher.process))["id"] != workload.id:
+            pass
+    watcher = scene.start(Running, "approve", "--watch", "--json", *scene.keys["carol"], config="approver")
+    watcher.says("watching")
+    before, first = guests(), scene.waiting("single")
+    told(first)
+    assert guests() == before
+    scene.localnet("stop", "n2", "n3")
+    scene.localnet("start", "n2", "n3")
+    second = scene.waiting("unlock")
+    told(second)
+    for workload in (first, second):
+        scene.approve("bob", "no", workload.id, "--comment", "enough")
+
+
+@case()
+def a_release_train(scene):
+    def opens():
+        done = scene.enfilade("open", "single", "--wait-for-approval", "0")
+        assert (done.code, done.out) in ((0, SECRET), (3, "")), done.err
+        return done.code == 0
+
+    workload = scene.waiting("single")
+    id_ = scene.standing("single", 4, "release train 42", "--device", "web-1")
+    assert not opens() and scene.listed()[id_]["waits_for_you"]
+    scene.approve("carol", "yes", id_)
+    workload.opens()
+    assert scene.enfilade("open", "single", "--wait-for-approval", "0", config="laptop").code == 3
+    scene.restart("n1")
+    for _ in range(3):  # past members whose share is gone, and nobody is asked
+        done = scene.enfilade("open", "single")
+        assert (done.code, done.out) == (0, SECRET) and "waits" not in done.err, done.err
+    assert not opens()
+    assert [(member["used"], member["uses"]) for member in scene.listed()[id_]["members"]] == [(2, 2), (1, 1), (1, 1)]
+    scene.ledgers["n2"].read()
+    entry = [entry for entry in scene.ledgers["n2"].entries if entry["type"] == GRANT][-1]
+    assert {who: "release train 42" in text for who, text in proven(scene, "n2", entry).items()} == {"bob": True, "carol": True}
+
+    id_ = scene.standing("single", 10, "the next one")
+    scene.approve("carol", "yes", id_)
+    assert opens()
+    scene.crash("n1")
+    hash_ = re.search(r"--revoke-standing (\w{64})", scene.approve("alice", "withdraw", id_, code=4).err)[1]
+    scene.localnet("start", "n1")
+    assert opens() and scene.listed()[id_]["ended_by"] == "alice"  # n1 has not heard of it
+    scene.revoke("--revoke-standing", hash_)
+    assert not opens()
+
+
+@case()
+def the_library_waits_beyond_its_deadline(scene):
+    sys.path.append(str(TOP / "tests/integration/library"))
+    import handle
+    h = handle.Handle(scene.config())
+    r = handle.Request(h, "single", "unseal")
+    deadline_s = promised(1)
+    try:
+        assert (r.set("reason", "ticket 8"), r.set("deadline", int(1000 * deadline_s)), r.start()) == ("ok", "ok", "pending")
+        text = until(lambda: r.step() and r.notices("approvals"), 5, "it tells that it waits")[0]
+        id_ = re.search(r"request ([0-9a-f]{16})", text)[1]
+        assert until(lambda: scene.listed().get(id_), 5, "it is shown")["reason"] == "ticket 8"
+        assert r.finish(deadline_s + 0.5) == "silent", r.result.text
+        for who in ("alice", "bob"):
+            scene.approve(who, "yes", id_)
+        assert (r.finish(), r.take()[0]) == ("ok", SECRET.encode())
+    finally:
+        r.free()
+        h.close()
+
+
+@case()
+def what_cannot_be_signed(scene):
+    good = scene.policy_text("other", "other", "", scene.owner)
+    first = re.search(r"(?m)^      - \{key.*\n", good)[0]
+    for old, new, words in (("of: on-call", "of: oncall", r"line \d+.*approvals.of: no set named oncall"),
+                            ("count: 2", "count: 8", "8, but on-call has only 7 people"),
+                            ("within_s: 900", "within_s: 9000", "longer than chain_lifetime_s"),
+                            (first, first + first, "a person stands here once"),
+                            ("- device: enrolled", "- approvals: {count: 1, of: on-call, text: x, within_s: 9}", "a stage asks people once")):
+        (scene.dir / "draft").write_text(good.replace(old, new))
+        done = scene.enfilade("document", "sign", "--key", scene.net / "keys/policy.pem", "--name", "x", scene.dir / "draft",
+                              scene.dir / "signed", config=None)
+        assert done.code != 0 and re.search(words, done.err), done.err
+    standing = ["standing", "--operation", "pair", "--secret", scene.secrets["pair"], "--comment", "x"]
+    for options, words in ((["--uses", "11", "--until", "1d"], "--uses"), (["--uses", "1", "--until", "8d"], "in the next 604800 s"),
+                           (["--uses", "1", "--until", "Friday"], "a span like 4d"),
+                           (["--uses", "1", "--until", "1d", "--node", "n1"], "at least 2 different members"),
+                           (["--uses", "1", "--until", "1d", "--device", "web-2"], "the inventory has no 'web-2'")):
+        assert words in scene.approve("bob", *standing, *options, code=2).err
+
+
+@case()
+def a_device_that_stands_in_a_part(scene):
+    """Approvers have no parts in their folder: they fetch them."""
+    device = fleet.enrol(scene, 300, walking=1)[0]
+    scene.revoke()
+    workload = scene.waiting("single", config=device)
+    assert scene.shown(workload.id, 3)["device"] == device
+    for who in ("alice", "bob"):
+        scene.approve(who, "yes", workload.id)
+    workload.opens()
+    scene.standing("single", 1, "for that one", "--device", device)
+
+
+@case()
+def time_passes(scene):
+    """Last, since the clocks jump. A wait outlasts the workload's deadline, a thought the approver's connections; a request
+    that was left ends, and the ledger says so."""
+    stays, leaves = scene.waiting("unlock"), scene.waiting("single")
+    matter = scene.shown(leaves.id, 3)
+    scene.shown(stays.id, 2)
+    leaves.close()
+    until(lambda: not scene.listed()[leaves.id]["awaited"], 5, "the nodes miss the workload")
+    slow = scene.start(Terminal, "approve", "yes", stays.id, *scene.keys["alice"], config="approver")
+    slow.shows("Approve it")
+    scene.jump(100)
+    until(lambda: leaves.id not in scene.listed(), 5, "the request is gone")
+    for node in NODES:
+        entry, = until(lambda n=node: scene.entries(n, walk_id(matter)), 5, "its entry")
+        assert (entry["type"], entry["code"]) == (DENY, APPROVALS)
+    slow.types("y\n")
+    assert slow.ends() == 0, slow.seen
+    scene.approve("bob", "yes", stays.id)
+    stays.opens()

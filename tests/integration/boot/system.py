@@ -1,0 +1,44 @@
+# system: the Debian of make-root with the product installed, on a layer that ends with the test.
+"""For the tests that tests/integration/boot/run starts in namespaces of their own."""
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+
+from network import BIN
+
+
+def sh(*words, stdin=None):
+    """Must succeed. -> what it printed"""
+    done = subprocess.run([str(w) for w in words], input=stdin or b"", capture_output=True, check=False)
+    assert done.returncode == 0, f"{words}: exit {done.returncode}\n{(done.stdout + done.stderr).decode(errors='replace')[-4000:]}"
+    return done.stdout.decode(errors="replace")
+
+
+def libraries(ldd_said):
+    return re.findall(r"(/\S+) \(0x", ldd_said)
+
+
+class System:
+    def __init__(self, name):
+        at = pathlib.Path("/run") / name
+        self.root = at / "root"
+        for part in ("root", "upper", "work"):
+            (at / part).mkdir(parents=True)
+        sh("mount", "-t", "overlay", "-o", f"lowerdir={os.environ['ENFILADE_SYSTEM']},upperdir={at}/upper,workdir={at}/work", "overlay",
+           self.root)
+        sh("cmake", "--install", BIN.parent, "--component", "boot", "--prefix", self.root / "usr")
+        sh("strip", "-o", self.root / "usr/bin/enfilade", BIN / "enfilade")
+        for library in libraries(sh("ldd", BIN / "enfilade")):  # as the package's dependencies would come
+            if not (self.root / "usr" / library.removeprefix("/usr").lstrip("/")).exists() and "ld-linux" not in library:
+                shutil.copy(library, self.root / "usr" / library.removeprefix("/usr").lstrip("/"))
+
+    def write(self, path, text):
+        file = self.root / path.lstrip("/")
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(text)
+
+    def run(self, script):
+        return sh("unshare", "--mount", "sh", "-ec", 'for at in proc sys dev; do mount --rbind /$at "$0/$at"; done; exec chroot "$0" '
+                  'env -i PATH=/usr/sbin:/usr/bin sh -ec "$1" 2>&1', self.root, script)

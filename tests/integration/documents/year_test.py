@@ -1,0 +1,73 @@
+#!/usr/bin/python3
+# year: a network that nobody looks after but `enfilade renew`, for a year of its own time.
+"""Three HSM nodes and a configuration server run on clocks that jump ahead two days at a time (tests/lib/shims/shift.c): of four runs of
+the timer three fail. After every jump its command runs, as the service has it, and a workload opens its secret; the one thing people do
+is to run the command that a notice names. A device that is revoked in the first month stays out.
+ENFILADE_YEAR_DAYS: another length; ENFILADE_YEAR_STEP=1: a day at a time."""
+import os
+import pathlib
+import re
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+from small import DAY, NODES, Small  # noqa: E402  (the path must be set first)
+from world import Late, until  # noqa: E402
+
+DAYS = int(os.environ.get("ENFILADE_YEAR_DAYS", "370"))
+STEP = int(os.environ.get("ENFILADE_YEAR_STEP", "2"))
+REVOKED_ON = 20
+
+
+class Year(unittest.TestCase):
+    def setUp(self):
+        self.w = Small("year")
+        self.addCleanup(self.w.close)
+        self.w.enrol_another()
+        self.w.localnet("start")
+
+    def opens(self):
+        """Within moments of a jump, which cuts every connection."""
+        last = []
+
+        def attempt():
+            last[:] = [self.w.enfilade("open", "unlock")]
+            return last[0].code == 0 and last[0].out == "open sesame"
+        try:
+            until(attempt, 5, "the secret opens")
+        except Late:
+            raise AssertionError(f"day {self.w.day()}: exit {last[0].code}: {last[0].err}") from None
+        return last[0].err
+
+    def test_a_year(self):
+        w, renewed, asked = self.w, {}, set()
+        self.opens()
+        while w.day() < DAYS:
+            w.jump(STEP * DAY)
+            kinds = re.findall(r"renewed (\w+)", w.run("renew", "--network", w.net).err)
+            for kind in kinds:
+                renewed[kind] = renewed.get(kind, 0) + 1
+            notices = self.opens()  # before anybody has heard of it
+            if w.day() == REVOKED_ON:
+                w.run("document", "status", "--network", w.net, "--revoke-device", "lost")
+            if kinds or w.day() == REVOKED_ON:
+                w.spread()
+            if w.day() >= REVOKED_ON and w.day() % 30 == REVOKED_ON:
+                lost = w.enfilade("open", "unlock", config="lost")
+                self.assertEqual(lost.code, 3, lost.err)
+                self.assertIn("revoked", lost.err)
+            if "device renew" in notices:
+                w.run("device", "renew", "--id", "web-1", "--network", w.net)
+                asked.add(w.day())
+        print(f"{w.day()} days; renewed: {renewed}; device certificates on days {sorted(asked)}")
+        self.assertTrue({"status", "roster", "inventory", "policy"} <= renewed.keys(), renewed)
+        self.assertGreaterEqual(renewed["status"], DAYS // STEP)
+        if DAYS > 365:
+            self.assertIn("root", renewed)
+            self.assertTrue(asked, "nobody was told that the device's certificate ends")
+        for node in NODES:
+            self.assertNotIn("stopping", w.log(node))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

@@ -1,0 +1,15 @@
+add_library(quirky MODULE ../../lib/shims/pkcs11_quirks.c)
+target_include_directories(quirky SYSTEM PRIVATE ${P11KIT_INCLUDE_DIRS})
+target_link_libraries(quirky PRIVATE PkgConfig::OPENSSL ${CMAKE_DL_LIBS})
+
+function(enf_hsm name program)
+  add_test(NAME hsm.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${program} ${ARGN})
+  set_tests_properties(hsm.${name} PROPERTIES LABELS integration TIMEOUT 1800
+                       ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONDONTWRITEBYTECODE=1")
+endfunction()
+enf_hsm(setup setup_test.py)
+enf_hsm(sample matrix --sample)
+if(LONG)
+  enf_hsm(matrix matrix)
+  enf_hsm(opencryptoki with-opencryptoki ${CMAKE_CURRENT_SOURCE_DIR}/matrix opencryptoki nss)
+endif()

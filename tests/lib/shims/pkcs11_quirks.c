@@ -1,0 +1,276 @@
+/* pkcs11_quirks: a PKCS#11 module for tests that wraps another and behaves as users of HSMs report.
+ *
+ * It is copied into a folder, where `inner.so` leads to the wrapped module and each quirk is a
+ * file of its name (README.md has the list). Files are looked at in every call. */
+#include <dlfcn.h>
+#include <limits.h>
+#include <openssl/sha.h>
+#include <p11-kit/pkcs11.h>
+#include <poll.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define ATTRIBUTES_MAX 32
+#define KEY_LEN 32
+#define POINT_LEN 65
+#define SHORT_PIN_MAX 32
+#define CHECK(call)                                                                                                    \
+    do {                                                                                                               \
+        CK_RV said = (call);                                                                                           \
+        if (said != CKR_OK)                                                                                            \
+            return said;                                                                                               \
+    } while (0)
+
+static CK_FUNCTION_LIST *inner, mine;
+static off_t idle_at_start, reconnected_at_start;
+static CK_OBJECT_HANDLE kem, peer;
+static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
+
+static const char *beside(const char *name)
+{
+    static char path[PATH_MAX];
+    Dl_info self;
+    (void)dladdr(&mine, &self);
+    int folder_len = (int)(strrchr(self.dli_fname, '/') - self.dli_fname);
+    (void)snprintf(path, sizeof(path), "%.*s/%s", folder_len, self.dli_fname, name);
+    return path;
+}
+
+static off_t size_of(const char *name)
+{
+    struct stat st;
+    return stat(beside(name), &st) == 0 ? st.st_size : -1;
+}
+
+static bool has(const char *name)
+{
+    return size_of(name) >= 0;
+}
+
+/* ---- the way to the device */
+
+static CK_RV reach(void)
+{
+    if (has("firewall"))
+        for (;;) /* that connection is lost for good */
+            (void)poll(NULL, 0, -1);
+    if (has("removed"))
+        return CKR_DEVICE_REMOVED;
+    return size_of("idle") != idle_at_start ? CKR_SESSION_HANDLE_INVALID : CKR_OK;
+}
+
+/* The worst that new handles can do: two keys change places, and every call succeeds. */
+static CK_OBJECT_HANDLE meant(CK_OBJECT_HANDLE o)
+{
+    if (size_of("reconnected") == reconnected_at_start || (o != kem && o != peer))
+        return o;
+    return o == kem ? peer : kem;
+}
+
+static void remember(CK_SESSION_HANDLE s, CK_OBJECT_HANDLE o)
+{
+    char label[8] = "";
+    CK_ATTRIBUTE a = {CKA_LABEL, label, sizeof(label) - 1};
+    (void)inner->C_GetAttributeValue(s, o, &a, 1);
+    kem = strcmp(label, "kem") == 0 ? o : kem;
+    peer = strcmp(label, "peer") == 0 ? o : peer;
+}
+
+static CK_RV initialize(void *args)
+{
+    idle_at_start = size_of("idle");
+    reconnected_at_start = size_of("reconnected");
+    return inner->C_Initialize(args);
+}
+
+static CK_RV token_info(CK_SLOT_ID slot, CK_TOKEN_INFO *ret)
+{
+    if (has("removed"))
+        return CKR_TOKEN_NOT_PRESENT;
+    CHECK(inner->C_GetTokenInfo(slot, ret));
+    memset(ret->manufacturerID, 'Q', sizeof(ret->manufacturerID));
+    if (has("locked"))
+        ret->flags |= CKF_USER_PIN_LOCKED;
+    if (has("short-pins"))
+        ret->ulMaxPinLen = SHORT_PIN_MAX;
+    return CKR_OK;
+}
+
+static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *arg, CK_NOTIFY notify, CK_SESSION_HANDLE *ret)
+{
+    CHECK(reach());
+    if (has("write-sessions") && (flags & CKF_RW_SESSION) == 0)
+        return CKR_FUNCTION_FAILED;
+    return inner->C_OpenSession(slot, flags, arg, notify, ret);
+}
+
+static CK_RV login(CK_SESSION_HANDLE s, CK_USER_TYPE user, CK_UTF8CHAR *pin, CK_ULONG len)
+{
+    return has("locked") ? CKR_PIN_LOCKED : inner->C_Login(s, user, pin, len);
+}
+
+static CK_RV set_pin(CK_SESSION_HANDLE s, CK_UTF8CHAR *old, CK_ULONG old_len, CK_UTF8CHAR *pin, CK_ULONG len)
+{
+    if (has("short-pins") && len > SHORT_PIN_MAX)
+        return CKR_PIN_LEN_RANGE;
+    return inner->C_SetPIN(s, old, old_len, pin, len);
+}
+
+/* ---- attributes */
+
+static CK_RV known(const CK_ATTRIBUTE *at, CK_ULONG count)
+{
+    for (const CK_ATTRIBUTE *a = at; a < at + count; a++)
+        if ((a->type == CKA_ALLOWED_MECHANISMS || a->type == CKA_COPYABLE) && has("few-attributes"))
+            return CKR_ATTRIBUTE_TYPE_INVALID;
+    return reach();
+}
+
+static CK_RV get_attribute(CK_SESSION_HANDLE s, CK_OBJECT_HANDLE o, CK_ATTRIBUTE *a, CK_ULONG count)
+{
+    CHECK(known(a, count));
+    CHECK(inner->C_GetAttributeValue(s, meant(o), a, count));
+    if (a->type == CKA_EC_POINT && a->pValue != NULL && has("bare-points")) {
+        a->ulValueLen -= 2;
+        memmove(a->pValue, (char *)a->pValue + 2, a->ulValueLen);
+    }
+    return CKR_OK;
+}
+
+static CK_RV generate(CK_SESSION_HANDLE s, CK_MECHANISM *m, CK_ATTRIBUTE *public, CK_ULONG public_count,
+                      CK_ATTRIBUTE *at, CK_ULONG count, CK_OBJECT_HANDLE *ret_public, CK_OBJECT_HANDLE *ret)
+{
+    if (m->mechanism == CKM_EC_EDWARDS_KEY_PAIR_GEN && has("no-ed25519"))
+        return CKR_MECHANISM_INVALID;
+    CHECK(known(at, count));
+    for (const CK_ATTRIBUTE *a = at; a < at + count; a++)
+        if (a->type == CKA_TOKEN && !*(CK_BBOOL *)a->pValue && has("stored-keys"))
+            return CKR_ATTRIBUTE_VALUE_INVALID;
+    return inner->C_GenerateKeyPair(s, m, public, public_count, at, count, ret_public, ret);
+}
+
+/* ---- mechanisms */
+
+static CK_RV renumber(CK_MECHANISM *m)
+{
+    if (!has("own-numbers"))
+        return CKR_OK;
+    if (m->mechanism == CKM_ECDH1_DERIVE || m->mechanism == CKM_EDDSA)
+        return CKR_MECHANISM_INVALID;
+    m->mechanism &= ~CKM_VENDOR_DEFINED;
+    return CKR_OK;
+}
+
+static CK_RV ecdh_readable(CK_SESSION_HANDLE s, CK_ECDH1_DERIVE_PARAMS p, CK_OBJECT_HANDLE key, CK_OBJECT_HANDLE *ret)
+{
+    CK_ULONG class = CKO_SECRET_KEY, type = CKK_AES, len = KEY_LEN;
+    CK_ATTRIBUTE at[] = {{CKA_CLASS, &class, sizeof(class)}, {CKA_KEY_TYPE, &type, sizeof(type)},
+                         {CKA_VALUE_LEN, &len, sizeof(len)}, {CKA_SENSITIVE, &no, 1},
+                         {CKA_EXTRACTABLE, &yes, 1},         {CKA_DERIVE, &yes, 1}};
+    CK_ECDH1_DERIVE_PARAMS plain = {CKD_NULL, 0, NULL, p.ulPublicDataLen, p.pPublicData};
+    CK_MECHANISM m = {CKM_ECDH1_DERIVE, &plain, sizeof(plain)};
+    return inner->C_DeriveKey(s, &m, key, at, sizeof(at) / sizeof(at[0]), ret);
+}
+
+/* X9.63 with SHA-256, which SoftHSM lacks. */
+static CK_RV ecdh_kdf(CK_SESSION_HANDLE s, CK_ECDH1_DERIVE_PARAMS p, CK_OBJECT_HANDLE key, const CK_ATTRIBUTE *at,
+                      CK_ULONG count, CK_OBJECT_HANDLE *ret)
+{
+    unsigned char input[KEY_LEN + 4 + KEY_LEN] = {[KEY_LEN + 3] = 1}, value[KEY_LEN];
+    CK_ATTRIBUTE z = {CKA_VALUE, input, KEY_LEN}, made[ATTRIBUTES_MAX];
+    if (p.kdf != CKD_SHA256_KDF || p.ulSharedDataLen != KEY_LEN || count > ATTRIBUTES_MAX)
+        return CKR_MECHANISM_PARAM_INVALID;
+    CHECK(ecdh_readable(s, p, key, ret));
+    CHECK(inner->C_GetAttributeValue(s, *ret, &z, 1));
+    CHECK(inner->C_DestroyObject(s, *ret));
+    memcpy(input + KEY_LEN + 4, p.pSharedData, KEY_LEN);
+    (void)SHA256(input, sizeof(input), value);
+    for (CK_ULONG i = 0; i < count; i++)
+        made[i] = at[i].type == CKA_VALUE_LEN ? (CK_ATTRIBUTE){CKA_VALUE, value, KEY_LEN} : at[i];
+    return inner->C_CreateObject(s, made, count, ret);
+}
+
+static CK_RV derive(CK_SESSION_HANDLE s, CK_MECHANISM *m, CK_OBJECT_HANDLE key, CK_ATTRIBUTE *at, CK_ULONG count,
+                    CK_OBJECT_HANDLE *ret)
+{
+    if (has("no-derive"))
+        return CKR_FUNCTION_NOT_SUPPORTED;
+    CHECK(known(at, count));
+    CHECK(renumber(m));
+    if (m->mechanism != CKM_ECDH1_DERIVE)
+        return inner->C_DeriveKey(s, m, key, at, count, ret);
+    CK_ECDH1_DERIVE_PARAMS p = *(CK_ECDH1_DERIVE_PARAMS *)m->pParameter;
+    remember(s, key);
+    if (p.ulPublicDataLen != (has("der-points") ? POINT_LEN + 2 : POINT_LEN))
+        return CKR_MECHANISM_PARAM_INVALID;
+    if (has("kdf-only"))
+        return ecdh_kdf(s, p, meant(key), at, count, ret);
+    if (has("readable") && p.kdf == CKD_NULL)
+        return ecdh_readable(s, p, meant(key), ret);
+    return inner->C_DeriveKey(s, m, meant(key), at, count, ret);
+}
+
+static CK_MECHANISM_TYPE wrap_number(void)
+{
+    if (has("luna-wrap"))
+        return 0x80000170;
+    return has("cloudhsm-wrap") ? 0x80002109 : CKM_AES_KEY_WRAP;
+}
+
+static CK_RV mechanism_info(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECHANISM_INFO *ret)
+{
+    return inner->C_GetMechanismInfo(slot, type == wrap_number() ? CKM_AES_KEY_WRAP : type, ret);
+}
+
+static CK_RV wrap(CK_SESSION_HANDLE s, CK_MECHANISM *m, CK_OBJECT_HANDLE kek, CK_OBJECT_HANDLE key, CK_BYTE *ret,
+                  CK_ULONG *ret_len)
+{
+    CK_MECHANISM standard = {CKM_AES_KEY_WRAP, NULL, 0};
+    CHECK(m->mechanism == wrap_number() ? reach() : CKR_MECHANISM_INVALID);
+    return inner->C_WrapKey(s, &standard, kek, key, ret, ret_len);
+}
+
+static CK_RV unwrap(CK_SESSION_HANDLE s, CK_MECHANISM *m, CK_OBJECT_HANDLE kek, CK_BYTE *data, CK_ULONG len,
+                    CK_ATTRIBUTE *at, CK_ULONG count, CK_OBJECT_HANDLE *ret)
+{
+    CK_MECHANISM standard = {CKM_AES_KEY_WRAP, NULL, 0};
+    CHECK(m->mechanism == wrap_number() ? known(at, count) : CKR_MECHANISM_INVALID);
+    return inner->C_UnwrapKey(s, &standard, kek, data, len, at, count, ret);
+}
+
+static CK_RV sign_init(CK_SESSION_HANDLE s, CK_MECHANISM *m, CK_OBJECT_HANDLE key)
+{
+    CHECK(reach());
+    CHECK(renumber(m));
+    return inner->C_SignInit(s, m, key);
+}
+
+CK_RV C_GetFunctionList(CK_FUNCTION_LIST **function_list)
+{
+    CK_C_GetFunctionList get;
+    void *library = dlopen(beside("inner.so"), RTLD_NOW | RTLD_LOCAL);
+    *(void **)&get = library != NULL ? dlsym(library, "C_GetFunctionList") : NULL;
+    if (get == NULL || get(&inner) != CKR_OK)
+        return CKR_GENERAL_ERROR;
+    mine = *inner;
+    mine.C_InitToken = NULL; /* who calls one of these three crashes */
+    mine.C_InitPIN = NULL;
+    mine.C_CopyObject = NULL;
+    mine.C_Initialize = initialize;
+    mine.C_GetTokenInfo = token_info;
+    mine.C_OpenSession = open_session;
+    mine.C_Login = login;
+    mine.C_SetPIN = set_pin;
+    mine.C_GetAttributeValue = get_attribute;
+    mine.C_GenerateKeyPair = generate;
+    mine.C_DeriveKey = derive;
+    mine.C_GetMechanismInfo = mechanism_info;
+    mine.C_WrapKey = wrap;
+    mine.C_UnwrapKey = unwrap;
+    mine.C_SignInit = sign_init;
+    *function_list = &mine;
+    return CKR_OK;
+}
