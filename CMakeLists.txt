@@ -117,7 +117,7 @@ if(SUBPROJECT)
 endif()
 # Only the files that name the version are compiled again when it changes.
 set(version ENFILADE_VERSION="${PROJECT_VERSION}")
-set_property(SOURCE orchestrator/cli/main.c TARGET_DIRECTORY enfilade APPEND PROPERTY COMPILE_DEFINITIONS ${version})
+set_property(SOURCE orchestrator/main.c TARGET_DIRECTORY enfilade APPEND PROPERTY COMPILE_DEFINITIONS ${version})
 # The programs find one another beside themselves, here as after installation.
 set_target_properties(enfilade PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 if(NOT CLIENT_ONLY)

@@ -21,7 +21,7 @@ if(SUBPROJECT)
 endif()
 include(linking/install.cmake)
 
-add_executable(enfilade)
+add_executable(enfilade main.c)
 add_subdirectory(cli)
 add_subdirectory(admin)
 add_subdirectory(evidence)

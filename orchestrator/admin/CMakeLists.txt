@@ -1,5 +1,5 @@
 # The commands of enfilade that operators, owners, approvers and auditors use.
-target_sources(enfilade PRIVATE control.c network_precheck.c envelope_index.c policy_location.c precheck.c time_zones.c)
+target_sources(enfilade PRIVATE admin.c control.c network_precheck.c envelope_index.c policy_location.c precheck.c time_zones.c)
 foreach(family approve audit collateral device document evidence network node policy reseal seal)
   add_subdirectory(${family})
 endforeach()

@@ -11,7 +11,7 @@
 #define EXPLANATION_MAX (64u * 1024u)
 #define BLAMES_MAX 16
 
-struct turn {
+struct execution {
     struct enf_request *r;
     struct enf *e;
     struct outcome *outcome;
@@ -22,13 +22,13 @@ struct turn {
 
 /* ---- changes */
 
-static const struct document *held_envelope(const struct turn *t)
+static const struct document *held_envelope(const struct execution *t)
 {
     const struct client_operation *op = t->r->order.wanted;
     return shelf_find_envelope(depot_shelf(t->e->depot), op->owner.public, op->envelope);
 }
 
-static struct marks marks_now(const struct turn *t, const struct document *envelope)
+static struct marks marks_now(const struct execution *t, const struct document *envelope)
 {
     struct marks m = {.is_known = true};
     depot_device_hash(t->e->depot, m.device);
@@ -51,7 +51,7 @@ static unsigned marks_differ(const struct marks *then, const struct marks *now)
            (memcmp(then->device, now->device, HASH_LEN) != 0 ? ENF_CHANGED_DEVICE : 0);
 }
 
-static struct marks *handle_marks(const struct turn *t)
+static struct marks *handle_marks(const struct execution *t)
 {
     return &t->r->queue->marks[t->r->order.wanted - t->e->config->operations];
 }
@@ -65,7 +65,7 @@ static void describe(struct outcome *o, const struct document *envelope)
 }
 
 /* Once for each reason. */
-static void tell_waiting(const struct turn *t, const struct err *why)
+static void tell_waiting(const struct execution *t, const struct err *why)
 {
     char text[ERR_TEXT_MAX + 32];
     if (why->code == t->r->said)
@@ -78,7 +78,7 @@ static void tell_waiting(const struct turn *t, const struct err *why)
 }
 
 /* false: another request came in between. */
-static bool ask_servers(const struct turn *t, const struct open_order *order)
+static bool ask_servers(const struct execution *t, const struct open_order *order)
 {
     struct err why = {0};
     (void)!open_look(t->e, order, t->r->is_warm, &why);
@@ -90,7 +90,7 @@ static bool ask_servers(const struct turn *t, const struct open_order *order)
     return true;
 }
 
-static uint64_t watch(const struct turn *t, struct open_order *order)
+static uint64_t watch(const struct execution *t, struct open_order *order)
 {
     struct enf_request *r = t->r;
     if (!r->marks.is_known)
@@ -112,7 +112,7 @@ static uint64_t watch(const struct turn *t, struct open_order *order)
 
 /* ---- who is to blame */
 
-static struct blame *find_blame(struct turn *t, int code)
+static struct blame *find_blame(struct execution *t, int code)
 {
     for (size_t i = 0; i < t->blame_count; i++)
         if (t->blames[i].code == code)
@@ -121,7 +121,7 @@ static struct blame *find_blame(struct turn *t, int code)
 }
 
 /* Of several with one code the last counts, but one that has refused before one that has only failed. */
-static void note_blame(struct turn *t, const struct enf_visit *v)
+static void note_blame(struct execution *t, const struct enf_visit *v)
 {
     struct blame *b = find_blame(t, v->result);
     if (b == NULL && t->blame_count < BLAMES_MAX)
@@ -138,7 +138,7 @@ static void note_blame(struct turn *t, const struct enf_visit *v)
 
 static void on_visit(void *arg, const struct enf_visit *v)
 {
-    struct turn *t = arg;
+    struct execution *t = arg;
     if (v->result != 0)
         note_blame(t, v);
     queue_tell_visit(t->r->queue, v);
@@ -148,7 +148,7 @@ static void on_visit(void *arg, const struct enf_visit *v)
 
 static int on_begin(void *arg, uint64_t plain_len)
 {
-    struct turn *t = arg;
+    struct execution *t = arg;
     struct outcome *o = t->outcome;
     outcome_free_secret(o->secret); /* of a walk that was made in vain */
     o->secret = NULL;
@@ -167,7 +167,7 @@ static int on_begin(void *arg, uint64_t plain_len)
 
 static int keep_piece(void *arg, struct bytes piece)
 {
-    const struct turn *t = arg;
+    const struct execution *t = arg;
     struct enf_secret *s = t->outcome->secret;
     if (piece.len > secret_len(s->secret) - s->used)
         return ERR_TOO_LONG;
@@ -179,14 +179,14 @@ static int keep_piece(void *arg, struct bytes piece)
 
 static int write_piece(void *arg, struct bytes piece)
 {
-    struct turn *t = arg;
+    struct execution *t = arg;
     t->outcome->len += piece.len;
     return output_write(t->r->output, piece, t->e->loop, queue_until_ms(t->r->queue), &t->refused);
 }
 
 /* ---- unsealing */
 
-static void succeed(const struct turn *t)
+static void succeed(const struct execution *t)
 {
     struct outcome *o = t->outcome;
     struct marks now = marks_now(t, t->e->envelope);
@@ -199,7 +199,7 @@ static void succeed(const struct turn *t)
     }
 }
 
-static uint64_t fail(struct turn *t, int code)
+static uint64_t fail(struct execution *t, int code)
 {
     struct outcome *o = t->outcome;
     const struct enf_request *r = t->r;
@@ -223,7 +223,7 @@ static uint64_t fail(struct turn *t, int code)
     return now + o->pause_ms;
 }
 
-static uint64_t unseal(struct turn *t, struct open_order *order)
+static uint64_t unseal(struct execution *t, struct open_order *order)
 {
     struct outcome *o = t->outcome;
     buf_init(&o->explanation, EXPLANATION_MAX);
@@ -242,7 +242,7 @@ static uint64_t unseal(struct turn *t, struct open_order *order)
 
 uint64_t turn_run(struct enf_request *r, uint64_t ms, struct outcome *ret)
 {
-    struct turn t = {.r = r, .e = r->queue->e, .outcome = ret};
+    struct execution t = {.r = r, .e = r->queue->e, .outcome = ret};
     struct open_order order = r->order;
     order.deadline_ms = ms;
     order.chain_path = r->chain_path;

@@ -32,7 +32,7 @@ struct azure {
     struct metadata service; /* without a name: it is never asked */
     uint64_t timeout_ms;
     struct buf kept[KEPT_COUNT];
-    struct limit fresh; /* of what is kept */
+    struct time_limit fresh; /* of what is kept */
 };
 
 static void forget(struct azure *a)
@@ -92,7 +92,7 @@ static int azure_open(const char *const *settings, void **ret, struct err *err)
 /* ---- the metadata service */
 
 /* *ret is NULL for an answer that is not JSON. */
-static int ask(const struct azure *a, const char *path, const char *question, struct limit limit, json_t **ret,
+static int ask(const struct azure *a, const char *path, const char *question, struct time_limit limit, json_t **ret,
                struct err *err)
 {
     struct buf body;
@@ -158,7 +158,7 @@ static int fetch_td_quote(struct azure *a, const atomic_bool *stop, struct err *
 /* Without them a node looks in its collateral. */
 static void fetch_certificates(struct azure *a, const atomic_bool *stop)
 {
-    struct limit limit = limit_start(a->timeout_ms < OPTIONAL_MS ? a->timeout_ms : OPTIONAL_MS, stop);
+    struct time_limit limit = limit_start(a->timeout_ms < OPTIONAL_MS ? a->timeout_ms : OPTIONAL_MS, stop);
     struct bundle b = {0};
     json_t *answer = NULL;
     if (ask(a, "/metadata/THIM/amd/certification", NULL, limit, &answer, NULL) == 0 &&

@@ -56,7 +56,7 @@ static int check_size(const char *folder, const char *format, struct err *err)
     return rc == ERR_TOO_LONG ? err_set(err, ERR_CONFIG, "what it wrote: %s", why.text) : 0;
 }
 
-static int await(struct child *child, const struct limit *limit, const char *folder, const char *format,
+static int await(struct child *child, const struct time_limit *limit, const char *folder, const char *format,
                  struct err *err)
 {
     for (uint64_t measured_ms = 0; !child_has_ended(child, LIMIT_TICK_MS);) {
@@ -71,7 +71,7 @@ static int await(struct child *child, const struct limit *limit, const char *fol
 
 static int run(struct command c, const struct attest_job *job, const char *folder, struct err *err)
 {
-    struct limit limit = limit_start(c.timeout_ms, job->stop);
+    struct time_limit limit = limit_start(c.timeout_ms, job->stop);
     struct child child;
     c.argv[c.count] = job->format;
     c.argv[c.count + 1] = folder;

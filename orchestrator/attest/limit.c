@@ -8,17 +8,17 @@ static uint64_t monotonic_ms(void)
     return clock.monotonic_ms(clock.arg);
 }
 
-struct limit limit_start(uint64_t span_ms, const atomic_bool *stop)
+struct time_limit limit_start(uint64_t span_ms, const atomic_bool *stop)
 {
-    return (struct limit){monotonic_ms(), span_ms, stop};
+    return (struct time_limit){monotonic_ms(), span_ms, stop};
 }
 
-uint64_t limit_used_ms(const struct limit *l)
+uint64_t limit_used_ms(const struct time_limit *l)
 {
     return monotonic_ms() - l->from_ms;
 }
 
-int limit_check(const struct limit *l, struct err *err)
+int limit_check(const struct time_limit *l, struct err *err)
 {
     if (limit_used_ms(l) < l->span_ms && (l->stop == NULL || !*l->stop))
         return 0;

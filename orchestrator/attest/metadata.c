@@ -12,7 +12,7 @@
 
 struct exchange {
     int fd;
-    const struct limit *limit;
+    const struct time_limit *limit;
     BIO *socket;
     BIO *request; /* in memory: OpenSSL's own write to a socket may raise SIGPIPE */
     OSSL_HTTP_REQ_CTX *http;
@@ -118,7 +118,7 @@ static int receive_body(const struct exchange *x, struct buf *out, struct err *e
     return 0;
 }
 
-int metadata_ask(const struct metadata *m, const char *path, const char *json, const struct limit *limit,
+int metadata_ask(const struct metadata *m, const char *path, const char *json, const struct time_limit *limit,
                  struct buf *out, struct err *err)
 {
     struct exchange x = {.fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), .limit = limit};

@@ -19,7 +19,7 @@ struct metadata {
 MUST_CHECK int metadata_init(struct metadata *m, const char *address, struct err *err);
 /* POST with this JSON, GET when it is NULL. Appends the body of an answer 200. ERR_UNAVAILABLE,
  * ERR_DEADLINE, ERR_NOMEM. */
-MUST_CHECK int metadata_ask(const struct metadata *m, const char *path, const char *json, const struct limit *limit,
-                            struct buf *out, struct err *err);
+MUST_CHECK int metadata_ask(const struct metadata *m, const char *path, const char *json,
+                            const struct time_limit *limit, struct buf *out, struct err *err);
 
 #endif

@@ -52,7 +52,7 @@ static bool is_due(const struct ring_key *key, const void *name, size_t len)
     return !key->is_asked && (name == NULL || (strlen(key->name) == len && memcmp(key->name, name, len) == 0));
 }
 
-bool keyring_look(struct keyring *ring, const void *name, size_t name_len)
+bool keyring_look(struct key_list *ring, const void *name, size_t name_len)
 {
     bool is_new = ring->count == 0, has_work = is_new;
     for (size_t i = 0; i < ring->count; i++)
@@ -71,14 +71,14 @@ bool keyring_look(struct keyring *ring, const void *name, size_t name_len)
     return true;
 }
 
-struct enf *keyring_handle(struct keyring *ring)
+struct enf *keyring_handle(struct key_list *ring)
 {
     if (ring->e == NULL)
         ring->e = open_handle();
     return ring->e;
 }
 
-void keyring_close(struct keyring *ring)
+void keyring_close(struct key_list *ring)
 {
     enf_close(ring->e);
     memset(ring, 0, sizeof(*ring));

@@ -18,16 +18,16 @@ struct ring_key {
     uint8_t spki[KEYRING_SPKI_LEN];
 };
 
-struct keyring { /* zeroed: empty */
+struct key_list { /* zeroed: empty */
     struct enf *e;
     size_t count; /* 0: client.yaml has not been read */
     struct ring_key keys[KEYRING_MAX];
 };
 
 /* Finds the public keys that are not known yet; with a name only that one's. false: client.yaml cannot be used. */
-bool keyring_look(struct keyring *ring, const void *name, size_t name_len);
-struct enf *keyring_handle(struct keyring *ring); /* opened at the first call; NULL: it cannot be */
-void keyring_close(struct keyring *ring);         /* the handle and all that is known */
+bool keyring_look(struct key_list *ring, const void *name, size_t name_len);
+struct enf *keyring_handle(struct key_list *ring); /* opened at the first call; NULL: it cannot be */
+void keyring_close(struct key_list *ring);         /* the handle and all that is known */
 
 /* One walk. 0 or ENF_ERR_*. */
 int keyring_sign(struct enf *e, const char *name, const uint8_t digest[KEYRING_DIGEST_LEN],

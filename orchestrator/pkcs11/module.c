@@ -20,7 +20,7 @@ struct session {
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct {
     bool is_initialized, is_inherited, watches_forks;
-    struct keyring ring;
+    struct key_list ring;
     struct session sessions[SESSIONS_MAX];
 } module;
 

@@ -82,7 +82,7 @@ static bool value_of(struct object o, CK_ATTRIBUTE_TYPE type, struct value *v)
     }
 }
 
-struct object object_find(const struct keyring *ring, CK_OBJECT_HANDLE handle)
+struct object object_find(const struct key_list *ring, CK_OBJECT_HANDLE handle)
 {
     CK_ULONG index = (handle - 1) / 2;
     bool is_there = handle > 0 && index < ring->count && ring->keys[index].can_sign;

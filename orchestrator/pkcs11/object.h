@@ -12,7 +12,7 @@ struct object {
 
 #define OBJECT_LAST (2 * KEYRING_MAX) /* handles count from 1 */
 
-struct object object_find(const struct keyring *ring, CK_OBJECT_HANDLE handle);
+struct object object_find(const struct key_list *ring, CK_OBJECT_HANDLE handle);
 CK_RV object_read(struct object o, CK_ATTRIBUTE *all, CK_ULONG count); /* as C_GetAttributeValue */
 bool object_matches(struct object o, const CK_ATTRIBUTE *all, CK_ULONG count);
 

@@ -1,5 +1,6 @@
 /* approve: enfilade approve: what an approver lists, answers and watches. */
 #include "common/base/unicode_line.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/approve/answer.h"
 #include "orchestrator/admin/approve/card.h"
 #include "orchestrator/admin/approve/standing.h"
@@ -39,7 +40,7 @@ static const char help[] =
     "is\n"
     "needed: it is a hash of session, device and reason.\n";
 
-struct desk { /* one run */
+struct approve_run { /* one run */
     const char *config_path, *name, *id;
     bool as_json, watches;
     struct pen_place place;
@@ -51,21 +52,21 @@ struct desk { /* one run */
     struct docket docket;
 };
 
-static bool asks_first(const struct desk *d)
+static bool asks_first(const struct approve_run *d)
 {
     return terminal_is_there() && !d->as_json;
 }
 
 /* ---- looking */
 
-static int look(struct desk *d, bool in_haste, struct err *err)
+static int look(struct approve_run *d, bool in_haste, struct err *err)
 {
     TRY(rounds_gather(&d->rounds, in_haste, err));
     return docket_fill(&d->docket, &d->rounds, err);
 }
 
 /* What is not shown, though it may be there. */
-static void write_gaps(const struct desk *d, struct buf *out)
+static void write_gaps(const struct approve_run *d, struct buf *out)
 {
     for (size_t i = 0; i < d->rounds.count; i++)
         if (d->rounds.stops[i]->board == NULL)
@@ -74,7 +75,7 @@ static void write_gaps(const struct desk *d, struct buf *out)
         buf_printf(out, "enfilade: %s\n", d->docket.doubt.text);
 }
 
-static void say_gaps(const struct desk *d)
+static void say_gaps(const struct approve_run *d)
 {
     struct buf gaps;
     buf_init(&gaps, JSON_MAX);
@@ -100,7 +101,7 @@ static void print_json(struct matter *const *matters, size_t count, bool as_list
     (void)cli_print(&out);
 }
 
-static int do_list(struct desk *d, struct err *err)
+static int do_list(struct approve_run *d, struct err *err)
 {
     size_t mine = 0;
     (void)err;
@@ -127,7 +128,7 @@ static void put_reading(const char *key, const char *words, struct buf *out)
         buf_printf(out, "# the %s reads: %s\n", key, text);
 }
 
-static int do_show(struct desk *d, struct err *err)
+static int do_show(struct approve_run *d, struct err *err)
 {
     struct matter *m = NULL;
     struct approval a;
@@ -153,7 +154,7 @@ static int do_show(struct desk *d, struct err *err)
 
 /* ---- answering */
 
-static int give(struct desk *d, const struct matter *m, bool is_yes, struct err *err)
+static int give(struct approve_run *d, const struct matter *m, bool is_yes, struct err *err)
 {
     char line[16];
     if (asks_first(d)) {
@@ -167,7 +168,7 @@ static int give(struct desk *d, const struct matter *m, bool is_yes, struct err 
     return answer_give(&d->rounds, m, is_yes, d->wishes.comment, d->as_json, err);
 }
 
-static int find_mine(struct desk *d, struct matter **ret, struct err *err)
+static int find_mine(struct approve_run *d, struct matter **ret, struct err *err)
 {
     if (!asks_first(d) && strlen(d->id) != APPROVAL_SHORT_ID_LEN)
         return err_set(err, ERR_USAGE, "without a terminal the whole id is needed, %u characters",
@@ -188,7 +189,7 @@ static bool has_signed(const struct matter *m)
 }
 
 /* A yes may be given again, for a member that missed it. */
-static int do_yes(struct desk *d, struct err *err)
+static int do_yes(struct approve_run *d, struct err *err)
 {
     struct matter *m = NULL;
     TRY(find_mine(d, &m, err));
@@ -197,14 +198,14 @@ static int do_yes(struct desk *d, struct err *err)
     return give(d, m, true, err);
 }
 
-static int do_no(struct desk *d, struct err *err)
+static int do_no(struct approve_run *d, struct err *err)
 {
     struct matter *m = NULL;
     TRY(find_mine(d, &m, err));
     return give(d, m, false, err);
 }
 
-static int do_withdraw(struct desk *d, struct err *err)
+static int do_withdraw(struct approve_run *d, struct err *err)
 {
     struct matter *m = NULL;
     TRY(find_mine(d, &m, err));
@@ -213,7 +214,7 @@ static int do_withdraw(struct desk *d, struct err *err)
     return give(d, m, false, err);
 }
 
-static int do_standing(struct desk *d, struct err *err)
+static int do_standing(struct approve_run *d, struct err *err)
 {
     struct matter m;
     TRY(standing_draft(&d->wishes, &d->rounds, &m, err));
@@ -263,7 +264,7 @@ static bool ask_why_not(approval_string ret)
 }
 
 /* False: the input has ended. */
-static bool ask_about(struct desk *d, const struct matter *m)
+static bool ask_about(struct approve_run *d, const struct matter *m)
 {
     struct err err = {0};
     char line[16];
@@ -282,7 +283,7 @@ static bool ask_about(struct desk *d, const struct matter *m)
     return true;
 }
 
-static void say_new_gaps(const struct desk *d, const struct err *trouble, struct seen *seen)
+static void say_new_gaps(const struct approve_run *d, const struct err *trouble, struct seen *seen)
 {
     struct buf gaps;
     uint8_t hash[HASH_LEN];
@@ -298,7 +299,7 @@ static void say_new_gaps(const struct desk *d, const struct err *trouble, struct
 }
 
 /* False: nobody reads or answers any more. */
-static bool present(struct desk *d, struct matter *m)
+static bool present(struct approve_run *d, struct matter *m)
 {
     if (d->as_json) {
         print_json(&m, 1, false);
@@ -310,7 +311,7 @@ static bool present(struct desk *d, struct matter *m)
 }
 
 /* Nodes that are away are dialled again; it ends when all turn the key away. */
-static int do_watch(struct desk *d, struct err *err)
+static int do_watch(struct approve_run *d, struct err *err)
 {
     static struct seen seen;
     struct err trouble = {0};
@@ -330,7 +331,7 @@ static int do_watch(struct desk *d, struct err *err)
 
 /* ---- the command */
 
-static int do_key(struct desk *d, struct err *err)
+static int do_key(struct approve_run *d, struct err *err)
 {
     struct note_key key;
     struct buf out;
@@ -343,9 +344,9 @@ static int do_key(struct desk *d, struct err *err)
     return 0;
 }
 
-typedef int (*deed)(struct desk *d, struct err *err);
+typedef int (*deed)(struct approve_run *d, struct err *err);
 
-static int run(struct desk *d, deed act, struct err *err)
+static int run(struct approve_run *d, deed act, struct err *err)
 {
     struct rounds *r = &d->rounds;
     TRY(secret_setup(err));
@@ -365,7 +366,7 @@ static int run(struct desk *d, deed act, struct err *err)
 }
 
 /* NULL: wrong use, and *ret_why says what is right. */
-static deed choose(struct desk *d, const struct cli_list *words, const char **ret_why)
+static deed choose(struct approve_run *d, const struct cli_list *words, const char **ret_why)
 {
     const struct standing_wishes *w = &d->wishes;
     const struct {
@@ -395,7 +396,7 @@ static deed choose(struct desk *d, const struct cli_list *words, const char **re
     return NULL;
 }
 
-static int parse_and_run(struct desk *d, int argc, char **argv)
+static int parse_and_run(struct approve_run *d, int argc, char **argv)
 {
     struct standing_wishes *w = &d->wishes;
     struct cli_list words = {.count = 0};
@@ -438,7 +439,7 @@ static int parse_and_run(struct desk *d, int argc, char **argv)
 
 int verb_approve(int argc, char **argv)
 {
-    static struct desk d;
+    static struct approve_run d;
     int exit_code = parse_and_run(&d, argc, argv);
     docket_done(&d.docket);
     rounds_close(&d.rounds);

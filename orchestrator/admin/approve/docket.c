@@ -19,13 +19,13 @@ static struct shelf *shelf_of(const struct rounds *r)
 
 /* ---- documents */
 
-struct wanted {
+struct missing {
     struct msg_document_want at[FETCH_WANTS_MAX];
     uint8_t hash[FETCH_WANTS_MAX][HASH_LEN];
     size_t count;
 };
 
-static void want(struct wanted *w, const struct shelf *shelf, enum document_type type, const uint8_t hash[HASH_LEN])
+static void want(struct missing *w, const struct shelf *shelf, enum document_type type, const uint8_t hash[HASH_LEN])
 {
     for (size_t i = 0; i < w->count; i++)
         if (memcmp(w->hash[i], hash, HASH_LEN) == 0)
@@ -39,7 +39,7 @@ static void want(struct wanted *w, const struct shelf *shelf, enum document_type
 }
 
 /* The policies in force, and what this node's requests name. */
-static void find_missing(const struct stop *s, struct wanted *ret)
+static void find_missing(const struct stop *s, struct missing *ret)
 {
     const struct shelf *shelf = shelf_of(s->rounds);
     const struct document *status = shelf_last_status(shelf);
@@ -81,7 +81,7 @@ static void fetch(struct stop *s, bool with_network)
         {.type = bytes_str("root")},      {.type = bytes_str("roster")},
         {.type = bytes_str("inventory")}, {.type = bytes_str("inventory"), .name = bytes_str(SHELF_STEP)},
         {.type = bytes_str("status")},    {.type = bytes_str("status"), .name = bytes_str(SHELF_STEP)}};
-    struct wanted w;
+    struct missing w;
     find_missing(s, &w);
     if (with_network || w.count > 0)
         rounds_fetch(s, network, sizeof(network) / sizeof(network[0]));
@@ -136,7 +136,7 @@ size_t matter_shown_by(const struct matter *m)
     return count;
 }
 
-static struct member *member_of(struct matter *m, const char *node)
+static struct inbox_member *member_of(struct matter *m, const char *node)
 {
     for (size_t i = 0; i < m->member_count; i++)
         if (strcmp(m->members[i].node, node) == 0)
@@ -210,7 +210,7 @@ static void take_request(struct docket *d, const struct stop *s, const struct ms
         err_set(&d->doubt, why.code, "%s shows a request that is left out: %s", s->node, why.text);
         return;
     }
-    struct member *member = member_of(m, s->node);
+    struct inbox_member *member = member_of(m, s->node);
     member->shows = true;
     (void)snprintf(member->from, sizeof(member->from), "%.*s", (int)request->from.len,
                    request->from.len > 0 ? (const char *)request->from.p : "");
@@ -234,7 +234,7 @@ static void take_standing(struct docket *d, const struct stop *s, const struct a
     struct matter *m = new.c.terms != NULL ? enter(d, &new, s->node) : NULL;
     if (m == NULL)
         return;
-    struct member *member = member_of(m, s->node);
+    struct inbox_member *member = member_of(m, s->node);
     member->shows = true;
     for (size_t i = 0; i < s->board->board.uses.count; i++)
         if (bytes_equal(s->board->board.uses.at[i].standing, BYTES_OF(a->hash)))

@@ -13,7 +13,7 @@
 #define DOCKET_MAX 1024u /* matters */
 #define DOCKET_NOTES_MAX 4096u
 
-struct member { /* of the stage, or one that counts a standing approval */
+struct inbox_member { /* of the stage, or one that counts a standing approval */
     name_text node;
     bool shows;                       /* this matter */
     char from[APPROVAL_FROM_MAX + 1]; /* a request's address, as it sees it */
@@ -24,7 +24,7 @@ struct matter { /* a request, or a standing approval */
     char id[APPROVAL_SHORT_ID_LEN + 1];
     struct approval_context c; /* asked: what a yes signs; a standing approval whole */
     struct document *policy;   /* referenced */
-    struct member members[SLOT_MAX];
+    struct inbox_member members[SLOT_MAX];
     size_t member_count;
     uint64_t until_ms;
     bool is_awaited;

@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/pruned.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/progress.h"
 #include "orchestrator/admin/control.h"
 #include <inttypes.h>

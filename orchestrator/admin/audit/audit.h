@@ -4,8 +4,8 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_AUDIT_H
 
 #include "common/ledger/checkpoint.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/base/config.h"
-#include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
 #include "proto/message.h"
 

@@ -1,6 +1,7 @@
 /* audit_evidence: enfilade audit evidence: proofs that a node showed two logs, verified and said in words. */
 #include "common/base/file.h"
 #include "common/ledger/fork.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/audit_trust.h"
 #include "orchestrator/admin/control.h"
 #include <inttypes.h>

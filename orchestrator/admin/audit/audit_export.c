@@ -1,6 +1,7 @@
 /* audit_export: enfilade audit export: a ledger's tiles, with a policy that judges them and a page that reads them. */
 #include "common/ledger/checkpoint_set.h"
 #include "common/ledger/tiles.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/assets.h"
 #include "orchestrator/admin/audit/audit_trust.h"
 #include "orchestrator/admin/audit/ledger_export.h"

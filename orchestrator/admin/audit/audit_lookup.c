@@ -1,5 +1,6 @@
 /* audit_lookup: enfilade audit lookup: the walks in which a token key was asked to sign or decrypt one input. */
 #include "common/base/clock.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/audit_report.h"
 #include "orchestrator/seal/jwe.h"
 #include <errno.h>

@@ -1,6 +1,7 @@
 /* audit_policy: enfilade audit policy: the C2SP tlog-policy of a log, by the roster in force or by one of those before
  * it. */
 #include "common/base/file.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/audit_trust.h"
 #include "orchestrator/documents/rosters.h"
 #include <limits.h>

@@ -1,6 +1,7 @@
 /* audit_receipt: enfilade audit receipt: receipts checked by whoever holds them, offline. */
 #include "common/ledger/entry.h"
 #include "common/ledger/receipt.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/audit_trust.h"
 #include <inttypes.h>
 #include <stdlib.h>

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/audit/audit_report.h"
 #include "common/base/clock.h"
 #include "common/ledger/entry.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/assets.h"
 #include "orchestrator/admin/audit/html.h"
 #include "orchestrator/admin/audit/key_input.h"

@@ -2,6 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_AUDIT_REPORT_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_AUDIT_REPORT_H
 
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/walk_history.h"
 
 /* Reads the logs and lists the walks that pass the options and the digest and point in c->filter; the rest of *c is

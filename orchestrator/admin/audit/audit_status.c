@@ -1,5 +1,6 @@
 /* audit_status: enfilade audit status: who holds how much of whose log. */
 #include "common/base/clock.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/audit.h"
 #include "orchestrator/admin/control.h"
 #include <inttypes.h>

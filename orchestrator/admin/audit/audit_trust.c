@@ -1,7 +1,7 @@
 /* audit_trust: logs, mirrors and quorums out of policies or the roster. */
 #include "orchestrator/admin/audit/audit_trust.h"
 #include "common/base/normalize.h"
-#include "orchestrator/cli/cli.h"
+#include "orchestrator/admin/admin.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -4,6 +4,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_AUDIT_TRUST_H
 
 #include "common/ledger/policy_file.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/audit.h"
 #include "orchestrator/admin/audit/history.h"
 

@@ -2,6 +2,7 @@
 #include "common/base/clock.h"
 #include "common/base/unicode_line.h"
 #include "common/ledger/entry.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/audit.h"
 #include "orchestrator/admin/control.h"
 #include <inttypes.h>

@@ -1,5 +1,6 @@
 /* audit_verify: enfilade audit verify: exported ledgers recomputed, and the nodes' own logs before their copies. */
 #include "common/base/clock.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/ledger_export.h"
 #include "orchestrator/admin/audit/progress.h"
 #include "orchestrator/admin/audit/verifying.h"

@@ -2,6 +2,7 @@
 #include "orchestrator/admin/audit/candidates.h"
 #include "common/base/arena.h"
 #include "common/documents/devices.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/control.h"
 #include "orchestrator/admin/envelope_index.h"
 #include "orchestrator/base/config.h"

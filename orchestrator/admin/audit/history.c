@@ -2,6 +2,7 @@
 #include "orchestrator/admin/audit/history.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/control.h"
 #include <inttypes.h>
 #include <stdlib.h>

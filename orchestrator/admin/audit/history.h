@@ -6,7 +6,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_HISTORY_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_HISTORY_H
 
-#include "orchestrator/cli/cli.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/documents/rosters.h"
 #include "proto/message.h"
 

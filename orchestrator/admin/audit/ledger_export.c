@@ -3,10 +3,10 @@
 #include "common/ledger/checkpoint_set.h"
 #include "common/ledger/entry.h"
 #include "common/ledger/tiles.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/leaves.h"
 #include "orchestrator/admin/audit/progress.h"
 #include "orchestrator/admin/control.h"
-#include "orchestrator/cli/cli.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -10,6 +10,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_WALK_HISTORY_H
 
 #include "common/base/arena.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/audit.h"
 #include "orchestrator/admin/audit/coverage.h"
 #include "orchestrator/admin/audit/temp_file.h"

@@ -1,6 +1,6 @@
 /* collateral: enfilade collateral, at each node of this host. */
 #include "orchestrator/admin/collateral/collateral.h"
-#include "orchestrator/cli/cli.h"
+#include "orchestrator/admin/admin.h"
 
 #define OUTPUT_MAX ((size_t)256 * 1024 * 1024)
 

@@ -1,6 +1,7 @@
 /* device: the verb: enrolment on one machine or by files between device and operator; renewal. */
 #include "common/base/file.h"
 #include "common/net/identity.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/device/chip_option.h"
 #include "orchestrator/admin/device/device_evidence.h"
 #include "orchestrator/admin/device/enroll.h"
@@ -9,7 +10,6 @@
 #include "orchestrator/admin/device/vouch.h"
 #include "orchestrator/admin/document/ceremony.h"
 #include "orchestrator/base/words.h"
-#include "orchestrator/cli/cli.h"
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>

@@ -6,7 +6,7 @@
 #include "common/documents/parts_files.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
-#include "orchestrator/cli/cli.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/documents/depot.h"
 #include <string.h>
 #include <unistd.h>

@@ -2,8 +2,8 @@
 #include "common/admission/generate.h"
 #include "common/admission/preference.h"
 #include "common/base/clock.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/base/loop.h"
-#include "orchestrator/cli/cli.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -5,12 +5,12 @@
 #include "common/documents/devices.h"
 #include "common/documents/parts_files.h"
 #include "common/factors/approvals.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/document/desk.h"
 #include "orchestrator/admin/document/fault_tolerance.h"
 #include "orchestrator/admin/document/parts_diff.h"
 #include "orchestrator/admin/policy_location.h"
 #include "orchestrator/admin/precheck.h"
-#include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
 #include <inttypes.h>
 #include <string.h>

@@ -1,6 +1,7 @@
 /* document_renew_command: enfilade document renew: the next version of a signed document, or of all that a test network
  * has. */
 #include "common/base/clock.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/document/ceremony.h"
 #include "orchestrator/admin/document/desk.h"
 #include "orchestrator/admin/document/renew_envelopes.h"

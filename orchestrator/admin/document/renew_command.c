@@ -1,12 +1,12 @@
 /* renew_command: enfilade renew: what ends by the calendar is renewed in time, with the keys that this host holds. */
 #include "common/base/clock.h"
 #include "common/documents/expiry.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/ceremony.h"
 #include "orchestrator/admin/document/desk.h"
 #include "orchestrator/admin/document/renew_envelopes.h"
 #include "orchestrator/admin/network_precheck.h"
-#include "orchestrator/cli/cli.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>

@@ -1,5 +1,6 @@
 /* status_document: enfilade document status: the next status document, signed. */
 #include "common/factors/approvals.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/ceremony.h"
 #include "orchestrator/admin/document/desk.h"

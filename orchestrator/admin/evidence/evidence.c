@@ -1,6 +1,6 @@
 /* evidence: the verb `evidence`, with `show`. */
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/evidence/verify.h"
-#include "orchestrator/cli/cli.h"
 #include "orchestrator/evidence/exhibit.h"
 #include <jansson.h>
 #include <string.h>

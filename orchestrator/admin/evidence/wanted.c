@@ -2,7 +2,7 @@
 #include "orchestrator/admin/evidence/wanted.h"
 #include "common/base/normalize.h"
 #include "common/factors/tree.h"
-#include "orchestrator/cli/cli.h"
+#include "orchestrator/admin/admin.h"
 #include <fcntl.h>
 #include <inttypes.h>
 #include <spawn.h>

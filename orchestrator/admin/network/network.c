@@ -3,10 +3,10 @@
 #include "common/documents/folder.h"
 #include "common/documents/shelf_parts.h"
 #include "common/documents/succession.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/ceremony.h"
 #include "orchestrator/admin/document/outage.h"
-#include "orchestrator/cli/cli.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -2,8 +2,8 @@
 #include "orchestrator/admin/network/network_files.h"
 #include "common/base/normalize.h"
 #include "common/net/identity.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/base/words.h"
-#include "orchestrator/cli/cli.h"
 #include "orchestrator/documents/depot.h"
 #include <stdio.h>
 #include <stdlib.h>

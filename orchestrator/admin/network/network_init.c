@@ -4,6 +4,7 @@
 #include "common/base/normalize.h"
 #include "common/documents/write.h"
 #include "common/net/identity.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/device/enroll.h"
 #include "orchestrator/admin/document/fault_tolerance.h"
 #include "orchestrator/admin/network/network_files.h"
@@ -11,7 +12,6 @@
 #include "orchestrator/admin/network_precheck.h"
 #include "orchestrator/admin/precheck.h"
 #include "orchestrator/base/words.h"
-#include "orchestrator/cli/cli.h"
 #include <dirent.h>
 #include <stdlib.h>
 #include <string.h>

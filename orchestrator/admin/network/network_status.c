@@ -1,12 +1,12 @@
 /* network_status: enfilade network status: every node of this host, over its control socket. */
 #include "common/base/clock.h"
 #include "common/documents/expiry.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/control.h"
 #include "orchestrator/admin/network/exposure_report.h"
 #include "orchestrator/admin/network/health_report.h"
 #include "orchestrator/admin/network/margin_report.h"
 #include "orchestrator/admin/network/network_watch.h"
-#include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
 #include <inttypes.h>
 #include <string.h>

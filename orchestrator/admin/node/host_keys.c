@@ -1,6 +1,7 @@
 /* host_keys: runs enfilade-tokend as its user, and reads the public files that it leaves. */
 #include "orchestrator/admin/node/host_keys.h"
 #include "common/walk/derive.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/document/ceremony.h"
 #include "orchestrator/admin/node/host_config.h"
 #include <string.h>

@@ -1,4 +1,5 @@
 /* node: the command line of `enfilade node`: a table of commands with their help. */
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/document/outage.h"
 #include "orchestrator/admin/node/verbs.h"
 #include <string.h>

@@ -3,6 +3,7 @@
  * An HSM node gets a new identity key. The roster has one identity for a name, mirrors talk to no
  * other, and a node appends nothing before its mirrors have answered: so of all copies that exist
  * only one can continue the log. */
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/node/fork_guard.h"
 #include "orchestrator/admin/node/host_config.h"
 #include "orchestrator/admin/node/host_keys.h"

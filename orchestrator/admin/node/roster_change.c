@@ -2,6 +2,7 @@
 #include "orchestrator/admin/node/roster_change.h"
 #include "common/documents/succession.h"
 #include "common/documents/write.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/outage.h"
 #include "orchestrator/admin/network_precheck.h"

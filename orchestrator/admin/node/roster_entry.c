@@ -2,6 +2,7 @@
 #include "orchestrator/admin/node/roster_entry.h"
 #include "common/documents/write.h"
 #include "common/net/address.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/base/words.h"
 #include <assert.h>
 

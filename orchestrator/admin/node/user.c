@@ -1,7 +1,7 @@
 /* user: files under another effective uid, programs under another real one. */
 #include "orchestrator/admin/node/user.h"
 #include "common/base/file.h"
-#include "orchestrator/cli/cli.h"
+#include "orchestrator/admin/admin.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>

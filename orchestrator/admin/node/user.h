@@ -6,6 +6,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_NODE_USER_H
 
 #include "common/base/bytes.h"
+#include "orchestrator/admin/admin.h"
 #include <sys/types.h>
 
 struct user {

@@ -35,7 +35,7 @@ static int report(const struct document *was, const struct document *now, const 
     const char *verdict = r->count[TOPIC_WEAKER] > 0    ? "weaker"
                           : r->count[TOPIC_UNKNOWN] > 0 ? "cannot tell"
                                                         : "not weaker";
-    struct output o;
+    struct diagnostics_output o;
     output_begin(&o, json);
     if (json) {
         json_text(o.json, "policy", now->name);

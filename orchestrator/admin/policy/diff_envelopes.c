@@ -2,8 +2,8 @@
 #include "common/admission/rules.h"
 #include "orchestrator/admin/policy/diff_inside.h"
 #include "orchestrator/admin/policy/lint_inside.h"
-#include "orchestrator/admin/policy/phrase.h"
 #include "orchestrator/admin/precheck.h"
+#include "orchestrator/cli/phrase.h"
 #include <string.h>
 
 static const struct note_key *find_owner(const struct policy *p, const uint8_t key[ED25519_PUBLIC_LEN])

@@ -2,8 +2,8 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_POLICY_DIFF_INSIDE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_DIFF_INSIDE_H
 
-#include "orchestrator/admin/policy/remarks.h"
 #include "orchestrator/admin/policy/scene.h"
+#include "orchestrator/cli/remarks.h"
 
 /* All that `now` allows and `was` does not is WEAKER or UNKNOWN. The zones of both cover the span of `now`. */
 void diff_rules(const struct document *was, const struct document *now, struct remarks *r);

@@ -7,9 +7,9 @@
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
 #include "orchestrator/admin/policy/diff_inside.h"
-#include "orchestrator/admin/policy/phrase.h"
 #include "orchestrator/admin/precheck.h"
 #include "orchestrator/admin/time_zones.h"
+#include "orchestrator/cli/phrase.h"
 #include <inttypes.h>
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* lint: `enfilade policy lint`. */
 #include "orchestrator/admin/policy/lint_inside.h"
-#include "orchestrator/admin/policy/phrase.h"
 #include "orchestrator/admin/policy/verbs.h"
 #include "orchestrator/admin/precheck.h"
+#include "orchestrator/cli/phrase.h"
 #include <inttypes.h>
 
 static const char help[] =
@@ -44,7 +44,7 @@ static int report(const struct scene *s, const char *path, bool is_strict, bool 
 {
     struct remarks r = {.first = NULL};
     struct err why = {.code = 0};
-    struct output o;
+    struct diagnostics_output o;
     bool is_sound = precheck_document(s->policy, path, &why) == 0;
     if (!is_sound)
         remarks_warn(&r, TOPIC_SIGNING, "unsound", "", "%s", why.text);

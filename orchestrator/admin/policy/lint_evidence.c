@@ -6,7 +6,7 @@
 #include "common/factors/leaves.h"
 #include "common/factors/vouched.h"
 #include "orchestrator/admin/policy/lint_inside.h"
-#include "orchestrator/admin/policy/phrase.h"
+#include "orchestrator/cli/phrase.h"
 
 static void warn(void *remarks, const char *code, const char *subject, const char *text)
 {

@@ -9,9 +9,9 @@
 #include "common/factors/quota.h"
 #include "common/factors/time.h"
 #include "orchestrator/admin/policy/lint_inside.h"
-#include "orchestrator/admin/policy/phrase.h"
 #include "orchestrator/admin/policy_location.h"
 #include "orchestrator/admin/time_zones.h"
+#include "orchestrator/cli/phrase.h"
 #include <limits.h>
 #include <string.h>
 

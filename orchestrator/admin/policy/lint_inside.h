@@ -2,8 +2,8 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_POLICY_LINT_INSIDE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_LINT_INSIDE_H
 
-#include "orchestrator/admin/policy/remarks.h"
 #include "orchestrator/admin/policy/scene.h"
+#include "orchestrator/cli/remarks.h"
 
 void lint_factors(const struct scene *s, struct remarks *r); /* what a workload must have, and who must approve */
 void lint_nodes(const struct scene *s, struct remarks *r);   /* who holds the shares */

@@ -7,8 +7,8 @@
 #include "common/admission/tolerance.h"
 #include "common/factors/solver.h"
 #include "orchestrator/admin/policy/lint_inside.h"
-#include "orchestrator/admin/policy/phrase.h"
 #include "orchestrator/admin/precheck.h"
+#include "orchestrator/cli/phrase.h"
 #include <string.h>
 
 #define NODES_MAX 1000 /* of a roster */

@@ -8,7 +8,7 @@
 #include "common/factors/quota.h"
 #include "common/factors/time.h"
 #include "orchestrator/admin/policy/lint_inside.h"
-#include "orchestrator/admin/policy/phrase.h"
+#include "orchestrator/cli/phrase.h"
 #include <string.h>
 
 struct holder {

@@ -1,7 +1,7 @@
 /* policy: the verb `policy`: a table of its words. */
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/evidence/reference.h"
 #include "orchestrator/admin/policy/verbs.h"
-#include "orchestrator/cli/cli.h"
 
 static const char help[] = "enfilade policy new | lint | test | diff | reference\n"
                            "\n"

@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
 #include "common/documents/parts_files.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/network/spec.h"
 #include "orchestrator/admin/network/template.h"
 #include "orchestrator/admin/precheck.h"

@@ -6,8 +6,8 @@
 
 #include "common/documents/folder.h"
 #include "orchestrator/admin/envelope_index.h"
-#include "orchestrator/admin/policy/remarks.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/remarks.h"
 
 #define SCENE_KINDS_MAX 4096u
 

@@ -4,10 +4,10 @@
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
 #include "orchestrator/admin/policy/cases.h"
-#include "orchestrator/admin/policy/phrase.h"
-#include "orchestrator/admin/policy/remarks.h"
 #include "orchestrator/admin/policy/scene.h"
 #include "orchestrator/admin/policy/verbs.h"
+#include "orchestrator/cli/phrase.h"
+#include "orchestrator/cli/remarks.h"
 #include <string.h>
 
 static const char help[] =

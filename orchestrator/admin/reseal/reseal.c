@@ -1,10 +1,10 @@
 /* reseal: enfilade reseal: a batch of envelopes, one after the other. */
 #include "common/base/file.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/envelope_index.h"
 #include "orchestrator/admin/reseal/next_generation.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/base/words.h"
-#include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
 #include <errno.h>
 #include <fcntl.h>

@@ -1,10 +1,10 @@
 /* seal: enfilade seal: a secret into a signed envelope. */
 #include "orchestrator/seal/seal.h"
 #include "common/crypto/key_file.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/seal/seal_target.h"
 #include "orchestrator/admin/seal/self_measure.h"
 #include "orchestrator/admin/seal/stage_options.h"
-#include "orchestrator/cli/cli.h"
 #include "orchestrator/seal/payload_file.h"
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,7 @@
 /* seal_target: the id and generation of a new envelope, from options, configuration and documents. */
 #include "orchestrator/admin/seal/seal_target.h"
 #include "common/base/rng.h"
+#include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/envelope_index.h"
 #include <inttypes.h>
 #include <string.h>

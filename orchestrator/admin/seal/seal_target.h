@@ -5,7 +5,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_SEAL_SEAL_TARGET_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_SEAL_SEAL_TARGET_H
 
-#include "orchestrator/cli/cli.h"
+#include "orchestrator/admin/admin.h"
 
 struct seal_request { /* the options as given; NULL when absent */
     const char *operation, *id, *generation, *replaces, *out;

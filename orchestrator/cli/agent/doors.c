@@ -17,7 +17,7 @@ struct kind {
 };
 static const struct kind credential = {"credentials", "units", "/unit/"}, disk = {"disks", "disks", "/cryptsetup/"};
 
-struct door {
+struct systemd_socket {
     struct enf *e;
     const struct access_secret *secret;
     const struct kind *kind;
@@ -28,7 +28,7 @@ struct door {
 };
 
 struct doors {
-    struct door at[2 * ACCESS_SECRETS_MAX];
+    struct systemd_socket at[2 * ACCESS_SECRETS_MAX];
     size_t count;
 };
 
@@ -59,7 +59,7 @@ static struct reader identify(int fd, const struct kind *kind)
 }
 
 /* The first in the queue who is still there; -1. */
-static int accept_living(const struct door *d)
+static int accept_living(const struct systemd_socket *d)
 {
     int fd;
     while ((fd = accept4(d->fd, NULL, NULL, SOCK_CLOEXEC)) >= 0 && (serving_events(fd) & POLLHUP) != 0)
@@ -80,7 +80,7 @@ static void spoil(int fd)
             break;
 }
 
-static void refuse_accepted(const struct door *d, int fd, const struct reader *r, const char *why)
+static void refuse_accepted(const struct systemd_socket *d, int fd, const struct reader *r, const char *why)
 {
     char text[LOG_LINE_MAX];
     bool is_known = r->name[0] != '\0';
@@ -94,7 +94,7 @@ static void refuse_accepted(const struct door *d, int fd, const struct reader *r
 }
 
 /* Who is queued is not known without accepting him, so every unit that may have the secret is told. */
-static void refuse_queued(struct door *d, const char *why)
+static void refuse_queued(struct systemd_socket *d, const char *why)
 {
     char text[LOG_LINE_MAX];
     (void)snprintf(text, sizeof(text), "secret '%s' is not delivered, so %s: %s", d->secret->name,
@@ -115,7 +115,7 @@ static void refuse_queued(struct door *d, const char *why)
 /* ---- delivery */
 
 /* Were we killed between accept and send, the reader would get nothing and not know: no more work than this there. */
-static void deliver(const struct door *d, const struct enf_secret *secret)
+static void deliver(const struct systemd_socket *d, const struct enf_secret *secret)
 {
     struct bytes data = BYTES(enf_secret_data(secret), enf_secret_len(secret));
     char why[128];
@@ -139,7 +139,7 @@ static void deliver(const struct door *d, const struct enf_secret *secret)
 
 static void door_step(void *arg)
 {
-    struct door *d = arg;
+    struct systemd_socket *d = arg;
     struct enf_secret *secret = NULL;
     struct err err = {0};
     int rc = serving_walk(d->e, d->secret, &d->request, &secret, &err);
@@ -152,7 +152,7 @@ static void door_step(void *arg)
 
 /* ---- all of them */
 
-static int add(struct doors *all, struct door d, const char *sockets, struct err *err)
+static int add(struct doors *all, struct systemd_socket d, const char *sockets, struct err *err)
 {
     struct sockaddr_un folder;
     if (d.readers->count == 0)
@@ -171,9 +171,11 @@ int doors_open(struct enf *e, const struct access *a, struct doors **ret, struct
     int rc = all != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
     for (size_t i = 0; rc == 0 && i < a->count; i++) {
         const struct access_secret *s = &a->secrets[i];
-        rc = add(all, (struct door){.e = e, .secret = s, .kind = &credential, .readers = &s->units}, a->sockets, err);
+        rc = add(all, (struct systemd_socket){.e = e, .secret = s, .kind = &credential, .readers = &s->units},
+                 a->sockets, err);
         if (rc == 0)
-            rc = add(all, (struct door){.e = e, .secret = s, .kind = &disk, .readers = &s->disks}, a->sockets, err);
+            rc = add(all, (struct systemd_socket){.e = e, .secret = s, .kind = &disk, .readers = &s->disks}, a->sockets,
+                     err);
     }
     if (rc == 0)
         *ret = all;
@@ -185,7 +187,7 @@ int doors_open(struct enf *e, const struct access *a, struct doors **ret, struct
 void doors_close(struct doors *all)
 {
     for (size_t i = 0; all != NULL && i < all->count; i++) {
-        struct door *d = &all->at[i];
+        struct systemd_socket *d = &all->at[i];
         (void)unlink(d->address.sun_path);
         if (d->fd >= 0 && (serving_events(d->fd) & POLLIN) != 0)
             refuse_queued(d, "the agent was stopped");
@@ -199,7 +201,7 @@ void doors_close(struct doors *all)
 int doors_poll(struct doors *all, struct serving_round *r, struct err *err)
 {
     for (size_t i = 0; i < all->count; i++) {
-        struct door *d = &all->at[i];
+        struct systemd_socket *d = &all->at[i];
         if (d->fd < 0)
             TRY(serving_listen(&d->address, 0600, &d->fd, err));
         serving_poll(r, d->request != NULL ? enf_fd(d->request) : d->fd, POLLIN, door_step, d);

@@ -1,6 +1,6 @@
 /* phrase: factors and workloads in words, for sentences of bounded length. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_POLICY_PHRASE_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_PHRASE_H
+#ifndef ENFILADE_ORCHESTRATOR_CLI_PHRASE_H
+#define ENFILADE_ORCHESTRATOR_CLI_PHRASE_H
 
 #include "common/factors/hypothetical.h"
 

@@ -1,5 +1,5 @@
 /* phrase: mostly the judges' own words. */
-#include "orchestrator/admin/policy/phrase.h"
+#include "orchestrator/cli/phrase.h"
 #include "common/base/clock.h"
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
@@ -30,7 +30,7 @@ void phrase_leaf(struct phrase *p, const char *between, const struct factor *lea
                          : leaf->type == &time_factor      ? "the time "
                          : leaf->type == &approvals_factor ? "approval by "
                                                            : "";
-    (void)leaf->type->evaluate(leaf->terms, &(struct appraise_facts){.device_key = no_key}, &f);
+    (void)leaf->type->judge(leaf->terms, &(struct appraise_facts){.device_key = no_key}, &f);
     if (evidence_asked(leaf) != NULL)
         phrase_add(p, between, "%s evidence", evidence_asked(leaf));
     else
@@ -60,7 +60,7 @@ static void add_evidence(struct phrase *p, struct hypothetical *s, const struct 
         phrase_add(p, ", ", "with %s evidence", format->name);
         for (size_t i = 0; i < count; i++) {
             struct explanation f = {"", ""};
-            if (evidence_of(leaves[i]) != format || leaves[i]->type->evaluate(leaves[i]->terms, &facts, &f) == 0)
+            if (evidence_of(leaves[i]) != format || leaves[i]->type->judge(leaves[i]->terms, &facts, &f) == 0)
                 continue;
             phrase_add(p, " ", "(%s)", f.actual);
             break;

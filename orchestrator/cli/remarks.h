@@ -1,6 +1,6 @@
 /* remarks: what a command has found, printed as sentences under headings or as JSON. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_POLICY_REMARKS_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_REMARKS_H
+#ifndef ENFILADE_ORCHESTRATOR_CLI_REMARKS_H
+#define ENFILADE_ORCHESTRATOR_CLI_REMARKS_H
 
 #include "common/documents/document.h"
 #include "orchestrator/cli/json.h"
@@ -48,12 +48,12 @@ void remarks_done(struct remarks *r);
 
 /* ---- a command's whole output: text in `out`, or one object through `json` */
 
-struct output {
+struct diagnostics_output {
     struct buf out;
     struct json *json; /* NULL: text */
     struct json room;
 };
-void output_begin(struct output *o, bool json);
-int output_print(struct output *o); /* ends the object; returns the exit code */
+void output_begin(struct diagnostics_output *o, bool json);
+int output_print(struct diagnostics_output *o); /* ends the object; returns the exit code */
 
 #endif

@@ -1,5 +1,5 @@
 /* outlook: the judges, with the facts that a workload has of itself. */
-#include "orchestrator/admin/policy/outlook.h"
+#include "orchestrator/cli/outlook.h"
 #include "common/base/rng.h"
 #include "common/documents/devices.h"
 #include "common/documents/voucher.h"
@@ -10,8 +10,8 @@
 #include "common/factors/network.h"
 #include "common/factors/quota.h"
 #include "common/net/identity.h"
-#include "orchestrator/admin/policy/phrase.h"
 #include "orchestrator/base/words.h"
+#include "orchestrator/cli/phrase.h"
 #include "orchestrator/walk/wants.h"
 #include <string.h>
 
@@ -116,7 +116,7 @@ struct judged {
 static void judge_leaf(const struct self *s, const struct factor *leaf, uint64_t bit, struct judged *to)
 {
     struct explanation f = {"", ""};
-    int code = leaf->type->evaluate(leaf->terms, &s->facts, &f);
+    int code = leaf->type->judge(leaf->terms, &s->facts, &f);
     bool is_met = code == 0;
     if (leaf->type == &network_factor || quota_of(leaf) != NULL ||
         (code == ERR_EVIDENCE && may_meet_unverified(s, leaf))) {

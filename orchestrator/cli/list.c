@@ -1,7 +1,7 @@
 /* list: the verb `list`. */
 #include "common/admission/guest.h"
-#include "orchestrator/admin/policy/outlook.h"
 #include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/outlook.h"
 #include "orchestrator/seal/payload_file.h"
 #include <string.h>
 #include <unistd.h>
@@ -109,7 +109,7 @@ static int prepare(struct listing *l, const char *config, const struct cli_list 
 static int list_all(struct listing *l, const struct cli_list *names, bool json)
 {
     const struct client_config *c = l->e->config;
-    struct output o;
+    struct diagnostics_output o;
     output_begin(&o, json);
     l->json = o.json;
     if (json)

@@ -1,5 +1,5 @@
 /* remarks: a list of sentences, sorted by topic when it is written. */
-#include "orchestrator/admin/policy/remarks.h"
+#include "orchestrator/cli/remarks.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
 #include <stdarg.h>
@@ -104,7 +104,7 @@ void remarks_done(struct remarks *r)
     arena_done(&r->memory);
 }
 
-void output_begin(struct output *o, bool json)
+void output_begin(struct diagnostics_output *o, bool json)
 {
     buf_init(&o->out, REMARKS_OUTPUT_MAX);
     o->json = json ? &o->room : NULL;
@@ -114,7 +114,7 @@ void output_begin(struct output *o, bool json)
     json_open(o->json, NULL, '{');
 }
 
-int output_print(struct output *o)
+int output_print(struct diagnostics_output *o)
 {
     if (o->json != NULL) {
         json_close(o->json, '}');

@@ -1,10 +1,10 @@
 /* outlook: what the nodes would say to this workload, as far as it can tell without asking them. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_POLICY_OUTLOOK_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_OUTLOOK_H
+#ifndef ENFILADE_ORCHESTRATOR_CLI_OUTLOOK_H
+#define ENFILADE_ORCHESTRATOR_CLI_OUTLOOK_H
 
 #include "common/factors/evidence_set.h"
-#include "orchestrator/admin/policy/remarks.h"
 #include "orchestrator/attest/attesters.h"
+#include "orchestrator/cli/remarks.h"
 #include "orchestrator/walk/open.h"
 
 enum outlook { OUTLOOK_READY, OUTLOOK_APPROVAL, OUTLOOK_MISSING };

@@ -1,1 +1,0 @@
-target_sources(enfilade PRIVATE verbs.c)

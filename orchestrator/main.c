@@ -1,0 +1,86 @@
+/* main: the command line of enfilade: a table of the verbs of cli/ and admin/. */
+#include "common/base/file.h"
+#include "orchestrator/admin/admin.h"
+#include "orchestrator/cli/cli.h"
+#include <string.h>
+
+static const struct {
+    const char *name;
+    cli_verb run;
+    const char *summary; /* deploy/man/commands reads "a | b: ..." as a list of subverbs */
+    const char *group;   /* the heading of the group that begins with this verb */
+} verbs[] = {
+    {"open", verb_open, "Open a secret and write it to stdout", "For workloads"},
+    {"run", verb_run, "Run a command with the secret on its descriptor 3", NULL},
+    {"sign", verb_sign, "Sign with a key that stays in an HSM", NULL},
+    {"decrypt", verb_decrypt, "Decrypt with a key that stays in an HSM", NULL},
+    {"list", verb_list, "Show which secrets this workload can open, and what the others lack", NULL},
+    {"agent", verb_agent, "Serve secrets to systemd units and local programs", NULL},
+
+    {"seal", verb_seal, "Seal a secret into an envelope", "For owners of secrets and authors of policies"},
+    {"reseal", verb_reseal, "Open envelopes and seal them again for the current roster", NULL},
+    {"policy", verb_policy, "new | lint | test | diff | reference: write and check policies", NULL},
+    {"chain", verb_chain, "show | check | generate: work with the lists of nodes that a workload visits", NULL},
+    {"evidence", verb_evidence, "show | verify: inspect attestation evidence", NULL},
+
+    {"approve", verb_approve, "List pending requests, and approve or refuse them", "For approvers"},
+
+    {"network", verb_network, "init | status | publish: create a network, check it and publish documents",
+     "For operators"},
+    {"node", verb_node, "join | admit | start | remove | rotate | backup | move | restore: manage nodes", NULL},
+    {"device", verb_device, "enroll | renew | describe | vouch | evidence: manage the devices of workloads", NULL},
+    {"document", verb_document, "show | sign | key | vkey | verify | status | renew: manage signed documents", NULL},
+    {"renew", verb_renew, "Renew expiring documents with the local keys", NULL},
+    {"collateral", verb_collateral, "import | list: manage the vendor data that nodes need to verify evidence", NULL},
+
+    {"audit", verb_audit,
+     "status | verify | show | tail | explain | receipt | policy | evidence | report | export: read the logs",
+     "For auditors"},
+};
+
+static void print_help(FILE *out)
+{
+    fputs("enfilade VERB ...: open and manage secrets that a network of HSMs releases only to attested workloads\n",
+          out);
+    for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++) {
+        if (verbs[i].group != NULL)
+            fprintf(out, "\n%s:\n", verbs[i].group);
+        fprintf(out, "  %-10s %s\n", verbs[i].name, verbs[i].summary);
+    }
+    fputs("\nRun `enfilade VERB --help` for details. --version prints the version.\n"
+          "Exit codes: 0 done, 1 internal, 2 usage or configuration, 3 denied, 4 unavailable, 5 integrity.\n",
+          out);
+}
+
+static int run(int argc, char **argv)
+{
+    struct err err = {0};
+    if (file_hold_standard(&err) != 0)
+        return cli_fail(&err, false);
+    if (argc < 2) {
+        print_help(stderr);
+        return EXIT_USAGE;
+    }
+    if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0 || strcmp(argv[1], "help") == 0) {
+        print_help(stdout);
+        return EXIT_DONE;
+    }
+    if (strcmp(argv[1], "--version") == 0) {
+        puts("enfilade " ENFILADE_VERSION);
+        return EXIT_DONE;
+    }
+    for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++) {
+        if (strcmp(verbs[i].name, argv[1]) == 0)
+            return verbs[i].run(argc - 2, argv + 2);
+    }
+    return cli_usage("unknown verb '%s'", argv[1]);
+}
+
+int main(int argc, char **argv)
+{
+    int exit_code = run(argc, argv);
+    if (fflush(stdout) == 0 && ferror(stdout) == 0)
+        return exit_code;
+    fputs("enfilade: the output could not be written\n", stderr);
+    return exit_code != EXIT_DONE ? exit_code : EXIT_INTERNAL;
+}
