@@ -1,10 +1,9 @@
-/* worker: a few threads, one bounded queue, and one wakeup that brings finished jobs back to the loop.
+/* worker: a few threads, one bounded queue, and one async handle that brings finished jobs back to the loop.
  *
  * A job is in exactly one of: waiting, running (held by its thread), finished, cancelled; the lists are under `lock`.
- * Wakeups may coalesce, so the loop always takes whole lists. The last thread that ends sends too: only then can
+ * uv_async_send may coalesce, so the loop always takes whole lists. The last thread that ends sends too: only then can
  * the handle be closed. */
 #include "common/base/worker.h"
-#include "common/base/wakeup.h"
 #include <assert.h>
 #include <pthread.h>
 #include <signal.h>
@@ -16,7 +15,7 @@ struct list {
 };
 
 struct worker_pool {
-    struct wakeup wakeup;
+    uv_async_t async;
     pthread_mutex_t lock;
     pthread_cond_t more;
     struct list waiting, finished, cancelled;
@@ -78,7 +77,7 @@ static void hand_back(struct worker_pool *p, struct worker_job *job)
     else
         p->alive--;
     must(pthread_mutex_unlock(&p->lock));
-    wakeup_send(&p->wakeup);
+    must(uv_async_send(&p->async));
 }
 
 static void *thread_main(void *arg)
@@ -105,7 +104,6 @@ static void on_closed(uv_handle_t *handle)
     struct worker_pool *p = handle->data;
     void (*stopped)(void *arg) = p->stopped;
     void *arg = p->stopped_arg;
-    wakeup_done(&p->wakeup);
     release(p);
     if (stopped != NULL)
         stopped(arg);
@@ -118,9 +116,9 @@ static void call_all(struct list *l, bool cancelled)
         job->done(job, cancelled); /* may free the job, submit another or stop the pool */
 }
 
-static void on_woken(struct wakeup *w)
+static void on_async(uv_async_t *async)
 {
-    struct worker_pool *p = w->handle.data;
+    struct worker_pool *p = async->data;
     must(pthread_mutex_lock(&p->lock));
     struct list finished = p->finished, cancelled = p->cancelled;
     p->finished = p->cancelled = (struct list){0};
@@ -132,7 +130,7 @@ static void on_woken(struct wakeup *w)
         return;
     for (unsigned i = 0; i < p->thread_count; i++)
         must(pthread_join(p->threads[i], NULL));
-    uv_close((uv_handle_t *)&p->wakeup.handle, on_closed);
+    uv_close((uv_handle_t *)&p->async, on_closed);
 }
 
 /* Threads take no signals: those belong to the loop. But for their own faults, which would kill without a handler. */
@@ -167,11 +165,11 @@ int worker_start(uv_loop_t *loop, unsigned threads, unsigned queue_max, struct w
     p->waiting_max = queue_max;
     must(pthread_mutex_init(&p->lock, NULL));
     must(pthread_cond_init(&p->more, NULL));
-    if (wakeup_init(&p->wakeup, loop, on_woken) != 0) {
+    if (uv_async_init(loop, &p->async, on_async) != 0) {
         release(p);
         return ERR_NOMEM;
     }
-    p->wakeup.handle.data = p;
+    p->async.data = p;
     int rc = start_threads(p, threads);
     if (rc != 0) {
         worker_stop(p, NULL, NULL); /* the loop frees it */
@@ -206,6 +204,6 @@ void worker_stop(struct worker_pool *p, void (*stopped)(void *arg), void *arg)
     p->waiting = (struct list){0};
     p->waiting_count = 0;
     must(pthread_cond_broadcast(&p->more));
-    wakeup_send(&p->wakeup);
+    must(uv_async_send(&p->async));
     must(pthread_mutex_unlock(&p->lock));
 }

@@ -94,9 +94,12 @@ int ed25519_sign(const struct ed25519_key *key, struct bytes data, uint8_t ret_s
 
 /* ---- verifying
  *
- * The same signature is judged at many places, each of which must be right by itself: a checkpoint when it arrives,
- * when it is stored, when it is counted. What was found good lately is remembered by a hash of all that went in, so
- * that only the first time costs an operation on the curve. Source: Bitcoin Core's signature cache. */
+ * Several modules verify the same signature independently: a checkpoint is verified when it arrives, when it is stored
+ * and when it is counted. A cache of recent valid signatures spares all but the first the curve arithmetic.
+ *
+ * The cache is safe because validity depends only on the key, the data and the signature, and an entry is the SHA-256
+ * of exactly those three. It holds no invalid signature. Whether the key is trusted is the caller's decision every
+ * time. Source: Bitcoin Core's signature cache. */
 
 #define SEEN 1024 /* hashes; a newer one takes the place of an older one that begins alike */
 

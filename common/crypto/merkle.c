@@ -146,19 +146,18 @@ int merkle_consistency(uint64_t old_size, uint64_t size, merkle_read read, void 
     return 0;
 }
 
-int merkle_verify_inclusion(const uint8_t leaf[HASH_LEN], uint64_t index, uint64_t size,
-                            const uint8_t (*proof)[HASH_LEN], unsigned count, const uint8_t root[HASH_LEN])
+/* Hashes from `node` up to the root of a tree whose last node at that level is `last`. `hash` takes every sibling;
+ * `left_hash`, unless NULL, takes only those on the left. False: the proof is longer or shorter than the path. */
+static bool hash_to_root(uint64_t node, uint64_t last, const uint8_t (*proof)[HASH_LEN], unsigned from, unsigned count,
+                         uint8_t hash[HASH_LEN], uint8_t *left_hash)
 {
-    if (index >= size || count > MERKLE_PROOF_MAX)
-        return ERR_PROOF;
-    uint64_t node = index, last = size - 1;
-    uint8_t hash[HASH_LEN];
-    memcpy(hash, leaf, HASH_LEN);
-    for (unsigned i = 0; i < count; i++) {
+    for (unsigned i = from; i < count; i++) {
         if (last == 0)
-            return ERR_PROOF;
+            return false;
         if ((node & 1) == 1 || node == last) {
             merkle_node(proof[i], hash, hash);
+            if (left_hash != NULL)
+                merkle_node(proof[i], left_hash, left_hash);
             while ((node & 1) == 0 && node != 0) { /* levels where the last node has no sibling */
                 node >>= 1;
                 last >>= 1;
@@ -169,7 +168,18 @@ int merkle_verify_inclusion(const uint8_t leaf[HASH_LEN], uint64_t index, uint64
         node >>= 1;
         last >>= 1;
     }
-    return last == 0 && memcmp(hash, root, HASH_LEN) == 0 ? 0 : ERR_PROOF;
+    return last == 0;
+}
+
+int merkle_verify_inclusion(const uint8_t leaf[HASH_LEN], uint64_t index, uint64_t size,
+                            const uint8_t (*proof)[HASH_LEN], unsigned count, const uint8_t root[HASH_LEN])
+{
+    if (index >= size || count > MERKLE_PROOF_MAX)
+        return ERR_PROOF;
+    uint8_t hash[HASH_LEN];
+    memcpy(hash, leaf, HASH_LEN);
+    bool good = hash_to_root(index, size - 1, proof, 0, count, hash, NULL) && memcmp(hash, root, HASH_LEN) == 0;
+    return good ? 0 : ERR_PROOF;
 }
 
 /* The general case of consistency: 0 < old_size < size. Two hashes climb together, the old tree's and the new one's. */
@@ -191,23 +201,8 @@ static int climb(uint64_t old_size, const uint8_t old_root[HASH_LEN], uint64_t s
     uint8_t old_hash[HASH_LEN], hash[HASH_LEN];
     memcpy(old_hash, start, HASH_LEN);
     memcpy(hash, start, HASH_LEN);
-    for (; i < count; i++) {
-        if (last == 0)
-            return ERR_PROOF;
-        if ((node & 1) == 1 || node == last) {
-            merkle_node(proof[i], old_hash, old_hash);
-            merkle_node(proof[i], hash, hash);
-            while ((node & 1) == 0 && node != 0) {
-                node >>= 1;
-                last >>= 1;
-            }
-        } else {
-            merkle_node(hash, proof[i], hash);
-        }
-        node >>= 1;
-        last >>= 1;
-    }
-    bool good = last == 0 && memcmp(old_hash, old_root, HASH_LEN) == 0 && memcmp(hash, root, HASH_LEN) == 0;
+    bool good = hash_to_root(node, last, proof, i, count, hash, old_hash) &&
+                memcmp(old_hash, old_root, HASH_LEN) == 0 && memcmp(hash, root, HASH_LEN) == 0;
     return good ? 0 : ERR_PROOF;
 }
 

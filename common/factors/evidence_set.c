@@ -94,16 +94,6 @@ static void verify_some(struct evidence_set *p, const struct msg_evidence *all, 
     }
 }
 
-void evidence_set_init(struct evidence_set *p, const struct factor *tree, const uint8_t *bind, uint64_t now_ms,
-                       struct collateral collateral)
-{
-    p->tree = tree;
-    p->bind = bind;
-    p->now_ms = now_ms;
-    p->collateral = collateral;
-    p->count = 0;
-}
-
 void evidence_set_verify(struct evidence_set *p, const struct msg_evidence *all, size_t count)
 {
     verify_some(p, all, count, false);

@@ -19,9 +19,6 @@ struct evidence_set {
     size_t count;
 };
 
-/* Without pieces. Their room, 35 KB, is not cleared. */
-void evidence_set_init(struct evidence_set *p, const struct factor *tree, const uint8_t *bind, uint64_t now_ms,
-                       struct collateral collateral);
 void evidence_set_verify(struct evidence_set *p, const struct msg_evidence *all, size_t count);
 void evidence_set_done(struct evidence_set *p);
 

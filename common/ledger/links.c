@@ -258,8 +258,7 @@ static int check_next(const struct links_expect *x, const struct msg_link *link,
 int links_check(const struct links_expect *x, const struct msg_link *links, size_t count, struct links_seen *ret,
                 struct err *err)
 {
-    struct links_seen s; /* 21 KB: only what is used of it is written */
-    s.count = s.roster_version = s.status_version = 0;
+    struct links_seen s = {.count = 0};
 #ifdef MUTANTS
     if (mutant("LINKS"))
         return believe(x, links, count, ret, err);
@@ -280,10 +279,7 @@ int links_check(const struct links_expect *x, const struct msg_link *links, size
     }
     if (s.count != count)
         return RULE(err, "%zu links where %zu are needed", count, s.count);
-    prevhash_of(&s, s.count, ret->prevhash);
-    memcpy(ret->at, s.at, s.count * sizeof(s.at[0]));
-    ret->count = s.count;
-    ret->roster_version = s.roster_version;
-    ret->status_version = s.status_version;
+    prevhash_of(&s, s.count, s.prevhash);
+    *ret = s;
     return 0;
 }

@@ -10,7 +10,7 @@
  * (ready, resuming).
  *
  * Data: socket -> tls -> plaintext -> frame reader -> owner. When the owner pauses in the middle of a chunk, the rest
- * waits in `held`, nothing more is read, and nothing else is buffered by us.
+ * waits in `held`, reading stops, and nothing else is buffered by us.
  *
  * The shared bound counts received bytes only, or headers alone could use it up; a connection's
  * own bytes let a Begin in beside peers that fill it. The connection that exceeds it is closed,
@@ -407,32 +407,14 @@ static void read_tls(struct conn *c)
 
 static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf);
 
-static bool wants_input(const struct conn *c)
-{
-    return c->state == STATE_SHAKING || (c->state == STATE_OPEN && c->told_ready && !is_held_up(c));
-}
-
-/* After a pause, what had come before it goes first. */
-static bool takes_input(const struct conn *c)
-{
-    return wants_input(c) && !uv_is_active((const uv_handle_t *)&c->kick);
-}
-
-/* Few peers send during a pause, and to stop and start watching a socket takes two system calls. So it stays watched.
- * What does come finds no room, and stays in the socket; only then on_read stops. */
-static void on_alloc_wanted(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
-{
-    *buf = uv_buf_init(NULL, 0);
-    if (takes_input(handle->data))
-        on_alloc(handle, suggested, buf);
-}
-
 /* Reads while the owner wants to, and watches a frame that began. */
 static void settle(struct conn *c)
 {
-    bool wanted = wants_input(c);
-    if (wanted && !c->reading) {
-        if (uv_read_start(&c->u.stream, on_alloc_wanted, on_read) != 0) {
+    bool wanted = c->state == STATE_SHAKING || (c->state == STATE_OPEN && c->told_ready && !is_held_up(c));
+    if (!wanted) {
+        stop_reading(c);
+    } else if (!c->reading) {
+        if (uv_read_start(&c->u.stream, on_alloc, on_read) != 0) {
             fail(c, ERR_IO, "cannot read from the socket");
             return;
         }
@@ -511,10 +493,8 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
     struct conn *c = stream->data;
     if (n == 0)
-        return;                     /* nothing after all */
-    if (n < 0 && !takes_input(c)) { /* an end or an error is met again after the pause */
-        stop_reading(c);
-    } else if (n == UV_EOF && c->state == STATE_OPEN) {
+        return; /* nothing after all */
+    if (n == UV_EOF && c->state == STATE_OPEN) {
         peer_ended(c);
     } else if (n < 0) {
         fail(c, ERR_CLOSED,

@@ -2,7 +2,6 @@
 #include "common/net/conn_internal.h"
 #include <arpa/inet.h>
 #include <assert.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -77,24 +76,6 @@ static void set_address(struct conn *c, const struct sockaddr *sa)
     conn_name_address(c);
 }
 
-static void set_options(uv_tcp_t *tcp)
-{
-    (void)uv_tcp_keepalive(tcp, 1, KEEPALIVE_S);
-    (void)uv_tcp_nodelay(tcp, 1); /* last: who has this has all */
-}
-
-/* Linux hands a listener's options on to its connections, which saves each five system calls. */
-static void inherit_options(uv_tcp_t *tcp, uv_tcp_t *listener)
-{
-    uv_os_fd_t fd;
-    int has = 0;
-    if (uv_fileno((uv_handle_t *)tcp, &fd) == 0 &&
-        getsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &has, &(socklen_t){sizeof(has)}) == 0 && has != 0)
-        return;
-    set_options(tcp);
-    set_options(listener);
-}
-
 static int find_peer(struct conn *c)
 {
     if (!c->is_tcp) {
@@ -107,8 +88,8 @@ static int find_peer(struct conn *c)
         return ERR_CLOSED;
     memset(c->address, 0, sizeof(c->address));
     set_address(c, (const struct sockaddr *)&peer);
-    if (!c->accepted)
-        set_options(&c->u.tcp);
+    (void)uv_tcp_keepalive(&c->u.tcp, 1, KEEPALIVE_S);
+    (void)uv_tcp_nodelay(&c->u.tcp, 1);
     return 0;
 }
 
@@ -126,8 +107,6 @@ int conn_accept(uv_loop_t *loop, uv_stream_t *listener, struct tls_context *tls,
     c->accepted = true;
     if (uv_accept(listener, &c->u.stream) != 0)
         return give_up(c, ERR_IO);
-    if (c->is_tcp)
-        inherit_options(&c->u.tcp, (uv_tcp_t *)listener);
     conn_guard(c, handshake_ms);
     int rc = connected(c);
     if (rc != 0)

@@ -7,7 +7,6 @@
 #include "common/crypto/key_file.h"
 #include <arpa/inet.h>
 #include <openssl/bio.h>
-#include <openssl/core_names.h>
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -116,33 +115,23 @@ static int put_der(struct buf *b, int len, const uint8_t *der)
     return buf_ok(b) ? 0 : ERR_TOO_LONG;
 }
 
-/* P-256 by name, its point uncompressed: the one form that has a fixed SPKI. */
-static bool usual_point(const EVP_PKEY *k, uint8_t ret[EC_POINT_LEN])
+void *identity_cert(struct bytes der)
 {
-    char group[32] = "", encoding[32] = "", form[32] = "";
-    OSSL_PARAM asked[] = {OSSL_PARAM_octet_string(OSSL_PKEY_PARAM_ENCODED_PUBLIC_KEY, ret, EC_POINT_LEN),
-                          OSSL_PARAM_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, group, sizeof(group)),
-                          OSSL_PARAM_utf8_string(OSSL_PKEY_PARAM_EC_ENCODING, encoding, sizeof(encoding)),
-                          OSSL_PARAM_utf8_string(OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, form, sizeof(form)),
-                          OSSL_PARAM_END};
-    ERR_set_mark();
-    bool is_usual = EVP_PKEY_get_params(k, asked) == 1 && asked[0].return_size == EC_POINT_LEN &&
-                    ret[0] == POINT_CONVERSION_UNCOMPRESSED && strcmp(group, SN_X9_62_prime256v1) == 0 &&
-                    strcmp(encoding, OSSL_PKEY_EC_ENCODING_GROUP) == 0 &&
-                    strcmp(form, OSSL_PKEY_EC_POINT_CONVERSION_FORMAT_UNCOMPRESSED) == 0;
-    ERR_pop_to_mark();
-    return is_usual;
+    if (der.len == 0 || der.len > IDENTITY_CERT_MAX)
+        return NULL;
+    const uint8_t *p = der.p;
+    X509 *x = d2i_X509(NULL, &p, (long)der.len);
+    if (x != NULL && p == der.p + der.len)
+        return x;
+    X509_free(x);
+    ERR_clear_error();
+    return NULL;
 }
 
-/* OpenSSL 3.0 sets up all its encoders for each i2d_PUBKEY, which costs more than to verify a signature. */
 int identity_spki(const void *pkey, struct buf *ret_der)
 {
-    uint8_t *der = NULL, point[EC_POINT_LEN], usual[EC_SPKI_LEN];
+    uint8_t *der = NULL;
     buf_init(ret_der, IDENTITY_CERT_MAX);
-    if (usual_point(pkey, point)) {
-        ec_point_spki(point, usual);
-        return put_der(ret_der, sizeof(usual), usual);
-    }
     int len = i2d_PUBKEY(pkey, &der);
     int rc = put_der(ret_der, len, der);
     OPENSSL_free(der);
@@ -403,23 +392,6 @@ int identity_issued(struct bytes issuer_der, struct bytes leaf_der)
     return ok ? 0 : ERR_SIGNATURE;
 }
 
-/* As usual_point, from the certificate's own bytes: to ask its key costs a hundredth of a handshake. */
-static const uint8_t *usual_point_in(const X509 *x)
-{
-    ASN1_OBJECT *kind = NULL;
-    X509_ALGOR *algorithm = NULL;
-    const uint8_t *point = NULL;
-    const void *curve = NULL;
-    int len = 0, type = 0;
-    if (X509_PUBKEY_get0_param(&kind, &point, &len, &algorithm, X509_get_X509_PUBKEY(x)) != 1)
-        return NULL;
-    X509_ALGOR_get0(NULL, &type, &curve, algorithm);
-    bool is_usual = OBJ_obj2nid(kind) == NID_X9_62_id_ecPublicKey && type == V_ASN1_OBJECT &&
-                    OBJ_obj2nid(curve) == NID_X9_62_prime256v1 && len == EC_POINT_LEN &&
-                    point[0] == POINT_CONVERSION_UNCOMPRESSED;
-    return is_usual ? point : NULL;
-}
-
 int identity_x509_key_hash(const void *x509, uint8_t ret[HASH_LEN])
 {
     const EVP_PKEY *k = X509_get0_pubkey(x509);
@@ -427,12 +399,12 @@ int identity_x509_key_hash(const void *x509, uint8_t ret[HASH_LEN])
         ERR_clear_error();
         return ERR_FORMAT;
     }
-    const uint8_t *point = usual_point_in(x509);
-    if (point != NULL)
-        ec_point_spki_hash(point, ret);
-    else
-        identity_spki_hash(k, ret);
-    return 0;
+    struct buf der;
+    int rc = identity_spki(k, &der);
+    if (rc == 0)
+        sha256(buf_view(&der), ret);
+    buf_done(&der);
+    return rc == 0 ? 0 : ERR_FORMAT;
 }
 
 int identity_cert_key_hash(struct bytes cert_der, uint8_t ret_spki_hash[HASH_LEN])
@@ -449,7 +421,6 @@ int identity_cert_from_pem(struct bytes file, struct buf *ret_der, struct err *e
     X509_OWNED *x = found;
     if (cert_to_der(x, ret_der) != 0)
         return err_set(err, ERR_CONFIG, "a certificate of more than %d bytes", IDENTITY_CERT_MAX);
-    identity_cert_keep(x, buf_view(ret_der));
     return 0;
 }
 

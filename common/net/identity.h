@@ -27,11 +27,8 @@ MUST_CHECK int identity_spki(const void *pkey, struct buf *ret_der);
 void identity_spki_hash(const void *pkey, uint8_t ret[HASH_LEN]);
 MUST_CHECK int identity_x509_key_hash(const void *x509, uint8_t ret[HASH_LEN]); /* of its key, likewise; ERR_FORMAT */
 
-/* One DER certificate and nothing behind it, at most IDENTITY_CERT_MAX bytes: an X509 * for X509_free, or NULL.
- * Others share it, so it must not be changed. */
+/* One DER certificate and nothing behind it, at most IDENTITY_CERT_MAX bytes: an X509 * for X509_free, or NULL. */
 void *identity_cert(struct bytes der);
-/* An X509 * that was parsed elsewhere, and its DER: identity_cert need not parse that again. A reference is taken. */
-void identity_cert_keep(void *x509, struct bytes der);
 
 /* Self-signed CA with pathlen 0: a node identity or a device CA. */
 MUST_CHECK int identity_self_signed(void *pkey, const char *common_name, uint64_t not_before_ms, uint64_t not_after_ms,

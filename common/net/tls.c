@@ -9,7 +9,6 @@
 #include "common/net/tls.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
-#include "common/crypto/narrow.h"
 #include "common/net/alpn.h"
 #include "common/net/certificate.h"
 #include "common/net/identity.h"
@@ -29,7 +28,7 @@
 
 struct tls_context {
     SSL_CTX *ssl;
-    struct anchors *anchors;
+    struct trust_store *trust;
     bool server, also_1_2;
     atomic_uint references;
     uint8_t key_hash[HASH_LEN], leaf_hash[HASH_LEN];
@@ -253,20 +252,11 @@ static bool allow_1_2(SSL_CTX *c)
     return SSL_CTX_set_cipher_list(c, "ECDHE+ECDSA+AESGCM:ECDHE+ECDSA+CHACHA20") == 1;
 }
 
-/* In the narrow context a key keeps a copy of itself: in one of our own, that goes when the context goes. */
-static bool use_key(struct tls_context *c, EVP_PKEY *key)
-{
-    EVP_PKEY *own = c->server ? EVP_PKEY_dup(key) : NULL;
-    bool ok = SSL_CTX_use_PrivateKey(c->ssl, own != NULL ? own : key) == 1;
-    EVP_PKEY_free(own);
-    return ok;
-}
-
 static int use_leaf(struct tls_context *c, const struct tls_settings *s, struct err *err)
 {
     X509 *leaf = identity_cert(s->leaf_der);
     bool ok = leaf != NULL && s->leaf_key != NULL && SSL_CTX_use_certificate(c->ssl, leaf) == 1 &&
-              use_key(c, s->leaf_key) && SSL_CTX_check_private_key(c->ssl) == 1;
+              SSL_CTX_use_PrivateKey(c->ssl, s->leaf_key) == 1 && SSL_CTX_check_private_key(c->ssl) == 1;
     X509_free(leaf);
     ERR_clear_error();
     if (!ok)
@@ -284,7 +274,7 @@ int tls_context_new(const struct tls_settings *s, struct tls_context **ret, stru
     atomic_init(&c->references, 1);
     c->server = s->server;
     c->also_1_2 = s->also_1_2;
-    c->ssl = s->server ? SSL_CTX_new_ex(narrow_context(), NULL, TLS_server_method()) : SSL_CTX_new(TLS_client_method());
+    c->ssl = SSL_CTX_new(s->server ? TLS_server_method() : TLS_client_method());
     int rc = 0;
     if (c->ssl == NULL || !set_parameters(c->ssl, s->server) || !negotiate_levels(c->ssl) ||
         (s->also_1_2 && !allow_1_2(c->ssl)))
@@ -295,7 +285,7 @@ int tls_context_new(const struct tls_settings *s, struct tls_context **ret, stru
     if (rc == 0 && !s->anonymous)
         rc = use_leaf(c, s, err);
     if (rc == 0)
-        rc = anchors_new(c->ssl, s->server, s->anchors, s->anchor_count, &c->anchors, err);
+        rc = trust_store_new(c->ssl, s->server, s->anchors, s->anchor_count, &c->trust, err);
     if (rc != 0) {
         tls_context_unref(c);
         return rc;
@@ -333,7 +323,7 @@ void tls_context_unref(struct tls_context *c)
     if (c == NULL || atomic_fetch_sub(&c->references, 1) != 1)
         return;
     SSL_CTX_free(c->ssl);
-    anchors_free(c->anchors);
+    trust_store_free(c->trust);
     free(c);
 }
 

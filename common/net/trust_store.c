@@ -1,39 +1,28 @@
-/* trust_store: what happens before and instead of X509_verify_cert. */
+/* trust_store: adds anchors to OpenSSL's X509_STORE. */
 #include "common/net/trust_store.h"
-#include "common/net/certificate.h"
 #include "common/net/identity.h"
 #include <openssl/err.h>
 #include <openssl/ssl.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-struct verify_state {
-    uint8_t leaf_hash[HASH_LEN];
-    X509 *anchor;            /* the store's; NULL: the place is free */
-    uint64_t from_ms, to_ms; /* while both are valid */
-};
-
-struct anchors {
-    struct bytes *unparsed; /* a client's, in one block with their bytes */
+struct trust_store {
+    struct bytes *unparsed; /* a client's anchors; the array and their bytes are one allocation */
     size_t count;
-    struct verify_state *verified; /* a server's [ANCHORS_REMEMBERED] */
-    pthread_mutex_t lock;          /* of those */
 };
 
 static bool add(X509_STORE *store, struct bytes der)
 {
     X509 *x = identity_cert(der);
-    bool ok = x != NULL && X509_STORE_add_cert(store, x) == 1; /* also if it is there already */
+    bool ok = x != NULL && X509_STORE_add_cert(store, x) == 1; /* also succeeds for a duplicate */
     X509_free(x);
     return ok;
 }
 
 /* ---- a client */
 
-/* Those in which these bytes stand. */
-static bool add_containing(const struct anchors *a, X509_STORE *store, struct bytes part)
+/* Parses and adds every anchor whose DER contains `part`. Returns whether it added one. */
+static bool add_containing(const struct trust_store *a, X509_STORE *store, struct bytes part)
 {
     bool found = false;
     for (size_t i = 0; i < a->count; i++)
@@ -42,7 +31,8 @@ static bool add_containing(const struct anchors *a, X509_STORE *store, struct by
     return found;
 }
 
-/* A name that is found nowhere may be an anchor's in another encoding: then OpenSSL gets them all. */
+/* Adds the anchors that contain the issuer's name, and then lets OpenSSL verify. If none contains it, an anchor may
+ * still have that name in another encoding, so all of them are added. */
 static int on_server_certificate(X509_STORE_CTX *chain, void *arg)
 {
     X509_STORE *store = X509_STORE_CTX_get0_store(chain);
@@ -53,7 +43,7 @@ static int on_server_certificate(X509_STORE_CTX *chain, void *arg)
     return X509_verify_cert(chain);
 }
 
-static int keep_unparsed(struct anchors *a, const struct bytes *ders, size_t count, struct err *err)
+static int copy_unparsed(struct trust_store *a, const struct bytes *ders, size_t count, struct err *err)
 {
     size_t len = count * sizeof(*a->unparsed);
     for (size_t i = 0; i < count; i++) {
@@ -76,113 +66,41 @@ static int keep_unparsed(struct anchors *a, const struct bytes *ders, size_t cou
 
 /* ---- a server */
 
-static struct verify_state *place_of(const struct anchors *a, const uint8_t hash[HASH_LEN])
-{
-    return &a->verified[(hash[0] << 8 | hash[1]) % ANCHORS_REMEMBERED];
-}
-
-static X509 *recall(struct anchors *a, const uint8_t hash[HASH_LEN])
-{
-    pthread_mutex_lock(&a->lock);
-    struct verify_state v = *place_of(a, hash);
-    pthread_mutex_unlock(&a->lock);
-    uint64_t now = (uint64_t)time(NULL) * 1000; /* X509_verify_cert's clock */
-    return memcmp(v.leaf_hash, hash, HASH_LEN) == 0 && v.from_ms <= now && now < v.to_ms ? v.anchor : NULL;
-}
-
-static bool limit_times(struct verify_state *v, const X509 *x)
-{
-    uint64_t from, to;
-    if (certificate_times_of(x, &from, &to) != 0)
-        return false;
-    v->from_ms = from > v->from_ms ? from : v->from_ms;
-    v->to_ms = to < v->to_ms ? to : v->to_ms;
-    return true;
-}
-
-/* Only a leaf directly under an anchor, against which nothing was said: a guest passes too, but with an error. */
-static void remember(struct anchors *a, const uint8_t hash[HASH_LEN], X509_STORE_CTX *chain)
-{
-    const STACK_OF(X509) *found = X509_STORE_CTX_get0_chain(chain);
-    if (X509_STORE_CTX_get_error(chain) != X509_V_OK || sk_X509_num(found) != 2 ||
-        X509_STORE_CTX_get_num_untrusted(chain) != 1)
-        return;
-    struct verify_state v = {.anchor = sk_X509_value(found, 1), .to_ms = UINT64_MAX};
-    if (!limit_times(&v, sk_X509_value(found, 0)) || !limit_times(&v, v.anchor))
-        return;
-    memcpy(v.leaf_hash, hash, HASH_LEN);
-    pthread_mutex_lock(&a->lock);
-    *place_of(a, hash) = v;
-    pthread_mutex_unlock(&a->lock);
-}
-
-/* What X509_verify_cert would have left behind. */
-static bool set_verified(X509_STORE_CTX *chain, X509 *leaf, X509 *anchor)
-{
-    STACK_OF(X509) *both = sk_X509_new_null();
-    if (both == NULL || X509_add_cert(both, leaf, X509_ADD_FLAG_UP_REF) != 1 ||
-        X509_add_cert(both, anchor, X509_ADD_FLAG_UP_REF) != 1) {
-        sk_X509_pop_free(both, X509_free);
-        return false;
-    }
-    X509_STORE_CTX_set0_verified_chain(chain, both);
-    return true;
-}
-
-static int on_client_certificate(X509_STORE_CTX *chain, void *arg)
-{
-    X509 *leaf = X509_STORE_CTX_get0_cert(chain);
-    uint8_t hash[HASH_LEN];
-    if (X509_digest(leaf, EVP_sha256(), hash, NULL) != 1)
-        return X509_verify_cert(chain);
-    X509 *anchor = recall(arg, hash);
-    if (anchor != NULL && set_verified(chain, leaf, anchor))
-        return 1;
-    int verdict = X509_verify_cert(chain);
-    if (verdict == 1)
-        remember(arg, hash, chain);
-    return verdict;
-}
-
-static int parse_all(struct anchors *a, X509_STORE *store, const struct bytes *ders, size_t count, struct err *err)
+static int parse_all(X509_STORE *store, const struct bytes *ders, size_t count, struct err *err)
 {
     for (size_t i = 0; i < count; i++)
         if (!add(store, ders[i])) {
             ERR_clear_error();
             return err_set(err, ERR_TLS, "trusted certificate %zu is not a DER certificate", i);
         }
-    a->verified = calloc(ANCHORS_REMEMBERED, sizeof(*a->verified));
-    return a->verified != NULL ? 0 : err_set(err, ERR_NOMEM, "TLS context");
+    return 0;
 }
 
-/* ---- life */
+/* ---- both */
 
-int anchors_new(void *ssl_ctx, bool server, const struct bytes *ders, size_t count, struct anchors **ret,
-                struct err *err)
+int trust_store_new(void *ssl_ctx, bool server, const struct bytes *ders, size_t count, struct trust_store **ret,
+                    struct err *err)
 {
-    if (count > ANCHORS_MAX)
-        return err_set(err, ERR_TOO_LONG, "%zu trusted certificates, at most %d", count, ANCHORS_MAX);
-    struct anchors *a = calloc(1, sizeof(*a));
+    if (count > TRUST_STORE_MAX)
+        return err_set(err, ERR_TOO_LONG, "%zu trusted certificates, at most %d", count, TRUST_STORE_MAX);
+    struct trust_store *a = calloc(1, sizeof(*a));
     if (a == NULL)
         return err_set(err, ERR_NOMEM, "TLS context");
-    pthread_mutex_init(&a->lock, NULL);
-    int rc =
-        server ? parse_all(a, SSL_CTX_get_cert_store(ssl_ctx), ders, count, err) : keep_unparsed(a, ders, count, err);
+    int rc = server ? parse_all(SSL_CTX_get_cert_store(ssl_ctx), ders, count, err) : copy_unparsed(a, ders, count, err);
     if (rc != 0) {
-        anchors_free(a);
+        trust_store_free(a);
         return rc;
     }
-    SSL_CTX_set_cert_verify_callback(ssl_ctx, server ? on_client_certificate : on_server_certificate, a);
+    if (!server)
+        SSL_CTX_set_cert_verify_callback(ssl_ctx, on_server_certificate, a);
     *ret = a;
     return 0;
 }
 
-void anchors_free(struct anchors *a)
+void trust_store_free(struct trust_store *store)
 {
-    if (a == NULL)
+    if (store == NULL)
         return;
-    pthread_mutex_destroy(&a->lock);
-    free(a->unparsed);
-    free(a->verified);
-    free(a);
+    free(store->unparsed);
+    free(store);
 }

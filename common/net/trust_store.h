@@ -1,23 +1,21 @@
-/* trust_store: the certificates that one TLS context trusts, and the verdict on a peer's by them.
+/* trust_store: holds the certificates (anchors) that one TLS context trusts.
  *
- * A client parses an anchor only when a peer names it as its issuer: a workload meets four nodes of forty. A server
- * parses all at once, and remembers which leaves it has verified: of such a one, byte for byte, only the dates are
- * judged again. Other anchors mean another context, which remembers nothing. Revocation is no matter of TLS: every
- * visit asks the status. Any thread. */
+ * OpenSSL verifies the peer's certificate in every handshake. A server parses all its anchors at once. A client parses
+ * an anchor only when a server names it as its issuer, because a roster may list hundreds of nodes and a walk visits
+ * only a few. TLS does not check revocation: each visit does that against the status document. */
 #ifndef ENFILADE_COMMON_NET_TRUST_STORE_H
 #define ENFILADE_COMMON_NET_TRUST_STORE_H
 
 #include "common/base/bytes.h"
 
-#define ANCHORS_MAX 4096
-#define ANCHORS_REMEMBERED 1024 /* leaves; a newer one takes the place of an older one whose hash begins alike */
+#define TRUST_STORE_MAX 4096 /* certificates */
 
-struct anchors;
+struct trust_store;
 
-/* From now on they judge the peers of ssl_ctx (SSL_CTX *), and must live as long. ERR_TOO_LONG, ERR_NOMEM; ERR_TLS: one
- * of a server's is no certificate. */
-MUST_CHECK int anchors_new(void *ssl_ctx, bool server, const struct bytes *ders, size_t count, struct anchors **ret,
-                           struct err *err);
-void anchors_free(struct anchors *a);
+/* Makes ssl_ctx (an SSL_CTX *) trust these certificates, which are copied. The store must outlive ssl_ctx. Returns
+ * ERR_TOO_LONG, ERR_NOMEM, or ERR_TLS if a certificate is malformed. A client checks only the length at this point. */
+MUST_CHECK int trust_store_new(void *ssl_ctx, bool server, const struct bytes *ders, size_t count,
+                               struct trust_store **ret, struct err *err);
+void trust_store_free(struct trust_store *store);
 
 #endif

@@ -52,9 +52,9 @@ int attested_judge(struct visit *v)
 {
     const struct msg_attest *a = &v->attest->attest;
     uint8_t bind[BIND_LEN];
-    struct evidence_set p;
+    struct evidence_set p = {
+        .tree = &v->stage->factors, .bind = bind, .now_ms = v->now_ms, .collateral = v->collateral};
     make_bind(v, bind);
-    evidence_set_init(&p, &v->stage->factors, bind, v->now_ms, v->collateral);
     if (v->changed)
         TRY(judge_walk(v));
     v->changed = false;

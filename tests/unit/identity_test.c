@@ -198,58 +198,6 @@ static void pem_and_hashes_agree(void **state)
 }
 
 /* More than are kept, which differ in their last bytes only. The first outlives its place. */
-static void a_certificate_is_parsed_once_and_taken_for_no_other(void **state)
-{
-    (void)state;
-    struct party ca = make_ca("node-a");
-    X509 *first = identity_cert(buf_view(&ca.cert));
-    for (unsigned i = 0; i < 256; i++) {
-        uint8_t *der = NULL;
-        ca.cert.p[ca.cert.len - 1] = (uint8_t)i;
-        X509 *x = identity_cert(buf_view(&ca.cert)), *again = identity_cert(buf_view(&ca.cert));
-        assert_ptr_equal(x, again);
-        assert_int_equal(i2d_X509(x, &der), ca.cert.len);
-        assert_memory_equal(der, ca.cert.p, ca.cert.len);
-        OPENSSL_free(der);
-        X509_free(x);
-        X509_free(again);
-    }
-    assert_int_equal(X509_verify(first, ca.key), 1);
-    X509_free(first);
-    drop(&ca);
-}
-
-/* The caller holds the first, so a second cannot get its address. */
-static bool is_kept(const struct party *p, const X509 *first)
-{
-    X509 *again = identity_cert(buf_view(&p->cert));
-    bool is_same = again == first;
-    X509_free(again);
-    return is_same;
-}
-
-/* Else a node would grow with each start of a peer. Its issuer stays, and so do leaves of another name or issuer. */
-static void a_new_leaf_takes_the_place_of_its_predecessor(void **state)
-{
-    (void)state;
-    enum { CA, OTHER_CA, OLD, OTHER_NAME, OTHER_ISSUER, NEW, COUNT };
-    struct party p[COUNT] = {make_ca("n1"), make_ca("n1")};
-    X509 *x[COUNT];
-    p[OLD] = make_leaf(&p[CA], "n1", NULL, false);
-    p[OTHER_NAME] = make_leaf(&p[CA], "n2", NULL, false);
-    p[OTHER_ISSUER] = make_leaf(&p[OTHER_CA], "n1", NULL, false);
-    p[NEW] = make_leaf(&p[CA], "n1", NULL, false);
-    for (size_t i = 0; i < COUNT; i++)
-        x[i] = identity_cert(buf_view(&p[i].cert));
-    for (size_t i = 0; i < COUNT; i++)
-        assert_true(i == OLD || is_kept(&p[i], x[i]));
-    assert_false(is_kept(&p[OLD], x[OLD]));
-    for (size_t i = 0; i < COUNT; i++) {
-        X509_free(x[i]);
-        drop(&p[i]);
-    }
-}
-
 static void keys_are_kept_from_others(void **state)
 {
     (void)state;
@@ -292,14 +240,9 @@ static void keys_are_kept_from_others(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_identity_has_its_extensions),
-        cmocka_unit_test(leaves_have_their_extensions),
-        cmocka_unit_test(addresses_become_names),
-        cmocka_unit_test(issued_is_a_signature_not_a_name),
-        cmocka_unit_test(bad_input_is_refused),
-        cmocka_unit_test(pem_and_hashes_agree),
-        cmocka_unit_test(a_certificate_is_parsed_once_and_taken_for_no_other),
-        cmocka_unit_test(a_new_leaf_takes_the_place_of_its_predecessor),
+        cmocka_unit_test(an_identity_has_its_extensions), cmocka_unit_test(leaves_have_their_extensions),
+        cmocka_unit_test(addresses_become_names),         cmocka_unit_test(issued_is_a_signature_not_a_name),
+        cmocka_unit_test(bad_input_is_refused),           cmocka_unit_test(pem_and_hashes_agree),
         cmocka_unit_test(keys_are_kept_from_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,7 +9,6 @@
 
 #include "common/base/yaml.h"
 #include "common/crypto/key_file.h"
-#include "common/crypto/narrow.h"
 #include "common/net/identity.h"
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -176,12 +175,8 @@ static void certificates_are_found(void **state)
     }
 }
 
-/* With any argument: as `enfilade open` reads them. */
-int main(int argc, char **argv)
+int main(void)
 {
-    (void)argv;
-    if (argc > 1)
-        narrow_adopt();
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_form_is_the_same_key),
         cmocka_unit_test(what_is_no_such_key_is_named),

@@ -8,15 +8,11 @@
 #include <openssl/param_build.h>
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
-#include <stdatomic.h>
 #include <string.h>
 
 #define COORDINATE_MAX 66
 #define EXPONENT_LEN 4
 #define MODULUS_MAX 512
-#define PLACES 64    /* of a few KB; a newer key takes the place of one whose hash begins alike */
-#define VERIFIERS 61 /* a prime: they are found by addresses */
-#define KEPT_DER_MAX 1024
 
 static const struct curve {
     const char *group, *alg;
@@ -50,39 +46,6 @@ static EVP_PKEY *from_params(const char *type, OSSL_PARAM_BLD *build)
     return key;
 }
 
-/* The keys that were met lately, by the bytes that they were made of. A device quotes with the same
- * key each time, and to decode one takes longer than to verify with it. Nobody changes a key, so
- * threads share them. */
-static struct place {
-    atomic_bool is_taken; /* nobody waits for it */
-    uint8_t hash[HASH_LEN];
-    EVP_PKEY *(*make)(struct bytes);
-    EVP_PKEY *key;
-} places[PLACES];
-
-static EVP_PKEY *recall(EVP_PKEY *(*make)(struct bytes), struct bytes from)
-{
-    uint8_t hash[HASH_LEN];
-    sha256(from, hash);
-    struct place *at = &places[hash[0] % PLACES];
-    if (atomic_exchange(&at->is_taken, true))
-        return make(from);
-    if (at->key == NULL || at->make != make || memcmp(at->hash, hash, HASH_LEN) != 0) {
-        EVP_PKEY_free(at->key);
-        at->key = make(from);
-        at->make = make;
-        memcpy(at->hash, hash, HASH_LEN);
-    }
-    EVP_PKEY *key = at->key != NULL && EVP_PKEY_up_ref(at->key) == 1 ? at->key : NULL;
-    atomic_store(&at->is_taken, false);
-    return key;
-}
-
-static EVP_PKEY *from_point(struct bytes point)
-{
-    return curve_key(point);
-}
-
 EVP_PKEY *key_ec(struct bytes x, struct bytes y)
 {
     uint8_t point[1 + 2 * COORDINATE_MAX] = {0x04};
@@ -90,15 +53,16 @@ EVP_PKEY *key_ec(struct bytes x, struct bytes y)
         return NULL;
     memcpy(point + 1, x.p, x.len);
     memcpy(point + 1 + x.len, y.p, y.len);
-    return recall(from_point, BYTES(point, 1 + 2 * x.len));
+    return curve_key(BYTES(point, 1 + 2 * x.len));
 }
 
-/* The exponent in EXPONENT_LEN bytes, then the modulus. */
-static EVP_PKEY *from_numbers(struct bytes both)
+EVP_PKEY *key_rsa(struct bytes n, struct bytes e)
 {
+    if (n.len < 256 || n.len > MODULUS_MAX || n.p[0] == 0 || e.len == 0 || e.len > EXPONENT_LEN)
+        return NULL;
     EVP_PKEY *key = NULL;
-    BIGNUM *exponent = BN_bin2bn(both.p, EXPONENT_LEN, NULL);
-    BIGNUM *modulus = BN_bin2bn(both.p + EXPONENT_LEN, (int)both.len - EXPONENT_LEN, NULL);
+    BIGNUM *modulus = BN_bin2bn(n.p, (int)n.len, NULL);
+    BIGNUM *exponent = BN_bin2bn(e.p, (int)e.len, NULL);
     OSSL_PARAM_BLD *b = OSSL_PARAM_BLD_new();
     if (b != NULL && modulus != NULL && exponent != NULL && BN_is_odd(exponent) && !BN_is_one(exponent) &&
         OSSL_PARAM_BLD_push_BN(b, OSSL_PKEY_PARAM_RSA_N, modulus) == 1 &&
@@ -110,24 +74,9 @@ static EVP_PKEY *from_numbers(struct bytes both)
     return key;
 }
 
-EVP_PKEY *key_rsa(struct bytes n, struct bytes e)
-{
-    uint8_t both[EXPONENT_LEN + MODULUS_MAX] = {0};
-    if (n.len < 256 || n.len > MODULUS_MAX || n.p[0] == 0 || e.len == 0 || e.len > EXPONENT_LEN)
-        return NULL;
-    memcpy(both + EXPONENT_LEN - e.len, e.p, e.len);
-    memcpy(both + EXPONENT_LEN, n.p, n.len);
-    return recall(from_numbers, BYTES(both, EXPONENT_LEN + n.len));
-}
-
-static EVP_PKEY *decode(struct bytes der)
-{
-    return d2i_PUBKEY(NULL, &der.p, (long)der.len);
-}
-
 static EVP_PKEY *from_der(struct bytes der)
 {
-    return der.len <= KEPT_DER_MAX ? recall(decode, der) : decode(der);
+    return d2i_PUBKEY(NULL, &der.p, (long)der.len);
 }
 
 EVP_PKEY *key_read(struct bytes spki)
@@ -212,44 +161,11 @@ static bool verify(EVP_PKEY *key, const EVP_MD *md, bool is_pss, struct bytes da
     return ok;
 }
 
-/* To set OpenSSL up for a key takes half as long as to verify with it, so that is kept too. Each
- * holds its key, whose address therefore names no other. */
-static struct verifier {
-    atomic_bool is_taken;
-    EVP_PKEY_CTX *ctx;
-} verifiers[VERIFIERS];
-
-/* NULL: it is not on one of the curves. */
-static EVP_PKEY_CTX *verifier_new(EVP_PKEY *key)
-{
-    EVP_PKEY_CTX *ctx = curve_of(key) != NULL ? EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL) : NULL;
-    if (ctx != NULL && EVP_PKEY_verify_init(ctx) == 1)
-        return ctx;
-    EVP_PKEY_CTX_free(ctx);
-    return NULL;
-}
-
-static bool verify_digest(EVP_PKEY *key, struct bytes digest, struct bytes der)
-{
-    struct verifier own = {.ctx = NULL}, *at = &verifiers[(uintptr_t)key % VERIFIERS];
-    if (atomic_exchange(&at->is_taken, true))
-        at = &own;
-    if (at->ctx == NULL || EVP_PKEY_CTX_get0_pkey(at->ctx) != key) {
-        EVP_PKEY_CTX_free(at->ctx);
-        at->ctx = verifier_new(key);
-    }
-    bool ok = at->ctx != NULL && EVP_PKEY_verify(at->ctx, der.p, der.len, digest.p, digest.len) == 1;
-    atomic_store(&at->is_taken, false);
-    EVP_PKEY_CTX_free(own.ctx);
-    return ok;
-}
-
 bool key_verify_ecdsa(EVP_PKEY *key, const EVP_MD *md, struct bytes data, struct bytes r, struct bytes s)
 {
-    uint8_t *der = NULL, digest[EVP_MAX_MD_SIZE];
-    unsigned digest_len = 0;
+    uint8_t *der = NULL;
     int len = 0;
-    if (key == NULL || EVP_Digest(data.p, data.len, digest, &digest_len, md, NULL) != 1)
+    if (curve_of(key) == NULL)
         return false;
     ECDSA_SIG *both = ECDSA_SIG_new();
     BIGNUM *big_r = BN_bin2bn(r.p, (int)r.len, NULL), *big_s = BN_bin2bn(s.p, (int)s.len, NULL);
@@ -257,7 +173,7 @@ bool key_verify_ecdsa(EVP_PKEY *key, const EVP_MD *md, struct bytes data, struct
         big_r = big_s = NULL; /* both owns them */
         len = i2d_ECDSA_SIG(both, &der);
     }
-    bool ok = len > 0 && verify_digest(key, BYTES(digest, digest_len), BYTES(der, (size_t)len));
+    bool ok = len > 0 && verify(key, md, false, data, BYTES(der, (size_t)len));
     BN_free(big_r);
     BN_free(big_s);
     ECDSA_SIG_free(both);

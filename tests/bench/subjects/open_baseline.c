@@ -12,7 +12,6 @@
  */
 #include "common/base/yaml.h"
 #include "common/crypto/ec.h"
-#include "common/crypto/narrow.h"
 #include "orchestrator/attest/tpm.h"
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -103,7 +102,6 @@ int main(int argc, char **argv)
         return 2;
     }
     (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ADD_ALL_CIPHERS, NULL);
-    narrow_adopt();
     SSL_CTX *context = make_context(argv[ANCHOR], argv[DEVICE]);
     need(tpm_open(argv[TCTI], NULL, &tpm, &err) == 0 && tpm_ak(tpm, NULL, &err) == 0, "opening the TPM");
     need(ec_key_new(&own) == 0, "making a key");

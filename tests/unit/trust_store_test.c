@@ -1,4 +1,4 @@
-/* anchors: what a handshake spares itself changes no verdict. */
+/* Tests which certificates, keys and ciphers a TLS handshake accepts. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,6 +13,7 @@
 #include <openssl/ssl.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #define NODES 40
 
@@ -21,21 +22,14 @@
 static unsigned chains_built, certificates_parsed;
 static time_t ahead_s;
 
-time_t __real_time(time_t *ret);
-time_t __wrap_time(time_t *ret);
-time_t __wrap_time(time_t *ret)
+/* Replaces libcrypto's function, so that calls from libssl come here too. */
+int X509_verify_cert(X509_STORE_CTX *chain)
 {
-    assert_null(ret);
-    return __real_time(NULL) + ahead_s;
-}
-
-int __real_X509_verify_cert(X509_STORE_CTX *chain);
-int __wrap_X509_verify_cert(X509_STORE_CTX *chain);
-int __wrap_X509_verify_cert(X509_STORE_CTX *chain)
-{
+    int (*real)(X509_STORE_CTX *);
+    *(void **)&real = dlsym(RTLD_NEXT, __func__);
     chains_built++;
-    X509_STORE_CTX_set_time(chain, 0, time(NULL));
-    return __real_X509_verify_cert(chain);
+    X509_STORE_CTX_set_time(chain, 0, time(NULL) + ahead_s);
+    return real(chain);
 }
 
 X509 *__real_d2i_X509(X509 **x, const unsigned char **der, long len);
@@ -124,7 +118,7 @@ static void check_refused(struct verdict v, const char *words)
 
 /* ---- a server */
 
-static void a_leaf_is_verified_once_by_each_context(void **state)
+static void a_leaf_is_verified_in_every_handshake(void **state)
 {
     (void)state;
     struct net n = make_net(), other = make_net(); /* all names equal */
@@ -133,7 +127,7 @@ static void a_leaf_is_verified_once_by_each_context(void **state)
     chains_built = 0;
     for (int i = 0; i < 3; i++)
         check_taken(come(server, &n, &n.device, false), &n.device, &n.device_ca);
-    assert_int_equal(chains_built, 3 + 1); /* the client's, and the server's first */
+    assert_int_equal(chains_built, 2 * 3); /* by both ends */
     for (int i = 0; i < 2; i++) {
         check_refused(come(server, &n, &other.device, false), "we refused the certificate of the client");
         check_refused(come(renewed, &n, &n.device, false), "we refused the certificate of the client");
@@ -144,7 +138,7 @@ static void a_leaf_is_verified_once_by_each_context(void **state)
     drop_net(&other);
 }
 
-static void the_dates_of_leaf_and_anchor_are_judged_every_time(void **state)
+static void the_dates_of_leaf_and_anchor_are_checked_every_time(void **state)
 {
     (void)state;
     struct net n = make_net();
@@ -197,7 +191,7 @@ static void a_guest_stays_a_guest(void **state)
 static struct party certify(const struct net *n, EVP_PKEY *key)
 {
     struct party p = {.key = key};
-    X509 *shared = identity_cert(buf_view(&n->device.cert)), *x = X509_dup(shared);
+    X509 *x = identity_cert(buf_view(&n->device.cert));
     uint8_t *der = NULL;
     assert_true(X509_set_pubkey(x, key) == 1 && X509_sign(x, n->device_ca.key, EVP_sha256()) > 0);
     int len = i2d_X509(x, &der);
@@ -205,7 +199,6 @@ static struct party certify(const struct net *n, EVP_PKEY *key)
     buf_put(&p.cert, BYTES(der, (size_t)len));
     OPENSSL_free(der);
     X509_free(x);
-    X509_free(shared);
     return p;
 }
 
@@ -218,7 +211,6 @@ static void check_spki(EVP_PKEY *key, const uint8_t hash[HASH_LEN])
     assert_memory_equal(hash, expected, HASH_LEN);
 }
 
-/* Also in the narrow context (common/crypto/narrow.h). */
 static void every_kind_of_key_may_come(void **state)
 {
     (void)state;
@@ -301,37 +293,22 @@ static void a_client_parses_the_anchor_that_is_named(void **state)
     for (int i = 0; i < NODES; i++)
         drop(&others[i]); /* it has copies */
     check_taken(shake(server, client, false), &n.device, &n.device_ca);
-    assert_in_range(certificates_parsed, 1, 2); /* its own, and n1's unless that is kept from before */
+    assert_int_equal(certificates_parsed, 2); /* its own and n1's */
     tls_context_unref(client);
     tls_context_unref(server);
     drop_net(&n);
 }
 
-static void certificates_met_lately_are_not_parsed_again(void **state)
-{
-    (void)state;
-    struct party all[100];
-    for (size_t i = 0; i < 100; i++)
-        all[i] = make_ca("n1");
-    certificates_parsed = 0;
-    for (size_t i = 0; i < 300; i++)
-        X509_free(identity_cert(buf_view(&all[i % 100].cert)));
-    assert_int_equal(certificates_parsed, 100);
-    for (size_t i = 0; i < 100; i++)
-        drop(&all[i]);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_leaf_is_verified_once_by_each_context),
-        cmocka_unit_test(the_dates_of_leaf_and_anchor_are_judged_every_time),
+        cmocka_unit_test(a_leaf_is_verified_in_every_handshake),
+        cmocka_unit_test(the_dates_of_leaf_and_anchor_are_checked_every_time),
         cmocka_unit_test(a_guest_stays_a_guest),
         cmocka_unit_test(every_kind_of_key_may_come),
         cmocka_unit_test(every_cipher_may_be_offered),
         cmocka_unit_test(unusual_forms_of_a_key_keep_their_hash),
         cmocka_unit_test(a_client_parses_the_anchor_that_is_named),
-        cmocka_unit_test(certificates_met_lately_are_not_parsed_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
