@@ -1,16 +1,13 @@
 #!/usr/bin/python3
 # attack_begin: Begins that must be denied: wrong place, keys, nonce, links and chains.
 """Stage 3 with two earlier stages is where links are attacked; stage 1, where nothing came before, everything else."""
-import pathlib
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-import world  # noqa: E402,F401  (sets the path of enfilade_ref)
-from attacker import attack, denied, edited, flip, main, must, closed, versioned  # noqa: E402
-from cryptography.hazmat.primitives.asymmetric import ec  # noqa: E402
-from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat  # noqa: E402
-from enfilade_ref import cosign, documents, note, proto, strict, th, tree, wrap  # noqa: E402
-import time  # noqa: E402
+import world  # noqa: F401  (sets the path of enfilade_ref)
+from attacker import attack, denied, edited, flip, main, must, closed, versioned
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+from enfilade_ref import cosign, documents, note, proto, strict, th, tree
+import time
 
 
 def setting(**values):

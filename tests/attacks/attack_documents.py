@@ -2,24 +2,22 @@
 # attack_documents: documents that must not be believed, what revocation and halts stop, grants that are asked for again, lying envelopes.
 """Documents are offered by a stranger with a device certificate, as any workload may; who signs is what counts. The last attacks
 change the network for good: they come in order, each with the versions that the one before left."""
-import pathlib
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import world as worlds  # noqa: E402  (sets the path of enfilade_ref)
-from attacker import Denied, Missed, attack, denied, edited, flip, main, must, versioned  # noqa: E402
-from enfilade_ref import documents, envelope, note, strict, wire  # noqa: E402
-from enfilade_ref.refuse import Refused  # noqa: E402
-from enfilade_ref.th import sha256  # noqa: E402
-import base64  # noqa: E402
-import contextlib  # noqa: E402
-import json  # noqa: E402
-import os  # noqa: E402
-import re  # noqa: E402
-import select  # noqa: E402
-import socket  # noqa: E402
-import threading  # noqa: E402
-import time  # noqa: E402
+from attacker import Denied, Missed, attack, denied, edited, flip, main, must, versioned
+from enfilade_ref import documents, envelope, note, strict, wire
+from enfilade_ref.refuse import Refused
+from enfilade_ref.th import sha256
+import base64
+import contextlib
+import json
+import os
+import re
+import select
+import socket
+import threading
+import time
 
 
 def knows(a, node, kind, hash_):
@@ -122,7 +120,6 @@ def older_and_other_versions(a):
     for (_, theirs), (_, ours) in zip([people.signer(f"root-{letter}") for letter in "abc"], mine):
         text = edited(text, (note.vkey_text(theirs), note.vkey_text(ours)))
     not_believed(a, "n1", note.sign(text, *mine), note.sign(text, *mine, people.signer("root-a")))
-
 
 
 

@@ -2,17 +2,15 @@
 # attack_evidence: evidence that must not count: of another session, connection, device, key or structure.
 """All at n1, where nothing came before. What is honest is a real quote of the software TPM; what no TPM signs comes from a forger
 that is enrolled with an attestation key of its own making."""
-import pathlib
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-import world  # noqa: E402,F401  (sets the path of enfilade_ref)
-from attacker import attack, closed, denied, flip, main, must  # noqa: E402
-from cryptography.hazmat.primitives.asymmetric import ec  # noqa: E402
-from enfilade_ref import tpm_device  # noqa: E402
-from enfilade_ref.th import sha256  # noqa: E402
-from forger import Forger, signature  # noqa: E402
-import os  # noqa: E402
+import world  # noqa: F401  (sets the path of enfilade_ref)
+from attacker import attack, closed, denied, flip, main, must
+from cryptography.hazmat.primitives.asymmetric import ec
+from enfilade_ref import tpm_device
+from enfilade_ref.th import sha256
+from forger import Forger, signature
+import os
 
 
 def field(**values):

@@ -1,26 +1,24 @@
 #!/usr/bin/python3
 # attack_input: bytes that no honest workload sends: TLS that is not ours, frames and protobuf that are malformed, messages out of order.
 """Whatever comes before a good Begin closes the connection, or is refused in the handshake: no denial, no entry, no memory."""
-import pathlib
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import world as worlds  # noqa: E402  (sets the path of enfilade_ref)
-from attacker import GROWTH_MAX, Missed, attack, closed, denied, main, must  # noqa: E402
-from cryptography import x509  # noqa: E402
-from cryptography.hazmat.primitives.asymmetric import ec, rsa  # noqa: E402
-from cryptography.hazmat.primitives.serialization import load_pem_private_key  # noqa: E402
-from cryptography.x509.oid import ExtendedKeyUsageOID  # noqa: E402
-from enfilade_ref import proto, wire  # noqa: E402
-from enfilade_ref.refuse import Refused  # noqa: E402
-from OpenSSL import SSL, crypto  # noqa: E402
-import ctypes  # noqa: E402
-import os  # noqa: E402
-import random  # noqa: E402
-import resource  # noqa: E402
-import socket  # noqa: E402
-import ssl  # noqa: E402
-import time  # noqa: E402
+from attacker import GROWTH_MAX, Missed, attack, closed, denied, main, must
+from cryptography import x509
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.hazmat.primitives.serialization import load_pem_private_key
+from cryptography.x509.oid import ExtendedKeyUsageOID
+from enfilade_ref import proto, wire
+from enfilade_ref.refuse import Refused
+from OpenSSL import SSL, crypto
+import ctypes
+import os
+import random
+import resource
+import socket
+import ssl
+import time
 
 CONNECTIONS, CONNECTIONS_PER_ADDRESS = 1024, 64  # limits of node.yaml when it names none
 

@@ -2,20 +2,17 @@
 # attack_mutants: every defence that tests/attacks/ATTACKS.md names is left out once, and its attacks must then succeed.
 """One network run by the mutants' build, in which one defence after the other is left out while it runs. An attack that is still
 answered as it must be, although its defence is gone, proves nothing: that fails here. Also: no released program knows of mutants."""
-import pathlib
 import re
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-import builds  # noqa: E402
-import world as worlds  # noqa: E402
-from attacker import ATTACKS, Attacker, Missed  # noqa: E402
-import attack_begin  # noqa: E402,F401  (registers its attacks)
-import attack_documents  # noqa: E402,F401
-import attack_evidence  # noqa: E402,F401
-import attack_input  # noqa: E402,F401
+import builds
+import world as worlds
+from attacker import ATTACKS, Attacker, Missed
+import attack_begin  # noqa: F401  (registers its attacks)
+import attack_documents  # noqa: F401
+import attack_evidence  # noqa: F401
+import attack_input  # noqa: F401
 
 # These leave sessions behind that a stopping node waits for, or documents that it should not have: they come last, the worst at the end.
 LAST = ("ORDER", "POINT", "SLOT_ZERO", "QUOTA_RACE", "CURRENT", "FRESH", "HALTS", "REVOKED_NODE", "ROLLBACK", "THRESHOLD")

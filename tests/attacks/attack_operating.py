@@ -8,14 +8,12 @@ import contextlib
 import ctypes
 import fnmatch
 import json
-import pathlib
 import re
 import shutil
 import subprocess
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import builds
 import spare
 import world as worlds

@@ -7,17 +7,15 @@
     LINKS   (no check)    an answer that does not open: it lacks the tag that only n1's token mints
     LOCKS   (no tags)     Deny: link
     LINKS and LOCKS       an answer that opens; the payload still does not, for stage 1's secret is missing"""
-import pathlib
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-import builds  # noqa: E402
-import world as worlds  # noqa: E402
-from attacker import Attacker, Missed, denied, must  # noqa: E402
-from enfilade_ref import proto, shamir, walk, wrap  # noqa: E402
-from enfilade_ref.client import now_ms  # noqa: E402
-from enfilade_ref.refuse import Refused  # noqa: E402
-from enfilade_ref.th import sha256  # noqa: E402
+import builds
+import world as worlds
+from attacker import Attacker, Missed, denied, must
+from enfilade_ref import proto, shamir, walk, wrap
+from enfilade_ref.client import now_ms
+from enfilade_ref.refuse import Refused
+from enfilade_ref.th import sha256
 
 VAULT = ("n3", "n4")
 

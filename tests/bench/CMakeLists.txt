@@ -1,28 +1,29 @@
-# Benchmarks are run by hand (README.md); here: the table's arithmetic, and that each runs and gives figures. No time is judged.
-add_test(NAME bench.table COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/table_test.py)
-add_test(NAME manual.limits COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/limits_test.py)
-set_tests_properties(bench.table manual.limits PROPERTIES LABELS "bench;quick")
-add_test(NAME bench.scenario COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scenario --form small)
-set_tests_properties(bench.scenario PROPERTIES LABELS bench ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin")
-if(LONG)
-  add_test(NAME bench.runs COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/confirm_bench --nodes 4 --rates 5 --seconds 2
-                                   --walks 1 --faults dead,slow --fault-rate 5)
-  set_tests_properties(bench.runs PROPERTIES LABELS "bench;integration" TIMEOUT 900 ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin")
-  foreach(subject opens visits mesh devices scale ledgers crowds)
-    add_test(NAME bench.small.${subject} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --only ${subject} --form small --rounds 1
-                                                 --bin ${CMAKE_BINARY_DIR}/bin --results ${CMAKE_CURRENT_BINARY_DIR}/small)
-    set_tests_properties(bench.small.${subject} PROPERTIES LABELS bench RESOURCE_LOCK packages)
-  endforeach()
+# Benchmarks are run by hand (see README.md). These tests check the table's arithmetic, and that each benchmark runs and prints
+# figures. No test compares a time with a limit.
+add_executable(evidence_bench evidence_bench.c)
+target_link_libraries(evidence_bench PRIVATE enf_exhibit -Wl,--wrap=EVP_DigestVerify,--wrap=EVP_PKEY_verify)
+enf_test(bench.evidence PYTHON evidence_bench.py ARGS $<TARGET_FILE:evidence_bench> LABELS bench PROPERTIES SKIP_RETURN_CODE 77)
+add_executable(token_bench token_bench.c ../lib/token_world.c)
+target_link_libraries(token_bench PRIVATE enf_token enf_walk)
+add_executable(append_bench append_bench.c ../lib/token_world.c)
+target_link_libraries(append_bench PRIVATE enf_node_log enf_token enf_walk PkgConfig::UV)
+if(SANITIZE)
+  return()
 endif()
+
+add_subdirectory(subjects)
 add_executable(day_bench day_bench.c)
 target_link_libraries(day_bench PRIVATE enf_node)
-add_test(NAME bench.day COMMAND day_bench 1)
-set_tests_properties(bench.day PROPERTIES LABELS bench ENVIRONMENT TMPDIR=/dev/shm)
-if(NOT SANITIZE)
-  add_test(NAME bench.guests COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/guests_bench.py --visits 10 --rounds 1)
-  set_tests_properties(bench.guests PROPERTIES LABELS bench
-                       ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/test-bin;ENFILADE_SHIFT=$<TARGET_FILE:shift>")
-  add_test(NAME bench.reseal COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/reseal_bench.py --envelopes $<IF:$<BOOL:${LONG}>,2000,3>)
-  set_tests_properties(bench.reseal PROPERTIES LABELS bench
-                       ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;ENFILADE_SHIFT=$<TARGET_FILE:shift>")
+enf_test(bench.day COMMAND day_bench ARGS 1 LABELS bench ENV TMPDIR=/dev/shm)
+enf_test(bench.table PYTHON table_test.py LABELS bench quick)
+enf_test(bench.scenario PYTHON scenario ARGS --form small LABELS bench)
+enf_test(bench.guests PYTHON guests_bench.py ARGS --visits 10 --rounds 1 LABELS bench ENV ${TEST_BIN} ${SHIFT})
+enf_test(bench.reseal PYTHON reseal_bench.py ARGS --envelopes $<IF:$<BOOL:${LONG}>,2000,3> LABELS bench ENV ${SHIFT})
+if(LONG)
+  enf_test(bench.runs PYTHON confirm_bench ARGS --nodes 4 --rates 5 --seconds 2 --walks 1 --faults dead,slow --fault-rate 5
+           LABELS bench integration TIMEOUT 900)
+  foreach(subject opens visits replication devices envelopes ledgers concurrency)
+    enf_test(bench.small.${subject} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run LABELS bench PROPERTIES RESOURCE_LOCK packages
+             ARGS --only ${subject} --form small --rounds 1 --bin ${CMAKE_BINARY_DIR}/bin --results ${CMAKE_CURRENT_BINARY_DIR}/small)
+  endforeach()
 endif()

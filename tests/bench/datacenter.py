@@ -4,16 +4,13 @@ import os
 import pathlib
 import re
 import shutil
-import sys
 import time
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in ("lib", "crowds")]
-
-import fleet
-import many
-import rack
+import many_devices
+import many_envelopes
+import concurrent_opens
 import small
 import world
 from enfilade_ref import wire
@@ -99,7 +96,7 @@ class Datacenter(world.World):
 
     def enrol(self, count: int, walking: int) -> None:
         """Only those that walk have private keys; of the others there are made-up hashes."""
-        ids, table = fleet.table(self, count, walking)
+        ids, table = many_devices.table(self, count, walking)
         self.run("device", "enroll", "many", table, "--network", self.net)
         for device in ids[:walking]:
             self.add_workload(device, self.net / "devices" / device)
@@ -144,10 +141,10 @@ class Datacenter(world.World):
         """The sealed ones, and up to count copies of them under other ids: as well signed and as large, but nobody opens them."""
         sign, folder = small.signer(self.key("owner-owner"), f"{NETWORK}/owner/owner"), self.tmp / "envelopes"
         folder.mkdir()
-        texts = [many.split(file)[0] for file in sealed]
+        texts = [many_envelopes.split(file)[0] for file in sealed]
         for i in range(count - len(sealed)):
-            name = many.name_of(i)
-            (folder / f"{name}.note").write_text(sign(many.with_fields(texts[i % len(texts)], id=name)))
+            name = many_envelopes.name_of(i)
+            (folder / f"{name}.note").write_text(sign(many_envelopes.with_fields(texts[i % len(texts)], id=name)))
         for file in sealed:
             file.rename(folder / file.name)
         folder.rename(self.net / "config/envelopes")
@@ -175,8 +172,8 @@ class Datacenter(world.World):
 
     def opens(self, workloads: Sequence[Workload], within_s: float) -> list[float]:
         """A process for each, begun at even intervals whether or not the others are done. -> the seconds of each, sorted"""
-        ends = rack.let_loose(self, "unlock", [workload.config for workload in workloads], within_s)
+        ends = concurrent_opens.let_loose(self, "unlock", [workload.config for workload in workloads], within_s)
         wrong = [done for done, workload in zip(ends, workloads) if (done.code, done.out) != (0, workload.secret)]
         if wrong:
-            raise Failed(f"{len(wrong)} of {len(ends)} did not get their secret: {rack.failures(wrong).most_common(3) or 'they got another'}")
+            raise Failed(f"{len(wrong)} of {len(ends)} did not get their secret: {concurrent_opens.failures(wrong).most_common(3) or 'they got another'}")
         return sorted(done.seconds for done in ends)

@@ -1,8 +1,8 @@
 """evidence_bench: runs that program on one piece of each format; the counts of signatures are checked."""
 import sys
 
-from cases import NOW, folder, made, run, samples
-from makers import every
+from evidence_cases import NOW, folder, made, run, samples
+from fake_evidence import every
 
 SIGNATURES = {"tdx": 2, "sgx": 2, "cca": 2, "azure": 2}
 

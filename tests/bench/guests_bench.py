@@ -7,13 +7,10 @@ import argparse
 import collections
 import pathlib
 import statistics
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
 import crowd
-import hostel
+import guest_visits
 import world
 from enfilade_ref import proto, wire
 
@@ -25,11 +22,11 @@ class Bench:
         self.w, self.begin = w, w.begin()
         folder = w.tmp / "evidence"
         folder.mkdir()
-        world.execute([hostel.ATTESTER, "make", w.ca, "snp", folder], w.env, stdin=bytes(64))
+        world.execute([guest_visits.ATTESTER, "make", w.ca, "snp", folder], w.env, stdin=bytes(64))
         parts = [{"name": file.name, "data": file.read_bytes()} for file in folder.iterdir()]
         data = proto.pack("Pieces", {"pieces": [{"format": "snp", "parts": parts}]})
         self.attest = {"evidence": [{"format": "snp", "data": data}]}
-        self.device, self.guest = (w.device.certificate, w.device.key), hostel.self_signed()
+        self.device, self.guest = (w.device.certificate, w.device.key), guest_visits.self_signed()
 
     def visits(self, who, numbers, meanwhile=lambda: None):
         """All at once. -> how they ended"""
@@ -38,7 +35,7 @@ class Bench:
             try:
                 source = f"{self.w.subnet}.{100 + i % ADDRESSES}"
                 line = self.w.connect("n1", *who, source)
-                name, _ = hostel.ask(line, "Begin", self.begin)
+                name, _ = guest_visits.ask(line, "Begin", self.begin)
             except (wire.Closed, OSError):
                 name = "closed"
             if name == "Challenge":
@@ -76,7 +73,7 @@ class Bench:
         with self.w.connect("n1", *self.device) as line:
             def begin():
                 began = time.monotonic()
-                assert hostel.ask(line, "Begin", self.begin)[0] == "Challenge"
+                assert guest_visits.ask(line, "Begin", self.begin)[0] == "Challenge"
                 seconds.append(time.monotonic() - began)
             self.visits(self.guest, range(1, 1 + guests), begin)
         return seconds[0]
@@ -104,7 +101,7 @@ def main():
     parser.add_argument("--visits", type=int, default=2000)
     parser.add_argument("--rounds", type=int, default=15)
     given = parser.parse_args()
-    w = hostel.Hostel("guests-bench")
+    w = guest_visits.Hostel("guests-bench")
     try:
         measure(w, given)
     finally:

@@ -5,9 +5,7 @@ the share. The programs take turns; each figure is the median of the rounds."""
 import argparse
 import pathlib
 import statistics
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import world
 
 INTERVAL_MS = 1500

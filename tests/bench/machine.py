@@ -11,8 +11,6 @@ import sys
 import time
 from typing import NamedTuple
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
 import figures
 
 TOP = pathlib.Path(__file__).resolve().parents[2]

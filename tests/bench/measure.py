@@ -12,8 +12,6 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
 import figures
 import machine
 
@@ -66,10 +64,10 @@ def attend(subject: str, command: list[str], env: dict[str, str], seconds: float
 
 
 def measure(program: pathlib.Path, programs: pathlib.Path, form: str, rounds: int) -> dict[str, Any]:
-    subject, began, before = program.parent.name, time.monotonic(), machine.reading()
+    subject, began, before = program.name, time.monotonic(), machine.reading()
     with tempfile.TemporaryDirectory(prefix="enf-") as scratch:
         os.chmod(scratch, 0o1777)  # some servers drop root
-        env = {"ENFILADE_SHIFT": str(programs.parent / "tests/integration/libshift.so"), **os.environ, "ENFILADE_BIN": str(programs),
+        env = {"ENFILADE_SHIFT": str(programs.parent / "tests/lib/shims/libshift.so"), **os.environ, "ENFILADE_BIN": str(programs),
                "TMPDIR": scratch, "PYTHONDONTWRITEBYTECODE": "1"}
         lines, failure = attend(subject, [str(program), "--form", form, "--rounds", str(rounds)], env, ROUND_S[form] * max(rounds, 5))
     return {"subject": subject, "form": form, "rounds": rounds, "lines": lines, "failure": failure,
@@ -83,7 +81,7 @@ def main(programs: str, results: str, form: str, rounds: str, *subjects: str) ->
     for place, subject in enumerate(subjects, 1):
         figures.progress(f"[{time.monotonic() - BEGAN:.0f} s] {subject}: subject {place} of {len(subjects)}")
         draft = pathlib.Path(results, f"{subject}.draft")
-        draft.write_text(json.dumps(measure(machine.TOP / "tests" / subject / "figures", pathlib.Path(programs), form, int(rounds)), indent=1))
+        draft.write_text(json.dumps(measure(machine.TOP / "tests/bench/subjects" / subject, pathlib.Path(programs), form, int(rounds)), indent=1))
         draft.rename(draft.with_suffix(".json"))
 
 

@@ -4,13 +4,10 @@
 Every 1,000 envelopes get two nodes of their own, since a batch holds 1,024.
 ENFILADE_BIN names a build's programs, ENFILADE_SHIFT its libshift.so."""
 import argparse
-import pathlib
 import resource
 import shutil
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import spare
 
 WALKS = 20

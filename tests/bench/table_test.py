@@ -31,12 +31,12 @@ def curve(series="cold", y="ms", name="devices"):
     return json.dumps({"curve": name, "series": series, "x": "devices", "y": y, "points": [[50000, 21], [1, 20]]})
 
 
-def result(*lines, subject="scale", **more):
+def result(*lines, subject="envelopes", **more):
     return {"subject": subject, "form": "long", "rounds": 5, "lines": lines, "failure": None, "steal": 0, "others": 0, "machine": "m", **more}
 
 
 def judged(*lines, **more):
-    return table.judge({"scale": result(*lines, **more)})
+    return table.judge({"envelopes": result(*lines, **more)})
 
 
 class Folder(unittest.TestCase):
@@ -79,7 +79,7 @@ class Arithmetic(unittest.TestCase):
     def test_the_first_rows_stand_first_and_none_may_lack(self):
         names = [name for name, whose in table.FIRST.items() if whose == "opens"]
         lines = [figure([1], name=name) for name in names]
-        got = table.judge({"scale": result(figure([1])), "opens": result(*reversed(lines), subject="opens")})
+        got = table.judge({"envelopes": result(figure([1])), "opens": result(*reversed(lines), subject="opens")})
         self.assertEqual(([row.figure for row in got.rows], got.failures), ([*names, "f"], []))
         got = table.judge({"opens": result(*lines[1:], subject="opens")})
         self.assertEqual(got.failures, [{"subject": "opens", "why": f"it did not give {names[0]}"}])
@@ -87,8 +87,8 @@ class Arithmetic(unittest.TestCase):
     def test_failures_have_a_row(self):
         mixed = json.dumps({**json.loads(figure([1])), "rounds": [{"value": 1, "peer": 1}, {"value": 1}]})
         wrong = ["words", "7", "[]", "{}", figure([]), figure([1], [0]), figure(["1"]), figure([float("nan")]), mixed, curve(name="../x")]
-        for got in [judged(), table.judge({"scale": None}), judged(figure([1]), failure="why"), *(judged(figure([1]), one) for one in wrong)]:
-            self.assertEqual((got.exit_code(), report.grid(got)[-1][::5]), (table.FAILED, ["subject scale", "FAILED"]))
+        for got in [judged(), table.judge({"envelopes": None}), judged(figure([1]), failure="why"), *(judged(figure([1]), one) for one in wrong)]:
+            self.assertEqual((got.exit_code(), report.grid(got)[-1][::5]), (table.FAILED, ["subject envelopes", "FAILED"]))
 
     def test_numbers_are_short(self):
         self.assertEqual([page.short(n) for n in (0, 0.04561, 0.05, 1.15, 10, 99.97, 123456.7, -2.5)],
@@ -97,8 +97,8 @@ class Arithmetic(unittest.TestCase):
 
 class Output(Folder):
     def test_kept_results_are_shown_again(self):
-        (self.dir / "scale.json").write_text(json.dumps(result(figure([6] * 5, [1] * 5, must=5))))
-        command = [HERE / "run", "--kept", "--results", self.dir, "--only", "scale"]
+        (self.dir / "envelopes.json").write_text(json.dumps(result(figure([6] * 5, [1] * 5, must=5))))
+        command = [HERE / "run", "--kept", "--results", self.dir, "--only", "envelopes"]
         env = {key: value for key, value in os.environ.items() if key != "SUDO_USER"}  # the folder is ours alone
         done = subprocess.run([*command, "--json"], capture_output=True, check=False, env=env)
         self.assertEqual((done.returncode, json.loads(done.stdout)["rows"][0]["measured"]), (3, 6))
@@ -108,7 +108,7 @@ class Output(Folder):
     def test_the_manual_takes_only_whole_and_long_measurements(self):
         file = pathlib.Path(shutil.copy(page.PAGE, self.dir))
         for more in (dict(form="normal"), dict(rounds=4), dict(failure="why")):
-            with self.assertRaisesRegex(ValueError, "--only scale"):
+            with self.assertRaisesRegex(ValueError, "--only envelopes"):
                 report.into_manual(judged(figure([1]), **more), [], file)
         self.assertEqual(file.read_text(), page.PAGE.read_text())
         (self.dir / "devices.svg").write_text("picture")

@@ -1,3 +1,22 @@
+# The ctests fuzz.* run the harnesses of the clang build that tests/run makes.
+if(BUILDS)
+  if(LONG)
+    set(seconds FUZZ_SECONDS=600)
+  endif()
+  foreach(harness tpm frame prescan link receipt note cosign fork segment documents approval jwe devices draft language proxy voucher)
+    enf_test(fuzz.${harness} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ARGS ${harness} ${BUILDS}/asan/tests/fuzz LABELS fuzz ENV ${seconds})
+  endforeach()
+  enf_test(fuzz.evidence PYTHON evidence_fuzz.py ARGS ${BUILDS}/asan/tests/fuzz/evidence_fuzz LABELS fuzz TIMEOUT 9000 ENV ${seconds}
+           PROPERTIES SKIP_RETURN_CODE 77)
+endif()
+
+if(NOT FUZZ) # This target is never built. It tells tests/lint how to compile the files.
+  add_library(fuzz_linted OBJECT EXCLUDE_FROM_ALL approval_fuzz.c devices_fuzz.c draft_fuzz.c evidence_fuzz.c jwe_fuzz.c language_fuzz.c
+              proxy_fuzz.c voucher_fuzz.c)
+  target_link_libraries(fuzz_linted PRIVATE enf_documents PkgConfig::JANSSON)
+  return()
+endif()
+
 # enf_fuzz(name libs...): tests/fuzz/<name>_fuzz.c becomes the libFuzzer harness <name>_fuzz (clang, -DFUZZ=ON).
 add_compile_options(-fsanitize=fuzzer-no-link) # as common and proto, where the parsers are
 add_custom_target(fuzzers)
@@ -28,3 +47,4 @@ target_sources(devices_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/docum
 enf_fuzz(documents enf_test_network)
 add_executable(documents_seeds documents_seeds.c)
 target_link_libraries(documents_seeds PRIVATE enf_test_network)
+enf_fuzz(evidence enf_exhibit -Wl,--wrap=EVP_DigestVerify,--wrap=EVP_PKEY_verify,--wrap=X509_verify_cert)

@@ -6,8 +6,8 @@ import os
 import sys
 import tempfile
 
-from cases import NOW, folder, made, parts_of, run, samples
-from makers import every
+from evidence_cases import NOW, folder, made, parts_of, run, samples
+from fake_evidence import every
 
 VARIANTS = {"tpm2": {"key": "rsa ak", "salt": 32, "banks": [(48, 3), (32, 1)]}, "snp": {"vlek": True, "product": "Turin", "version": 5},
             "tdx": {"version": 5}, "cca": {"tag": 399}, "azure": {"is_tdx": True}}

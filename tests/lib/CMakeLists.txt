@@ -1,3 +1,8 @@
 # What several tests need to set a scene.
 add_library(enf_test_network STATIC network.c)
 target_link_libraries(enf_test_network PUBLIC enf_admission)
+
+add_subdirectory(programs)
+if(NOT SANITIZE) # a sanitizer's runtime must be the first library that is loaded
+  add_subdirectory(shims)
+endif()

@@ -9,18 +9,13 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import time
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import load  # noqa: E402  (the path must be set first)
-import world  # noqa: E402
+import load
+import world
 
 STAGES = (("n1", "n2"), ("n3", "n4", "n5"), ("n6", "n7"))
 NETWORK = "quickstart.example"
-BUILT = pathlib.Path(os.environ.get("ENFILADE_CROWDS", world.BIN.parent / "tests/integration/load")).resolve()  # where walkers and libslow.so are
 Open = collections.namedtuple("Open", "began_ms ended_ms result")
 
 
@@ -65,7 +60,7 @@ class Walkers:
     machines, and ask only for the processor time that others leave."""
 
     def __init__(self, w, kind, operation, configs, seconds, per_second=0.0, most=10**9, nice=False):
-        words = [BUILT / "walkers", kind, operation, seconds, per_second, most, *configs]
+        words = [world.PROGRAMS / "concurrent_opens", kind, operation, seconds, per_second, most, *configs]
         self.process = subprocess.Popen(["nice", "-n", "19" if nice else "0", *map(str, words)], env=w.env, stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, bufsize=0, start_new_session=True)  # as each node has
         fcntl.fcntl(self.process.stdout, fcntl.F_SETPIPE_SZ, 1 << 20)  # nobody reads while they walk
@@ -134,7 +129,7 @@ class Rack(world.World):
         self.env["ENFILADE_SLOW_MS"] = str(ms)
         for node in nodes:
             file = self.net / f"nodes/{node}/tokend.yaml"
-            file.write_text(re.sub(r"(?m)^module:.*", f"module: {BUILT}/libslow.so", file.read_text()))
+            file.write_text(re.sub(r"(?m)^module:.*", f"module: {world.SHIMS}/libpkcs11_slow.so", file.read_text()))
 
     def give_processor(self, node):
         """From now on it and its tokend have one processor to themselves; the other nodes, this process and its children have the rest."""

@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 import time
 
-from makers import every, pki
+from fake_evidence import every, pki
 
 BIN = pathlib.Path(os.environ["ENFILADE_BIN"])
 TEST_BIN = BIN.parent / "test-bin"

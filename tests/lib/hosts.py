@@ -3,12 +3,9 @@
 net/config is the signer's folder, net/nodes/HOST a host."""
 import json
 import os
-import pathlib
 import re
 import signal
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import small
 import world
 from world import BIN, execute, until

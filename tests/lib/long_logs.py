@@ -2,23 +2,17 @@
 import hashlib
 import pathlib
 import re
-import sys
 import time
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import copies  # noqa: E402  (the path must be set first)
-import small  # noqa: E402
-import world  # noqa: E402
-from enfilade_ref import note  # noqa: E402
-
-TOOLS = world.BIN.parent / "tests/integration/ledger"
+import copies
+import small
+import world
+from enfilade_ref import note
 
 
 def disk_bytes(folder, nodes, entries):
     """-> (what an entry takes in a store, what of that is the entry itself)"""
-    done = world.execute([TOOLS / "disk_bench", folder, nodes, entries], seconds=120)
+    done = world.execute([world.BIN.parent / "tests/bench/subjects/disk_bench", folder, nodes, entries], seconds=120)
     assert done.code == 0, done.err
     return tuple(map(float, done.out.split()))
 
@@ -54,7 +48,7 @@ class Shelves(small.Small):
                  re.search(r"key: ([0-9a-f]{64})", inventory)[1], owner.hex(), re.search(r"envelope: ([0-9a-f]{32})", config)[1]]
         for node in nodes:
             self.state(node).mkdir(0o700, exist_ok=True)
-            done = world.execute([TOOLS / "fill-ledger", self.state(node), count, from_ms or now_ms, to_ms or now_ms, *about], seconds=300)
+            done = world.execute([world.PROGRAMS / "fill_ledger", self.state(node), count, from_ms or now_ms, to_ms or now_ms, *about], seconds=300)
             assert done.code == 0, done.err
 
     def flip(self, node, index, author=None):

@@ -3,10 +3,8 @@ import json
 import os
 import pathlib
 import shutil
-import sys
 import sysconfig
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from world import BIN, execute
 
 LIB = pathlib.Path("/usr/lib") / str(sysconfig.get_config_var("MULTIARCH"))
@@ -78,7 +76,7 @@ class Token:
         """Puts quirky in front, for processes that start from now on."""
         if not (self.dir / "inner.so").exists():
             self.module.rename(self.dir / "inner.so")
-            shutil.copy(BIN.parent / "tests/integration/hsm/libquirky.so", self.module)
+            shutil.copy(BIN.parent / "tests/lib/shims/libpkcs11_quirks.so", self.module)
 
     def begin(self, *quirks):
         for quirk in quirks:

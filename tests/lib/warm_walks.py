@@ -1,14 +1,10 @@
 # rig: a network whose every node has one place in the one chain, a software TPM, and a workload that stays warm.
-import pathlib
 import re
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import crowd
 import world
 
-PROGRAMS = world.BIN.parent / "tests/visits"
 POLICY = """enfilade: policy/v1
 network: @network@
 name: plain
@@ -106,12 +102,12 @@ class Rig(world.World):
         self.configs[-1].write_text(text.replace("devices/web-1/", f"devices/{name}/").replace("state: state", f"state: {name}"))
 
     def servant(self, program, *arguments):
-        self.servants.append(Servant([PROGRAMS / program, *arguments], self.env))
+        self.servants.append(Servant([program, *arguments], self.env))
         return self.servants[-1]
 
     def walks(self, count):
         """So many by each workload, all at once, on the connections of the walks before."""
-        self.walkers = self.walkers or [self.servant("visits_walker", config, "unlock") for config in self.configs]
+        self.walkers = self.walkers or [self.servant(world.PROGRAMS / "warm_walks", config, "unlock") for config in self.configs]
         for walker in self.walkers:
             walker.tell(count)
         for walker in self.walkers:

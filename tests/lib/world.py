@@ -1,7 +1,7 @@
 # world: a whole network of real processes for the integration tests: made, started, watched and ended.
 """One World per test file: `make-network` in a temporary folder on a loopback subnet of its own, the nodes run by `deploy/localnet`.
 
-Environment: ENFILADE_BIN (folder of the programs), ENFILADE_FLIP (tests/vectors/generators' flip-entry), ENFILADE_KEEP=1 keeps the folder.
+Environment: ENFILADE_BIN (folder of the programs), ENFILADE_KEEP=1 keeps the folder.
 Nothing here sleeps and hopes: `until` polls a condition and fails loudly at its deadline. Whoever writes down a number of seconds
 thinks of a quiet machine; PATIENCE is how much slower a busy one may be."""
 import collections
@@ -19,15 +19,15 @@ import sys
 import tempfile
 import time
 
-sys.dont_write_bytecode = True
 TOP = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(TOP / "tests/vectors/python"))
 
-from enfilade_ref import documents, proto, wire  # noqa: E402  (the path must be set first)
-from enfilade_ref.refuse import Refused  # noqa: E402
+from enfilade_ref import documents, proto, wire
+from enfilade_ref.refuse import Refused
 
 BIN = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin"))
-FLIP = os.environ.get("ENFILADE_FLIP", str(BIN.parent / "flip-entry"))
+FLIP = str(BIN.parent / "flip-entry")
+PROGRAMS = BIN.resolve().parent / "tests/lib/programs"
+SHIMS = BIN.resolve().parent / "tests/lib/shims"
 # Tests that stop or watch a member must know that it is asked: equal members go by slot, unless the caller of the tests says otherwise.
 os.environ.setdefault("ENFILADE_SPREAD", "no")
 HSM = [f"n{i}" for i in range(1, 8)]

@@ -9,8 +9,8 @@ import time
 import traceback
 
 from scene import CASES, Missed, Scene
-import attacks  # noqa: F401  (registers its cases)
-import stories  # noqa: F401
+import attack_cases  # noqa: F401  (registers its cases)
+import user_cases  # noqa: F401
 
 LIARS = ("node_lies_about_the_device",)  # these show something of the mutants' build with all defences in, too
 

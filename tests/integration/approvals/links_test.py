@@ -9,7 +9,7 @@ import time
 import unittest
 
 from scene import NETWORK, NODES, Scene, moment
-from attacks import REASON, Session, quoted, word
+from attack_cases import REASON, Session, quoted, word
 from enfilade_ref import proto
 from world import until
 

@@ -5,23 +5,20 @@ nodes: operation `pair` needs two of them, `single` one. Alice's own device is `
 import hashlib
 import json
 import os
-import pathlib
 import pty
 import re
 import select
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from world import BIN, LONG_S, Late, execute, read_line, until  # noqa: E402  (it sets the path of the others)
-from attacker import Ledger, Missed, must  # noqa: E402
-from enfilade_ref import note, strict  # noqa: E402
-from small import NODES, SPEC, Small  # noqa: E402
+from attacker import Ledger, Missed, must
+from enfilade_ref import note, strict
+from small import NODES, SPEC, Small
 
 NETWORK = "year.example"
 SECRET = "open sesame"

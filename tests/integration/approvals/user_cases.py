@@ -3,13 +3,12 @@ import hashlib
 import json
 import re
 import signal
-import sys
 
 from scene import NODES, PASSPHRASE, PIN, SECRET, SOFTHSM, TEXT, Running, Terminal, case, moment
-import fleet
+import many_devices
 from attacker import DENY, GRANT, must
 from enfilade_ref import note, walk, wire
-from world import BIN, TOP, execute, promised, read_line, until
+from world import BIN, execute, promised, read_line, until
 
 REFUSED, APPROVALS = 52, 38  # wire codes
 
@@ -238,10 +237,9 @@ def a_release_train(scene):
 
 @case()
 def the_library_waits_beyond_its_deadline(scene):
-    sys.path.append(str(TOP / "tests/integration/library"))
-    import handle
-    h = handle.Handle(scene.config())
-    r = handle.Request(h, "single", "unseal")
+    import libenfilade
+    h = libenfilade.Handle(scene.config())
+    r = libenfilade.Request(h, "single", "unseal")
     deadline_s = promised(1)
     try:
         assert (r.set("reason", "ticket 8"), r.set("deadline", int(1000 * deadline_s)), r.start()) == ("ok", "ok", "pending")
@@ -281,7 +279,7 @@ def what_cannot_be_signed(scene):
 @case()
 def a_device_that_stands_in_a_part(scene):
     """Approvers have no parts in their folder: they fetch them."""
-    device = fleet.enrol(scene, 300, walking=1)[0]
+    device = many_devices.enrol(scene, 300, walking=1)[0]
     scene.revoke()
     workload = scene.waiting("single", config=device)
     assert scene.shown(workload.id, 3)["device"] == device

@@ -1,12 +1,11 @@
-# Attesters against stand-ins of the interfaces that they use; enrolment of TPMs.
-add_library(guest_calls MODULE fake_kernel_calls.c)
-target_compile_options(guest_calls PRIVATE -fno-sanitize=all)
-target_link_options(guest_calls PRIVATE -fno-sanitize=all)
-set(env ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin ENFILADE_LONG=${LONG}
-        ENFILADE_GUEST_CALLS=$<TARGET_FILE:guest_calls>)
+add_executable(attest_test attest_test.c)
+pkg_check_modules(ESYS REQUIRED IMPORTED_TARGET tss2-esys) # the test reaches the TPM through another API than the product
+target_link_libraries(attest_test PRIVATE enf_attest PkgConfig::TSS PkgConfig::ESYS PkgConfig::CMOCKA ${CMAKE_DL_LIBS})
+enf_test(integration.attest COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/attest.sh ARGS $<TARGET_FILE:attest_test> TIMEOUT 300)
+
+add_library(fake_kernel_calls MODULE fake_kernel_calls.c)
+target_compile_options(fake_kernel_calls PRIVATE -fno-sanitize=all)
+target_link_options(fake_kernel_calls PRIVATE -fno-sanitize=all)
 foreach(name cloud command enrol kernel tpm verified)
-  add_test(NAME attesters.${name}
-           COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  set_tests_properties(attesters.${name} PROPERTIES LABELS integration TIMEOUT 300
-                       ENVIRONMENT "${env}")
+  enf_test(attesters.${name} PYTHON ${name}_test.py TIMEOUT 300 ENV ENFILADE_LONG=${LONG} ENFILADE_GUEST_CALLS=$<TARGET_FILE:fake_kernel_calls>)
 endforeach()

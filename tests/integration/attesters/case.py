@@ -9,7 +9,7 @@ import tempfile
 import threading
 import unittest
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
+TOP = pathlib.Path(__file__).resolve().parents[3]
 BIN = pathlib.Path(os.environ["ENFILADE_BIN"])
 BIND = bytes(range(100, 164))
 NONCE = hashlib.sha256(BIND).digest()

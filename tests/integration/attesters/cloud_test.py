@@ -9,7 +9,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding
 
 from case import NONCE, Case, files
-from chip import Authority, Chip, der, pem
+from provisioned_tpm import Authority, Chip, der, pem
 
 REPORT_INDEX, SNP, TDX = 0x01400001, 2, 4
 OK = b"HTTP/1.1 200 OK\r\n"

@@ -7,7 +7,7 @@ import struct
 import unittest
 
 from case import Case, files
-from chip import Authority, Chip, der, pem
+from provisioned_tpm import Authority, Chip, der, pem
 
 P256, RSA, CHAIN = 0x01c0000a, 0x01c00002, 0x01c00100
 EK = "fixedtpm|fixedparent|sensitivedataorigin|adminwithpolicy|restricted|decrypt"

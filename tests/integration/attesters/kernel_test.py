@@ -4,7 +4,7 @@ import os
 import unittest
 
 from case import BIND, Case, files
-from guest import Guest, need, table
+from fake_kernel import Guest, need, table
 
 REPORT = bytes(0x50) + BIND
 

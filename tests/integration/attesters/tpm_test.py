@@ -3,7 +3,7 @@ import hashlib
 import unittest
 
 from case import Case, files
-from chip import AK, Authority, Chip, der, pem
+from provisioned_tpm import AK, Authority, Chip, der, pem
 
 
 class Tpm(Case):

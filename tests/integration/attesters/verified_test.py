@@ -1,19 +1,17 @@
 # verified_test: what each attester hands over is what its format's verifier accepts.
 import http.server
 import json
-import sys
 import unittest
 
 from cryptography import x509
 
-from case import BIND, NONCE, TOP, Case
-from chip import Authority, Chip, der, pem
+from case import BIND, NONCE, Case
+from provisioned_tpm import Authority, Chip, der, pem
 from cloud_test import REPORT_INDEX, Service, base64url, sized
-from guest import Guest, table
+from fake_kernel import Guest, table
 
-sys.path.insert(0, str(TOP / "tests/integration/evidence"))
-from cases import CA, NOW, made, verify
-from makers import every
+from evidence_cases import CA, NOW, made, verify
+from fake_evidence import every
 
 
 class Verified(Case):

@@ -5,21 +5,16 @@ another entry, an altered log, a log with its end withheld, a mirror that lags."
 import contextlib
 import hashlib
 import json
-import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-import attacker  # noqa: E402
-import copies  # noqa: E402
-from enfilade_ref import note, proto, tree  # noqa: E402
-from liar import Liar, alter, behind, config, withhold  # noqa: E402
+import world
+import attacker
+import copies
+from enfilade_ref import note, proto, tree
+from liar import Liar, alter, behind, config, withhold
 
 QUORUM, MIRRORS = 4, 6
 BROWSER = shutil.which("chromium")

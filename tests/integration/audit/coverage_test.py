@@ -2,16 +2,11 @@
 # coverage_test: an auditor on one host, with one control socket and an old documents folder, sees every log or is told what is missing.
 """The network starts as n1 alone. Then n2, n3 and c1 join, a device is enrolled, n3 is removed, n1 restarts, and n4 joins."""
 import json
-import pathlib
 import shutil
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lifecycle"))
-
-from fleet import Fleet
-import proxy
+from hosts import Fleet
+import control_proxy
 import world
 from browser import Browser
 from enfilade_ref import proto, wire
@@ -194,25 +189,25 @@ class Missing(unittest.TestCase):
         def forge(history):
             for roster in history["rosters"]:
                 roster["text"] = roster["text"].replace(b"region: east", b"region: evil")
-        with proxy.serving(f, "n1", proxy.editing(proxy.HISTORY, "History", forge)) as socket:
+        with control_proxy.serving(f, "n1", control_proxy.editing(control_proxy.HISTORY, "History", forge)) as socket:
             self.assertEqual(missing(rows("n1", "today", "verify", code=4, socket=socket)), ["n3"])
 
     def test_a_node_cannot_hide_a_log(self):
         def hide(history):
             history.update(logs=[], rosters=[])
-        with proxy.serving(f, "n1", proxy.editing(proxy.HISTORY, "History", hide)) as socket:
+        with control_proxy.serving(f, "n1", control_proxy.editing(control_proxy.HISTORY, "History", hide)) as socket:
             self.assertEqual(missing(rows("n1", "today", "report", code=4, socket=socket)), ["n3"])
 
     def test_a_node_cannot_cut_off_the_end_of_a_removed_log(self):
         def early(entries):
             if b"/n3/log" in entries["checkpoint"]:
                 entries.update(EARLY)
-        with proxy.serving(f, "n1", proxy.editing(proxy.ENTRIES, "Entries", early)) as socket:
+        with control_proxy.serving(f, "n1", control_proxy.editing(control_proxy.ENTRIES, "Entries", early)) as socket:
             self.assertIn("The end of the log of n3 was not read", rows("n1", "today", "report", code=4, socket=socket)[0]["text"])
             self.assertEqual(missing(rows("n1", "today", "verify", code=4, socket=socket)), ["n3"])
 
     def test_a_node_of_0_2_hands_out_no_documents(self):
-        with proxy.serving(f, "n1", proxy.as_release_0_2) as socket:
+        with control_proxy.serving(f, "n1", control_proxy.as_release_0_2) as socket:
             report = rows("n1", "first-day", "report", code=4, socket=socket)
             self.assertEqual(set(missing(report)), {"n2", "n3", "n4", None})  # n3 is named only by FRONTIER entries; None: the inventory
             self.assertRegex(report[0]["text"], r"n1 has roster version \d+, .*copy the current documents")

@@ -9,7 +9,7 @@ import unittest
 
 import stage
 import attacker
-import fleet
+import many_devices
 import world
 
 
@@ -27,8 +27,8 @@ class Documents(unittest.TestCase):
 
     def test_a_device_in_a_part(self):
         w = self.w
-        fleet.level_two(w)
-        device = fleet.enrol(w, 600, walking=1)[0]
+        many_devices.level_two(w)
+        device = many_devices.enrol(w, 600, walking=1)[0]
         self.assertNotIn(device, (w.net / "config/inventory.note").read_text())
         w.localnet("start")
         done = world.patiently(lambda: w.enfilade("open", "unlock", config=device), lambda done: "too few cosignatures" in done.err)

@@ -10,7 +10,7 @@ import shutil
 import unittest
 
 import stage
-import proxy
+import control_proxy
 import world
 from browser import Browser
 from enfilade_ref import proto
@@ -97,7 +97,7 @@ def changing_inputs(change):
             change(inputs)
         for digest, salt in salts.items():
             salt["input"] = proto.pack("KeyInput", inputs[digest])
-    return proxy.serving(w, "n3", proxy.editing(proxy.SALTS, "Salts", edit))
+    return control_proxy.serving(w, "n3", control_proxy.editing(control_proxy.SALTS, "Salts", edit))
 
 
 class Inputs(unittest.TestCase):
@@ -133,7 +133,7 @@ class Inputs(unittest.TestCase):
         self.assertEqual([row["outcome"] for row in rows("report", "--use", "sign", node="n2", code=4)], ["missing"])
 
     def test_a_node_that_withholds_inputs_does_not_get_a_never(self):
-        with proxy.serving(w, "n3", proxy.editing(proxy.SALTS, "Salts", lambda m: [s.update(input=b"") for s in m["salts"]])) as socket:
+        with control_proxy.serving(w, "n3", control_proxy.editing(control_proxy.SALTS, "Salts", lambda m: [s.update(input=b"") for s in m["salts"]])) as socket:
             audit("lookup", "--digest", DIGESTS[0], code=4, socket=socket)
             self.assertEqual([row.get("use") for row in rows("report", socket=socket)], [None, None, None, None, "open"])
 

@@ -20,7 +20,7 @@ import stage
 import world
 from browser import Browser
 from enfilade_ref import note
-from history import DAY_MS, HOSTILE, History, key_of
+from fake_history import DAY_MS, HOSTILE, History, key_of
 
 WALKS = int(os.environ.get("AUDIT_WALKS", 1000))
 SHOWN = "[...document.querySelectorAll('.list tr.w')].filter(row => row.checkVisibility()).map(row => row.querySelector('code').textContent)"

@@ -1,9 +1,4 @@
 # stage: the small network of tests/lib, on the system's clock. Nothing is started yet.
-import pathlib
-import sys
-
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
 import small
 

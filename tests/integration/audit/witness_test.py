@@ -23,7 +23,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 import stage
 import world
 from enfilade_ref import note, tree
-from history import cosigned
+from fake_history import cosigned
 from stranger import go_verifier
 
 LOG, SPACED = "log.example/a", "a log with spaces"

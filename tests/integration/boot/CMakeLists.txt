@@ -1,11 +1,10 @@
-set(environment "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;ENFILADE_SHIFT=$<TARGET_FILE:shift>")
+enf_test(integration.boot PYTHON node_startup_test.py LABELS integration quick TIMEOUT 180 ENV ${SHIFT}
+         PROPERTIES SKIP_RETURN_CODE 77) # skipped where no network namespace can be created
 foreach(name agent disks)
-  add_test(NAME boot.${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  set_tests_properties(boot.${name} PROPERTIES LABELS integration TIMEOUT 600 ENVIRONMENT "${environment}")
+  enf_test(boot.${name} PYTHON ${name}_test.py TIMEOUT 600 ENV ${SHIFT})
 endforeach()
 if(LONG)
   foreach(name machine systemd)
-    add_test(NAME boot.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${name})
-    set_tests_properties(boot.${name} PROPERTIES LABELS machine TIMEOUT 3600 ENVIRONMENT "${environment}")
+    enf_test(boot.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ARGS ${name} LABELS machine TIMEOUT 3600 ENV ${SHIFT})
   endforeach()
 endif()

@@ -161,7 +161,7 @@ class Machine(unittest.TestCase):
         self.w.localnet("start")
         self.w.tpm("start")
         self.w.tpm("measure", 7, hashlib.sha256(b"\xff" * 4).hexdigest())
-        sh("env", f"PATH={self.w.env['PATH']}:{os.path.dirname(__file__)}/../../deploy/boot/clevis",
+        sh("env", f"PATH={self.w.env['PATH']}:{os.path.dirname(__file__)}/../../../deploy/boot/clevis",
            f"ENFILADE_CONFIG={self.w.config()}", "clevis", "luks", "bind", "-y", "-k", self.w.dir / "key", "-d", self.image, "enfilade",
            '{"secret": "disk"}')
         self.w.tpm("stop")

@@ -2,13 +2,10 @@
 """Secrets: db, disk (with a zero byte and a final newline, which shells lose), big (the longest that an envelope holds), tiny."""
 import hashlib
 import os
-import pathlib
 import re
 import shutil
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from world import BIN, World, execute  # noqa: E402  (the path must be set first)
+from world import BIN, World, execute
 
 SECRETS = {"db": b"open sesame", "disk": b"\0" + hashlib.sha256(b"disk").digest()[:30] + b"\n",
            "big": hashlib.shake_128(b"big").digest(255 * 1024), "tiny": b"short"}

@@ -13,9 +13,8 @@ import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from small import DAY, Small  # noqa: E402  (the path must be set first)
-from world import BIN, until  # noqa: E402
+from small import DAY, Small
+from world import BIN, until
 
 INSIDE = "ENFILADE_BOOT_INSIDE"
 

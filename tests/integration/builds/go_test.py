@@ -4,11 +4,11 @@ import os
 import shutil
 import unittest
 
-import scene
-from scene import HERE, must, world
+import installation
+from installation import HERE, must, world
 
 
-class Go(scene.Scene):
+class Go(installation.Scene):
     def test_the_package(self):
         package, = self.pkg_config("--variable=bindings")
         module, (envelope, place) = self.tmp / "module", self.next_generation()
@@ -18,7 +18,7 @@ class Go(scene.Scene):
                "GOPATH": str(self.tmp / "go"), "GO111MODULE": "on",
                "CONFIG": str(self.w.config()), "STRANGER": str(self.stranger()), "LAST_NODE": str(self.w.pid("n3")),
                "FORGETFUL": str(self.forgetful()), "NEXT_ENVELOPE": str(envelope), "ITS_PLACE": str(place),
-               "KEYS": str(keys), "JWE": scene.jwe_for(publics["decrypt"], b"for the HSM"), "PATIENCE": str(round(world.promised(1), 2))}
+               "KEYS": str(keys), "JWE": installation.jwe_for(publics["decrypt"], b"for the HSM"), "PATIENCE": str(round(world.promised(1), 2))}
         must("go", "mod", "edit", f"-replace=enfilade={package}/go", env=env, cwd=module)
         self.assertEqual(must("gofmt", "-l", package, module), "")
         race = ["-race"] if os.environ.get("ENFILADE_LONG") == "ON" else []

@@ -5,7 +5,6 @@ import json
 import os
 import pathlib
 import re
-import sys
 import unittest
 
 from cryptography.hazmat.primitives import hashes, serialization
@@ -13,7 +12,6 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.kdf.concatkdf import ConcatKDFHash
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import small
 import world
 

@@ -8,8 +8,8 @@ import re
 import shutil
 import unittest
 
-import scene
-from scene import BUILD, EXAMPLE, HERE, TOP, defined, must, needed, world
+import installation
+from installation import BUILD, EXAMPLE, HERE, TOP, defined, must, needed, world
 
 RELEASE = "9ff00ff"
 HEADER = (TOP / "orchestrator/enfilade.h").read_text()
@@ -17,7 +17,7 @@ DECLARED = set(re.findall(r"(?m)^ENF_API [^(]*\b(enf_\w+)\(", HEADER))
 GROWTH = re.compile(r"|.* summary: .*|'struct enf_\w+ at .*' changed:|type size changed from .*|\d+ data member insertions?:|'.*', at offset \d+ .*")
 
 
-class Linking(scene.Scene):
+class Linking(installation.Scene):
     maxDiff = None
 
     def configure(self, name, *options, env=None):
@@ -29,7 +29,7 @@ class Linking(scene.Scene):
         self.assertEqual(defined(self.lib / "libenfilade.a", "-g"), DECLARED)
         shown = defined(self.lib / "libenfilade.so", "-D")
         self.assertEqual({name.partition("@")[0] for name in shown}, DECLARED)
-        first = set(re.findall(r"(?m)^ENF_API [^(]*\b(enf_\w+)\(", must(*scene.GIT, "show", f"{RELEASE}:orchestrator/enfilade.h")))
+        first = set(re.findall(r"(?m)^ENF_API [^(]*\b(enf_\w+)\(", must(*installation.GIT, "show", f"{RELEASE}:orchestrator/enfilade.h")))
         self.assertEqual(shown, {f"{name}@@ENFILADE_0.{1 if name in first else 2}" for name in DECLARED})
 
     def test_programs_and_library_are_hardened(self):
@@ -86,7 +86,7 @@ class Linking(scene.Scene):
 
     def test_a_subproject_keeps_to_itself(self):
         """What would be compiled; whole_test compiles it."""
-        env = scene.without_the_nodes_packages(self.tmp / "for-subproject")
+        env = installation.without_the_nodes_packages(self.tmp / "for-subproject")
         done = self.configure("around", f"-DFOLDER={TOP}", "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON", env=env)
         self.assertEqual((done.code, done.err), (0, ""))
         commands = json.loads((self.tmp / "around/compile_commands.json").read_text())
@@ -103,7 +103,7 @@ class Linking(scene.Scene):
 
     def test_a_client_is_configured_without_the_nodes_packages(self):
         configure = ["cmake", "-G", "Ninja", "-S", TOP, "-B", self.tmp / "client"]
-        env = scene.without_the_nodes_packages(self.tmp / "for-client")
+        env = installation.without_the_nodes_packages(self.tmp / "for-client")
         self.assertIn("lmdb", world.execute([*configure, "-DTESTS=OFF"], env).out.rpartition("Checking for")[2])
         must(*configure, "-DCLIENT_ONLY=ON", env=env)
         self.assertNotRegex((self.tmp / "client/CMakeCache.txt").read_text(), "NNG_|HTTP_PARSER")
@@ -117,7 +117,7 @@ class Linking(scene.Scene):
         sources, folder = self.tmp / RELEASE, self.tmp / name
         if not sources.exists():
             sources.mkdir()
-            must(*scene.GIT, "archive", "-o", sources / "tar", RELEASE, "common", "proto", "orchestrator", "deploy/examples/workload.c")
+            must(*installation.GIT, "archive", "-o", sources / "tar", RELEASE, "common", "proto", "orchestrator", "deploy/examples/workload.c")
             must("tar", "-xf", "tar", cwd=sources)
         (folder / "orchestrator").mkdir(parents=True)
         (folder / "orchestrator/enfilade.h").write_text(edit((sources / "orchestrator/enfilade.h").read_text()))

@@ -24,8 +24,8 @@ from concurrent.futures import ThreadPoolExecutor
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 
-import scene
-from scene import must, world
+import installation
+from installation import must, world
 
 SECRET = b"open sesame"
 enfilade = None  # once it is installed
@@ -35,7 +35,7 @@ def descriptors():
     return len(os.listdir("/proc/self/fd"))
 
 
-class Python(scene.Scene):
+class Python(installation.Scene):
     @classmethod
     def setUpClass(cls):
         global enfilade
@@ -140,7 +140,7 @@ class Python(scene.Scene):
 
     def test_keys_that_stay_in_the_hsm(self):
         config, publics = self.keys()
-        digest, jwe = hashlib.sha256(b"a release").digest(), scene.jwe_for(publics["decrypt"], b"for the HSM")
+        digest, jwe = hashlib.sha256(b"a release").digest(), installation.jwe_for(publics["decrypt"], b"for the HSM")
 
         async def awaited():
             async with enfilade.AsyncClient(config) as client:

@@ -4,17 +4,17 @@ import os
 import shutil
 import unittest
 
-import scene
-from scene import EXAMPLE, HERE, TOP, must, needed
+import installation
+from installation import EXAMPLE, HERE, TOP, must, needed
 
 BUILD_S = 600
 
 
-class Whole(scene.Scene):
+class Whole(installation.Scene):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.bare = scene.without_the_nodes_packages(cls.tmp / "packages")
+        cls.bare = installation.without_the_nodes_packages(cls.tmp / "packages")
 
     def test_a_client_alone(self):
         build, prefix = self.tmp / "client", self.tmp / "client-usr"
@@ -38,7 +38,7 @@ class Whole(scene.Scene):
 
     def test_a_subproject_from_a_git_url(self):
         repository, build = self.tmp / "enfilade.git", self.tmp / "host"
-        for name in must(*scene.GIT, "ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0"):
+        for name in must(*installation.GIT, "ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0"):
             if (TOP / name).is_file():  # the sources as they stand, committed or not
                 (repository / name).parent.mkdir(parents=True, exist_ok=True)
                 shutil.copy(TOP / name, repository / name)

@@ -2,12 +2,9 @@
 # owner_test: what the owner key alone can do with templates, how an operator finds what is exposed, and whose quota an open uses.
 import json
 import os
-import pathlib
 import re
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import world
 from world import BIN, execute, until
 

@@ -2,12 +2,9 @@
 # walks_test: templates, needs and re-planning with the real programs. The mutant LINEUP is the negative control of the nodes' part.
 import contextlib
 import os
-import pathlib
 import re
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import builds
 import world
 from world import execute

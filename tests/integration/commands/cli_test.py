@@ -4,23 +4,18 @@
 import base64
 import json
 import os
-import pathlib
 import re
 import shutil
 import socket
 import subprocess
-import sys
 import threading
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-import liar  # noqa: E402
-from cryptography.hazmat.primitives.asymmetric import ec  # noqa: E402
-from enfilade_ref import note, proto  # noqa: E402
-from forger import public_area  # noqa: E402
+import world
+import liar
+from cryptography.hazmat.primitives.asymmetric import ec
+from enfilade_ref import note, proto
+from forger import public_area
 
 DEVICES = [f"d{i}" for i in range(1, 13)]
 SPEC = f"""enfilade: spec/v1

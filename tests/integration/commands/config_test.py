@@ -2,22 +2,17 @@
 # config_test: every mistake in a configuration or a document stops the start with exit 2 and says where it is and what to do.
 """Control: the unchanged files start."""
 import os
-import pathlib
 import re
 import resource
 import shutil
 import signal
 import socket
 import subprocess
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-from cryptography.hazmat.primitives.serialization import load_pem_private_key  # noqa: E402
-from enfilade_ref import note  # noqa: E402
+import world
+from cryptography.hazmat.primitives.serialization import load_pem_private_key
+from enfilade_ref import note
 
 # (what is wrong, pattern in the file, what stands there instead, where the message must point: a field or None, its words)
 # The line that must be named is the line of the change; a field that is only missing has none of its own.

@@ -8,7 +8,7 @@ import tempfile
 import time
 import unittest
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
+TOP = pathlib.Path(__file__).resolve().parents[3]
 SECONDS = 20
 # The engine: a build takes a minute; one container is there until it is removed. Every call is written down.
 DOCKER = """#!/bin/sh

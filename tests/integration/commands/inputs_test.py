@@ -8,14 +8,12 @@ import os
 import pathlib
 import re
 import shutil
-import sys
 import tempfile
 import unittest
 
 import yaml
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from world import BIN, TOP, execute  # noqa: E402  (the path must be set first)
+from world import BIN, TOP, execute
 
 SHARED = TOP.parent / "shared/inputs"
 NOW = datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0)

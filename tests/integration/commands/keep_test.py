@@ -8,14 +8,10 @@ import re
 import shutil
 import socket
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
+import world
 
 QUICKSTART = world.TOP / "deploy/quickstart"
 CHECK = world.TOP / "tests/check_quickstart"

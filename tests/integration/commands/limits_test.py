@@ -4,7 +4,7 @@ import pathlib
 import re
 import unittest
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
+TOP = pathlib.Path(__file__).resolve().parents[3]
 UNITS = {"": 1, "%": 1, "days": 1, "ms": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
 # How a row begins: for each of its numbers an expression. A name that several files define has its file before it.
 ROWS = {

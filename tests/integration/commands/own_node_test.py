@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tempfile
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
+TOP = pathlib.Path(__file__).resolve().parents[3]
 BUILD = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")).resolve().parent
 SECONDS = 300
 SHOWN = (r"^n1 +hsm +ok .*root 1, roster 1, inventory 1, status 1 until \S+Z$", r"^gate +1 +n1 +device ")

@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
+TOP = pathlib.Path(__file__).resolve().parents[3]
 MISSING = "libuv1-dev"
 # The machine is played by programs that stand before all others; "calls" has what they were asked.
 PLAYED = {

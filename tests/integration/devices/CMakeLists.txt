@@ -1,5 +1,5 @@
-foreach(name inventory fleet vouched)
-  add_test(NAME devices.${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  set_tests_properties(devices.${name} PROPERTIES LABELS integration TIMEOUT 900
-                       ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;ENFILADE_SHIFT=$<TARGET_FILE:shift>")
+foreach(name inventory large_inventory vouched)
+  enf_test(devices.${name} PYTHON ${name}_test.py TIMEOUT 900 ENV ${SHIFT})
 endforeach()
+enf_test(devices.certificate PYTHON certificate_test.py TIMEOUT 180 ENV ${SHIFT})
+enf_test(integration.revoked PYTHON revoked_test.py TIMEOUT 180 ENV ${SHIFT})

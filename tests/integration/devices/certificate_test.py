@@ -1,13 +1,10 @@
 #!/usr/bin/python3
 # device_test: certificates of devices: renewed for the same key, by any CA that the root document names.
-import pathlib
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from small import DAY, Small  # noqa: E402  (the path must be set first)
-from world import BIN, execute  # noqa: E402
+from small import DAY, Small
+from world import BIN, execute
 
 CA = ("-addext", "basicConstraints=critical,CA:TRUE", "-addext", "keyUsage=critical,keyCertSign")
 

@@ -3,12 +3,9 @@
 import os
 import pathlib
 import re
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import fleet
+import many_devices
 import small
 import world
 
@@ -64,7 +61,7 @@ class Inventory(unittest.TestCase):
             file.write_text(file.read_text().replace("devices:", "devices: ["))
         self.opens(w)
 
-        done = w.enfilade("device", "enroll", "many", fleet.table(w, 100)[1], "--network", w.net, config=None)
+        done = w.enfilade("device", "enroll", "many", many_devices.table(w, 100)[1], "--network", w.net, config=None)
         self.assertNotEqual(done.code, 0)
         self.assertIn("`enfilade document status --level 2`", done.err)
 

@@ -2,15 +2,11 @@
 # fleet: one network whose inventory and status have parts, from the first enrolment to compaction. The cases run in order.
 import hashlib
 import json
-import pathlib
 import re
 import shutil
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import fleet
+import many_devices
 import small
 import world
 from enfilade_ref import parts
@@ -37,14 +33,14 @@ class Fleet(unittest.TestCase):
         w = cls.w = small.Small("fleet")
         cls.addClassCleanup(w.close)
         cls.config, cls.inventory, cls.status = w.net / "config", w.net / "config/inventory.note", w.net / "config/status.note"
-        fleet.level_two(w)
+        many_devices.level_two(w)
         for folder in [w.net / "client/documents", *(w.net / "nodes" / node / "documents" for node in small.NODES)]:
             folder.rename(folder.with_name("kept"))  # from now on only the configuration server is given anything
             config = folder.parent / ("client.yaml" if folder.parent.name == "client" else "node.yaml")
             config.write_text(re.sub(r"\bdocuments(/|$)", r"kept\1", config.read_text(), flags=re.M))
         w.config("operator").write_text(re.sub(r"(?m)^documents: \S+", "documents: ../config", w.config().read_text()))
-        cls.ids = fleet.enrol(w, DEVICES, walking=3)
-        cls.old = fleet.enrol(w, 1, walking=1, prefix="old", days=-1)
+        cls.ids = many_devices.enrol(w, DEVICES, walking=3)
+        cls.old = many_devices.enrol(w, 1, walking=1, prefix="old", days=-1)
         w.localnet("start")
 
     def open(self, config="client"):
@@ -69,14 +65,14 @@ class Fleet(unittest.TestCase):
         world.until(lambda: self.has("c1", self.status), 10, "c1 has the next status")
 
     def listed(self):
-        rows = map(json.loads, fleet.run(self.w, "device", "list", "--network", self.w.net, "--json").out.splitlines())
+        rows = map(json.loads, many_devices.run(self.w, "device", "list", "--network", self.w.net, "--json").out.splitlines())
         return {row["id"]: row for row in rows}
 
     def test_01_nodes_fetch_parts_and_workloads_do_not(self):
         self.opens(self.ids[0])
         self.assertLess(self.inventory.stat().st_size, 1024)
         self.assertLess(sum(file.stat().st_size for file in (self.w.net / f"client/state-{self.ids[0]}").rglob("*")), 32768)
-        fleet.certify(self.w, ["stranger"])
+        many_devices.certify(self.w, ["stranger"])
         self.refused(self.open("stranger"), "device")
 
     def test_02_one_enrolment_changes_one_part_and_opens_at_once(self):
@@ -88,14 +84,14 @@ class Fleet(unittest.TestCase):
 
     def test_03_enrolment_by_files(self):
         w, out = self.w, self.w.dir / "apart"
-        fleet.run(w, "device", "enroll", "local", "--id", "apart", "--out", out, "--ca-cert", w.net / "ca/device-ca.pem",
+        many_devices.run(w, "device", "enroll", "local", "--id", "apart", "--out", out, "--ca-cert", w.net / "ca/device-ca.pem",
                   "--ca-key", w.net / "ca/device-ca.key", "--inventory", self.inventory)
         signed = w.dir / "signed/inventory.note"
         signed.parent.mkdir()
-        done = fleet.run(w, "document", "sign", "--key", w.net / "keys/inventory.pem", "--name", "year.example/inventory",
+        done = many_devices.run(w, "document", "sign", "--key", w.net / "keys/inventory.pem", "--name", "year.example/inventory",
                          "--config", w.config("operator"), out / "inventory.yaml", signed)
         self.assertRegex(done.err, r":\n\+ \w{64} apart\n# rows of its parts: 0 left, 1 came\n")
-        back = fleet.run(w, "document", "show", self.inventory, "--since", signed)
+        back = many_devices.run(w, "document", "show", self.inventory, "--since", signed)
         self.assertRegex(back.out, r"^- \w{64} apart\n# rows of its parts: 1 left, 0 came\n")
         new = next(file for file in parts_of(signed)[1:] if " apart\n" in file.read_text())
         text = new.read_text()
@@ -104,9 +100,9 @@ class Fleet(unittest.TestCase):
         self.refused(self.tool("document", "verify", self.config / "root.note", signed), "was changed")
         self.refused(self.tool("network", "publish", w.net, signed), "was changed")
         new.write_text(text)
-        fleet.run(w, "network", "publish", w.net, signed)
-        fleet.run(w, "document", "renew", self.inventory, "--key", w.net / "keys/inventory.pem")
-        fleet.run(w, "document", "status", "--network", w.net)
+        many_devices.run(w, "network", "publish", w.net, signed)
+        many_devices.run(w, "document", "renew", self.inventory, "--key", w.net / "keys/inventory.pem")
+        many_devices.run(w, "document", "status", "--network", w.net)
         self.assertEqual(len(self.listed()), DEVICES + 4)
 
     def test_04_tables_that_are_refused(self):
@@ -124,11 +120,11 @@ class Fleet(unittest.TestCase):
             self.assertIn(words, done.err)
         self.assertEqual(self.inventory.read_bytes(), before)
         table.write_text(f'"EK";"ID";"Key"\r\n;;\r\n"{known["ek"]}";"{known["id"]}";"{other.upper()}"\r\n', "utf-16")
-        fleet.run(self.w, "device", "enroll", "many", table, "--network", self.w.net, "--new-keys")
+        many_devices.run(self.w, "device", "enroll", "many", table, "--network", self.w.net, "--new-keys")
         self.assertEqual(self.listed()[known["id"]], known | {"key": other})
 
     def test_05_revocations(self):
-        fleet.revoke(self.w, [*self.ids[-REVOKED:], self.ids[1], *self.old])
+        many_devices.revoke(self.w, [*self.ids[-REVOKED:], self.ids[1], *self.old])
         self.assertLess(self.status.stat().st_size, 4096)
         self.assertEqual(sum(row["revoked"] for row in self.listed().values()), REVOKED + 2)
         self.assertEqual((len(rows_of(self.inventory)), len(rows_of(self.status))), (DEVICES + 3, REVOKED + 2 - LISTED))
@@ -159,7 +155,7 @@ class Fleet(unittest.TestCase):
         (w.dir / "issued/first.note").write_bytes(first)
         w.localnet("stop", "c1")  # nobody but the operator sees the second generation
         w.seal(2, "gate:1:n1,n2", "final:1:n3")
-        fleet.run(w, "document", "status", "--network", w.net, "--withdraw-older")
+        many_devices.run(w, "document", "status", "--network", w.net, "--withdraw-older")
         self.assertIn("withdrawn: []", self.status.read_text())
         envelope.rename(desk)
         w.localnet("start", "c1")
@@ -172,12 +168,12 @@ class Fleet(unittest.TestCase):
     def test_07_a_node_that_lacks_a_part_refuses_until_it_comes(self):
         w, out = self.w, self.w.dir / "late/status.note"
         out.parent.mkdir()
-        fleet.run(w, "document", "status", "--config", w.config("operator"), "--key", w.net / "keys/status.pem", "--name", "year.example/status",
+        many_devices.run(w, "document", "status", "--config", w.config("operator"), "--key", w.net / "keys/status.pem", "--name", "year.example/status",
                   "--out", out, "--revoke-device", self.ids[2])
         shutil.copy(out, w.net / "nodes/n3/kept")
         world.until(lambda: "parts of this status" in w.log("n3"), 15, "n3 misses a part")
         self.assertNotEqual(self.open(self.ids[2]).code, 0)
-        fleet.run(w, "network", "publish", w.net, out)
+        many_devices.run(w, "network", "publish", w.net, out)
         world.until(lambda: self.has("n3", self.status), 20, "n3 has fetched it")
         self.opens(self.ids[0])
         self.refused(self.open(self.ids[2]), "revoked")
@@ -199,7 +195,7 @@ class Fleet(unittest.TestCase):
 
     def test_10_compaction_resurrects_nothing(self):
         w = self.w
-        done = fleet.run(w, "device", "compact", "--network", w.net)
+        done = many_devices.run(w, "device", "compact", "--network", w.net)
         self.assertIn(f"that leave: 1; that stay, since a certificate may be valid: {REVOKED + 2}", done.err)
         said = "".join(file.read_text() for file in parts_of(self.status)) + self.status.read_text()
         self.assertNotIn(self.old[0], said)
@@ -209,7 +205,7 @@ class Fleet(unittest.TestCase):
         self.refused(self.open(self.ids[1]), "revoked")
 
         def withdraws():
-            fleet.run(w, "document", "status", "--network", w.net, "--compact", "--issued", w.dir / "issued")
+            many_devices.run(w, "document", "status", "--network", w.net, "--compact", "--issued", w.dir / "issued")
             return any("\nenvelope " in file.read_text() for file in parts_of(self.status))
         self.assertTrue(withdraws())
         first = w.dir / "issued/first.note"
@@ -218,7 +214,7 @@ class Fleet(unittest.TestCase):
 
     def test_11_files_that_nothing_names_are_swept(self):
         self.w.jump(7200)
-        fleet.run(self.w, "document", "status", "--network", self.w.net)
+        many_devices.run(self.w, "document", "status", "--network", self.w.net)
         named = {file for note in self.config.glob("*.note") for file in parts_of(note)}
         self.assertEqual(set((self.config / "parts").iterdir()), named)
         self.assertTrue(all(hashlib.sha256(file.read_bytes()).hexdigest() == file.stem for file in named))

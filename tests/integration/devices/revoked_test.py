@@ -2,11 +2,9 @@
 # revoked_test: does a revoked device get nothing more from any node, and still learn that it is revoked?
 import datetime
 import json
-import pathlib
 import re
 import shutil
 import signal
-import sys
 import time
 import unittest
 
@@ -14,11 +12,10 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from world import promised, until  # noqa: E402  (it sets the path of the others)
-from enfilade_ref import wire  # noqa: E402
-from enfilade_ref.client import Denied  # noqa: E402
-from small import NODES, Small  # noqa: E402
+from enfilade_ref import wire
+from enfilade_ref.client import Denied
+from small import NODES, Small
 
 
 class Revoked(unittest.TestCase):

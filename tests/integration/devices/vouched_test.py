@@ -7,11 +7,9 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from world import BIN, World, denial_ids, execute, until  # noqa: E402
+from world import BIN, World, denial_ids, execute, until
 
 NETWORK = "vouched.example"
 SPEC = """enfilade: spec/v1

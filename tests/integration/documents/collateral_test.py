@@ -4,16 +4,12 @@
 import contextlib
 import json
 import os
-import pathlib
 import re
 import struct
-import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import hostel
+import guest_visits
 import world
 from enfilade_ref import proto, wire
 
@@ -31,7 +27,7 @@ def item(name, serial=1, days=100, size=600):
 class Collateral(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = hostel.Hostel("collateral")
+        cls.w = guest_visits.Hostel("collateral")
         cls.addClassCleanup(cls.w.close)
         cls.w.localnet("token-start", "n1", "n2", "n3")
         cls.w.localnet("start", env=VENDOR)
@@ -104,11 +100,11 @@ class Collateral(unittest.TestCase):
         self.assertEqual((done.code, row["new"], row["refusals"][0]["error"]), (3, 1, "expired"))
 
     def test_5_workloads_neither_give_nor_get_any(self):
-        for who in (hostel.self_signed(), (self.w.device.certificate, self.w.device.key)):
+        for who in (guest_visits.self_signed(), (self.w.device.certificate, self.w.device.key)):
             for name in ("Collateral", "CollateralGet", "CollateralListGet"):
                 with self.w.connect("c1", *who) as line:
-                    hostel.ask(line, "GetDocuments", {})
-                    self.assertRaises(wire.Closed, hostel.ask, line, name, {})
+                    guest_visits.ask(line, "GetDocuments", {})
+                    self.assertRaises(wire.Closed, guest_visits.ask, line, name, {})
 
     def test_6_the_end_is_told_at_each_step(self):
         self.give("n1", [item(f"snp-end{i:02}", days=15) for i in range(20)])

@@ -2,22 +2,17 @@
 # supply_test: what is published at the configuration server alone reaches every node by itself, and what ends is said before.
 import datetime
 import json
-import pathlib
 import re
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
-from cryptography import x509  # noqa: E402
-from cryptography.hazmat.primitives import hashes  # noqa: E402
-from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key  # noqa: E402
-
-import small  # noqa: E402  (the path must be set first)
-import world  # noqa: E402
-from attacker import People, edited, versioned  # noqa: E402
-from enfilade_ref import note  # noqa: E402
+import small
+import world
+from attacker import People, edited, versioned
+from enfilade_ref import note
 
 ALL = ["c1", *small.NODES]
 TURN_S = 80  # by then every node has asked again

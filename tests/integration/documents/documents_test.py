@@ -1,18 +1,13 @@
 #!/usr/bin/python3
 # documents_test: a client among documents that are old, that are another's, or whose secret is too long for it.
 import os
-import pathlib
 import re
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-import load  # noqa: E402
-from attacker import People, edited, versioned  # noqa: E402
-from enfilade_ref import note, proto  # noqa: E402
+import world
+import load
+from attacker import People, edited, versioned
+from enfilade_ref import note, proto
 
 SECRET = "the secret of load"
 TOO_LONG = 256 * 1024 + 1

@@ -2,19 +2,15 @@
 # endings_test: everything that ends is said 14 days, 3 days and 1 day ahead, wherever somebody looks, and renewed by the command that is named.
 """A small network in which all documents and the device's certificate live thirty days; only the status is renewed meanwhile."""
 import datetime
-import pathlib
 import re
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
-from cryptography import x509  # noqa: E402
-from cryptography.hazmat.primitives import hashes  # noqa: E402
-from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key  # noqa: E402
-
-from small import DAY, Small  # noqa: E402  (the path must be set first)
-from world import until  # noqa: E402
+from small import DAY, Small
+from world import until
 
 SIGNERS = {"root": ("root-a", "root-b"), "roster": ("roster",), "inventory": ("inventory",), "policy": ("policy", "owner-dba"),
            "envelope": ("owner-dba",)}

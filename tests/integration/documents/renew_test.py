@@ -1,17 +1,14 @@
 #!/usr/bin/python3
 # renew: enfilade renew, as a timer or a container runs it: with some keys, with all, with none.
 """It fails for a node that hands on no step, and for a round that ends at the first refusal."""
-import pathlib
 import re
 import shutil
 import signal
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from small import DAY, Small  # noqa: E402  (the path must be set first)
-from world import BIN, execute, read_line, until  # noqa: E402
+from small import DAY, Small
+from world import BIN, execute, read_line, until
 
 OPERATOR = """enfilade: client/v1
 network: year.example

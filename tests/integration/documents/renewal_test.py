@@ -12,7 +12,7 @@ import tempfile
 import time
 import unittest
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
+TOP = pathlib.Path(__file__).resolve().parents[3]
 BIN = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")).resolve()
 ROLES = ("root-a", "root-b", "root-c", "roster", "inventory", "policy", "status", "owner-dba")
 DAY = 86400

@@ -1,14 +1,11 @@
 #!/usr/bin/python3
 # secret_ids: adding, replacing and withdrawing secrets with the manual's commands, by people who share no directory.
-import pathlib
 import re
 import shlex
 import shutil
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from world import BIN, TOP, World, execute, until  # noqa: E402  (the path must be set first)
+from world import BIN, TOP, World, execute, until
 
 SPEC = """enfilade: spec/v1
 network: ids.example

@@ -5,14 +5,11 @@ the timer three fail. After every jump its command runs, as the service has it, 
 is to run the command that a notice names. A device that is revoked in the first month stays out.
 ENFILADE_YEAR_DAYS: another length; ENFILADE_YEAR_STEP=1: a day at a time."""
 import os
-import pathlib
 import re
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from small import DAY, NODES, Small  # noqa: E402  (the path must be set first)
-from world import Late, until  # noqa: E402
+from small import DAY, NODES, Small
+from world import Late, until
 
 DAYS = int(os.environ.get("ENFILADE_YEAR_DAYS", "370"))
 STEP = int(os.environ.get("ENFILADE_YEAR_STEP", "2"))

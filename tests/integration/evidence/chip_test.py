@@ -7,12 +7,11 @@ import re
 import sys
 import unittest
 
-from cases import M, TEST_BIN, TOP, file, folder
-from makers import amd, every, pki, tokens, tpm
+from evidence_cases import M, TEST_BIN, TOP, file, folder
+from fake_evidence import amd, every, pki, tokens, tpm
 
 os.environ["ENFILADE_BIN"] = str(TEST_BIN)
-sys.path.insert(0, str(TOP / "tests/lib"))
-import world  # noqa: E402
+import world
 
 SPEC = """enfilade: spec/v1
 network: chip.example
@@ -24,7 +23,7 @@ nodes:
 """
 ATTESTER = """import pathlib, sys
 sys.path.insert(0, sys.argv[1])
-from makers import every, pki
+from fake_evidence import every, pki
 ca, name, bind = pki.Ca(every.ORGANISATION, pathlib.Path(sys.argv[2])), sys.argv[4], sys.stdin.buffer.read(64)
 more = {"vlek": True} if sys.argv[3] == "vlek" else {"measurement": bytes(48)} if sys.argv[3] == f"other-{name}" else {}
 every.write(pathlib.Path(sys.argv[5]), every.evidence(ca, name, bind, **more))
@@ -84,7 +83,7 @@ class Network(world.World):
         self.run("collateral", "import", file(pki.pack(*collateral)), "--config", self.config())
 
     def open(self, device, formats, variant="usual"):
-        command = ", ".join(map(str, (sys.executable, "-B", file(ATTESTER), TOP / "tests/integration/evidence", self.dir / "ca", variant)))
+        command = ", ".join(map(str, (sys.executable, "-B", file(ATTESTER), TOP / "tests/lib", self.dir / "ca", variant)))
         text = re.sub(r"(?m)^attester:.*\n( .*\n)*", "", self.config().read_text()).replace("devices/web-1", f"devices/{device}")
         self.config("own").write_text(text + f"attester: {{kind: command, formats: [{formats}], command: [{command}]}}\n")
         return self.enfilade("open", "unlock", config="own")

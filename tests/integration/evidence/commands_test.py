@@ -7,8 +7,8 @@ import threading
 import unittest
 import urllib.parse
 
-from cases import BIN, M, NOW, TEST_BIN, TOP, file, folder, made, run, verify
-from makers import amd, every, gpu, intel, pki
+from evidence_cases import BIN, M, NOW, TEST_BIN, TOP, file, folder, made, run, verify
+from fake_evidence import amd, every, gpu, intel, pki
 
 POLICY = """enfilade: policy/v1
 network: net

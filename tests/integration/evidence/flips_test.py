@@ -6,8 +6,8 @@ import random
 import re
 import sys
 
-from cases import NOW, folder, made, run, samples
-from makers import every
+from evidence_cases import NOW, folder, made, run, samples
+from fake_evidence import every
 
 # Not what a verifier is asked about: anchors, expectations, other quotes. Manifests: samples_test.py.
 OTHERS = r"root.*\.pem|.*_pub\.pem|.*\.(jwk|xml)|(expected|trust_anchor|evidence)\.json|eventlog\.bin|.*_sha\d+\.bin|pck_crl_chain\.pem"

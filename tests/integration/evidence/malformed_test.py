@@ -5,8 +5,8 @@ import unittest.mock
 
 import cbor2
 
-from cases import CA, M, NOW, TEST_BIN, file, folder, made, run, verify
-from makers import amd, every, gpu, intel, pki, tokens, tpm
+from evidence_cases import CA, M, NOW, TEST_BIN, file, folder, made, run, verify
+from fake_evidence import amd, every, gpu, intel, pki, tokens, tpm
 
 TESTERS = pki.Ca(every.ORGANISATION)
 

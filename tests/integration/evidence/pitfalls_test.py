@@ -7,9 +7,9 @@ import unittest
 import cbor2
 from cryptography.hazmat.primitives.asymmetric import utils
 
-from cases import BIND, CA, M, NOW, TEST_BIN, file, folder, made, run, verify
-from makers import amd, every, gpu, intel, pki, tokens, tpm
-from makers.pki import DAY, b64url, le
+from evidence_cases import BIND, CA, M, NOW, TEST_BIN, file, folder, made, run, verify
+from fake_evidence import amd, every, gpu, intel, pki, tokens, tpm
+from fake_evidence.pki import DAY, b64url, le
 
 PAST = (NOW - 9 * DAY, NOW - DAY)
 STRANGER = pki.Ca("Example")  # the same names, other keys

@@ -3,7 +3,7 @@ import json
 import sys
 import unittest
 
-from cases import VECTORS, file, folder, parts_of, run, samples, verify
+from evidence_cases import VECTORS, file, folder, parts_of, run, samples, verify
 
 # verdict: the reason without these options; with them it is accepted
 CONDITIONS = {"reject-if-vmpl0-required": ("vmpl", "--allow-vmpl", "1"), "accept-signature-only": ("collateral", "--no-collateral"),

@@ -1,15 +1,13 @@
 """walk: a network whose stages demand SEV-SNP, TDX, Nitro, GPUs and a TPM, with the test attester."""
 import hashlib
 import os
-import sys
 import time
 import unittest
 
-from cases import BIN, M, TEST_BIN, TOP, file
-from makers import every, intel, pki
+from evidence_cases import BIN, M, TEST_BIN, file
+from fake_evidence import every, intel, pki
 
 os.environ["ENFILADE_BIN"] = str(TEST_BIN)
-sys.path.insert(0, str(TOP / "tests/lib"))
 import world
 
 GPUS = f"""{{all: [{{evidence: {{format: nitro, pcrs: [{{index: 0, values: [{M}]}}]}}}},

@@ -1,15 +1,7 @@
-add_library(quirky MODULE ../../lib/shims/pkcs11_quirks.c)
-target_include_directories(quirky SYSTEM PRIVATE ${P11KIT_INCLUDE_DIRS})
-target_link_libraries(quirky PRIVATE PkgConfig::OPENSSL ${CMAKE_DL_LIBS})
-
-function(enf_hsm name program)
-  add_test(NAME hsm.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${program} ${ARGN})
-  set_tests_properties(hsm.${name} PROPERTIES LABELS integration TIMEOUT 1800
-                       ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONDONTWRITEBYTECODE=1")
-endfunction()
-enf_hsm(setup setup_test.py)
-enf_hsm(sample matrix --sample)
+enf_test(hsm.setup PYTHON setup_test.py TIMEOUT 1800)
+enf_test(hsm.sample PYTHON matrix ARGS --sample TIMEOUT 1800)
 if(LONG)
-  enf_hsm(matrix matrix)
-  enf_hsm(opencryptoki with-opencryptoki ${CMAKE_CURRENT_SOURCE_DIR}/matrix opencryptoki nss)
+  enf_test(hsm.matrix PYTHON matrix TIMEOUT 1800)
+  enf_test(hsm.opencryptoki COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with-opencryptoki TIMEOUT 1800
+           ARGS ${PROJECT_SOURCE_DIR}/tests/py ${CMAKE_CURRENT_SOURCE_DIR}/matrix opencryptoki nss)
 endif()

@@ -2,7 +2,7 @@
 import json
 import re
 
-from modules import Token
+from pkcs11_tokens import Token
 import world
 from world import BIN, execute, until
 

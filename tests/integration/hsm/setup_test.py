@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from modules import LABEL, PIN, Token
+from pkcs11_tokens import LABEL, PIN, Token
 from world import BIN, TOP, execute, read_line
 
 TOKEND = BIN / "enfilade-tokend"

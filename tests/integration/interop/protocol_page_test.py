@@ -1,11 +1,8 @@
 #!/usr/bin/python3
 # page: PROTOCOL.md is enough to write a client, and its tables are those of the code.
-import pathlib
 import re
 import sys
 import unittest
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
 import load
 import world

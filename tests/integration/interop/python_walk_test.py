@@ -1,17 +1,12 @@
 #!/usr/bin/python3
 # python_walk_test: the Python program, which shares no code with ours, walks a whole chain against running nodes, and gets the secret.
 """Negative control: both the program and the nodes refuse a link with one flipped bit."""
-import pathlib
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-from enfilade_ref import client  # noqa: E402
-from enfilade_ref.refuse import Refused  # noqa: E402
-from enfilade_ref.th import sha256  # noqa: E402
+import world
+from enfilade_ref import client
+from enfilade_ref.refuse import Refused
+from enfilade_ref.th import sha256
 
 PROGRAM = world.TOP / "tests/vectors/python/enfilade-ref"
 PARTS = ("body", "entry", "receipt")

@@ -3,17 +3,13 @@
 """Needs no network: tests/vectors/generators/receipts makes a log, its mirrors' cosignatures, the receipts and the policy that trusts them."""
 import os
 import pathlib
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-from enfilade_ref import cosign, tree  # noqa: E402
-from enfilade_ref.refuse import Refused  # noqa: E402
-from stranger import go_verifier  # noqa: E402
+import world
+from enfilade_ref import cosign, tree
+from enfilade_ref.refuse import Refused
+from stranger import go_verifier
 
 RECEIPTS = os.environ.get("ENFILADE_RECEIPTS", str(world.BIN.parent / "tests/vectors/generators/receipts"))
 COUNT, FLIPS = 1000, 10000

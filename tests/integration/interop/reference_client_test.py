@@ -8,14 +8,11 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import unittest
 
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import world  # the one of tests/lib
 from enfilade_ref import approvals, chain, client, envelope, note, proto, vouchers, walk, wire, wrap
 from enfilade_ref.th import sha256

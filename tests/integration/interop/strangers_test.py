@@ -3,15 +3,11 @@
 import pathlib
 import re
 import shutil
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-from enfilade_ref import client, cosign, note, tree  # noqa: E402
-from stranger import go_verifier  # noqa: E402
+import world
+from enfilade_ref import client, cosign, note, tree
+from stranger import go_verifier
 
 MANY = 270  # entries: more than a tile of 256, so that there is a second level
 

@@ -3,11 +3,8 @@ import contextlib
 import ctypes
 import hashlib
 import os
-import pathlib
 import re
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import world
 from world import BIN, TOP, execute
 

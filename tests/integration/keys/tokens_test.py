@@ -2,13 +2,10 @@
 # tokens_test: `enfilade-tokend key` in tokens of each profile. It signs or derives through a whole release before it prints a key.
 import pathlib
 import re
-import sys
 import tempfile
 import unittest
 
-TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TESTS / "hsm"), str(TESTS / "lib")]
-import modules
+import pkcs11_tokens
 from world import BIN, execute
 from enfilade_ref import note
 from enfilade_ref.th import th
@@ -21,7 +18,7 @@ class Ceremony(unittest.TestCase):
     def node(self, kind, profile):
         folder = tempfile.TemporaryDirectory(prefix="enf-ceremony-")
         self.addCleanup(folder.cleanup)
-        self.token = modules.Token(kind, pathlib.Path(folder.name))
+        self.token = pkcs11_tokens.Token(kind, pathlib.Path(folder.name))
         self.config = self.token.dir / "tokend.yaml"
         lines = re.sub(r"(?m)^profile: \d", f"profile: {profile}", self.token.configuration(2 if kind == "like-luna" else 1))
         self.config.write_text(f"enfilade: tokend/v1\nnetwork: keys.example\nnode: n1\nidentity: identity.pem\nsocket: token.sock\n{lines}")

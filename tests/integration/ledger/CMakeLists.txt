@@ -1,17 +1,20 @@
-# Long logs: a start, audits, the disk, retention.
-add_executable(fill-ledger ../../lib/programs/fill_ledger.c)
-add_executable(disk_bench ../../bench/subjects/disk_bench.c)
-target_link_libraries(fill-ledger PRIVATE enf_node_log)
-target_link_libraries(disk_bench PRIVATE enf_node_log)
+enf_test(integration.mirror PYTHON mirror_test.py TIMEOUT 900)
+if(BUILDS) # needs the mutants that tests/run builds
+  enf_test(integration.fork PYTHON fork_test.py TIMEOUT 900 ENV ENFILADE_BUILDS=${BUILDS})
+endif()
+if(SANITIZE)
+  return()
+endif()
+enf_test(integration.long_logs PYTHON long_logs_test.py TIMEOUT 900)
+enf_test(integration.prune PYTHON prune_test.py TIMEOUT 900 ENV ${SHIFT})
+enf_test(integration.storage PYTHON storage_test.py TIMEOUT 900 ENV ${FAILIO} PROPERTIES COST 300)
+# These two need a real disk.
+enf_test(integration.storage_mirror PYTHON storage_mirror_test.py TIMEOUT 900 ENV ${FAILIO} TMPDIR=/tmp)
+enf_test(integration.durable PYTHON durable_test.py TIMEOUT 900 ENV ENFILADE_NOSYNC=$<TARGET_FILE:nosync> TMPDIR=/tmp)
 
-add_executable(doubt_test ../../unit/doubt_test.c)
-target_link_libraries(doubt_test PRIVATE enf_test_mirror)
-add_test(NAME ledgers.doubt COMMAND doubt_test)
-add_executable(own_log_test ../../unit/own_log_test.c)
-target_link_libraries(own_log_test PRIVATE enf_test_visit PkgConfig::CMOCKA)
-add_test(NAME ledgers.own_log COMMAND own_log_test)
-set_tests_properties(ledgers.doubt ledgers.own_log PROPERTIES LABELS unit)
-
-add_test(NAME ledgers.long_logs COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/long_logs_test.py)
-set_tests_properties(ledgers.long_logs PROPERTIES LABELS integration TIMEOUT 900
-                     ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin")
+# Kills nodes under load 1,000 times, or 10,000 times with -DLONG=ON. ENFILADE_SEED repeats a run. The high COST starts it early.
+if(LONG)
+  enf_test(integration.crash PYTHON crash_test.py TIMEOUT 14400 ENV ENFILADE_LONG=1 PROPERTIES COST 3000 DEPENDS integration.soak)
+else()
+  enf_test(integration.crash PYTHON crash_test.py TIMEOUT 2700 PROPERTIES COST 3000)
+endif()

@@ -9,21 +9,16 @@ note in receipts, copies and the pages of all stores.
 Negative controls: altered logs, copies, notes and receipts; a log cut short."""
 import copy
 import os
-import pathlib
 import random
 import signal
-import sys
 import threading
 import time
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-import books  # noqa: E402
-import copies  # noqa: E402
-import load  # noqa: E402
+import world
+import books
+import copies
+import load
 
 LONG = os.environ.get("ENFILADE_LONG") in ("1", "ON")
 KILLS = int(os.environ.get("ENFILADE_KILLS", "10000" if LONG else "1000"))

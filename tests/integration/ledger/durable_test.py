@@ -7,13 +7,9 @@ import pathlib
 import re
 import signal
 import subprocess
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
+import world
 
 NOSYNC = os.environ.get("ENFILADE_NOSYNC")
 CALLS = "fdatasync,fsync,msync,sync_file_range,pwrite64,pwritev,pwritev2,write,writev,sendmsg,sendto,read,readv,recvmsg,recvfrom"

@@ -4,23 +4,18 @@
 copies of one state folder. The token signs both, as it would for whoever restores a machine from its backup and runs it twice."""
 import json
 import os
-import pathlib
 import random
 import shutil
-import sys
 import time
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-import books  # noqa: E402
-import builds  # noqa: E402
-import copies  # noqa: E402
-import load  # noqa: E402
-from enfilade_ref import note, proto, tree  # noqa: E402
-from stranger import go_verifier  # noqa: E402
+import world
+import books
+import builds
+import copies
+import load
+from enfilade_ref import note, proto, tree
+from stranger import go_verifier
 
 FACTORS = ["device: enrolled"]
 AGES = 8

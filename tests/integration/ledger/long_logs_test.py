@@ -13,7 +13,7 @@ import tempfile
 import time
 import unittest
 
-import shelves
+import long_logs
 import books
 import copies
 import world
@@ -26,7 +26,7 @@ SLOW = 5       # walks that came to n2 before all those, and to n3 after them
 
 def setUpModule():
     global w
-    w = shelves.Shelves("long-logs")
+    w = long_logs.Shelves("long-logs")
     unittest.addModuleCleanup(w.close)
     now_ms = int(time.time() * 1000)
     began_ms = now_ms - 7200000
@@ -60,7 +60,7 @@ class Disk(unittest.TestCase):
     def test_an_entry_takes_about_as_much_at_forty_nodes_as_at_seven(self):
         folder = "/dev/shm" if os.access("/dev/shm", os.W_OK) else w.tmp  # its syncs are not the subject
         with tempfile.TemporaryDirectory(dir=folder) as at:
-            seven, forty = (shelves.disk_bytes(f"{at}/{nodes}", nodes, 60000)[0] for nodes in (7, 40))
+            seven, forty = (long_logs.disk_bytes(f"{at}/{nodes}", nodes, 60000)[0] for nodes in (7, 40))
         self.assertLess(seven, 350)
         self.assertLess(forty, 1.14 * seven)
 

@@ -6,23 +6,20 @@ Negative controls: a flipped byte and a second log are named; without a quorum n
 import hashlib
 import itertools
 import os
-import pathlib
 import re
 import shutil
 import signal
-import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-import world  # noqa: E402  (the path must be set first)
-import copies  # noqa: E402
-import load  # noqa: E402
-from attacker import People, versioned  # noqa: E402
-from copies import ask, audit, checkpoint, read_log  # noqa: E402
-from enfilade_ref import client, cosign, documents, proto, th, tree  # noqa: E402
-from traitor import Traitor  # noqa: E402
-from world import until  # noqa: E402
+import world
+import copies
+import load
+from attacker import People, versioned
+from copies import ask, audit, checkpoint, read_log
+from enfilade_ref import client, cosign, documents, proto, th, tree
+from traitor import Traitor
+from world import until
 
 QUORUM = 4
 START, FRONTIER, EVIDENCE = 1, 7, 8

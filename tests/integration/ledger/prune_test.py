@@ -8,19 +8,16 @@ Negative controls: nothing is pruned before a day has passed; the searches find 
 before their erasure, a planted identity and piece of a quote, and the policy's hash."""
 import hashlib
 import os
-import pathlib
 import re
 import shutil
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-import world  # noqa: E402  (the path must be set first)
-import load  # noqa: E402
-from attacker import Attacker, People, edited, versioned  # noqa: E402
-from copies import ask, audit, checkpoint  # noqa: E402
-from enfilade_ref import proto, th, tree  # noqa: E402
-from world import until  # noqa: E402
+import world
+import load
+from attacker import Attacker, People, edited, versioned
+from copies import ask, audit, checkpoint
+from enfilade_ref import proto, th, tree
+from world import until
 
 PRUNE = 9
 ENTRIES = 270  # at n1 and n2: a tile and a bit

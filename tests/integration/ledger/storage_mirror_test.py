@@ -1,22 +1,17 @@
 #!/usr/bin/python3
 # storage_mirror_test: every write and sync of a mirror's store fails in turn: it cosigns nothing that its disk does not hold.
 """n6 and n7 are away, so each receipt of n2's needs the cosignature of n1, whose store fails: an answer says that n1 holds the entry."""
-import pathlib
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-import books  # noqa: E402
-import copies  # noqa: E402
-import failing  # noqa: E402
-import load  # noqa: E402
-from enfilade_ref import cosign, tree, wire  # noqa: E402
-from enfilade_ref.th import sha256  # noqa: E402
-from enfilade_ref.walk import walk_id  # noqa: E402
-from failing import EVER, HOW  # noqa: E402
+import world
+import books
+import copies
+import failing
+import load
+from enfilade_ref import cosign, tree, wire
+from enfilade_ref.th import sha256
+from enfilade_ref.walk import walk_id
+from failing import EVER, HOW
 
 MIRROR, AUTHOR, AWAY = "n1", "n2", ("n6", "n7")
 HERE = [node for node in world.HSM if node not in AWAY]

@@ -2,21 +2,16 @@
 # storage_test: every write and sync of a real node's store fails in turn: no grant leaves, no invalid tree, clean after a restart.
 """Faults (failio.c): EIO, ENOSPC, short write, failed sync, kill. Negative controls, here and in
 storage_mirror_test: runs in which no call failed; a disk that loses what it acknowledged."""
-import pathlib
-import sys
 import time
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-import books  # noqa: E402
-import failing  # noqa: E402
-import load  # noqa: E402
-from enfilade_ref import wire  # noqa: E402
-from enfilade_ref.walk import walk_id  # noqa: E402
-from failing import EVER, HOW, NO_ROOM  # noqa: E402
+import world
+import books
+import failing
+import load
+from enfilade_ref import wire
+from enfilade_ref.walk import walk_id
+from failing import EVER, HOW, NO_ROOM
 
 FACTORS = ["device: enrolled"]
 NODE = "n1"

@@ -1,20 +1,20 @@
-# libenfilade inside other programs, against one network.
-if(NOT SANITIZE) # the programs here fork, jump and count their locked memory
-  add_executable(library_host host.c)
-  add_executable(library_poll ${PROJECT_SOURCE_DIR}/deploy/examples/embedding/poll.c)
-  add_executable(library_libuv ${PROJECT_SOURCE_DIR}/deploy/examples/embedding/libuv.c)
-  foreach(program host poll libuv)
-    target_link_libraries(library_${program} PRIVATE enfilade::enfilade Threads::Threads)
-    set_target_properties(library_${program} PROPERTIES OUTPUT_NAME ${program} RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
-  endforeach()
-  target_link_libraries(library_libuv PRIVATE PkgConfig::UV)
+# libenfilade inside other programs.
+add_executable(library_host host.c)
+add_executable(library_poll ${PROJECT_SOURCE_DIR}/deploy/examples/embedding/poll.c)
+add_executable(library_libuv ${PROJECT_SOURCE_DIR}/deploy/examples/embedding/libuv.c)
+foreach(program host poll libuv)
+  target_link_libraries(library_${program} PRIVATE enfilade::enfilade Threads::Threads)
+  set_target_properties(library_${program} PROPERTIES OUTPUT_NAME ${program} RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
+endforeach()
+target_link_libraries(library_libuv PRIVATE PkgConfig::UV)
 
-  set(environment ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin ENFILADE_HOSTS=${CMAKE_CURRENT_BINARY_DIR}
-                  ENFILADE_LIBRARY=$<TARGET_FILE:libenfilade> ENFILADE_SHIFT=$<TARGET_FILE:shift>)
-  add_test(NAME library.embedded COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/embedded_test.py)
-  set_tests_properties(library.embedded PROPERTIES LABELS integration TIMEOUT 600 ENVIRONMENT "${environment}")
-  if(LONG)
-    add_test(NAME library.soak COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/soak_test.py 3600)
-    set_tests_properties(library.soak PROPERTIES LABELS integration TIMEOUT 4200 ENVIRONMENT "${environment}")
-  endif()
+set(env ENFILADE_HOSTS=${CMAKE_CURRENT_BINARY_DIR} ${LIBRARY} ${SHIFT})
+enf_test(library.embedded PYTHON embedded_test.py TIMEOUT 600 ENV ${env})
+if(LONG)
+  enf_test(library.soak PYTHON soak_test.py ARGS 3600 TIMEOUT 4200 ENV ${env})
 endif()
+enf_test(library.old_image PYTHON old_image_test.py TIMEOUT 180 ENV ${LIBRARY} ${SHIFT})
+enf_test(integration.embed PYTHON embed_test.py TIMEOUT 360 ENV ${LIBRARY})
+enf_test(integration.deadline PYTHON deadline_test.py TIMEOUT 360 ENV ${LIBRARY} ${SHIFT})
+# This test changes the machine's core_pattern while it runs.
+enf_test(integration.leak PYTHON leak_test.py TIMEOUT 540 ENV ${LIBRARY} PROPERTIES RESOURCE_LOCK core_pattern)

@@ -3,22 +3,17 @@
 import datetime
 import json
 import os
-import pathlib
 import resource
 import signal
 import subprocess
-import sys
 import time
 import unittest
 
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-from embed_test import Workload  # noqa: E402
+import world
+from embed_test import Workload
 
 SHIFT = os.environ["ENFILADE_SHIFT"]
 DEADLINE_S = 2

@@ -12,13 +12,10 @@ import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
+import world
 
 LIBRARY = os.environ["ENFILADE_LIBRARY"]
-EXAMPLE = pathlib.Path(__file__).resolve().parents[2] / "deploy/examples/workload.c"
+EXAMPLE = pathlib.Path(__file__).resolve().parents[3] / "deploy/examples/workload.c"
 
 
 class Workload:

@@ -12,7 +12,7 @@ import threading
 import time
 import unittest
 
-import handle
+import libenfilade
 from stage import HOSTS, Stage, world
 
 SMALL, LARGE, HUGE = b"a second secret", os.urandom(200_000), os.urandom(3_000_000)
@@ -36,12 +36,12 @@ def counted(counter):
 
 class Case(unittest.TestCase):
     def open(self, config=None):
-        h = handle.Handle(config or w.config())
+        h = libenfilade.Handle(config or w.config())
         self.addCleanup(h.close)
         return h
 
     def request(self, h, name="small", kind="unseal", **settings):
-        r = handle.Request(h, name, kind)
+        r = libenfilade.Request(h, name, kind)
         self.addCleanup(r.free)
         for what, value in settings.items():
             r.set(what, *(value if isinstance(value, tuple) else [value]))
@@ -151,7 +151,7 @@ class Requests(Case):
         h, before = self.open(), counted("releases")
         r = self.request(h, "unlock-db", chain=w.chain_of("n1", "n3", "n4", "n6"))
 
-        @handle.OBSERVER
+        @libenfilade.OBSERVER
         def observer(_, visit):
             time.sleep(0.2)  # in which a walk that did not stand still would go on
             r.cancel()
@@ -183,7 +183,7 @@ class Requests(Case):
     def test_a_request_waits_for_the_tpm_and_lets_others_pass(self):
         config, come = self.late_tpm()
         h = self.open(config)
-        r = self.request(h, wait=handle.FOREVER, deadline=int(1000 * world.promised(0.5)))
+        r = self.request(h, wait=libenfilade.FOREVER, deadline=int(1000 * world.promised(0.5)))
         r.start()
         world.until(lambda: r.step() and any("trying again" in text for text in r.notices("waiting")), 5, "its first try has failed")
         self.done(h, "needs", need=("min_regions", "4"), deadline=30000)
@@ -208,10 +208,10 @@ class Changes(Case):
         h = self.open()
         self.assertEqual(self.done(h, name="changing").take()[:2], (b"first", 1))
         result = self.watch(h, lambda _: w.seal("changing", b"second", 2))
-        self.assertEqual((result.changed, result.generation), (handle.CHANGED_SECRET, 2))
+        self.assertEqual((result.changed, result.generation), (libenfilade.CHANGED_SECRET, 2))
         w.seal("changing", b"third", 3)
         r = self.done(h, name="changing")
-        self.assertEqual((r.take()[:2], r.result.changed), ((b"third", 3), handle.CHANGED_SECRET))
+        self.assertEqual((r.take()[:2], r.result.changed), ((b"third", 3), libenfilade.CHANGED_SECRET))
 
         certificate = w.net / "devices/web-1/device.pem"
         good, connections = certificate.read_bytes(), counted("connections")
@@ -223,7 +223,7 @@ class Changes(Case):
             self.done(h, name="changing")
             certificate.write_bytes(good)
             self.assertEqual(w.enfilade("device", "renew", "--id", "web-1", "--network", w.net, config=None).code, 0)
-        self.assertEqual(self.watch(h, spoil_then_renew).changed, handle.CHANGED_DEVICE)
+        self.assertEqual(self.watch(h, spoil_then_renew).changed, libenfilade.CHANGED_DEVICE)
         self.done(h, name="changing")
         self.assertGreaterEqual(counted("connections"), connections + 4)  # with the new certificate
 
@@ -246,7 +246,7 @@ class Changes(Case):
             run("sign", "--key", keys / "owner-dba.pem", "--name", "quickstart.example/owner/dba", text, folder / "policy-2.note")
             (folder / "status.note").write_bytes((w.net / "config/status.note").read_bytes())
             run("status", "--config", config, "--key", keys / "status.pem", "--name", "quickstart.example/status", "--out", folder / "status.note")
-        self.assertEqual(self.watch(h, renew).changed, handle.CHANGED_POLICY)
+        self.assertEqual(self.watch(h, renew).changed, libenfilade.CHANGED_POLICY)
 
     def test_a_watch_keeps_connections_warm(self):
         h, before = self.open(), counted("connections")

@@ -20,19 +20,16 @@ import signal
 import socket
 import struct
 import subprocess
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(TESTS / "lib"))
+TESTS = pathlib.Path(__file__).resolve().parents[2]
 
-import world  # noqa: E402  (the path must be set first)
-import capture  # noqa: E402
-import known  # noqa: E402
-import search  # noqa: E402
-import setting  # noqa: E402
-from enfilade_ref import proto, walk, wrap  # noqa: E402
+import world
+import capture
+import known
+import search
+import setting
+from enfilade_ref import proto, walk, wrap
 
 LIBRARY = os.environ["ENFILADE_LIBRARY"]
 VAULT = ("n3", "n4", "n5")
@@ -304,7 +301,7 @@ class LeakTest(unittest.TestCase):
     def test_5_a_test_that_is_killed_leaves_the_machine_as_it_was(self):
         path = self.w.tmp / "setting"
         path.write_text("|before %p\n")
-        code = (f"import sys; sys.path.insert(0, {str(TESTS / 'lib')!r}); import setting; "
+        code = ("import sys, setting; "
                 "setting.Setting(sys.argv[1], 'core'); print(flush=True); sys.stdin.read()")
         with subprocess.Popen(["/usr/bin/python3", "-B", "-c", code, path], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:
             world.read_line(other)

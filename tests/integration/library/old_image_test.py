@@ -3,15 +3,13 @@
 """Three years after the images were built, the network has a third root with other keys for every role, another device CA, and only
 nodes that the images never saw. The host provides the device's certificate and key. Clocks are those of tests/lib/small.py."""
 import os
-import pathlib
 import re
 import shutil
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from small import DAY, SPEC, Small, signer  # noqa: E402  (the path must be set first)
-from world import BIN, TOP, execute  # noqa: E402
+from small import DAY, SPEC, Small, signer
+from world import BIN, TOP, execute
 
 ROOT_KEYS = ("root-a", "root-b")
 

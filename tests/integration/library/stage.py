@@ -3,10 +3,6 @@ import os
 import pathlib
 import re
 import shutil
-import sys
-
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
 import world
 

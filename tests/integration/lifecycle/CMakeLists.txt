@@ -1,16 +1,13 @@
-# Drills of `enfilade node`.
-set(here ${CMAKE_CURRENT_SOURCE_DIR})
-set(stride 7)
-if(LONG)
-  set(stride 1)
+enf_test(integration.roster PYTHON roster_test.py TIMEOUT 900)
+if(SANITIZE)
+  return()
 endif()
-add_test(NAME lifecycle.drills COMMAND /usr/bin/python3 -B ${here}/drills.py)
-add_test(NAME lifecycle.interrupted COMMAND /usr/bin/python3 -B ${here}/interrupted.py ${stride})
-set_tests_properties(lifecycle.drills lifecycle.interrupted PROPERTIES LABELS integration TIMEOUT 900
-                     ENVIRONMENT ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin)
+enf_test(lifecycle.procedures PYTHON procedures_test.py TIMEOUT 900)
+enf_test(lifecycle.interrupted PYTHON interrupted_test.py ARGS $<IF:$<BOOL:${LONG}>,1,7> TIMEOUT 900)
 foreach(case Replacing Policies Statuses RostersAndRoots)
   string(TOLOWER ${case} name)
-  add_test(NAME lifecycle.outage_${name} COMMAND /usr/bin/python3 -B ${here}/outage_test.py ${case})
-  set_tests_properties(lifecycle.outage_${name} PROPERTIES LABELS integration TIMEOUT 600
-                       ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;ENFILADE_SHIFT=$<TARGET_FILE:shift>")
+  enf_test(lifecycle.outage_${name} PYTHON outage_test.py ARGS ${case} TIMEOUT 600 ENV ${SHIFT})
 endforeach()
+enf_test(integration.replace PYTHON replace_test.py TIMEOUT 180 ENV ${SHIFT})
+enf_test(integration.reseal PYTHON reseal_test.py TIMEOUT 360 ENV ${SHIFT})
+enf_test(integration.upgrade PYTHON upgrade_test.py TIMEOUT 1500 ENV TMPDIR=/tmp) # needs a real disk

@@ -1,12 +1,9 @@
 # apart: four HSM nodes and a configuration server, whose keys are each in a directory of their own.
 """net/config is the configuration server's folder. The nodes and the workload get documents only from that server."""
 import json
-import pathlib
 import re
 import shutil
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import small
 import world
 

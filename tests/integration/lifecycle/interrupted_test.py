@@ -8,8 +8,8 @@ import shutil
 import signal
 import sys
 
-import drills
-from fleet import world
+import procedures_test
+from hosts import world
 
 STRIDE = int(sys.argv[1]) if sys.argv[1:] else 1
 
@@ -96,4 +96,4 @@ def replace_one_of_two(f):
     f.start("n3")
 
 
-drills.run((join, rotate, move, replace_one_of_two))
+procedures_test.run((join, rotate, move, replace_one_of_two))

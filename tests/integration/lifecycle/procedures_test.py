@@ -11,7 +11,7 @@ import subprocess
 import termios
 import time
 
-from fleet import Fleet, world
+from hosts import Fleet, world
 
 OWN_TOKEN = """enfilade: tokend/v1
 network: life.example

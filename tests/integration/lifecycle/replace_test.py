@@ -1,14 +1,11 @@
 #!/usr/bin/python3
 # replace: a node whose ledger is dated far ahead, and the node under a new name that takes its place.
-import pathlib
 import re
 import shutil
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from small import DAY, Small  # noqa: E402  (the path must be set first)
-from world import BIN, execute, until  # noqa: E402
+from small import DAY, Small
+from world import BIN, execute, until
 
 SETTLED_S = 301  # CLOCK_SETTLE_MS: a clock that has held for so long is believed
 

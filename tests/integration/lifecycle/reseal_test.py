@@ -1,14 +1,11 @@
 """reseal: a node is lost for good: the status tells what leans on it, and the owner seals that anew."""
 import json
 import os
-import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import spare
 import world
 

@@ -4,22 +4,17 @@
 time confirms."""
 import base64
 import os
-import pathlib
 import re
 import signal
-import sys
 import time
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-import attacker  # noqa: E402
-import copies  # noqa: E402
-import load  # noqa: E402
-from enfilade_ref import cosign, documents, note, proto, tree  # noqa: E402
-from enfilade_ref.refuse import Refused  # noqa: E402
+import world
+import attacker
+import copies
+import load
+from enfilade_ref import cosign, documents, note, proto, tree
+from enfilade_ref.refuse import Refused
 
 MEMBERS = ("gate:1:n1,n2", "vault:2:n3,n4", "final:1:n6")  # n5 and n7 only mirror: they may go and come
 AUTHORS = ("n1", "n2", "n3", "n4", "n6")

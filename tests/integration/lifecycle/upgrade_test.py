@@ -7,14 +7,12 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in ("lib", "chains")]
 import books
 import copies
-import fleet
+import many_devices
 import load
 import owner_test
 import world
@@ -126,7 +124,7 @@ class FromRelease01(Upgrade):
         done = self.w.enfilade("network", "status")
         self.assertEqual(done.code, 4)
         self.assertIn("c1, below the network's level", done.out)
-        fleet.run(self.w, "document", "status", "--network", self.w.net, "--halt-node", "c1")
+        many_devices.run(self.w, "document", "status", "--network", self.w.net, "--halt-node", "c1")
         done = self.w.enfilade("document", "status", "--network", self.w.net, "--lift-halts", config=None)
         self.assertEqual(done.code, 3)
         self.assertIn("an older release runs on c1", done.err)
@@ -134,8 +132,8 @@ class FromRelease01(Upgrade):
     def parts_and_the_old_release(self):
         """Its workloads open from a device in a part; its next status, which names no parts, is refused."""
         w, stray = self.w, self.w.net / "nodes/n7/documents/stray.note"
-        ids = fleet.enrol(w, 100, walking=2)
-        fleet.revoke(w, ids[:0:-1])
+        ids = many_devices.enrol(w, 100, walking=2)
+        many_devices.revoke(w, ids[:0:-1])
         old, name = self.old / "enfilade", w.document("root")["network"] + "/status"
 
         def opening(device):

@@ -7,30 +7,30 @@ import contextlib
 import pathlib
 import unittest
 
-import rack  # sets the path for the others
+import concurrent_opens
 
 import load
 import world
 
 WALKS, CROWD = 24, 36
-GATES = rack.STAGES[0]
+GATES = concurrent_opens.STAGES[0]
 FIRST = {"n1", "n3", "n4", "n6"}
 
 
 class Turns(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = rack.Rack("turns", owners=["plain", "other"], mirrors=False)
+        cls.w = concurrent_opens.Rack("turns", owners=["plain", "other"], mirrors=False)
         cls.addClassCleanup(cls.w.close)
         cls.chain = cls.w.net / "config/plain.chain"
         cls.w.localnet("start")
 
     def visited(self, walks=WALKS, more="", served=True):
         """By one handle. -> the nodes that gave a share"""
-        config, = rack.hosts(self.w, 1, "plain", served=served)
+        config, = concurrent_opens.hosts(self.w, 1, "plain", served=served)
         config.write_text(config.read_text() + "hedge_ms: 10000\n" + more)  # no alternate, on a busy machine
         before = self.w.counted("releases")
-        with rack.Walkers(self.w, "warm", "plain", [config], 100, most=walks) as one:
+        with concurrent_opens.Walkers(self.w, "warm", "plain", [config], 100, most=walks) as one:
             self.assertEqual([o.result for o in one.go().opens()], ["ok"] * walks)
         return set(self.w.counted("releases") - before)
 
@@ -43,7 +43,7 @@ class Turns(unittest.TestCase):
 
     def test_cold_workloads_are_spread(self):
         before = self.w.counted("releases")
-        with rack.Walkers(self.w, "cold", "plain", rack.hosts(self.w, 1, "plain"), 100, most=WALKS) as one:
+        with concurrent_opens.Walkers(self.w, "cold", "plain", concurrent_opens.hosts(self.w, 1, "plain"), 100, most=WALKS) as one:
             self.assertEqual([o.result for o in one.go().opens()], ["ok"] * WALKS)
         self.assertEqual(set(self.w.counted("releases") - before), set(world.HSM))
 
@@ -82,7 +82,7 @@ class Turns(unittest.TestCase):
             self.assertEqual([connection.receive()[0] for _, connection in crowd], ["Release"] * len(crowd))
 
     def test_a_wrong_word_is_named(self):
-        config, = rack.hosts(self.w, 1, "plain")
+        config, = concurrent_opens.hosts(self.w, 1, "plain")
         config.write_text(config.read_text() + "spread: maybe\n")
         done = self.w.enfilade("open", "plain", config=config.stem)
         self.assertEqual(done.code, 2)
@@ -94,7 +94,7 @@ class Crowds(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.w = rack.Rack("crowd", owners=["plain", "other"], mirrors=False)
+        cls.w = concurrent_opens.Rack("crowd", owners=["plain", "other"], mirrors=False)
         cls.addClassCleanup(cls.w.close)
         cls.w.slow_down(300, *GATES)
         load.raise_limits(cls.w, connections_per_address=2, begins_per_minute=60)
@@ -110,13 +110,13 @@ class Crowds(unittest.TestCase):
         for config in configs:
             config.write_text(config.read_text() + f"deadline_s: {int(world.promised(30))}\n")
         before = counters()
-        done = rack.let_loose(self.w, operation, configs, within_s)
-        self.assertEqual(rack.failures(done), {})
+        done = concurrent_opens.let_loose(self.w, operation, configs, within_s)
+        self.assertEqual(concurrent_opens.failures(done), {})
         return counters() - before, done
 
     def test_more_than_the_tokens_bear(self):
-        configs = rack.hosts(self.w, CROWD + 1, "plain")
-        configs[-1] = rack.hosts(self.w, CROWD + 1, "other")[-1]
+        configs = concurrent_opens.hosts(self.w, CROWD + 1, "plain")
+        configs[-1] = concurrent_opens.hosts(self.w, CROWD + 1, "other")[-1]
         grown, done = self.all_open(["plain"] * CROWD + ["other"], configs, 0.3)
         self.assertEqual([r.out for r in done], ["the secret of plain"] * CROWD + ["the secret of other"])
         self.assertGreater(grown["busy"], 0)
@@ -125,12 +125,12 @@ class Crowds(unittest.TestCase):
             self.assertGreater(sum(r.seconds > done[-1].seconds for r in done), CROWD // 3, "the other owner waited for the crowd")
 
     def test_more_than_one_address_may(self):
-        grown, _ = self.all_open("plain", rack.hosts(self.w, CROWD // 2, "plain", addresses=1), 0.1)
+        grown, _ = self.all_open("plain", concurrent_opens.hosts(self.w, CROWD // 2, "plain", addresses=1), 0.1)
         self.assertGreater(grown["refused"], 0)
 
     def test_the_other_owner_needs_no_worker_that_the_flood_has(self):
-        other = rack.hosts(self.w, CROWD + 1, "other")[-1]
-        with rack.Walkers(self.w, "cold", "plain", rack.hosts(self.w, CROWD // 2, "plain"), 300) as flood:
+        other = concurrent_opens.hosts(self.w, CROWD + 1, "other")[-1]
+        with concurrent_opens.Walkers(self.w, "cold", "plain", concurrent_opens.hosts(self.w, CROWD // 2, "plain"), 300) as flood:
             before = self.w.counted("busy")
             flood.go()
             world.until(lambda: all("spare workers serve" in self.w.log(node) for node in GATES), 20, "the side doors are open")

@@ -1,16 +1,12 @@
 #!/usr/bin/python3
 # commands: the operator's commands on more envelopes than a folder of documents may hold, under 200 policies. No node runs.
 import json
-import pathlib
 import re
 import shutil
-import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import many
+import many_envelopes
 import small
 
 ENVELOPES, POLICIES, BRIEF = 4100, 200, 14
@@ -27,7 +23,7 @@ class Commands(unittest.TestCase):
     def setUpClass(cls):
         cls.w = small.Small("commands")
         cls.addClassCleanup(cls.w.close)
-        cls.hoard = h = many.Hoard(cls.w)
+        cls.hoard = h = many_envelopes.Hoard(cls.w)
         h.add_policies(POLICIES, everywhere=False)
         h.add_envelopes(BRIEF, expires=in_days(50))
         h.add_envelopes(ENVELOPES - BRIEF, policy="p0", policy_hash=h.policies[0][1])
@@ -56,7 +52,7 @@ class Commands(unittest.TestCase):
         self.put("neither.note", self.with_templates(1, "n1", "n1"))
         self.hoard.file_of(1).rename(self.w.tmp / "aside")
         self.addCleanup((self.w.tmp / "aside").rename, self.hoard.file_of(1))
-        self.put("forged.note", self.forged(2, id=many.name_of(1), generation=2))  # would hide the one that is closed
+        self.put("forged.note", self.forged(2, id=many_envelopes.name_of(1), generation=2))  # would hide the one that is closed
         done = self.w.enfilade("node", "remove", "n1", "--network", self.w.net, config=None)
         self.assertEqual(done.code, 2, done.err)
         self.assertIn("without n1, 1 of the envelopes here would never open again", done.err)
@@ -69,7 +65,7 @@ class Commands(unittest.TestCase):
         self.assertEqual(lint["envelopes"], count + 1)
         self.assertIn(f"too few members for envelope {'f' * 32}", "".join(remark["text"] for remark in lint["remarks"]))
         draft = self.w.tmp / "next.yaml"
-        draft.write_text(many.with_fields(many.split(policy)[0], version=2))
+        draft.write_text(many_envelopes.with_fields(many_envelopes.split(policy)[0], version=2))
         remarks = json.loads(self.w.run("policy", "diff", policy, draft, "--documents", self.documents, "--json").out)["remarks"]
         unsigned = [remark["text"] for remark in remarks if remark["code"] == "sign"]
         self.assertEqual(len(unsigned) + sum(map(int, re.findall(r"like (\d+) more", "".join(unsigned)))), count)
@@ -83,13 +79,13 @@ class Commands(unittest.TestCase):
         file, key = self.hoard.file_of(100), self.w.net / "keys/owner-dba.pem"
         before = file.read_text()
         self.w.run("document", "renew", file, "--key", key, "--expires", "400d")
-        self.assertGreater(many.field(file.read_text(), "expires"), many.field(before, "expires"))
+        self.assertGreater(many_envelopes.field(file.read_text(), "expires"), many_envelopes.field(before, "expires"))
         self.put("next.note", self.hoard.sign(self.hoard.text_of(100, generation=2)))
         self.assertIn("version 2 is there", self.w.enfilade("document", "renew", file, "--key", key, config=None).err)
 
     def test_when_time_has_passed_all_that_is_due_is_renewed(self):
         def renewed():
-            return [i for i in range(2 * BRIEF) if many.field(self.hoard.file_of(i).read_text(), "issued") > in_days(40)]
+            return [i for i in range(2 * BRIEF) if many_envelopes.field(self.hoard.file_of(i).read_text(), "issued") > in_days(40)]
         self.put("forged.note", self.forged(0, generation=2))  # not due, and must not speak for the true one
         self.w.jump(48 * small.DAY)
         keys, config = self.w.tmp / "keys", self.w.config("signer")

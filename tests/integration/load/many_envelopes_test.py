@@ -9,9 +9,7 @@ import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import many
+import many_envelopes
 import small
 import world
 from enfilade_ref import proto, wire
@@ -170,7 +168,7 @@ class Envelopes(unittest.TestCase):
 
     def check_names(self):
         """For an auditor who has the envelope in the folder of envelopes alone: n3 tells only the first 1,024 of its own."""
-        hoard, last = many.Hoard(self.w), "f" * 32
+        hoard, last = many_envelopes.Hoard(self.w), "f" * 32
         hoard.policy_text = hoard.policy_text.replace("[unlock]", "[unlock, other]")  # else the policy would tell
         hoard.policies = POLICIES * [None]
         hoard.add_policies(1)

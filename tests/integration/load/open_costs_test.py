@@ -2,13 +2,9 @@
 # costs: how many handshakes, messages and certificates an open takes, cold and warm; and that a warm one still hears the news.
 import collections
 import os
-import pathlib
 import re
 import subprocess
-import sys
 import unittest
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
 import small
 import world

@@ -1,14 +1,10 @@
 #!/usr/bin/python3
 # crowds: bad files, too many strangers and losses, and a disk that hangs: what three nodes do, and what they say.
 import contextlib
-import pathlib
 import re
 import socket
 import subprocess
-import sys
 import unittest
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
 import failing
 import small

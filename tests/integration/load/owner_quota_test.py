@@ -2,16 +2,12 @@
 # senders: what a device may send to a node is bounded by each owner's bytes, not by the number of owners.
 import base64
 import hashlib
-import pathlib
-import sys
 import unittest
 
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import many
+import many_envelopes
 import small
 import world
 from enfilade_ref import proto, wire
@@ -37,12 +33,12 @@ class Senders(unittest.TestCase):
     def setUp(self):
         self.w = small.Small("senders")
         self.addCleanup(self.w.close)
-        self.hoard = h = many.Hoard(self.w)
+        self.hoard = h = many_envelopes.Hoard(self.w)
         self.owners = [Owner(i) for i in range(OWNERS)]
         sign, head, _, rest = h.signer(h.policy_signers[0]), *h.policy_text.partition("\nowners: ")
         for some in (self.owners[at:at + PER_POLICY] for at in range(0, OWNERS, PER_POLICY)):
             text = f"{head}\nowners: [{', '.join(owner.vkey for owner in some)}]\n" + rest.partition("\n")[2]
-            (self.w.net / f"config/policy-{some[0].policy}.note").write_text(sign(many.with_fields(text, name=some[0].policy)))
+            (self.w.net / f"config/policy-{some[0].policy}.note").write_text(sign(many_envelopes.with_fields(text, name=some[0].policy)))
         settings = self.w.net / "nodes/c1/node.yaml"
         settings.write_text(settings.read_text().replace("limits: {", "limits: {store_gib: 1, "))
         self.w.localnet("start", "c1")
@@ -50,13 +46,13 @@ class Senders(unittest.TestCase):
         self.addCleanup(self.line.close)
 
     def envelope(self, owner, number, **values):
-        return owner.sign(many.with_fields(self.hoard.text, id=many.name_of(number), owner=owner.public.hex(), policy=owner.policy, **values))
+        return owner.sign(many_envelopes.with_fields(self.hoard.text, id=many_envelopes.name_of(number), owner=owner.public.hex(), policy=owner.policy, **values))
 
     def send(self, notes, number):
         """-> whether the node then hands out the envelope with this number"""
         if notes:
             self.line.socket.sendall(wire.frame("Documents", {"notes": [{"text": note.encode()} for note in notes]}))
-        self.line.socket.sendall(wire.frame("GetDocuments", {"wants": [{"type": "envelope", "name": many.name_of(number)}]}))
+        self.line.socket.sendall(wire.frame("GetDocuments", {"wants": [{"type": "envelope", "name": many_envelopes.name_of(number)}]}))
         answer = self.line.read(int.from_bytes(self.line.read(4), "big"))
         return len(proto.unpack("Documents", answer[1:]).get("notes", [])) == 1
 

@@ -10,15 +10,12 @@ time that is too short for that is a failure.
 
 To see it fail, leak 256 bytes for each record received: +14 % in 90 seconds."""
 import os
-import pathlib
 import random
 import statistics
-import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-import crowd  # noqa: E402  (the path must be set first)
+import crowd
 
 SECONDS = int(os.environ.get("ENFILADE_SOAK_SECONDS", "3600"))
 NODES = int(os.environ.get("ENFILADE_SOAK_NODES", "5"))

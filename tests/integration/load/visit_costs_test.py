@@ -4,11 +4,12 @@ import ssl
 import struct
 import time
 
-from rig import PROGRAMS, Rig
+import world
+from warm_walks import Rig
 
 NAMES = ("allocations", "bytes", "cleared", "syncs", "parses", "yaml", "verified", "signed", "token calls", "hand-overs",
          "watches", "draws", "ciphers")  # counter.c
-COUNTER = PROGRAMS / "libvisits_counter.so"
+COUNTER = world.SHIMS / "libcount_calls.so"
 WALKS = 20
 LEEWAY = 1 if ssl.OPENSSL_VERSION_INFO[:2] == (3, 0) else 2  # allocations were counted with OpenSSL 3.0
 TICK_S = 0.1  # node/server.c: a checkpoint that no entry has taken along is stored then

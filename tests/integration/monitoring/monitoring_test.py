@@ -3,20 +3,16 @@
 """The cases share one network and run in the order of their names."""
 import contextlib
 import os
-import pathlib
 import re
 import shutil
 import signal
 import socket
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
 import failing
-import rules
+import alert_rules
 import world
-from rules import held
+from alert_rules import held
 from small import DAY
 from watched import HSM, PORT, Watched
 
@@ -31,7 +27,7 @@ class WatchTest(unittest.TestCase):
     def setUpClass(cls):
         cls.w = Watched()
         cls.addClassCleanup(cls.w.close)
-        cls.scenes = rules.Scenes()
+        cls.scenes = alert_rules.Scenes()
         cls.disk = failing.Order(cls.w)
         cls.token_removed = cls.w.make_token_removable()
         cls.w.enrol_another()
@@ -101,7 +97,7 @@ class WatchTest(unittest.TestCase):
 
     def test_d_the_page_is_well_formed_and_names_nobody(self):
         text = self.w.get("/metrics")[1]
-        rules.promtool("check", "metrics", stdin=text.encode())
+        alert_rules.promtool("check", "metrics", stdin=text.encode())
         envelope = re.search(r"envelope: (\w{32})", self.w.config().read_text())[1]
         decisions = "\n".join(re.findall("decision=.*", self.w.log("n1")))
         for name in ("unlock", "plain", "web-1", "sesame", envelope):
@@ -109,7 +105,7 @@ class WatchTest(unittest.TestCase):
         served = set(re.findall(r"# TYPE enfilade_(\w+)", text))
         section = (MANUAL / "monitoring.md").read_text().partition("## Series")[2].partition("\n## ")[0]
         self.assertEqual(set(re.findall(r"(?m)^\| `(\w+)`", section)), served)
-        used = re.findall(r"enfilade_(\w+?)(?:_bucket)?\b", f"{rules.RULES} {rules.PANELS}")
+        used = re.findall(r"enfilade_(\w+?)(?:_bucket)?\b", f"{alert_rules.RULES} {alert_rules.PANELS}")
         self.assertLessEqual(set(used), served)
 
     def test_e_http(self):
@@ -286,12 +282,12 @@ class WatchTest(unittest.TestCase):
         self.scenes.fires(held(self.refuses("status", "c1")), "Refusing", "RenewNow", "RenewSoon")
 
     def test_q_every_alert_fires_and_stands_in_the_runbook(self):
-        rules.promtool("check", "config", rules.FOLDER / "prometheus.yml")
+        alert_rules.promtool("check", "config", alert_rules.FOLDER / "prometheus.yml")
         self.scenes.check(self.w.tmp / "scenes.yml")
-        names = [rule["alert"] for rule in rules.RULES]
+        names = [rule["alert"] for rule in alert_rules.RULES]
         self.assertEqual(self.scenes.fired, set(names))
         self.assertEqual(re.findall(r"(?m)^## (\w+)", (MANUAL / "runbook.md").read_text()), names)
-        for rule in rules.RULES:
+        for rule in alert_rules.RULES:
             self.assertEqual(rule["annotations"]["runbook"], f"runbook.md#{rule['alert'].lower()}")
 
 

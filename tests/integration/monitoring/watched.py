@@ -30,7 +30,7 @@ class Watched(small.Small):
         text = config.read_text()
         module = re.search(r"/\S+\.so", text)[0]
         (self.tmp / "inner.so").symlink_to(module)
-        shutil.copy(os.environ["ENFILADE_QUIRKY"], self.tmp / "module.so")
+        shutil.copy(os.environ["ENFILADE_QUIRKS_MODULE"], self.tmp / "module.so")
         config.write_text(text.replace(module, str(self.tmp / "module.so")) + "accept: [MODIFIABLE]\nlog_accept: [MODIFIABLE]\n")
         return self.tmp / "removed"
 

@@ -1,15 +1,5 @@
-add_executable(search_test ../../unit/policy_search_test.c)
-target_link_libraries(search_test PRIVATE enf_admission PkgConfig::CMOCKA)
-add_test(NAME policy.search COMMAND search_test $<IF:$<BOOL:${LONG}>,20000,800>)
-set_tests_properties(policy.search PROPERTIES LABELS unit)
-
-function(enf_policy_test name labels)
-  add_test(NAME policy.${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  set_tests_properties(policy.${name} PROPERTIES LABELS "${labels}" TIMEOUT 600
-                       ENVIRONMENT "ENFILADE_BIN=${CMAKE_BINARY_DIR}/bin;ENFILADE_LONG=${LONG}")
-endfunction()
 if(LONG OR NOT SANITIZE)
-  enf_policy_test(commands "policy;quick")
-  enf_policy_test(examples "policy;quick")
-  enf_policy_test(walk "policy;integration")
+  enf_test(policy.commands PYTHON commands_test.py LABELS policy quick TIMEOUT 600 ENV ENFILADE_LONG=${LONG})
+  enf_test(policy.examples PYTHON examples_test.py LABELS policy quick TIMEOUT 600 ENV ENFILADE_LONG=${LONG})
+  enf_test(policy.walk PYTHON walk_test.py LABELS policy integration TIMEOUT 600 ENV ENFILADE_LONG=${LONG})
 endif()

@@ -5,11 +5,9 @@ import itertools
 import json
 import os
 import pathlib
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 from world import BIN, execute
 
 A, B = "aa" * 32, "bb" * 32

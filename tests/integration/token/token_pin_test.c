@@ -61,7 +61,7 @@ static int start(void **state)
     struct buf text;
     struct err err = {0};
     (void)state;
-    const char *module = getenv("ENFILADE_MOODY");
+    const char *module = getenv("ENFILADE_PIN_STATES_MODULE");
     assert_non_null(module);
     assert_int_equal(case_start(state), 0);
     token_world_stop(&world);

@@ -2,21 +2,16 @@
 # token_renew_test: tokend's workers leave, crash, meet another PIN and a token that is away: what does a workload notice?
 """Negative control: with the mutant RESEND, clients are refused when a worker dies."""
 import os
-import pathlib
 import random
 import re
 import shutil
 import signal
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-import books  # noqa: E402
-import builds  # noqa: E402
-import load  # noqa: E402
+import world
+import books
+import builds
+import load
 
 FACTORS = ["device: enrolled"]
 REQUESTS = 25  # a worker answers before it leaves; 4000 is what the configuration has by default

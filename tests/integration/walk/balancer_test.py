@@ -4,18 +4,15 @@
 is not."""
 import ipaddress
 import json
-import pathlib
 import re
 import shutil
 import socket
 import struct
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from world import BIN, LONG_S, PORT, execute, read_line, until  # noqa: E402
-from small import Small  # noqa: E402
+from world import BIN, LONG_S, PORT, execute, read_line, until
+from small import Small
 
 HAPROXY = shutil.which("haproxy") or shutil.which("haproxy", path="/usr/sbin")
 SIGNATURE = b"\r\n\r\n\0\r\nQUIT\n"

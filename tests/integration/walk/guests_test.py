@@ -1,24 +1,20 @@
 #!/usr/bin/python3
 # guests: a workload without a device opens by its evidence, and gets nothing else from a node.
-import pathlib
 import re
-import sys
 import unittest
 
 from cryptography.hazmat.primitives.asymmetric import ec
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import hostel
+import guest_visits
 import world
 from enfilade_ref import client, wire
-from hostel import ask, self_signed
+from guest_visits import ask, self_signed
 
 
 class Guests(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = hostel.Hostel("guests")
+        cls.w = guest_visits.Hostel("guests")
         cls.addClassCleanup(cls.w.close)
         cls.w.make_collateral()
         cls.w.localnet("start")
@@ -74,7 +70,7 @@ class Guests(unittest.TestCase):
 
     def test_6_the_door_shuts_with_the_policy(self):
         old = (self.w.net / "config/policy-plain.note").read_text().partition("stages:")[0]
-        stages = "".join(hostel.small.POLICY.partition("stages:")[1:])
+        stages = "".join(guest_visits.small.POLICY.partition("stages:")[1:])
         note = self.w.tmp / "policy"
         note.write_text(old.replace("version: 1", "version: 2") + stages)
         for file, name in (("policy", "policy"), ("owner-dba", "owner/dba")):

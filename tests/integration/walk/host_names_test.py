@@ -2,13 +2,10 @@
 # names: a network whose roster holds host names: nodes, mirrors and workloads find one another by them.
 """Where localhost is ::1 and 127.0.0.1, each node listens on one of them only, so both have to be tried. A name whose address changes:
 tests/unit/resolve_test.c."""
-import pathlib
 import socket
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-from small import NODES, SPEC, Small  # noqa: E402  (the path must be set first)
+from small import NODES, SPEC, Small
 
 
 def localhost():

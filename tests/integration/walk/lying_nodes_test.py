@@ -2,12 +2,8 @@
 # liars: real nodes that lie to a workload, and the walks that get around them.
 """The nodes are those of the mutants' build. Each reads what it is to do from a symbolic link of its own."""
 import os
-import pathlib
 import re
-import sys
 import unittest
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 
 import builds
 import load

@@ -5,20 +5,15 @@ store."""
 import contextlib
 import base64
 import os
-import pathlib
 import re
 import signal
 import subprocess
-import sys
 import unittest
 from unittest import mock
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-from cryptography.hazmat.primitives.serialization import load_pem_private_key  # noqa: E402
-from enfilade_ref import documents, envelope, note, shamir, walk  # noqa: E402
+import world
+from cryptography.hazmat.primitives.serialization import load_pem_private_key
+from enfilade_ref import documents, envelope, note, shamir, walk
 
 STAGES = (("gate", 1, ("n1", "n2")), ("vault", 2, ("n3", "n4", "n5")), ("final", 1, ("n6", "n7")))
 DAY_MS = 86400000

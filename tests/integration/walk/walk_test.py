@@ -10,16 +10,12 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
-
-import world  # noqa: E402  (the path must be set first)
-import copies  # noqa: E402
-import restless  # noqa: E402
-from enfilade_ref import note, th, transcript, tree  # noqa: E402
+import world
+import copies
+import changing_pcr
+from enfilade_ref import note, th, transcript, tree
 
 ROWS = "1|Ada|0-\n2|Grace|A+\n3|Edsger|B+\n"
 NEED = {"gate": 1, "vault": 2, "final": 1}
@@ -114,7 +110,7 @@ class WalkTest(unittest.TestCase):
     def test_03_a_pcr_that_no_policy_names_may_change_all_the_time(self):
         real, path = self.w.dir / "tpm/tpm", self.w.tmp / "ima"
         self.w.config("ima").write_text(self.w.config().read_text().replace(str(real), str(path)))
-        with restless.tpm(real, path) as codes:
+        with changing_pcr.tpm(real, path) as codes:
             self.opens(config="ima")
         self.assertEqual(set(codes), {0})
 

@@ -6,14 +6,7 @@ target_link_libraries(make_vectors PRIVATE enf_vectors)
 add_test(NAME vectors.fresh COMMAND make_vectors --check ${CMAKE_SOURCE_DIR}/tests/vectors/own)
 set_tests_properties(vectors.fresh PROPERTIES LABELS "unit;vectors")
 
-# Releases per second of a SoftHSM tokend; run by hand: token_bench build/node/token/enfilade-tokend
-add_executable(token_bench ../../bench/token_bench.c ../lib/token_world.c)
-target_link_libraries(token_bench PRIVATE enf_token enf_walk)
-# Appends per second to a node's own log; run by hand likewise.
-add_executable(append_bench ../../bench/append_bench.c ../lib/token_world.c)
-target_link_libraries(append_bench PRIVATE enf_node_log enf_token enf_walk PkgConfig::UV)
-
-# What a GRANT and a receipt weigh, against their limits; and receipts for other implementations to judge (strangers.go).
+# Checks the sizes of a GRANT and a receipt against their limits, and writes receipts for other implementations to verify.
 add_executable(receipts receipts.c)
 target_link_libraries(receipts PRIVATE enf_ledger)
 add_test(NAME ledger.sizes COMMAND receipts sizes)

@@ -199,7 +199,7 @@ class Questions:
             path.write_bytes(data[:-1] if what == "shorter" else self.edit(data))
 
     def all_evidence(self):
-        folder = pathlib.Path(__file__).resolve().parents[1] / "vectors/own/tpm"
+        folder = pathlib.Path(__file__).resolve().parents[1] / "own/tpm"
         good, bind = (folder / "evidence.bin").read_bytes(), (folder / "bind.bin").read_bytes()
         for i in range(self.rounds):
             edited = self.edit(good) if i else good

@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, utils
 
 import world
 from enfilade_ref import chain as chains
-from enfilade_ref import documents, envelope, note, open as opening, proto, strict, th, tpm, transcript, tree
+from enfilade_ref import documents, envelope, note, open as opening, proto, th, tpm, transcript, tree
 from enfilade_ref import vectors, vectors_make, wrap
 from enfilade_ref.refuse import Refused, error_table
 from enfilade_ref.vectors_make import flip
@@ -113,7 +113,7 @@ class Vectors(Case):
         return {"name": "x", "refused": "shares", "k": case["k"], "x": case["x"][:case["k"]], "y": case["y"][:case["k"]]}
 
     def test_made_files_are_the_committed_ones(self):
-        own = pathlib.Path(__file__).resolve().parents[1] / "vectors/own"
+        own = pathlib.Path(__file__).resolve().parents[1] / "own"
         with tempfile.TemporaryDirectory() as folder:
             vectors_make.make_directory(folder, say=lambda line: None)
             for path in pathlib.Path(folder).iterdir():
@@ -652,10 +652,9 @@ class Tpm(Case):
             self.attributes = 0x00050072 ^ 1 << bit
             self.refused("evidence", self.verify, self.evidence())
 
-
     def test_recorded_quote(self):
         """A quote of a software TPM, recorded by the project: PCR 7 and 14 were extended once with 32 bytes 0x11."""
-        folder = pathlib.Path(__file__).resolve().parents[1] / "vectors/own/tpm"
+        folder = pathlib.Path(__file__).resolve().parents[1] / "own/tpm"
         evidence, bind = (folder / "evidence.bin").read_bytes(), (folder / "bind.bin").read_bytes()
         pcrs = tpm.verify(evidence, bind)["pcrs"]
         extended = th.sha256(bytes(32) + b"\x11" * 32)
@@ -670,7 +669,7 @@ class Tpm(Case):
             raise Refused("evidence", "another key")
 
     def recorded_ak(self):
-        folder = pathlib.Path(__file__).resolve().parents[1] / "vectors/own/tpm"
+        folder = pathlib.Path(__file__).resolve().parents[1] / "own/tpm"
         return proto.unpack("TpmEvidence", (folder / "evidence.bin").read_bytes())["ak"]
 
 

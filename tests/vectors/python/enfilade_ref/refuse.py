@@ -6,7 +6,7 @@ import functools
 import pathlib
 import re
 
-SOURCE_ROOT = pathlib.Path(__file__).resolve().parents[3]
+SOURCE_ROOT = pathlib.Path(__file__).resolve().parents[4]
 
 
 class Refused(Exception):

@@ -1,0 +1,10 @@
+# Each file attacks a network of its own. ATTACKS.md lists the attacks.
+set(env ENFILADE_BUILDS=${BUILDS} ENFILADE_SANITIZE=${SANITIZE})
+foreach(name input begin evidence documents) # with the label "integration" they also run under ASan
+  enf_test(attack.${name} PYTHON attack_${name}.py LABELS attack integration TIMEOUT 900 ENV ${env})
+endforeach()
+if(BUILDS) # these need the mutants that tests/run builds
+  enf_test(attack.skip PYTHON attack_skip.py LABELS attack TIMEOUT 360 ENV ${env})
+  enf_test(attack.operating PYTHON attack_operating.py LABELS attack TIMEOUT 600 ENV ${env} ${SHIFT})
+  enf_test(attack.mutants PYTHON attack_mutants.py LABELS attack TIMEOUT 900 ENV ${env} PROPERTIES COST 400)
+endif()

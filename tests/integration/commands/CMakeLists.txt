@@ -1,0 +1,29 @@
+enf_test(integration.cli PYTHON cli_test.py LABELS integration quick TIMEOUT 180)
+enf_test(integration.config PYTHON config_test.py TIMEOUT 900)
+enf_test(integration.inputs PYTHON inputs_test.py TIMEOUT 180)
+enf_test(start PYTHON start_test.py LABELS machine quick TIMEOUT 300)
+enf_test(manual.pages PYTHON manual_test.py ARGS pages LABELS manual quick TIMEOUT 60)
+if(NOT SANITIZE)
+  enf_test(manual.limits PYTHON limits_test.py LABELS manual quick)
+  enf_test(manual.commands PYTHON manual_test.py ARGS commands LABELS manual TIMEOUT 200 PROPERTIES SKIP_RETURN_CODE 77)
+  enf_test(integration.own_node PYTHON own_node_test.py TIMEOUT 320 PROPERTIES SKIP_RETURN_CODE 77)
+  # The lock protects the addresses 127.0.0.11 to 18 and build/release.
+  enf_test(integration.keep PYTHON keep_test.py TIMEOUT 1800 PROPERTIES COST 300 RESOURCE_LOCK quickstart)
+endif()
+
+# Tests how docker/up and docker/down fail. It needs no container engine.
+enf_test(docker.scripts PYTHON docker_scripts_test.py LABELS docker quick TIMEOUT 120)
+
+# Runs the network as containers (docker/test) on a private engine, which stores its images in the build directory. Both tests are
+# skipped where no engine can be started. Building the images is a test of its own, so that its downloads overlap with other tests.
+if(BUILDS)
+  add_test(NAME docker.images COMMAND ${CMAKE_SOURCE_DIR}/docker/engine ${BUILDS}/engine ${CMAKE_SOURCE_DIR}/docker/test --only-build)
+  add_test(NAME docker.walk COMMAND ${CMAKE_SOURCE_DIR}/docker/engine ${BUILDS}/engine ${CMAKE_SOURCE_DIR}/docker/test --no-build)
+  set_tests_properties(docker.images PROPERTIES FIXTURES_SETUP docker_images TIMEOUT 2400 COST 1000)
+  set_tests_properties(docker.walk PROPERTIES FIXTURES_REQUIRED docker_images TIMEOUT 1200 COST 500)
+  set_tests_properties(docker.images docker.walk PROPERTIES LABELS docker SKIP_RETURN_CODE 77 RESOURCE_LOCK engine
+                       ENVIRONMENT "TMPDIR=/tmp;ENFILADE_HEALTH_INTERVAL=10s")
+  if(LONG)
+    set_tests_properties(docker.images PROPERTIES DEPENDS integration.soak)
+  endif()
+endif()

@@ -1,0 +1,22 @@
+# enf_token_test(NAME TIMEOUT [ENV...]): NAME_test.c runs enfilade-tokend with a SoftHSM token in a temporary directory.
+function(enf_token_test name timeout)
+  add_executable(${name}_test ${name}_test.c ../../lib/token_case.c ../../lib/token_world.c)
+  target_link_libraries(${name}_test PRIVATE enf_tokend PkgConfig::CMOCKA)
+  add_dependencies(${name}_test enfilade-tokend)
+  enf_test(integration.${name} COMMAND ${name}_test ARGS $<TARGET_FILE:enfilade-tokend> TIMEOUT ${timeout} ENV ${ARGN}
+           PROPERTIES SKIP_RETURN_CODE 77)
+endfunction()
+
+if(BUILDS) # without the mutants, the cases that need one are omitted
+  set(mutants ENFILADE_BUILDS=${BUILDS})
+endif()
+enf_token_test(token 600)
+enf_token_test(token_keys 600 ${mutants})
+enf_token_test(token_ask 600)
+if(NOT SANITIZE)
+  enf_token_test(token_pin 600 ENFILADE_PIN_STATES_MODULE=$<TARGET_FILE:pkcs11_pin_states>)
+  enf_token_test(token_init 600 ENFILADE_PIN_STATES_MODULE=$<TARGET_FILE:pkcs11_pin_states>)
+  enf_token_test(side 400)
+  target_link_libraries(side_test PRIVATE enf_node)
+  enf_test(integration.token_renew PYTHON token_renew_test.py TIMEOUT 540 ENV ${mutants})
+endif()

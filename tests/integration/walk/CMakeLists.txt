@@ -1,0 +1,10 @@
+enf_test(integration.walk PYTHON walk_test.py LABELS integration quick TIMEOUT 900)
+if(NOT SANITIZE)
+  enf_test(integration.balancer PYTHON balancer_test.py TIMEOUT 180 ENV ${SHIFT})
+  enf_test(integration.guests PYTHON guests_test.py TIMEOUT 180 ENV ${TEST_BIN} ${SHIFT})
+  enf_test(integration.host_names PYTHON host_names_test.py TIMEOUT 180 ENV ${SHIFT})
+  enf_test(integration.secrets PYTHON secrets_test.py TIMEOUT 900)
+endif()
+if(BUILDS) # needs the mutants that tests/run builds
+  enf_test(integration.lying_nodes PYTHON lying_nodes_test.py TIMEOUT 360 ENV ENFILADE_BUILDS=${BUILDS} ${SHIFT})
+endif()
