@@ -1,8 +1,8 @@
 /* api: enfilade.h: its arguments are checked here, its work is done in api/. */
 #include "common/base/file.h"
 #include "orchestrator/api/engine.h"
-#include "orchestrator/api/plain.h"
 #include "orchestrator/api/process.h"
+#include "orchestrator/api/simple_call.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -101,7 +101,7 @@ static int unseal(struct enf *e, const char *name, const char *chain_path, struc
         return err_set(err, ERR_USAGE, "this struct enf is in use: its observer cannot call enf_unseal");
     if (name == NULL || ret == NULL)
         return err_set(err, ERR_USAGE, "enf_unseal: an argument is NULL");
-    return plain_unseal(e, name, chain_path, ret, err);
+    return simple_call_unseal(e, name, chain_path, ret, err);
 }
 
 int enf_unseal(struct enf *e, const char *name, const char *chain_path, struct enf_secret **ret)
@@ -164,20 +164,21 @@ int enf_request_watch(struct enf *e, const char *name, struct enf_request **ret)
     return make_request(e, REQUEST_WATCH, name, ret);
 }
 
-static int request_usage(struct enf *e, const char *name, struct usage usage, struct enf_request **ret)
+static int request_usage(struct enf *e, const char *name, struct usage key_operation, struct enf_request **ret)
 {
-    if ((usage.input.p == NULL && usage.input.len > 0) || usage.input.len > USAGE_INPUT_MAX)
+    if ((key_operation.input.p == NULL && key_operation.input.len > 0) ||
+        key_operation.input.len > KEY_OPERATION_INPUT_MAX)
         return err_set(&early, ERR_USAGE, "no request can be made: the input is NULL, or longer than 512 KiB");
-    void *copy = malloc(usage.input.len + 1);
+    void *copy = malloc(key_operation.input.len + 1);
     int rc = copy != NULL ? make_request(e, REQUEST_UNSEAL, name, ret) : err_set(&early, ERR_NOMEM, "out of memory");
     if (rc != 0) {
         free(copy);
         return rc;
     }
-    if (usage.input.len > 0)
-        memcpy(copy, usage.input.p, usage.input.len);
-    usage.input.p = (*ret)->input = copy;
-    (*ret)->order.usage = usage;
+    if (key_operation.input.len > 0)
+        memcpy(copy, key_operation.input.p, key_operation.input.len);
+    key_operation.input.p = (*ret)->input = copy;
+    (*ret)->order.key_operation = key_operation;
     return 0;
 }
 
@@ -195,8 +196,9 @@ int enf_request_public_key(struct enf *e, const char *name, int use, struct enf_
 {
     if (use != ENF_KEY_SIGN && use != ENF_KEY_DECRYPT)
         return err_set(&early, ERR_USAGE, "no request can be made: use is neither ENF_KEY_SIGN nor ENF_KEY_DECRYPT");
-    const struct usage usage = {.use = use == ENF_KEY_SIGN ? KEY_USE_SIGN : KEY_USE_DECRYPT, .is_public_only = true};
-    return request_usage(e, name, usage, ret);
+    const struct usage key_operation = {.use = use == ENF_KEY_SIGN ? KEY_USE_SIGN : KEY_USE_DECRYPT,
+                                        .is_public_only = true};
+    return request_usage(e, name, key_operation, ret);
 }
 
 static bool is_usable(const struct enf_request *r)
@@ -258,25 +260,25 @@ struct enf_secret *enf_take_secret(struct enf_request *r)
     return s;
 }
 
-static const struct news_item *news_of(const struct enf_request *r, enum news_kind kind, size_t index)
+static const struct event_list_item *event_at(const struct enf_request *r, enum event_list_kind kind, size_t index)
 {
     if (!is_usable(r))
         return NULL;
     queue_lock(r->queue);
-    const struct news_item *item = news_at(&r->news, kind, index);
+    const struct event_list_item *item = event_list_at(&r->events, kind, index);
     queue_unlock(r->queue);
     return item;
 }
 
 const struct enf_visit *enf_visit_at(const struct enf_request *r, size_t index)
 {
-    const struct news_item *item = news_of(r, NEWS_VISIT, index);
+    const struct event_list_item *item = event_at(r, EVENT_LIST_VISIT, index);
     return item != NULL ? &item->visit : NULL;
 }
 
 const struct enf_notice *enf_notice_at(const struct enf_request *r, size_t index)
 {
-    const struct news_item *item = news_of(r, NEWS_NOTICE, index);
+    const struct event_list_item *item = event_at(r, EVENT_LIST_NOTICE, index);
     return item != NULL ? &item->notice : NULL;
 }
 
@@ -291,7 +293,7 @@ const char *enf_error(const struct enf *e)
         return early.text;
     if (refused_for == e)
         return refusal.text;
-    return is_ours(e) ? plain_error(e->queue) : FORKED;
+    return is_ours(e) ? simple_call_error(e->queue) : FORKED;
 }
 
 const char *enf_error_name(int code)

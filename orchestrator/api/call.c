@@ -48,9 +48,9 @@ static int publish(struct enf_request *r)
                                     .text = o->err.text,
                                     .retry = o->pause_ms > 0,
                                     .retry_after_ms = o->pause_ms,
-                                    .stage = o->blame.stage,
-                                    .node = o->blame.node,
-                                    .denial_id = o->blame.denial_id,
+                                    .stage = o->failure.stage,
+                                    .node = o->failure.node,
+                                    .denial_id = o->failure.denial_id,
                                     .explanation = explanation != NULL ? explanation : "",
                                     .generation = o->generation,
                                     .expires_s = o->expires_s,
@@ -95,7 +95,7 @@ void call_free(struct enf_request *r)
     queue_leave(q);
 }
 
-int call_spoil(struct enf_request *r, const struct err *why)
+int call_fail_before_start(struct enf_request *r, const struct err *why)
 {
     queue_lock(r->queue);
     if (r->state == REQUEST_NEW && r->outcome.err.code == 0)
@@ -153,7 +153,7 @@ static void on_unwound(struct enf_request **left)
 }
 
 /* Gives up the lock for the time of the call. */
-static void observe(struct enf_request *r, const struct news_item *item)
+static void observe(struct enf_request *r, const struct event_list_item *item)
 {
     struct queue *q = r->queue;
     struct enf_request *left __attribute__((cleanup(on_unwound))) = r;
@@ -162,9 +162,9 @@ static void observe(struct enf_request *r, const struct news_item *item)
     r->is_observed = true;
     r->thread = pthread_self();
     queue_unlock(q);
-    if (item->kind == NEWS_VISIT && r->order.observer != NULL)
+    if (item->kind == EVENT_LIST_VISIT && r->order.observer != NULL)
         r->order.observer(r->order.observer_arg, &item->visit);
-    if (item->kind == NEWS_NOTICE && notice_observer != NULL)
+    if (item->kind == EVENT_LIST_NOTICE && notice_observer != NULL)
         notice_observer(notice_arg, &item->notice);
     queue_lock(q);
     r->is_observed = false;
@@ -183,7 +183,7 @@ int call_step(struct enf_request *r)
         return ERR_USAGE;
     }
     judge(r);
-    for (const struct news_item *item; (item = news_take(&r->news)) != NULL; judge(r))
+    for (const struct event_list_item *item; (item = event_list_take(&r->events)) != NULL; judge(r))
         observe(r, item);
     if (r->state == REQUEST_ENDED)
         rc = publish(r);
@@ -198,7 +198,7 @@ int call_perform(struct enf_request *r)
     struct err why = {0};
     if (queue_is_observing(r->queue)) {
         err_set(&why, ERR_USAGE, "this struct enf is in use: its observer cannot wait for another request");
-        (void)call_spoil(r, &why);
+        (void)call_fail_before_start(r, &why);
     }
     if (r->began_ms == 0)
         r->is_blocking = true;

@@ -7,7 +7,8 @@
 MUST_CHECK int call_new(struct enf *e, enum request_kind kind, const char *name, struct enf_request **ret,
                         struct err *err);
 void call_free(struct enf_request *r);
-int call_spoil(struct enf_request *r, const struct err *why); /* before its start; the first reason counts */
+int call_fail_before_start(struct enf_request *r,
+                           const struct err *why); /* before its start; the first reason counts */
 int call_start(struct enf_request *r);
 int call_step(struct enf_request *r);
 int call_perform(struct enf_request *r);

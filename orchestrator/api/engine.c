@@ -1,7 +1,7 @@
 /* engine: whose turn it is, and a way to leave the thread behind. */
 #include "orchestrator/api/engine.h"
+#include "orchestrator/api/execute.h"
 #include "orchestrator/api/process.h"
-#include "orchestrator/api/turn.h"
 #include "orchestrator/base/loop.h"
 #include <signal.h>
 
@@ -57,7 +57,7 @@ static void give_turn(struct queue *q, struct enf_request *r, uint64_t now)
     loop_resume(q->e->loop);
     queue_unlock(q);
     process_work_begin();
-    uint64_t due_ms = turn_run(r, ms, &outcome);
+    uint64_t due_ms = execute_request(r, ms, &outcome);
     process_work_end();
     queue_lock(q);
     q->current = NULL;

@@ -28,10 +28,10 @@ void queue_leave(struct queue *q)
     queue_unlock(q);
     if (!is_last)
         return;
-    notices_done(&q->heard);
+    notices_done(&q->past_notices);
     pthread_cond_destroy(&q->changed);
     pthread_mutex_destroy(&q->lock);
-    free(q->marks);
+    free(q->hashes);
     free(q);
 }
 
@@ -82,7 +82,7 @@ void queue_end(struct enf_request *r, const struct err *why)
     if (why != NULL) {
         outcome_done(&r->outcome);
         r->outcome.err = *why;
-        r->outcome.pause_ms = retry_may_pass(why->code) ? RETRY_PAUSE_MIN_MS : 0;
+        r->outcome.pause_ms = retry_is_transient(why->code) ? RETRY_PAUSE_MIN_MS : 0;
     }
     if (r->queue->current == r)
         queue_interrupt(r->queue);
@@ -127,17 +127,17 @@ static void await_observer(struct queue *q, struct enf_request *r)
     request_arm(r);
     uint64_t until_ms =
         r->limit_ms == REQUEST_NEVER ? request_now_ms() + REQUEST_GRACE_MS : r->limit_ms - REQUEST_GRACE_MS;
-    while (r->is_blocking && (r->news.untold != NULL || r->is_observed) && !loop_is_cancelled(q->e->loop) &&
+    while (r->is_blocking && (r->events.undelivered != NULL || r->is_observed) && !loop_is_cancelled(q->e->loop) &&
            queue_await(q, until_ms))
         continue;
 }
 
-void queue_tell_visit(struct queue *q, const struct enf_visit *visit)
+void queue_report_visit(struct queue *q, const struct enf_visit *visit)
 {
     queue_lock(q);
     struct enf_request *r = q->current;
     if (r->state == REQUEST_RUNNING) {
-        news_add_visit(&r->news, visit);
+        event_list_add_visit(&r->events, visit);
         if (r->order.observer != NULL)
             await_observer(q, r);
         else if (!r->is_blocking) /* else nobody could look before its end */
@@ -146,12 +146,12 @@ void queue_tell_visit(struct queue *q, const struct enf_visit *visit)
     queue_unlock(q);
 }
 
-void queue_tell_notice(struct queue *q, const struct enf_notice *notice)
+void queue_report_notice(struct queue *q, const struct enf_notice *notice)
 {
     queue_lock(q);
     struct enf_request *r = q->current;
     if (r->state == REQUEST_RUNNING) {
-        news_add_notice(&r->news, notice);
+        event_list_add_notice(&r->events, notice);
         if (strcmp(notice->what, NOTICES_APPROVALS) == 0 && !r->is_stopping)
             r->limit_ms = REQUEST_NEVER;
         await_observer(q, r);
@@ -163,9 +163,9 @@ static void on_notice(void *arg, const struct enf_notice *notice)
 {
     struct queue *q = arg;
     queue_lock(q);
-    notices_add(&q->heard, notice);
+    notices_add(&q->past_notices, notice);
     queue_unlock(q);
-    queue_tell_notice(q, notice);
+    queue_report_notice(q, notice);
 }
 
 uint64_t queue_until_ms(struct queue *q)
@@ -196,12 +196,12 @@ bool queue_is_observing(struct queue *q)
 static bool copy_notice(struct queue *q, size_t index, struct notice *ret)
 {
     queue_lock(q);
-    bool is_there = index < q->heard.count;
+    bool is_there = index < q->past_notices.count;
     if (is_there)
-        *ret = *q->heard.at[index];
+        *ret = *q->past_notices.at[index];
     queue_unlock(q);
-    ret->told.name = ret->name;
-    ret->told.text = ret->text;
+    ret->view.name = ret->name;
+    ret->view.text = ret->text;
     return is_there;
 }
 
@@ -213,7 +213,7 @@ void queue_observe_notices(struct queue *q, enf_notice_observer observer, void *
     q->notice_arg = arg;
     queue_unlock(q);
     for (size_t i = 0; observer != NULL && copy_notice(q, i, &one); i++)
-        observer(arg, &one.told);
+        observer(arg, &one.view);
 }
 
 /* ---- life */
@@ -221,14 +221,14 @@ void queue_observe_notices(struct queue *q, enf_notice_observer observer, void *
 int queue_new(struct enf *e, struct err *err)
 {
     struct queue *q = malloc(sizeof(*q));
-    struct marks *marks = calloc(e->config->operation_count + 1, sizeof(*marks));
-    if (q == NULL || marks == NULL) {
+    struct secret_hashes *hashes = calloc(e->config->operation_count + 1, sizeof(*hashes));
+    if (q == NULL || hashes == NULL) {
         free(q);
-        free(marks);
+        free(hashes);
         return err_set(err, ERR_NOMEM, "out of memory");
     }
     *q = (struct queue){.owner = getpid(),
-                        .marks = marks,
+                        .hashes = hashes,
                         .lock = PTHREAD_MUTEX_INITIALIZER,
                         .changed = PTHREAD_COND_INITIALIZER,
                         .e = e};

@@ -11,19 +11,20 @@
 
 struct queue {
     pid_t owner;
-    struct marks *marks; /* the thread's: by the configuration's operations, as their last success found them */
+    struct secret_hashes
+        *hashes; /* the thread's: by the configuration's operations, as their last success found them */
 
     pthread_mutex_t lock;
     pthread_cond_t changed;
     struct enf *e;
     struct enf_request *first;   /* all that are not freed, the oldest first */
     struct enf_request *current; /* whose turn it is */
-    struct notices heard;        /* for an observer that comes late */
+    struct notices past_notices; /* for an observer that comes late */
     enf_notice_observer notice_observer;
     void *notice_arg;
     pthread_t thread;
     bool has_thread, is_closing, is_closed;
-    bool is_shared; /* plain.c's */
+    bool is_shared; /* simple_call.c's */
 };
 
 MUST_CHECK int queue_new(struct enf *e, struct err *err); /* takes e, unless it fails. ERR_NOMEM */
@@ -46,8 +47,8 @@ void queue_drop(struct enf_request *r);                       /* nobody wants it
 
 /* For the turn under way, without the lock. A blocking caller's observers are waited for, but not beyond the turn's
  * time. */
-void queue_tell_visit(struct queue *q, const struct enf_visit *visit);
-void queue_tell_notice(struct queue *q, const struct enf_notice *notice);
+void queue_report_visit(struct queue *q, const struct enf_visit *visit);
+void queue_report_notice(struct queue *q, const struct enf_notice *notice);
 /* When the turn's time ends. After a wait for people it has none until this is asked, and then its deadline anew. */
 uint64_t queue_until_ms(struct queue *q);
 

@@ -41,7 +41,7 @@ static void ring_in(const struct enf_request *r, uint64_t ms)
 void request_arm(struct enf_request *r)
 {
     uint64_t now = request_now_ms();
-    if (r->news.untold != NULL || r->state == REQUEST_ENDED || r->limit_ms <= now)
+    if (r->events.undelivered != NULL || r->state == REQUEST_ENDED || r->limit_ms <= now)
         ring_in(r, 0);
     else
         ring_in(r, r->limit_ms == REQUEST_NEVER ? REQUEST_NEVER : r->limit_ms - now);
@@ -71,7 +71,7 @@ void request_destroy(struct enf_request *r)
     request_close_output(r);
     if (r->fd >= 0)
         (void)close(r->fd);
-    news_done(&r->news);
+    event_list_done(&r->events);
     outcome_done(&r->outcome);
     free(r->chain_path);
     free(r->reason);

@@ -9,13 +9,13 @@
 #ifndef ENFILADE_API_REQUEST_H
 #define ENFILADE_API_REQUEST_H
 
-#include "orchestrator/api/news.h"
+#include "orchestrator/api/event_list.h"
 #include "orchestrator/walk/open.h"
 #include <pthread.h>
 #include <stdatomic.h>
 
-#define REQUEST_GRACE_MS 450           /* for a turn to end by itself, in its own words */
-#define REQUEST_TURN_MAX_MS UINT32_MAX /* so that no sum of times overflows */
+#define REQUEST_GRACE_MS 450               /* for a turn to end by itself, in its own words */
+#define REQUEST_DEADLINE_MAX_MS UINT32_MAX /* so that no sum of times overflows */
 #define REQUEST_NEVER UINT64_MAX
 
 enum request_kind { REQUEST_UNSEAL, REQUEST_WATCH };
@@ -28,7 +28,7 @@ struct enf_secret {
     int64_t expires_s;
 };
 
-struct blame { /* a member that refused or failed */
+struct member_failure { /* a member that refused or failed */
     int code;
     name_text stage, node;
     char denial_id[129];
@@ -37,7 +37,7 @@ struct blame { /* a member that refused or failed */
 
 struct outcome { /* of a turn; zeroed: none */
     struct err err;
-    struct blame blame;
+    struct member_failure failure;
     struct buf explanation;
     struct enf_secret *secret;
     uint64_t generation, len, pause_ms; /* pause_ms: before it is worth another try; 0: it is not */
@@ -47,7 +47,7 @@ struct outcome { /* of a turn; zeroed: none */
 void outcome_done(struct outcome *o);
 void outcome_free_secret(struct enf_secret *s); /* NULL is fine */
 
-struct marks { /* what a secret rests on */
+struct secret_hashes { /* what a secret rests on */
     bool is_known;
     uint8_t envelope[HASH_LEN], policy[HASH_LEN], device[HASH_LEN];
 };
@@ -66,20 +66,20 @@ struct enf_request {
 
     /* the turn's, while there is one */
     int output; /* -1: none */
-    struct marks marks;
-    uint64_t ask_ms; /* when a watch asks the servers next */
-    int said;        /* the failure that the last notice was about */
+    struct secret_hashes hashes;
+    uint64_t fetch_ms; /* when a watch asks the servers next */
+    int notified_code; /* the failure that the last notice was about */
 
     /* under the queue's lock */
     struct enf_request *next;
     enum request_state state;
     uint64_t due_ms, limit_ms;
-    struct news news;
+    struct event_list events;
     struct outcome outcome;
     bool is_stopping, is_freed;
-    bool is_observed;                /* an observer runs, ... */
-    pthread_t thread;                /* ... on this thread */
-    bool is_plain, is_kept, is_read; /* plain.c's */
+    bool is_observed;                      /* an observer runs, ... */
+    pthread_t thread;                      /* ... on this thread */
+    bool is_simple_call, is_kept, is_read; /* simple_call.c's */
 
     atomic_bool is_cancelled;
     struct enf_result result; /* the caller's */

@@ -4,7 +4,7 @@
  * the bind. So the report and what the metadata service adds to it serve many visits.
  * Source: kinvolk/azure-cvm-tooling. */
 #include "orchestrator/attest/attest.h"
-#include "orchestrator/attest/bundle.h"
+#include "orchestrator/attest/cert_bundle.h"
 #include "orchestrator/attest/metadata.h"
 #include "orchestrator/attest/tpm.h"
 #include <jansson.h>
@@ -67,8 +67,8 @@ static int read_report(struct azure *a, struct err *err)
 static int prepare(struct azure *a, const char *const *settings, struct err *err)
 {
     const char *service = settings_text(settings, "service", SERVICE_DEFAULT);
-    a->timeout_ms = LIMIT_MS_DEFAULT;
-    TRY(settings_number(settings, "timeout_ms", 1, LIMIT_MS_MAX, &a->timeout_ms, err));
+    a->timeout_ms = TIME_LIMIT_MS_DEFAULT;
+    TRY(settings_number(settings, "timeout_ms", 1, TIME_LIMIT_MS_MAX, &a->timeout_ms, err));
     if (strcmp(service, "none") != 0)
         TRY(metadata_init(&a->service, service, err));
     TRY(tpm_open(settings_text(settings, "device", TPM_DEVICE_DEFAULT), AK_HANDLE, &a->tpm, err));
@@ -99,7 +99,7 @@ static int ask(const struct azure *a, const char *path, const char *question, st
     if (a->service.name == NULL)
         return err_set(err, ERR_CONFIG, "service: TDX needs one, to have its report signed");
     buf_init(&body, METADATA_ANSWER_MAX);
-    int rc = metadata_ask(&a->service, path, question, &limit, &body, err);
+    int rc = metadata_request(&a->service, path, question, &limit, &body, err);
     if (rc == 0)
         *ret = json_loadb((const char *)body.p, body.len, 0, NULL);
     buf_done(&body);
@@ -147,7 +147,8 @@ static int fetch_td_quote(struct azure *a, const atomic_bool *stop, struct err *
     respell(&question, "+/", "-_");
     buf_str(&question, "\"}");
     const char *text = buf_cstr(&question);
-    int rc = text != NULL ? ask(a, "/acc/tdquote", text, limit_start(a->timeout_ms, stop), &answer, err) : ERR_NOMEM;
+    int rc =
+        text != NULL ? ask(a, "/acc/tdquote", text, time_limit_start(a->timeout_ms, stop), &answer, err) : ERR_NOMEM;
     if (rc == 0 && !decode(text_of(answer, "quote"), &a->kept[TD_QUOTE]))
         rc = err_set(err, ERR_UNAVAILABLE, "service %s: its answer holds no quote", a->service.name);
     json_decref(answer);
@@ -158,17 +159,17 @@ static int fetch_td_quote(struct azure *a, const atomic_bool *stop, struct err *
 /* Without them a node looks in its collateral. */
 static void fetch_certificates(struct azure *a, const atomic_bool *stop)
 {
-    struct time_limit limit = limit_start(a->timeout_ms < OPTIONAL_MS ? a->timeout_ms : OPTIONAL_MS, stop);
-    struct bundle b = {0};
+    struct time_limit limit = time_limit_start(a->timeout_ms < OPTIONAL_MS ? a->timeout_ms : OPTIONAL_MS, stop);
+    struct cert_bundle b = {0};
     json_t *answer = NULL;
     if (ask(a, "/metadata/THIM/amd/certification", NULL, limit, &answer, NULL) == 0 &&
-        bundle_add(&b, text_of(answer, "vcekCert"), NULL) == 0 &&
-        bundle_add(&b, text_of(answer, "certificateChain"), NULL) == 0) {
-        bundle_put_der(bundle_at(&b, 0), &a->kept[VCEK]);
-        bundle_put_pem(bundle_at(&b, 1), &a->kept[ASK]);
-        bundle_put_pem(bundle_at(&b, 2), &a->kept[ARK]);
+        cert_bundle_add(&b, text_of(answer, "vcekCert"), NULL) == 0 &&
+        cert_bundle_add(&b, text_of(answer, "certificateChain"), NULL) == 0) {
+        cert_bundle_put_der(cert_bundle_at(&b, 0), &a->kept[VCEK]);
+        cert_bundle_put_pem(cert_bundle_at(&b, 1), &a->kept[ASK]);
+        cert_bundle_put_pem(cert_bundle_at(&b, 2), &a->kept[ARK]);
     }
-    bundle_done(&b);
+    cert_bundle_done(&b);
     json_decref(answer);
 }
 
@@ -179,7 +180,7 @@ static int refresh(struct azure *a, const atomic_bool *stop, struct err *err)
         TRY(fetch_td_quote(a, stop, err));
     else
         fetch_certificates(a, stop);
-    a->fresh = limit_start(KEPT_MS, NULL);
+    a->fresh = time_limit_start(KEPT_MS, NULL);
     return 0;
 }
 
@@ -203,7 +204,7 @@ static int azure_make(void *attester, const struct attest_job *job, struct buf *
 {
     struct azure *a = attester;
     struct tpm_quote q;
-    if (limit_check(&a->fresh, NULL) != 0)
+    if (time_limit_check(&a->fresh, NULL) != 0)
         TRY(refresh(a, job->stop, err));
     int rc = tpm_quote(a->tpm, job->bind, job->registers, &q, err);
     if (rc == 0)

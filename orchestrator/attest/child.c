@@ -65,12 +65,12 @@ int child_start(struct child *c, const char *const *argv, struct bytes input, st
 /* false: there was nothing. */
 static bool read_words(struct child *c, int wait_ms)
 {
-    char text[CHILD_WORDS_MAX + BLOCK_LEN + 1];
+    char text[CHILD_MESSAGE_MAX + BLOCK_LEN + 1];
     struct pollfd p = {.fd = c->output, .events = POLLIN};
-    size_t len = strlen(c->words);
+    size_t len = strlen(c->message);
     if (poll(&p, 1, wait_ms) <= 0)
         return false;
-    memcpy(text, c->words, len + 1);
+    memcpy(text, c->message, len + 1);
     ssize_t n = read(c->output, text + len, BLOCK_LEN);
     if (n <= 0) {
         drop(&c->output);
@@ -80,8 +80,8 @@ static bool read_words(struct child *c, int wait_ms)
         if (text[len] < ' ' || text[len] > '~')
             text[len] = ' ';
     text[len] = '\0';
-    size_t kept = len < CHILD_WORDS_MAX ? len : CHILD_WORDS_MAX;
-    memcpy(c->words, text + len - kept, kept + 1);
+    size_t kept = len < CHILD_MESSAGE_MAX ? len : CHILD_MESSAGE_MAX;
+    memcpy(c->message, text + len - kept, kept + 1);
     return true;
 }
 
@@ -111,7 +111,7 @@ int child_stop(struct child *c)
     for (int i = 0; i < PIPE_BLOCKS && read_words(c, 0); i++)
         continue;
     drop(&c->output);
-    for (size_t len = strlen(c->words); len > 0 && c->words[len - 1] == ' '; len--)
-        c->words[len - 1] = '\0';
+    for (size_t len = strlen(c->message); len > 0 && c->message[len - 1] == ' '; len--)
+        c->message[len - 1] = '\0';
     return status;
 }

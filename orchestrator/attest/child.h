@@ -5,12 +5,12 @@
 #include "common/base/bytes.h"
 #include <sys/types.h>
 
-#define CHILD_WORDS_MAX 300
+#define CHILD_MESSAGE_MAX 300
 
 struct child {
     pid_t pid;
-    int output;                      /* its stdout and stderr; -1 after their end */
-    char words[CHILD_WORDS_MAX + 1]; /* the last of them, as one printable line */
+    int output;                          /* its stdout and stderr; -1 after their end */
+    char message[CHILD_MESSAGE_MAX + 1]; /* the last of them, as one printable line */
 };
 
 /* input: all of its stdin, at most PIPE_BUF bytes. ERR_CONFIG (no such program), ERR_IO. */

@@ -1,7 +1,7 @@
 /* command: the attester that runs `PROGRAM ARG... FORMAT DIR` with the bind on stdin. */
 #include "orchestrator/attest/child.h"
-#include "orchestrator/attest/limit.h"
-#include "orchestrator/attest/parts.h"
+#include "orchestrator/attest/evidence_dir.h"
+#include "orchestrator/attest/time_limit.h"
 #include <errno.h>
 #include <ftw.h>
 #include <limits.h>
@@ -21,8 +21,8 @@ struct command {
 
 static int command_open(const char *const *settings, void **ret, struct err *err)
 {
-    struct command c = {.timeout_ms = LIMIT_MS_DEFAULT};
-    TRY(settings_number(settings, "timeout_ms", 1, LIMIT_MS_MAX, &c.timeout_ms, err));
+    struct command c = {.timeout_ms = TIME_LIMIT_MS_DEFAULT};
+    TRY(settings_number(settings, "timeout_ms", 1, TIME_LIMIT_MS_MAX, &c.timeout_ms, err));
     while (c.count <= WORDS_MAX && settings_at(settings, "command", c.count) != NULL) {
         c.argv[c.count] = settings_at(settings, "command", c.count);
         c.count++;
@@ -40,7 +40,7 @@ static int command_open(const char *const *settings, void **ret, struct err *err
 static int collect(const char *folder, const char *format, struct buf *out, struct err *err)
 {
     struct err why = {0};
-    if (parts_read(folder, format, out, &why) != 0)
+    if (evidence_dir_read(folder, format, out, &why) != 0)
         return err_set(err, ERR_CONFIG, "what it wrote: %s", why.text);
     return 0;
 }
@@ -51,7 +51,7 @@ static int check_size(const char *folder, const char *format, struct err *err)
     struct err why = {0};
     struct buf so_far;
     buf_init(&so_far, EVIDENCE_MAX);
-    int rc = parts_read(folder, format, &so_far, &why);
+    int rc = evidence_dir_read(folder, format, &so_far, &why);
     buf_done(&so_far);
     return rc == ERR_TOO_LONG ? err_set(err, ERR_CONFIG, "what it wrote: %s", why.text) : 0;
 }
@@ -59,19 +59,19 @@ static int check_size(const char *folder, const char *format, struct err *err)
 static int await(struct child *child, const struct time_limit *limit, const char *folder, const char *format,
                  struct err *err)
 {
-    for (uint64_t measured_ms = 0; !child_has_ended(child, LIMIT_TICK_MS);) {
-        TRY(limit_check(limit, err));
-        if (limit_used_ms(limit) < measured_ms + MEASURE_MS)
+    for (uint64_t measured_ms = 0; !child_has_ended(child, TIME_LIMIT_TICK_MS);) {
+        TRY(time_limit_check(limit, err));
+        if (time_limit_used_ms(limit) < measured_ms + MEASURE_MS)
             continue;
         TRY(check_size(folder, format, err));
-        measured_ms = limit_used_ms(limit);
+        measured_ms = time_limit_used_ms(limit);
     }
     return 0;
 }
 
 static int run(struct command c, const struct attest_job *job, const char *folder, struct err *err)
 {
-    struct time_limit limit = limit_start(c.timeout_ms, job->stop);
+    struct time_limit limit = time_limit_start(c.timeout_ms, job->stop);
     struct child child;
     c.argv[c.count] = job->format;
     c.argv[c.count + 1] = folder;
@@ -81,8 +81,8 @@ static int run(struct command c, const struct attest_job *job, const char *folde
     if (rc != 0 || status == 0)
         return rc;
     return err_set(err, ERR_UNAVAILABLE, "%s %d%s%s", WIFEXITED(status) ? "exit code" : "signal",
-                   WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status), child.words[0] != '\0' ? ": " : "",
-                   child.words);
+                   WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status), child.message[0] != '\0' ? ": " : "",
+                   child.message);
 }
 
 static int remove_one(const char *path, const struct stat *st, int type, struct FTW *place)

@@ -1,7 +1,7 @@
 /* enrol: everything that a TPM does with an endorsement key. */
 #include "orchestrator/attest/enrol.h"
 #include "common/base/rng.h"
-#include "orchestrator/attest/bundle.h"
+#include "orchestrator/attest/cert_bundle.h"
 #include "orchestrator/attest/tpm_inside.h"
 #include <string.h>
 #include <tss2/tss2_rc.h>
@@ -56,11 +56,11 @@ static int derive_uncertified(struct tpm *t, const char *type, struct err *err)
 
 struct request {
     struct enrol_choice choice;
-    struct bundle certificates;
+    struct cert_bundle certificates;
     TPMT_PUBLIC ek;
 };
 
-static int read_certificates(struct tpm *t, uint32_t first, uint32_t last, struct bundle *b, struct err *err)
+static int read_certificates(struct tpm *t, uint32_t first, uint32_t last, struct cert_bundle *b, struct err *err)
 {
     struct buf data;
     int rc = 0;
@@ -68,7 +68,7 @@ static int read_certificates(struct tpm *t, uint32_t first, uint32_t last, struc
     for (uint32_t index = first; rc == 0 && index <= last; index++)
         rc = tpm_nv_get(t, index, &data, err);
     if (rc != ERR_IO)
-        rc = bundle_add(b, buf_view(&data), err);
+        rc = cert_bundle_add(b, buf_view(&data), err);
     buf_done(&data);
     return rc;
 }
@@ -78,10 +78,10 @@ static int try_kind(struct tpm *t, const struct tpm_ek_kind *kind, struct reques
     if (r->choice.type != NULL && strcmp(r->choice.type, kind->type) != 0)
         return ERR_NOT_FOUND;
     if (r->choice.certificate == NULL) {
-        bundle_done(&r->certificates);
+        cert_bundle_done(&r->certificates);
         TRY(read_certificates(t, kind->certificate, kind->certificate, &r->certificates, err));
     }
-    const X509 *leaf = bundle_at(&r->certificates, 0);
+    const X509 *leaf = cert_bundle_at(&r->certificates, 0);
     const EVP_PKEY *key = X509_get0_pubkey(leaf);
     if (key == NULL || (EVP_PKEY_get_bits(key) + 7) / 8 != tpm_key_type(kind->type)->bits / 8)
         return ERR_NOT_FOUND;
@@ -102,7 +102,7 @@ static int choose(struct tpm *t, struct request *r, struct err *err)
     }
     if (r->choice.certificate != NULL)
         return err_set(err, ERR_EVIDENCE, "%s certifies no endorsement key of this TPM", r->choice.certificate);
-    bundle_done(&r->certificates);
+    cert_bundle_done(&r->certificates);
     return derive_uncertified(t, r->choice.type, err);
 }
 
@@ -122,14 +122,14 @@ int enrol_request(struct tpm *t, struct enrol_choice choice, struct buf *out_ek,
     if (type != NULL && tpm_key_type(type) == NULL && strcmp(type, ENROL_UNCERTIFIED) != 0)
         return err_set(err, ERR_USAGE, "endorsement key '%s': must be one of %s, %s", type, TPM_KEY_TYPES,
                        ENROL_UNCERTIFIED);
-    int rc = choice.certificate != NULL ? bundle_load(&r.certificates, choice.certificate, err) : 0;
+    int rc = choice.certificate != NULL ? cert_bundle_load(&r.certificates, choice.certificate, err) : 0;
     if (rc == 0)
         rc = tpm_run(t, op_request, &r, err);
     if (rc == 0)
         rc = tpm_key_write(&r.ek, out_ek, err);
-    for (int i = 0; rc == 0 && bundle_at(&r.certificates, i) != NULL; i++)
-        bundle_put_der(bundle_at(&r.certificates, i), out_certificates);
-    bundle_done(&r.certificates);
+    for (int i = 0; rc == 0 && cert_bundle_at(&r.certificates, i) != NULL; i++)
+        cert_bundle_put_der(cert_bundle_at(&r.certificates, i), out_certificates);
+    cert_bundle_done(&r.certificates);
     if (rc == 0 && !buf_ok(out_certificates))
         return err_set(err, ERR_CONFIG, "too many certificates come with the endorsement key");
     return rc;

@@ -1,7 +1,7 @@
 /* enrol: the device's side of the proof that its attestation key lives in a genuine TPM.
  *
  *   device                                      operator
- *   enrol_request ── ek, certificates, ak ──▶   vendor_judge, credential_make
+ *   enrol_request ── ek, certificates, ak ──▶   ek_certificate_verify, credential_make
  *   enrol_answer  ◀─ credential ─────────────
  *                 ── secret ────────────────▶   equal: the keys go into the inventory
  *

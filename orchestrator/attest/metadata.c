@@ -37,8 +37,8 @@ static int await(const struct exchange *x, short event, struct err *err)
 {
     struct pollfd p = {.fd = x->fd, .events = event};
     do {
-        TRY(limit_check(x->limit, err));
-    } while (poll(&p, 1, LIMIT_TICK_MS) <= 0);
+        TRY(time_limit_check(x->limit, err));
+    } while (poll(&p, 1, TIME_LIMIT_TICK_MS) <= 0);
     return 0;
 }
 
@@ -118,8 +118,8 @@ static int receive_body(const struct exchange *x, struct buf *out, struct err *e
     return 0;
 }
 
-int metadata_ask(const struct metadata *m, const char *path, const char *json, const struct time_limit *limit,
-                 struct buf *out, struct err *err)
+int metadata_request(const struct metadata *m, const char *path, const char *json, const struct time_limit *limit,
+                     struct buf *out, struct err *err)
 {
     struct exchange x = {.fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), .limit = limit};
     if (x.fd < 0)

@@ -6,7 +6,7 @@
 #define ENFILADE_ATTEST_METADATA_H
 
 #include "common/base/bytes.h"
-#include "orchestrator/attest/limit.h"
+#include "orchestrator/attest/time_limit.h"
 #include <netinet/in.h>
 
 #define METADATA_ANSWER_MAX ((size_t)128 * 1024)
@@ -19,7 +19,7 @@ struct metadata {
 MUST_CHECK int metadata_init(struct metadata *m, const char *address, struct err *err);
 /* POST with this JSON, GET when it is NULL. Appends the body of an answer 200. ERR_UNAVAILABLE,
  * ERR_DEADLINE, ERR_NOMEM. */
-MUST_CHECK int metadata_ask(const struct metadata *m, const char *path, const char *json,
-                            const struct time_limit *limit, struct buf *out, struct err *err);
+MUST_CHECK int metadata_request(const struct metadata *m, const char *path, const char *json,
+                                const struct time_limit *limit, struct buf *out, struct err *err);
 
 #endif

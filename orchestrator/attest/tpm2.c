@@ -1,6 +1,6 @@
 /* tpm2: the attesters of format tpm2: any TPM, and Google's with the key that Google certifies. */
 #include "orchestrator/attest/attest.h"
-#include "orchestrator/attest/bundle.h"
+#include "orchestrator/attest/cert_bundle.h"
 #include "orchestrator/attest/tpm.h"
 #include "orchestrator/attest/tpm_key.h"
 #include <stdlib.h>
@@ -29,7 +29,7 @@ static void tpm2_close(void *attester)
 }
 
 /* The first is the key's, the others are its issuers'. */
-static int keep_certificates(struct tpm2 *a, const struct bundle *b, struct err *err)
+static int keep_certificates(struct tpm2 *a, const struct cert_bundle *b, struct err *err)
 {
     struct buf area;
     TPMT_PUBLIC key;
@@ -38,25 +38,25 @@ static int keep_certificates(struct tpm2 *a, const struct bundle *b, struct err 
     if (rc == 0)
         rc = tpm_key_read(buf_view(&area), &key, err);
     buf_done(&area);
-    if (rc != 0 || bundle_at(b, 0) == NULL)
+    if (rc != 0 || cert_bundle_at(b, 0) == NULL)
         return rc;
-    if (!tpm_key_is_certified(&key, bundle_at(b, 0)))
+    if (!tpm_key_is_certified(&key, cert_bundle_at(b, 0)))
         return err_set(err, ERR_CONFIG, "the certificate is not that of the attestation key");
-    bundle_put_der(bundle_at(b, 0), &a->certificate);
-    for (int i = 1; bundle_at(b, i) != NULL; i++)
-        bundle_put_pem(bundle_at(b, i), &a->chain);
+    cert_bundle_put_der(cert_bundle_at(b, 0), &a->certificate);
+    for (int i = 1; cert_bundle_at(b, i) != NULL; i++)
+        cert_bundle_put_pem(cert_bundle_at(b, i), &a->chain);
     if (!buf_ok(&a->certificate) || !buf_ok(&a->chain))
         return err_set(err, ERR_CONFIG, "chain: too long: name only the issuers of this key");
     return 0;
 }
 
-static int read_certificate(struct tpm *tpm, uint32_t index, struct bundle *b, struct err *err)
+static int read_certificate(struct tpm *tpm, uint32_t index, struct cert_bundle *b, struct err *err)
 {
     struct buf data;
     buf_init(&data, TPM_NV_MAX);
     int rc = tpm_nv_read(tpm, index, &data, err);
     if (rc == 0)
-        rc = bundle_add(b, buf_view(&data), err);
+        rc = cert_bundle_add(b, buf_view(&data), err);
     buf_done(&data);
     return rc;
 }
@@ -66,7 +66,7 @@ static int open_key(const char *const *settings, const char *key, uint32_t index
 {
     const char *file = settings_at(settings, "certificate", 0);
     const char *chain = settings_at(settings, "chain", 0);
-    struct bundle b = {0};
+    struct cert_bundle b = {0};
     struct tpm2 *a = calloc(1, sizeof(*a));
     if (a == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -76,12 +76,12 @@ static int open_key(const char *const *settings, const char *key, uint32_t index
     if (rc == 0 && index != 0)
         rc = read_certificate(a->tpm, index, &b, err);
     else if (rc == 0 && file != NULL)
-        rc = bundle_load(&b, file, err);
+        rc = cert_bundle_load(&b, file, err);
     if (rc == 0 && b.count > 0 && chain != NULL)
-        rc = bundle_load(&b, chain, err);
+        rc = cert_bundle_load(&b, chain, err);
     if (rc == 0)
         rc = keep_certificates(a, &b, err);
-    bundle_done(&b);
+    cert_bundle_done(&b);
     if (rc == 0)
         *ret = a;
     else

@@ -4,7 +4,7 @@
  * firmware. An entry lives for one report, so a workload that is killed later leaves none behind.
  * Source: Linux, drivers/virt/coco/tsm.c. */
 #include "common/base/rng.h"
-#include "orchestrator/attest/parts.h"
+#include "orchestrator/attest/evidence_dir.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -118,7 +118,7 @@ static int get_word(const struct entry *e, const char *name, char ret[WORD_MAX],
 {
     struct buf text;
     buf_init(&text, WORD_MAX - 1);
-    int error = parts_read_file(e->fd, name, &text);
+    int error = evidence_dir_read_file(e->fd, name, &text);
     memset(ret, 0, WORD_MAX);
     for (size_t i = 0; i < text.len && text.p[i] > ' '; i++)
         ret[i] = (char)text.p[i];
@@ -212,9 +212,9 @@ static int ask(const struct tsm *t, struct entry *e, const uint8_t *bind, struct
     if (t->provider->is_snp)
         TRY(put(e, "privlevel", BYTES(&level, 1), err));
     TRY(put(e, "inblob", BYTES(bind, ATTEST_BIND_LEN), err));
-    TRY(check(parts_read_file(e->fd, "outblob", &e->outblob), "outblob", err));
+    TRY(check(evidence_dir_read_file(e->fd, "outblob", &e->outblob), "outblob", err));
     if (t->provider->is_snp)
-        TRY(check(parts_read_file(e->fd, "auxblob", &e->auxblob), "auxblob", err));
+        TRY(check(evidence_dir_read_file(e->fd, "auxblob", &e->auxblob), "auxblob", err));
     TRY(get_word(e, "generation", generation, err));
     if (strcmp(generation, t->provider->is_snp ? "2" : "1") != 0)
         return err_set(err, ERR_BUSY, "generation %s: another process writes to our entries in %s", generation,

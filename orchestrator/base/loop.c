@@ -13,7 +13,7 @@ struct own_loop {
     atomic_bool is_cancelled;
 };
 
-struct loop_bell {
+struct loop_wakeup {
     uv_async_t async;
     void (*rung)(void *arg);
     void *arg;
@@ -149,13 +149,13 @@ void loop_free(uv_loop_t *loop, unsigned patience_ms)
 
 static void on_async(uv_async_t *async)
 {
-    const struct loop_bell *b = async->data;
+    const struct loop_wakeup *b = async->data;
     b->rung(b->arg);
 }
 
-int bell_new(uv_loop_t *loop, void (*rung)(void *arg), void *arg, struct loop_bell **ret)
+int loop_wakeup_new(uv_loop_t *loop, void (*rung)(void *arg), void *arg, struct loop_wakeup **ret)
 {
-    struct loop_bell *b = calloc(1, sizeof(*b));
+    struct loop_wakeup *b = calloc(1, sizeof(*b));
     if (b == NULL || uv_async_init(loop, &b->async, on_async) != 0) {
         free(b);
         return ERR_NOMEM;
@@ -167,9 +167,9 @@ int bell_new(uv_loop_t *loop, void (*rung)(void *arg), void *arg, struct loop_be
     return 0;
 }
 
-void bell_ring(void *bell)
+void loop_wakeup_send(void *bell)
 {
-    struct loop_bell *b = bell;
+    struct loop_wakeup *b = bell;
     (void)uv_async_send(&b->async);
 }
 
@@ -178,7 +178,7 @@ static void on_closed(uv_handle_t *handle)
     free(handle->data);
 }
 
-void bell_free(struct loop_bell *b)
+void loop_wakeup_free(struct loop_wakeup *b)
 {
     if (b != NULL)
         uv_close((uv_handle_t *)&b->async, on_closed);

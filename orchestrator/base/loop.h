@@ -11,7 +11,7 @@
 #define LOOP_FOR_EVER UINT64_MAX
 
 typedef struct uv_loop_s uv_loop_t;
-struct loop_bell;
+struct loop_wakeup;
 
 MUST_CHECK int loop_new(uv_loop_t **ret); /* ERR_NOMEM */
 uint64_t loop_now_ms(uv_loop_t *loop);
@@ -28,8 +28,9 @@ void loop_free(uv_loop_t *loop, unsigned patience_ms);
 
 /* Any thread may ring: `rung` is then called on the loop's, once for several rings. It keeps the loop waiting, until
  * bell_free: from then on nobody may ring. */
-MUST_CHECK int bell_new(uv_loop_t *loop, void (*rung)(void *arg), void *arg, struct loop_bell **ret); /* ERR_NOMEM */
-void bell_ring(void *bell);
-void bell_free(struct loop_bell *b); /* NULL is fine */
+MUST_CHECK int loop_wakeup_new(uv_loop_t *loop, void (*rung)(void *arg), void *arg,
+                               struct loop_wakeup **ret); /* ERR_NOMEM */
+void loop_wakeup_send(void *bell);
+void loop_wakeup_free(struct loop_wakeup *b); /* NULL is fine */
 
 #endif

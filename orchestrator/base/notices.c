@@ -6,14 +6,14 @@
 static void tell(const struct notices *n, const struct notice *one)
 {
     if (n->observer != NULL)
-        n->observer(n->arg, &one->told);
+        n->observer(n->arg, &one->view);
 }
 
 /* The place of this subject: where it stands already, else a free one, else the oldest's. NULL: out of memory. */
 static struct notice *place(struct notices *n, const struct enf_notice *notice)
 {
     for (size_t i = 0; i < n->count; i++)
-        if (strcmp(n->at[i]->told.what, notice->what) == 0 && strcmp(n->at[i]->name, notice->name) == 0)
+        if (strcmp(n->at[i]->view.what, notice->what) == 0 && strcmp(n->at[i]->name, notice->name) == 0)
             return n->at[i];
     struct notice *one = calloc(1, sizeof(*one));
     if (one == NULL)
@@ -31,7 +31,7 @@ static bool is_said(const struct notice *one, const struct enf_notice *notice)
 {
     if (strcmp(notice->what, NOTICES_APPROVALS) == 0 || strcmp(notice->what, NOTICES_FILES) == 0)
         return strncmp(one->text, notice->text, sizeof(one->text) - 1) == 0;
-    return one->told.severity >= notice->severity && one->told.when_s == notice->when_s;
+    return one->view.severity >= notice->severity && one->view.when_s == notice->when_s;
 }
 
 void notices_add(struct notices *n, const struct enf_notice *notice)
@@ -41,9 +41,9 @@ void notices_add(struct notices *n, const struct enf_notice *notice)
         return;
     words_copy(one->name, sizeof(one->name), notice->name);
     words_copy(one->text, sizeof(one->text), notice->text);
-    one->told = *notice;
-    one->told.name = one->name;
-    one->told.text = one->text;
+    one->view = *notice;
+    one->view.name = one->name;
+    one->view.text = one->text;
     tell(n, one);
 }
 

@@ -11,7 +11,7 @@
 #define NOTICES_FILES "files"
 
 struct notice {
-    struct enf_notice told; /* its strings are the two below */
+    struct enf_notice view; /* its strings are the two below */
     char name[256], text[ERR_TEXT_MAX];
 };
 

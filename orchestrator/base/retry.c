@@ -4,7 +4,7 @@
 
 #define TRY_MIN_MS 1000 /* a shorter try would fail for that alone, and hide the real reason */
 
-bool retry_may_pass(int code)
+bool retry_is_transient(int code)
 {
     if (code >= 0 || code == ERR_CANCELLED)
         return false;

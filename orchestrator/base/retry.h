@@ -9,7 +9,7 @@
 #define RETRY_PAUSE_MIN_MS 500
 #define RETRY_PAUSE_MAX_MS 30000
 
-bool retry_may_pass(int code);
+bool retry_is_transient(int code);
 /* A tenth of the time spent so far, within the bounds above: what comes late is noticed soon, and a long outage costs
  * the nodes little. `chance` (any number) adds up to a quarter, so that hosts which boot together do not stay in step.
  * Never less than named_ms, a node's word. */

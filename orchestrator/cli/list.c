@@ -1,7 +1,7 @@
 /* list: the verb `list`. */
 #include "common/admission/guest.h"
 #include "orchestrator/cli/cli.h"
-#include "orchestrator/cli/outlook.h"
+#include "orchestrator/cli/dry_run.h"
 #include "orchestrator/seal/payload_file.h"
 #include <string.h>
 #include <unistd.h>
@@ -20,7 +20,7 @@ static const char help[] =
     "Exit code 3: something is missing for a secret that was named.\n";
 
 static const char *const states[] = {
-    [OUTLOOK_READY] = "ready", [OUTLOOK_APPROVAL] = "approval", [OUTLOOK_MISSING] = "missing"};
+    [DRY_RUN_READY] = "ready", [DRY_RUN_APPROVAL] = "approval", [DRY_RUN_MISSING] = "missing"};
 
 struct listing {
     struct enf *e;
@@ -30,48 +30,49 @@ struct listing {
 };
 
 /* The check that `open` makes before it visits a node. */
-static bool has_payload(const struct listing *l, const struct document *envelope, struct remarks *r)
+static bool has_payload(const struct listing *l, const struct document *envelope, struct diagnostics *r)
 {
     struct payload_source source;
     struct err why = {.code = 0};
     int rc = payload_find(envelope, l->e->config->payload, &source, &why);
     payload_source_done(&source);
     if (rc != 0)
-        remarks_warn(r, TOPIC_OUTLOOK, "payload", "", "%s", why.text);
+        diagnostics_warn(r, TOPIC_DRY_RUN, "payload", "", "%s", why.text);
     return rc == 0;
 }
 
-static enum outlook look_at(struct listing *l, const struct client_operation *op, struct papers *p, struct remarks *r)
+static enum dry_run_state look_at(struct listing *l, const struct client_operation *op, struct papers *p,
+                                  struct diagnostics *r)
 {
     struct err why = {.code = 0};
     (void)depot_need_inventory(l->e->depot); /* it says whether this device is enrolled */
     if (open_papers(l->e, config_secret_name(op), NULL, p, &why) != 0 ||
         (depot_is_guest(l->e->depot) && guest_check_policy(p->policy, &why) != 0)) {
-        remarks_warn(r, TOPIC_OUTLOOK, err_name(why.code), "", "%s", why.text);
-        return OUTLOOK_MISSING;
+        diagnostics_warn(r, TOPIC_DRY_RUN, err_name(why.code), "", "%s", why.text);
+        return DRY_RUN_MISSING;
     }
     if (p->fetch_error.code == ERR_REVOKED) { /* the stored status may not say so */
-        remarks_warn(r, TOPIC_OUTLOOK, "device", "", "the device is revoked");
-        return OUTLOOK_MISSING;
+        diagnostics_warn(r, TOPIC_DRY_RUN, "device", "", "the device is revoked");
+        return DRY_RUN_MISSING;
     }
     bool is_whole = has_payload(l, p->envelope, r);
-    enum outlook nodes =
-        outlook_of(l->e, l->attesters, policy_template(&p->policy->policy, p->chain->chain.template), r);
-    return is_whole ? nodes : OUTLOOK_MISSING;
+    enum dry_run_state nodes =
+        dry_run_template(l->e, l->attesters, policy_template(&p->policy->policy, p->chain->chain.template), r);
+    return is_whole ? nodes : DRY_RUN_MISSING;
 }
 
 static void list_one(struct listing *l, const struct client_operation *op)
 {
     struct papers p = {.chain = NULL};
-    struct remarks r = {.first = NULL};
+    struct diagnostics r = {.first = NULL};
     struct buf out;
     bool shows_progress = isatty(STDERR_FILENO);
     if (shows_progress)
         fprintf(stderr, "looking at %s ...", config_secret_name(op));
-    enum outlook state = look_at(l, op, &p, &r);
+    enum dry_run_state state = look_at(l, op, &p, &r);
     if (shows_progress)
         fputs("\r\033[K", stderr);
-    l->has_missing |= state == OUTLOOK_MISSING;
+    l->has_missing |= state == DRY_RUN_MISSING;
     if (l->json != NULL) {
         json_open(l->json, NULL, '{');
         json_text(l->json, "name", config_secret_name(op));
@@ -80,18 +81,18 @@ static void list_one(struct listing *l, const struct client_operation *op)
         json_text(l->json, "policy", p.policy != NULL ? p.policy->name : "");
         json_text(l->json, "template", p.chain != NULL ? p.chain->chain.template : "");
         json_text(l->json, "state", states[state]);
-        remarks_write_json(&r, l->json);
+        diagnostics_write_json(&r, l->json);
         json_close(l->json, '}');
     } else {
-        buf_init(&out, REMARKS_OUTPUT_MAX);
+        buf_init(&out, DIAGNOSTICS_OUTPUT_MAX);
         buf_printf(&out, "%-8s  %s", states[state], config_secret_name(op));
         if (p.policy != NULL)
             buf_printf(&out, " (operation %s, policy %s)", op->name, p.policy->name);
         buf_str(&out, "\n");
-        remarks_write(&r, &out);
+        diagnostics_write(&r, &out);
         (void)cli_print(&out); /* main tells of failed output */
     }
-    remarks_done(&r);
+    diagnostics_done(&r);
     walk_inputs_done(&p);
 }
 
@@ -110,7 +111,7 @@ static int list_all(struct listing *l, const struct cli_list *names, bool json)
 {
     const struct client_config *c = l->e->config;
     struct diagnostics_output o;
-    output_begin(&o, json);
+    diagnostics_output_begin(&o, json);
     l->json = o.json;
     if (json)
         json_open(o.json, "secrets", '[');
@@ -121,7 +122,7 @@ static int list_all(struct listing *l, const struct cli_list *names, bool json)
     if (json)
         json_close(o.json, ']');
     l->json = NULL;
-    int code = output_print(&o);
+    int code = diagnostics_output_print(&o);
     return code == EXIT_DONE && names->count > 0 && l->has_missing ? EXIT_DENIED : code;
 }
 

@@ -90,7 +90,7 @@ static int hash_in(struct work *w, uint8_t ret[HASH_LEN], struct err *err)
 static int take_input(struct work *w, struct err *err)
 {
     uint8_t digest[HASH_LEN];
-    if (w->call.usage.use == KEY_USE_DECRYPT)
+    if (w->call.key_operation.use == KEY_USE_DECRYPT)
         return read_in(w, NULL, err);
     TRY(w->digest != NULL ? cli_value(text_hex(w->digest, "--digest", digest, HASH_LEN, err), err)
                           : hash_in(w, digest, err));
@@ -147,7 +147,7 @@ static int write_public(struct work *w, struct bytes spki)
     struct buf text;
     buf_init(&text, 1024);
     if (w->as_jwk)
-        put_jwk(spki, w->call.usage.use, &text);
+        put_jwk(spki, w->call.key_operation.use, &text);
     else
         put_pem(spki, &text);
     int rc = buf_ok(&text) ? write_out(w, buf_view(&text)) : ERR_NOMEM;
@@ -160,9 +160,9 @@ static int on_result(void *arg, struct bytes piece)
 {
     struct work *w = arg;
     uint8_t der[EC_SIGNATURE_DER_MAX];
-    if (w->call.usage.is_public_only)
+    if (w->call.key_operation.is_public_only)
         return write_public(w, piece);
-    if (w->call.usage.use == KEY_USE_DECRYPT || w->is_raw)
+    if (w->call.key_operation.use == KEY_USE_DECRYPT || w->is_raw)
         return write_out(w, piece);
     size_t len = ec_signature_der(piece.p, der);
     return len > 0 ? write_out(w, BYTES(der, len)) : ERR_NOMEM;
@@ -173,9 +173,9 @@ static int on_result(void *arg, struct bytes piece)
 static int run(struct work *w, const char *name)
 {
     struct err err = {0};
-    buf_init(&w->input, USAGE_INPUT_MAX);
-    int rc = w->call.usage.is_public_only ? 0 : take_input(w, &err);
-    w->call.usage.input = buf_view(&w->input);
+    buf_init(&w->input, KEY_OPERATION_INPUT_MAX);
+    int rc = w->call.key_operation.is_public_only ? 0 : take_input(w, &err);
+    w->call.key_operation.input = buf_view(&w->input);
     w->call.needs_report = true;
     int code = rc == 0 ? walk_call_run(&w->call, name, NULL, on_result, w) : cli_fail(&err, w->call.json);
     buf_done(&w->input);
@@ -185,7 +185,7 @@ static int run(struct work *w, const char *name)
 static int use_key(enum key_use use, int argc, char **argv)
 {
     const char *verb = context_use_name(use);
-    struct work w = {.call.usage.use = use};
+    struct work w = {.call.key_operation.use = use};
     struct cli_list words = {.count = 0};
     const struct cli_option options[] = {
         WALK_CALL_OPTIONS(w.call),  {"in", .value = &w.in},         {"public", .flag = &w.as_pem},
@@ -195,10 +195,10 @@ static int use_key(enum key_use use, int argc, char **argv)
     int code = cli_parse(argc, argv, options, count, use == KEY_USE_SIGN ? sign_help : decrypt_help, &words);
     if (code != CLI_GO)
         return code;
-    w.call.usage.is_public_only = w.as_pem || w.as_jwk;
+    w.call.key_operation.is_public_only = w.as_pem || w.as_jwk;
     if (words.count != 1)
         return cli_usage("%s: name exactly one operation; the input is --in FILE", verb);
-    if ((w.in != NULL) + (w.digest != NULL) + w.call.usage.is_public_only > 1)
+    if ((w.in != NULL) + (w.digest != NULL) + w.call.key_operation.is_public_only > 1)
         return cli_usage("%s: give one input, or ask for the public key", verb);
     int flags = fcntl(STDOUT_FILENO, F_GETFL);
     if (flags < 0 || (flags & O_ACCMODE) == O_RDONLY)

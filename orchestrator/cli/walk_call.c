@@ -15,7 +15,7 @@ static int set_options(const struct walk_call *c, struct open_order *o, struct e
 {
     o->chain_path = c->chain;
     o->reason = c->reason;
-    o->usage = c->usage;
+    o->key_operation = c->key_operation;
     if (c->approval_wait != NULL && strcmp(c->approval_wait, "0") == 0)
         o->approval_wait_ms = 0;
     else if (c->approval_wait != NULL)
@@ -58,7 +58,7 @@ static int unseal(struct enf *e, struct open_order *order, uint64_t wait_ms, str
         uint64_t spent_ms = loop_now_ms(e->loop) - began_ms;
         uint64_t pause_ms = retry_pause_ms(spent_ms, named_pause_ms(r, rc), now_ms());
         order->deadline_ms = retry_try_ms(spent_ms + pause_ms, wait_ms, deadline_ms);
-        if (!retry_may_pass(rc) || order->deadline_ms == 0)
+        if (!retry_is_transient(rc) || order->deadline_ms == 0)
             return rc;
         if (speaks && (rc != said || spent_ms - said_ms >= REMINDER_MS)) {
             fprintf(stderr, "enfilade: waiting (%s): %s\n", err_name(rc), err->text);

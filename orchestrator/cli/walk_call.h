@@ -7,7 +7,7 @@
 struct walk_call {
     const char *config, *chain, *report, *wait, *reason, *approval_wait;
     struct cli_list needs;
-    struct usage usage; /* of `sign` and `decrypt` */
+    struct usage key_operation; /* of `sign` and `decrypt` */
     bool explain, table, json;
     bool needs_report;  /* a report that cannot be written is a failure, and not only said */
     struct err refused; /* for the sink to say why it failed */

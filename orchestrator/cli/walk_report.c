@@ -132,7 +132,7 @@ static void put_notices(struct json *j, const struct enf *e)
 {
     json_open(j, "notices", '[');
     for (size_t i = 0; e != NULL && i < e->notices.count; i++) {
-        const struct enf_notice *n = &e->notices.at[i]->told;
+        const struct enf_notice *n = &e->notices.at[i]->view;
         json_open(j, NULL, '{');
         json_number(j, "severity", (uint64_t)n->severity);
         json_text(j, "what", n->what);

@@ -20,7 +20,7 @@ struct session {
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct {
     bool is_initialized, is_inherited, watches_forks;
-    struct key_list ring;
+    struct key_list list;
     struct session sessions[SESSIONS_MAX];
 } module;
 
@@ -45,7 +45,7 @@ static CK_RV leave(CK_RV rv)
 /* A child may initialise anew, as the standard wants it, or just go on. The library's handle stays the parent's. */
 static void on_forked(void)
 {
-    module.ring.e = NULL;
+    module.list.e = NULL;
     module.is_inherited = true;
     give_lock();
 }
@@ -103,7 +103,7 @@ static CK_RV finalize(void *reserved)
     take_lock();
     if (!module.is_initialized)
         return leave(CKR_CRYPTOKI_NOT_INITIALIZED);
-    keyring_close(&module.ring);
+    key_list_close(&module.list);
     module.is_initialized = false;
     return leave(CKR_OK);
 }
@@ -258,7 +258,7 @@ static CK_RV get_attribute_value(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE obje
     CK_RV rv = all != NULL || count == 0 ? enter(handle, &s) : CKR_ARGUMENTS_BAD;
     if (rv != CKR_OK)
         return rv;
-    struct object o = object_find(&module.ring, object);
+    struct object o = object_find(&module.list, object);
     return leave(o.key != NULL ? object_read(o, all, count) : CKR_OBJECT_HANDLE_INVALID);
 }
 
@@ -274,10 +274,10 @@ static CK_RV find_init(CK_SESSION_HANDLE handle, CK_ATTRIBUTE *all, CK_ULONG cou
     for (CK_ULONG i = 0; i < count; i++)
         if (all[i].type == CKA_LABEL || all[i].type == CKA_ID)
             name = all[i];
-    if (!keyring_look(&module.ring, name.pValue, name.ulValueLen))
+    if (!key_list_load(&module.list, name.pValue, name.ulValueLen))
         return leave(CKR_DEVICE_ERROR);
     for (CK_OBJECT_HANDLE i = 1; i <= OBJECT_LAST; i++) {
-        struct object o = object_find(&module.ring, i);
+        struct object o = object_find(&module.list, i);
         s->found[i] = o.key != NULL && object_matches(o, all, count);
     }
     s->is_finding = true;
@@ -320,7 +320,7 @@ static CK_RV sign_init(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism, CK_OBJ
     CK_RV rv = mechanism != NULL ? enter(handle, &s) : CKR_ARGUMENTS_BAD;
     if (rv != CKR_OK)
         return rv;
-    struct object o = object_find(&module.ring, key);
+    struct object o = object_find(&module.list, key);
     if (s->signer != 0)
         return leave(CKR_OPERATION_ACTIVE);
     if (mechanism->mechanism != CKM_ECDSA)
@@ -332,12 +332,12 @@ static CK_RV sign_init(CK_SESSION_HANDLE handle, CK_MECHANISM *mechanism, CK_OBJ
 }
 
 /* ECDSA reads the leftmost 256 bits of a digest as a number. */
-static CK_RV walk(struct enf *e, const struct ring_key *key, const CK_BYTE *data, size_t len, CK_BYTE *ret)
+static CK_RV walk(struct enf *e, const struct listed_key *key, const CK_BYTE *data, size_t len, CK_BYTE *ret)
 {
-    uint8_t digest[KEYRING_DIGEST_LEN] = {0};
+    uint8_t digest[KEY_LIST_DIGEST_LEN] = {0};
     size_t used = len < sizeof(digest) ? len : sizeof(digest);
     memcpy(digest + sizeof(digest) - used, data, used);
-    int rc = keyring_sign(e, key->name, digest, ret);
+    int rc = key_list_sign(e, key->name, digest, ret);
     if (rc == 0)
         return CKR_OK;
     return enf_exit_code(rc) == enf_exit_code(ENF_ERR_POLICY) ? CKR_FUNCTION_REJECTED : CKR_DEVICE_ERROR;
@@ -351,19 +351,19 @@ static CK_RV sign(CK_SESSION_HANDLE handle, CK_BYTE *data, CK_ULONG len, CK_BYTE
         return rv;
     if (s->signer == 0)
         return leave(CKR_OPERATION_NOT_INITIALIZED);
-    if (room != NULL && (ret == NULL || *room < KEYRING_SIGNATURE_LEN)) { /* the operation goes on */
-        *room = KEYRING_SIGNATURE_LEN;
+    if (room != NULL && (ret == NULL || *room < KEY_LIST_SIGNATURE_LEN)) { /* the operation goes on */
+        *room = KEY_LIST_SIGNATURE_LEN;
         return leave(ret == NULL ? CKR_OK : CKR_BUFFER_TOO_SMALL);
     }
-    const struct ring_key key = *object_find(&module.ring, s->signer).key;
+    const struct listed_key key = *object_find(&module.list, s->signer).key;
     s->signer = 0;
     if (data == NULL || room == NULL)
         return leave(CKR_ARGUMENTS_BAD);
     if (len == 0 || len > DIGEST_MAX)
         return leave(CKR_DATA_LEN_RANGE);
-    struct enf *e = keyring_handle(&module.ring);
+    struct enf *e = key_list_handle(&module.list);
     give_lock();
-    *room = KEYRING_SIGNATURE_LEN;
+    *room = KEY_LIST_SIGNATURE_LEN;
     return e != NULL ? walk(e, &key, data, len, ret) : CKR_DEVICE_ERROR;
 }
 

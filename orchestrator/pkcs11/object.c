@@ -35,7 +35,7 @@ static const struct {
 };
 
 struct value {
-    uint8_t at[sizeof(((struct ring_key *)NULL)->name)];
+    uint8_t at[sizeof(((struct listed_key *)NULL)->name)];
     size_t len;
 };
 
@@ -71,22 +71,22 @@ static bool value_of(struct object o, CK_ATTRIBUTE_TYPE type, struct value *v)
     case CKA_ID:
         return set(v, o.key->name, strlen(o.key->name));
     case CKA_PUBLIC_KEY_INFO:
-        return set(v, o.key->spki, KEYRING_SPKI_LEN);
+        return set(v, o.key->spki, KEY_LIST_SPKI_LEN);
     case CKA_EC_PARAMS:
         return set(v, o.key->spki + CURVE_AT, CURVE_LEN);
     case CKA_EC_POINT:
         return set(v, octet_string, sizeof(octet_string)) &&
-               set(v, o.key->spki + KEYRING_SPKI_LEN - POINT_LEN, POINT_LEN);
+               set(v, o.key->spki + KEY_LIST_SPKI_LEN - POINT_LEN, POINT_LEN);
     default:
         return type == CKA_SUBJECT || type == CKA_START_DATE || type == CKA_END_DATE; /* empty */
     }
 }
 
-struct object object_find(const struct key_list *ring, CK_OBJECT_HANDLE handle)
+struct object object_find(const struct key_list *list, CK_OBJECT_HANDLE handle)
 {
     CK_ULONG index = (handle - 1) / 2;
-    bool is_there = handle > 0 && index < ring->count && ring->keys[index].can_sign;
-    return (struct object){is_there ? &ring->keys[index] : NULL, handle % 2 == 1};
+    bool is_there = handle > 0 && index < list->count && list->keys[index].can_sign;
+    return (struct object){is_there ? &list->keys[index] : NULL, handle % 2 == 1};
 }
 
 CK_RV object_read(struct object o, CK_ATTRIBUTE *all, CK_ULONG count)

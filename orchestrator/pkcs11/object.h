@@ -2,17 +2,17 @@
 #ifndef ENFILADE_PKCS11_OBJECT_H
 #define ENFILADE_PKCS11_OBJECT_H
 
-#include "orchestrator/pkcs11/keyring.h"
+#include "orchestrator/pkcs11/key_list.h"
 #include <p11-kit/pkcs11.h>
 
 struct object {
-    const struct ring_key *key; /* NULL: there is none with that handle */
+    const struct listed_key *key; /* NULL: there is none with that handle */
     bool is_private;
 };
 
-#define OBJECT_LAST (2 * KEYRING_MAX) /* handles count from 1 */
+#define OBJECT_LAST (2 * KEY_LIST_MAX) /* handles count from 1 */
 
-struct object object_find(const struct key_list *ring, CK_OBJECT_HANDLE handle);
+struct object object_find(const struct key_list *list, CK_OBJECT_HANDLE handle);
 CK_RV object_read(struct object o, CK_ATTRIBUTE *all, CK_ULONG count); /* as C_GetAttributeValue */
 bool object_matches(struct object o, const CK_ATTRIBUTE *all, CK_ULONG count);
 

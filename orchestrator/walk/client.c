@@ -4,8 +4,8 @@
 #include "common/admission/measurement_pin.h"
 #include "common/documents/shelf.h"
 #include "common/documents/voucher.h"
-#include "orchestrator/walk/people.h"
-#include "orchestrator/walk/wants.h"
+#include "orchestrator/walk/approval_wait.h"
+#include "orchestrator/walk/needed_evidence.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -162,8 +162,8 @@ static void send_attest(struct client *c, const struct attest_result *result)
     struct message m = {.type = MESSAGE_ATTEST, .attest = {.evidence = {all, result->count}}};
     for (size_t i = 0; i < result->count; i++)
         all[i] = (struct msg_evidence){bytes_str(result->at[i].format), buf_view(&result->at[i].data)};
-    people_attest(c->order.people, &m.attest);
-    wants_unmet(c->order.factors, result, c->unmet);
+    approval_wait_fill_attest(c->order.approval_wait, &m.attest);
+    needed_evidence_missing(c->order.factors, result, c->unmet);
     c->state = ATTESTED;
     struct buf vouchers;
     struct err err = {0};
@@ -232,7 +232,7 @@ static void on_challenge(struct client *c, const struct msg_challenge *m)
         fail(c, &err);
         return;
     }
-    wants_add(c->order.factors, &order);
+    needed_evidence_add(c->order.factors, &order);
     for (size_t i = 0; c->order.pin != NULL && i < order.count; i++)
         measurement_pin_registers(c->order.pin, order.wants[i].format, &order.wants[i].registers);
     if (c->order.quoter == NULL || !attesters_may_make(quoter_attesters(c->order.quoter), &order)) {
@@ -308,7 +308,7 @@ static bool allowed(void *arg, enum message_type type)
     case MESSAGE_RELEASE:
         return c->state == ATTESTED;
     case MESSAGE_PENDING:
-        return c->state == ATTESTED && c->order.people != NULL;
+        return c->state == ATTESTED && c->order.approval_wait != NULL;
     case MESSAGE_BUSY:
     case MESSAGE_DENY:
         return c->state == BEGUN || c->state == QUOTING || c->state == ATTESTED;

@@ -19,7 +19,7 @@
 #define CLIENT_EVIDENCE_MS 10000 /* the longest that making evidence may take */
 
 struct client;
-struct people;
+struct approval_wait;
 
 /* Borrowed until client_free, but for node (copied as far as it is needed). */
 struct client_order {
@@ -28,13 +28,13 @@ struct client_order {
     struct tls_context *tls; /* a reference is taken */
     const struct roster_node *node;
     const char *source;
-    const char *vouchers;          /* the device's file, read for each visit that needs it; NULL: none */
-    struct dial_pool *pool;        /* connections kept warm between visits; NULL: none */
-    const struct message *begin;   /* MESSAGE_BEGIN, complete */
-    const struct factor *factors;  /* of the policy's stage */
-    const struct pin *pin;         /* of the envelope's stage; NULL: none */
-    struct people *people;         /* of that stage (people.h); NULL: it asks nobody */
-    const uint8_t *sid, *prevhash; /* [32] each */
+    const char *vouchers;                /* the device's file, read for each visit that needs it; NULL: none */
+    struct dial_pool *pool;              /* connections kept warm between visits; NULL: none */
+    const struct message *begin;         /* MESSAGE_BEGIN, complete */
+    const struct factor *factors;        /* of the policy's stage */
+    const struct pin *pin;               /* of the envelope's stage; NULL: none */
+    struct approval_wait *approval_wait; /* of that stage (approval_wait.h); NULL: it asks nobody */
+    const uint8_t *sid, *prevhash;       /* [32] each */
 };
 
 /* From the loop, never from inside client_start. After on_release, on_failed, on_busy, on_pending and on_behind the

@@ -4,9 +4,9 @@
 #include "common/dial/keepalive.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/seal/payload_file.h"
-#include "orchestrator/walk/endings.h"
-#include "orchestrator/walk/key.h"
-#include "orchestrator/walk/wants.h"
+#include "orchestrator/walk/expiry_notice.h"
+#include "orchestrator/walk/needed_evidence.h"
+#include "orchestrator/walk/payload_key.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,7 +55,7 @@ void open_free(struct enf *e)
     depot_close(e->depot);
     dial_pool_free(e->pool);
     quoter_stop(e->quoter);
-    bell_free(e->quoted);
+    loop_wakeup_free(e->quoted);
     loop_free(e->loop, OPEN_CLOSE_MS / 2);
     quoter_free(e->quoter, OPEN_CLOSE_MS / 2);
     notices_done(&e->notices);
@@ -85,22 +85,22 @@ static void tell_files(struct enf *e, const struct err *why)
                 &(struct enf_notice){.severity = ENF_WARNING, .what = NOTICES_FILES, .name = "", .text = text});
 }
 
-static void tell_endings(struct enf *e, const struct papers *p)
+static void notify_expiring(struct enf *e, const struct papers *p)
 {
     static const enum document_type types[] = {DOCUMENT_ROOT, DOCUMENT_ROSTER, DOCUMENT_INVENTORY, DOCUMENT_STATUS};
     const struct shelf *shelf = depot_shelf(e->depot);
     uint64_t now = now_ms();
     for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
-        endings_document(&e->notices, shelf_find(shelf, types[i], BYTES_NONE), now);
-    endings_document(&e->notices, p->policy, now);
-    endings_document(&e->notices, p->envelope, now);
+        expiry_notice_document(&e->notices, shelf_find(shelf, types[i], BYTES_NONE), now);
+    expiry_notice_document(&e->notices, p->policy, now);
+    expiry_notice_document(&e->notices, p->envelope, now);
 }
 
 static void tell_device(struct enf *e)
 {
     struct depot_device device;
     if (depot_device(e->depot, &device) == 0)
-        endings_device(&e->notices, device.id, device.from_ms, device.to_ms, now_ms());
+        expiry_notice_device(&e->notices, device.id, device.from_ms, device.to_ms, now_ms());
 }
 
 /* ---- attester */
@@ -134,8 +134,8 @@ static int need_quoter(struct enf *e, const struct attest_order *order, struct e
     for (size_t i = 0; rc == 0 && i < e->config->attester_count; i++)
         rc = attesters_add(all, (const char *const *)e->config->attesters[i], err);
     if (rc == 0 && attesters_may_make(all, order)) {
-        if (e->quoted != NULL || bell_new(e->loop, on_quoted, e, &e->quoted) == 0)
-            return quoter_new(all, bell_ring, e->quoted, &e->quoter, err);
+        if (e->quoted != NULL || loop_wakeup_new(e->loop, on_quoted, e, &e->quoted) == 0)
+            return quoter_new(all, loop_wakeup_send, e->quoted, &e->quoter, err);
         rc = err_set(err, ERR_NOMEM, "out of memory");
     }
     attesters_free(all);
@@ -167,7 +167,7 @@ static struct attest_order order_to_open(const struct policy_template *t)
 {
     struct attest_order order = {.bound = false};
     for (size_t i = 0; i < t->stage_count; i++)
-        wants_add(&t->stages[i].factors, &order);
+        needed_evidence_add(&t->stages[i].factors, &order);
     return order;
 }
 
@@ -181,7 +181,7 @@ static void on_woken(void *arg, const struct attest_result *result, const struct
 static void wake_attester(struct enf *e, const struct open_order *o)
 {
     const struct shelf *shelf = depot_shelf(e->depot);
-    if (e->quoter != NULL || o->usage.is_public_only)
+    if (e->quoter != NULL || o->key_operation.is_public_only)
         return;
     const struct document *envelope = shelf_find_envelope(shelf, o->wanted->owner.public, o->wanted->envelope);
     const struct document *policy =
@@ -227,7 +227,7 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct p
 {
     document_unref(e->chain);
     e->chain = NULL;
-    TRY(usage_chain(&o->usage, p->chain, &e->chain, err));
+    TRY(key_operation_chain(&o->key_operation, p->chain, &e->chain, err));
     if (loop_is_cancelled(e->loop))
         return err_set(err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
     e->doing = "the attester";
@@ -251,10 +251,10 @@ static int walk_to_key(struct enf *e, const struct open_order *o, const struct p
         .needs = &o->needs,
         .health = &e->health,
         .spreads = p->is_spread,
-        .wishes = {.reason = o->reason, .wait_ms = o->approval_wait_ms, .notices = &e->notices},
+        .approval_options = {.reason = o->reason, .wait_ms = o->approval_wait_ms, .notices = &e->notices},
         .observer = o->observer,
         .observer_arg = o->observer_arg};
-    return key_walk(&in, &e->walk, ret_key, err);
+    return payload_key_obtain(&in, &e->walk, ret_key, err);
 }
 
 static struct open_order usual_order(const struct enf *e)
@@ -323,7 +323,7 @@ static int find_papers(struct enf *e, const struct open_order *o, struct papers 
     int rc = walk_inputs_gather(&s, o->wanted->name, o->chain_path, ret, err);
     tell_state(e);
     if (rc == 0)
-        tell_endings(e, ret);
+        notify_expiring(e, ret);
     if (rc != ERR_CLOCK) /* else it would be compared with the wrong time */
         tell_device(e);
     return rc;
@@ -367,7 +367,7 @@ static void warm_up(struct enf *e, const struct document *chain)
     keepalive_free(w);
 }
 
-int open_look(struct enf *e, const struct open_order *order, bool warm, struct err *err)
+int open_prefetch(struct enf *e, const struct open_order *order, bool warm, struct err *err)
 {
     struct papers p = {0};
     e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
@@ -422,12 +422,12 @@ static int use_key(struct enf *e, const struct open_order *o, struct papers *p, 
 {
     struct secret *result = NULL;
     uint64_t len = 0;
-    TRY(usage_check(&o->usage, p->envelope, &len, err));
+    TRY(key_operation_check(&o->key_operation, p->envelope, &len, err));
     TRY(tell_length(len, o->begin, o->arg, err));
-    if (!o->usage.is_public_only)
+    if (!o->key_operation.is_public_only)
         TRY(walk_chains(e, o, p, &result, err));
     e->doing = "handing out the result";
-    int rc = usage_deliver(&o->usage, p->envelope, result, o->sink, o->arg, err);
+    int rc = key_operation_deliver(&o->key_operation, p->envelope, result, o->sink, o->arg, err);
     secret_free(result);
     return rc;
 }
@@ -437,7 +437,7 @@ static int unseal_once(struct enf *e, const struct open_order *o, struct err *er
     struct papers p = {0};
     TRY(find_papers(e, o, &p, err));
     remember(e, &p);
-    int rc = o->usage.use != KEY_USE_NONE ? use_key(e, o, &p, err) : open_payload(e, o, &p, err);
+    int rc = o->key_operation.use != KEY_USE_NONE ? use_key(e, o, &p, err) : open_payload(e, o, &p, err);
     if (rc != 0 && err != NULL && err->code == 0)
         err_set(err, rc, "%s", err_advice_text(rc));
     if (rc == ERR_DEADLINE && p.fetch_error.code != 0)

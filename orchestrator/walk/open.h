@@ -7,7 +7,7 @@
 
 #include "orchestrator/base/notices.h"
 #include "orchestrator/documents/walk_inputs.h"
-#include "orchestrator/seal/usage.h"
+#include "orchestrator/seal/key_operation.h"
 #include "orchestrator/walk/walk.h"
 
 struct queue;
@@ -18,7 +18,7 @@ struct enf {
     struct depot *depot;
     struct dial_pool *pool; /* warm connections, from one walk to the next */
     struct quoter *quoter;  /* once a policy asked for evidence */
-    struct loop_bell *quoted;
+    struct loop_wakeup *quoted;
     struct walk *walk;         /* the last one: its visits are still on show */
     struct document *chain;    /* its chain */
     struct document *envelope; /* that the last open_unseal found; NULL: it did not come so far */
@@ -43,7 +43,8 @@ struct open_order { /* borrowed */
     const struct client_operation *wanted;
     const char *chain_path; /* NULL: the configuration server's, else a generated one */
     struct needs needs;
-    struct usage usage;   /* zeroed: the secret is opened; else its key is used, and the sink gets what that gives */
+    struct usage
+        key_operation;    /* zeroed: the secret is opened; else its key is used, and the sink gets what that gives */
     uint64_t deadline_ms; /* how long it may take */
     const char *reason;   /* for approvers to read; NULL: none */
     uint64_t approval_wait_ms; /* beyond the deadline, at each stage; UINT64_MAX: as long as the policy allows */
@@ -69,7 +70,7 @@ MUST_CHECK int open_unseal(struct enf *e, const struct open_order *order, struct
 void open_refresh(struct enf *e);
 /* Asks for the newest documents of the order's secret, and walks nothing. warm: connections to its chain's members are
  * left in the pool. Errors as before a walk. */
-MUST_CHECK int open_look(struct enf *e, const struct open_order *order, bool warm, struct err *err);
+MUST_CHECK int open_prefetch(struct enf *e, const struct open_order *order, bool warm, struct err *err);
 
 /* What a walk would start from. */
 MUST_CHECK int open_papers(struct enf *e, const char *name, const char *chain_path, struct papers *ret,

@@ -140,7 +140,7 @@ static unsigned count_in(const struct plan *p, enum plan_state state)
 
 static uint64_t late_at(const struct plan *p, const struct plan_member *m)
 {
-    return m->since_ms + (m->connected ? p->hedge_ms * 2 : p->hedge_ms) / (p->is_crowded ? 1 : 3);
+    return m->since_ms + (m->connected ? p->hedge_ms * 2 : p->hedge_ms) / (p->is_overloaded ? 1 : 3);
 }
 
 bool plan_is_late(const struct plan *p, unsigned member, uint64_t now_ms)
@@ -269,7 +269,7 @@ static bool is_under_way(const struct plan *p, uint64_t now_ms)
 static bool asks_all(const struct plan *p, uint64_t now_ms)
 {
     bool late = false, ours = false;
-    if (p->is_crowded && now_ms < p->started_ms + 2 * PLAN_LIMIT_MS)
+    if (p->is_overloaded && now_ms < p->started_ms + 2 * PLAN_LIMIT_MS)
         return false;
     for (unsigned i = 0; i < p->count; i++) {
         late = late || plan_is_late(p, i, now_ms);
@@ -374,6 +374,6 @@ struct plan_action plan_next(struct plan *p, uint64_t now_ms)
         return (struct plan_action){.verb = PLAN_RECALL, .member = (unsigned)i};
     }
     if (count_in(p, PLAN_PENDING) > 0 && !is_under_way(p, now_ms) && team(p, PENDING, now_ms) != 0)
-        return (struct plan_action){.verb = PLAN_PEOPLE};
+        return (struct plan_action){.verb = PLAN_APPROVALS};
     return (struct plan_action){.verb = PLAN_WAIT, .wake_ms = next_wake(p, now_ms)};
 }

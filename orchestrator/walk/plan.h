@@ -65,19 +65,19 @@ struct plan {
     bool in_turn;
     uint64_t started_ms, hedge_ms;
     bool is_impatient; /* another walk may do better: Busy is waited for no longer than other failures */
-    bool is_crowded;
+    bool is_overloaded;
     uint64_t patient_until_ms;
     struct plan_member members[SLOT_MAX]; /* in order of preference */
 };
 
 enum plan_verb {
-    PLAN_START,  /* ask `member` */
-    PLAN_STOP,   /* give `member` up; the plan knows already */
-    PLAN_WAIT,   /* nothing to do before wake_ms or the next event */
-    PLAN_DONE,   /* `need` members gave their share; no others count as GOT any more */
-    PLAN_OVER,   /* the stage cannot be completed; `code` says why */
-    PLAN_RECALL, /* `member` is not needed after all, and has not connected; the plan knows already */
-    PLAN_PEOPLE, /* nothing but approvals will help; stop whoever runs, and plan_resume when they have come */
+    PLAN_START,     /* ask `member` */
+    PLAN_STOP,      /* give `member` up; the plan knows already */
+    PLAN_WAIT,      /* nothing to do before wake_ms or the next event */
+    PLAN_DONE,      /* `need` members gave their share; no others count as GOT any more */
+    PLAN_OVER,      /* the stage cannot be completed; `code` says why */
+    PLAN_RECALL,    /* `member` is not needed after all, and has not connected; the plan knows already */
+    PLAN_APPROVALS, /* nothing but approvals will help; stop whoever runs, and plan_resume when they have come */
 };
 struct plan_action {
     enum plan_verb verb;

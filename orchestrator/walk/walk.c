@@ -60,8 +60,8 @@ static void walk_finish(struct walk *w, int rc)
     if (w->refreshing)
         depot_cancel(w->in.depot);
     w->refreshing = false;
-    people_free(w->people);
-    w->people = NULL;
+    approval_wait_free(w->approval_wait);
+    w->approval_wait = NULL;
     dial_pool_settle(w->in.pool);
     w->is_running = false;
     w->rc = rc;
@@ -80,7 +80,7 @@ static void attempt_failed(struct attempt *a, const struct err *why, bool denied
     a->was_turned_away = turned_away;
     if (!is_again) /* no room, or no network yet: that is said once */
         tell(a, why->code, why->text, denial_id, NULL);
-    if (patience_postpones(a, why->code, turned_away))
+    if (walk_backoff_postpones(a, why->code, turned_away))
         return;
     if (err_exit(why->code) == EXIT_UNAVAILABLE)
         note_health(a, true);
@@ -93,7 +93,7 @@ static void dispute(struct attempt *a, enum route_matter matter, struct err *why
     struct walk *w = a->walk;
     const struct route_set *suspects = route_dispute(w->in.route, w->stage - 1, &w->plan, a->member, matter);
     if (suspects != NULL)
-        walk_words_suspects(w, suspects, matter, why);
+        walk_errors_add_suspects(w, suspects, matter, why);
 }
 
 /* The refusal may be about an earlier stage's approval or window: then *why says so. Nobody is named as a suspect. But
@@ -102,9 +102,9 @@ static void explain_ended_link(struct attempt *a, struct err *why)
 {
     struct walk *w = a->walk;
     struct err ended = {0};
-    if (walk_grants_hold(w, now_ms(), &ended) == why->code)
+    if (walk_grants_check_links(w, now_ms(), &ended) == why->code)
         err_set(why, ended.code, "refused: %.240s", ended.text);
-    if (walk_grants_hold(w, now_ms() + CLOCK_SKEW_MS, NULL) != 0)
+    if (walk_grants_check_links(w, now_ms() + CLOCK_SKEW_MS, NULL) != 0)
         (void)route_dispute(w->in.route, w->stage - 1, &w->plan, a->member, ROUTE_LINKS);
 }
 
@@ -137,7 +137,7 @@ static int start_client(struct attempt *a, struct err *err)
                                  .pool = w->in.pool,
                                  .begin = &a->begin,
                                  .factors = &rules_of(w)->factors,
-                                 .people = w->people,
+                                 .approval_wait = w->approval_wait,
                                  .pin =
                                      &envelope_stage_of(&w->in.envelope->envelope, &w->in.chain->chain, w->stage)->pin,
                                  .sid = w->session.sid,
@@ -255,7 +255,7 @@ static void on_behind(void *arg, const char *what)
 static void on_alive(void *arg, uint64_t quiet_until_ms)
 {
     struct attempt *a = arg;
-    patience_answered(a, false);
+    walk_backoff_answered(a, false);
     plan_alive(&a->walk->plan, a->member, quiet_until_ms);
 }
 
@@ -267,7 +267,7 @@ static void on_attested(void *arg)
     if (w->stage == w->in.chain->chain.stage_count || w->dialled_after == w->stage)
         return;
     w->dialled_after = w->stage;
-    walk_lineup_dial_next(w);
+    walk_members_dial_next(w);
 }
 
 static void on_failed(void *arg, const struct err *why, bool denied, struct bytes denial_id)
@@ -290,7 +290,7 @@ static void on_busy(void *arg, uint64_t retry_after_ms)
     struct walk *w = a->walk;
     attempt_stop(a);
     snprintf(a->why, sizeof(a->why), "busy");
-    patience_busy(a, retry_after_ms);
+    walk_backoff_busy(a, retry_after_ms);
     walk_step(w);
 }
 
@@ -343,7 +343,7 @@ static void on_release(void *arg, const struct msg_release *release)
         if (g->is_oddly_dated)
             route_oddly_dated(w->in.route, w->stage - 1, a->member);
         note_health(a, false);
-        patience_answered(a, true);
+        walk_backoff_answered(a, true);
         plan_got(&w->plan, a->member);
         tell(a, 0, g->factors, BYTES_NONE, g);
     }
@@ -363,27 +363,27 @@ static const struct client_events client_events = {.on_alive = on_alive,
 
 /* ---- people */
 
-static int people_begin(struct walk *w)
+static int begin_approval_wait(struct walk *w)
 {
-    const struct people_order order = {.loop = w->in.loop,
-                                       .depot = w->in.depot,
-                                       .source = w->in.source,
-                                       .chain = w->in.chain,
-                                       .policy = w->in.policy,
-                                       .envelope = w->in.envelope,
-                                       .stage = w->stage,
-                                       .sid = w->session.sid,
-                                       .device_key = w->session.client_key_hash,
-                                       .wishes = w->in.wishes};
-    people_free(w->people);
-    w->people = NULL;
-    return people_new(&order, &w->people, &w->err);
+    const struct approval_wait_order order = {.loop = w->in.loop,
+                                              .depot = w->in.depot,
+                                              .source = w->in.source,
+                                              .chain = w->in.chain,
+                                              .policy = w->in.policy,
+                                              .envelope = w->in.envelope,
+                                              .stage = w->stage,
+                                              .sid = w->session.sid,
+                                              .device_key = w->session.client_key_hash,
+                                              .approval_options = w->in.approval_options};
+    approval_wait_free(w->approval_wait);
+    w->approval_wait = NULL;
+    return approval_wait_new(&order, &w->approval_wait, &w->err);
 }
 
 static void on_deadline(uv_timer_t *t)
 {
     struct walk *w = t->data;
-    walk_finish(w, walk_words_stage(w, ERR_DEADLINE));
+    walk_finish(w, walk_errors_stage(w, ERR_DEADLINE));
 }
 
 static void start_deadline(struct walk *w)
@@ -393,7 +393,7 @@ static void start_deadline(struct walk *w)
 }
 
 /* Their time does not count against the deadline. Documents may have been renewed meanwhile. */
-static void on_people(void *arg, const struct err *err)
+static void on_approval_wait_done(void *arg, const struct err *err)
 {
     struct walk *w = arg;
     uint64_t now = uv_now(w->in.loop);
@@ -412,7 +412,7 @@ static void on_people(void *arg, const struct err *err)
     walk_step(w);
 }
 
-static void people_await(struct walk *w)
+static void wait_for_approvals(struct walk *w)
 {
     unsigned pending = 0;
     for (unsigned i = 0; i < w->plan.count; i++)
@@ -421,7 +421,7 @@ static void people_await(struct walk *w)
     uv_timer_stop(&w->deadline);
     uv_timer_stop(&w->wake);
     w->waits_since_ms = uv_now(w->in.loop);
-    people_wait(w->people, pending, on_people, w);
+    approval_wait_start(w->approval_wait, pending, on_approval_wait_done, w);
 }
 
 /* ---- stages */
@@ -434,13 +434,13 @@ static void stage_begin(struct walk *w)
     route_plan(w->in.route, w->stage - 1, now, &w->plan);
     if (w->in.hedge_ms > 0)
         w->plan.hedge_ms = w->in.hedge_ms;
-    walk_lineup_plan(w);
-    patience_plan(w);
+    walk_members_plan(w);
+    walk_backoff_plan(w);
     plan_hasten(&w->plan, w->in.until_ms > now ? w->in.until_ms - now : 0);
     for (unsigned i = 0; i < s->count; i++)
         w->attempts[i] = (struct attempt){.walk = w, .member = i};
     context_prevhash((const uint8_t(*)[HASH_LEN])w->link_hashes, w->link_count, w->prevhash);
-    if (people_begin(w) != 0)
+    if (begin_approval_wait(w) != 0)
         walk_finish(w, w->err.code);
 }
 
@@ -493,8 +493,8 @@ static void walk_step(struct walk *w)
         case PLAN_RECALL:
             attempt_stop(&w->attempts[act.member]);
             break;
-        case PLAN_PEOPLE:
-            people_await(w);
+        case PLAN_APPROVALS:
+            wait_for_approvals(w);
             break;
         case PLAN_WAIT:
             uv_timer_start(&w->wake, on_wake, act.wake_ms - now, 0);
@@ -504,7 +504,7 @@ static void walk_step(struct walk *w)
             break;
         case PLAN_OVER:
             w->has_other_route = route_again(w->in.route, w->stage - 1, &w->plan);
-            walk_finish(w, walk_words_stage(w, act.code));
+            walk_finish(w, walk_errors_stage(w, act.code));
             break;
         }
     }
@@ -526,7 +526,7 @@ int walk_new(const struct walk_inputs *in, struct walk **ret, struct err *err)
     document_ref(in->envelope);
     w->roster = document_ref(roster);
     report_init(&w->report, in->observer, in->observer_arg);
-    int rc = walk_lineup_init(w, err);
+    int rc = walk_members_init(w, err);
     if (rc == 0)
         rc = walk_begin_session(w, err);
     if (rc != 0) {

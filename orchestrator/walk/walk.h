@@ -8,9 +8,9 @@
 #include "orchestrator/documents/depot.h"
 #include "orchestrator/documents/node_hints.h"
 #include "orchestrator/enfilade.h"
+#include "orchestrator/walk/approval_wait.h"
 #include "orchestrator/walk/client.h"
 #include "orchestrator/walk/harvest.h"
-#include "orchestrator/walk/people.h"
 #include "orchestrator/walk/route.h"
 
 #define WALK_REFRESHES_MAX 3
@@ -28,8 +28,8 @@ struct walk_inputs { /* borrowed until walk_free */
     const struct needs *needs;      /* NULL: none */
     struct health *health;          /* NULL, or what learns who answers */
     bool spreads;                   /* the chain's order says nothing: the walk has its own (preference.h) */
-    struct people_wishes wishes;    /* for stages that ask approvers */
-    struct route *route;            /* of this chain; borrowed until walk_run returns */
+    struct approval_wait_options approval_options; /* for stages that ask approvers */
+    struct route *route;                           /* of this chain; borrowed until walk_run returns */
     struct walk *earlier; /* of the same call, or NULL: freed with the new one, so that its visits stay on show */
     enf_observer observer;
     void *observer_arg;

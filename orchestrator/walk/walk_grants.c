@@ -25,7 +25,7 @@ static struct link_expiry_walk life_of(const struct walk *w)
         .policy = w->in.policy, .chain = w->in.chain, .status = shelf_last_status(depot_shelf(w->in.depot))};
 }
 
-int walk_grants_hold(const struct walk *w, uint64_t at_ms, struct err *err)
+int walk_grants_check_links(const struct walk *w, uint64_t at_ms, struct err *err)
 {
     const struct link_expiry_walk life = life_of(w);
     return link_expiry_check(&life, w->links, w->link_count, at_ms, NULL, err);

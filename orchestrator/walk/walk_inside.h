@@ -36,9 +36,9 @@ struct walk {
 
     unsigned stage; /* from 1 */
     struct plan plan;
-    struct people *people;             /* of the stage; NULL: it asks nobody */
-    uint64_t waits_since_ms;           /* for them; 0: it does not */
-    struct attempt attempts[SLOT_MAX]; /* by the plan's members */
+    struct approval_wait *approval_wait; /* of the stage; NULL: it asks nobody */
+    uint64_t waits_since_ms;             /* for them; 0: it does not */
+    struct attempt attempts[SLOT_MAX];   /* by the plan's members */
     struct harvested grants[STAGE_MAX][SLOT_MAX];
     size_t grant_count[STAGE_MAX]; /* in slot order once the stage is done */
     struct msg_link links[LINK_COUNT_MAX];
@@ -47,7 +47,7 @@ struct walk {
     uint8_t prevhash[HASH_LEN];
     struct secret *secrets[STAGE_MAX];
 
-    uint64_t patient_until_ms; /* walk_patience.c's, with the next */
+    uint64_t patient_until_ms; /* walk_backoff.c's, with the next */
     bool heard_busy;
     unsigned refreshes, errands;
     unsigned dialled_after; /* the last stage whose successor was dialled ahead */
@@ -73,27 +73,27 @@ static inline const struct chain_member *member_of(const struct attempt *a)
     return &stage_of(a->walk)->members[a->member];
 }
 
-/* walk_words.c */
-int walk_words_stage(struct walk *w, int code); /* why the stage is not complete, into w->err; returns code */
-void walk_words_suspects(const struct walk *w, const struct route_set *suspects, enum route_matter matter,
-                         struct err *why); /* appends */
+/* walk_errors.c */
+int walk_errors_stage(struct walk *w, int code); /* why the stage is not complete, into w->err; returns code */
+void walk_errors_add_suspects(const struct walk *w, const struct route_set *suspects, enum route_matter matter,
+                              struct err *why); /* appends */
 
-/* walk_lineup.c */
-MUST_CHECK int walk_lineup_init(struct walk *w, struct err *err);
-void walk_lineup_plan(struct walk *w);            /* tells the new plan of the stage what policy and needs allow */
-void walk_lineup_dial_next(const struct walk *w); /* those whom the next stage will ask first */
+/* walk_members.c */
+MUST_CHECK int walk_members_init(struct walk *w, struct err *err);
+void walk_members_plan(struct walk *w);            /* tells the new plan of the stage what policy and needs allow */
+void walk_members_dial_next(const struct walk *w); /* those whom the next stage will ask first */
 
-/* walk_patience.c */
-void patience_plan(struct walk *w); /* tells the new plan of the stage what earlier ones have seen */
-void patience_answered(const struct attempt *a, bool is_release); /* before the plan hears of it */
-void patience_busy(const struct attempt *a, uint64_t named_ms);
-bool patience_postpones(const struct attempt *a, int code, bool was_turned_away); /* else the member has failed */
+/* walk_backoff.c */
+void walk_backoff_plan(struct walk *w); /* tells the new plan of the stage what earlier ones have seen */
+void walk_backoff_answered(const struct attempt *a, bool is_release); /* before the plan hears of it */
+void walk_backoff_busy(const struct attempt *a, uint64_t named_ms);
+bool walk_backoff_postpones(const struct attempt *a, int code, bool was_turned_away); /* else the member has failed */
 
 /* walk_grants.c */
 MUST_CHECK int walk_grants_take(struct attempt *a, const struct msg_release *release, struct harvested *g,
                                 struct err *err);
 /* link_expiry_check of the links of the stages that are done. */
-MUST_CHECK int walk_grants_hold(const struct walk *w, uint64_t at_ms, struct err *err);
+MUST_CHECK int walk_grants_check_links(const struct walk *w, uint64_t at_ms, struct err *err);
 /* `need` shares into the stage's secret; then nobody needs the shares, nor the tags that led here. Words in w->err. */
 MUST_CHECK int walk_grants_combine(struct walk *w);
 

@@ -4,7 +4,7 @@
  * the signatures of the later ones are those that cannot be avoided. Both are timed in the same rounds. */
 #include "common/evidence/kit/key.h"
 #include "common/evidence/match.h"
-#include "orchestrator/evidence/exhibit.h"
+#include "orchestrator/evidence/evidence_file.h"
 #include <time.h>
 
 #define ROUNDS 100
@@ -43,11 +43,11 @@ int __wrap_EVP_PKEY_verify(EVP_PKEY_CTX *ctx, const uint8_t *sig, size_t sig_len
     return rc;
 }
 
-static double one_round(const struct exhibit *x, uint64_t now_ms)
+static double one_round(const struct evidence_file *x, uint64_t now_ms)
 {
     struct err err = {.code = 0};
     double start = processor_us();
-    struct verification q = exhibit_inquiry(x, now_ms, &err);
+    struct verification q = evidence_file_inquiry(x, now_ms, &err);
     if (evidence_verify(x->format, &q) != 0) {
         fprintf(stderr, "%s\n", err.text);
         exit(EXIT_DENIED);
@@ -59,8 +59,8 @@ static double one_round(const struct exhibit *x, uint64_t now_ms)
 
 int main(int argc, char **argv)
 {
-    static struct exhibit x;
-    if (argc != 3 || exhibit_open(&x, argv[2], NULL, NULL) != 0 || exhibit_trust(&x, NULL) != 0)
+    static struct evidence_file x;
+    if (argc != 3 || evidence_file_open(&x, argv[2], NULL, NULL) != 0 || evidence_file_trust(&x, NULL) != 0)
         return EXIT_USAGE;
     uint64_t now_ms = 1000 * strtoull(argv[1], NULL, 10);
     double all_us = 0;

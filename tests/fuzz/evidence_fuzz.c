@@ -6,12 +6,12 @@
 #include "common/evidence/kit/x509.h"
 #include "common/evidence/match.h"
 #include "common/evidence/suggest.h"
-#include "orchestrator/evidence/exhibit.h"
+#include "orchestrator/evidence/evidence_file.h"
 #include <assert.h>
 
 #define CASES_MAX 16
 
-static struct exhibit cases[CASES_MAX];
+static struct evidence_file cases[CASES_MAX];
 static uint64_t times_ms[CASES_MAX];
 static size_t case_count;
 
@@ -56,7 +56,7 @@ static void load(void)
     for (size_t i = 0; i < CASES_MAX && *times != '\0'; case_count = ++i) {
         (void)snprintf(paths[i], sizeof(paths[i]), "%s/%zu", folder, i);
         times_ms[i] = 1000 * strtoull(times, &times, 10);
-        if (exhibit_open(&cases[i], paths[i], NULL, NULL) != 0 || exhibit_trust(&cases[i], NULL) != 0)
+        if (evidence_file_open(&cases[i], paths[i], NULL, NULL) != 0 || evidence_file_trust(&cases[i], NULL) != 0)
             abort();
     }
 }
@@ -81,9 +81,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         load();
     if (cursor_u8(&c, &number) != 0 || number >= case_count || cursor_line(&c, &name) != 0)
         return 0;
-    struct exhibit x = cases[number];
+    struct evidence_file x = cases[number];
     struct err err = {.code = 0};
-    struct verification q = exhibit_inquiry(&x, times_ms[number], &err);
+    struct verification q = evidence_file_inquiry(&x, times_ms[number], &err);
     if (!replace(&x.piece, name, c.left) && !replace(&x.item, name, c.left))
         return 0;
     int rc = evidence_verify(x.format, &q);

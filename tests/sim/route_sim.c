@@ -126,7 +126,7 @@ static void crowd(struct world *w, unsigned member)
         plan_postpone(&w->plan, member, ERR_CLOSED, below(w, 5000), w->now_ms);
         return;
     }
-    w->plan.is_crowded = true;
+    w->plan.is_overloaded = true;
     plan_busy(&w->plan, member, below(w, 5000), w->now_ms);
 }
 

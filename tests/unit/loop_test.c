@@ -49,7 +49,7 @@ static void on_rung(void *arg)
 
 static void *ring(void *bell)
 {
-    bell_ring(bell);
+    loop_wakeup_send(bell);
     return NULL;
 }
 
@@ -57,13 +57,13 @@ static void another_thread_rings(void **state)
 {
     (void)state;
     bool busy = true;
-    struct loop_bell *bell = NULL;
+    struct loop_wakeup *bell = NULL;
     pthread_t thread;
-    assert_int_equal(bell_new(loop, on_rung, &busy, &bell), 0);
+    assert_int_equal(loop_wakeup_new(loop, on_rung, &busy, &bell), 0);
     assert_int_equal(pthread_create(&thread, NULL, ring, bell), 0);
     assert_true(loop_run_while(loop, &busy, loop_now_ms(loop) + 20000));
     pthread_join(thread, NULL);
-    bell_free(bell);
+    loop_wakeup_free(bell);
     loop_free(loop, SOON_MS);
 }
 
@@ -77,17 +77,17 @@ static void a_timer_that_is_due_at_once_ends_the_wait(void **state)
 {
     (void)state;
     bool busy = true;
-    struct loop_bell *bell = NULL;
+    struct loop_wakeup *bell = NULL;
     uv_timer_t due = {.data = &busy};
     alarm(60);
-    assert_int_equal(bell_new(loop, on_rung, &busy, &bell), 0);
+    assert_int_equal(loop_wakeup_new(loop, on_rung, &busy, &bell), 0);
     assert_false(loop_run_while(loop, &busy, loop_now_ms(loop)));
     loop_pause(loop, 0);
     assert_int_equal(uv_timer_init(loop, &due) | uv_timer_start(&due, on_due, 0, 0), 0);
     assert_true(loop_run_while(loop, &busy, LOOP_FOR_EVER));
     alarm(0);
     uv_close((uv_handle_t *)&due, NULL);
-    bell_free(bell);
+    loop_wakeup_free(bell);
     loop_free(loop, SOON_MS);
 }
 

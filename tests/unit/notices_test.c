@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "orchestrator/walk/endings.h"
+#include "orchestrator/walk/expiry_notice.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -46,7 +46,7 @@ static void see_policy(uint64_t days, uint64_t expires_ms)
     struct document d = {
         .type = DOCUMENT_POLICY, .version = 4, .issued_ms = expires_ms - YEAR_MS, .expires_ms = expires_ms};
     strcpy(d.name, "db-policy");
-    endings_document(&notices, &d, expires_ms - days * DAY_MS);
+    expiry_notice_document(&notices, &d, expires_ms - days * DAY_MS);
 }
 
 static void each_step_is_said_once(void **state)
@@ -79,9 +79,9 @@ static void a_renewed_one_is_said_anew(void **state)
 static void a_device_that_ended(void **state)
 {
     (void)state;
-    endings_device(&notices, "web-1", T0 - YEAR_MS, T0, T0 - 20 * DAY_MS);
+    expiry_notice_device(&notices, "web-1", T0 - YEAR_MS, T0, T0 - 20 * DAY_MS);
     assert_string_equal(story, "");
-    endings_device(&notices, "web-1", T0 - YEAR_MS, T0, T0 + 1);
+    expiry_notice_device(&notices, "web-1", T0 - YEAR_MS, T0, T0 + 1);
     assert_string_equal(story, "3 device web-1: the certificate of device web-1 has expired at 2027-01-15T08:00:00Z: "
                                "renew it with `enfilade device renew`\n");
 }
@@ -105,7 +105,7 @@ static void the_list_is_bounded(void **state)
         notices_add(&notices, &(struct enf_notice){.severity = 1, .what = "state", .name = name, .text = ""});
     }
     assert_int_equal(notices.count, NOTICES_MAX);
-    assert_string_equal(notices.at[NOTICES_MAX - 1]->told.name, name);
+    assert_string_equal(notices.at[NOTICES_MAX - 1]->view.name, name);
 }
 
 #define STORY(f) cmocka_unit_test_setup_teardown(f, begin, end)

@@ -43,7 +43,7 @@ static enum plan_verb at(uint64_t ms)
         case PLAN_RECALL:
             note("%d recall %u\n", (int)ms, a.member + 1);
             break;
-        case PLAN_PEOPLE:
+        case PLAN_APPROVALS:
             note("%d people\n", (int)ms);
             return a.verb;
         case PLAN_DONE:
@@ -344,7 +344,7 @@ static void test_of_two_busy_members_one_is_asked_at_a_time(void **state)
 {
     (void)state;
     begin(1, 2);
-    plan.is_crowded = true;
+    plan.is_overloaded = true;
     plan.patient_until_ms = T0 + 10000;
     at(0);
     plan_busy(&plan, 0, 2000, T0 + 10);

@@ -64,7 +64,7 @@ static void on_poll(uv_poll_t *poll, int status, int events)
     b->rings(b->arg, status < 0 || (events & UV_DISCONNECT) != 0);
 }
 
-struct bell *bell_new(uv_loop_t *loop, void *stream, void (*rings)(void *arg, bool is_over), void *arg)
+struct bell *loop_wakeup_new(uv_loop_t *loop, void *stream, void (*rings)(void *arg, bool is_over), void *arg)
 {
     int fd = find_socket(stream);
     if (fd < 0)

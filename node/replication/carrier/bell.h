@@ -14,7 +14,7 @@ struct bell;
 /* stream: nng_stream * of TCP. rings: in each turn of the loop in which the bell is on and there is something to read;
  * is_over: behind it comes the end of the connection. The bell is off at first. It borrows the stream's descriptor,
  * which nng keeps until the stream is freed: the bell goes before. NULL: the socket is not found, or no memory. */
-struct bell *bell_new(uv_loop_t *loop, void *stream, void (*rings)(void *arg, bool is_over), void *arg);
+struct bell *loop_wakeup_new(uv_loop_t *loop, void *stream, void (*rings)(void *arg, bool is_over), void *arg);
 void bell_set(struct bell *b, bool is_on);
 void bell_free(struct bell *b); /* also while it rings; NULL is fine */
 

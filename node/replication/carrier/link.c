@@ -334,7 +334,7 @@ static void take_head(struct link *l)
         }
         l->opened = l->on_receive.is_routine = l->on_send.is_routine = true;
         l->open_until = 0;
-        l->bell = bell_new(l->box->wakeup.handle.loop, l->stream, on_bell, l);
+        l->bell = loop_wakeup_new(l->box->wakeup.handle.loop, l->stream, on_bell, l);
         l->h.opened(l->arg);
         return;
     }

@@ -1,6 +1,6 @@
 /* answer: from a matter to a signed note on the members' disks. */
 #include "orchestrator/admin/approve/answer.h"
-#include "orchestrator/admin/approve/card.h"
+#include "orchestrator/admin/approve/display.h"
 #include "orchestrator/cli/cli.h"
 #include <string.h>
 
@@ -9,41 +9,41 @@ static const char *const deeds[] = {[APPROVAL_YES] = "approved",
                                     [APPROVAL_STANDING] = "signed",
                                     [APPROVAL_WITHDRAWAL] = "withdrawn"};
 
-void answer_draft(const struct matter *m, bool is_yes, const char *comment, struct approval *ret)
+void answer_draft(const struct inbox_item *m, bool is_yes, const char *comment, struct approval *ret)
 {
     *ret = m->c.asked;
-    if (matter_is_standing(m) && is_yes)
+    if (inbox_item_is_standing(m) && is_yes)
         return;
     ret->issued_ms = cli_now_s_ms();
     (void)snprintf(ret->comment, sizeof(ret->comment), "%s", comment != NULL ? comment : "");
-    if (matter_is_standing(m)) {
+    if (inbox_item_is_standing(m)) {
         ret->kind = APPROVAL_WITHDRAWAL;
         return;
     }
     ret->kind = is_yes ? APPROVAL_YES : APPROVAL_NO;
     ret->expires_ms = ret->issued_ms + m->c.terms->within_ms;
-    (void)snprintf(ret->from, sizeof(ret->from), "%s", card_from(m));
+    (void)snprintf(ret->from, sizeof(ret->from), "%s", display_source_address(m));
 }
 
-static int sign(const struct pen *pen, const struct approver *me, struct approval *a, struct err *err)
+static int sign(const struct user_key *user_key, const struct approver *me, struct approval *a, struct err *err)
 {
     struct buf text;
     buf_init(&text, APPROVAL_MAX);
     approval_text(a, &text);
     a->signer = me->key;
-    int rc =
-        buf_ok(&text) ? pen_sign(pen, buf_view(&text), a->signature, err) : err_set(err, ERR_NOMEM, "out of memory");
+    int rc = buf_ok(&text) ? user_key_sign(user_key, buf_view(&text), a->signature, err)
+                           : err_set(err, ERR_NOMEM, "out of memory");
     buf_done(&text);
     return rc;
 }
 
 /* The workload carries a yes from one member to the others. A no must leave too few members who do not know it. */
-static size_t members_needed(const struct matter *m, enum approval_kind kind)
+static size_t members_needed(const struct inbox_item *m, enum approval_kind kind)
 {
     return kind == APPROVAL_YES ? 1 : kind == APPROVAL_NO ? m->member_count - m->c.need + 1 : m->member_count;
 }
 
-static void say_taken(const struct matter *m, const struct approval *a, struct stop *const *to, size_t count,
+static void say_taken(const struct inbox_item *m, const struct approval *a, struct board_node *const *to, size_t count,
                       bool as_json)
 {
     struct buf out;
@@ -70,20 +70,20 @@ static void say_taken(const struct matter *m, const struct approval *a, struct s
     (void)cli_print(&out);
 }
 
-int answer_give(struct rounds *r, const struct matter *m, bool is_yes, const char *comment, bool as_json,
-                struct err *err)
+int answer_submit(struct board_client *r, const struct inbox_item *m, bool is_yes, const char *comment, bool as_json,
+                  struct err *err)
 {
     struct approval a;
-    struct stop *to[SLOT_MAX];
+    struct board_node *to[SLOT_MAX];
     size_t count = 0;
     int code = ERR_UNAVAILABLE;
     char hash[2 * HASH_LEN + 1];
     answer_draft(m, is_yes, comment, &a);
-    TRY(sign(r->pen, m->me, &a, err));
-    TRY(rounds_gather(r, false, err)); /* a person may have thought for longer than a connection lasts */
+    TRY(sign(r->user_key, m->me, &a, err));
+    TRY(board_client_update(r, false, err)); /* a person may have thought for longer than a connection lasts */
     for (size_t i = 0; i < m->member_count; i++)
-        count += (to[count] = rounds_find(r, m->members[i].node)) != NULL;
-    size_t taken = rounds_post(r, &a, to, count);
+        count += (to[count] = board_client_find(r, m->members[i].node)) != NULL;
+    size_t taken = board_client_post(r, &a, to, count);
     for (size_t i = 0; i < count; i++) {
         if (to[i]->why.code != 0 && !as_json)
             (void)fprintf(stderr, "enfilade: %s does not have it: %s\n", to[i]->node, to[i]->why.text);

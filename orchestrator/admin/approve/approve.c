@@ -2,7 +2,7 @@
 #include "common/base/unicode_line.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/approve/answer.h"
-#include "orchestrator/admin/approve/card.h"
+#include "orchestrator/admin/approve/display.h"
 #include "orchestrator/admin/approve/standing.h"
 #include "orchestrator/admin/approve/terminal.h"
 #include "orchestrator/base/loop.h"
@@ -43,13 +43,13 @@ static const char help[] =
 struct approve_run { /* one run */
     const char *config_path, *name, *id;
     bool as_json, watches;
-    struct pen_place place;
-    struct standing_wishes wishes; /* its comment is that of every answer */
-    approval_string comment;       /* as it is signed */
-    struct pen pen;
+    struct user_key_source key_source;
+    struct standing_options options; /* its comment is that of every answer */
+    approval_string comment;         /* as it is signed */
+    struct user_key user_key;
     struct client_config *config;
-    struct rounds rounds;
-    struct docket docket;
+    struct board_client client;
+    struct inbox inbox;
 };
 
 static bool asks_first(const struct approve_run *d)
@@ -59,20 +59,20 @@ static bool asks_first(const struct approve_run *d)
 
 /* ---- looking */
 
-static int look(struct approve_run *d, bool in_haste, struct err *err)
+static int look(struct approve_run *d, bool respects_backoff, struct err *err)
 {
-    TRY(rounds_gather(&d->rounds, in_haste, err));
-    return docket_fill(&d->docket, &d->rounds, err);
+    TRY(board_client_update(&d->client, respects_backoff, err));
+    return inbox_fill(&d->inbox, &d->client, err);
 }
 
 /* What is not shown, though it may be there. */
 static void write_gaps(const struct approve_run *d, struct buf *out)
 {
-    for (size_t i = 0; i < d->rounds.count; i++)
-        if (d->rounds.stops[i]->board == NULL)
-            buf_printf(out, "enfilade: %s: %s\n", d->rounds.stops[i]->node, d->rounds.stops[i]->why.text);
-    if (d->docket.doubt.code != 0)
-        buf_printf(out, "enfilade: %s\n", d->docket.doubt.text);
+    for (size_t i = 0; i < d->client.count; i++)
+        if (d->client.nodes[i]->board == NULL)
+            buf_printf(out, "enfilade: %s: %s\n", d->client.nodes[i]->node, d->client.nodes[i]->why.text);
+    if (d->inbox.skipped.code != 0)
+        buf_printf(out, "enfilade: %s\n", d->inbox.skipped.text);
 }
 
 static void say_gaps(const struct approve_run *d)
@@ -85,7 +85,7 @@ static void say_gaps(const struct approve_run *d)
     buf_done(&gaps);
 }
 
-static void print_json(struct matter *const *matters, size_t count, bool as_list)
+static void print_json(struct inbox_item *const *items, size_t count, bool as_list)
 {
     struct buf out;
     struct json j;
@@ -94,7 +94,7 @@ static void print_json(struct matter *const *matters, size_t count, bool as_list
     if (as_list)
         json_open(&j, NULL, '[');
     for (size_t i = 0; i < count; i++)
-        card_json(matters[i], &j);
+        display_json(items[i], &j);
     if (as_list)
         json_close(&j, ']');
     buf_str(&out, "\n");
@@ -107,13 +107,13 @@ static int do_list(struct approve_run *d, struct err *err)
     (void)err;
     say_gaps(d);
     if (d->as_json) {
-        print_json(d->docket.matters, d->docket.count, true);
+        print_json(d->inbox.items, d->inbox.count, true);
         return 0;
     }
-    for (size_t i = 0; i < d->docket.count; i++) {
-        card_print(d->docket.matters[i]);
+    for (size_t i = 0; i < d->inbox.count; i++) {
+        display_print(d->inbox.items[i]);
         (void)puts("");
-        mine += d->docket.matters[i]->bar == NULL;
+        mine += d->inbox.items[i]->obstacle == NULL;
     }
     (void)puts(mine == 0 ? "Nothing waits for you."
                          : "Answer with `enfilade approve yes ID`, or `enfilade approve no ID --comment TEXT`.");
@@ -130,20 +130,20 @@ static void put_reading(const char *key, const char *words, struct buf *out)
 
 static int do_show(struct approve_run *d, struct err *err)
 {
-    struct matter *m = NULL;
+    struct inbox_item *m = NULL;
     struct approval a;
     struct buf text;
     char hash[2 * HASH_LEN + 1];
-    TRY(docket_find(&d->docket, d->id, &m, err));
+    TRY(inbox_find(&d->inbox, d->id, &m, err));
     if (d->as_json) {
         print_json(&m, 1, false);
         return 0;
     }
-    answer_draft(m, true, d->wishes.comment, &a);
+    answer_draft(m, true, d->options.comment, &a);
     buf_init(&text, (size_t)2 * APPROVAL_MAX);
     approval_text(&a, &text);
     hex_encode(BYTES_OF(a.subject), hash);
-    if (matter_is_standing(m))
+    if (inbox_item_is_standing(m))
         buf_printf(&text, "\n# hash %s\n", hash);
     put_reading("text", a.text, &text);
     put_reading("reason", a.reason, &text);
@@ -154,33 +154,33 @@ static int do_show(struct approve_run *d, struct err *err)
 
 /* ---- answering */
 
-static int give(struct approve_run *d, const struct matter *m, bool is_yes, struct err *err)
+static int give(struct approve_run *d, const struct inbox_item *m, bool is_yes, struct err *err)
 {
     char line[16];
     if (asks_first(d)) {
-        card_print(m);
-        const char *question = is_yes                  ? "Approve it? [y/N] "
-                               : matter_is_standing(m) ? "Withdraw it? [y/N] "
-                                                       : "Refuse it? [y/N] ";
+        display_print(m);
+        const char *question = is_yes                      ? "Approve it? [y/N] "
+                               : inbox_item_is_standing(m) ? "Withdraw it? [y/N] "
+                                                           : "Refuse it? [y/N] ";
         if (!terminal_ask(question, line, sizeof(line)) || (strcmp(line, "y") != 0 && strcmp(line, "yes") != 0))
             return err_set(err, ERR_CANCELLED, "nothing was signed");
     }
-    return answer_give(&d->rounds, m, is_yes, d->wishes.comment, d->as_json, err);
+    return answer_submit(&d->client, m, is_yes, d->options.comment, d->as_json, err);
 }
 
-static int find_mine(struct approve_run *d, struct matter **ret, struct err *err)
+static int find_mine(struct approve_run *d, struct inbox_item **ret, struct err *err)
 {
     if (!asks_first(d) && strlen(d->id) != APPROVAL_SHORT_ID_LEN)
         return err_set(err, ERR_USAGE, "without a terminal the whole id is needed, %u characters",
                        APPROVAL_SHORT_ID_LEN);
-    int rc = docket_find(&d->docket, d->id, ret, err);
+    int rc = inbox_find(&d->inbox, d->id, ret, err);
     if (rc != 0 && !d->as_json)
         say_gaps(d);
     TRY(rc);
-    return (*ret)->me != NULL ? 0 : err_set(err, ERR_APPROVALS, "%s: %s", (*ret)->id, (*ret)->bar);
+    return (*ret)->me != NULL ? 0 : err_set(err, ERR_APPROVALS, "%s: %s", (*ret)->id, (*ret)->obstacle);
 }
 
-static bool has_signed(const struct matter *m)
+static bool has_signed(const struct inbox_item *m)
 {
     for (size_t i = 0; i < m->tally.count; i++)
         if (strcmp(m->tally.yes[i]->signer.name, m->me->key.name) == 0)
@@ -191,33 +191,33 @@ static bool has_signed(const struct matter *m)
 /* A yes may be given again, for a member that missed it. */
 static int do_yes(struct approve_run *d, struct err *err)
 {
-    struct matter *m = NULL;
+    struct inbox_item *m = NULL;
     TRY(find_mine(d, &m, err));
-    if (m->bar != NULL && (m->tally.no != NULL || !has_signed(m)))
-        return err_set(err, m->tally.no != NULL ? ERR_REFUSED : ERR_APPROVALS, "%s: %s", m->id, m->bar);
+    if (m->obstacle != NULL && (m->tally.no != NULL || !has_signed(m)))
+        return err_set(err, m->tally.no != NULL ? ERR_REFUSED : ERR_APPROVALS, "%s: %s", m->id, m->obstacle);
     return give(d, m, true, err);
 }
 
 static int do_no(struct approve_run *d, struct err *err)
 {
-    struct matter *m = NULL;
+    struct inbox_item *m = NULL;
     TRY(find_mine(d, &m, err));
     return give(d, m, false, err);
 }
 
 static int do_withdraw(struct approve_run *d, struct err *err)
 {
-    struct matter *m = NULL;
+    struct inbox_item *m = NULL;
     TRY(find_mine(d, &m, err));
-    if (!matter_is_standing(m))
+    if (!inbox_item_is_standing(m))
         return err_set(err, ERR_USAGE, "%s is a request: refuse it with `enfilade approve no`", m->id);
     return give(d, m, false, err);
 }
 
 static int do_standing(struct approve_run *d, struct err *err)
 {
-    struct matter m;
-    TRY(standing_draft(&d->wishes, &d->rounds, &m, err));
+    struct inbox_item m;
+    TRY(standing_draft(&d->options, &d->client, &m, err));
     TRY(give(d, &m, true, err));
     if (m.c.terms->count > 1 && !d->as_json)
         (void)printf("It holds once %u more of %s have run `enfilade approve yes %s`.\n", m.c.terms->count - 1,
@@ -228,17 +228,17 @@ static int do_standing(struct approve_run *d, struct err *err)
 /* ---- watching */
 
 struct seen { /* ids that were shown; the oldest makes room */
-    char id[2 * DOCKET_MAX][APPROVAL_SHORT_ID_LEN + 1];
+    char id[2 * INBOX_MAX][APPROVAL_SHORT_ID_LEN + 1];
     size_t count;
     uint8_t gaps[HASH_LEN]; /* of what was last said on stderr */
 };
 
-static struct matter *next_unseen(const struct docket *docket, struct seen *seen)
+static struct inbox_item *next_unseen(const struct inbox *inbox, struct seen *seen)
 {
     const size_t max = sizeof(seen->id) / sizeof(seen->id[0]);
-    for (size_t i = 0; i < docket->count; i++) {
-        struct matter *m = docket->matters[i];
-        bool is_new = m->bar == NULL && m->is_awaited;
+    for (size_t i = 0; i < inbox->count; i++) {
+        struct inbox_item *m = inbox->items[i];
+        bool is_new = m->obstacle == NULL && m->is_awaited;
         for (size_t k = 0; is_new && k < seen->count && k < max; k++)
             is_new = strcmp(seen->id[k], m->id) != 0;
         if (is_new) {
@@ -264,7 +264,7 @@ static bool ask_why_not(approval_string ret)
 }
 
 /* False: the input has ended. */
-static bool ask_about(struct approve_run *d, const struct matter *m)
+static bool ask_about(struct approve_run *d, const struct inbox_item *m)
 {
     struct err err = {0};
     char line[16];
@@ -278,7 +278,7 @@ static bool ask_about(struct approve_run *d, const struct matter *m)
         return false;
     if (m->until_ms <= now_ms())
         err_set(&err, ERR_EXPIRED, "its time was up before you answered");
-    if (err.code != 0 || answer_give(&d->rounds, m, is_yes, is_yes ? d->wishes.comment : words, false, &err) != 0)
+    if (err.code != 0 || answer_submit(&d->client, m, is_yes, is_yes ? d->options.comment : words, false, &err) != 0)
         (void)cli_fail(&err, false);
     return true;
 }
@@ -299,13 +299,13 @@ static void say_new_gaps(const struct approve_run *d, const struct err *trouble,
 }
 
 /* False: nobody reads or answers any more. */
-static bool present(struct approve_run *d, struct matter *m)
+static bool present(struct approve_run *d, struct inbox_item *m)
 {
     if (d->as_json) {
         print_json(&m, 1, false);
     } else {
         (void)printf("%s\n", asks_first(d) ? "\a" : "");
-        card_print(m);
+        display_print(m);
     }
     return fflush(stdout) == 0 && ferror(stdout) == 0 && (!asks_first(d) || ask_about(d, m));
 }
@@ -317,10 +317,10 @@ static int do_watch(struct approve_run *d, struct err *err)
     struct err trouble = {0};
     (void)fputs("enfilade: watching for requests; ^C ends it\n", stderr);
     while (trouble.code != ERR_APPROVALS && trouble.code != ERR_REVOKED && err_exit(trouble.code) != EXIT_USAGE) {
-        struct matter *m = trouble.code == 0 ? next_unseen(&d->docket, &seen) : NULL;
+        struct inbox_item *m = trouble.code == 0 ? next_unseen(&d->inbox, &seen) : NULL;
         say_new_gaps(d, &trouble, &seen);
         if (m == NULL)
-            rounds_wait(&d->rounds);
+            board_client_wait(&d->client);
         else if (!present(d, m))
             return 0;
         trouble = (struct err){0};
@@ -335,7 +335,7 @@ static int do_key(struct approve_run *d, struct err *err)
 {
     struct note_key key;
     struct buf out;
-    if (strlen(d->name) > NAME_MAX_LEN || note_key_make(d->name, d->pen.public, &key) != 0)
+    if (strlen(d->name) > NAME_MAX_LEN || note_key_make(d->name, d->user_key.public, &key) != 0)
         return err_set(err, ERR_USAGE, "--name: at most %d ASCII characters, without spaces and '+'", NAME_MAX_LEN);
     buf_init(&out, APPROVAL_MAX);
     note_key_text(&key, &out);
@@ -348,15 +348,15 @@ typedef int (*deed)(struct approve_run *d, struct err *err);
 
 static int run(struct approve_run *d, deed act, struct err *err)
 {
-    struct rounds *r = &d->rounds;
+    struct board_client *r = &d->client;
     TRY(secret_setup(err));
     if (act != do_key)
         TRY(config_load(cli_config(d->config_path), &d->config, err));
-    TRY(pen_open(&d->place, &d->pen, err));
+    TRY(user_key_open(&d->key_source, &d->user_key, err));
     if (act == do_key)
         return act(d, err);
     r->config = d->config;
-    r->pen = &d->pen;
+    r->user_key = &d->user_key;
     if (loop_new(&r->loop) != 0)
         return err_set(err, ERR_NOMEM, "no event loop");
     TRY(depot_open(d->config, r->loop, true, &r->depot, err));
@@ -368,7 +368,7 @@ static int run(struct approve_run *d, deed act, struct err *err)
 /* NULL: wrong use, and *ret_why says what is right. */
 static deed choose(struct approve_run *d, const struct cli_list *words, const char **ret_why)
 {
-    const struct standing_wishes *w = &d->wishes;
+    const struct standing_options *w = &d->options;
     const struct {
         const char *word, *usage;
         deed act;
@@ -398,16 +398,16 @@ static deed choose(struct approve_run *d, const struct cli_list *words, const ch
 
 static int parse_and_run(struct approve_run *d, int argc, char **argv)
 {
-    struct standing_wishes *w = &d->wishes;
+    struct standing_options *w = &d->options;
     struct cli_list words = {.count = 0};
     struct err err = {0};
     const char *usage = "";
     const struct cli_option options[] = {{"config", .value = &d->config_path},
-                                         {"key", .value = &d->place.key},
-                                         {"module", .value = &d->place.module},
-                                         {"token", .value = &d->place.token},
-                                         {"key-label", .value = &d->place.label},
-                                         {"pin-file", .value = &d->place.pin_file},
+                                         {"key", .value = &d->key_source.key},
+                                         {"module", .value = &d->key_source.module},
+                                         {"token", .value = &d->key_source.token},
+                                         {"key-label", .value = &d->key_source.label},
+                                         {"pin-file", .value = &d->key_source.pin_file},
                                          {"name", .value = &d->name},
                                          {"comment", .value = &w->comment},
                                          {"operation", .value = &w->operation},
@@ -432,8 +432,8 @@ static int parse_and_run(struct approve_run *d, int argc, char **argv)
     if (unicode_line_encode(bytes_str(w->comment), d->comment, &err) != 0)
         return cli_usage("--comment: %s", err.text);
     w->comment = w->comment != NULL ? d->comment : NULL;
-    if (d->place.key == NULL && d->place.module == NULL)
-        d->place.key = getenv("ENFILADE_APPROVER_KEY");
+    if (d->key_source.key == NULL && d->key_source.module == NULL)
+        d->key_source.key = getenv("ENFILADE_APPROVER_KEY");
     return run(d, act, &err) == 0 ? EXIT_DONE : cli_fail(&err, d->as_json);
 }
 
@@ -441,12 +441,12 @@ int verb_approve(int argc, char **argv)
 {
     static struct approve_run d;
     int exit_code = parse_and_run(&d, argc, argv);
-    docket_done(&d.docket);
-    rounds_close(&d.rounds);
-    if (d.rounds.depot != NULL)
-        depot_close(d.rounds.depot);
-    loop_free(d.rounds.loop, CLOSE_MS);
+    inbox_done(&d.inbox);
+    board_client_close(&d.client);
+    if (d.client.depot != NULL)
+        depot_close(d.client.depot);
+    loop_free(d.client.loop, CLOSE_MS);
     config_free(d.config);
-    pen_close(&d.pen);
+    user_key_close(&d.user_key);
     return exit_code;
 }

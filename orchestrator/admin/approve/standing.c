@@ -23,7 +23,7 @@ static void look_at(void *arg, struct document *d)
         s->found = d;
 }
 
-static int find_envelope(const struct standing_wishes *w, struct rounds *r, const struct document **ret,
+static int find_envelope(const struct standing_options *w, struct board_client *r, const struct document **ret,
                          struct err *err)
 {
     const struct client_operation *known = config_operation(r->config, w->operation);
@@ -37,7 +37,7 @@ static int find_envelope(const struct standing_wishes *w, struct rounds *r, cons
     size_t next = 0;
     do {
         if (s.id[0] != '\0')
-            rounds_fetch(r->stops[next], &want, 1);
+            board_client_fetch(r->nodes[next], &want, 1);
         shelf_each(depot_shelf(r->depot), look_at, &s);
     } while (s.found == NULL && ++next < r->count);
     if (s.found == NULL || s.are_several)
@@ -49,7 +49,7 @@ static int find_envelope(const struct standing_wishes *w, struct rounds *r, cons
 }
 
 /* Of stages with one name in several templates, that of the first. */
-static int find_stage(const struct standing_wishes *w, const struct document *envelope, struct matter *m,
+static int find_stage(const struct standing_options *w, const struct document *envelope, struct inbox_item *m,
                       const struct envelope_stage **ret, struct err *err)
 {
     for (size_t i = 0; m->policy != NULL && i < envelope->envelope.sharing_count; i++) {
@@ -76,7 +76,7 @@ static int find_stage(const struct standing_wishes *w, const struct document *en
     return 0;
 }
 
-static int read_limits(const struct standing_wishes *w, const struct approvals_terms *terms, struct approval *a,
+static int read_limits(const struct standing_options *w, const struct approvals_terms *terms, struct approval *a,
                        struct err *err)
 {
     uint64_t span_ms = 0;
@@ -120,12 +120,12 @@ static bool is_listed(const struct cli_list *list, const char *name)
 
 /* Unless told otherwise, so that every use can be had: all members where one is enough, else just as many as are
  * needed. */
-static int divide(const struct cli_list *nodes, const struct rounds *r, const struct envelope_stage *stage,
+static int divide(const struct cli_list *nodes, const struct board_client *r, const struct envelope_stage *stage,
                   struct approval *a, struct err *err)
 {
     size_t count = 0, most = nodes->count > 0 || stage->need == 1 ? stage->count : stage->need;
     for (size_t i = 0; i < stage->count && count < most; i++) {
-        const struct stop *s = rounds_find(r, stage->members[i].node);
+        const struct board_node *s = board_client_find(r, stage->members[i].node);
         if (nodes->count > 0 ? is_listed(nodes, stage->members[i].node) : s != NULL && s->board != NULL)
             memcpy(a->shares[count++].node, stage->members[i].node, sizeof(name_text));
     }
@@ -141,20 +141,20 @@ static int divide(const struct cli_list *nodes, const struct rounds *r, const st
     return 0;
 }
 
-int standing_draft(const struct standing_wishes *w, struct rounds *r, struct matter *ret, struct err *err)
+int standing_draft(const struct standing_options *w, struct board_client *r, struct inbox_item *ret, struct err *err)
 {
     const struct document *envelope = NULL;
     const struct envelope_stage *stage = NULL;
     struct approval *a = &ret->c.asked;
     struct buf text;
     TRY(find_envelope(w, r, &envelope, err));
-    *ret = (struct matter){.policy =
-                               shelf_policy_in_force(depot_shelf(r->depot), bytes_str(envelope->envelope.policy_name)),
-                           .c.asked.kind = APPROVAL_STANDING};
+    *ret = (struct inbox_item){
+        .policy = shelf_policy_in_force(depot_shelf(r->depot), bytes_str(envelope->envelope.policy_name)),
+        .c.asked.kind = APPROVAL_STANDING};
     TRY(find_stage(w, envelope, ret, &stage, err));
     TRY(read_limits(w, ret->c.terms, a, err));
     for (size_t i = 0; w->devices.count > 0 && i < r->count; i++)
-        rounds_fetch_parts(r->stops[i], &(struct depot_parts){.needs_all = true});
+        board_client_fetch_parts(r->nodes[i], &(struct depot_parts){.needs_all = true});
     TRY(read_devices(&w->devices, depot_shelf(r->depot), a, err));
     TRY(divide(&w->nodes, r, stage, a, err));
     memcpy(a->network, envelope->network, sizeof(a->network));
@@ -173,7 +173,7 @@ int standing_draft(const struct standing_wishes *w, struct rounds *r, struct mat
     approval_short_id(a, ret->id);
     ret->c.need = stage->need;
     ret->until_ms = a->expires_ms;
-    ret->me = approver_by_key(ret->c.terms->set, r->pen->public);
+    ret->me = approver_by_key(ret->c.terms->set, r->user_key->public);
     return ret->me != NULL ? 0
                            : err_set(err, ERR_APPROVALS, "you are not of %s, who approve at stage %s", ret->c.terms->of,
                                      stage->name);

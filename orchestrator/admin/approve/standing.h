@@ -2,15 +2,16 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_APPROVE_STANDING_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_APPROVE_STANDING_H
 
-#include "orchestrator/admin/approve/docket.h"
+#include "orchestrator/admin/approve/inbox.h"
 #include "orchestrator/cli/cli.h"
 
-struct standing_wishes { /* each may be NULL, or empty */
+struct standing_options { /* each may be NULL, or empty */
     const char *operation, *secret, *stage, *uses, *until, *comment;
     struct cli_list devices, nodes;
 };
 
 /* The docket is filled; *ret borrows from the shelf. ERR_USAGE, ERR_NOT_FOUND, ERR_UNAVAILABLE. */
-MUST_CHECK int standing_draft(const struct standing_wishes *w, struct rounds *r, struct matter *ret, struct err *err);
+MUST_CHECK int standing_draft(const struct standing_options *w, struct board_client *r, struct inbox_item *ret,
+                              struct err *err);
 
 #endif

@@ -2,16 +2,16 @@
 #include "orchestrator/admin/device/chip_option.h"
 #include "common/evidence/chip.h"
 #include "orchestrator/cli/cli.h"
-#include "orchestrator/evidence/exhibit.h"
+#include "orchestrator/evidence/evidence_file.h"
 #include <string.h>
 
-static int read_evidence(const char *path, struct exhibit *x, struct device *to, struct err *err)
+static int read_evidence(const char *path, struct evidence_file *x, struct device *to, struct err *err)
 {
     struct err why = {.code = 0};
-    TRY(exhibit_open(x, path, NULL, err));
+    TRY(evidence_file_open(x, path, NULL, err));
     if (x->folder != NULL)
-        TRY(exhibit_trust(x, err));
-    struct verification q = exhibit_inquiry(x, cli_now_s_ms(), &why);
+        TRY(evidence_file_trust(x, err));
+    struct verification q = evidence_file_inquiry(x, cli_now_s_ms(), &why);
     bool is_verified = evidence_verify(x->format, &q) == 0;
     bool is_named = chip_take(x->format, &q.claims, to);
     claims_done(&q.claims);
@@ -33,11 +33,11 @@ static int read_id(const char *hex, struct device *to, struct err *err)
 
 int chip_option_read(const char *given, struct device *to, struct err *err)
 {
-    struct exhibit x = {.format = NULL};
+    struct evidence_file x = {.format = NULL};
     if (given == NULL)
         return 0;
     bool is_hex = given[strspn(given, "0123456789abcdefABCDEF")] == '\0';
     int rc = is_hex ? read_id(given, to, err) : read_evidence(given, &x, to, err);
-    exhibit_close(&x);
+    evidence_file_close(&x);
     return rc != 0 ? err_wrap(err, rc, "--chip") : 0;
 }

@@ -10,7 +10,7 @@
     "                     that `enfilade device evidence` wrote there, or the id in hex\n"
 
 /* Sets the device's chip; NULL leaves it. The evidence need not verify: its vendor's collateral may
- * be at the nodes only. ERR_USAGE, exhibit_open's errors. */
+ * be at the nodes only. ERR_USAGE, evidence_file_open's errors. */
 MUST_CHECK int chip_option_read(const char *given, struct device *to, struct err *err);
 
 #endif

@@ -3,10 +3,10 @@
 #include "common/net/identity.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/device/chip_option.h"
+#include "orchestrator/admin/device/device_bulk.h"
 #include "orchestrator/admin/device/device_evidence.h"
 #include "orchestrator/admin/device/enroll.h"
-#include "orchestrator/admin/device/fleet.h"
-#include "orchestrator/admin/device/prove.h"
+#include "orchestrator/admin/device/tpm_proof.h"
 #include "orchestrator/admin/device/vouch.h"
 #include "orchestrator/admin/document/ceremony.h"
 #include "orchestrator/base/words.h"
@@ -32,7 +32,7 @@ static const char help[] =
     "              compares, certifies the device key, writes the next inventory's text\n"
     "\n"
     "For the TPM (step by step: --ek-roots in step 2, --ak in 1 and 3, the others in "
-    "1):\n" PROVE_HELP "For a TEE (step by step: in step 4):\n" CHIP_OPTION_HELP "\n"
+    "1):\n" TPM_PROOF_HELP "For a TEE (step by step: in step 4):\n" CHIP_OPTION_HELP "\n"
     "enfilade device renew --id ID --network DIR\n"
     "    a new certificate for DIR/devices/ID/device.pem: same key, id and inventory, for a year\n"
     "enfilade device renew CERTIFICATE --ca-cert FILE --ca-key FILE [--out FILE]\n"
@@ -61,7 +61,7 @@ static const char help[] =
 
 struct given {
     const char *id, *network, *out, *ca_cert, *ca_key, *inventory, *key, *secret, *certificate, *inventory_out, *chip;
-    struct prove_options tpm;
+    struct tpm_proof_options tpm;
     struct cli_list words;
     bool takes_chip;
 };
@@ -79,7 +79,7 @@ static int parse(int argc, char **argv, struct given *g)
                                          {"certificate", .value = &g->certificate},
                                          {"inventory-out", .value = &g->inventory_out},
                                          {"chip", .value = &g->chip},
-                                         PROVE_OPTIONS(g->tpm)};
+                                         TPM_PROOF_OPTIONS(g->tpm)};
     int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g->words);
     if (code == CLI_GO && g->chip != NULL && !g->takes_chip)
         return cli_usage("--chip belongs to `device enroll local` and `device enroll accept`");
@@ -116,7 +116,7 @@ static int prove_and_name(const struct given *g, struct device *d, struct err *e
     TRY(cli_value(text_name(g->id, "--id", err), err));
     words_copy(d->id, sizeof(d->id), g->id);
     TRY(chip_option_read(g->chip, d, err));
-    return prove_local(&g->tpm, d, err);
+    return tpm_proof_local(&g->tpm, d, err);
 }
 
 /* In the network c or, without one, as the text that follows `old`, in the file `out`. */
@@ -129,7 +129,7 @@ static int enrol_one(const struct given *g, struct ceremony *c, const struct doc
     const struct device_changes changes = {.enrolled = buf_view(&row)};
     int rc = !buf_ok(&row) ? err_set(err, ERR_NOMEM, "out of memory")
              : c != NULL   ? ceremony_inventory(c, changes, err)
-                           : fleet_write_next(old, g->inventory, changes, out, err);
+                           : device_bulk_write_next(old, g->inventory, changes, out, err);
     buf_done(&row);
     return rc;
 }
@@ -202,7 +202,7 @@ static int make_request(const struct given *g, struct err *err)
     words_copy(f.id, sizeof(f.id), g->id);
     int rc = cli_value(text_name(g->id, "--id", err), err);
     if (rc == 0)
-        rc = prove_request(&g->tpm, &f, err);
+        rc = tpm_proof_request(&g->tpm, &f, err);
     if (rc == 0)
         rc = identity_key_new(&key);
     if (rc == 0)
@@ -242,7 +242,7 @@ static int make_challenge(const struct given *g, struct err *err)
     enroll_file_init(&kept);
     int rc = enroll_file_read(g->words.at[0], "request", &request, err);
     if (rc == 0)
-        rc = prove_challenge(&g->tpm, &request, &out, &secret, err);
+        rc = tpm_proof_challenge(&g->tpm, &request, &out, &secret, err);
     if (rc == 0) {
         words_copy(out.id, sizeof(out.id), request.id);
         words_copy(kept.id, sizeof(kept.id), request.id);
@@ -282,7 +282,7 @@ static int make_answer(const struct given *g, struct err *err)
     enroll_file_init(&out);
     int rc = enroll_file_read(g->words.at[0], "challenge", &challenge, err);
     if (rc == 0)
-        rc = prove_answer(&g->tpm, &challenge, &secret, err);
+        rc = tpm_proof_answer(&g->tpm, &challenge, &secret, err);
     if (rc == 0) {
         words_copy(out.id, sizeof(out.id), challenge.id);
         buf_put(&out.secret, secret_borrow(secret));
@@ -322,7 +322,7 @@ static int accept_files(const struct given *g, const struct enroll_file *request
     if (!same)
         return err_set(err, ERR_EVIDENCE, "the answer does not prove that this TPM holds the keys of the request");
     if (g->tpm.roots.count > 0)
-        TRY(prove_vendor(&g->tpm, request, err));
+        TRY(tpm_proof_check_vendor(&g->tpm, request, err));
     memcpy(d.id, request->id, sizeof(d.id));
     sha256(buf_view(&request->spki), d.key_hash);
     sha256(buf_view(&request->ak), d.ak_hash);
@@ -368,7 +368,7 @@ static int enroll(int argc, char **argv)
 {
     static const struct cli_sub subs[] = {{"local", enroll_local},         {"request", enroll_request},
                                           {"challenge", enroll_challenge}, {"answer", enroll_answer},
-                                          {"accept", enroll_accept},       {"many", fleet_enroll}};
+                                          {"accept", enroll_accept},       {"many", device_bulk_enroll}};
     return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
 }
 
@@ -416,9 +416,10 @@ static int renew(int argc, char **argv)
 
 int verb_device(int argc, char **argv)
 {
-    static const struct cli_sub subs[] = {
-        {"enroll", enroll},           {"renew", renew},      {"list", fleet_list},         {"compact", fleet_compact},
-        {"describe", vouch_describe}, {"vouch", vouch_sign}, {"evidence", device_evidence}};
+    static const struct cli_sub subs[] = {{"enroll", enroll},           {"renew", renew},
+                                          {"list", device_bulk_list},   {"compact", device_bulk_compact},
+                                          {"describe", vouch_describe}, {"vouch", vouch_sign},
+                                          {"evidence", device_evidence}};
     (void)setenv("TSS2_LOG", "all+NONE", 0); /* our error has the TPM's words */
     return cli_dispatch(argc, argv, subs, sizeof(subs) / sizeof(subs[0]), help);
 }

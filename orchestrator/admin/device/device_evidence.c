@@ -3,7 +3,7 @@
 #include "common/base/file.h"
 #include "common/base/rng.h"
 #include "orchestrator/attest/attesters.h"
-#include "orchestrator/attest/parts.h"
+#include "orchestrator/attest/evidence_dir.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
 #include <ctype.h>
@@ -171,7 +171,7 @@ static int write_piece(struct writing *w, const struct msg_piece *piece, struct 
         (void)snprintf(number, sizeof(number), "-%u", w->count);
     if (snprintf(folder, sizeof(folder), "%s/%s%s", w->g->out, w->format, number) >= PATH_MAX)
         return err_set(err, ERR_USAGE, "--out: the path is too long");
-    TRY(parts_write(piece, folder, err));
+    TRY(evidence_dir_write(piece, folder, err));
     if (!w->g->json) {
         buf_printf(w->json.out, "%s\n", folder);
         return 0;
@@ -238,8 +238,8 @@ int device_evidence(int argc, char **argv)
 {
     struct given g = {0};
     const struct cli_option options[] = {
-        {"out", .value = &g.out},   {"config", .value = &g.config},  {"attester", .value = &g.kind},
-        {"set", .list = &g.set},   {"format", .list = &g.formats}, {"pcrs", .list = &g.pcrs},
+        {"out", .value = &g.out},   {"config", .value = &g.config}, {"attester", .value = &g.kind},
+        {"set", .list = &g.set},    {"format", .list = &g.formats}, {"pcrs", .list = &g.pcrs},
         {"bind", .value = &g.bind}, {"json", .flag = &g.json},      {"boot-age", .flag = &g.boot_age}};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g.words);
     if (exit_code != CLI_GO)

@@ -2,7 +2,7 @@
 #include "orchestrator/admin/device/vouch.h"
 #include "common/base/file.h"
 #include "common/documents/voucher.h"
-#include "orchestrator/admin/approve/pen.h"
+#include "orchestrator/admin/approve/user_key.h"
 #include "orchestrator/admin/document/device_table.h"
 #include "orchestrator/cli/cli.h"
 #include <limits.h>
@@ -31,11 +31,11 @@ static const char help[] =
 
 struct signing {
     const char *table, *network, *name, *out, *expires;
-    struct pen_place place;
+    struct user_key_source key_source;
 
     uint64_t expires_ms;
     struct buf rows;
-    struct pen pen;
+    struct user_key user_key;
     struct note_key signer;
 };
 
@@ -49,8 +49,8 @@ static int write_voucher(const struct signing *s, const struct device *d, struct
     buf_init(&text, VOUCHERS_LEN_MAX);
     buf_init(&note, VOUCHERS_LEN_MAX);
     voucher_text(s->network, d, s->expires_ms, &text);
-    int rc =
-        buf_ok(&text) ? pen_sign(&s->pen, buf_view(&text), signature, err) : err_set(err, ERR_NOMEM, "out of memory");
+    int rc = buf_ok(&text) ? user_key_sign(&s->user_key, buf_view(&text), signature, err)
+                           : err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0)
         rc = note_add(buf_view(&text), &s->signer, signature, &note, err);
     if (rc == 0)
@@ -72,8 +72,8 @@ static int prepare(struct signing *s, struct err *err)
     }
     TRY(device_table_read(s->table, true, &s->rows, &count, err));
     TRY(secret_setup(err));
-    TRY(pen_open(&s->place, &s->pen, err));
-    if (note_key_make(s->name, s->pen.public, &s->signer) != 0)
+    TRY(user_key_open(&s->key_source, &s->user_key, err));
+    if (note_key_make(s->name, s->user_key.public, &s->signer) != 0)
         return err_set(err, ERR_USAGE, "--name: give the key's name alone, without + or blanks");
     return file_make_folder(s->out, 0755, err);
 }
@@ -107,11 +107,11 @@ int vouch_sign(int argc, char **argv)
                                          {"name", .value = &s.name},
                                          {"out", .value = &s.out},
                                          {"expires", .value = &s.expires},
-                                         {"key", .value = &s.place.key},
-                                         {"module", .value = &s.place.module},
-                                         {"token", .value = &s.place.token},
-                                         {"key-label", .value = &s.place.label},
-                                         {"pin-file", .value = &s.place.pin_file}};
+                                         {"key", .value = &s.key_source.key},
+                                         {"module", .value = &s.key_source.module},
+                                         {"token", .value = &s.key_source.token},
+                                         {"key-label", .value = &s.key_source.label},
+                                         {"pin-file", .value = &s.key_source.pin_file}};
     int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (code != CLI_GO)
         return code;
@@ -119,7 +119,7 @@ int vouch_sign(int argc, char **argv)
         return cli_usage("device vouch: TABLE, --network, --key, --name and --out");
     s.table = words.at[0];
     int rc = sign_all(&s, &err);
-    pen_close(&s.pen);
+    user_key_close(&s.user_key);
     buf_done(&s.rows);
     return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
 }

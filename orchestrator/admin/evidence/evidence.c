@@ -1,7 +1,7 @@
 /* evidence: the verb `evidence`, with `show`. */
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/evidence/verify.h"
-#include "orchestrator/evidence/exhibit.h"
+#include "orchestrator/evidence/evidence_file.h"
 #include <jansson.h>
 #include <string.h>
 
@@ -59,16 +59,16 @@ static int show(int argc, char **argv)
     if (words.count != 1)
         return cli_usage("evidence show needs one file");
     struct err err = {.code = 0};
-    struct exhibit x = {.format = NULL};
-    struct verification q = exhibit_inquiry(&x, cli_now_s_ms(), &err);
-    if (exhibit_open(&x, words.at[0], NULL, &err) != 0 || evidence_verify(x.format, &q) == ERR_NOMEM)
+    struct evidence_file x = {.format = NULL};
+    struct verification q = evidence_file_inquiry(&x, cli_now_s_ms(), &err);
+    if (evidence_file_open(&x, words.at[0], NULL, &err) != 0 || evidence_verify(x.format, &q) == ERR_NOMEM)
         code = cli_fail(&err, json);
     else if (json)
         code = verify_print(json_object(), x.format, &q.claims) ? EXIT_DONE : EXIT_INTERNAL;
     else
         code = show_words(x.format, &q.claims);
     claims_done(&q.claims);
-    exhibit_close(&x);
+    evidence_file_close(&x);
     return code;
 }
 

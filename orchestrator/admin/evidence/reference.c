@@ -2,9 +2,9 @@
 #include "orchestrator/admin/evidence/reference.h"
 #include "common/evidence/boot_pcrs.h"
 #include "common/evidence/suggest.h"
-#include "orchestrator/admin/evidence/wanted.h"
+#include "orchestrator/admin/evidence/expectation.h"
 #include "orchestrator/cli/cli.h"
-#include "orchestrator/evidence/exhibit.h"
+#include "orchestrator/evidence/evidence_file.h"
 #include <fnmatch.h>
 #include <jansson.h>
 #include <string.h>
@@ -27,7 +27,7 @@ struct request {
     const char *format, *at;
     bool trust_given;
     uint64_t now_ms;
-    struct exhibit x;
+    struct evidence_file x;
     struct buf out;
 };
 
@@ -41,11 +41,11 @@ static void write_warning(void *out, const char *code, const char *subject, cons
 /* A factor that still lacks a key cannot be read; `policy lint` gives the same warnings later. */
 static void write_warnings(struct buf *out)
 {
-    struct wanted w = {.policy = NULL};
+    struct expectation w = {.policy = NULL};
     struct err unread = {.code = 0};
-    if (wanted_parse(&w, buf_view(out), "factor", &unread) == 0)
+    if (expectation_parse(&w, buf_view(out), "factor", &unread) == 0)
         boot_pcrs_check(&w.reference, write_warning, out);
-    wanted_done(&w);
+    expectation_done(&w);
 }
 
 /* Takes values. */
@@ -86,9 +86,9 @@ static void write_hints(const struct evidence_format *f, const struct claims *c,
 static int of_evidence(struct request *r, struct err *err)
 {
     const struct evidence_format *f = r->x.format;
-    struct verification q = exhibit_inquiry(&r->x, r->now_ms, err);
+    struct verification q = evidence_file_inquiry(&r->x, r->now_ms, err);
     if (r->trust_given)
-        TRY(exhibit_trust(&r->x, err));
+        TRY(evidence_file_trust(&r->x, err));
     if (evidence_verify(f, &q) != 0)
         fprintf(stderr, "enfilade: these values are not verified: %s\n", err->text);
     int rc = write_factor(r, f, suggest_of_claims(f, &q.claims), err);
@@ -115,20 +115,20 @@ static int write_reference(struct request *r, struct err *err)
     const char *path = r->from.at[0];
     const struct evidence_format *f;
     struct bytes text;
-    TRY(wanted_format(r->format, &f, err));
-    TRY(wanted_time(r->at, &r->now_ms, err));
+    TRY(expectation_format(r->format, &f, err));
+    TRY(expectation_time(r->at, &r->now_ms, err));
     if (fnmatch("*.@(xml|swidtag)", path, FNM_EXTMATCH | FNM_CASEFOLD) == 0)
-        return wanted_of_manifests(r->from.at, r->now_ms, &r->out, err);
+        return expectation_from_manifests(r->from.at, r->now_ms, &r->out, err);
     if (r->from.count > 1)
         return err_set(err, ERR_USAGE, "--from: only manifests can be given several times");
-    int rc = exhibit_open(&r->x, path, NULL, err);
+    int rc = evidence_file_open(&r->x, path, NULL, err);
     if (rc == 0 && f != NULL && f != r->x.format)
         return err_set(err, ERR_USAGE, "%s is of format %s, not %s", path, r->x.format->name, f->name);
     if (rc != ERR_USAGE || r->x.folder != NULL)
         return rc == 0 ? of_evidence(r, err) : rc;
     if (f == NULL)
         return err_set(err, rc, "%s: no evidence of a known format; a computed measurement needs --format", path);
-    TRY(exhibit_read(&r->x, path, &text, err));
+    TRY(evidence_file_read(&r->x, path, &text, err));
     TRY(check_text(path, text, err));
     return write_factor(r, f, suggest_of_text(f, text), err);
 }
@@ -152,6 +152,6 @@ int policy_reference(int argc, char **argv)
     buf_init(&r.out, SUGGEST_MAX);
     code = write_reference(&r, &err) == 0 ? cli_print(&r.out) : cli_fail(&err, false);
     buf_done(&r.out);
-    exhibit_close(&r.x);
+    evidence_file_close(&r.x);
     return code;
 }

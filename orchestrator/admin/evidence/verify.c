@@ -2,9 +2,9 @@
 #include "orchestrator/admin/evidence/verify.h"
 #include "common/evidence/kit/jose.h"
 #include "common/evidence/suggest.h"
-#include "orchestrator/admin/evidence/wanted.h"
+#include "orchestrator/admin/evidence/expectation.h"
 #include "orchestrator/cli/cli.h"
-#include "orchestrator/evidence/exhibit.h"
+#include "orchestrator/evidence/evidence_file.h"
 #include <string.h>
 
 static const char help[] = "enfilade evidence verify --format F --at UNIX [options] DIR\n"
@@ -36,8 +36,8 @@ struct trial {
 
     struct match_overrides overrides;
     struct bytes nonce;
-    struct exhibit x;
-    struct wanted wanted;
+    struct evidence_file x;
+    struct expectation wanted;
     struct message *items;
     struct verification q;
     struct err err;
@@ -93,7 +93,7 @@ static int read_nonce(struct trial *t)
 
 static int read_policy(struct trial *t)
 {
-    TRY(wanted_read(&t->wanted, t->policy, &t->err));
+    TRY(expectation_read(&t->wanted, t->policy, &t->err));
     if (!evidence_is_asked(&t->wanted.all, t->x.format))
         return err_set(&t->err, ERR_USAGE, "%s asks for no evidence of format %s", t->policy, t->format);
     if (evidence_anchors(&t->wanted.all, t->x.format, &t->x.anchors) != 0)
@@ -104,12 +104,12 @@ static int read_policy(struct trial *t)
 static int prepare(struct trial *t, const char *folder)
 {
     const struct evidence_format *f;
-    t->q = exhibit_inquiry(&t->x, 0, &t->err);
+    t->q = evidence_file_inquiry(&t->x, 0, &t->err);
     t->overrides.tcb = t->tcb.at;
     t->overrides.tcb_count = t->tcb.count;
-    TRY(wanted_format(t->format, &f, &t->err));
-    TRY(wanted_time(t->at, &t->q.now_ms, &t->err));
-    TRY(exhibit_open(&t->x, folder, f, &t->err));
+    TRY(expectation_format(t->format, &f, &t->err));
+    TRY(expectation_time(t->at, &t->q.now_ms, &t->err));
+    TRY(evidence_file_open(&t->x, folder, f, &t->err));
     if (t->vmpl != NULL)
         TRY(text_u64(t->vmpl, "--allow-vmpl", 0, 3, &t->overrides.vmpl, &t->err));
     if (t->nonce_hex != NULL)
@@ -120,7 +120,7 @@ static int prepare(struct trial *t, const char *folder)
         TRY(read_items(t));
     if (t->overrides.no_collateral)
         t->q.collateral = (struct collateral){NULL, NULL};
-    return t->trust_given ? exhibit_trust(&t->x, &t->err) : 0;
+    return t->trust_given ? evidence_file_trust(&t->x, &t->err) : 0;
 }
 
 static int note(struct trial *t, enum check passed, enum check failed, const struct explanation *found)
@@ -162,18 +162,18 @@ static int judge_tree(struct trial *t, const struct factor *f)
 
 static int judge_manifest(struct trial *t, const char *path)
 {
-    struct wanted w = {.policy = NULL};
+    struct expectation w = {.policy = NULL};
     struct explanation found = {"", ""};
     struct buf text;
     buf_init(&text, SUGGEST_MAX);
-    int rc = wanted_of_manifests(LIST_OF(path), t->q.now_ms, &text, &t->err);
+    int rc = expectation_from_manifests(LIST_OF(path), t->q.now_ms, &text, &t->err);
     if (rc == 0 || rc == ERR_EVIDENCE)
         rc = verification_record(&t->q, CHECK_MANIFEST, rc);
     if (rc == 0)
-        rc = wanted_parse(&w, buf_view(&text), path, &t->err);
+        rc = expectation_parse(&w, buf_view(&text), path, &t->err);
     if (rc == 0)
         rc = note(t, CHECK_MEASUREMENT, match_values(&w.reference, &t->q.claims, &found), &found);
-    wanted_done(&w);
+    expectation_done(&w);
     buf_done(&text);
     return rc;
 }
@@ -183,7 +183,7 @@ static int judge(struct trial *t, const char *folder)
     const char **path;
     TRY(prepare(t, folder));
     TRY(t->policy != NULL ? judge_tree(t, &t->wanted.all) : judge_against(t, NULL));
-    TRY(exhibit_list(&t->x, t->x.format->manifests, &path, &t->err));
+    TRY(evidence_file_list(&t->x, t->x.format->manifests, &path, &t->err));
     for (; *path != NULL; path++)
         TRY(judge_manifest(t, *path));
     return 0;
@@ -247,7 +247,7 @@ int verify_verb(int argc, char **argv)
     }
     claims_done(&t.q.claims);
     message_free(t.items);
-    wanted_done(&t.wanted);
-    exhibit_close(&t.x);
+    expectation_done(&t.wanted);
+    evidence_file_close(&t.x);
     return code;
 }

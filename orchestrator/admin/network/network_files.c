@@ -281,7 +281,7 @@ static void put_nodes(struct buf *b, const struct spec *s)
 
 int network_client_config(const struct ceremony *c, const struct spec *s, const uint8_t root_hash[HASH_LEN],
                           const struct network_operation *operations, size_t operation_count,
-                          const struct note_key *owner, const char *device, const struct prove_options *tpm,
+                          const struct note_key *owner, const char *device, const struct tpm_proof_options *tpm,
                           struct err *err)
 {
     struct buf b;

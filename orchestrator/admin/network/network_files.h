@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_NETWORK_NETWORK_FILES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_NETWORK_NETWORK_FILES_H
 
-#include "orchestrator/admin/device/prove.h"
+#include "orchestrator/admin/device/tpm_proof.h"
 #include "orchestrator/admin/document/ceremony.h"
 #include "orchestrator/admin/network/spec.h"
 
@@ -27,7 +27,7 @@ struct network_operation {
 /* DIR/client/client.yaml. device "": no device section. */
 MUST_CHECK int network_client_config(const struct ceremony *c, const struct spec *s, const uint8_t root_hash[HASH_LEN],
                                      const struct network_operation *operations, size_t operation_count,
-                                     const struct note_key *owner, const char *device, const struct prove_options *tpm,
-                                     struct err *err);
+                                     const struct note_key *owner, const char *device,
+                                     const struct tpm_proof_options *tpm, struct err *err);
 
 #endif

@@ -30,7 +30,7 @@ static const char help[] =
     "                     Without `policy` in it, only workloads on this machine are admitted\n"
     "  --set NAME=VALUE   what to put for @NAME@ in the policy (several times)\n"
     "  --tcti TCTI        the TPM of the first device: it is proved and enrolled, and becomes the client's "
-    "attester\n" PROVE_HELP "  --module FILE      PKCS#11 module (default /usr/lib/softhsm/libsofthsm2.so)\n"
+    "attester\n" TPM_PROOF_HELP "  --module FILE      PKCS#11 module (default /usr/lib/softhsm/libsofthsm2.so)\n"
     "  --run-dir DIR      where tokend's sockets go (default: each node's folder; paths must stay below 100 bytes)\n"
     "  --tokend PROGRAM   enfilade-tokend (default: beside this program, else from PATH)\n"
     "\n"
@@ -64,7 +64,7 @@ struct init {
     struct spec spec;
     struct network_options options;
     const struct cli_list *set;
-    struct prove_options tpm;
+    struct tpm_proof_options tpm;
     uint64_t now_ms; /* whole seconds */
     struct note_key role[ROLE_COUNT][CEREMONY_ROOT_KEYS];
     struct note_key owners[SPEC_NAMES_MAX];
@@ -131,7 +131,7 @@ static int make_devices(struct init *in, struct err *err)
         TRY(ceremony_path(&in->c, key, err, "%s/device.key", folder));
         TRY(enroll_new_key(ca, ca_key, d->id, certificate, key, d->key_hash, err));
         if (i == 0)
-            TRY(prove_local(&in->tpm, d, err));
+            TRY(tpm_proof_local(&in->tpm, d, err));
     }
     return 0;
 }
@@ -389,11 +389,11 @@ static int make_all(struct init *in, struct err *err)
 int network_init(int argc, char **argv)
 {
     const char *from = NULL, *module = "/usr/lib/softhsm/libsofthsm2.so", *run_dir = NULL, *tokend = NULL;
-    struct prove_options tpm = {0};
+    struct tpm_proof_options tpm = {0};
     struct cli_list words = {.count = 0}, set = {.count = 0};
     const struct cli_option options[] = {{"from", .value = &from},       {"module", .value = &module},
                                          {"run-dir", .value = &run_dir}, {"tokend", .value = &tokend},
-                                         {"set", .list = &set},          PROVE_OPTIONS(tpm)};
+                                         {"set", .list = &set},          TPM_PROOF_OPTIONS(tpm)};
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;

@@ -11,7 +11,7 @@ static const char help[] =
     "A stage that admits more comes with an example that the nodes' judges have confirmed. What cannot\n"
     "be proven harmless stands under \"Cannot tell\". Of the envelopes that are known it says which need\n"
     "their owner's signature on NEW, and which must be sealed again.\n"
-    "\n" SCENE_HELP "  --json             the same for programs\n"
+    "\n" POLICY_CONTEXT_HELP "  --json             the same for programs\n"
     "\n"
     "Exit code 0: nothing is weaker; 3: something is, or may be.\n";
 
@@ -30,47 +30,47 @@ static int as_renewed(const struct document *was, const char *path, const struct
     return rc;
 }
 
-static int report(const struct document *was, const struct document *now, const struct remarks *r, bool json)
+static int report(const struct document *was, const struct document *now, const struct diagnostics *r, bool json)
 {
     const char *verdict = r->count[TOPIC_WEAKER] > 0    ? "weaker"
                           : r->count[TOPIC_UNKNOWN] > 0 ? "cannot tell"
                                                         : "not weaker";
     struct diagnostics_output o;
-    output_begin(&o, json);
+    diagnostics_output_begin(&o, json);
     if (json) {
         json_text(o.json, "policy", now->name);
         json_number(o.json, "old", was->version);
         json_number(o.json, "new", now->version);
         json_text(o.json, "verdict", verdict);
-        remarks_write_json(r, o.json);
+        diagnostics_write_json(r, o.json);
     } else {
         buf_printf(&o.out, "policy %s, version %" PRIu64 " to %" PRIu64 ": %s\n", now->name, was->version, now->version,
                    verdict);
-        remarks_write(r, &o.out);
+        diagnostics_write(r, &o.out);
     }
-    int code = output_print(&o);
+    int code = diagnostics_output_print(&o);
     return code == EXIT_DONE && r->count[TOPIC_WEAKER] + r->count[TOPIC_UNKNOWN] > 0 ? EXIT_DENIED : code;
 }
 
-static int compare(struct scene *s, const char *old_path, const char *new_path, bool json)
+static int compare(struct policy_context *s, const char *old_path, const char *new_path, bool json)
 {
     struct document *was = NULL, *now = NULL, *renewed = NULL;
-    struct remarks r = {.first = NULL};
+    struct diagnostics r = {.first = NULL};
     struct buf file = {.p = NULL};
     struct err err = {.code = 0};
-    bool is_read = scene_read_policy(s, old_path, NULL, &was, &err) == 0 &&
-                   scene_read_policy(s, new_path, &file, &now, &err) == 0 && scene_gather(s, now, &err) == 0 &&
-                   as_renewed(was, old_path, now, &renewed, &err) == 0;
+    bool is_read = policy_context_read_policy(s, old_path, NULL, &was, &err) == 0 &&
+                   policy_context_read_policy(s, new_path, &file, &now, &err) == 0 &&
+                   policy_context_load(s, now, &err) == 0 && as_renewed(was, old_path, now, &renewed, &err) == 0;
     if (is_read) {
         if (time_zones_check(was, old_path, &err) != 0)
-            remarks_warn(&r, TOPIC_UNKNOWN, "zones", "", "%s", err.text);
+            diagnostics_warn(&r, TOPIC_UNKNOWN, "zones", "", "%s", err.text);
         if (precheck_document(now, new_path, &err) != 0)
-            remarks_warn(&r, TOPIC_SIGNING, "unsound", "", "%s", err.text);
+            diagnostics_warn(&r, TOPIC_SIGNING, "unsound", "", "%s", err.text);
         diff_rules(renewed, now, &r);
         diff_envelopes(s, was, buf_view(&file), &r);
     }
     int code = is_read ? report(was, now, &r, json) : cli_fail(&err, json);
-    remarks_done(&r);
+    diagnostics_done(&r);
     buf_done(&file);
     document_unref(renewed);
     document_unref(now);
@@ -80,15 +80,15 @@ static int compare(struct scene *s, const char *old_path, const char *new_path, 
 
 int policy_diff(int argc, char **argv)
 {
-    struct scene s = {.config = NULL};
+    struct policy_context s = {.config = NULL};
     struct cli_list words = {.count = 0};
-    const struct cli_option options[] = {SCENE_OPTIONS(&s), {"json", .flag = &s.json}};
+    const struct cli_option options[] = {POLICY_CONTEXT_OPTIONS(&s), {"json", .flag = &s.json}};
     int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (code != CLI_GO)
         return code;
     if (words.count != 2)
         return cli_usage("policy diff: name the old policy and the new one");
     code = compare(&s, words.at[0], words.at[1], s.json);
-    scene_done(&s);
+    policy_context_done(&s);
     return code;
 }

@@ -3,7 +3,7 @@
 #include "orchestrator/admin/policy/diff_inside.h"
 #include "orchestrator/admin/policy/lint_inside.h"
 #include "orchestrator/admin/precheck.h"
-#include "orchestrator/cli/phrase.h"
+#include "orchestrator/cli/description.h"
 #include <string.h>
 
 static const struct note_key *find_owner(const struct policy *p, const uint8_t key[ED25519_PUBLIC_LEN])
@@ -21,8 +21,8 @@ static bool has_signed(struct bytes file, const struct note_key *owner)
     return note_verify(file, owner, 1, &has, &text, NULL) == 0 && has;
 }
 
-static int check_stage(const struct scene *s, const struct policy_stage *wanted, const struct envelope_stage *sealed,
-                       struct err *why)
+static int check_stage(const struct policy_context *s, const struct policy_stage *wanted,
+                       const struct envelope_stage *sealed, struct err *why)
 {
     size_t admitted = 0;
     if (strcmp(wanted->name, sealed->name) != 0)
@@ -41,7 +41,7 @@ static int check_stage(const struct scene *s, const struct policy_stage *wanted,
     return 0;
 }
 
-static int check_sharing(const struct scene *s, const struct envelope_sharing *sharing, struct err *why)
+static int check_sharing(const struct policy_context *s, const struct envelope_sharing *sharing, struct err *why)
 {
     const struct policy_template *t = policy_template(&s->policy->policy, sharing->template);
     if (t == NULL || t->stage_count != sharing->stage_count)
@@ -53,51 +53,53 @@ static int check_sharing(const struct scene *s, const struct envelope_sharing *s
                : 0;
 }
 
-static void tell_envelope(const struct scene *s, const struct scene_kind *kind, struct bytes file, struct remarks *r)
+static void tell_envelope(const struct policy_context *s, const struct envelope_group *kind, struct bytes file,
+                          struct diagnostics *r)
 {
     const struct document *d = kind->envelope;
     const struct policy *p = &s->policy->policy;
     const struct envelope *e = &d->envelope;
     const struct note_key *owner = find_owner(p, e->owner);
     struct err why = {.code = 0};
-    struct phrase who = {""};
+    struct description who = {""};
     size_t fitting = 0;
-    phrase_add(&who, "", "%s (%s)", d->name, e->operation);
+    description_add(&who, "", "%s (%s)", d->name, e->operation);
     if (kind->count > 1)
-        phrase_add(&who, ", ", "like %zu more,", kind->count - 1);
+        description_add(&who, ", ", "like %zu more,", kind->count - 1);
     for (size_t i = 0; i < e->sharing_count; i++)
         fitting += check_sharing(s, &e->sharings[i], &why) == 0;
     if (owner == NULL ||
         !precheck_filter_allows((struct trait_filter){p->operations, p->operation_count}, e->operation)) {
-        remarks_warn(r, TOPIC_ENVELOPES, "shut", d->name, "%s no longer opens: its %s is not listed", who.text,
-                     owner == NULL ? "owner" : "operation");
+        diagnostics_warn(r, TOPIC_ENVELOPES, "shut", d->name, "%s no longer opens: its %s is not listed", who.text,
+                         owner == NULL ? "owner" : "operation");
         return;
     }
     if (fitting < e->sharing_count)
-        remarks_warn(r, TOPIC_ENVELOPES, "reseal", d->name, "%s must be sealed again%s: %s", who.text,
-                     fitting > 0 ? " to open in every way" : "", why.text);
+        diagnostics_warn(r, TOPIC_ENVELOPES, "reseal", d->name, "%s must be sealed again%s: %s", who.text,
+                         fitting > 0 ? " to open in every way" : "", why.text);
     if (fitting == 0)
         return;
     if (memcmp(e->policy_hash, s->policy->hash, HASH_LEN) == 0 || has_signed(file, owner))
-        remarks_note(r, TOPIC_ENVELOPES, "opens", d->name, "%s opens under it", who.text);
+        diagnostics_note(r, TOPIC_ENVELOPES, "opens", d->name, "%s opens under it", who.text);
     else
-        remarks_warn(r, TOPIC_ENVELOPES, "sign", d->name, "%s opens only when its owner %s has signed this version",
-                     who.text, owner->name);
+        diagnostics_warn(r, TOPIC_ENVELOPES, "sign", d->name, "%s opens only when its owner %s has signed this version",
+                         who.text, owner->name);
 }
 
-void diff_envelopes(const struct scene *s, const struct document *was, struct bytes file, struct remarks *r)
+void diff_envelopes(const struct policy_context *s, const struct document *was, struct bytes file,
+                    struct diagnostics *r)
 {
     const struct policy *old = &was->policy;
-    for (size_t i = 0; i < s->kind_count; i++)
-        tell_envelope(s, &s->kinds[i], file, r);
-    scene_tell_unjudged(s, TOPIC_ENVELOPES, r);
+    for (size_t i = 0; i < s->group_count; i++)
+        tell_envelope(s, &s->groups[i], file, r);
+    policy_context_warn_unchecked(s, TOPIC_ENVELOPES, r);
     if (s->envelope_count > 0 || memcmp(was->hash, s->policy->hash, HASH_LEN) == 0)
         return;
-    remarks_note(r, TOPIC_ENVELOPES, "none", "", "none is known: --documents names their folder");
+    diagnostics_note(r, TOPIC_ENVELOPES, "none", "", "none is known: --documents names their folder");
     for (size_t i = 0; i < old->owner_count; i++) {
         const struct note_key *owner = find_owner(&s->policy->policy, old->owners[i].public);
         if (owner != NULL && !has_signed(file, owner))
-            remarks_note(r, TOPIC_ENVELOPES, "owner", owner->name,
-                         "those of %s open only when that key has signed this version", owner->name);
+            diagnostics_note(r, TOPIC_ENVELOPES, "owner", owner->name,
+                             "those of %s open only when that key has signed this version", owner->name);
     }
 }

@@ -2,12 +2,13 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_POLICY_DIFF_INSIDE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_DIFF_INSIDE_H
 
-#include "orchestrator/admin/policy/scene.h"
-#include "orchestrator/cli/remarks.h"
+#include "orchestrator/admin/policy/policy_context.h"
+#include "orchestrator/cli/diagnostics.h"
 
 /* All that `now` allows and `was` does not is WEAKER or UNKNOWN. The zones of both cover the span of `now`. */
-void diff_rules(const struct document *was, const struct document *now, struct remarks *r);
+void diff_rules(const struct document *was, const struct document *now, struct diagnostics *r);
 /* What becomes of sealed secrets under s->policy; file is its note or text. */
-void diff_envelopes(const struct scene *s, const struct document *was, struct bytes file, struct remarks *r);
+void diff_envelopes(const struct policy_context *s, const struct document *was, struct bytes file,
+                    struct diagnostics *r);
 
 #endif

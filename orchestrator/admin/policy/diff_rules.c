@@ -9,14 +9,14 @@
 #include "orchestrator/admin/policy/diff_inside.h"
 #include "orchestrator/admin/precheck.h"
 #include "orchestrator/admin/time_zones.h"
-#include "orchestrator/cli/phrase.h"
+#include "orchestrator/cli/description.h"
 #include <inttypes.h>
 #include <string.h>
 
 #define DAY_MS 86400000u
 
 struct pass {
-    struct remarks *r;
+    struct diagnostics *r;
     struct span when;
     bool is_forward; /* b is the new version */
 };
@@ -26,32 +26,32 @@ static void allows(const struct pass *p, const char *code, const char *what, con
 {
     const char *blank = name[0] != '\0' ? " " : "";
     if (p->is_forward)
-        remarks_warn(p->r, TOPIC_WEAKER, code, name, "now allows %s%s%s", what, blank, name);
+        diagnostics_warn(p->r, TOPIC_WEAKER, code, name, "now allows %s%s%s", what, blank, name);
     else
-        remarks_note(p->r, TOPIC_STRICTER, code, name, "no longer allows %s%s%s", what, blank, name);
+        diagnostics_note(p->r, TOPIC_STRICTER, code, name, "no longer allows %s%s%s", what, blank, name);
 }
 
 /* a demands it, b does not. */
 static void drops(const struct pass *p, const char *code, const char *what)
 {
     if (p->is_forward)
-        remarks_warn(p->r, TOPIC_WEAKER, code, "", "no longer demands %s", what);
+        diagnostics_warn(p->r, TOPIC_WEAKER, code, "", "no longer demands %s", what);
     else
-        remarks_note(p->r, TOPIC_STRICTER, code, "", "now demands %s", what);
+        diagnostics_note(p->r, TOPIC_STRICTER, code, "", "now demands %s", what);
 }
 
 static void loosens(const struct pass *p, bool does, const char *key, uint64_t a, uint64_t b)
 {
     if (does && p->is_forward)
-        remarks_warn(p->r, TOPIC_WEAKER, key, "", "%s goes from %" PRIu64 " to %" PRIu64, key, a, b);
+        diagnostics_warn(p->r, TOPIC_WEAKER, key, "", "%s goes from %" PRIu64 " to %" PRIu64, key, a, b);
     else if (does)
-        remarks_note(p->r, TOPIC_STRICTER, key, "", "%s goes from %" PRIu64 " to %" PRIu64, key, b, a);
+        diagnostics_note(p->r, TOPIC_STRICTER, key, "", "%s goes from %" PRIu64 " to %" PRIu64, key, b, a);
 }
 
 static void doubt(const struct pass *p, const char *code, const char *why)
 {
     if (p->is_forward)
-        remarks_warn(p->r, TOPIC_UNKNOWN, code, "", "%s", why);
+        diagnostics_warn(p->r, TOPIC_UNKNOWN, code, "", "%s", why);
 }
 
 /* ---- factors */
@@ -59,14 +59,14 @@ static void doubt(const struct pass *p, const char *code, const char *why)
 static void compare_trees(const struct pass *p, const struct factor *a, const struct factor *b)
 {
     struct hypothetical found;
-    struct phrase who = {""};
+    struct description who = {""};
     enum answer more = solver_admits_more(b, a, p->when, &found);
     if (more == ANSWER_YES) {
-        phrase_situation(&who, &found, b, a);
+        description_add_situation(&who, &found, b, a);
         if (p->is_forward)
-            remarks_warn(p->r, TOPIC_WEAKER, "factors", "", "now admits, for example, %s", who.text);
+            diagnostics_warn(p->r, TOPIC_WEAKER, "factors", "", "now admits, for example, %s", who.text);
         else
-            remarks_note(p->r, TOPIC_STRICTER, "factors", "", "now refuses, for example, %s", who.text);
+            diagnostics_note(p->r, TOPIC_STRICTER, "factors", "", "now refuses, for example, %s", who.text);
     }
     if (more == ANSWER_UNKNOWN)
         doubt(p, "factors",
@@ -81,7 +81,7 @@ static void compare_quota(const struct pass *p, const struct factor *old, const 
     const struct quota_terms *a = quota_of(old);
     size_t count = factors_leaves(b, leaves);
     bool has_other = false;
-    struct phrase words = {""};
+    struct description words = {""};
     for (size_t i = 0; i < count; i++) {
         const struct quota_terms *q = quota_of(leaves[i]);
         has_other |= q != NULL;
@@ -90,10 +90,10 @@ static void compare_quota(const struct pass *p, const struct factor *old, const 
             return;
         }
     }
-    phrase_leaf(&words, "", old);
+    description_add_factor(&words, "", old);
     if (has_other && p->is_forward)
-        remarks_warn(p->r, TOPIC_UNKNOWN, "quota", "", "\"%s\" is gone; the other quotas count differently",
-                     words.text);
+        diagnostics_warn(p->r, TOPIC_UNKNOWN, "quota", "", "\"%s\" is gone; the other quotas count differently",
+                         words.text);
     else
         drops(p, "quota", words.text);
 }
@@ -161,8 +161,8 @@ static void compare_apart(const struct pass *p, const struct policy_template *a,
 {
     const char *one = a->stages[rule->stage[0]].name, *other = a->stages[rule->stage[1]].name;
     const struct policy_stage *x = find_stage(b, one), *y = find_stage(b, other);
-    struct phrase words = {""};
-    phrase_add(&words, "", "that %s and %s share no %s", one, other, trait_name(rule->by));
+    struct description words = {""};
+    description_add(&words, "", "that %s and %s share no %s", one, other, trait_name(rule->by));
     if (x == NULL || y == NULL || !precheck_keeps_apart(b, (size_t)(x - b->stages), (size_t)(y - b->stages), rule->by))
         drops(p, "apart", words.text);
 }
@@ -176,7 +176,7 @@ static void note_lost_quota(const struct pass *p, const struct policy_stage *gon
     for (size_t i = 0; i < count; i++)
         has_quota |= quota_of(leaves[i]) != NULL;
     if (has_quota && p->is_forward)
-        remarks_note(p->r, TOPIC_CHANGED, "quota", "", "if it was renamed, its quotas start at zero");
+        diagnostics_note(p->r, TOPIC_CHANGED, "quota", "", "if it was renamed, its quotas start at zero");
 }
 
 static void compare_templates(const struct pass *p, const struct policy_template *a, const struct policy_template *b)
@@ -196,8 +196,8 @@ static void compare_templates(const struct pass *p, const struct policy_template
     }
     p->r->stage = NULL;
     for (enum trait t = 0; t < TRAIT_COUNT; t++) {
-        struct phrase words = {""};
-        phrase_add(&words, "", "a distinct %s of each member", trait_name(t));
+        struct description words = {""};
+        description_add(&words, "", "a distinct %s of each member", trait_name(t));
         if ((a->distinct & ~b->distinct & 1u << t) != 0)
             drops(p, "distinct", words.text);
     }
@@ -234,11 +234,11 @@ static void compare_class(const struct pass *p, const struct policy *a, const st
                           const struct policy_class *class)
 {
     const struct policy_class *same = policy_class(a, class->name);
-    struct phrase words = {""};
-    phrase_add(&words, "", "class %s to use template", class->name);
+    struct description words = {""};
+    description_add(&words, "", "class %s to use template", class->name);
     if (same == NULL)
-        remarks_note(p->r, TOPIC_CHANGED, "class", class->name, "class %s is %s", class->name,
-                     p->is_forward ? "new" : "gone");
+        diagnostics_note(p->r, TOPIC_CHANGED, "class", class->name, "class %s is %s", class->name,
+                         p->is_forward ? "new" : "gone");
     for (size_t i = 0; same != NULL && i < b->template_count; i++) {
         const struct policy_template *t = policy_template(a, b->templates[i].name);
         if ((class->templates >> i & 1) != 0 && (t == NULL || (same->templates >> (t - a->templates) & 1) == 0))
@@ -274,13 +274,14 @@ static void compare_policies(const struct pass *p, const struct document *from, 
         compare_class(p, a, b, &b->classes[i]);
 }
 
-void diff_rules(const struct document *was, const struct document *now, struct remarks *r)
+void diff_rules(const struct document *was, const struct document *now, struct diagnostics *r)
 {
     struct pass forward = {r, time_zones_span(now), true}, back = {r, time_zones_span(now), false};
     if (strcmp(was->name, now->name) != 0 || strcmp(was->network, now->network) != 0)
         doubt(&forward, "name", "it has another name or network: the old policy stays in force, and quotas begin anew");
     else if (now->version <= was->version)
-        remarks_note(r, TOPIC_CHANGED, "version", "", "nodes take it only with a version above %" PRIu64, was->version);
+        diagnostics_note(r, TOPIC_CHANGED, "version", "", "nodes take it only with a version above %" PRIu64,
+                         was->version);
     compare_policies(&forward, was, now);
     compare_policies(&back, now, was);
 }

@@ -2,7 +2,7 @@
 #include "orchestrator/admin/policy/lint_inside.h"
 #include "orchestrator/admin/policy/verbs.h"
 #include "orchestrator/admin/precheck.h"
-#include "orchestrator/cli/phrase.h"
+#include "orchestrator/cli/description.h"
 #include <inttypes.h>
 
 static const char help[] =
@@ -11,25 +11,26 @@ static const char help[] =
     "Tells the weakest way through, who could open alone, single points of failure, and what one lost\n"
     "node does. POLICY is a text, a signed note or a draft. Where envelopes of the policy are known it\n"
     "judges their members, else what could be sealed to the roster. A ! marks a warning.\n"
-    "\n" SCENE_HELP "  --strict           exit code 3 when there is a warning\n"
+    "\n" POLICY_CONTEXT_HELP "  --strict           exit code 3 when there is a warning\n"
     "  --json             the same for programs\n"
     "\n"
     "Exit code 2: it would be refused at signing.\n";
 
-static void write_text(const struct scene *s, const struct remarks *r, struct buf *out)
+static void write_text(const struct policy_context *s, const struct diagnostics *r, struct buf *out)
 {
     buf_printf(out, "policy %s, version %" PRIu64 ": %zu warning%s", s->policy->name, s->policy->version,
-               r->warning_count, phrase_plural(r->warning_count));
+               r->warning_count, description_plural(r->warning_count));
     if (s->roster == NULL)
         buf_str(out, "; no nodes are known: --config or --spec tells more\n");
     else if (s->envelope_count == 0)
         buf_str(out, "; by what could be sealed to the roster\n");
     else
-        buf_printf(out, "; by the members of %zu envelope%s\n", s->envelope_count, phrase_plural(s->envelope_count));
-    remarks_write(r, out);
+        buf_printf(out, "; by the members of %zu envelope%s\n", s->envelope_count,
+                   description_plural(s->envelope_count));
+    diagnostics_write(r, out);
 }
 
-static void write_json(const struct scene *s, const struct remarks *r, struct json *j)
+static void write_json(const struct policy_context *s, const struct diagnostics *r, struct json *j)
 {
     json_text(j, "policy", s->policy->name);
     json_number(j, "version", s->policy->version);
@@ -37,30 +38,30 @@ static void write_json(const struct scene *s, const struct remarks *r, struct js
     json_number(j, "warnings", r->warning_count);
     json_number(j, "nodes", s->roster != NULL ? s->roster->count : 0);
     json_number(j, "envelopes", s->envelope_count);
-    remarks_write_json(r, j);
+    diagnostics_write_json(r, j);
 }
 
-static int report(const struct scene *s, const char *path, bool is_strict, bool json)
+static int report(const struct policy_context *s, const char *path, bool is_strict, bool json)
 {
-    struct remarks r = {.first = NULL};
+    struct diagnostics r = {.first = NULL};
     struct err why = {.code = 0};
     struct diagnostics_output o;
     bool is_sound = precheck_document(s->policy, path, &why) == 0;
     if (!is_sound)
-        remarks_warn(&r, TOPIC_SIGNING, "unsound", "", "%s", why.text);
+        diagnostics_warn(&r, TOPIC_SIGNING, "unsound", "", "%s", why.text);
     if (precheck_names(s->policy, path, s->roster, s->root != NULL ? &s->root->root : NULL, &why) != 0)
-        remarks_warn(&r, TOPIC_SIGNING, "dangling", "", "%s", why.text);
+        diagnostics_warn(&r, TOPIC_SIGNING, "dangling", "", "%s", why.text);
     if (is_sound) {
         lint_factors(s, &r);
         lint_nodes(s, &r);
     }
-    output_begin(&o, json);
+    diagnostics_output_begin(&o, json);
     if (json)
         write_json(s, &r, o.json);
     else
         write_text(s, &r, &o.out);
-    int code = output_print(&o);
-    remarks_done(&r);
+    int code = diagnostics_output_print(&o);
+    diagnostics_done(&r);
     if (code == EXIT_DONE && r.count[TOPIC_SIGNING] > 0)
         return EXIT_USAGE;
     return code == EXIT_DONE && is_strict && r.warning_count > 0 ? EXIT_DENIED : code;
@@ -68,20 +69,22 @@ static int report(const struct scene *s, const char *path, bool is_strict, bool 
 
 int policy_lint(int argc, char **argv)
 {
-    struct scene s = {.config = NULL};
+    struct policy_context s = {.config = NULL};
     struct cli_list words = {.count = 0};
     struct document *policy = NULL;
     struct err err = {.code = 0};
     bool is_strict = false;
-    const struct cli_option options[] = {SCENE_OPTIONS(&s), {"strict", .flag = &is_strict}, {"json", .flag = &s.json}};
+    const struct cli_option options[] = {
+        POLICY_CONTEXT_OPTIONS(&s), {"strict", .flag = &is_strict}, {"json", .flag = &s.json}};
     int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (code != CLI_GO)
         return code;
     if (words.count != 1)
         return cli_usage("policy lint: name one policy");
-    bool is_read = scene_read_policy(&s, words.at[0], NULL, &policy, &err) == 0 && scene_gather(&s, policy, &err) == 0;
+    bool is_read = policy_context_read_policy(&s, words.at[0], NULL, &policy, &err) == 0 &&
+                   policy_context_load(&s, policy, &err) == 0;
     code = is_read ? report(&s, words.at[0], is_strict, s.json) : cli_fail(&err, s.json);
-    scene_done(&s);
+    policy_context_done(&s);
     document_unref(policy);
     return code;
 }

@@ -6,25 +6,25 @@
 #include "common/factors/leaves.h"
 #include "common/factors/vouched.h"
 #include "orchestrator/admin/policy/lint_inside.h"
-#include "orchestrator/cli/phrase.h"
+#include "orchestrator/cli/description.h"
 
 static void warn(void *remarks, const char *code, const char *subject, const char *text)
 {
-    remarks_warn(remarks, TOPIC_FACTORS, code, subject, "%s", text);
+    diagnostics_warn(remarks, TOPIC_FACTORS, code, subject, "%s", text);
 }
 
-void lint_evidence(const struct reference *want, struct remarks *r)
+void lint_evidence(const struct reference *want, struct diagnostics *r)
 {
     for (const struct caveat *const *c = want->known->allowable; c != NULL && *c != NULL; c++)
         if (reference_allows(want, *c))
-            remarks_warn(r, TOPIC_FACTORS, "caveat", (*c)->name, "%s evidence passes although %s", want->format,
-                         (*c)->words);
+            diagnostics_warn(r, TOPIC_FACTORS, "caveat", (*c)->name, "%s evidence passes although %s", want->format,
+                             (*c)->words);
     boot_pcrs_check(want, warn, r);
 }
 
 struct chips {
     size_t untied, impossible;
-    struct phrase names; /* of the impossible ones */
+    struct description names; /* of the impossible ones */
 };
 
 static int count_chip(void *chips, const struct device *d)
@@ -32,7 +32,7 @@ static int count_chip(void *chips, const struct device *d)
     struct chips *c = chips;
     c->untied += d->chip_id_len == 0;
     if (d->chip_id_len > 0 && !chip_is_possible(d->chip_id_len) && c->impossible++ < 3)
-        phrase_add(&c->names, ", ", "%s", d->id);
+        description_add(&c->names, ", ", "%s", d->id);
     return 0;
 }
 
@@ -62,21 +62,23 @@ static bool asks_vouchers(const struct policy *p)
     return false;
 }
 
-void lint_chips(const struct scene *s, struct remarks *r)
+void lint_chips(const struct policy_context *s, struct diagnostics *r)
 {
     struct chips c = {.untied = 0};
     if (s->inventory == NULL || !compares_chips(&s->policy->policy))
         return;
     if (devices_each(s->inventory, count_chip, &c, NULL) != 0)
-        remarks_note(r, TOPIC_FACTORS, "chips-unknown", "", "a part of the inventory is not here, nor are its chips");
+        diagnostics_note(r, TOPIC_FACTORS, "chips-unknown", "",
+                         "a part of the inventory is not here, nor are its chips");
     if (c.untied > 0) /* an enroller who kept such a key passes the vouchers too */
-        (asks_vouchers(&s->policy->policy) ? remarks_warn : remarks_note)(
+        (asks_vouchers(&s->policy->policy) ? diagnostics_warn : diagnostics_note)(
             r, TOPIC_FACTORS, "no-chip", "",
             "devices without a `chip` in the inventory: %zu. Their keys pass with another machine's evidence",
             c.untied);
     if (c.impossible > 0)
-        remarks_warn(r, TOPIC_FACTORS, "impossible-chip", "",
-                     "devices whose `chip` no evidence can name: %zu (%s). It is ignored below level 3, and refuses "
-                     "their evidence from then on: enrol them again with --chip",
-                     c.impossible, c.names.text);
+        diagnostics_warn(
+            r, TOPIC_FACTORS, "impossible-chip", "",
+            "devices whose `chip` no evidence can name: %zu (%s). It is ignored below level 3, and refuses "
+            "their evidence from then on: enrol them again with --chip",
+            c.impossible, c.names.text);
 }

@@ -11,7 +11,7 @@
 #include "orchestrator/admin/policy/lint_inside.h"
 #include "orchestrator/admin/policy_location.h"
 #include "orchestrator/admin/time_zones.h"
-#include "orchestrator/cli/phrase.h"
+#include "orchestrator/cli/description.h"
 #include <limits.h>
 #include <string.h>
 
@@ -65,22 +65,22 @@ struct price {
     unsigned nodes, effort;
 };
 
-static struct price tell_way(const struct scene *s, const struct policy_template *t, struct remarks *r)
+static struct price tell_way(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
     struct price sum = {0, 0};
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
         struct way way = easiest(&r->stage->factors, time_zones_span(s->policy));
-        struct phrase words = {""};
+        struct description words = {""};
         for (size_t i = 0; i < way.count; i++)
-            phrase_leaf(&words, "; ", way.leaves[i]);
-        remarks_note(r, TOPIC_WEAKEST, "way", "", "%u node%s for %s", r->stage->need,
-                     r->stage->need == 1 ? " asks" : "s ask", words.text);
+            description_add_factor(&words, "; ", way.leaves[i]);
+        diagnostics_note(r, TOPIC_WEAKEST, "way", "", "%u node%s for %s", r->stage->need,
+                         r->stage->need == 1 ? " asks" : "s ask", words.text);
         sum.nodes += r->stage->need;
         sum.effort += way.effort;
     }
     r->stage = NULL;
-    remarks_note(r, TOPIC_WEAKEST, "nodes", "", "without any of that, it takes %u node%s taken over", sum.nodes,
-                 phrase_plural(sum.nodes));
+    diagnostics_note(r, TOPIC_WEAKEST, "nodes", "", "without any of that, it takes %u node%s taken over", sum.nodes,
+                     description_plural(sum.nodes));
     return sum;
 }
 
@@ -124,14 +124,14 @@ static bool is_in_earlier_set(const struct policy *p, size_t set, const uint8_t 
     return false;
 }
 
-static void tell_approvers(const struct policy *p, const struct policy_template *t, struct remarks *r)
+static void tell_approvers(const struct policy *p, const struct policy_template *t, struct diagnostics *r)
 {
     bool asks = false;
     for (size_t i = 0; i < t->stage_count; i++)
         asks |= approvals_in(&t->stages[i].factors) != NULL;
-    if (lint_template_holds(t, is_not_of, &approvals_factor)) {
+    if (lint_template_is_passable(t, is_not_of, &approvals_factor)) {
         if (asks)
-            remarks_note(r, TOPIC_WEAKEST, "no-approval", "", "there is a way through without any approval");
+            diagnostics_note(r, TOPIC_WEAKEST, "no-approval", "", "there is a way through without any approval");
         return;
     }
     for (size_t set = 0; set < p->approver_set_count; set++) {
@@ -139,60 +139,62 @@ static void tell_approvers(const struct policy *p, const struct policy_template 
             const struct note_key *who = &p->approver_sets[set].people[i].key;
             if (is_in_earlier_set(p, set, who->public))
                 continue;
-            if (lint_template_holds(t, suits_one_approver, who->public))
-                remarks_warn(r, TOPIC_ALONE, "approver", who->name,
-                             "approver %s alone gives all approval that is needed", who->name);
-            if (!lint_template_holds(t, suits_the_others, who->public))
-                remarks_warn(r, TOPIC_FAILURE, "approver", who->name, "nothing opens while approver %s is away",
-                             who->name);
+            if (lint_template_is_passable(t, suits_one_approver, who->public))
+                diagnostics_warn(r, TOPIC_ALONE, "approver", who->name,
+                                 "approver %s alone gives all approval that is needed", who->name);
+            if (!lint_template_is_passable(t, suits_the_others, who->public))
+                diagnostics_warn(r, TOPIC_FAILURE, "approver", who->name, "nothing opens while approver %s is away",
+                                 who->name);
         }
     }
 }
 
-static void tell_gaps(const struct scene *s, const struct policy_template *t, struct remarks *r)
+static void tell_gaps(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
     bool is_confirmed = false;
-    if (lint_template_holds(t, is_not_of, &evidence_factor))
-        remarks_warn(r, TOPIC_WEAKEST, "no-evidence", "",
-                     "there is a way through without evidence: no stage knows what runs behind the device's key");
+    if (lint_template_is_passable(t, is_not_of, &evidence_factor))
+        diagnostics_warn(r, TOPIC_WEAKEST, "no-evidence", "",
+                         "there is a way through without evidence: no stage knows what runs behind the device's key");
     if (guest_check_policy(s->policy, NULL) == 0)
-        remarks_note(r, TOPIC_WEAKEST, "guests", "", "workloads that nobody enrolled are admitted, by their evidence");
-    else if (lint_template_holds(t, suits_strangers, NULL))
-        remarks_warn(
+        diagnostics_note(r, TOPIC_WEAKEST, "guests", "",
+                         "workloads that nobody enrolled are admitted, by their evidence");
+    else if (lint_template_is_passable(t, suits_strangers, NULL))
+        diagnostics_warn(
             r, TOPIC_WEAKEST, "not-enrolled", "",
             "a device that no inventory lists gets through with a device CA's certificate, and cannot be revoked");
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
         is_confirmed |= r->stage->audit == AUDIT_CONFIRMED;
-        if (lint_stage_holds(r->stage, suits_anybody, NULL))
-            remarks_warn(r, TOPIC_FACTORS, "anybody", "", "it can be passed without showing who or what calls");
+        if (lint_stage_is_passable(r->stage, suits_anybody, NULL))
+            diagnostics_warn(r, TOPIC_FACTORS, "anybody", "", "it can be passed without showing who or what calls");
     }
     r->stage = NULL;
     if (!is_confirmed)
-        remarks_warn(r, TOPIC_FACTORS, "unconfirmed", "",
-                     "no stage has audit: confirmed, so a secret may leave before another node knows of it");
+        diagnostics_warn(r, TOPIC_FACTORS, "unconfirmed", "",
+                         "no stage has audit: confirmed, so a secret may leave before another node knows of it");
 }
 
 /* ---- factors that do not do what they seem to */
 
-static void tell_clashes(const struct policy_template *t, struct span when, struct remarks *r)
+static void tell_clashes(const struct policy_template *t, struct span when, struct diagnostics *r)
 {
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++)
         for (const struct policy_stage *before = t->stages; before < r->stage; before++)
             if (solver_can_meet(&before->factors, &r->stage->factors, when) == ANSWER_NO)
-                remarks_warn(r, TOPIC_FACTORS, "clash", before->name,
-                             "no workload meets both it and stage %s at one time and from one address", before->name);
+                diagnostics_warn(r, TOPIC_FACTORS, "clash", before->name,
+                                 "no workload meets both it and stage %s at one time and from one address",
+                                 before->name);
     r->stage = NULL;
 }
 
-static void tell_networks(const struct network_terms *t, struct remarks *r)
+static void tell_networks(const struct network_terms *t, struct diagnostics *r)
 {
     static const uint8_t first[16] = {[10] = 0xff, 0xff};
     for (struct cidr *c = t->cidrs; c < t->cidrs + t->cidr_count; c++) {
         char text[NETWORK_TEXT_MAX];
         network_address_text(c->address, text);
         if (c->prefix <= 96 && network_holds(&(struct network_terms){c, 1}, first))
-            remarks_warn(r, TOPIC_FACTORS, "any-address", "", "%s/%u admits every IPv4 address", text,
-                         network_prefix(c));
+            diagnostics_warn(r, TOPIC_FACTORS, "any-address", "", "%s/%u admits every IPv4 address", text,
+                             network_prefix(c));
     }
 }
 
@@ -201,26 +203,26 @@ static int fits_pattern(void *pattern, const struct device *d)
     return device_pattern_matches(pattern, d->id);
 }
 
-static void tell_patterns(const struct document *inventory, const struct device_name_terms *t, struct remarks *r)
+static void tell_patterns(const struct document *inventory, const struct device_name_terms *t, struct diagnostics *r)
 {
     for (const struct device_pattern *p = t->patterns; p < t->patterns + t->count; p++) {
-        struct phrase pattern = {""};
+        struct description pattern = {""};
         bool fits =
             devices_each(inventory, fits_pattern, (void *)p, NULL) != 0; /* or may, in a part that is not here */
-        phrase_add(&pattern, "", "%s%s%s", p->head, p->has_star ? "*" : "", p->tail);
+        description_add(&pattern, "", "%s%s%s", p->head, p->has_star ? "*" : "", p->tail);
         if (!fits)
-            remarks_warn(r, TOPIC_FACTORS, "no-device", pattern.text, "no device of the inventory fits %s",
-                         pattern.text);
+            diagnostics_warn(r, TOPIC_FACTORS, "no-device", pattern.text, "no device of the inventory fits %s",
+                             pattern.text);
     }
 }
 
-static void tell_tree(const struct scene *s, const struct factor *f, struct remarks *r)
+static void tell_tree(const struct policy_context *s, const struct factor *f, struct diagnostics *r)
 {
     char path[POLICY_LOCATION_PATH_MAX];
     if (solver_can_meet(f, NULL, time_zones_span(s->policy)) == ANSWER_NO) {
         policy_location_path(&(struct place){s->policy, "", r->stage, f}, NULL, path);
-        remarks_warn(r, TOPIC_FACTORS, "dead", path, "nobody can meet the factor in line %u",
-                     draft_line(s->policy, path));
+        diagnostics_warn(r, TOPIC_FACTORS, "dead", path, "nobody can meet the factor in line %u",
+                         draft_line(s->policy, path));
         return;
     }
     for (size_t i = 0; i < f->child_count; i++)
@@ -233,19 +235,19 @@ static void tell_tree(const struct scene *s, const struct factor *f, struct rema
         tell_patterns(s->inventory, f->terms, r);
 }
 
-static void tell_person(const struct scene *s, const struct approver *who, struct remarks *r)
+static void tell_person(const struct policy_context *s, const struct approver *who, struct diagnostics *r)
 {
     if (s->status != NULL && status_revokes(s->status, REVOKED_APPROVER, BYTES_OF(who->key.public)))
-        remarks_warn(r, TOPIC_FACTORS, "revoked", who->key.name,
-                     "approver %s is revoked: fewer can approve than it seems", who->key.name);
+        diagnostics_warn(r, TOPIC_FACTORS, "revoked", who->key.name,
+                         "approver %s is revoked: fewer can approve than it seems", who->key.name);
     /* A mistyped id would let a person approve their own request. */
     for (size_t i = 0; s->inventory != NULL && i < who->device_count; i++)
         if (devices_by_id(s->inventory, bytes_str(who->devices[i]), &(struct device){.id = ""}, NULL) == ERR_NOT_FOUND)
-            remarks_warn(r, TOPIC_FACTORS, "no-device", who->devices[i],
-                         "approver %s's own device %s is not in the inventory", who->key.name, who->devices[i]);
+            diagnostics_warn(r, TOPIC_FACTORS, "no-device", who->devices[i],
+                             "approver %s's own device %s is not in the inventory", who->key.name, who->devices[i]);
 }
 
-void lint_factors(const struct scene *s, struct remarks *r)
+void lint_factors(const struct policy_context *s, struct diagnostics *r)
 {
     const struct policy *p = &s->policy->policy;
     struct price before = {0, 0};
@@ -253,9 +255,9 @@ void lint_factors(const struct scene *s, struct remarks *r)
         r->template = t;
         struct price own = tell_way(s, t, r);
         if (t > p->templates && (own.nodes < before.nodes || own.effort < before.effort))
-            remarks_warn(r, TOPIC_WEAKEST, "order", t[-1].name,
-                         "it %s than %s, which stands before it: what is sealed for that opens this way too",
-                         own.nodes < before.nodes ? "takes fewer nodes" : "seems to ask for less", t[-1].name);
+            diagnostics_warn(r, TOPIC_WEAKEST, "order", t[-1].name,
+                             "it %s than %s, which stands before it: what is sealed for that opens this way too",
+                             own.nodes < before.nodes ? "takes fewer nodes" : "seems to ask for less", t[-1].name);
         before = own;
         tell_gaps(s, t, r);
         tell_approvers(p, t, r);

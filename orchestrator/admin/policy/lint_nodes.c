@@ -8,7 +8,7 @@
 #include "common/factors/solver.h"
 #include "orchestrator/admin/policy/lint_inside.h"
 #include "orchestrator/admin/precheck.h"
-#include "orchestrator/cli/phrase.h"
+#include "orchestrator/cli/description.h"
 #include <string.h>
 
 #define NODES_MAX 1000 /* of a roster */
@@ -20,7 +20,7 @@ struct party { /* the nodes with this value of a trait, or the one of this name 
 };
 
 struct question {
-    const struct scene *scene;
+    const struct policy_context *context;
     const struct policy_template *template;
     struct party party;
     bool is_alone; /* with its nodes only; else with all others */
@@ -39,7 +39,7 @@ static const char *value_of(const struct roster_node *n, unsigned by)
 /* A revoked node serves no walk, but keeps its shares. */
 static bool is_there(const struct question *q, const struct roster_node *n)
 {
-    const struct document *status = q->scene->status;
+    const struct document *status = q->context->status;
     if (strcmp(value_of(n, q->party.by), q->party.value) == 0)
         return q->is_alone;
     return !q->is_alone && (status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(n->name)));
@@ -74,7 +74,7 @@ static void take_varied(const struct roster_node **some, size_t count, struct me
 static bool fill_stage(const struct question *q, size_t index, const struct envelope_stage *sealed,
                        struct member_pool_stage *to)
 {
-    const struct roster *all = q->scene->roster;
+    const struct roster *all = q->context->roster;
     const struct policy_stage *stage = &q->template->stages[index];
     const struct roster_node *some[NODES_MAX];
     size_t count = 0;
@@ -92,7 +92,7 @@ static bool fill_stage(const struct question *q, size_t index, const struct enve
 /* Of a larger network every node has a committee of its own, which is not judged here. */
 static bool can_confirm(const struct question *q)
 {
-    const struct roster *all = q->scene->roster;
+    const struct roster *all = q->context->roster;
     struct tolerance l = {.bears = 0};
     size_t mirrors = 0, there = 0;
     bool is_asked = false;
@@ -135,22 +135,23 @@ static enum answer has_lineup(const struct question *q, const struct envelope_sh
         *ret_tight |= pool.stages[i].count == pool.stages[i].need;
         needed += pool.stages[i].need;
     }
-    for (size_t i = 0; i < q->scene->roster->count; i++)
-        there += (q->scene->roster->nodes[i].roles & NODE_HSM) != 0 && is_there(q, &q->scene->roster->nodes[i]);
+    for (size_t i = 0; i < q->context->roster->count; i++)
+        there += (q->context->roster->nodes[i].roles & NODE_HSM) != 0 && is_there(q, &q->context->roster->nodes[i]);
     if (there < needed)
         return ANSWER_NO;
     int rc = member_set_find(&pool, offers, &none, &found, NULL);
     return rc == 0 ? ANSWER_YES : rc == ERR_UNAVAILABLE && is_whole ? ANSWER_NO : ANSWER_UNKNOWN;
 }
 
-bool lint_can_walk(const struct scene *s, const struct policy_template *t, const struct envelope_sharing *sharing)
+bool lint_can_walk(const struct policy_context *s, const struct policy_template *t,
+                   const struct envelope_sharing *sharing)
 {
     return has_lineup(&(struct question){s, t, {BY_NAME, ""}, false}, sharing, &(bool){false}) != ANSWER_NO;
 }
 
-struct tally {              /* over the envelopes that are sealed for the template, or the one that could be */
-    size_t count[3];        /* by enum answer */
-    struct phrase which[3]; /* the first few of each */
+struct tally {                   /* over the envelopes that are sealed for the template, or the one that could be */
+    size_t count[3];             /* by enum answer */
+    struct description which[3]; /* the first few of each */
     bool is_tight, is_sealed;
 };
 
@@ -158,58 +159,60 @@ static struct tally ask(const struct question *q)
 {
     struct tally t = {.is_tight = false};
     size_t named[3] = {0};
-    for (size_t i = 0; i < q->scene->kind_count; i++) {
-        const struct document *d = q->scene->kinds[i].envelope;
+    for (size_t i = 0; i < q->context->group_count; i++) {
+        const struct document *d = q->context->groups[i].envelope;
         const struct envelope_sharing *sharing = envelope_sharing(&d->envelope, q->template->name);
         if (sharing == NULL || sharing->stage_count != q->template->stage_count)
             continue;
         enum answer a = has_lineup(q, sharing, &t.is_tight);
-        t.count[a] += q->scene->kinds[i].count;
+        t.count[a] += q->context->groups[i].count;
         if (named[a] < 3) {
-            phrase_add(&t.which[a], ", ", "envelope %s (%s)", d->name, d->envelope.operation);
+            description_add(&t.which[a], ", ", "envelope %s (%s)", d->name, d->envelope.operation);
             named[a]++;
         }
         t.is_sealed = true;
     }
     for (size_t a = 0; a < 3; a++)
         if (t.count[a] > named[a])
-            phrase_add(&t.which[a], " ", "and %zu more", t.count[a] - named[a]);
+            description_add(&t.which[a], " ", "and %zu more", t.count[a] - named[a]);
     if (!t.is_sealed)
         t.count[has_lineup(q, NULL, &t.is_tight)]++;
     return t;
 }
 
 /* False: it could not. */
-static bool tell_alone(struct question q, struct remarks *r)
+static bool tell_alone(struct question q, struct diagnostics *r)
 {
     const char *kind = kind_of(q.party), *name = q.party.value;
     q.is_alone = true;
     struct tally t = ask(&q);
     if (t.count[ANSWER_YES] > 0 && t.is_sealed)
-        remarks_warn(r, TOPIC_ALONE, kind, name, "%s %s holds enough shares of every stage of %s", kind, name,
-                     t.which[ANSWER_YES].text);
+        diagnostics_warn(r, TOPIC_ALONE, kind, name, "%s %s holds enough shares of every stage of %s", kind, name,
+                         t.which[ANSWER_YES].text);
     else if (t.count[ANSWER_YES] > 0)
-        remarks_warn(r, TOPIC_ALONE, kind, name, "%s %s could hold enough shares of every stage, if it is sealed so",
-                     kind, name);
+        diagnostics_warn(r, TOPIC_ALONE, kind, name,
+                         "%s %s could hold enough shares of every stage, if it is sealed so", kind, name);
     else if (t.count[ANSWER_UNKNOWN] > 0)
-        remarks_warn(r, TOPIC_ALONE, "unknown", name, "cannot tell of %s %s: there are too many choices", kind, name);
+        diagnostics_warn(r, TOPIC_ALONE, "unknown", name, "cannot tell of %s %s: there are too many choices", kind,
+                         name);
     return t.count[ANSWER_YES] + t.count[ANSWER_UNKNOWN] > 0;
 }
 
 /* False: the others go on without it. */
-static bool tell_loss(const struct question *q, bool *ret_tight, struct remarks *r)
+static bool tell_loss(const struct question *q, bool *ret_tight, struct diagnostics *r)
 {
     const char *kind = kind_of(q->party), *name = q->party.value;
     struct tally t = ask(q);
     *ret_tight = t.is_tight && t.is_sealed;
     if (t.count[ANSWER_NO] > 0)
-        remarks_warn(r, TOPIC_FAILURE, kind, name, "without %s %s too few members are left for %s", kind, name,
-                     t.is_sealed ? t.which[ANSWER_NO].text : "any secret");
+        diagnostics_warn(r, TOPIC_FAILURE, kind, name, "without %s %s too few members are left for %s", kind, name,
+                         t.is_sealed ? t.which[ANSWER_NO].text : "any secret");
     else if (!can_confirm(q))
-        remarks_warn(r, TOPIC_FAILURE, kind, name, "without %s %s too few mirrors are left to confirm an entry", kind,
-                     name);
+        diagnostics_warn(r, TOPIC_FAILURE, kind, name, "without %s %s too few mirrors are left to confirm an entry",
+                         kind, name);
     else if (t.count[ANSWER_UNKNOWN] > 0)
-        remarks_warn(r, TOPIC_FAILURE, "unknown", name, "cannot tell of %s %s: there are too many choices", kind, name);
+        diagnostics_warn(r, TOPIC_FAILURE, "unknown", name, "cannot tell of %s %s: there are too many choices", kind,
+                         name);
     else
         return false;
     return true;
@@ -224,30 +227,31 @@ static bool is_first_with(const struct roster *all, size_t index, unsigned by)
     return (all->nodes[index].roles & NODE_HSM) != 0;
 }
 
-static void tell_lost_nodes(const struct phrase groups[3], bool is_sealed, struct remarks *r)
+static void tell_lost_nodes(const struct description groups[3], bool is_sealed, struct diagnostics *r)
 {
     if (groups[0].text[0] != '\0')
-        remarks_note(r, TOPIC_LOST, "shuts", "", "%s: secrets may stay shut, see above", groups[0].text);
+        diagnostics_note(r, TOPIC_LOST, "shuts", "", "%s: secrets may stay shut, see above", groups[0].text);
     if (groups[1].text[0] != '\0')
-        remarks_note(r, TOPIC_LOST, "tight", "", "%s: all opens, but a stage has no member to spare", groups[1].text);
+        diagnostics_note(r, TOPIC_LOST, "tight", "", "%s: all opens, but a stage has no member to spare",
+                         groups[1].text);
     if (groups[2].text[0] != '\0')
-        remarks_note(r, TOPIC_LOST, "spare", "", "%s: others stand in%s", groups[2].text,
-                     is_sealed ? "" : ", where a secret is sealed with members to spare");
+        diagnostics_note(r, TOPIC_LOST, "spare", "", "%s: others stand in%s", groups[2].text,
+                         is_sealed ? "" : ", where a secret is sealed with members to spare");
 }
 
-static void tell_template(const struct scene *s, const struct policy_template *t, struct remarks *r)
+static void tell_template(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
     struct question q = {s, t, {BY_NAME, ""}, false};
-    struct phrase lost[3] = {{""}, {""}, {""}};
+    struct description lost[3] = {{""}, {""}, {""}};
     bool has_alone = false, has_failure = false;
     struct tally now = ask(&q);
     bool is_shut = now.count[ANSWER_NO] > 0 || !can_confirm(&q);
     if (is_shut)
-        remarks_warn(r, TOPIC_FAILURE, "shut", "", "even with no node lost there are too few %s%s",
-                     now.count[ANSWER_NO] > 0 ? "members for " : "mirrors to confirm an entry",
-                     now.count[ANSWER_NO] == 0 ? ""
-                     : now.is_sealed           ? now.which[ANSWER_NO].text
-                                               : "any secret");
+        diagnostics_warn(r, TOPIC_FAILURE, "shut", "", "even with no node lost there are too few %s%s",
+                         now.count[ANSWER_NO] > 0 ? "members for " : "mirrors to confirm an entry",
+                         now.count[ANSWER_NO] == 0 ? ""
+                         : now.is_sealed           ? now.which[ANSWER_NO].text
+                                                   : "any secret");
     for (unsigned by = 0; by <= BY_NAME; by++) {
         for (size_t i = 0; i < s->roster->count; i++) {
             bool is_tight = false;
@@ -258,25 +262,25 @@ static void tell_template(const struct scene *s, const struct policy_template *t
             bool shuts = is_shut || tell_loss(&q, &is_tight, r);
             has_failure |= shuts;
             if (by == BY_NAME)
-                phrase_add(&lost[shuts ? 0 : is_tight ? 1 : 2], ", ", "%s", q.party.value);
+                description_add(&lost[shuts ? 0 : is_tight ? 1 : 2], ", ", "%s", q.party.value);
         }
     }
     if (!has_alone)
-        remarks_note(r, TOPIC_ALONE, "none", "", "no single node, operator, region or vendor");
+        diagnostics_note(r, TOPIC_ALONE, "none", "", "no single node, operator, region or vendor");
     if (!has_failure)
-        remarks_note(r, TOPIC_FAILURE, "none", "", "no single node, operator, region or vendor");
+        diagnostics_note(r, TOPIC_FAILURE, "none", "", "no single node, operator, region or vendor");
     tell_lost_nodes(lost, now.is_sealed, r);
 }
 
 /* Without a roster, only the stages' lists of names keep a party out. */
-static void tell_filters(const struct policy_template *t, enum trait trait, struct remarks *r)
+static void tell_filters(const struct policy_template *t, enum trait trait, struct diagnostics *r)
 {
     const char *kind = trait_name(trait);
     size_t first = 0;
     while (first < t->stage_count && precheck_filter(&t->stages[first], trait).count == 0)
         first++;
     if (first == t->stage_count) {
-        remarks_note(r, TOPIC_ALONE, kind, "", "any %s that a secret has enough members of in every stage", kind);
+        diagnostics_note(r, TOPIC_ALONE, kind, "", "any %s that a secret has enough members of in every stage", kind);
         return;
     }
     struct trait_filter some = precheck_filter(&t->stages[first], trait);
@@ -285,11 +289,12 @@ static void tell_filters(const struct policy_template *t, enum trait trait, stru
         for (size_t j = 0; j < t->stage_count; j++)
             is_everywhere &= precheck_filter_allows(precheck_filter(&t->stages[j], trait), some.names[i]);
         if (is_everywhere)
-            remarks_note(r, TOPIC_ALONE, kind, some.names[i], "%s %s, which every stage allows", kind, some.names[i]);
+            diagnostics_note(r, TOPIC_ALONE, kind, some.names[i], "%s %s, which every stage allows", kind,
+                             some.names[i]);
     }
 }
 
-void lint_nodes(const struct scene *s, struct remarks *r)
+void lint_nodes(const struct policy_context *s, struct diagnostics *r)
 {
     const struct policy *p = &s->policy->policy;
     for (r->template = p->templates; r->template <p->templates + p->template_count; r->template ++) {
@@ -299,12 +304,12 @@ void lint_nodes(const struct scene *s, struct remarks *r)
             tell_filters(r->template, trait, r);
     }
     r->template = NULL;
-    scene_tell_unjudged(s, TOPIC_FAILURE, r);
+    policy_context_warn_unchecked(s, TOPIC_FAILURE, r);
     if (s->roster != NULL && s->envelope_count == 0) {
         struct tolerance l = {.bears = 0};
         tolerance_add_policy(&l, s->policy, &(struct document){.roster = *s->roster});
         if (l.bears == 0)
-            remarks_warn(r, TOPIC_LOST, "no-spare", "", "however it is sealed, some node's loss shuts a secret: %s",
-                         l.why);
+            diagnostics_warn(r, TOPIC_LOST, "no-spare", "", "however it is sealed, some node's loss shuts a secret: %s",
+                             l.why);
     }
 }

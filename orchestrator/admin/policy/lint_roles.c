@@ -8,7 +8,7 @@
 #include "common/factors/quota.h"
 #include "common/factors/time.h"
 #include "orchestrator/admin/policy/lint_inside.h"
-#include "orchestrator/cli/phrase.h"
+#include "orchestrator/cli/description.h"
 #include <string.h>
 
 struct holder {
@@ -64,20 +64,21 @@ static bool can_meet(const struct factor *leaf, const void *holder)
 
 static bool can_open(const struct policy_template *t, struct holder h)
 {
-    return lint_template_holds(t, can_meet, &h);
+    return lint_template_is_passable(t, can_meet, &h);
 }
 
 /* A role that takes several people is no single point. Without a root document, assume that it takes one. */
-static void tell_role(const struct scene *s, enum role role, const char *subject, const char *text, struct remarks *r)
+static void tell_role(const struct policy_context *s, enum role role, const char *subject, const char *text,
+                      struct diagnostics *r)
 {
     unsigned threshold = s->root != NULL ? s->root->root.role[role].threshold : 1;
     if (threshold > 1)
-        remarks_note(r, TOPIC_ALONE, "role", subject, "%s (it takes %u keys of that role)", text, threshold);
+        diagnostics_note(r, TOPIC_ALONE, "role", subject, "%s (it takes %u keys of that role)", text, threshold);
     else
-        remarks_warn(r, TOPIC_ALONE, "role", subject, "%s", text);
+        diagnostics_warn(r, TOPIC_ALONE, "role", subject, "%s", text);
 }
 
-static void tell_signers(const struct policy_template *t, struct remarks *r)
+static void tell_signers(const struct policy_template *t, struct diagnostics *r)
 {
     struct vouchers told = {.count = 0};
     for (size_t s = 0; s < t->stage_count; s++) {
@@ -87,16 +88,16 @@ static void tell_signers(const struct policy_template *t, struct remarks *r)
                 !can_open(t, (struct holder){.has_ca = true, .has_inventory = true, .signer = key}))
                 continue;
             vouchers_add(&told, key);
-            remarks_note(r, TOPIC_ALONE, "voucher", key->name, "%s, but only together with whoever enrols devices",
-                         key->name);
+            diagnostics_note(r, TOPIC_ALONE, "voucher", key->name, "%s, but only together with whoever enrols devices",
+                             key->name);
         }
     }
     if (told.count == 0 && can_open(t, (struct holder){.has_ca = true, .has_inventory = true, .has_all_signers = true}))
-        remarks_note(r, TOPIC_ALONE, "vouchers", "",
-                     "several signers of vouchers, but only together with whoever enrols devices");
+        diagnostics_note(r, TOPIC_ALONE, "vouchers", "",
+                         "several signers of vouchers, but only together with whoever enrols devices");
 }
 
-static void tell_enrolment(const struct scene *s, const struct policy_template *t, struct remarks *r)
+static void tell_enrolment(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
     if (!can_open(t, (struct holder){.has_ca = true, .has_inventory = true})) {
         tell_signers(t, r);
@@ -120,39 +121,40 @@ static bool asks_for_evidence(const struct factor *f)
 }
 
 /* The inventory may change between two stages of one walk. */
-static void tell_unvouched_stages(const struct policy_template *t, struct remarks *r)
+static void tell_unvouched_stages(const struct policy_template *t, struct diagnostics *r)
 {
     bool has_vouchers = false;
     for (size_t s = 0; s < t->stage_count; s++)
         has_vouchers |= vouched_is_asked(&t->stages[s].factors);
     for (r->stage = t->stages; has_vouchers && r->stage < t->stages + t->stage_count; r->stage++)
         if (asks_for_evidence(&r->stage->factors) && !vouched_is_asked(&r->stage->factors))
-            remarks_warn(r, TOPIC_FACTORS, "unvouched", "",
-                         "it compares evidence with the inventory alone: add `vouched` to this stage too");
+            diagnostics_warn(r, TOPIC_FACTORS, "unvouched", "",
+                             "it compares evidence with the inventory alone: add `vouched` to this stage too");
     r->stage = NULL;
 }
 
-void lint_roles(const struct scene *s, const struct policy_template *t, struct remarks *r)
+void lint_roles(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
     if (can_open(t, (struct holder){.has_ca = true}))
-        remarks_warn(
+        diagnostics_warn(
             r, TOPIC_ALONE, "role", "device-ca", "%s",
             can_open(t, (struct holder){.has_ca = false})
                 ? "the holder of a device CA's key, and anybody else whom the nodes let connect: no stage asks "
                   "for more than they can get for themselves"
                 : "the holder of a device CA's key, or of any certificate that it issued");
     else if (can_open(t, (struct holder){.has_verifier = true}))
-        remarks_warn(r, TOPIC_ALONE, "role", "verifier",
-                     "the holder of a key that an evidence factor lists in `keys`: they can sign any evidence");
+        diagnostics_warn(r, TOPIC_ALONE, "role", "verifier",
+                         "the holder of a key that an evidence factor lists in `keys`: they can sign any evidence");
     tell_enrolment(s, t, r);
     tell_unvouched_stages(t, r);
 }
 
-void lint_other_roles(struct remarks *r)
+void lint_other_roles(struct diagnostics *r)
 {
-    remarks_note(r, TOPIC_ALONE, "role", "owner",
-                 "an owner knows what they sealed, and together with the policy's signers can change its rules");
-    remarks_note(r, TOPIC_ALONE, "role", "roster",
-                 "whoever signs the roster or the root can add nodes of their own, and open what is later sealed or "
-                 "resealed to those nodes; not what is sealed already");
+    diagnostics_note(r, TOPIC_ALONE, "role", "owner",
+                     "an owner knows what they sealed, and together with the policy's signers can change its rules");
+    diagnostics_note(
+        r, TOPIC_ALONE, "role", "roster",
+        "whoever signs the roster or the root can add nodes of their own, and open what is later sealed or "
+        "resealed to those nodes; not what is sealed already");
 }

@@ -4,10 +4,10 @@
 #include "common/factors/leaves.h"
 #include "common/factors/quota.h"
 #include "orchestrator/admin/policy/cases.h"
-#include "orchestrator/admin/policy/scene.h"
+#include "orchestrator/admin/policy/policy_context.h"
 #include "orchestrator/admin/policy/verbs.h"
-#include "orchestrator/cli/phrase.h"
-#include "orchestrator/cli/remarks.h"
+#include "orchestrator/cli/description.h"
+#include "orchestrator/cli/diagnostics.h"
 #include <string.h>
 
 static const char help[] =
@@ -16,7 +16,7 @@ static const char help[] =
     "POLICY is a text, a signed note or a draft. A file of cases says of each workload who it is, where\n"
     "and when it calls, what it shows, who approves, and what is expected: see policies.md in the\n"
     "manual. Signatures count as verified, quotas as not used up. Factors that no case fails are listed.\n"
-    "\n" SCENE_SET_HELP "  --json             the same for programs\n"
+    "\n" POLICY_CONTEXT_SET_HELP "  --json             the same for programs\n"
     "\n"
     "Exit code 3: a case has another verdict than it expects.\n";
 
@@ -32,7 +32,7 @@ struct verdict {
     int code;
     const struct policy_template *template; /* that released it, else the first that was tried */
     const struct policy_stage *stage;       /* that refused */
-    struct phrase why;
+    struct description why;
 };
 
 static void judge_stage(struct run *run, const struct policy_stage *stage, struct hypothetical *workload,
@@ -45,7 +45,7 @@ static void judge_stage(struct run *run, const struct policy_stage *stage, struc
         const struct appraise_leaf *leaf = &found.leaf[i];
         run->seen_failing[stage - run->policy->policy.stages] |= (uint64_t)!leaf->met << i;
         if (!leaf->met && code != 0 && v->code == 0)
-            phrase_add(&v->why, "; ", "%s: wanted %s, got %s", leaf->name, leaf->expected, leaf->actual);
+            description_add(&v->why, "; ", "%s: wanted %s, got %s", leaf->name, leaf->expected, leaf->actual);
     }
     if (v->code == 0 && code != 0) {
         v->code = code;
@@ -60,7 +60,7 @@ static struct verdict judge_template(struct run *run, const struct policy_templa
     if (!workload->has_ca && guest_check_policy(run->policy, &why) != 0) {
         v.code = why.code;
         v.stage = t->stages;
-        phrase_add(&v.why, "", "%s", why.text);
+        description_add(&v.why, "", "%s", why.text);
     }
     for (size_t i = 0; i < t->stage_count; i++) /* the first refusal counts */
         judge_stage(run, &t->stages[i], workload, &v);
@@ -125,38 +125,39 @@ static void on_case(void *arg, struct test_case *c)
 }
 
 /* Such a factor could be taken out of the policy, and every case would still pass. */
-static void find_untested(const struct run *run, struct remarks *r)
+static void find_untested(const struct run *run, struct diagnostics *r)
 {
     const struct policy *p = &run->policy->policy;
     for (r->template = p->templates; r->template <p->templates + p->template_count; r->template ++) {
         for (r->stage = r->template->stages; r->stage < r->template->stages + r->template->stage_count; r->stage++) {
             const struct factor *leaves[FACTOR_LEAVES_MAX];
             size_t count = factors_leaves(&r->stage->factors, leaves);
-            struct phrase words = {""};
+            struct description words = {""};
             for (size_t i = 0; i < count; i++)
                 if ((run->seen_failing[r->stage - p->stages] >> i & 1) == 0 && quota_of(leaves[i]) == NULL)
-                    phrase_leaf(&words, "; ", leaves[i]);
+                    description_add_factor(&words, "; ", leaves[i]);
             if (words.text[0] != '\0')
-                remarks_note(r, TOPIC_UNTESTED, "untested", "", "%s", words.text);
+                diagnostics_note(r, TOPIC_UNTESTED, "untested", "", "%s", words.text);
         }
     }
 }
 
 static void finish(struct run *run)
 {
-    struct remarks r = {.first = NULL};
+    struct diagnostics r = {.first = NULL};
     find_untested(run, &r);
     if (run->json != NULL) {
         json_close(run->json, ']');
         json_number(run->json, "failed", run->failed_count);
-        remarks_write_json(&r, run->json);
+        diagnostics_write_json(&r, run->json);
         json_close(run->json, '}');
     } else {
-        remarks_write(&r, &run->out);
-        buf_printf(&run->out, "\n%zu case%s, %zu failed", run->count, phrase_plural(run->count), run->failed_count);
+        diagnostics_write(&r, &run->out);
+        buf_printf(&run->out, "\n%zu case%s, %zu failed", run->count, description_plural(run->count),
+                   run->failed_count);
     }
     buf_str(&run->out, "\n");
-    remarks_done(&r);
+    diagnostics_done(&r);
 }
 
 static int run_files(const struct document *policy, const struct cli_list *words, bool json)
@@ -165,7 +166,7 @@ static int run_files(const struct document *policy, const struct cli_list *words
     struct run run = {.policy = policy, .json = json ? &j : NULL};
     struct err err = {.code = 0};
     int rc = 0;
-    buf_init(&run.out, REMARKS_OUTPUT_MAX);
+    buf_init(&run.out, DIAGNOSTICS_OUTPUT_MAX);
     if (json) {
         json_start(&j, &run.out);
         json_open(&j, NULL, '{');
@@ -184,7 +185,7 @@ static int run_files(const struct document *policy, const struct cli_list *words
 
 int policy_test(int argc, char **argv)
 {
-    struct scene s = {.config = NULL};
+    struct policy_context s = {.config = NULL};
     struct cli_list words = {.count = 0};
     struct document *policy = NULL;
     struct err err = {.code = 0};
@@ -195,7 +196,7 @@ int policy_test(int argc, char **argv)
         return code;
     if (words.count < 2)
         return cli_usage("policy test: name a policy and a file of cases");
-    if (scene_read_policy(&s, words.at[0], NULL, &policy, &err) != 0)
+    if (policy_context_read_policy(&s, words.at[0], NULL, &policy, &err) != 0)
         return cli_fail(&err, json);
     code = run_files(policy, &words, json);
     document_unref(policy);

@@ -7,7 +7,7 @@
 #include "common/factors/evidence.h"
 #include "orchestrator/attest/attesters.h"
 #include "orchestrator/base/loop.h"
-#include "orchestrator/walk/wants.h"
+#include "orchestrator/walk/needed_evidence.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -67,14 +67,14 @@ static int measure_stage(const struct measuring *m, const struct policy_stage *s
     struct attest_result made = {.count = 0};
     struct rng rng = rng_system();
     name_text lacking;
-    wants_add(&stage->factors, &order);
+    needed_evidence_add(&stage->factors, &order);
     for (size_t i = 0; i < order.count; i++)
         order.wants[i].registers.bank[BANK_SHA256] |= m->pcrs;
     TRY(rng.fill(rng.arg, order.bind, sizeof(order.bind)));
     int rc = attesters_make(m->attesters, &order, &made, err);
     for (size_t i = 0; rc == 0 && i < made.count; i++)
         rc = read_made(&made.at[i], pin, err);
-    wants_unmet(&stage->factors, &made, lacking);
+    needed_evidence_missing(&stage->factors, &made, lacking);
     attest_result_done(&made);
     if (rc == 0 && pin->count == 0)
         rc = err_set(err, ERR_CONFIG,

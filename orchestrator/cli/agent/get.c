@@ -1,6 +1,6 @@
 /* get: enfilade agent get: a secret from the agent to stdout, all of it or nothing. */
 #include "common/base/file.h"
-#include "orchestrator/cli/agent/callers.h"
+#include "orchestrator/cli/agent/program_socket.h"
 #include "orchestrator/cli/agent/verbs.h"
 #include "orchestrator/cli/cli.h"
 #include <errno.h>
@@ -25,14 +25,14 @@ static int call(int fd, const char *sockets, const char *name, struct err *err)
     socklen_t len = sizeof(peer);
     char line[NAME_MAX_LEN + 2];
     TRY(cli_value(text_name(name, "agent get", err), err));
-    TRY(serving_address(sockets, CALLERS_SOCKET, &to, err));
+    TRY(agent_io_address(sockets, PROGRAM_SOCKET_NAME, &to, err));
     if (fd < 0 || connect(fd, (const struct sockaddr *)&to, sizeof(to)) != 0)
         return err_set(err, ERR_UNAVAILABLE, "%s: %s: does the agent run? (systemctl status enfilade-agent)",
                        to.sun_path, strerror(errno));
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0 || (peer.uid != 0 && peer.uid != geteuid()))
         return err_set(err, ERR_IDENTITY, "%s is served by neither root nor this user", to.sun_path);
     (void)snprintf(line, sizeof(line), "%s\n", name);
-    (void)serving_send(fd, bytes_str(line)); /* a stranger has his answer before he asks */
+    (void)agent_io_send(fd, bytes_str(line)); /* a stranger has his answer before he asks */
     return 0;
 }
 
@@ -48,9 +48,9 @@ static int receive(int fd, void *room, size_t len, struct err *err)
 }
 
 /* Byte by byte: what follows it belongs into locked memory. */
-static int receive_line(int fd, char line[CALLERS_LINE_MAX], struct err *err)
+static int receive_line(int fd, char line[PROGRAM_SOCKET_LINE_MAX], struct err *err)
 {
-    for (size_t len = 0; len < CALLERS_LINE_MAX; len++) {
+    for (size_t len = 0; len < PROGRAM_SOCKET_LINE_MAX; len++) {
         TRY(receive(fd, line + len, 1, err));
         if (line[len] == '\n') {
             line[len] = '\0';
@@ -64,7 +64,7 @@ static int receive_line(int fd, char line[CALLERS_LINE_MAX], struct err *err)
 
 static int receive_secret(int fd, struct secret **ret, struct err *err)
 {
-    char line[CALLERS_LINE_MAX];
+    char line[PROGRAM_SOCKET_LINE_MAX];
     uint64_t number;
     TRY(receive_line(fd, line, err));
     char *text = strncmp(line, "error ", 6) == 0 ? strchr(line + 6, ' ') : NULL;

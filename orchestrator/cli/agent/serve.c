@@ -2,8 +2,8 @@
 #include "common/base/file.h"
 #include "common/base/log.h"
 #include "common/base/notify.h"
-#include "orchestrator/cli/agent/callers.h"
-#include "orchestrator/cli/agent/doors.h"
+#include "orchestrator/cli/agent/program_socket.h"
+#include "orchestrator/cli/agent/systemd_sockets.h"
 #include "orchestrator/cli/agent/verbs.h"
 #include "orchestrator/cli/cli.h"
 #include <errno.h>
@@ -43,8 +43,8 @@ struct watch {
 struct agent {
     struct access *access;
     struct enf *e;
-    struct doors *doors;
-    struct callers *callers;
+    struct systemd_sockets *systemd;
+    struct program_socket *programs;
     struct watch watches[ACCESS_SECRETS_MAX];
     int folder, signals;
     bool is_stopping;
@@ -76,7 +76,7 @@ static void watch_end(struct watch *w, int rc)
     else if (rc != w->failure)
         log_warn("secret '%s' could not be opened now: %s", w->name, r->text);
     w->failure = rc;
-    w->again_ms = serving_now_ms() + (rc == 0 ? ROUND_MS : WATCH_AGAIN_MS);
+    w->again_ms = agent_io_now_ms() + (rc == 0 ? ROUND_MS : WATCH_AGAIN_MS);
     enf_request_free(w->request);
     w->request = NULL;
 }
@@ -89,9 +89,9 @@ static void watch_step(void *arg)
         watch_end(w, rc);
 }
 
-static void watch_poll(const struct agent *a, struct watch *w, struct serving_round *r)
+static void watch_poll(const struct agent *a, struct watch *w, struct agent_io_round *r)
 {
-    if (w->request == NULL && serving_now_ms() >= w->again_ms && enf_request_watch(a->e, w->name, &w->request) == 0) {
+    if (w->request == NULL && agent_io_now_ms() >= w->again_ms && enf_request_watch(a->e, w->name, &w->request) == 0) {
         if (a->access->is_warm)
             (void)enf_set_warm(w->request);
         int rc = enf_start(w->request);
@@ -99,7 +99,7 @@ static void watch_poll(const struct agent *a, struct watch *w, struct serving_ro
             watch_end(w, rc);
     }
     if (w->request != NULL)
-        serving_poll(r, enf_fd(w->request), POLLIN, watch_step, w);
+        agent_io_poll(r, enf_fd(w->request), POLLIN, watch_step, w);
 }
 
 /* ---- start */
@@ -159,14 +159,14 @@ static int agent_open(struct agent *a, const char *config, struct err *err)
     TRY(access_load(config, on_unknown, &a->access, err));
     TRY(open_client(a, config, err));
     TRY(take_folder(a, err));
-    TRY(doors_open(a->e, a->access, &a->doors, err));
-    return callers_open(a->e, a->access, &a->callers, err);
+    TRY(systemd_sockets_open(a->e, a->access, &a->systemd, err));
+    return program_socket_open(a->e, a->access, &a->programs, err);
 }
 
 static void agent_close(struct agent *a)
 {
-    doors_close(a->doors);
-    callers_close(a->callers);
+    systemd_sockets_close(a->systemd);
+    program_socket_close(a->programs);
     for (size_t i = 0; i < ACCESS_SECRETS_MAX; i++)
         enf_request_free(a->watches[i].request);
     enf_close(a->e);
@@ -193,11 +193,11 @@ static void on_signal(void *arg)
 
 static int serve_round(struct agent *a, struct err *err)
 {
-    struct serving_round r;
+    struct agent_io_round r;
     r.count = 0;
-    serving_poll(&r, a->signals, POLLIN, on_signal, a);
-    TRY(doors_poll(a->doors, &r, err));
-    callers_poll(a->callers, &r);
+    agent_io_poll(&r, a->signals, POLLIN, on_signal, a);
+    TRY(systemd_sockets_poll(a->systemd, &r, err));
+    program_socket_poll(a->programs, &r);
     for (size_t i = 0; i < a->access->count; i++)
         watch_poll(a, &a->watches[i], &r);
     if (poll(r.fds, r.count, ROUND_MS) < 0 && errno != EINTR)
@@ -215,9 +215,9 @@ static int serve(struct agent *a, struct err *err)
     notify_ready("serving");
     while (!a->is_stopping) {
         TRY(serve_round(a, err));
-        if (serving_now_ms() >= alive_ms) {
+        if (agent_io_now_ms() >= alive_ms) {
             notify_alive();
-            alive_ms = serving_now_ms() + ROUND_MS;
+            alive_ms = agent_io_now_ms() + ROUND_MS;
         }
     }
     notify_stopping();

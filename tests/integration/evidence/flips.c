@@ -1,14 +1,14 @@
 /* flips: changes single bits of evidence, and prints "PART BYTE" for each change that still verifies.
  *
  * flips UNIX STRIDE FIRST DIR PART: every STRIDE-th bit of that part, from the FIRST on. */
-#include "orchestrator/evidence/exhibit.h"
+#include "orchestrator/evidence/evidence_file.h"
 #include <stdio.h>
 #include <stdlib.h>
 
 /* -1, or the number of its caveats. */
-static int outcome(const struct exhibit *x, uint64_t now_ms)
+static int outcome(const struct evidence_file *x, uint64_t now_ms)
 {
-    struct verification q = exhibit_inquiry(x, now_ms, &(struct err){.code = 0});
+    struct verification q = evidence_file_inquiry(x, now_ms, &(struct err){.code = 0});
     int rc = evidence_verify(x->format, &q);
     claims_done(&q.claims);
     return rc != 0 ? -1 : (int)q.claims.caveat_count;
@@ -16,8 +16,8 @@ static int outcome(const struct exhibit *x, uint64_t now_ms)
 
 int main(int argc, char **argv)
 {
-    static struct exhibit x;
-    if (argc != 6 || exhibit_open(&x, argv[4], NULL, NULL) != 0 || exhibit_trust(&x, NULL) != 0)
+    static struct evidence_file x;
+    if (argc != 6 || evidence_file_open(&x, argv[4], NULL, NULL) != 0 || evidence_file_trust(&x, NULL) != 0)
         return EXIT_USAGE;
     uint64_t now_ms = 1000 * strtoull(argv[1], NULL, 10);
     size_t stride = strtoul(argv[2], NULL, 10);

@@ -1,0 +1,341 @@
+/* inbox: fetches documents, verifies notes and requests, and merges what the members say. */
+#include "orchestrator/admin/approve/inbox.h"
+#include "common/base/mutant.h"
+#include "common/documents/devices.h"
+#include "common/documents/revoked.h"
+#include "orchestrator/base/loop.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SOURCES 3u /* nodes that are asked for the network's documents: one may hold a revocation back */
+#define REFETCH_MS 60000u
+#define FETCHES_MAX 4u /* at one node for one Board */
+
+static struct shelf *shelf_of(const struct board_client *r)
+{
+    return depot_shelf(r->depot);
+}
+
+/* ---- documents */
+
+struct missing {
+    struct msg_document_want at[FETCH_WANTS_MAX];
+    uint8_t hash[FETCH_WANTS_MAX][HASH_LEN];
+    size_t count;
+};
+
+static void want(struct missing *w, const struct shelf *shelf, enum document_type type, const uint8_t hash[HASH_LEN])
+{
+    for (size_t i = 0; i < w->count; i++)
+        if (memcmp(w->hash[i], hash, HASH_LEN) == 0)
+            return;
+    if (w->count == FETCH_WANTS_MAX || shelf_find_hash(shelf, type, hash) != NULL)
+        return;
+    memcpy(w->hash[w->count], hash, HASH_LEN);
+    w->at[w->count] =
+        (struct msg_document_want){.type = bytes_str(document_type_name(type)), .hash = BYTES_OF(w->hash[w->count])};
+    w->count++;
+}
+
+/* The policies in force, and what this node's requests name. */
+static void find_missing(const struct board_node *s, struct missing *ret)
+{
+    const struct shelf *shelf = shelf_of(s->client);
+    const struct document *status = shelf_last_status(shelf);
+    ret->count = 0;
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++)
+        want(ret, shelf, status->status.documents[i].type, status->status.documents[i].hash);
+    for (size_t i = 0; i < s->board->board.requests.count; i++) {
+        struct document *chain = NULL;
+        if (document_parse(s->board->board.requests.at[i].chain, "chain", &chain, NULL) == 0 &&
+            chain->type == DOCUMENT_CHAIN) {
+            want(ret, shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
+            want(ret, shelf, DOCUMENT_ENVELOPE, chain->chain.envelope_hash);
+        }
+        document_unref(chain);
+    }
+}
+
+/* What would name its device, revoke that, and withdraw its envelope. */
+static void fetch_parts(struct board_node *s, const struct msg_request *request)
+{
+    struct depot_parts needs = {.needs_device = true};
+    struct document *chain = NULL;
+    if (request->device_key.len != HASH_LEN || document_parse(request->chain, "chain", &chain, NULL) != 0)
+        return;
+    const struct document *envelope =
+        chain->type == DOCUMENT_CHAIN
+            ? shelf_find_hash(shelf_of(s->client), DOCUMENT_ENVELOPE, chain->chain.envelope_hash)
+            : NULL;
+    document_unref(chain);
+    memcpy(needs.device_key, request->device_key.p, HASH_LEN);
+    if (envelope != NULL)
+        depot_parts_add_envelope(&needs, envelope->envelope.id);
+    board_client_fetch_parts(s, &needs);
+}
+
+static void fetch(struct board_node *s, bool with_network)
+{
+    struct msg_document_want network[] = {
+        {.type = bytes_str("root")},      {.type = bytes_str("roster")},
+        {.type = bytes_str("inventory")}, {.type = bytes_str("inventory"), .name = bytes_str(SHELF_STEP)},
+        {.type = bytes_str("status")},    {.type = bytes_str("status"), .name = bytes_str(SHELF_STEP)}};
+    struct missing w;
+    find_missing(s, &w);
+    if (with_network || w.count > 0)
+        board_client_fetch(s, network, sizeof(network) / sizeof(network[0]));
+    for (size_t i = 0; i < FETCHES_MAX && (find_missing(s, &w), w.count > 0); i++)
+        board_client_fetch(s, w.at, w.count);
+    for (size_t i = 0; i < s->board->board.requests.count; i++)
+        fetch_parts(s, &s->board->board.requests.at[i]);
+}
+
+/* ---- notes */
+
+static int open_under(const struct document *policy, struct bytes note, struct approval *ret)
+{
+    for (size_t i = 0; policy != NULL && i < policy->policy.approver_set_count; i++)
+        if (approval_open_in(note, &policy->policy.approver_sets[i], ret, NULL) == 0 &&
+            strcmp(ret->policy, policy->name) == 0 && strcmp(ret->network, policy->network) == 0)
+            return 0;
+    return ERR_SIGNATURE;
+}
+
+/* NULL: no approver of a policy in force has signed it. */
+static const struct approval *take_note(struct inbox *d, const struct shelf *shelf, struct bytes note)
+{
+    const struct status *status = &shelf_last_status(shelf)->status;
+    struct approval a;
+    int rc = ERR_SIGNATURE;
+    for (size_t i = 0; rc != 0 && i < status->document_count; i++)
+        rc = open_under(shelf_policy_in_force(shelf, bytes_str(status->documents[i].name)), note, &a);
+    if (rc != 0 || a.expires_ms <= now_ms())
+        return NULL;
+    for (size_t i = 0; i < d->note_count; i++)
+        if (memcmp(d->notes[i]->signature, a.signature, sizeof(a.signature)) == 0)
+            return d->notes[i];
+    if (d->note_count == INBOX_NOTES_MAX || (d->notes[d->note_count] = malloc(sizeof(a))) == NULL)
+        return NULL;
+    *d->notes[d->note_count] = a;
+    return d->notes[d->note_count++];
+}
+
+/* ---- matters */
+
+bool inbox_item_is_standing(const struct inbox_item *m)
+{
+    return m->c.asked.kind == APPROVAL_STANDING;
+}
+
+size_t inbox_item_reporter_count(const struct inbox_item *m)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < m->member_count; i++)
+        count += m->members[i].shows;
+    return count;
+}
+
+static struct inbox_member *member_of(struct inbox_item *m, const char *node)
+{
+    for (size_t i = 0; i < m->member_count; i++)
+        if (strcmp(m->members[i].node, node) == 0)
+            return &m->members[i];
+    return NULL;
+}
+
+/* The one that is like `new`, or a copy of it. NULL: there is no room, or the node is none of its members. */
+static struct inbox_item *enter(struct inbox *d, struct inbox_item *new, const char *node)
+{
+    if (member_of(new, node) == NULL)
+        return NULL;
+    approval_short_id(&new->c.asked, new->id);
+    for (size_t i = 0; i < d->count; i++) {
+        const struct approval *a = &d->items[i]->c.asked, *b = &new->c.asked;
+        if (strcmp(d->items[i]->id, new->id) == 0 && memcmp(a->subject, b->subject, HASH_LEN) == 0 &&
+            strcmp(a->reason, b->reason) == 0)
+            return member_of(d->items[i], node) != NULL ? d->items[i] : NULL;
+    }
+    if (d->count == INBOX_MAX || (d->items[d->count] = malloc(sizeof(*new))) == NULL)
+        return NULL;
+    *d->items[d->count] = *new;
+    document_ref(new->policy);
+    return d->items[d->count++];
+}
+
+static int check_request(const struct shelf *shelf, const struct msg_request *request, const struct document *chain,
+                         const struct inbox_item *m, struct err *err)
+{
+    const struct chain_world world = {.policy = m->policy,
+                                      .envelope = shelf_find_hash(shelf, DOCUMENT_ENVELOPE, chain->chain.envelope_hash),
+                                      .roster = shelf_find(shelf, DOCUMENT_ROSTER, BYTES_NONE),
+                                      .status = shelf_last_status(shelf)};
+    const struct document *inventory = shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    struct device device = {.id = ""};
+    TRY(chain_check(&world, chain, now_ms(), err));
+    int rc = devices_by_key(inventory, request->device_key.p, &device, err);
+    if (rc == ERR_DOCUMENTS)
+        return rc;
+    if (inventory == NULL || strcmp(m->c.asked.device, device.id) != 0)
+        return err_set(err, ERR_DEVICE, "the inventory does not give its key the name '%s'", m->c.asked.device);
+    return rc == 0 ? revoked_check_device(world.status, bytes_str(device.id), err) : 0;
+}
+
+static int read_request(const struct shelf *shelf, const struct msg_request *request, struct inbox_item *ret,
+                        struct err *err)
+{
+    struct document *chain = NULL;
+    int rc = approval_context_from_request(shelf, request, &chain, &ret->c);
+    if (rc != 0)
+        err_set(err, rc, "%s", rc == ERR_DOCUMENTS ? "its policy or envelope cannot be had" : "it is malformed");
+    else {
+        const struct chain_stage *stage = &chain->chain.stages[request->stage - 1];
+        ret->policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
+        ret->until_ms = request->until_ms < chain->expires_ms ? request->until_ms : chain->expires_ms;
+        for (; ret->member_count < stage->count; ret->member_count++)
+            memcpy(ret->members[ret->member_count].node, stage->members[ret->member_count].node, sizeof(name_text));
+        rc = mutant("DOCKET") ? 0 : check_request(shelf, request, chain, ret, err);
+    }
+    document_unref(chain);
+    return rc;
+}
+
+static void take_request(struct inbox *d, const struct board_node *s, const struct msg_request *request)
+{
+    struct inbox_item new = {.member_count = 0}, *m = NULL;
+    struct err why = {0};
+    if (read_request(shelf_of(s->client), request, &new, &why) == 0 && (m = enter(d, &new, s->node)) == NULL)
+        err_set(&why, ERR_STAGE, "that node is no member of its stage, or there are too many requests");
+    if (m == NULL) {
+        err_set(&d->skipped, why.code, "%s shows a request that is left out: %s", s->node, why.text);
+        return;
+    }
+    struct inbox_member *member = member_of(m, s->node);
+    member->shows = true;
+    (void)snprintf(member->from, sizeof(member->from), "%.*s", (int)request->from.len,
+                   request->from.len > 0 ? (const char *)request->from.p : "");
+    m->until_ms = new.until_ms > m->until_ms ? new.until_ms : m->until_ms; /* so that no member can say it is over */
+    m->is_awaited = m->is_awaited || request->is_awaited != 0;
+}
+
+static void take_standing(struct inbox *d, const struct board_node *s, const struct approval *a)
+{
+    struct inbox_item new = {.c.asked = *a, .until_ms = a->expires_ms, .is_awaited = true};
+    new.policy = shelf_policy_in_force(shelf_of(s->client), bytes_str(a->policy));
+    for (size_t i = 0; i < new.policy->policy.stage_count &&new.c.terms == NULL; i++) {
+        const struct policy_stage *stage = &new.policy->policy.stages[i];
+        const struct approvals_terms *terms = approvals_in(&stage->factors);
+        if (terms != NULL && terms->standing_uses > 0 && strcmp(stage->name, a->stage) == 0 &&
+            strcmp(terms->text, a->text) == 0)
+            new.c.terms = terms;
+    }
+    for (; new.member_count < a->share_count; new.member_count++)
+        memcpy(new.members[new.member_count].node, a->shares[new.member_count].node, sizeof(name_text));
+    struct inbox_item *m = new.c.terms != NULL ? enter(d, &new, s->node) : NULL;
+    if (m == NULL)
+        return;
+    struct inbox_member *member = member_of(m, s->node);
+    member->shows = true;
+    for (size_t i = 0; i < s->board->board.uses.count; i++)
+        if (bytes_equal(s->board->board.uses.at[i].standing, BYTES_OF(a->hash)))
+            member->used = s->board->board.uses.at[i].count % (STANDING_USES_MAX + 1);
+}
+
+/* Who the requester is shows only at each use. */
+static void add_to_standing(struct inbox_item *m, const struct document *status, const struct approval *a)
+{
+    if (memcmp(a->subject, m->c.asked.subject, HASH_LEN) != 0 || strcmp(a->policy, m->c.asked.policy) != 0)
+        return;
+    if (a->kind == APPROVAL_WITHDRAWAL)
+        m->tally.no = a;
+    else if (a->kind == APPROVAL_STANDING && m->tally.count < APPROVALS_COUNT_MAX &&
+             approver_by_key(m->c.terms->set, a->signer.public) != NULL &&
+             !status_revokes(status, REVOKED_APPROVER, BYTES_OF(a->signer.public)))
+        m->tally.yes[m->tally.count++] = a;
+}
+
+static const char *find_bar(const struct inbox_item *m, const struct document *status)
+{
+    if (m->me == NULL)
+        return "you are not of its approvers";
+    if (m->tally.no != NULL)
+        return inbox_item_is_standing(m) ? "it is withdrawn" : "it is refused";
+    if (inbox_item_is_standing(m) && status_revokes(status, REVOKED_STANDING, BYTES_OF(m->c.asked.hash)))
+        return "it is revoked by the status";
+    for (size_t i = 0; i < m->tally.count; i++)
+        if (strcmp(m->tally.yes[i]->signer.name, m->me->key.name) == 0)
+            return "you have approved it";
+    if (m->tally.count >= m->c.terms->count)
+        return "it has all its approvals";
+    if (!inbox_item_is_standing(m) && approver_is_requester(m->c.terms->set, m->me, m->c.asked.device))
+        return "it comes from a device of yours, so others must approve it";
+    return NULL;
+}
+
+static void settle(const struct inbox *d, const struct board_client *r, struct inbox_item *m)
+{
+    const struct document *status = shelf_last_status(shelf_of(r));
+    for (size_t i = 0; i < d->note_count; i++)
+        if (inbox_item_is_standing(m))
+            add_to_standing(m, status, d->notes[i]);
+        else if (d->notes[i]->kind != APPROVAL_STANDING)
+            approval_tally_add(&m->c, status, now_ms(), d->notes[i], &m->tally);
+    m->me = approver_by_key(m->c.terms->set, r->user_key->public);
+    m->obstacle = find_bar(m, status);
+}
+
+static void take_board(struct inbox *d, const struct board_node *s)
+{
+    const struct msg_board *board = &s->board->board;
+    for (size_t i = 0; i < board->requests.count; i++)
+        take_request(d, s, &board->requests.at[i]);
+    for (size_t i = 0; i < board->notes.count; i++) {
+        const struct approval *a = take_note(d, shelf_of(s->client), board->notes.at[i].text);
+        if (a != NULL && a->kind == APPROVAL_STANDING)
+            take_standing(d, s, a);
+    }
+}
+
+int inbox_fill(struct inbox *d, struct board_client *r, struct err *err)
+{
+    uint64_t now = loop_now_ms(r->loop);
+    bool is_due = d->fetched_ms == 0 || now - d->fetched_ms > REFETCH_MS || d->skipped.code != 0;
+    size_t asked = 0;
+    inbox_done(d);
+    d->fetched_ms = is_due ? now : d->fetched_ms;
+    for (size_t i = 0; i < r->count; i++)
+        if (r->nodes[i]->board != NULL)
+            fetch(r->nodes[i], (is_due && asked++ < SOURCES) || shelf_fresh(shelf_of(r), now_ms(), NULL) != 0);
+    TRY(shelf_fresh(shelf_of(r), now_ms(), err));
+    for (size_t i = 0; i < r->count; i++)
+        if (r->nodes[i]->board != NULL)
+            take_board(d, r->nodes[i]);
+    for (size_t i = 0; i < d->count; i++)
+        settle(d, r, d->items[i]);
+    return 0;
+}
+
+void inbox_done(struct inbox *d)
+{
+    for (size_t i = 0; i < d->count; i++) {
+        document_unref(d->items[i]->policy);
+        free(d->items[i]);
+    }
+    for (size_t i = 0; i < d->note_count; i++)
+        free(d->notes[i]);
+    d->count = d->note_count = 0;
+    d->skipped = (struct err){0};
+}
+
+int inbox_find(const struct inbox *d, const char *id, struct inbox_item **ret, struct err *err)
+{
+    size_t found = 0;
+    for (size_t i = 0; id[0] != '\0' && i < d->count; i++)
+        if (strncmp(d->items[i]->id, id, strlen(id)) == 0 && found++ == 0)
+            *ret = d->items[i];
+    if (found == 0)
+        return err_set(err, ERR_NOT_FOUND,
+                       "nothing with the id %.32s waits for you: it may have ended; `enfilade approve` lists what does",
+                       id);
+    return found == 1 ? 0 : err_set(err, ERR_USAGE, "%zu ids begin with %s: give more of it", found, id);
+}

@@ -1,0 +1,247 @@
+/* user_key_ssh: signs through an ssh-agent (draft-miller-ssh-agent; keys and signatures as in RFC 8709).
+ *
+ * A private key file is never read here: ssh-add loads it, and asks for its passphrase, into an agent that only this
+ * process reaches. What is signed begins "enfilade: ", which no message of SSH does. */
+#include "common/base/yaml.h"
+#include "orchestrator/admin/approve/user_key.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define KEY_TYPE "ssh-ed25519"
+#define BLOB_LEN (4 + sizeof(KEY_TYPE) - 1 + 4 + ED25519_PUBLIC_LEN)
+#define MESSAGE_MAX 8192u
+#define NOT_ED25519 "%s is no plain Ed25519 key; make one with `ssh-keygen -t ed25519`"
+
+enum { REQUEST_IDENTITIES = 11, IDENTITIES_ANSWER = 12, SIGN_REQUEST = 13, SIGN_RESPONSE = 14 };
+
+struct agent {
+    int socket;
+    uint8_t blob[BLOB_LEN]; /* the public key, as SSH writes it */
+    pid_t own, keeper;      /* 0: it is the user's. Else it lives as long as keeper, which reads `leash` */
+    int leash;
+    uint8_t answer[MESSAGE_MAX];
+};
+
+/* ---- the protocol */
+
+static void put_string(struct buf *b, struct bytes s)
+{
+    buf_u32be(b, (uint32_t)s.len);
+    buf_put(b, s);
+}
+
+static int take_string(struct cursor *c, struct bytes *ret)
+{
+    uint32_t len = 0;
+    TRY(cursor_u32be(c, &len));
+    return cursor_take(c, len, ret);
+}
+
+/* Of a key or a signature. */
+static int unwrap(struct bytes blob, uint8_t *ret, size_t len)
+{
+    struct cursor c = {blob};
+    struct bytes type, value;
+    TRY(take_string(&c, &type));
+    TRY(take_string(&c, &value));
+    if (!bytes_is(type, KEY_TYPE) || value.len != len || c.left.len != 0)
+        return ERR_FORMAT;
+    memcpy(ret, value.p, len);
+    return 0;
+}
+
+/* No deadline: an agent may ask its owner first. ERR_IO; ERR_FORMAT: another answer than `type`. */
+static int ask(struct agent *a, struct bytes question, uint8_t type, struct cursor *ret)
+{
+    struct buf frame;
+    struct cursor head = {BYTES(a->answer, 4)};
+    uint32_t len = 0;
+    buf_init(&frame, MESSAGE_MAX);
+    put_string(&frame, question);
+    bool is_sent = buf_ok(&frame) && send(a->socket, frame.p, frame.len, MSG_NOSIGNAL) == (ssize_t)frame.len;
+    buf_done(&frame);
+    if (!is_sent || recv(a->socket, a->answer, 4, MSG_WAITALL) != 4 || cursor_u32be(&head, &len) != 0 || len == 0 ||
+        len > MESSAGE_MAX || recv(a->socket, a->answer, len, MSG_WAITALL) != (ssize_t)len)
+        return ERR_IO;
+    ret->left = BYTES(a->answer + 1, len - 1);
+    return a->answer[0] == type ? 0 : ERR_FORMAT;
+}
+
+static int agent_sign(void *holder, struct bytes text, uint8_t ret[ED25519_SIGNATURE_LEN], struct err *err)
+{
+    struct agent *a = holder;
+    struct buf question;
+    struct cursor answer;
+    struct bytes signature;
+    buf_init(&question, MESSAGE_MAX);
+    buf_u8(&question, SIGN_REQUEST);
+    put_string(&question, BYTES_OF(a->blob));
+    put_string(&question, text);
+    buf_u32be(&question, 0); /* flags */
+    int rc = buf_ok(&question) ? ask(a, buf_view(&question), SIGN_RESPONSE, &answer) : ERR_IO;
+    buf_done(&question);
+    if (rc == ERR_IO)
+        return err_set(err, ERR_IO, "ssh-agent does not answer");
+    if (rc != 0 || take_string(&answer, &signature) != 0 || unwrap(signature, ret, ED25519_SIGNATURE_LEN) != 0)
+        return err_set(err, ERR_CONFIG, "ssh-agent does not sign with this key: does `ssh-add -l` list it?");
+    return 0;
+}
+
+/* ---- life */
+
+static void agent_close(void *holder)
+{
+    struct agent *a = holder;
+    if (a->socket >= 0)
+        (void)close(a->socket);
+    if (a->own > 0)
+        (void)kill(a->own, SIGTERM);
+    if (a->leash >= 0)
+        (void)close(a->leash);
+    if (a->keeper > 0)
+        (void)waitpid(a->keeper, NULL, 0);
+    free(a);
+}
+
+static struct agent *agent_new(struct user_key *user_key)
+{
+    struct agent *a = calloc(1, sizeof(*a));
+    if (a != NULL)
+        a->socket = a->leash = -1;
+    *user_key = (struct user_key){.sign = agent_sign, .close = agent_close, .holder = a};
+    return a;
+}
+
+static int agent_connect(struct agent *a, const char *path, struct err *err)
+{
+    struct sockaddr_un to = {.sun_family = AF_UNIX};
+    (void)snprintf(to.sun_path, sizeof(to.sun_path), "%s", path);
+    a->socket = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (a->socket < 0 || connect(a->socket, (const struct sockaddr *)&to, sizeof(to)) != 0)
+        return err_set(err, ERR_CONFIG, "no ssh-agent at %s: %s", path, strerror(errno));
+    return 0;
+}
+
+/* "ssh-ed25519 BASE64 comment" */
+static int read_public(struct bytes file, struct agent *a)
+{
+    size_t from = strlen(KEY_TYPE " "), to = from, len = 0;
+    if (file.len < from || memcmp(file.p, KEY_TYPE " ", from) != 0)
+        return ERR_FORMAT;
+    while (to < file.len && file.p[to] > ' ')
+        to++;
+    return base64_decode(BYTES(file.p + from, to - from), a->blob, sizeof(a->blob), &len);
+}
+
+/* The agent is called when it is first needed: the public key can be had without one. */
+static int users_agent_sign(void *holder, struct bytes text, uint8_t ret[ED25519_SIGNATURE_LEN], struct err *err)
+{
+    struct agent *a = holder;
+    const char *path = getenv("SSH_AUTH_SOCK");
+    if (path == NULL)
+        return err_set(
+            err, ERR_CONFIG,
+            "a public key signs through ssh-agent, but SSH_AUTH_SOCK is not set; name the private key instead");
+    if (a->socket < 0)
+        TRY(agent_connect(a, path, err));
+    return agent_sign(a, text, ret, err);
+}
+
+int user_key_open_ssh_public(const char *path, struct user_key *ret, struct err *err)
+{
+    struct buf file;
+    struct agent *a = agent_new(ret);
+    if (a == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    ret->sign = users_agent_sign;
+    int rc = file_read(path, MESSAGE_MAX, &file, err);
+    if (rc == 0 &&
+        (read_public(buf_view(&file), a) != 0 || unwrap(BYTES_OF(a->blob), ret->public, ED25519_PUBLIC_LEN) != 0))
+        rc = err_set(err, ERR_CONFIG, NOT_ED25519, path);
+    buf_done(&file);
+    return rc;
+}
+
+/* ---- an agent of our own */
+
+/* An agent that was given a command ends soon after it, and the command ends with us, however we do. */
+static int start_agent(struct agent *a, const char *path, struct err *err)
+{
+    int leash[2], told[2];
+    char pid[24] = "";
+    if (pipe2(leash, O_CLOEXEC) != 0)
+        return err_set(err, ERR_IO, "no pipe: %s", strerror(errno));
+    a->leash = leash[1];
+    if (pipe2(told, O_CLOEXEC) != 0) {
+        (void)close(leash[0]);
+        return err_set(err, ERR_IO, "no pipe: %s", strerror(errno));
+    }
+    a->keeper = fork();
+    if (a->keeper == 0) {
+        if (dup2(leash[0], STDIN_FILENO) >= 0 && dup2(told[1], STDOUT_FILENO) >= 0)
+            (void)execlp("ssh-agent", "ssh-agent", "-a", path, "sh", "-c", "echo $SSH_AGENT_PID; exec cat",
+                         (char *)NULL);
+        _exit(EXIT_FAILURE);
+    }
+    (void)close(leash[0]);
+    (void)close(told[1]);
+    if (read(told[0], pid, sizeof(pid) - 1) > 0)
+        a->own = (pid_t)strtol(pid, NULL, 10);
+    (void)close(told[0]);
+    return a->own > 0 ? 0 : err_set(err, ERR_CONFIG, "ssh-agent cannot be started: install openssh-client");
+}
+
+static int add_key(const char *socket_path, const char *key_path, struct err *err)
+{
+    int status = -1;
+    pid_t child = fork();
+    if (child == 0) {
+        if (setenv("SSH_AUTH_SOCK", socket_path, 1) == 0)
+            (void)execlp("ssh-add", "ssh-add", "-q", "-k", "--", key_path, (char *)NULL);
+        _exit(EXIT_FAILURE);
+    }
+    if (child < 0 || waitpid(child, &status, 0) != child || status != 0)
+        return err_set(err, ERR_CONFIG, "ssh-add did not load %s; a passphrase needs a terminal", key_path);
+    return 0;
+}
+
+static int find_key(struct agent *a, uint8_t ret[ED25519_PUBLIC_LEN])
+{
+    static const uint8_t question[] = {REQUEST_IDENTITIES};
+    struct cursor answer;
+    struct bytes blob;
+    uint32_t count = 0;
+    TRY(ask(a, BYTES_OF(question), IDENTITIES_ANSWER, &answer));
+    TRY(cursor_u32be(&answer, &count));
+    TRY(take_string(&answer, &blob));
+    TRY(unwrap(blob, ret, ED25519_PUBLIC_LEN));
+    memcpy(a->blob, blob.p, sizeof(a->blob));
+    return 0;
+}
+
+int user_key_open_ssh_private(const char *path, struct user_key *ret, struct err *err)
+{
+    char folder[] = "/tmp/enfilade-ssh-XXXXXX", socket_path[sizeof(folder) + 8];
+    struct agent *a = agent_new(ret);
+    if (a == NULL || mkdtemp(folder) == NULL)
+        return err_set(err, ERR_IO, "no place for an ssh-agent: %s", strerror(errno));
+    (void)snprintf(socket_path, sizeof(socket_path), "%s/agent", folder);
+    int rc = start_agent(a, socket_path, err);
+    if (rc == 0)
+        rc = add_key(socket_path, path, err);
+    if (rc == 0)
+        rc = agent_connect(a, socket_path, err);
+    (void)unlink(socket_path); /* ours stays the only connection */
+    (void)rmdir(folder);
+    if (rc == 0 && find_key(a, ret->public) != 0)
+        rc = err_set(err, ERR_CONFIG, NOT_ED25519, path);
+    return rc;
+}

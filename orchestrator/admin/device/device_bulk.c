@@ -1,0 +1,333 @@
+/* device_bulk: enfilade device enroll many, device list, device compact. */
+#include "orchestrator/admin/device/device_bulk.h"
+#include "common/documents/folder.h"
+#include "common/documents/parts_build.h"
+#include "common/documents/parts_files.h"
+#include "common/documents/revoked.h"
+#include "orchestrator/admin/device/enroll.h"
+#include "orchestrator/admin/document/ceremony.h"
+#include "orchestrator/admin/document/desk.h"
+#include "orchestrator/admin/document/device_table.h"
+#include "orchestrator/admin/document/issued_archive.h"
+#include "orchestrator/cli/cli.h"
+#include "orchestrator/cli/json.h"
+#include "proto/level.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define WHERE_HELP                                                                                                     \
+    "  --network DIR       of a network made by `network init`: signs and publishes there\n"                           \
+    "  --inventory FILE    else: the signed one in force, in its folder of documents\n"                                \
+    "  --out TEXT          with --inventory: the next one's text, for `enfilade document sign`\n"
+
+static const char enroll_help[] =
+    "enfilade device enroll many TABLE: enrols devices whose keys are known, in one inventory\n"
+    "\n" WHERE_HELP "  --new-keys          a device that has the same ak, ek or chip may get another key\n"
+    "\n"
+    "TABLE has a row `ID KEY [AK [EK [CHIP]]]` for each, in hex as the inventory has them. KEY is\n"
+    "SHA-256 of the certificate's public key (SPKI, DER). Spaces, commas, semicolons or tabs "
+    "divide\n"
+    "the columns, a first row may name them, `-` is for what is absent. Nothing is proven here:\n"
+    "who signs answers for the table. Devices that are enrolled already may stand in it.\n"
+    "\n"
+    "Exit code 3: an id is enrolled with other keys, or two devices share one; nothing is "
+    "written.\n";
+
+static const char list_help[] =
+    "enfilade device list: the devices of the inventory by id, as `device enroll many` reads them\n"
+    "\n"
+    "  --network DIR       of a network made by `network init`\n"
+    "  --inventory FILE    else: this one, unverified\n"
+    "  --json              an object a line\n"
+    "\n"
+    "Those that the status beside the inventory revokes are marked.\n";
+
+static const char compact_help[] =
+    "enfilade device compact: takes revoked devices out whose certificates have all expired\n"
+    "\n" WHERE_HELP "  --issued DIR        EVERY certificate that was issued to these devices "
+    "(*.pem, *.crt); with\n"
+    "                      --network DIR/devices unless named\n"
+    "\n"
+    "A device that is not in the inventory cannot be revoked, and a certificate that is still "
+    "valid\n"
+    "would pass stages that ask for no `device`: so one without a certificate in DIR stays. The id "
+    "of\n"
+    "one that leaves is free again. At level 2 a long text is also moved into parts.\n"
+    "The root role's threshold must sign too. `enfilade document status --compact` then drops the\n"
+    "revocations of those that left; with --network that is done at once.\n";
+
+struct given {
+    const char *network, *inventory, *out, *issued;
+    bool new_keys, json;
+    struct cli_list words;
+};
+
+/* ---- the documents that a command goes on from */
+
+struct start {
+    struct ceremony ceremony; /* with --network */
+    struct document *inventory, *status;
+};
+
+static bool is_no_status(struct bytes text)
+{
+    static const char first[] = "enfilade: status/v1\n";
+    return text.len < strlen(first) || memcmp(text.p, first, strlen(first)) != 0;
+}
+
+/* The newest, unverified like the inventory: who signs the next one answers for it. NULL: none. */
+static struct document *status_beside(const char *path, const char *network)
+{
+    struct folder found = {.leaves_out = is_no_status};
+    struct document *d = NULL;
+    struct bytes text, folder = parts_dir_of(path);
+    char name[PATH_MAX];
+    (void)snprintf(name, sizeof(name), "%.*s", (int)folder.len, (const char *)folder.p);
+    (void)!folder_read(name, &found, NULL);
+    for (size_t i = found.count; d == NULL && i-- > 0;)
+        if (strcmp(found.at[i]->claim.network, network) == 0 &&
+            note_text(buf_view(&found.at[i]->note), &text, NULL) == 0 &&
+            document_parse(text, found.at[i]->path, &d, NULL) == 0)
+            parts_search_near(d->parts, path);
+    folder_done(&found);
+    return d;
+}
+
+static int start_open(const struct given *g, struct start *s, struct err *err)
+{
+    if (g->network == NULL) {
+        TRY(enroll_inventory(g->inventory, &s->inventory, err));
+        s->status = status_beside(g->inventory, s->inventory->network);
+        return 0;
+    }
+    TRY(secret_setup(err));
+    TRY(ceremony_open(g->network, &s->ceremony, err));
+    struct document *inventory = shelf_find(s->ceremony.shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    struct document *status = shelf_find(s->ceremony.shelf, DOCUMENT_STATUS, BYTES_NONE);
+    if (inventory == NULL)
+        return err_set(err, ERR_DOCUMENTS, "%s/config has no inventory", g->network);
+    s->inventory = document_ref(inventory);
+    s->status = status != NULL ? document_ref(status) : NULL;
+    return 0;
+}
+
+static void start_close(struct start *s)
+{
+    document_unref(s->inventory);
+    document_unref(s->status);
+    ceremony_close(&s->ceremony);
+}
+
+int device_bulk_write_next(const struct document *old, const char *old_path, struct device_changes changes,
+                           const char *out, struct err *err)
+{
+    struct document *status = status_beside(old_path, old->network);
+    struct parts *parts = NULL;
+    struct buf text;
+    changes.level = status != NULL ? status->status.level : LEVEL_FIRST;
+    document_unref(status);
+    TRY(next_inventory(old, &changes, now_ms(), INVENTORY_SPAN_MS, &text, &parts, err));
+    parts_search_near(parts, old_path);
+    int rc = desk_save_parts(parts, out, err);
+    if (rc == 0)
+        rc = file_write(out, buf_view(&text), 0644, err);
+    parts_unref(parts);
+    buf_done(&text);
+    return rc;
+}
+
+static int make_next(const struct given *g, struct start *s, struct device_changes changes, struct err *err)
+{
+    return g->network != NULL ? ceremony_inventory(&s->ceremony, changes, err)
+                              : device_bulk_write_next(s->inventory, g->inventory, changes, g->out, err);
+}
+
+static bool has_one_place(const struct given *g)
+{
+    return g->network != NULL ? g->inventory == NULL && g->out == NULL : g->inventory != NULL && g->out != NULL;
+}
+
+/* ---- enroll many */
+
+int device_bulk_enroll(int argc, char **argv)
+{
+    struct given g = {.network = NULL};
+    const struct cli_option options[] = {{"network", .value = &g.network},
+                                         {"inventory", .value = &g.inventory},
+                                         {"out", .value = &g.out},
+                                         {"new-keys", .flag = &g.new_keys}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), enroll_help, &g.words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (g.words.count != 1 || !has_one_place(&g))
+        return cli_usage("device enroll many: TABLE, and --network or --inventory and --out");
+    struct start s = {.inventory = NULL};
+    struct err err = {0};
+    struct buf rows;
+    size_t count = 0;
+    int rc = device_table_read(g.words.at[0], true, &rows, &count, &err);
+    if (rc == 0) {
+        fprintf(stderr, "enfilade: enrolling %zu device%s\n", count, count == 1 ? "" : "s");
+        rc = start_open(&g, &s, &err);
+    }
+    if (rc == 0)
+        rc = make_next(&g, &s, (struct device_changes){.enrolled = buf_view(&rows), .has_new_keys = g.new_keys}, &err);
+    start_close(&s);
+    buf_done(&rows);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+}
+
+/* ---- list */
+
+static int pack(void *arg, const struct device *d)
+{
+    device_pack(d, arg);
+    return 0;
+}
+
+static int by_id(const void *a, const void *b)
+{
+    return bytes_compare(part_row_value(*(const struct part_row *const *)a, DEVICE_ID),
+                         part_row_value(*(const struct part_row *const *)b, DEVICE_ID));
+}
+
+static const struct {
+    const char *name;
+    unsigned column;
+} hashes[] = {{"key", DEVICE_KEY}, {"ak", DEVICE_AK}, {"ek", DEVICE_EK}, {"chip", DEVICE_CHIP}};
+#define HASH_COUNT (sizeof(hashes) / sizeof(hashes[0]))
+
+static void put_json(const struct part_row *row, bool is_revoked, struct buf *out)
+{
+    struct json j;
+    json_start(&j, out);
+    json_open(&j, NULL, '{');
+    json_bytes(&j, "id", part_row_value(row, DEVICE_ID));
+    for (size_t i = 0; i < HASH_COUNT; i++)
+        if (part_row_value(row, hashes[i].column).len > 0)
+            json_hex(&j, hashes[i].name, part_row_value(row, hashes[i].column));
+    json_flag(&j, "revoked", is_revoked);
+    json_close(&j, '}');
+}
+
+static void put_words(const struct part_row *row, bool is_revoked, struct buf *out)
+{
+    buf_put(out, part_row_value(row, DEVICE_ID));
+    for (size_t i = 0; i < HASH_COUNT; i++) {
+        struct bytes value = part_row_value(row, hashes[i].column);
+        buf_str(out, value.len > 0 ? " " : " -");
+        buf_hex(out, value);
+    }
+    buf_str(out, is_revoked ? " # revoked" : "");
+}
+
+static int put_sorted(struct bytes rows, const struct document *status, bool json, struct buf *out, struct err *err)
+{
+    const size_t least_len = HASH_LEN + DEVICE_COLUMNS; /* of a row */
+    const struct part_row **all = calloc(rows.len / least_len + 1, sizeof(*all)), *row;
+    size_t count = 0;
+    if (all == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    while ((row = part_row_next(PART_DEVICES, &rows)) != NULL)
+        all[count++] = row;
+    qsort(all, count, sizeof(*all), by_id);
+    for (size_t i = 0; i < count; i++) {
+        bool is_revoked = revoked_check_device(status, part_row_value(all[i], DEVICE_ID), NULL) != 0;
+        (json ? put_json : put_words)(all[i], is_revoked, out);
+        buf_str(out, "\n");
+    }
+    free(all);
+    return 0;
+}
+
+int device_bulk_list(int argc, char **argv)
+{
+    struct given g = {.network = NULL};
+    const struct cli_option options[] = {
+        {"network", .value = &g.network}, {"inventory", .value = &g.inventory}, {"json", .flag = &g.json}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), list_help, &g.words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (g.words.count != 0 || (g.network == NULL) == (g.inventory == NULL))
+        return cli_usage("device list: --network or --inventory");
+    struct start s = {.inventory = NULL};
+    struct err err = {0};
+    struct buf rows, out;
+    buf_init(&rows, PARTS_PACKED_MAX);
+    buf_init(&out, 2 * PARTS_PACKED_MAX);
+    int rc = start_open(&g, &s, &err);
+    if (rc == 0 && s.status != NULL)
+        rc = parts_load_all(s.status->parts, &err);
+    if (rc == 0)
+        rc = devices_each(s.inventory, pack, &rows, &err);
+    if (rc == 0)
+        rc = buf_ok(&rows) ? put_sorted(buf_view(&rows), s.status, g.json, &out, &err)
+                           : err_set(&err, ERR_NOMEM, "out of memory");
+    start_close(&s);
+    buf_done(&rows);
+    if (rc == 0)
+        return cli_print(&out);
+    buf_done(&out);
+    return cli_fail(&err, g.json);
+}
+
+/* ---- compact */
+
+struct sifting {
+    const struct document *status;
+    struct issued_archive expired;
+    size_t left_count, kept_count;
+};
+
+static bool leaves(void *arg, const struct device *d)
+{
+    struct sifting *s = arg;
+    if (revoked_check_device(s->status, bytes_str(d->id), NULL) != ERR_REVOKED)
+        return false;
+    bool is_over = issued_archive_key_expired(&s->expired, d->key_hash);
+    s->left_count += is_over;
+    s->kept_count += !is_over;
+    return is_over;
+}
+
+static int compact(const struct given *g, struct start *s, struct sifting *sifting, struct err *err)
+{
+    char own[PATH_MAX];
+    TRY(start_open(g, s, err));
+    if (s->status == NULL)
+        return err_set(err, ERR_USAGE, "no status lies beside the inventory: it tells who is revoked");
+    sifting->status = s->status;
+    TRY(parts_load_all(s->status->parts, err));
+    if (g->issued == NULL && g->network != NULL)
+        TRY(ceremony_path(&s->ceremony, own, err, "devices"));
+    if (g->issued != NULL || g->network != NULL)
+        TRY(issued_archive_read(&sifting->expired, g->issued != NULL ? g->issued : own, DOCUMENT_INVENTORY, now_ms(),
+                                err));
+    TRY(make_next(g, s, (struct device_changes){.leaves = leaves, .arg = sifting}, err));
+    fprintf(stderr,
+            "enfilade: revoked devices that leave: %zu; that stay, since a certificate may be "
+            "valid: %zu\n",
+            sifting->left_count, sifting->kept_count);
+    return 0;
+}
+
+int device_bulk_compact(int argc, char **argv)
+{
+    struct given g = {.network = NULL};
+    const struct cli_option options[] = {{"network", .value = &g.network},
+                                         {"inventory", .value = &g.inventory},
+                                         {"out", .value = &g.out},
+                                         {"issued", .value = &g.issued}};
+    int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), compact_help, &g.words);
+    if (exit_code != CLI_GO)
+        return exit_code;
+    if (g.words.count != 0 || !has_one_place(&g))
+        return cli_usage("device compact: --network, or --inventory and --out");
+    struct start s = {.inventory = NULL};
+    struct sifting sifting = {.status = NULL};
+    struct err err = {0};
+    int rc = compact(&g, &s, &sifting, &err);
+    issued_archive_done(&sifting.expired);
+    start_close(&s);
+    return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
+}

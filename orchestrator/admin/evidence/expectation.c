@@ -1,0 +1,128 @@
+/* expectation: reads policies and single factors; asks enfilade-manifest. */
+#include "orchestrator/admin/evidence/expectation.h"
+#include "common/base/normalize.h"
+#include "common/factors/tree.h"
+#include "orchestrator/admin/admin.h"
+#include <fcntl.h>
+#include <inttypes.h>
+#include <spawn.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+struct raw_one {
+    struct raw_reference evidence;
+};
+static const cyaml_schema_field_t one_fields[] = {
+    CYAML_FIELD_MAPPING("evidence", CYAML_FLAG_DEFAULT, struct raw_one, evidence, reference_fields),
+    CYAML_FIELD_END,
+};
+static const cyaml_schema_value_t one_value = {CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct raw_one, one_fields)};
+
+int expectation_parse(struct expectation *w, struct bytes factor, const char *source, struct err *err)
+{
+    struct reader r = {.text = factor, .source = source, .err = err, .memory = &w->memory};
+    void *raw;
+    factors_fields_init();
+    TRY(yaml_load(factor, source, &one_value, &raw, err));
+    int rc = reference_read(&r, raw, &w->reference);
+    yaml_free(&one_value, raw);
+    w->all = (struct factor){.kind = FACTOR_LEAF, .type = &evidence_factor, .terms = &w->reference};
+    return rc != 0 ? rc : evidence_check_usable(&w->all, err);
+}
+
+static int read_policy(struct expectation *w, const char *path, struct err *err)
+{
+    struct buf file;
+    int rc = cli_read_typed(path, &file, &w->policy, err);
+    buf_done(&file);
+    TRY(rc);
+    if (w->policy->type != DOCUMENT_POLICY)
+        return err_set(err, ERR_CONFIG, "%s is no policy", path);
+    const struct policy *p = &w->policy->policy;
+    for (size_t i = 0; i < p->stage_count; i++)
+        w->children[i] = p->stages[i].factors;
+    w->all = (struct factor){.kind = FACTOR_ALL, .children = w->children, .child_count = p->stage_count};
+    return cli_check_policy(w->policy, err);
+}
+
+int expectation_read(struct expectation *w, const char *path, struct err *err)
+{
+    struct buf file, text = {.p = NULL};
+    int rc = file_read(path, NOTE_MAX, &file, err);
+    if (rc == 0)
+        rc = normalize_text(buf_view(&file), &text, NULL, err);
+    if (rc == 0 && text.len > 0 && memmem(text.p, text.len, "enfilade: ", 10) != NULL)
+        rc = read_policy(w, path, err);
+    else if (rc == 0)
+        rc = expectation_parse(w, buf_view(&text), path, err);
+    buf_done(&file);
+    buf_done(&text);
+    return rc;
+}
+
+void expectation_done(struct expectation *w)
+{
+    document_unref(w->policy);
+    arena_done(&w->memory);
+}
+
+/* Its exit code; -1: it did not run to its end. */
+static int output_of(const char **argv, struct buf *out)
+{
+    posix_spawn_file_actions_t actions;
+    uint8_t some[4096];
+    int ends[2], status;
+    pid_t child = 0;
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return -1;
+    posix_spawn_file_actions_init(&actions);
+    bool runs = posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO) == 0 &&
+                posix_spawnp(&child, argv[0], &actions, NULL, (char **)(uintptr_t)argv, environ) == 0;
+    posix_spawn_file_actions_destroy(&actions);
+    close(ends[1]);
+    ssize_t len;
+    while ((len = read(ends[0], some, sizeof(some))) > 0)
+        buf_put(out, BYTES(some, (size_t)len));
+    close(ends[0]);
+    bool ended = runs && waitpid(child, &status, 0) == child && WIFEXITED(status);
+    return ended && len == 0 && buf_ok(out) ? WEXITSTATUS(status) : -1;
+}
+
+int expectation_from_manifests(const char *const *paths, uint64_t now_ms, struct buf *out, struct err *err)
+{
+    char program[CLI_PROGRAM_MAX], seconds[24];
+    const char *argv[CLI_LIST_MAX + 3] = {cli_program("enfilade-manifest", program), seconds};
+    (void)snprintf(seconds, sizeof(seconds), "%" PRIu64, now_ms / 1000);
+    for (size_t i = 0; i < CLI_LIST_MAX && paths[i] != NULL; i++)
+        argv[2 + i] = paths[i];
+    int code = output_of(argv, out);
+    if (code == EXIT_DENIED)
+        return err_set(err, ERR_EVIDENCE, "a manifest is refused");
+    if (code != 0)
+        return err_set(err, ERR_CONFIG, "%s %s", argv[0],
+                       code < 0 ? "does not run: is it installed?" : "could not read a manifest");
+    return 0;
+}
+
+int expectation_format(const char *name, const struct evidence_format **ret, struct err *err)
+{
+    struct buf names;
+    *ret = evidence_find(bytes_str(name));
+    if (*ret != NULL || name == NULL)
+        return 0;
+    buf_init(&names, 1024);
+    evidence_names(&names);
+    (void)err_set(err, ERR_USAGE, "--format: '%s' is none of %.*s", name, (int)names.len, (const char *)names.p);
+    buf_done(&names);
+    return ERR_USAGE;
+}
+
+int expectation_time(const char *seconds, uint64_t *ret_ms, struct err *err)
+{
+    uint64_t s = cli_now_s_ms() / 1000;
+    if (seconds != NULL)
+        TRY(cli_value(text_u64(seconds, "--at", 0, UINT64_C(253402300799), &s, err), err));
+    *ret_ms = s * 1000;
+    return 0;
+}

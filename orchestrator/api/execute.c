@@ -1,0 +1,252 @@
+/* execute: a request becomes an order (walk/open.h), and what came of that an outcome. */
+#include "orchestrator/api/execute.h"
+#include "common/dial/keepalive.h"
+#include "orchestrator/api/output.h"
+#include "orchestrator/api/queue.h"
+#include "orchestrator/base/retry.h"
+#include "orchestrator/base/words.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+#define EXPLANATION_MAX (64u * 1024u)
+#define BLAMES_MAX 16
+
+struct execution {
+    struct enf_request *r;
+    struct enf *e;
+    struct outcome *outcome;
+    struct member_failure blames[BLAMES_MAX]; /* one for each code */
+    size_t blame_count;
+    struct err refused; /* by the sink */
+};
+
+/* ---- changes */
+
+static const struct document *held_envelope(const struct execution *t)
+{
+    const struct client_operation *op = t->r->order.wanted;
+    return shelf_find_envelope(depot_shelf(t->e->depot), op->owner.public, op->envelope);
+}
+
+static struct secret_hashes marks_now(const struct execution *t, const struct document *envelope)
+{
+    struct secret_hashes m = {.is_known = true};
+    depot_device_hash(t->e->depot, m.device);
+    if (envelope == NULL)
+        return m;
+    memcpy(m.envelope, envelope->hash, HASH_LEN);
+    const struct document *policy =
+        shelf_policy_in_force(depot_shelf(t->e->depot), bytes_str(envelope->envelope.policy_name));
+    if (policy != NULL)
+        memcpy(m.policy, policy->hash, HASH_LEN);
+    return m;
+}
+
+static unsigned marks_differ(const struct secret_hashes *then, const struct secret_hashes *now)
+{
+    if (!then->is_known)
+        return 0;
+    return (memcmp(then->envelope, now->envelope, HASH_LEN) != 0 ? ENF_CHANGED_SECRET : 0) |
+           (memcmp(then->policy, now->policy, HASH_LEN) != 0 ? ENF_CHANGED_POLICY : 0) |
+           (memcmp(then->device, now->device, HASH_LEN) != 0 ? ENF_CHANGED_DEVICE : 0);
+}
+
+static struct secret_hashes *handle_marks(const struct execution *t)
+{
+    return &t->r->queue->hashes[t->r->order.wanted - t->e->config->operations];
+}
+
+static void describe(struct outcome *o, const struct document *envelope)
+{
+    if (envelope == NULL)
+        return;
+    o->generation = envelope->envelope.generation;
+    o->expires_s = (int64_t)(envelope->expires_ms / 1000);
+}
+
+/* Once for each reason. */
+static void tell_waiting(const struct execution *t, const struct err *why)
+{
+    char text[ERR_TEXT_MAX + 32];
+    if (why->code == t->r->notified_code)
+        return;
+    t->r->notified_code = why->code;
+    snprintf(text, sizeof(text), "%s; trying again", why->text);
+    if (why->code != 0)
+        queue_report_notice(
+            t->r->queue,
+            &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = t->r->name, .text = text});
+}
+
+/* false: another request came in between. */
+static bool ask_servers(const struct execution *t, const struct open_order *order)
+{
+    struct err why = {0};
+    (void)!open_prefetch(t->e, order, t->r->is_warm, &why);
+    if (loop_is_cancelled(t->e->loop))
+        return false;
+    tell_waiting(t, &why);
+    uint64_t now = request_now_ms(), usual_ms = t->r->is_warm ? KEEPALIVE_ROUND_MS : EXECUTE_FETCH_PERIOD_MS;
+    t->r->fetch_ms = now + (why.code == 0 ? usual_ms : retry_pause_ms(now - t->r->began_ms, 0, now));
+    return true;
+}
+
+static uint64_t watch(const struct execution *t, struct open_order *order)
+{
+    struct enf_request *r = t->r;
+    if (!r->hashes.is_known)
+        r->hashes = *handle_marks(t);
+    if (order->deadline_ms > t->e->config->deadline_ms)
+        order->deadline_ms = t->e->config->deadline_ms;
+    open_refresh(t->e);
+    if (request_now_ms() >= r->fetch_ms && !ask_servers(t, order) && !r->hashes.is_known)
+        return request_now_ms();
+    struct secret_hashes now = marks_now(t, held_envelope(t));
+    t->outcome->changed = marks_differ(&r->hashes, &now);
+    r->hashes = now;
+    if (t->outcome->changed == 0)
+        return request_now_ms() + EXECUTE_STAT_PERIOD_MS;
+    *handle_marks(t) = now;
+    describe(t->outcome, held_envelope(t));
+    return REQUEST_NEVER;
+}
+
+/* ---- who is to blame */
+
+static struct member_failure *find_blame(struct execution *t, int code)
+{
+    for (size_t i = 0; i < t->blame_count; i++)
+        if (t->blames[i].code == code)
+            return &t->blames[i];
+    return NULL;
+}
+
+/* Of several with one code the last counts, but one that has refused before one that has only failed. */
+static void note_blame(struct execution *t, const struct enf_visit *v)
+{
+    struct member_failure *b = find_blame(t, v->result);
+    if (b == NULL && t->blame_count < BLAMES_MAX)
+        b = &t->blames[t->blame_count++];
+    if (b == NULL || (b->denial_id[0] != '\0' && v->denial_id[0] == '\0'))
+        return;
+    b->code = v->result;
+    words_copy(b->stage, sizeof(b->stage), v->stage);
+    words_copy(b->node, sizeof(b->node), v->node);
+    words_copy(b->denial_id, sizeof(b->denial_id), v->denial_id);
+    if (v->retry_after_ms > 0 && (b->retry_after_ms == 0 || v->retry_after_ms < b->retry_after_ms))
+        b->retry_after_ms = v->retry_after_ms;
+}
+
+static void on_visit(void *arg, const struct enf_visit *v)
+{
+    struct execution *t = arg;
+    if (v->result != 0)
+        note_blame(t, v);
+    queue_report_visit(t->r->queue, v);
+}
+
+/* ---- where the secret goes */
+
+static int on_begin(void *arg, uint64_t plain_len)
+{
+    struct execution *t = arg;
+    struct outcome *o = t->outcome;
+    outcome_free_secret(o->secret); /* of a walk that was made in vain */
+    o->secret = NULL;
+    if (plain_len > SECRET_MAX)
+        return ERR_TOO_LONG;
+    o->secret = calloc(1, sizeof(*o->secret));
+    if (o->secret == NULL)
+        return ERR_NOMEM;
+    if (secret_new_apart((size_t)plain_len, &o->secret->secret) != 0)
+        return err_set(&t->refused, ERR_NOMEM,
+                       "no locked memory is left for a secret of %llu bytes: free others, or raise the limit "
+                       "(LimitMEMLOCK= in systemd, ulimit -l; for short ones enf_setup)",
+                       (unsigned long long)plain_len);
+    return 0;
+}
+
+static int keep_piece(void *arg, struct bytes piece)
+{
+    const struct execution *t = arg;
+    struct enf_secret *s = t->outcome->secret;
+    if (piece.len > secret_len(s->secret) - s->used)
+        return ERR_TOO_LONG;
+    if (piece.len > 0)
+        memcpy(secret_write(s->secret) + s->used, piece.p, piece.len);
+    t->outcome->len = s->used += piece.len;
+    return 0;
+}
+
+static int write_piece(void *arg, struct bytes piece)
+{
+    struct execution *t = arg;
+    t->outcome->len += piece.len;
+    return output_write(t->r->output, piece, t->e->loop, queue_until_ms(t->r->queue), &t->refused);
+}
+
+/* ---- unsealing */
+
+static void succeed(const struct execution *t)
+{
+    struct outcome *o = t->outcome;
+    struct secret_hashes now = marks_now(t, t->e->envelope);
+    o->err = (struct err){0};
+    o->changed = marks_differ(handle_marks(t), &now);
+    *handle_marks(t) = now;
+    if (o->secret != NULL) {
+        o->secret->generation = o->generation;
+        o->secret->expires_s = o->expires_s;
+    }
+}
+
+static uint64_t fail(struct execution *t, int code)
+{
+    struct outcome *o = t->outcome;
+    const struct enf_request *r = t->r;
+    const struct member_failure *failure = find_blame(t, code);
+    bool has_written = r->output >= 0 && o->len > 0;
+    if (t->refused.code != 0)
+        o->err = t->refused;
+    else if (failure != NULL)
+        o->failure = *failure;
+    o->err.code = code;
+    o->len = 0;
+    outcome_free_secret(o->secret);
+    o->secret = NULL;
+    if (!retry_is_transient(code) || has_written)
+        return REQUEST_NEVER;
+    uint64_t now = request_now_ms(), spent_ms = now - r->began_ms;
+    o->pause_ms = retry_pause_ms(spent_ms, o->failure.retry_after_ms, now);
+    if (retry_try_ms(spent_ms + o->pause_ms, r->wait_ms, r->order.deadline_ms) == 0)
+        return REQUEST_NEVER;
+    tell_waiting(t, &o->err);
+    return now + o->pause_ms;
+}
+
+static uint64_t unseal(struct execution *t, struct open_order *order)
+{
+    struct outcome *o = t->outcome;
+    buf_init(&o->explanation, EXPLANATION_MAX);
+    order->explanation = t->r->is_simple_call ? NULL : &o->explanation;
+    order->observer = on_visit;
+    order->observer_arg = order->arg = t;
+    order->begin = t->r->output < 0 ? on_begin : NULL;
+    order->sink = t->r->output < 0 ? keep_piece : write_piece;
+    int rc = open_unseal(t->e, order, &o->err);
+    describe(o, t->e->envelope);
+    if (rc != 0)
+        return fail(t, rc);
+    succeed(t);
+    return REQUEST_NEVER;
+}
+
+uint64_t execute_request(struct enf_request *r, uint64_t ms, struct outcome *ret)
+{
+    struct execution t = {.r = r, .e = r->queue->e, .outcome = ret};
+    struct open_order order = r->order;
+    order.deadline_ms = ms;
+    order.chain_path = r->chain_path;
+    order.reason = r->reason;
+    return r->kind == REQUEST_WATCH ? watch(&t, &order) : unseal(&t, &order);
+}

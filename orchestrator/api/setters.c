@@ -1,0 +1,98 @@
+/* setters: enf_set_*, what a request is told before it starts. */
+#include "orchestrator/api/call.h"
+#include "orchestrator/api/output.h"
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static int check(const struct enf_request *r)
+{
+    return r != NULL && queue_is_ours(r->queue) && r->began_ms == 0 ? 0 : ERR_USAGE;
+}
+
+static int refuse(struct enf_request *r, int code, const char *text)
+{
+    struct err why = {0};
+    err_set(&why, code, "%s", text);
+    return call_fail_before_start(r, &why);
+}
+
+static int set_text(struct enf_request *r, char **place, const char *text)
+{
+    free(*place);
+    *place = text != NULL ? strdup(text) : NULL;
+    return text != NULL && *place == NULL ? refuse(r, ERR_NOMEM, "out of memory") : 0;
+}
+
+int enf_set_need(struct enf_request *r, const char *key, const char *value)
+{
+    struct err why = {0};
+    TRY(check(r));
+    if (key == NULL || value == NULL)
+        return refuse(r, ERR_USAGE, "enf_set_need: an argument is NULL");
+    return needs_set(&r->order.needs, key, value, &why) != 0 ? call_fail_before_start(r, &why) : 0;
+}
+
+int enf_set_chain(struct enf_request *r, const char *path)
+{
+    TRY(check(r));
+    return set_text(r, &r->chain_path, path);
+}
+
+int enf_set_deadline(struct enf_request *r, uint64_t ms)
+{
+    TRY(check(r));
+    if (ms == 0)
+        return refuse(r, ERR_USAGE, "enf_set_deadline: nothing can be done in 0 ms");
+    r->order.deadline_ms = ms < REQUEST_DEADLINE_MAX_MS ? ms : REQUEST_DEADLINE_MAX_MS;
+    r->has_deadline = true;
+    return 0;
+}
+
+int enf_set_wait(struct enf_request *r, uint64_t ms)
+{
+    TRY(check(r));
+    r->wait_ms = ms;
+    return 0;
+}
+
+int enf_set_output(struct enf_request *r, int fd)
+{
+    struct err why = {0};
+    int copy = -1;
+    TRY(check(r));
+    if (output_copy(fd, &copy, &why) != 0)
+        return call_fail_before_start(r, &why);
+    if (r->output >= 0)
+        (void)close(r->output);
+    r->output = copy;
+    return 0;
+}
+
+int enf_set_reason(struct enf_request *r, const char *text)
+{
+    TRY(check(r));
+    return set_text(r, &r->reason, text);
+}
+
+int enf_set_approval_wait(struct enf_request *r, uint64_t ms)
+{
+    TRY(check(r));
+    r->order.approval_wait_ms = ms;
+    return 0;
+}
+
+int enf_set_warm(struct enf_request *r)
+{
+    TRY(check(r));
+    r->is_warm = true;
+    return r->kind == REQUEST_WATCH ? 0 : refuse(r, ERR_USAGE, "enf_set_warm: only a watch can keep connections warm");
+}
+
+int enf_set_observer(struct enf_request *r, enf_observer observer, void *arg)
+{
+    TRY(check(r));
+    r->order.observer = observer;
+    r->order.observer_arg = arg;
+    return 0;
+}

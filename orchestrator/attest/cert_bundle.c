@@ -1,0 +1,168 @@
+/* cert_bundle: tells DER from PEM by trying; OpenSSL reads both. */
+#include "orchestrator/attest/cert_bundle.h"
+#include "common/base/file.h"
+#include "common/base/normalize.h"
+#include "common/base/yaml.h"
+#include <dirent.h>
+#include <errno.h>
+#include <limits.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define DEPTH_MAX 6
+
+void cert_bundle_done(struct cert_bundle *b)
+{
+    sk_X509_pop_free(b->certificates, X509_free);
+    sk_X509_CRL_pop_free(b->crls, X509_CRL_free);
+    *b = (struct cert_bundle){0};
+}
+
+/* Takes the item in front of *data. ERR_NOT_FOUND: that is none. */
+static int take_der(struct cert_bundle *b, struct bytes *data)
+{
+    const uint8_t *p = data->p;
+    if (b->count == CERT_BUNDLE_ITEMS_MAX)
+        return ERR_TOO_LONG;
+    X509 *certificate = d2i_X509(NULL, &p, (long)data->len);
+    X509_CRL *crl = certificate == NULL ? d2i_X509_CRL(NULL, &p, (long)data->len) : NULL;
+    if (certificate == NULL && crl == NULL)
+        return ERR_NOT_FOUND;
+    if (b->certificates == NULL)
+        b->certificates = sk_X509_new_null();
+    if (b->crls == NULL)
+        b->crls = sk_X509_CRL_new_null();
+    int pushed = crl != NULL ? sk_X509_CRL_push(b->crls, crl) : sk_X509_push(b->certificates, certificate);
+    if (pushed <= 0) {
+        X509_free(certificate);
+        X509_CRL_free(crl);
+        return ERR_NOMEM;
+    }
+    b->count++;
+    *data = BYTES(p, data->len - (size_t)(p - data->p));
+    return 0;
+}
+
+static int add_block(struct cert_bundle *b, struct bytes text)
+{
+    BIO *in = BIO_new_mem_buf(text.p, (int)text.len);
+    char *name = NULL, *header = NULL;
+    uint8_t *der = NULL;
+    long len = 0;
+    int rc = in != NULL && PEM_read_bio(in, &name, &header, &der, &len) == 1 ? 0 : ERR_FORMAT;
+    if (rc == 0 && (strcmp(name, PEM_STRING_X509) == 0 || strcmp(name, PEM_STRING_X509_CRL) == 0))
+        rc = take_der(b, &BYTES(der, (size_t)len));
+    OPENSSL_free(name);
+    OPENSSL_free(header);
+    OPENSSL_clear_free(der, (size_t)len);
+    BIO_free(in);
+    return rc == ERR_NOT_FOUND ? ERR_FORMAT : rc;
+}
+
+/* Block by block, so that files may have been joined without a newline between them. */
+static int add_pem(struct cert_bundle *b, struct bytes typed)
+{
+    static const char begin[] = "-----BEGIN ";
+    struct buf plain;
+    int rc = 0;
+    const char *text = normalize_text(typed, &plain, NULL, NULL) == 0 ? buf_cstr(&plain) : NULL;
+    for (const char *at = text != NULL ? strstr(text, begin) : NULL; rc == 0 && at != NULL;) {
+        const char *next = strstr(at + 1, begin);
+        rc = add_block(b, BYTES(at, next != NULL ? (size_t)(next - at) : strlen(at)));
+        at = next;
+    }
+    buf_done(&plain);
+    return rc;
+}
+
+int cert_bundle_add(struct cert_bundle *b, struct bytes data, struct err *err)
+{
+    size_t before = b->count;
+    int rc = 0;
+    (void)ERR_set_mark();
+    while (rc == 0 && data.len > 0)
+        rc = take_der(b, &data);
+    if (rc == ERR_NOT_FOUND)
+        rc = b->count == before ? add_pem(b, data) : 0;
+    (void)ERR_pop_to_mark();
+    if (rc != 0)
+        return err_set(err, rc, "%s", rc == ERR_FORMAT ? "a PEM block is damaged or cut off" : "too many certificates");
+    return b->count > before ? 0 : err_set(err, ERR_NOT_FOUND, "holds no certificate, in PEM or DER");
+}
+
+static int load_file(struct cert_bundle *b, const char *path, struct err *err)
+{
+    struct err why = {0};
+    struct buf data;
+    int rc = file_read(path, CERT_BUNDLE_FILE_MAX, &data, err);
+    if (rc == 0 && cert_bundle_add(b, buf_view(&data), &why) != 0 && why.code != ERR_NOT_FOUND)
+        rc = err_set(err, ERR_CONFIG, "%s: %s", path, why.text);
+    buf_done(&data);
+    return rc;
+}
+
+static int load(struct cert_bundle *b, const char *path, unsigned depth, struct err *err)
+{
+    struct stat st;
+    int rc = 0;
+    if (depth > DEPTH_MAX || ++b->file_count > CERT_BUNDLE_ITEMS_MAX)
+        return err_set(err, ERR_CONFIG, "%s: too deep, or too many files: name a smaller folder", path);
+    if (stat(path, &st) != 0)
+        return file_fault(path, errno, "read", err);
+    if (!S_ISDIR(st.st_mode))
+        return S_ISREG(st.st_mode) || depth == 0 ? load_file(b, path, err) : 0;
+    DIR *folder = opendir(path);
+    if (folder == NULL)
+        return file_fault(path, errno, "read", err);
+    for (const struct dirent *entry; rc == 0 && (entry = readdir(folder)) != NULL;) {
+        char inner[PATH_MAX];
+        if (snprintf(inner, sizeof(inner), "%s/%s", path, entry->d_name) >= PATH_MAX)
+            rc = err_set(err, ERR_CONFIG, "%s: the path is too long", path);
+        else if (entry->d_name[0] != '.')
+            rc = load(b, inner, depth + 1, err);
+    }
+    (void)closedir(folder);
+    return rc;
+}
+
+int cert_bundle_load(struct cert_bundle *b, const char *path, struct err *err)
+{
+    struct err why = {0};
+    size_t before = b->count;
+    if (load(b, path, 0, &why) != 0)
+        return err_set(err, ERR_CONFIG, "%s", why.text);
+    if (b->count == before)
+        return err_set(err, ERR_CONFIG,
+                       "%s holds no certificate, in PEM or DER; unpack an archive or a PKCS#7 file first", path);
+    return 0;
+}
+
+X509 *cert_bundle_at(const struct cert_bundle *b, int index)
+{
+    return index < sk_X509_num(b->certificates) ? sk_X509_value(b->certificates, index) : NULL;
+}
+
+static void put(const X509 *certificate, int (*encode)(BIO *, const X509 *), struct buf *out)
+{
+    BUF_MEM *made = NULL;
+    if (certificate == NULL)
+        return;
+    BIO *bio = BIO_new(BIO_s_mem());
+    if (bio != NULL && encode(bio, certificate) == 1 && BIO_get_mem_ptr(bio, &made) == 1)
+        buf_put(out, BYTES(made->data, made->length));
+    else
+        out->failed = true;
+    BIO_free(bio);
+}
+
+void cert_bundle_put_der(const X509 *certificate, struct buf *out)
+{
+    put(certificate, i2d_X509_bio, out);
+}
+
+void cert_bundle_put_pem(const X509 *certificate, struct buf *out)
+{
+    put(certificate, PEM_write_bio_X509, out);
+}

@@ -1,0 +1,85 @@
+/* ek_certificate: an EK's certificate, judged by its key, its purpose, its chain. */
+#include "orchestrator/attest/ek_certificate.h"
+#include "orchestrator/attest/tpm_key.h"
+#include <openssl/x509v3.h>
+
+#define OID_EK_CERTIFICATE "\x67\x81\x05\x08\x01" /* 2.23.133.8.1 */
+#define SECURITY_LEVEL 2                          /* no SHA-1, no RSA below 2048 bits */
+
+/* A vendor's root may certify other things too. Not every vendor states the usages. */
+static bool is_for_an_ek(X509 *leaf)
+{
+    int found = 0;
+    EXTENDED_KEY_USAGE *usages = X509_get_ext_d2i(leaf, NID_ext_key_usage, &found, NULL);
+    bool ok = found == -1; /* absent */
+    for (int i = 0; !ok && i < sk_ASN1_OBJECT_num(usages); i++) {
+        const ASN1_OBJECT *usage = sk_ASN1_OBJECT_value(usages, i);
+        ok = bytes_is(BYTES(OBJ_get0_data(usage), OBJ_length(usage)), OID_EK_CERTIFICATE);
+    }
+    EXTENDED_KEY_USAGE_free(usages);
+    return ok && X509_check_ca(leaf) == 0 && (X509_get_key_usage(leaf) & (KU_KEY_ENCIPHERMENT | KU_KEY_AGREEMENT)) != 0;
+}
+
+static const char *issuer_of(const X509 *certificate, char ret[EK_CERTIFICATE_NAME_MAX])
+{
+    ret[0] = '\0';
+    if (certificate != NULL)
+        (void)X509_NAME_oneline(X509_get_issuer_name(certificate), ret, EK_CERTIFICATE_NAME_MAX);
+    return ret;
+}
+
+static bool is_revoked(const struct cert_bundle *trusted, X509 *certificate)
+{
+    for (int i = 0; i < sk_X509_CRL_num(trusted->crls); i++)
+        if (X509_CRL_get0_by_cert(sk_X509_CRL_value(trusted->crls, i), NULL, certificate) == 1)
+            return true;
+    return false;
+}
+
+static int verify(X509_STORE_CTX *ctx, const struct cert_bundle *trusted, uint64_t now_ms,
+                  char name[EK_CERTIFICATE_NAME_MAX], struct err *err)
+{
+    X509_STORE_CTX_set0_trusted_stack(ctx, trusted->certificates);
+    X509_STORE_CTX_set_time(ctx, 0, (time_t)(now_ms / 1000));
+    X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(ctx), SECURITY_LEVEL);
+    if (X509_verify_cert(ctx) != 1)
+        return err_set(err, ERR_EVIDENCE, "the EK's certificate has no valid chain to a trusted root: %s (issuer: %s)",
+                       X509_verify_cert_error_string(X509_STORE_CTX_get_error(ctx)),
+                       issuer_of(X509_STORE_CTX_get_current_cert(ctx), name));
+    const STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(ctx);
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        (void)issuer_of(sk_X509_value(chain, i), name);
+        if (is_revoked(trusted, sk_X509_value(chain, i)))
+            return err_set(err, ERR_REVOKED, "%s has revoked a certificate of the EK's chain", name);
+    }
+    return 0;
+}
+
+static int judge(const struct cert_bundle *trusted, const TPMT_PUBLIC *ek, const struct cert_bundle *brought,
+                 uint64_t now_ms, char ret_root[EK_CERTIFICATE_NAME_MAX], struct err *err)
+{
+    X509 *leaf = cert_bundle_at(brought, 0);
+    if (!tpm_key_is_certified(ek, leaf))
+        return err_set(err, ERR_EVIDENCE, "the EK's certificate is of another key than the EK");
+    if (!is_for_an_ek(leaf))
+        return err_set(err, ERR_EVIDENCE, "the EK's certificate was issued for another purpose");
+    X509_STORE_CTX *ctx = X509_STORE_CTX_new();
+    int rc = ctx != NULL && X509_STORE_CTX_init(ctx, NULL, leaf, brought->certificates) == 1
+                 ? verify(ctx, trusted, now_ms, ret_root, err)
+                 : err_set(err, ERR_NOMEM, "out of memory");
+    X509_STORE_CTX_free(ctx);
+    return rc;
+}
+
+int ek_certificate_verify(const struct cert_bundle *trusted, struct bytes ek, struct bytes certificates,
+                          uint64_t now_ms, char ret_root[EK_CERTIFICATE_NAME_MAX], struct err *err)
+{
+    struct cert_bundle brought = {0};
+    TPMT_PUBLIC key;
+    TRY(tpm_key_read(ek, &key, err));
+    int rc = cert_bundle_add(&brought, certificates, NULL) == 0 && cert_bundle_at(&brought, 0) != NULL
+                 ? judge(trusted, &key, &brought, now_ms, ret_root, err)
+                 : err_set(err, ERR_FORMAT, "the EK's certificate cannot be read");
+    cert_bundle_done(&brought);
+    return rc;
+}

@@ -1,0 +1,146 @@
+/* evidence_dir: between a folder and a message Pieces, within bounds. */
+#include "orchestrator/attest/evidence_dir.h"
+#include "common/base/file.h"
+#include "common/base/yaml.h"
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define NAMES_MAX (PIECE_PARTS_MAX + ATTEST_PIECES_MAX)
+
+struct reading {
+    const char *format;
+    struct buf *out;
+    size_t piece_count;
+};
+
+struct listing {
+    char names[NAMES_MAX][NAME_MAX + 1];
+    size_t count;
+    struct piece piece;
+    struct buf data[PIECE_PARTS_MAX]; /* of its parts */
+};
+
+int evidence_dir_read_file(int folder, const char *name, struct buf *out)
+{
+    uint8_t block[4096];
+    ssize_t n = 0;
+    int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return errno;
+    while (buf_ok(out) && (n = read(fd, block, sizeof(block))) > 0)
+        buf_put(out, BYTES(block, (size_t)n));
+    int error = n < 0 ? errno : 0;
+    (void)close(fd);
+    return buf_ok(out) ? error : EFBIG;
+}
+
+static int too_much(struct err *err)
+{
+    return err_set(err, ERR_TOO_LONG, "more than %u KiB, %d files of a piece, or %d pieces", EVIDENCE_MAX / 1024,
+                   PIECE_PARTS_MAX, ATTEST_PIECES_MAX);
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strverscmp(a, b);
+}
+
+static int list(DIR *folder, struct listing *l, struct err *err)
+{
+    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
+        if (entry->d_name[0] == '.')
+            continue;
+        if (l->count == NAMES_MAX)
+            return too_much(err);
+        (void)snprintf(l->names[l->count++], sizeof(l->names[0]), "%s", entry->d_name);
+    }
+    qsort(l->names, l->count, sizeof(l->names[0]), by_name);
+    return 0;
+}
+
+static int read_part(int folder, const char *name, struct listing *l, struct err *err)
+{
+    if (l->piece.count == PIECE_PARTS_MAX)
+        return too_much(err);
+    struct buf *data = &l->data[l->piece.count];
+    buf_init(data, EVIDENCE_MAX);
+    int error = evidence_dir_read_file(folder, name, data);
+    if (error == EFBIG)
+        return too_much(err);
+    if (error != 0)
+        return err_set(err, ERR_IO, "%s: %s", name, strerror(error));
+    piece_add(&l->piece, name, buf_view(data));
+    return 0;
+}
+
+static int read_folder(struct reading *r, int parent, const char *name, struct err *err);
+
+static int read_entries(struct reading *r, int folder, bool is_top, struct listing *l, struct err *err)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        const char *name = l->names[i];
+        struct stat st;
+        if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
+            return err_set(err, ERR_IO, "%s: %s", name, strerror(errno));
+        if (S_ISREG(st.st_mode))
+            TRY(read_part(folder, name, l, err));
+        else if (S_ISDIR(st.st_mode) && is_top)
+            TRY(read_folder(r, folder, name, err));
+        else
+            return err_set(err, ERR_FORMAT, "%s is not a plain file", name);
+    }
+    if (l->piece.count == 0)
+        return 0;
+    if (++r->piece_count > ATTEST_PIECES_MAX)
+        return too_much(err);
+    return piece_pack(&l->piece, r->out, err);
+}
+
+static int read_folder(struct reading *r, int parent, const char *name, struct err *err)
+{
+    struct listing l = {.piece = {.format = bytes_str(r->format)}};
+    int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return err_set(err, ERR_IO, "%s: %s", name, strerror(errno));
+    DIR *folder = fdopendir(fd);
+    if (folder == NULL) {
+        (void)close(fd);
+        return err_set(err, ERR_NOMEM, "out of memory");
+    }
+    int rc = list(folder, &l, err);
+    if (rc == 0)
+        rc = read_entries(r, fd, parent == AT_FDCWD, &l, err);
+    for (size_t i = 0; i < PIECE_PARTS_MAX; i++)
+        buf_done(&l.data[i]);
+    (void)closedir(folder);
+    return rc;
+}
+
+int evidence_dir_read(const char *folder, const char *format, struct buf *out, struct err *err)
+{
+    struct reading r = {format, out, 0};
+    return read_folder(&r, AT_FDCWD, folder, err);
+}
+
+int evidence_dir_write(const struct msg_piece *piece, const char *folder, struct err *err)
+{
+    if (mkdir(folder, 0755) != 0)
+        return errno == EEXIST ? err_set(err, ERR_CONFIG, "%s is there already: remove it", folder)
+                               : file_fault(folder, errno, "made", err);
+    for (size_t i = 0; i < piece->parts.count; i++) {
+        const struct msg_part *part = &piece->parts.at[i];
+        char path[PATH_MAX];
+        if (snprintf(path, sizeof(path), "%s/%.*s", folder, (int)part->name.len, (const char *)part->name.p) >=
+            PATH_MAX)
+            return err_set(err, ERR_CONFIG, "%s: the path is too long", folder);
+        TRY(file_write(path, part->data, 0644, err));
+    }
+    return 0;
+}

@@ -1,0 +1,210 @@
+/* systemd_sockets: walk, then accept. */
+#include "orchestrator/cli/agent/systemd_sockets.h"
+#include "common/base/file.h"
+#include "common/base/log.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define SPOIL_BYTES ((size_t)16 << 20) /* systemd.exec(5): a unit's credentials have 1 MiB at most */
+#define SPOIL_PATIENCE_S 20
+
+struct kind {
+    const char *folder, *key; /* of the sockets; in agent.yaml */
+    const char *mark;         /* in the reader's own address: "\0RANDOM/unit/UNIT/ID", "\0RANDOM/cryptsetup/VOLUME" */
+};
+static const struct kind credential = {"credentials", "units", "/unit/"}, disk = {"disks", "disks", "/cryptsetup/"};
+
+struct systemd_socket {
+    struct enf *e;
+    const struct access_secret *secret;
+    const struct kind *kind;
+    const struct access_names *readers;
+    struct sockaddr_un address;
+    int fd; /* -1: to be made */
+    struct enf_request *request;
+};
+
+struct systemd_sockets {
+    struct systemd_socket at[2 * ACCESS_SECRETS_MAX];
+    size_t count;
+};
+
+struct reader {
+    char name[sizeof(struct sockaddr_un)];
+};
+
+/* ---- who reads */
+
+/* "" for any other than systemd: only root, or the agent's own user, is believed. */
+static struct reader identify(int fd, const struct kind *kind)
+{
+    struct reader r = {""};
+    struct ucred peer;
+    struct sockaddr_un from = {0};
+    socklen_t peer_len = sizeof(peer), from_len = sizeof(from) - 1; /* so that its name ends */
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &peer_len) != 0 || (peer.uid != 0 && peer.uid != geteuid()) ||
+        getpeername(fd, (struct sockaddr *)&from, &from_len) != 0 || from.sun_path[0] != '\0')
+        return r;
+    const char *mark = strchr(from.sun_path + 1, '/');
+    if (mark == NULL || strncmp(mark, kind->mark, strlen(kind->mark)) != 0)
+        return r;
+    const char *name = mark + strlen(kind->mark);
+    size_t len = strcspn(name, "/");
+    if (kind == &disk || name[len] == '/')
+        memcpy(r.name, name, len);
+    return r;
+}
+
+/* The first in the queue who is still there; -1. */
+static int accept_living(const struct systemd_socket *d)
+{
+    int fd;
+    while ((fd = accept4(d->fd, NULL, NULL, SOCK_CLOEXEC)) >= 0 && (agent_io_events(fd) & POLLHUP) != 0)
+        (void)close(fd);
+    return fd;
+}
+
+/* ---- refusals */
+
+/* The only way to fail a credential that has been accepted. systemd hangs up when it has had too much. */
+static void spoil(int fd)
+{
+    static const uint8_t nothing[4096];
+    const struct timeval patience = {.tv_sec = SPOIL_PATIENCE_S};
+    (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
+    for (size_t sent = 0; sent < SPOIL_BYTES; sent += sizeof(nothing))
+        if (send(fd, nothing, sizeof(nothing), MSG_NOSIGNAL) != (ssize_t)sizeof(nothing))
+            break;
+}
+
+static void refuse_accepted(const struct systemd_socket *d, int fd, const struct reader *r, const char *why)
+{
+    char text[LOG_LINE_MAX];
+    bool is_known = r->name[0] != '\0';
+    if (d->kind == &credential)
+        spoil(fd);
+    (void)snprintf(text, sizeof(text), "secret '%s' is refused to %s: %s", d->secret->name,
+                   is_known ? r->name : "a reader that is not systemd", why);
+    log_error("%s", text);
+    if (d->kind == &credential && is_known)
+        agent_io_log_for_unit(r->name, text);
+}
+
+/* Who is queued is not known without accepting him, so every unit that may have the secret is told. */
+static void refuse_queued(struct systemd_socket *d, const char *why)
+{
+    char text[LOG_LINE_MAX];
+    (void)snprintf(text, sizeof(text), "secret '%s' is not delivered, so %s: %s", d->secret->name,
+                   d->kind == &disk ? "the disk needs its passphrase" : "the unit that asked for it does not start",
+                   why);
+    log_error("%s", text);
+    if (d->kind == &disk) {
+        for (int fd; (fd = accept_living(d)) >= 0;)
+            (void)close(fd);
+        return;
+    }
+    for (unsigned i = 0; i < d->readers->count; i++)
+        agent_io_log_for_unit(d->readers->at[i], text);
+    (void)close(d->fd);
+    d->fd = -1;
+}
+
+/* ---- delivery */
+
+/* Were we killed between accept and send, the reader would get nothing and not know: no more work than this there. */
+static void deliver(const struct systemd_socket *d, const struct enf_secret *secret)
+{
+    struct bytes data = BYTES(enf_secret_data(secret), enf_secret_len(secret));
+    char why[128];
+    int fd = accept_living(d);
+    if (fd < 0) {
+        log_warn("secret '%s': whoever asked for it has given up", d->secret->name);
+        return;
+    }
+    struct reader r = identify(fd, d->kind);
+    if (r.name[0] == '\0' || !access_is_named(d->readers, r.name)) {
+        (void)snprintf(why, sizeof(why), "it is not among the secret's `%s` in agent.yaml", d->kind->key);
+        refuse_accepted(d, fd, &r, why);
+    } else if (!agent_io_grow_buffer(fd, data.len) || !agent_io_send(fd, data)) {
+        refuse_accepted(d, fd, &r, "it could not be sent at once: is net.core.wmem_max below 212992?");
+    } else {
+        log_info("secret '%s', generation %llu, went to %s", d->secret->name,
+                 (unsigned long long)enf_secret_generation(secret), r.name);
+    }
+    (void)close(fd);
+}
+
+static void door_step(void *arg)
+{
+    struct systemd_socket *d = arg;
+    struct enf_secret *secret = NULL;
+    struct err err = {0};
+    int rc = agent_io_walk(d->e, d->secret, &d->request, &secret, &err);
+    if (rc == 0)
+        deliver(d, secret);
+    else if (rc != ENF_PENDING)
+        refuse_queued(d, err.text);
+    enf_secret_free(secret);
+}
+
+/* ---- all of them */
+
+static int add(struct systemd_sockets *all, struct systemd_socket d, const char *sockets, struct err *err)
+{
+    struct sockaddr_un folder;
+    if (d.readers->count == 0)
+        return 0;
+    TRY(agent_io_address(sockets, d.kind->folder, &folder, err));
+    TRY(file_make_folder(folder.sun_path, 0700, err));
+    TRY(agent_io_address(folder.sun_path, d.secret->name, &d.address, err));
+    TRY(agent_io_listen(&d.address, 0600, &d.fd, err));
+    all->at[all->count++] = d;
+    return 0;
+}
+
+int systemd_sockets_open(struct enf *e, const struct access *a, struct systemd_sockets **ret, struct err *err)
+{
+    struct systemd_sockets *all = calloc(1, sizeof(*all));
+    int rc = all != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
+    for (size_t i = 0; rc == 0 && i < a->count; i++) {
+        const struct access_secret *s = &a->secrets[i];
+        rc = add(all, (struct systemd_socket){.e = e, .secret = s, .kind = &credential, .readers = &s->units},
+                 a->sockets, err);
+        if (rc == 0)
+            rc = add(all, (struct systemd_socket){.e = e, .secret = s, .kind = &disk, .readers = &s->disks}, a->sockets,
+                     err);
+    }
+    if (rc == 0)
+        *ret = all;
+    else
+        systemd_sockets_close(all);
+    return rc;
+}
+
+void systemd_sockets_close(struct systemd_sockets *all)
+{
+    for (size_t i = 0; all != NULL && i < all->count; i++) {
+        struct systemd_socket *d = &all->at[i];
+        (void)unlink(d->address.sun_path);
+        if (d->fd >= 0 && (agent_io_events(d->fd) & POLLIN) != 0)
+            refuse_queued(d, "the agent was stopped");
+        if (d->fd >= 0)
+            (void)close(d->fd);
+        enf_request_free(d->request);
+    }
+    free(all);
+}
+
+int systemd_sockets_poll(struct systemd_sockets *all, struct agent_io_round *r, struct err *err)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        struct systemd_socket *d = &all->at[i];
+        if (d->fd < 0)
+            TRY(agent_io_listen(&d->address, 0600, &d->fd, err));
+        agent_io_poll(r, d->request != NULL ? enf_fd(d->request) : d->fd, POLLIN, door_step, d);
+    }
+    return 0;
+}

@@ -1,0 +1,180 @@
+/* dry_run: the judges, with the facts that a workload has of itself. */
+#include "orchestrator/cli/dry_run.h"
+#include "common/base/rng.h"
+#include "common/documents/devices.h"
+#include "common/documents/voucher.h"
+#include "common/evidence/match.h"
+#include "common/factors/approvals.h"
+#include "common/factors/evidence.h"
+#include "common/factors/leaves.h"
+#include "common/factors/network.h"
+#include "common/factors/quota.h"
+#include "common/net/identity.h"
+#include "orchestrator/base/words.h"
+#include "orchestrator/cli/description.h"
+#include "orchestrator/walk/needed_evidence.h"
+#include <string.h>
+
+struct self {
+    uint8_t key[HASH_LEN], ca[HASH_LEN];
+    struct appraise_facts facts;
+    struct evidence_set shown;
+    struct err unmade; /* why an attester failed */
+    struct device device;
+    struct vouchers vouchers;
+};
+
+static void find_device(struct enf *e, struct self *s)
+{
+    const struct shelf *shelf = depot_shelf(e->depot);
+    const struct document *root = shelf_find(shelf, DOCUMENT_ROOT, BYTES_NONE);
+    const struct document *inventory = shelf_find(shelf, DOCUMENT_INVENTORY, BYTES_NONE);
+    struct buf der = {.p = NULL};
+    s->facts.compares_any_chip = shelf_level(shelf) >= LEVEL_DEVICES;
+    if (!depot_is_guest(e->depot) && identity_cert_load(e->config->device_certificate, &der, NULL) == 0 &&
+        identity_cert_key_hash(buf_view(&der), s->key) == 0 && devices_by_key(inventory, s->key, &s->device, NULL) == 0)
+        s->facts.device = &s->device;
+    for (size_t i = 0; der.len > 0 && i < root->root.device_ca_count && s->facts.device_ca == NULL; i++) {
+        struct bytes ca = BYTES(root->root.device_cas[i].der, root->root.device_cas[i].len);
+        sha256(ca, s->ca);
+        s->facts.device_ca = identity_issued(ca, buf_view(&der)) == 0 ? s->ca : NULL;
+    }
+    buf_done(&der);
+}
+
+/* What nodes refuse before they look at any factor. NULL: nothing. */
+static const char *obstacle(struct enf *e, const struct self *s)
+{
+    const struct document *status = shelf_find(depot_shelf(e->depot), DOCUMENT_STATUS, BYTES_NONE);
+    struct depot_device own;
+    if (depot_device(e->depot, &own) != 0 || depot_is_guest(e->depot))
+        return NULL;
+    if (own.to_ms <= s->facts.now_ms)
+        return "the device's certificate has expired";
+    if (s->facts.device_ca == NULL)
+        return "no device CA of the root has issued the device's certificate";
+    if (s->facts.device != NULL && status_revokes(status, REVOKED_DEVICE, bytes_str(s->facts.device->id)))
+        return "the device is revoked";
+    return NULL;
+}
+
+static void make_evidence(struct attesters *all, const struct factor *tree, struct self *s)
+{
+    struct attest_order order = {.bound = true, .as_pieces = true};
+    struct attest_result made = {.count = 0};
+    struct msg_evidence pieces[ATTEST_EVIDENCE_MAX];
+    struct rng rng = rng_system();
+    needed_evidence_add(tree, &order);
+    s->unmade = (struct err){.code = 0};
+    if (order.count > 0 && rng.fill(rng.arg, order.bind, sizeof(order.bind)) == 0)
+        (void)!attesters_make(all, &order, &made, &s->unmade);
+    for (size_t i = 0; i < made.count; i++)
+        pieces[i] = (struct msg_evidence){.format = bytes_str(made.at[i].format), .data = buf_view(&made.at[i].data)};
+    s->shown = (struct evidence_set){.tree = tree, .bind = order.bind, .now_ms = s->facts.now_ms};
+    evidence_set_verify(&s->shown, pieces, made.count);
+    s->shown.bind = NULL;
+    s->facts.evidence = s->shown.at;
+    s->facts.evidence_count = s->shown.count;
+    attest_result_done(&made);
+}
+
+static void find_vouchers(struct enf *e, const struct factor *tree, struct self *s)
+{
+    const struct shelf *shelf = depot_shelf(e->depot);
+    const struct voucher_check check = {e->config->network, s->facts.device, tree,
+                                        shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE), s->facts.now_ms};
+    struct err why = {.code = 0};
+    struct buf notes;
+    int rc = vouchers_load(e->config->device_vouchers, &notes, &why);
+    vouchers_verify(&check, rc == 0 ? buf_view(&notes) : BYTES_NONE, &s->vouchers);
+    if (rc != 0)
+        words_copy(s->vouchers.why, sizeof(s->vouchers.why), why.text);
+    s->facts.vouchers = &s->vouchers;
+    buf_done(&notes);
+}
+
+/* Only nodes have the vendors' collateral. Without it a piece tells no more than whether it names the right workload.
+ */
+static bool may_meet_unverified(const struct self *s, const struct factor *leaf)
+{
+    const struct evidence_format *format = evidence_of(leaf);
+    for (size_t i = 0; format != NULL && format->items != NULL && i < s->shown.count; i++) {
+        const struct appraise_evidence *e = &s->shown.at[i];
+        enum check failed =
+            e->format == format ? match_values(leaf->terms, &e->claims, &(struct explanation){"", ""}) : CHECK_FORMAT;
+        if (failed == CHECK_NONE || failed == CHECK_TCB)
+            return true;
+    }
+    return false;
+}
+
+struct judged {
+    uint64_t met, approved; /* leaves; the second if people say yes */
+    struct description missing, unjudged, people;
+};
+
+static void judge_leaf(const struct self *s, const struct factor *leaf, uint64_t bit, struct judged *to)
+{
+    struct explanation f = {"", ""};
+    int code = leaf->type->judge(leaf->terms, &s->facts, &f);
+    bool is_met = code == 0;
+    if (leaf->type == &network_factor || quota_of(leaf) != NULL ||
+        (code == ERR_EVIDENCE && may_meet_unverified(s, leaf))) {
+        to->met |= bit;
+        description_add_factor(&to->unjudged, "; ", leaf);
+    } else if (is_met && leaf->type == &approvals_factor) {
+        to->approved |= bit;
+        description_add_factor(&to->people, "; ", leaf);
+    } else if (is_met) {
+        to->met |= bit;
+    } else if (evidence_asked(leaf) != NULL && strcmp(f.actual, "none") == 0) {
+        description_add_factor(&to->missing, "; ", leaf);
+        description_add(&to->missing, " ", "(%s)", s->unmade.code != 0 ? s->unmade.text : "no attester here makes it");
+    } else {
+        description_add(&to->missing, "; ", "%s (here: %s)", f.expected, f.actual);
+    }
+}
+
+static enum dry_run_state judge_stage(const struct self *s, const struct factor *tree, struct diagnostics *r)
+{
+    const struct factor *leaves[FACTOR_LEAVES_MAX];
+    size_t count = factors_leaves(tree, leaves);
+    struct judged j = {.met = 0};
+    for (size_t i = 0; i < count; i++)
+        judge_leaf(s, leaves[i], UINT64_C(1) << i, &j);
+    if (!factors_hold(tree, j.met | j.approved)) {
+        diagnostics_warn(r, TOPIC_DRY_RUN, "missing", "", "wants %s", j.missing.text);
+        return DRY_RUN_MISSING;
+    }
+    if (j.unjudged.text[0] != '\0')
+        diagnostics_note(r, TOPIC_DRY_RUN, "unjudged", "", "left to the nodes: %s", j.unjudged.text);
+    if (factors_hold(tree, j.met))
+        return DRY_RUN_READY;
+    diagnostics_note(r, TOPIC_DRY_RUN, "approval", "", "waits for %s", j.people.text);
+    return DRY_RUN_APPROVAL;
+}
+
+enum dry_run_state dry_run_template(struct enf *e, struct attesters *all, const struct policy_template *t,
+                                    struct diagnostics *r)
+{
+    struct self s = {.facts = {.device_key = s.key, .now_ms = now_ms(), .all_approve = true}};
+    enum dry_run_state worst = DRY_RUN_READY;
+    find_device(e, &s);
+    const char *why = obstacle(e, &s);
+    if (why != NULL) {
+        diagnostics_warn(r, TOPIC_DRY_RUN, "device", "", "%s", why);
+        return DRY_RUN_MISSING;
+    }
+    r->template = t;
+    for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
+        make_evidence(all, &r->stage->factors, &s);
+        s.facts.tree = &r->stage->factors;
+        find_vouchers(e, &r->stage->factors, &s);
+        enum dry_run_state own = judge_stage(&s, &r->stage->factors, r);
+        worst = own > worst ? own : worst;
+        evidence_set_done(&s.shown);
+    }
+    r->template = NULL;
+    r->stage = NULL;
+    return worst;
+}

@@ -1,0 +1,411 @@
+/* approval_wait: held connections to the members that wait with us, and what is made of their news.
+ *
+ *   one member:   PAUSED ──► DIALING ──Await──► HOLDING ──Deny──► OUT
+ *                   ▲           │                 │ ▲ Pending
+ *                   └───────────┴──── lost ───────┘ ┘
+ *
+ * Every event ends in approval_wait_step, from a timer, which says whether the wait is over. */
+#include "orchestrator/walk/approval_wait.h"
+#include "common/base/clock.h"
+#include "common/base/mutant.h"
+#include "common/base/unicode_line.h"
+#include "common/documents/approval_check.h"
+#include "common/documents/devices.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <uv.h>
+
+#define NOTES_MAX 32u    /* as many as an Attest takes */
+#define SILENCE_MS 60000 /* a node says something every 20 s */
+#define PAUSE_MIN_MS 250u
+#define PAUSE_MAX_MS 4000u
+#define AGAINS_MAX 4u /* new visits on one member's word alone */
+
+enum hold_state { OUT, PAUSED, DIALING, HOLDING };
+
+struct hold { /* at one member */
+    struct approval_wait *approval_wait;
+    const char *node;
+    enum hold_state state;
+    struct dial *dial;
+    uint64_t due_ms, pause_ms; /* PAUSED: when it is dialled; the next pause */
+    bool is_away;              /* lost, and has not answered since */
+    int code;                  /* OUT: its Deny */
+    unsigned agains;
+};
+
+struct approval_wait {
+    struct approval_wait_order order;
+    const struct chain_stage *stage;
+    approval_string reason; /* as it is sent and signed */
+    struct approval_context c;
+    struct approval notes[NOTES_MAX]; /* each counted when it came */
+    size_t note_count;
+    struct buf sent;
+    struct msg_note sent_note[NOTES_MAX];
+
+    struct hold holds[SLOT_MAX];
+    uv_timer_t timer;
+    uint64_t until_ms, end_ms; /* UTC and the loop's; 0: nobody was waited for yet */
+    bool is_cut;               /* by the chain's end */
+    bool has_news;             /* approvals that no visit has shown yet */
+    bool again;
+    unsigned round;
+    approval_wait_done done; /* NULL: no wait is under way */
+    void *arg;
+};
+
+static void approval_wait_step(uv_timer_t *timer);
+
+static void step_soon(struct approval_wait *p)
+{
+    (void)uv_timer_start(&p->timer, approval_wait_step, 0, 0);
+}
+
+/* ---- what approvers have signed */
+
+static const struct document *status_of(const struct approval_wait *p)
+{
+    return shelf_last_status(depot_shelf(p->order.depot));
+}
+
+static int make_case(struct approval_wait *p)
+{
+    const struct document *inventory = shelf_find(depot_shelf(p->order.depot), DOCUMENT_INVENTORY, BYTES_NONE);
+    struct device device;
+    bool is_enrolled = devices_by_key(inventory, p->order.device_key, &device, NULL) == 0;
+    const struct approval_session s = {.chain = p->order.chain,
+                                       .policy = p->order.policy,
+                                       .envelope = p->order.envelope,
+                                       .stage = p->order.stage,
+                                       .sid = p->order.sid,
+                                       .device = bytes_str(is_enrolled ? device.id : ""),
+                                       .reason = bytes_str(p->reason)};
+    return approval_context_init(&s, &p->c);
+}
+
+static struct approval_tally tally_of(const struct approval_wait *p)
+{
+    struct approval_tally tally = {.count = 0};
+    for (size_t i = 0; i < p->note_count; i++)
+        approval_tally_add(&p->c, status_of(p), now_ms(), &p->notes[i], &tally);
+    return tally;
+}
+
+static void collect(struct approval_wait *p, struct bytes note)
+{
+    struct approval a;
+    size_t i = 0;
+    if (approval_open_in(note, p->c.terms->set, &a, NULL) != 0 || a.kind == APPROVAL_STANDING ||
+        approval_check(&p->c, status_of(p), now_ms(), &a, NULL) != 0)
+        return;
+    while (i < p->note_count && strcmp(p->notes[i].signer.name, a.signer.name) != 0)
+        i++;
+    if (a.kind == APPROVAL_NO && i == NOTES_MAX)
+        i = 0;
+    else if (i == NOTES_MAX || (i < p->note_count && a.kind == APPROVAL_YES &&
+                                (p->notes[i].kind == APPROVAL_NO || p->notes[i].expires_ms >= a.expires_ms)))
+        return;
+    p->notes[i] = a;
+    p->note_count += i == p->note_count;
+    p->has_news = true;
+}
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t time_left_ms(const struct approval_wait *p)
+{
+    uint64_t now = uv_now(p->order.loop);
+    if (p->end_ms == 0)
+        return least(p->order.approval_options.wait_ms, p->c.terms->within_ms);
+    return p->end_ms > now ? p->end_ms - now : 0;
+}
+
+void approval_wait_fill_attest(struct approval_wait *p, struct msg_attest *attest)
+{
+    if (p == NULL)
+        return;
+    struct approval_tally tally = tally_of(p);
+    size_t end[NOTES_MAX + 1] = {0};
+    p->sent.len = 0;
+    for (size_t i = 0; i < tally.count; i++) {
+        approval_note(tally.yes[i], &p->sent);
+        end[i + 1] = p->sent.len;
+    }
+    attest->approvals.at = p->sent_note;
+    attest->approvals.count = buf_ok(&p->sent) && !mutant("CARRIED") ? tally.count : 0;
+    for (size_t i = 0; i < attest->approvals.count; i++)
+        p->sent_note[i].text = BYTES(p->sent.p + end[i], end[i + 1] - end[i]);
+    attest->reason = bytes_str(p->c.asked.reason);
+    attest->wait_ms = time_left_ms(p);
+}
+
+/* ---- one member */
+
+static void hold_end(struct hold *h, enum hold_state state)
+{
+    dial_close(h->dial);
+    h->dial = NULL;
+    h->state = state;
+}
+
+static void on_close(void *arg, const struct err *why)
+{
+    struct hold *h = arg;
+    (void)why;
+    hold_end(h, PAUSED);
+    h->is_away = true;
+    h->due_ms = uv_now(h->approval_wait->order.loop) + h->pause_ms;
+    h->pause_ms = least(2 * h->pause_ms, PAUSE_MAX_MS);
+    step_soon(h->approval_wait);
+}
+
+static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
+{
+    struct hold *h = arg;
+    const struct approval_wait_order *o = &h->approval_wait->order;
+    const struct message m = {.type = MESSAGE_AWAIT, .await = {BYTES(o->sid, HASH_LEN), o->stage}};
+    struct err err = {0};
+    (void)peer;
+    conn_deadline(conn, SILENCE_MS, "waiting for news");
+    if (conn_send(conn, &m, &err) != 0)
+        on_close(h, &err);
+}
+
+static void ask_again(struct hold *h)
+{
+    if (h->approval_wait->again || h->agains == AGAINS_MAX)
+        return;
+    h->agains++;
+    h->approval_wait->again = true;
+}
+
+static void on_message(void *arg, struct message *m)
+{
+    struct hold *h = arg;
+    h->is_away = false;
+    if (m->type == MESSAGE_PENDING) {
+        h->state = HOLDING;
+        h->pause_ms = PAUSE_MIN_MS;
+        conn_deadline(dial_conn(h->dial), SILENCE_MS, "waiting for news");
+        for (size_t i = 0; i < m->pending.approvals.count; i++)
+            collect(h->approval_wait, m->pending.approvals.at[i].text);
+    } else {
+        h->code = m->deny.code <= UINT32_MAX ? err_from_wire((unsigned)m->deny.code) : ERR_INTERNAL;
+        hold_end(h, OUT);
+    }
+    if (m->type == MESSAGE_PENDING ? m->pending.again != 0 : h->code == ERR_NOT_FOUND)
+        ask_again(h);
+    message_free(m);
+    step_soon(h->approval_wait);
+}
+
+static bool allowed(void *arg, enum message_type type)
+{
+    (void)arg;
+    return type == MESSAGE_PENDING || type == MESSAGE_DENY;
+}
+
+static void hold_dial(struct hold *h)
+{
+    static const struct dial_events events = {on_ready, on_message, on_close, allowed};
+    const struct approval_wait_order *o = &h->approval_wait->order;
+    const struct document *roster = shelf_find(depot_shelf(o->depot), DOCUMENT_ROSTER, BYTES_NONE);
+    const struct dial_target to = {.node = roster != NULL ? roster_find(roster, bytes_str(h->node)) : NULL,
+                                   .source = o->source};
+    struct tls_context *tls = NULL;
+    struct err err = {0};
+    h->state = DIALING;
+    if (to.node == NULL || depot_tls(o->depot, &tls, &err) != 0 ||
+        dial_start(o->loop, tls, &to, &events, h, &h->dial, &err) != 0)
+        on_close(h, &err);
+}
+
+/* ---- words */
+
+static void write_count(const struct approval_wait *p, const struct approval_tally *tally, struct buf *out)
+{
+    buf_printf(out, "%u of %u", tally->count, p->c.terms->count);
+    for (size_t i = 0; i < tally->count; i++)
+        buf_printf(out, "%s%s%s", i == 0 ? " (" : ", ", tally->yes[i]->signer.name, i + 1 == tally->count ? ")" : "");
+    for (size_t i = 0; i < p->stage->count; i++)
+        if (p->holds[i].is_away)
+            buf_printf(out, "; %s does not answer", p->holds[i].node);
+}
+
+static void tell(const struct approval_wait *p, const struct approval_tally *tally, const char *id)
+{
+    char until[CLOCK_TEXT_LEN + 1];
+    struct buf text;
+    if (p->order.approval_options.notices == NULL)
+        return;
+    clock_text(p->until_ms, until);
+    buf_init(&text, (size_t)8 * ERR_TEXT_MAX);
+    buf_printf(&text, "request %s %s for %s until %s%s: ", id, p->round % 2 == 1 ? "waits" : "still waits",
+               p->c.terms->of, until, p->is_cut ? ", when its chain ends" : "");
+    write_count(p, tally, &text);
+    const struct enf_notice notice = {
+        .severity = ENF_NOTE, .what = NOTICES_APPROVALS, .name = id, .text = buf_cstr(&text)};
+    if (notice.text != NULL)
+        notices_add(p->order.approval_options.notices, &notice);
+    buf_done(&text);
+}
+
+static void say_too_late(const struct approval_wait *p, const struct approval_tally *tally, const char *id,
+                         struct err *ret)
+{
+    struct buf count;
+    buf_init(&count, (size_t)8 * ERR_TEXT_MAX);
+    write_count(p, tally, &count);
+    err_set(ret, tally->count < p->c.terms->count ? ERR_APPROVALS : ERR_UNAVAILABLE,
+            "stage %s: request %s to %s had %.*s when %s", p->stage->name, id, p->c.terms->of, (int)count.len,
+            (const char *)count.p,
+            p->is_cut ? "the chain ended, and with it the links of the earlier stages; use a chain that lasts longer"
+                      : "the time was up");
+    buf_done(&count);
+}
+
+/* Every member is out. That its time is up a node may see a moment before we do. */
+static void say_unkept(const struct approval_wait *p, const struct approval_tally *tally, const char *id,
+                       struct err *ret)
+{
+    const struct hold *h = p->holds;
+    for (size_t i = 0; i < p->stage->count; i++)
+        h = p->holds[i].code != 0 && h->code != ERR_APPROVALS ? &p->holds[i] : h;
+    if (h->code == ERR_APPROVALS)
+        say_too_late(p, tally, id, ret);
+    else
+        err_set(ret, h->code == ERR_RATE ? ERR_RATE : ERR_UNAVAILABLE,
+                "stage %s: %s does not take the request for approval: %s", p->stage->name, h->node,
+                h->code == ERR_RATE ? "this device has too many that wait; they end a minute after their workloads"
+                                    : err_advice_text(h->code));
+}
+
+/* ---- the wait */
+
+static void stop(struct approval_wait *p)
+{
+    (void)uv_timer_stop(&p->timer);
+    for (size_t i = 0; i < p->stage->count; i++)
+        hold_end(&p->holds[i], OUT);
+    p->done = NULL;
+}
+
+/* Approvals are not spent on a visit that must fail for members who are away: they may be restarting. */
+static bool is_over(const struct approval_wait *p, const struct approval_tally *tally, const char *id, struct err *ret)
+{
+    size_t away = 0, in = 0;
+    unicode_line_text comment;
+    for (size_t i = 0; i < p->stage->count; i++) {
+        away += p->holds[i].is_away;
+        in += p->holds[i].state != OUT;
+    }
+    bool is_worth_it = p->again || (p->has_news && tally->count == p->c.terms->count);
+    if (tally->no != NULL)
+        err_set(ret, ERR_REFUSED, "stage %s: %s said no to request %s%s%s", p->stage->name, tally->no->signer.name, id,
+                tally->no->comment[0] != '\0' ? ": " : "", unicode_line_show(tally->no->comment, comment));
+    else if (is_worth_it && p->stage->count - away >= p->stage->need)
+        return true;
+    else if (time_left_ms(p) == 0)
+        say_too_late(p, tally, id, ret);
+    else if (in == 0)
+        say_unkept(p, tally, id, ret);
+    return ret->code != 0;
+}
+
+static void approval_wait_step(uv_timer_t *timer)
+{
+    struct approval_wait *p = timer->data;
+    struct approval_tally tally = tally_of(p);
+    struct err err = {0};
+    char id[APPROVAL_SHORT_ID_LEN + 1];
+    uint64_t now = uv_now(p->order.loop), wake_ms = p->end_ms;
+    approval_short_id(&p->c.asked, id);
+    if (tally.no == NULL)
+        tell(p, &tally, id);
+    if (is_over(p, &tally, id, &err)) {
+        approval_wait_done done = p->done;
+        stop(p);
+        p->has_news = p->again = false;
+        done(p->arg, err.code != 0 ? &err : NULL);
+        return;
+    }
+    for (size_t i = 0; i < p->stage->count; i++) {
+        struct hold *h = &p->holds[i];
+        if (h->state == PAUSED && h->due_ms <= now)
+            hold_dial(h);
+        if (h->state == PAUSED)
+            wake_ms = least(wake_ms, h->due_ms);
+    }
+    (void)uv_timer_start(&p->timer, approval_wait_step, wake_ms - now, 0);
+}
+
+void approval_wait_start(struct approval_wait *p, unsigned members, approval_wait_done done, void *arg)
+{
+    uint64_t now = now_ms(), chain_end_ms = p->order.chain->expires_ms;
+    if (p->end_ms == 0) {
+        p->is_cut = now + time_left_ms(p) > chain_end_ms;
+        p->until_ms = least(now + time_left_ms(p), chain_end_ms);
+        p->end_ms = uv_now(p->order.loop) + (p->until_ms > now ? p->until_ms - now : 0);
+    }
+    (void)make_case(p); /* the inventory may be newer; nothing else can have changed */
+    for (size_t i = 0; i < p->stage->count; i++)
+        p->holds[i] = (struct hold){.approval_wait = p,
+                                    .node = p->stage->members[i].node,
+                                    .state = (members >> i & 1u) != 0 ? PAUSED : OUT,
+                                    .pause_ms = PAUSE_MIN_MS,
+                                    .agains = p->holds[i].agains};
+    p->round++;
+    p->done = done;
+    p->arg = arg;
+    step_soon(p);
+}
+
+/* ---- life */
+
+int approval_wait_new(const struct approval_wait_order *order, struct approval_wait **ret, struct err *err)
+{
+    const struct chain *chain = &order->chain->chain;
+    approval_string reason = "";
+    struct err why = {0};
+    *ret = NULL;
+    if (unicode_line_encode(bytes_str(order->approval_options.reason), reason, &why) != 0)
+        return err_set(err, ERR_USAGE, "the reason must be one line that approvers can read: %s", why.text);
+    if (approvals_in(&policy_template(&order->policy->policy, chain->template)->stages[order->stage - 1].factors) ==
+        NULL)
+        return 0;
+    struct approval_wait *p = calloc(1, sizeof(*p));
+    if (p == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    p->order = *order;
+    memcpy(p->reason, reason, sizeof(reason));
+    p->stage = &chain->stages[order->stage - 1];
+    int rc = make_case(p);
+    if (rc != 0) {
+        free(p);
+        return err_set(err, rc, "no request for approval can be made");
+    }
+    buf_init(&p->sent, (size_t)APPROVALS_COUNT_MAX * APPROVAL_MAX);
+    (void)uv_timer_init(order->loop, &p->timer);
+    p->timer.data = p;
+    *ret = p;
+    return 0;
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+    free(timer->data);
+}
+
+void approval_wait_free(struct approval_wait *p)
+{
+    if (p == NULL)
+        return;
+    stop(p);
+    buf_done(&p->sent);
+    uv_close((uv_handle_t *)&p->timer, on_closed);
+}

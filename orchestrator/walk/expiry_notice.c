@@ -1,0 +1,36 @@
+/* expiry_notice: ends that come near, as notices. */
+#include "orchestrator/walk/expiry_notice.h"
+#include "common/documents/expiry.h"
+
+static const int severities[] = {[EXPIRY_DAYS_14] = ENF_NOTE,
+                                 [EXPIRY_DAYS_3] = ENF_WARNING,
+                                 [EXPIRY_DAY_1] = ENF_URGENT,
+                                 [EXPIRY_OVER] = ENF_URGENT};
+
+static void say(struct notices *n, const struct expiry_item *i, uint64_t from_ms, uint64_t now_ms)
+{
+    enum expiry_step step = expiry_step(from_ms, i->expires_ms, now_ms);
+    char text[EXPIRY_MESSAGE_MAX];
+    if (step == EXPIRY_FAR)
+        return;
+    expiry_message(i, now_ms, text);
+    notices_add(n, &(struct enf_notice){.severity = severities[step],
+                                        .what = i->type,
+                                        .name = i->name,
+                                        .when_s = (int64_t)(i->expires_ms / 1000),
+                                        .text = text});
+}
+
+void expiry_notice_document(struct notices *n, const struct document *d, uint64_t now_ms)
+{
+    if (d == NULL)
+        return;
+    struct expiry_item i = {document_type_name(d->type), d->name, d->version, d->expires_ms};
+    say(n, &i, d->issued_ms, now_ms);
+}
+
+void expiry_notice_device(struct notices *n, const char *id, uint64_t from_ms, uint64_t to_ms, uint64_t now_ms)
+{
+    struct expiry_item i = {"device", id, 0, to_ms};
+    say(n, &i, from_ms, now_ms);
+}

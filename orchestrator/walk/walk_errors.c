@@ -1,0 +1,46 @@
+/* walk_errors: what went wrong in a walk, for people. */
+#include "orchestrator/walk/walk_inside.h"
+#include <stdio.h>
+#include <string.h>
+
+#define LONG_WHY 40 /* characters; the same reason is not written out again for the next member */
+
+int walk_errors_stage(struct walk *w, int code)
+{
+    char list[ERR_TEXT_MAX - 128] = "", late[64] = "";
+    const char *before = "";
+    size_t used = 0, got = w->grant_count[w->stage - 1];
+    if (code == ERR_DEADLINE)
+        snprintf(late, sizeof(late), " within %llu s", (unsigned long long)(w->in.deadline_ms / 1000));
+    for (unsigned i = 0; i < w->plan.count && used < sizeof(list) - 1; i++) {
+        const struct attempt *a = &w->attempts[i];
+        const char *unasked =
+            w->plan.members[i].state == PLAN_LEFT_OUT ? "left out after an earlier walk" : "not asked";
+        const char *why = a->client != NULL ? client_awaits(a->client) : a->why[0] != '\0' ? a->why : unasked;
+        if (w->plan.members[i].state == PLAN_GOT)
+            continue;
+        int n = snprintf(list + used, sizeof(list) - used, "%s%s: %s", used > 0 ? "; " : "", member_of(a)->node,
+                         strlen(why) > LONG_WHY && strcmp(why, before) == 0 ? "the same" : why);
+        before = why;
+        used += n > 0 ? (size_t)n : 0;
+    }
+    return err_set(&w->err, code, "stage %s: %zu of %u members gave their share%s: %s", stage_of(w)->name, got,
+                   w->plan.need, late, list);
+}
+
+void walk_errors_add_suspects(const struct walk *w, const struct route_set *suspects, enum route_matter matter,
+                              struct err *why)
+{
+    const struct chain *c = &w->in.chain->chain;
+    size_t used = strlen(why->text);
+    struct buf names;
+    buf_init(&names, ERR_TEXT_MAX);
+    for (unsigned stage = 0; stage + 1 < w->stage; stage++)
+        for (unsigned i = 0; i < c->stages[stage].count; i++)
+            if (route_has(suspects, stage, i))
+                buf_printf(&names, "%s%s", names.len > 0 ? " or " : "", c->stages[stage].members[i].node);
+    snprintf(why->text + used, sizeof(why->text) - used, " (suspects: itself, or %s from %.*s)",
+             matter == ROUTE_TAGS ? "a wrong chain tag" : "a wrongly dated link", (int)names.len,
+             (const char *)names.p);
+    buf_done(&names);
+}

@@ -1,0 +1,92 @@
+/* walk_members: which of a stage's members may complete it, after those who served and with a way left to the end. */
+#include "common/admission/preference.h"
+#include "common/base/mutant.h"
+#include "orchestrator/walk/walk_inside.h"
+#include <string.h>
+
+static bool is_barred(const struct walk *w, unsigned stage, unsigned member)
+{
+    return route_has(&w->in.route->left_out, stage, member) ||
+           (w->in.needs != NULL && !needs_allow(w->in.needs, w->listed.stages[stage].node[member]));
+}
+
+static uint16_t complete(void *arg, const uint8_t *members, unsigned count)
+{
+    const struct walk *w = arg;
+    struct member_candidates offers[STAGE_MAX] = {{0}};
+    struct member_set found;
+    struct needs variety = {.latency_ms = 0};
+    unsigned now = w->stage - 1;
+    for (unsigned s = 0; s < w->listed.stage_count; s++)
+        for (unsigned m = 0; s != now && m < w->listed.stages[s].count; m++)
+            if (s < now ? route_has(&w->in.route->used, s, m) : !is_barred(w, s, m))
+                offers[s].member[offers[s].count++] = (uint8_t)m;
+    offers[now].count = count;
+    memcpy(offers[now].member, members, count);
+    if (w->in.needs != NULL)
+        memcpy(variety.least, w->in.needs->least, sizeof(variety.least));
+    return member_set_find(&w->listed, offers, &variety, &found, NULL) == 0 ? found.members[now] : 0;
+}
+
+int walk_members_init(struct walk *w, struct err *err)
+{
+    const struct chain_world world = {.policy = w->in.policy,
+                                      .envelope = w->in.envelope,
+                                      .roster = w->roster,
+                                      .status = shelf_find(depot_shelf(w->in.depot), DOCUMENT_STATUS, BYTES_NONE)};
+    w->listed_by = document_ref(w->roster);
+    return chain_member_pool(&world, w->in.chain, &w->listed, err);
+}
+
+/* The chain's text stays one for all workloads: it is the session that says who is asked first. */
+static void order_of(const struct walk *w, unsigned stage, uint8_t ret[SLOT_MAX])
+{
+    static const struct needs none;
+    struct chain_request wish = {.needs = w->in.needs != NULL ? w->in.needs : &none};
+    memcpy(&wish.spread, w->session.sid, sizeof(wish.spread));
+    if (w->in.health != NULL) {
+        wish.hints = w->in.health->hints;
+        wish.hint_count = w->in.health->count;
+    }
+    for (uint8_t m = 0; m < SLOT_MAX; m++)
+        ret[m] = m;
+    if (w->in.spreads)
+        preference_order(&wish, &w->listed.stages[stage], ret);
+}
+
+void walk_members_dial_next(const struct walk *w)
+{
+    const struct chain_stage *next = &w->in.chain->chain.stages[w->stage];
+    struct tls_context *tls;
+    uint8_t order[SLOT_MAX];
+    if (depot_tls(w->in.depot, &tls, NULL) != 0)
+        return;
+    order_of(w, w->stage, order);
+    for (unsigned i = 0, dialled = 0; i < next->count && dialled < next->need; i++) {
+        const struct dial_target to = {.node = roster_find(w->roster, bytes_str(next->members[order[i]].node)),
+                                       .source = w->in.source,
+                                       .pool = w->in.pool};
+        if (to.node == NULL || is_barred(w, w->stage, order[i]))
+            continue;
+        dial_ahead(w->in.loop, tls, &to);
+        dialled++;
+    }
+}
+
+void walk_members_plan(struct walk *w)
+{
+    const struct needs *n = w->in.needs;
+    bool is_judged = w->in.chain->chain.lineup == LINEUP_JUDGED && !mutant("LINEUP");
+    if (is_judged || (n != NULL && !needs_are_none(n))) {
+        w->plan.rule = complete;
+        w->plan.rule_arg = w;
+    }
+    uint8_t order[SLOT_MAX];
+    order_of(w, w->stage - 1, order);
+    for (unsigned i = 0; i < w->plan.count; i++)
+        w->plan.members[order[i]].place = i;
+    w->plan.in_turn = rules_of(w)->order == ORDER_IN_TURN;
+    for (unsigned m = 0; m < w->plan.count; m++)
+        if (is_barred(w, w->stage - 1, m))
+            w->plan.members[m].state = PLAN_LEFT_OUT;
+}
