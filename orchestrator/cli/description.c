@@ -30,7 +30,7 @@ void description_add_factor(struct description *p, const char *between, const st
                          : leaf->type == &time_factor      ? "the time "
                          : leaf->type == &approvals_factor ? "approval by "
                                                            : "";
-    (void)leaf->type->judge(leaf->terms, &(struct appraise_facts){.device_key = no_key}, &f);
+    (void)leaf->type->evaluate(leaf->terms, &(struct appraise_facts){.device_key = no_key}, &f);
     if (evidence_asked(leaf) != NULL)
         description_add(p, between, "%s evidence", evidence_asked(leaf));
     else
@@ -60,7 +60,7 @@ static void add_evidence(struct description *p, struct hypothetical *s, const st
         description_add(p, ", ", "with %s evidence", format->name);
         for (size_t i = 0; i < count; i++) {
             struct explanation f = {"", ""};
-            if (evidence_of(leaves[i]) != format || leaves[i]->type->judge(leaves[i]->terms, &facts, &f) == 0)
+            if (evidence_of(leaves[i]) != format || leaves[i]->type->evaluate(leaves[i]->terms, &facts, &f) == 0)
                 continue;
             description_add(p, " ", "(%s)", f.actual);
             break;

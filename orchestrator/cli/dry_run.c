@@ -116,7 +116,7 @@ struct judged {
 static void judge_leaf(const struct self *s, const struct factor *leaf, uint64_t bit, struct judged *to)
 {
     struct explanation f = {"", ""};
-    int code = leaf->type->judge(leaf->terms, &s->facts, &f);
+    int code = leaf->type->evaluate(leaf->terms, &s->facts, &f);
     bool is_met = code == 0;
     if (leaf->type == &network_factor || quota_of(leaf) != NULL ||
         (code == ERR_EVIDENCE && may_meet_unverified(s, leaf))) {
