@@ -59,8 +59,6 @@ COPY --from=build /build/bin/enfilade-node /build/bin/enfilade-tokend /usr/sbin/
 COPY --from=build /build/bin/enfilade /usr/bin/
 RUN ldd /usr/sbin/enfilade-node /usr/sbin/enfilade-tokend /usr/bin/enfilade >/tmp/libraries && ! grep 'not found' /tmp/libraries
 COPY docker/enter /usr/libexec/enfilade/
-# see node/heap.h
-ENV GLIBC_TUNABLES=glibc.malloc.tcache_max=256
 USER 992:990
 ENTRYPOINT ["/usr/libexec/enfilade/enter"]
 CMD ["help"]

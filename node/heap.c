@@ -3,6 +3,9 @@
  * Two arenas take 0.5 MB less than one for each thread; with a single one the loop and the
  * workers would wait for each other. The soak test fails without these settings and the periodic trim. */
 #include "node/heap.h"
+#include <stdlib.h> /* defines __GLIBC__ */
+
+#ifdef __GLIBC__
 #include <malloc.h>
 
 /* Naming a threshold also ends its growing by itself. */
@@ -17,3 +20,12 @@ void heap_trim(void)
 {
     (void)malloc_trim(0);
 }
+#else
+void heap_setup(void)
+{
+}
+
+void heap_trim(void)
+{
+}
+#endif

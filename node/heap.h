@@ -4,12 +4,7 @@
  * twice as much at the heap's end. LMDB allocates 2 MiB for each transaction inside another, so after the first group
  * of entries a peer's records (up to 512 KiB) come from the heap and leave holes between what stays. Source:
  * mallopt(3), M_MMAP_THRESHOLD.
- *
- * One thing can only be set from outside: glibc keeps freed pieces for each thread, which nobody else can use and no
- * trim gives back; with fourteen threads these caches fill for an hour, up to 0.7 MB. Whoever starts a node sets
- * GLIBC_TUNABLES=glibc.malloc.tcache_max=256 (the unit, deploy/localnet and docker/ do): that bounds a thread's cache
- * at 15 KiB. Without any, a handshake would cost 3 % more. Source: the GNU C Library manual, Memory Allocation
- * Tunables. */
+ * With another C library, both functions do nothing. */
 #ifndef ENFILADE_NODE_HEAP_H
 #define ENFILADE_NODE_HEAP_H
 

@@ -1,6 +1,7 @@
 /* main: the command line of enfilade-node. */
 #include "common/base/file.h"
 #include "common/base/log.h"
+#include "common/base/options.h"
 #include "common/base/secret.h"
 #include "common/base/signals.h"
 #include "node/heap.h"
@@ -10,7 +11,6 @@
 #include "node/store/store_guard.h"
 #include <ctype.h>
 #include <errno.h>
-#include <getopt.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -158,34 +158,39 @@ static const struct {
     {"erase-salts", false, do_erase},
 };
 
-static int parse(int argc, char **argv, struct arguments *a)
+/* --help and --version override the command. If both are given, the last one counts. */
+static int parse(int argc, char **argv, struct arguments *a, struct err *err)
 {
-    static const struct option options[] = {
-        {"config", required_argument, NULL, 'c'}, {"out", required_argument, NULL, 'o'},
-        {"below", required_argument, NULL, 'b'},  {"until", required_argument, NULL, 'u'},
-        {"json", no_argument, NULL, 'j'},         {"help", no_argument, NULL, 'h'},
-        {"version", no_argument, NULL, 'v'},      {NULL, 0, NULL, 0},
+    bool help = false, version = false;
+    const struct cli_option table[] = {
+        {"config", .value = &a->config, .letter = 'c'},
+        {"out", .value = &a->out, .letter = 'o'},
+        {"below", .value = &a->below},
+        {"until", .value = &a->until},
+        {"json", .flag = &a->json},
+        {"help", .flag = &help, .letter = 'h'},
+        {"version", .flag = &version, .letter = 'v'},
     };
-    for (int o = getopt_long(argc, argv, "c:o:hv", options, NULL); o != -1;
-         o = getopt_long(argc, argv, "c:o:hv", options, NULL)) {
-        if (o == 'c')
-            a->config = optarg;
-        else if (o == 'o')
-            a->out = optarg;
-        else if (o == 'b')
-            a->below = optarg;
-        else if (o == 'u')
-            a->until = optarg;
-        else if (o == 'j')
-            a->json = true;
-        else if (o == 'h' || o == 'v')
-            a->verb = o == 'h' ? "help" : "version";
-        else
-            return ERR_USAGE;
+    struct options parser = {.argc = argc - 1,
+                             .argv = argv + 1,
+                             .table = table,
+                             .count = sizeof(table) / sizeof(table[0]),
+                             .gnu_syntax = true};
+    const char *operand = NULL;
+    size_t operand_count = 0;
+    int rc;
+    while ((rc = options_next(&parser, err)) == OPTIONS_MORE) {
+        if (parser.option == NULL) {
+            operand = parser.text;
+            operand_count++;
+        } else if (parser.option->flag == &help || parser.option->flag == &version) {
+            a->verb = parser.option->name;
+        }
     }
-    if (a->verb == NULL && optind + 1 == argc)
-        a->verb = argv[optind];
-    return a->verb != NULL ? 0 : ERR_USAGE;
+    if (rc != 0 || a->verb != NULL)
+        return rc;
+    a->verb = operand;
+    return operand_count == 1 ? 0 : ERR_USAGE;
 }
 
 int main(int argc, char **argv)
@@ -194,7 +199,9 @@ int main(int argc, char **argv)
     struct err err = {.code = 0};
     if (file_hold_standard(&err) != 0)
         return finish(&err);
-    if (parse(argc, argv, &a) != 0) {
+    if (parse(argc, argv, &a, &err) != 0) {
+        if (err.code != 0)
+            (void)fprintf(stderr, "enfilade-node: %s\n", err.text);
         (void)fputs(usage, stderr);
         return EXIT_USAGE;
     }

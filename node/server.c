@@ -182,8 +182,9 @@ static void on_tick(uv_timer_t *timer)
 static void watch_token(struct server *s)
 {
     uint64_t now_ms = s->node.clock.monotonic_ms(s->node.clock.arg);
-    struct turns *turns = &s->visits.turns;
-    turns->has_side = side_tick(&s->side, turns_need_side(turns, now_ms), now_ms);
+    struct fair_queue *queue = &s->visits.queue;
+    bool are_wanted = fair_queue_wants_spare_workers(queue, now_ms);
+    queue->has_spare_workers = spare_workers_tick(&s->spare_workers, are_wanted, now_ms);
 }
 
 /* Until the log has stopped: draining needs it too. */
@@ -203,12 +204,6 @@ static void on_mesh_tick(uv_timer_t *timer)
         mesh_tick(s->visits.mesh);
 }
 
-static void on_way_end(uv_timer_t *timer)
-{
-    struct server *s = timer->data;
-    visits_go_on(&s->visits);
-}
-
 /* What this turn of the loop has brought for gossip is acted on before the loop waits again. */
 static void on_turn(uv_prepare_t *turn)
 {
@@ -217,9 +212,6 @@ static void on_turn(uv_prepare_t *turn)
         mesh_act(s->visits.mesh);
         (void)uv_timer_start(&s->mesh_tick, on_mesh_tick, mesh_rest_ms(s->visits.mesh), 0);
     }
-    uint64_t rest_ms = turns_rest_ms(&s->visits.turns, s->node.clock.monotonic_ms(s->node.clock.arg));
-    if (rest_ms > 0 && !uv_is_active((uv_handle_t *)&s->way_end))
-        (void)uv_timer_start(&s->way_end, on_way_end, rest_ms, 0);
 }
 
 static void on_signal(uv_signal_t *handle, int number)
@@ -345,13 +337,12 @@ static void start_handles(struct server *s)
     (void)uv_timer_init(&s->loop, &s->drain);
     (void)uv_timer_init(&s->loop, &s->log_tick);
     (void)uv_timer_init(&s->loop, &s->mesh_tick);
-    (void)uv_timer_init(&s->loop, &s->way_end);
     (void)uv_prepare_init(&s->loop, &s->turn);
     (void)uv_signal_init(&s->loop, &s->on_term);
     (void)uv_signal_init(&s->loop, &s->on_int);
     (void)uv_signal_init(&s->loop, &s->on_hup);
-    s->tick.data = s->log_tick.data = s->mesh_tick.data = s->way_end.data = s->turn.data = s->drain.data =
-        s->on_term.data = s->on_int.data = s->on_hup.data = s;
+    s->tick.data = s->log_tick.data = s->mesh_tick.data = s->turn.data = s->drain.data = s->on_term.data =
+        s->on_int.data = s->on_hup.data = s;
     (void)uv_signal_start(&s->on_term, on_signal, SIGTERM);
     (void)uv_signal_start(&s->on_int, on_signal, SIGINT);
     (void)uv_signal_start(&s->on_hup, on_reload, SIGHUP);
@@ -395,9 +386,9 @@ static void start_service(struct server *s)
     if (rc == 0 && n->config->hsm) {
         rc = ask_start(&s->loop, n->config->socket, n->config->token_uid, &s->ask, &err);
         if (rc == 0) {
-            side_init(&s->side, &s->loop, s->ask, n->config->socket, n->config->token_uid);
-            n->token = &s->side.token;
-            s->visits.aside = &s->side.aside;
+            spare_workers_init(&s->spare_workers, &s->loop, s->ask, n->config->socket, n->config->token_uid);
+            n->token = &s->spare_workers.token;
+            s->visits.priority_token = &s->spare_workers.priority_token;
             opening_keys(s);
         }
     } else if (rc == 0) {

@@ -14,7 +14,7 @@
 #include "node/release/session.h"
 #include "node/release/sweep.h"
 #include "node/replication/mesh.h"
-#include "node/side.h"
+#include "node/spare_workers.h"
 #include "node/witness/witnessing.h"
 #include <uv.h>
 
@@ -26,7 +26,7 @@ struct server {
     struct sweep sweep;
     struct session_host host;
     struct ask *ask;
-    struct side side;
+    struct spare_workers spare_workers;
     struct leaf *leaf;
     struct control *control;
     struct metrics metrics;
@@ -35,7 +35,7 @@ struct server {
     uv_tcp_t listener[NODE_LISTEN_MAX]; /* of the configuration's addresses */
     bool serves[NODE_LISTEN_MAX];
     size_t listener_count; /* that were begun */
-    uv_timer_t tick, drain, log_tick, mesh_tick, way_end;
+    uv_timer_t tick, drain, log_tick, mesh_tick;
     uv_prepare_t turn;
     uv_signal_t on_term, on_int, on_hup;
     unsigned ticks;

@@ -13,7 +13,6 @@ static void close_rest(void *arg)
     uv_close((uv_handle_t *)&s->drain, NULL);
     uv_close((uv_handle_t *)&s->log_tick, NULL);
     uv_close((uv_handle_t *)&s->mesh_tick, NULL);
-    uv_close((uv_handle_t *)&s->way_end, NULL);
     uv_close((uv_handle_t *)&s->turn, NULL);
     uv_close((uv_handle_t *)&s->on_term, NULL);
     uv_close((uv_handle_t *)&s->on_int, NULL);
@@ -47,20 +46,20 @@ static void stop_ask(void *arg)
         stop_workers(s);
 }
 
-static void stop_side(void *arg)
+static void stop_spare_workers(void *arg)
 {
     struct server *s = arg;
     s->node.log = NULL; /* it freed itself */
-    side_stop(&s->side, stop_ask, s);
+    spare_workers_stop(&s->spare_workers, stop_ask, s);
 }
 
 static void stop_log(void *arg)
 {
     struct server *s = arg;
     if (s->node.log != NULL)
-        node_log_stop(s->node.log, stop_side, s);
+        node_log_stop(s->node.log, stop_spare_workers, s);
     else
-        stop_side(s);
+        stop_spare_workers(s);
 }
 
 static void on_mesh_stopped(void *arg)

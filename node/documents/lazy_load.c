@@ -73,7 +73,6 @@ int lazy_load_newest_policies(struct store_txn *t, struct notes *ret)
     struct checkpoint_set n = {.notes = ret};
     TRY(store_scan(t, STORE_DOCUMENTS, bytes_str(prefix), on_version, &n));
     keep_newest(&n);
-    store_let_go(t);
     return n.rc;
 }
 

@@ -17,7 +17,6 @@
 
 #define PORTION 256u    /* new files: a quarter of a shelf, which keeps them until they are written */
 #define LOOKS_MAX 4096u /* files in one job: others need the worker too */
-#define LET_GO 64u /* looks: each touches the store somewhere else, and the kernel maps 64 KiB or more around that */
 #define SWEEP_TICKS 60u
 #define AGAIN_TICKS 600u
 #define PROGRESS 10000u /* accepted ones between two lines */
@@ -112,8 +111,6 @@ static void read_run(struct worker_job *job)
         b->has_ended = e == NULL;
         if (e != NULL && folder_takes(e->d_name) && !is_done(b, e))
             read_file(b, t, e->d_name);
-        if (t != NULL && (i % LET_GO == LET_GO - 1 || b->has_ended))
-            store_let_go(t);
     }
     store_abort(t);
 }

@@ -467,11 +467,6 @@ uint64_t gossip_due_ms(const struct gossip *g)
     return g->batch.count > 0 ? g->now : due_ms(g);
 }
 
-bool gossip_is_ready(const struct gossip *g)
-{
-    return g->stage == STAGE_READY && !g->halted;
-}
-
 unsigned gossip_ready_count(const struct gossip *g, unsigned *ret_needed)
 {
     return boot_count(g, ret_needed);

@@ -203,7 +203,6 @@ struct gossip_peer {
 };
 void gossip_peer(const struct gossip *g, uint32_t peer, struct gossip_peer *ret);
 uint64_t gossip_due_ms(const struct gossip *g); /* when there is something to tick or to take; UINT64_MAX: never */
-bool gossip_is_ready(const struct gossip *g);
 unsigned gossip_ready_count(const struct gossip *g, unsigned *ret_needed); /* mirrors that answered at start */
 const struct tree_head *gossip_round(const struct gossip *g); /* the head that mirrors are sent; NULL: none yet */
 bool gossip_awaits_quorum(const struct gossip *g); /* for that head; not once it is late, or without mirrors */

@@ -56,7 +56,6 @@ int doubt_vouch(const struct held_log *l, uint64_t from, uint64_t end, const str
         merkle_range_append(&range, hash, NULL, NULL);
     }
     TRY(merkle_consistency(end, head->size, held_node, &log, proof, &count));
-    store_let_go(l->txn);
     merkle_range_root(&range, hash);
     int rc = merkle_verify_consistency(end, hash, head->size, head->root, (const uint8_t(*)[HASH_LEN])proof, count);
     return rc == 0 ? 0 : ERR_INTEGRITY;

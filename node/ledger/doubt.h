@@ -15,7 +15,6 @@
 
 #define DOUBT_OWN_TAIL 4096u  /* entries; and back to the beginning of their tile */
 #define DOUBT_COPY_TAIL 1024u /* shorter, since a node holds hundreds of copies */
-#define DOUBT_LET_GO 1024u    /* entries between two store_let_go */
 
 /* The first entry of the tail of a log that is kept from `low` on. author empty: the own log. */
 uint64_t doubt_tail(struct bytes author, uint64_t low, uint64_t size);

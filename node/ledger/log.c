@@ -194,13 +194,6 @@ void node_log_hold(struct node_log *l, bool is_held)
         log_step(l);
 }
 
-void node_log_cork(struct node_log *l, bool is_corked)
-{
-    l->is_corked = is_corked;
-    if (!is_corked && l->queue.count > 0)
-        log_step(l);
-}
-
 void node_log_tick(struct node_log *l)
 {
     uint64_t now_ms = log_monotonic(l);
@@ -241,8 +234,7 @@ static int add_item(struct node_log *l, struct log_append *a, bool receipt_only,
     }
     l->items++;
     list_push(&l->queue, item);
-    if (!l->is_corked)
-        log_step(l);
+    log_step(l);
     return 0;
 }
 

@@ -121,8 +121,6 @@ MUST_CHECK int node_log_append(struct node_log *l, struct log_append *a);
  * begins, and on a busy machine its commit and signature are what the round waits for. Only for an owner with
  * on_signed. From inside a callback of the log only with true. */
 void node_log_hold(struct node_log *l, bool is_held);
-/* Around several appends, in one callback of the loop: they share a group, where the first would else begin its own. */
-void node_log_cork(struct node_log *l, bool is_corked);
 void node_log_tick(struct node_log *l); /* retries, deadlines, and the newest checkpoint onto the disk */
 /* NULL, or why the log takes no entries (broken, halted). */
 const struct err *node_log_broken(const struct node_log *l);

@@ -62,7 +62,6 @@ struct node_log {
     bool halted;       /* broken from outside */
     bool closed;       /* for appends */
     bool is_held;      /* node_log_hold */
-    bool is_corked;    /* node_log_cork */
 
     struct tree tree; /* the job's while it is in flight, as are the next two */
     bool reload;

@@ -43,8 +43,6 @@ static void read_run(struct worker_job *worker)
         rc = ERR_NOMEM;
     if (rc != 0 && r->err.code == 0)
         (void)err_set(&r->err, rc, "the entries cannot be read");
-    if (r->entry_count >= DOUBT_LET_GO / 2)
-        store_let_go(txn); /* an audit reads all */
     store_abort(txn);
 }
 

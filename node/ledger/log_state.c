@@ -3,7 +3,7 @@
 
 uint64_t log_monotonic(const struct node_log *l)
 {
-    return l->clock.monotonic_ms(l->clock.arg);
+    return clock_monotonic_ms(&l->clock);
 }
 
 void log_ready(struct node_log *l, const struct err *err)

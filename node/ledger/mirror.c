@@ -423,21 +423,6 @@ void mirror_store_all(struct store *s, struct mirror_storing *first)
     }
 }
 
-int mirror_store(struct store *s, const struct mirror_segment *segment, const struct note_key *log_key,
-                 const struct mirrors *mirrors, bool cosign, const struct tree_head *floor,
-                 enum gossip_result *ret_result, struct mirror_state *ret_state, bool *ret_cosign, struct err *err)
-{
-    struct mirror_storing o = {
-        .segment = *segment, .log_key = log_key, .mirrors = mirrors, .cosign = cosign, .floor = floor};
-    mirror_store_all(s, &o);
-    if (o.err.code != 0)
-        return err_set(err, o.err.code, "%s", o.err.text);
-    *ret_result = o.result;
-    *ret_state = o.state;
-    *ret_cosign = o.recorded;
-    return 0;
-}
-
 int mirror_cosign(struct store *s, struct bytes author, const struct tree_head *floor, struct mirror_state *ret_state,
                   bool *ret_cosign, struct err *err)
 {

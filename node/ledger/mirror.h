@@ -55,29 +55,22 @@ struct mirror_segment {
     const struct msg_hash *range; /* a snapshot: compact range of [0, from), which its author pruned */
     size_t range_count;           /* 0: none */
 };
-/* Verifies and stores. *ret_result: GOSSIP_STORED, KNOWN, GAP, BAD, CONFLICT (the note is the author's, entries and
- * root agree with each other, but not with what is held; or same size, other root), FROZEN (a fork is stored). When a
- * segment does not begin at 0, nobody can tell from it alone whether the author forked or somebody altered an entry:
- * then CONFLICT too, and the search for the fork finds it or nothing. A segment without entries brings a note: for what
- * is held already, or with a proof. A `confirmed` that does not hold under `mirrors` (NULL: none is taken) or reaches
- * beyond what is held is passed over.
- * A snapshot is for who holds nothing of that log: range and entries must give the note's root (or lead there), else it
- * is BAD: nobody is accused with it. What is held begins at `from` then, as if it had been pruned here. Who holds
- * something already passes the range over; whether the roster allows pruning at all is the caller's to ask.
- * cosign: also record the new head as cosigned when all of it is held then, nothing larger or different was recorded,
- * and it continues `floor` (NULL, or size 0: none): the head that this node may have cosigned before its disk was set
- * back, as peers say. It is compared with what is held unless as much is recorded here already, or was pruned.
- * *ret_cosign: it was recorded; ask the token now. Non-zero only for ERR_STORAGE, ERR_NOMEM, and ERR_INTEGRITY (what
- * is held here was altered): nothing changed. */
-MUST_CHECK int mirror_store(struct store *s, const struct mirror_segment *segment, const struct note_key *log_key,
-                            const struct mirrors *mirrors, bool cosign, const struct tree_head *floor,
-                            enum gossip_result *ret_result, struct mirror_state *ret_state, bool *ret_cosign,
-                            struct err *err);
-/* mirror_store for a list of segments, with one commit for all. When one of them is bad or fails, each is stored
- * alone instead: none has another's result. */
+/* One segment for mirror_store_all, which verifies and stores it. result: GOSSIP_STORED, KNOWN, GAP, BAD, CONFLICT (the
+ * note is the author's, entries and root agree with each other, but not with what is held; or same size, other root),
+ * FROZEN (a fork is stored). When a segment does not begin at 0, nobody can tell from it alone whether the author
+ * forked or somebody altered an entry: then CONFLICT too, and the search for the fork finds it or nothing. A segment
+ * without entries brings a note: for what is held already, or with a proof. A `confirmed` that does not hold under
+ * `mirrors` (NULL: none is taken) or reaches beyond what is held is passed over. A snapshot is for who holds nothing of
+ * that log: range and entries must give the note's root (or lead there), else it is BAD: nobody is accused with it.
+ * What is held begins at `from` then, as if it had been pruned here. Who holds something already passes the range over;
+ * whether the roster allows pruning at all is the caller's to ask. cosign: also record the new head as cosigned when
+ * all of it is held then, nothing larger or different was recorded, and it continues `floor` (NULL, or size 0: none):
+ * the head that this node may have cosigned before its disk was set back, as peers say. It is compared with what is
+ * held unless as much is recorded here already, or was pruned. recorded: it was recorded; ask the token now. err is set
+ * only for ERR_STORAGE, ERR_NOMEM, and ERR_INTEGRITY (what is held here was altered): nothing changed. */
 struct mirror_storing {
     struct mirror_storing *next;
-    struct mirror_segment segment; /* this and the next four: as for mirror_store */
+    struct mirror_segment segment; /* this and the next four are inputs */
     const struct note_key *log_key;
     const struct mirrors *mirrors;
     bool cosign;
@@ -87,6 +80,8 @@ struct mirror_storing {
     struct mirror_state state;
     bool recorded;
 };
+/* Stores a list of segments with one commit. If one of them is bad or fails, each is stored alone instead, so that it
+ * does not affect the others. */
 void mirror_store_all(struct store *s, struct mirror_storing *first);
 /* Records that what is held up to its newest note is cosigned (again): the same rules. For a head whose cosignature
  * was lost on its way, or that was stored before READY. */
@@ -140,10 +135,9 @@ void proof_done(struct proof_out *o);
  * none. */
 MUST_CHECK int mirror_notes(struct store *s, struct bytes author, struct buf *ret_note, struct buf *ret_confirmed,
                             struct buf *ret_cosigned, struct err *err);
-/* Keeps the author's (empty: own) newest confirmed note; an older one changes nothing. The caller has verified it.
- * ERR_INTEGRITY when its root is not what is held, ERR_NOT_FOUND when less is held. */
-MUST_CHECK int mirror_put_confirmed(struct store *s, struct bytes author, struct bytes note, struct err *err);
-/* The same of the own log, whose checkpoint (the first signed_len bytes of note) is stored with it if it is not yet. */
+/* Stores the newest confirmed note of the node's own log; an older one changes nothing. The caller has verified it. Its
+ * checkpoint (the first signed_len bytes of note) is stored with it if it is not yet. ERR_INTEGRITY when its root is
+ * not what is held, ERR_NOT_FOUND when less is held. */
 MUST_CHECK int mirror_put_own_confirmed(struct store *s, struct bytes note, size_t signed_len, struct err *err);
 
 /* A verified fork. Its author is frozen from now on. *ret_new: was not known, and is now stored. */

@@ -84,8 +84,6 @@ static bool load_entry(void *arg, struct bytes key, struct bytes value)
     merkle_leaf(value, leaf);
     merkle_range_append(&l->range, leaf, compare_node, l);
     compare_notes(l);
-    if (index % DOUBT_LET_GO == 0)
-        store_let_go(l->log.txn);
     return l->rc == 0 && l->range.size < l->end;
 }
 
@@ -189,7 +187,6 @@ static int load_entries(struct load *l)
     size_t len = held_entry_key(l->log.author, l->range.size, key);
     l->prefix_len = len - 8;
     int rc = store_scan(l->log.txn, STORE_MIRROR_ENTRIES, BYTES(key, len), load_entry, l);
-    store_let_go(l->log.txn);
     if (rc != 0)
         return err_set(l->err, rc, "%.*s: its entries cannot be read", (int)l->log.author.len, l->log.author.p);
     TRY(l->rc);

@@ -22,9 +22,11 @@ uint64_t retention_default_ms(const struct store_fill *fill)
 }
 
 /* Half the least age, since the first entry that stays is younger than the last that left. */
-bool retention_default_allows(const struct msg_segment *snapshot, uint64_t now_ms)
+bool retention_allows_snapshot(uint64_t retention_days, const struct msg_segment *snapshot, uint64_t now_ms)
 {
     struct message *first = NULL;
+    if (retention_days > 0)
+        return true;
     if (snapshot->entries.count == 0 || entry_parse(snapshot->entries.at[0].entry, &first, NULL) != 0)
         return false;
     uint64_t old_at_ms = first->entry.time_ms + RETENTION_SHORT_DAYS * RETENTION_DAY_MS / 2;
@@ -179,7 +181,6 @@ int retention_next(struct store *s, struct bytes author, uint64_t keep_ms, uint6
     if (rc == 0 && keep_ms > 0 && l.record.forks == 0 && l.size > l.record.low.size)
         rc = decide(&l, keep_ms, now_ms, io, ret);
     record_done(&l.record);
-    store_let_go(l.log.txn);
     store_abort(l.log.txn);
     return rc;
 }

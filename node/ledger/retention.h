@@ -28,8 +28,9 @@
 #define RETENTION_SHORT_DAYS 90u
 unsigned retention_percent(const struct store_fill *fill);
 uint64_t retention_default_ms(const struct store_fill *fill); /* a keep_ms */
-/* May a copy begin with this snapshot? A peer that begins a log with young entries is holding some back. */
-bool retention_default_allows(const struct msg_segment *snapshot, uint64_t now_ms);
+/* Returns true if a copy may begin with this snapshot. If the roster sets no retention (retention_days is 0), a peer
+ * whose snapshot begins with recent entries is withholding some. */
+bool retention_allows_snapshot(uint64_t retention_days, const struct msg_segment *snapshot, uint64_t now_ms);
 
 /* An entry's time; never decreasing from entry to entry. 0 or an error. */
 typedef int (*retention_time)(void *arg, uint64_t index, uint64_t *ret_ms);

@@ -356,27 +356,16 @@ static int put_confirmed(struct source *s, struct bytes note, struct bytes own, 
     return record_put(s->log.txn, s->log.author, &s->record, err);
 }
 
-static int commit_confirmed(struct store *store, struct bytes author, struct bytes note, struct bytes own,
-                            struct err *err)
+int mirror_put_own_confirmed(struct store *store, struct bytes note, size_t signed_len, struct err *err)
 {
     struct source s;
-    int rc = source_open(store, author, true, &s, err);
+    int rc = source_open(store, OWN_LOG, true, &s, err);
     if (rc == 0)
-        rc = put_confirmed(&s, note, own, err);
+        rc = put_confirmed(&s, note, BYTES(note.p, signed_len), err);
     if (rc == 0) {
         rc = store_commit(s.log.txn, err);
         s.log.txn = NULL;
     }
     source_close(&s);
     return rc;
-}
-
-int mirror_put_confirmed(struct store *store, struct bytes author, struct bytes note, struct err *err)
-{
-    return commit_confirmed(store, author, note, BYTES_NONE, err);
-}
-
-int mirror_put_own_confirmed(struct store *store, struct bytes note, size_t signed_len, struct err *err)
-{
-    return commit_confirmed(store, OWN_LOG, note, BYTES(note.p, signed_len), err);
 }

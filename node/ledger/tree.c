@@ -216,8 +216,6 @@ static bool load_entry(void *arg, struct bytes key, struct bytes value)
     merkle_range_append(l->range, leaf, compare_node, l);
     if (l->rc == 0)
         compare_checkpoint(l);
-    if (index % DOUBT_LET_GO == 0)
-        store_let_go(l->txn);
     return l->rc == 0 && l->range->size < l->end;
 }
 
@@ -265,7 +263,6 @@ static int load_entries(struct load *l)
     uint8_t key[8];
     tree_key(l->range->size, key);
     int rc = store_scan(l->txn, STORE_ENTRIES, BYTES_OF(key), load_entry, l);
-    store_let_go(l->txn);
     return rc == 0 ? l->rc : err_set(l->err, rc, "the entries cannot be read");
 }
 

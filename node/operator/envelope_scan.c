@@ -86,7 +86,6 @@ static void read_run(struct worker_job *job)
     int rc = envelope_store_each(s->txn, &s->place, on_card, s);
     if (rc != 0)
         (void)err_set(&s->err, rc, "%s", err_advice_text(rc));
-    store_let_go(s->txn);
     store_abort(s->txn);
 }
 

@@ -35,8 +35,6 @@ static void end_read(struct reading *r, struct store_txn *t, const char *what, u
 {
     const struct clock clock = clock_system();
     bool is_step = ++r->read_count % ROWS_AT_ONCE == 0;
-    if (is_step)
-        store_let_go(t);
     store_abort(t);
     if (!is_step || clock.monotonic_ms(clock.arg) < r->say_ms)
         return;
@@ -234,7 +232,6 @@ static int read_salts(struct store *store, struct salts *s, struct err *err)
     s->count = 0;
     TRY(store_begin(store, false, &t, err));
     int rc = store_scan(t, STORE_SALTS, BYTES_OF(from), take_salt, s);
-    store_let_go(t);
     store_abort(t);
     return rc != 0 || s->is_damaged ? err_set(err, ERR_INTEGRITY, "the table of salts is damaged") : 0;
 }

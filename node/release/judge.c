@@ -295,8 +295,8 @@ static int make_sid(struct visit *v)
 
 struct stage_views { /* links_expect's arrays, sized by the chain */
     struct link_stage stage[STAGE_MAX];
-    struct mirrors *mirrors;     /* one for each member, where a stage before is to be confirmed; else NULL */
-    struct link_member member[]; /* of the stages before */
+    struct link_member member[STAGE_MAX * SLOT_MAX];
+    struct mirrors *mirrors; /* one for each member, where a stage before is to be confirmed; else NULL */
 };
 
 static void views_free(struct stage_views *s)
@@ -309,13 +309,13 @@ static void views_free(struct stage_views *s)
 static struct stage_views *views_new(const struct visit *v)
 {
     const struct chain *c = &v->chain->chain;
+    struct stage_views *s = calloc(1, sizeof(*s));
     bool confirmed = false;
     size_t count = 0;
     for (size_t i = 0; i + 1 < v->begin->begin.stage; i++) {
         confirmed = confirmed || template_of(v)->stages[i].audit == AUDIT_CONFIRMED;
         count += c->stages[i].count;
     }
-    struct stage_views *s = calloc(1, sizeof(*s) + count * sizeof(s->member[0]));
     if (s == NULL || !confirmed)
         return s;
     s->mirrors = calloc(count, sizeof(*s->mirrors));
@@ -341,7 +341,7 @@ static void expect_links(struct visit *v, struct stage_views *s, struct links_ex
         bool confirmed = template_of(v)->stages[i].audit == AUDIT_CONFIRMED;
         s->stage[i] =
             (struct link_stage){.need = c->stages[i].need, .members = &s->member[used], .confirmed = confirmed};
-        for (size_t j = 0; j < c->stages[i].count; j++, used++) {
+        for (size_t j = 0; j < c->stages[i].count && used < STAGE_MAX * SLOT_MAX; j++, used++) {
             const struct roster_node *o = roster_find(v->roster, bytes_str(c->stages[i].members[j].node));
             bool revoked = !mutant("REVOKED_NODE") &&
                            status_revokes(v->status, REVOKED_NODE, bytes_str(c->stages[i].members[j].node));

@@ -51,8 +51,7 @@ struct session {
 
 static uint64_t monotonic_ms(const struct session *s)
 {
-    const struct clock *c = &s->host->visits->node->clock;
-    return c->monotonic_ms(c->arg);
+    return clock_monotonic_ms(&s->host->visits->node->clock);
 }
 
 static struct limits *limits_of(const struct session *s)

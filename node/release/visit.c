@@ -11,18 +11,12 @@
 #define REFUSED_RETRY_MS 1000u
 #define TOKEN_DEADLINE_MS 3000u
 
-/* What v->state waited for is there: v->err says how it went. v may be gone afterwards. */
-static void visit_step(struct visit *v);
-static void step(struct visit *v); /* the same, without the turns of other visits */
+/* Every event ends here, after it has stored its result in v. v may be freed afterwards. */
+static void resume(struct visit *v);
 
 static struct bytes h(const uint8_t hash[HASH_LEN])
 {
     return BYTES(hash, HASH_LEN);
-}
-
-static uint64_t monotonic_ms(const struct node *n)
-{
-    return n->clock.monotonic_ms(n->clock.arg);
 }
 
 /* ---- life */
@@ -48,7 +42,7 @@ static void unlink_it(struct visit *v)
 static void visit_free(struct visit *v)
 {
     unlink_it(v);
-    turns_end(&v->visits->turns, &v->turn);
+    fair_queue_remove(&v->visits->queue, &v->ticket);
     struct document *held[] = {v->chain, v->root, v->roster, v->inventory, v->status, v->policy, v->envelope};
     for (size_t i = 0; i < sizeof(held) / sizeof(held[0]); i++)
         document_unref(held[i]);
@@ -85,8 +79,8 @@ static void answer(struct visit *v, const struct message *m)
 static void say_busy(struct visit *v)
 {
     struct message m = {.type = MESSAGE_BUSY, .busy = {.retry_after_ms = RETRY_AFTER_MS}};
-    if (v->turn.state == TURN_NONE)
-        m.busy.retry_after_ms = turns_retry_ms(&v->visits->turns, monotonic_ms(v->node));
+    if (v->ticket.state == TICKET_NONE)
+        m.busy.retry_after_ms = fair_queue_retry_ms(&v->visits->queue, clock_monotonic_ms(&v->node->clock));
     v->node->counters.busy++;
     answer(v, &m);
 }
@@ -113,7 +107,7 @@ static void on_denial(void *arg, struct bytes denial_id)
 static void refuse(struct visit *v, int code)
 {
     v->state = REFUSING;
-    turns_end(&v->visits->turns, &v->turn);
+    fair_queue_remove(&v->visits->queue, &v->ticket);
     if (v->err.code == 0) /* some checks give a code alone */
         (void)err_set(&v->err, code, "%s", err_advice_text(code));
     struct denial_facts f = {.why = &v->err,
@@ -174,7 +168,7 @@ static void on_worked(struct worker_job *job, bool cancelled)
     struct visit *v = visit_of(job);
     if (cancelled)
         (void)err_set(&v->err, ERR_CLOSED, "the node is stopping");
-    visit_step(v);
+    resume(v);
 }
 
 static void on_token(void *arg, const struct message *reply, const struct err *err)
@@ -184,7 +178,7 @@ static void on_token(void *arg, const struct message *reply, const struct err *e
         (void)!issue_answer(v, reply);
     else
         v->err = *err;
-    visit_step(v);
+    resume(v);
 }
 
 static void on_written(struct log_append *a, const struct err *err)
@@ -196,7 +190,7 @@ static void on_written(struct log_append *a, const struct err *err)
         issue_failed(v, err);
     else
         approved_granted(v);
-    visit_step(v);
+    resume(v);
 }
 
 static void take_receipt(struct visit *v, struct bytes entry, struct bytes receipt, const struct err *err)
@@ -207,7 +201,7 @@ static void take_receipt(struct visit *v, struct bytes entry, struct bytes recei
         issue_failed(v, err);
     else
         v->node->counters.reissues += v->grant_found;
-    visit_step(v);
+    resume(v);
 }
 
 static void on_receipt(struct log_append *a, const struct err *err)
@@ -238,50 +232,30 @@ static int begin_work(struct visit *v, enum visit_state state, struct worker_poo
     return worker_submit(pool, &v->job) == 0 ? 0 : ERR_BUSY;
 }
 
-/* Of light work (light.c): the event follows at once. */
-static int work_here(struct visit *v, enum visit_state state, int (*work)(struct visit *v))
-{
-    v->state = state;
-    v->work = work;
-    run(&v->job);
-    step(v);
-    return 0;
-}
-
-/* A guest's work has a thread of its own, for which no device waits. */
+/* Guests have a thread of their own, so that no device waits for them. */
 static int await_worker(struct visit *v, enum visit_state state, int (*work)(struct visit *v))
 {
     if (v->peer.is_guest)
         return begin_work(v, state, v->node->guest_worker, work);
-    if (light_is(v, state))
-        return work_here(v, state, work);
     v->state = state;
     v->work = work;
-    turns_join(&v->visits->turns, &v->turn, LANE_WORK, monotonic_ms(v->node));
+    fair_queue_wait(&v->visits->queue, &v->ticket, RESOURCE_THREADS, clock_monotonic_ms(&v->node->clock));
     return 0;
-}
-
-static int await_look(struct visit *v)
-{
-    if (light_is(v, LOOKING))
-        return work_here(v, LOOKING, issue_look);
-    return begin_work(v, LOOKING, v->node->store_thread, issue_look);
 }
 
 static int await_token(struct visit *v)
 {
     v->state = ASKING;
-    turns_join(&v->visits->turns, &v->turn, LANE_TOKEN, monotonic_ms(v->node));
+    fair_queue_wait(&v->visits->queue, &v->ticket, RESOURCE_TOKEN, clock_monotonic_ms(&v->node->clock));
     return 0;
 }
 
+/* ERR_BUSY if the node is overloaded. */
 static int admit(struct visit *v)
 {
     const uint8_t *owner = v->peer.is_guest ? NULL : v->envelope->envelope.owner;
-    v->visits->turns.threads = v->node->config->workers;
-    if (!turns_admit(&v->visits->turns, &v->turn, owner, monotonic_ms(v->node)))
-        return ERR_BUSY;
-    return await_worker(v, JUDGING, judge_walk);
+    v->visits->queue.thread_count = v->node->config->workers;
+    return fair_queue_admit(&v->visits->queue, &v->ticket, owner, clock_monotonic_ms(&v->node->clock)) ? 0 : ERR_BUSY;
 }
 
 static int send_challenge(struct visit *v)
@@ -291,7 +265,6 @@ static int send_challenge(struct visit *v)
     char names[APPRAISE_LEAVES_MAX][APPRAISE_NAME_MAX];
     struct message m = {.type = MESSAGE_CHALLENGE, .challenge = {.ttl_ms = NODE_CHALLENGE_TTL_MS}};
     size_t count = 0;
-    /* The entry's salt too, while the generator is in the processor's cache. */
     if (n->rng.fill(n->rng.arg, v->nonce, NONCE_LEN) != 0 || n->rng.fill(n->rng.arg, v->salt, SALT_LEN) != 0 ||
         v->io->exporter(v->arg, v->nonce, v->exporter) != 0 ||
         appraise_names(&v->stage->factors, names, APPRAISE_LEAVES_MAX, &count) != 0)
@@ -310,8 +283,8 @@ static int send_challenge(struct visit *v)
     m.challenge.factors.count = count;
     m.challenge.versions.at = versions;
     v->state = CHALLENGED;
-    v->challenged_ms = monotonic_ms(n);
-    turns_set(&v->visits->turns, &v->turn, TURN_CHALLENGED, v->challenged_ms);
+    v->challenged_ms = clock_monotonic_ms(&n->clock);
+    fair_queue_set(&v->visits->queue, &v->ticket, TICKET_CHALLENGED, v->challenged_ms);
     n->counters.challenges++;
     v->io->send(v->arg, &m);
     return 0;
@@ -320,7 +293,7 @@ static int send_challenge(struct visit *v)
 static int ask_release(struct visit *v)
 {
     struct issue_question q;
-    struct token *token = v->turn.lane == LANE_SIDE ? v->visits->aside : v->node->token;
+    struct token *token = v->ticket.resource == RESOURCE_SPARE_WORKER ? v->visits->priority_token : v->node->token;
     TRY(issue_question(v, &q));
     int rc = token->ask(token, &q.message, TOKEN_DEADLINE_MS, on_token, v);
     return rc == 0 || rc == ERR_BUSY ? rc : err_set(&v->err, rc, "the token cannot be asked: %s", token->health(token));
@@ -333,8 +306,8 @@ static int write_entry(struct visit *v, enum visit_state state)
     v->state = state;
     TRY(state == WRITING ? issue_grant(v) : issue_reissue(v));
     v->append.done = on_written;
-    v->append.is_patient =
-        judge_asks_mirrors(v) && !turns_is_beside_crowd(&v->visits->turns, &v->turn, monotonic_ms(v->node));
+    v->append.is_patient = judge_asks_mirrors(v) &&
+                           !fair_queue_has_priority(&v->visits->queue, &v->ticket, clock_monotonic_ms(&v->node->clock));
     int rc = node_log_append(v->node->log, &v->append);
     if (rc == 0 || rc == ERR_BUSY)
         return rc;
@@ -348,7 +321,6 @@ static int write_entry(struct visit *v, enum visit_state state)
 static int await_mirrors(struct visit *v)
 {
     v->state = CONFIRMING;
-    turns_set(&v->visits->turns, &v->turn, TURN_CONFIRMING, monotonic_ms(v->node));
     v->wait = (struct mesh_wait){.done = on_confirmed, .arg = v};
     mesh_confirm(v->visits->mesh, &v->wait, v->grant.entry_index);
     return 0;
@@ -384,7 +356,7 @@ static bool has_twin(const struct visit *v)
 }
 
 /* v->state ended well. An error: v goes no further, and nothing was begun. 0: v may be gone. */
-static int go_on(struct visit *v)
+static int check_and_advance(struct visit *v)
 {
     struct wants w = {.count = 0};
     struct worker_pool *workers = v->peer.is_guest ? v->node->guest_worker : v->node->workers;
@@ -394,7 +366,10 @@ static int go_on(struct visit *v)
         return begin_work(v, PARSING, workers, judge_parse);
     case PARSING: /* the chain can be read */
         TRY(judge_documents(v, &w));
-        return w.count > 0 ? need_documents(v, &w) : admit(v);
+        if (w.count > 0)
+            return need_documents(v, &w);
+        TRY(admit(v));
+        return await_worker(v, JUDGING, judge_walk);
     case JUDGING: /* the chain is admissible, and the links of the earlier stages hold */
         show_links(v);
         judge_newer(v, &w);
@@ -404,7 +379,7 @@ static int go_on(struct visit *v)
         return await_worker(v, APPRAISING, attested_judge);
     case APPRAISING: /* the evidence is verified, and meets the policy, perhaps but for approvals */
         TRY(approved_judge(v));
-        return has_twin(v) ? ERR_BUSY : await_look(v);
+        return has_twin(v) ? ERR_BUSY : begin_work(v, LOOKING, v->node->store_thread, issue_look);
     case LOOKING: /* there is a grant that may be issued again, or none and a unit of each quota */
         if (approved_lacks(v))
             return say_pending(v);
@@ -431,70 +406,49 @@ static bool keeps_place(const struct visit *v)
     return v->state == WRITING && v->err.code == 0 && judge_asks_mirrors(v);
 }
 
-static void step_now(struct visit *v)
+/* What v->state waited for is there: v->err says how it went. v may be gone afterwards. */
+static void visit_step(struct visit *v)
 {
     bool is_granted = v->state == CONFIRMING || v->state == FETCHING; /* then a refusal is one, also for being busy */
     trace_step(v);
-    turns_set(&v->visits->turns, &v->turn, TURN_ACTIVE, monotonic_ms(v->node));
     if (v->detached && !keeps_place(v)) {
         if (is_granted || (v->state >= WRITING && v->err.code == 0))
             trace_grant(v);
         finish(v);
         return;
     }
-    int rc = v->err.code != 0 ? v->err.code : go_on(v);
+    int rc = v->err.code != 0 ? v->err.code : check_and_advance(v);
     if (rc == ERR_BUSY && !is_granted)
         say_busy(v);
     else if (rc != 0)
         refuse(v, rc);
 }
 
-/* A crowd's step may wait (turns.h). Not one that ends a visit: a receipt is only lent. Nor that of a challenged one,
- * for which visit_detach expects no event. */
-static void step(struct visit *v)
-{
-    bool may_wait = v->state < WRITING && v->state != CHALLENGED;
-    enum turn_lane lane = v->state == ASKING ? LANE_LEDGER : LANE_LOOP;
-    if (!may_wait || !turns_defer(&v->visits->turns, &v->turn, lane, monotonic_ms(v->node)))
-        step_now(v);
-}
+/* ---- the queue (fair_queue.h) */
 
-/* v has a place in its lane, or has waited too long for one. */
-static void take_turn(struct visit *v)
+/* Starts the work that v has queued for, unless its wait timed out or its connection is gone. */
+static void start_queued_work(struct visit *v)
 {
     int rc = ERR_BUSY;
-    if (v->turn.lane == LANE_LOOP || v->turn.lane == LANE_LEDGER) {
-        step_now(v);
-        return;
-    }
-    if (v->turn.state == TURN_SERVED && !v->detached)
+    if (v->ticket.state == TICKET_SERVED && !v->detached)
         rc = v->state == ASKING ? ask_release(v) : begin_work(v, v->state, v->node->workers, v->work);
     if (rc == 0)
         return;
-    turns_end(&v->visits->turns, &v->turn);
+    fair_queue_remove(&v->visits->queue, &v->ticket);
     if (rc == ERR_BUSY)
         say_busy(v);
     else
         refuse(v, rc);
 }
 
-void visits_go_on(struct visits *all)
-{
-    struct node_log *log = all->turns.lanes[LANE_LEDGER].waiting > 1 ? all->node->log : NULL;
-    if (log != NULL) /* what was gathered goes into one group */
-        node_log_cork(log, true);
-    for (struct turn *t; (t = turns_next(&all->turns, monotonic_ms(all->node))) != NULL;)
-        take_turn((struct visit *)((char *)t - offsetof(struct visit, turn)));
-    if (log != NULL)
-        node_log_cork(log, false);
-}
-
-/* On an idle node v's own turn comes here, at once. */
-static void visit_step(struct visit *v)
+/* Frees v's slot, takes its step, and fills the free slots. On an idle node, v itself gets the next slot at once. */
+static void resume(struct visit *v)
 {
     struct visits *all = v->visits;
-    step(v);
-    visits_go_on(all);
+    fair_queue_set(&all->queue, &v->ticket, TICKET_ACTIVE, clock_monotonic_ms(&all->node->clock));
+    visit_step(v);
+    for (struct queue_ticket *t; (t = fair_queue_next(&all->queue, clock_monotonic_ms(&all->node->clock))) != NULL;)
+        start_queued_work((struct visit *)((char *)t - offsetof(struct visit, ticket)));
 }
 
 /* ---- for the connection */
@@ -503,7 +457,7 @@ int visit_start(struct visits *all, const struct visit_peer *peer, const struct 
                 struct message *begin, struct visit **ret)
 {
     struct visit *v = calloc(1, sizeof(*v));
-    struct links_seen *seen = malloc(sizeof(*seen));
+    struct links_seen *seen = calloc(1, sizeof(*seen));
     if (v == NULL || seen == NULL) {
         free(v);
         free(seen);
@@ -520,7 +474,6 @@ int visit_start(struct visits *all, const struct visit_peer *peer, const struct 
                         .seen = seen};
     buf_init(&v->link_body, LINK_BODY_MAX);
     buf_init(&v->answer, VISIT_ANSWER_MAX);
-    seen->count = 0;
     link_in(v);
     all->node->counters.begins++;
     *ret = v;
@@ -530,7 +483,7 @@ int visit_start(struct visits *all, const struct visit_peer *peer, const struct 
 void visit_judge(struct visit *v)
 {
     assert(v->state == ARRIVED);
-    visit_step(v);
+    resume(v);
 }
 
 bool visit_is_challenged(const struct visit *v)
@@ -544,12 +497,12 @@ void visit_attest(struct visit *v, struct message *attest)
     v->attest = attest;
     v->stock = collateral_set_ref(v->node->stock);
     v->collateral = collateral_set_source(v->stock);
-    visit_step(v);
+    resume(v);
 }
 
 void visit_detach(struct visit *v)
 {
     v->detached = true;
     if (v->state == CHALLENGED) /* in all other states an event is on its way */
-        visit_step(v);
+        resume(v);
 }

@@ -14,9 +14,8 @@
  *                             entry and record
  *
  *   LOOKING ── Pending: nothing but approvals is missing. The request is filed (node/approvals), and the visit is over.
- *
- * JUDGING, APPRAISING and ASKING first wait for their turn; a Begin for which there is no time hears Busy before
- * JUDGING (turns.h). Work that costs less than handing it to a thread is done on the loop (light.c).
+ * JUDGING, APPRAISING and ASKING first queue for a thread or the token. An overloaded node answers Busy before JUDGING
+ * (fair_queue.h).
  *
  * Below each state stands what it waits for; when that has come, visit_step (visit.c) says what
  * follows. Nothing leaves before its entry stands. When a confirmation is too late the visit is
@@ -55,6 +54,5 @@ void visit_judge(struct visit *v); /* may finish, and free, v before it returns 
 bool visit_is_challenged(const struct visit *v);
 void visit_attest(struct visit *v, struct message *attest); /* only when challenged; takes over `attest` */
 void visit_detach(struct visit *v);                         /* the connection is gone */
-void visits_go_on(struct visits *all);                      /* those whose turn it is; when turns_rest_ms is over */
 
 #endif

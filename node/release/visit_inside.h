@@ -1,8 +1,7 @@
 /* visit_inside: what the files of a visit share: the struct, and what visit.c asks of the others. Private to them.
  *
  * visit.c moves from state to state. judge.c judges documents, attested.c evidence, approved.c approvals, issue.c makes
- * the grant; none of them calls back. All on the loop, but for what says worker or store thread
- * and is not light. */
+ * the grant; none of them calls back. All on the loop, but for what says worker or store thread. */
 #ifndef ENFILADE_NODE_VISIT_INSIDE_H
 #define ENFILADE_NODE_VISIT_INSIDE_H
 
@@ -59,7 +58,7 @@ struct visit {
     struct collateral collateral; /* as it was when the Attest came: a worker reads it */
     struct collateral_set *stock; /* held for that */
 
-    struct turn turn;
+    struct queue_ticket ticket;
     struct worker_job job;
     int (*work)(struct visit *v); /* of job */
     struct grant grant;           /* found, or being made */
@@ -95,11 +94,6 @@ uint64_t judge_link_end(const struct visit *v);                     /* of the li
 bool judge_asks_mirrors(const struct visit *v); /* does the policy want this stage's entries confirmed? */
 /* Also of a visit that is refused early. False: its Begin was not read that far, or is malformed. */
 bool judge_walk_id(const struct visit *v, uint8_t ret[WALK_ID_LEN]);
-
-/* ---- light.c */
-
-/* Is the work of this state (JUDGING, APPRAISING, LOOKING) done on the loop? */
-bool light_is(const struct visit *v, enum visit_state state);
 
 /* ---- trace.c */
 

@@ -3,8 +3,8 @@
 #define ENFILADE_NODE_VISITS_H
 
 #include "node/base/node.h"
+#include "node/release/fair_queue.h"
 #include "node/release/tally.h"
-#include "node/release/turns.h"
 
 struct visit;
 struct approval_state;
@@ -17,8 +17,8 @@ struct visits {
     struct approval_state *board; /* NULL: role config */
     struct mesh *mesh;            /* NULL: not started yet, or role config */
     struct visit *first;          /* all that are under way, linked by visit.c: twins are found here */
-    struct turns turns;
-    struct token *aside; /* serves LANE_SIDE (node/side.h) */
+    struct fair_queue queue;
+    struct token *priority_token; /* serves RESOURCE_SPARE_WORKER (node/spare_workers.h) */
     struct tally tally;
     size_t unsaid_denials; /* that got no line in the log, this minute */
 };

@@ -2,7 +2,6 @@
 #include "common/base/log.h"
 #include "common/ledger/entry.h"
 #include "node/replication/inside.h"
-#include "node/replication/prune.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,7 +77,8 @@ static void count_growth(const struct mesh *m, const struct mesh_job *j)
 uint64_t copies_from(const struct mesh *m, uint32_t author, const struct msg_segment *s)
 {
     struct gossip_author a;
-    if (s->range.count == 0 || !prune_allows(m, s))
+    if (s->range.count == 0 ||
+        !retention_allows_snapshot(m->roster->roster.retention_days, s, clock_now_ms(&m->node->clock)))
         return s->from;
     gossip_author(m->gossip, author, &a);
     return a.held.size == 0 ? 0 : s->from;

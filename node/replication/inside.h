@@ -258,7 +258,7 @@ struct mesh {
 /* Monotonic, ms. */
 static inline uint64_t mesh_now(const struct mesh *m)
 {
-    return m->node->clock.monotonic_ms(m->node->clock.arg);
+    return clock_monotonic_ms(&m->node->clock);
 }
 
 /* One of `busy` is over. */

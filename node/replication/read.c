@@ -92,8 +92,6 @@ static void entries_run(struct worker_job *worker)
     int rc = store_begin(s, false, &t, &r->err);
     if (rc == 0)
         rc = read_entries(r, t);
-    if (rc == 0 && r->piece_count >= LOG_READ_COUNT_MAX / 8)
-        store_let_go(t); /* an audit reads all */
     store_abort(t);
     if (rc == 0)
         rc = mirror_notes(s, bytes_str(r->author), &r->note, &confirmed, &cosigned, &r->err);

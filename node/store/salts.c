@@ -13,20 +13,6 @@ int salts_put(struct store_txn *t, uint64_t index, const uint8_t salt[SALT_LEN],
     return store_put(t, STORE_SALTS, BYTES_OF(key), BYTES(salt, SALT_LEN), true, err);
 }
 
-int salts_get(struct store_txn *t, uint64_t index, uint8_t ret[SALT_LEN], struct err *err)
-{
-    uint8_t key[KEY_LEN];
-    struct bytes value;
-    u64be_put(index, key);
-    int rc = store_get(t, STORE_SALTS, BYTES_OF(key), &value);
-    if (rc == 0 && value.len != SALT_LEN)
-        rc = ERR_INTEGRITY;
-    if (rc != 0)
-        return err_set(err, rc, "no salt of entry %" PRIu64, index);
-    memcpy(ret, value.p, SALT_LEN);
-    return 0;
-}
-
 int salts_put_approvals(struct store_txn *t, uint64_t index, const struct approval *notes, size_t count,
                         struct err *err)
 {
@@ -40,13 +26,6 @@ int salts_put_approvals(struct store_txn *t, uint64_t index, const struct approv
                           : err_set(err, ERR_NOMEM, "out of memory");
     buf_done(&all);
     return rc;
-}
-
-int salts_get_approvals(struct store_txn *t, uint64_t index, struct bytes *ret_notes)
-{
-    uint8_t key[KEY_LEN];
-    u64be_put(index, key);
-    return store_get(t, STORE_APPROVED, BYTES_OF(key), ret_notes);
 }
 
 int salts_put_input(struct store_txn *t, uint64_t index, struct bytes input, struct err *err)

@@ -21,12 +21,9 @@
 
 /* In the transaction that writes the entry. ERR_INTEGRITY: there is one. */
 MUST_CHECK int salts_put(struct store_txn *t, uint64_t index, const uint8_t salt[SALT_LEN], struct err *err);
-/* ERR_NOT_FOUND: the entry never had one, or it is erased. ERR_INTEGRITY, ERR_STORAGE. */
-MUST_CHECK int salts_get(struct store_txn *t, uint64_t index, uint8_t ret[SALT_LEN], struct err *err);
-/* The same for the notes: they name device and reason, so they go with the salt. The view is valid as store_get's. */
+/* The same for the notes: they name device and reason, so they go with the salt. */
 MUST_CHECK int salts_put_approvals(struct store_txn *t, uint64_t index, const struct approval *notes, size_t count,
                                    struct err *err);
-MUST_CHECK int salts_get_approvals(struct store_txn *t, uint64_t index, struct bytes *ret_notes);
 /* The same for a packed KeyInput: it tells what was signed or decrypted, and for which device. */
 MUST_CHECK int salts_put_input(struct store_txn *t, uint64_t index, struct bytes input, struct err *err);
 MUST_CHECK int salts_get_input(struct store_txn *t, uint64_t index, struct bytes *ret_input);

@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -48,8 +47,7 @@ struct store {
     size_t map_bytes;
     uint64_t version;
     atomic_bool stuck;
-    atomic_int damage;               /* why LMDB could not make sense of what it read; 0: it could */
-    _Atomic(char *) lowest, highest; /* addresses in the map, as far as store_let_go knows it */
+    atomic_int damage; /* why LMDB could not make sense of what it read; 0: it could */
     char path[];
 };
 
@@ -57,8 +55,7 @@ struct store_txn {
     struct store *store;
     struct store_txn *parent;
     MDB_txn *txn;
-    bool write, dead;       /* dead: something failed in it; it can only be given up */
-    char *lowest, *highest; /* of the values that were read; NULL: none */
+    bool write, dead; /* dead: something failed in it; it can only be given up */
 };
 
 static void note_damage(struct store *s, int mdb_rc)
@@ -326,32 +323,6 @@ static int outcome(struct store_txn *t, int mdb_rc)
     return ERR_STORAGE;
 }
 
-/* LMDB does not say where its map is; but all that a reader is given lies in it. */
-static struct bytes seen(struct store_txn *t, MDB_val v)
-{
-    if (t->lowest == NULL || (uintptr_t)v.mv_data < (uintptr_t)t->lowest)
-        t->lowest = v.mv_data;
-    if ((uintptr_t)v.mv_data > (uintptr_t)t->highest)
-        t->highest = v.mv_data;
-    return to_bytes(v);
-}
-
-/* The kernel maps the neighbours of each page too, so all goes that was ever read like this. When
- * two threads race here, a few pages stay until the next call. */
-void store_let_go(struct store_txn *t)
-{
-    struct store *s = t->store;
-    if (t->write || t->lowest == NULL)
-        return; /* a writer's pages may be on the heap, where this would erase them */
-    char *low = atomic_load(&s->lowest), *high = atomic_load(&s->highest);
-    low = low != NULL && low < t->lowest ? low : t->lowest;
-    high = high != NULL && high > t->highest ? high : t->highest;
-    atomic_store(&s->lowest, low);
-    atomic_store(&s->highest, high);
-    low -= (uintptr_t)low % (uintptr_t)sysconf(_SC_PAGESIZE);
-    (void)madvise(low, (size_t)(high - low), MADV_DONTNEED);
-}
-
 int store_get(struct store_txn *t, enum store_table table, struct bytes key, struct bytes *ret_value)
 {
     MDB_val k = to_val(key), v;
@@ -360,7 +331,7 @@ int store_get(struct store_txn *t, enum store_table table, struct bytes key, str
     if (key.len == 0 || key.len > KEY_MAX)
         return ERR_NOT_FOUND; /* no such key can have been put */
     TRY(outcome(t, GUARDED(mdb_get(t->txn, *database_of(t, table, key), &k, &v))));
-    *ret_value = seen(t, v);
+    *ret_value = to_bytes(v);
     return 0;
 }
 
@@ -395,7 +366,7 @@ static int scan(struct store_txn *t, MDB_dbi database, struct bytes from,
     MDB_val k = to_val(from), v;
     TRY(outcome(t, GUARDED(mdb_cursor_open(t->txn, database, &cursor))));
     int rc = GUARDED(mdb_cursor_get(cursor, &k, &v, from.len > 0 ? MDB_SET_RANGE : MDB_FIRST));
-    while (rc == 0 && (*more = visit(arg, to_bytes(k), seen(t, v))))
+    while (rc == 0 && (*more = visit(arg, to_bytes(k), to_bytes(v))))
         rc = GUARDED(mdb_cursor_get(cursor, &k, &v, MDB_NEXT));
     mdb_cursor_close(cursor);
     rc = outcome(t, rc);

@@ -88,9 +88,5 @@ MUST_CHECK int store_scan(struct store_txn *t, enum store_table table, struct by
                           bool (*visit)(void *arg, struct bytes key, struct bytes value), void *arg);
 MUST_CHECK int store_last(struct store_txn *t, enum store_table table, struct bytes *ret_key, struct bytes *ret_value);
 MUST_CHECK int store_count(struct store_txn *t, enum store_table table, uint64_t *ret);
-/* For who reads much, once: the pages that were read stop counting as this process's memory. The
- * kernel's cache keeps them while it has room, and views stay valid. Does nothing in a transaction
- * that writes. */
-void store_let_go(struct store_txn *t);
 
 #endif

@@ -9,7 +9,7 @@
 #include <sys/types.h>
 
 #define TOKEND_WORKERS_MAX 16
-#define TOKEND_SPARE_WORKERS 2 /* one for a share, one for signatures (node/side.h) */
+#define TOKEND_SPARE_WORKERS 2 /* one for a share, one for signatures (node/spare_workers.h) */
 #define TOKEND_REQUESTS 4000   /* SoftHSM leaks about 2 KB of each release */
 #define TOKEND_REQUESTS_MAX 1000000
 #define TOKEND_LABEL_MAX 32 /* CK_TOKEN_INFO.label */

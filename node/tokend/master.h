@@ -1,7 +1,7 @@
 /* master: tokend's parent process: three doors, and children that do the work. It never loads a PKCS#11 module.
  *
  *   accept (main) ──> connection ──> `workers` children that inherit it, all recv on it; the kernel hands records out
- *   accept (side) ──> the same with `spare_workers` children; the node comes only during a flood (node/side.h)
+ *   accept (side) ──> the same with `spare_workers` children; the node comes only during a flood (node/spare_workers.h)
  *   accept (leaf) ──> one child that issues one leaf
  *   a child died  ──> TOKEN_DIED to the node, which sends again what is unanswered ──> a new child
  *

@@ -22,7 +22,7 @@ from enfilade_ref.th import sha256
 
 GRANT, DENY = 2, 4
 ATTACKS = []
-# Bytes of resident memory that no attack may cost a node; a sanitizer keeps what was freed, so there it says nothing.
+# Bytes of anonymous memory that no attack may cost a node; a sanitizer keeps what was freed, so there it says nothing.
 GROWTH_MAX = 1 << 40 if os.environ.get("ENFILADE_SANITIZE") else 16 << 20
 
 
@@ -281,7 +281,7 @@ class Attacker:
 
     def resident(self, node):
         text = (worlds.pathlib.Path("/proc") / str(self.world.pid(node)) / "status").read_text()
-        return int(re.search(r"VmRSS:\s+(\d+) kB", text)[1]) * 1024
+        return int(re.search(r"RssAnon:\s+(\d+) kB", text)[1]) * 1024
 
     def answers(self, node, within_s=1.0):
         """An honest Begin is still answered, and soon; the first or the next, for a machine may pause."""

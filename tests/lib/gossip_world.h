@@ -6,6 +6,7 @@
 #define ENFILADE_TESTS_GOSSIP_WORLD_H
 
 #include "node/gossip/gossip.h"
+#include "tests/lib/gossip_probe.h"
 
 #define GOT_MAX 4096
 struct got {

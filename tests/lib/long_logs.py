@@ -17,9 +17,9 @@ def disk_bytes(folder, nodes, entries):
     return tuple(map(float, done.out.split()))
 
 
-def resident_mb(pid):
-    """The most that it has had, with the pages of mapped files."""
-    return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) / 1000
+def anonymous_mb(pid):
+    """Resident memory without the pages of mapped files, which the kernel can reclaim."""
+    return int(re.search(r"RssAnon:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) / 1000
 
 
 class Shelves(small.Small):

@@ -2,6 +2,7 @@
 #ifndef ENFILADE_TESTS_MIRROR_WORLD_H
 #define ENFILADE_TESTS_MIRROR_WORLD_H
 
+#include "tests/lib/ledger_shorthand.h"
 #include "tests/lib/made_log.h"
 
 struct shelf_of_logs {

@@ -277,7 +277,7 @@ class World:
         self.tmp.mkdir()
         self.env = {"PATH": f"{BIN}:{os.environ['PATH']}", "ENFILADE_BIN": str(BIN), "HOME": str(self.tmp), "LC_ALL": "C.UTF-8",
                     "TMPDIR": str(self.tmp), "LOCALNET_SECONDS": str(START_S * PATIENCE)}
-        for variable in ("ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", "GLIBC_TUNABLES", "ENFILADE_SPREAD"):
+        for variable in ("ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", "ENFILADE_SPREAD"):
             if variable in os.environ:
                 self.env[variable] = os.environ[variable]
 

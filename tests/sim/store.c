@@ -421,11 +421,6 @@ int store_check_reserve(struct store_txn *t, struct err *err)
     return store_is_dead(t) ? err_set(err, ERR_STORAGE, "the disk failed") : 0;
 }
 
-void store_let_go(struct store_txn *t)
-{
-    (void)t; /* nothing is mapped */
-}
-
 bool store_is_stuck(const struct store *s)
 {
     (void)s; /* what fails here, fails once */

@@ -3,6 +3,7 @@
 #include "node/approvals/standing_uses.h"
 #include "node/ledger/lost.h"
 #include "node/store/salts.h"
+#include "tests/lib/ledger_shorthand.h"
 #include "tests/lib/scratch.h"
 #include <setjmp.h>
 #include <stdarg.h>
@@ -188,8 +189,8 @@ static void texts_are_erased_with_the_salts(void **state)
     assert_int_equal(store_commit(t, NULL), 0);
     assert_int_equal(salts_erase(store, 0, 5, &count, NULL), 0);
     assert_int_equal(store_begin(store, false, &t, NULL), 0);
-    assert_int_equal(salts_get_approvals(t, 4, &kept), ERR_NOT_FOUND);
-    assert_int_equal(salts_get_approvals(t, 5, &kept), 0);
+    assert_int_equal(row_of_entry(t, STORE_APPROVED, 4, &kept), ERR_NOT_FOUND);
+    assert_int_equal(row_of_entry(t, STORE_APPROVED, 5, &kept), 0);
     store_abort(t);
 }
 

@@ -1,4 +1,5 @@
 /* mesh_serve_test: what one peer may ask for, and what a peer that is asked for too much is taken for. */
+#include "tests/lib/ledger_shorthand.h"
 #include "tests/lib/mesh_world.h"
 #include <setjmp.h>
 #include <stdarg.h>

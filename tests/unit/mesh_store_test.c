@@ -1,6 +1,7 @@
 /* mesh_store_test: what does a node cosign and pass on when its own disk was set back, is damaged, or a peer's is full?
  */
 #include "node/ledger/held.h"
+#include "tests/lib/ledger_shorthand.h"
 #include "tests/lib/mesh_world.h"
 #include <setjmp.h>
 #include <stdarg.h>

@@ -493,15 +493,8 @@ static void test_confirmed(void **state)
     assert_int_equal(with_confirmed(&a, 70, 80, &b, &k, 75, 3), GOSSIP_CONFLICT);
     assert_int_equal(confirmed_size(), 60);
     assert_int_equal(s.state.held.size, 70);
-    made_confirmed(&a, &k, 70, 3, &note);
-    assert_int_equal(mirror_put_confirmed(s.store, bytes_str("n3"), buf_view(&note), &s.err), 0);
-    buf_done(&note);
-    assert_int_equal(confirmed_size(), 70);
-    made_confirmed(&b, &k, 70, 3, &note);
-    assert_int_equal(mirror_put_confirmed(s.store, bytes_str("n3"), buf_view(&note), &s.err), 0); /* not newer */
-    buf_done(&note);
-    made_confirmed(&a, &k, 80, 3, &note);
-    assert_int_equal(mirror_put_confirmed(s.store, bytes_str("n3"), buf_view(&note), &s.err), ERR_NOT_FOUND);
+    made_confirmed(&a, &k, 80, 3, &note); /* this store's own log is empty */
+    assert_int_equal(mirror_put_own_confirmed(s.store, buf_view(&note), 0, &s.err), ERR_NOT_FOUND);
     buf_done(&note);
     logs_hold(&s, &a, 70);
     made_mirrors_done(&k);

@@ -1,9 +1,9 @@
 /* own_log_test: the old entries of the own log: their receipts, and when they leave by default. */
 #include "common/ledger/entry.h"
+#include "node/ledger/retention.h"
 #include "node/ledger/tree.h"
 #include "node/ledger/tree_rows.h"
 #include "node/replication/inside.h"
-#include "node/replication/prune.h"
 #include "node/store/store_migrate.h"
 #include "tests/lib/visit_world.h"
 #include <setjmp.h>
@@ -82,7 +82,7 @@ static void confirm_all(void)
         assert_int_equal(mirror_notes(w.log.store, OWN_LOG, &note, &unused, &unused, &err), 0);
         (void)!checkpoint_peek(buf_view(&note), &c, &err);
     }
-    assert_int_equal(mirror_put_confirmed(w.log.store, OWN_LOG, buf_view(&note), &err), 0);
+    assert_int_equal(mirror_put_own_confirmed(w.log.store, buf_view(&note), note.len, &err), 0);
     buf_done(&note);
     buf_done(&unused);
 }
@@ -150,14 +150,12 @@ static void the_roster_has_the_last_word(void **state)
 
 static bool may_begin_with(uint64_t age_ms)
 {
-    static struct mesh m;
     struct buf entry;
-    m = (struct mesh){.node = &w.node, .roster = w.net.roster};
     buf_init(&entry, ENTRY_MAX);
     const struct msg_entry e = {.type = ENTRY_START, .index = 256, .time_ms = NETWORK_NOW_MS - age_ms};
     assert_int_equal(entry_make(&e, &entry, &err), 0);
     struct msg_entry_bytes first = {buf_view(&entry)};
-    bool may = prune_allows(&m, &(struct msg_segment){.from = 256, .entries = {&first, 1}});
+    bool may = retention_allows_snapshot(0, &(struct msg_segment){.from = 256, .entries = {&first, 1}}, NETWORK_NOW_MS);
     buf_done(&entry);
     return may;
 }
@@ -165,10 +163,8 @@ static bool may_begin_with(uint64_t age_ms)
 static void no_peer_passes_young_entries_off_as_pruned(void **state)
 {
     (void)state;
-    visit_world_open(&w, NULL);
     assert_true(may_begin_with(89 * DAY));
     assert_false(may_begin_with(44 * DAY));
-    visit_world_close(&w);
 }
 
 static void an_altered_old_entry_gets_no_receipt(void **state)

@@ -1,5 +1,7 @@
 /* retention_test: what leaves a log, and when: old enough, confirmed, said by its author; then all copies agree. */
+#include "node/ledger/mirror_record.h"
 #include "node/ledger/retention.h"
+#include "tests/lib/ledger_shorthand.h"
 #include "tests/lib/log_world.h"
 #include "tests/lib/scratch.h"
 #include <setjmp.h>
@@ -157,12 +159,27 @@ static void until_stored(struct buf *ret_note)
     }
 }
 
+/* A mirror takes a confirmed note only with a quorum's cosignatures, which this world lacks. */
+static int confirm_copy(struct store *s, struct bytes author, struct bytes note)
+{
+    struct store_txn *t = NULL;
+    struct mirror_record r;
+    TRY(store_begin(s, true, &t, &err));
+    assert_int_equal(record_get(t, author, &r, &err), 0);
+    assert_int_equal(noted_make(note, &r.confirmed, &err), 0);
+    assert_int_equal(record_put(t, author, &r, &err), 0);
+    record_done(&r);
+    return store_commit(t, &err);
+}
+
 /* It counts as confirmed, here or at the mirror. */
 static void confirm(struct store *s, struct bytes author)
 {
     struct buf note;
     until_stored(&note);
-    if (mirror_put_confirmed(s, author, buf_view(&note), &err) != 0)
+    int rc = author.len == 0 ? mirror_put_own_confirmed(s, buf_view(&note), note.len, &err)
+                             : confirm_copy(s, author, buf_view(&note));
+    if (rc != 0)
         fail_msg("%s", err.text);
     buf_done(&note);
 }

@@ -1,6 +1,7 @@
 /* salts_test: salts are kept by entry, and erased by range, and nothing else is. */
 #include "node/store/salts.h"
 #include "node/store/store_rewrite.h"
+#include "tests/lib/ledger_shorthand.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -54,7 +55,7 @@ static bool is_there(uint64_t index)
     struct err err;
     uint8_t salt[SALT_LEN] = {0};
     assert_int_equal(store_begin(store, false, &t, &err), 0);
-    int rc = salts_get(t, index, salt, &err);
+    int rc = salt_of_entry(t, index, salt);
     store_abort(t);
     assert_true(rc == 0 || rc == ERR_NOT_FOUND);
     assert_true(rc != 0 || (salt[0] == (uint8_t)index && salt[1] == (uint8_t)(index >> 8)));

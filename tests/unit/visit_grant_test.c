@@ -9,6 +9,7 @@
 #include "common/ledger/entry.h"
 #include "node/release/holders.h"
 #include "node/store/salts.h"
+#include "tests/lib/ledger_shorthand.h"
 #include "tests/lib/visit_case.h"
 #include <signal.h>
 #include <string.h>
@@ -101,7 +102,7 @@ static void each_entry_has_its_salt(void **state)
     assert_int_equal(store_count(t, STORE_SALTS, &count), 0);
     assert_int_equal(count, 2); /* GRANT, REISSUE */
     for (uint64_t index = 0; index < 2; index++)
-        assert_int_equal(salts_get(t, index, salts[index], &err), 0);
+        assert_int_equal(salt_of_entry(t, index, salts[index]), 0);
     store_abort(t);
     assert_false(bytes_is_zero(BYTES_OF(salts[0])) || bytes_is_zero(BYTES_OF(salts[1])));
     assert_memory_not_equal(salts[0], salts[1], SALT_LEN);
@@ -135,7 +136,7 @@ static void a_salt_opens_its_entry(void **state)
         assert_true(case_last_entry(&m));
         assert_int_equal(m->entry.type, index == 0 ? ENTRY_GRANT : ENTRY_REISSUE);
         assert_int_equal(store_begin(world.log.store, false, &t, &err), 0);
-        assert_int_equal(salts_get(t, index, salt, &err), 0);
+        assert_int_equal(salt_of_entry(t, index, salt), 0);
         store_abort(t);
         expect_opens(m->entry.evidence, "commit-evidence", salt, BYTES_NONE, BYTES_NONE);
         expect_opens(m->entry.subject, "commit-subject", salt, bytes_str("web-1"), BYTES_OF(w1.peer.key_hash));

@@ -12,22 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool nothing_is_light; /* as on a busy node, so that a story can go on while a thread works */
-
-bool __real_light_is(const struct visit *v, enum visit_state state);
-bool __wrap_light_is(const struct visit *v, enum visit_state state);
-bool __wrap_light_is(const struct visit *v, enum visit_state state)
-{
-    return !nothing_is_light && __real_light_is(v, state);
-}
-
-static int close_world(void **state)
-{
-    int rc = case_close(state);
-    nothing_is_light = false;
-    return rc;
-}
-
 /* ---- the ordinary visit */
 
 static void a_release(void **state)
@@ -126,106 +110,6 @@ static void a_twin_gets_busy(void **state)
     guest_done(&twin);
 }
 
-/* ---- what the loop does itself */
-
-/* The state in which an Attest with so much evidence, which nobody asks for, first has to wait. */
-static enum visit_state waits_in(struct guest *g, size_t len)
-{
-    static const uint8_t data[2048];
-    struct msg_evidence e = {bytes_str("tpm2"), BYTES(data, len)};
-    struct message m = {.type = MESSAGE_ATTEST, .attest.evidence = {&e, len > 0}}, *copy = NULL;
-    struct buf wire;
-    buf_init(&wire, message_max(m.type));
-    assert_int_equal(message_pack(&m, &wire, NULL), 0);
-    assert_int_equal(message_unpack(m.type, buf_view(&wire), &copy, NULL), 0);
-    buf_done(&wire);
-    g->nonce[0]++; /* a new walk */
-    guest_begin(g);
-    assert_int_equal(g->visit->state, CHALLENGED);
-    visit_attest(g->visit, copy);
-    return g->visit->state;
-}
-
-static void only_light_work_is_done_on_the_loop(void **state)
-{
-    (void)state;
-    assert_int_equal(guest_walk(&w1), MESSAGE_RELEASE); /* the chain is parsed */
-    assert_int_equal(waits_in(&w1, 1024), ASKING);
-    visit_world_empty(&world);
-    assert_int_equal(waits_in(&w1, 1025), APPRAISING);
-    assert_int_equal(waits_in(&w2, 1), APPRAISING); /* it has company */
-    visit_world_empty(&world);
-    visit_world_block(&world);
-    assert_int_equal(waits_in(&w1, 0), ASKING);
-    while (w1.visit->state != WRITING)
-        uv_run(&world.log.loop, UV_RUN_NOWAIT);
-    assert_int_equal(waits_in(&w2, 0), LOOKING); /* the disk owes a write */
-    visit_world_unblock(&world);
-    visit_world_empty(&world);
-    assert_true(w1.last == MESSAGE_RELEASE && w2.last == MESSAGE_RELEASE);
-}
-
-/* ---- a crowd */
-
-#define CROWD (TURNS_GATHERED + 8)
-
-static struct guest crowd[CROWD];
-
-static void crowd_begins(void)
-{
-    assert_int_equal(guest_walk(&w1), MESSAGE_RELEASE); /* the token is seen to be quick */
-    for (size_t i = 0; i < CROWD; i++) {
-        guest_init(&crowd[i], &world, "w1");
-        crowd[i].nonce[1] = (uint8_t)i;
-        guest_begin(&crowd[i]);
-        guest_await(&crowd[i], 1);
-    }
-}
-
-/* -> so many had their share */
-static size_t crowd_ends(void)
-{
-    size_t released = 0;
-    visit_world_empty(&world);
-    for (size_t i = 0; i < CROWD; i++) {
-        released += crowd[i].last == MESSAGE_RELEASE;
-        guest_done(&crowd[i]);
-    }
-    return released;
-}
-
-static void a_crowds_entries_share_a_commit(void **state)
-{
-    char line[64];
-    (void)state;
-    crowd_begins();
-    for (size_t i = 0; i < CROWD; i++)
-        guest_attest(&crowd[i]);
-    assert_int_equal(crowd_ends(), CROWD);
-    (void)snprintf(line, sizeof(line), "release entry 1 of %u\n", 1 + TURNS_GATHERED);
-    assert_non_null(strstr(world.trace, line));
-}
-
-static void a_crowd_takes_no_step_while_another_owner_has_the_way(void **state)
-{
-    const uint8_t owner[ED25519_PUBLIC_LEN] = {7};
-    struct turn other = {.state = TURN_NONE};
-    size_t waiting = 0;
-    (void)state;
-    crowd_begins();
-    assert_true(turns_admit(&world.visits.turns, &other, owner, world.log.monotonic_ms));
-    for (size_t i = 0; i < CROWD; i++) {
-        guest_attest(&crowd[i]);
-        waiting += crowd[i].visit->state == APPRAISING;
-    }
-    guest_leave(&crowd[0]);
-    turns_end(&world.visits.turns, &other);
-    visits_go_on(&world.visits);
-    assert_int_equal(crowd_ends(), CROWD - 1);
-    assert_int_equal(waiting, CROWD);
-    assert_int_equal(world.releases_asked, 1 + CROWD - 1);
-}
-
 /* ---- the connection is lost in each state; the workload comes back */
 
 static void come_back(uint64_t entry)
@@ -244,7 +128,6 @@ static void come_back(uint64_t entry)
 static void lost_while_judging(void **state)
 {
     (void)state;
-    nothing_is_light = true;
     guest_begin(&w1);
     while (w1.visit->state != JUDGING)
         uv_run(&world.log.loop, UV_RUN_ONCE);
@@ -265,7 +148,6 @@ static void lost_while_challenged(void **state)
 static void lost_while_appraising(void **state)
 {
     (void)state;
-    nothing_is_light = true;
     guest_begin(&w1);
     guest_await(&w1, 1);
     guest_attest(&w1);
@@ -277,7 +159,6 @@ static void lost_while_appraising(void **state)
 static void lost_while_looking(void **state)
 {
     (void)state;
-    nothing_is_light = true;
     visit_world_block(&world);
     guest_begin(&w1);
     guest_await(&w1, 1);
@@ -404,13 +285,10 @@ int main(void)
         STORY(a_challenge_runs_out),
         STORY(a_revoked_device_is_refused_where_none_is_asked_for),
         STORY(a_twin_gets_busy),
-        STORY(only_light_work_is_done_on_the_loop),
-        STORY(a_crowds_entries_share_a_commit),
-        STORY(a_crowd_takes_no_step_while_another_owner_has_the_way),
-        cmocka_unit_test_setup_teardown(lost_while_judging, case_open, close_world),
+        STORY(lost_while_judging),
         STORY(lost_while_challenged),
-        cmocka_unit_test_setup_teardown(lost_while_appraising, case_open, close_world),
-        cmocka_unit_test_setup_teardown(lost_while_looking, case_open, close_world),
+        STORY(lost_while_appraising),
+        STORY(lost_while_looking),
         STORY(lost_while_the_token_works),
         STORY(lost_while_the_entry_is_written),
         STORY(lost_while_refused),

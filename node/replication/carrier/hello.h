@@ -1,4 +1,7 @@
-/* hello: who is calling? A listener of nng cannot see the caller's certificate, so a session begins with a proof.
+/* hello: proves which member of the roster is calling, and gives it a session.
+ *
+ * The TLS handshake has already authenticated the caller. Release 0.1 could not read the caller's certificate and
+ * requires this exchange, so it is part of the wire format.
  *
  *   GossipHello{network, node, to}            ->
  *                                             <-  GossipNonce{32 random bytes}

@@ -129,7 +129,7 @@ struct carrier {
 
 static inline uint64_t carrier_now(const struct carrier *c)
 {
-    return uv_now(c->box.wakeup.handle.loop);
+    return uv_now(c->box.async.loop);
 }
 
 static inline void count_sent(struct carrier *c, const struct link_out *out)

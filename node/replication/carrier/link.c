@@ -1,6 +1,5 @@
-/* nng_link: the mailbox, and one stream with one receive and one send under way at most. */
+/* link: the mailbox, and one stream with one receive and one send under way at most. */
 #include "node/replication/carrier/link.h"
-#include "node/replication/carrier/bell.h"
 #include "proto/frame.h"
 #include <nng/nng.h>
 #include <stdlib.h>
@@ -14,7 +13,7 @@
 
 /* ---- mailbox */
 
-static void on_woken(struct wakeup *w)
+static void on_woken(uv_async_t *w)
 {
     struct mailbox *b = (struct mailbox *)(void *)w; /* its first member */
     (void)pthread_mutex_lock(&b->lock);
@@ -41,28 +40,26 @@ int mailbox_init(struct mailbox *b, uv_loop_t *loop, void (*after)(void *arg), v
     b->last = &b->first;
     if (pthread_mutex_init(&b->lock, NULL) != 0)
         return ERR_NOMEM;
-    if (wakeup_init(&b->wakeup, loop, on_woken) != 0) {
+    if (uv_async_init(loop, &b->async, on_woken) != 0) {
         (void)pthread_mutex_destroy(&b->lock);
         return ERR_NOMEM;
     }
     return 0;
 }
 
-/* The loop is woken outside the lock, for which it would wait at once. */
+/* The loop is woken under the lock, so that no thread touches the handle after mailbox_deafen. */
 void mail_post(struct mail *m)
 {
     struct mailbox *b = m->box;
     (void)pthread_mutex_lock(&b->lock);
-    bool is_new = !m->posted && !b->deaf;
-    if (is_new) {
+    if (!m->posted && !b->deaf) {
         m->posted = true;
         m->next = NULL;
         *b->last = m;
         b->last = &m->next;
+        (void)uv_async_send(&b->async);
     }
     (void)pthread_mutex_unlock(&b->lock);
-    if (is_new)
-        wakeup_send(&b->wakeup);
 }
 
 void mail_callback(void *mail)
@@ -79,7 +76,6 @@ void mailbox_deafen(struct mailbox *b)
 
 void mailbox_done(struct mailbox *b)
 {
-    wakeup_done(&b->wakeup);
     (void)pthread_mutex_destroy(&b->lock);
 }
 
@@ -98,8 +94,7 @@ struct link {
     nng_stream *stream;
     struct tls *tls;
     nng_aio *receive, *send;
-    nng_aio *offer;    /* without a callback: see at_once */
-    struct bell *bell; /* while it is open. NULL: nng's threads wait for what comes */
+    nng_aio *offer; /* without a callback: see send_at_once */
     struct mail on_receive, on_send, on_end;
     bool receiving, sending, opened, over, end_seen;
     bool begun;  /* the record that comes may come */
@@ -124,7 +119,7 @@ struct link {
 
 static uint64_t now_of(const struct link *l)
 {
-    return uv_now(l->box->wakeup.handle.loop);
+    return uv_now(l->box->async.loop);
 }
 
 static uint64_t due_in(const struct link *l, unsigned ms)
@@ -180,8 +175,6 @@ void link_end(struct link *l, int code, const char *why)
     l->on_receive.is_routine = l->on_send.is_routine = false;
     l->code = code;
     l->why = why;
-    bell_free(l->bell);
-    l->bell = NULL;
     nng_stream_close(l->stream);
     mail_post(&l->on_end);
 }
@@ -193,13 +186,13 @@ static void on_end(void *arg)
     finish_when_idle(l);
 }
 
-/* Sends or receives what the socket takes or has right now; how much that was. nng does so within the call, and would
+/* Returns how many bytes the socket took right now, which is nearly always all. nng writes within the call, and would
  * then wake a thread of its own only to say so, and that thread the loop. An operation without a callback wakes nobody.
  * It is cancelled before it is waited for, so the loop never waits for the other side. */
-static size_t at_once(struct link *l, void (*transfer)(nng_stream *s, nng_aio *aio), const nng_iov *iov)
+static size_t send_at_once(struct link *l, const nng_iov *iov)
 {
     (void)nng_aio_set_iov(l->offer, 1, iov);
-    transfer(l->stream, l->offer);
+    nng_stream_send(l->stream, l->offer);
     nng_aio_cancel(l->offer);
     nng_aio_wait(l->offer);
     return nng_aio_count(l->offer);
@@ -229,7 +222,7 @@ static void send_wire(struct link *l)
 {
     nng_iov iov = {.iov_buf = l->wire.p + l->wire_at, .iov_len = l->wire.len - l->wire_at};
     if (l->first != NULL && l->first->bytes.len <= CHUNK)
-        l->wire_at += at_once(l, nng_stream_send, &iov);
+        l->wire_at += send_at_once(l, &iov);
     if (l->wire_at == l->wire.len) {
         wire_sent(l);
         return;
@@ -315,8 +308,6 @@ static struct bytes take_bytes(struct link *l, size_t want)
     return view;
 }
 
-static void on_bell(void *arg, bool is_over);
-
 /* The preface, or the head of a record. */
 static void take_head(struct link *l)
 {
@@ -334,7 +325,6 @@ static void take_head(struct link *l)
         }
         l->opened = l->on_receive.is_routine = l->on_send.is_routine = true;
         l->open_until = 0;
-        l->bell = loop_wakeup_new(l->box->wakeup.handle.loop, l->stream, on_bell, l);
         l->h.opened(l->arg);
         return;
     }
@@ -397,9 +387,7 @@ static void read_on(struct link *l)
             take_record(l);
     }
     start_send(l);
-    if (l->bell != NULL)
-        bell_set(l->bell, !l->paused);
-    else if (!l->over && !l->paused)
+    if (!l->over && !l->paused)
         start_receive(l);
 }
 
@@ -412,37 +400,25 @@ static void feed(struct link *l, struct bytes received)
         read_on(l);
 }
 
+/* Returns true if the link can continue after a completed send or receive. Otherwise l may be freed. */
+static bool has_succeeded(struct link *l, nng_aio *aio)
+{
+    int rc = nng_aio_result(aio);
+    if (l->over) {
+        finish_when_idle(l);
+        return false;
+    }
+    if (rc != 0)
+        link_end(l, ERR_CLOSED, nng_strerror(rc));
+    return rc == 0;
+}
+
 static void on_receive(void *arg)
 {
     struct link *l = arg;
-    int rc = nng_aio_result(l->receive);
     l->receiving = false;
-    if (l->over) {
-        finish_when_idle(l);
-        return;
-    }
-    if (rc != 0) {
-        link_end(l, ERR_CLOSED, nng_strerror(rc));
-        return;
-    }
-    feed(l, BYTES(l->in, nng_aio_count(l->receive)));
-}
-
-/* Should nng have nothing although the connection stands, its threads are left to wait: the bell would ring on. */
-static void on_bell(void *arg, bool is_over)
-{
-    struct link *l = arg;
-    size_t len = at_once(l, nng_stream_recv, &(const nng_iov){.iov_buf = l->in, .iov_len = sizeof(l->in)});
-    if (len > 0) {
-        feed(l, BYTES(l->in, len));
-    } else if (is_over) {
-        link_end(l, ERR_CLOSED, "the other side closed the connection");
-    } else {
-        bell_set(l->bell, false);
-        start_receive(l);
-    }
-    l->box->is_routine = true;
-    l->box->after(l->box->arg);
+    if (has_succeeded(l, l->receive))
+        feed(l, BYTES(l->in, nng_aio_count(l->receive)));
 }
 
 unsigned link_level(const struct link *l)
@@ -461,16 +437,9 @@ void link_resume(struct link *l)
 static void on_send(void *arg)
 {
     struct link *l = arg;
-    int rc = nng_aio_result(l->send);
     l->sending = false;
-    if (l->over) {
-        finish_when_idle(l);
+    if (!has_succeeded(l, l->send))
         return;
-    }
-    if (rc != 0) {
-        link_end(l, ERR_CLOSED, nng_strerror(rc));
-        return;
-    }
     l->wire_at += nng_aio_count(l->send);
     if (l->wire_at < l->wire.len)
         send_wire(l);

@@ -1,13 +1,12 @@
-/* nng_link: TLS over one stream of nng's, as numbered records on the loop, and the mailbox that brings them there.
+/* link: TLS over one stream of nng's, as numbered records on the loop, and the mailbox that brings them there.
  *
  *   preface of 8 bytes, then   u32be length of the record ‖ u64be number ‖ record      in both directions
  *
- * Only nng*.c use this. nng's threads post an event and go; everything else here runs on the loop. Nothing is allocated
- * for a record before its bytes come, and nothing at all for one of more than RECORD_PEER_MAX. */
+ * Private to this directory. nng's threads post an event and go; everything else here runs on the loop. Nothing is
+ * allocated for a record before its bytes come, and nothing at all for one of more than RECORD_PEER_MAX. */
 #ifndef ENFILADE_NODE_CARRIER_LINK_H
 #define ENFILADE_NODE_CARRIER_LINK_H
 
-#include "common/base/wakeup.h"
 #include "common/net/tls.h"
 #include <pthread.h>
 #include <uv.h>
@@ -24,13 +23,13 @@ struct mail {
     struct mailbox *box;
 };
 struct mailbox {
-    struct wakeup wakeup;
+    uv_async_t async; /* first: see on_woken */
     pthread_mutex_t lock;
     struct mail *first, **last;
     bool deaf;                /* nobody reads it any more: posting does nothing */
     bool is_routine;          /* all of the last batch was */
     uint64_t due_ms;          /* the earliest time that an open link has set since the owner reset this */
-    void (*after)(void *arg); /* on the loop, after each batch, and after what a link has read by itself */
+    void (*after)(void *arg); /* on the loop, after each batch */
     void *arg;
 };
 MUST_CHECK int mailbox_init(struct mailbox *b, uv_loop_t *loop, void (*after)(void *arg), void *arg);

@@ -167,7 +167,7 @@ static void close_handles(struct carrier *c)
 {
     c->over = true;
     mailbox_deafen(&c->box);
-    uv_close((uv_handle_t *)&c->box.wakeup.handle, on_closed);
+    uv_close((uv_handle_t *)&c->box.async, on_closed);
     uv_close((uv_handle_t *)&c->timer, on_closed);
 }
 
@@ -195,7 +195,7 @@ int carrier_start(uv_loop_t *loop, const char *listen, const struct carrier_iden
         carrier_free(c);
         return rc;
     }
-    c->box.wakeup.handle.data = c;
+    c->box.async.data = c;
     c->timer.data = c;
     c->on_accepted = (struct mail){.on = on_accepted, .arg = c, .box = &c->box};
     c->on_room = (struct mail){.on = guests_on_room, .arg = c, .box = &c->box};
@@ -245,7 +245,7 @@ void carrier_stop(struct carrier *c, void (*stopped)(void *arg), void *arg)
     c->stopping = true;
     c->stopped = stopped;
     c->stopped_arg = arg;
-    uv_update_time(c->box.wakeup.handle.loop);
+    uv_update_time(c->box.async.loop);
     c->stop_ms = carrier_now(c) + STOP_MS;
     c->accept_ms = 0;
     for (size_t i = 0; i < c->peer_top; i++)

@@ -1,8 +1,8 @@
-/* nng: gossip's carrier: one request, one answer, between nodes, over TLS on nng's streams. Nothing of it is believed.
+/* nng: carries requests and answers between nodes, over TLS on nng's streams. All input from peers is untrusted.
  *
  * nng's threads only hand over that something has completed; everything else happens on the loop. A dialer trusts
- * exactly its peer's identity certificate; a listener takes whoever shows a leaf under any identity of the roster, and
- * cannot learn whose it is: hello.h proves that. A call is done exactly once, also when its peer goes away; nothing is
+ * exactly its peer's identity certificate. A listener accepts a leaf under any identity of the roster, and its owner
+ * learns which member is calling from hello.h. A call is done exactly once, also when its peer goes away; nothing is
  * sent twice.
  *
  * Bounds: CARRIER_CONTEXTS requests are served at once, of one guest CARRIER_CALLS_PER_PEER until its answers have been

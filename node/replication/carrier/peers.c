@@ -61,7 +61,7 @@ int carrier_call(struct carrier *c, uint32_t peer, struct bytes record, unsigned
     if (k == NULL)
         return ERR_FULL;
     TRY(link_frame(&k->out, ++p->calls_made, record));
-    uv_update_time(c->box.wakeup.handle.loop);
+    uv_update_time(c->box.async.loop);
     k->state = CALL_ACTIVE;
     k->number = p->calls_made;
     k->until_ms = carrier_now(c) + deadline_ms;
@@ -255,7 +255,7 @@ static void peer_dial(struct peer *p)
     p->found_next = p->found_count = 0;
     int rc = carrier_address(p->address, &a, NULL);
     if (rc == 0 && a.is_name)
-        rc = resolve_start(p->carrier->box.wakeup.handle.loop, a.host, a.port, RESOLVE_MS, on_resolved, p, &p->resolve);
+        rc = resolve_start(p->carrier->box.async.loop, a.host, a.port, RESOLVE_MS, on_resolved, p, &p->resolve);
     else if (rc == 0 && (rc = address_parse(p->address, &p->found[0])) == 0) {
         p->found_count = 1;
         dial_next(p);

@@ -110,7 +110,7 @@ class Network(crowd.Mesh):
             with log.open("ab") as out:
                 self.spawned.append(subprocess.Popen(
                     [*enter, world.BIN / "enfilade-node", "run", "--config", self.net / "nodes" / node / "node.yaml"],
-                    stdin=subprocess.DEVNULL, stdout=out, stderr=out, env={**self.env, "GLIBC_TUNABLES": "glibc.malloc.tcache_max=256"}))
+                    stdin=subprocess.DEVNULL, stdout=out, stderr=out, env=self.env))
             (self.net / "run" / f"{node}.node.pid").write_text(f"{self.spawned[-1].pid}\n")
         world.until(lambda: all(b"ready: " in log.read_bytes()[at:] for log, at in zip(logs, before)), 30, "the nodes serve")
 

@@ -4,7 +4,6 @@
 import contextlib
 import json
 import os
-import pathlib
 import re
 import shutil
 import signal
@@ -178,13 +177,13 @@ class Scrub(unittest.TestCase):
             self.assertIn("one of entries 8448 to 8703 was altered", copies.audit(w, "n2")[1]["n3"]["text"])
             audit("status", code=5)
 
-    def test_neither_start_nor_scrub_keeps_pages(self):
+    @unittest.skipIf(os.environ.get("ENFILADE_SANITIZE"), "a sanitizer keeps freed memory")
+    def test_neither_start_nor_scrub_loads_the_logs_into_memory(self):
         w.localnet("stop", "n3")
         before = len(w.log("n3"))
         w.start("n3")
         until(lambda: "verified the stored entries" in w.log("n3")[before:], 20, "the scrub ends")
-        rows = re.search(r"(?s)data.mdb\n.*?Rss: +(\d+)", pathlib.Path(f"/proc/{w.pid('n3')}/smaps").read_text())
-        self.assertLess(int(rows[1]) * 1024, (w.state("n3") / "store/data.mdb").stat().st_size / 4)
+        self.assertLess(long_logs.anonymous_mb(w.pid("n3")) * 1e6, (w.state("n3") / "store/data.mdb").stat().st_size / 4)
 
 
 if __name__ == "__main__":

@@ -3,8 +3,6 @@
 """Lots are drawn by the system's randomness here, so shares are only asked to be more than none: that fails by chance less than once in
 a million runs. spread_test.c counts them exactly."""
 import collections
-import contextlib
-import pathlib
 import unittest
 
 import concurrent_opens
@@ -20,7 +18,7 @@ FIRST = {"n1", "n3", "n4", "n6"}
 class Turns(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = concurrent_opens.Rack("turns", owners=["plain", "other"], mirrors=False)
+        cls.w = concurrent_opens.Rack("turns", owners=["plain"], mirrors=False)
         cls.addClassCleanup(cls.w.close)
         cls.chain = cls.w.net / "config/plain.chain"
         cls.w.localnet("start")
@@ -60,26 +58,6 @@ class Turns(unittest.TestCase):
     def test_a_region_wins(self):
         for served in (True, False):
             self.assertEqual(self.visited(6, "needs: {near: east}\n", served) - {"n3", "n5"}, {"n2", "n4", "n7"})
-
-    def test_a_crowd_goes_on_by_itself_when_the_other_owner_is_silent(self):
-        """The node finds the other's Begin first, and then the crowd's Attests. After that nothing happens but its timer."""
-        workers = {name: type("Worker", (load.Worker,), {"operation": name})(self.w, 0, name, None) for name in ("plain", "other")}
-        workers["other"].new_session().visit("n1", 1, 1)  # it brings its documents
-        with contextlib.ExitStack() as stack:
-            sessions = [workers[name].new_session() for name in ["other"] + ["plain"] * 6]
-            (other, line), *crowd = [(session, stack.enter_context(session.connect("n1"))) for session in sessions]
-            for session, connection in crowd:
-                session.ask_begin(connection, session.begin("n1", 1, 1))
-            self.w.freeze([self.w.pid("n1")])
-            try:
-                world.until(lambda: "\nState:\tT" in pathlib.Path(f"/proc/{self.w.pid('n1')}/status").read_text(), 10, "n1 is stopped")
-                line.send("Begin", other.begin("n1", 1, 1))
-                for session, connection in crowd:
-                    connection.send("Attest", session.attest(None))
-            finally:
-                self.w.thaw([self.w.pid("n1")])
-            self.assertEqual(line.receive()[0], "Challenge")
-            self.assertEqual([connection.receive()[0] for _, connection in crowd], ["Release"] * len(crowd))
 
     def test_a_wrong_word_is_named(self):
         config, = concurrent_opens.hosts(self.w, 1, "plain")

@@ -42,7 +42,6 @@ def expected(links, before, after):
         ("node", "signed"): (0, 0),
         ("node", "verified"): (verified, verified),
         ("node", "syncs"): (1, 2),  # see check_syncs
-        ("node", "hand-overs"): (1, 1),  # to a thread: the commit
         ("node", "watches"): (0, 0),  # epoll_ctl
         ("node", "parses"): (0, 0),
         ("node", "allocations"): (1, LEEWAY * (460 + 75 * links)),

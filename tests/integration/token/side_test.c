@@ -1,5 +1,5 @@
-/* side_test: node/side before a real tokend: which workers exist when, and what reaches them. */
-#include "node/side.h"
+/* spare_workers_test: node/spare_workers with a real tokend: which workers exist when, and what reaches them. */
+#include "node/spare_workers.h"
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -23,7 +23,7 @@
 static uv_loop_t loop;
 static const char *socket_path = world.socket;
 static struct ask *main_door;
-static struct side side;
+static struct spare_workers spare;
 static uint64_t now_ms = 1;
 static unsigned answered;
 
@@ -61,7 +61,7 @@ static int connect_node(void **state)
     assert_int_equal(uv_loop_init(&loop), 0);
     UNTIL(workers() == 0)
     assert_int_equal(ask_start(&loop, socket_path, geteuid(), &main_door, &err), 0);
-    side_init(&side, &loop, main_door, socket_path, geteuid());
+    spare_workers_init(&spare, &loop, main_door, socket_path, geteuid());
     UNTIL(workers() == 2)
     return 0;
 }
@@ -69,7 +69,7 @@ static int connect_node(void **state)
 static int disconnect_node(void **state)
 {
     (void)state;
-    side_stop(&side, NULL, NULL);
+    spare_workers_stop(&spare, NULL, NULL);
     ask_stop(main_door, NULL, NULL);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     return uv_loop_close(&loop);
@@ -80,22 +80,22 @@ static void spare_workers_come_with_a_flood_and_serve_all_but_it(void **state)
     (void)state;
     struct world_request share;
     token_world_request(&world, &share);
-    assert_false(side_tick(&side, false, now_ms));
-    assert_null(side.ask);
-    assert_false(side_tick(&side, true, now_ms));
-    assert_true(takes_main_door(&side.token, sign())); /* nothing waits for a login */
-    UNTIL(side_tick(&side, true, now_ms) && answered == 1)
+    assert_false(spare_workers_tick(&spare, false, now_ms));
+    assert_null(spare.spare);
+    assert_false(spare_workers_tick(&spare, true, now_ms));
+    assert_true(takes_main_door(&spare.token, sign())); /* nothing waits for a login */
+    UNTIL(spare_workers_tick(&spare, true, now_ms) && answered == 1)
     assert_int_equal(workers(), 4);
 
-    assert_false(takes_main_door(&side.token, sign()));
-    assert_false(takes_main_door(&side.token, (struct message){.type = MESSAGE_TOKEN_COSIGN}));
-    assert_false(takes_main_door(&side.aside, share.m));
-    assert_true(takes_main_door(&side.token, share.m));
-    assert_false(side_tick(&side, false, now_ms += SIDE_LINGER_MS)); /* what is under way is not cut off */
-    assert_true(takes_main_door(&side.aside, share.m));
+    assert_false(takes_main_door(&spare.token, sign()));
+    assert_false(takes_main_door(&spare.token, (struct message){.type = MESSAGE_TOKEN_COSIGN}));
+    assert_false(takes_main_door(&spare.priority_token, share.m));
+    assert_true(takes_main_door(&spare.token, share.m));
+    assert_false(spare_workers_tick(&spare, false, now_ms += SPARE_LINGER_MS)); /* what is under way is not cut off */
+    assert_true(takes_main_door(&spare.priority_token, share.m));
     UNTIL(answered == 6)
     assert_int_equal(workers(), 4);
-    assert_false(side_tick(&side, false, now_ms));
+    assert_false(spare_workers_tick(&spare, false, now_ms));
     UNTIL(workers() == 2)
 }
 
@@ -114,11 +114,11 @@ static void restart_with(void **state, const char *edit)
 static void without_spare_workers_all_takes_the_main_door(void **state)
 {
     restart_with(state, "$a spare_workers: 0");
-    assert_false(side_tick(&side, true, now_ms));
-    assert_false(side_tick(&side, true, now_ms));
-    assert_false(side_tick(&side, true, now_ms + SIDE_RETRY_MS - 1));
-    assert_null(side.ask);
-    assert_true(takes_main_door(&side.aside, sign()));
+    assert_false(spare_workers_tick(&spare, true, now_ms));
+    assert_false(spare_workers_tick(&spare, true, now_ms));
+    assert_false(spare_workers_tick(&spare, true, now_ms + SPARE_RETRY_MS - 1));
+    assert_null(spare.spare);
+    assert_true(takes_main_door(&spare.priority_token, sign()));
     UNTIL(answered == 1)
     assert_int_equal(workers(), 2);
 }
@@ -133,7 +133,7 @@ static void the_longest_socket_has_spare_workers_too(void **state)
     (void)snprintf(edit, sizeof(edit), "s|^socket: .*|socket: %s|; /^spare/d", path);
     socket_path = path;
     restart_with(state, edit);
-    UNTIL(side_tick(&side, true, now_ms))
+    UNTIL(spare_workers_tick(&spare, true, now_ms))
     assert_int_equal(workers(), 4);
 }
 
@@ -149,7 +149,7 @@ static void workers_do_not_leave_together(void **state)
     restart_with(state, "$a requests: 100");
     assert_int_equal(token_world_workers(&world, first, 2), 2);
     for (unsigned i = 1; i < 100 + 50; i++) {
-        assert_true(takes_main_door(&side.token, sign()));
+        assert_true(takes_main_door(&spare.token, sign()));
         UNTIL(answered == i)
     }
     UNTIL(is_gone(first[0]) || is_gone(first[1]))

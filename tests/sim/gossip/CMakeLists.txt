@@ -1,5 +1,6 @@
 # Many gossip cores in one process, in virtual time.
-add_executable(gossip_sim actors.c chaos.c content.c cost.c main.c members.c oracle.c owner.c rosters.c scenario.c world.c)
+add_executable(gossip_sim actors.c chaos.c content.c cost.c main.c members.c oracle.c owner.c rosters.c scenario.c world.c
+               ${CMAKE_SOURCE_DIR}/tests/lib/gossip_probe.c)
 target_link_libraries(gossip_sim PRIVATE enf_gossip)
 
 set(GOSSIP_CHAOS 200)

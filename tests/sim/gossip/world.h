@@ -10,6 +10,7 @@
 #define ENFILADE_SIM_GOSSIP_WORLD_H
 
 #include "node/gossip/gossip.h"
+#include "tests/lib/gossip_probe.h"
 #include <stdio.h>
 
 #define NOBODY UINT32_MAX
