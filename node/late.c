@@ -17,13 +17,13 @@ static bool is_missing(const char *path)
 
 static bool is_empty(const char *folder)
 {
-    DIR *dir = opendir(folder);
+    DIR *stream = opendir(folder);
     unsigned count = 0;
-    if (dir == NULL)
+    if (stream == NULL)
         return false;
-    while (count < 3 && readdir(dir) != NULL)
+    while (count < 3 && readdir(stream) != NULL)
         count++;
-    (void)closedir(dir);
+    (void)closedir(stream);
     return count < 3; /* "." and ".." */
 }
 
