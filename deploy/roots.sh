@@ -40,11 +40,11 @@ root_run() {
             "$@"' sh "$@" 9>&- </dev/null
 }
 
-# root_install ROOT APT-ARGUMENTS…
-root_install() {
+# root_apt ROOT APT-COMMAND APT-ARGUMENTS…
+root_apt() {
     cp -L /etc/resolv.conf /etc/hosts "$1/etc/"
     logged "$1.log" root_run "$1" sh -c \
-        'apt-get update && apt-get install -y --no-install-recommends "$@"' sh "${@:2}"
+        'apt-get update && apt-get -y --no-install-recommends "$@"' sh "${@:2}"
 }
 
 base_make() { # RELEASE
@@ -75,6 +75,6 @@ root_need() {
     fi
     say "Debian $1: installing the packages of the $2"
     rm -f "$root.made"
-    root_install "$root" "${@:3}"
+    root_apt "$root" satisfy "${@:3}" # unlike install, it understands a|b
     echo "${*:3}" >"$root.made"
 }

@@ -9,7 +9,7 @@ LABEL org.enfilade.image=build
 ENV DEBIAN_FRONTEND=noninteractive
 COPY deploy/packages /src/deploy/packages
 RUN apt-get update -qq \
- && apt-get install -y -qq --no-install-recommends $(sed -n '/xmlsec/d; s/^build //p' /src/deploy/packages) >/dev/null \
+ && apt-get satisfy -y -qq --no-install-recommends $(sed -n '/xmlsec/d; s/^build //p' /src/deploy/packages) >/dev/null \
  && rm -rf /var/lib/apt/lists/*_*
 COPY CMakeLists.txt /src/
 COPY common /src/common

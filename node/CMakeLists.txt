@@ -5,8 +5,8 @@ add_subdirectory(store)
 add_subdirectory(ledger)
 add_subdirectory(replication/carrier)
 add_library(enf_node STATIC heap.c late.c opening.c saying.c server.c spare_workers.c stopping.c
-                            base/config.c base/leaf.c base/node.c base/socket_path.c)
-target_link_libraries(enf_node PUBLIC enf_carrier enf_gossip enf_node_log enf_store enf_token enf_admission enf_dial enf_ledger enf_net
+                            base/config.c base/leaf.c base/node.c)
+target_link_libraries(enf_node PUBLIC enf_carrier enf_gossip enf_http enf_node_log enf_store enf_token enf_admission enf_dial enf_ledger enf_net
                                       enf_collateral enf_crypto enf_proto enf_base)
 add_executable(enfilade-node main.c)
 target_link_libraries(enfilade-node PRIVATE enf_node)

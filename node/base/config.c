@@ -1,7 +1,7 @@
 /* config: reads and checks the node's configuration file. */
 #include "node/base/config.h"
 #include "common/net/address.h"
-#include "node/base/socket_path.h"
+#include "common/net/socket_path.h"
 #include <limits.h>
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -58,7 +58,7 @@ static const cyaml_schema_field_t limit_fields[] = {
 
 static const cyaml_schema_field_t witness_fields[] = {
     CYAML_FIELD_STRING_PTR("key", CYAML_FLAG_POINTER, struct raw_witness, key, 1, 4096),
-    CYAML_FIELD_STRING_PTR("url", CYAML_FLAG_POINTER, struct raw_witness, url, 1, WITNESS_URL_MAX),
+    CYAML_FIELD_STRING_PTR("url", CYAML_FLAG_POINTER, struct raw_witness, url, 1, HTTP_URL_MAX),
     CYAML_FIELD_STRING_PTR("ca", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct raw_witness, ca, 1, 1024),
     CYAML_FIELD_END,
 };

@@ -3,21 +3,14 @@
 #define ENFILADE_NODE_WITNESSES_H
 
 #include "common/crypto/note.h"
+#include "common/http/http_url.h"
 
 #define WITNESSES_MAX 8
 #define WITNESS_LOGS_MAX 256
-#define WITNESS_URL_MAX 255
-
-struct witness_url {
-    bool is_tls;
-    char host[WITNESS_URL_MAX + 1], port[8];
-    char authority[WITNESS_URL_MAX + 1]; /* host and port as they were written */
-    char prefix[WITNESS_URL_MAX + 1];    /* the path, without a last slash */
-};
 
 struct witness_peer {
     struct note_key key; /* of type cosignature */
-    struct witness_url url;
+    struct http_url url;
     char *ca; /* absolute path of the certificates to trust; NULL: the system's */
 };
 

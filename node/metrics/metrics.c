@@ -47,16 +47,17 @@ static enum http_code on_get(void *arg, struct bytes path, struct buf *body)
 
 int metrics_start(struct metrics *m, uv_loop_t *loop, const struct metrics_sources *w, struct err *err)
 {
-    const struct http_site site = {.page = on_get, .type = "text/plain; version=0.0.4; charset=utf-8", .arg = m};
+    const struct http_handlers handlers = {
+        .get = on_get, .content_type = "text/plain; version=0.0.4; charset=utf-8", .arg = m};
     m->sources = *w;
-    int rc = http_start(loop, w->node->config->metrics_listen, &site, &m->http, err);
+    int rc = http_server_start(loop, w->node->config->metrics_listen, &handlers, &m->http, err);
     return rc == 0 ? 0 : err_wrap(err, rc, "field metrics_listen");
 }
 
 void metrics_stop(struct metrics *m)
 {
     if (m->http != NULL)
-        http_stop(m->http);
+        http_server_stop(m->http);
     m->http = NULL;
     buf_done(&m->page);
 }

@@ -2,14 +2,14 @@
 #ifndef ENFILADE_NODE_METRICS_H
 #define ENFILADE_NODE_METRICS_H
 
-#include "node/metrics/http.h"
+#include "common/http/http_server.h"
 #include "node/metrics/metrics_sources.h"
 
 #define METRICS_KEEP_MS 250u /* a page is reused so long: it costs a look at every envelope */
 
 struct metrics { /* zero: not started */
     struct metrics_sources sources;
-    struct http *http;
+    struct http_server *http;
     struct buf page;
     uint64_t page_until_ms; /* monotonic */
 };

@@ -2,7 +2,7 @@
 #include "node/operator/control.h"
 #include "common/base/log.h"
 #include "common/net/conn.h"
-#include "node/base/socket_path.h"
+#include "common/net/socket_path.h"
 #include "node/collateral/collateral_reply.h"
 #include "node/documents/expiry_monitor.h"
 #include "node/operator/envelope_scan.h"

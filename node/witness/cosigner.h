@@ -7,8 +7,8 @@
 #ifndef ENFILADE_NODE_WITNESS_COSIGNER_H
 #define ENFILADE_NODE_WITNESS_COSIGNER_H
 
+#include "common/http/http_server.h"
 #include "node/base/config.h"
-#include "node/metrics/http.h"
 
 struct cosigner;
 /* config is borrowed. ERR_CONFIG, ERR_IO, ERR_NOMEM. */

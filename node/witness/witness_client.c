@@ -1,9 +1,9 @@
 /* witness_client: rounds, and one errand for each witness in them. */
 #include "node/witness/witness_client.h"
 #include "common/base/log.h"
+#include "common/http/http_client.h"
 #include "common/ledger/cosign.h"
 #include "node/ledger/own_heads.h"
-#include "node/witness/post.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -158,9 +158,14 @@ static void post_run(struct worker_job *job)
     struct buf request, answer;
     unsigned status = 0;
     buf_init(&request, (size_t)2 * CHECKPOINT_MAX);
-    buf_init(&answer, POST_ANSWER_MAX);
+    buf_init(&answer, HTTP_CLIENT_RESPONSE_MAX);
     submission_text(&e->submission, &request);
-    int rc = post_send(e->peer, SUBMISSION_PATH, buf_view(&request), &e->all->stop, &status, &answer, &e->err);
+    const struct http_post post = {.url = &e->peer->url,
+                                   .ca_file = e->peer->ca,
+                                   .path = SUBMISSION_PATH,
+                                   .body = buf_view(&request),
+                                   .cancel = &e->all->stop};
+    int rc = http_client_post(&post, &status, &answer, &e->err);
     e->err.code = rc == 0 ? take_answer(e, status, buf_view(&answer)) : rc;
     buf_done(&request);
     buf_done(&answer);

@@ -13,7 +13,7 @@ struct witness_server {
     const struct node *node;
     struct cosigner *cosigner;
     struct worker_pool *thread;
-    struct http *http; /* NULL: stopping */
+    struct http_server *http; /* NULL: stopping */
     uint64_t quiet_until_ms;
 };
 
@@ -54,7 +54,8 @@ static void on_judged(struct worker_job *job, bool cancelled)
     const struct cosigner_answer *a = &r->answer;
     say(r->server, &a->alarm);
     if (!cancelled && r->server->http != NULL)
-        http_answer(r->server->http, r->number, buf_ok(&a->body) ? a->code : HTTP_FAILED, a->type, buf_view(&a->body));
+        http_server_respond(r->server->http, r->number, buf_ok(&a->body) ? a->code : HTTP_FAILED, a->type,
+                            buf_view(&a->body));
     request_free(r);
 }
 
@@ -80,9 +81,9 @@ static void on_post(void *arg, uint64_t number, struct bytes path, struct bytes 
 {
     struct witness_server *d = arg;
     if (!bytes_is(path, SUBMISSION_PATH))
-        http_answer(d->http, number, HTTP_NOT_FOUND, NULL, bytes_str("POST to " SUBMISSION_PATH "\n"));
+        http_server_respond(d->http, number, HTTP_NOT_FOUND, NULL, bytes_str("POST to " SUBMISSION_PATH "\n"));
     else if (submit(d, number, body) != 0)
-        http_answer(d->http, number, HTTP_UNAVAILABLE, NULL, bytes_str("busy: try again\n"));
+        http_server_respond(d->http, number, HTTP_UNAVAILABLE, NULL, bytes_str("busy: try again\n"));
 }
 
 static enum http_code on_get(void *arg, struct bytes path, struct buf *body)
@@ -121,11 +122,11 @@ int witness_server_start(const struct node *n, uv_loop_t *loop, struct witness_s
         free(d);
         return err_set(err, ERR_NOMEM, "no memory or no thread for the witness");
     }
-    const struct http_site site = {on_get, on_post, "text/plain; charset=utf-8", d};
+    const struct http_handlers handlers = {on_get, on_post, "text/plain; charset=utf-8", d};
     d->node = n;
     *ret = d;
     TRY(cosigner_open(n->config, &d->cosigner, err));
-    int rc = http_start(loop, n->config->witness_listen, &site, &d->http, err);
+    int rc = http_server_start(loop, n->config->witness_listen, &handlers, &d->http, err);
     if (rc != 0)
         return err_wrap(err, rc, "field witness_listen");
     say_key(d);
@@ -137,7 +138,7 @@ void witness_server_stop(struct witness_server *d)
     if (d == NULL)
         return;
     if (d->http != NULL)
-        http_stop(d->http);
+        http_server_stop(d->http);
     d->http = NULL;
     worker_stop(d->thread, desk_free, d);
 }

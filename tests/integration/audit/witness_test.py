@@ -179,7 +179,7 @@ class SubmitTest(unittest.TestCase):
     def test_bad_witnesses_get_nothing_in(self):
         for manner, words in (("forger", "the cosignature of forger.example/n2 is wrong"), ("endless", "too long"),
                               ("ahead", "it has cosigned 999999 entries"), ("moved", r"HTTP 307: \\+x1b\[2J"),
-                              ("untrusted", "its certificate: self.signed"), ("misnamed", "its certificate: IP address mismatch")):
+                              ("untrusted", "its certificate does not verify: self.signed"), ("misnamed", "its certificate does not verify: IP address mismatch")):
             world.until(lambda: f"witness {manner}.example/n2 does not" in w.log("n2"), 20, f"n2 speaks of {manner}")
             self.assertRegex(w.log("n2"), f"witness {manner}.example/n2 does not cosign: .*{words}")
         self.assertEqual([len(one.asked) for one in witnesses["n2"]], [1, 1, 1, 1, 0, 0])
@@ -196,7 +196,7 @@ class SubmitTest(unittest.TestCase):
             return self.walk() and silent.waiting and len(silent.asked) == before
         world.until(walk_while_it_waits, 20, "a walk begins and ends during one request")
         world.until(lambda: "silent.example/n3 does not cosign" in w.log("n3"), 20, "the request ends by itself")
-        self.assertIn("no answer within 10 s", w.log("n3"))
+        self.assertIn("no response within 10 s", w.log("n3"))
         world.until(lambda: export("n3")[1]["witnessed"], 20, "the honest one's cosignature is kept")
 
     def test_without_a_quorum(self):

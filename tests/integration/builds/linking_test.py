@@ -106,7 +106,7 @@ class Linking(installation.Scene):
         env = installation.without_the_nodes_packages(self.tmp / "for-client")
         self.assertIn("lmdb", world.execute([*configure, "-DTESTS=OFF"], env).out.rpartition("Checking for")[2])
         must(*configure, "-DCLIENT_ONLY=ON", env=env)
-        self.assertNotRegex((self.tmp / "client/CMakeCache.txt").read_text(), "NNG_|HTTP_PARSER")
+        self.assertNotRegex((self.tmp / "client/CMakeCache.txt").read_text(), "NNG_|LLHTTP")
         must("ninja", "-C", self.tmp / "client", "-n")
 
     # ---- the last release

@@ -29,7 +29,7 @@ class Whole(installation.Scene):
         must("cc", "-s", EXAMPLE, "-l:libenfilade.a", "-Wl,--as-needed,--gc-sections", *flags, "-o", workload)
         self.assert_opens(workload)
         for file in (program, library, workload):
-            self.assertNotRegex(must("ldd", file), "lmdb|nng|p11|http_parser|curl|xml")
+            self.assertNotRegex(must("ldd", file), "lmdb|nng|p11|llhttp|curl|xml")
             self.assertIn("__assert_fail", must("nm", "-D", file))
             print(f"{file.name}: {file.stat().st_size // 1000} kB")
         for file in prefix.rglob("*"):

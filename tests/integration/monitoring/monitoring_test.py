@@ -18,7 +18,7 @@ from watched import HSM, PORT, Watched
 
 MANUAL = world.TOP / "deploy/manual"
 PHASES = "parse judge attest appraise lookup token write confirm".split()
-CLIENTS, REQUEST_BYTES = 64, 8192  # node/metrics/http.h
+CLIENTS, REQUEST_BYTES = 64, 8192  # common/http/http_server.h
 CONNECTIONS_PER_ADDRESS = 64
 
 
@@ -55,7 +55,7 @@ class WatchTest(unittest.TestCase):
         config, taken = self.w.net / "nodes/c1/wrong.yaml", self.w.address("c1")
         cases = {"0.0.0.0:7800": "neither a loopback", "[::]:7800": "neither a loopback", "localhost:7800": "neither",
                  "unix:": "nor unix:PATH", "unix:" + "x" * 108: "shorten"}
-        at_start = {"unix:wrong.yaml": "is no socket", "unix:none/metrics": "choose a folder",
+        at_start = {"unix:wrong.yaml": "is no socket", "unix:none/metrics": "choose a directory",
                     f"{taken}:{PORT}": "another program", "unix:taken": "another program"}
         with socket.create_server((taken, PORT)), socket.create_server(str(config.parent / "taken"), family=socket.AF_UNIX):
             for where, words in (cases | at_start).items():

@@ -1,6 +1,6 @@
 /* socket_path: makes way for a unix socket. */
-#ifndef ENFILADE_NODE_SOCKET_PATH_H
-#define ENFILADE_NODE_SOCKET_PATH_H
+#ifndef ENFILADE_NET_SOCKET_PATH_H
+#define ENFILADE_NET_SOCKET_PATH_H
 
 #include "common/base/err.h"
 

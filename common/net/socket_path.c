@@ -1,5 +1,5 @@
 /* socket_path: a socket is stale when it refuses a connection. */
-#include "node/base/socket_path.h"
+#include "common/net/socket_path.h"
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,0 +1,160 @@
+/* http_reader: the only file that calls llhttp. */
+#include "common/http/http_reader.h"
+#include <llhttp.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct http_reader {
+    llhttp_t parser;
+    size_t allowed_len; /* how many more bytes the message may have */
+    struct buf target, body;
+    int error;
+    bool is_in_body, is_complete;
+    uint8_t last_byte;
+    struct http_message message;
+};
+
+static int on_begin(llhttp_t *parser)
+{
+    struct http_reader *r = parser->data;
+    r->body.len = 0; /* discards the body of a preceding 1xx response */
+    return HPE_OK;
+}
+
+static int on_target(llhttp_t *parser, const char *piece, size_t len)
+{
+    struct http_reader *r = parser->data;
+    buf_put(&r->target, BYTES(piece, len));
+    return HPE_OK;
+}
+
+static int on_headers(llhttp_t *parser)
+{
+    struct http_reader *r = parser->data;
+    r->is_in_body = true;
+    return HPE_OK;
+}
+
+static int on_body(llhttp_t *parser, const char *piece, size_t len)
+{
+    struct http_reader *r = parser->data;
+    buf_put(&r->body, BYTES(piece, len));
+    return HPE_OK;
+}
+
+static enum http_method method_of(const llhttp_t *parser)
+{
+    switch (parser->method) {
+    case HTTP_GET:
+        return HTTP_METHOD_GET;
+    case HTTP_HEAD:
+        return HTTP_METHOD_HEAD;
+    case HTTP_POST:
+        return HTTP_METHOD_POST;
+    default:
+        return HTTP_METHOD_OTHER;
+    }
+}
+
+static struct bytes without_query(struct bytes target)
+{
+    const uint8_t *mark = target.len > 0 ? memchr(target.p, '?', target.len) : NULL;
+    return mark != NULL ? BYTES(target.p, (size_t)(mark - target.p)) : target;
+}
+
+/* HPE_PAUSED stops the parser, so that it does not begin a second message. */
+static int on_complete(llhttp_t *parser)
+{
+    struct http_reader *r = parser->data;
+    r->is_in_body = false;
+    if (parser->type == HTTP_RESPONSE && parser->status_code < 200)
+        return HPE_OK;
+    if (parser->type == HTTP_RESPONSE) {
+        r->message.status = parser->status_code;
+    } else {
+        r->message.method = method_of(parser);
+        r->message.path = without_query(buf_view(&r->target));
+    }
+    r->message.body = buf_view(&r->body);
+    r->is_complete = true;
+    return HPE_PAUSED;
+}
+
+int http_reader_new(enum http_message_kind kind, size_t max_len, struct http_reader **ret)
+{
+    static const llhttp_settings_t settings = {.on_message_begin = on_begin,
+                                               .on_url = on_target,
+                                               .on_headers_complete = on_headers,
+                                               .on_body = on_body,
+                                               .on_message_complete = on_complete};
+    struct http_reader *r = calloc(1, sizeof(*r));
+    if (r == NULL)
+        return ERR_NOMEM;
+    llhttp_init(&r->parser, kind == HTTP_KIND_REQUEST ? HTTP_REQUEST : HTTP_RESPONSE, &settings);
+    r->parser.data = r;
+    r->allowed_len = max_len;
+    buf_init(&r->target, max_len);
+    buf_init(&r->body, max_len);
+    *ret = r;
+    return 0;
+}
+
+void http_reader_free(struct http_reader *r)
+{
+    if (r == NULL)
+        return;
+    buf_done(&r->target);
+    buf_done(&r->body);
+    free(r);
+}
+
+static bool parse(struct http_reader *r, struct bytes text)
+{
+    if (text.len == 0)
+        return true;
+    r->last_byte = text.p[text.len - 1];
+    return llhttp_execute(&r->parser, (const char *)text.p, text.len) == HPE_OK;
+}
+
+/* Health checks in shell scripts often end their lines with a bare LF, and RFC 9112 §2.2 allows us to accept that.
+ * Each llhttp version rejects it in another place, so this inserts the missing CR outside the body. */
+static bool parse_lines(struct http_reader *r, struct bytes text)
+{
+    struct cursor c = {text};
+    struct bytes line;
+    while (cursor_line(&c, &line) == 0) {
+        if (!parse(r, line))
+            return false;
+        bool lacks_cr = !r->is_in_body && r->last_byte != '\r';
+        if (!parse(r, bytes_str(lacks_cr ? "\r\n" : "\n")))
+            return false;
+    }
+    return parse(r, c.left);
+}
+
+int http_reader_feed(struct http_reader *r, struct bytes piece)
+{
+    if (r->error != 0 || r->is_complete || piece.len == 0)
+        return r->error;
+    size_t len = piece.len < r->allowed_len ? piece.len : r->allowed_len;
+    r->allowed_len -= len;
+    bool is_parsed = parse_lines(r, BYTES(piece.p, len));
+    if (!buf_ok(&r->target) || !buf_ok(&r->body))
+        r->error = ERR_NOMEM;
+    else if (!r->is_complete && !is_parsed)
+        r->error = ERR_FORMAT;
+    else if (!r->is_complete && r->allowed_len == 0)
+        r->error = ERR_TOO_LONG;
+    return r->error;
+}
+
+void http_reader_end_of_input(struct http_reader *r)
+{
+    if (r->error == 0 && !r->is_complete)
+        (void)llhttp_finish(&r->parser); /* calls on_complete if the message may end here */
+}
+
+const struct http_message *http_reader_message(const struct http_reader *r)
+{
+    return r->is_complete && r->error == 0 ? &r->message : NULL;
+}

@@ -1,0 +1,37 @@
+/* http_reader: parses one HTTP/1.x request or response that arrives in pieces.
+ *
+ * It does no I/O, and it never reads more than the maximum that the caller sets. Headers are checked but not stored.
+ * Chunked bodies are decoded. Bytes after the end of the message are ignored, and so are 1xx responses before it. */
+#ifndef ENFILADE_HTTP_READER_H
+#define ENFILADE_HTTP_READER_H
+
+#include "common/base/bytes.h"
+
+enum http_message_kind { HTTP_KIND_REQUEST, HTTP_KIND_RESPONSE };
+enum http_method { HTTP_METHOD_OTHER, HTTP_METHOD_GET, HTTP_METHOD_HEAD, HTTP_METHOD_POST };
+
+struct http_message {
+    enum http_method method; /* requests only */
+    struct bytes path;       /* requests only: without the query, and not decoded */
+    unsigned status;         /* responses only: 200 or more */
+    struct bytes body;
+};
+
+struct http_reader;
+
+/* max_len limits the whole input: the first line, the headers and the encoded body. ERR_NOMEM. */
+MUST_CHECK int http_reader_new(enum http_message_kind kind, size_t max_len, struct http_reader **ret);
+void http_reader_free(struct http_reader *r); /* r may be NULL */
+
+/* Parses the next piece of the input. After an error, every further call returns the same error.
+ *
+ * Errors: ERR_FORMAT (not HTTP), ERR_TOO_LONG (still incomplete after max_len bytes), ERR_NOMEM. */
+MUST_CHECK int http_reader_feed(struct http_reader *r, struct bytes piece);
+
+/* Reports that the peer has closed the connection. This completes a response whose length was not declared. */
+void http_reader_end_of_input(struct http_reader *r);
+
+/* Returns the message once it is complete, and NULL until then. It is valid until http_reader_free. */
+const struct http_message *http_reader_message(const struct http_reader *r);
+
+#endif

@@ -1,0 +1,274 @@
+/* http_server: accepts connections, passes their bytes to http_reader, and writes the responses. */
+#include "common/http/http_server.h"
+#include "common/http/http_reader.h"
+#include "common/net/address.h"
+#include "common/net/socket_path.h"
+#include <stdlib.h>
+#include <uv.h>
+
+#define RESPONSE_HEADERS_MAX 256u
+#define ADDRESS_IN_USE "another program listens there; stop it or choose another address"
+
+union endpoint {
+    uv_handle_t handle;
+    uv_stream_t stream;
+    uv_tcp_t tcp;
+    uv_pipe_t pipe;
+};
+
+struct client {
+    struct http_server *server;
+    uint64_t id; /* counts up in the order of arrival; 0: this slot is free */
+    union endpoint socket;
+    struct http_reader *reader;
+    bool is_head;
+    struct buf response;
+    uv_write_t write;
+};
+
+struct http_server {
+    union endpoint listener;
+    bool is_unix;
+    bool is_accept_pending; /* a connection waits for a slot; libuv reports no other until it is accepted */
+    unsigned handle_count;
+    uint64_t last_id;
+    struct http_handlers handlers;
+    char input[HTTP_REQUEST_MAX]; /* shared by all clients, because each piece is parsed at once */
+    struct client clients[HTTP_CLIENTS_MAX];
+};
+
+static void accept_into(struct http_server *s, struct client *c);
+
+/* ---- handles */
+
+static void add_handle(struct http_server *s, uv_loop_t *loop, union endpoint *e, void *data)
+{
+    (void)(s->is_unix ? uv_pipe_init(loop, &e->pipe, 0) : uv_tcp_init(loop, &e->tcp));
+    e->handle.data = data;
+    s->handle_count++;
+}
+
+/* The server is freed with its last handle. */
+static void remove_handle(struct http_server *s)
+{
+    if (--s->handle_count == 0)
+        free(s);
+}
+
+static void on_client_closed(uv_handle_t *handle)
+{
+    struct client *c = handle->data;
+    http_reader_free(c->reader);
+    buf_done(&c->response);
+    c->id = 0;
+    if (c->server->is_accept_pending)
+        accept_into(c->server, c);
+    remove_handle(c->server);
+}
+
+static void close_client(struct client *c)
+{
+    if (c->id != 0 && !uv_is_closing(&c->socket.handle))
+        uv_close(&c->socket.handle, on_client_closed);
+}
+
+/* ---- responses */
+
+static const char *reason_phrase(enum http_code code)
+{
+    switch (code) {
+    case HTTP_OK:
+        return "OK";
+    case HTTP_BAD_REQUEST:
+        return "Bad Request";
+    case HTTP_FORBIDDEN:
+        return "Forbidden";
+    case HTTP_NOT_FOUND:
+        return "Not Found";
+    case HTTP_NOT_ALLOWED:
+        return "Method Not Allowed";
+    case HTTP_CONFLICT:
+        return "Conflict";
+    case HTTP_UNPROCESSABLE:
+        return "Unprocessable Entity";
+    case HTTP_FAILED:
+        return "Internal Server Error";
+    case HTTP_UNAVAILABLE:
+        return "Service Unavailable";
+    }
+    return "";
+}
+
+static void on_written(uv_write_t *write, int status)
+{
+    (void)status;
+    close_client(write->handle->data);
+}
+
+static void respond(struct client *c, enum http_code code, const char *content_type, struct bytes body)
+{
+    const struct http_handlers *h = &c->server->handlers;
+    buf_printf(&c->response,
+               "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\nAllow: GET, HEAD%s\r\n"
+               "Connection: close\r\n\r\n",
+               (int)code, reason_phrase(code), content_type != NULL ? content_type : h->content_type, body.len,
+               h->post != NULL ? ", POST" : "");
+    if (!c->is_head)
+        buf_put(&c->response, body);
+    uv_buf_t out = uv_buf_init((char *)c->response.p, (unsigned)c->response.len);
+    if (!buf_ok(&c->response) || uv_write(&c->write, &c->socket.stream, &out, 1, on_written) != 0)
+        close_client(c);
+}
+
+void http_server_respond(struct http_server *s, uint64_t request_id, enum http_code code, const char *content_type,
+                         struct bytes body)
+{
+    for (struct client *c = s->clients; c < s->clients + HTTP_CLIENTS_MAX; c++)
+        if (c->id == request_id && !uv_is_closing(&c->socket.handle))
+            respond(c, code, content_type, body);
+}
+
+/* ---- requests */
+
+static void serve_get(struct client *c, struct bytes path)
+{
+    const struct http_handlers *h = &c->server->handlers;
+    struct buf body;
+    buf_init(&body, HTTP_BODY_MAX);
+    enum http_code code = h->get(h->arg, path, &body);
+    if (buf_ok(&body))
+        respond(c, code, NULL, buf_view(&body));
+    else
+        close_client(c);
+    buf_done(&body);
+}
+
+static void serve(struct client *c, const struct http_message *request)
+{
+    const struct http_handlers *h = &c->server->handlers;
+    c->is_head = request->method == HTTP_METHOD_HEAD;
+    if (request->method == HTTP_METHOD_GET || c->is_head)
+        serve_get(c, request->path);
+    else if (request->method == HTTP_METHOD_POST && h->post != NULL)
+        h->post(h->arg, c->id, request->path, request->body);
+    else
+        respond(c, HTTP_NOT_ALLOWED, NULL, bytes_str("this method is not allowed; use GET\n"));
+}
+
+static void on_alloc(uv_handle_t *handle, size_t suggested_len, uv_buf_t *ret)
+{
+    struct client *c = handle->data;
+    (void)suggested_len;
+    *ret = uv_buf_init(c->server->input, sizeof(c->server->input));
+}
+
+static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *input)
+{
+    struct client *c = stream->data;
+    if (len < 0) {
+        close_client(c);
+        return;
+    }
+    int rc = http_reader_feed(c->reader, BYTES(input->base, (size_t)len));
+    const struct http_message *request = http_reader_message(c->reader);
+    if (rc == 0 && request == NULL)
+        return;
+    (void)uv_read_stop(stream);
+    if (request != NULL)
+        serve(c, request);
+    else if (rc == ERR_TOO_LONG)
+        respond(c, HTTP_BAD_REQUEST, NULL, bytes_str("the request is too long\n"));
+    else if (rc == ERR_FORMAT)
+        respond(c, HTTP_BAD_REQUEST, NULL, bytes_str("the request is not valid HTTP\n"));
+    else
+        close_client(c);
+}
+
+/* ---- listening */
+
+static void accept_into(struct http_server *s, struct client *c)
+{
+    size_t max_len = s->handlers.post != NULL ? HTTP_POST_MAX : HTTP_REQUEST_MAX;
+    s->is_accept_pending = false;
+    *c = (struct client){.server = s, .id = ++s->last_id};
+    buf_init(&c->response, RESPONSE_HEADERS_MAX + HTTP_BODY_MAX);
+    add_handle(s, s->listener.handle.loop, &c->socket, c);
+    if (uv_accept(&s->listener.stream, &c->socket.stream) != 0 ||
+        http_reader_new(HTTP_KIND_REQUEST, max_len, &c->reader) != 0 ||
+        uv_read_start(&c->socket.stream, on_alloc, on_read) != 0)
+        close_client(c);
+}
+
+static void on_connection(uv_stream_t *listener, int status)
+{
+    struct http_server *s = listener->data;
+    struct client *oldest = s->clients; /* a free slot counts as the oldest */
+    if (status != 0)
+        return;
+    for (size_t i = 1; i < HTTP_CLIENTS_MAX; i++)
+        if (s->clients[i].id < oldest->id)
+            oldest = &s->clients[i];
+    s->is_accept_pending = true;
+    if (oldest->id == 0)
+        accept_into(s, oldest);
+    else
+        close_client(oldest); /* on_client_closed accepts the new connection */
+}
+
+/* Returns 0 or a libuv error. */
+static int bind_to(struct http_server *s, const char *address)
+{
+    struct sockaddr_storage to;
+    if (s->is_unix) {
+        TRY(uv_pipe_bind(&s->listener.pipe, address));
+        return uv_pipe_chmod(&s->listener.pipe, UV_READABLE | UV_WRITABLE);
+    }
+    if (address_parse(address, &to) != 0)
+        return UV_EINVAL;
+    return uv_tcp_bind(&s->listener.tcp, (struct sockaddr *)&to, 0);
+}
+
+static int listen_on(struct http_server *s, const char *address, struct err *err)
+{
+    if (s->is_unix)
+        TRY(socket_path_clear(address, ADDRESS_IN_USE, err));
+    int rc = bind_to(s, address);
+    if (rc == 0)
+        rc = uv_listen(&s->listener.stream, 512, on_connection);
+    if (rc == 0)
+        return 0;
+    if (rc == UV_EACCES && s->is_unix) /* libuv reports ENOENT as EACCES here */
+        return err_set(err, ERR_CONFIG, "%s: cannot create the socket; choose a directory that exists and is writable",
+                       address);
+    return err_set(err, ERR_CONFIG, "%s: %s", address, rc == UV_EADDRINUSE ? ADDRESS_IN_USE : uv_strerror(rc));
+}
+
+int http_server_start(uv_loop_t *loop, const char *address, const struct http_handlers *handlers,
+                      struct http_server **ret, struct err *err)
+{
+    struct http_server *s = calloc(1, sizeof(*s));
+    if (s == NULL)
+        return err_set(err, ERR_NOMEM, "out of memory");
+    s->is_unix = address[0] == '/';
+    s->handlers = *handlers;
+    add_handle(s, loop, &s->listener, s);
+    int rc = listen_on(s, address, err);
+    if (rc == 0)
+        *ret = s;
+    else
+        http_server_stop(s);
+    return rc;
+}
+
+static void on_listener_closed(uv_handle_t *handle)
+{
+    remove_handle(handle->data);
+}
+
+void http_server_stop(struct http_server *s)
+{
+    s->is_accept_pending = false;
+    for (size_t i = 0; i < HTTP_CLIENTS_MAX; i++)
+        close_client(&s->clients[i]);
+    uv_close(&s->listener.handle, on_listener_closed); /* this also removes a unix socket */
+}
