@@ -26,7 +26,7 @@ def described() -> str:
     commit = subprocess.run(["git", "-c", f"safe.directory={TOP}", "-C", TOP, "rev-parse", "--short", "HEAD"], capture_output=True,
                             text=True, check=False).stdout.strip()
     return (f"{time.strftime('%Y-%m-%d', time.gmtime())}, commit {commit or 'unknown'}, "
-            f"{os.cpu_count()} processors ({model[1] if model else os.uname().machine}), {memory_gib:.0f} GiB")
+            f"{os.cpu_count()} CPUs ({model[1] if model else os.uname().machine}), {memory_gib:.0f} GiB")
 
 
 def prctl(option: int, value: int) -> None:
@@ -81,5 +81,5 @@ def disturbance(before: Reading, after: Reading) -> dict[str, float]:
 
 def noise(shares: dict[str, float]) -> list[str]:
     """-> in words, what of a disturbance was too much"""
-    return [f"{words} {shares[key]:.0%} of the processors' time" for key, most, words in
+    return [f"{words} {shares[key]:.0%} of the CPU time" for key, most, words in
             (("steal", STEAL_MAX, "the host withheld"), ("others", OTHERS_MAX, "other processes took")) if shares[key] > most]

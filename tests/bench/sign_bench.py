@@ -4,7 +4,7 @@ import statistics
 import sys
 import time
 
-import keyed
+import token_keys
 
 
 def measure(w, library, rounds):
@@ -14,7 +14,7 @@ def measure(w, library, rounds):
     w.name("secret")
     assert w.seal("secret", "--in", "-", stdin=b"a secret").code == 0
     jwe = w.sh("""enfilade decrypt mail --jwk >jwk; echo a | jose jwe enc -c -k jwk -i '{"protected": {"enc": "A256GCM"}}' -I-""").out.encode()
-    asks = {"unseal": (b"secret",), "sign": (b"tls", *keyed.counted(bytes(32))), "decrypt": (b"mail", *keyed.counted(jwe))}
+    asks = {"unseal": (b"secret",), "sign": (b"tls", *token_keys.counted(bytes(32))), "decrypt": (b"mail", *token_keys.counted(jwe))}
     times = {kind: [] for kind in asks}
     with w.library(library) as ask:
         for _ in range(rounds):
@@ -28,7 +28,7 @@ def measure(w, library, rounds):
 
 
 if __name__ == "__main__":
-    network = keyed.Keyed()
+    network = token_keys.Keyed()
     try:
         measure(network, sys.argv[1], int(sys.argv[2]) if len(sys.argv) > 2 else 50)
     finally:

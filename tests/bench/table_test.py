@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# table_test: medians, verdicts, noise and failures of the table, from made-up subjects; and the clocks that subjects measure with.
+# table_test: checks the table's medians, noise and failures with made-up subjects, and the clocks that the subjects use.
 import json
 import os
 import pathlib
@@ -11,9 +11,9 @@ import unittest
 import xml.etree.ElementTree
 
 import curves
+import formatting
 import machine
 import measure
-import page
 import report
 import table
 
@@ -35,8 +35,8 @@ def result(*lines, subject="envelopes", **more):
     return {"subject": subject, "form": "long", "rounds": 5, "lines": lines, "failure": None, "steal": 0, "others": 0, "machine": "m", **more}
 
 
-def judged(*lines, **more):
-    return table.judge({"envelopes": result(*lines, **more)})
+def table_of(*lines, **more):
+    return table.build({"envelopes": result(*lines, **more)})
 
 
 class Folder(unittest.TestCase):
@@ -47,31 +47,17 @@ class Folder(unittest.TestCase):
 
 class Arithmetic(unittest.TestCase):
     def test_each_round_is_divided_by_its_own_peer(self):
-        row = judged(figure([2, 30, 8], [1, 10, 16])).rows[0]
+        row = table_of(figure([2, 30, 8], [1, 10, 16])).rows[0]
         self.assertEqual((row.measured, row.value, row.peer_value), (2, 8, 10))
-        self.assertEqual(report.cells(row)[2], "2 (8 / 10 ms)")
+        self.assertEqual(report.cells(row)[1:5], ["8 ms", "", "10 ms", "2"])
 
-    def test_verdicts_and_exit_codes(self):
-        for value, bounds, words, code in [
-                (3, dict(must=5, goal=3), "meets goal", 0), (3.01, dict(must=5, goal=3), "meets must", 0), (5, dict(must=5), "meets must", 0),
-                (5.01, dict(must=5, goal=3), "misses must", 3), (4, dict(goal=3), "misses goal", 0), (4, {}, "", 0),
-                (1, dict(must=0), "misses must", 3), (0, dict(must=0), "meets must", 0),
-                (0.9, dict(must=0.9, goal=1, at_least=True), "meets must", 0), (0.8, dict(must=0.9, at_least=True), "misses must", 3)]:
-            with self.subTest(value=value, **bounds):
-                got = judged(figure([value] * 5, **bounds))
-                self.assertEqual((got.rows[0].verdict, got.exit_code()), (words, code))
-        self.assertEqual(judged(figure([9], must=5), form="small").exit_code(), 0)
-
-    def test_noise_is_named_and_is_no_verdict(self):
-        self.assertEqual(judged(figure([10, 1, 11, 90, 10]), steal=0.05, others=0.1).noise, [])
-        for values, more, words in [([10, 7, 11, 13, 6], {}, "f: its rounds lie 40% apart"), ([10] * 5, dict(steal=0.06), "withheld 6%"),
-                                    ([10] * 5, dict(others=0.3), "other processes took 30%"), ([0, 0, 0, 3, 3], {}, "100% apart")]:
-            for must in (min(values), max(values) - 1):
-                got = judged(figure(values, must=must), **more)
-                self.assertEqual(got.exit_code(), table.NOISY)
-                self.assertIn(words, report.notes(got)[-1])
-        self.assertEqual(judged(figure([1, 9], must=5), figure([9], must=5)).exit_code(), table.MISSED)
-        self.assertEqual([judged(figure([1, 9], must=must)).exit_code() for must in (0, 9)], [table.MISSED, table.MET], "all rounds agree")
+    def test_noise_is_named_and_is_no_failure(self):
+        self.assertEqual(table_of(figure([10, 1, 11, 90, 10]), steal=0.05, others=0.1).noise, [])
+        for values, more, words in [([10, 7, 11, 13, 6], {}, "f: its rounds differ by 40%"), ([10] * 5, dict(steal=0.06), "withheld 6%"),
+                                    ([10] * 5, dict(others=0.3), "other processes took 30%"), ([0, 0, 0, 3, 3], {}, "by 100%")]:
+            got = table_of(figure(values), **more)
+            self.assertEqual((got.exit_code(), report.cells(got.rows[0])[-1]), (0, "noisy"))
+            self.assertIn(words, report.notes(got)[-1])
 
     def test_our_own_load_is_no_noise(self):
         self.assertEqual(machine.disturbance(machine.Reading(100, 10, 1, 5), machine.Reading(300, 190, 11, 165)), {"steal": 0.05, "others": 0.1})
@@ -79,49 +65,36 @@ class Arithmetic(unittest.TestCase):
     def test_the_first_rows_stand_first_and_none_may_lack(self):
         names = [name for name, whose in table.FIRST.items() if whose == "opens"]
         lines = [figure([1], name=name) for name in names]
-        got = table.judge({"envelopes": result(figure([1])), "opens": result(*reversed(lines), subject="opens")})
+        got = table.build({"envelopes": result(figure([1])), "opens": result(*reversed(lines), subject="opens")})
         self.assertEqual(([row.figure for row in got.rows], got.failures), ([*names, "f"], []))
-        got = table.judge({"opens": result(*lines[1:], subject="opens")})
+        got = table.build({"opens": result(*lines[1:], subject="opens")})
         self.assertEqual(got.failures, [{"subject": "opens", "why": f"it did not give {names[0]}"}])
 
     def test_failures_have_a_row(self):
         mixed = json.dumps({**json.loads(figure([1])), "rounds": [{"value": 1, "peer": 1}, {"value": 1}]})
         wrong = ["words", "7", "[]", "{}", figure([]), figure([1], [0]), figure(["1"]), figure([float("nan")]), mixed, curve(name="../x")]
-        for got in [judged(), table.judge({"envelopes": None}), judged(figure([1]), failure="why"), *(judged(figure([1]), one) for one in wrong)]:
-            self.assertEqual((got.exit_code(), report.grid(got)[-1][::5]), (table.FAILED, ["subject envelopes", "FAILED"]))
+        for got in [table_of(), table.build({"envelopes": None}), table_of(figure([1]), failure="why"), *(table_of(figure([1]), one) for one in wrong)]:
+            self.assertEqual((got.exit_code(), report.grid(got)[-1][::5]), (1, ["subject envelopes", "FAILED"]))
 
     def test_numbers_are_short(self):
-        self.assertEqual([page.short(n) for n in (0, 0.04561, 0.05, 1.15, 10, 99.97, 123456.7, -2.5)],
+        self.assertEqual([formatting.short(n) for n in (0, 0.04561, 0.05, 1.15, 10, 99.97, 123456.7, -2.5)],
                          ["0", "0.0456", "0.05", "1.15", "10", "100", "123,457", "-2.5"])
 
 
 class Output(Folder):
     def test_kept_results_are_shown_again(self):
-        (self.dir / "envelopes.json").write_text(json.dumps(result(figure([6] * 5, [1] * 5, must=5))))
+        (self.dir / "envelopes.json").write_text(json.dumps(result(figure([6] * 5, [1] * 5))))
         command = [HERE / "run", "--kept", "--results", self.dir, "--only", "envelopes"]
         env = {key: value for key, value in os.environ.items() if key != "SUDO_USER"}  # the folder is ours alone
         done = subprocess.run([*command, "--json"], capture_output=True, check=False, env=env)
-        self.assertEqual((done.returncode, json.loads(done.stdout)["rows"][0]["measured"]), (3, 6))
-        for words in (["--only", "x"], ["--form", "x"], ["--rounds", "0"], ["--manual"], ["--bin"], ["x"]):
+        self.assertEqual((done.returncode, json.loads(done.stdout)["rows"][0]["measured"]), (0, 6))
+        for words in (["--only", "x"], ["--form", "x"], ["--rounds", "0"], ["--bin"], ["x"]):
             self.assertEqual(subprocess.run([*command, *words], capture_output=True, check=False).returncode, 2, words)
-
-    def test_the_manual_takes_only_whole_and_long_measurements(self):
-        file = pathlib.Path(shutil.copy(page.PAGE, self.dir))
-        for more in (dict(form="normal"), dict(rounds=4), dict(failure="why")):
-            with self.assertRaisesRegex(ValueError, "--only envelopes"):
-                report.into_manual(judged(figure([1]), **more), [], file)
-        self.assertEqual(file.read_text(), page.PAGE.read_text())
-        (self.dir / "devices.svg").write_text("picture")
-        for name in ("former", "a|b"):
-            report.into_manual(judged(figure([1], name=name, must=2)), [self.dir / "devices.svg"], file)
-        self.assertIn("| the a\\|b |  | 1 ms | 2 ms |  | meets must |\n", file.read_text())
-        self.assertNotIn("the former", file.read_text())
-        self.assertEqual((self.dir / "curves/devices.svg").read_text(), "picture")
 
     @unittest.skipUnless(shutil.which("gnuplot"), "gnuplot comes with tests/bench/run")
     def test_labels_are_drawn_as_they_are(self):
         odd = "a node's `echo x` <µs> p_99 @x"
-        files = curves.draw(judged(curve(odd), curve("disk", "MiB")).curves, self.dir)
+        files = curves.draw(table_of(curve(odd), curve("disk", "MiB")).curves, self.dir)
         self.assertLessEqual({odd, "disk", "ms", "MiB"}, {text.strip() for text in xml.etree.ElementTree.parse(files[0]).getroot().itertext()})
 
 

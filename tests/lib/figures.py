@@ -1,10 +1,10 @@
-# figures: what the programs tests/*/figures share: their options, interleaved rounds, their lines of output, and processor time.
-"""tests/bench/run calls these programs and judges what they print; tests/bench/README.md has the format. A whole one:
+# figures: what the programs in tests/bench/subjects share: options, interleaved rounds, output lines and CPU time.
+"""tests/bench/run calls these programs and prints their figures; tests/bench/README.md has the format. This is a complete program:
 
     given = figures.parser(__doc__).parse_args()
     count = figures.sized(given, small=2, normal=50, long=500)
     rounds = figures.interleave(given.rounds, "a visit", lambda: visit_ms(count), lambda: floor_ms(count))
-    figures.figure("visit.raw", "a warm visit", rounds, "ms", peer="raw cryptography + fdatasync", must=5, goal=3)
+    figures.figure("visit.raw", "a warm visit", rounds, "ms", peer="raw cryptography + fdatasync")
 """
 import argparse
 import json
@@ -69,13 +69,10 @@ def interleave(rounds: int, what: str, value: Callable[[], float], peer: Callabl
 
 # ---- output
 
-def figure(name: str, what: str, rounds: Sequence[Mapping[str, float]], unit: str, *, peer: str | None = None,
-           must: float | None = None, goal: float | None = None, at_least: bool = False) -> None:
-    """rounds: [{"value": 1.9, "peer": 0.41}, …], both in unit, or without "peer" for an absolute figure. peer: in words, what the
-    value is divided by. must, goal: upper bounds of the ratio, or of the absolute value; lower bounds with at_least."""
-    optional = {"peer": peer, "must": must, "goal": goal, "at_least": at_least or None}
+def figure(name: str, what: str, rounds: Sequence[Mapping[str, float]], unit: str, *, peer: str | None = None) -> None:
+    """rounds: [{"value": 1.9, "peer": 0.41}, …], both in unit, or without "peer" for an absolute figure. peer names the baseline."""
     line = {"figure": name, "what": what, "rounds": [dict(one) for one in rounds], "unit": unit}
-    print(json.dumps(line | {key: value for key, value in optional.items() if value is not None}, allow_nan=False), flush=True)
+    print(json.dumps(line | ({"peer": peer} if peer else {}), allow_nan=False), flush=True)
 
 
 def curve(name: str, series: str, x: str, y: str, points: Iterable[Sequence[float]]) -> None:

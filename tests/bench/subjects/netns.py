@@ -1,6 +1,6 @@
-# networks: networks of any size, each node in a network namespace of its own, and confirmed walks through all of their nodes.
-"""`apart` runs the calling program anew in private namespaces, which end with it. There the first network namespace routes between
-the nodes' (a bridge would overflow the kernel's table of neighbours) and holds the client."""
+# netns: networks of any size with each node in its own network namespace, and confirmed walks through all of their nodes.
+"""`enter` runs the calling program again in private namespaces, which disappear when it exits. There, the first network namespace holds the
+client and routes between the nodes. (A bridge would overflow the kernel's neighbour table.)"""
 import os
 import pathlib
 import re
@@ -16,7 +16,7 @@ import figures
 import load
 import world
 
-INSIDE = "ENFILADE_APART"
+INSIDE = "ENFILADE_IN_NAMESPACES"
 UNSHARE = ["unshare", *([] if os.geteuid() == 0 else ["--map-root-user"]), "--net", "--mount", "--pid", "--mount-proc", "--kill-child"]
 ROUTER = "10.88.0.1"
 GROUP = 7  # nodes of one chain
@@ -24,7 +24,7 @@ WALKS_PER_S = 10
 AT_ONCE = 4  # a machine that is too slow walks more slowly
 
 
-def apart() -> bool:
+def enter() -> bool:
     """Returns inside the namespaces (True), or where none can be made (False). Otherwise exits as the program inside did."""
     if INSIDE in os.environ:
         subprocess.run(["mount", "-t", "tmpfs", "tmpfs", "/run"], check=True)

@@ -1,4 +1,4 @@
-# peers: tang, clevis and nginx as Debian ships them, on loopback, each at its best.
+# tang_and_nginx: runs Debian's tang, clevis and nginx on loopback, with their fastest settings.
 import contextlib
 import json
 import os

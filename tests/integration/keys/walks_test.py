@@ -11,13 +11,13 @@ import ssl
 import subprocess
 import unittest
 
-import keyed
+import token_keys
 from world import LONG_S, TOP, denial_ids, until
 
 MODULE = os.environ["ENFILADE_MODULE"]
 PAGE = (TOP / "deploy/manual/keys.md").read_text()
 STATE = "what only this image may read\n"
-w = keyed.Keyed()
+w = token_keys.Keyed()
 
 
 def succeeds(script):
@@ -160,12 +160,12 @@ class Library(Case):
         succeeds("""openssl pkey -pubin -in mail.pem -outform DER -out mail.der
             jose jwe enc -c -k mail.jwk -i '{"protected": {"enc": "A256GCM"}}' -I /dev/null >empty.jwe""")
         with w.library(os.environ["ENFILADE_LIBRARY"]) as ask:
-            self.assertEqual(ask("decrypt", b"mail", *keyed.counted((w.dir / "message.jwe").read_bytes())), (0, (w.dir / "message").read_bytes()))
-            self.assertEqual(ask("decrypt", b"mail", *keyed.counted((w.dir / "empty.jwe").read_bytes())), (0, b""))
+            self.assertEqual(ask("decrypt", b"mail", *token_keys.counted((w.dir / "message.jwe").read_bytes())), (0, (w.dir / "message").read_bytes()))
+            self.assertEqual(ask("decrypt", b"mail", *token_keys.counted((w.dir / "empty.jwe").read_bytes())), (0, b""))
             for request in (ask("public_key", b"mail", 2), ask("unseal", b"mail")):
                 self.assertEqual(request, (0, (w.dir / "mail.der").read_bytes()))
             self.assertEqual(ask("public_key", b"mail", 1), (usage, None))
-            self.assertEqual(ask("sign", b"tls", *keyed.counted(bytes(31))), (usage, None))
+            self.assertEqual(ask("sign", b"tls", *token_keys.counted(bytes(31))), (usage, None))
 
 
 class Module(Case):
@@ -246,17 +246,17 @@ class Self(Case):
         self.sealed("anybody")
         self.sealed("more", "--self", "--pcr", "9")
         self.opens("more")
-        w.tool("deploy/examples/tpm", "measure", w.dir / "tpm", 9, keyed.STEP.hex())
+        w.tool("deploy/examples/tpm", "measure", w.dir / "tpm", 9, token_keys.STEP.hex())
         self.is_shut("more", "pcrs.sha256.9")
         self.assertEqual(w.run("open", "state").out, STATE)
         w.boot(steps=1)
         self.opens("anybody")
-        self.is_shut("state", f"pinned to another measurement: pcrs.sha256.14 = {keyed.PCR14[1].hex()}")
+        self.is_shut("state", f"pinned to another measurement: pcrs.sha256.14 = {token_keys.PCR14[1].hex()}")
 
     def test_a_tee_with_another_measurement_that_the_policy_allows(self):
         w.add_tee()
         self.sealed("any-tee")
-        self.assertIn(keyed.IMAGES[0], self.sealed("tee", "--self", config="snp0"))
+        self.assertIn(token_keys.IMAGES[0], self.sealed("tee", "--self", config="snp0"))
         self.opens("tee", "snp0")
         self.opens("any-tee", "snp1")
         self.is_shut("tee", "pinned to another measurement: measurement", "snp1")
@@ -265,9 +265,9 @@ class Self(Case):
 
     def test_the_owner_cannot_take_the_pin_off(self):
         self.addCleanup(w.boot)
-        pin = rf"    pin:\n      - .*{keyed.PCR14[0].hex()}}}\n"
+        pin = rf"    pin:\n      - .*{token_keys.PCR14[0].hex()}}}\n"
         texts = {"bare": re.sub(pin, "", self.sealed("bare", "--self")),
-                 "other": self.sealed("other", "--self").replace(keyed.PCR14[0].hex() + "}", keyed.PCR14[1].hex() + "}")}
+                 "other": self.sealed("other", "--self").replace(token_keys.PCR14[0].hex() + "}", token_keys.PCR14[1].hex() + "}")}
         w.boot(steps=1)
         for name, text in texts.items():
             self.assertNotEqual(text, w.envelope(name).read_text())
@@ -293,8 +293,8 @@ class Self(Case):
         self.is_shut("kept", "pinned to another measurement")
 
     def test_a_policy_that_can_do_without_a_measurement(self):
-        self.addCleanup(w.put_in_force, keyed.GATE)
-        w.put_in_force(f"{{any: [{keyed.TPM}, {{device: enrolled}}]}}")
+        self.addCleanup(w.put_in_force, token_keys.GATE)
+        w.put_in_force(f"{{any: [{token_keys.TPM}, {{device: enrolled}}]}}")
         self.fails(w.enfilade("open", "state"), 3, "lets it be passed without one")
         self.fails(w.seal("state", "--in", w.policy, "--self"), 3, "can be passed without a measurement")
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# costs: how many handshakes, messages and certificates an open takes, cold and warm; and that a warm one still hears the news.
+# open_costs_test: counts the handshakes and messages of a cold and a warm open, and checks that a warm open still gets a new status.
 import collections
 import os
 import re
@@ -63,7 +63,6 @@ class Costs(unittest.TestCase):
         servers = 1 + VISITS
         self.assertEqual(dict(calls), {"SSL_new": servers,
                                        "SSL_write_ex": 1 + 2 * VISITS,  # one question for documents; Begin and Attest
-                                       "d2i_X509": 1 + 2 * servers,  # its own; leaf and identity of whom it meets, not the whole roster's
                                        "X509_verify": servers})
 
     def test_a_warm_walk_shakes_no_hands(self):

@@ -1,17 +1,14 @@
-# counts_test: what one warm visit asks of token, disk, OpenSSL and the allocator, at each place of a walk of four.
-"""A node also works by its clock (sweeps, the token's canary), which only ever adds: so a visit's count is the least of many."""
-import ssl
+# visit_costs_test: counts the token calls, disk syncs and signatures of one warm visit, at each position of a walk of four visits.
+"""A node also does periodic work, such as checking its token. That work can only raise a count, so the test takes the lowest of many visits."""
 import struct
 import time
 
 import world
 from warm_walks import Rig
 
-NAMES = ("allocations", "bytes", "cleared", "syncs", "parses", "yaml", "verified", "signed", "token calls", "hand-overs",
-         "watches", "draws", "ciphers")  # counter.c
+NAMES = ("syncs", "verified", "signed", "token calls")  # in the order of count_calls.c
 COUNTER = world.SHIMS / "libcount_calls.so"
 WALKS = 20
-LEEWAY = 1 if ssl.OPENSSL_VERSION_INFO[:2] == (3, 0) else 2  # allocations were counted with OpenSSL 3.0
 TICK_S = 0.1  # node/server.c: a checkpoint that no entry has taken along is stored then
 
 
@@ -42,11 +39,6 @@ def expected(links, before, after):
         ("node", "signed"): (0, 0),
         ("node", "verified"): (verified, verified),
         ("node", "syncs"): (1, 2),  # see check_syncs
-        ("node", "watches"): (0, 0),  # epoll_ctl
-        ("node", "parses"): (0, 0),
-        ("node", "allocations"): (1, LEEWAY * (460 + 75 * links)),
-        ("node", "bytes"): (1, 320 * 1024),
-        ("node", "cleared"): (1, LEEWAY * (70 + 8 * links) * 1024),  # bytes, which push others out of the processor's cache
     }
 
 

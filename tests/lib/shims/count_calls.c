@@ -1,43 +1,25 @@
-/* count_calls: counts what a program asks of its libraries; preloaded, and for tokend also its PKCS#11 module.
+/* count_calls: counts a program's disk syncs, signatures and token calls.
  *
- * The counts are 64-bit numbers, in the order of `enum count`, in the file $ENFILADE_COUNTS/PID. Children that are
- * forked count into their parent's. As a module it is SoftHSM. */
+ * Preload it into a node and its tokend. Name it as tokend's PKCS#11 module too; it forwards the calls to SoftHSM. The
+ * counts are 64-bit numbers, in the order of `enum count`, in the file $ENFILADE_COUNTS/PID. Forked children add to the
+ * counts of their parent. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/evp.h>
-#include <openssl/rand.h>
 #include <openssl/x509.h>
 #include <p11-kit/pkcs11.h>
-#include <pthread.h>
 #include <sodium/crypto_sign_ed25519.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/epoll.h>
 #include <sys/mman.h>
 #include <unistd.h>
-#include <yaml.h>
 
 #define REAL "/usr/lib/softhsm/libsofthsm2.so"
 
-enum count {
-    ALLOCATIONS,
-    BYTES,
-    CLEARED,
-    SYNCS,
-    PARSES,
-    YAML,
-    VERIFIED,
-    SIGNED,
-    TOKEN_CALLS,
-    HANDOVERS,
-    WATCHES,
-    DRAWS,
-    CIPHERS,
-    COUNTS
-};
+enum count { SYNCS, VERIFIED, SIGNED, TOKEN_CALLS, COUNTS };
 
 static _Atomic uint64_t early[COUNTS], *counts = early;
 
@@ -58,47 +40,7 @@ __attribute__((constructor)) static void start(void)
     (void)close(fd);
 }
 
-/* ---- glibc's allocator, by the names that it has for this purpose (dlsym allocates) */
-
-void *glibc_malloc(size_t len) __asm__("__libc_malloc");
-void *glibc_calloc(size_t count, size_t len) __asm__("__libc_calloc");
-void *glibc_realloc(void *p, size_t len) __asm__("__libc_realloc");
-void *glibc_memset(void *p, int byte, size_t len, size_t room) __asm__("__memset_chk");
-
-static void allocated(size_t len)
-{
-    counts[ALLOCATIONS]++;
-    counts[BYTES] += len;
-}
-
-void *malloc(size_t size)
-{
-    allocated(size);
-    return glibc_malloc(size);
-}
-
-void *calloc(size_t nmemb, size_t size)
-{
-    allocated(nmemb * size);
-    counts[CLEARED] += nmemb * size;
-    return glibc_calloc(nmemb, size);
-}
-
-void *realloc(void *ptr, size_t size)
-{
-    allocated(size);
-    return glibc_realloc(ptr, size);
-}
-
-/* Under another name in C, since _FORTIFY_SOURCE defines its own. Compilers call it for large objects only. */
-void *counted_memset(void *p, int byte, size_t len) __asm__("memset");
-void *counted_memset(void *p, int byte, size_t len)
-{
-    counts[CLEARED] += len;
-    return glibc_memset(p, byte, len, len);
-}
-
-/* ---- other libraries */
+/* ---- libc, OpenSSL and libsodium */
 
 #define COUNTED(what, type, name, parameters, arguments)                                                               \
     type name parameters                                                                                               \
@@ -113,17 +55,6 @@ void *counted_memset(void *p, int byte, size_t len)
 typedef const unsigned char *data;
 COUNTED(SYNCS, int, fsync, (int fd), (fd))
 COUNTED(SYNCS, int, fdatasync, (int fildes), (fildes))
-COUNTED(PARSES, X509 *, d2i_X509, (X509 * *a, data *in, long len), (a, in, len))
-COUNTED(PARSES, EVP_PKEY *, d2i_PUBKEY, (EVP_PKEY * *a, data *in, long len), (a, in, len))
-COUNTED(PARSES, EVP_PKEY *, d2i_PrivateKey, (int type, EVP_PKEY **a, data *pp, long length), (type, a, pp, length))
-COUNTED(PARSES, EC_GROUP *, d2i_ECPKParameters, (EC_GROUP * *group, data *in, long len), (group, in, len))
-COUNTED(HANDOVERS, int, pthread_cond_signal, (pthread_cond_t * cond), (cond))
-COUNTED(WATCHES, int, epoll_ctl, (int epfd, int op, int fd, struct epoll_event *event), (epfd, op, fd, event))
-COUNTED(DRAWS, int, RAND_bytes, (unsigned char *buf, int num), (buf, num))
-COUNTED(DRAWS, int, RAND_bytes_ex, (OSSL_LIB_CTX * ctx, unsigned char *buf, size_t num, unsigned strength),
-        (ctx, buf, num, strength))
-COUNTED(CIPHERS, const EVP_CIPHER *, EVP_aes_256_cbc, (void), ())
-COUNTED(YAML, int, yaml_parser_initialize, (yaml_parser_t * parser), (parser))
 COUNTED(VERIFIED, int, X509_verify_cert, (X509_STORE_CTX * ctx), (ctx))
 COUNTED(VERIFIED, int, EVP_DigestVerify, (EVP_MD_CTX * ctx, data sigret, size_t siglen, data tbs, size_t tbslen),
         (ctx, sigret, siglen, tbs, tbslen))

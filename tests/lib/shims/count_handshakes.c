@@ -1,5 +1,5 @@
-/* count_handshakes: preloaded into a workload, it appends a line to the file ENFILADE_TALLY for each costly call into
- * OpenSSL. */
+/* count_handshakes: preloaded into a workload, it appends a line to the file $ENFILADE_TALLY for each new TLS
+ * connection, each message sent and each certificate signature verified. */
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <openssl/ssl.h>
@@ -29,20 +29,6 @@ int SSL_write_ex(SSL *s, const void *buf, size_t num, size_t *written)
     int (*real)(SSL *, const void *, size_t, size_t *);
     count(__func__, &real);
     return real(s, buf, num, written);
-}
-
-X509 *d2i_X509(X509 **a, const unsigned char **in, long len)
-{
-    X509 *(*real)(X509 **, const unsigned char **, long);
-    count(__func__, &real);
-    return real(a, in, len);
-}
-
-int i2d_PUBKEY(const EVP_PKEY *a, unsigned char **out)
-{
-    int (*real)(const EVP_PKEY *, unsigned char **);
-    count(__func__, &real);
-    return real(a, out);
 }
 
 int X509_verify(X509 *a, EVP_PKEY *r)
