@@ -8,7 +8,7 @@
 #include "node/operator/erase.h"
 #include "node/operator/export.h"
 #include "node/server.h"
-#include "node/store/store_guard.h"
+#include "node/store/store_crash.h"
 #include <ctype.h>
 #include <errno.h>
 #include <limits.h>
@@ -60,7 +60,7 @@ static int load_config(const struct arguments *a, struct node_config **ret, stru
     char store[PATH_MAX];
     TRY(node_config_load(a->config, ret, err));
     (void)snprintf(store, sizeof(store), "%s/store", (*ret)->state);
-    store_guard_install(store);
+    store_crash_install(store);
     return 0;
 }
 

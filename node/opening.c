@@ -65,16 +65,16 @@ static void serves(struct server *s, size_t i)
 }
 
 /* Once for each number of them. */
-static void say_late(struct server *s, const struct buf *late, size_t count)
+static void report_missing_addresses(struct server *s, const struct buf *late, size_t count)
 {
     char text[ERR_TEXT_MAX];
-    if (count != s->late_said && count > 0) {
+    if (count != s->missing_address_count && count > 0) {
         (void)snprintf(text, sizeof(text), "waiting for%.*s (field listen): no interface has this address yet",
                        (int)late->len, (const char *)late->p);
         log_warn("%s", text);
-        saying_state(s, text);
+        state_report_notify(s, text);
     }
-    s->late_said = count;
+    s->missing_address_count = count;
 }
 
 /* On those addresses that are there; the others are tried again with each tick. */
@@ -96,7 +96,7 @@ void opening_listen(struct server *s)
     if (err.code != 0)
         stopping_fail(s, &err);
     else
-        say_late(s, &late, count);
+        report_missing_addresses(s, &late, count);
     buf_done(&late);
 }
 
@@ -154,7 +154,7 @@ static void on_leaf_changed(void *arg, const struct err *err)
 {
     struct server *s = arg;
     if (err != NULL)
-        saying_warn(s, err->text);
+        state_report_warning(s, err->text);
     else if (s->stopping)
         return;
     else if (s->visits.mesh != NULL)
@@ -190,7 +190,7 @@ static void on_log_ready(void *arg, const struct err *err)
     if (s->stopping)
         return;
     if (err != NULL && err->code == ERR_TOKEN) { /* tokend went away meanwhile: that is no reason to give up */
-        saying_warn(s, err->text);
+        state_report_warning(s, err->text);
         s->log_restarting = true;
         node_log_stop(s->node.log, on_log_gone, s);
         return;
@@ -313,7 +313,7 @@ static void on_keys(void *arg, const struct message *reply, const struct err *er
     if (reply == NULL) {
         char text[ERR_TEXT_MAX];
         (void)snprintf(text, sizeof(text), "waiting for tokend at %s: %.300s", s->node.config->socket, err->text);
-        saying_warn(s, text);
+        state_report_warning(s, text);
         return; /* the next tick asks again */
     }
     struct err mine = {.code = 0};
@@ -337,5 +337,5 @@ void opening_keys(struct server *s)
     (void)snprintf(text, sizeof(text),
                    "waiting for tokend at %s: no connection; does enfilade-tokend run, under uid %u?", c->socket,
                    c->token_uid);
-    saying_warn(s, text);
+    state_report_warning(s, text);
 }

@@ -10,7 +10,6 @@
 #include "node/documents/intake.h"
 #include "node/documents/papers.h"
 #include "node/heap.h"
-#include "node/late.h"
 #include "node/operator/control.h"
 #include "node/release/denial.h"
 #include "node/release/quota.h"
@@ -19,6 +18,7 @@
 #include "node/release/visit.h"
 #include "node/replication/mesh.h"
 #include "node/server_inside.h"
+#include "node/startup_wait.h"
 #include "node/store/store_migrate.h"
 #include <errno.h>
 #include <inttypes.h>
@@ -91,7 +91,7 @@ static void on_reload(uv_signal_t *handle, int number)
 /* ---- time */
 
 /* Documents that were not valid yet may be now. */
-static void see_clock_set(struct server *s)
+static void detect_clock_jump(struct server *s)
 {
     const struct clock *c = &s->node.clock;
     int64_t offset_ms = (int64_t)(c->now_ms(c->arg) - c->monotonic_ms(c->arg)), by_ms = offset_ms - s->offset_ms;
@@ -112,26 +112,26 @@ static void watch_clock(struct server *s)
     if (s->opened)
         node_watch(&s->node);
     bool is_wrong = node_now(&s->node, &now_ms, &why) == ERR_CLOCK;
-    if (is_wrong && !s->clock_said)
+    if (is_wrong && !s->is_clock_reported)
         log_error("%s", why.text);
-    else if (!is_wrong && s->clock_said)
+    else if (!is_wrong && s->is_clock_reported)
         log_info("the system clock is believed again");
-    s->clock_said = is_wrong;
+    s->is_clock_reported = is_wrong;
     if (is_wrong)
-        saying_state(s, why.text);
+        state_report_notify(s, why.text);
 }
 
 /* For the service manager: the log says each of it once, when it begins. */
-static void tell_state(struct server *s)
+static void notify_state(struct server *s)
 {
     char words[ERR_TEXT_MAX] = "";
     notify_alive();
-    if (s->clock_said || s->refusal.code != 0)
+    if (s->is_clock_reported || s->refusal.code != 0)
         return;
     if (!s->listening && s->visits.mesh != NULL)
         mesh_words(s->visits.mesh, words);
     if (s->listening || words[0] != '\0')
-        saying_state(s, s->listening ? s->serving : words);
+        state_report_notify(s, s->listening ? s->serving : words);
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -139,9 +139,9 @@ static void on_tick(uv_timer_t *timer)
     struct server *s = timer->data;
     if (++s->ticks % TICKS_PER_TRIM == 0)
         heap_trim();
-    see_clock_set(s);
+    detect_clock_jump(s);
     watch_clock(s);
-    tell_state(s);
+    notify_state(s);
     if (s->node.config->hsm && !s->log_started && !s->asking_keys)
         opening_keys(s);
     if (s->leaf != NULL)
@@ -159,7 +159,7 @@ static void on_tick(uv_timer_t *timer)
     updater_tick(s->updater, s->leaf);
     collateral_poll_tick(s->collateral_poll, s->leaf);
     if (s->ticks % TICKS_PER_MINUTE == 0)
-        session_say_unsaid(&s->host);
+        session_log_suppressed(&s->host);
     if (s->node.log == NULL)
         return;
     if (s->opened) /* before that the store thread may be loading for long */
@@ -169,10 +169,10 @@ static void on_tick(uv_timer_t *timer)
         subscriber_tick_all(s->visits.board);
         approval_state_tick(s->visits.board);
     }
-    session_disk(&s->host, sweep_is_hung(&s->sweep));
+    session_set_disk_hung(&s->host, sweep_is_hung(&s->sweep));
     if (s->node.config->metrics_listen != NULL)
         token_monitor_tick(&s->token_monitor);
-    saying_refusal(s);
+    state_report_refusal(s);
     if (s->opened)
         witnessing_tick(&s->witnessing);
     if (s->ticks % TICKS_PER_MINUTE == 0)
@@ -435,11 +435,11 @@ int server_check(const struct node_config *config, struct err *err)
 }
 
 /* False: asked to stop meanwhile. Nothing is open yet. */
-static bool wait_for_late(struct server *s)
+static bool wait_for_files_and_clock(struct server *s)
 {
     struct err what = {.code = 0};
-    while (late_find(s->node.config, s->node.clock.now_ms(s->node.clock.arg), &what)) {
-        saying_warn(s, what.text);
+    while (startup_wait_is_needed(s->node.config, s->node.clock.now_ms(s->node.clock.arg), &what)) {
+        state_report_warning(s, what.text);
         if (signals_wait_for_stop(TICK_MS))
             return false;
     }
@@ -455,7 +455,7 @@ int server_run(const struct node_config *config, struct err *err)
     s->papers.node = s->visits.node = &s->node;
     s->sweep.node = s->token_monitor.node = &s->node;
     s->node.started_ms = s->node.clock.monotonic_ms(s->node.clock.arg);
-    if (!wait_for_late(s)) {
+    if (!wait_for_files_and_clock(s)) {
         free(s);
         return 0;
     }

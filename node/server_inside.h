@@ -42,13 +42,13 @@ struct server {
     uint64_t drain_from_ms;
     int64_t offset_ms; /* wall clock minus monotonic, at the last tick */
     bool asking_keys, log_started, log_restarting, opened, listening, stopping;
-    bool clock_said;              /* that nothing is granted by this clock */
+    bool is_clock_reported;       /* that nothing is granted by this clock */
     struct err err;               /* why it stops; code 0: asked to */
     struct err refusal;           /* why it refuses everybody, as it was said; code 0: it does not */
     char last_wait[ERR_TEXT_MAX]; /* what it said last about waiting, so that it says it once */
     char told[ERR_TEXT_MAX];      /* its state, as the service manager heard it */
     char serving[ERR_TEXT_MAX];   /* the same when all is well; empty: not yet */
-    size_t late_said;             /* so many addresses do not exist yet */
+    size_t missing_address_count; /* so many addresses do not exist yet */
     struct expiry_monitor expiry_monitor;
     struct closed_secrets_scan closed;
     struct envelope_scanner envelope_scanner;
@@ -59,10 +59,12 @@ struct server {
 };
 
 void stopping_begin(struct server *s);
-void stopping_fail(struct server *s, const struct err *err); /* the node ends with this error */
-void saying_warn(struct server *s, const char *text);        /* a warning, unless it was the last one */
-void saying_refusal(struct server *s); /* whether it refuses everybody, when that or its reason has changed; role hsm */
-void saying_state(struct server *s, const char *text); /* its state, to the service manager, when it is another */
+void stopping_fail(struct server *s, const struct err *err);   /* the node ends with this error */
+void state_report_warning(struct server *s, const char *text); /* a warning, unless it was the last one */
+void state_report_refusal(
+    struct server *s); /* whether it refuses everybody, when that or its reason has changed; role hsm */
+void state_report_notify(struct server *s,
+                         const char *text); /* its state, to the service manager, when it is another */
 
 /* Asks tokend for its public keys and goes on by itself. Role hsm; again after tokend was away. */
 void opening_keys(struct server *s);

@@ -10,8 +10,8 @@ _Static_assert(FACTOR_LEAVES_MAX <= 64, "a stage's leaves are the bits of a uint
 
 struct basis { /* on which a stage was passed */
     uint64_t stage, issued_ms;
-    uint64_t met;               /* a bit for each leaf, in the policy's order */
-    uint64_t approved_until_ms; /* 0: nobody approved */
+    uint64_t met;                       /* a bit for each leaf, in the policy's order */
+    uint64_t visit_approvals_expiry_ms; /* 0: nobody approved */
 };
 
 static uint64_t least(uint64_t a, uint64_t b)
@@ -83,9 +83,9 @@ static uint64_t window_end(const struct link_expiry_walk *w, const struct basis 
 static uint64_t approvals_end(const struct link_expiry_walk *w, const struct basis *b)
 {
     const struct approvals_terms *terms = approvals_in(&stage_of(w, b->stage)->factors);
-    if (terms == NULL || b->approved_until_ms == 0)
+    if (terms == NULL || b->visit_approvals_expiry_ms == 0)
         return UINT64_MAX;
-    return least(b->approved_until_ms, b->issued_ms + terms->within_ms + CLOCK_SKEW_MS);
+    return least(b->visit_approvals_expiry_ms, b->issued_ms + terms->within_ms + CLOCK_SKEW_MS);
 }
 
 uint64_t link_expiry_allowance(const struct link_expiry_walk *w, uint64_t stage)
@@ -104,9 +104,9 @@ static uint64_t with_allowance(const struct link_expiry_walk *w, uint64_t stage,
 }
 
 uint64_t link_expiry_time(const struct link_expiry_walk *w, uint64_t stage, const struct appraise_verdict *verdict,
-                          uint64_t issued_ms, uint64_t approved_until_ms)
+                          uint64_t issued_ms, uint64_t visit_approvals_expiry_ms)
 {
-    struct basis b = {.stage = stage, .issued_ms = issued_ms, .approved_until_ms = approved_until_ms};
+    struct basis b = {.stage = stage, .issued_ms = issued_ms, .visit_approvals_expiry_ms = visit_approvals_expiry_ms};
     for (size_t i = 0; i < verdict->count; i++)
         b.met |= (uint64_t)verdict->leaf[i].met << i;
     return with_allowance(w, stage, least(window_end(w, &b), approvals_end(w, &b)));
@@ -156,7 +156,7 @@ static int check_parsed(const struct link_expiry_walk *w, const struct msg_link_
     const struct basis b = {.stage = body->stage,
                             .issued_ms = least(body->issued_ms, w->chain->expires_ms),
                             .met = leaves_named(&stage->factors, body),
-                            .approved_until_ms = entry->approvers.count > 0 ? UINT64_MAX : 0};
+                            .visit_approvals_expiry_ms = entry->approvers.count > 0 ? UINT64_MAX : 0};
     char when[CLOCK_TEXT_LEN + 1];
     TRY(check_approvers(w, stage->name, entry, err));
     uint64_t by_window_ms = with_allowance(w, b.stage, window_end(w, &b));

@@ -14,10 +14,10 @@ struct link_expiry_walk { /* chain_check has passed */
     const struct document *status; /* NULL: revocations are not checked */
 };
 
-/* For the issuer: the link's not_after_ms. stage: from 1. approved_until_ms: when the first of the approvals that were
- * used expires; 0: none was. */
+/* For the issuer: the link's not_after_ms. stage: from 1. visit_approvals_expiry_ms: when the first of the approvals
+ * that were used expires; 0: none was. */
 uint64_t link_expiry_time(const struct link_expiry_walk *w, uint64_t stage, const struct appraise_verdict *verdict,
-                          uint64_t issued_ms, uint64_t approved_until_ms);
+                          uint64_t issued_ms, uint64_t visit_approvals_expiry_ms);
 /* The time that stages after this one may spend waiting for people. */
 uint64_t link_expiry_allowance(const struct link_expiry_walk *w, uint64_t stage);
 bool link_expiry_is_limited(const struct link_expiry_walk *w, uint64_t stage); /* may its links end before the chain? */

@@ -246,7 +246,7 @@ static int read_witnesses(const char *path, const struct raw *raw, struct node_c
     c->witnesses = calloc(raw->witnesses_count + 1, sizeof(*c->witnesses));
     for (size_t i = 0; c->witnesses != NULL && i < raw->witnesses_count; i++) {
         const struct raw_witness *w = &raw->witnesses[i];
-        TRY(witnesses_read_peer(w->key, w->url, c->witnesses, i, err));
+        TRY(witness_config_read_peer(w->key, w->url, c->witnesses, i, err));
         c->witnesses[c->witness_count++].ca = resolve(path, w->ca);
         if (w->ca != NULL && c->witnesses[i].ca == NULL)
             return err_set(err, ERR_NOMEM, "out of memory");
@@ -277,7 +277,7 @@ static int read_witness_door(const char *path, const struct raw *raw, struct nod
                        SOCKET_PATH_MAX, c->witness_listen);
     for (; c->witness_log_count < raw->witness_logs_count; c->witness_log_count++) {
         const struct raw_log *l = &raw->witness_logs[c->witness_log_count];
-        TRY(witnesses_read_log(l->key, l->origin, c->network, c->witness_logs, c->witness_log_count, err));
+        TRY(witness_config_read_log(l->key, l->origin, c->network, c->witness_logs, c->witness_log_count, err));
     }
     return 0;
 }

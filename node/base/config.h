@@ -6,7 +6,7 @@
 #include "common/base/yaml.h"
 #include "common/crypto/hash.h"
 #include "common/factors/network.h"
-#include "node/base/witnesses.h"
+#include "node/base/witness_config.h"
 
 #define NODE_LISTEN_MAX 8
 

@@ -23,7 +23,7 @@ static uint64_t passed_ms(const struct node *n)
 }
 
 /* A log's times never fall: what a clock that was ahead has written binds its node until then. */
-static int say_behind(const struct node *n, uint64_t newest_ms, struct err *err)
+static int clock_behind_error(const struct node *n, uint64_t newest_ms, struct err *err)
 {
     char when[CLOCK_TEXT_LEN + 1];
     clock_text(newest_ms, when);
@@ -43,7 +43,7 @@ static int read_clock(const struct node *n, uint64_t floor, uint64_t *ret_ms, st
     if (shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE) == NULL)
         return err_set(err, ERR_STATUS, "this node has no status document yet");
     if (now + CLOCK_SKEW_MS < floor && !mutant("CLOCK_FLOOR"))
-        return say_behind(n, floor, err);
+        return clock_behind_error(n, floor, err);
     if (llabs(moved) > CLOCK_SKEW_MS && !mutant("CLOCK_MOVED"))
         return err_set(err, ERR_CLOCK,
                        "the system clock was set %s by %lld s: nothing is granted until it is back, or has held for %u "

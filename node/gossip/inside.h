@@ -4,7 +4,7 @@
  *
  *   table.c    names, rosters, committees, the overlay; shared between cores of one process
  *   batch.c    what was decided, until the owner takes it
- *   state.c    finds authors, edges, roles; when to look again
+ *   lookup.c    finds authors, edges, roles; when to look again
  *   call.c     peers and what is under way to them; back-off
  *   fork.c     heads that do not fit: SEARCH, frozen authors, the flood
  *   round.c    the own log's rounds; segments pushed to its mirrors
@@ -179,7 +179,7 @@ struct gossip {
     int batch_error; /* why an action was lost; it stays */
 };
 
-/* ---- state.c */
+/* ---- lookup.c */
 uint32_t to_node(const struct gossip *g, uint32_t index); /* the core's number of what has this index in the registry */
 unsigned roles_of(const struct gossip *g, uint32_t node);
 bool is_author(const struct gossip *g, uint32_t node);      /* by the roster; or this node */

@@ -115,7 +115,7 @@ static bool submit(struct node_log *l, bool prepares, bool saves)
     }
     if (buf_ok(&j->note) && worker_submit(l->store_thread, &j->worker) == 0) {
         l->head_unsaved = l->head_unsaved && !saves;
-        l->ride_at_ms = saves ? log_monotonic(l) + LOG_KEEP_MS : l->ride_at_ms;
+        l->next_group_save_ms = saves ? log_monotonic(l) + LOG_KEEP_MS : l->next_group_save_ms;
         return true;
     }
     j->in_flight = false;
@@ -152,7 +152,7 @@ static bool queue_waits(const struct node_log *l)
     if (item == NULL || l->on_signed == NULL || l->state != LOG_OPEN || !(l->is_held || l->asking) ||
         l->queue.count >= PREPARE_AHEAD_MAX || log_monotonic(l) - item->since_ms >= LOG_PATIENCE_MS)
         return false;
-    while (item != NULL && item->a->is_patient && !item->receipt_only)
+    while (item != NULL && item->a->may_wait_for_round && !item->receipt_only)
         item = item->next;
     return item == NULL;
 }
@@ -180,7 +180,7 @@ void log_step(struct node_log *l)
                                     : has_queue && l->asking && l->queue.count + l->waiting.count <= PREPARE_AHEAD_MAX;
     bool tells = l->on_head != NULL && (l->on_signed == NULL || l->closed) && l->state == LOG_OPEN &&
                  log_monotonic(l) >= l->save_at_ms;
-    bool rides = group_has_writes(&l->queue) && (l->on_signed == NULL || log_monotonic(l) >= l->ride_at_ms);
+    bool rides = group_has_writes(&l->queue) && (l->on_signed == NULL || log_monotonic(l) >= l->next_group_save_ms);
     bool saves = l->head_unsaved && (rides || tells);
     if (has_queue || prepares || saves)
         (void)submit(l, prepares, saves); /* when full, node_log_tick tries again */

@@ -59,7 +59,7 @@ struct log_append {
     int (*with)(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms, struct err *err);
     /* err NULL: entry_bytes and receipt are set (valid during the call). */
     void (*done)(struct log_append *a, const struct err *err);
-    bool is_patient; /* it gains nothing by being signed before the mirrors can take it: see node_log_hold */
+    bool may_wait_for_round; /* it gains nothing by being signed before the mirrors can take it: see node_log_hold */
     struct bytes entry_bytes, receipt;
     uint64_t entry_index;
     void *arg;
@@ -93,7 +93,7 @@ struct node_log_settings {
     void *stamp_arg;
     bool closed;
 };
-/* Recomputes the log's tail (doubt.h; ERR_INTEGRITY names the index), signs what is unsigned (ERR_TOKEN when that
+/* Recomputes the log's tail (lazy_verify.h; ERR_INTEGRITY names the index), signs what is unsigned (ERR_TOKEN when that
  * takes longer than LOG_SIGN_WAIT_MS). ready on the loop, with err when the log cannot be used (at once when it breaks
  * or is halted meanwhile); node_log_stop frees it then too. The names, the key and the store are copied or borrowed
  * until `stopped`. */

@@ -25,7 +25,7 @@ static int write_bytes(struct node_log *l, struct item *item, struct store_txn *
 }
 
 /* In a transaction of its own: a refused append leaves nothing behind. */
-static int write_apart(struct node_log *l, struct item *item, struct store_txn *group, uint64_t time_ms)
+static int write_isolated(struct node_log *l, struct item *item, struct store_txn *group, uint64_t time_ms)
 {
     struct store_txn *txn = NULL;
     struct merkle_range before = l->tree.range;
@@ -42,8 +42,8 @@ static int write_apart(struct node_log *l, struct item *item, struct store_txn *
 
 struct attempt {
     uint64_t time_ms;
-    bool is_apart;   /* each append has a transaction of its own within the group's */
-    bool is_spoiled; /* otherwise: one was refused, and may have left something behind */
+    bool is_isolated; /* each append has a transaction of its own within the group's */
+    bool needs_retry; /* otherwise: one was refused, and may have left something behind */
     size_t written;
 };
 
@@ -53,11 +53,11 @@ static int write_all(struct node_log *l, struct store_txn *txn, struct attempt *
     struct log_job *j = &l->job;
     if (j->save)
         TRY(tree_put_checkpoint(txn, j->head.size, buf_view(&j->note), err));
-    for (struct item *item = j->group.first; item != NULL && !a->is_spoiled; item = item->next) {
+    for (struct item *item = j->group.first; item != NULL && !a->needs_retry; item = item->next) {
         if (item->receipt_only || item->state == ITEM_FAILED)
             continue;
         item->entry.len = 0;
-        int rc = a->is_apart ? write_apart(l, item, txn, a->time_ms) : write_bytes(l, item, txn, a->time_ms);
+        int rc = a->is_isolated ? write_isolated(l, item, txn, a->time_ms) : write_bytes(l, item, txn, a->time_ms);
         if (rc == 0) {
             item->state = ITEM_WRITTEN;
             a->written++;
@@ -69,7 +69,7 @@ static int write_all(struct node_log *l, struct store_txn *txn, struct attempt *
             *err = item->err;
             return ERR_STORAGE;
         }
-        a->is_spoiled = !a->is_apart;
+        a->needs_retry = !a->is_isolated;
     }
     return 0;
 }
@@ -81,11 +81,11 @@ static int attempt_group(struct node_log *l, struct attempt *a, struct err *err)
     struct merkle_range before = l->tree.range;
     TRY(store_begin(l->store, true, &txn, err));
     int rc = write_all(l, txn, a, err);
-    if (rc == 0 && !a->is_spoiled && (a->written > 0 || l->job.save))
+    if (rc == 0 && !a->needs_retry && (a->written > 0 || l->job.save))
         rc = store_commit(txn, err);
     else
         store_abort(txn);
-    if (rc != 0 || a->is_spoiled)
+    if (rc != 0 || a->needs_retry)
         l->tree.range = before;
     else if (a->written > 0)
         l->tree.last_ms = a->time_ms;
@@ -99,9 +99,9 @@ static int attempt_group(struct node_log *l, struct attempt *a, struct err *err)
 static int write_group(struct node_log *l, struct err *err)
 {
     uint64_t time_ms = l->job.now_ms > l->tree.last_ms ? l->job.now_ms : l->tree.last_ms;
-    struct attempt together = {.time_ms = time_ms}, apart = {.time_ms = time_ms, .is_apart = true};
+    struct attempt together = {.time_ms = time_ms}, apart = {.time_ms = time_ms, .is_isolated = true};
     TRY(attempt_group(l, &together, err));
-    return together.is_spoiled ? attempt_group(l, &apart, err) : 0;
+    return together.needs_retry ? attempt_group(l, &apart, err) : 0;
 }
 
 static int prove(struct store_txn *txn, struct item *item, uint64_t size)

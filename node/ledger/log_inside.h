@@ -86,7 +86,7 @@ struct node_log {
     bool head_unsaved;
     uint64_t signed_ms;             /* when the head was; monotonic */
     uint64_t save_at_ms, told_size; /* not saved before; the last size that on_head heard */
-    uint64_t ride_at_ms;            /* no group takes the head along before */
+    uint64_t next_group_save_ms;    /* no group takes the head along before */
     size_t reads;
 
     void (*on_head)(void *arg, uint64_t size, const uint8_t root[HASH_LEN]);

@@ -199,17 +199,17 @@ static int load_entries(struct load *l)
 
 static int skip_to_tail(struct load *l)
 {
-    uint64_t tail = doubt_tail(l->log.author, l->range.size, l->record.held.size);
+    uint64_t tail = lazy_verify_tail_start(l->log.author, l->range.size, l->record.held.size);
     int rc = held_read_range(&l->log, tail, &l->range, l->err);
     return rc == 0 ? 0 : err_wrap(l->err, rc, "%.*s", (int)l->log.author.len, l->log.author.p);
 }
 
-static int load_copy(struct load *l, bool is_doubted)
+static int load_copy(struct load *l, bool is_damaged)
 {
     TRY(record_get(l->log.txn, l->log.author, &l->record, l->err));
     TRY(compare_forks(l));
     TRY(load_low(l));
-    if (!is_doubted)
+    if (!is_damaged)
         TRY(skip_to_tail(l));
     TRY(load_entries(l));
     TRY(compare_last(l));
@@ -223,18 +223,18 @@ int mirror_load(struct store *s, struct bytes author, const struct note_key *log
     if (author.len == 0 || !author_is_good(author))
         return err_set(err, ERR_NOT_FOUND, "no such author");
     TRY(store_begin(s, false, &l.log.txn, err));
-    bool is_doubted = doubt_is_marked(&l.log);
-    int rc = load_copy(&l, is_doubted);
+    bool is_damaged = lazy_verify_is_marked_damaged(&l.log);
+    int rc = load_copy(&l, is_damaged);
     if (rc == 0)
         rc = mirror_state(l.log.txn, author, ret, err);
     record_done(&l.record);
     store_abort(l.log.txn);
-    if ((rc == 0 || rc == ERR_NOT_FOUND) && is_doubted)
-        (void)!doubt_mark(s, author, false, NULL); /* else the next start is slow too */
+    if ((rc == 0 || rc == ERR_NOT_FOUND) && is_damaged)
+        (void)!lazy_verify_mark_damaged(s, author, false, NULL); /* else the next start is slow too */
     return rc;
 }
 
-int mirror_scrub(struct store *s, struct bytes author, uint64_t count, struct scrubbed *io, struct err *err)
+int mirror_scrub(struct store *s, struct bytes author, uint64_t count, struct scrub_progress *io, struct err *err)
 {
     struct load l = {.log.author = author, .err = err};
     TRY(store_begin(s, false, &l.log.txn, err));
@@ -246,7 +246,7 @@ int mirror_scrub(struct store *s, struct bytes author, uint64_t count, struct sc
     l.end = l.range.size + count;
     if (rc == 0)
         rc = load_entries(&l);
-    *io = (struct scrubbed){l.range, rc == 0 ? l.record.held.size - l.range.size : 0};
+    *io = (struct scrub_progress){l.range, rc == 0 ? l.record.held.size - l.range.size : 0};
     record_done(&l.record);
     store_abort(l.log.txn);
     return rc;

@@ -2,7 +2,7 @@
  *
  * For the gossip core a snapshot is a segment from 0 on. A peer could begin one later than the
  * author pruned; then only the newcomer holds less, and only where pruning is allowed. */
-#include "node/ledger/doubt.h"
+#include "node/ledger/lazy_verify.h"
 #include "node/ledger/mirror.h"
 #include "node/ledger/tree.h"
 #include "node/ledger/tree_rows.h"
@@ -135,7 +135,7 @@ static int make_segment(struct source *s, uint64_t from, struct segment_out *o, 
     m->range.at = o->range;
     TRY(take_entries(s, from, o, err));
     TRY(take_proof(s, from + m->entries.count, o, err));
-    int rc = doubt_vouch(&s->log, from, from + m->entries.count, &s->head);
+    int rc = lazy_verify_entries(&s->log, from, from + m->entries.count, &s->head);
     if (rc != 0)
         return say(err, rc, s->log.author, "not what was signed: the entries from", from);
     buf_put(&o->note, s->note);

@@ -17,10 +17,10 @@ int tree_prove(struct store_txn *txn, uint64_t index, uint64_t size, uint8_t ret
     const struct held_log own = {txn, OWN_LOG};
     struct tree_head head = {.size = size};
     TRY(merkle_inclusion(index, size, read_node, txn, ret_proof, ret_count));
-    if (index >= doubt_tail(OWN_LOG, 0, size))
+    if (index >= lazy_verify_tail_start(OWN_LOG, 0, size))
         return 0;
     TRY(held_root(&own, size, head.root));
-    return doubt_vouch(&own, index, index + 1, &head);
+    return lazy_verify_entries(&own, index, index + 1, &head);
 }
 
 /* ---- writing */
@@ -274,7 +274,7 @@ static int skip_to_tail(struct load *l)
     if (store_last(l->txn, STORE_CHECKPOINTS, &key, &note) != 0 || tree_size(l->txn, &size, NULL) != 0 ||
         tree_index(key) > size)
         return 0; /* nothing vouches */
-    uint64_t tail = doubt_tail(OWN_LOG, l->range->size, tree_index(key));
+    uint64_t tail = lazy_verify_tail_start(OWN_LOG, l->range->size, tree_index(key));
     return held_read_range(&(struct held_log){l->txn, OWN_LOG}, tail, l->range, l->err);
 }
 
@@ -285,9 +285,9 @@ int tree_load(struct tree *t, struct store *store, const struct note_key *key, s
     struct load l = {.range = &t->range, .end = UINT64_MAX, .key = key, .err = err};
     merkle_range_init(&t->range);
     TRY(store_begin(store, false, &l.txn, err));
-    bool is_doubted = doubt_is_marked(&(struct held_log){l.txn, OWN_LOG});
+    bool is_damaged = lazy_verify_is_marked_damaged(&(struct held_log){l.txn, OWN_LOG});
     int rc = load_low(&l);
-    if (rc == 0 && !is_doubted)
+    if (rc == 0 && !is_damaged)
         rc = skip_to_tail(&l);
     if (rc == 0)
         rc = load_entries(&l);
@@ -297,12 +297,13 @@ int tree_load(struct tree *t, struct store *store, const struct note_key *key, s
         rc = read_last_time(l.txn, t->range.size, &t->last_ms, err);
     t->verified = t->range;
     store_abort(l.txn);
-    if (rc == 0 && is_doubted)
-        (void)!doubt_mark(store, OWN_LOG, false, NULL); /* else the next start is slow too */
+    if (rc == 0 && is_damaged)
+        (void)!lazy_verify_mark_damaged(store, OWN_LOG, false, NULL); /* else the next start is slow too */
     return rc;
 }
 
-int tree_scrub(struct store *store, const struct note_key *key, uint64_t count, struct scrubbed *io, struct err *err)
+int tree_scrub(struct store *store, const struct note_key *key, uint64_t count, struct scrub_progress *io,
+               struct err *err)
 {
     struct merkle_range range;
     struct load l = {.range = &range, .key = key, .err = err};
@@ -318,6 +319,6 @@ int tree_scrub(struct store *store, const struct note_key *key, uint64_t count, 
     if (rc == 0)
         rc = tree_size(l.txn, &size, err);
     store_abort(l.txn);
-    *io = (struct scrubbed){range, size > range.size ? size - range.size : 0};
+    *io = (struct scrub_progress){range, size > range.size ? size - range.size : 0};
     return rc;
 }

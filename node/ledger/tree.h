@@ -7,7 +7,7 @@
 
 #include "common/crypto/merkle.h"
 #include "common/ledger/checkpoint.h"
-#include "node/ledger/doubt.h"
+#include "node/ledger/lazy_verify.h"
 #include "node/store/store.h"
 
 struct tree {
@@ -16,13 +16,13 @@ struct tree {
     uint64_t last_ms; /* time of the last entry, 0 without one */
 };
 
-/* Recomputes the log's tail (doubt.h) from the leaves up: every node and the root of every checkpoint that is
+/* Recomputes the log's tail (lazy_verify.h) from the leaves up: every node and the root of every checkpoint that is
  * kept. ret_head and ret_note: the newest checkpoint, size 0 and empty when there is none.
  * ERR_INTEGRITY names the index, ERR_STORAGE, ERR_NOMEM. */
 MUST_CHECK int tree_load(struct tree *t, struct store *store, const struct note_key *key, struct checkpoint *ret_head,
                          struct buf *ret_note, struct err *err);
 /* The same for the next `count` entries from the minimum on; any thread. *io is of no use after an error. */
-MUST_CHECK int tree_scrub(struct store *store, const struct note_key *key, uint64_t count, struct scrubbed *io,
+MUST_CHECK int tree_scrub(struct store *store, const struct note_key *key, uint64_t count, struct scrub_progress *io,
                           struct err *err);
 /* After a storage error: what does the disk hold now? ERR_INTEGRITY when it holds less than was verified. */
 MUST_CHECK int tree_reload(struct tree *t, struct err *err);

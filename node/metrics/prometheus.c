@@ -50,11 +50,11 @@ static double seconds(uint64_t ms)
     return (double)ms / 1000;
 }
 
-static void put_times(struct family f, const char *phase, const struct tally_times *t)
+static void put_times(struct family f, const char *phase, const struct visit_stats_histogram *t)
 {
-    for (size_t i = 0; i < TALLY_BOUNDS; i++)
+    for (size_t i = 0; i < VISIT_STATS_BUCKETS; i++)
         buf_printf(f.out, "enfilade_%s_bucket{phase=\"%s\",le=\"%g\"} %" PRIu64 "\n", f.name, phase,
-                   seconds(tally_bounds_ms[i]), t->within[i]);
+                   seconds(visit_stats_bounds_ms[i]), t->within[i]);
     buf_printf(f.out, "enfilade_%s_bucket{phase=\"%s\",le=\"+Inf\"} %" PRIu64 "\n", f.name, phase, t->count);
     buf_printf(f.out, "enfilade_%s_sum{phase=\"%s\"} %.3f\n", f.name, phase, seconds(t->sum_ms));
     buf_printf(f.out, "enfilade_%s_count{phase=\"%s\"} %" PRIu64 "\n", f.name, phase, t->count);
@@ -138,8 +138,8 @@ static void write_visits(const struct visits *v, struct buf *out)
     for (size_t i = 0; i < COUNT(codes); i++)
         put_by(f, "code", err_name(codes[i]), (double)v->tally.denied[err_wire(codes[i])]);
     f = family(out, "histogram", "phase_seconds", "Duration of a visit's phases.");
-    for (enum tally_phase p = PHASE_PARSE; p < PHASE_COUNT; p++)
-        put_times(f, tally_phase_name(p), &v->tally.phase[p]);
+    for (enum visit_phase p = PHASE_PARSE; p < PHASE_COUNT; p++)
+        put_times(f, visit_stats_phase_name(p), &v->tally.phase[p]);
 }
 
 static void write_token(const struct metrics_sources *w, struct buf *out)

@@ -202,7 +202,7 @@ static void find_grounds(const struct node *n, const struct mesh *mesh, const st
         buf_u64be(&all, stored_bytes(n));
     }
     for (size_t i = 0; is_partial && mesh != NULL && i < roster->roster.count; i++)
-        buf_u8(&all, mesh_misses(mesh, roster->roster.nodes[i].name));
+        buf_u8(&all, mesh_is_peer_down(mesh, roster->roster.nodes[i].name));
     sha256(buf_view(&all), ret);
     buf_done(&all);
 }

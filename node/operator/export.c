@@ -4,7 +4,7 @@
 #include "common/ledger/entry.h"
 #include "common/ledger/policy_file.h"
 #include "common/ledger/tiles.h"
-#include "node/ledger/own_heads.h"
+#include "node/ledger/own_checkpoints.h"
 #include "node/ledger/tree_rows.h"
 #include "node/store/salts.h"
 #include <errno.h>
@@ -77,7 +77,7 @@ static int read_newest(void *arg, struct checkpoint_set *ret, struct err *err)
     const struct reading *r = arg;
     for (size_t i = 0; i < r->config->witness_count; i++)
         policy_file_witness(&r->config->witnesses[i].key, &ret->witnesses);
-    return own_heads_read(r->store, ret, err);
+    return own_checkpoints_read(r->store, ret, err);
 }
 
 static bool has_file(const char *folder, const char *name)

@@ -37,7 +37,7 @@ static bool is_lost(const struct document *status, const struct mesh *mesh, cons
     for (size_t i = 0; question != NULL && i < question->lost.count; i++)
         if (bytes_is(question->lost.at[i].text, node))
             return true;
-    return rules_in_service(status, "", node, NULL) != 0 || (mesh != NULL && mesh_misses(mesh, node));
+    return rules_in_service(status, "", node, NULL) != 0 || (mesh != NULL && mesh_is_peer_down(mesh, node));
 }
 
 int margins_context_new(const struct node *n, const struct mesh *mesh, const struct msg_margins_get *question,

@@ -1,7 +1,7 @@
 /* records_query: copies rows out of the store, and makes a message of them. */
 #include "node/operator/records_query.h"
 #include "common/ledger/policy_file.h"
-#include "node/ledger/own_heads.h"
+#include "node/ledger/own_checkpoints.h"
 #include "node/ledger/tree_rows.h"
 #include "node/release/denial.h"
 #include "node/store/salts.h"
@@ -89,7 +89,7 @@ static void read_run(struct worker_job *job)
 {
     struct reading *r = (struct reading *)job;
     if (r->type == MESSAGE_HEADS) {
-        r->err.code = own_heads_read(r->node->store, &r->newest, &r->err);
+        r->err.code = own_checkpoints_read(r->node->store, &r->newest, &r->err);
         return;
     }
     struct store_txn *t = NULL;

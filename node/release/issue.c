@@ -1,7 +1,7 @@
 /* issue: what is given, and what is written of it: the grant that is there, or a new one. */
 #include "common/base/mutant.h"
 #include "node/ledger/lost.h"
-#include "node/release/holders.h"
+#include "node/release/device_grants.h"
 #include "node/release/visit_inside.h"
 #include "node/store/salts.h"
 #include <stdio.h>
@@ -75,9 +75,9 @@ static int look(struct visit *v, struct store_txn *t, struct err *err)
         return rc;
     *err = (struct err){.code = 0};
     TRY(lost_walk(t, BYTES_OF(v->walk_id), &lost, err));
-    TRY(holders_check(t, counted_key(v), v->now_ms, err));
+    TRY(device_grants_check(t, counted_key(v), v->now_ms, err));
     TRY(quota_check(t, &quota, v->now_ms, &v->quota_used, err));
-    return approved_look(v, t, err);
+    return visit_approvals_check_uses(v, t, err);
 }
 
 int issue_look(struct visit *v)
@@ -258,7 +258,7 @@ static void fill_entry(struct visit *v, uint64_t type)
                                               .secret = h(v->commit[2]),
                                               .link_hash = h(v->link_hash),
                                               .response_hash = h(v->response_hash)}};
-    approved_name(v, &v->append.entry);
+    visit_approvals_add_to_entry(v, &v->append.entry);
 }
 
 static int with_grant(struct log_append *a, struct store_txn *t, uint64_t entry_index, uint64_t time_ms,
@@ -270,12 +270,12 @@ static int with_grant(struct log_append *a, struct store_txn *t, uint64_t entry_
         return err_set(err, ERR_EXPIRED, "the chain's not_after has passed");
     v->grant.entry_index = entry_index;
     v->grant.not_after_ms = grant_end(time_ms, v->chain->expires_ms);
-    TRY(holders_take(t, counted_key(v), time_ms, err));
+    TRY(device_grants_add(t, counted_key(v), time_ms, err));
     TRY(grant_create(t, v->grant_key, &v->grant, err));
     if (v->envelope->envelope.key.use != KEY_USE_NONE)
         TRY(grant_keep_input(t, &v->grant, &v->begin->begin, v->peer.key_hash, err));
     TRY(quota_take(t, &quota, time_ms, &v->quota_used, err));
-    TRY(approved_write(v, t, entry_index, err));
+    TRY(visit_approvals_store(v, t, entry_index, err));
     return salts_put(t, entry_index, v->salt, err);
 }
 
@@ -294,7 +294,7 @@ static int with_reissue(struct log_append *a, struct store_txn *t, uint64_t entr
     struct visit *v = a->arg;
     (void)time_ms;
     TRY(grant_reissue(t, v->grant_key, v->seen->prevhash, err));
-    TRY(approved_write(v, t, entry_index, err));
+    TRY(visit_approvals_store(v, t, entry_index, err));
     return salts_put(t, entry_index, v->salt, err);
 }
 

@@ -180,7 +180,7 @@ static int check_link_lives(struct visit *v, struct err *err)
 uint64_t judge_link_end(const struct visit *v)
 {
     const struct link_expiry_walk w = life_of(v);
-    return link_expiry_time(&w, v->begin->begin.stage, v->verdict, v->now_ms, approved_until_ms(v));
+    return link_expiry_time(&w, v->begin->begin.stage, v->verdict, v->now_ms, visit_approvals_expiry_ms(v));
 }
 
 /* Documents may have changed since Begin. Before anything is granted, and once more where the bytes are handed over,
@@ -388,7 +388,7 @@ int judge_chain(struct visit *v)
 }
 
 /* ERR_LINK makes a workload suspect the earlier members. A link that has only run out is nobody's fault. */
-static int excuse_links(struct visit *v)
+static int report_expired_links(struct visit *v)
 {
     struct err why = {.code = 0};
     int rc = check_link_lives(v, &why);
@@ -408,7 +408,7 @@ static int judge_links(struct visit *v)
     if (rc != 0 && v->err.code == 0)
         (void)err_set(&v->err, ERR_LINK, "the links do not hold");
     views_free(views);
-    return rc == ERR_LINK ? excuse_links(v) : rc;
+    return rc == ERR_LINK ? report_expired_links(v) : rc;
 }
 
 int judge_walk(struct visit *v)

@@ -46,7 +46,7 @@ static bool begins_with(struct bytes text, const char *head)
 
 /* A question that also asks for a secret's documents is refused as a whole. An answer without them would leave a
  * workload that has no state with "the envelope is missing". */
-bool peer_may_while_revoked(const struct message *m)
+bool peer_may_send_while_revoked(const struct message *m)
 {
     for (size_t i = 0; m->type == MESSAGE_GET_DOCUMENTS && i < m->get_documents.wants.count; i++) {
         enum document_type type = document_type_from(m->get_documents.wants.at[i].type);

@@ -11,6 +11,6 @@ bool peer_has_device_ca(const struct document *root, const struct visit_peer *pe
 MUST_CHECK int peer_check_revoked(const struct shelf *shelf, const struct visit_peer *peer, struct err *err);
 /* A revoked device may read what any guest may of root, roster and status, and bring roots and statuses: they tell it
  * of its revocation, or lift it. */
-bool peer_may_while_revoked(const struct message *m);
+bool peer_may_send_while_revoked(const struct message *m);
 
 #endif

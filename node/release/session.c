@@ -60,9 +60,9 @@ static struct limits *limits_of(const struct session *s)
 }
 
 /* May the log have a line about this peer? */
-static bool take_line(struct session *s, const struct err *why)
+static bool may_log(struct session *s, const struct err *why)
 {
-    return (s->ready && !s->peer.is_guest) || strangers_take_line(&s->host->strangers, why->text);
+    return (s->ready && !s->peer.is_guest) || log_throttle_allows(&s->host->log_throttle, why->text);
 }
 
 /* ---- list */
@@ -100,8 +100,8 @@ static void send_message(struct session *s, const struct message *m)
 static void deny(struct session *s, int code)
 {
     const struct message m = {.type = MESSAGE_DENY, .deny = {.code = err_wire(code)}};
-    tally_denial(&s->host->visits->tally, code);
-    s->host->visits->unsaid_denials++;
+    visit_stats_add_denial(&s->host->visits->tally, code);
+    s->host->visits->unlogged_denials++;
     send_message(s, &m);
 }
 
@@ -182,7 +182,7 @@ static void on_post(struct session *s, struct message *m)
 /* ---- messages */
 
 /* The handshake was checked by the documents and the time of its moment. */
-static bool is_certificate_over(const struct session *s)
+static bool is_certificate_stale(const struct session *s)
 {
     struct node *n = s->host->visits->node;
     uint64_t now_ms = 0;
@@ -193,22 +193,22 @@ static bool is_certificate_over(const struct session *s)
 }
 
 /* True: the peer may not do this, or not any more, and is told so. m NULL: it goes on listening to the board. */
-static bool shut_out(struct session *s, const struct message *m)
+static bool refuse_if_revoked(struct session *s, const struct message *m)
 {
     const struct message no = {.type = MESSAGE_DENY, .deny = {.code = err_wire(ERR_REVOKED)}};
     struct err why = {.code = 0};
-    if (is_certificate_over(s)) { /* it may have a new one for its next connection */
+    if (is_certificate_stale(s)) { /* it may have a new one for its next connection */
         subscriber_leave(&s->listener);
         conn_abort(s->conn, ERR_TLS, "its certificate has expired, or its CA has left the root document");
         return true;
     }
     s->is_revoked = peer_check_revoked(s->host->visits->node->shelf, &s->peer, &why) != 0;
-    if (!s->is_revoked || (m != NULL && peer_may_while_revoked(m)))
+    if (!s->is_revoked || (m != NULL && peer_may_send_while_revoked(m)))
         return false;
     subscriber_leave(&s->listener);
-    if (strangers_take_line(&s->host->strangers, why.text))
+    if (log_throttle_allows(&s->host->log_throttle, why.text))
         log_warn("a request from %s is refused: %s", s->peer.address_text, why.text);
-    tally_denial(&s->host->visits->tally, ERR_REVOKED);
+    visit_stats_add_denial(&s->host->visits->tally, ERR_REVOKED);
     send_message(s, &no);
     s->closing = true;
     conn_close(s->conn);
@@ -281,7 +281,7 @@ static void on_taken_in(void *arg, unsigned accepted, const struct err *err)
     struct session *s = arg;
     s->intake = NULL;
     s->peer.refused = err != NULL ? err->code : 0;
-    if (err != NULL && take_line(s, err))
+    if (err != NULL && may_log(s, err))
         log_warn("%s offered a document that is not accepted: %s", s->peer.address_text, err->text);
     if (accepted > 0)
         s->host->papers_changed(s->host->arg);
@@ -289,7 +289,7 @@ static void on_taken_in(void *arg, unsigned accepted, const struct err *err)
     conn_deadline(s->conn, BEGIN_MS, "waiting for Begin");
 }
 
-static bool hears_guest(struct session *s, const struct msg_documents *offer)
+static bool accepts_guest_offer(struct session *s, const struct msg_documents *offer)
 {
     if (offer->notes.count > GUEST_NOTES_MAX) {
         conn_abort(s->conn, ERR_TOO_LONG, "more documents than were asked for");
@@ -302,7 +302,7 @@ static bool hears_guest(struct session *s, const struct msg_documents *offer)
 static void on_documents(struct session *s, struct message *m)
 {
     s->was_asked = false;
-    if (s->peer.is_guest && !hears_guest(s, &m->documents)) {
+    if (s->peer.is_guest && !accepts_guest_offer(s, &m->documents)) {
         message_free(m);
         return;
     }
@@ -343,7 +343,7 @@ static bool may_exchange(struct session *s)
 }
 
 /* It has asked for documents too often. */
-static void send_away(struct session *s)
+static void close_as_busy(struct session *s)
 {
     struct message busy = {.type = MESSAGE_BUSY};
     busy.busy.retry_after_ms = limits_documents_retry_ms(limits_of(s), s->peer.address, monotonic_ms(s));
@@ -377,7 +377,7 @@ static void on_message(struct conn *c, void *arg, struct message *m)
         i++;
     bool expected = i < count && allowed(s, m->type);
     if (expected && (handlers[i].within_limits == NULL || handlers[i].within_limits(s))) {
-        if (is_of_visit(s, m->type) || !shut_out(s, m))
+        if (is_of_visit(s, m->type) || !refuse_if_revoked(s, m))
             handlers[i].handle(s, m);
         else
             message_free(m);
@@ -386,7 +386,7 @@ static void on_message(struct conn *c, void *arg, struct message *m)
     bool is_question = m->type == MESSAGE_GET_DOCUMENTS && s->listener.board == NULL;
     message_free(m);
     if (expected && is_question)
-        send_away(s);
+        close_as_busy(s);
     else
         conn_abort(c, expected ? ERR_RATE : ERR_ORDER, expected ? "documents too often" : "a message out of order");
 }
@@ -444,21 +444,21 @@ static void detach_intake(struct session *s)
     s->intake = NULL;
 }
 
-void session_say_unsaid(struct session_host *host)
+void session_log_suppressed(struct session_host *host)
 {
-    if (host->strangers.unsaid > 0)
-        log_info("%zu more connections of strangers were closed", host->strangers.unsaid);
-    if (host->visits->unsaid_denials > 0)
-        log_warn("%zu more visits were denied, without a record", host->visits->unsaid_denials);
-    host->strangers = (struct strangers){.unsaid = 0};
-    host->visits->unsaid_denials = 0;
+    if (host->log_throttle.suppressed > 0)
+        log_info("%zu more connections of strangers were closed", host->log_throttle.suppressed);
+    if (host->visits->unlogged_denials > 0)
+        log_warn("%zu more visits were denied, without a record", host->visits->unlogged_denials);
+    host->log_throttle = (struct log_throttle){.suppressed = 0};
+    host->visits->unlogged_denials = 0;
 }
 
 static void on_close(struct conn *c, void *arg, const struct err *why)
 {
     (void)c;
     struct session *s = arg;
-    if (why->code != 0 && why->code != ERR_CLOSED && take_line(s, why))
+    if (why->code != 0 && why->code != ERR_CLOSED && may_log(s, why))
         log_info("connection from %s closed: %s", s->peer.address_text, why->text);
     if (s->visit != NULL)
         visit_detach(s->visit);
@@ -595,10 +595,10 @@ void session_check_listeners(struct session_host *host)
 {
     for (struct session *s = host->sessions; s != NULL; s = s->next)
         if (s->listener.board != NULL)
-            (void)shut_out(s, NULL);
+            (void)refuse_if_revoked(s, NULL);
 }
 
-void session_disk(struct session_host *host, bool is_hung)
+void session_set_disk_hung(struct session_host *host, bool is_hung)
 {
     host->is_disk_hung = is_hung;
     for (struct session *s = host->sessions; is_hung && s != NULL; s = s->next) {

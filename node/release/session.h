@@ -6,7 +6,7 @@
 #include "common/net/limits.h"
 #include "node/documents/expiry_monitor.h"
 #include "node/documents/papers.h"
-#include "node/release/strangers.h"
+#include "node/release/log_throttle.h"
 #include "node/release/visits.h"
 
 struct session;
@@ -22,15 +22,15 @@ struct session_host {
     bool admits_guests;          /* by the policies in force (common/admission/guest.h) */
     bool admits_approvers;       /* likewise: they come as guests (node/approvals/subscriber.h) */
     uv_loop_t *loop;
-    bool is_disk_hung; /* session_disk's */
+    bool is_disk_hung; /* session_set_disk_hung's */
     void (*papers_changed)(void *arg);
     void *arg;
     struct session *sessions;           /* all open ones, session.c's list */
     size_t held, guests_held;           /* what they assemble and have not sent yet, together; session.c's */
     uv_stream_t *deaf[NODE_LISTEN_MAX]; /* listeners whose next connection found no memory; session.c's */
     size_t deaf_count;
-    size_t headers_awaited;     /* connections of load balancers before their PROXY header; session.c's */
-    struct strangers strangers; /* session.c's */
+    size_t headers_awaited;           /* connections of load balancers before their PROXY header; session.c's */
+    struct log_throttle log_throttle; /* session.c's */
 };
 void session_accept(struct session_host *host, uv_stream_t *listener, struct tls_context *tls);
 /* Those that found no memory; until then their listener hears nobody. Call it now and then. */
@@ -39,8 +39,8 @@ void session_accept_again(struct session_host *host, struct tls_context *tls);
 void session_check_listeners(struct session_host *host);
 /* While the disk hangs every visit is refused with `storage`, without an entry: those that wait now, new ones at once.
  */
-void session_disk(struct session_host *host, bool is_hung);
-void session_say_unsaid(struct session_host *host); /* how many got no line in the log; about once a minute */
+void session_set_disk_hung(struct session_host *host, bool is_hung);
+void session_log_suppressed(struct session_host *host); /* how many got no line in the log; about once a minute */
 /* Idle connections close at once, others when their visit is over, or, with `cut`, now. */
 void session_drain(struct session_host *host, bool cut);
 

@@ -1,6 +1,6 @@
 /* sweep: one job on the store thread at a time. */
 #include "node/release/sweep.h"
-#include "node/release/holders.h"
+#include "node/release/device_grants.h"
 #include <stddef.h>
 
 static struct sweep *sweep_of(struct worker_job *job)
@@ -23,7 +23,7 @@ static void sweep_run(struct worker_job *job)
     if (rc == 0)
         rc = quota_sweep(t, s->now_ms, &quotas, &quotas_deleted);
     if (rc == 0)
-        rc = holders_sweep(t, s->now_ms, &holders_deleted);
+        rc = device_grants_sweep(t, s->now_ms, &holders_deleted);
     if (rc != 0 || grants_deleted + quotas_deleted + holders_deleted == 0)
         store_abort(t);
     else

@@ -52,7 +52,7 @@ static void visit_free(struct visit *v)
     message_free(v->grant_owner);
     buf_done(&v->link_body);
     buf_done(&v->answer);
-    approved_free(v->approved);
+    visit_approvals_free(v->approved);
     free(v->seen);
     free(v->verdict);
     free(v);
@@ -76,7 +76,7 @@ static void answer(struct visit *v, const struct message *m)
     finish(v);
 }
 
-static void say_busy(struct visit *v)
+static void answer_busy(struct visit *v)
 {
     struct message m = {.type = MESSAGE_BUSY, .busy = {.retry_after_ms = RETRY_AFTER_MS}};
     if (v->ticket.state == TICKET_NONE)
@@ -98,8 +98,8 @@ static void on_denial(void *arg, struct bytes denial_id)
     struct message m = {
         .type = MESSAGE_DENY,
         .deny = {.code = err_wire(v->err.code), .denial_id = denial_id, .retry_after_ms = retry_after(v)}};
-    tally_denial(&v->visits->tally, v->err.code);
-    trace_denial(v, denial_id);
+    visit_stats_add_denial(&v->visits->tally, v->err.code);
+    visit_log_denial(v, denial_id);
     answer(v, &m);
 }
 
@@ -120,7 +120,7 @@ static void refuse(struct visit *v, int code)
                              .walk_id = v->has_sid ? v->walk_id : NULL,
                              .policy_hash = v->policy != NULL ? v->policy->hash : NULL,
                              .verdict = v->verdict,
-                             .refusal = approved_refusal(v)};
+                             .refusal = visit_approvals_refusal(v)};
     denial_write(v->visits->denials, &f, on_denial, v);
 }
 
@@ -133,10 +133,10 @@ static int need_documents(struct visit *v, const struct wants *w)
     return 0;
 }
 
-static int say_pending(struct visit *v)
+static int answer_pending(struct visit *v)
 {
     struct message m = {.type = MESSAGE_PENDING};
-    TRY(approved_file(v, &m.pending.until_ms));
+    TRY(visit_approvals_request(v, &m.pending.until_ms));
     answer(v, &m);
     return 0;
 }
@@ -147,11 +147,11 @@ static int hand_over(struct visit *v)
     TRY(judge_today(v));
     if (v->changed)
         TRY(judge_chain(v));
-    TRY(approved_still(v));
+    TRY(visit_approvals_recheck(v));
     struct message m = {.type = MESSAGE_RELEASE,
                         .release = {.link = {v->grant.link_body, v->entry, v->receipt}, .answer = v->grant.answer}};
     v->node->counters.releases++;
-    trace_grant(v);
+    visit_log_grant(v);
     answer(v, &m);
     return 0;
 }
@@ -189,7 +189,7 @@ static void on_written(struct log_append *a, const struct err *err)
     if (err != NULL)
         issue_failed(v, err);
     else
-        approved_granted(v);
+        visit_approvals_granted(v);
     resume(v);
 }
 
@@ -306,8 +306,9 @@ static int write_entry(struct visit *v, enum visit_state state)
     v->state = state;
     TRY(state == WRITING ? issue_grant(v) : issue_reissue(v));
     v->append.done = on_written;
-    v->append.is_patient = judge_asks_mirrors(v) &&
-                           !fair_queue_has_priority(&v->visits->queue, &v->ticket, clock_monotonic_ms(&v->node->clock));
+    v->append.may_wait_for_round =
+        judge_asks_mirrors(v) &&
+        !fair_queue_has_priority(&v->visits->queue, &v->ticket, clock_monotonic_ms(&v->node->clock));
     int rc = node_log_append(v->node->log, &v->append);
     if (rc == 0 || rc == ERR_BUSY)
         return rc;
@@ -376,13 +377,13 @@ static int check_and_advance(struct visit *v)
         return w.count > 0 ? need_documents(v, &w) : send_challenge(v);
     case CHALLENGED: /* Attest has come */
         TRY(judge_attest(v));
-        return await_worker(v, APPRAISING, attested_judge);
+        return await_worker(v, APPRAISING, visit_evidence_verify);
     case APPRAISING: /* the evidence is verified, and meets the policy, perhaps but for approvals */
-        TRY(approved_judge(v));
+        TRY(visit_approvals_collect(v));
         return has_twin(v) ? ERR_BUSY : begin_work(v, LOOKING, v->node->store_thread, issue_look);
     case LOOKING: /* there is a grant that may be issued again, or none and a unit of each quota */
-        if (approved_lacks(v))
-            return say_pending(v);
+        if (visit_approvals_are_missing(v))
+            return answer_pending(v);
         return v->grant_found ? write_entry(v, REISSUING) : await_token(v);
     case ASKING: /* the token has answered */
         return write_entry(v, WRITING);
@@ -410,16 +411,16 @@ static bool keeps_place(const struct visit *v)
 static void visit_step(struct visit *v)
 {
     bool is_granted = v->state == CONFIRMING || v->state == FETCHING; /* then a refusal is one, also for being busy */
-    trace_step(v);
+    visit_log_phase(v);
     if (v->detached && !keeps_place(v)) {
         if (is_granted || (v->state >= WRITING && v->err.code == 0))
-            trace_grant(v);
+            visit_log_grant(v);
         finish(v);
         return;
     }
     int rc = v->err.code != 0 ? v->err.code : check_and_advance(v);
     if (rc == ERR_BUSY && !is_granted)
-        say_busy(v);
+        answer_busy(v);
     else if (rc != 0)
         refuse(v, rc);
 }
@@ -436,7 +437,7 @@ static void start_queued_work(struct visit *v)
         return;
     fair_queue_remove(&v->visits->queue, &v->ticket);
     if (rc == ERR_BUSY)
-        say_busy(v);
+        answer_busy(v);
     else
         refuse(v, rc);
 }

@@ -1,7 +1,7 @@
 /* visit_inside: what the files of a visit share: the struct, and what visit.c asks of the others. Private to them.
  *
- * visit.c moves from state to state. judge.c judges documents, attested.c evidence, approved.c approvals, issue.c makes
- * the grant; none of them calls back. All on the loop, but for what says worker or store thread. */
+ * visit.c moves from state to state. judge.c judges documents, visit_evidence.c evidence, visit_approvals.c approvals,
+ * issue.c makes the grant; none of them calls back. All on the loop, but for what says worker or store thread. */
 #ifndef ENFILADE_NODE_VISIT_INSIDE_H
 #define ENFILADE_NODE_VISIT_INSIDE_H
 
@@ -41,7 +41,7 @@ struct visit {
     enum visit_state state;
     struct err err; /* of the step under way */
     uint64_t now_ms, challenged_ms;
-    uint64_t arrived_ms, stepped_ms; /* monotonic; trace.c's */
+    uint64_t arrived_ms, stepped_ms; /* monotonic; visit_log.c's */
 
     struct message *begin, *attest;
     struct document *chain, *root, *roster, *inventory, *status, *policy, *envelope;
@@ -54,9 +54,9 @@ struct visit {
     struct links_seen *seen;
     uint64_t links_end_ms; /* when the first of them ends; judge_today sets it */
     struct appraise_verdict *verdict;
-    struct approved *approved;    /* approved.c's; NULL: the stage asks nobody */
-    struct collateral collateral; /* as it was when the Attest came: a worker reads it */
-    struct collateral_set *stock; /* held for that */
+    struct visit_approvals *approved; /* visit_approvals.c's; NULL: the stage asks nobody */
+    struct collateral collateral;     /* as it was when the Attest came: a worker reads it */
+    struct collateral_set *stock;     /* held for that */
 
     struct queue_ticket ticket;
     struct worker_job job;
@@ -95,31 +95,35 @@ bool judge_asks_mirrors(const struct visit *v); /* does the policy want this sta
 /* Also of a visit that is refused early. False: its Begin was not read that far, or is malformed. */
 bool judge_walk_id(const struct visit *v, uint8_t ret[WALK_ID_LEN]);
 
-/* ---- trace.c */
+/* ---- visit_log.c */
 
-void trace_step(struct visit *v); /* v->state is over */
-void trace_grant(const struct visit *v);
-void trace_denial(const struct visit *v, struct bytes denial_id);
+void visit_log_phase(struct visit *v); /* v->state is over */
+void visit_log_grant(const struct visit *v);
+void visit_log_denial(const struct visit *v, struct bytes denial_id);
 
-/* ---- attested.c */
+/* ---- visit_evidence.c */
 
-MUST_CHECK int attested_judge(struct visit *v); /* worker */
+MUST_CHECK int visit_evidence_verify(struct visit *v); /* worker */
 
-/* ---- approved.c; but for approved_open they do nothing where the stage asks nobody */
+/* ---- visit_approvals.c; but for visit_approvals_verify they do nothing where the stage asks nobody */
 
-MUST_CHECK int approved_open(struct visit *v, bool is_needed); /* worker: the signatures that the Attest brought */
-MUST_CHECK int approved_judge(struct visit *v);                /* with those of the board. ERR_REFUSED */
-MUST_CHECK int approved_still(struct visit *v);                /* by the documents and the board of now */
-bool approved_lacks(const struct visit *v);                    /* nothing but approvals */
-MUST_CHECK int approved_file(struct visit *v, uint64_t *ret_until_ms); /* then; ERR_APPROVALS: it does not wait */
-const struct approval *approved_refusal(const struct visit *v);        /* or NULL */
-uint64_t approved_until_ms(const struct visit *v); /* when the first approval that it uses expires; 0: it uses none */
-void approved_name(const struct visit *v, struct msg_entry *entry);
-/* Store thread: has its standing approval a use left (else approved_lacks); takes it, and keeps the notes. */
-MUST_CHECK int approved_look(struct visit *v, struct store_txn *t, struct err *err);
-MUST_CHECK int approved_write(struct visit *v, struct store_txn *t, uint64_t entry_index, struct err *err);
-void approved_granted(struct visit *v);
-void approved_free(struct approved *p); /* NULL is fine */
+MUST_CHECK int visit_approvals_verify(struct visit *v,
+                                      bool is_needed);   /* worker: the signatures that the Attest brought */
+MUST_CHECK int visit_approvals_collect(struct visit *v); /* with those of the board. ERR_REFUSED */
+MUST_CHECK int visit_approvals_recheck(struct visit *v); /* by the documents and the board of now */
+bool visit_approvals_are_missing(const struct visit *v); /* nothing but approvals */
+MUST_CHECK int visit_approvals_request(struct visit *v,
+                                       uint64_t *ret_until_ms);        /* then; ERR_APPROVALS: it does not wait */
+const struct approval *visit_approvals_refusal(const struct visit *v); /* or NULL */
+uint64_t
+visit_approvals_expiry_ms(const struct visit *v); /* when the first approval that it uses expires; 0: it uses none */
+void visit_approvals_add_to_entry(const struct visit *v, struct msg_entry *entry);
+/* Store thread: has its standing approval a use left (else visit_approvals_are_missing); takes it, and keeps the notes.
+ */
+MUST_CHECK int visit_approvals_check_uses(struct visit *v, struct store_txn *t, struct err *err);
+MUST_CHECK int visit_approvals_store(struct visit *v, struct store_txn *t, uint64_t entry_index, struct err *err);
+void visit_approvals_granted(struct visit *v);
+void visit_approvals_free(struct visit_approvals *p); /* NULL is fine */
 
 /* ---- issue.c */
 

@@ -4,7 +4,7 @@
 
 #include "node/base/node.h"
 #include "node/release/fair_queue.h"
-#include "node/release/tally.h"
+#include "node/release/visit_stats.h"
 
 struct visit;
 struct approval_state;
@@ -19,8 +19,8 @@ struct visits {
     struct visit *first;          /* all that are under way, linked by visit.c: twins are found here */
     struct fair_queue queue;
     struct token *priority_token; /* serves RESOURCE_SPARE_WORKER (node/spare_workers.h) */
-    struct tally tally;
-    size_t unsaid_denials; /* that got no line in the log, this minute */
+    struct visit_stats tally;
+    size_t unlogged_denials; /* that got no line in the log, this minute */
 };
 
 #endif

@@ -1,7 +1,7 @@
 /* mesh_confirm: the own log's rounds: cosignatures collected, the confirmed checkpoint, and those who wait for it. */
 #include "common/base/log.h"
 #include "common/ledger/entry.h"
-#include "node/ledger/own_heads.h"
+#include "node/ledger/own_checkpoints.h"
 #include "node/replication/inside.h"
 #include <string.h>
 
@@ -161,16 +161,16 @@ static void on_kept(struct mesh_job *j)
         log_warn("a confirmed checkpoint is not kept: %s", j->err.text);
 }
 
-void confirm_keep(struct mesh *m)
+void confirm_save(struct mesh *m)
 {
-    struct mesh_job *j = m->is_unkept ? job_new(m, MESH_ME, keep_run, on_kept) : NULL;
+    struct mesh_job *j = m->is_confirmed_unsaved ? mesh_job_new(m, MESH_ME, keep_run, on_kept) : NULL;
     if (j == NULL)
         return;
-    m->is_unkept = false;
+    m->is_confirmed_unsaved = false;
     m->keep_ms = (m->keep_ms > mesh_now(m) ? m->keep_ms : mesh_now(m)) + MESH_KEEP_MS;
     buf_put(&j->confirmed, buf_view(&m->confirmed_note));
     j->to = m->confirmed_signed_len;
-    job_submit(j, m->node->store_thread);
+    mesh_job_submit(j, m->node->store_thread);
 }
 
 /* A quiet node keeps each at once, a busy one the newest now and then. No receipt waits for this commit, and what a
@@ -178,7 +178,7 @@ void confirm_keep(struct mesh *m)
 static void keep_when_due(struct mesh *m)
 {
     if (mesh_now(m) + MESH_KEEP_BURST * MESH_KEEP_MS > m->keep_ms)
-        confirm_keep(m);
+        confirm_save(m);
 }
 
 /* ---- those who wait */
@@ -218,8 +218,8 @@ static bool give_fresh_receipt(struct mesh *m, struct mesh_wait *w)
         return false;
     buf_init(&entry, ENTRY_MAX);
     buf_init(&receipt, RECEIPT_MAX);
-    bool is_made =
-        own_heads_receipt(m->node->store, w->index, &m->confirmed, buf_view(&m->confirmed_note), &entry, &receipt) == 0;
+    bool is_made = own_checkpoints_receipt(m->node->store, w->index, &m->confirmed, buf_view(&m->confirmed_note),
+                                           &entry, &receipt) == 0;
     if (is_made) {
         w->append = (struct log_append){.entry_bytes = buf_view(&entry), .entry_index = w->index};
         w->done(w, buf_view(&receipt), NULL);
@@ -270,7 +270,7 @@ void confirm_reached(struct mesh *m, const struct gossip_action *a)
     m->confirmed_ms = m->node->clock.monotonic_ms(m->node->clock.arg);
     m->figures.rounds++;
     figures_confirmed(&m->figures, r->head.size, mesh_now(m));
-    m->is_unkept = true;
+    m->is_confirmed_unsaved = true;
     give_all(m);
     keep_when_due(m);
 }

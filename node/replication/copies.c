@@ -146,15 +146,15 @@ void copies_damaged(struct mesh *m, uint32_t author, const struct err *err)
 }
 
 /* Stored and cosigned all the same: what a log has signed it cannot take back. */
-static void say_ahead(const struct mesh *m, struct member *o, uint64_t last_ms)
+static void warn_if_ahead(const struct mesh *m, struct member *o, uint64_t last_ms)
 {
     uint64_t now = m->node->clock.now_ms(m->node->clock.arg);
     bool is_ahead = last_ms > now + CLOCK_SKEW_MS;
-    if (is_ahead && !o->ahead_said)
+    if (is_ahead && !o->is_ahead_logged)
         log_warn("%s's log is %" PRIu64 " s ahead of this node's clock: one of the two clocks is wrong. A node grants "
                  "nothing before the time of its own last entry has come",
                  o->name, (last_ms - now) / 1000);
-    o->ahead_said = is_ahead;
+    o->is_ahead_logged = is_ahead;
 }
 
 static void not_stored(struct mesh *m, uint64_t job)
@@ -183,7 +183,7 @@ static void on_stored(struct mesh_job *j)
     o->quorum_size = s->state.confirmed;
     if (s->result == GOSSIP_STORED) {
         count_growth(m, j);
-        say_ahead(m, o, s->state.last_ms);
+        warn_if_ahead(m, o, s->state.last_ms);
         frontier_news(m, j->author, j->message);
     }
     gossip_stored(m->gossip, j->number, s->result, s->state.held.size, &s->state.head, mesh_now(m));
@@ -211,7 +211,7 @@ void copies_drop_offers(struct mesh *m)
 /* Where the segment of a STORE is until a job has it; NULL: nowhere. */
 static struct message **offered(struct mesh *m, const struct gossip_action *a)
 {
-    struct incoming *in = a->call == 0 ? answer_find(m, a->request) : NULL;
+    struct incoming *in = a->call == 0 ? incoming_find(m, a->request) : NULL;
     struct got *g = m->got;
     while (g != NULL && (a->call == 0 || g->call != a->call))
         g = g->next;
@@ -223,7 +223,7 @@ void copies_store(struct mesh *m, const struct gossip_action *a)
     struct message **at = offered(m, a), *segment = at != NULL ? *at : NULL;
     struct mesh_job *j = NULL;
     if (segment != NULL && a->author != MESH_ME && may_grow(m, m->members[a->author], &segment->segment))
-        j = job_new(m, a->author, NULL, on_stored);
+        j = mesh_job_new(m, a->author, NULL, on_stored);
     if (j == NULL) {
         not_stored(m, a->job);
         return;
@@ -233,7 +233,7 @@ void copies_store(struct mesh *m, const struct gossip_action *a)
     j->message = segment;
     *at = NULL;
     prepare_storing(j, a->cosigned);
-    job_join_group(j);
+    mesh_job_join_group(j);
 }
 
 /* ---- cosignatures: recorded first, then the token */
@@ -248,7 +248,7 @@ struct asking { /* of the token */
 /* The author's last cosignature goes with the answer to `request`. */
 static bool give_cosignature(struct mesh *m, const struct member *o, uint64_t request)
 {
-    struct incoming *in = answer_find(m, request);
+    struct incoming *in = incoming_find(m, request);
     if (in == NULL)
         return false;
     memcpy(in->cosignature, o->cosignature, COSIGN_LEN);
@@ -347,7 +347,7 @@ void copies_cosign(struct mesh *m, const struct gossip_action *a)
         ask_mirror_key(m, a->author, a->job, a->request, &a->head);
         return;
     }
-    struct mesh_job *j = job_new(m, a->author, record_run, on_recorded);
+    struct mesh_job *j = mesh_job_new(m, a->author, record_run, on_recorded);
     if (j == NULL) {
         gossip_cosigned(m->gossip, a->job, false, mesh_now(m));
         return;
@@ -356,7 +356,7 @@ void copies_cosign(struct mesh *m, const struct gossip_action *a)
     j->request = a->request;
     j->head = a->head;
     j->floor = a->floor;
-    job_submit(j, m->node->store_thread);
+    mesh_job_submit(j, m->node->store_thread);
 }
 
 /* ---- out of the store */

@@ -7,7 +7,7 @@
 #define ENFILADE_NODE_MESH_INSIDE_H
 
 #include "node/base/leaf.h"
-#include "node/ledger/departed.h"
+#include "node/ledger/departed_logs.h"
 #include "node/ledger/figures.h"
 #include "node/ledger/mirror.h"
 #include "node/ledger/retention.h"
@@ -91,7 +91,7 @@ struct member { /* by the core's number; numbers and names stay */
     uint64_t grown_at_ms;     /* when that was counted, by mesh_now */
     uint64_t missed_ms; /* of the time before this node started, what its log has not used up; 0 for who joined since */
     bool grown_said;    /* that it grows too fast */
-    bool ahead_said;    /* that its entries are dated in the future */
+    bool is_ahead_logged;    /* that its entries are dated in the future */
     struct tree_head listed; /* in FRONTIER entries since the start; size 0: not yet */
     uint64_t told, told_ms;  /* size of the own confirmed head that this session was sent, and when */
 };
@@ -172,9 +172,9 @@ struct cosigning { /* one own head on its way to the mirrors; size 0: none */
     size_t enough; /* so many made its quorum, and its note is not made yet; else 0 */
 };
 
-struct forgetting { /* while it has a roster, a job owns it */
+struct departed_pruning { /* while it has a roster, a job owns it */
     struct document *roster;
-    struct departed_round round;
+    struct departed_logs_scan round;
     uint64_t now_ms, at_ms; /* at_ms: of the next round */
 };
 
@@ -193,7 +193,7 @@ struct mesh {
     uint8_t carrier_has[HASH_LEN]; /* SHA-256 of certificate and anchors */
     enum mesh_phase phase;
     bool stopping, carrier_gone;
-    bool is_eager; /* the last tick began something, and the next may go on with it */
+    bool has_new_work; /* the last tick began something, and the next may go on with it */
     uint64_t ticked_ms;
     uint64_t looked_ms;  /* at what was shown */
     uint64_t connect_ms; /* when carrier and peers are set next; 0: nothing changed and nothing failed */
@@ -229,7 +229,7 @@ struct mesh {
     uint64_t confirmed_ms; /* monotonic; 0: nothing since the start */
     struct buf confirmed_note;
     size_t confirmed_signed_len; /* of it, before the cosignatures */
-    bool is_unkept;              /* the store has an older one */
+    bool is_confirmed_unsaved;   /* the store has an older one */
     uint64_t keep_ms;            /* MESH_KEEP_MS further for each one that it got */
     struct mesh_wait *waits, *waits_last;
     size_t wait_count;
@@ -252,7 +252,7 @@ struct mesh {
     uint32_t prune_author;
     uint64_t prune_at, fill_at; /* the next round; the next look at how full the store is */
     bool is_store_new;          /* store_is_new, as of that look */
-    struct forgetting forgetting;
+    struct departed_pruning departed_pruning;
 };
 
 /* Monotonic, ms. */
@@ -273,46 +273,46 @@ MUST_CHECK int members_roster(struct mesh *m, struct err *err); /* takes over th
 void members_mirrors(const struct mesh *m, uint32_t author, struct mirrors *ret);
 void members_done(struct mesh *m);
 
-/* ---- seen.c */
+/* ---- seen_checkpoints.c */
 /* The head of a note that author's log key signed.
  * ERR_SIGNATURE, ERR_FORMAT, ERR_NOT_FOUND (has no log). */
-MUST_CHECK int seen_open(struct mesh *m, uint32_t author, struct bytes note, struct tree_head *ret);
-void seen_keep(struct mesh *m, uint32_t author, const struct tree_head *head, struct bytes note);
+MUST_CHECK int seen_checkpoints_verify(struct mesh *m, uint32_t author, struct bytes note, struct tree_head *ret);
+void seen_checkpoints_add(struct mesh *m, uint32_t author, const struct tree_head *head, struct bytes note);
 /* The note of that head; empty: none. A view until the next one is kept. */
-struct bytes seen_find(const struct mesh *m, uint32_t author, const struct tree_head *head);
+struct bytes seen_checkpoints_find(const struct mesh *m, uint32_t author, const struct tree_head *head);
 /* The search for that head is over. again: it contradicts what is held, but nothing proves it. */
-void seen_searched(struct mesh *m, uint32_t author, const struct tree_head *head, bool again);
-void seen_tick(struct mesh *m);
+void seen_checkpoints_searched(struct mesh *m, uint32_t author, const struct tree_head *head, bool again);
+void seen_checkpoints_tick(struct mesh *m);
 
-/* ---- rate.c: true counts it */
-bool rate_stranger_may(struct mesh *m, uint64_t guest);
-bool rate_peer_may(struct mesh *m, struct member *o, size_t len, unsigned cost);
+/* ---- rate_limit.c: true counts it */
+bool rate_limit_unauthenticated(struct mesh *m, uint64_t guest);
+bool rate_limit_member(struct mesh *m, struct member *o, size_t len, unsigned cost);
 
-/* ---- job.c */
-struct mesh_job *job_new(struct mesh *m, uint32_t author, void (*run)(struct mesh_job *j),
-                         void (*done)(struct mesh_job *j)); /* NULL */
-void job_submit(struct mesh_job *j, struct worker_pool *pool);
-void job_run_here(struct mesh_job *j);   /* instead of job_submit, for what does not block: run and done at once */
-void job_end_late(struct mesh *m);       /* those that no pool took */
-void job_join_group(struct mesh_job *j); /* instead of job_submit: j->storing is stored, with others */
-void job_submit_group(struct mesh *m);   /* at the end of each turn */
+/* ---- mesh_job.c */
+struct mesh_job *mesh_job_new(struct mesh *m, uint32_t author, void (*run)(struct mesh_job *j),
+                              void (*done)(struct mesh_job *j)); /* NULL */
+void mesh_job_submit(struct mesh_job *j, struct worker_pool *pool);
+void mesh_job_run_now(struct mesh_job *j);    /* instead of job_submit, for what does not block: run and done at once */
+void mesh_job_finish_failed(struct mesh *m);  /* those that no pool took */
+void mesh_job_join_group(struct mesh_job *j); /* instead of job_submit: j->storing is stored, with others */
+void mesh_job_submit_group(struct mesh *m);   /* at the end of each turn */
 
-/* ---- call.c */
-struct mesh_call *call_new(struct mesh *m, uint32_t peer,
-                           void (*done)(struct mesh_call *c, struct message *answer)); /* NULL */
-void call_send(struct mesh_call *c, struct message *request);
-void call_fail_later(struct mesh_call *c); /* it is done without an answer, by call_end_late */
-void call_end_late(struct mesh *m);
-struct bytes *call_session(struct message *m);   /* NULL: this type has none */
-bool call_is_busy(const struct message *answer); /* "later": the peer lives */
+/* ---- mesh_call.c */
+struct mesh_call *mesh_call_new(struct mesh *m, uint32_t peer,
+                                void (*done)(struct mesh_call *c, struct message *answer)); /* NULL */
+void mesh_call_send(struct mesh_call *c, struct message *request);
+void mesh_call_fail_later(struct mesh_call *c); /* it is done without an answer, by mesh_call_finish_failed */
+void mesh_call_finish_failed(struct mesh *m);
+struct bytes *mesh_call_session(struct message *m);   /* NULL: this type has none */
+bool mesh_call_is_busy(const struct message *answer); /* "later": the peer lives */
 
-/* ---- answer.c */
-struct incoming *answer_find(struct mesh *m, uint64_t request);
+/* ---- incoming.c */
+struct incoming *incoming_find(struct mesh *m, uint64_t request);
 /* These three take the request off the list, if it is there. */
-void answer_with(struct mesh *m, uint64_t request, const struct message *answer);
-void answer_error(struct mesh *m, uint64_t request, int code);
-void answer_segment(struct mesh *m, uint64_t request, enum gossip_result result);
-void answer_drop_all(struct mesh *m);
+void incoming_answer(struct mesh *m, uint64_t request, const struct message *answer);
+void incoming_answer_error(struct mesh *m, uint64_t request, int code);
+void incoming_answer_segment(struct mesh *m, uint64_t request, enum gossip_result result);
+void incoming_drop_all(struct mesh *m);
 
 /* ---- confirm.c */
 void confirm_round(struct mesh *m, const struct tree_head *head, struct bytes note); /* this head is on its way now */
@@ -328,7 +328,7 @@ void confirm_enough(struct mesh *m);
 void confirm_held(struct mesh *m);
 void confirm_figures(const struct mesh *m, struct msg_audit *ret); /* views live until the next call */
 void confirm_reached(struct mesh *m, const struct gossip_action *a);
-void confirm_keep(struct mesh *m); /* the newest confirmed note goes to the store now */
+void confirm_save(struct mesh *m); /* the newest confirmed note goes to the store now */
 void confirm_tick(struct mesh *m);
 void confirm_done(struct mesh *m, const struct err *why);
 
@@ -356,8 +356,8 @@ void frontier_done(struct mesh *m);
 void prune_tick(struct mesh *m);
 void prune_done(struct mesh *m);
 
-/* ---- forget.c */
-void forget_tick(struct mesh *m);
+/* ---- prune_departed.c */
+void prune_departed_tick(struct mesh *m);
 
 /* ---- copies.c */
 void copies_store(struct mesh *m, const struct gossip_action *a);

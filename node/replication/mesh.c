@@ -74,7 +74,7 @@ void mesh_act(struct mesh *m)
         table[batch.at[i].type](m, &batch.at[i]);
     gossip_batch_done(&batch);
     send_flush(m);
-    job_submit_group(m);
+    mesh_job_submit_group(m);
     copies_drop_offers(m);
     if (!m->stopping)
         node_log_hold(m->node->log, gossip_awaits_quorum(m->gossip));
@@ -143,7 +143,7 @@ static void free_loading(struct loading *l)
     free(l);
 }
 
-static void find_birth(void *arg, struct document *d)
+static void find_first_root_time(void *arg, struct document *d)
 {
     if (d->type == DOCUMENT_ROOT && d->version == 1)
         *(uint64_t *)arg = d->issued_ms;
@@ -154,7 +154,7 @@ static uint64_t missed_ms(const struct node *n)
 {
     uint64_t since = node_log_last_time(n->log), now = n->clock.now_ms(n->clock.arg);
     if (since == 0)
-        shelf_each(n->shelf, find_birth, &since);
+        shelf_each(n->shelf, find_first_root_time, &since);
     return now > since ? now - since : 0;
 }
 
@@ -185,7 +185,7 @@ static void restore_own(struct mesh *m, struct loading *l)
     bool forked = l->at[MESH_ME].fork.len > 0;
     buf_put(&m->members[MESH_ME]->fork, buf_view(&l->at[MESH_ME].fork));
     gossip_restore(m->gossip, MESH_ME, &head, &none, forked);
-    if (l->confirmed.len > 0 && seen_open(m, MESH_ME, buf_view(&l->confirmed), &m->confirmed) == 0)
+    if (l->confirmed.len > 0 && seen_checkpoints_verify(m, MESH_ME, buf_view(&l->confirmed), &m->confirmed) == 0)
         buf_put(&m->confirmed_note, buf_view(&l->confirmed));
     if (forked) {
         struct gossip_action a = {.type = GOSSIP_HALT};
@@ -254,7 +254,7 @@ static int start_loading(struct mesh *m, struct err *err)
 static void free_mesh(struct mesh *m)
 {
     copies_drop_offers(m);
-    answer_drop_all(m);
+    incoming_drop_all(m);
     search_done(m);
     recover_done(m);
     frontier_done(m);
@@ -336,16 +336,16 @@ static void finish_stop(struct mesh *m)
 }
 
 /* Does anything but the core wait for a tick? */
-static bool is_restless(const struct mesh *m)
+static bool needs_tick_soon(const struct mesh *m)
 {
-    return m->stopping || m->node->draining || !m->told || m->is_eager || m->prune_busy || m->late_calls != NULL ||
+    return m->stopping || m->node->draining || !m->told || m->has_new_work || m->prune_busy || m->late_calls != NULL ||
            m->late_jobs != NULL || m->waits != NULL || m->searches != NULL || m->evidence_count > 0 ||
            scrub_is_running(m) || peers_are_waiting(m);
 }
 
 uint64_t mesh_rest_ms(const struct mesh *m)
 {
-    uint64_t now = mesh_now(m), due = is_restless(m) ? 0 : gossip_due_ms(m->gossip);
+    uint64_t now = mesh_now(m), due = needs_tick_soon(m) ? 0 : gossip_due_ms(m->gossip);
     uint64_t first = m->ticked_ms + MESH_TICK_MS, last = m->ticked_ms + MESH_REST_MS;
     due = due < first ? first : due < last ? due : last;
     return due > now ? due - now : 0;
@@ -354,8 +354,8 @@ uint64_t mesh_rest_ms(const struct mesh *m)
 void mesh_tick(struct mesh *m)
 {
     m->ticked_ms = mesh_now(m);
-    call_end_late(m);
-    job_end_late(m);
+    mesh_call_finish_failed(m);
+    mesh_job_finish_failed(m);
     if (m->stopping) {
         const struct err closed = {ERR_CLOSED, "the node is stopping"};
         confirm_done(m, &closed);
@@ -370,15 +370,15 @@ void mesh_tick(struct mesh *m)
         gossip_hurry(m->gossip, mesh_now(m));
     gossip_tick(m->gossip, mesh_now(m));
     peers_tick(m);
-    seen_tick(m);
+    seen_checkpoints_tick(m);
     confirm_tick(m);
     search_tick(m);
     recover_tick(m);
     frontier_tick(m);
     scrub_tick(m);
     prune_tick(m);
-    forget_tick(m);
-    m->is_eager = m->busy > busy;
+    prune_departed_tick(m);
+    m->has_new_work = m->busy > busy;
     say_waiting(m);
     tell_ready(m);
 }
@@ -424,7 +424,7 @@ void mesh_stop(struct mesh *m, void (*stopped)(void *arg), void *arg)
 {
     const struct err closed = {ERR_CLOSED, "the node is stopping"};
     struct carrier *carrier = m->carrier;
-    confirm_keep(m);
+    confirm_save(m);
     m->stopping = true;
     m->stopped = stopped;
     m->stopped_arg = arg;

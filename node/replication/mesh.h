@@ -70,8 +70,8 @@ uint64_t mesh_confirmation_age_ms(const struct mesh *m); /* before the first: th
 bool mesh_is_stalled(const struct mesh *m);
 /* The peers that are connected, at most max; how many. Views live until the loop goes on. */
 size_t mesh_levels(const struct mesh *m, struct msg_health_peer *ret, size_t max);
-bool mesh_misses(const struct mesh *m, const char *node); /* this node calls it, and is not connected */
-const char *mesh_state(const struct mesh *m);             /* "starting", "recovering", "ready", "halted" */
+bool mesh_is_peer_down(const struct mesh *m, const char *node); /* this node calls it, and is not connected */
+const char *mesh_state(const struct mesh *m);                   /* "starting", "recovering", "ready", "halted" */
 /* What it waits for: "waiting for 2 of 4 mirrors: n2 n5; …" (all that have not answered), an address of its own; why it
  * is halted; or "". */
 void mesh_words(const struct mesh *m, char ret[ERR_TEXT_MAX]);

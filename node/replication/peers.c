@@ -248,13 +248,13 @@ static void on_nonce(struct mesh_call *c, struct message *answer)
     bool is_good = answer != NULL && answer->type == MESSAGE_GOSSIP_NONCE;
     if (is_good && hello_prove(m->node->config->network, m->node->config->name, o->name, answer->gossip_nonce.nonce,
                                leaf_der(m->leaf), leaf_key(m->leaf), &signature, &err) == 0)
-        next = call_new(m, c->peer, on_session);
+        next = mesh_call_new(m, c->peer, on_session);
     if (next != NULL) {
         struct message proof = {.type = MESSAGE_GOSSIP_PROOF,
                                 .gossip_proof = {.nonce = answer->gossip_nonce.nonce,
                                                  .leaf = leaf_der(m->leaf),
                                                  .signature = buf_view(&signature)}};
-        call_send(next, &proof);
+        mesh_call_send(next, &proof);
     } else
         hello_failed(m, o);
     buf_done(&signature);
@@ -263,7 +263,7 @@ static void on_nonce(struct mesh_call *c, struct message *answer)
 static void say_hello(struct mesh *m, uint32_t peer)
 {
     struct member *o = m->members[peer];
-    struct mesh_call *c = call_new(m, peer, on_nonce);
+    struct mesh_call *c = mesh_call_new(m, peer, on_nonce);
     if (c == NULL)
         return;
     struct message hello = {.type = MESSAGE_GOSSIP_HELLO,
@@ -271,7 +271,7 @@ static void say_hello(struct mesh *m, uint32_t peer)
                                              .node = bytes_str(m->node->config->name),
                                              .to = bytes_str(o->name)}};
     o->session_state = SESSION_ASKING;
-    call_send(c, &hello);
+    mesh_call_send(c, &hello);
 }
 
 /* ---- time */

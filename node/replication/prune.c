@@ -154,7 +154,7 @@ static void start(struct mesh *m, const struct document *roster, uint64_t now_ms
 }
 
 /* Once a day from half full on, with what will happen. */
-static void say_fill(struct mesh *m, const struct document *roster)
+static void warn_if_filling(struct mesh *m, const struct document *roster)
 {
     struct store_fill fill;
     char then[160] = "Near the limit this node stops mirroring, unless the roster's retention_days lets entries go";
@@ -178,7 +178,7 @@ void prune_tick(struct mesh *m)
     const struct document *roster = shelf_find(m->node->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     uint64_t now_ms = 0;
     if (roster != NULL && mesh_now(m) >= m->fill_at)
-        say_fill(m, roster);
+        warn_if_filling(m, roster);
     if (m->phase != MESH_OPEN || !m->told || m->prune_busy || scrub_is_running(m))
         return; /* nothing is decided by unverified entries, and no damage is swept away */
     if (m->prune_at == 0)

@@ -53,7 +53,7 @@ static void on_restored(void *arg, const struct err *err)
 
 static bool is_busy(const struct message *answer)
 {
-    return call_is_busy(answer) ||
+    return mesh_call_is_busy(answer) ||
            (answer != NULL && answer->type == MESSAGE_SEGMENT_ANSWER && answer->segment_answer.result == GOSSIP_BUSY);
 }
 
@@ -94,14 +94,14 @@ static void ask_next(struct mesh *m)
         recover_done(m);
         return;
     }
-    struct mesh_call *c = call_new(m, r->peer, on_segment);
+    struct mesh_call *c = mesh_call_new(m, r->peer, on_segment);
     if (c == NULL) {
         give_up(m, "out of memory");
         return;
     }
     struct message get = {.type = MESSAGE_SEGMENT_GET,
                           .segment_get = {.author = bytes_str(m->node->config->name), .from = r->next}};
-    call_send(c, &get);
+    mesh_call_send(c, &get);
 }
 
 void recover_tick(struct mesh *m)

@@ -8,10 +8,10 @@ void reply_segment(struct mesh *m, const struct gossip_action *a)
     struct message answer = {
         .type = MESSAGE_SEGMENT_ANSWER,
         .segment_answer = {.result = a->result, .size = a->size, .retry_after_ms = a->retry_after_ms}};
-    const struct incoming *in = answer_find(m, a->request);
+    const struct incoming *in = incoming_find(m, a->request);
     if (a->cosigned && in != NULL && in->cosigned)
         answer.segment_answer.cosignature = BYTES_OF(in->cosignature);
-    answer_with(m, a->request, &answer);
+    incoming_answer(m, a->request, &answer);
 }
 
 /* Who hears BUSY asks here again; what is not held, or does not hold any more, is asked of others at once. */
@@ -26,18 +26,18 @@ static void on_get_read(struct mesh_job *j)
     if (m->stopping)
         return;
     if (j->err.code != 0) {
-        answer_segment(m, j->request, why_no_segment(j->err.code));
+        incoming_answer_segment(m, j->request, why_no_segment(j->err.code));
         return;
     }
     j->segment.message.segment.author = bytes_str(j->name);
-    answer_with(m, j->request, &j->segment.message);
+    incoming_answer(m, j->request, &j->segment.message);
 }
 
 void reply_get(struct mesh *m, const struct gossip_action *a)
 {
-    struct mesh_job *j = job_new(m, a->author, copies_read_run, on_get_read);
+    struct mesh_job *j = mesh_job_new(m, a->author, copies_read_run, on_get_read);
     if (j == NULL) {
-        answer_segment(m, a->request, GOSSIP_BUSY);
+        incoming_answer_segment(m, a->request, GOSSIP_BUSY);
         return;
     }
     j->request = a->request;
@@ -46,7 +46,7 @@ void reply_get(struct mesh *m, const struct gossip_action *a)
         j->head = m->newest;
         buf_put(&j->note, buf_view(&m->newest_note));
     }
-    job_submit(j, m->node->store_thread);
+    mesh_job_submit(j, m->node->store_thread);
 }
 
 /* ---- frontiers */
@@ -150,9 +150,9 @@ static void noting_done(struct worker_job *worker, bool cancelled)
     answer.frontier_answer.items.at = at;
     answer.frontier_answer.items.count = count;
     if (!cancelled && at != NULL && !n->unsure && !m->stopping)
-        answer_with(m, n->request, &answer);
+        incoming_answer(m, n->request, &answer);
     else if (!m->stopping)
-        answer_error(m, n->request, ERR_BUSY);
+        incoming_answer_error(m, n->request, ERR_BUSY);
     free(at);
     free_noting(n, n->used);
     mesh_leave(m);
@@ -195,7 +195,7 @@ static void plain_frontier(struct mesh *m, const struct gossip_action *a)
     struct msg_frontier_item *at = calloc(a->item_count + 1, sizeof(*at));
     struct message answer = {.type = MESSAGE_FRONTIER_ANSWER};
     if (at == NULL) {
-        answer_error(m, a->request, ERR_BUSY);
+        incoming_answer_error(m, a->request, ERR_BUSY);
         return;
     }
     for (size_t i = 0; i < a->item_count; i++)
@@ -206,16 +206,16 @@ static void plain_frontier(struct mesh *m, const struct gossip_action *a)
     answer.frontier_answer.items.count = a->item_count;
     if (a->next != GOSSIP_NONE)
         answer.frontier_answer.next = bytes_str(m->members[a->next]->name);
-    answer_with(m, a->request, &answer);
+    incoming_answer(m, a->request, &answer);
     free(at);
 }
 
 void reply_frontier(struct mesh *m, const struct gossip_action *a)
 {
-    const struct incoming *in = answer_find(m, a->request);
+    const struct incoming *in = incoming_find(m, a->request);
     bool with_notes = in != NULL && in->with_notes;
     if (!with_notes)
         plain_frontier(m, a);
     else if (!start_noting(m, a))
-        answer_error(m, a->request, ERR_BUSY);
+        incoming_answer_error(m, a->request, ERR_BUSY);
 }

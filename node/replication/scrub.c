@@ -11,19 +11,19 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define SCRUB_SLICE 8192u /* entries */
-#define SCRUB_REST 3u     /* times as long as a slice took: a quarter of one processor at most */
+#define SCRUB_SLICE 8192u     /* entries */
+#define SCRUB_PAUSE_FACTOR 3u /* times as long as a slice took: a quarter of one processor at most */
 #define SCRUB_RETRY_MS 1000u
-#define SCRUB_SAY_MS 60000u
+#define SCRUB_REPORT_MS 60000u
 
 struct scrub {
     uint32_t author; /* whose log it is at */
-    struct scrubbed at;
-    struct scrubbed slice; /* the job's copy of it */
-    uint64_t later;        /* entries of the logs after it */
-    uint64_t total;        /* at the beginning */
+    struct scrub_progress at;
+    struct scrub_progress slice; /* the job's copy of it */
+    uint64_t later;              /* entries of the logs after it */
+    uint64_t total;              /* at the beginning */
     bool is_busy, is_over;
-    uint64_t began_ms, slice_ms, next_ms, said_ms;
+    uint64_t began_ms, slice_ms, next_ms, reported_ms;
     struct err damage; /* until it is written down */
 };
 
@@ -33,7 +33,7 @@ static struct bytes author_of(const struct mesh_job *j)
 }
 
 /* Logs only grow: one that is all tail now was so at the start. */
-static uint64_t entries_in_doubt(const struct mesh *m, uint32_t author)
+static uint64_t unverified_entries(const struct mesh *m, uint32_t author)
 {
     const struct member *o = m->members[author];
     struct gossip_author a;
@@ -41,20 +41,20 @@ static uint64_t entries_in_doubt(const struct mesh *m, uint32_t author)
         return 0;
     gossip_author(m->gossip, author, &a);
     struct bytes name = author == MESH_ME ? OWN_LOG : bytes_str(o->name);
-    return doubt_tail(name, 0, a.held.size) > 0 ? a.held.size : 0;
+    return lazy_verify_tail_start(name, 0, a.held.size) > 0 ? a.held.size : 0;
 }
 
 static void go_to_log(struct mesh *m, uint32_t author)
 {
     struct scrub *s = m->scrub;
-    while (author < m->member_count && entries_in_doubt(m, author) == 0)
+    while (author < m->member_count && unverified_entries(m, author) == 0)
         author++;
     s->author = author;
     s->is_over = author == m->member_count;
-    s->at = (struct scrubbed){.left = s->is_over ? 0 : entries_in_doubt(m, author)};
+    s->at = (struct scrub_progress){.left = s->is_over ? 0 : unverified_entries(m, author)};
     s->later = 0;
     for (uint32_t i = author + 1; i < m->member_count; i++)
-        s->later += entries_in_doubt(m, i);
+        s->later += unverified_entries(m, i);
     if (s->is_over && s->total > 0)
         log_info("verified the stored entries in %" PRIu64 " s", (mesh_now(m) - s->began_ms) / 1000);
 }
@@ -63,7 +63,7 @@ static void go_to_log(struct mesh *m, uint32_t author)
 
 static void mark_run(struct mesh_job *j)
 {
-    (void)!doubt_mark(j->mesh->node->store, author_of(j), true, &j->err);
+    (void)!lazy_verify_mark_damaged(j->mesh->node->store, author_of(j), true, &j->err);
 }
 
 static void on_marked(struct mesh_job *j)
@@ -88,10 +88,10 @@ static void found_damage(struct mesh *m, const struct mesh_job *found)
     } else {
         copies_damaged(m, found->author, &s->damage);
     }
-    struct mesh_job *j = job_new(m, found->author, mark_run, on_marked);
+    struct mesh_job *j = mesh_job_new(m, found->author, mark_run, on_marked);
     s->is_busy = j != NULL; /* else the next slice finds it again */
     if (j != NULL)
-        job_submit(j, m->node->store_thread);
+        mesh_job_submit(j, m->node->store_thread);
 }
 
 /* ---- slices */
@@ -99,7 +99,7 @@ static void found_damage(struct mesh *m, const struct mesh_job *found)
 static void slice_run(struct mesh_job *j)
 {
     struct store *store = j->mesh->node->store;
-    struct scrubbed *at = &j->mesh->scrub->slice;
+    struct scrub_progress *at = &j->mesh->scrub->slice;
     int rc = j->own ? tree_scrub(store, &j->log, SCRUB_SLICE, at, &j->err)
                     : mirror_scrub(store, author_of(j), SCRUB_SLICE, at, &j->err);
     if (rc != 0 && j->err.code == 0)
@@ -114,7 +114,7 @@ static void on_slice(struct mesh_job *j)
     struct scrub *s = m->scrub;
     uint64_t now_ms = mesh_now(m);
     s->is_busy = false;
-    s->next_ms = now_ms + SCRUB_REST * (now_ms - s->slice_ms);
+    s->next_ms = now_ms + SCRUB_PAUSE_FACTOR * (now_ms - s->slice_ms);
     if (m->stopping)
         return;
     if (j->err.code == 0)
@@ -125,9 +125,9 @@ static void on_slice(struct mesh_job *j)
         go_to_log(m, j->author + 1);
     else if (j->err.code != 0)
         s->next_ms = now_ms + SCRUB_RETRY_MS;
-    if (s->is_over || now_ms - s->said_ms < SCRUB_SAY_MS)
+    if (s->is_over || now_ms - s->reported_ms < SCRUB_REPORT_MS)
         return;
-    s->said_ms = now_ms;
+    s->reported_ms = now_ms;
     log_info("verifying the stored entries: %" PRIu64 " of %" PRIu64 " are left%s%s", scrub_left(m), s->total,
              j->err.code != 0 ? ": " : "", j->err.text);
 }
@@ -137,7 +137,7 @@ static void begin(struct mesh *m)
     struct scrub *s = m->scrub = calloc(1, sizeof(*s));
     if (s == NULL)
         return;
-    s->began_ms = s->said_ms = mesh_now(m);
+    s->began_ms = s->reported_ms = mesh_now(m);
     go_to_log(m, MESH_ME);
     s->total = scrub_left(m);
     if (s->total > 0)
@@ -151,13 +151,13 @@ void scrub_tick(struct mesh *m)
     struct scrub *s = m->scrub;
     if (s == NULL || s->is_over || s->is_busy || mesh_now(m) < s->next_ms)
         return;
-    struct mesh_job *j = job_new(m, s->author, slice_run, on_slice);
+    struct mesh_job *j = mesh_job_new(m, s->author, slice_run, on_slice);
     if (j == NULL)
         return;
     s->is_busy = true;
     s->slice = s->at;
     s->slice_ms = mesh_now(m);
-    job_submit(j, m->node->guest_worker != NULL ? m->node->guest_worker : m->node->store_thread);
+    mesh_job_submit(j, m->node->guest_worker != NULL ? m->node->guest_worker : m->node->store_thread);
 }
 
 bool scrub_is_running(const struct mesh *m)

@@ -1,6 +1,6 @@
 /* scrub: recomputes, while the node serves, the entries that its start left out.
  *
- * node/ledger/doubt.h says which these are. Damage has the consequences that it has at a start: the
+ * node/ledger/lazy_verify.h says which these are. Damage has the consequences that it has at a start: the
  * own log ends the node, and a copy is neither extended nor cosigned any more. */
 #ifndef ENFILADE_NODE_REPLICATION_SCRUB_H
 #define ENFILADE_NODE_REPLICATION_SCRUB_H

@@ -56,7 +56,7 @@ static void on_kept(struct mesh_job *j)
     if (m->stopping)
         return;
     if (j->request != 0)
-        answer_error(m, j->request, j->err.code);
+        incoming_answer_error(m, j->request, j->err.code);
     if (j->err.code != 0) {
         log_error("the proof that %s's log has forked could not be stored: %s", o->name, j->err.text);
         gossip_searched(m->gossip, j->author, mesh_now(m)); /* the next peer brings it again */
@@ -90,17 +90,17 @@ int search_judge(const struct mesh *m, struct bytes fork, uint32_t *ret_author)
 
 void search_found(struct mesh *m, uint32_t author, struct bytes fork, uint64_t request)
 {
-    struct mesh_job *j = job_new(m, author, keep_run, on_kept);
+    struct mesh_job *j = mesh_job_new(m, author, keep_run, on_kept);
     if (j == NULL) {
         if (request != 0)
-            answer_error(m, request, ERR_BUSY);
+            incoming_answer_error(m, request, ERR_BUSY);
         else
             gossip_searched(m->gossip, author, mesh_now(m)); /* it is found again */
         return;
     }
     j->request = request;
     buf_put(&j->bytes, fork);
-    job_submit(j, m->node->store_thread);
+    mesh_job_submit(j, m->node->store_thread);
 }
 
 static void on_evidence(struct log_append *a, const struct err *err)
@@ -173,7 +173,7 @@ static void end(struct search *s, const char *why)
     log_debug("no fork of %s's log was proven: %s", o->name, why);
     if (m->stopping)
         return;
-    seen_searched(m, s->author, &s->theirs, s->contradicts);
+    seen_checkpoints_searched(m, s->author, &s->theirs, s->contradicts);
     gossip_searched(m->gossip, s->author, mesh_now(m));
 }
 
@@ -186,7 +186,7 @@ static void conclude(struct search *s, uint64_t index, const struct fork_side *a
     int rc = fork_make(bytes_str(m->members[s->author]->name), &m->members[s->author]->log, index, a, b, &fork, &err);
     if (rc == 0) {
         s->over = true;
-        seen_searched(m, s->author, &s->theirs, false);
+        seen_checkpoints_searched(m, s->author, &s->theirs, false);
         search_found(m, s->author, buf_view(&fork), 0);
     } else
         end(s, err.text);
@@ -292,7 +292,7 @@ static void compared(struct search *s, const uint8_t their_root[HASH_LEN]);
 static void ask_theirs(struct search *s, uint64_t index, uint64_t size)
 {
     struct mesh *m = s->mesh;
-    struct mesh_call *c = s->peer != GOSSIP_NONE ? call_new(m, s->peer, on_theirs) : NULL;
+    struct mesh_call *c = s->peer != GOSSIP_NONE ? mesh_call_new(m, s->peer, on_theirs) : NULL;
     if (c == NULL) {
         end(s, "nobody to ask");
         return;
@@ -304,7 +304,7 @@ static void ask_theirs(struct search *s, uint64_t index, uint64_t size)
     struct message get = {
         .type = MESSAGE_PROOF_GET,
         .proof_get = {.author = bytes_str(m->members[s->author]->name), .index = index, .size = size}};
-    call_send(c, &get);
+    mesh_call_send(c, &get);
 }
 
 static void on_ours(struct mesh_job *j)
@@ -326,7 +326,7 @@ static void on_ours(struct mesh_job *j)
 
 static void prove_ours(struct search *s, uint64_t index, uint64_t size)
 {
-    struct mesh_job *j = job_new(s->mesh, s->author, prove_run, on_ours);
+    struct mesh_job *j = mesh_job_new(s->mesh, s->author, prove_run, on_ours);
     if (j == NULL) {
         end(s, "out of memory");
         return;
@@ -334,7 +334,7 @@ static void prove_ours(struct search *s, uint64_t index, uint64_t size)
     j->search = s;
     j->index = index;
     j->to = size;
-    job_submit(j, s->mesh->node->store_thread);
+    mesh_job_submit(j, s->mesh->node->store_thread);
 }
 
 static void compare_next(struct search *s)
@@ -364,7 +364,7 @@ static void compare_notes(struct search *s)
 static bool take_their_note(struct search *s, struct bytes note)
 {
     struct tree_head head;
-    if (seen_open(s->mesh, s->author, note, &head) != 0 || !head_equal(&head, &s->theirs))
+    if (seen_checkpoints_verify(s->mesh, s->author, note, &head) != 0 || !head_equal(&head, &s->theirs))
         return false;
     buf_put(&s->their_note, note);
     return buf_ok(&s->their_note);
@@ -387,7 +387,7 @@ static void compared(struct search *s, const uint8_t their_root[HASH_LEN])
 
 static bool is_busy(const struct search *s, const struct message *answer)
 {
-    return call_is_busy(answer) && mesh_now(s->mesh) - s->began_ms < SEARCH_BUSY_MS;
+    return mesh_call_is_busy(answer) && mesh_now(s->mesh) - s->began_ms < SEARCH_BUSY_MS;
 }
 
 static void on_theirs(struct mesh_call *c, struct message *answer)
@@ -447,7 +447,7 @@ static void on_looked(struct mesh_job *j)
         return;
     }
     s->step = NOTING;
-    if (take_their_note(s, seen_find(s->mesh, s->author, &s->theirs)))
+    if (take_their_note(s, seen_checkpoints_find(s->mesh, s->author, &s->theirs)))
         compare_notes(s);
     else
         ask_theirs(s, s->theirs.size - 1, s->theirs.size);
@@ -456,7 +456,7 @@ static void on_looked(struct mesh_job *j)
 void search_start(struct mesh *m, const struct gossip_action *a)
 {
     struct search *s = calloc(1, sizeof(*s));
-    struct mesh_job *j = s != NULL ? job_new(m, a->author, look_run, on_looked) : NULL;
+    struct mesh_job *j = s != NULL ? mesh_job_new(m, a->author, look_run, on_looked) : NULL;
     if (j == NULL) {
         free(s);
         gossip_searched(m->gossip, a->author, mesh_now(m));
@@ -476,5 +476,5 @@ void search_start(struct mesh *m, const struct gossip_action *a)
         node_log_head(m->node->log, &j->from, root);
         buf_put(&j->bytes, buf_view(&m->newest_note));
     }
-    job_submit(j, m->node->store_thread);
+    mesh_job_submit(j, m->node->store_thread);
 }

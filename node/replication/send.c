@@ -7,7 +7,7 @@
 static struct mesh_call *core_call(struct mesh *m, const struct gossip_action *a,
                                    void (*done)(struct mesh_call *c, struct message *answer))
 {
-    struct mesh_call *c = call_new(m, a->peer, done);
+    struct mesh_call *c = mesh_call_new(m, a->peer, done);
     if (c == NULL) {
         gossip_failed(m->gossip, a->call, mesh_now(m));
         return NULL;
@@ -23,7 +23,7 @@ static struct mesh_call *core_call(struct mesh *m, const struct gossip_action *a
 static void call_failed(struct mesh_call *c, const struct message *answer)
 {
     struct gossip *g = c->mesh->gossip;
-    if (call_is_busy(answer))
+    if (mesh_call_is_busy(answer))
         gossip_answered(g, c->number, GOSSIP_BUSY, 0, false, MESH_RETRY_MS, mesh_now(c->mesh));
     else
         gossip_failed(g, c->number, mesh_now(c->mesh));
@@ -87,13 +87,13 @@ static void send_read(struct mesh_job *j, struct mesh_call *c)
         return;
     }
     if (j->err.code != 0 || m->stopping) {
-        call_fail_later(c);
+        mesh_call_fail_later(c);
         return;
     }
     confirm_round(m, &j->head, buf_view(&j->segment.note));
     j->segment.message.segment.author = bytes_str(j->name);
     j->segment.message.segment.confirmed = confirmed_for(m, m->members[c->peer]);
-    call_send(c, &j->segment.message);
+    mesh_call_send(c, &j->segment.message);
 }
 
 static void on_segment_read(struct mesh_job *j)
@@ -115,9 +115,9 @@ void send_flush(struct mesh *m)
     m->reading = NULL;
     node_log_head(m->node->log, &own.size, own.root);
     if (own.size - j->from <= MESH_FRESH_MAX)
-        job_run_here(j);
+        mesh_job_run_now(j);
     else
-        job_submit(j, m->node->store_thread);
+        mesh_job_submit(j, m->node->store_thread);
 }
 
 /* The mirrors of a quorum lack the same, and share one read. */
@@ -135,9 +135,9 @@ void send_segment(struct mesh *m, const struct gossip_action *a)
         return;
     }
     send_flush(m);
-    j = m->reading = job_new(m, MESH_ME, copies_read_run, on_segment_read);
+    j = m->reading = mesh_job_new(m, MESH_ME, copies_read_run, on_segment_read);
     if (j == NULL) {
-        call_fail_later(c);
+        mesh_call_fail_later(c);
         return;
     }
     j->call = c;
@@ -157,12 +157,12 @@ static void on_get_answer(struct mesh_call *c, struct message *answer)
     if (answer == NULL || answer->type != MESSAGE_SEGMENT ||
         !bytes_is(answer->segment.author, m->members[c->author]->name) ||
         answer->segment.from > UINT64_MAX - answer->segment.entries.count ||
-        seen_open(m, c->author, answer->segment.note, &head) != 0) {
+        seen_checkpoints_verify(m, c->author, answer->segment.note, &head) != 0) {
         call_failed(c, answer);
         return;
     }
     const struct msg_segment *s = &answer->segment;
-    seen_keep(m, c->author, &head, s->note);
+    seen_checkpoints_add(m, c->author, &head, s->note);
     c->taken = copies_offer(m, c->number, answer);
     if (c->taken)
         gossip_got(m->gossip, c->number, copies_from(m, c->author, s), s->from + s->entries.count, &head, mesh_now(m));
@@ -177,7 +177,7 @@ void send_get(struct mesh *m, const struct gossip_action *a)
         return;
     struct message get = {.type = MESSAGE_SEGMENT_GET,
                           .segment_get = {.author = bytes_str(m->members[a->author]->name), .from = a->from}};
-    call_send(c, &get);
+    mesh_call_send(c, &get);
 }
 
 /* ---- frontiers */
@@ -208,12 +208,12 @@ static struct gossip_item *known_items(struct mesh *m, const struct msg_frontier
             continue;
         memcpy(head.root, at[i].root.p, HASH_LEN);
         if (with_notes) {
-            bool holds = seen_open(m, number, at[i].note, &noted) == 0 && noted.size == head.size &&
+            bool holds = seen_checkpoints_verify(m, number, at[i].note, &noted) == 0 && noted.size == head.size &&
                          memcmp(noted.root, head.root, HASH_LEN) == 0;
             *ret_verified = *ret_verified && holds;
             if (!holds)
                 continue;
-            seen_keep(m, number, &head, at[i].note);
+            seen_checkpoints_add(m, number, &head, at[i].note);
         }
         items[(*ret_count)++] = (struct gossip_item){number, head};
     }
@@ -247,7 +247,7 @@ void send_frontier(struct mesh *m, const struct gossip_action *a)
     if (c == NULL || at == NULL) {
         free(at);
         if (c != NULL)
-            call_fail_later(c);
+            mesh_call_fail_later(c);
         return;
     }
     for (size_t i = 0; i < a->item_count; i++)
@@ -259,7 +259,7 @@ void send_frontier(struct mesh *m, const struct gossip_action *a)
     f.frontier.items.count = a->item_count;
     if (a->after != GOSSIP_NONE)
         f.frontier.after = bytes_str(m->members[a->after]->name);
-    call_send(c, &f);
+    mesh_call_send(c, &f);
     free(at);
 }
 
@@ -286,7 +286,7 @@ void send_fork(struct mesh *m, const struct gossip_action *a)
         return;
     struct message push = {.type = MESSAGE_FORK_PUSH, .fork_push = {.fork = buf_view(&m->members[a->author]->fork)}};
     if (push.fork_push.fork.len > 0)
-        call_send(c, &push);
+        mesh_call_send(c, &push);
     else
-        call_fail_later(c); /* there was no memory for it */
+        mesh_call_fail_later(c); /* there was no memory for it */
 }

@@ -15,7 +15,7 @@ static bool hears_of_its_fork(struct mesh *m, struct incoming *in)
     if (o->fork.len == 0 || o->fork_told)
         return false;
     o->fork_told = true;
-    answer_with(m, in->request, &answer);
+    incoming_answer(m, in->request, &answer);
     return true;
 }
 
@@ -26,14 +26,14 @@ static void on_segment(struct mesh *m, struct incoming *in)
     uint32_t author = gossip_number(m->gossip, s->author);
     uint64_t to = s->from + s->entries.count;
     if (author == GOSSIP_NONE) {
-        answer_segment(m, in->request, GOSSIP_UNKNOWN);
+        incoming_answer_segment(m, in->request, GOSSIP_UNKNOWN);
         return;
     }
-    if (to < s->from || seen_open(m, author, s->note, &head) != 0 || to > head.size) {
-        answer_segment(m, in->request, GOSSIP_BAD);
+    if (to < s->from || seen_checkpoints_verify(m, author, s->note, &head) != 0 || to > head.size) {
+        incoming_answer_segment(m, in->request, GOSSIP_BAD);
         return;
     }
-    seen_keep(m, author, &head, s->note);
+    seen_checkpoints_add(m, author, &head, s->note);
     if (author == in->peer && hears_of_its_fork(m, in))
         return;
     gossip_on_segment(m->gossip, in->peer, in->request, author, copies_from(m, author, s), to, &head, mesh_now(m));
@@ -44,7 +44,7 @@ static void on_segment_get(struct mesh *m, struct incoming *in)
     const struct msg_segment_get *g = &in->message->segment_get;
     uint32_t author = gossip_number(m->gossip, g->author);
     if (author == GOSSIP_NONE)
-        answer_segment(m, in->request, GOSSIP_UNKNOWN);
+        incoming_answer_segment(m, in->request, GOSSIP_UNKNOWN);
     else
         gossip_on_get(m->gossip, in->peer, in->request, author, g->from, mesh_now(m));
 }
@@ -68,7 +68,7 @@ static void on_frontier(struct mesh *m, struct incoming *in)
     }
     uint32_t after = f->after.len > 0 ? gossip_number(m->gossip, f->after) : GOSSIP_NONE;
     if (items == NULL)
-        answer_error(m, in->request, all > GOSSIP_PAGE_MAX ? ERR_TOO_LONG : ERR_BUSY);
+        incoming_answer_error(m, in->request, all > GOSSIP_PAGE_MAX ? ERR_TOO_LONG : ERR_BUSY);
     else
         gossip_on_frontier(m->gossip, in->peer, in->request, items, count, after, in->with_notes, mesh_now(m));
     free(items);
@@ -89,7 +89,7 @@ static void on_proven(struct mesh_job *j)
     if (m->stopping)
         return;
     if (j->err.code != 0) {
-        answer_error(m, j->request, j->err.code);
+        incoming_answer_error(m, j->request, j->err.code);
         return;
     }
     for (unsigned i = 0; i < j->proof.count; i++)
@@ -100,22 +100,22 @@ static void on_proven(struct mesh_job *j)
         answer.proof.note = confirm_note(m, j->to);
     answer.proof.path.at = path;
     answer.proof.path.count = j->proof.count;
-    answer_with(m, j->request, &answer);
+    incoming_answer(m, j->request, &answer);
 }
 
 static void on_proof_get(struct mesh *m, struct incoming *in)
 {
     const struct msg_proof_get *g = &in->message->proof_get;
     uint32_t author = gossip_number(m->gossip, g->author);
-    struct mesh_job *j = author != GOSSIP_NONE ? job_new(m, author, prove_run, on_proven) : NULL;
+    struct mesh_job *j = author != GOSSIP_NONE ? mesh_job_new(m, author, prove_run, on_proven) : NULL;
     if (j == NULL) {
-        answer_error(m, in->request, author == GOSSIP_NONE ? ERR_NOT_FOUND : ERR_BUSY);
+        incoming_answer_error(m, in->request, author == GOSSIP_NONE ? ERR_NOT_FOUND : ERR_BUSY);
         return;
     }
     j->request = in->request;
     j->index = g->index;
     j->to = g->size;
-    job_submit(j, m->node->store_thread);
+    mesh_job_submit(j, m->node->store_thread);
 }
 
 static void on_fork_push(struct mesh *m, struct incoming *in)
@@ -124,7 +124,7 @@ static void on_fork_push(struct mesh *m, struct incoming *in)
     uint32_t author;
     int rc = search_judge(m, fork, &author);
     if (rc != 0 || m->members[author]->fork.len > 0) /* one is enough */
-        answer_error(m, in->request, rc);
+        incoming_answer_error(m, in->request, rc);
     else
         search_found(m, author, fork, in->request);
 }
@@ -146,9 +146,9 @@ static const struct {
 static void refuse(struct mesh *m, uint64_t request, enum message_type type)
 {
     if (type == MESSAGE_SEGMENT || type == MESSAGE_SEGMENT_GET)
-        answer_segment(m, request, GOSSIP_BUSY);
+        incoming_answer_segment(m, request, GOSSIP_BUSY);
     else
-        answer_error(m, request, ERR_BUSY);
+        incoming_answer_error(m, request, ERR_BUSY);
 }
 
 /* A leaf is valid for a time of the clock. */
@@ -165,9 +165,9 @@ static void greet(struct mesh *m, uint64_t guest, uint64_t request, const struct
     if (rc == 0 && answer.type == MESSAGE_GOSSIP_SESSION)
         answer.gossip_session.release = bytes_str(ENFILADE_VERSION);
     if (rc == 0)
-        answer_with(m, request, &answer);
+        incoming_answer(m, request, &answer);
     else
-        answer_error(m, request, rc);
+        incoming_answer_error(m, request, rc);
     const char *who =
         rc == 0 && answer.type == MESSAGE_GOSSIP_SESSION ? hello_who(m->hello, answer.gossip_session.session) : NULL;
     uint32_t peer = who != NULL ? gossip_number(m->gossip, bytes_str(who)) : GOSSIP_NONE;
@@ -185,12 +185,12 @@ static void serve_known(struct mesh *m, uint64_t request, uint32_t peer, struct 
     while (kind < HANDLER_COUNT && handlers[kind].type != message->type)
         kind++;
     if (kind == HANDLER_COUNT) {
-        answer_error(m, request, ERR_ORDER);
+        incoming_answer_error(m, request, ERR_ORDER);
         message_free(message);
         return;
     }
     bool with_notes = message->type == MESSAGE_FRONTIER && message->frontier.with_notes != 0;
-    bool may = rate_peer_may(m, o, len, with_notes ? NOTES_COST : handlers[kind].cost);
+    bool may = rate_limit_member(m, o, len, with_notes ? NOTES_COST : handlers[kind].cost);
     struct incoming *in = may ? calloc(1, sizeof(*in)) : NULL;
     if (in == NULL) {
         refuse(m, request, message->type);
@@ -209,10 +209,10 @@ void serve_request(void *mesh, uint64_t guest, uint64_t request, struct bytes re
     struct message *message = NULL;
     if (m->carrier == NULL || record_unpack(record, &message, NULL) != 0) {
         if (m->carrier != NULL)
-            answer_error(m, request, rate_stranger_may(m, guest) ? ERR_FORMAT : ERR_RATE);
+            incoming_answer_error(m, request, rate_limit_unauthenticated(m, guest) ? ERR_FORMAT : ERR_RATE);
         return;
     }
-    struct bytes *session = call_session(message);
+    struct bytes *session = mesh_call_session(message);
     bool greets = message->type == MESSAGE_GOSSIP_HELLO || message->type == MESSAGE_GOSSIP_PROOF;
     const char *who = session != NULL ? hello_who(m->hello, *session) : NULL;
     uint32_t peer = who != NULL ? gossip_number(m->gossip, bytes_str(who)) : GOSSIP_NONE;
@@ -220,11 +220,11 @@ void serve_request(void *mesh, uint64_t guest, uint64_t request, struct bytes re
         serve_known(m, request, peer, message, record.len);
         return;
     }
-    if (!rate_stranger_may(m, guest))
-        answer_error(m, request, ERR_RATE);
+    if (!rate_limit_unauthenticated(m, guest))
+        incoming_answer_error(m, request, ERR_RATE);
     else if (greets)
         greet(m, guest, request, message);
     else
-        answer_error(m, request, session != NULL ? ERR_IDENTITY : ERR_ORDER);
+        incoming_answer_error(m, request, session != NULL ? ERR_IDENTITY : ERR_ORDER);
     message_free(message);
 }

@@ -1,8 +1,8 @@
 /* store: LMDB behind the tables of the node. */
 #include "node/store/store.h"
-#include "node/store/store_folder.h"
-#include "node/store/store_guard.h"
-#include "node/store/store_room.h"
+#include "node/store/store_crash.h"
+#include "node/store/store_dir.h"
+#include "node/store/store_space.h"
 #include <errno.h>
 #include <lmdb.h>
 #include <stdatomic.h>
@@ -75,12 +75,12 @@ static int storage_error(struct store *s, int mdb_rc, const char *what, struct e
 {
     note_damage(s, mdb_rc);
     if (mdb_rc == MDB_MAP_FULL) {
-        struct store_room room;
+        struct store_space room;
         (void)err_set(err, ERR_STORAGE,
                       "%s: %s: %zu MiB are full; raise store_gib in the limits of node.yaml and restart", s->path, what,
                       s->map_bytes / MIB);
-        if (GUARDED(store_room_look(s->env, UINT64_MAX, &room)) == 0)
-            store_room_say(&room, err);
+        if (GUARDED(store_space_measure(s->env, UINT64_MAX, &room)) == 0)
+            store_space_explain(&room, err);
         return ERR_STORAGE;
     }
     if (mdb_rc == ENOSPC || mdb_rc == EDQUOT)
@@ -175,7 +175,7 @@ int store_open(const char *folder, size_t map_bytes, bool read_only, struct stor
     memcpy(s->path, folder, len);
     s->folder = -1;
     s->map_bytes = map_bytes;
-    int rc = store_folder_open(folder, read_only, &s->folder, err);
+    int rc = store_dir_open(folder, read_only, &s->folder, err);
     if (rc == 0)
         rc = open_env(s, read_only, err);
     if (rc == 0)
@@ -388,9 +388,9 @@ int store_scan(struct store_txn *t, enum store_table table, struct bytes from,
 int store_check_reserve(struct store_txn *t, struct err *err)
 {
     const size_t map = t->store->map_bytes;
-    struct store_room room;
+    struct store_space room;
     TRY(check_space(t->store, 2 * STORE_FREE_MIN, err));
-    if (t->dead || outcome(t, GUARDED(store_room_look(t->store->env, map / STORE_RESERVE, &room))) != 0)
+    if (t->dead || outcome(t, GUARDED(store_space_measure(t->store->env, map / STORE_RESERVE, &room))) != 0)
         return err_set(err, ERR_STORAGE, "%s: its free pages cannot be read", t->store->path);
     if (room.free >= map / STORE_RESERVE)
         return 0;
@@ -398,15 +398,15 @@ int store_check_reserve(struct store_txn *t, struct err *err)
                   "%s: the last eighth of %zu MiB is kept for this node's own log; raise store_gib in the limits of "
                   "node.yaml and restart",
                   t->store->path, map / MIB);
-    store_room_say(&room, err);
+    store_space_explain(&room, err);
     return ERR_STORAGE;
 }
 
 int store_fill(struct store *s, struct store_fill *ret, struct err *err)
 {
-    struct store_room room;
+    struct store_space room;
     struct statvfs fs;
-    int rc = GUARDED(store_room_look(s->env, UINT64_MAX, &room));
+    int rc = GUARDED(store_space_measure(s->env, UINT64_MAX, &room));
     if (rc != 0)
         return storage_error(s, rc, "its free pages", err);
     if (fstatvfs(s->folder, &fs) != 0)

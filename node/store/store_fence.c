@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #define PAGE_MAX 32768u /* LMDB's pages are the system's, up to this */
-#define POSTS 3u
+#define PADDING_ROWS 3u
 
 static bool on_row(void *arg, struct bytes key, struct bytes value)
 {
@@ -18,19 +18,19 @@ static bool on_row(void *arg, struct bytes key, struct bytes value)
 int store_fence(struct store_txn *t, enum store_table table, struct bytes prefix, struct err *err)
 {
     static const uint8_t padding[PAGE_MAX / 2];
-    uint8_t room[FENCE_PREFIX_MAX + 9], *last = room + prefix.len + 8;
-    const struct bytes key = BYTES(room, prefix.len + 9);
+    uint8_t key_bytes[FENCE_PREFIX_MAX + 9], *last = key_bytes + prefix.len + 8;
+    const struct bytes key = BYTES(key_bytes, prefix.len + 9);
     const size_t page = (size_t)sysconf(_SC_PAGESIZE);
     /* A little less than half a page: what is longer gets a page outside the tree. */
     const struct bytes value = BYTES(padding, (page < PAGE_MAX ? page : PAGE_MAX) * 15 / 32);
     bool is_followed = false;
     assert(prefix.len > 0 && prefix.len <= FENCE_PREFIX_MAX);
-    memset(room, 0xff, sizeof(room));
-    memcpy(room, prefix.p, prefix.len);
+    memset(key_bytes, 0xff, sizeof(key_bytes));
+    memcpy(key_bytes, prefix.p, prefix.len);
     int rc = store_scan(t, table, key, on_row, &is_followed);
-    for (*last = 0; rc == 0 && is_followed && *last < POSTS; ++*last)
+    for (*last = 0; rc == 0 && is_followed && *last < PADDING_ROWS; ++*last)
         TRY(store_put(t, table, key, value, false, err));
-    for (*last = 0; rc == 0 && is_followed && *last < POSTS - 1; ++*last)
+    for (*last = 0; rc == 0 && is_followed && *last < PADDING_ROWS - 1; ++*last)
         rc = store_delete(t, table, key);
     return rc == 0 ? 0 : err_set(err, rc, "the rows behind a log cannot be read");
 }

@@ -84,7 +84,7 @@ int store_rewrite(struct store *s, const char *folder, size_t map_bytes, struct 
     (void)snprintf(fresh_lock, PATHS, "%s/fresh/lock.mdb", folder);
     (void)unlink(fresh_file); /* of a call that did not end */
     TRY(check_space(folder, file, err));
-    (void)mkdir(fresh, 0700); /* made here, it is beside the old file on whatever disk that is (store_folder.h) */
+    (void)mkdir(fresh, 0700); /* made here, it is beside the old file on whatever disk that is (store_dir.h) */
     int rc = store_open(fresh, map_bytes, false, &to, err);
     if (rc == 0)
         rc = copy_rows(s, to, err);

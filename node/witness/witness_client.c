@@ -3,7 +3,7 @@
 #include "common/base/log.h"
 #include "common/http/http_client.h"
 #include "common/ledger/cosign.h"
-#include "node/ledger/own_heads.h"
+#include "node/ledger/own_checkpoints.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,9 +27,9 @@ struct witness_client {
     const struct node *node;
     struct worker_pool *threads; /* NULL: they have ended */
     atomic_bool stop;
-    bool is_busy;   /* with a round */
-    bool is_alone;  /* the roster has no mirrors for this log: what is signed is shown */
-    bool is_unkept; /* cosignatures have come that the store lacks */
+    bool is_busy;              /* with a round */
+    bool is_alone;             /* the roster has no mirrors for this log: what is signed is shown */
+    bool is_confirmed_unsaved; /* cosignatures have come that the store lacks */
     uint64_t next_ms;
     size_t open_count; /* errands of this round */
     struct buf note;
@@ -77,8 +77,8 @@ static void keep_run(struct worker_job *job)
         if (e->cosigned_size == s->head.size)
             cosign_line(&e->peer->key, e->cosignature, &note);
     bool has_any = note.len > s->note.len;
-    if (buf_ok(&note) && has_any && own_heads_put_witnessed(s->node->store, buf_view(&note), &s->err) == 0)
-        s->is_unkept = false;
+    if (buf_ok(&note) && has_any && own_checkpoints_put_witnessed(s->node->store, buf_view(&note), &s->err) == 0)
+        s->is_confirmed_unsaved = false;
     buf_done(&note);
 }
 
@@ -86,7 +86,7 @@ static void leave_round(struct witness_client *s)
 {
     if (--s->open_count > 0)
         return;
-    if (s->is_unkept)
+    if (s->is_confirmed_unsaved)
         run_on(s, s->node->store_thread, &s->job, keep_run, on_round_ended);
     else
         on_round_ended(&s->job, false);
@@ -193,14 +193,14 @@ static void on_posted(struct worker_job *job, bool cancelled)
     if (!cancelled && e->err.code != ERR_CLOSED)
         say(e);
     if (e->cosigned_size == e->all->head.size)
-        e->all->is_unkept = true;
+        e->all->is_confirmed_unsaved = true;
     leave_round(e->all);
 }
 
 static void prove_run(struct worker_job *job)
 {
     struct errand *e = (struct errand *)job;
-    if (own_heads_prove(e->all->node->store, e->all->head.size, &e->submission, &e->err) != 0)
+    if (own_checkpoints_prove(e->all->node->store, e->all->head.size, &e->submission, &e->err) != 0)
         e->submission.old_size = 0; /* the next round asks it anew */
 }
 
@@ -227,7 +227,7 @@ static void read_run(struct worker_job *job)
     struct witness_client *s = (struct witness_client *)job;
     struct checkpoint_set n;
     checkpoint_set_init(&n);
-    int rc = own_heads_read(s->node->store, &n, &s->err);
+    int rc = own_checkpoints_read(s->node->store, &n, &s->err);
     buf_done(&s->note);
     s->note = n.note[s->is_alone ? CHECKPOINT_SET_SIGNED : CHECKPOINT_SET_CONFIRMED];
     buf_init(&n.note[s->is_alone ? CHECKPOINT_SET_SIGNED : CHECKPOINT_SET_CONFIRMED], 0);

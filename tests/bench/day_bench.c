@@ -9,7 +9,7 @@
  *
  * Exit code 1 when one of the thousand is refused, or anything of the greedy one is left. */
 #include "common/base/clock.h"
-#include "node/release/holders.h"
+#include "node/release/device_grants.h"
 #include <limits.h>
 #include <malloc.h>
 #include <stdio.h>
@@ -71,7 +71,7 @@ static bool visit(struct table *x, struct store_txn *t, uint64_t device, uint64_
     u64be_put(device, who);
     if (!x->keeps_a_day) {
         g.not_after_ms = grant_end(now_ms, g.not_after_ms);
-        rc = holders_take(t, who, now_ms, &err);
+        rc = device_grants_add(t, who, now_ms, &err);
     }
     rc = rc == 0 ? grant_create(t, key, &g, &err) : rc;
     must(rc == ERR_FULL ? 0 : rc);
@@ -90,7 +90,7 @@ static void pass_second(struct table *x, uint64_t second)
         x->served += visit(x, t, (second * WALKS_PER_S + i) % DEVICES, now_ms);
     if (!x->keeps_a_day) { /* else nothing ends before the day does */
         must(grant_sweep(t, now_ms, CLOCK_SKEW_MS, &x->cursor, &deleted));
-        must(holders_sweep(t, now_ms, &deleted));
+        must(device_grants_sweep(t, now_ms, &deleted));
     }
     must(store_count(t, STORE_GRANTS, &x->live));
     must(store_count(t, STORE_HOLDERS, &x->holders));
@@ -119,5 +119,7 @@ int main(int argc, char **argv)
            (double)today.served / (double)before.served, today.greedy_served, 900 * GREEDY_PER_S);
     table_close(&today);
     table_close(&before);
-    return today.served == hours * 3600 * WALKS_PER_S && today.holders == 0 && today.live < HOLDERS_CROWDED ? 0 : 1;
+    return today.served == hours * 3600 * WALKS_PER_S && today.holders == 0 && today.live < DEVICE_GRANTS_COUNT_FROM
+               ? 0
+               : 1;
 }

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/ledger/departed.h"
+#include "node/ledger/departed_logs.h"
 #include "node/ledger/retention.h"
 #include "tests/lib/mirror_world.h"
 
@@ -37,10 +37,10 @@ static bool goes(bool is_member, uint64_t now_ms)
     struct roster_node nodes[] = {{.name = "n22", .roles = NODE_HSM}, {.name = "n2", .roles = NODE_HSM}};
     const struct document roster = {.type = DOCUMENT_ROSTER,
                                     .roster = {.nodes = nodes, .count = is_member ? 2 : 1, .retention_days = 2}};
-    struct departed_round round = {.is_over = false};
+    struct departed_logs_scan round = {.is_over = false};
     bool is_removed = false;
     while (!round.is_over) {
-        assert_int_equal(departed_step(s.store, &roster, now_ms, &round, &s.err), 0);
+        assert_int_equal(departed_logs_step(s.store, &roster, now_ms, &round, &s.err), 0);
         is_removed = is_removed || round.is_removed;
     }
     return is_removed;

@@ -40,7 +40,7 @@ static int load(void)
 
 static int scrub(void)
 {
-    struct scrubbed at = {.left = 0};
+    struct scrub_progress at = {.left = 0};
     do
         TRY(mirror_scrub(s.store, bytes_str(a.name), 300, &at, &s.err));
     while (at.left > 0);
@@ -61,7 +61,7 @@ static void start_and_scrub_leave_no_entry_out(void **state)
     static const uint64_t places[] = {0, 299, 300, TAIL - 1, TAIL, SIZE - 2};
     (void)state;
     store_both();
-    assert_int_equal(doubt_tail(bytes_str(a.name), 0, SIZE), TAIL);
+    assert_int_equal(lazy_verify_tail_start(bytes_str(a.name), 0, SIZE), TAIL);
     for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
         edit_entry(places[i], false);
         assert_int_equal(load(), places[i] < TAIL ? 0 : ERR_INTEGRITY);
@@ -98,7 +98,7 @@ static void damage_is_remembered_until_it_is_mended(void **state)
     (void)state;
     store_both();
     edit_entry(5, false);
-    assert_int_equal(doubt_mark(s.store, bytes_str(a.name), true, &s.err), 0);
+    assert_int_equal(lazy_verify_mark_damaged(s.store, bytes_str(a.name), true, &s.err), 0);
     assert_int_equal(load(), ERR_INTEGRITY);
     assert_int_equal(load(), ERR_INTEGRITY);
     edit_entry(5, false);

@@ -29,14 +29,14 @@ bool __wrap_evidence_allows_guests(const struct factor *leaf)
     return evidence_registers(leaf, "tpm2").bank[BANK_SHA256] == 1u << 1;
 }
 
-int __wrap_attested_judge(struct visit *v);
-int __wrap_attested_judge(struct visit *v)
+int __wrap_visit_evidence_verify(struct visit *v);
+int __wrap_visit_evidence_verify(struct visit *v)
 {
     return v->peer.is_guest && v->device != NULL ? ERR_INTERNAL : 0;
 }
 
-int __wrap_holders_take(struct store_txn *t, const uint8_t *key, uint64_t now_ms, struct err *err);
-int __wrap_holders_take(struct store_txn *t, const uint8_t *key, uint64_t now_ms, struct err *err)
+int __wrap_device_grants_add(struct store_txn *t, const uint8_t *key, uint64_t now_ms, struct err *err);
+int __wrap_device_grants_add(struct store_txn *t, const uint8_t *key, uint64_t now_ms, struct err *err)
 {
     (void)t, (void)now_ms, (void)err;
     memcpy(holder, key, HASH_LEN);

@@ -1,6 +1,6 @@
 /* late_test: what does a start wait for, and what is a mistake? */
 #include "common/base/clock.h"
-#include "node/late.h"
+#include "node/startup_wait.h"
 #include "tests/lib/network.h"
 #include <setjmp.h>
 #include <stdarg.h>
@@ -69,14 +69,14 @@ static int teardown(void **state)
 static void starts(void)
 {
     struct err what = {.code = 0};
-    if (late_find(&config, NETWORK_NOW_MS, &what))
+    if (startup_wait_is_needed(&config, NETWORK_NOW_MS, &what))
         fail_msg("it waits: %s", what.text);
 }
 
 static void waits(uint64_t now_ms, int code, const char *words)
 {
     struct err what = {.code = 0};
-    assert_true(late_find(&config, now_ms, &what));
+    assert_true(startup_wait_is_needed(&config, now_ms, &what));
     assert_int_equal(what.code, code);
     if (strstr(what.text, words) == NULL)
         fail_msg("%s", what.text);

@@ -1,7 +1,7 @@
 /* mesh_counts_test: what an entry costs its author and a mirror, in verifications, signatures, commits and messages.
  *
  * One real node among six that the test plays, in the test's time: the counts are the same on every machine. */
-#include "node/ledger/own_heads.h"
+#include "node/ledger/own_checkpoints.h"
 #include "tests/lib/mesh_world.h"
 #include <setjmp.h>
 #include <stdarg.h>
@@ -260,7 +260,7 @@ static uint64_t stored_as_signed(void)
     struct checkpoint_set n;
     struct checkpoint c = {.size = 0};
     checkpoint_set_init(&n);
-    assert_int_equal(own_heads_read(w.log.store, &n, NULL), 0);
+    assert_int_equal(own_checkpoints_read(w.log.store, &n, NULL), 0);
     assert_int_equal(checkpoint_open(buf_view(&n.note[CHECKPOINT_SET_SIGNED]), &w.log.key, &c, NULL), 0);
     assert_true(n.note[CHECKPOINT_SET_CONFIRMED].len > 0); /* which is left out if it is beyond the signed one */
     checkpoint_set_done(&n);
@@ -367,7 +367,7 @@ static void append_during_a_round(struct visit_entry *v, size_t count, size_t *d
     *done = 0;
     for (size_t i = 0; i < count; i++) {
         world_entry(&w.log, &v[i], i, done);
-        v[i].append.is_patient = true;
+        v[i].append.may_wait_for_round = true;
         assert_int_equal(node_log_append(w.log.log, &v[i].append), 0);
         assert_int_equal(commits(), 0);
     }

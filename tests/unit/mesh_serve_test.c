@@ -79,7 +79,7 @@ static void frontiers_with_notes_count_for_more(void **state)
         mesh_world_settle(&w);
         const struct message *a = w.answer[request];
         answered += a->type == MESSAGE_FRONTIER_ANSWER;
-        busy += call_is_busy(a);
+        busy += mesh_call_is_busy(a);
     }
     assert_int_equal(answered, 10);
     assert_int_equal(busy, 20);
@@ -356,11 +356,11 @@ static void the_own_log_goes_out_under_its_heads(void **state)
 }
 
 /* As if a new request had been given a session, and no handler yet. */
-struct bytes *__real_call_session(struct message *m);
-struct bytes *__wrap_call_session(struct message *m);
-struct bytes *__wrap_call_session(struct message *m)
+struct bytes *__real_mesh_call_session(struct message *m);
+struct bytes *__wrap_mesh_call_session(struct message *m);
+struct bytes *__wrap_mesh_call_session(struct message *m)
 {
-    return m->type == MESSAGE_GOSSIP_SESSION ? &m->gossip_session.session : __real_call_session(m);
+    return m->type == MESSAGE_GOSSIP_SESSION ? &m->gossip_session.session : __real_mesh_call_session(m);
 }
 
 static void a_message_with_a_session_but_no_handler_is_refused(void **state)

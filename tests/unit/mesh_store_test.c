@@ -300,10 +300,10 @@ static void a_log_from_the_future_is_told_to_the_operator(void **state)
     made_log_new(&ahead, "n2", 2, 9, 9);
     made_log_from_ms = 1000;
     assert_int_equal(mesh_world_push(&w, session, &ahead, 0, 3, 3), GOSSIP_STORED);
-    assert_true(o->ahead_said);
+    assert_true(o->is_ahead_logged);
     w.log.now_ms += 100;
     assert_int_equal(mesh_world_push(&w, session, &ahead, 3, 9, 9), GOSSIP_STORED);
-    assert_false(o->ahead_said);
+    assert_false(o->is_ahead_logged);
     made_log_done(&ahead);
 }
 
@@ -368,7 +368,7 @@ static void who_comes_back_hears_what_it_once_signed(void **state)
     assert_int_equal(a->type, MESSAGE_SEGMENT);
     assert_int_equal(a->segment.entries.count, 40);
     put(STORE_MIRRORS, bytes_str("n2"), "torn");
-    assert_true(call_is_busy(n2_asks(begins))); /* not: there is nothing */
+    assert_true(mesh_call_is_busy(n2_asks(begins))); /* not: there is nothing */
     a = n2_asks(get);
     assert_int_equal(a->type, MESSAGE_SEGMENT_ANSWER);
     assert_int_equal(a->segment_answer.result, GOSSIP_FROZEN); /* it is to ask others */

@@ -170,7 +170,7 @@ static void no_peer_passes_young_entries_off_as_pruned(void **state)
 static void an_altered_old_entry_gets_no_receipt(void **state)
 {
     uint8_t key[8], proof[MERKLE_PROOF_MAX][HASH_LEN];
-    const uint64_t size = DOUBT_OWN_TAIL + 300;
+    const uint64_t size = LAZY_VERIFY_OWN_TAIL + 300;
     struct store_txn *t = NULL;
     unsigned count = 0;
     struct tree tree = {.last_ms = 0};

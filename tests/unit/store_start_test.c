@@ -8,7 +8,7 @@
 
 #include "common/base/yaml.h"
 #include "node/release/grant.h"
-#include "node/store/store_guard.h"
+#include "node/store/store_crash.h"
 #include "node/store/store_migrate.h"
 #include <signal.h>
 #include <stdio.h>
@@ -130,7 +130,7 @@ static int in_child(int (*run)(void), unsigned killed_at, char said[ERR_TEXT_MAX
         (void)dup2(ends[1], STDERR_FILENO);
         (void)signal(SIGSEGV, SIG_DFL); /* cmocka's */
         (void)signal(SIGBUS, SIG_DFL);
-        store_guard_install(folder);
+        store_crash_install(folder);
         kill_at = killed_at;
         alarm(60);
         _exit((int)err_exit(run()));

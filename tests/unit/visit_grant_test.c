@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/ledger/entry.h"
-#include "node/release/holders.h"
+#include "node/release/device_grants.h"
 #include "node/store/salts.h"
 #include "tests/lib/ledger_shorthand.h"
 #include "tests/lib/visit_case.h"
@@ -351,7 +351,7 @@ static void the_last_places_are_for_devices_that_have_none(void **state)
     assert_int_equal(w1.code, ERR_FULL);
     assert_int_equal(world.releases_asked, 1);
     assert_int_equal(store_begin(world.log.store, false, &t, &err), 0);
-    assert_int_equal(holders_check(t, other, world.log.now_ms, &err), 0);
+    assert_int_equal(device_grants_check(t, other, world.log.now_ms, &err), 0);
     store_abort(t);
 }
 

@@ -156,7 +156,7 @@ void carrier_plan(struct carrier *c); /* the timer, after anything that has a ti
 /* The same without looking at every connection, where only due_ms and the times of open links can be new. */
 void carrier_plan_by(struct carrier *c, uint64_t due_ms);
 
-/* ---- words.c */
+/* ---- errors.c */
 
 /* An error of nng in the words and codes of this program. */
 int carrier_failed(struct err *err, int nng, const char *what);

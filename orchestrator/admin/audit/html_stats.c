@@ -13,7 +13,7 @@ static void cell(struct buf *out, uint64_t n)
 }
 
 /* side: "width" or "height"; `most` fills it. */
-static void bars(struct buf *out, const struct tally *t, const char *side, uint64_t most)
+static void bars(struct buf *out, const struct visit_stats *t, const char *side, uint64_t most)
 {
     for (enum outcome o = 0; o < OUTCOME_COUNT; o++)
         if (t->count[o] > 0)
@@ -23,7 +23,7 @@ static void bars(struct buf *out, const struct tally *t, const char *side, uint6
 
 static void totals(const struct walk_history *c, struct buf *out)
 {
-    const struct tally t = c->figures.total;
+    const struct visit_stats t = c->figures.total;
     buf_str(out, "<div class=\"totals\"><p><b>");
     html_number(out, t.all);
     buf_printf(out, "</b> walk%s</p>", t.all == 1 ? "" : "s");
@@ -41,7 +41,7 @@ static void time_line(const struct walk_history *c, struct buf *out)
 {
     uint64_t from_ms = c->figures.from_ms, to_ms = c->figures.to_ms, most = 1;
     const struct step *step = walk_history_steps;
-    struct tally column[COLUMNS_MAX] = {0};
+    struct visit_stats column[COLUMNS_MAX] = {0};
     while (step + 1 < walk_history_steps + STEP_COUNT &&
            walk_history_slot(to_ms, step->ms) - walk_history_slot(from_ms, step->ms) >= COLUMNS_MAX)
         step++;
@@ -57,7 +57,7 @@ static void time_line(const struct walk_history *c, struct buf *out)
     html_number(out, most);
     buf_str(out, ".</p>\n<div class=\"columns\">");
     for (uint64_t back = count; back-- > 0;) {
-        const struct tally *t = &column[back];
+        const struct visit_stats *t = &column[back];
         buf_str(out, "<div title=\"");
         html_time(out, form, walk_history_slot_begin(last - back, step->ms));
         buf_printf(out, ": %" PRIu64 " granted, %" PRIu64 " refused, %" PRIu64 " unfinished\">",
@@ -87,7 +87,7 @@ static void weeks(const struct walk_history *c, struct buf *out)
         most = c->figures.week[i].all > most ? c->figures.week[i].all : most;
     buf_printf(out, "<section><h2 id=\"weeks\">By week</h2>\n%s", head);
     for (uint64_t back = 0; back < WEEKS_MAX && back <= last; back++) {
-        const struct tally t = walk_history_tally(c->figures.week, WEEKS_MAX, last - back);
+        const struct visit_stats t = walk_history_tally(c->figures.week, WEEKS_MAX, last - back);
         uint64_t monday_ms = walk_history_slot_begin(t.slot, WEEK_MS);
         if (t.all == 0)
             continue;

@@ -92,21 +92,21 @@ extern const struct step walk_history_steps[STEP_COUNT];   /* of a time line, gr
 uint64_t walk_history_slot(uint64_t ms, uint64_t step_ms); /* weeks begin on Mondays */
 uint64_t walk_history_slot_begin(uint64_t slot, uint64_t step_ms);
 
-struct tally {
+struct visit_stats {
     uint64_t slot, count[OUTCOME_COUNT], all;
 };
 struct reason {
     uint64_t count, last_ms;
 };
 struct figures {
-    struct tally total;
-    uint64_t from_ms, to_ms;                                       /* when the first and the last walk began */
-    struct tally column[STEP_COUNT][COLUMNS_MAX], week[WEEKS_MAX]; /* rings of the newest slots */
-    struct reason reason[CODES_MAX];                               /* of denials, by code */
+    struct visit_stats total;
+    uint64_t from_ms, to_ms;                                             /* when the first and the last walk began */
+    struct visit_stats column[STEP_COUNT][COLUMNS_MAX], week[WEEKS_MAX]; /* rings of the newest slots */
+    struct reason reason[CODES_MAX];                                     /* of denials, by code */
     uint64_t false_approval_count, false_input_count;
     uint64_t unknown_use_count; /* granted walks that a filter by use or input could not decide */
 };
-struct tally walk_history_tally(const struct tally *ring, size_t len, uint64_t slot);
+struct visit_stats walk_history_tally(const struct visit_stats *ring, size_t len, uint64_t slot);
 
 /* ---- the whole */
 

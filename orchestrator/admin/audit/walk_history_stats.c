@@ -18,25 +18,25 @@ uint64_t walk_history_slot_begin(uint64_t slot, uint64_t step_ms)
     return slot * step_ms > MONDAY_MS ? slot * step_ms - MONDAY_MS : 0;
 }
 
-static void tally_add(struct tally *t, const struct walk_record *p)
+static void tally_add(struct visit_stats *t, const struct walk_record *p)
 {
     t->count[p->outcome]++;
     t->all++;
 }
 
 /* Of the slots that share a place in the ring, the newest has it. */
-static void ring_add(struct tally *ring, size_t len, uint64_t slot, const struct walk_record *p)
+static void ring_add(struct visit_stats *ring, size_t len, uint64_t slot, const struct walk_record *p)
 {
-    struct tally *t = &ring[slot % len];
+    struct visit_stats *t = &ring[slot % len];
     if (slot > t->slot)
-        *t = (struct tally){.slot = slot};
+        *t = (struct visit_stats){.slot = slot};
     if (slot == t->slot)
         tally_add(t, p);
 }
 
-struct tally walk_history_tally(const struct tally *ring, size_t len, uint64_t slot)
+struct visit_stats walk_history_tally(const struct visit_stats *ring, size_t len, uint64_t slot)
 {
-    return ring[slot % len].slot == slot ? ring[slot % len] : (struct tally){.slot = slot};
+    return ring[slot % len].slot == slot ? ring[slot % len] : (struct visit_stats){.slot = slot};
 }
 
 void walk_history_count(struct figures *f, const struct walk_record *p)

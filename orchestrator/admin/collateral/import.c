@@ -6,7 +6,7 @@
 
 #define NAMED_MAX 100u /* refusals; the rest is counted */
 
-struct tally {
+struct visit_stats {
     size_t items, fresh, known, older, refused;
     int first_refusal;
 };
@@ -42,7 +42,7 @@ static void tell_refusal(const struct collateral_job *job, size_t item, int code
     json_close(job->json, '}');
 }
 
-static void count(const struct collateral_job *job, const struct msg_collateral_outcome *o, struct tally *t)
+static void count(const struct collateral_job *job, const struct msg_collateral_outcome *o, struct visit_stats *t)
 {
     int code = o->code != 0 ? err_from_wire((unsigned)o->code) : 0;
     t->items++;
@@ -57,7 +57,7 @@ static void count(const struct collateral_job *job, const struct msg_collateral_
         tell_refusal(job, t->items, code, o->text);
 }
 
-static int send_all(const struct collateral_job *job, struct tally *t, struct err *err)
+static int send_all(const struct collateral_job *job, struct visit_stats *t, struct err *err)
 {
     for (struct cursor file = {job->file}; file.left.len > 0;) {
         struct message *batch = NULL, *answer = NULL, m = {.type = MESSAGE_COLLATERAL};
@@ -75,7 +75,7 @@ static int send_all(const struct collateral_job *job, struct tally *t, struct er
 
 int import_into(const struct collateral_job *job, struct err *err)
 {
-    struct tally t = {0};
+    struct visit_stats t = {0};
     if (job->json != NULL)
         json_open(job->json, "refusals", '[');
     int rc = send_all(job, &t, err);

@@ -7,14 +7,14 @@
 
 #define SHOWN_MAX 20u
 
-struct tally {
+struct visit_stats {
     const struct document *status; /* or NULL */
     size_t replaced_count, new_count;
 };
 
 static bool is_news(void *arg, const struct envelope_header *c)
 {
-    struct tally *t = arg;
+    struct visit_stats *t = arg;
     if (c->generation == 1)
         return false;
     t->replaced_count++;
@@ -23,7 +23,7 @@ static bool is_news(void *arg, const struct envelope_header *c)
 
 static int on_envelope(void *arg, const struct indexed_envelope *e, struct err *err)
 {
-    struct tally *t = arg;
+    struct visit_stats *t = arg;
     const struct document *d = e->document;
     (void)err;
     if (t->new_count++ < SHOWN_MAX)
@@ -34,7 +34,7 @@ static int on_envelope(void *arg, const struct indexed_envelope *e, struct err *
 
 int withdrawal_report_print(const struct shelf *s, const char *documents, struct err *err)
 {
-    struct tally t = {.status = shelf_last_status(s)};
+    struct visit_stats t = {.status = shelf_last_status(s)};
     TRY(envelope_index_each_of(s, documents, is_news, on_envelope, &t, err));
     if (t.new_count > SHOWN_MAX)
         (void)fprintf(stderr, "enfilade: and the older generations of %zu more\n", t.new_count - SHOWN_MAX);

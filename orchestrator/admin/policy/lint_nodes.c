@@ -149,15 +149,15 @@ bool lint_can_walk(const struct policy_context *s, const struct policy_template 
     return has_lineup(&(struct question){s, t, {BY_NAME, ""}, false}, sharing, &(bool){false}) != ANSWER_NO;
 }
 
-struct tally {                   /* over the envelopes that are sealed for the template, or the one that could be */
+struct visit_stats {             /* over the envelopes that are sealed for the template, or the one that could be */
     size_t count[3];             /* by enum answer */
     struct description which[3]; /* the first few of each */
     bool is_tight, is_sealed;
 };
 
-static struct tally ask(const struct question *q)
+static struct visit_stats ask(const struct question *q)
 {
-    struct tally t = {.is_tight = false};
+    struct visit_stats t = {.is_tight = false};
     size_t named[3] = {0};
     for (size_t i = 0; i < q->context->group_count; i++) {
         const struct document *d = q->context->groups[i].envelope;
@@ -185,7 +185,7 @@ static bool tell_alone(struct question q, struct diagnostics *r)
 {
     const char *kind = kind_of(q.party), *name = q.party.value;
     q.is_alone = true;
-    struct tally t = ask(&q);
+    struct visit_stats t = ask(&q);
     if (t.count[ANSWER_YES] > 0 && t.is_sealed)
         diagnostics_warn(r, TOPIC_ALONE, kind, name, "%s %s holds enough shares of every stage of %s", kind, name,
                          t.which[ANSWER_YES].text);
@@ -202,7 +202,7 @@ static bool tell_alone(struct question q, struct diagnostics *r)
 static bool tell_loss(const struct question *q, bool *ret_tight, struct diagnostics *r)
 {
     const char *kind = kind_of(q->party), *name = q->party.value;
-    struct tally t = ask(q);
+    struct visit_stats t = ask(q);
     *ret_tight = t.is_tight && t.is_sealed;
     if (t.count[ANSWER_NO] > 0)
         diagnostics_warn(r, TOPIC_FAILURE, kind, name, "without %s %s too few members are left for %s", kind, name,
@@ -244,7 +244,7 @@ static void tell_template(const struct policy_context *s, const struct policy_te
     struct question q = {s, t, {BY_NAME, ""}, false};
     struct description lost[3] = {{""}, {""}, {""}};
     bool has_alone = false, has_failure = false;
-    struct tally now = ask(&q);
+    struct visit_stats now = ask(&q);
     bool is_shut = now.count[ANSWER_NO] > 0 || !can_confirm(&q);
     if (is_shut)
         diagnostics_warn(r, TOPIC_FAILURE, "shut", "", "even with no node lost there are too few %s%s",

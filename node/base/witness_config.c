@@ -1,0 +1,42 @@
+/* witness_config: checks keys, origins and URLs. */
+#include "node/base/witness_config.h"
+#include <stdio.h>
+#include <string.h>
+
+int witness_config_read_peer(const char *key, const char *url, struct witness_peer *all, size_t count, struct err *err)
+{
+    struct witness_peer *p = &all[count];
+    struct err why = {.code = 0};
+    if (note_key_parse_as(key, NOTE_TYPE_COSIGNATURE, &p->key, &why) != 0)
+        return err_set(err, ERR_CONFIG, "field witnesses[%zu].key: %s; ask the witness for its cosignature/v1 key",
+                       count, why.text);
+    if (http_url_parse(url, &p->url) != 0)
+        return err_set(err, ERR_CONFIG, "field witnesses[%zu].url: '%s' is not like https://HOST[:PORT][/PATH]", count,
+                       url);
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(all[i].key.name, p->key.name) == 0 ||
+            memcmp(all[i].key.public, p->key.public, sizeof(p->key.public)) == 0)
+            return err_set(err, ERR_CONFIG, "field witnesses[%zu].key: this witness is there already; remove one",
+                           count);
+    return 0;
+}
+
+int witness_config_read_log(const char *key, const char *origin, const char *network, struct witness_log *all,
+                            size_t count, struct err *err)
+{
+    struct witness_log *l = &all[count];
+    struct err why = {.code = 0};
+    size_t len = strlen(network);
+    if (note_key_parse(key, &l->key, &why) != 0)
+        return err_set(err, ERR_CONFIG, "field witness_logs[%zu].key: %s", count, why.text);
+    (void)snprintf(l->origin, sizeof(l->origin), "%s", origin != NULL ? origin : l->key.name);
+    if (strncmp(l->origin, network, len) == 0 && l->origin[len] == '/')
+        return err_set(err, ERR_CONFIG,
+                       "field witness_logs[%zu].key: %s is of this node's own network, where mirrors cosign; remove it",
+                       count, l->origin);
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(all[i].origin, l->origin) == 0)
+            return err_set(err, ERR_CONFIG, "field witness_logs[%zu].key: %s is there already; keep its newest key",
+                           count, l->origin);
+    return 0;
+}

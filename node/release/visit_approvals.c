@@ -1,0 +1,225 @@
+/* visit_approvals: a visit's dealings with approvers: who has approved it, or else its request on the board. */
+#include "common/base/mutant.h"
+#include "node/approvals/approval_state.h"
+#include "node/approvals/standing_uses.h"
+#include "node/release/visit_inside.h"
+#include "node/store/salts.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PRESENTED_MAX 32u /* as many as an Attest takes */
+
+struct visit_approvals {
+    struct approval_context c;
+    bool is_needed;             /* the other factors are not enough */
+    struct approval *presented; /* by the Attest, as far as the set's people signed them */
+    size_t presented_count;
+    struct err skip_reason;                  /* why the last of the others does not count */
+    struct approval by[APPROVALS_COUNT_MAX]; /* on whose word it is granted, or refused */
+    struct msg_approver named[APPROVALS_COUNT_MAX];
+    size_t count;
+    unsigned answered; /* so many have said yes */
+    uint64_t used;     /* of by's standing approval, as the store has counted */
+};
+
+void visit_approvals_free(struct visit_approvals *p)
+{
+    if (p != NULL)
+        free(p->presented);
+    free(p);
+}
+
+static uint64_t min_u64(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static bool is_standing(const struct visit_approvals *p)
+{
+    return p != NULL && p->count > 0 && p->by[0].kind == APPROVAL_STANDING;
+}
+
+bool visit_approvals_are_missing(const struct visit *v)
+{
+    return v->approved != NULL && v->approved->is_needed && v->approved->count == 0;
+}
+
+const struct approval *visit_approvals_refusal(const struct visit *v)
+{
+    return v->err.code == ERR_REFUSED && v->approved != NULL && v->approved->count > 0 ? v->approved->by : NULL;
+}
+
+uint64_t visit_approvals_expiry_ms(const struct visit *v)
+{
+    const struct visit_approvals *p = v->approved;
+    uint64_t until_ms = 0;
+    for (size_t i = 0; p != NULL && i < p->count; i++)
+        until_ms = i == 0 ? p->by[i].expires_ms : min_u64(until_ms, p->by[i].expires_ms);
+    return until_ms;
+}
+
+/* ---- worker */
+
+int visit_approvals_verify(struct visit *v, bool is_needed)
+{
+    const struct msg_attest *a = &v->attest->attest;
+    const struct approval_session s = {.chain = v->chain,
+                                       .policy = v->policy,
+                                       .envelope = v->envelope,
+                                       .stage = v->begin->begin.stage,
+                                       .sid = v->sid,
+                                       .device = bytes_str(v->device != NULL ? v->device->id : ""),
+                                       .reason = a->reason};
+    size_t count = a->approvals.count < PRESENTED_MAX ? a->approvals.count : PRESENTED_MAX;
+    struct visit_approvals *p = v->approved = calloc(1, sizeof(*p));
+    if (p == NULL || (p->presented = calloc(count + 1, sizeof(*p->presented))) == NULL)
+        return err_set(&v->err, ERR_NOMEM, "out of memory");
+    if (v->visits->board == NULL || approval_context_init(&s, &p->c) != 0)
+        return err_set(&v->err, ERR_APPROVALS, "nobody can be asked for this visit");
+    p->is_needed = is_needed;
+    for (size_t i = 0; i < count; i++)
+        if (approval_open_in(a->approvals.at[i].text, p->c.terms->set, &p->presented[p->presented_count],
+                             &p->skip_reason) == 0)
+            p->presented_count++;
+    return 0;
+}
+
+/* ---- who has approved */
+
+static void set_deciders(struct visit_approvals *p, const struct approval *const *notes, size_t count)
+{
+    for (p->count = 0; p->count < count; p->count++) {
+        p->by[p->count] = *notes[p->count];
+        p->named[p->count] = approval_in_entry(&p->by[p->count]);
+    }
+}
+
+/* For the operator: the verdict had supposed that everybody approves. */
+static void explain(struct visit *v, int code, const char *text)
+{
+    for (size_t i = 0; i < v->verdict->count; i++) {
+        struct appraise_leaf *leaf = &v->verdict->leaf[i];
+        if (strcmp(leaf->name, approvals_factor.name) != 0)
+            continue;
+        leaf->met = false;
+        leaf->code = code;
+        (void)snprintf(leaf->actual, sizeof(leaf->actual), "%.255s", text);
+    }
+}
+
+static int refused(struct visit *v, const struct approval *no)
+{
+    set_deciders(v->approved, &no, 1);
+    (void)err_set(&v->err, ERR_REFUSED, "%s" UNICODE_LINE_QUOTE "%s", no->signer.name, no->comment);
+    explain(v, ERR_REFUSED, v->err.text);
+    return ERR_REFUSED;
+}
+
+/* A standing approval counts only from the board: where it may have been withdrawn. */
+int visit_approvals_collect(struct visit *v)
+{
+    struct visit_approvals *p = v->approved;
+    struct approval_tally tally = {.count = 0};
+    if (p == NULL)
+        return 0;
+    approval_state_tally(v->visits->board, &p->c, v->now_ms, &tally);
+    for (size_t i = 0; i < p->presented_count; i++)
+        if (p->presented[i].kind != APPROVAL_STANDING &&
+            approval_check(&p->c, v->status, v->now_ms, &p->presented[i], &p->skip_reason) == 0)
+            approval_tally_add(&p->c, v->status, v->now_ms, &p->presented[i], &tally);
+    if (tally.no != NULL && !mutant("REFUSAL"))
+        return refused(v, tally.no);
+    p->answered = tally.count;
+    if (p->is_needed &&
+        (tally.count == p->c.terms->count || approval_state_standing(v->visits->board, &p->c, v->now_ms, &tally)))
+        set_deciders(p, tally.yes, tally.count);
+    return 0;
+}
+
+int visit_approvals_recheck(struct visit *v)
+{
+    struct visit_approvals *p = v->approved;
+    struct approval_tally tally = {.count = 0};
+    if (p == NULL)
+        return 0;
+    approval_state_tally(v->visits->board, &p->c, v->now_ms, &tally);
+    if (tally.no != NULL && !mutant("REFUSAL"))
+        return refused(v, tally.no);
+    for (size_t i = 0; i < p->count; i++)
+        TRY(approval_check(&p->c, v->status, v->now_ms, &p->by[i], &v->err));
+    if (is_standing(p) && approval_state_is_withdrawn(v->visits->board, p->by))
+        return err_set(&v->err, ERR_APPROVALS, "the standing approval was withdrawn a moment ago");
+    return 0;
+}
+
+/* ---- store thread */
+
+int visit_approvals_check_uses(struct visit *v, struct store_txn *t, struct err *err)
+{
+    struct visit_approvals *p = v->approved;
+    int rc = is_standing(p) ? standing_uses_check(t, p->by, v->node->config->name, &p->used, &p->skip_reason) : 0;
+    if (rc == ERR_APPROVALS)
+        p->count = 0;
+    else if (rc != 0)
+        return err_set(err, rc, "%s", p->skip_reason.text);
+    return 0;
+}
+
+void visit_approvals_add_to_entry(const struct visit *v, struct msg_entry *entry)
+{
+    entry->approvers.at = v->approved != NULL ? v->approved->named : NULL;
+    entry->approvers.count = v->approved != NULL ? v->approved->count : 0;
+}
+
+/* Another visit may have taken the last use since the look: then this one comes again, and waits for people. */
+int visit_approvals_store(struct visit *v, struct store_txn *t, uint64_t entry_index, struct err *err)
+{
+    struct visit_approvals *p = v->approved;
+    if (p == NULL || p->count == 0)
+        return 0;
+    int rc = is_standing(p) && !v->grant_found ? standing_uses_take(t, p->by, v->node->config->name, &p->used, err) : 0;
+    if (rc != 0)
+        return rc == ERR_APPROVALS ? err_set(err, ERR_BUSY, "the last use was taken a moment ago") : rc;
+    return salts_put_approvals(t, entry_index, p->by, p->count, err);
+}
+
+/* ---- the board */
+
+void visit_approvals_granted(struct visit *v)
+{
+    struct visit_approvals *p = v->approved;
+    if (is_standing(p))
+        approval_state_set_used(v->visits->board, p->by, p->used);
+    if (p != NULL)
+        approval_state_granted(v->visits->board, &p->c);
+}
+
+/* The request ends with the links of the earlier stages, at the latest. */
+int visit_approvals_request(struct visit *v, uint64_t *ret_until_ms)
+{
+    struct visit_approvals *p = v->approved;
+    const struct msg_begin *b = &v->begin->begin;
+    uint64_t wait_ms = min_u64(v->attest->attest.wait_ms, p->c.terms->within_ms);
+    if (p->by[0].kind == APPROVAL_STANDING)
+        approval_state_set_used(v->visits->board, p->by, p->used);
+    if (wait_ms == 0) {
+        (void)err_set(&v->err, ERR_APPROVALS, "%u of the %u approvals of %s, and the workload does not wait%s%.400s",
+                      p->answered, p->c.terms->count, p->c.terms->of, p->skip_reason.code != 0 ? "; " : "",
+                      p->skip_reason.text);
+        explain(v, ERR_APPROVALS, v->err.text);
+        return ERR_APPROVALS;
+    }
+    const struct msg_request request = {.chain = v->chain->text,
+                                        .stage = b->stage,
+                                        .eid = BYTES_OF(v->eid),
+                                        .device_key = BYTES_OF(v->peer.key_hash),
+                                        .client_nonce = b->client_nonce,
+                                        .device = bytes_str(p->c.asked.device),
+                                        .address = BYTES_OF(v->peer.address),
+                                        .from = bytes_str(v->peer.address_text),
+                                        .reason = bytes_str(p->c.asked.reason),
+                                        .until_ms = min_u64(v->now_ms + wait_ms, v->links_end_ms),
+                                        .is_guest = v->peer.is_guest};
+    return approval_state_add_request(v->visits->board, &p->c, v->policy, &request, ret_until_ms, &v->err);
+}

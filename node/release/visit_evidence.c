@@ -1,0 +1,69 @@
+/* visit_evidence: is the evidence of an Attest made for this visit, and does it meet the stage's factors? */
+#include "common/admission/measurement_pin.h"
+#include "common/base/mutant.h"
+#include "common/documents/voucher.h"
+#include "common/factors/evidence_set.h"
+#include "node/release/visit_inside.h"
+#include <string.h>
+
+static void make_bind(const struct visit *v, uint8_t ret[BIND_LEN])
+{
+    struct bind_fields f = {
+        .node = bytes_str(v->node->config->name), .stage = v->begin->begin.stage, .slot = v->begin->begin.slot};
+    memcpy(f.sid, v->sid, HASH_LEN);
+    memcpy(f.kem_hash, v->node->keys.kem_hash, HASH_LEN);
+    memcpy(f.nonce, v->nonce, NONCE_LEN);
+    memcpy(f.exporter, v->exporter, sizeof(f.exporter));
+    memcpy(f.client_leaf_hash, v->peer.leaf_hash, HASH_LEN);
+    memcpy(f.server_key_hash, v->peer.own_key_hash, HASH_LEN);
+    memcpy(f.prevhash, v->seen->prevhash, HASH_LEN);
+    context_bind(&f, ret);
+}
+
+static int evaluate_factors(struct visit *v, const struct appraise_evidence *evidence, size_t evidence_count)
+{
+    const struct voucher_check check = {v->node->config->network, v->device, &v->stage->factors, v->status, v->now_ms};
+    struct vouchers vouchers;
+    vouchers_verify(&check, v->attest->attest.vouchers, &vouchers);
+    struct appraise_facts f = {.device = v->device,
+                               .device_key = v->peer.key_hash,
+                               .device_ca = v->peer.is_guest ? NULL : v->peer.issuer_hash,
+                               .compares_any_chip = v->status->status.level >= LEVEL_DEVICES,
+                               .vouchers = &vouchers,
+                               .now_ms = v->now_ms,
+                               .evidence = evidence,
+                               .evidence_count = evidence_count};
+    memcpy(f.address, v->peer.address, sizeof(f.address));
+    bool needs_approvals = approvals_in(&v->stage->factors) != NULL;
+    int rc = appraise(&v->stage->factors, &f, v->verdict);
+    f.all_approve = rc == 0 && needs_approvals && v->verdict->code != 0; /* nobody is asked unless their yes would do */
+    if (f.all_approve && mutant("ASK_UNATTESTED"))
+        return visit_approvals_verify(v, true);
+    if (f.all_approve)
+        rc = appraise(&v->stage->factors, &f, v->verdict);
+    if (rc != 0)
+        return err_set(&v->err, ERR_POLICY, "the policy's factors cannot be judged");
+    if (v->verdict->code != 0)
+        return err_set(&v->err, v->verdict->code, "stage %s: %s", v->stage->name, err_advice_text(v->verdict->code));
+    return needs_approvals ? visit_approvals_verify(v, f.all_approve) : 0;
+}
+
+int visit_evidence_verify(struct visit *v)
+{
+    const struct msg_attest *a = &v->attest->attest;
+    uint8_t bind[BIND_LEN];
+    struct evidence_set p = {
+        .tree = &v->stage->factors, .bind = bind, .now_ms = v->now_ms, .collateral = v->collateral};
+    make_bind(v, bind);
+    if (v->changed)
+        TRY(judge_walk(v));
+    v->changed = false;
+    if (a->evidence.count > APPRAISE_EVIDENCE_MAX)
+        return err_set(&v->err, ERR_EVIDENCE, "more than %d pieces of evidence", APPRAISE_EVIDENCE_MAX);
+    evidence_set_verify(&p, a->evidence.at, a->evidence.count);
+    measurement_pin_filter(&envelope_stage_of(&v->envelope->envelope, &v->chain->chain, v->begin->begin.stage)->pin,
+                           p.at, p.count);
+    int rc = evaluate_factors(v, p.at, p.count);
+    evidence_set_done(&p);
+    return rc;
+}

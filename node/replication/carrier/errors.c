@@ -1,0 +1,28 @@
+/* errors: nng's errors and wrong addresses, in this program's codes. */
+#include "node/replication/carrier/inside.h"
+#include <string.h>
+
+int carrier_failed(struct err *err, int nng, const char *what)
+{
+    static const struct {
+        int nng, code;
+    } table[] = {
+        {NNG_ENOMEM, ERR_NOMEM},  {NNG_EADDRINVAL, ERR_CONFIG}, {NNG_EADDRINUSE, ERR_CONFIG},
+        {NNG_EINVAL, ERR_CONFIG}, {NNG_EPERM, ERR_CONFIG},
+    };
+    int code = ERR_UNAVAILABLE;
+    for (size_t i = 0; i < sizeof(table) / sizeof(*table); i++)
+        if (table[i].nng == nng)
+            code = table[i].code;
+    return err_set(err, code, "%s: %s", what, nng_strerror(nng));
+}
+
+int carrier_address(const char *address, struct address *ret, struct err *err)
+{
+    if (strlen(address) >= ADDRESS_MAX)
+        return err_set(err, ERR_CONFIG, "%.*s: longer than an address in a roster", (int)ADDRESS_MAX, address);
+    int rc = address_read(address, ret, err);
+    if (rc != 0 && err != NULL)
+        err->code = ERR_CONFIG;
+    return rc != 0 ? ERR_CONFIG : 0;
+}

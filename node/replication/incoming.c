@@ -1,0 +1,83 @@
+/* incoming: a peer's request stays on a list until its answer has left. */
+#include "node/replication/inside.h"
+#include <stdlib.h>
+
+struct incoming *incoming_find(struct mesh *m, uint64_t request)
+{
+    struct incoming *in = m->incoming;
+    while (in != NULL && in->request != request)
+        in = in->next;
+    return in;
+}
+
+static void end_incoming(struct mesh *m, uint64_t request)
+{
+    for (struct incoming **at = &m->incoming; *at != NULL; at = &(*at)->next) {
+        struct incoming *in = *at;
+        if (in->request != request)
+            continue;
+        *at = in->next;
+        m->members[in->peer]->serving--;
+        message_free(in->message);
+        free(in);
+        return;
+    }
+}
+
+/* How long it is. */
+static size_t send_answer(struct mesh *m, uint64_t request, const struct message *answer)
+{
+    struct buf record;
+    struct err err = {.code = 0};
+    buf_init(&record, RECORD_PEER_MAX);
+    if (m->carrier != NULL) {
+        struct message tailored = *answer;
+        tailored.level = carrier_request_level(m->carrier, request);
+        int rc = record_pack(&tailored, &record, &err);
+        carrier_answer(m->carrier, request, rc == 0 ? buf_view(&record) : BYTES_NONE);
+    }
+    size_t len = record.len;
+    buf_done(&record);
+    return len;
+}
+
+/* What a peer is sent costs it as much as what it sends: a hundred bytes can ask for a quarter of a megabyte. */
+static void charge(struct mesh *m, uint64_t request, size_t len)
+{
+    const struct incoming *in = incoming_find(m, request);
+    if (in != NULL)
+        m->members[in->peer]->bytes_left -= (int64_t)len * 1000;
+}
+
+void incoming_answer(struct mesh *m, uint64_t request, const struct message *answer)
+{
+    charge(m, request, send_answer(m, request, answer));
+    end_incoming(m, request);
+}
+
+static void send_error(struct mesh *m, uint64_t request, int code)
+{
+    struct message ok = {.type = MESSAGE_GOSSIP_OK, .gossip_ok = {.result = code != 0 ? (uint64_t)err_wire(code) : 0}};
+    (void)send_answer(m, request, &ok);
+}
+
+void incoming_answer_error(struct mesh *m, uint64_t request, int code)
+{
+    send_error(m, request, code);
+    end_incoming(m, request);
+}
+
+void incoming_answer_segment(struct mesh *m, uint64_t request, enum gossip_result result)
+{
+    struct message answer = {.type = MESSAGE_SEGMENT_ANSWER,
+                             .segment_answer = {.result = result, .retry_after_ms = MESH_RETRY_MS}};
+    if (result != GOSSIP_BUSY)
+        answer.segment_answer.retry_after_ms = 0;
+    incoming_answer(m, request, &answer);
+}
+
+void incoming_drop_all(struct mesh *m)
+{
+    while (m->incoming != NULL)
+        end_incoming(m, m->incoming->request);
+}

@@ -1,0 +1,100 @@
+/* mesh_call: one request to a peer, from its session to its answer. */
+#include "node/replication/inside.h"
+#include <stdlib.h>
+
+static void session_lost(struct mesh *m, uint32_t peer)
+{
+    if (m->members[peer]->session_state == SESSION_OPEN)
+        m->members[peer]->session_state = SESSION_NONE;
+}
+
+struct mesh_call *mesh_call_new(struct mesh *m, uint32_t peer,
+                                void (*done)(struct mesh_call *c, struct message *answer))
+{
+    struct mesh_call *c = calloc(1, sizeof(*c));
+    if (c == NULL)
+        return NULL;
+    *c = (struct mesh_call){.mesh = m, .peer = peer, .done = done};
+    m->busy++;
+    return c;
+}
+
+void mesh_call_fail_later(struct mesh_call *c)
+{
+    c->next = c->mesh->late_calls;
+    c->mesh->late_calls = c;
+}
+
+struct bytes *mesh_call_session(struct message *m)
+{
+    switch (m->type) {
+    case MESSAGE_SEGMENT:
+        return &m->segment.session;
+    case MESSAGE_SEGMENT_GET:
+        return &m->segment_get.session;
+    case MESSAGE_FRONTIER:
+        return &m->frontier.session;
+    case MESSAGE_PROOF_GET:
+        return &m->proof_get.session;
+    case MESSAGE_FORK_PUSH:
+        return &m->fork_push.session;
+    default:
+        return NULL;
+    }
+}
+
+bool mesh_call_is_busy(const struct message *answer)
+{
+    return answer != NULL && answer->type == MESSAGE_GOSSIP_OK &&
+           answer->gossip_ok.result == (uint64_t)err_wire(ERR_BUSY);
+}
+
+static void on_answer(void *arg, struct bytes record, const struct err *err)
+{
+    struct mesh_call *c = arg;
+    struct mesh *m = c->mesh;
+    struct message *answer = NULL;
+    if (err == NULL && record_unpack(record, &answer, NULL) != 0)
+        answer = NULL;
+    if (answer != NULL && answer->type == MESSAGE_GOSSIP_OK &&
+        answer->gossip_ok.result == (uint64_t)err_wire(ERR_IDENTITY))
+        session_lost(m, c->peer);
+    c->done(c, m->stopping ? NULL : answer);
+    if (!c->taken)
+        message_free(answer);
+    free(c);
+    mesh_leave(m);
+}
+
+void mesh_call_send(struct mesh_call *c, struct message *request)
+{
+    struct mesh *m = c->mesh;
+    const struct member *o = m->members[c->peer];
+    struct bytes *session = mesh_call_session(request);
+    struct buf record;
+    struct err err = {.code = 0};
+    bool sent = false;
+    buf_init(&record, RECORD_PEER_MAX);
+    if (session != NULL)
+        *session = BYTES_OF(o->session);
+    request->level = m->carrier != NULL ? carrier_peer_level(m->carrier, c->peer) : 0;
+    if (m->carrier != NULL && c->peer < CARRIER_PEERS_MAX && (session == NULL || o->session_state == SESSION_OPEN) &&
+        record_pack(request, &record, &err) == 0)
+        sent = carrier_call(m->carrier, c->peer, buf_view(&record), GOSSIP_CALL_MS, on_answer, c) == 0;
+    buf_done(&record);
+    if (sent)
+        return;
+    mesh_call_fail_later(c);
+}
+
+void mesh_call_finish_failed(struct mesh *m)
+{
+    struct mesh_call *calls = m->late_calls;
+    m->late_calls = NULL;
+    for (struct mesh_call *c; (c = calls) != NULL;) {
+        calls = c->next;
+        c->done(c, NULL);
+        free(c);
+        mesh_leave(m);
+    }
+}

@@ -1,0 +1,132 @@
+/* seen_checkpoints: checkpoints that peers or workloads showed, kept while a search may need them.
+ *
+ * Those of workloads have places of their own, so that a peer cannot push them out. A
+ * contradiction without its proof is told to the operator and searched again. */
+#include "node/replication/inside.h"
+#include <string.h>
+
+#define SEARCH_AGAIN_MS 10000u
+#define LOOK_MS 1000u
+
+int seen_checkpoints_verify(struct mesh *m, uint32_t author, struct bytes note, struct tree_head *ret)
+{
+    struct member *o = m->members[author];
+    struct checkpoint c;
+    uint8_t hash[HASH_LEN];
+    if (!o->has_log)
+        return ERR_NOT_FOUND;
+    sha256(note, hash);
+    if (!o->checked_ok || memcmp(hash, o->checked_hash, HASH_LEN) != 0) {
+        TRY(checkpoint_open(note, &o->log, &c, NULL));
+        memcpy(o->checked_hash, hash, HASH_LEN);
+        o->checked.size = c.size;
+        memcpy(o->checked.root, c.root, HASH_LEN);
+        o->checked_ok = true;
+    }
+    *ret = o->checked;
+    return 0;
+}
+
+static void forget_note(struct note_seen *s)
+{
+    buf_done(&s->note);
+    buf_init(&s->note, CHECKPOINT_MAX);
+    s->head = (struct tree_head){.size = 0};
+    s->again_ms = 0;
+}
+
+static void set_note(struct note_seen *s, const struct tree_head *head, struct bytes note)
+{
+    forget_note(s);
+    buf_put(&s->note, note);
+    s->head = *head;
+}
+
+void seen_checkpoints_add(struct mesh *m, uint32_t author, const struct tree_head *head, struct bytes note)
+{
+    struct member *o = m->members[author];
+    for (size_t i = 0; i < MESH_NOTES_SEEN; i++)
+        if (o->seen[i].note.len > 0 && head_equal(&o->seen[i].head, head))
+            return;
+    set_note(&o->seen[o->seen_next++ % MESH_NOTES_SEEN], head, note);
+}
+
+struct bytes seen_checkpoints_find(const struct mesh *m, uint32_t author, const struct tree_head *head)
+{
+    const struct member *o = m->members[author];
+    for (size_t i = 0; i < MESH_NOTES_SHOWN; i++)
+        if (o->shown[i].note.len > 0 && head_equal(&o->shown[i].head, head))
+            return buf_view(&o->shown[i].note);
+    for (size_t i = 0; i < MESH_NOTES_SEEN; i++)
+        if (o->seen[i].note.len > 0 && head_equal(&o->seen[i].head, head))
+            return buf_view(&o->seen[i].note);
+    return BYTES_NONE;
+}
+
+/* In a free place, or in that of the largest head if it is larger than this one: the smaller ones are soon judged. */
+static void keep_shown(struct member *o, const struct tree_head *head, struct bytes note)
+{
+    struct note_seen *at = &o->shown[0];
+    for (size_t i = 0; i < MESH_NOTES_SHOWN; i++) {
+        struct note_seen *s = &o->shown[i];
+        if (s->note.len > 0 && head_equal(&s->head, head))
+            return;
+        if (at->note.len > 0 && (s->note.len == 0 || s->head.size > at->head.size))
+            at = s;
+    }
+    if (at->note.len == 0 || at->head.size > head->size)
+        set_note(at, head, note);
+}
+
+void seen_checkpoints_searched(struct mesh *m, uint32_t author, const struct tree_head *head, bool again)
+{
+    struct member *o = m->members[author];
+    for (size_t i = 0; i < MESH_NOTES_SHOWN; i++) {
+        struct note_seen *s = &o->shown[i];
+        if (s->note.len == 0 || !head_equal(&s->head, head))
+            continue;
+        if (again)
+            s->again_ms = mesh_now(m) + SEARCH_AGAIN_MS;
+        else
+            forget_note(s);
+    }
+}
+
+/* What the core has given up for others is mentioned again; what it does not doubt any more is over. */
+static void check_shown(struct mesh *m, uint32_t author)
+{
+    struct member *o = m->members[author];
+    uint64_t now = mesh_now(m);
+    for (size_t i = 0; i < MESH_NOTES_SHOWN; i++) {
+        struct note_seen *s = &o->shown[i];
+        if (s->note.len == 0 || now < s->again_ms || gossip_doubts(m->gossip, author, &s->head))
+            continue;
+        gossip_shown(m->gossip, author, &s->head, now);
+        if (!gossip_doubts(m->gossip, author, &s->head))
+            forget_note(s);
+    }
+}
+
+void mesh_shown(struct mesh *m, struct bytes author, struct bytes note)
+{
+    struct tree_head head;
+    uint32_t number = gossip_number(m->gossip, author);
+    if (m->stopping || m->phase == MESH_LOADING || number == GOSSIP_NONE ||
+        seen_checkpoints_verify(m, number, note, &head) != 0)
+        return;
+    gossip_shown(m->gossip, number, &head, mesh_now(m));
+    if (!gossip_doubts(m->gossip, number, &head))
+        return;
+    check_shown(m, number);
+    keep_shown(m->members[number], &head, note);
+}
+
+void seen_checkpoints_tick(struct mesh *m)
+{
+    uint64_t now = mesh_now(m);
+    if (now - m->looked_ms < LOOK_MS)
+        return;
+    m->looked_ms = now;
+    for (uint32_t i = 0; i < m->member_count; i++)
+        check_shown(m, i);
+}

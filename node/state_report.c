@@ -1,0 +1,61 @@
+/* state_report: the node's state goes to the log and to the service manager, once for each change. */
+#include "common/base/log.h"
+#include "common/base/notify.h"
+#include "node/operator/health.h"
+#include "node/server_inside.h"
+#include <stdio.h>
+#include <string.h>
+
+void state_report_notify(struct server *s, const char *text)
+{
+    if (strcmp(s->told, text) == 0)
+        return;
+    (void)snprintf(s->told, sizeof(s->told), "%s", text);
+    notify_status(text);
+}
+
+void state_report_warning(struct server *s, const char *text)
+{
+    if (strcmp(s->last_wait, text) == 0)
+        return;
+    (void)snprintf(s->last_wait, sizeof(s->last_wait), "%s", text);
+    log_warn("%s", text);
+    state_report_notify(s, text);
+}
+
+/* Numbers in it count seconds, megabytes or mirrors: they make no new reason. */
+static bool is_same_reason(const char *a, const char *b)
+{
+    for (;; a++, b++) {
+        a += strspn(a, "0123456789");
+        b += strspn(b, "0123456789");
+        if (*a != *b || *a == '\0')
+            return *a == *b;
+    }
+}
+
+void state_report_refusal(struct server *s)
+{
+    const char *token = s->node.token->health(s->node.token);
+    struct err why = {.code = 0};
+    char text[ERR_TEXT_MAX];
+    if (!s->opened && node_log_broken(s->node.log) == NULL)
+        return; /* a start says what it waits for */
+    if (health_refusal(&s->node, s->visits.mesh, &s->sweep.disk, &why) == 0 && strcmp(token, "ok") != 0 &&
+        strcmp(token, err_name(ERR_TOKEN)) != 0)
+        (void)err_set(&why, ERR_TOKEN, "tokend does not answer (%s)",
+                      token); /* one that answers with a failure may have been asked badly */
+    if (is_same_reason(why.text, s->refusal.text))
+        return;
+    s->refusal = why;
+    if (why.code == 0) {
+        log_info("serves workloads again");
+        return;
+    }
+    if (why.code == ERR_CLOCK && s->is_clock_reported)
+        return;
+    (void)snprintf(text, sizeof(text), "refuses every workload: %.700s", why.text);
+    bool is_meant = why.code == ERR_HALTED || why.code == ERR_REVOKED;
+    log_line(is_meant ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, "%s", text);
+    state_report_notify(s, text);
+}

@@ -1,0 +1,48 @@
+/* store_crash: handlers for the signals of a crash, with their words made beforehand. */
+#include "node/store/store_crash.h"
+#include "common/base/err.h"
+#include "common/base/log.h"
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static _Thread_local volatile sig_atomic_t is_inside;
+static struct sigaction previous_actions[NSIG];
+static char message[PATH_MAX + ERR_TEXT_MAX];
+
+void store_crash_enter(void)
+{
+    is_inside = 1;
+}
+
+int store_crash_leave(int rc)
+{
+    is_inside = 0;
+    return rc;
+}
+
+static void on_crash(int number, siginfo_t *info, void *context)
+{
+    bool is_fault = info->si_code > 0;
+    bool is_own = is_fault || info->si_pid == getpid(); /* a watchdog sends SIGABRT too */
+    (void)context;
+    if (is_own && (is_inside || (number == SIGBUS && info->si_code == BUS_ADRERR))) {
+        (void)!write(STDERR_FILENO, message, strlen(message));
+        _exit(EXIT_INTEGRITY);
+    }
+    (void)sigaction(number, &previous_actions[number], NULL);
+    if (!is_fault) /* a fault comes again by itself */
+        (void)raise(number);
+}
+
+void store_crash_install(const char *dir)
+{
+    static const int crashes[] = {SIGABRT, SIGBUS, SIGFPE, SIGSEGV};
+    const struct sigaction action = {.sa_sigaction = on_crash, .sa_flags = SA_SIGINFO};
+    (void)snprintf(message, sizeof(message), "%s" STORE_DAMAGED "\n", log_priority(LOG_LEVEL_ERROR), dir,
+                   "reading it crashed");
+    for (size_t i = 0; i < sizeof(crashes) / sizeof(crashes[0]); i++)
+        (void)sigaction(crashes[i], &action, &previous_actions[crashes[i]]);
+}
