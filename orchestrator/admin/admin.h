@@ -34,16 +34,5 @@ MUST_CHECK int cli_read_note(const char *path, struct buf *ret, struct err *err)
 /* A document as its author typed it, or a note; what an editor added is left out, and told on stderr.
  * common/documents/user_text.h has the errors; buf_done(ret_file) is the caller's, also after one. */
 MUST_CHECK int cli_read_typed(const char *path, struct buf *ret_file, struct document **ret, struct err *err);
-/* A policy that asks for evidence which no node can verify would never be met. Other documents pass. ERR_CONFIG. */
-MUST_CHECK int cli_check_policy(const struct document *d, struct err *err);
-
-/* The documents that judge: from client.yaml, or a shelf of given files (root first) when config is NULL. */
-struct cli_shelf {
-    struct client_config *config;
-    struct depot *depot;
-    struct shelf *shelf, *own;
-};
-MUST_CHECK int cli_shelf_open(const char *config, const struct cli_list *files, struct cli_shelf *ret, struct err *err);
-void cli_shelf_close(struct cli_shelf *s);
 
 #endif

@@ -23,7 +23,7 @@ __attribute__((format(printf, 2, 3))) static void append(char path[POLICY_LOCATI
     va_end(ap);
 }
 
-void policy_location_path(const struct place *at, const char *key, char ret[POLICY_LOCATION_PATH_MAX])
+void policy_location_path(const struct policy_location *at, const char *key, char ret[POLICY_LOCATION_PATH_MAX])
 {
     static const char *const keys[] = {[FACTOR_ALL] = "all", [FACTOR_ANY] = "any", [FACTOR_AT_LEAST] = "at_least.of"};
     const struct policy *p = &at->policy->policy;
@@ -45,7 +45,7 @@ void policy_location_path(const struct place *at, const char *key, char ret[POLI
         append(ret, ".%s", key);
 }
 
-int policy_location_fail(const struct place *at, const char *key, struct err *err, const char *format, ...)
+int policy_location_fail(const struct policy_location *at, const char *key, struct err *err, const char *format, ...)
 {
     char path[POLICY_LOCATION_PATH_MAX], what[ERR_TEXT_MAX];
     va_list ap;
@@ -69,7 +69,7 @@ int policy_location_each_leaf(const struct document *policy, const char *source,
         const struct factor *leaves[FACTOR_LEAVES_MAX];
         size_t count = factors_leaves(&stage->factors, leaves);
         for (size_t i = 0; i < count; i++)
-            TRY(visit(arg, &(struct place){policy, source, stage, leaves[i]}, err));
+            TRY(visit(arg, &(struct policy_location){policy, source, stage, leaves[i]}, err));
     }
     return 0;
 }

@@ -6,7 +6,7 @@
 
 #define POLICY_LOCATION_PATH_MAX 200
 
-struct place {
+struct policy_location {
     const struct document *policy;
     const char *source;
     const struct policy_stage *stage;
@@ -14,12 +14,12 @@ struct place {
 };
 
 /* "templates[1].stages[0].factors.all[2].time.zone"; key is NULL, or what follows the place. */
-void policy_location_path(const struct place *at, const char *key, char ret[POLICY_LOCATION_PATH_MAX]);
+void policy_location_path(const struct policy_location *at, const char *key, char ret[POLICY_LOCATION_PATH_MAX]);
 /* ERR_CONFIG: "SOURCE: line N, column C: PATH: policy NAME: stage NAME: …". */
-MUST_CHECK int policy_location_fail(const struct place *at, const char *key, struct err *err, const char *format, ...)
-    __attribute__((format(printf, 4, 5)));
+MUST_CHECK int policy_location_fail(const struct policy_location *at, const char *key, struct err *err,
+                                    const char *format, ...) __attribute__((format(printf, 4, 5)));
 /* Calls visit for each leaf of each stage; its error ends that. */
-typedef int (*policy_location_visit)(void *arg, const struct place *at, struct err *err);
+typedef int (*policy_location_visit)(void *arg, const struct policy_location *at, struct err *err);
 MUST_CHECK int policy_location_each_leaf(const struct document *policy, const char *source, policy_location_visit visit,
                                          void *arg, struct err *err);
 

@@ -56,7 +56,17 @@ bool precheck_filter_allows(struct trait_filter f, const char *name)
 
 /* ---- can it be met? */
 
-static int check_usable(void *arg, const struct place *at, struct err *err)
+int precheck_evidence(const struct document *d, struct err *err)
+{
+    for (size_t i = 0; d->type == DOCUMENT_POLICY && i < d->policy.stage_count; i++) {
+        const struct policy_stage *s = &d->policy.stages[i];
+        if (evidence_check_usable(&s->factors, err) != 0)
+            return err_wrap(err, ERR_CONFIG, "policy %s: stage %s", d->name, s->name);
+    }
+    return 0;
+}
+
+static int check_usable(void *arg, const struct policy_location *at, struct err *err)
 {
     struct err why = {.code = 0};
     (void)arg;
@@ -64,7 +74,7 @@ static int check_usable(void *arg, const struct place *at, struct err *err)
 }
 
 /* Blames the smallest part of the tree. */
-static int check_tree(struct place at, struct span when, struct err *err)
+static int check_tree(struct policy_location at, struct span when, struct err *err)
 {
     const struct factor *f = at.factor;
     if (solver_can_meet(f, NULL, when) != ANSWER_NO)
@@ -72,7 +82,7 @@ static int check_tree(struct place at, struct span when, struct err *err)
     if (f->kind == FACTOR_LEAF)
         return policy_location_fail(&at, NULL, err, "nobody can meet this %s while the policy is valid", f->type->name);
     for (size_t i = 0; f->kind == FACTOR_ALL && i < f->child_count; i++) {
-        TRY(check_tree((struct place){at.policy, at.source, at.stage, &f->children[i]}, when, err));
+        TRY(check_tree((struct policy_location){at.policy, at.source, at.stage, &f->children[i]}, when, err));
         for (size_t j = 0; j < i; j++) {
             at.factor = &f->children[i];
             if (solver_can_meet(&f->children[j], at.factor, when) == ANSWER_NO)
@@ -102,7 +112,8 @@ static size_t variety(const struct policy_template *t, size_t stage, enum trait 
     return least > members ? least : members;
 }
 
-static int check_filter(const struct place *at, const struct policy_template *t, enum trait trait, struct err *err)
+static int check_filter(const struct policy_location *at, const struct policy_template *t, enum trait trait,
+                        struct err *err)
 {
     size_t stage = (size_t)(at->stage - t->stages), wanted = variety(t, stage, trait);
     struct trait_filter own = precheck_filter(at->stage, trait);
@@ -135,9 +146,9 @@ int precheck_document(const struct document *d, const char *source, struct err *
     for (size_t i = 0; i < d->policy.template_count; i++) {
         const struct policy_template *t = &d->policy.templates[i];
         for (const struct policy_stage *s = t->stages; s < t->stages + t->stage_count; s++) {
-            TRY(check_tree((struct place){d, source, s, &s->factors}, time_zones_span(d), err));
+            TRY(check_tree((struct policy_location){d, source, s, &s->factors}, time_zones_span(d), err));
             for (enum trait trait = 0; trait < TRAIT_COUNT; trait++)
-                TRY(check_filter(&(struct place){d, source, s, NULL}, t, trait, err));
+                TRY(check_filter(&(struct policy_location){d, source, s, NULL}, t, trait, err));
         }
     }
     return 0;
@@ -156,7 +167,7 @@ static bool has_ca(const struct root *root, const uint8_t wanted[HASH_LEN])
     return false;
 }
 
-static int check_cas(void *arg, const struct place *at, struct err *err)
+static int check_cas(void *arg, const struct policy_location *at, struct err *err)
 {
     const struct root *const *root = arg;
     const struct device_ca_terms *t = at->factor->terms;
@@ -169,7 +180,8 @@ static int check_cas(void *arg, const struct place *at, struct err *err)
     return 0;
 }
 
-static int check_traits(const struct place *at, const struct roster *roster, enum trait trait, struct err *err)
+static int check_traits(const struct policy_location *at, const struct roster *roster, enum trait trait,
+                        struct err *err)
 {
     struct trait_filter f = precheck_filter(at->stage, trait);
     for (size_t i = 0; i < f.count; i++) {
@@ -189,6 +201,7 @@ int precheck_names(const struct document *policy, const char *source, const stru
 {
     for (size_t i = 0; roster != NULL && i < policy->policy.stage_count; i++)
         for (enum trait trait = 0; trait < TRAIT_COUNT; trait++)
-            TRY(check_traits(&(struct place){policy, source, &policy->policy.stages[i], NULL}, roster, trait, err));
+            TRY(check_traits(&(struct policy_location){policy, source, &policy->policy.stages[i], NULL}, roster, trait,
+                             err));
     return root != NULL ? policy_location_each_leaf(policy, source, check_cas, &root, err) : 0;
 }

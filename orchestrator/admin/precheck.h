@@ -12,6 +12,8 @@ MUST_CHECK int precheck_read(struct bytes file, const char *source, struct buf *
 /* Nodes can verify its evidence, its zones are tzdata's, and somebody can meet each stage. Other documents get
  * network_precheck. ERR_CONFIG. */
 MUST_CHECK int precheck_document(const struct document *d, const char *source, struct err *err);
+/* Checks only that this build can verify the evidence that a policy asks for. Other documents pass. ERR_CONFIG. */
+MUST_CHECK int precheck_evidence(const struct document *d, struct err *err);
 /* The regions, operators, vendors and CAs that it names exist. Roster and root may be NULL. ERR_CONFIG. */
 MUST_CHECK int precheck_names(const struct document *policy, const char *source, const struct roster *roster,
                               const struct root *root, struct err *err);

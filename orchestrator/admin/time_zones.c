@@ -105,7 +105,8 @@ static void write_zone(const struct zone *z, struct buf *out)
     }
 }
 
-static int compare_zone(const struct place *at, const struct zone *stated, const struct zone *real, struct err *err)
+static int compare_zone(const struct policy_location *at, const struct zone *stated, const struct zone *real,
+                        struct err *err)
 {
     for (uint64_t at_ms = real->offsets[0].since_ms; at_ms < real->until_ms;) {
         uint64_t next[2] = {zone_next_change(stated, at_ms), zone_next_change(real, at_ms)};
@@ -124,7 +125,7 @@ static int compare_zone(const struct place *at, const struct zone *stated, const
     return 0;
 }
 
-static int on_leaf(void *arg, const struct place *at, struct err *err)
+static int on_leaf(void *arg, const struct policy_location *at, struct err *err)
 {
     struct tour *tour = arg;
     const struct time_terms *t = at->factor->terms;

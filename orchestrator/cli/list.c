@@ -41,7 +41,7 @@ static bool has_payload(const struct listing *l, const struct document *envelope
     return rc == 0;
 }
 
-static enum dry_run_state look_at(struct listing *l, const struct client_operation *op, struct papers *p,
+static enum dry_run_state look_at(struct listing *l, const struct client_operation *op, struct gather_result *p,
                                   struct diagnostics *r)
 {
     struct err why = {.code = 0};
@@ -63,7 +63,7 @@ static enum dry_run_state look_at(struct listing *l, const struct client_operati
 
 static void list_one(struct listing *l, const struct client_operation *op)
 {
-    struct papers p = {.chain = NULL};
+    struct gather_result p = {.chain = NULL};
     struct diagnostics r = {.first = NULL};
     struct buf out;
     bool shows_progress = isatty(STDERR_FILENO);
@@ -93,7 +93,7 @@ static void list_one(struct listing *l, const struct client_operation *op)
         (void)cli_print(&out); /* main tells of failed output */
     }
     diagnostics_done(&r);
-    walk_inputs_done(&p);
+    gather_result_done(&p);
 }
 
 static int prepare(struct listing *l, const char *config, const struct cli_list *names, struct err *err)

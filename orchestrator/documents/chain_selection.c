@@ -8,7 +8,7 @@
 
 #define CHAIN_LIFETIME_MS 3600000 /* of generated chains, when the policy allows that much */
 
-static struct chain_world world_of(const struct walk_inputs_request *s, const struct document *policy,
+static struct chain_world world_of(const struct gather_request *s, const struct document *policy,
                                    const struct document *envelope)
 {
     const struct shelf *shelf = depot_shelf(s->depot);
@@ -18,7 +18,7 @@ static struct chain_world world_of(const struct walk_inputs_request *s, const st
                                 .status = shelf_find(shelf, DOCUMENT_STATUS, BYTES_NONE)};
 }
 
-static struct chain_request wish_of(const struct walk_inputs_request *s, const char *operation)
+static struct chain_request wish_of(const struct gather_request *s, const char *operation)
 {
     return (struct chain_request){.operation = operation,
                                   .now_ms = now_ms(),
@@ -29,14 +29,14 @@ static struct chain_request wish_of(const struct walk_inputs_request *s, const c
                                   .explanation = s->explanation};
 }
 
-static void say(const struct walk_inputs_request *s, const char *words, const char *more)
+static void say(const struct gather_request *s, const char *words, const char *more)
 {
     if (s->explanation != NULL)
         buf_printf(s->explanation, "%s%s\n", words, more);
 }
 
-static int check_chain(const struct walk_inputs_request *s, struct document *chain, struct document *envelope,
-                       struct papers *ret, struct err *err)
+static int check_chain(const struct gather_request *s, struct document *chain, struct document *envelope,
+                       struct gather_result *ret, struct err *err)
 {
     struct shelf *shelf = depot_shelf(s->depot);
     struct document *policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
@@ -60,8 +60,8 @@ static bool is_for(const struct document *chain, const char *operation)
     return chain->type == DOCUMENT_CHAIN && strcmp(chain->chain.operation, operation) == 0;
 }
 
-static int try_chain(const struct walk_inputs_request *s, const char *operation, struct bytes text, const char *source,
-                     struct document *envelope, struct papers *ret, struct err *err)
+static int try_chain(const struct gather_request *s, const char *operation, struct bytes text, const char *source,
+                     struct document *envelope, struct gather_result *ret, struct err *err)
 {
     struct document *chain = NULL;
     int rc = document_parse(text, source, &chain, err);
@@ -73,8 +73,8 @@ static int try_chain(const struct walk_inputs_request *s, const char *operation,
     return rc;
 }
 
-static int generate_chain(const struct walk_inputs_request *s, const struct chain_request *wish,
-                          struct document *envelope, struct papers *ret, struct err *err)
+static int generate_chain(const struct gather_request *s, const struct chain_request *wish, struct document *envelope,
+                          struct gather_result *ret, struct err *err)
 {
     const char *policy = envelope->envelope.policy_name;
     const struct chain_world w = world_of(s, shelf_policy_in_force(depot_shelf(s->depot), bytes_str(policy)), envelope);
@@ -91,7 +91,7 @@ static int generate_chain(const struct walk_inputs_request *s, const struct chai
 }
 
 /* All members of the envelope are listed, and any of them may serve together. */
-static bool leaves_free_choice(const struct papers *p)
+static bool leaves_free_choice(const struct gather_result *p)
 {
     const struct chain *c = &p->chain->chain;
     for (size_t i = 0; i < c->stage_count; i++)
@@ -102,8 +102,8 @@ static bool leaves_free_choice(const struct papers *p)
 
 /* Where it can, the walk chooses among equal members: then the chain's text is the same from walk to walk, and nodes
  * need not parse it again. Where one member's choice narrows another's, the generator must draw the lots. */
-static int generate_spread(const struct walk_inputs_request *s, const char *operation, struct document *envelope,
-                           struct papers *ret, struct err *err)
+static int generate_spread(const struct gather_request *s, const char *operation, struct document *envelope,
+                           struct gather_result *ret, struct err *err)
 {
     struct chain_request wish = wish_of(s, operation);
     size_t said_len = s->explanation != NULL ? s->explanation->len : 0;
@@ -125,8 +125,8 @@ static int generate_spread(const struct walk_inputs_request *s, const char *oper
     return generate_chain(s, &wish, envelope, ret, err);
 }
 
-static int chain_from_file(const struct walk_inputs_request *s, const char *operation, const char *path,
-                           struct document *envelope, struct papers *ret, struct err *err)
+static int chain_from_file(const struct gather_request *s, const char *operation, const char *path,
+                           struct document *envelope, struct gather_result *ret, struct err *err)
 {
     struct buf file, text = {0};
     struct document *chain = NULL;
@@ -151,7 +151,7 @@ static int chain_from_file(const struct walk_inputs_request *s, const char *oper
     return rc;
 }
 
-static int look_around(const struct walk_inputs_request *s, const struct document *envelope, struct err *err)
+static int look_around(const struct gather_request *s, const struct document *envelope, struct err *err)
 {
     const struct latency_probe_request order = {.loop = s->loop,
                                                 .depot = s->depot,
@@ -165,8 +165,8 @@ static int look_around(const struct walk_inputs_request *s, const struct documen
     return s->needs != NULL && s->needs->latency_ms > 0 ? latency_probe_run(&order, s->health, err) : 0;
 }
 
-int chain_selection_make(const struct walk_inputs_request *s, const char *operation, const char *path,
-                         struct document *envelope, struct papers *ret, struct err *err)
+int chain_selection_make(const struct gather_request *s, const char *operation, const char *path,
+                         struct document *envelope, struct gather_result *ret, struct err *err)
 {
     TRY(look_around(s, envelope, err));
     if (path != NULL)
@@ -204,10 +204,10 @@ static bool is_new_way(const struct chain *old, const struct chain *c)
     return is_new;
 }
 
-bool chain_selection_retry(const struct walk_inputs_request *s, struct papers *p)
+bool chain_selection_retry(const struct gather_request *s, struct gather_result *p)
 {
     struct chain_request wish = wish_of(s, p->chain->chain.operation);
-    struct papers other = {.chain = NULL};
+    struct gather_result other = {.chain = NULL};
     struct buf words;
     if (!p->is_generated || loop_now_ms(s->loop) >= s->until_ms)
         return false;

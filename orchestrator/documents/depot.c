@@ -384,7 +384,7 @@ int depot_open(const struct client_config *config, uv_loop_t *loop, bool device,
     return open_depot(config, loop, device, false, NULL, ret, err);
 }
 
-int depot_open_signer(const struct client_config *config, folder_skip skip, struct depot **ret, struct err *err)
+int depot_open_offline(const struct client_config *config, folder_skip skip, struct depot **ret, struct err *err)
 {
     return open_depot(config, NULL, false, false, skip, ret, err);
 }

@@ -22,9 +22,10 @@ struct depot;
  * those of the root document. */
 MUST_CHECK int depot_open(const struct client_config *config, uv_loop_t *loop, bool device, struct depot **ret,
                           struct err *err);
-/* The same for the signer of a status, whom no owner's file may stop: skip is told of each envelope that is refused. */
-MUST_CHECK int depot_open_signer(const struct client_config *config, folder_skip skip, struct depot **ret,
-                                 struct err *err);
+/* The same for the commands' loader, which dials nobody. If skip is not NULL, a refused envelope is reported to it and
+ * is not an error. */
+MUST_CHECK int depot_open_offline(const struct client_config *config, folder_skip skip, struct depot **ret,
+                                  struct err *err);
 /* The same for a workload, which leaves a long inventory alone, in folders and at servers, until it needs one. */
 MUST_CHECK int depot_open_workload(const struct client_config *config, uv_loop_t *loop, struct depot **ret,
                                    struct err *err);

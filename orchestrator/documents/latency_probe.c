@@ -13,7 +13,7 @@ struct probe {
 
 struct survey {
     const struct latency_probe_request *order;
-    struct health *health;
+    struct node_hints *health;
     struct probe probes[NODE_HINTS_MAX];
     size_t count, open;
     bool busy;
@@ -78,7 +78,7 @@ static void probe_start(struct survey *s, struct tls_context *tls, const struct 
         probe_end(p, true);
 }
 
-int latency_probe_run(const struct latency_probe_request *o, struct health *h, struct err *err)
+int latency_probe_run(const struct latency_probe_request *o, struct node_hints *h, struct err *err)
 {
     const struct document *roster = shelf_find(depot_shelf(o->depot), DOCUMENT_ROSTER, BYTES_NONE);
     struct tls_context *tls = NULL;

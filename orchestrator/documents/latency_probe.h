@@ -18,6 +18,6 @@ struct latency_probe_request { /* borrowed */
 };
 
 /* Dials those of whom h has no latency, for no longer than the needs' budget: who has not answered by then is down. */
-MUST_CHECK int latency_probe_run(const struct latency_probe_request *o, struct health *h, struct err *err);
+MUST_CHECK int latency_probe_run(const struct latency_probe_request *o, struct node_hints *h, struct err *err);
 
 #endif

@@ -2,7 +2,7 @@
 #include "orchestrator/documents/node_hints.h"
 #include "orchestrator/base/words.h"
 
-const struct chain_hint *node_hints_find(const struct health *h, const char *node)
+const struct chain_hint *node_hints_find(const struct node_hints *h, const char *node)
 {
     for (size_t i = 0; i < h->count; i++)
         if (strcmp(h->hints[i].node, node) == 0)
@@ -10,7 +10,7 @@ const struct chain_hint *node_hints_find(const struct health *h, const char *nod
     return NULL;
 }
 
-static size_t place_for(struct health *h, const char *node)
+static size_t place_for(struct node_hints *h, const char *node)
 {
     const struct chain_hint *known = node_hints_find(h, node);
     size_t at = 0;
@@ -26,7 +26,7 @@ static size_t place_for(struct health *h, const char *node)
     return at;
 }
 
-void node_hints_record(struct health *h, const char *node, bool down, uint64_t latency_ms, uint64_t now_ms)
+void node_hints_record(struct node_hints *h, const char *node, bool down, uint64_t latency_ms, uint64_t now_ms)
 {
     if (h == NULL)
         return;
@@ -38,7 +38,7 @@ void node_hints_record(struct health *h, const char *node, bool down, uint64_t l
     h->hints[at].down = down;
 }
 
-void node_hints_expire(struct health *h, uint64_t now_ms)
+void node_hints_expire(struct node_hints *h, uint64_t now_ms)
 {
     size_t kept = 0;
     for (size_t i = 0; i < h->count; i++)

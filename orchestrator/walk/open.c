@@ -85,7 +85,7 @@ static void tell_files(struct enf *e, const struct err *why)
                 &(struct enf_notice){.severity = ENF_WARNING, .what = NOTICES_FILES, .name = "", .text = text});
 }
 
-static void notify_expiring(struct enf *e, const struct papers *p)
+static void notify_expiring(struct enf *e, const struct gather_result *p)
 {
     static const enum document_type types[] = {DOCUMENT_ROOT, DOCUMENT_ROSTER, DOCUMENT_INVENTORY, DOCUMENT_STATUS};
     const struct shelf *shelf = depot_shelf(e->depot);
@@ -195,7 +195,7 @@ static void wake_attester(struct enf *e, const struct open_order *o)
 }
 
 /* Before any node is asked for anything. At boot a TPM may come later than we. */
-static int open_attester(struct enf *e, const struct papers *p, struct err *err)
+static int open_attester(struct enf *e, const struct gather_result *p, struct err *err)
 {
     const struct attest_order order = order_to_open(policy_template(&p->policy->policy, p->chain->chain.template));
     TRY(need_quoter(e, &order, err));
@@ -222,8 +222,8 @@ static int open_attester(struct enf *e, const struct papers *p, struct err *err)
 
 /* ---- walk and payload */
 
-static int walk_to_key(struct enf *e, const struct open_order *o, const struct papers *p, struct secret **ret_key,
-                       struct err *err)
+static int walk_to_key(struct enf *e, const struct open_order *o, const struct gather_result *p,
+                       struct secret **ret_key, struct err *err)
 {
     document_unref(e->chain);
     e->chain = NULL;
@@ -275,7 +275,7 @@ int open_order_init(const struct enf *e, const char *name, struct open_order *re
     return 0;
 }
 
-int open_key(struct enf *e, const struct papers *p, struct secret **ret_key, struct err *err)
+int open_key(struct enf *e, const struct gather_result *p, struct secret **ret_key, struct err *err)
 {
     const struct open_order o = usual_order(e);
     walk_free(e->walk);
@@ -302,25 +302,25 @@ static uint64_t draw_spread(const struct enf *e)
     return !e->config->keeps_order && rng.fill(rng.arg, (uint8_t *)&spread, sizeof(spread)) == 0 ? spread : 0;
 }
 
-static struct walk_inputs_request search_for(struct enf *e, const struct open_order *o)
+static struct gather_request search_for(struct enf *e, const struct open_order *o)
 {
-    return (struct walk_inputs_request){.config = e->config,
-                                        .depot = e->depot,
-                                        .loop = e->loop,
-                                        .notices = &e->notices,
-                                        .until_ms = e->until_ms,
-                                        .wanted = o->wanted,
-                                        .needs = &o->needs,
-                                        .health = &e->health,
-                                        .spread = draw_spread(e),
-                                        .explanation = o->explanation};
+    return (struct gather_request){.config = e->config,
+                                   .depot = e->depot,
+                                   .loop = e->loop,
+                                   .notices = &e->notices,
+                                   .until_ms = e->until_ms,
+                                   .wanted = o->wanted,
+                                   .needs = &o->needs,
+                                   .health = &e->health,
+                                   .spread = draw_spread(e),
+                                   .explanation = o->explanation};
 }
 
-static int find_papers(struct enf *e, const struct open_order *o, struct papers *ret, struct err *err)
+static int find_papers(struct enf *e, const struct open_order *o, struct gather_result *ret, struct err *err)
 {
-    const struct walk_inputs_request s = search_for(e, o);
+    const struct gather_request s = search_for(e, o);
     e->doing = "the search for documents and chain (a server, the state folder or the chain's file)";
-    int rc = walk_inputs_gather(&s, o->wanted->name, o->chain_path, ret, err);
+    int rc = gather_documents(&s, o->wanted->name, o->chain_path, ret, err);
     tell_state(e);
     if (rc == 0)
         notify_expiring(e, ret);
@@ -329,7 +329,7 @@ static int find_papers(struct enf *e, const struct open_order *o, struct papers 
     return rc;
 }
 
-int open_papers(struct enf *e, const char *name, const char *chain_path, struct papers *ret, struct err *err)
+int open_papers(struct enf *e, const char *name, const char *chain_path, struct gather_result *ret, struct err *err)
 {
     struct open_order o;
     TRY(open_order_init(e, name, &o, err));
@@ -369,26 +369,26 @@ static void warm_up(struct enf *e, const struct document *chain)
 
 int open_prefetch(struct enf *e, const struct open_order *order, bool warm, struct err *err)
 {
-    struct papers p = {0};
+    struct gather_result p = {0};
     e->until_ms = loop_now_ms(e->loop) + order->deadline_ms;
     int rc = find_papers(e, order, &p, err);
     if (rc == 0 && warm)
         warm_up(e, p.chain);
-    walk_inputs_done(&p);
+    gather_result_done(&p);
     return rc;
 }
 
-static void remember(struct enf *e, const struct papers *p)
+static void remember(struct enf *e, const struct gather_result *p)
 {
     document_unref(e->envelope);
     e->envelope = p != NULL ? document_ref(p->envelope) : NULL;
 }
 
 /* A generated chain that lacks members is followed by one without those that are down. */
-static int walk_chains(struct enf *e, const struct open_order *o, struct papers *p, struct secret **ret_key,
+static int walk_chains(struct enf *e, const struct open_order *o, struct gather_result *p, struct secret **ret_key,
                        struct err *err)
 {
-    const struct walk_inputs_request s = search_for(e, o);
+    const struct gather_request s = search_for(e, o);
     for (int i = 1;; i++) {
         int rc = walk_to_key(e, o, p, ret_key, err);
         if (rc == 0 || rc == ERR_CANCELLED || err_exit(rc) != EXIT_UNAVAILABLE || i == CHAINS_MAX ||
@@ -399,7 +399,7 @@ static int walk_chains(struct enf *e, const struct open_order *o, struct papers 
     }
 }
 
-static int open_payload(struct enf *e, const struct open_order *o, struct papers *p, struct err *err)
+static int open_payload(struct enf *e, const struct open_order *o, struct gather_result *p, struct err *err)
 {
     struct secret *key = NULL;
     struct payload_source source = {0};
@@ -418,7 +418,7 @@ static int open_payload(struct enf *e, const struct open_order *o, struct papers
     return rc;
 }
 
-static int use_key(struct enf *e, const struct open_order *o, struct papers *p, struct err *err)
+static int use_key(struct enf *e, const struct open_order *o, struct gather_result *p, struct err *err)
 {
     struct secret *result = NULL;
     uint64_t len = 0;
@@ -434,7 +434,7 @@ static int use_key(struct enf *e, const struct open_order *o, struct papers *p, 
 
 static int unseal_once(struct enf *e, const struct open_order *o, struct err *err)
 {
-    struct papers p = {0};
+    struct gather_result p = {0};
     TRY(find_papers(e, o, &p, err));
     remember(e, &p);
     int rc = o->key_operation.use != KEY_USE_NONE ? use_key(e, o, &p, err) : open_payload(e, o, &p, err);
@@ -444,7 +444,7 @@ static int unseal_once(struct enf *e, const struct open_order *o, struct err *er
         err_wrap(err, rc, "%s; then", p.fetch_error.text);
     if (rc == ERR_CLOCK) /* signed documents say best which clock is wrong */
         (void)!depot_clock(e->depot, now_ms(), err);
-    walk_inputs_done(&p);
+    gather_result_done(&p);
     return rc;
 }
 

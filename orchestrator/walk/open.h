@@ -6,7 +6,7 @@
 #define ENFILADE_ORCHESTRATOR_OPEN_H
 
 #include "orchestrator/base/notices.h"
-#include "orchestrator/documents/walk_inputs.h"
+#include "orchestrator/documents/gather.h"
 #include "orchestrator/seal/key_operation.h"
 #include "orchestrator/walk/walk.h"
 
@@ -25,7 +25,7 @@ struct enf {
     enf_observer observer;     /* of open_key, and of orders unless they name another */
     void *observer_arg;
     struct notices notices;
-    struct health health;
+    struct node_hints health;
     uint64_t until_ms;         /* the deadline of the call under way (loop.h) */
     const char *_Atomic doing; /* what it is busy with, in words, for another thread that loses patience */
     struct queue *queue;       /* api/queue.h; NULL unless it is from enf_open */
@@ -73,9 +73,9 @@ void open_refresh(struct enf *e);
 MUST_CHECK int open_prefetch(struct enf *e, const struct open_order *order, bool warm, struct err *err);
 
 /* What a walk would start from. */
-MUST_CHECK int open_papers(struct enf *e, const char *name, const char *chain_path, struct papers *ret,
+MUST_CHECK int open_papers(struct enf *e, const char *name, const char *chain_path, struct gather_result *ret,
                            struct err *err);
 /* Walks them: the key of their envelope's payload. ERR_STALE: newer ones have come. */
-MUST_CHECK int open_key(struct enf *e, const struct papers *p, struct secret **ret_key, struct err *err);
+MUST_CHECK int open_key(struct enf *e, const struct gather_result *p, struct secret **ret_key, struct err *err);
 
 #endif

@@ -61,7 +61,7 @@ static int end(void **state)
 static const struct status *renewed(const struct renew_changes *changes, unsigned keys)
 {
     struct buf text;
-    assert_int_equal(renew_status(some, changes, NETWORK_NOW_MS, 3600000, &text, &err), 0);
+    assert_int_equal(renew_status(&(struct loader){.shelf = some}, changes, NETWORK_NOW_MS, 3600000, &text, &err), 0);
     if (offer(all, buf_cstr(&text), keys) != 0 || offer(some, buf_cstr(&text), keys) != 0)
         fail_msg("%s", err.text);
     buf_done(&text);
@@ -134,7 +134,7 @@ static void new_holders_begin_anew(void **state)
 static int try(const struct renew_changes *changes)
 {
     struct buf text;
-    int rc = renew_status(some, changes, NETWORK_NOW_MS, 3600000, &text, &err);
+    int rc = renew_status(&(struct loader){.shelf = some}, changes, NETWORK_NOW_MS, 3600000, &text, &err);
     if (rc == 0)
         buf_done(&text);
     return rc;

@@ -90,27 +90,19 @@ static int refuse_options(const struct audit_given *g, const struct audit_frame 
     return CLI_GO;
 }
 
-static int load(const struct audit_given *g, const struct audit_frame *f, struct cli_shelf *shelf, struct err *err)
+static int load(const struct audit_given *g, const struct audit_frame *f, struct loader *shelf, struct err *err)
 {
     if (f->offline && g->policies.count > 0)
         return 0;
     if (f->documents)
-        return cli_shelf_open(cli_config(g->config), NULL, shelf, err);
+        return loader_open(&(struct loader_source){.config = cli_config(g->config)}, shelf, err);
     return config_load(cli_config(g->config), &shelf->config, err);
-}
-
-static void unload(const struct audit_frame *f, struct cli_shelf *shelf)
-{
-    if (f->documents && shelf->shelf != NULL)
-        cli_shelf_close(shelf);
-    else
-        config_free(shelf->config);
 }
 
 int audit_run(int argc, char **argv, const struct audit_frame *f)
 {
     struct audit_given g = {0};
-    struct cli_shelf shelf = {0};
+    struct loader shelf = {0};
     struct err err = {0};
     struct buf b;
     struct json j;
@@ -132,7 +124,7 @@ int audit_run(int argc, char **argv, const struct audit_frame *f)
     int rc = f->work(&g, &shelf, g.json ? &j : NULL, &ret_exit, &err);
     json_close(&j, ']');
     buf_str(&b, "\n");
-    unload(f, &shelf);
+    loader_close(&shelf);
     if (rc == 0 && g.json) {
         int printed = cli_print(&b);
         return printed != EXIT_DONE ? printed : ret_exit;
@@ -149,7 +141,7 @@ const struct client_node *audit_node(const struct client_config *c, const char *
     return NULL;
 }
 
-const struct document *audit_roster(const struct cli_shelf *shelf, struct err *err)
+const struct document *audit_roster(const struct loader *shelf, struct err *err)
 {
     const struct document *roster = shelf_find(shelf->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     if (roster == NULL)

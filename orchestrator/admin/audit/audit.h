@@ -5,6 +5,7 @@
 
 #include "common/ledger/checkpoint.h"
 #include "orchestrator/admin/admin.h"
+#include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/base/config.h"
 #include "orchestrator/cli/json.h"
 #include "proto/message.h"
@@ -53,7 +54,7 @@ struct audit_frame {
     unsigned options;  /* enum audit_option, or'ed */
     bool documents;
     bool offline; /* with --policy no client.yaml is read: shelf->config and shelf->shelf are NULL */
-    int (*work)(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit, struct err *err);
+    int (*work)(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err);
 };
 int audit_run(int argc, char **argv, const struct audit_frame *frame);
 extern const char audit_help[]; /* of all subverbs */
@@ -68,7 +69,7 @@ int audit_lookup(int argc, char **argv);
 int audit_export(int argc, char **argv);
 
 const struct client_node *audit_node(const struct client_config *c, const char *name); /* NULL */
-const struct document *audit_roster(const struct cli_shelf *shelf, struct err *err);   /* NULL and ERR_DOCUMENTS */
+const struct document *audit_roster(const struct loader *shelf, struct err *err);      /* NULL and ERR_DOCUMENTS */
 
 /* A log as one node holds it; all is set before the first visit. */
 struct audit_copy {

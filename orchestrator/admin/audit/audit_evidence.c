@@ -169,7 +169,7 @@ static int tell_nodes(struct telling *t, const struct client_config *c, struct e
     return 0;
 }
 
-static int evidence_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
+static int evidence_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                          struct err *err)
 {
     struct audit_trust trust;

@@ -68,11 +68,11 @@ static int add_witnesses(struct exporting *x, struct bytes lines, struct err *er
 /* Tiles need no documents; without a roster there is just no policy. */
 static int make_policy(struct exporting *x, struct err *err)
 {
-    struct cli_shelf shelf;
+    struct loader shelf;
     struct history history;
     struct buf witnesses;
     buf_init(&x->text, POLICY_FILE_MAX);
-    if (cli_shelf_open(cli_config(x->given->config), NULL, &shelf, &x->lack) != 0)
+    if (loader_open(&(struct loader_source){.config = cli_config(x->given->config)}, &shelf, &x->lack) != 0)
         return 0;
     int rc = history_load(&shelf, &history, &x->lack);
     if (rc == 0) {
@@ -81,7 +81,7 @@ static int make_policy(struct exporting *x, struct err *err)
         rc = audit_trust_roster(roster != NULL ? roster : history.roster, x->node, &x->text, &x->lack);
     }
     history_done(&history);
-    cli_shelf_close(&shelf);
+    loader_close(&shelf);
     if (rc != 0 && rc != ERR_QUORUM) {
         x->text.len = 0;
         return 0;
@@ -187,7 +187,7 @@ static int export_all(struct exporting *x, const struct client_node *n, struct e
     return read_heads(x, err);
 }
 
-static int export_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
+static int export_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
     const struct client_node *n = audit_node(shelf->config, g->words.at[0]);

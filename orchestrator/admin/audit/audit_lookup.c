@@ -97,7 +97,7 @@ static int conclude(const struct walk_history *c, struct json *j, int exit_code)
     return exit_code != EXIT_DONE ? exit_code : EXIT_DENIED;
 }
 
-static int lookup_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
+static int lookup_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
     struct sought sought = {.is_jwe = false};

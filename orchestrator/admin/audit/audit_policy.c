@@ -117,7 +117,7 @@ static int print_newest(const struct history *h, const char *node, struct err *e
     return print_policy(roster != NULL ? roster : h->roster, node, err);
 }
 
-static int policy_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
+static int policy_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
     struct choice c = {.all = g->roster == NULL};

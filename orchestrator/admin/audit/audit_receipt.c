@@ -191,7 +191,7 @@ static int check_files(const struct audit_trust *t, const struct audit_given *g,
     return 0;
 }
 
-static int receipt_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
+static int receipt_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                         struct err *err)
 {
     struct audit_trust t;

@@ -308,7 +308,7 @@ static int judge_logs(const struct walk_history *c, int exit_code)
     return exit_code;
 }
 
-int report_gather(const struct audit_given *g, struct cli_shelf *shelf, struct walk_history *c, struct json *j,
+int report_gather(const struct audit_given *g, struct loader *shelf, struct walk_history *c, struct json *j,
                   int *ret_exit, struct err *err)
 {
     uint64_t most = LISTED_DEFAULT;
@@ -328,7 +328,7 @@ int report_gather(const struct audit_given *g, struct cli_shelf *shelf, struct w
     return 0;
 }
 
-static int report_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
+static int report_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
     struct walk_history c = {.shelf = NULL};

@@ -193,7 +193,7 @@ static void tell_node(const struct client_node *n, const struct msg_audit *said,
 }
 
 /* Exit code 5: a log is frozen or damaged; 4: a node does not answer or has lost another. */
-static int status_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
+static int status_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
     bool has_told = false;

@@ -78,7 +78,7 @@ int audit_trust_roster(const struct document *roster, const char *node, struct b
     return mirrors.count > 0 ? 0 : err_set(err, ERR_QUORUM, "roster version %llu has no mirrors for %s", version, node);
 }
 
-static int load(const struct audit_given *g, const struct cli_shelf *shelf, struct audit_trust *ret, struct err *err)
+static int load(const struct audit_given *g, const struct loader *shelf, struct audit_trust *ret, struct err *err)
 {
     const struct document *roster = g->policies.count == 0 ? audit_roster(shelf, err) : NULL;
     *ret = (struct audit_trust){.count = 0};
@@ -92,7 +92,7 @@ static int load(const struct audit_given *g, const struct cli_shelf *shelf, stru
     return rc;
 }
 
-int audit_trust_in_force(const struct audit_given *g, struct cli_shelf *shelf, struct audit_trust *ret, struct err *err)
+int audit_trust_in_force(const struct audit_given *g, struct loader *shelf, struct audit_trust *ret, struct err *err)
 {
     struct history h = {.shelf = NULL};
     int rc = g->policies.count == 0 ? history_load(shelf, &h, err) : 0;
@@ -113,7 +113,7 @@ int audit_trust_history(const struct history *h, struct audit_trust *ret, struct
     return rc;
 }
 
-int audit_trust_gather(const struct audit_given *g, struct cli_shelf *shelf, struct history *ret_history,
+int audit_trust_gather(const struct audit_given *g, struct loader *shelf, struct history *ret_history,
                        struct audit_trust *ret, struct err *err)
 {
     *ret_history = (struct history){.shelf = NULL};

@@ -7,6 +7,7 @@
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/audit.h"
 #include "orchestrator/admin/audit/history.h"
+#include "orchestrator/admin/loader/loader.h"
 
 struct audit_log {
     struct note_key log;
@@ -18,13 +19,13 @@ struct audit_trust {
     size_t count;
 };
 /* From the policy files if there are any, else from the newest roster alone: a removed node's key does not count. */
-MUST_CHECK int audit_trust_in_force(const struct audit_given *g, struct cli_shelf *shelf, struct audit_trust *ret,
+MUST_CHECK int audit_trust_in_force(const struct audit_given *g, struct loader *shelf, struct audit_trust *ret,
                                     struct err *err);
 /* Every log of any roster, each by history_roster_of. ERR_NOMEM. */
 MUST_CHECK int audit_trust_history(const struct history *h, struct audit_trust *ret, struct err *err);
 /* From the policy files if there are any, and *ret_history stays empty; else from the history, which is loaded. Only
  * after success: history_done and audit_trust_done. */
-MUST_CHECK int audit_trust_gather(const struct audit_given *g, struct cli_shelf *shelf, struct history *ret_history,
+MUST_CHECK int audit_trust_gather(const struct audit_given *g, struct loader *shelf, struct history *ret_history,
                                   struct audit_trust *ret, struct err *err);
 /* The tlog-policy of that log by one roster, in force or not. ERR_NOT_FOUND: no such HSM node in it. ERR_QUORUM: nobody
  * mirrors it there, and the text says `quorum none`. */

@@ -55,7 +55,7 @@ static int show_some(const struct client_node *n, const char *author, struct sho
     return rc;
 }
 
-static int with_socket(const struct cli_shelf *shelf, const char *name, const struct client_node **ret, struct err *err)
+static int with_socket(const struct loader *shelf, const char *name, const struct client_node **ret, struct err *err)
 {
     *ret = audit_node(shelf->config, name);
     if (*ret == NULL || (*ret)->control == NULL)
@@ -66,8 +66,7 @@ static int with_socket(const struct cli_shelf *shelf, const char *name, const st
     return 0;
 }
 
-static int show_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
-                     struct err *err)
+static int show_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
 {
     const struct client_node *n = NULL;
     struct showing s = {.json = j, .left = 20};
@@ -99,8 +98,7 @@ static int tail_size(const struct client_node *n, uint64_t *ret, struct err *err
     return 0;
 }
 
-static int tail_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
-                     struct err *err)
+static int tail_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit, struct err *err)
 {
     const struct client_node *n = NULL;
     const struct timespec pause = {.tv_nsec = FOLLOW_NS};
@@ -196,7 +194,7 @@ static void put_explain(struct json *j, const char *node, const struct msg_expla
     json_close(j, '}');
 }
 
-static int explain_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
+static int explain_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                         struct err *err)
 {
     const struct client_config *c = shelf->config;

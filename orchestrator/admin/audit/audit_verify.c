@@ -252,7 +252,7 @@ static void tell_skipped(const struct verify_state *v)
            v->skipped, since);
 }
 
-static int verify_work(const struct audit_given *g, struct cli_shelf *shelf, struct json *j, int *ret_exit,
+static int verify_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
     struct verifying v = {.json = j, .out = stdout};

@@ -4,7 +4,7 @@
 #include "common/documents/devices.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/control.h"
-#include "orchestrator/admin/envelope_index.h"
+#include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/base/config.h"
 #include <stdlib.h>
 #include <string.h>
@@ -21,7 +21,7 @@ struct candidates {
     struct kind devices, secrets;
     size_t device_max;
     struct arena memory;
-    const struct cli_shelf *shelf;
+    const struct loader *shelf;
     size_t envelope_count; /* on it */
     struct envelope_index bulk;
     bool has_bulk; /* it is read when the first secret is missed */
@@ -165,7 +165,7 @@ const struct candidate *candidates_secret(struct candidates *c, struct bytes sal
     struct err why = {.code = 0};
     if (known != NULL)
         return known;
-    if (!c->has_bulk && envelope_index_add_bulk(&c->bulk, c->shelf->config->documents, &why) != 0)
+    if (!c->has_bulk && envelope_index_add(&c->bulk, c->shelf, 0, &why) != 0)
         (void)fprintf(stderr, "enfilade: some secrets stay without a name: %s\n", why.text);
     c->has_bulk = c->bulk.is_quiet = true; /* from now on the report tells the progress */
     bool is_found = envelope_index_each(&c->bulk, NULL, card_opens, take_found, &trial, &why) > 0;
@@ -174,7 +174,7 @@ const struct candidate *candidates_secret(struct candidates *c, struct bytes sal
 
 struct candidates *candidates_new(const struct history *h)
 {
-    const struct cli_shelf *shelf = h->shelf;
+    const struct loader *shelf = h->shelf;
     const struct client_config *config = shelf->config;
     struct candidates *c = calloc(1, sizeof(*c));
     if (c == NULL)

@@ -15,27 +15,11 @@ typedef void (*take_note)(struct history *h, struct bytes note, const char *sour
 
 /* ---- verifying */
 
-struct opening {
-    struct bytes note;
-    struct document *opened;
-};
-
-static void open_by(void *arg, struct document *root)
-{
-    struct opening *o = arg;
-    const struct document_trust trust = {.root = root};
-    if (root->type == DOCUMENT_ROOT && o->opened == NULL && document_open(o->note, trust, "", &o->opened, NULL) != 0)
-        o->opened = NULL;
-}
-
 /* By any root on the shelf. NULL: none of them verifies it as a document of this type. */
 static struct document *open_any(const struct history *h, struct bytes note, enum document_type type)
 {
-    struct opening o = {.note = note};
-    struct document_claim claim;
-    if (document_peek(note, &claim, NULL) == 0 && claim.type == type)
-        shelf_each(h->shelf->shelf, open_by, &o);
-    return o.opened;
+    struct document *d = NULL;
+    return loader_has_type(note, type) && loader_verify(h->shelf, note, "", &d, NULL) == 0 ? d : NULL;
 }
 
 static bool has_hash(struct document *const *all, size_t count, struct bytes hash)
@@ -63,18 +47,45 @@ static void take_on_shelf(struct history *h, struct bytes note, const char *sour
     (void)!shelf_restore(h->shelf->shelf, note, source, &outcome, &held, NULL);
 }
 
-static void take_roster(struct history *h, struct bytes note, const char *source)
+static int add_roster(struct history *h, struct bytes note, const char *source, struct err *err)
 {
     struct rosters *r = &h->rosters;
-    (void)source;
-    if (r->count >= ROSTERS_MAX || has_note(r->at, r->count, note))
-        return;
+    struct document *d = NULL;
+    TRY(loader_verify(h->shelf, note, source, &d, err));
+    if (has_hash(r->at, r->count, BYTES_OF(d->hash))) {
+        document_unref(d);
+        return 0;
+    }
     struct document **grown = (struct document **)realloc((void *)r->at, (r->count + 1) * sizeof(struct document *));
-    if (grown == NULL)
-        return;
+    if (grown == NULL) {
+        document_unref(d);
+        return err_set(err, ERR_NOMEM, "out of memory");
+    }
     r->at = grown;
-    r->at[r->count] = open_any(h, note, DOCUMENT_ROSTER);
-    r->count += r->at[r->count] != NULL;
+    r->at[r->count++] = d;
+    return 0;
+}
+
+static void take_roster(struct history *h, struct bytes note, const char *source)
+{
+    const struct rosters *r = &h->rosters;
+    if (r->count < ROSTERS_MAX && loader_has_type(note, DOCUMENT_ROSTER) && !has_note(r->at, r->count, note))
+        (void)add_roster(h, note, source, NULL);
+}
+
+/* The current roster and those in the local directories. One that no root verifies was altered, which is an error. */
+static int add_stored_rosters(struct history *h, struct err *err)
+{
+    const struct document *current = shelf_find(h->shelf->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    struct folder files = {0};
+    if (current != NULL)
+        TRY(add_roster(h, current->note, "roster", err));
+    int rc = loader_list(h->shelf, DOCUMENT_ROSTER, &files, err);
+    for (size_t i = 0; rc == 0 && i < files.count; i++)
+        if (files.at[i]->claim.type == DOCUMENT_ROSTER)
+            rc = add_roster(h, buf_view(&files.at[i]->note), files.at[i]->path, err);
+    folder_done(&files);
+    return rc;
 }
 
 /* Not on the shelf, which refuses a status when one in between was missed. */
@@ -200,7 +211,7 @@ static void greet(struct history *h, size_t node)
     fetch_newest(h, node, DOCUMENT_ROOT, take_on_shelf);
 }
 
-int history_load(struct cli_shelf *shelf, struct history *ret, struct err *err)
+int history_load(struct loader *shelf, struct history *ret, struct err *err)
 {
     const size_t node_count = shelf->config->node_count;
     struct history *h = ret;
@@ -211,7 +222,7 @@ int history_load(struct cli_shelf *shelf, struct history *ret, struct err *err)
         take_status(h, shelf_last_status(shelf->shelf)->note, "");
     for (size_t i = 0; i < node_count; i++)
         greet(h, i);
-    TRY(rosters_load(shelf->config, shelf->shelf, &h->rosters, err));
+    TRY(add_stored_rosters(h, err));
     for (size_t i = 0; i < node_count; i++) {
         fetch_newest(h, i, DOCUMENT_ROSTER, take_roster);
         fetch_newest(h, i, DOCUMENT_STATUS, take_status);
@@ -289,21 +300,15 @@ static void fetch_secrets(struct history *h, size_t node)
     fetch(h, node, wants, count, take_on_shelf);
 }
 
-static bool is_no_inventory(struct bytes text)
-{
-    static const char first[] = "enfilade: inventory/v1\n";
-    return text.len < strlen(first) || memcmp(text.p, first, strlen(first)) != 0;
-}
-
 /* Expired and replaced ones too: they name devices that were removed since. */
 static void read_inventories(struct history *h)
 {
-    struct folder folder = {.leaves_out = is_no_inventory};
+    struct folder folder = {0};
     struct document *held = shelf_find(h->shelf->shelf, DOCUMENT_INVENTORY, BYTES_NONE);
     if (held != NULL && h->inventory_count < HISTORY_INVENTORIES_MAX &&
         !has_hash(h->inventories, h->inventory_count, BYTES_OF(held->hash)))
         h->inventories[h->inventory_count++] = document_ref(held);
-    if (h->shelf->config->documents != NULL && folder_read(h->shelf->config->documents, &folder, NULL) == 0)
+    if (loader_list(h->shelf, DOCUMENT_INVENTORY, &folder, NULL) == 0)
         for (size_t i = folder.count; i-- > 0;)
             take_inventory(h, buf_view(&folder.at[i]->note), folder.at[i]->path);
     folder_done(&folder);
@@ -340,6 +345,8 @@ void history_done(struct history *h)
         document_unref(h->inventories[i]);
     free(h->nodes);
     document_unref(h->status);
-    rosters_done(&h->rosters);
+    for (size_t i = 0; i < h->rosters.count; i++)
+        document_unref(h->rosters.at[i]);
+    free((void *)h->rosters.at);
     *h = (struct history){.shelf = NULL};
 }

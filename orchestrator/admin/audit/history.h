@@ -7,7 +7,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_HISTORY_H
 
 #include "orchestrator/admin/admin.h"
-#include "orchestrator/documents/rosters.h"
+#include "orchestrator/admin/loader/loader.h"
 #include "proto/message.h"
 
 #define HISTORY_INVENTORIES_MAX 16u
@@ -17,8 +17,13 @@ struct history_node {       /* one node of client.yaml; NULL: it did not answer 
     struct message *held;   /* History; nodes of 0.1 and 0.2 do not know it */
 };
 
+struct rosters {
+    struct document **at; /* no text twice */
+    size_t count;
+};
+
 struct history {
-    struct cli_shelf *shelf;
+    struct loader *shelf;
     const struct document *roster; /* the one in force */
     struct rosters rosters;        /* all, oldest first */
     struct document *status;       /* the newest, or NULL */
@@ -29,8 +34,8 @@ struct history {
 };
 
 /* Puts newer roots and the newest roster on the shelf. history_done, also after an error. ERR_DOCUMENTS: there is no
- * roster anywhere. rosters_load's errors. */
-MUST_CHECK int history_load(struct cli_shelf *shelf, struct history *ret, struct err *err);
+ * roster anywhere. A stored roster that no root verifies is an error. */
+MUST_CHECK int history_load(struct loader *shelf, struct history *ret, struct err *err);
 /* For names in a report: fills `inventories`, and puts the nodes' policies and envelopes on the shelf. */
 void history_load_names(struct history *h);
 /* The roster in force if this node has a log in it, else the last one in which it has. NULL: none. */

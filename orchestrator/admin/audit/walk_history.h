@@ -14,6 +14,7 @@
 #include "orchestrator/admin/audit/audit.h"
 #include "orchestrator/admin/audit/coverage.h"
 #include "orchestrator/admin/audit/temp_file.h"
+#include "orchestrator/admin/loader/loader.h"
 
 #define WALK_HISTORY_BATCH ((size_t)131072) /* events */
 #define DAY_MS UINT64_C(86400000)
@@ -121,7 +122,7 @@ struct walk_history_filter {
 struct walk_history {
     struct history history;
     struct coverage coverage;
-    const struct cli_shelf *shelf;
+    const struct loader *shelf;
     struct walk_history_filter filter;
     size_t most;           /* walks that are listed */
     struct source *source; /* per log of the coverage that has a key */

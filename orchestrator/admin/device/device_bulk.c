@@ -6,8 +6,8 @@
 #include "common/documents/revoked.h"
 #include "orchestrator/admin/device/enroll.h"
 #include "orchestrator/admin/document/ceremony.h"
-#include "orchestrator/admin/document/desk.h"
 #include "orchestrator/admin/document/device_table.h"
+#include "orchestrator/admin/document/document_files.h"
 #include "orchestrator/admin/document/issued_archive.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/json.h"
@@ -69,27 +69,17 @@ struct start {
     struct document *inventory, *status;
 };
 
-static bool is_no_status(struct bytes text)
-{
-    static const char first[] = "enfilade: status/v1\n";
-    return text.len < strlen(first) || memcmp(text.p, first, strlen(first)) != 0;
-}
-
 /* The newest, unverified like the inventory: who signs the next one answers for it. NULL: none. */
 static struct document *status_beside(const char *path, const char *network)
 {
-    struct folder found = {.leaves_out = is_no_status};
+    struct loader found;
     struct document *d = NULL;
-    struct bytes text, folder = parts_dir_of(path);
-    char name[PATH_MAX];
-    (void)snprintf(name, sizeof(name), "%.*s", (int)folder.len, (const char *)folder.p);
-    (void)!folder_read(name, &found, NULL);
-    for (size_t i = found.count; d == NULL && i-- > 0;)
-        if (strcmp(found.at[i]->claim.network, network) == 0 &&
-            note_text(buf_view(&found.at[i]->note), &text, NULL) == 0 &&
-            document_parse(text, found.at[i]->path, &d, NULL) == 0)
-            parts_search_near(d->parts, path);
-    folder_done(&found);
+    if (loader_open(&(struct loader_source){.mode = LOADER_UNVERIFIED, .beside = path}, &found, NULL) != 0)
+        return NULL;
+    for (size_t i = found.files.count; d == NULL && i-- > 0;)
+        if (strcmp(found.files.at[i]->claim.network, network) == 0)
+            (void)!loader_parse(found.files.at[i], &d, NULL);
+    loader_close(&found);
     return d;
 }
 
@@ -128,7 +118,7 @@ int device_bulk_write_next(const struct document *old, const char *old_path, str
     document_unref(status);
     TRY(next_inventory(old, &changes, now_ms(), INVENTORY_SPAN_MS, &text, &parts, err));
     parts_search_near(parts, old_path);
-    int rc = desk_save_parts(parts, out, err);
+    int rc = document_files_save_parts(parts, out, err);
     if (rc == 0)
         rc = file_write(out, buf_view(&text), 0644, err);
     parts_unref(parts);

@@ -1,4 +1,4 @@
 # enfilade document, chain and renew.
-target_sources(enfilade PRIVATE fault_tolerance.c ceremony.c chain.c parts_diff.c desk.c device_table.c document.c issued_archive.c hold_back.c
-    keyring.c active_versions.c next_version.c next_inventory.c next_revocations.c outage.c level_check.c node_probe.c renew.c renew_envelopes.c
-    document_renew_command.c renew_command.c signing.c status_document.c withdrawal_report.c)
+target_sources(enfilade PRIVATE ceremony.c chain.c device_table.c document.c document_files.c document_renew_command.c
+    fault_tolerance.c hold_back.c issued_archive.c keyring.c level_check.c next_inventory.c next_revocations.c next_version.c
+    node_probe.c outage.c parts_diff.c renew.c renew_command.c renew_envelopes.c signing.c status_document.c withdrawal_report.c)

@@ -2,16 +2,17 @@
 #include "orchestrator/admin/document/ceremony.h"
 #include "common/base/file.h"
 #include "common/documents/parts_files.h"
-#include "orchestrator/admin/document/active_versions.h"
-#include "orchestrator/admin/document/desk.h"
+#include "common/documents/shelf_parts.h"
+#include "orchestrator/admin/loader/active_versions.h"
+#include "orchestrator/admin/path.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/documents/depot.h"
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 int ceremony_path(const struct ceremony *c, char ret[PATH_MAX], struct err *err, const char *format, ...)
 {
@@ -124,34 +125,6 @@ static int file_name(struct bytes note, char ret[NAME_MAX_LEN * 2 + 16], struct 
     return 0;
 }
 
-/* Calls visit for every folder of documents that this network has: "config", "client/documents", "nodes/n1/documents".
- */
-static int each_place(const struct ceremony *c, int (*visit)(void *arg, const char *folder, struct err *err), void *arg,
-                      struct err *err)
-{
-    static const char *const places[] = {"config", "client/documents"};
-    char path[PATH_MAX];
-    struct stat st;
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < sizeof(places) / sizeof(places[0]); i++) {
-        TRY(ceremony_path(c, path, err, "%s", places[i]));
-        rc = stat(path, &st) == 0 ? visit(arg, path, err) : 0;
-    }
-    TRY(rc);
-    TRY(ceremony_path(c, path, err, "nodes"));
-    DIR *dir = opendir(path);
-    for (struct dirent *e; rc == 0 && dir != NULL && (e = readdir(dir)) != NULL;) {
-        if (!name_ok(bytes_str(e->d_name)))
-            continue;
-        rc = ceremony_path(c, path, err, "nodes/%s/documents", e->d_name);
-        if (rc == 0 && stat(path, &st) == 0)
-            rc = visit(arg, path, err);
-    }
-    if (dir != NULL)
-        closedir(dir);
-    return rc;
-}
-
 struct publishing {
     struct bytes note;
     struct parts *parts;
@@ -175,29 +148,21 @@ int ceremony_publish(const struct ceremony *c, struct bytes note, struct err *er
     TRY(parts_from_text(note, p.name, &p.parts, err));
     if (c->shelf != NULL)
         shelf_share_parts(c->shelf, p.parts);
-    int rc = each_place(c, publish_to, &p, err);
+    int rc = loader_each_directory(c->folder, publish_to, &p, err);
     parts_unref(p.parts);
     return rc;
 }
 
-struct serving {
-    const struct shelf *shelf;
-    char documents[PATH_MAX];
-};
-
-static int serve_named_in(void *arg, const char *folder, struct err *err)
+static int serve_named_in(void *documents, const char *folder, struct err *err)
 {
-    const struct serving *s = arg;
     (void)err;
-    active_versions_serve(s->shelf, s->documents, shelf_last_status(s->shelf), folder);
+    active_versions_serve(documents, folder);
     return 0;
 }
 
-int ceremony_serve_named(const struct ceremony *c, struct err *err)
+int ceremony_serve_named(struct ceremony *c, struct err *err)
 {
-    struct serving s = {.shelf = c->shelf};
-    TRY(ceremony_path(c, s.documents, err, "config"));
-    return each_place(c, serve_named_in, &s, err);
+    return loader_each_directory(c->folder, serve_named_in, &c->documents, err);
 }
 
 int ceremony_offer(struct ceremony *c, struct bytes note, const struct document **ret_held, struct err *err)
@@ -208,40 +173,24 @@ int ceremony_offer(struct ceremony *c, struct bytes note, const struct document 
 
 /* ---- an existing network */
 
-static int read_config(struct ceremony *c, struct err *err)
-{
-    char path[PATH_MAX];
-    struct buf root;
-    struct document_claim claim;
-    enum shelf_outcome outcome;
-    const struct document *d;
-    buf_init(&root, NOTE_MAX);
-    TRY(ceremony_path(c, path, err, "config/root.note"));
-    int rc = file_read(path, NOTE_MAX, &root, err);
-    if (rc == 0)
-        rc = document_peek(buf_view(&root), &claim, err);
-    if (rc == 0) {
-        memcpy(c->network, claim.network, sizeof(c->network));
-        rc = shelf_new(c->network, NULL, &c->shelf);
-    }
-    if (rc == 0)
-        rc = shelf_offer(c->shelf, buf_view(&root), path, now_ms(), &outcome, &d, err);
-    buf_done(&root);
-    return rc;
-}
-
-static int read_folder(struct ceremony *c, struct err *err)
-{
-    char path[PATH_MAX];
-    TRY(ceremony_path(c, path, err, "config"));
-    return depot_load(c->shelf, path, err);
-}
-
 int ceremony_lock(struct ceremony *c, struct err *err)
 {
-    c->lock = opendir(c->folder);
-    if (c->lock == NULL || flock(dirfd(c->lock), LOCK_EX) != 0)
-        return file_fault(c->folder, errno, c->lock == NULL ? "opened" : "locked", err);
+    TRY(path_lock(c->folder, LOCK_EX, &c->lock, err));
+    c->is_locked = true;
+    return 0;
+}
+
+void ceremony_unlock(struct ceremony *c)
+{
+    if (c->is_locked)
+        (void)close(c->lock);
+    c->is_locked = false;
+}
+
+int ceremony_begin(struct ceremony *c, struct err *err)
+{
+    TRY(loader_open_empty(c->folder, c->network, &c->documents, err));
+    c->shelf = c->documents.shelf;
     return 0;
 }
 
@@ -249,24 +198,23 @@ int ceremony_open(const char *folder, struct ceremony *ret, struct err *err)
 {
     *ret = (struct ceremony){.folder = folder};
     int rc = ceremony_lock(ret, err);
-    if (rc == 0)
-        rc = read_config(ret, err);
     if (rc != 0)
-        (void)err_wrap(err, rc, "%s is not a network made by `enfilade network init`", folder);
-    else if ((rc = read_folder(ret, err)) != 0)
-        (void)err_wrap(err, rc, "%s/config: mend or replace what is named here", folder);
-    if (rc != 0)
+        return err_wrap(err, rc, "%s is not a network made by `enfilade network init`", folder);
+    rc = loader_open(&(struct loader_source){.mode = LOADER_STRICT, .network = folder}, &ret->documents, err);
+    if (rc != 0) {
         ceremony_close(ret);
-    return rc;
+        return rc;
+    }
+    ret->shelf = ret->documents.shelf;
+    memcpy(ret->network, shelf_find(ret->shelf, DOCUMENT_ROOT, BYTES_NONE)->network, sizeof(ret->network));
+    return 0;
 }
 
 void ceremony_close(struct ceremony *c)
 {
-    shelf_free(c->shelf);
+    loader_close(&c->documents);
     c->shelf = NULL;
-    if (c->lock != NULL)
-        closedir(c->lock);
-    c->lock = NULL;
+    ceremony_unlock(c);
 }
 
 int ceremony_issue(struct ceremony *c, struct bytes text, const char *const *roles, size_t count, struct err *err)
@@ -281,36 +229,10 @@ int ceremony_issue(struct ceremony *c, struct bytes text, const char *const *rol
     return rc;
 }
 
-struct recalling {
-    struct folder found;
-    uint64_t above;
-};
-
-/* Only a newer one than ours matters: what cannot be read is passed over. */
-static int recall_from(void *arg, const char *folder, struct err *err)
-{
-    struct recalling *r = arg;
-    char path[PATH_MAX];
-    struct stat st;
-    int n = snprintf(path, sizeof(path), "%s/status.note", folder);
-    (void)err;
-    if (n > 0 && n < PATH_MAX && stat(path, &st) == 0 && folder_add(&r->found, path, NULL) == 0 &&
-        r->found.at[r->found.count - 1]->claim.version <= r->above)
-        r->found.at[r->found.count - 1]->claim.type = DOCUMENT_NONE;
-    return 0;
-}
-
 /* DIR/config may have lost the newest status, or be older than what the nodes were given. */
 static int recall_status(struct ceremony *c, bool first, struct err *err)
 {
-    const struct document *held = shelf_find(c->shelf, DOCUMENT_STATUS, BYTES_NONE);
-    struct recalling r = {.above = held != NULL ? held->version : 0};
-    struct err left;
-    int rc = each_place(c, recall_from, &r, err);
-    folder_sort(&r.found);
-    if (rc == 0)
-        rc = desk_put(c->shelf, &r.found, DOCUMENT_STATUS, &left, err);
-    folder_done(&r.found);
+    int rc = loader_add_statuses(&c->documents, NULL, err);
     if (rc == 0 && !first && shelf_last_status(c->shelf) == NULL)
         rc = err_set(
             err, ERR_USAGE,
@@ -324,13 +246,9 @@ int ceremony_status(struct ceremony *c, const struct renew_changes *changes, uin
 {
     /* Who has missed the lifting of a halt takes no status that the root role did not sign. */
     static const char *const roles[] = {"status", "root-a", "root-b"};
-    char documents[PATH_MAX];
-    struct renew_changes here = *changes;
     struct buf text;
-    here.documents = documents;
-    TRY(ceremony_path(c, documents, err, "config"));
     TRY(recall_status(c, changes->first, err));
-    TRY(renew_status(c->shelf, &here, now_ms(), span_ms, &text, err));
+    TRY(renew_status(&c->documents, changes, now_ms(), span_ms, &text, err));
     int rc = ceremony_issue(c, buf_view(&text), roles, 1 + CEREMONY_ROOT_THRESHOLD, err);
     buf_done(&text);
     return rc == 0 ? ceremony_serve_named(c, err) : rc;

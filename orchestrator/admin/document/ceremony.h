@@ -9,10 +9,9 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_CEREMONY_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_CEREMONY_H
 
-#include "common/documents/shelf.h"
 #include "orchestrator/admin/document/next_inventory.h"
 #include "orchestrator/admin/document/renew.h"
-#include <dirent.h>
+#include "orchestrator/admin/loader/loader.h"
 #include <limits.h>
 
 #define CEREMONY_ROOT_KEYS 3
@@ -23,13 +22,18 @@
 
 struct ceremony {
     const char *folder;
-    DIR *lock; /* the folder itself, flocked: who changes it is alone */
+    int lock; /* of the directory itself: only one command changes it at a time */
+    bool is_locked;
     name_text network;
-    struct shelf *shelf; /* what DIR/config holds; NULL while it is being made */
+    struct loader documents; /* of DIR/config */
+    struct shelf *shelf;     /* documents.shelf; NULL while the network is being created */
 };
 
 /* Waits until nobody else changes DIR; ceremony_close lets the next one. */
 MUST_CHECK int ceremony_lock(struct ceremony *c, struct err *err);
+void ceremony_unlock(struct ceremony *c);
+/* Gives a new network an empty set of documents. */
+MUST_CHECK int ceremony_begin(struct ceremony *c, struct err *err);
 /* Locks an existing network and reads its DIR/config. */
 MUST_CHECK int ceremony_open(const char *folder, struct ceremony *ret, struct err *err);
 void ceremony_close(struct ceremony *c);
@@ -54,7 +58,7 @@ MUST_CHECK int ceremony_status(struct ceremony *c, const struct renew_changes *c
                                struct err *err);
 /* Gives every folder of documents the policies in force, where a newer version has taken their file
  * (active_versions_serve). */
-MUST_CHECK int ceremony_serve_named(const struct ceremony *c, struct err *err);
+MUST_CHECK int ceremony_serve_named(struct ceremony *c, struct err *err);
 /* Next inventory, signed and published; then the status, compacted if devices may leave. The root keys sign too: a
  * device of `network init` may get its first TPM. */
 MUST_CHECK int ceremony_inventory(struct ceremony *c, struct device_changes changes, struct err *err);

@@ -3,6 +3,7 @@
 #include "common/admission/preference.h"
 #include "common/base/clock.h"
 #include "orchestrator/admin/admin.h"
+#include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/base/loop.h"
 #include <stdlib.h>
 #include <string.h>
@@ -82,6 +83,12 @@ static struct chain_world world(const struct shelf *s, struct document *policy, 
                                 .status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE)};
 }
 
+static int load_documents(const char *config, const struct cli_list *files, struct loader *ret, struct err *err)
+{
+    const struct loader_source source = {.config = cli_config(config), .paths = files->at, .path_count = files->count};
+    return loader_open(&source, ret, err);
+}
+
 static int chain_judge(int argc, char **argv)
 {
     const char *config = NULL;
@@ -94,10 +101,10 @@ static int chain_judge(int argc, char **argv)
         return cli_usage("chain check: name one file");
     struct err err = {0};
     struct document *d = NULL;
-    struct cli_shelf shelf = {0};
+    struct loader shelf = {0};
     int rc = load_chain(words.at[0], &d, &err);
     if (rc == 0)
-        rc = cli_shelf_open(cli_config(config), &files, &shelf, &err);
+        rc = load_documents(config, &files, &shelf, &err);
     if (rc == 0) {
         struct chain_world w = world(shelf.shelf, shelf_find_hash(shelf.shelf, DOCUMENT_POLICY, d->chain.policy_hash),
                                      shelf_find_hash(shelf.shelf, DOCUMENT_ENVELOPE, d->chain.envelope_hash));
@@ -108,7 +115,7 @@ static int chain_judge(int argc, char **argv)
     if (rc == 0)
         puts("admissible");
     document_unref(d);
-    cli_shelf_close(&shelf);
+    loader_close(&shelf);
     return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
 }
 
@@ -155,7 +162,7 @@ static int leave_open(const struct client_config *config, const struct chain_req
     return buf_ok(text) ? 0 : ERR_NOMEM;
 }
 
-static int generate(struct cli_shelf *s, struct request *r, struct buf *text, struct err *err)
+static int generate(struct loader *s, struct request *r, struct buf *text, struct err *err)
 {
     struct chain_hint hints[CLI_LIST_MAX] = {0};
     const struct cli_list *avoid = &r->avoid;
@@ -192,11 +199,11 @@ static int generate(struct cli_shelf *s, struct request *r, struct buf *text, st
 
 static int generate_offline(struct request *r, struct buf *text, struct err *err)
 {
-    struct cli_shelf shelf = {0};
-    int rc = cli_shelf_open(cli_config(r->config), &r->files, &shelf, err);
+    struct loader shelf = {0};
+    int rc = load_documents(r->config, &r->files, &shelf, err);
     if (rc == 0)
         rc = generate(&shelf, r, text, err);
-    cli_shelf_close(&shelf);
+    loader_close(&shelf);
     return rc;
 }
 
@@ -204,30 +211,30 @@ static int generate_offline(struct request *r, struct buf *text, struct err *err
 static int generate_online(struct request *r, struct buf *text, struct err *err)
 {
     struct enf *e = NULL;
-    struct papers p = {0};
+    struct gather_result p = {0};
     struct open_order order;
-    struct health health = {.count = 0};
+    struct node_hints health = {.count = 0};
     TRY(open_new(cli_config(r->config), &e, err));
     int rc = open_order_init(e, r->operation, &order, err);
     if (rc == 0)
         rc = take_needs(r, order.wanted, &order.needs, err);
     if (rc == 0) {
-        const struct walk_inputs_request s = {.config = e->config,
-                                              .depot = e->depot,
-                                              .loop = e->loop,
-                                              .notices = &e->notices,
-                                              .until_ms = loop_now_ms(e->loop) + order.deadline_ms,
-                                              .wanted = order.wanted,
-                                              .needs = &order.needs,
-                                              .health = &health,
-                                              .explanation = &r->explanation};
-        rc = walk_inputs_gather(&s, order.wanted->name, NULL, &p, err);
+        const struct gather_request s = {.config = e->config,
+                                         .depot = e->depot,
+                                         .loop = e->loop,
+                                         .notices = &e->notices,
+                                         .until_ms = loop_now_ms(e->loop) + order.deadline_ms,
+                                         .wanted = order.wanted,
+                                         .needs = &order.needs,
+                                         .health = &health,
+                                         .explanation = &r->explanation};
+        rc = gather_documents(&s, order.wanted->name, NULL, &p, err);
     }
     if (rc == 0)
         buf_put(text, p.chain->text);
     if (rc == 0 && p.is_generated)
         rc = leave_open(e->config, &(struct chain_request){.needs = &order.needs}, text);
-    walk_inputs_done(&p);
+    gather_result_done(&p);
     open_free(e);
     return rc;
 }

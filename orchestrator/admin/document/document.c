@@ -6,9 +6,10 @@
 #include "common/documents/parts_files.h"
 #include "common/factors/approvals.h"
 #include "orchestrator/admin/admin.h"
-#include "orchestrator/admin/document/desk.h"
+#include "orchestrator/admin/document/document_files.h"
 #include "orchestrator/admin/document/fault_tolerance.h"
 #include "orchestrator/admin/document/parts_diff.h"
+#include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/policy_location.h"
 #include "orchestrator/admin/precheck.h"
 #include "orchestrator/cli/json.h"
@@ -54,7 +55,7 @@ static struct bytes text_of(struct bytes file)
 /* ---- show */
 
 /* A text in another language is signed as Punycode, which nobody can read. */
-static int print_approval_text(void *out, const struct place *at, struct err *err)
+static int print_approval_text(void *out, const struct policy_location *at, struct err *err)
 {
     unicode_line_text shown;
     const struct approvals_terms *t = at->factor->terms;
@@ -265,9 +266,9 @@ static int show_vkey(int argc, char **argv)
 /* Signers work offline too: without client.yaml less is known. Only one that was named can refuse. */
 static int fit_network(const struct document *policy, const char *source, const char *config, struct err *err)
 {
-    struct cli_shelf s;
+    struct loader s;
     struct err why = {0};
-    bool is_open = cli_shelf_open(cli_config(config), NULL, &s, &why) == 0;
+    bool is_open = loader_open(&(struct loader_source){.config = cli_config(config)}, &s, &why) == 0;
     const struct shelf *own = is_open && strcmp(s.config->network, policy->network) == 0 ? s.shelf : NULL;
     const struct document *roster = own != NULL ? shelf_find(own, DOCUMENT_ROSTER, BYTES_NONE) : NULL;
     const struct document *root = own != NULL ? shelf_find(own, DOCUMENT_ROOT, BYTES_NONE) : NULL;
@@ -281,7 +282,7 @@ static int fit_network(const struct document *policy, const char *source, const 
         fault_tolerance_print(policy, own);
     }
     if (is_open)
-        cli_shelf_close(&s);
+        loader_close(&s);
     return config != NULL ? rc : 0;
 }
 
@@ -293,17 +294,17 @@ static bool precedes(const struct document *old, const struct document *d)
 static struct document *find_before(const struct document *d, const char *out, const char *config)
 {
     struct stat st;
-    struct cli_shelf s;
+    struct loader s;
     struct err why = {0};
     struct document *old = stat(out, &st) == 0 && S_ISREG(st.st_mode) ? read_quietly(out, NULL) : NULL;
     if (precedes(old, d))
         return old;
     document_unref(old);
-    if (cli_shelf_open(cli_config(config), NULL, &s, &why) != 0)
+    if (loader_open(&(struct loader_source){.config = cli_config(config)}, &s, &why) != 0)
         return NULL;
     old = shelf_find(s.shelf, d->type, BYTES_NONE);
     old = precedes(old, d) ? document_ref(old) : NULL;
-    cli_shelf_close(&s);
+    loader_close(&s);
     return old;
 }
 
@@ -348,7 +349,7 @@ static int sign_file(const char *in, const char *out, const char *key_path, cons
     if (rc == 0 && (d->type == DOCUMENT_INVENTORY || d->type == DOCUMENT_STATUS))
         say_changes(d, in, out, config);
     if (rc == 0)
-        rc = desk_carry_parts(NULL, d->text, in, out, err);
+        rc = document_files_copy_parts(NULL, d->text, in, out, err);
     if (rc == 0)
         rc = file_write(out, buf_view(&note), 0644, err);
     if (rc == 0 && d->draft_positions.len > 0)
@@ -381,24 +382,21 @@ static int sign(int argc, char **argv)
 /* ---- verify */
 
 /* The parts that these files name. */
-static int verify_parts(const struct shelf *s, const struct cli_list *files, struct err *err)
+static int verify_parts(const struct loader *l, struct err *err)
 {
-    for (size_t i = 0; i < files->count; i++) {
-        struct buf note;
+    for (size_t i = 0; i < l->files.count; i++) {
+        const struct folder_file *file = l->files.at[i];
         struct document *d = NULL;
         struct parts *named = NULL;
-        int rc = cli_read_note(files->at[i], &note, err);
-        if (rc == 0)
-            rc = parts_from_text(buf_view(&note), files->at[i], &named, err);
-        if (named != NULL && (rc = document_parse(text_of(buf_view(&note)), files->at[i], &d, err)) == 0) {
-            shelf_share_parts(s, d->parts);
+        int rc = parts_from_text(buf_view(&file->note), file->path, &named, err);
+        if (named != NULL && (rc = loader_parse(file, &d, err)) == 0) {
+            shelf_share_parts(l->shelf, d->parts);
             rc = d->type == DOCUMENT_INVENTORY ? devices_check_distinct(d, NULL, err) : parts_load_all(d->parts, err);
         }
         document_unref(d);
         parts_unref(named);
-        buf_done(&note);
         if (rc != 0)
-            return err_wrap(err, rc, "%s", files->at[i]);
+            return err_wrap(err, rc, "%s", file->path);
     }
     return 0;
 }
@@ -409,18 +407,19 @@ static int verify(int argc, char **argv)
     struct cli_list words = {.count = 0};
     const struct cli_option options[] = {{"config", .value = &config}};
     struct err err = {0};
-    struct cli_shelf shelf = {0};
+    struct loader shelf = {0};
     int exit_code = cli_parse(argc, argv, options, 1, help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count == 0)
         return cli_usage("document verify: name the files");
-    if (cli_shelf_open(config, &words, &shelf, &err) != 0)
+    if (loader_open(&(struct loader_source){.config = config, .paths = words.at, .path_count = words.count}, &shelf,
+                    &err) != 0)
         return cli_fail(&err, false);
-    int rc = verify_parts(shelf.shelf, &words, &err);
+    int rc = verify_parts(&shelf, &err);
     for (size_t i = 0; rc == 0 && i < words.count; i++)
         printf("%s: ok\n", words.at[i]);
-    cli_shelf_close(&shelf);
+    loader_close(&shelf);
     return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
 }
 

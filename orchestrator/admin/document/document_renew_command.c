@@ -3,15 +3,13 @@
 #include "common/base/clock.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/document/ceremony.h"
-#include "orchestrator/admin/document/desk.h"
+#include "orchestrator/admin/document/document_files.h"
 #include "orchestrator/admin/document/renew_envelopes.h"
 #include "orchestrator/admin/document/signing.h"
-#include "orchestrator/admin/envelope_index.h"
 #include "orchestrator/admin/network_precheck.h"
 #include "orchestrator/base/words.h"
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 
 int document_renew(int argc, char **argv);
 
@@ -51,107 +49,25 @@ static void say(const struct document *d, const char *path)
 
 /* ---- one document */
 
-struct desk {              /* what judges the file */
-    char folder[PATH_MAX]; /* where it lies */
-    struct cli_shelf config;
-    struct shelf *own, *shelf; /* own: without --config */
-    struct folder found;
-    const struct folder_file *file;
-};
-
-static void desk_close(struct desk *k)
+/* Verifies the file. Its signers may hold the role today, or may have held it under an earlier root. */
+static int open_file(const struct loader *l, struct document **ret, struct err *err)
 {
-    folder_done(&k->found);
-    shelf_free(k->own);
-    cli_shelf_close(&k->config);
-}
-
-struct sifting {
-    struct desk *desk;
-    struct err *err;
-};
-
-/* Envelopes that do not even mention the file's id cannot be its rivals, and there may be any number of them. */
-static int add_unless_other(void *arg, const char *path, struct bytes text, const struct err *unread)
-{
-    const struct sifting *s = arg;
-    const char *id = s->desk->file->claim.name;
-    if (unread == NULL && envelope_index_accepts(text) && memmem(text.p, text.len, id, strlen(id)) == NULL)
-        return 0;
-    return folder_add(&s->desk->found, path, s->err);
-}
-
-/* What judges those of a folder `envelopes` lies one folder up. */
-static int read_around_envelope(struct desk *k, struct err *err)
-{
-    char real[PATH_MAX], above[PATH_MAX + 4];
-    struct sifting s = {k, err};
-    TRY(folder_each(k->folder, add_unless_other, &s, err));
-    (void)snprintf(above, sizeof(above), "%s/..", k->folder);
-    if (realpath(k->folder, real) != NULL && strcmp(strrchr(real, '/'), "/envelopes") == 0)
-        TRY(folder_each(above, add_unless_other, &s, err));
-    folder_sort(&k->found);
-    return 0;
-}
-
-/* The folder where the file lies, and client.yaml's documents. */
-static int desk_open(const struct given *g, struct desk *k, struct err *err)
-{
-    const char *slash = strrchr(g->file, '/');
-    struct err left;
-    snprintf(k->folder, sizeof(k->folder), "%.*s", slash == NULL || slash == g->file ? 1 : (int)(slash - g->file),
-             slash == NULL ? "." : g->file);
-    TRY(folder_add(&k->found, g->file, err));
-    k->file = k->found.at[0];
-    TRY(k->file->claim.type == DOCUMENT_ENVELOPE ? read_around_envelope(k, err)
-                                                 : folder_read(k->folder, &k->found, err));
-    if (g->config != NULL) {
-        TRY(cli_shelf_open(g->config, NULL, &k->config, err));
-        k->shelf = k->config.shelf;
-    } else {
-        TRY(shelf_new(k->file->claim.network, NULL, &k->own));
-        k->shelf = k->own;
-    }
-    TRY(desk_put(k->shelf, &k->found, DOCUMENT_NONE, &left, err)); /* others than the file may lie there as they are */
-    return shelf_find(k->shelf, DOCUMENT_ROOT, BYTES_NONE) != NULL
-               ? 0
-               : err_set(err, ERR_USAGE, "no root document lies beside %s: name a client.yaml with --config", g->file);
-}
-
-struct search {
-    struct bytes note;
-    const char *source;
-    struct document *found;
-};
-
-static void open_by(void *arg, struct document *root)
-{
-    struct search *q = arg;
-    if (q->found == NULL && root->type == DOCUMENT_ROOT &&
-        document_open(q->note, (struct document_trust){.root = root}, q->source, &q->found, NULL) != 0)
-        q->found = NULL;
-}
-
-/* The file as it was signed: by who holds the role now, or did before a root gave it to others. */
-static int open_file(const struct desk *k, struct document **ret, struct err *err)
-{
-    struct search q = {.note = buf_view(&k->file->note), .source = k->file->path};
-    struct bytes text;
+    const struct folder_file *file = l->named;
+    struct bytes text, note = buf_view(&file->note);
     uint8_t hash[HASH_LEN];
-    TRY(note_text(q.note, &text, err));
+    TRY(note_text(note, &text, err));
     sha256(text, hash);
-    struct document *held = shelf_find_hash(k->shelf, k->file->claim.type, hash);
-    if (held != NULL)
-        q.found = document_ref(held);
-    else if (k->file->claim.type != DOCUMENT_ENVELOPE)
-        shelf_each(k->shelf, open_by, &q);
-    *ret = q.found;
-    if (q.found != NULL)
+    struct document *held = shelf_find_hash(l->shelf, file->claim.type, hash);
+    if (held != NULL) {
+        *ret = document_ref(held);
+        return 0;
+    }
+    if (file->claim.type != DOCUMENT_ENVELOPE && loader_verify(l, note, file->path, ret, NULL) == 0)
         return 0;
     enum shelf_outcome outcome;
     const struct document *none = NULL;
-    int rc = shelf_restore(k->shelf, q.note, q.source, &outcome, &none, err); /* says why it is not there */
-    return rc != 0 ? rc : err_set(err, ERR_STALE, "%s: a newer version is there: renew that one", q.source);
+    TRY(shelf_restore(l->shelf, note, file->path, &outcome, &none, err)); /* explains why it was refused */
+    return err_set(err, ERR_STALE, "%s: a newer version exists: renew that one", file->path);
 }
 
 /* Where it goes when nobody said so. */
@@ -165,7 +81,7 @@ static int default_out(const struct given *g, const struct document *d, char ret
     return n > 0 && n < PATH_MAX ? 0 : err_set(err, ERR_USAGE, "%s: path too long", g->file);
 }
 
-static int write_next(const struct given *g, struct desk *k, const struct document *d, struct bytes note,
+static int write_next(const struct given *g, struct loader *l, const struct document *d, struct bytes note,
                       const struct buf *missing, struct err *err)
 {
     char out[PATH_MAX];
@@ -180,33 +96,33 @@ static int write_next(const struct given *g, struct desk *k, const struct docume
             "%s stays as it is: the next version needs the signature of %.*s too. Give their --key as well, or "
             "collect what is signed so far with --out",
             g->file, (int)missing->len, (const char *)missing->p);
-    TRY(desk_carry_parts(k->shelf, note, g->file, out, err));
+    TRY(document_files_copy_parts(l->shelf, note, g->file, out, err));
     if (missing->len > 0) {
         fprintf(stderr, "enfilade: %s still needs the signature of %.*s: `enfilade document sign` adds it\n", out,
                 (int)missing->len, (const char *)missing->p);
         return file_write(out, note, 0644, err);
     }
-    TRY(shelf_offer(k->shelf, note, out, now_ms(), &outcome, &next, err));
+    TRY(shelf_offer(l->shelf, note, out, now_ms(), &outcome, &next, err));
     if (g->out == NULL)
-        TRY(desk_keep_step(k->shelf, d->type, k->folder, err));
+        TRY(document_files_keep_step(l->shelf, d->type, l->directory, err));
     TRY(file_write(out, note, 0644, err));
     say(next, out);
     return 0;
 }
 
-static int renew_opened(const struct given *g, struct desk *k, const struct document *d, struct err *err)
+static int renew_opened(const struct given *g, struct loader *l, const struct document *d, struct err *err)
 {
     struct required_signers who;
     struct buf note, missing;
-    TRY(next_version_signers(k->shelf, d, &who, err));
-    TRY(next_version_text(k->shelf, d, now_ms(), g->span_ms, &note, err));
+    TRY(next_version_signers(l->shelf, d, &who, err));
+    TRY(next_version_text(l->shelf, d, now_ms(), g->span_ms, &note, err));
     int rc = network_precheck_text(buf_view(&note), now_ms(), err);
     if (rc == 0)
         rc = signing_add_all(&note, &g->keys, &g->names, &who, err);
     if (rc == 0)
         rc = next_version_missing_signers(&who, buf_view(&note), &missing, err);
     if (rc == 0) {
-        rc = write_next(g, k, d, buf_view(&note), &missing, err);
+        rc = write_next(g, l, d, buf_view(&note), &missing, err);
         buf_done(&missing);
     }
     buf_done(&note);
@@ -215,15 +131,15 @@ static int renew_opened(const struct given *g, struct desk *k, const struct docu
 
 static int renew_file(const struct given *g, struct err *err)
 {
-    struct desk k = {.own = NULL};
+    const struct loader_source source = {.mode = LOADER_WITH_EXPIRED, .beside = g->file, .config = g->config};
+    struct loader documents;
     struct document *d = NULL;
-    int rc = desk_open(g, &k, err);
+    TRY(loader_open(&source, &documents, err));
+    int rc = open_file(&documents, &d, err);
     if (rc == 0)
-        rc = open_file(&k, &d, err);
-    if (rc == 0)
-        rc = renew_opened(g, &k, d, err);
+        rc = renew_opened(g, &documents, d, err);
     document_unref(d);
-    desk_close(&k);
+    loader_close(&documents);
     return rc;
 }
 
@@ -300,18 +216,18 @@ static int renew_due(struct ceremony *c, struct err *err)
     return rc;
 }
 
-static int renew_the_bulk(const struct ceremony *c, struct err *err)
+static int renew_the_bulk(struct ceremony *c, struct err *err)
 {
-    char documents[PATH_MAX], keys[PATH_MAX];
+    char keys[PATH_MAX];
     struct keyring ring;
     struct renew_envelopes_counts counts;
-    TRY(ceremony_path(c, documents, err, "config"));
+
     TRY(ceremony_path(c, keys, err, "keys"));
-    if (!renew_envelopes_exist(documents))
+    if (!renew_envelopes_exist(&c->documents))
         return 0;
     TRY(keyring_open(keys, &ring, err));
-    (void)flock(dirfd(c->lock), LOCK_UN);
-    int rc = renew_envelopes(c->shelf, documents, &ring, now_ms(), &counts, err);
+    ceremony_unlock(c);
+    int rc = renew_envelopes(&c->documents, &ring, now_ms(), &counts, err);
     keyring_close(&ring);
     if (rc == 0 && counts.urgent > 0)
         rc = err_set(err, counts.urgent_code, "could not be renewed, and end soon: %zu; see above", counts.urgent);

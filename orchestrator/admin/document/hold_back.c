@@ -1,7 +1,7 @@
 /* hold_back: tries the draft, then the draft without the policies that have findings, then without the roster. */
 #include "orchestrator/admin/document/hold_back.h"
-#include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/outage.h"
+#include "orchestrator/admin/loader/active_versions.h"
 #include <inttypes.h>
 #include <string.h>
 
@@ -27,10 +27,10 @@ static void find_new(struct holding *h)
         const struct status_entry *is = &h->next->documents[i],
                                   *was = active_versions_entry(h->last, is->type, is->name);
         h->newest[i] = *is;
-        if (was == NULL || was->version >= is->version || !shelf_binds(h->change.shelf, is->type) ||
+        if (was == NULL || was->version >= is->version || !shelf_binds(h->change.documents->shelf, is->type) ||
             (is->type != DOCUMENT_ROSTER && is->type != DOCUMENT_POLICY))
             continue;
-        struct document *previous = named_find(h->change.shelf, h->change.documents, was);
+        struct document *previous = active_versions_find(h->change.documents, was);
         h->can_wait[i] = previous == NULL || previous->expires_ms > now_ms();
         document_unref(previous);
     }
@@ -123,17 +123,16 @@ static bool hold_root(const struct shelf *s, bool is_allowed, const struct docum
     return true;
 }
 
-void hold_back(const struct shelf *s, const struct hold_back_options *o, const struct document *last,
+void hold_back(const struct loader *l, const struct hold_back_options *o, const struct document *last,
                struct document *next)
 {
-    if (hold_root(s, o->allows_outage, last, next))
+    if (hold_root(l->shelf, o->allows_outage, last, next))
         return;
     const struct status_entry *roster = active_versions_entry(&next->status, DOCUMENT_ROSTER, "");
-    struct document *after = named_find(s, o->documents, roster);
-    struct document *before = named_find(
-        s, o->documents, o->is_roster_checked ? roster : active_versions_entry(&last->status, DOCUMENT_ROSTER, ""));
-    struct holding h = {.change = {.shelf = s,
-                                   .documents = o->documents,
+    struct document *after = active_versions_find(l, roster);
+    struct document *before = active_versions_find(
+        l, o->is_roster_checked ? roster : active_versions_entry(&last->status, DOCUMENT_ROSTER, ""));
+    struct holding h = {.change = {.documents = l,
                                    .status_before = last,
                                    .status_after = next,
                                    .roster_before = before,

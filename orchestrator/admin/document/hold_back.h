@@ -5,10 +5,10 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_HOLD_BACK_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_HOLD_BACK_H
 
-#include "common/documents/shelf.h"
+#include "orchestrator/admin/loader/loader.h"
 
 struct hold_back_options {
-    const char *documents;  /* the folder of documents, or NULL */
+
     bool allows_outage;     /* only warn */
     bool is_roster_checked; /* the caller has run outage_check on the newest roster */
 };
@@ -16,7 +16,7 @@ struct hold_back_options {
 /* next: the draft of the status after `last`, which names the newest documents; its entries are changed in place, and
  * have room for SHELF_POLICIES_MAX + 3. Says on stderr what it holds back, and why. If the check itself fails, every
  * new roster and policy is held back. */
-void hold_back(const struct shelf *s, const struct hold_back_options *o, const struct document *last,
+void hold_back(const struct loader *l, const struct hold_back_options *o, const struct document *last,
                struct document *next);
 
 #endif

@@ -3,9 +3,9 @@
 #include "common/admission/impact.h"
 #include "common/admission/tolerance.h"
 #include "common/documents/revoked.h"
-#include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/node_probe.h"
-#include "orchestrator/admin/envelope_index.h"
+#include "orchestrator/admin/loader/active_versions.h"
+#include "orchestrator/admin/loader/envelope_index.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -172,9 +172,9 @@ static int find_policies(struct checking *k, struct err *err)
         if (is->type != DOCUMENT_POLICY || was == NULL)
             continue;
         p->is_compared = true;
-        p->after = named_find(c->shelf, c->documents, is);
+        p->after = active_versions_find(c->documents, is);
         p->is_new = p->after != NULL && memcmp(was->hash, is->hash, HASH_LEN) != 0;
-        p->before = named_find(c->shelf, c->documents, was);
+        p->before = active_versions_find(c->documents, was);
         k->has_new_policy = k->has_new_policy || p->is_new;
         p->has_envelope = p->is_new ? calloc(p->after->policy.owner_count + 1, sizeof(bool)) : NULL;
         if (p->is_new && p->has_envelope == NULL)
@@ -224,7 +224,7 @@ static const struct note_key *find_owner(struct checking *k, const struct envelo
 {
     const struct policy_change *p = find_change(k, e);
     const struct note_key *owner =
-        impact_owner(shelf_find(k->change->shelf, DOCUMENT_POLICY, bytes_str(e->policy_name)), e->owner);
+        impact_owner(shelf_find(k->change->documents->shelf, DOCUMENT_POLICY, bytes_str(e->policy_name)), e->owner);
     if (owner == NULL && p != NULL)
         owner = impact_owner(p->before, e->owner);
     return owner;
@@ -285,9 +285,7 @@ static int check_secrets(struct checking *k, struct err *err)
 {
     const struct outage_change *c = k->change;
     struct envelope_index envelopes = {.is_quiet = c->is_quiet, .verify = verify_envelope};
-    int rc = envelope_index_add_shelf(&envelopes, c->shelf, err);
-    if (rc == 0)
-        rc = envelope_index_add_documents(&envelopes, c->documents, err);
+    int rc = envelope_index_add(&envelopes, c->documents, ENVELOPE_INDEX_SHELF | ENVELOPE_INDEX_DIRECTORY, err);
     if (rc == 0)
         rc = envelope_index_each(&envelopes, NULL, NULL, check_secret, k, err);
     envelope_index_done(&envelopes);

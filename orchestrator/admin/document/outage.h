@@ -6,15 +6,14 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_OUTAGE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_OUTAGE_H
 
-#include "common/documents/shelf.h"
+#include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/cli/cli.h"
 
 #define OUTAGE_OPTION "allow-outage" /* overrides the check, in every command */
 #define OUTAGE_NAMED_MAX 20u         /* lines that are printed; the others are counted */
 
 struct outage_change { /* all borrowed */
-    const struct shelf *shelf;
-    const char *documents;                               /* the folder with the envelopes, or NULL */
+    const struct loader *documents;
     const struct document *status_before, *status_after; /* name the policies; may be the same, but not NULL */
     const struct document *roster_before, *roster_after; /* NULL: not at hand */
     const struct cli_list *down;                         /* nodes that are known to be down, or NULL */

@@ -5,11 +5,11 @@
 #include "common/documents/write.h"
 #include "common/factors/leaves.h"
 #include "common/walk/derive.h"
-#include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/hold_back.h"
 #include "orchestrator/admin/document/issued_archive.h"
 #include "orchestrator/admin/document/next_revocations.h"
-#include "orchestrator/admin/envelope_index.h"
+#include "orchestrator/admin/loader/active_versions.h"
+#include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/base/words.h"
 #include "proto/level.h"
 #include <stdio.h>
@@ -17,6 +17,7 @@
 #include <string.h>
 
 struct filling {
+    const struct loader *documents;
     const struct shelf *shelf;
     struct status *status;
     bool full;
@@ -326,7 +327,7 @@ static int revoke_all(struct revoking *r, const struct document *last, struct do
         TRY(revoke_device(r, one.id));
     }
     if (c->withdraw_older)
-        TRY(envelope_index_each_of(r->f->shelf, c->documents, has_older, withdraw_older, &r->next, err));
+        TRY(envelope_index_each_of(r->f->documents, has_older, withdraw_older, &r->next, err));
     return next_revocations_parts(&r->next, &d->parts);
 }
 
@@ -415,9 +416,10 @@ static int check_levels(const struct shelf *s, bool is_first, struct status *sta
     return 0;
 }
 
-int renew_status(const struct shelf *s, const struct renew_changes *changes, uint64_t now_ms, uint64_t span_ms,
+int renew_status(const struct loader *l, const struct renew_changes *changes, uint64_t now_ms, uint64_t span_ms,
                  struct buf *ret_text, struct err *err)
 {
+    const struct shelf *s = l->shelf;
     const struct document *old = changes->first ? NULL : shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     const struct document *last = changes->first ? NULL : shelf_last_status(s);
     const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
@@ -425,7 +427,7 @@ int renew_status(const struct shelf *s, const struct renew_changes *changes, uin
                          .version = old != NULL ? old->version + 1 : 1,
                          .issued_ms = now_ms / 1000 * 1000,
                          .expires_ms = (now_ms + span_ms) / 1000 * 1000};
-    struct filling f = {.shelf = s, .status = &d.status};
+    struct filling f = {.documents = l, .shelf = s, .status = &d.status};
     static const struct status none;
     if (root == NULL)
         return err_set(err, ERR_DOCUMENTS, "there is no root document");
@@ -445,9 +447,7 @@ int renew_status(const struct shelf *s, const struct renew_changes *changes, uin
     if (rc == 0 && last != NULL && cannot_wait(changes))
         hold_back_by_level(s, &last->status, &d.status);
     if (rc == 0 && last != NULL)
-        hold_back(s,
-                  &(struct hold_back_options){changes->documents, changes->allows_outage, changes->is_roster_checked},
-                  last, &d);
+        hold_back(l, &(struct hold_back_options){changes->allows_outage, changes->is_roster_checked}, last, &d);
     if (rc == 0)
         rc = check_levels(s, changes->first, &d.status, err);
     if (rc == 0)
@@ -456,7 +456,7 @@ int renew_status(const struct shelf *s, const struct renew_changes *changes, uin
         rc = f.full ? err_set(err, ERR_FULL, "too many policies; halt one and take its document away")
                     : document_write(&d, ret_text, err);
     if (rc == 0)
-        active_versions_save(s, changes->documents, &d);
+        active_versions_save(l, &d);
     shelf_preload_parts(s, d.parts);
     parts_unref(d.parts);
     free(d.status.documents);

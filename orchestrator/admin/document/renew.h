@@ -2,7 +2,7 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_RENEW_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_DOCUMENT_RENEW_H
 
-#include "common/documents/shelf.h"
+#include "orchestrator/admin/loader/loader.h"
 
 #define RENEW_CHANGES_MAX 64
 
@@ -16,8 +16,8 @@ struct renew_changes {
     struct revocation revoke_hashes[RENEW_CHANGES_MAX]; /* approvers, standing approvals */
     size_t revoke_hash_count;
     bool halt_network;
-    bool withdraw_older;   /* of each envelope on the shelf or in documents' folder `envelopes`, those before it */
-    const char *documents; /* the folder of documents, or NULL */
+    bool withdraw_older; /* of each envelope on the shelf or in the directory `envelopes`, those before it */
+
     const char *halt_nodes[RENEW_CHANGES_MAX], *halt_policies[RENEW_CHANGES_MAX];
     size_t halt_node_count, halt_policy_count;
     bool lift_halts, lift_revocations; /* drop all; such a status needs the root threshold */
@@ -34,11 +34,11 @@ struct renew_changes {
 
 /* Names root, roster, inventory and the newest version of every policy that the shelf holds, and of those that it does
  * not hold what the last status names, unless they are halted. Revocations, halts and withdrawals go on from the last
- * status, if any. A harmful version is held back (hold_back.h), and `documents` gets the copies of active_versions.h.
+ * status, if any. A harmful version is held back (hold_back.h), and l's directory gets the copies of active_versions.h.
  * ret_text is initialised here; its parts are lent to the shelf (shelf_preload_parts). ERR_NOT_FOUND: what
  * shall be revoked or halted is in no document: the text has the names that are. ERR_USAGE: the last status named
  * another document under a version that is named now. */
-MUST_CHECK int renew_status(const struct shelf *s, const struct renew_changes *changes, uint64_t now_ms,
+MUST_CHECK int renew_status(const struct loader *l, const struct renew_changes *changes, uint64_t now_ms,
                             uint64_t span_ms, struct buf *ret_text, struct err *err);
 
 #endif

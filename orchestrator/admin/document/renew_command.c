@@ -2,17 +2,17 @@
 #include "common/base/clock.h"
 #include "common/documents/expiry.h"
 #include "orchestrator/admin/admin.h"
-#include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/ceremony.h"
-#include "orchestrator/admin/document/desk.h"
+#include "orchestrator/admin/document/document_files.h"
 #include "orchestrator/admin/document/renew_envelopes.h"
+#include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/network_precheck.h"
+#include "orchestrator/admin/path.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <time.h>
 
 static const char help[] =
@@ -39,11 +39,8 @@ struct renewal {
     const char *config, *network, *keys;
     uint64_t status_ms;
     /* of one round */
-    char documents[PATH_MAX];
-    DIR *lock; /* of the folder that is written to: one at a time */
+    struct loader documents;
     struct keyring ring;
-    struct shelf *shelf;
-    struct folder found;
     size_t urgent_count; /* documents that end soon and cannot be renewed here; they keep no other from it */
     int urgent_code;     /* of the last of them */
     size_t round_count;  /* that were written in this round */
@@ -59,73 +56,25 @@ static void say(const char *what, const struct document *d)
 
 /* ---- what is there */
 
-static int lock_folder(struct renewal *r, struct err *err)
+static int open_round(struct renewal *r, struct err *err)
 {
-    r->lock = opendir(r->documents);
-    if (r->lock == NULL)
-        return err_set(err, ERR_CONFIG, "%s: cannot be read: %s", r->documents, strerror(errno));
-    return flock(dirfd(r->lock), LOCK_EX) == 0
-               ? 0
-               : err_set(err, ERR_IO, "%s: cannot be locked: %s", r->documents, strerror(errno));
-}
-
-/* Expired ones too: they are most in need of this. */
-static int put_documents(struct renewal *r, struct err *err)
-{
-    struct err left;
-    r->found.skips_envelope = desk_say_left_out;
-    TRY(folder_read(r->documents, &r->found, err));
-    folder_sort(&r->found);
-    TRY(desk_put(r->shelf, &r->found, DOCUMENT_NONE, &left, err));
-    if (left.code != 0)
-        desk_say_left_out(&left);
-    return shelf_find(r->shelf, DOCUMENT_ROOT, BYTES_NONE) != NULL
-               ? 0
-               : err_set(err, ERR_CONFIG, "%s has no root document that can be used", r->documents);
-}
-
-static int open_configured(struct renewal *r, struct err *err)
-{
-    struct client_config *c = NULL;
-    TRY(config_load(cli_config(r->config), &c, err));
-    int rc = c->documents != NULL ? 0 : err_set(err, ERR_CONFIG, "%s: `documents` is missing", cli_config(r->config));
-    if (rc == 0) {
-        snprintf(r->documents, sizeof(r->documents), "%s", c->documents);
-        rc = lock_folder(r, err);
-    }
-    if (rc == 0 && shelf_new(c->network, c->root_hash, &r->shelf) != 0)
-        rc = err_set(err, ERR_NOMEM, "out of memory");
-    if (rc == 0)
-        rc = folder_add(&r->found, c->root, err);
-    config_free(c);
-    return rc == 0 ? keyring_open(r->keys, &r->ring, err) : rc;
-}
-
-/* Its own root is believed, as by all commands that take --network. */
-static int open_network(struct renewal *r, struct err *err)
-{
-    char path[PATH_MAX];
-    struct ceremony c = {.folder = r->network};
-    TRY(ceremony_path(&c, r->documents, err, "config"));
-    TRY(ceremony_path(&c, path, err, "config/root.note"));
-    TRY(lock_folder(r, err));
-    TRY(folder_add(&r->found, path, err));
-    if (shelf_new(r->found.at[0]->claim.network, NULL, &r->shelf) != 0)
-        return err_set(err, ERR_NOMEM, "out of memory");
-    TRY(ceremony_path(&c, path, err, "keys"));
-    return keyring_open(path, &r->ring, err);
+    const struct loader_source source = {.mode = LOADER_WITH_EXPIRED,
+                                         .config = r->network == NULL ? cli_config(r->config) : NULL,
+                                         .network = r->network,
+                                         .skips_bad_envelopes = true,
+                                         .locks = true};
+    TRY(loader_open(&source, &r->documents, err));
+    if (r->documents.skipped.code != 0)
+        loader_print_skipped(&r->documents.skipped);
+    if (r->network != NULL)
+        return keyring_open(path_in(r->network, "keys").text, &r->ring, err);
+    return keyring_open(r->keys, &r->ring, err);
 }
 
 static void close_round(struct renewal *r)
 {
     keyring_close(&r->ring);
-    shelf_free(r->shelf);
-    folder_done(&r->found);
-    if (r->lock != NULL)
-        (void)closedir(r->lock);
-    r->shelf = NULL;
-    r->found = (struct folder){0};
-    r->lock = NULL;
+    loader_close(&r->documents);
 }
 
 /* ---- one document */
@@ -134,16 +83,16 @@ static void close_round(struct renewal *r)
 static void place_of(const struct renewal *r, const struct document *old, const struct document *next,
                      char ret[PATH_MAX])
 {
-    for (size_t i = 0; next->type != DOCUMENT_ROOT && i < r->found.count; i++)
-        if (bytes_equal(buf_view(&r->found.at[i]->note), old->note)) {
-            snprintf(ret, PATH_MAX, "%s", r->found.at[i]->path);
-            return;
-        }
+    const char *previous = next->type != DOCUMENT_ROOT ? loader_path_of(&r->documents, old, NULL) : NULL;
+    if (previous != NULL) {
+        snprintf(ret, PATH_MAX, "%s", previous);
+        return;
+    }
     char version[24] = "";
     if (next->type == DOCUMENT_ROOT)
         snprintf(version, sizeof(version), "-%" PRIu64, next->version);
-    snprintf(ret, PATH_MAX, "%.*s/%s%s%s%s.note", PATH_MAX - 256, r->documents, document_type_name(next->type),
-             next->name[0] != '\0' ? "-" : "", next->name, version);
+    snprintf(ret, PATH_MAX, "%.*s/%s%s%s%s.note", PATH_MAX - 256, r->documents.directory,
+             document_type_name(next->type), next->name[0] != '\0' ? "-" : "", next->name, version);
 }
 
 static int publish(struct renewal *r, const struct document *old, struct bytes note, struct err *err)
@@ -151,9 +100,9 @@ static int publish(struct renewal *r, const struct document *old, struct bytes n
     enum shelf_outcome outcome;
     const struct document *next = NULL;
     char path[PATH_MAX];
-    TRY(shelf_offer(r->shelf, note, "the next version", now_ms(), &outcome, &next, err));
+    TRY(shelf_offer(r->documents.shelf, note, "the next version", now_ms(), &outcome, &next, err));
     place_of(r, old, next, path);
-    TRY(desk_keep_step(r->shelf, next->type, r->documents, err));
+    TRY(document_files_keep_step(r->documents.shelf, next->type, r->documents.directory, err));
     TRY(file_write(path, next->note, 0644, err));
     r->round_count++;
     say("renewed", next);
@@ -186,7 +135,7 @@ static int sign_and_publish(struct renewal *r, const struct document *old, struc
 {
     struct required_signers who;
     struct buf missing;
-    TRY(next_version_signers(r->shelf, old, &who, err));
+    TRY(next_version_signers(r->documents.shelf, old, &who, err));
     TRY(keyring_sign(&r->ring, &who, text, err));
     TRY(next_version_missing_signers(&who, buf_view(text), &missing, err));
     int rc = 0;
@@ -217,7 +166,7 @@ static void renew_one(struct renewal *r, const struct document *d, uint64_t now)
 {
     struct buf text;
     struct err why = {0};
-    int rc = next_version_text(r->shelf, d, now, 0, &text, &why);
+    int rc = next_version_text(r->documents.shelf, d, now, 0, &text, &why);
     if (rc == 0) {
         struct err unfit = {0}; /* only a warning: letting the document expire would stop every secret */
         if (network_precheck_text(buf_view(&text), now, &unfit) != 0)
@@ -235,12 +184,12 @@ static int renew_due(struct renewal *r, struct err *err)
 {
     struct due due = {.at = NULL};
     uint64_t now = now_ms();
-    active_versions_save(r->shelf, r->documents, shelf_last_status(r->shelf)); /* before their files are overwritten */
-    next_version_each_due(r->shelf, now, count_due, &due);
+    active_versions_save(&r->documents, shelf_last_status(r->documents.shelf)); /* before their files are overwritten */
+    next_version_each_due(r->documents.shelf, now, count_due, &due);
     due = (struct due){.max = due.count, .at = calloc(due.count + 1, sizeof(*due.at))};
     if (due.at == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    next_version_each_due(r->shelf, now, count_due, &due);
+    next_version_each_due(r->documents.shelf, now, count_due, &due);
     for (size_t i = 0; i < due.count; i++) {
         renew_one(r, due.at[i], now);
         document_unref(due.at[i]);
@@ -266,11 +215,11 @@ static bool names_more(const struct document *last, struct bytes text)
 /* While its successor is held back, the version in force keeps ageing. */
 static void check_held_back(struct renewal *r)
 {
-    const struct status *status = &shelf_last_status(r->shelf)->status;
+    const struct status *status = &shelf_last_status(r->documents.shelf)->status;
     for (const struct status_entry *e = status->documents; e < status->documents + status->document_count; e++) {
-        const struct document *newest = shelf_find(r->shelf, e->type, bytes_str(e->name));
+        const struct document *newest = shelf_find(r->documents.shelf, e->type, bytes_str(e->name));
         struct document *d =
-            newest != NULL && newest->version > e->version ? named_find(r->shelf, r->documents, e) : NULL;
+            newest != NULL && newest->version > e->version ? active_versions_find(&r->documents, e) : NULL;
         if (d != NULL)
             fails(r, d, ERR_UNAVAILABLE, "its next version is not in force");
         document_unref(d);
@@ -285,19 +234,20 @@ static bool status_is_due(const struct document *last, uint64_t now)
 
 static int renew_the_status(struct renewal *r, struct err *err)
 {
-    const struct renew_changes changes = {.documents = r->documents, .is_renewal = true};
-    struct document *last = shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    const struct renew_changes changes = {.is_renewal = true};
+    struct document *last = shelf_find(r->documents.shelf, DOCUMENT_STATUS, BYTES_NONE);
     struct buf text;
     if (last == NULL)
         return err_set(err, ERR_STATUS,
-                       "%s has no status to go on from: `enfilade document status` makes the first one", r->documents);
-    TRY(renew_status(r->shelf, &changes, now_ms(), r->status_ms, &text, err));
+                       "%s has no status to go on from: `enfilade document status` makes the first one",
+                       r->documents.directory);
+    TRY(renew_status(&r->documents, &changes, now_ms(), r->status_ms, &text, err));
     (void)document_ref(last);
     bool is_due = status_is_due(last, now_ms()) || names_more(last, buf_view(&text));
     int rc = is_due ? sign_and_publish(r, last, &text, err) : 0;
     buf_done(&text);
     document_unref(last);
-    active_versions_serve(r->shelf, r->documents, shelf_last_status(r->shelf), r->documents);
+    active_versions_serve(&r->documents, r->documents.directory);
     check_held_back(r);
     return rc;
 }
@@ -305,8 +255,8 @@ static int renew_the_status(struct renewal *r, struct err *err)
 static int renew_the_bulk(struct renewal *r, struct err *err)
 {
     struct renew_envelopes_counts counts;
-    (void)flock(dirfd(r->lock), LOCK_UN);
-    TRY(renew_envelopes(r->shelf, r->documents, &r->ring, now_ms(), &counts, err));
+    loader_unlock(&r->documents);
+    TRY(renew_envelopes(&r->documents, &r->ring, now_ms(), &counts, err));
     r->round_count += counts.renewed;
     r->urgent_count += counts.urgent;
     if (counts.urgent > 0)
@@ -317,17 +267,15 @@ static int renew_the_bulk(struct renewal *r, struct err *err)
 static int renew_round(struct renewal *r, struct err *err)
 {
     r->urgent_count = r->round_count = 0;
-    int rc = r->network != NULL ? open_network(r, err) : open_configured(r, err);
-    if (rc == 0)
-        rc = put_documents(r, err);
+    int rc = open_round(r, err);
     if (rc == 0)
         rc = renew_due(r, err);
     if (rc == 0)
         rc = renew_the_status(r, err);
-    if (rc == 0 && renew_envelopes_exist(r->documents))
+    if (rc == 0 && renew_envelopes_exist(&r->documents))
         rc = renew_the_bulk(r, err);
     if (rc == 0 && r->round_count == 0)
-        say("nothing is due;", shelf_find(r->shelf, DOCUMENT_STATUS, BYTES_NONE));
+        say("nothing is due;", shelf_find(r->documents.shelf, DOCUMENT_STATUS, BYTES_NONE));
     close_round(r);
     return rc != 0 || r->urgent_count == 0
                ? rc

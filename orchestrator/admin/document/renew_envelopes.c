@@ -4,10 +4,8 @@
 #include "common/base/file.h"
 #include "common/base/yaml.h"
 #include "common/documents/expiry.h"
-#include "orchestrator/admin/envelope_index.h"
-#include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
+#include "orchestrator/admin/loader/envelope_index.h"
+#include "orchestrator/admin/path.h"
 #include <stdio.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -68,33 +66,23 @@ static int renew_one(void *arg, const struct indexed_envelope *e, struct err *er
     return 0;
 }
 
-static void path_of(const char *documents, char ret[PATH_MAX])
+bool renew_envelopes_exist(const struct loader *l)
 {
-    (void)snprintf(ret, PATH_MAX, "%.*s/envelopes", PATH_MAX - 16, documents);
+    return path_exists(l->directory, "envelopes");
 }
 
-bool renew_envelopes_exist(const char *documents)
-{
-    char path[PATH_MAX];
-    path_of(documents, path);
-    return access(path, F_OK) == 0;
-}
-
-int renew_envelopes(const struct shelf *s, const char *documents, const struct keyring *keys, uint64_t now_ms,
+int renew_envelopes(const struct loader *l, const struct keyring *keys, uint64_t now_ms,
                     struct renew_envelopes_counts *ret, struct err *err)
 {
-    struct renewing r = {.shelf = s, .keys = keys, .now_ms = now_ms};
-    char path[PATH_MAX];
-    path_of(documents, path);
-    int lock = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (lock < 0)
-        return file_fault(path, errno, "opened", err);
-    int rc = flock(lock, LOCK_EX) == 0 ? envelope_index_each_of(s, documents, is_due, renew_one, &r, err)
-                                       : file_fault(path, errno, "locked", err);
+    struct renewing r = {.shelf = l->shelf, .keys = keys, .now_ms = now_ms};
+    const struct path directory = path_in(l->directory, "envelopes");
+    int lock = -1;
+    TRY(path_lock(directory.text, LOCK_EX, &lock, err));
+    int rc = envelope_index_each_of(l, is_due, renew_one, &r, err);
     (void)close(lock);
     TRY(rc);
     if (r.counts.renewed + r.failed_count > 0)
-        (void)fprintf(stderr, "enfilade: %s: %zu renewed, %zu due but not renewed\n", path, r.counts.renewed,
+        (void)fprintf(stderr, "enfilade: %s: %zu renewed, %zu due but not renewed\n", directory.text, r.counts.renewed,
                       r.failed_count);
     *ret = r.counts;
     return 0;

@@ -1,15 +1,15 @@
 /* status_document: enfilade document status: the next status document, signed. */
 #include "common/factors/approvals.h"
 #include "orchestrator/admin/admin.h"
-#include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/ceremony.h"
-#include "orchestrator/admin/document/desk.h"
 #include "orchestrator/admin/document/device_table.h"
+#include "orchestrator/admin/document/document_files.h"
 #include "orchestrator/admin/document/issued_archive.h"
 #include "orchestrator/admin/document/level_check.h"
 #include "orchestrator/admin/document/outage.h"
 #include "orchestrator/admin/document/signing.h"
 #include "orchestrator/admin/document/withdrawal_report.h"
+#include "orchestrator/admin/loader/active_versions.h"
 #include "proto/level.h"
 #include <stdlib.h>
 #include <string.h>
@@ -129,41 +129,6 @@ static int find_hashes(struct given *g, const struct shelf *shelf, struct err *e
 
 /* ---- what was before */
 
-/* Whatever else stands there is written over. */
-static void add_out(struct folder *found, const char *out, struct err *ret_left)
-{
-    static const char head[] = "enfilade: status/";
-    struct err why = {0};
-    struct stat st;
-    if (stat(out, &st) != 0 || !S_ISREG(st.st_mode) || folder_add(found, out, &why) == 0)
-        return;
-    struct bytes text = found->count > 0 ? buf_view(&found->at[found->count - 1]->note) : BYTES_NONE;
-    if (text.len >= strlen(head) && memcmp(text.p, head, strlen(head)) == 0)
-        *ret_left = why;
-}
-
-static void said_already(const struct err *why)
-{
-    (void)why;
-}
-
-/* Puts every status that is at hand on the shelf. ret_left: why one could not be used, code 0 when all could. */
-static int recall(const struct cli_shelf *s, const char *out, struct err *ret_left, struct err *err)
-{
-    struct folder found = {.skips_envelope = said_already};
-    struct err damaged = {0};
-    int rc = s->config->documents != NULL ? folder_read(s->config->documents, &found, err) : 0;
-    if (rc == 0)
-        add_out(&found, out, &damaged);
-    folder_sort(&found);
-    if (rc == 0)
-        rc = desk_put(s->shelf, &found, DOCUMENT_STATUS, ret_left, err);
-    if (damaged.code != 0)
-        *ret_left = damaged;
-    folder_done(&found);
-    return rc;
-}
-
 static void find_changed(void *arg, struct document *d)
 {
     const struct document **ret = arg;
@@ -232,15 +197,16 @@ static bool is_among(const char *path, const char *documents)
     const char *slash = strrchr(path, '/');
     if (slash != NULL)
         snprintf(folder, sizeof(folder), "%.*s", slash == path ? 1 : (int)(slash - path), path);
-    return documents != NULL && realpath(folder, a) != NULL && realpath(documents, b) != NULL && strcmp(a, b) == 0;
+    return realpath(folder, a) != NULL && realpath(documents, b) != NULL && strcmp(a, b) == 0;
 }
 
-static int sign_status(const struct given *g, struct shelf *s, const char *documents, uint64_t span_ms, struct err *err)
+static int sign_status(const struct given *g, const struct loader *l, uint64_t span_ms, struct err *err)
 {
+    struct shelf *s = l->shelf;
     struct buf note;
     const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
     TRY(level_check_nodes(s, &g->changes, err));
-    TRY(renew_status(s, &g->changes, now_ms(), span_ms, &note, err));
+    TRY(renew_status(l, &g->changes, now_ms(), span_ms, &note, err));
     const struct role_keys *role = &root->root.role[ROLE_ROOT];
     const struct required_signers who = {.keys = role->keys, .count = role->count};
     int rc = signing_add(&note, g->key, g->name, &who, err);
@@ -250,40 +216,33 @@ static int sign_status(const struct given *g, struct shelf *s, const char *docum
         rc = check_signer(g, &root->root.role[ROLE_STATUS], buf_view(&note), err);
     if (rc == 0)
         rc = check_note(g, s, buf_view(&note), err);
-    if (rc == 0 && is_among(g->out, documents))
-        rc = desk_keep_step(s, DOCUMENT_STATUS, documents, err);
+    if (rc == 0 && is_among(g->out, l->directory))
+        rc = document_files_keep_step(s, DOCUMENT_STATUS, l->directory, err);
     if (rc == 0)
-        rc = desk_carry_parts(s, buf_view(&note), NULL, g->out, err);
+        rc = document_files_copy_parts(s, buf_view(&note), NULL, g->out, err);
     if (rc == 0)
         rc = file_write(g->out, buf_view(&note), 0644, err);
-    if (rc == 0 && is_among(g->out, documents))
-        active_versions_serve(s, documents, shelf_last_status(s), documents);
+    if (rc == 0 && is_among(g->out, l->directory))
+        active_versions_serve(l, l->directory);
     buf_done(&note);
     return rc;
 }
 
 static int by_config(struct given *g, uint64_t span_ms, struct err *err)
 {
-    struct cli_shelf shelf = {.config = NULL};
-    struct err left;
-    TRY(config_load(cli_config(g->config), &shelf.config, err));
-    int rc = depot_open_signer(shelf.config, desk_say_left_out, &shelf.depot, err);
-    if (rc != 0) {
-        cli_shelf_close(&shelf);
-        return rc;
-    }
-    shelf.shelf = depot_shelf(shelf.depot);
-    rc = recall(&shelf, g->out, &left, err);
-    if (rc == 0 && !g->changes.first && shelf_last_status(shelf.shelf) == NULL)
-        rc = check_new(shelf.shelf, &left, err);
+    const struct loader_source source = {.config = cli_config(g->config), .skips_bad_envelopes = true};
+    struct loader documents;
+    TRY(loader_open(&source, &documents, err));
+    int rc = loader_add_statuses(&documents, g->out, err);
+    if (rc == 0 && !g->changes.first && shelf_last_status(documents.shelf) == NULL)
+        rc = check_new(documents.shelf, &documents.skipped, err);
     if (rc == 0)
-        rc = find_hashes(g, shelf.shelf, err);
-    g->changes.documents = shelf.config->documents;
+        rc = find_hashes(g, documents.shelf, err);
     if (rc == 0 && g->changes.withdraw_older)
-        rc = withdrawal_report_print(shelf.shelf, shelf.config->documents, err);
+        rc = withdrawal_report_print(&documents, err);
     if (rc == 0)
-        rc = sign_status(g, shelf.shelf, shelf.config->documents, span_ms, err);
-    cli_shelf_close(&shelf);
+        rc = sign_status(g, &documents, span_ms, err);
+    loader_close(&documents);
     return rc;
 }
 
@@ -294,9 +253,8 @@ static int by_network(struct given *g, uint64_t span_ms, struct err *err)
     int rc = level_check_nodes(c.shelf, &g->changes, err);
     if (rc == 0)
         rc = find_hashes(g, c.shelf, err);
-    char documents[PATH_MAX];
-    if (rc == 0 && g->changes.withdraw_older && (rc = ceremony_path(&c, documents, err, "config")) == 0)
-        rc = withdrawal_report_print(c.shelf, documents, err);
+    if (rc == 0 && g->changes.withdraw_older)
+        rc = withdrawal_report_print(&c.documents, err);
     if (rc == 0)
         rc = ceremony_status(&c, &g->changes, span_ms, err);
     ceremony_close(&c);

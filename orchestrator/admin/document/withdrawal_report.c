@@ -1,7 +1,7 @@
 /* withdrawal_report: compares the newest envelopes here with what the previous status withdraws. */
 #include "orchestrator/admin/document/withdrawal_report.h"
 #include "common/documents/revoked.h"
-#include "orchestrator/admin/envelope_index.h"
+#include "orchestrator/admin/loader/envelope_index.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -32,10 +32,10 @@ static int on_envelope(void *arg, const struct indexed_envelope *e, struct err *
     return 0;
 }
 
-int withdrawal_report_print(const struct shelf *s, const char *documents, struct err *err)
+int withdrawal_report_print(const struct loader *l, struct err *err)
 {
-    struct visit_stats t = {.status = shelf_last_status(s)};
-    TRY(envelope_index_each_of(s, documents, is_news, on_envelope, &t, err));
+    struct visit_stats t = {.status = shelf_last_status(l->shelf)};
+    TRY(envelope_index_each_of(l, is_news, on_envelope, &t, err));
     if (t.new_count > SHOWN_MAX)
         (void)fprintf(stderr, "enfilade: and the older generations of %zu more\n", t.new_count - SHOWN_MAX);
     if (t.new_count == 0)

@@ -3,6 +3,7 @@
 #include "common/base/normalize.h"
 #include "common/factors/tree.h"
 #include "orchestrator/admin/admin.h"
+#include "orchestrator/admin/precheck.h"
 #include <fcntl.h>
 #include <inttypes.h>
 #include <spawn.h>
@@ -43,7 +44,7 @@ static int read_policy(struct expectation *w, const char *path, struct err *err)
     for (size_t i = 0; i < p->stage_count; i++)
         w->children[i] = p->stages[i].factors;
     w->all = (struct factor){.kind = FACTOR_ALL, .children = w->children, .child_count = p->stage_count};
-    return cli_check_policy(w->policy, err);
+    return precheck_evidence(w->policy, err);
 }
 
 int expectation_read(struct expectation *w, const char *path, struct err *err)

@@ -4,9 +4,9 @@
 #include "common/documents/shelf_parts.h"
 #include "common/documents/succession.h"
 #include "orchestrator/admin/admin.h"
-#include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/ceremony.h"
 #include "orchestrator/admin/document/outage.h"
+#include "orchestrator/admin/loader/active_versions.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -97,10 +97,8 @@ static int check_holds(const struct shelf *shelf, const struct document_claim *d
 
 static int check_folder(const struct ceremony *c, struct err *err)
 {
-    char path[PATH_MAX];
     struct folder folder = {0};
-    TRY(ceremony_path(c, path, err, "config"));
-    int rc = folder_read(path, &folder, err);
+    int rc = loader_list(&c->documents, DOCUMENT_NONE, &folder, err);
     for (size_t i = 0; rc == 0 && i < folder.count; i++)
         rc = check_holds(c->shelf, &folder.at[i]->claim, folder.at[i]->path, err);
     folder_done(&folder);
@@ -109,7 +107,7 @@ static int check_folder(const struct ceremony *c, struct err *err)
 
 struct publication {
     struct ceremony ceremony;
-    char documents[PATH_MAX];
+
     struct document *roster, *status; /* those before; referenced, or NULL */
     bool allows_outage;
 };
@@ -127,8 +125,7 @@ static int check_outage(const struct publication *p, struct err *err)
 {
     const struct shelf *s = p->ceremony.shelf;
     const struct document *status = shelf_last_status(s), *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
-    const struct outage_change change = {.shelf = s,
-                                         .documents = p->documents,
+    const struct outage_change change = {.documents = &p->ceremony.documents,
                                          .status_before = p->status,
                                          .status_after = status,
                                          .roster_before = p->roster,
@@ -174,8 +171,8 @@ static int publish_files(struct publication *p, char **files, size_t count, stru
     struct document *status = shelf_find(c->shelf, DOCUMENT_STATUS, BYTES_NONE);
     p->roster = roster != NULL ? document_ref(roster) : NULL;
     p->status = status != NULL ? document_ref(status) : NULL;
-    TRY(ceremony_path(c, p->documents, err, "config"));
-    active_versions_save(c->shelf, p->documents, status);
+
+    active_versions_save(&c->documents, status);
     for (size_t i = 0; i < count; i++)
         TRY(take_file(c, files[i], &notes[i], err));
     TRY(check_folder(c, err));

@@ -10,9 +10,9 @@
 #include "orchestrator/admin/network/network_files.h"
 #include "orchestrator/admin/network/template.h"
 #include "orchestrator/admin/network_precheck.h"
+#include "orchestrator/admin/path.h"
 #include "orchestrator/admin/precheck.h"
 #include "orchestrator/base/words.h"
-#include <dirent.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -185,7 +185,7 @@ static int issue_root(struct init *in, struct err *err)
         d.root.role[r] = (struct role_keys){.threshold = r == ROLE_ROOT ? CEREMONY_ROOT_THRESHOLD : 1,
                                             .keys = in->role[r],
                                             .count = r == ROLE_ROOT ? CEREMONY_ROOT_KEYS : 1};
-    TRY(shelf_new(in->c.network, NULL, &in->c.shelf));
+    TRY(ceremony_begin(&in->c, err));
     return issue_document(in, &d, roles, CEREMONY_ROOT_THRESHOLD, err);
 }
 
@@ -324,17 +324,6 @@ static int write_client(struct init *in, const struct document *policy, struct e
                                  in->spec.device_count > 0 ? in->spec.devices[0] : "", &in->tpm, err);
 }
 
-static bool is_empty(const char *folder)
-{
-    DIR *dir = opendir(folder);
-    size_t count = 0;
-    while (dir != NULL && readdir(dir) != NULL)
-        count++; /* "." and ".." */
-    if (dir != NULL)
-        closedir(dir);
-    return dir != NULL && count <= 2;
-}
-
 static const char *const folders[] = {
     "keys", "ca", "config", "nodes", "devices", "client", "client/documents", "client/payload", "client/state"};
 
@@ -342,7 +331,7 @@ static int make_folders(struct init *in, struct err *err)
 {
     TRY(file_make_folder(in->c.folder, 0700, err));
     TRY(ceremony_lock(&in->c, err));
-    if (!is_empty(in->c.folder))
+    if (!path_is_empty_directory(in->c.folder))
         return err_set(err, ERR_USAGE, "%s is not empty: init never writes over anything", in->c.folder);
     for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++)
         TRY(ceremony_folder(&in->c, folders[i], err));

@@ -1,6 +1,6 @@
 /* admit: who may come into the roster, and who may leave it. */
 #include "common/walk/derive.h"
-#include "orchestrator/admin/envelope_index.h"
+#include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/admin/node/fork_guard.h"
 #include "orchestrator/admin/node/verbs.h"
 #include "proto/level.h"
@@ -36,9 +36,7 @@ static int count_envelope(void *arg, const struct indexed_envelope *e, struct er
 static int count_envelopes(const struct roster_change *a, struct sealed_to *l, struct err *err)
 {
     struct envelope_index envelopes = {.is_quiet = a->command->json};
-    int rc = envelope_index_add_shelf(&envelopes, a->shelf, err);
-    if (rc == 0)
-        rc = envelope_index_add_bulk(&envelopes, a->folder.text, err);
+    int rc = envelope_index_add(&envelopes, a->documents, ENVELOPE_INDEX_SHELF, err);
     if (rc == 0)
         rc = envelope_index_each(&envelopes, a->shelf, NULL, count_envelope, l, err);
     envelope_index_done(&envelopes);
@@ -108,7 +106,7 @@ static int check_coming(const struct roster_change *a, const struct roster_node 
 /* The old node is still listed. The new one catches up first, if it can start without the old. */
 static int end_halfway(const struct roster_change *a, struct node_command_result result, struct err *err)
 {
-    const struct order *o = a->command;
+    const struct node_command *o = a->command;
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
     size_t count = roster_mirrors(shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE), bytes_str(result.node), mirrors);
     if (committee_quorum(count) == count)
@@ -142,11 +140,11 @@ static int replace(struct roster_change *a, const struct roster_node *comes, con
 
 int admit_run(struct roster_change *a, struct err *err)
 {
-    const struct order *o = a->command;
+    const struct node_command *o = a->command;
     const struct roster_node *comes = NULL;
     const char *goes = NULL;
     char fingerprint[2 * HASH_LEN + 1];
-    struct listing entry;
+    struct roster_entry entry;
     TRY(roster_entry_read(o->word, a->network, &entry, err));
     TRY(roster_entry_write(&entry, a->network, NULL, fingerprint, err));
     if (bytes_is(bytes_str(o->replace), entry.node.name))

@@ -5,7 +5,6 @@
 #include "orchestrator/admin/node/host_config.h"
 #include "orchestrator/admin/node/host_units.h"
 #include "orchestrator/admin/node/verbs.h"
-#include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,22 +17,10 @@ static const char *const files[] = {"node.yaml", "identity.pem",  "identity.key"
                                     "log-pin",   "softhsm2.conf", "tokens.tar",   "documents.tar", "store.tar"};
 #define FILE_COUNT (sizeof(files) / sizeof(files[0]))
 
-static bool is_empty(const char *folder)
-{
-    DIR *dir = opendir(folder);
-    size_t count = 0;
-    if (dir == NULL)
-        return false;
-    while (readdir(dir) != NULL)
-        count++;
-    (void)closedir(dir);
-    return count <= 2;
-}
-
 static int begin(const char *to, struct err *err)
 {
     TRY(file_make_folder(to, 0700, err));
-    if (!is_empty(to) && !path_exists(to, UNFINISHED))
+    if (!path_is_empty_directory(to) && !path_exists(to, UNFINISHED))
         return err_set(err, ERR_USAGE, "%s %s: name a new folder", to,
                        path_exists(to, BACKUP_SUMS) ? "holds a finished backup" : "is not empty");
     for (size_t i = 0; i < FILE_COUNT; i++)

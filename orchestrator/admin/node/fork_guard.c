@@ -42,7 +42,7 @@ static bool answers(const struct roster_node *n)
     return is_open;
 }
 
-static bool is_said_down(const struct order *o, const char *name)
+static bool is_said_down(const struct node_command *o, const char *name)
 {
     for (size_t i = 0; i < o->down.count; i++)
         if (strcmp(o->down.at[i], name) == 0)
@@ -50,7 +50,7 @@ static bool is_said_down(const struct order *o, const char *name)
     return false;
 }
 
-int fork_guard_check_down(const struct order *o, const struct roster_node *n, struct err *err)
+int fork_guard_check_down(const struct node_command *o, const struct roster_node *n, struct err *err)
 {
     if (is_said_down(o, n->name) || !answers(n))
         return 0;
@@ -60,7 +60,8 @@ int fork_guard_check_down(const struct order *o, const struct roster_node *n, st
                    n->name, address_of(n), n->name);
 }
 
-int fork_guard_check_mirrors(const struct order *o, const struct document *roster, const char *author, struct err *err)
+int fork_guard_check_mirrors(const struct node_command *o, const struct document *roster, const char *author,
+                             struct err *err)
 {
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
     size_t count = roster_mirrors(roster, bytes_str(author), mirrors);

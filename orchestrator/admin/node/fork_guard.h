@@ -7,8 +7,8 @@
 /* The node that the roster lists must be down, and every mirror of its log up: one that is away may
  * hold entries that the others lack, and the new copy would sign others in their place. Nodes of
  * --down are not asked. ERR_BUSY, ERR_UNAVAILABLE. */
-MUST_CHECK int fork_guard_check_down(const struct order *o, const struct roster_node *n, struct err *err);
-MUST_CHECK int fork_guard_check_mirrors(const struct order *o, const struct document *roster, const char *author,
+MUST_CHECK int fork_guard_check_down(const struct node_command *o, const struct roster_node *n, struct err *err);
+MUST_CHECK int fork_guard_check_mirrors(const struct node_command *o, const struct document *roster, const char *author,
                                         struct err *err);
 
 #endif

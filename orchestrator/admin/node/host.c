@@ -1,8 +1,9 @@
 /* host: the places of deploy/systemd, or one folder for all. */
 #include "orchestrator/admin/node/host.h"
 #include "common/base/file.h"
-#include "orchestrator/admin/document/active_versions.h"
+#include "orchestrator/admin/document/document_files.h"
 #include "orchestrator/admin/document/outage.h"
+#include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/base/words.h"
 #include <errno.h>
 #include <stdlib.h>
@@ -20,7 +21,7 @@ static int find_installed(struct host *h, struct err *err)
     return user_find("enfilade-tokend", &h->token_user, err);
 }
 
-int host_open(const struct order *o, bool is_new, struct host *ret, struct err *err)
+int host_open(const struct node_command *o, bool is_new, struct host *ret, struct err *err)
 {
     const char *etc = o->dir != NULL ? o->dir : "/etc/enfilade";
     *ret = (struct host){.command = o, .is_installed = o->dir == NULL, .lock = -1, .store_lock = -1};
@@ -43,7 +44,7 @@ int host_open(const struct order *o, bool is_new, struct host *ret, struct err *
 
 void host_close(struct host *h)
 {
-    binder_done(&h->binder);
+    loader_close(&h->loaded);
     if (h->store_lock >= 0)
         (void)close(h->store_lock);
     if (h->lock >= 0)
@@ -57,15 +58,17 @@ bool host_has(const struct host *h, const char *file)
 
 int host_read_documents(struct host *h, struct err *err)
 {
-    struct binder *b = &h->binder;
     const char *given = h->command->documents;
-    binder_done(b);
-    if (host_has(h, h->root.text))
-        TRY(folder_add(&b->files, h->root.text, err));
-    if (given != NULL && host_has(h, h->documents.text))
-        TRY(folder_read(h->documents.text, &b->files, err));
-    TRY(binder_read(b, given != NULL ? given : h->documents.text, h->root_hash, err));
-    words_copy(h->network, sizeof(h->network), b->root->network);
+    const struct loader_source source = {.mode = LOADER_WITH_EXPIRED,
+                                         .directory = given != NULL ? given : h->documents.text,
+                                         .extra_directory =
+                                             given != NULL && host_has(h, h->documents.text) ? h->documents.text : NULL,
+                                         .root = host_has(h, h->root.text) ? h->root.text : NULL,
+                                         .root_hash = h->root_hash,
+                                         .requires_pinned_root = true};
+    loader_close(&h->loaded);
+    TRY(loader_open(&source, &h->loaded, err));
+    words_copy(h->network, sizeof(h->network), h->loaded.pinned_root->network);
     return 0;
 }
 
@@ -73,15 +76,15 @@ int host_read_documents(struct host *h, struct err *err)
  * is taken in any case, since it may revoke something. */
 static int check_root(const struct host *h, struct err *err)
 {
-    const struct shelf *s = h->binder.shelf;
+    const struct shelf *s = h->loaded.shelf;
     const struct document *root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE);
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     struct err why = {0};
-    if (h->command->allow_outage || binder_has(&h->binder, root, h->documents.text) ||
+    if (h->command->allow_outage || loader_path_of(&h->loaded, root, h->documents.text) != NULL ||
         outage_check_root(s, shelf_last_status(s), true, &why) == 0)
         return 0;
     if (status != NULL)
-        TRY(binder_put(&h->binder, status, h->documents.text, err));
+        TRY(document_files_add(&h->loaded, status, h->documents.text, err));
     return err_set(err, why.code, "the new root was not taken: %s; --" OUTAGE_OPTION " takes it anyway", why.text);
 }
 
@@ -89,18 +92,16 @@ static int check_root(const struct host *h, struct err *err)
  * force here unchecked. If it is refused, the other documents are still taken. */
 static int check_roster(const struct host *h, struct err *err)
 {
-    const struct shelf *s = h->binder.shelf;
+    const struct shelf *s = h->loaded.shelf;
     const struct document *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
     const struct document *status = shelf_last_status(s);
     const struct status_entry *named =
         status != NULL ? active_versions_entry(&status->status, DOCUMENT_ROSTER, "") : NULL;
     if (roster == NULL || named == NULL || named->version >= roster->version ||
-        binder_has(&h->binder, roster, h->documents.text))
+        loader_path_of(&h->loaded, roster, h->documents.text) != NULL)
         return 0;
-    struct document *before = named_find(s, h->documents.text, named);
-    before = before != NULL ? before : named_find(s, h->command->documents, named);
-    const struct outage_change change = {.shelf = s,
-                                         .documents = h->command->documents,
+    struct document *before = active_versions_find(&h->loaded, named);
+    const struct outage_change change = {.documents = &h->loaded,
                                          .status_before = status,
                                          .status_after = status,
                                          .roster_before = before,
@@ -110,7 +111,7 @@ static int check_roster(const struct host *h, struct err *err)
     int rc = outage_check(&change, &r, err);
     if (rc == 0)
         rc = outage_refuse(&r, h->command->allow_outage, h->command->json, err);
-    if (rc == ERR_USAGE && binder_save(&h->binder, roster, h->documents.text, err) == 0)
+    if (rc == ERR_USAGE && document_files_add_all(&h->loaded, roster, h->documents.text, err) == 0)
         (void)err_set(err, rc,
                       "the new roster was not taken, because %s. The other documents were; "
                       "--" OUTAGE_OPTION " takes it anyway",
@@ -131,7 +132,7 @@ int host_import_documents(struct host *h, struct err *err)
     if (rc == 0)
         rc = check_roster(h, err);
     if (rc == 0)
-        rc = binder_save(&h->binder, NULL, h->documents.text, err);
+        rc = document_files_add_all(&h->loaded, NULL, h->documents.text, err);
     (void)close(lock);
     return rc;
 }
@@ -140,7 +141,7 @@ int host_read_entry(struct host *h, struct err *err)
 {
     if (host_has(h, HOST_PENDING))
         return roster_entry_read(path_in(h->etc.text, HOST_PENDING).text, h->network, &h->me, err);
-    const struct roster_node *listed = roster_entry_current(h->binder.shelf, h->name);
+    const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     if (listed == NULL)
         return err_set(err, ERR_NOT_FOUND,
                        "the roster has no node %s: bring the newest with --documents. A node that "
@@ -153,8 +154,8 @@ int host_read_entry(struct host *h, struct err *err)
 int host_save_entry(struct host *h, struct err *err)
 {
     char fingerprint[2 * HASH_LEN + 1], fields[ROSTER_ENTRY_CHANGES_MAX];
-    const struct roster_node *listed = roster_entry_current(h->binder.shelf, h->name);
-    TRY(roster_entry_check_name(h->binder.shelf, &h->me.node, err));
+    const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
+    TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
     if (listed != NULL && !roster_entry_differs(listed, &h->me.node, fields) && !host_has(h, HOST_PENDING))
         return 0;
     return roster_entry_write(&h->me, h->network, path_in(h->etc.text, HOST_PENDING).text, fingerprint, err);

@@ -2,10 +2,10 @@
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_NODE_HOST_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_NODE_HOST_H
 
-#include "orchestrator/admin/node/binder.h"
-#include "orchestrator/admin/node/path.h"
+#include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/node/roster_entry.h"
 #include "orchestrator/admin/node/user.h"
+#include "orchestrator/admin/path.h"
 
 /* Files in `etc` that say how far a command came. */
 #define HOST_PENDING "pending.entry" /* what the roster must list before the node starts */
@@ -13,7 +13,7 @@
 #define HOST_RESTORED "restored"     /* the checksums of the backup that it came from */
 
 struct host {
-    const struct order *command;
+    const struct node_command *command;
     bool is_installed; /* else a plain folder, with one user and no units */
     struct user node_user, token_user;
     struct path etc, vault, run; /* configuration; tokend's files; its socket */
@@ -23,13 +23,13 @@ struct host {
     bool is_hsm;
     uint8_t root_hash[HASH_LEN];
     struct path state, documents, root, identity, identity_key;
-    struct binder binder;
-    struct listing me;
+    struct loader loaded;
+    struct roster_entry me;
 };
 
 /* Locks the host against other commands: ERR_BUSY. is_new: its folder may be made. host_close after
  * a failure too. */
-MUST_CHECK int host_open(const struct order *o, bool is_new, struct host *ret, struct err *err);
+MUST_CHECK int host_open(const struct node_command *o, bool is_new, struct host *ret, struct err *err);
 void host_close(struct host *h);
 bool host_has(const struct host *h, const char *file);
 /* Reads the host's documents and those of --documents into the binder. Writes nothing. */

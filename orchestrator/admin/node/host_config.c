@@ -186,12 +186,12 @@ int host_config_write_token(const struct host *h, const char *from, struct err *
     return write_text(h, "tokend.yaml", &text, err);
 }
 
-static const char *listen_of(const struct order *o)
+static const char *listen_of(const struct node_command *o)
 {
     return o->listen != NULL ? o->listen : o->address;
 }
 
-int host_config_check_listen(const struct order *o, struct err *err)
+int host_config_check_listen(const struct node_command *o, struct err *err)
 {
     struct sockaddr_storage address;
     if (listen_of(o) == NULL || address_parse(listen_of(o), &address) == 0)

@@ -22,7 +22,7 @@ MUST_CHECK int host_config_read(struct host *h, const char *file, struct err *er
 MUST_CHECK int host_config_read_token(const struct host *h, const char *folder, struct host_token *ret,
                                       struct err *err);
 /* ERR_USAGE unless the order's addresses say where to listen. */
-MUST_CHECK int host_config_check_listen(const struct order *o, struct err *err);
+MUST_CHECK int host_config_check_listen(const struct node_command *o, struct err *err);
 /* The file of the same name in the folder `from` (NULL: a new one), with this host's places.
  * Writing node.yaml also makes an operator.yaml if there is none. */
 MUST_CHECK int host_config_write_token(const struct host *h, const char *from, struct err *err);

@@ -6,7 +6,7 @@
 
 static int take_order(struct host *h, struct err *err)
 {
-    const struct order *o = h->command;
+    const struct node_command *o = h->command;
     uint8_t root_hash[HASH_LEN];
     if (o->address == NULL || o->region == NULL || o->operator_ == NULL || o->root_hash == NULL)
         return err_set(err, ERR_USAGE, "join needs --address, --region, --operator and --root-hash");
@@ -32,7 +32,7 @@ static int take_order(struct host *h, struct err *err)
 
 static int check_tags(const struct host *h, const char *given, struct err *err)
 {
-    uint64_t profile = 1, wanted = shelf_find(h->binder.shelf, DOCUMENT_ROOT, BYTES_NONE)->root.tag_profile;
+    uint64_t profile = 1, wanted = shelf_find(h->loaded.shelf, DOCUMENT_ROOT, BYTES_NONE)->root.tag_profile;
     if (given[0] != '\0')
         TRY(cli_value(text_u64(given, "tag_profile", 1, UINT8_MAX, &profile, err), err));
     if (profile == wanted)
@@ -81,7 +81,7 @@ int join_run(struct host *h, struct err *err)
     TRY(host_read_documents(h, err));
     TRY(check_token(h, &has_keys, err));
     if (!has_keys) /* before any is made for a name that cannot be had */
-        TRY(roster_entry_check_name(h->binder.shelf, &h->me.node, err));
+        TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
     TRY(host_import_documents(h, err));
     if (h->is_hsm && !host_has(h, "tokend.yaml"))
         TRY(host_config_write_token(h, NULL, err));

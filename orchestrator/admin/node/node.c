@@ -104,7 +104,7 @@ static size_t keep_listed(struct cli_option *options, size_t count, const char *
     return kept;
 }
 
-static int parse(const struct command *c, int argc, char **argv, struct order *o)
+static int parse(const struct command *c, int argc, char **argv, struct node_command *o)
 {
     const char *wait = NULL;
     struct cli_list words = {.count = 0};
@@ -145,7 +145,7 @@ static int parse(const struct command *c, int argc, char **argv, struct order *o
     return wait == NULL || cli_span(wait, "wait", &o->wait_ms, &err) == 0 ? CLI_GO : cli_fail(&err, o->json);
 }
 
-static int run_on_host(const struct command *c, const struct order *o, struct err *err)
+static int run_on_host(const struct command *c, const struct node_command *o, struct err *err)
 {
     struct host h;
     int rc = host_open(o, c->makes_host, &h, err);
@@ -155,7 +155,7 @@ static int run_on_host(const struct command *c, const struct order *o, struct er
     return rc;
 }
 
-static int run_on_roster(const struct command *c, const struct order *o, struct err *err)
+static int run_on_roster(const struct command *c, const struct node_command *o, struct err *err)
 {
     struct roster_change a;
     int rc = roster_change_open(o, &a, err);
@@ -167,7 +167,7 @@ static int run_on_roster(const struct command *c, const struct order *o, struct 
 
 static int run(const struct command *c, int argc, char **argv)
 {
-    struct order o = {0};
+    struct node_command o = {0};
     struct err err = {0};
     int exit_code = parse(c, argc, argv, &o);
     if (exit_code != CLI_GO)

@@ -6,7 +6,7 @@
 #define NEXT_MAX 16384u
 #define RESULT_MAX 65536u
 
-void node_command_progress(const struct order *o, const char *format, ...)
+void node_command_progress(const struct node_command *o, const char *format, ...)
 {
     va_list args;
     if (o->json)
@@ -18,8 +18,8 @@ void node_command_progress(const struct order *o, const char *format, ...)
     va_end(args);
 }
 
-int node_command_finish(const struct order *o, struct node_command_result result, struct err *err, const char *format,
-                        ...)
+int node_command_finish(const struct node_command *o, struct node_command_result result, struct err *err,
+                        const char *format, ...)
 {
     char next[NEXT_MAX];
     va_list args;

@@ -4,7 +4,7 @@
 
 #include "orchestrator/cli/cli.h"
 
-struct order {
+struct node_command {
     const char *word; /* the argument: a name, a file, a folder or a key */
     const char *dir, *documents, *root_hash, *out;
     const char *role, *address, *listen, *gossip, *region, *operator_, *vendor;
@@ -15,14 +15,14 @@ struct order {
 };
 
 /* One line of progress on stderr; none with --json. */
-void node_command_progress(const struct order *o, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void node_command_progress(const struct node_command *o, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 struct node_command_result {
     const char *node, *state;
     const char *file, *fingerprint; /* or NULL */
 };
 /* The result on stdout, with the next step in words. ERR_IO. */
-MUST_CHECK int node_command_finish(const struct order *o, struct node_command_result result, struct err *err,
+MUST_CHECK int node_command_finish(const struct node_command *o, struct node_command_result result, struct err *err,
                                    const char *format, ...) __attribute__((format(printf, 4, 5)));
 
 #endif

@@ -62,7 +62,7 @@ static bool has_listed_identity(const char *from, const struct roster_node *list
 /* Will the new copy know every entry that the old one signed? */
 static int check_log(const struct host *h, const struct roster_node *listed, bool has_store, struct err *err)
 {
-    const struct document *roster = shelf_find(h->binder.shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    const struct document *roster = shelf_find(h->loaded.shelf, DOCUMENT_ROSTER, BYTES_NONE);
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
     TRY(fork_guard_check_down(h->command, listed, err));
     if (has_store)
@@ -80,13 +80,13 @@ static int check_log(const struct host *h, const struct roster_node *listed, boo
 static int check_network(struct host *h, const char *from, bool *ret_has_store, struct err *err)
 {
     TRY(host_read_documents(h, err));
-    int rc = shelf_fresh(h->binder.shelf, now_ms(), err);
+    int rc = shelf_fresh(h->loaded.shelf, now_ms(), err);
     if (rc != 0)
         return err_wrap(err, rc, "--documents must be those in force today");
-    const struct roster_node *listed = roster_entry_current(h->binder.shelf, h->name);
+    const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     if (listed == NULL)
         return err_set(err, ERR_USAGE, "%s is not in the roster: join under a new name", h->name);
-    TRY(roster_entry_check_name(h->binder.shelf, listed, err));
+    TRY(roster_entry_check_name(h->loaded.shelf, listed, err));
     roster_entry_init(&h->me, listed);
     TRY(roster_entry_apply_options(&h->me, h->command, err));
     *ret_has_store = path_exists(from, "store.tar") && has_listed_identity(from, listed);

@@ -3,63 +3,54 @@
 #include "common/documents/succession.h"
 #include "common/documents/write.h"
 #include "orchestrator/admin/admin.h"
-#include "orchestrator/admin/document/active_versions.h"
 #include "orchestrator/admin/document/outage.h"
+#include "orchestrator/admin/loader/active_versions.h"
 #include "orchestrator/admin/network_precheck.h"
 #include "orchestrator/base/words.h"
 #include <inttypes.h>
 #include <stdlib.h>
-#include <sys/file.h>
-#include <unistd.h>
 
 #define FIRST_SPAN_MS (30 * DAY_MS)
 #define DRAFT "roster.draft" /* no *.note, so nodes pass it over */
 
-static int open_configured(struct roster_change *a, const struct client_config *c, struct err *err)
+static int open_configured(struct roster_change *a, struct err *err)
 {
-    if (c->documents == NULL)
-        return err_set(err, ERR_CONFIG, "%s: `documents` is missing", cli_config(a->command->config));
-    words_copy(a->folder.text, sizeof(a->folder.text), c->documents);
-    words_copy(a->network, sizeof(a->network), c->network);
-    TRY(path_lock(a->folder.text, LOCK_EX, &a->lock, err));
-    TRY(folder_add(&a->binder.files, c->root, err));
-    TRY(binder_read(&a->binder, a->folder.text, c->root_hash, err));
-    a->shelf = a->binder.shelf;
-    if (a->binder.left.code != 0)
-        node_command_progress(a->command, "left out: %s", a->binder.left.text);
+    const struct loader_source source = {.mode = LOADER_WITH_EXPIRED,
+                                         .config = cli_config(a->command->config),
+                                         .requires_pinned_root = true,
+                                         .locks = true};
+    TRY(loader_open(&source, &a->configured, err));
+    a->documents = &a->configured;
+    a->shelf = a->documents->shelf;
+    words_copy(a->network, sizeof(a->network), a->configured.config->network);
+    if (a->configured.skipped.code != 0)
+        node_command_progress(a->command, "left out: %s", a->configured.skipped.text);
     return keyring_open(a->command->keys, &a->ring, err);
 }
 
-static int open_network(struct roster_change *a, const char *folder, struct err *err)
+static int open_network(struct roster_change *a, const char *directory, struct err *err)
 {
-    TRY(ceremony_open(folder, &a->ceremony, err));
-    a->shelf = a->ceremony.shelf;
-    a->folder = path_in(folder, "config");
+    TRY(ceremony_open(directory, &a->ceremony, err));
+    a->documents = &a->ceremony.documents;
+    a->shelf = a->documents->shelf;
     words_copy(a->network, sizeof(a->network), a->ceremony.network);
-    return keyring_open(path_in(folder, "keys").text, &a->ring, err);
+    return keyring_open(path_in(directory, "keys").text, &a->ring, err);
 }
 
-int roster_change_open(const struct order *o, struct roster_change *ret, struct err *err)
+int roster_change_open(const struct node_command *o, struct roster_change *ret, struct err *err)
 {
-    struct client_config *c = NULL;
-    *ret = (struct roster_change){.command = o, .lock = -1};
+
+    *ret = (struct roster_change){.command = o};
     if ((o->network == NULL) == (o->keys == NULL) || (o->network != NULL && o->config != NULL))
         return err_set(err, ERR_USAGE, "give --keys with --config, or --network alone");
-    if (o->network != NULL)
-        return open_network(ret, o->network, err);
-    TRY(config_load(cli_config(o->config), &c, err));
-    int rc = open_configured(ret, c, err);
-    config_free(c);
-    return rc;
+    return o->network != NULL ? open_network(ret, o->network, err) : open_configured(ret, err);
 }
 
 void roster_change_close(struct roster_change *a)
 {
     keyring_close(&a->ring);
-    binder_done(&a->binder);
+    loader_close(&a->configured);
     ceremony_close(&a->ceremony);
-    if (a->lock >= 0)
-        (void)close(a->lock);
 }
 
 /* ERR_UNAVAILABLE: the text names who has yet to sign. */
@@ -83,9 +74,9 @@ static int publish(struct roster_change *a, struct bytes note, struct err *err)
     const struct document *d = NULL;
     TRY(shelf_offer(a->shelf, note, "the next version", now_ms(), &outcome, &d, err));
     TRY(a->command->network != NULL ? ceremony_publish(&a->ceremony, d->note, err)
-                                    : binder_put(&a->binder, d, a->folder.text, err));
+                                    : document_files_add(a->documents, d, a->documents->directory, err));
     node_command_progress(a->command, "%s %" PRIu64 " is in %s", document_type_name(d->type), d->version,
-                          a->folder.text);
+                          a->documents->directory);
     return 0;
 }
 
@@ -95,7 +86,7 @@ static int issue_status(struct roster_change *a, const char *revoked, struct err
 {
     const struct renew_changes changes = {.revoke_nodes = {revoked},
                                           .revoke_node_count = revoked != NULL,
-                                          .documents = a->folder.text,
+
                                           .is_roster_checked = a->is_roster_checked};
     const struct document *last = shelf_last_status(a->shelf);
     uint64_t span_ms = last->expires_ms - last->issued_ms;
@@ -103,7 +94,7 @@ static int issue_status(struct roster_change *a, const char *revoked, struct err
     struct buf note;
     if (a->command->network != NULL)
         return ceremony_status(&a->ceremony, &changes, span_ms, err);
-    TRY(renew_status(a->shelf, &changes, now_ms(), span_ms, &note, err));
+    TRY(renew_status(a->documents, &changes, now_ms(), span_ms, &note, err));
     int rc = sign(a, DOCUMENT_STATUS, &note, &why);
     rc = rc == 0 ? publish(a, buf_view(&note), err)
                  : err_set(err, rc, "%s: have its holder run `enfilade document status%s%s%s`, then repeat this",
@@ -140,16 +131,16 @@ static int retire_name(struct roster_change *a, const char *name, struct err *er
 static int check_newest(const struct roster_change *a, const struct document *last, struct err *err)
 {
     struct buf text;
-    if (last == NULL && (shelf_last_status(a->shelf) != NULL || a->binder.left.code != 0))
-        return err_set(err, ERR_CONFIG, "%s has no usable roster: bring the newest", a->folder.text);
+    if (last == NULL && (shelf_last_status(a->shelf) != NULL || a->configured.skipped.code != 0))
+        return err_set(err, ERR_CONFIG, "%s has no usable roster: bring the newest", a->documents->directory);
     if (last == NULL)
         return 0;
     int rc = next_version_text(a->shelf, last, now_ms(), 0, &text, err);
     if (rc == 0)
         buf_done(&text);
-    return rc == ERR_STALE
-               ? err_set(err, rc, "the status names another roster than %s has: bring that one", a->folder.text)
-               : rc;
+    return rc == ERR_STALE ? err_set(err, rc, "the status names another roster than %s has: bring that one",
+                                     a->documents->directory)
+                           : rc;
 }
 
 static void list_nodes(const struct roster *last, const struct roster_node *comes, const char *goes,
@@ -186,10 +177,10 @@ static int read_draft(const char *path, struct document next, struct buf *ret_no
 
 static int sign_roster(struct roster_change *a, const struct document *next, struct buf *ret_note, struct err *err)
 {
-    const struct path draft = path_in(a->folder.text, DRAFT);
+    const struct path draft = path_in(a->documents->directory, DRAFT);
     struct err why = {0};
-    TRY(path_exists(a->folder.text, DRAFT) ? read_draft(draft.text, *next, ret_note, err)
-                                           : document_write(next, ret_note, err));
+    TRY(path_exists(a->documents->directory, DRAFT) ? read_draft(draft.text, *next, ret_note, err)
+                                                    : document_write(next, ret_note, err));
     int rc = sign(a, DOCUMENT_ROSTER, ret_note, &why);
     if (rc != ERR_UNAVAILABLE)
         return rc != 0 ? err_set(err, rc, "%s", why.text) : 0;
@@ -207,7 +198,7 @@ static int issue_roster(struct roster_change *a, const struct document *next, co
     if (rc == 0)
         rc = publish(a, buf_view(&note), err);
     if (rc == 0)
-        (void)remove(path_in(a->folder.text, DRAFT).text);
+        (void)remove(path_in(a->documents->directory, DRAFT).text);
     a->is_roster_checked = rc == 0;
     buf_done(&note);
     return rc;
@@ -241,8 +232,7 @@ static int find_outage(const struct roster_change *a, const struct document *nex
                        struct err *err)
 {
     const struct document *status = shelf_last_status(a->shelf);
-    const struct outage_change change = {.shelf = a->shelf,
-                                         .documents = a->folder.text,
+    const struct outage_change change = {.documents = a->documents,
                                          .status_before = status,
                                          .status_after = status,
                                          .roster_before = shelf_find(a->shelf, DOCUMENT_ROSTER, BYTES_NONE),
@@ -255,7 +245,7 @@ static int find_outage(const struct roster_change *a, const struct document *nex
 
 static int check_outage(const struct roster_change *a, const struct document *next, const char *goes, struct err *err)
 {
-    const struct order *o = a->command;
+    const struct node_command *o = a->command;
     struct outage_report r = {.count = 0};
     int rc = find_outage(a, next, &r, err);
     bool is_allowed = o->allow_outage || (o->lose_secrets && r.count == r.closed_count);
@@ -292,7 +282,7 @@ int roster_change_publish(struct roster_change *a, const struct roster_node *com
     if (rc == 0)
         rc = check_outage(a, &next, goes, err);
     if (rc == 0) {
-        active_versions_save(a->shelf, a->folder.text, shelf_last_status(a->shelf));
+        active_versions_save(a->documents, shelf_last_status(a->shelf));
         rc = issue_roster(a, &next, goes, err);
     }
     free(next.roster.nodes);

@@ -3,25 +3,25 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_NODE_ROSTER_CHANGE_H
 
 #include "orchestrator/admin/document/ceremony.h"
+#include "orchestrator/admin/document/document_files.h"
 #include "orchestrator/admin/document/keyring.h"
-#include "orchestrator/admin/node/binder.h"
+#include "orchestrator/admin/loader/loader.h"
 #include "orchestrator/admin/node/node_command.h"
-#include "orchestrator/admin/node/path.h"
+#include "orchestrator/admin/path.h"
 
 struct roster_change {
-    const struct order *command;
-    struct shelf *shelf;      /* borrowed from one of the next two */
-    struct binder binder;     /* with --keys */
-    struct ceremony ceremony; /* with --network */
+    const struct node_command *command;
+    const struct loader *documents; /* one of the next two */
+    struct loader configured;       /* with --keys */
+    struct ceremony ceremony;       /* with --network */
+    struct shelf *shelf;            /* of `documents` */
     name_text network;
-    struct path folder;
     struct keyring ring;
-    int lock;
     bool is_roster_checked; /* this command has published the newest roster */
 };
 
 /* Waits until nobody else changes the folder. roster_change_close after a failure too. */
-MUST_CHECK int roster_change_open(const struct order *o, struct roster_change *ret, struct err *err);
+MUST_CHECK int roster_change_open(const struct node_command *o, struct roster_change *ret, struct err *err);
 void roster_change_close(struct roster_change *a);
 /* Publishes a roster with `comes` added or updated, and `goes` left out and revoked; either may be
  * NULL. ERR_UNAVAILABLE: a signature is missing; a draft waits for it, and the same call goes on

@@ -8,7 +8,7 @@
 
 #define GOSSIP_PORT 7700
 
-void roster_entry_init(struct listing *l, const struct roster_node *from)
+void roster_entry_init(struct roster_entry *l, const struct roster_node *from)
 {
     memset(l, 0, sizeof(*l));
     if (from != NULL) {
@@ -42,7 +42,7 @@ static int take_name(const char *given, const char *option, name_text ret, struc
     return 0;
 }
 
-int roster_entry_apply_options(struct listing *l, const struct order *o, struct err *err)
+int roster_entry_apply_options(struct roster_entry *l, const struct node_command *o, struct err *err)
 {
     struct roster_node *n = &l->node;
     char usual[80];
@@ -64,7 +64,7 @@ int roster_entry_apply_options(struct listing *l, const struct order *o, struct 
     return take_name(o->vendor, "--vendor", n->vendor, err);
 }
 
-int roster_entry_read(const char *path, const char *network, struct listing *ret, struct err *err)
+int roster_entry_read(const char *path, const char *network, struct roster_entry *ret, struct err *err)
 {
     struct buf file;
     struct document *d = NULL;
@@ -80,8 +80,8 @@ int roster_entry_read(const char *path, const char *network, struct listing *ret
     return rc;
 }
 
-int roster_entry_write(struct listing *l, const char *network, const char *path, char ret_fingerprint[2 * HASH_LEN + 1],
-                       struct err *err)
+int roster_entry_write(struct roster_entry *l, const char *network, const char *path,
+                       char ret_fingerprint[2 * HASH_LEN + 1], struct err *err)
 {
     struct document d = {.type = DOCUMENT_ROSTER,
                          .version = 1,

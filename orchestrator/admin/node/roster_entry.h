@@ -13,19 +13,19 @@
 #define ROSTER_ENTRY_IDENTITY_MAX 8192
 #define ROSTER_ENTRY_CHANGES_MAX 128
 
-struct listing { /* node points into it: never copy one */
+struct roster_entry { /* node points into it: never copy one */
     struct roster_node node;
     char addresses[ROSTER_ENTRY_ADDRESSES_MAX][64];
     uint8_t identity[ROSTER_ENTRY_IDENTITY_MAX];
 };
 
-void roster_entry_init(struct listing *l, const struct roster_node *from); /* NULL: empty */
+void roster_entry_init(struct roster_entry *l, const struct roster_node *from); /* NULL: empty */
 /* Takes the addresses and names that the order has. ERR_USAGE. */
-MUST_CHECK int roster_entry_apply_options(struct listing *l, const struct order *o, struct err *err);
+MUST_CHECK int roster_entry_apply_options(struct roster_entry *l, const struct node_command *o, struct err *err);
 /* ERR_CONFIG: no entry, or one of another network. */
-MUST_CHECK int roster_entry_read(const char *path, const char *network, struct listing *ret, struct err *err);
+MUST_CHECK int roster_entry_read(const char *path, const char *network, struct roster_entry *ret, struct err *err);
 /* path NULL: only the fingerprint, which is the SHA-256 of the file. */
-MUST_CHECK int roster_entry_write(struct listing *l, const char *network, const char *path,
+MUST_CHECK int roster_entry_write(struct roster_entry *l, const char *network, const char *path,
                                   char ret_fingerprint[2 * HASH_LEN + 1], struct err *err);
 
 const struct roster_node *roster_entry_current(const struct shelf *s, const char *name); /* NULL */

@@ -39,7 +39,7 @@ static int check_key(const struct host *h, const char *key, struct err *err)
 /* A repeated rotation hands out the same entry again. Any other pending entry is ERR_USAGE. */
 static int check_pending(const struct host *h, const char *key, struct err *err)
 {
-    const struct roster_node *listed = roster_entry_current(h->binder.shelf, h->name);
+    const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
     char fields[ROSTER_ENTRY_CHANGES_MAX];
     if (listed != NULL && roster_entry_differs(listed, &h->me.node, fields) && strstr(fields, key) != NULL)
         return 0;
@@ -61,7 +61,7 @@ int rotate_run(struct host *h, struct err *err)
     }
     TRY(host_import_documents(h, err));
     TRY(host_read_entry(h, err));
-    TRY(roster_entry_check_name(h->binder.shelf, &h->me.node, err));
+    TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
     if (host_has(h, HOST_PENDING)) {
         TRY(check_pending(h, key, err));
     } else {

@@ -8,8 +8,8 @@
 
 static int check_listed(const struct host *h, struct err *err)
 {
-    const struct roster_node *listed = roster_entry_current(h->binder.shelf, h->name);
-    const struct err *left = &h->binder.left;
+    const struct roster_node *listed = roster_entry_current(h->loaded.shelf, h->name);
+    const struct err *left = &h->loaded.skipped;
     char fields[ROSTER_ENTRY_CHANGES_MAX] = " entry";
     if (listed != NULL && !roster_entry_differs(listed, &h->me.node, fields))
         return 0;
@@ -51,10 +51,10 @@ static int start(struct host *h, struct err *err)
     const char *etc = h->etc.text;
     struct node_command_result result = {.node = h->name, .state = "ready"};
     TRY(await_roster(h, err));
-    TRY(roster_entry_check_name(h->binder.shelf, &h->me.node, err));
+    TRY(roster_entry_check_name(h->loaded.shelf, &h->me.node, err));
     TRY(check_identity(h, err));
-    if (h->binder.left.code != 0)
-        node_command_progress(h->command, "left out: %s", h->binder.left.text);
+    if (h->loaded.skipped.code != 0)
+        node_command_progress(h->command, "left out: %s", h->loaded.skipped.text);
     if (host_units_exist(h))
         TRY(host_units_start(h, host_has(h, HOST_PENDING), err));
     (void)remove(path_in(etc, HOST_PENDING).text);
@@ -67,7 +67,7 @@ static int start(struct host *h, struct err *err)
 
 int start_or_write_entry(struct host *h, struct err *err)
 {
-    const struct order *o = h->command;
+    const struct node_command *o = h->command;
     char usual[sizeof(h->name) + 8], fingerprint[2 * HASH_LEN + 1];
     if (check_listed(h, NULL) == 0)
         return start(h, err);

@@ -220,7 +220,7 @@ static void tell_tree(const struct policy_context *s, const struct factor *f, st
 {
     char path[POLICY_LOCATION_PATH_MAX];
     if (solver_can_meet(f, NULL, time_zones_span(s->policy)) == ANSWER_NO) {
-        policy_location_path(&(struct place){s->policy, "", r->stage, f}, NULL, path);
+        policy_location_path(&(struct policy_location){s->policy, "", r->stage, f}, NULL, path);
         diagnostics_warn(r, TOPIC_FACTORS, "dead", path, "nobody can meet the factor in line %u",
                          draft_line(s->policy, path));
         return;

@@ -2,7 +2,6 @@
 #include "orchestrator/admin/policy/policy_context.h"
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
-#include "common/documents/parts_files.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/network/spec.h"
 #include "orchestrator/admin/network/template.h"
@@ -10,7 +9,6 @@
 #include "orchestrator/base/words.h"
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #define DRAFT_NETWORK "draft.example"
 #define DRAFT_LIFE_MS (UINT64_C(90) * 86400000)
@@ -205,32 +203,26 @@ static void keep(void *arg, struct document *d)
 
 static int add_config(struct policy_context *s, struct err *err)
 {
-    struct cli_shelf shelf;
+    struct loader shelf;
     const char *path = cli_config(s->config);
-    TRY(cli_shelf_open(path, NULL, &shelf, err));
+    TRY(loader_open(&(struct loader_source){.config = path}, &shelf, err));
     int rc = is_wanted(s, shelf.config->network) ? 0 : of_other_network(s, path, shelf.config->network, err);
     if (rc == 0)
-        rc = envelope_index_add_shelf(&s->envelopes, shelf.shelf, err);
-    if (rc == 0) {
+        rc = envelope_index_add(&s->envelopes, &shelf, ENVELOPE_INDEX_SHELF, err);
+    if (rc == 0)
         shelf_each(shelf.shelf, keep, s);
-        rc = envelope_index_add_bulk(&s->envelopes, shelf.config->documents, err);
-    }
-    cli_shelf_close(&shelf);
+    loader_close(&shelf);
     return rc;
 }
 
 static int add_file(struct policy_context *s, const struct folder_file *file, struct err *err)
 {
     struct document *d = NULL;
-    struct bytes text;
     if (file->claim.type == DOCUMENT_CHAIN || file->claim.type == DOCUMENT_POLICY)
         return 0;
     if (!is_wanted(s, file->claim.network))
         return of_other_network(s, file->path, file->claim.network, err);
-    if (note_text(buf_view(&file->note), &text, NULL) != 0)
-        text = buf_view(&file->note);
-    TRY(document_parse(text, file->path, &d, err));
-    parts_search_near(d->parts, file->path);
+    TRY(loader_parse(file, &d, err));
     keep(s, d);
     document_unref(d);
     return 0;
@@ -238,18 +230,15 @@ static int add_file(struct policy_context *s, const struct folder_file *file, st
 
 static int add_documents(struct policy_context *s, struct err *err)
 {
-    struct folder all = {.leaves_out = envelope_index_accepts};
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < s->documents.count; i++) {
-        struct stat st;
-        const char *path = s->documents.at[i];
-        rc = stat(path, &st) == 0 && S_ISDIR(st.st_mode) ? folder_read(path, &all, err) : folder_add(&all, path, err);
-        if (rc == 0)
-            rc = envelope_index_add_path(&s->envelopes, path, err);
-    }
-    for (size_t i = 0; rc == 0 && i < all.count; i++)
-        rc = add_file(s, all.at[i], err);
-    folder_done(&all);
+    const struct loader_source source = {
+        .mode = LOADER_UNVERIFIED, .paths = s->documents.at, .path_count = s->documents.count};
+    struct loader named;
+    int rc = loader_open(&source, &named, err);
+    for (size_t i = 0; rc == 0 && i < s->documents.count; i++)
+        rc = envelope_index_add_path(&s->envelopes, s->documents.at[i], err);
+    for (size_t i = 0; rc == 0 && i < named.files.count; i++)
+        rc = add_file(s, named.files.at[i], err);
+    loader_close(&named);
     return rc;
 }
 

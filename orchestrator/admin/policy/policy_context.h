@@ -5,7 +5,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_POLICY_CONTEXT_H
 
 #include "common/documents/folder.h"
-#include "orchestrator/admin/envelope_index.h"
+#include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/diagnostics.h"
 

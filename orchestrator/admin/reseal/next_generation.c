@@ -12,7 +12,7 @@ struct making {
     const struct next_generation_options *terms;
     struct next_generation *result;
     struct client_operation wanted;
-    struct papers papers;
+    struct gather_result papers;
     struct chain_world world;
     char path[PATH_MAX], payload_path[PATH_MAX];
     struct payload_source old_payload;
@@ -97,7 +97,7 @@ static int plan(struct making *m, struct err *err)
 /* Unasked, a server may hold the very generation that would be made here, of another secret. */
 static int ask_servers(struct making *m, struct err *err)
 {
-    walk_inputs_done(&m->papers);
+    gather_result_done(&m->papers);
     TRY(open_papers(m->e, m->wanted.name, NULL, &m->papers, err));
     if (m->e->config->server_count > 0 && !m->papers.is_confirmed)
         return err_set(err, m->papers.fetch_error.code, "no server says which generation is the newest: %s",
@@ -240,7 +240,7 @@ int next_generation_make(struct enf *e, const struct next_generation_options *te
         (void)fclose(m.payload);
     payload_source_done(&m.old_payload);
     secret_free(m.key);
-    walk_inputs_done(&m.papers);
+    gather_result_done(&m.papers);
     buf_done(&m.note);
     return rc;
 }

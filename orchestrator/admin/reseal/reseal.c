@@ -1,7 +1,7 @@
 /* reseal: enfilade reseal: a batch of envelopes, one after the other. */
 #include "common/base/file.h"
 #include "orchestrator/admin/admin.h"
-#include "orchestrator/admin/envelope_index.h"
+#include "orchestrator/admin/loader/envelope_index.h"
 #include "orchestrator/admin/reseal/next_generation.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/base/words.h"

@@ -57,7 +57,7 @@ struct work { /* files of one sealing */
     char id[2 * ENVELOPE_ID_LEN + 1];
     struct seal_target target;
     struct envelope_key key;
-    struct self *self;
+    struct self_pins *self;
 };
 
 static int read_piece(void *arg, struct secret *room, size_t *ret_len, struct err *err)
@@ -107,7 +107,7 @@ struct given {
     bool json, self, is_new;
 };
 
-static int fill_order(const struct given *g, struct cli_shelf *shelf, struct seal_order *o, struct work *w,
+static int fill_order(const struct given *g, struct loader *shelf, struct seal_order *o, struct work *w,
                       struct err *err)
 {
     uint64_t span_ms;
@@ -130,7 +130,7 @@ static int fill_order(const struct given *g, struct cli_shelf *shelf, struct sea
     return o->roster != NULL ? 0 : err_set(err, ERR_DOCUMENTS, "no roster among the documents");
 }
 
-static int offer_policy(const char *path, struct cli_shelf *shelf, const struct document **ret, struct err *err)
+static int offer_policy(const char *path, struct loader *shelf, const struct document **ret, struct err *err)
 {
     struct buf note;
     enum shelf_outcome outcome;
@@ -152,7 +152,7 @@ static int take_key(const struct given *g, struct seal_order *o, struct work *w,
     return rc != 0 ? err_wrap(err, rc, "--public-key") : 0;
 }
 
-static int take_pins(const struct given *g, const struct cli_shelf *shelf, struct seal_order *o, struct work *w,
+static int take_pins(const struct given *g, const struct loader *shelf, struct seal_order *o, struct work *w,
                      struct err *err)
 {
     w->self = calloc(1, sizeof(*w->self));
@@ -199,7 +199,7 @@ static int close_files(struct work *w, struct err *err)
     return ok ? 0 : err_set(err, ERR_IO, "the payload cannot be written: %s", strerror(errno));
 }
 
-static int seal_given(const struct given *g, struct cli_shelf *shelf, struct work *w, struct buf *note, struct err *err)
+static int seal_given(const struct given *g, struct loader *shelf, struct work *w, struct buf *note, struct err *err)
 {
     struct seal_stage *stages = calloc(STAGES_ALL_MAX, sizeof(*stages));
     struct ed25519_key *owner = NULL;
@@ -238,18 +238,19 @@ static int seal_out(const struct given *g)
 {
     struct err err = {0};
     struct buf note;
-    struct cli_shelf shelf = {0};
+    struct loader shelf = {0};
     struct work w = {.in = -1};
     buf_init(&note, NOTE_MAX);
     const char *config = g->config == NULL && g->documents.count > 0 ? NULL : cli_config(g->config);
+    const struct loader_source source = {.config = config, .paths = g->documents.at, .path_count = g->documents.count};
     int rc = secret_setup(&err);
     if (rc == 0)
-        rc = cli_shelf_open(config, &g->documents, &shelf, &err);
+        rc = loader_open(&source, &shelf, &err);
     if (rc == 0)
         rc = seal_given(g, &shelf, &w, &note, &err);
     if (rc == 0 && g->out != NULL)
         rc = file_write(g->out, buf_view(&note), 0644, &err);
-    cli_shelf_close(&shelf);
+    loader_close(&shelf);
     int exit_code = rc != 0 ? cli_fail(&err, g->json) : g->out == NULL ? cli_print(&note) : EXIT_DONE;
     buf_done(&note);
     if (exit_code != EXIT_DONE)

@@ -2,7 +2,7 @@
 #include "orchestrator/admin/seal/seal_target.h"
 #include "common/base/rng.h"
 #include "orchestrator/admin/admin.h"
-#include "orchestrator/admin/envelope_index.h"
+#include "orchestrator/admin/loader/envelope_index.h"
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -59,38 +59,37 @@ static int on_envelope(void *arg, const struct indexed_envelope *found, struct e
 
 /* The folder is read unverified as well, because an owner's folder may lack the policies of its envelopes. What is
  * found can only lead to a refusal. */
-static int search_envelopes(struct search *s, const struct cli_shelf *shelf, struct err *err)
+static int search_envelopes(struct search *s, const struct loader *documents, struct err *err)
 {
     struct envelope_index envelopes = {.is_quiet = true};
-    int rc = envelope_index_add_shelf(&envelopes, shelf->shelf, err);
-    if (rc == 0 && s->config != NULL && s->config->documents != NULL)
-        rc = envelope_index_add_path(&envelopes, s->config->documents, err);
+    int rc = envelope_index_add(&envelopes, documents,
+                                ENVELOPE_INDEX_SHELF | ENVELOPE_INDEX_DIRECTORY | ENVELOPE_INDEX_STRICT, err);
     if (rc == 0)
         rc = envelope_index_each(&envelopes, NULL, is_wanted, on_envelope, s, err);
     envelope_index_done(&envelopes);
     return rc;
 }
 
-static int refuse_unnamed(const struct seal_request *r, const struct cli_shelf *shelf, struct err *err)
+static int refuse_unnamed(const struct seal_request *r, const struct loader *documents, struct err *err)
 {
-    const struct client_config *c = shelf->config;
+    const struct client_config *c = documents->config;
     struct search s = {.request = r, .config = c};
     for (size_t i = 0; c != NULL && i < c->operation_count; i++)
         if (strcmp(c->operations[i].name, r->operation) == 0)
             add_candidate(&s, c->operations[i].envelope, config_secret_name(&c->operations[i]));
-    TRY(search_envelopes(&s, shelf, err));
+    TRY(search_envelopes(&s, documents, err));
     return err_set(err, ERR_USAGE,
                    "--generation %s replaces a secret, but nothing says which: give --replaces with its envelope, or "
                    "--id with the `envelope` of the workloads' client.yaml%s%s",
                    r->generation, s.candidates, s.count > CANDIDATES_SHOWN_MAX ? " and more" : "");
 }
 
-static int from_config(const struct seal_request *r, const struct cli_shelf *shelf,
+static int from_config(const struct seal_request *r, const struct loader *documents,
                        const struct client_operation *entry, struct seal_target *t, struct err *err)
 {
-    struct search s = {.request = r, .config = shelf->config, .id = entry->envelope};
+    struct search s = {.request = r, .config = documents->config, .id = entry->envelope};
     memcpy(t->id, entry->envelope, sizeof(t->id));
-    TRY(search_envelopes(&s, shelf, err));
+    TRY(search_envelopes(&s, documents, err));
     if (s.generation < t->generation)
         return 0;
     return err_set(err, ERR_USAGE,
@@ -116,19 +115,19 @@ static int follow(const struct seal_request *r, const struct document *old, stru
     return 0;
 }
 
-static int from_envelope(const struct seal_request *r, const struct cli_shelf *shelf, struct seal_target *t,
+static int from_envelope(const struct seal_request *r, const struct loader *documents, struct seal_target *t,
                          struct err *err)
 {
     struct buf file;
     struct document *old = NULL;
-    struct search s = {.request = r, .config = shelf->config, .id = t->id};
+    struct search s = {.request = r, .config = documents->config, .id = t->id};
     int rc = cli_read_typed(r->replaces, &file, &old, err);
     if (rc == 0)
         rc = follow(r, old, t, err);
     document_unref(old);
     buf_done(&file);
     if (rc == 0)
-        rc = search_envelopes(&s, shelf, err);
+        rc = search_envelopes(&s, documents, err);
     if (rc == 0 && s.generation >= t->generation)
         rc = err_set(err, ERR_USAGE, "generation %" PRIu64 " exists already; add --generation %" PRIu64, s.generation,
                      s.generation + 1);
@@ -155,10 +154,10 @@ static int check_out(const struct seal_request *r, const struct seal_target *t, 
 }
 
 /* Scripts read the id from the line that this ends, so it has no second id. */
-static void describe(const struct seal_request *r, const struct cli_shelf *shelf, struct seal_target *t)
+static void describe(const struct seal_request *r, const struct loader *documents, struct seal_target *t)
 {
-    const struct document *held = shelf_find_envelope(shelf->shelf, r->owner, t->id);
-    const char *name = name_of(shelf->config, t->id);
+    const struct document *held = shelf_find_envelope(documents->shelf, r->owner, t->id);
+    const char *name = name_of(documents->config, t->id);
     char secret[NAME_MAX_LEN + 64] = "the secret with this id";
     if (name != NULL)
         (void)snprintf(secret, sizeof(secret), "the secret '%s' of the configuration", name);
@@ -177,10 +176,11 @@ static void describe(const struct seal_request *r, const struct cli_shelf *shelf
                        "client.yaml has this id");
 }
 
-int seal_target_find(const struct seal_request *r, const struct cli_shelf *shelf, struct seal_target *ret,
+int seal_target_find(const struct seal_request *r, const struct loader *documents, struct seal_target *ret,
                      struct err *err)
 {
-    const struct client_operation *entry = shelf->config != NULL ? config_operation(shelf->config, r->operation) : NULL;
+    const struct client_operation *entry =
+        documents->config != NULL ? config_operation(documents->config, r->operation) : NULL;
     struct seal_target t = {.generation = 1};
     struct rng rng = rng_system();
     if ((r->id != NULL) + (r->replaces != NULL) + r->is_new > 1)
@@ -192,15 +192,15 @@ int seal_target_find(const struct seal_request *r, const struct cli_shelf *shelf
     if (r->id != NULL)
         TRY(cli_value(text_hex(r->id, "--id", t.id, sizeof(t.id), err), err));
     else if (r->replaces != NULL)
-        TRY(from_envelope(r, shelf, &t, err));
+        TRY(from_envelope(r, documents, &t, err));
     else if (entry != NULL && !r->is_new)
-        TRY(from_config(r, shelf, entry, &t, err));
+        TRY(from_config(r, documents, entry, &t, err));
     else if (t.generation > 1)
-        return refuse_unnamed(r, shelf, err);
+        return refuse_unnamed(r, documents, err);
     else
         TRY(rng.fill(rng.arg, t.id, sizeof(t.id)));
     TRY(check_out(r, &t, err));
-    describe(r, shelf, &t);
+    describe(r, documents, &t);
     *ret = t;
     return 0;
 }

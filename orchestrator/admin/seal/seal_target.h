@@ -6,6 +6,7 @@
 #define ENFILADE_ORCHESTRATOR_ADMIN_SEAL_SEAL_TARGET_H
 
 #include "orchestrator/admin/admin.h"
+#include "orchestrator/admin/loader/loader.h"
 
 struct seal_request { /* the options as given; NULL when absent */
     const char *operation, *id, *generation, *replaces, *out;
@@ -20,7 +21,7 @@ struct seal_target {
 };
 
 /* ERR_USAGE when the request does not identify the secret, or would collide with one that exists; errors of files. */
-MUST_CHECK int seal_target_find(const struct seal_request *r, const struct cli_shelf *shelf, struct seal_target *ret,
+MUST_CHECK int seal_target_find(const struct seal_request *r, const struct loader *documents, struct seal_target *ret,
                                 struct err *err);
 
 #endif

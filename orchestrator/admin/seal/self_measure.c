@@ -86,7 +86,7 @@ static int measure_stage(const struct measuring *m, const struct policy_stage *s
 
 /* Stages that the policy lacks are left to seal(), which has words for them. */
 static int measure_template(const struct measuring *m, const struct seal_order *o, const struct policy_template *t,
-                            struct self *self, struct err *err)
+                            struct self_pins *self, struct err *err)
 {
     size_t given = 0, pinned = 0;
     for (size_t i = 0; i < o->stage_count && given < t->stage_count; i++) {
@@ -115,7 +115,7 @@ static int read_pcrs(const struct cli_list *pcrs, uint32_t *ret, struct err *err
     return 0;
 }
 
-static bool has_tpm(const struct self *self)
+static bool has_tpm(const struct self_pins *self)
 {
     struct registers all = {.bank = {0}};
     for (const struct pin *pin = self->pins; pin < self->pins + STAGES_ALL_MAX; pin++)
@@ -125,7 +125,7 @@ static bool has_tpm(const struct self *self)
 }
 
 int self_measure(const struct client_config *c, const struct seal_order *o, const struct cli_list *pcrs,
-                 struct self *ret, struct err *err)
+                 struct self_pins *ret, struct err *err)
 {
     const struct policy *p = &o->policy->policy;
     struct measuring m = {.pcrs = 0};

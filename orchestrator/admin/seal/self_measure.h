@@ -5,7 +5,7 @@
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/seal/seal.h"
 
-struct self {
+struct self_pins {
     struct pin pins[STAGES_ALL_MAX];
     struct pin_value values[STAGES_ALL_MAX][PIN_VALUES_MAX];
 };
@@ -14,6 +14,6 @@ struct self {
  * the PCRs that the stage reads, and those of the SHA-256 bank in `pcrs`. *ret is zeroed. ERR_POLICY: a template has no
  * such stage; ERR_USAGE, ERR_CONFIG, ERR_EVIDENCE, the attesters'. */
 MUST_CHECK int self_measure(const struct client_config *c, const struct seal_order *o, const struct cli_list *pcrs,
-                            struct self *ret, struct err *err);
+                            struct self_pins *ret, struct err *err);
 
 #endif

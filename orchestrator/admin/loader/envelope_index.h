@@ -2,10 +2,10 @@
  *
  * Adding reads only the head of each file and keeps some 150 bytes of it; an envelope is read whole when its turn
  * comes. What takes more than a second tells its progress on stderr. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_ENVELOPE_INDEX_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_ENVELOPE_INDEX_H
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_LOADER_ENVELOPE_INDEX_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_LOADER_ENVELOPE_INDEX_H
 
-#include "common/documents/shelf.h"
+#include "orchestrator/admin/loader/loader.h"
 
 #define ENVELOPE_INDEX_MAX 4000000u /* envelopes */
 
@@ -39,15 +39,16 @@ struct envelope_index { /* zeroed, then these three; envelope_index_done after a
     uint64_t progress_ms;
 };
 
-bool envelope_index_accepts(struct bytes text); /* by its first line */
+/* What envelope_index_add adds besides the subdirectory `envelopes`, which it always reads. */
+enum envelope_index_scope {
+    ENVELOPE_INDEX_SHELF = 1 << 0,     /* the envelopes that the loader has verified */
+    ENVELOPE_INDEX_DIRECTORY = 1 << 1, /* the files in the loader's directory, including those that it skipped */
+    ENVELOPE_INDEX_STRICT = 1 << 2,    /* with ENVELOPE_INDEX_DIRECTORY: a damaged file there is an error */
+};
 
-/* All four: ERR_FULL, ERR_NOMEM, and folder_each's errors. Other documents are passed over. */
-MUST_CHECK int envelope_index_add_shelf(struct envelope_index *p, const struct shelf *s, struct err *err);
-/* The folder `envelopes` in a folder of documents (or NULL), if there is one. As on a node, a file there that is of no
- * use keeps no other out: envelope_index_each tells how many there were. */
-MUST_CHECK int envelope_index_add_bulk(struct envelope_index *p, const char *documents, struct err *err);
-/* A folder of documents (or NULL) with its `envelopes`; a file that is of no use is left out in the same way. */
-MUST_CHECK int envelope_index_add_documents(struct envelope_index *p, const char *documents, struct err *err);
+/* Adds the envelopes of a loaded set. As on a node, a damaged file in `envelopes` is skipped, and envelope_index_each
+ * reports how many were. Errors: ERR_FULL, ERR_NOMEM, and those of folder_each. */
+MUST_CHECK int envelope_index_add(struct envelope_index *p, const struct loader *l, unsigned scope, struct err *err);
 /* What the user named: a file, or a folder with its `envelopes`. A file that is no document is an error. */
 MUST_CHECK int envelope_index_add_path(struct envelope_index *p, const char *path, struct err *err);
 
@@ -59,7 +60,7 @@ MUST_CHECK int envelope_index_each(struct envelope_index *p, const struct shelf 
 void envelope_index_done(struct envelope_index *p);
 
 /* All in one: the envelopes of a shelf and of the folder `envelopes` in documents (or NULL), judged by that shelf. */
-MUST_CHECK int envelope_index_each_of(const struct shelf *s, const char *documents, envelope_index_filter wants,
-                                      envelope_index_visit visit, void *arg, struct err *err);
+MUST_CHECK int envelope_index_each_of(const struct loader *l, envelope_index_filter wants, envelope_index_visit visit,
+                                      void *arg, struct err *err);
 
 #endif

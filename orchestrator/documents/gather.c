@@ -1,5 +1,5 @@
-/* walk_inputs: documents gathered from whoever has them. */
-#include "orchestrator/documents/walk_inputs.h"
+/* gather: documents gathered from whoever has them. */
+#include "orchestrator/documents/gather.h"
 #include "common/base/clock.h"
 #include "common/base/rng.h"
 #include "orchestrator/base/loop.h"
@@ -55,7 +55,7 @@ static bool has_policy(const struct shelf *shelf, const struct document *envelop
 }
 
 /* The policies that an envelope and the operation's chain lean on, as far as their texts say. */
-static void want_policies(const struct walk_inputs_request *s, const char *operation, const struct envelope *e,
+static void want_policies(const struct gather_request *s, const char *operation, const struct envelope *e,
                           struct wants *w)
 {
     const struct status_entry *named = named_policy(depot_shelf(s->depot), e->policy_name);
@@ -71,7 +71,7 @@ static void want_policies(const struct walk_inputs_request *s, const char *opera
 }
 
 /* Not verified, unless it is the one that we hold. NULL: there is none. */
-static struct document *fetched_envelope(const struct walk_inputs_request *s, const struct client_operation *op)
+static struct document *fetched_envelope(const struct gather_request *s, const struct client_operation *op)
 {
     struct document *d = shelf_find_envelope(depot_shelf(s->depot), op->owner.public, op->envelope);
     struct bytes text;
@@ -86,7 +86,7 @@ static struct document *fetched_envelope(const struct walk_inputs_request *s, co
 }
 
 /* One question, with the policies of the envelope that we hold; a second only if the answer names others. */
-static int fetch_all(const struct walk_inputs_request *s, const struct client_operation *op, const char *envelope_hex,
+static int fetch_all(const struct gather_request *s, const struct client_operation *op, const char *envelope_hex,
                      const struct client_server *at, struct err *err)
 {
     const struct document *held = shelf_find_envelope(depot_shelf(s->depot), op->owner.public, op->envelope);
@@ -116,7 +116,7 @@ static int fetch_all(const struct walk_inputs_request *s, const struct client_op
 }
 
 /* Do we hold what a walk starts from? Whether all of it is the newest, the nodes will tell. */
-static bool has_enough(const struct walk_inputs_request *s, const struct client_operation *op)
+static bool has_enough(const struct gather_request *s, const struct client_operation *op)
 {
     const struct shelf *shelf = depot_shelf(s->depot);
     const struct document *envelope = shelf_find_envelope(shelf, op->owner.public, op->envelope);
@@ -147,7 +147,7 @@ static void count_answer(struct answers *a, const char *who, int rc, const struc
         err_set(&a->fetch_error, rc, "%.*s", UNHEARD_MAX, why->text);
 }
 
-static void ask(const struct walk_inputs_request *s, const struct client_operation *op, const char *envelope_hex,
+static void ask(const struct gather_request *s, const struct client_operation *op, const char *envelope_hex,
                 const struct client_server *at, struct answers *a)
 {
     struct err why = {0};
@@ -157,7 +157,7 @@ static void ask(const struct walk_inputs_request *s, const struct client_operati
 
 /* A configuration server that answers may lag behind, or lack something: then the next one is asked, at last some
  * nodes. What they send certifies itself. */
-static struct answers ask_round(const struct walk_inputs_request *s, const struct client_operation *op,
+static struct answers ask_round(const struct gather_request *s, const struct client_operation *op,
                                 const char *envelope_hex)
 {
     const struct client_config *c = s->config;
@@ -183,7 +183,7 @@ static struct answers ask_round(const struct walk_inputs_request *s, const struc
 }
 
 /* False: there is no time for another round. */
-static bool wait_for_room(const struct walk_inputs_request *s, uint64_t began_ms)
+static bool wait_for_room(const struct gather_request *s, uint64_t began_ms)
 {
     const struct rng rng = rng_system();
     uint64_t now = loop_now_ms(s->loop), chance = 0;
@@ -195,15 +195,14 @@ static bool wait_for_room(const struct walk_inputs_request *s, uint64_t began_ms
     return true;
 }
 
-static bool has_expired_roster(const struct walk_inputs_request *s)
+static bool has_expired_roster(const struct gather_request *s)
 {
     const struct document *roster = shelf_find(depot_shelf(s->depot), DOCUMENT_ROSTER, BYTES_NONE);
     return roster != NULL && roster->expires_ms <= now_ms();
 }
 
 /* At boot the network may come later than we, and the whole rack may ask at once. */
-static struct answers fetch(const struct walk_inputs_request *s, const struct client_operation *op,
-                            const char *envelope_hex)
+static struct answers fetch(const struct gather_request *s, const struct client_operation *op, const char *envelope_hex)
 {
     for (uint64_t began_ms = loop_now_ms(s->loop);;) {
         bool had_expired = has_expired_roster(s);
@@ -224,7 +223,7 @@ static struct answers fetch(const struct walk_inputs_request *s, const struct cl
 }
 
 /* An envelope is only ever the expected one: this id, this owner, this operation. */
-static int find_envelope(const struct walk_inputs_request *s, const struct client_operation *op, const char *hex,
+static int find_envelope(const struct gather_request *s, const struct client_operation *op, const char *hex,
                          struct document **ret, struct err *err)
 {
     const struct shelf *shelf = depot_shelf(s->depot);
@@ -250,7 +249,7 @@ static int find_envelope(const struct walk_inputs_request *s, const struct clien
 }
 
 /* Approvers sign the device's name, which only the inventory has. */
-static bool asks_people(const struct walk_inputs_request *s, const struct client_operation *op)
+static bool asks_people(const struct gather_request *s, const struct client_operation *op)
 {
     const struct shelf *shelf = depot_shelf(s->depot);
     const struct document *envelope = shelf_find_envelope(shelf, op->owner.public, op->envelope);
@@ -267,7 +266,7 @@ static bool is_lack(int rc)
 }
 
 /* What is missing here is said by the shelf; why it is missing, by who was asked for it, or by the clock. */
-static int explain(const struct walk_inputs_request *s, const struct answers *a, int rc, struct err *err)
+static int explain(const struct gather_request *s, const struct answers *a, int rc, struct err *err)
 {
     const struct err *refused = depot_refusal(s->depot);
     if (is_lack(rc))
@@ -284,8 +283,8 @@ static int explain(const struct walk_inputs_request *s, const struct answers *a,
     return err_wrap(err, rc, "%s; with the documents at hand", why->text);
 }
 
-int walk_inputs_gather(const struct walk_inputs_request *s, const char *operation, const char *chain_path,
-                       struct papers *ret, struct err *err)
+int gather_documents(const struct gather_request *s, const char *operation, const char *chain_path,
+                     struct gather_result *ret, struct err *err)
 {
     const struct client_operation *op = s->wanted != NULL ? s->wanted : config_operation(s->config, operation);
     if (op == NULL)
@@ -311,10 +310,10 @@ int walk_inputs_gather(const struct walk_inputs_request *s, const char *operatio
     return 0;
 }
 
-void walk_inputs_done(struct papers *p)
+void gather_result_done(struct gather_result *p)
 {
     document_unref(p->chain);
     document_unref(p->policy);
     document_unref(p->envelope);
-    *p = (struct papers){0};
+    *p = (struct gather_result){0};
 }

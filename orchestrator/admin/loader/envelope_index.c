@@ -1,15 +1,16 @@
 /* envelope_index: a sorted list of the heads of envelopes, with where each one lies. */
-#include "orchestrator/admin/envelope_index.h"
+#include "orchestrator/admin/loader/envelope_index.h"
 #include "common/base/clock.h"
+#include "common/base/file.h"
 #include "common/base/yaml_scan.h"
 #include "common/documents/folder.h"
 #include "common/documents/revoked.h"
 #include "common/documents/user_text.h"
+#include "orchestrator/admin/path.h"
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #define FIRST_PROGRESS_MS 1000u
 #define PROGRESS_MS 5000u
@@ -23,8 +24,7 @@ struct envelope_index_entry {
 
 static bool is_progress_due(struct envelope_index *p)
 {
-    struct clock clock = clock_system();
-    uint64_t now_ms = clock.monotonic_ms(clock.arg);
+    uint64_t now_ms = clock_system_monotonic_ms();
     if (p->progress_ms == 0)
         p->progress_ms = now_ms + FIRST_PROGRESS_MS;
     if (p->is_quiet || now_ms < p->progress_ms)
@@ -43,12 +43,6 @@ static int leave_out(struct envelope_index *p, bool is_named, const struct err *
 }
 
 /* ---- adding */
-
-bool envelope_index_accepts(struct bytes text)
-{
-    static const char first[] = "enfilade: envelope/v1\n";
-    return text.len >= strlen(first) && memcmp(text.p, first, strlen(first)) == 0;
-}
 
 static struct envelope_header card_of(const struct document *d)
 {
@@ -96,13 +90,6 @@ static void add_held(void *arg, struct document *d)
         (void)document_ref(d);
 }
 
-int envelope_index_add_shelf(struct envelope_index *p, const struct shelf *s, struct err *err)
-{
-    struct adding a = {.pile = p, .err = err};
-    shelf_each(s, add_held, &a);
-    return a.rc;
-}
-
 /* These keys stand before the shares, where the reading stops: it costs a tenth of a parse. */
 static int read_head(struct bytes note, struct envelope_header *ret, name_text ret_policy, struct err *err)
 {
@@ -141,7 +128,7 @@ static int add_file(void *arg, const char *path, struct bytes note, const struct
         (void)fprintf(stderr, "enfilade: %s: %zu files are read\n", a->folder, a->file_count);
     if (unread != NULL || user_text_check(note, path, &why) != 0)
         return leave_out(p, a->is_named, unread != NULL ? unread : &why, a->err);
-    if (!envelope_index_accepts(note))
+    if (!loader_has_type(note, DOCUMENT_ENVELOPE))
         return 0;
     if (read_head(note, &item.card, policy, &why) != 0) {
         (void)err_wrap(&why, why.code, "%s", path);
@@ -159,34 +146,30 @@ static int add_folder(struct envelope_index *p, const char *path, bool is_named,
     return a.folder != NULL ? folder_each(path, add_file, &a, err) : err_set(err, ERR_NOMEM, "out of memory");
 }
 
-static bool is_folder(const char *path)
-{
-    struct stat st;
-    return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
-}
-
-int envelope_index_add_bulk(struct envelope_index *p, const char *documents, struct err *err)
+static int add_subdirectory(struct envelope_index *p, const char *directory, struct err *err)
 {
     char path[PATH_MAX];
-    if (documents == NULL)
-        return 0;
-    if (snprintf(path, sizeof(path), "%s/envelopes", documents) >= PATH_MAX)
-        return err_set(err, ERR_TOO_LONG, "%.200s…: the path is too long", documents);
-    return is_folder(path) ? add_folder(p, path, false, err) : 0;
+    TRY(file_join(directory, "envelopes", path, sizeof(path), err));
+    return path_is_directory(path) ? add_folder(p, path, false, err) : 0;
 }
 
-int envelope_index_add_documents(struct envelope_index *p, const char *documents, struct err *err)
+int envelope_index_add(struct envelope_index *p, const struct loader *l, unsigned scope, struct err *err)
 {
-    if (documents != NULL && is_folder(documents))
-        TRY(add_folder(p, documents, false, err));
-    return envelope_index_add_bulk(p, documents, err);
+    struct adding a = {.pile = p, .err = err};
+    if ((scope & ENVELOPE_INDEX_SHELF) != 0)
+        shelf_each(l->shelf, add_held, &a);
+    if (a.rc != 0 || l->directory[0] == '\0')
+        return a.rc;
+    if ((scope & ENVELOPE_INDEX_DIRECTORY) != 0 && path_is_directory(l->directory))
+        TRY(add_folder(p, l->directory, (scope & ENVELOPE_INDEX_STRICT) != 0, err));
+    return add_subdirectory(p, l->directory, err);
 }
 
 int envelope_index_add_path(struct envelope_index *p, const char *path, struct err *err)
 {
-    if (is_folder(path)) {
+    if (path_is_directory(path)) {
         TRY(add_folder(p, path, true, err));
-        return envelope_index_add_bulk(p, path, err);
+        return add_subdirectory(p, path, err);
     }
     struct adding a = {.pile = p, .folder = "", .is_named = true, .err = err};
     struct buf note;
@@ -341,15 +324,13 @@ void envelope_index_done(struct envelope_index *p)
     *p = (struct envelope_index){.count = 0};
 }
 
-int envelope_index_each_of(const struct shelf *s, const char *documents, envelope_index_filter wants,
-                           envelope_index_visit visit, void *arg, struct err *err)
+int envelope_index_each_of(const struct loader *l, envelope_index_filter wants, envelope_index_visit visit, void *arg,
+                           struct err *err)
 {
     struct envelope_index p = {.count = 0};
-    int rc = envelope_index_add_shelf(&p, s, err);
+    int rc = envelope_index_add(&p, l, ENVELOPE_INDEX_SHELF, err);
     if (rc == 0)
-        rc = envelope_index_add_bulk(&p, documents, err);
-    if (rc == 0)
-        rc = envelope_index_each(&p, s, wants, visit, arg, err);
+        rc = envelope_index_each(&p, l->shelf, wants, visit, arg, err);
     envelope_index_done(&p);
     return rc;
 }

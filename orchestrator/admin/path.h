@@ -1,6 +1,6 @@
 /* path: file names as values. */
-#ifndef ENFILADE_ORCHESTRATOR_ADMIN_NODE_PATH_H
-#define ENFILADE_ORCHESTRATOR_ADMIN_NODE_PATH_H
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_PATH_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_PATH_H
 
 #include "common/base/err.h"
 #include <limits.h>
@@ -11,6 +11,9 @@ struct path {
 
 struct path path_in(const char *folder, const char *name); /* an absolute name stays as it is */
 bool path_exists(const char *folder, const char *name);
+bool path_is_file(const char *path); /* a regular file, not a pipe or a terminal */
+bool path_is_directory(const char *path);
+bool path_is_empty_directory(const char *path);
 /* For a configuration file in `folder`: relative if it lies below. Borrowed from p. */
 const char *path_from(const char *folder, const struct path *p);
 /* flock() on a folder, until *ret_fd is closed. ERR_BUSY (with LOCK_NB), file_fault's. */

@@ -1,5 +1,5 @@
 /* active_versions: copies of documents in files that are named by their hash. */
-#include "orchestrator/admin/document/active_versions.h"
+#include "orchestrator/admin/loader/active_versions.h"
 #include "common/base/file.h"
 #include "common/documents/folder.h"
 #include <dirent.h>
@@ -27,55 +27,54 @@ static bool copy_path(const char *documents, const uint8_t hash[HASH_LEN], char 
 /* ---- finding */
 
 struct search {
-    const struct shelf *shelf;
+    const struct loader *loader;
     const struct status_entry *entry;
-    struct bytes note;
     struct document *found;
 };
-
-static void open_under(void *arg, struct document *root)
-{
-    struct search *q = arg;
-    if (q->found == NULL && root->type == DOCUMENT_ROOT &&
-        document_open(q->note, (struct document_trust){.root = root}, COPIES, &q->found, NULL) != 0)
-        q->found = NULL;
-}
 
 /* Returns 1 when it is found, which ends folder_each. */
 static int try_note(void *arg, const char *path, struct bytes note, const struct err *unread)
 {
     struct search *q = arg;
+    struct document *d = NULL;
     struct bytes text;
     uint8_t hash[HASH_LEN];
     (void)path;
     if (unread != NULL || note_text(note, &text, NULL) != 0)
         return 0;
     sha256(text, hash);
-    q->note = note;
-    if (memcmp(hash, q->entry->hash, HASH_LEN) == 0)
-        shelf_each(q->shelf, open_under, q);
-    if (q->found != NULL && !status_entry_names(q->entry, q->found)) {
-        document_unref(q->found);
-        q->found = NULL;
-    }
+    if (memcmp(hash, q->entry->hash, HASH_LEN) != 0 || loader_verify(q->loader, note, COPIES, &d, NULL) != 0)
+        return 0;
+    if (status_entry_names(q->entry, d))
+        q->found = d;
+    else
+        document_unref(d);
     return q->found != NULL;
 }
 
-struct document *named_find(const struct shelf *s, const char *documents, const struct status_entry *e)
+static void search_directory(struct search *q, const char *directory)
 {
-    struct document *held = e != NULL ? shelf_find_hash(s, e->type, e->hash) : NULL;
-    struct search q = {.shelf = s, .entry = e};
     char path[PATH_MAX];
     struct buf note;
+    if (q->found != NULL || directory == NULL || directory[0] == '\0' || !copy_path(directory, q->entry->hash, path))
+        return;
+    if (file_read(path, NOTE_MAX, &note, NULL) == 0)
+        (void)try_note(q, path, buf_view(&note), NULL);
+    buf_done(&note);
+    if (q->found == NULL)
+        (void)!folder_each(directory, try_note, q, NULL);
+}
+
+struct document *active_versions_find(const struct loader *l, const struct status_entry *e)
+{
+    struct search q = {.loader = l, .entry = e};
+    if (e == NULL)
+        return NULL;
+    struct document *held = shelf_find_hash(l->shelf, e->type, e->hash);
     if (held != NULL)
         return document_ref(held);
-    if (e == NULL || documents == NULL || !copy_path(documents, e->hash, path))
-        return NULL;
-    if (file_read(path, NOTE_MAX, &note, NULL) == 0)
-        (void)try_note(&q, path, buf_view(&note), NULL);
-    buf_done(&note);
-    if (q.found == NULL)
-        (void)!folder_each(documents, try_note, &q, NULL);
+    search_directory(&q, l->extra_directory);
+    search_directory(&q, l->directory);
     return q.found;
 }
 
@@ -111,10 +110,13 @@ static void remove_others(const char *folder, const struct document *status, con
     (void)closedir(dir);
 }
 
-void active_versions_save(const struct shelf *s, const char *documents, const struct document *status)
+void active_versions_save(const struct loader *l, const struct document *status)
 {
+    const struct shelf *s = l->shelf;
+    const char *documents = l->directory;
     char folder[PATH_MAX], path[PATH_MAX];
-    if (documents == NULL || status == NULL || snprintf(folder, sizeof(folder), "%s/" COPIES, documents) >= PATH_MAX ||
+    if (documents[0] == '\0' || status == NULL ||
+        snprintf(folder, sizeof(folder), "%s/" COPIES, documents) >= PATH_MAX ||
         file_make_folder(folder, 0755, NULL) != 0)
         return;
     for (size_t i = 0; i < status->status.document_count; i++) {
@@ -147,29 +149,31 @@ static bool has_other_file(const char *folder, const char *path, const struct do
 }
 
 /* A new root may have given the policy role to other keys. */
-static bool still_holds(const struct shelf *s, const struct document *d)
+static bool verifies_under_newest_root(const struct shelf *s, const struct document *d)
 {
-    struct search q = {.note = d->note};
-    open_under(&q, shelf_find(s, DOCUMENT_ROOT, BYTES_NONE));
-    bool holds = q.found != NULL;
-    document_unref(q.found);
-    return holds;
+    const struct document_trust trust = {.root = shelf_find(s, DOCUMENT_ROOT, BYTES_NONE)};
+    struct document *verified = NULL;
+    int rc = document_open(d->note, trust, COPIES, &verified, NULL);
+    document_unref(verified);
+    return rc == 0;
 }
 
-void active_versions_serve(const struct shelf *s, const char *documents, const struct document *status,
-                           const char *folder)
+void active_versions_serve(const struct loader *l, const char *directory)
 {
+    const struct shelf *s = l->shelf;
+    const struct document *status = shelf_last_status(s);
     char path[PATH_MAX];
-    for (size_t i = 0; folder != NULL && status != NULL && i < status->status.document_count; i++) {
+    for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
         const struct status_entry *e = &status->status.documents[i];
         const struct document *newest = e->type == DOCUMENT_POLICY ? shelf_find(s, e->type, bytes_str(e->name)) : NULL;
-        if (newest == NULL || snprintf(path, sizeof(path), "%s/policy-%s.in-force.note", folder, e->name) >= PATH_MAX)
+        if (newest == NULL ||
+            snprintf(path, sizeof(path), "%s/policy-%s.in-force.note", directory, e->name) >= PATH_MAX)
             continue;
-        struct document *d = newest->version > e->version ? named_find(s, documents, e) : NULL;
-        bool is_needed = d != NULL && still_holds(s, d);
+        struct document *d = newest->version > e->version ? active_versions_find(l, e) : NULL;
+        bool is_needed = d != NULL && verifies_under_newest_root(s, d);
         if (is_needed)
             write_unless_there(path, d->note);
-        else if (has_other_file(folder, path, newest))
+        else if (has_other_file(directory, path, newest))
             (void)remove(path);
         document_unref(d);
     }

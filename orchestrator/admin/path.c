@@ -1,12 +1,14 @@
 /* path: file names as values. */
-#include "orchestrator/admin/node/path.h"
+#include "orchestrator/admin/path.h"
 #include "common/base/file.h"
 #include "common/base/yaml.h"
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define COPY_MAX 65536u
@@ -24,6 +26,30 @@ struct path path_in(const char *folder, const char *name)
 bool path_exists(const char *folder, const char *name)
 {
     return access(path_in(folder, name).text, F_OK) == 0;
+}
+
+bool path_is_file(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 && S_ISREG(st.st_mode);
+}
+
+bool path_is_directory(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
+bool path_is_empty_directory(const char *path)
+{
+    DIR *dir = opendir(path);
+    size_t count = 0;
+    if (dir == NULL)
+        return false;
+    while (readdir(dir) != NULL)
+        count++;
+    (void)closedir(dir);
+    return count <= 2; /* "." and ".." */
 }
 
 const char *path_from(const char *folder, const struct path *p)

@@ -1,0 +1,443 @@
+/* loader: reads directories and files of documents onto a shelf. */
+#include "orchestrator/admin/loader/loader.h"
+#include "common/base/file.h"
+#include "common/documents/parts_files.h"
+#include "common/documents/shelf_parts.h"
+#include "orchestrator/admin/path.h"
+#include "orchestrator/admin/precheck.h"
+#include "orchestrator/base/words.h"
+#include "orchestrator/documents/depot.h"
+#include "orchestrator/documents/rosters.h"
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+void loader_print_skipped(const struct err *reason)
+{
+    (void)fprintf(stderr, "enfilade: left out: %s\n", reason->text);
+}
+
+bool loader_has_type(struct bytes text, enum document_type type)
+{
+    char first[64];
+    size_t len = (size_t)snprintf(first, sizeof(first), "enfilade: %s/v1\n", document_type_name(type));
+    return text.len >= len && memcmp(text.p, first, len) == 0;
+}
+
+/* A filter for folder.knows: true omits the file. */
+static bool has_other_type(void *type, const char *path, struct bytes text)
+{
+    (void)path;
+    return !loader_has_type(text, *(const enum document_type *)type);
+}
+
+static int read_type(const char *directory, enum document_type type, struct folder *files, struct err *err)
+{
+    files->knows = type != DOCUMENT_NONE ? has_other_type : NULL;
+    files->arg = &type;
+    int rc = folder_read(directory, files, err);
+    files->knows = NULL;
+    files->arg = NULL;
+    return rc;
+}
+
+static bool hash_text(const struct folder_file *file, uint8_t ret[HASH_LEN])
+{
+    struct bytes text;
+    if (note_text(buf_view(&file->note), &text, NULL) != 0)
+        return false;
+    sha256(text, ret);
+    return true;
+}
+
+static int new_shelf(struct loader *l, const char *network, const uint8_t *root_hash, struct err *err)
+{
+    int rc = shelf_new(network, root_hash, &l->shelf);
+    return rc == 0 ? 0 : err_set(err, rc, "%s", err_advice_text(rc));
+}
+
+/* ---- LOADER_CURRENT */
+
+static int open_depot(struct loader *l, const struct loader_source *source, struct err *err)
+{
+    TRY(depot_open_offline(l->config, source->skips_bad_envelopes ? loader_print_skipped : NULL, &l->depot, err));
+    l->shelf = depot_shelf(l->depot);
+    return 0;
+}
+
+static int offer_file(struct loader *l, const struct folder_file *file, struct err *err)
+{
+    enum shelf_outcome outcome;
+    const struct document *d = NULL;
+    shelf_search_parts_near(l->shelf, file->path);
+    TRY(shelf_offer(l->shelf, buf_view(&file->note), file->path, now_ms(), &outcome, &d, err));
+    return precheck_evidence(d, err) == 0 ? 0 : err_wrap(err, ERR_CONFIG, "%s", file->path);
+}
+
+static int load_current(struct loader *l, const struct loader_source *source, struct err *err)
+{
+    if (l->config == NULL && source->path_count == 0)
+        return err_set(err, ERR_USAGE, "no documents were given: use --config, or --documents with the root first");
+    if (l->config != NULL)
+        TRY(open_depot(l, source, err));
+    for (size_t i = 0; i < source->path_count; i++) {
+        TRY(folder_add(&l->files, source->paths[i], err));
+        const struct folder_file *file = l->files.at[i];
+        if (l->shelf == NULL && file->claim.type != DOCUMENT_ROOT)
+            return err_set(err, ERR_USAGE, "%s is not a root document: the root comes first", file->path);
+        if (l->shelf == NULL)
+            TRY(new_shelf(l, file->claim.network, NULL, err));
+        TRY(offer_file(l, file, err));
+    }
+    return 0;
+}
+
+/* ---- LOADER_WITH_EXPIRED */
+
+static int restore_file(struct loader *l, const struct folder_file *file, struct err *err)
+{
+    enum shelf_outcome outcome;
+    const struct document *d = NULL;
+    struct err reason = {0};
+    uint8_t hash[HASH_LEN] = {0};
+    char hex[2 * HASH_LEN + 1];
+    if (file->claim.type == DOCUMENT_INVENTORY || file->claim.type == DOCUMENT_STATUS)
+        shelf_search_parts_near(l->shelf, file->path);
+    int rc = shelf_restore(l->shelf, buf_view(&file->note), file->path, &outcome, &d, &reason);
+    if (rc == 0 || rc == ERR_STALE)
+        return 0;
+    if (rc != ERR_EQUIVOCATION || file->claim.type == DOCUMENT_ENVELOPE) {
+        l->skipped = reason;
+        return 0;
+    }
+    (void)hash_text(file, hash);
+    hex_encode(BYTES_OF(hash), hex);
+    return err_set(err, ERR_USAGE, "%s; this one has hash %s: remove the one that no node has", reason.text, hex);
+}
+
+/* Puts the files of one type (DOCUMENT_NONE: all but chains) on the shelf, oldest first, without checking expiry. */
+static int restore_files(struct loader *l, struct folder *files, enum document_type type, struct err *err)
+{
+    l->skipped = (struct err){0};
+    folder_sort(files);
+    for (size_t i = 0; i < files->count; i++) {
+        enum document_type own = files->at[i]->claim.type;
+        if (own != DOCUMENT_CHAIN && (type == DOCUMENT_NONE || own == type))
+            TRY(restore_file(l, files->at[i], err));
+    }
+    return 0;
+}
+
+static int restore_pinned_root(struct loader *l, const uint8_t root_hash[HASH_LEN], struct err *err)
+{
+    for (size_t i = 0; i < l->files.count; i++) {
+        const struct folder_file *file = l->files.at[i];
+        enum shelf_outcome outcome;
+        uint8_t hash[HASH_LEN];
+        if (file->claim.type != DOCUMENT_ROOT || !hash_text(file, hash) || memcmp(hash, root_hash, HASH_LEN) != 0)
+            continue;
+        TRY(new_shelf(l, file->claim.network, root_hash, err));
+        return shelf_restore(l->shelf, buf_view(&file->note), file->path, &outcome, &l->pinned_root, err);
+    }
+    return err_set(err, ERR_CONFIG,
+                   "%s has no root document with the pinned hash: compare `enfilade document show --hash root.note` "
+                   "with root_hash on another node",
+                   l->directory);
+}
+
+static int load_directory(struct loader *l, const struct loader_source *source, struct err *err)
+{
+    const struct path network_root = path_in(l->directory, "root.note");
+    const char *root = source->network != NULL ? network_root.text : source->root;
+    const uint8_t *root_hash = source->root_hash;
+    if (l->config != NULL) {
+        root = l->config->root;
+        root_hash = l->config->root_hash;
+    }
+    if (root != NULL)
+        TRY(folder_add(&l->files, root, err));
+    if (source->network != NULL)
+        TRY(new_shelf(l, l->files.at[0]->claim.network, NULL, err));
+    l->files.skips_envelope = source->skips_bad_envelopes ? loader_print_skipped : NULL;
+    if (source->extra_directory != NULL)
+        TRY(folder_read(source->extra_directory, &l->files, err));
+    TRY(folder_read(l->directory, &l->files, err));
+    if (source->requires_pinned_root)
+        TRY(restore_pinned_root(l, root_hash, err));
+    else if (l->config != NULL)
+        TRY(new_shelf(l, l->config->network, root_hash, err));
+    TRY(restore_files(l, &l->files, DOCUMENT_NONE, err));
+    if (shelf_find(l->shelf, DOCUMENT_ROOT, BYTES_NONE) != NULL)
+        return 0;
+    if (l->skipped.code != 0)
+        loader_print_skipped(&l->skipped);
+    return err_set(err, ERR_CONFIG, "%s has no usable root document", l->directory);
+}
+
+/* A filter for folder.knows. A directory may hold millions of envelopes, and only those with this id matter. */
+static bool is_unrelated_envelope(void *id, const char *path, struct bytes text)
+{
+    (void)path;
+    return loader_has_type(text, DOCUMENT_ENVELOPE) && memmem(text.p, text.len, id, strlen(id)) == NULL;
+}
+
+/* The root and policies for a directory named `envelopes` are stored in its parent. */
+static bool is_envelopes_directory(const char *directory)
+{
+    char real[PATH_MAX];
+    return realpath(directory, real) != NULL && strcmp(strrchr(real, '/'), "/envelopes") == 0;
+}
+
+static int load_beside(struct loader *l, const struct loader_source *source, struct err *err)
+{
+    TRY(folder_add(&l->files, source->beside, err));
+    l->named = l->files.at[0];
+    bool is_envelope = l->named->claim.type == DOCUMENT_ENVELOPE;
+    l->files.knows = is_envelope ? is_unrelated_envelope : NULL;
+    l->files.arg = l->files.at[0]->claim.name;
+    TRY(folder_read(l->directory, &l->files, err));
+    if (is_envelope && is_envelopes_directory(l->directory))
+        TRY(folder_read(path_in(l->directory, "..").text, &l->files, err));
+    TRY(l->config != NULL ? open_depot(l, source, err) : new_shelf(l, l->named->claim.network, NULL, err));
+    TRY(restore_files(l, &l->files, DOCUMENT_NONE, err));
+    if (shelf_find(l->shelf, DOCUMENT_ROOT, BYTES_NONE) != NULL)
+        return 0;
+    return err_set(err, ERR_USAGE, "there is no root document in the directory of %s: name a client.yaml with --config",
+                   source->beside);
+}
+
+/* ---- LOADER_STRICT */
+
+static int offer_network_root(struct loader *l, struct err *err)
+{
+    TRY(folder_add(&l->files, path_in(l->directory, "root.note").text, err));
+    TRY(new_shelf(l, l->files.at[0]->claim.network, NULL, err));
+    return offer_file(l, l->files.at[0], err);
+}
+
+static int load_strict(struct loader *l, struct err *err)
+{
+    int rc = offer_network_root(l, err);
+    if (rc != 0)
+        return err_wrap(err, rc, "%s is not a network made by `enfilade network init`", l->network);
+    rc = depot_load(l->shelf, l->directory, err);
+    return rc == 0 ? 0 : err_wrap(err, rc, "%s: repair or replace this file", l->directory);
+}
+
+/* ---- LOADER_UNVERIFIED */
+
+static bool is_envelope(struct bytes text)
+{
+    return loader_has_type(text, DOCUMENT_ENVELOPE);
+}
+
+static int load_unverified(struct loader *l, const struct loader_source *source, struct err *err)
+{
+    if (source->beside != NULL)
+        (void)!read_type(l->directory, DOCUMENT_STATUS, &l->files, NULL);
+    l->files.leaves_out = is_envelope;
+    for (size_t i = 0; i < source->path_count; i++) {
+        const char *path = source->paths[i];
+        TRY(path_is_directory(path) ? folder_read(path, &l->files, err) : folder_add(&l->files, path, err));
+    }
+    return 0;
+}
+
+/* ---- opening and closing */
+
+static int find_directory(struct loader *l, const struct loader_source *source, struct err *err)
+{
+    const char *directory = l->config != NULL ? l->config->documents : source->directory;
+    if (source->network != NULL)
+        return file_join(source->network, "config", l->directory, sizeof(l->directory), err);
+    if (source->beside != NULL) {
+        struct bytes parent = parts_dir_of(source->beside);
+        (void)snprintf(l->directory, sizeof(l->directory), "%.*s", (int)parent.len, (const char *)parent.p);
+    } else if (directory != NULL) {
+        words_copy(l->directory, sizeof(l->directory), directory);
+    } else if (source->mode == LOADER_WITH_EXPIRED) {
+        return err_set(err, ERR_CONFIG, "%s: `documents` is missing", source->config);
+    }
+    return 0;
+}
+
+static int load(struct loader *l, const struct loader_source *source, struct err *err)
+{
+    if (source->config != NULL)
+        TRY(config_load(source->config, &l->config, err));
+    TRY(find_directory(l, source, err));
+    if (source->locks)
+        TRY(path_lock(l->directory, LOCK_EX, &l->lock, err));
+    l->is_locked = source->locks;
+    switch (source->mode) {
+    case LOADER_CURRENT:
+        return load_current(l, source, err);
+    case LOADER_WITH_EXPIRED:
+        return source->beside != NULL ? load_beside(l, source, err) : load_directory(l, source, err);
+    case LOADER_STRICT:
+        return load_strict(l, err);
+    case LOADER_UNVERIFIED:
+        return load_unverified(l, source, err);
+    }
+    abort();
+}
+
+int loader_open(const struct loader_source *source, struct loader *ret, struct err *err)
+{
+    *ret = (struct loader){.network = source->network, .extra_directory = source->extra_directory};
+    int rc = load(ret, source, err);
+    if (rc != 0)
+        loader_close(ret);
+    return rc;
+}
+
+int loader_open_empty(const char *network, const char *name, struct loader *ret, struct err *err)
+{
+    *ret = (struct loader){.network = network};
+    TRY(find_directory(ret, &(struct loader_source){.network = network}, err));
+    return new_shelf(ret, name, NULL, err);
+}
+
+void loader_unlock(struct loader *l)
+{
+    if (l->is_locked)
+        (void)close(l->lock);
+    l->is_locked = false;
+}
+
+void loader_close(struct loader *l)
+{
+    if (l->depot == NULL)
+        shelf_free(l->shelf);
+    depot_close(l->depot);
+    config_free(l->config);
+    folder_done(&l->files);
+    loader_unlock(l);
+    *l = (struct loader){0};
+}
+
+/* ---- statuses */
+
+int loader_each_directory(const char *network, loader_visit_directory visit, void *arg, struct err *err)
+{
+    static const char *const fixed[] = {"config", "client/documents"};
+    for (size_t i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++)
+        if (path_exists(network, fixed[i]))
+            TRY(visit(arg, path_in(network, fixed[i]).text, err));
+    const struct path nodes = path_in(network, "nodes");
+    DIR *dir = opendir(nodes.text);
+    if (dir == NULL)
+        return 0;
+    int rc = 0;
+    for (const struct dirent *e; rc == 0 && (e = readdir(dir)) != NULL;) {
+        const struct path node = path_in(nodes.text, e->d_name);
+        if (name_ok(bytes_str(e->d_name)) && path_exists(node.text, "documents"))
+            rc = visit(arg, path_in(node.text, "documents").text, err);
+    }
+    (void)closedir(dir);
+    return rc;
+}
+
+struct status_search {
+    struct folder files;
+    uint64_t known_version;
+};
+
+/* A test network's main directory may be older than what its nodes were given. Unreadable copies are ignored. */
+static int add_newer_status(void *arg, const char *directory, struct err *err)
+{
+    struct status_search *s = arg;
+    (void)err;
+    if (folder_add(&s->files, path_in(directory, "status.note").text, NULL) == 0 &&
+        s->files.at[s->files.count - 1]->claim.version <= s->known_version)
+        s->files.at[s->files.count - 1]->claim.type = DOCUMENT_NONE;
+    return 0;
+}
+
+/* The output file may hold anything. It counts as damaged only if it begins like a status. */
+static void add_output_file(struct folder *files, const char *out, struct err *ret_damaged)
+{
+    static const char head[] = "enfilade: status/";
+    struct err reason = {0};
+    if (!path_is_file(out) || folder_add(files, out, &reason) == 0)
+        return;
+    struct bytes text = files->count > 0 ? buf_view(&files->at[files->count - 1]->note) : BYTES_NONE;
+    if (text.len >= strlen(head) && memcmp(text.p, head, strlen(head)) == 0)
+        *ret_damaged = reason;
+}
+
+int loader_add_statuses(struct loader *l, const char *out, struct err *err)
+{
+    const struct document *known = shelf_find(l->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    struct status_search s = {.known_version = known != NULL ? known->version : 0};
+    struct err damaged = {0};
+    int rc = l->network != NULL ? loader_each_directory(l->network, add_newer_status, &s, err)
+                                : loader_list(l, DOCUMENT_STATUS, &s.files, err);
+    if (rc == 0 && out != NULL)
+        add_output_file(&s.files, out, &damaged);
+    if (rc == 0)
+        rc = restore_files(l, &s.files, DOCUMENT_STATUS, err);
+    if (damaged.code != 0)
+        l->skipped = damaged;
+    folder_done(&s.files);
+    return rc;
+}
+
+/* ---- older versions */
+
+int loader_list(const struct loader *l, enum document_type type, struct folder *ret, struct err *err)
+{
+    if (type == DOCUMENT_ROSTER && l->config != NULL && l->config->state != NULL &&
+        path_exists(l->config->state, ROSTERS_DIRECTORY))
+        TRY(folder_read(path_in(l->config->state, ROSTERS_DIRECTORY).text, ret, err));
+    return l->directory[0] != '\0' ? read_type(l->directory, type, ret, err) : 0;
+}
+
+struct root_search {
+    struct bytes note;
+    const char *source;
+    struct document *verified;
+    struct err reason;
+};
+
+static void try_root(void *arg, struct document *root)
+{
+    struct root_search *v = arg;
+    if (root->type == DOCUMENT_ROOT && v->verified == NULL)
+        v->reason.code =
+            document_open(v->note, (struct document_trust){.root = root}, v->source, &v->verified, &v->reason);
+}
+
+int loader_verify(const struct loader *l, struct bytes note, const char *source, struct document **ret, struct err *err)
+{
+    struct root_search v = {note, source, .reason = {.code = ERR_DOCUMENTS, .text = "the root document is missing"}};
+    shelf_each(l->shelf, try_root, &v);
+    if (v.verified == NULL)
+        return err_set(err, v.reason.code, "%s", v.reason.text);
+    *ret = v.verified;
+    return 0;
+}
+
+int loader_parse(const struct folder_file *file, struct document **ret, struct err *err)
+{
+    struct bytes text;
+    if (note_text(buf_view(&file->note), &text, NULL) != 0)
+        text = buf_view(&file->note);
+    TRY(document_parse(text, file->path, ret, err));
+    parts_search_near((*ret)->parts, file->path);
+    return 0;
+}
+
+const char *loader_path_of(const struct loader *l, const struct document *d, const char *directory)
+{
+    for (size_t i = 0; i < l->files.count; i++) {
+        const struct folder_file *file = l->files.at[i];
+        bool is_in_directory = directory == NULL || bytes_is(parts_dir_of(file->path), directory);
+        if (is_in_directory && bytes_equal(buf_view(&file->note), d->note))
+            return file->path;
+    }
+    return NULL;
+}

@@ -1,0 +1,99 @@
+/* loader: loads a network's documents for a command.
+ *
+ * A command describes where the documents are and how strict to be (struct loader_source), and gets the loaded set
+ * (struct loader). Commands do not list or search directories of documents themselves. README.md compares the modes.
+ * The loader blocks, and uses one thread. */
+#ifndef ENFILADE_ORCHESTRATOR_ADMIN_LOADER_LOADER_H
+#define ENFILADE_ORCHESTRATOR_ADMIN_LOADER_LOADER_H
+
+#include "common/documents/folder.h"
+#include "common/documents/shelf.h"
+#include "orchestrator/base/config.h"
+
+enum loader_mode {
+    /* Loads what a workload would use today: the directories of `config`, including its state directory, and then
+     * `paths`. An expired document is skipped in a directory, and is an error in `paths`. Without `config`, the first
+     * path must be the root. */
+    LOADER_CURRENT,
+    /* Also loads expired documents, for commands that sign the next version. A document that fails verification is
+     * skipped (see loader.skipped). Two different documents with the same version are an error, ERR_USAGE. The state
+     * directory of `config` is used only together with `beside`. */
+    LOADER_WITH_EXPIRED,
+    /* Loads `network`, including expired documents. Any document that fails verification is an error, except an
+     * envelope whose owner or policy was removed. */
+    LOADER_STRICT,
+    /* Verifies nothing, and fills only loader.files. `paths` may name directories, whose envelopes are omitted. With
+     * `beside`, it reads only the statuses in that file's directory, and ignores errors. */
+    LOADER_UNVERIFIED,
+};
+
+/* Unused members are zero. The strings are borrowed until loader_close. */
+struct loader_source {
+    enum loader_mode mode;
+
+    const char *config;       /* a client.yaml */
+    const char *network;      /* the directory of a network from `network init`; its own root.note is trusted */
+    const char *beside;       /* a document; the other documents in its directory are loaded with it */
+    const char *const *paths; /* files that the user named */
+    size_t path_count;
+    const char *directory;       /* a directory of documents, where no client.yaml names one */
+    const char *extra_directory; /* with `directory`: a second one */
+    const char *root;            /* with `directory`: a file that may hold the first root */
+    const uint8_t *root_hash;    /* with `directory`: the hash of the first root */
+
+    bool requires_pinned_root; /* the root with the pinned hash must exist and verify; see loader.pinned_root */
+    bool skips_bad_envelopes;  /* reports them on stderr and continues, so that no owner can block a signer */
+    bool locks;                /* waits for an exclusive lock on the directory before it reads */
+};
+
+/* The loaded set. A zeroed one is empty. */
+struct loader {
+    struct shelf *shelf;                /* the verified documents */
+    struct client_config *config;       /* NULL if the source names none */
+    char directory[PATH_MAX];           /* where the next versions belong; "" if the source has no directory */
+    struct folder files;                /* the files that were read, except in the directories of a workload's view */
+    const struct folder_file *named;    /* the file `beside`, in LOADER_WITH_EXPIRED */
+    const struct document *pinned_root; /* with requires_pinned_root */
+    struct err skipped;                 /* why the last skipped document was refused; code 0 if none was */
+
+    /* Private to this directory. */
+    const char *network, *extra_directory;
+    struct depot *depot; /* if set, it owns the shelf */
+    int lock;
+    bool is_locked;
+};
+
+/* *ret is empty after a failure. Errors name the file or directory. They are those of config_load, folder_read and
+ * shelf_offer, and ERR_USAGE or ERR_CONFIG if there is no root. */
+MUST_CHECK int loader_open(const struct loader_source *source, struct loader *ret, struct err *err);
+/* Starts an empty set for the network that `network init` is creating in the directory `network`. */
+MUST_CHECK int loader_open_empty(const char *network, const char *name, struct loader *ret, struct err *err);
+void loader_close(struct loader *l);
+void loader_unlock(struct loader *l);                /* before work that takes minutes */
+void loader_print_skipped(const struct err *reason); /* one line on stderr */
+
+/* Adds every status that can be found, expired or not, so that the next status forgets no revocation. It looks in the
+ * directory and in the file `out`, or in all directories of a test network. Sets l->skipped. */
+MUST_CHECK int loader_add_statuses(struct loader *l, const char *out, struct err *err);
+
+/* Lists the stored files of one type (DOCUMENT_NONE: all types), unverified and oldest first. Unlike the shelf, the
+ * list has superseded versions. *ret is zeroed before the call; call folder_done also after a failure. */
+MUST_CHECK int loader_list(const struct loader *l, enum document_type type, struct folder *ret, struct err *err);
+/* Verifies a note against each root on the shelf, because its signers may have lost their role since. Expiry is not
+ * checked. *ret is a new reference. The error is that of the newest root. */
+MUST_CHECK int loader_verify(const struct loader *l, struct bytes note, const char *source, struct document **ret,
+                             struct err *err);
+/* Parses a file or an unsigned draft without verifying it. *ret is a new reference. */
+MUST_CHECK int loader_parse(const struct folder_file *file, struct document **ret, struct err *err);
+/* Returns the path of the loaded file that holds d, or NULL. `directory` restricts the search, unless it is NULL. */
+const char *loader_path_of(const struct loader *l, const struct document *d, const char *directory);
+
+/* Calls visit for each directory of documents in a test network: the configuration server's, the client's and those of
+ * the nodes. The first error ends the iteration. */
+typedef int (*loader_visit_directory)(void *arg, const char *directory, struct err *err);
+MUST_CHECK int loader_each_directory(const char *network, loader_visit_directory visit, void *arg, struct err *err);
+
+/* Does the first line of the text declare this type? */
+bool loader_has_type(struct bytes text, enum document_type type);
+
+#endif
