@@ -304,14 +304,6 @@ int chain_choose(const struct chain_world *w, const struct chain_request *given,
     return rc;
 }
 
-int chain_generate(const struct chain_world *w, const char *operation, uint64_t now_ms, uint64_t lifetime_ms,
-                   const struct chain_hint *hints, size_t hint_count, struct buf *ret_text, struct err *err)
-{
-    const struct chain_request request = {
-        .operation = operation, .now_ms = now_ms, .lifetime_ms = lifetime_ms, .hints = hints, .hint_count = hint_count};
-    return chain_choose(w, &request, ret_text, err);
-}
-
 int chain_meets(const struct chain_world *w, const struct document *chain, const struct chain_request *given,
                 struct err *err)
 {

@@ -16,9 +16,6 @@
  * ERR_FULL: member_set_find's. ret_text is initialised here. */
 MUST_CHECK int chain_choose(const struct chain_world *w, const struct chain_request *request, struct buf *ret_text,
                             struct err *err);
-/* The same without needs. */
-MUST_CHECK int chain_generate(const struct chain_world *w, const char *operation, uint64_t now_ms, uint64_t lifetime_ms,
-                              const struct chain_hint *hints, size_t hint_count, struct buf *ret_text, struct err *err);
 /* Can an admissible chain that somebody else wrote be walked as the wish needs it? ERR_NEEDS. */
 MUST_CHECK int chain_meets(const struct chain_world *w, const struct document *chain,
                            const struct chain_request *request, struct err *err);

@@ -1,4 +1,4 @@
-/* rules: the judgements that more than one place passes: chain_check, chain_generate, and a node at each step of a
+/* rules: the judgements that more than one place passes: chain_check, chain_choose, and a node at each step of a
  * visit. One fact has one answer and one code, wherever it is judged. */
 #ifndef ENFILADE_ADMISSION_RULES_H
 #define ENFILADE_ADMISSION_RULES_H

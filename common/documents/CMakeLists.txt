@@ -1,4 +1,8 @@
+# enf_chain_parse: the part of this directory that parses chains. It is all that enfilade-tokend links from here.
+add_library(enf_chain_parse STATIC chain_parse.c plan.c schema.c types.c)
+target_link_libraries(enf_chain_parse PUBLIC enf_reader enf_walk)
+
 add_library(enf_documents STATIC approval.c approvers.c diagnose.c approval_check.c devices.c document.c draft.c envelope.c expiry.c folder.c inventory.c merge.c
-                                 part.c parts.c parts_files.c parts_build.c plan.c policy.c revoked.c root.c roster.c row_set.c schema.c
-                                 shelf.c shelf_archive.c shelf_offer.c shelf_parts.c stages.c status.c succession.c user_text.c types.c voucher.c write.c)
-target_link_libraries(enf_documents PUBLIC enf_factors enf_walk)
+                                 part.c parts.c parts_files.c parts_build.c policy.c revoked.c root.c roster.c row_set.c
+                                 shelf.c shelf_archive.c shelf_offer.c shelf_parts.c stages.c status.c succession.c user_text.c voucher.c write.c)
+target_link_libraries(enf_documents PUBLIC enf_chain_parse enf_factors enf_walk)

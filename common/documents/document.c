@@ -86,27 +86,10 @@ void document_unref(struct document *d)
 
 /* ---- parsing */
 
-static int check_text(struct bytes text, enum document_type type, struct err *err)
-{
-    size_t max = type == DOCUMENT_CHAIN ? CHAIN_MAX : DOCUMENT_MAX;
-    if (text.len > max)
-        return err_set(err, ERR_TOO_LONG, "a %s of more than %zu bytes", document_type_name(type), max);
-    if (text.len == 0 || text.p[text.len - 1] != '\n')
-        return err_set(err, ERR_FORMAT, "the text must end with a newline");
-    return 0;
-}
-
 static int fill(struct document *d, bool skips_certificates, const char *source, struct err *err)
 {
-    const struct schema *schema = schema_find(d->type);
-    void *raw = NULL;
     TRY(parts_from_text(d->text, source, &d->parts, err));
-    TRY(yaml_load_signed(d->text, source, schema->raw, &raw, err));
-    struct reader r = {.text = d->text, .source = source, .err = err, .memory = &d->memory};
-    r.skips_certificates = skips_certificates;
-    int rc = schema->read(&r, raw, d);
-    yaml_release(schema->raw, raw);
-    return rc;
+    return schema_read(schema_find(d->type), d, skips_certificates, source, err);
 }
 
 /* A document from the text within note; note is copied, source names it in errors. */
@@ -116,7 +99,7 @@ static int parse(struct bytes note, struct bytes text, bool skips_certificates, 
     enum document_type type;
     int rc = find_type(text, &type, err);
     if (rc == 0)
-        rc = check_text(text, type, err);
+        rc = schema_check_text(text, type, err);
     if (rc != 0)
         return err_wrap(err, rc, "%s", source);
     struct document *d = document_new(type);
@@ -250,7 +233,7 @@ static int open_signed(struct bytes note, enum document_type type, struct docume
     struct document *d = NULL;
     int rc = note_text(note, &text, err);
     if (rc == 0)
-        rc = check_text(text, type, err);
+        rc = schema_check_text(text, type, err);
     if (rc == 0)
         rc = check_before(note, type, trust, err);
     if (rc != 0)
@@ -311,7 +294,7 @@ int document_peek(struct bytes note, struct document_claim *ret, struct err *err
     TRY(find_type(note, &c.type, err));
     if (c.type != DOCUMENT_CHAIN)
         TRY(note_text(note, &text, err));
-    TRY(check_text(text, c.type, err));
+    TRY(schema_check_text(text, c.type, err));
     const char *name_key = c.type == DOCUMENT_POLICY     ? "name"
                            : c.type == DOCUMENT_ENVELOPE ? "id"
                            : c.type == DOCUMENT_CHAIN    ? "operation"

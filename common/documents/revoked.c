@@ -156,16 +156,3 @@ int revoked_each_in_parts(const struct document *status, const struct document *
     struct revoked_visits visits = *v;
     return status != NULL ? parts_each(status->parts, other != NULL ? other->parts : NULL, show, &visits, err) : 0;
 }
-
-int revoked_each(const struct document *status, const struct revoked_visits *v, struct err *err)
-{
-    if (status == NULL)
-        return 0;
-    const struct status *s = &status->status;
-    for (size_t i = 0; v->device != NULL && i < s->revocation_count; i++)
-        if (s->revocations[i].kind == REVOKED_DEVICE)
-            TRY(v->device(v->arg, s->revocations[i].id));
-    for (size_t i = 0; v->withdrawal != NULL && i < s->withdrawal_count; i++)
-        TRY(v->withdrawal(v->arg, &s->withdrawals[i]));
-    return revoked_each_in_parts(status, NULL, v, err);
-}

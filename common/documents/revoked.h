@@ -25,9 +25,8 @@ struct revoked_visits {
     int (*withdrawal)(void *arg, const struct withdrawal *w);
     void *arg;
 };
-/* Text and parts. ERR_DOCUMENTS after all others were shown. */
-MUST_CHECK int revoked_each(const struct document *status, const struct revoked_visits *v, struct err *err);
-/* Only the parts, and not those that `other` (NULL: none) names too. */
+/* Visits the entries in the status's parts, except those in parts that `other` (which may be NULL) also names. It
+ * returns ERR_DOCUMENTS only after it has visited all available parts. */
 MUST_CHECK int revoked_each_in_parts(const struct document *status, const struct document *other,
                                      const struct revoked_visits *v, struct err *err);
 

@@ -1,10 +1,34 @@
-/* schema: what the document types share: certificates, the head, the lines of writers. */
+/* schema: what the document types share: parsing, certificates, the head, the lines of writers. */
 #include "common/documents/schema.h"
 #include "common/base/clock.h"
 #include "common/documents/parts.h"
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <string.h>
+
+int schema_check_text(struct bytes text, enum document_type type, struct err *err)
+{
+    size_t max = type == DOCUMENT_CHAIN ? CHAIN_MAX : DOCUMENT_MAX;
+    if (text.len > max)
+        return err_set(err, ERR_TOO_LONG, "a %s of more than %zu bytes", document_type_name(type), max);
+    if (text.len == 0 || text.p[text.len - 1] != '\n')
+        return err_set(err, ERR_FORMAT, "the text must end with a newline");
+    return 0;
+}
+
+int schema_read(const struct schema *schema, struct document *d, bool skips_certificates, const char *source,
+                struct err *err)
+{
+    void *raw = NULL;
+    TRY(yaml_load_signed(d->text, source, schema->raw, &raw, err));
+    struct reader r = {.text = d->text, .source = source, .err = err, .memory = &d->memory};
+    r.skips_certificates = skips_certificates;
+    int rc = schema->read(&r, raw, d);
+    yaml_release(schema->raw, raw);
+    return rc;
+}
+
+/* ---- certificates */
 
 static bool is_named(const X509 *x, const char *name)
 {

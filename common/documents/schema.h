@@ -37,6 +37,12 @@ extern const struct schema root_schema, roster_schema, inventory_schema, policy_
     chain_schema;
 const struct schema *schema_find(enum document_type type); /* NULL: not in use */
 
+/* Checks the size limit of this type and the final newline. ERR_TOO_LONG, ERR_FORMAT. */
+MUST_CHECK int schema_check_text(struct bytes text, enum document_type type, struct err *err);
+/* Parses d->text into the fields of d. What it allocates is in d->memory, also after an error. */
+MUST_CHECK int schema_read(const struct schema *schema, struct document *d, bool skips_certificates, const char *source,
+                           struct err *err);
+
 /* Did enough distinct holders of this role sign? ERR_SIGNATURE, ERR_THRESHOLD, ERR_FORMAT. */
 MUST_CHECK int document_check_role(struct bytes note, const struct root *root, enum role role, struct err *err);
 

@@ -206,7 +206,7 @@ static void open_window(struct ask *a, uint64_t id)
 static void send_again(struct ask *a)
 {
     struct err err = {0};
-    (void)err_set(&err, ERR_TOKEN, "token: workers died %d times over this request", ASK_RESEND_MAX);
+    (void)err_set(&err, ERR_TOKEN, "token: workers died %d times while this request was pending", ASK_RESEND_MAX);
     for (struct pending *p = a->first, *next; p != NULL && a->link != NULL; p = next) {
         next = p->next;
         if (p->leaf != NULL || !p->is_sent)
@@ -234,7 +234,7 @@ static void on_reply(struct ask *a, struct message *m)
         (void)err_set(&err, err_from_wire((unsigned)(m->token_failure.code & 0xffff)), "token: %.*s",
                       (int)m->token_failure.text.len, (const char *)m->token_failure.text.p);
     else
-        (void)err_set(&err, ERR_TOKEN, "token: %s is no answer to this request", message_name(m->type));
+        (void)err_set(&err, ERR_TOKEN, "token: %s is not a valid answer to this request", message_name(m->type));
     complete(a, p, NULL, &err);
 }
 
@@ -304,7 +304,7 @@ static int connect_socket(const char *path, unsigned peer_uid, struct err *err)
     if (fd < 0)
         return err_set(err, ERR_TOKEN, "token: %s", strerror(errno));
     if (connect(fd, (const struct sockaddr *)&at, sizeof(at)) != 0)
-        (void)err_set(err, ERR_TOKEN, "token: %s: %s; does enfilade-tokend run?", path, strerror(errno));
+        (void)err_set(err, ERR_TOKEN, "token: %s: %s; is enfilade-tokend running?", path, strerror(errno));
     else if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &len) != 0 || who.uid != peer_uid)
         (void)err_set(err, ERR_TOKEN, "token: %s belongs to uid %u instead of %u", path, (unsigned)who.uid, peer_uid);
     else
@@ -322,7 +322,7 @@ static int link_open(struct ask *a, const char *path, uint64_t leaf_id, struct l
     if (l == NULL || uv_pipe_init(a->loop, &l->pipe, 0) != 0) {
         (void)close(fd);
         free(l);
-        return err_set(err, ERR_NOMEM, "token: no memory");
+        return err_set(err, ERR_NOMEM, "token: out of memory");
     }
     l->ask = a;
     l->leaf_id = leaf_id;
@@ -483,7 +483,7 @@ static int start(uv_loop_t *loop, const char *path, const char *suffix, unsigned
 {
     struct ask *a = calloc(1, sizeof(*a));
     if (a == NULL)
-        return err_set(err, ERR_NOMEM, "token: no memory");
+        return err_set(err, ERR_NOMEM, "token: out of memory");
     if (snprintf(a->path, PATH_SIZE, "%s%s", path, suffix) >= (int)PATH_SIZE ||
         snprintf(a->leaf_path, PATH_SIZE, "%s" ASK_LEAF_SUFFIX, path) >= (int)PATH_SIZE) {
         free(a);

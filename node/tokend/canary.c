@@ -103,7 +103,8 @@ static int compare_tag(const struct canary *c, const struct vault *v, const stru
     if (rc == 0)
         rc = derive(v->p.dialect.tag_profile, c->after, peer, c->release.next[0].ctx_tag, &want);
     if (rc != 0 || !secret_equal(tag, want))
-        rc = err_set(err, ERR_KEYS, "canary: the minted tag is not the one that the next door derives (peer)");
+        rc = err_set(err, ERR_KEYS,
+                     "canary: the token's tag differs from the one that the next node would derive (peer)");
     secret_free(tag);
     secret_free(want);
     return rc;
@@ -119,7 +120,7 @@ static int compare_result(const struct canary *c, const struct key_result_sessio
     else if (rc == 0)
         rc = ec_ecdh(c->after, BYTES_OF(c->key->public), &want);
     if (rc != 0 || (want != NULL && !secret_equal(got, want)))
-        rc = err_set(err, ERR_KEYS, "canary: what the key makes does not belong to its public half");
+        rc = err_set(err, ERR_KEYS, "canary: the key's output does not match its public key");
     secret_free(got);
     secret_free(want);
     return rc;
@@ -133,7 +134,7 @@ static int compare(const struct canary *c, const struct vault *v, struct bytes a
     struct session_fields f = c->release.session;
     int rc = software_kek(c, v, &f, &kek);
     if (rc != 0)
-        rc = err_set(err, rc, "canary: no session key in software");
+        rc = err_set(err, rc, "canary: cannot derive the session key in software");
     else if (m->answer.tags.count != 1)
         rc = err_set(err, ERR_KEYS, "canary: %zu tags instead of one", m->answer.tags.count);
     if (rc == 0)
@@ -156,7 +157,7 @@ int canary_owner_key(struct vault *v, const struct owner_key *key, struct err *e
     buf_init(&answer, message_max(MESSAGE_ANSWER));
     int rc = canary_init(&c, v);
     if (rc != 0)
-        rc = err_set(err, rc, "canary: cannot be made");
+        rc = err_set(err, rc, "canary: cannot prepare the test release");
     else if ((rc = release_make(v, &c.release, &answer, err)) != 0)
         rc = err_wrap(err, rc, "canary");
     else
@@ -179,7 +180,7 @@ static int check_signature(struct vault *v, enum key key, const char *label, str
     struct bytes text = bytes_str("canary");
     TRY(vault_sign(v, key, text, sig, err));
     if (ed25519_verify(v->keys.public[key], text, BYTES_OF(sig)) != 0)
-        return err_set(err, ERR_KEYS, "canary: key %s: the private key does not belong to the public one", label);
+        return err_set(err, ERR_KEYS, "canary: key %s: the private key does not match the public key", label);
     return 0;
 }
 
@@ -193,7 +194,7 @@ int canary_run(struct vault *v, struct err *err)
 {
     int rc = canary_release(v, err);
     if (rc != 0)
-        return err_wrap(err, rc, "profile: %u with tag_profile %u fails (enfilade-tokend probe says what fits)",
+        return err_wrap(err, rc, "profile: %u with tag_profile %u fails (run enfilade-tokend probe to see what works)",
                         (unsigned)v->p.dialect.profile, (unsigned)v->p.dialect.tag_profile);
     return canary_signatures(v, err);
 }

@@ -90,7 +90,7 @@ static int take_accept(char *const *names, unsigned count, const char *field, un
     char all[WAIVER_NAMES_MAX];
     for (unsigned i = 0; i < count; i++) {
         if (waiver_find(names[i]) == 0)
-            return err_set(err, ERR_CONFIG, "%s: %s cannot be done without; these can: %s", field, names[i],
+            return err_set(err, ERR_CONFIG, "%s: %s cannot be waived; choose from: %s", field, names[i],
                            waiver_names(WAIVER_ALL, all));
         *ret |= waiver_find(names[i]);
     }
@@ -109,7 +109,7 @@ static int take_tokens(const struct raw *raw, struct tokend_config *c, struct er
     else if (raw->log_module != NULL || raw->log_pin_file != NULL || c->log_accept != 0)
         return err_set(err, ERR_CONFIG, "log_token: missing; log_module, log_pin_file and log_accept need it");
     if (raw->log_module == NULL && strcmp(c->token, c->log_token) == 0)
-        return err_set(err, ERR_CONFIG, "log_token: must be another token than `token`, or left out");
+        return err_set(err, ERR_CONFIG, "log_token: must differ from `token`, or be omitted");
     return 0;
 }
 
@@ -166,7 +166,7 @@ static int take_paths(const char *path, const struct raw *raw, struct tokend_con
     char folder[TOKEND_PATH_MAX];
     (void)snprintf(folder, sizeof(folder), "%s", c->socket);
     if (access(dirname(folder), W_OK) != 0)
-        return err_set(err, ERR_CONFIG, "socket: its folder is not there or cannot be written: make it");
+        return err_set(err, ERR_CONFIG, "socket: its directory does not exist or is not writable; create it");
     if (strlen(c->socket) > SOCKET_PATH_MAX)
         return err_set(err, ERR_CONFIG, "socket: the path is longer than %d bytes", SOCKET_PATH_MAX);
     return 0;

@@ -18,10 +18,10 @@ static int check_folder(const char *path, gid_t *ret_group, struct err *err)
     (void)snprintf(copy, sizeof(copy), "%s", path);
     const char *folder = dirname(copy);
     if (stat(folder, &st) != 0)
-        return err_set(err, ERR_CONFIG, "socket: folder %s: %s", folder, strerror(errno));
+        return err_set(err, ERR_CONFIG, "socket: directory %s: %s", folder, strerror(errno));
     if ((st.st_uid != geteuid() && st.st_uid != 0) || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
         return err_set(err, ERR_CONFIG,
-                       "socket: folder %s must belong to uid %u or root and be writable by its owner only", folder,
+                       "socket: directory %s must belong to uid %u or root and be writable by its owner only", folder,
                        (unsigned)geteuid());
     *ret_group = st.st_gid;
     return 0;
@@ -34,9 +34,9 @@ static int remove_dead(int fd, const struct sockaddr_un *at, struct err *err)
     if (lstat(at->sun_path, &st) != 0)
         return errno == ENOENT ? 0 : err_set(err, ERR_IO, "socket: %s: %s", at->sun_path, strerror(errno));
     if (!S_ISSOCK(st.st_mode))
-        return err_set(err, ERR_CONFIG, "socket: %s exists and is no socket", at->sun_path);
+        return err_set(err, ERR_CONFIG, "socket: %s exists and is not a socket", at->sun_path);
     if (connect(fd, (const struct sockaddr *)at, sizeof(*at)) == 0 || errno != ECONNREFUSED)
-        return err_set(err, ERR_USAGE, "socket: %s is in use: another tokend runs; stop it first", at->sun_path);
+        return err_set(err, ERR_USAGE, "socket: %s is in use: another tokend is running; stop it first", at->sun_path);
     if (unlink(at->sun_path) != 0)
         return err_set(err, ERR_IO, "socket: %s: %s", at->sun_path, strerror(errno));
     return 0;
@@ -94,14 +94,14 @@ int door_accept(int fd, uid_t node, int *ret_fd, struct err *err)
     int peer = accept4(fd, NULL, NULL, SOCK_CLOEXEC); /* blocking: the workers wait in recv */
     if (peer < 0)
         return errno == EAGAIN || errno == EINTR || errno == ECONNABORTED
-                   ? err_set(err, ERR_BUSY, "nobody there")
+                   ? err_set(err, ERR_BUSY, "no connection is waiting")
                    : err_set(err, ERR_IO, "accept: %s", strerror(errno));
     struct ucred who;
     socklen_t len = sizeof(who);
     if (getsockopt(peer, SOL_SOCKET, SO_PEERCRED, &who, &len) != 0 || who.uid != node) {
         (void)close(peer);
-        return err_set(err, ERR_IDENTITY, "a process of uid %u came; the node runs as uid %u", (unsigned)who.uid,
-                       (unsigned)node);
+        return err_set(err, ERR_IDENTITY, "refused a connection from uid %u; the node runs as uid %u",
+                       (unsigned)who.uid, (unsigned)node);
     }
     *ret_fd = peer;
     return 0;

@@ -18,18 +18,12 @@
 #define IDENTITY_YEARS_MS (10ull * 365 * 24 * 3600 * 1000)
 #define IDENTITY_BACK_MS (5ull * 60 * 1000) /* clocks differ */
 
-static int join(const char *folder, const char *name, char ret[TOKEND_PATH_MAX], struct err *err)
-{
-    int n = snprintf(ret, TOKEND_PATH_MAX, "%s/%s", folder, name);
-    return n > 0 && n < TOKEND_PATH_MAX ? 0 : err_set(err, ERR_CONFIG, "%s/%s: the path is too long", folder, name);
-}
-
 static int make_folder(const char *path, struct err *err)
 {
     if (mkdir(path, 0700) != 0 && errno != EEXIST)
         return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
     if (access(path, W_OK) != 0)
-        return err_set(err, ERR_IO, "%s cannot be written: name another folder with --out", path);
+        return err_set(err, ERR_IO, "%s is not writable; choose another directory with --out", path);
     return 0;
 }
 
@@ -61,7 +55,7 @@ static int write_public(const struct tokend_config *c, const struct keys *k, con
         buf_base64(&text, keys_public(k, rows[i].key));
         buf_str(&text, "\n");
     }
-    int rc = buf_ok(&text) ? put_file(path, buf_view(&text), err) : err_set(err, ERR_NOMEM, "no memory");
+    int rc = buf_ok(&text) ? put_file(path, buf_view(&text), err) : err_set(err, ERR_NOMEM, "out of memory");
     buf_done(&text);
     return rc;
 }
@@ -73,8 +67,7 @@ static int certify(const struct tokend_config *c, struct buf *ret_pem, struct er
     struct leaf_key *key = NULL;
     struct secret *pin = NULL;
     struct buf der;
-    struct clock clock = clock_system();
-    uint64_t now = clock.now_ms(clock.arg);
+    uint64_t now = clock_system_now_ms();
     TRY(pkcs11_pin(c->pin_file, &pin, err));
     int rc = softhsm_copy(c, &mine, err);
     if (rc == 0)
@@ -87,7 +80,7 @@ static int certify(const struct tokend_config *c, struct buf *ret_pem, struct er
     leaf_key_close(key);
     softhsm_drop(c, getpid());
     if (rc == 0 && identity_cert_to_pem(buf_view(&der), ret_pem) != 0)
-        rc = err_set(err, ERR_NOMEM, "no memory");
+        rc = err_set(err, ERR_NOMEM, "out of memory");
     buf_done(&der);
     return rc;
 }
@@ -127,8 +120,8 @@ static int write_files(const struct tokend_config *c, const char *public, const 
     int rc = vault_open(c, &v, err);
     if (rc != 0)
         return err_wrap(err, rc,
-                        "%s exists, but its keys do not serve (to make others, remove it and the tokens; for an HSM's "
-                        "partition, give init --existing)",
+                        "%s exists, but its keys are not usable (to generate new ones, remove it and the tokens; for "
+                        "an HSM partition, run init --existing)",
                         c->pin_file);
     vault_close(c, &v); /* for libp11 */
     TRY(write_public(c, &v.keys, public, err));
@@ -165,8 +158,8 @@ static int complete_keys(const struct tokend_config *c, struct err *err)
 int init_run(const struct tokend_config *c, const char *out, bool is_existing, struct err *err)
 {
     char identity[TOKEND_PATH_MAX], public[TOKEND_PATH_MAX];
-    TRY(join(out, "identity.pem", identity, err));
-    TRY(join(out, "public.yaml", public, err));
+    TRY(file_join(out, "identity.pem", identity, sizeof(identity), err));
+    TRY(file_join(out, "public.yaml", public, sizeof(public), err));
     TRY(make_folder(out, err));
     TRY(provision_check_absent(c->identity, err));
     TRY(secret_setup(err));
@@ -227,7 +220,7 @@ int init_replace(const struct tokend_config *c, enum key key, const char *out, s
 {
     char public[TOKEND_PATH_MAX];
     int lock = -1;
-    TRY(join(out, "public.yaml", public, err));
+    TRY(file_join(out, "public.yaml", public, sizeof(public), err));
     TRY(make_folder(out, err));
     TRY(secret_setup(err));
     TRY(softhsm_lock(c, true, &lock, err));

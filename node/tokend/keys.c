@@ -248,7 +248,7 @@ int keys_create(struct pkcs11 *p, struct err *err)
         TRY(find_half(&k, CKO_PRIVATE_KEY, at, &count, err));
         int rc = count == 0 ? create_one(&k, true, err) : 0;
         if (rc != 0)
-            return err_wrap(err, rc, "the token does not make a key (enfilade-tokend probe says what fits)");
+            return err_wrap(err, rc, "the token cannot generate a key (run enfilade-tokend probe to see what works)");
     }
     return 0;
 }
@@ -294,7 +294,7 @@ static int compare_private(const struct pair *k, CK_OBJECT_HANDLE o, struct unme
     struct value v;
     TRY(read_value(k->token, o, CKA_ALLOWED_MECHANISMS, &v, err));
     if (!is_value(&v, BYTES(&k->mechanism, sizeof(k->mechanism))))
-        TRY(differs(k, "ALLOWED_MECHANISMS", "not what it must be", lacks, err));
+        TRY(differs(k, "ALLOWED_MECHANISMS", "not the expected value", lacks, err));
     for (size_t i = 0; i < COUNT(private_flags); i++)
         TRY(compare_flag(k, o, &private_flags[i], lacks, err));
     return 0;
@@ -309,7 +309,7 @@ static int read_public(const struct pair *k, uint8_t *ret, struct err *err)
     TRY(find_one(k, CKO_PUBLIC_KEY, &o, err));
     TRY(read_value(k->token, o, CKA_EC_PARAMS, &v, err));
     if (!is_value(&v, row_oid(k->row)) && !(is_ed25519(k->row) && is_value(&v, BYTES_OF(name_ed25519))))
-        return err_set(err, ERR_KEYS, "key %s: attribute EC_PARAMS is not what it must be: %s", k->label,
+        return err_set(err, ERR_KEYS, "key %s: attribute EC_PARAMS is not the expected curve, %s", k->label,
                        is_ed25519(k->row) ? "Ed25519" : "P-256");
     TRY(read_value(k->token, o, CKA_EC_POINT, &v, err));
     size_t head = v.len == len + 2 && v.at[0] == 0x04 && v.at[1] == len ? 2 : 0;
@@ -360,7 +360,8 @@ static int refuse_lacks(const struct unmet_rules *lacks, enum pkcs11_token token
     char names[WAIVER_NAMES_MAX];
     if (lacks->set == 0)
         return 0;
-    return err_set(err, ERR_KEYS, "%s; if nobody has changed it and the HSM can do no better, add %s: [%s]",
+    return err_set(err, ERR_KEYS,
+                   "%s; if the key was not modified and the HSM does not support this attribute, add %s: [%s]",
                    lacks->first.text, accept_field(token), waiver_names(lacks->set, names));
 }
 
@@ -401,7 +402,8 @@ static int refuse_strangers(struct pkcs11 *p, enum pkcs11_token token, CK_OBJECT
             if (label.at[k] < 0x20 || label.at[k] > 0x7e)
                 label.at[k] = '?';
         return err_set(err, ERR_KEYS,
-                       "the %s token holds a %s key that is not ours (label \"%.*s\"); if it is shared on purpose, add "
+                       "the %s token holds a %s key that does not belong to this node (label \"%.*s\"); if it is "
+                       "shared on purpose, add "
                        "%s: [OTHER_KEYS]",
                        token == PKCS11_MAIN ? "main" : "log", class == CKO_PRIVATE_KEY ? "private" : "secret",
                        (int)label.len, (const char *)label.at, accept_field(token));
@@ -441,7 +443,7 @@ int keys_check_handle(struct pkcs11 *p, const struct keys *k, enum key key, stru
     struct pair pair = pair_of(p, key, k->prefix);
     TRY(read_value(pair.token, k->private[key], CKA_LABEL, &label, err));
     if (!is_value(&label, bytes_str(pair.label)))
-        return err_set(err, ERR_TOKEN, "key %s: its handle is another object's now", pair.label);
+        return err_set(err, ERR_TOKEN, "key %s: its handle now refers to another object", pair.label);
     return 0;
 }
 
@@ -470,7 +472,7 @@ static int name_kept(struct pkcs11 *p, CK_OBJECT_HANDLE o, const struct value *l
             return 0;
     }
     return err_set(err, ERR_KEYS,
-                   "the main token holds a key " KEYS_OWNER_PREFIX "... that `enfilade-tokend key` did not make");
+                   "the main token holds a key " KEYS_OWNER_PREFIX "... that `enfilade-tokend key` did not create");
 }
 
 int keys_owner_list(struct pkcs11 *p, struct owner_key ret[KEYS_OWNER_MAX], size_t *ret_count, struct err *err)
@@ -488,7 +490,7 @@ int keys_owner_list(struct pkcs11 *p, struct owner_key ret[KEYS_OWNER_MAX], size
         if (!has_prefix(&label, KEYS_OWNER_PREFIX) || has_prefix(&label, RULE_PREFIX))
             continue;
         if (*ret_count == KEYS_OWNER_MAX)
-            return err_set(err, ERR_KEYS, "the main token holds more than %d keys of owners", KEYS_OWNER_MAX);
+            return err_set(err, ERR_KEYS, "the main token holds more than %d owners' keys", KEYS_OWNER_MAX);
         TRY(name_kept(p, at[i], &label, &ret[(*ret_count)++], err));
     }
     for (size_t i = 0; i < *ret_count; i++)
@@ -550,7 +552,7 @@ int keys_rules_read(struct pkcs11 *p, struct owner_key *k, struct err *err)
         struct value id;
         TRY(read_value(pair.token, at[i], CKA_ID, &id, err));
         if (i == KEYS_RULES_MAX || id.len != HASH_LEN)
-            return err_set(err, ERR_KEYS, "the main token holds a key %s that `enfilade-tokend key` did not make",
+            return err_set(err, ERR_KEYS, "the main token holds a key %s that `enfilade-tokend key` did not create",
                            pair.label);
         memcpy(k->rules[i], id.at, HASH_LEN);
     }

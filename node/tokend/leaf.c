@@ -76,7 +76,7 @@ static int login(PKCS11_SLOT *slot, const struct tokend_config *c, const struct 
 {
     struct secret *text = NULL;
     if (secret_new(secret_len(pin) + 1, &text) != 0) /* libp11 wants a NUL */
-        return err_set(err, ERR_NOMEM, "pin_file: no memory");
+        return err_set(err, ERR_NOMEM, "pin_file: out of memory");
     memcpy(secret_write(text), secret_borrow(pin).p, secret_len(pin));
     int rc = try_pin(slot, c, text, err);
     secret_free(text);
@@ -101,7 +101,7 @@ static int open_key(const struct tokend_config *c, const struct secret *pin, str
 {
     TRY(pkcs11_environment(c, err));
     if ((k->ctx = PKCS11_CTX_new()) == NULL)
-        return err_set(err, ERR_NOMEM, "libp11: no memory");
+        return err_set(err, ERR_NOMEM, "libp11: out of memory");
     if (PKCS11_CTX_load(k->ctx, c->module) != 0) {
         PKCS11_CTX_free(k->ctx); /* not loaded: must not be unloaded */
         k->ctx = NULL;
@@ -138,7 +138,7 @@ int leaf_key_open(const struct tokend_config *c, const struct secret *pin, struc
 {
     struct leaf_key *k = calloc(1, sizeof(*k));
     if (k == NULL)
-        return err_set(err, ERR_NOMEM, "libp11: no memory");
+        return err_set(err, ERR_NOMEM, "libp11: out of memory");
     int rc = suits_libp11(c) ? open_key(c, pin, k, err) : open_directly(c, pin, k, err);
     if (rc != 0)
         leaf_key_close(k);
@@ -175,20 +175,20 @@ static int check(const struct msg_token_leaf *m, uint64_t now_ms, struct err *er
         return err_set(err, ERR_FORMAT, "leaf: the key is not a P-256 SubjectPublicKeyInfo");
     uint64_t from = m->not_before_ms, to = m->not_after_ms;
     if (from > now_ms + LEAF_SKEW_MAX_MS || from + LEAF_SKEW_MAX_MS < now_ms)
-        return err_set(err, ERR_EXPIRED, "leaf: not_before is not about now");
+        return err_set(err, ERR_EXPIRED, "leaf: not_before is too far from the current time");
     if (to <= from || to - from > LEAF_LIFETIME_MAX_MS)
-        return err_set(err, ERR_EXPIRED, "leaf: valid for longer than 7 days, or not at all");
+        return err_set(err, ERR_EXPIRED, "leaf: the validity period is empty or longer than 7 days");
     return 0;
 }
 
 static int sign(struct leaf_key *k, struct bytes issuer, X509 *leaf, struct buf *ret_der, struct err *err)
 {
     if (X509_sign(leaf, k->pkey, EVP_sha256()) <= 0)
-        return err_set(err, ERR_TOKEN, "leaf: the identity key does not sign");
+        return err_set(err, ERR_TOKEN, "leaf: signing with the identity key failed");
     unsigned char *der = NULL;
     int len = i2d_X509(leaf, &der);
     if (len <= 0)
-        return err_set(err, ERR_NOMEM, "leaf: no memory");
+        return err_set(err, ERR_NOMEM, "leaf: out of memory");
     struct bytes view = BYTES(der, (size_t)len);
     int rc = 0;
     if (identity_issued(issuer, view) != 0)

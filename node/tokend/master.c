@@ -61,12 +61,6 @@ struct master {
     bool stop;
 };
 
-static uint64_t now_ms(void)
-{
-    struct clock c = clock_system();
-    return c.monotonic_ms(c.arg);
-}
-
 static unsigned count_children(const struct master *m, int connection)
 {
     unsigned n = 0;
@@ -118,7 +112,7 @@ static int spawn(struct master *m, int connection, int fd)
         _exit(connection == LEAF_CHILD ? serve_leaf(m->config, 3) : work(m->config, &m->connection[connection]));
     }
     if (pid < 0) {
-        log_error("cannot make a worker: %s", strerror(errno));
+        log_error("cannot start a worker: %s", strerror(errno));
         return ERR_FULL;
     }
     *child = (struct child){pid, connection, false};
@@ -128,9 +122,9 @@ static int spawn(struct master *m, int connection, int fd)
 static void spawn_missing(struct master *m, int i)
 {
     struct connection *c = &m->connection[i];
-    while (c->fd >= 0 && c->missing > 0 && now_ms() >= c->not_before_ms) {
+    while (c->fd >= 0 && c->missing > 0 && clock_system_monotonic_ms() >= c->not_before_ms) {
         if (spawn(m, i, c->fd) != 0) {
-            c->not_before_ms = now_ms() + BACKOFF_MAX_MS;
+            c->not_before_ms = clock_system_monotonic_ms() + BACKOFF_MAX_MS;
             return;
         }
         c->missing--;
@@ -152,7 +146,7 @@ static void hang_up(struct master *m, int i)
 {
     (void)close(m->connection[i].fd); /* the workers read the end of it by themselves */
     m->connection[i] = (struct connection){.fd = -1};
-    log_info("%s", i == SIDE ? "the spare workers leave" : "the node closed its connection");
+    log_info("%s", i == SIDE ? "stopping the spare workers" : "the node closed its connection");
 }
 
 static void on_worker_gone(struct master *m, const struct child *child, int status)
@@ -168,7 +162,7 @@ static void on_worker_gone(struct master *m, const struct child *child, int stat
         c->backoff_ms = c->backoff_ms == 0 ? BACKOFF_MIN_MS : 2 * c->backoff_ms;
         if (c->backoff_ms > BACKOFF_MAX_MS)
             c->backoff_ms = BACKOFF_MAX_MS;
-        c->not_before_ms = now_ms() + c->backoff_ms;
+        c->not_before_ms = clock_system_monotonic_ms() + c->backoff_ms;
     }
     log_warn("worker %d died (%s %d)", (int)child->pid, exited ? "exit" : "signal",
              exited ? WEXITSTATUS(status) : WTERMSIG(status));
@@ -236,7 +230,7 @@ static void on_door(struct master *m, int door, int i, unsigned workers)
         return;
     }
     m->connection[i] = (struct connection){.fd = fd, .missing = workers, .workers = workers};
-    log_info("%s", i == SIDE ? "the node asks for the spare workers" : "the node connected");
+    log_info("%s", i == SIDE ? "the node requested the spare workers" : "the node connected");
 }
 
 static void on_leaf_door(struct master *m)
@@ -253,7 +247,7 @@ static void on_leaf_door(struct master *m)
 
 static int next_timeout(const struct master *m)
 {
-    uint64_t now = now_ms(), wait = UINT64_MAX;
+    uint64_t now = clock_system_monotonic_ms(), wait = UINT64_MAX;
     for (int i = 0; i < CONNECTIONS; i++) {
         const struct connection *c = &m->connection[i];
         if (c->fd >= 0 && c->missing > 0) {
@@ -320,7 +314,7 @@ static int harden(struct err *err)
     struct rlimit none = {0, 0};
     (void)umask(077);
     if (setrlimit(RLIMIT_CORE, &none) != 0 || (!mutant("UNDUMPABLE") && prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0))
-        return err_set(err, ERR_INTERNAL, "cannot forbid core dumps: %s", strerror(errno));
+        return err_set(err, ERR_INTERNAL, "cannot disable core dumps: %s", strerror(errno));
     return 0;
 }
 
@@ -338,17 +332,17 @@ static int probe(const struct tokend_config *c)
             pid = -1;
     if (pid > 0 && WIFEXITED(status))
         return WEXITSTATUS(status);
-    log_error("the self check of the token crashed, hung or could not start");
+    log_error("the token's self-test crashed, hung or could not start");
     return EXIT_UNAVAILABLE;
 }
 
 static int await_token(const struct tokend_config *c)
 {
-    uint64_t end_ms = now_ms() + 1000ull * c->wait_s;
+    uint64_t end_ms = clock_system_monotonic_ms() + 1000ull * c->wait_s;
     int code = probe(c);
     if (code == EXIT_UNAVAILABLE && c->wait_s > 0)
         log_warn("waiting for the token, at most %u s", c->wait_s);
-    while (code == EXIT_UNAVAILABLE && now_ms() < end_ms) {
+    while (code == EXIT_UNAVAILABLE && clock_system_monotonic_ms() < end_ms) {
         softhsm_drop_all(c);
         (void)poll(NULL, 0, PROBE_PAUSE_MS);
         code = probe(c);
@@ -402,13 +396,13 @@ static void stop(struct master *m)
     for (size_t i = 0; i < CHILDREN_MAX; i++)
         if (m->child[i].pid != 0)
             (void)kill(m->child[i].pid, SIGTERM);
-    uint64_t end = now_ms() + STOP_MS;
+    uint64_t end = clock_system_monotonic_ms() + STOP_MS;
     struct pollfd at = {m->signals, POLLIN, 0};
     for (;;) {
         unsigned left = 0;
         for (size_t i = 0; i < CHILDREN_MAX; i++)
             left += m->child[i].pid != 0;
-        uint64_t now = now_ms();
+        uint64_t now = clock_system_monotonic_ms();
         if (left == 0 || now >= end)
             break;
         if (poll(&at, 1, (int)(end - now)) > 0)
@@ -451,7 +445,8 @@ int master_run(const struct tokend_config *c)
     }
     say_what_is_less(c);
     if (c->uid == geteuid())
-        log_warn("the node runs under this very uid (%u): whoever takes it over reads the PIN; give tokend its own",
+        log_warn("the node runs under the same uid (%u), so an attacker who compromises it can read the PIN; run "
+                 "tokend as a separate user",
                  (unsigned)c->uid);
     (void)printf("ready: node %s, socket %s, %u workers\n", c->node, c->socket, c->workers);
     (void)fflush(stdout);

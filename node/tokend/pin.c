@@ -24,7 +24,7 @@ int pin_random(struct secret **ret, struct err *err)
     }
     secret_free(raw);
     secret_free(hex);
-    return rc == 0 ? 0 : err_set(err, rc, "pin: no randomness or memory");
+    return rc == 0 ? 0 : err_set(err, rc, "pin: out of memory, or no random numbers are available");
 }
 
 /* link() refuses an existing name. */
@@ -89,13 +89,13 @@ static int change_one(struct change *x, CK_FUNCTION_LIST *call, const char *labe
     bool is_unfit = rv == CKR_PIN_LEN_RANGE || rv == CKR_PIN_INVALID;
     if (is_unfit && x->is_taken) /* to write over the new PIN would lose the first token */
         return err_set(err, ERR_CONFIG,
-                       "token %s: its rules refuse the PIN that the other token took: keep %s, name a copy of pin_file "
-                       "as log_pin_file, and give this command again",
+                       "token %s: its PIN rules reject the PIN that the other token accepted: keep %s, set "
+                       "log_pin_file to a copy of pin_file, and run this command again",
                        label, x->new_path);
     if (is_unfit)
         return err_set(err, ERR_CONFIG,
-                       "token %s: its rules refuse the new PIN (it takes %lu to %lu characters): write one that fits "
-                       "into %s, and give this command again",
+                       "token %s: its PIN rules reject the new PIN (it accepts %lu to %lu characters): write a "
+                       "suitable PIN into %s and run this command again",
                        label, info.ulMinPinLen, info.ulMaxPinLen, x->new_path);
     return pkcs11_ok(rv, err, "token %s: C_SetPIN", label);
 }

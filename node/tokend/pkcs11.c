@@ -164,8 +164,8 @@ int pkcs11_find(CK_FUNCTION_LIST *call, const char *name, CK_SLOT_ID *ret_slot, 
     TRY(pkcs11_ok(pkcs11_slots_find(call, name, &found), err, "C_GetSlotList"));
     if (found.count == 0)
         return err_set(err, ERR_NOT_FOUND,
-                       "no token has the %s \"%s\"; %senfilade-tokend probe MODULE lists those that are there", kind,
-                       name, pkcs11_slots_is_uri(name) ? "" : "enfilade-tokend init makes it, ");
+                       "no token has the %s \"%s\"; %senfilade-tokend probe MODULE lists the existing tokens", kind,
+                       name, pkcs11_slots_is_uri(name) ? "" : "enfilade-tokend init creates it, ");
     *ret_slot = found.id[0];
     if (found.count == 1)
         return 0;
@@ -174,9 +174,9 @@ int pkcs11_find(CK_FUNCTION_LIST *call, const char *name, CK_SLOT_ID *ret_slot, 
         copy_serial(&info, serial[i]);
     }
     return err_set(err, ERR_KEYS,
-                   "%lu tokens have the %s \"%s\", with the serial numbers %s and %s: name one as "
-                   "pkcs11:serial=NUMBER, or remove the one that is not "
-                   "this node's with the token's own tool (SoftHSM: softhsm2-util --delete-token --serial NUMBER)",
+                   "%lu tokens have the %s \"%s\", with the serial numbers %s and %s: select one as "
+                   "pkcs11:serial=NUMBER, or remove the one that is not this node's with the token's own tool "
+                   "(SoftHSM: softhsm2-util --delete-token --serial NUMBER)",
                    found.count, kind, name, serial[0], serial[1]);
 }
 
@@ -233,8 +233,8 @@ int pkcs11_pin_allowed(CK_FLAGS flags, const char *label, struct err *err)
 {
     if ((flags & CKF_USER_PIN_LOCKED) != 0)
         return err_set(err, ERR_CONFIG,
-                       "token %s: its PIN is locked after wrong tries (CKF_USER_PIN_LOCKED): its security officer "
-                       "unlocks it with the token's own tool",
+                       "token %s: its PIN is locked after failed logins (CKF_USER_PIN_LOCKED): its security officer "
+                       "must unlock it with the token's own tool",
                        label);
     if ((flags & CKF_USER_PIN_FINAL_TRY) != 0)
         return err_set(err, ERR_CONFIG,
@@ -242,7 +242,7 @@ int pkcs11_pin_allowed(CK_FLAGS flags, const char *label, struct err *err)
                        "once with the token's own tool, and put that PIN into pin_file",
                        label);
     if ((flags & CKF_USER_PIN_COUNT_LOW) != 0)
-        log_warn("token %s: somebody tried a wrong PIN since the last login (CKF_USER_PIN_COUNT_LOW)", label);
+        log_warn("token %s: a wrong PIN was entered since the last login (CKF_USER_PIN_COUNT_LOW)", label);
     return 0;
 }
 
@@ -257,14 +257,14 @@ int pkcs11_pin_verdict(CK_RV rv, const char *pin_file, const char *label, struct
     if (rv == CKR_USER_ALREADY_LOGGED_IN)
         return 0;
     if (rv == CKR_PIN_LOCKED)
-        return err_set(err, ERR_CONFIG,
-                       "token %s: its PIN is locked (CKR_PIN_LOCKED): its security officer unlocks it with the token's "
-                       "own tool; then start tokend again",
-                       label);
+        return err_set(
+            err, ERR_CONFIG,
+            "token %s: its PIN is locked (CKR_PIN_LOCKED): its security officer must unlock it with the token's "
+            "own tool; then start tokend again",
+            label);
     if (rv == CKR_PIN_EXPIRED)
         return err_set(err, ERR_CONFIG,
-                       "token %s: its PIN has expired (CKR_PIN_EXPIRED): enfilade-tokend pin gives it another one",
-                       label);
+                       "token %s: its PIN has expired (CKR_PIN_EXPIRED): run enfilade-tokend pin to change it", label);
     if (is_refusal(rv))
         return err_set(err, ERR_CONFIG, "pin_file: %s does not hold the PIN of token %s (%s)", pin_file, label,
                        rv_name(rv));
@@ -295,7 +295,7 @@ int pkcs11_pin_share(struct err *err)
         return err_set(err, ERR_NOMEM, "shared memory: %s", strerror(errno));
     if (pthread_mutexattr_init(&a) != 0 || pthread_mutexattr_setpshared(&a, PTHREAD_PROCESS_SHARED) != 0 ||
         pthread_mutexattr_setrobust(&a, PTHREAD_MUTEX_ROBUST) != 0 || pthread_mutex_init(&p->turn, &a) != 0)
-        return err_set(err, ERR_NOMEM, "shared memory: no lock");
+        return err_set(err, ERR_NOMEM, "shared memory: cannot create a lock");
     tries = p;
     return 0;
 }
@@ -310,8 +310,8 @@ static bool was_refused(const struct pin_file *f)
 static int say_refused(const char *path, struct err *err)
 {
     return err_set(err, ERR_CONFIG,
-                   "pin_file: the token refused the PIN of %s (%s); it is not tried again before the file changes or "
-                   "tokend is started anew",
+                   "pin_file: the token refused the PIN of %s (%s); it is not tried again until the file changes or "
+                   "tokend is restarted",
                    path, rv_name(tries->why));
 }
 
@@ -321,7 +321,7 @@ int pkcs11_pin_try(const char *path, struct err *err)
     if (rc == EOWNERDEAD) /* it died while it logged in, without a verdict */
         rc = pthread_mutex_consistent(&tries->turn);
     if (rc != 0)
-        return err_set(err, ERR_INTERNAL, "pin_file: no turn to log in: %s", strerror(rc));
+        return err_set(err, ERR_INTERNAL, "pin_file: cannot acquire the login lock: %s", strerror(rc));
     if (!was_refused(&read_last))
         return 0;
     (void)pthread_mutex_unlock(&tries->turn);
@@ -347,9 +347,9 @@ static int check_pin_file(const char *path, struct pin_file *ret, struct err *er
 {
     struct stat st;
     if (lstat(path, &st) != 0)
-        return err_set(err, ERR_CONFIG, "pin_file: %s: %s; enfilade-tokend init makes it", path, strerror(errno));
+        return err_set(err, ERR_CONFIG, "pin_file: %s: %s; enfilade-tokend init creates it", path, strerror(errno));
     if (!S_ISREG(st.st_mode))
-        return err_set(err, ERR_CONFIG, "pin_file: %s is not a plain file", path);
+        return err_set(err, ERR_CONFIG, "pin_file: %s is not a regular file", path);
     if (st.st_uid != geteuid() || (st.st_mode & 077) != 0)
         return err_set(err, ERR_CONFIG, "pin_file: %s must belong to uid %u with mode 0400", path, (unsigned)geteuid());
     struct pin_file file = {st.st_dev, st.st_ino, st.st_ctim};
@@ -390,7 +390,7 @@ int pkcs11_pin(const char *path, struct secret **ret_pin, struct err *err)
     else if (pin.len < 1 || pin.len > PIN_LEN_MAX)
         rc = say_length(path, err);
     else if (secret_copy(pin, ret_pin) != 0)
-        rc = err_set(err, ERR_NOMEM, "pin_file: no memory");
+        rc = err_set(err, ERR_NOMEM, "pin_file: out of memory");
     secret_free(text);
     return rc;
 }

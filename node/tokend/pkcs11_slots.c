@@ -1,4 +1,4 @@
-/* pkcs11_slots: tokens by name, with p11-kit's URIs. */
+/* pkcs11_slots: matches tokens against names, using p11-kit's URI parser. */
 #include "node/tokend/pkcs11_slots.h"
 #include <p11-kit/uri.h>
 #include <stdio.h>
@@ -12,12 +12,12 @@ bool pkcs11_slots_is_uri(const char *name)
     return strncmp(name, PKCS11_SLOTS_ANY, strlen(PKCS11_SLOTS_ANY)) == 0;
 }
 
-/* NULL for what names no token. */
+/* Returns NULL if the name is neither a valid label nor a URI that selects only tokens. */
 static P11KitUri *parse(const char *name)
 {
     P11KitUri *uri = p11_kit_uri_new();
     size_t len = strlen(name);
-    CK_ULONG of_objects = 0;
+    CK_ULONG object_attribute_count = 0;
     if (uri == NULL)
         return NULL;
     if (!pkcs11_slots_is_uri(name) && len <= LABEL_LEN) {
@@ -26,9 +26,9 @@ static P11KitUri *parse(const char *name)
         return uri;
     }
     int rc = p11_kit_uri_parse(name, P11_KIT_URI_FOR_ANY, uri);
-    (void)p11_kit_uri_get_attributes(uri, &of_objects);
-    if (rc == P11_KIT_URI_OK && !p11_kit_uri_any_unrecognized(uri) && of_objects == 0 && strchr(name, '?') == NULL &&
-        p11_kit_uri_get_pin_value(uri) == NULL && p11_kit_uri_get_pin_source(uri) == NULL)
+    (void)p11_kit_uri_get_attributes(uri, &object_attribute_count);
+    if (rc == P11_KIT_URI_OK && !p11_kit_uri_any_unrecognized(uri) && object_attribute_count == 0 &&
+        strchr(name, '?') == NULL && p11_kit_uri_get_pin_value(uri) == NULL && p11_kit_uri_get_pin_source(uri) == NULL)
         return uri;
     p11_kit_uri_free(uri);
     return NULL;
@@ -47,7 +47,7 @@ int pkcs11_slots_check_name(const char *name, const char *field, struct err *err
     return 0;
 }
 
-static bool is_meant(CK_FUNCTION_LIST *call, P11KitUri *uri, CK_SLOT_ID id)
+static bool matches(CK_FUNCTION_LIST *call, P11KitUri *uri, CK_SLOT_ID id)
 {
     CK_INFO module;
     CK_SLOT_INFO slot;
@@ -65,7 +65,7 @@ static bool is_meant(CK_FUNCTION_LIST *call, P11KitUri *uri, CK_SLOT_ID id)
 CK_RV pkcs11_slots_find(CK_FUNCTION_LIST *call, const char *name, struct pkcs11_slots *ret)
 {
     CK_ULONG count = 0;
-    CK_RV rv = call->C_GetSlotList(CK_TRUE, NULL, &count); /* makes the module look again */
+    CK_RV rv = call->C_GetSlotList(CK_TRUE, NULL, &count); /* makes the module rescan its slots */
     count = PKCS11_SLOTS_MAX;
     ret->count = 0;
     if (rv == CKR_OK)
@@ -76,7 +76,7 @@ CK_RV pkcs11_slots_find(CK_FUNCTION_LIST *call, const char *name, struct pkcs11_
     if (uri == NULL)
         return CKR_HOST_MEMORY;
     for (CK_ULONG i = 0; i < count && i < PKCS11_SLOTS_MAX; i++)
-        if (is_meant(call, uri, ret->id[i]))
+        if (matches(call, uri, ret->id[i]))
             ret->id[ret->count++] = ret->id[i];
     p11_kit_uri_free(uri);
     return CKR_OK;

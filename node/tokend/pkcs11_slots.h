@@ -1,4 +1,4 @@
-/* pkcs11_slots: which tokens of a module a name means: a label, or a URI of RFC 7512. */
+/* pkcs11_slots: finds the tokens of a PKCS#11 module by name, which is a label or an RFC 7512 URI. */
 #ifndef ENFILADE_NODE_TOKEND_PKCS11_SLOTS_H
 #define ENFILADE_NODE_TOKEND_PKCS11_SLOTS_H
 
@@ -15,11 +15,11 @@ struct pkcs11_slots {
 };
 
 bool pkcs11_slots_is_uri(const char *name);
-/* ERR_CONFIG; the text never repeats a URI, which may hold a PIN. */
+/* Checks the syntax of a name. Errors: ERR_CONFIG. The message never quotes a URI, because that may contain a PIN. */
 MUST_CHECK int pkcs11_slots_check_name(const char *name, const char *field, struct err *err);
-/* Those with an initialised token of that name. */
+/* Lists the slots that hold an initialised token with this name. */
 MUST_CHECK CK_RV pkcs11_slots_find(CK_FUNCTION_LIST *call, const char *name, struct pkcs11_slots *ret);
-/* The URI of a token, by label and serial number. */
+/* Writes a URI that identifies the slot's token by its label and serial number. */
 MUST_CHECK CK_RV pkcs11_slots_uri(CK_FUNCTION_LIST *call, CK_SLOT_ID slot, char ret[PKCS11_SLOTS_URI_MAX]);
 
 #endif

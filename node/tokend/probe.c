@@ -1,4 +1,4 @@
-/* probe: trials of a token. */
+/* probe: tests each profile and each rule on key usage against a token. */
 #include "node/tokend/probe.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
@@ -14,13 +14,13 @@
 #define MEASURE_MS 200
 #define TRIAL_SECONDS 120
 
-/* RFC 3394 under the standard's number, Luna's and CloudHSM's. */
+/* The mechanism numbers of RFC 3394 key wrap: the standard one, Luna's and CloudHSM's. */
 static const CK_MECHANISM_TYPE key_wraps[] = {CKM_AES_KEY_WRAP, 0x80000170, 0x80002109};
 static const uint64_t best_first[] = {3, 2, 1, DERIVE_PROFILE_HOST};
 static const uint8_t any_ctx[HASH_LEN];
 
 struct trial {
-    const struct probe_options *order;
+    const struct probe_options *options;
     struct probe *found;
     struct vault vault;
 };
@@ -30,21 +30,21 @@ static void set_accept(struct trial *t, unsigned accept)
     t->vault.p.token[PKCS11_MAIN].accept = t->vault.p.token[PKCS11_LOG].accept = accept;
 }
 
-static int make_keys(struct trial *t, enum key first, enum key last, struct err *err)
+static int create_keys(struct trial *t, enum key first, enum key last, struct err *err)
 {
     (void)alarm(TRIAL_SECONDS);
     for (enum key key = first; key <= last; key++)
-        TRY(keys_trial_create(&t->vault.p, key, t->order->has_stored_keys, &t->vault.keys, err));
+        TRY(keys_trial_create(&t->vault.p, key, t->options->has_stored_keys, &t->vault.keys, err));
     return 0;
 }
 
 static int try_ed25519(struct trial *t, struct err *err)
 {
-    TRY(make_keys(t, KEY_LOG, KEY_MIRROR, err));
+    TRY(create_keys(t, KEY_LOG, KEY_MIRROR, err));
     return canary_signatures(&t->vault, err);
 }
 
-static int derive_any(struct vault *v, enum use use, struct key_handle *ret)
+static int derive_any(struct vault *v, enum derived_use use, struct key_handle *ret)
 {
     const struct derivation d = {v->p.dialect.profile, KEY_SEAL, v->keys.public[KEY_KEM], any_ctx, use};
     return release_ops_for(v)->derive(v, &d, ret, NULL);
@@ -52,20 +52,19 @@ static int derive_any(struct vault *v, enum use use, struct key_handle *ret)
 
 static unsigned measure(struct vault *v)
 {
-    struct clock clock = clock_system();
-    uint64_t begin_ms = clock.monotonic_ms(clock.arg), spent_ms = 0, count = 0;
+    uint64_t begin_ms = clock_system_monotonic_ms(), spent_ms = 0, count = 0;
     for (struct key_handle key = {0}; spent_ms < MEASURE_MS; count++) {
         if (derive_any(v, USE_UNWRAP, &key) != 0)
             return 0;
         release_ops_for(v)->drop(v, &key);
-        spent_ms = clock.monotonic_ms(clock.arg) - begin_ms;
+        spent_ms = clock_system_monotonic_ms() - begin_ms;
     }
     return (unsigned)(count * 1000 / spent_ms);
 }
 
 /* ---- profiles */
 
-/* A vendor's number means something else to another vendor. */
+/* A vendor-defined number can mean something else in another vendor's module, so ask the module first. */
 static bool is_worth_trying(const struct partition *token, CK_MECHANISM_TYPE key_wrap)
 {
     CK_MECHANISM_INFO info;
@@ -118,20 +117,20 @@ static bool choose(struct probe *found, uint64_t wanted_tag)
     return false;
 }
 
-/* ---- rules of usage */
+/* ---- rules on key usage */
 
 static int try_with(struct trial *t, unsigned accept, struct err *err)
 {
     uint8_t sig[ED25519_SIGNATURE_LEN];
     set_accept(t, accept);
-    TRY(make_keys(t, KEY_IDENTITY, KEY_PEER, err));
+    TRY(create_keys(t, KEY_IDENTITY, KEY_PEER, err));
     TRY(vault_sign(&t->vault, KEY_IDENTITY, BYTES(t->vault.keys.public[KEY_KEM], HASH_LEN), sig, err));
     TRY(canary_release(&t->vault, err));
     return t->found->has_ed25519 ? try_ed25519(t, err) : 0;
 }
 
-/* From doing without all rules, takes back each that the token bears. */
-static int find_lacks(struct trial *t, struct err *err)
+/* Finds the waivers that the token needs. It starts with all of them and drops each one that is not necessary. */
+static int find_waivers(struct trial *t, struct err *err)
 {
     unsigned accept = WAIVER_ALL;
     if (try_with(t, 0, err) == 0)
@@ -143,7 +142,7 @@ static int find_lacks(struct trial *t, struct err *err)
     return try_with(t, accept, err);
 }
 
-static bool takes_ecb(const struct partition *token, struct key_handle key)
+static bool allows_ecb(const struct partition *token, struct key_handle key)
 {
     uint8_t block[16] = {0};
     CK_ULONG len = sizeof(block);
@@ -152,8 +151,9 @@ static bool takes_ecb(const struct partition *token, struct key_handle key)
            token->call->C_Encrypt(token->session, block, len, block, &len) == CKR_OK;
 }
 
-/* With derived keys of any profile that keeps them in the token, be it the chosen one or not. */
-static void find_lapses(struct vault *v, struct probe *found)
+/* Tries forbidden operations on derived keys. Any profile that keeps them in the token will do, even if it is not the
+ * chosen one. */
+static void find_unenforced(struct vault *v, struct probe *found)
 {
     struct key_handle kek = {0}, tag = {0};
     uint8_t out[WRAPPED_TAG_LEN];
@@ -168,38 +168,39 @@ static void find_lapses(struct vault *v, struct probe *found)
             found->unenforced[found->unenforced_count++] = "EXTRACTABLE";
         if (release_ops_token.lock(v, kek, bytes_str("a"), bytes_str("b"), out, NULL) == 0)
             found->unenforced[found->unenforced_count++] = "ENCRYPT";
-        if (takes_ecb(&v->p.token[PKCS11_MAIN], tag))
+        if (allows_ecb(&v->p.token[PKCS11_MAIN], tag))
             found->config.accept |= WAIVER_BIT(ALLOWED_MECHANISMS); /* NSS does not store it either */
     }
     release_ops_token.drop(v, &kek);
     release_ops_token.drop(v, &tag);
 }
 
-/* ---- the whole */
+/* ---- the complete probe */
 
 static int try_all(struct trial *t, struct err *err)
 {
     struct probe *found = t->found;
-    TRY(keys_trial_remove_all(&t->vault.p, err)); /* of one that was cut off */
+    TRY(keys_trial_remove_all(&t->vault.p, err)); /* left by an interrupted probe */
     if (keys_check_no_foreign(&t->vault.p, err) == ERR_KEYS)
         found->config.accept = WAIVER_BIT(OTHER_KEYS);
     set_accept(t, WAIVER_ALL);
-    int rc = make_keys(t, KEY_IDENTITY, KEY_PEER, err);
+    int rc = create_keys(t, KEY_IDENTITY, KEY_PEER, err);
     if (rc != 0)
-        return err_wrap(err, rc, "no P-256 keys to try with (%s)",
-                        t->order->has_stored_keys ? "may this user make keys?" : "some HSMs need --stored-keys");
+        return err_wrap(err, rc, "cannot generate P-256 keys for the test (%s)",
+                        t->options->has_stored_keys ? "check that this user may generate keys"
+                                                    : "some HSMs need --stored-keys");
     found->is_tried = true;
     found->has_ed25519 = try_ed25519(t, err) == 0;
-    log_info("trying the profiles");
+    log_info("testing the profiles");
     for (uint64_t i = DERIVE_PROFILE_MIN; i <= DERIVE_PROFILE_MAX; i++)
         try_profile(&t->vault, i, &found->profile[i]);
-    found->fits = choose(found, t->order->tag_profile);
+    found->fits = choose(found, t->options->tag_profile);
     if (!found->fits)
         return 0;
-    log_info("trying the rules of usage");
+    log_info("testing the rules on key usage");
     t->vault.p.dialect = found->config.dialect;
-    TRY(find_lacks(t, err));
-    find_lapses(&t->vault, found);
+    TRY(find_waivers(t, err));
+    find_unenforced(&t->vault, found);
     return 0;
 }
 
@@ -218,7 +219,7 @@ static int try_token(struct trial *t, struct err *err)
     struct secret *pin = NULL;
     if (t->found->token_count != 1)
         return err_set(err, ERR_USAGE,
-                       "%zu tokens match: name one with --token; without --token and --pin-file all are listed",
+                       "%zu tokens match: select one with --token, or omit --token and --pin-file to list them all",
                        t->found->token_count);
     TRY(secret_setup(err));
     TRY(pkcs11_pin(t->found->config.pin_file, &pin, err));
@@ -231,34 +232,34 @@ static int try_token(struct trial *t, struct err *err)
     return rc != 0 ? rc : removed;
 }
 
-static int take_text(const char *text, char ret[TOKEND_PATH_MAX], struct err *err)
+static int copy_text(const char *text, char ret[TOKEND_PATH_MAX], struct err *err)
 {
     if (text != NULL && snprintf(ret, TOKEND_PATH_MAX, "%s", text) >= TOKEND_PATH_MAX)
         return err_set(err, ERR_USAGE, "an argument is longer than %d bytes", TOKEND_PATH_MAX - 1);
     return 0;
 }
 
-/* The configuration will be read in another folder. */
-static int take_path(const char *path, char ret[TOKEND_PATH_MAX], struct err *err)
+/* Makes the path absolute, because the configuration will be read from another directory. */
+static int copy_path(const char *path, char ret[TOKEND_PATH_MAX], struct err *err)
 {
     char real[PATH_MAX];
     if (path == NULL)
         return 0;
     if (realpath(path, real) == NULL)
         return err_set(err, ERR_USAGE, "%s: %s", path, strerror(errno));
-    return take_text(path[0] == '/' ? path : real, ret, err);
+    return copy_text(path[0] == '/' ? path : real, ret, err);
 }
 
 int probe_run(const struct probe_options *o, struct probe *ret, struct err *err)
 {
-    struct trial t = {.order = o, .found = ret};
+    struct trial t = {.options = o, .found = ret};
     struct tokend_config *c = &ret->config;
     c->dialect = tokend_config_dialect();
-    TRY(take_path(o->module, c->module, err));
-    TRY(take_path(o->pin_file, c->pin_file, err));
-    TRY(take_path(getenv("SOFTHSM2_CONF"), c->softhsm_conf, err));
-    TRY(take_text(o->parameters, c->module_parameters, err));
-    TRY(take_text(o->token != NULL ? o->token : PKCS11_SLOTS_ANY, c->token, err));
+    TRY(copy_path(o->module, c->module, err));
+    TRY(copy_path(o->pin_file, c->pin_file, err));
+    TRY(copy_path(getenv("SOFTHSM2_CONF"), c->softhsm_conf, err));
+    TRY(copy_text(o->parameters, c->module_parameters, err));
+    TRY(copy_text(o->token != NULL ? o->token : PKCS11_SLOTS_ANY, c->token, err));
     TRY(pkcs11_slots_check_name(c->token, "--token", err));
     (void)alarm(TRIAL_SECONDS);
     TRY(pkcs11_load(c, &t.vault.p, err));

@@ -1,6 +1,7 @@
-/* probe: what a token can do, found by trying it with keys of its own.
+/* probe: the command `enfilade-tokend probe`, which finds out what a token can do by testing it with temporary keys.
  *
- * Lists of mechanisms are not believed: a profile works when the canary's release opens in software. */
+ * It does not trust the token's list of mechanisms. A profile works if the canary's release can be opened in
+ * software. */
 #ifndef ENFILADE_NODE_TOKEND_PROBE_H
 #define ENFILADE_NODE_TOKEND_PROBE_H
 
@@ -12,8 +13,8 @@ struct probe_options {
     const char *module;
     const char *token, *parameters; /* may be NULL */
     const char *pin_file;           /* NULL: only list the tokens */
-    uint64_t tag_profile;           /* the network's; 0: any */
-    bool has_stored_keys;           /* the keys of the trials are token objects */
+    uint64_t tag_profile;           /* the network's tag profile, or 0 for any */
+    bool has_stored_keys;           /* test with token objects instead of session objects */
 };
 
 #define PROBE_UNENFORCED_MAX 2
@@ -21,24 +22,24 @@ struct probe_options {
 struct probe {
     char tokens[PKCS11_SLOTS_MAX][PKCS11_SLOTS_URI_MAX];
     size_t token_count;
-    bool is_tried; /* all below is known */
+    bool is_tried; /* a token was tested, so the members below are valid */
     struct probe_profile {
-        unsigned tags; /* bit n: it works with tag_profile n */
+        unsigned tags; /* bit n is set if the profile works with tag_profile n */
         struct dialect dialect;
         unsigned per_second; /* derivations, in one session */
-        struct err why;      /* not */
+        struct err why;      /* why the profile does not work */
     } profile[DERIVE_PROFILE_MAX + 1];
     bool has_ed25519, is_softhsm;
-    const char *unenforced[PROBE_UNENFORCED_MAX]; /* rules that the token takes and does not enforce */
+    const char *unenforced[PROBE_UNENFORCED_MAX]; /* attributes that the token accepts but does not enforce */
     size_t unenforced_count;
-    bool fits;
-    struct tokend_config config; /* the one that does */
+    bool fits;                   /* some profile works */
+    struct tokend_config config; /* a configuration with the best such profile */
 };
 
-/* *ret comes zeroed. The PIN is tried once; a call that hangs raises SIGALRM. ERR_USAGE, and errors as pkcs11_load and
- * pkcs11_login. */
+/* *ret must be zeroed. The PIN is tried only once. A call into the module that hangs raises SIGALRM. Errors: ERR_USAGE,
+ * and those of pkcs11_load and pkcs11_login. */
 MUST_CHECK int probe_run(const struct probe_options *o, struct probe *ret, struct err *err);
-/* To standard output: JSON, or lines for tokend.yaml with the findings as comments. ERR_IO. */
+/* Prints to stdout either JSON, or lines for tokend.yaml with the findings as comments. Errors: ERR_IO. */
 MUST_CHECK int probe_report(const struct probe *p, bool is_json, struct err *err);
 
 #endif

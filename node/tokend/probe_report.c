@@ -1,4 +1,4 @@
-/* probe_report: what probe found, for people or for programs. */
+/* probe_report: prints the results of a probe, as text or as JSON. */
 #include "node/tokend/probe.h"
 #include "node/tokend/waiver.h"
 #include <jansson.h>
@@ -46,38 +46,40 @@ static void print_profile(unsigned number, const struct probe_profile *p)
         (void)printf("does not work:\n#     %s\n", p->why.text);
         return;
     }
-    (void)printf("works:\n#     %u derivations a second, with tag_profile", p->per_second);
+    (void)printf("works:\n#     %u derivations per second, with tag_profile", p->per_second);
     for (unsigned tag = DERIVE_PROFILE_MIN; tag <= DERIVE_TAG_PROFILE_MAX; tag++)
         if ((p->tags & 1u << tag) != 0)
             (void)printf(" %u%s", tag, p->tags >> tag > 1 ? " or" : "\n");
 }
 
-static void print_words(const struct probe *p, const char *configuration)
+static void print_text(const struct probe *p, const char *configuration)
 {
     for (size_t i = 0; i < p->token_count; i++)
         (void)printf("# token %s\n", p->tokens[i]);
     if (!p->is_tried) {
-        (void)puts(p->token_count > 0 ? "# To try one, add --token URI and --pin-file FILE."
-                                      : "# No initialised token is there: make one with the vendor's tool.");
+        (void)puts(p->token_count > 0 ? "# To test one, add --token URI and --pin-file FILE."
+                                      : "# There is no initialised token. Create one with the vendor's tool.");
         return;
     }
     for (unsigned i = DERIVE_PROFILE_MIN; i <= DERIVE_PROFILE_MAX; i++)
         print_profile(i, &p->profile[i]);
-    (void)puts(p->has_ed25519 ? "# Ed25519 works: the log and mirror keys can live here."
+    (void)puts(p->has_ed25519 ? "# Ed25519 works: the log and mirror keys can be stored in this token."
                               : "# No Ed25519: add log_module and log_token for the log and mirror keys.");
     for (unsigned i = 0; i < WAIVER_COUNT; i++)
         if ((p->config.accept & 1u << i) != 0)
-            (void)printf("# Cannot be had: %s: %s.\n", waivers_table[i].name, waivers_table[i].loss);
+            (void)printf("# Not supported: %s: %s.\n", waivers_table[i].name, waivers_table[i].loss);
     for (size_t i = 0; i < p->unenforced_count; i++)
-        (void)printf("# Not enforced: the token takes %s and does what it forbids.\n", p->unenforced[i]);
+        (void)printf("# Not enforced: the token accepts the attribute %s but allows what it forbids.\n",
+                     p->unenforced[i]);
     if (p->fits && p->config.accept == 0)
-        (void)puts("# It has every attribute that tokend sets.");
+        (void)puts("# The token supports every attribute that tokend sets.");
     if (p->fits)
-        (void)printf("# For tokend.yaml; tag_profile must be the root's (--tag-profile):\n%s", configuration);
+        (void)printf("# For tokend.yaml. tag_profile must match the root document (see --tag-profile):\n%s",
+                     configuration);
 }
 
-/* NULL once anything has failed. */
-static json_t *with(json_t *array, json_t *item)
+/* Returns the array, or NULL if this or an earlier append has failed. */
+static json_t *append(json_t *array, json_t *item)
 {
     if (json_array_append_new(array, item) == 0)
         return array;
@@ -90,7 +92,7 @@ static json_t *profile_json(int number, const struct probe_profile *p)
     json_t *tags = json_array();
     for (unsigned tag = DERIVE_PROFILE_MIN; tag <= DERIVE_TAG_PROFILE_MAX; tag++)
         if ((p->tags & 1u << tag) != 0)
-            tags = with(tags, json_integer(tag));
+            tags = append(tags, json_integer(tag));
     return json_pack("{s:i, s:b, s:o, s:i, s:s*}", "profile", number, "works", p->tags != 0, "tag_profiles", tags,
                      "derivations_per_s", (int)p->per_second, "why", p->tags == 0 ? p->why.text : NULL);
 }
@@ -99,14 +101,14 @@ static bool print_json(const struct probe *p, const char *configuration)
 {
     json_t *tokens = json_array(), *profiles = json_array(), *lacks = json_array(), *unenforced = json_array();
     for (size_t i = 0; i < p->token_count; i++)
-        tokens = with(tokens, json_string(p->tokens[i]));
+        tokens = append(tokens, json_string(p->tokens[i]));
     for (int i = DERIVE_PROFILE_MIN; p->is_tried && i <= DERIVE_PROFILE_MAX; i++)
-        profiles = with(profiles, profile_json(i, &p->profile[i]));
+        profiles = append(profiles, profile_json(i, &p->profile[i]));
     for (unsigned i = 0; i < WAIVER_COUNT; i++)
         if ((p->config.accept & 1u << i) != 0)
-            lacks = with(lacks, json_string(waivers_table[i].name));
+            lacks = append(lacks, json_string(waivers_table[i].name));
     for (size_t i = 0; i < p->unenforced_count; i++)
-        unenforced = with(unenforced, json_string(p->unenforced[i]));
+        unenforced = append(unenforced, json_string(p->unenforced[i]));
     json_t *all = json_pack("{s:o, s:o, s:o?, s:o, s:o, s:s?}", "tokens", tokens, "profiles", profiles, "ed25519",
                             p->is_tried ? json_boolean(p->has_ed25519) : NULL, "lacks", lacks, "not_enforced",
                             unenforced, "configuration", p->fits ? configuration : NULL);
@@ -125,7 +127,7 @@ int probe_report(const struct probe *p, bool is_json, struct err *err)
     if (good && is_json)
         good = print_json(p, configuration);
     else if (good)
-        print_words(p, configuration);
+        print_text(p, configuration);
     buf_done(&text);
     return good && fflush(stdout) == 0 ? 0 : err_set(err, ERR_IO, "the report cannot be written");
 }

@@ -1,4 +1,4 @@
-/* provision: two tokens in the making. */
+/* provision: initialises the tokens of a new node and generates its keys. */
 #include "node/tokend/provision.h"
 #include "common/base/file.h"
 #include "node/tokend/canary.h"
@@ -17,11 +17,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Behind pin_file's name: the PIN and the security officer's of tokens whose keys are not whole. */
-#define MAKING ".making"
-#define PIN_LEN 64u /* of pin_random */
+/* Appended to pin_file's name. That file holds the user's and the security officer's PIN until the keys are
+ * complete. */
+#define PINS_SUFFIX ".making"
+#define PIN_LEN 64u /* the length of what pin_random returns */
 
-struct making {
+struct pins {
     struct secret *pin, *officer;
 };
 
@@ -29,11 +30,11 @@ int provision_check_absent(const char *path, struct err *err)
 {
     struct stat st;
     if (lstat(path, &st) == 0)
-        return err_set(err, ERR_USAGE, "%s exists: init never writes over anything", path);
+        return err_set(err, ERR_USAGE, "%s exists, and init never overwrites anything", path);
     return errno == ENOENT ? 0 : err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
 }
 
-/* A softhsm2.conf that keeps its tokens beside itself, unless there is one. */
+/* Unless the file exists, writes a softhsm2.conf whose token directory is next to it. */
 static int write_softhsm_conf(const struct tokend_config *c, struct err *err)
 {
     char copy[TOKEND_PATH_MAX], real[PATH_MAX], tokens[PATH_MAX + 16];
@@ -55,7 +56,7 @@ static int write_softhsm_conf(const struct tokend_config *c, struct err *err)
     return rc;
 }
 
-static int free_slot(CK_FUNCTION_LIST *call, CK_SLOT_ID *ret_slot, struct err *err)
+static int find_free_slot(CK_FUNCTION_LIST *call, CK_SLOT_ID *ret_slot, struct err *err)
 {
     CK_SLOT_ID slot[PKCS11_SLOTS_MAX];
     CK_ULONG count = 0;
@@ -70,32 +71,33 @@ static int free_slot(CK_FUNCTION_LIST *call, CK_SLOT_ID *ret_slot, struct err *e
         }
     }
     return err_set(err, ERR_TOKEN,
-                   "no free slot to initialise a token in; for one that is there, give init --existing");
+                   "no free slot to initialise a token in; to use an existing token, run init --existing");
 }
 
-static int refuse_token(CK_FUNCTION_LIST *call, const char *label, struct err *err)
+static int check_label_unused(CK_FUNCTION_LIST *call, const char *label, struct err *err)
 {
     CK_SLOT_ID slot;
     struct err ignored = {0};
     int rc = pkcs11_find(call, label, &slot, &ignored);
     if (rc == ERR_NOT_FOUND)
         return 0;
-    return err_set(err, ERR_USAGE,
-                   "a token with the label \"%s\" exists: init never writes over anything. If nobody needs its keys, "
-                   "remove it with the token's own tool (SoftHSM: softhsm2-util --delete-token --token %s); to use it, "
-                   "give init --existing",
-                   label, label);
+    return err_set(
+        err, ERR_USAGE,
+        "a token with the label \"%s\" exists, and init never overwrites anything. If its keys are not needed, "
+        "remove it with the token's own tool (SoftHSM: softhsm2-util --delete-token --token %s); to use it, run init "
+        "--existing",
+        label, label);
 }
 
-/* One that an interrupted init made (without softhsm_conf) is made anew: the security officer's PIN proves that it is
- * that one. */
+/* Without softhsm_conf, an interrupted init can leave a token behind, which is initialised again. C_InitToken succeeds
+ * on it only with our security officer's PIN, which proves that the token is ours. */
 static int find_slot(CK_FUNCTION_LIST *call, const char *label, CK_SLOT_ID *ret_slot, struct err *err)
 {
     int rc = pkcs11_find(call, label, ret_slot, err);
-    return rc == ERR_NOT_FOUND ? free_slot(call, ret_slot, err) : rc;
+    return rc == ERR_NOT_FOUND ? find_free_slot(call, ret_slot, err) : rc;
 }
 
-static int init_token(CK_FUNCTION_LIST *call, const char *label, const struct making *m, struct err *err)
+static int init_token(CK_FUNCTION_LIST *call, const char *label, const struct pins *pins, struct err *err)
 {
     CK_SLOT_ID slot;
     CK_SESSION_HANDLE s;
@@ -103,37 +105,38 @@ static int init_token(CK_FUNCTION_LIST *call, const char *label, const struct ma
     memset(padded, ' ', sizeof(padded));
     memcpy(padded, label, strlen(label));
     TRY(find_slot(call, label, &slot, err));
-    CK_UTF8CHAR *officer = secret_write(m->officer), *user = secret_write(m->pin);
-    CK_RV rv = call->C_InitToken(slot, officer, secret_len(m->officer), padded);
-    if (rv == CKR_PIN_INCORRECT) /* of somebody else's token */
-        TRY(refuse_token(call, label, err));
+    CK_UTF8CHAR *officer = secret_write(pins->officer), *user = secret_write(pins->pin);
+    CK_RV rv = call->C_InitToken(slot, officer, secret_len(pins->officer), padded);
+    if (rv == CKR_PIN_INCORRECT) /* the token is not ours */
+        TRY(check_label_unused(call, label, err));
     TRY(pkcs11_ok(rv, err, "token %s: C_InitToken", label));
-    TRY(pkcs11_find(call, label, &slot, err)); /* SoftHSM gives it another number */
+    TRY(pkcs11_find(call, label, &slot, err)); /* SoftHSM assigns a new slot number */
     TRY(pkcs11_ok(call->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &s), err,
                   "token %s: C_OpenSession", label));
-    int rc = pkcs11_ok(call->C_Login(s, CKU_SO, officer, secret_len(m->officer)), err, "token %s: C_Login (SO)", label);
+    int rc =
+        pkcs11_ok(call->C_Login(s, CKU_SO, officer, secret_len(pins->officer)), err, "token %s: C_Login (SO)", label);
     if (rc == 0)
-        rc = pkcs11_ok(call->C_InitPIN(s, user, secret_len(m->pin)), err, "token %s: C_InitPIN", label);
+        rc = pkcs11_ok(call->C_InitPIN(s, user, secret_len(pins->pin)), err, "token %s: C_InitPIN", label);
     (void)call->C_CloseSession(s);
     return rc;
 }
 
-/* ---- PINs of tokens in the making: in a file beside pin_file until the keys are whole */
+/* ---- the temporary file with both PINs */
 
-static int making_path(const struct tokend_config *c, char ret[TOKEND_PATH_MAX], struct err *err)
+static int pins_path(const struct tokend_config *c, char ret[TOKEND_PATH_MAX], struct err *err)
 {
-    int n = snprintf(ret, TOKEND_PATH_MAX, "%s" MAKING, c->pin_file);
+    int n = snprintf(ret, TOKEND_PATH_MAX, "%s" PINS_SUFFIX, c->pin_file);
     return n > 0 && n < TOKEND_PATH_MAX ? 0 : err_set(err, ERR_CONFIG, "pin_file: the path is too long");
 }
 
-static int making_write(const char *path, struct err *err)
+static int pins_write(const char *path, struct err *err)
 {
     struct secret *pin = NULL, *officer = NULL, *both = NULL;
     int rc = pin_random(&pin, err);
     if (rc == 0)
         rc = pin_random(&officer, err);
     if (rc == 0 && secret_new(secret_len(pin) + secret_len(officer), &both) != 0)
-        rc = err_set(err, ERR_NOMEM, "pin: no memory");
+        rc = err_set(err, ERR_NOMEM, "pin: out of memory");
     if (rc == 0) {
         memcpy(secret_write(both), secret_borrow(pin).p, secret_len(pin));
         memcpy(secret_write(both) + secret_len(pin), secret_borrow(officer).p, secret_len(officer));
@@ -145,28 +148,27 @@ static int making_write(const char *path, struct err *err)
     return rc;
 }
 
-static int making_read(const char *path, struct making *m, struct err *err)
+static int pins_read(const char *path, struct pins *pins, struct err *err)
 {
     struct secret *both = NULL;
     TRY(file_read_private(path, &both, NULL, err));
     struct bytes text = secret_borrow(both);
-    int rc = text.len != 2 * PIN_LEN ? err_set(err, ERR_CONFIG, "%s is not of an init that was cut off", path) : 0;
-    if (rc == 0 && (secret_copy(BYTES(text.p, PIN_LEN), &m->pin) != 0 ||
-                    secret_copy(BYTES(text.p + PIN_LEN, PIN_LEN), &m->officer) != 0))
-        rc = err_set(err, ERR_NOMEM, "pin: no memory");
+    int rc = text.len != 2 * PIN_LEN ? err_set(err, ERR_CONFIG, "%s was not written by an interrupted init", path) : 0;
+    if (rc == 0 && (secret_copy(BYTES(text.p, PIN_LEN), &pins->pin) != 0 ||
+                    secret_copy(BYTES(text.p + PIN_LEN, PIN_LEN), &pins->officer) != 0))
+        rc = err_set(err, ERR_NOMEM, "pin: out of memory");
     secret_free(both);
     return rc;
 }
 
-/* Of two inits at once the second is refused. */
-static int making_lock(const struct tokend_config *c, const char *path, int *ret_fd, struct err *err)
+/* If two inits run at once, the second is refused. */
+static int pins_lock(const struct tokend_config *c, const char *path, int *ret_fd, struct err *err)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0)
         return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
-    int rc = flock(fd, LOCK_EX | LOCK_NB) != 0
-                 ? err_set(err, ERR_BUSY, "%s: another init is at work", path)
-                 : provision_check_absent(c->pin_file, err); /* it came to its end just now */
+    int rc = flock(fd, LOCK_EX | LOCK_NB) != 0 ? err_set(err, ERR_BUSY, "%s: another init is running", path)
+                                               : provision_check_absent(c->pin_file, err); /* it has just finished */
     if (rc == 0)
         *ret_fd = fd;
     else
@@ -174,12 +176,12 @@ static int making_lock(const struct tokend_config *c, const char *path, int *ret
     return rc;
 }
 
-static int make_tokens(const struct tokend_config *c, struct pkcs11 *p, const struct making *m, struct err *err)
+static int create_tokens(const struct tokend_config *c, struct pkcs11 *p, const struct pins *pins, struct err *err)
 {
-    TRY(init_token(p->token[PKCS11_MAIN].call, c->token, m, err));
+    TRY(init_token(p->token[PKCS11_MAIN].call, c->token, pins, err));
     if (!p->is_one_token)
-        TRY(init_token(p->token[PKCS11_LOG].call, c->log_token, m, err));
-    TRY(pkcs11_login(p, c, m->pin, true, err));
+        TRY(init_token(p->token[PKCS11_LOG].call, c->log_token, pins, err));
+    TRY(pkcs11_login(p, c, pins->pin, true, err));
     return keys_create(p, err);
 }
 
@@ -195,42 +197,42 @@ int provision_verify_keys(struct vault *v, int rc, struct keys *ret, struct err 
     return rc;
 }
 
-/* Whose labels are they? Asked before anything is made, where all tokens are. */
-static int refuse_tokens(const struct tokend_config *c, struct err *err)
+/* Runs before anything is created, and on the real token directory, which has all existing tokens. */
+static int check_labels_unused(const struct tokend_config *c, struct err *err)
 {
     struct pkcs11 p;
     TRY(pkcs11_load(c, &p, err));
-    int rc = refuse_token(p.token[PKCS11_MAIN].call, c->token, err);
+    int rc = check_label_unused(p.token[PKCS11_MAIN].call, c->token, err);
     if (rc == 0 && !p.is_one_token)
-        rc = refuse_token(p.token[PKCS11_LOG].call, c->log_token, err);
+        rc = check_label_unused(p.token[PKCS11_LOG].call, c->log_token, err);
     pkcs11_unload(&p);
     return rc;
 }
 
-static int make_keys(const struct tokend_config *c, const struct making *m, struct err *err)
+static int create_in_staging(const struct tokend_config *c, const struct pins *pins, struct err *err)
 {
-    struct tokend_config apart;
+    struct tokend_config staging;
     struct vault v = {.stuck = false};
     struct keys keys;
-    TRY(softhsm_staging_create(c, &apart, err));
-    TRY(pkcs11_load(&apart, &v.p, err));
-    TRY(provision_verify_keys(&v, make_tokens(&apart, &v.p, m, err), &keys, err));
-    sync(); /* SoftHSM does not */
+    TRY(softhsm_staging_create(c, &staging, err));
+    TRY(pkcs11_load(&staging, &v.p, err));
+    TRY(provision_verify_keys(&v, create_tokens(&staging, &v.p, pins, err), &keys, err));
+    sync(); /* SoftHSM does not sync its files */
     return softhsm_staging_mark_complete(c, err);
 }
 
-static int work(const struct tokend_config *c, const char *path, struct err *err)
+static int resume(const struct tokend_config *c, const char *path, struct err *err)
 {
-    struct making m = {NULL, NULL};
-    int rc = making_read(path, &m, err);
+    struct pins pins = {NULL, NULL};
+    int rc = pins_read(path, &pins, err);
     if (rc == 0 && !softhsm_staging_is_complete(c))
-        rc = make_keys(c, &m, err);
+        rc = create_in_staging(c, &pins, err);
     if (rc == 0)
         rc = softhsm_staging_commit(c, err);
     if (rc == 0)
-        rc = pin_write(c->pin_file, m.pin, err);
-    secret_free(m.pin);
-    secret_free(m.officer);
+        rc = pin_write(c->pin_file, pins.pin, err);
+    secret_free(pins.pin);
+    secret_free(pins.officer);
     return rc;
 }
 
@@ -241,15 +243,15 @@ int provision_tokens(const struct tokend_config *c, struct err *err)
     if (pkcs11_slots_is_uri(c->token) || pkcs11_slots_is_uri(c->log_token) || c->log_module[0] != '\0' ||
         c->log_pin_file[0] != '\0')
         return err_set(err, ERR_USAGE,
-                       "a URI, log_module and log_pin_file name tokens that exist: give init --existing");
-    TRY(making_path(c, path, err));
+                       "a URI, log_module and log_pin_file refer to existing tokens: run init --existing");
+    TRY(pins_path(c, path, err));
     TRY(write_softhsm_conf(c, err));
-    if (access(path, F_OK) != 0) { /* a first try */
-        TRY(refuse_tokens(c, err));
-        TRY(making_write(path, err));
+    if (access(path, F_OK) != 0) { /* this is the first attempt */
+        TRY(check_labels_unused(c, err));
+        TRY(pins_write(path, err));
     }
-    TRY(making_lock(c, path, &lock, err));
-    int rc = work(c, path, err);
+    TRY(pins_lock(c, path, &lock, err));
+    int rc = resume(c, path, err);
     (void)close(lock);
     return rc;
 }
@@ -257,7 +259,7 @@ int provision_tokens(const struct tokend_config *c, struct err *err)
 int provision_finish(const struct tokend_config *c, struct err *err)
 {
     char path[TOKEND_PATH_MAX];
-    TRY(making_path(c, path, err));
+    TRY(pins_path(c, path, err));
     softhsm_staging_remove(c);
     return unlink(path) == 0 || errno == ENOENT ? 0 : err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
 }

@@ -1,27 +1,29 @@
-/* provision: the PIN, two tokens and all keys of a new node, made again from the start after an interruption.
+/* provision: creates the PIN, the tokens and all keys of a new node, and starts over after an interruption.
  *
- * pin_file appears last, when the keys are whole and on the disk: before that nobody can have used them. Until then the
- * PIN stands beside it, in a file named ".making", together with the security officer's: that one proves that a token
- * with our label is of the interrupted try, and only such a token is made anew.
+ * pin_file is written last, when the keys are complete and on disk, so nothing can have used the keys before that.
+ * Until then the PIN is stored in a file with the suffix ".making", together with the security officer's PIN. The
+ * officer's PIN proves that a token with our label belongs to the interrupted attempt, and only such a token is
+ * initialised again.
  *
- * The security officer's PIN is forgotten once the keys are whole: nobody can reset the user
- * PIN. */
+ * The officer's PIN is deleted once the keys are complete. After that the user PIN cannot be reset, so a node that
+ * loses it must be replaced. */
 #ifndef ENFILADE_NODE_TOKEND_PROVISION_H
 #define ENFILADE_NODE_TOKEND_PROVISION_H
 
 #include "node/tokend/keys.h"
 #include "node/tokend/vault.h"
 
-/* Needs a free slot to initialise a token in, as SoftHSM has; writes softhsm_conf when it is named and missing.
- * ERR_USAGE: there is a token with one of the labels; ERR_BUSY: another init is at work; ERR_CONFIG, ERR_IO, ERR_TOKEN,
- * ERR_KEYS, ERR_NOMEM. */
+/* Needs a module with a free slot to initialise a token in, such as SoftHSM. Writes softhsm_conf if it is configured
+ * and does not exist. Errors: ERR_USAGE (a token with one of the labels exists), ERR_BUSY (another init is running),
+ * ERR_CONFIG, ERR_IO, ERR_TOKEN, ERR_KEYS, ERR_NOMEM. */
 MUST_CHECK int provision_tokens(const struct tokend_config *c, struct err *err);
-/* Once pin_file is there. From here on nobody knows the security officer's PIN: a lost PIN means a new node. ERR_IO. */
+/* Deletes the temporary files, including the security officer's PIN. Call it once pin_file exists. Errors: ERR_IO. */
 MUST_CHECK int provision_finish(const struct tokend_config *c, struct err *err);
 
-/* rc: of what was done to the keys. Then reads them back, runs the canary, and finalises the module in any case: for
- * libp11, or an exchange. ERR_KEYS, ERR_TOKEN. */
+/* Completes a change to the keys, whose result is rc. If that is 0, it reads the keys back and runs the canary. It
+ * always finalises the module, so that libp11 can load it or its directory can be exchanged. Errors: rc, ERR_KEYS,
+ * ERR_TOKEN. */
 MUST_CHECK int provision_verify_keys(struct vault *v, int rc, struct keys *ret, struct err *err);
-MUST_CHECK int provision_check_absent(const char *path, struct err *err); /* ERR_USAGE: something is there */
+MUST_CHECK int provision_check_absent(const char *path, struct err *err); /* ERR_USAGE if the path exists */
 
 #endif

@@ -8,7 +8,8 @@ const struct release_ops *release_ops_for(const struct vault *v)
     return v->p.dialect.profile == DERIVE_PROFILE_HOST ? &release_ops_host : &release_ops_token;
 }
 
-static int derive_tag(struct vault *v, const struct neighbour *n, enum use use, struct key_handle *ret, struct err *err)
+static int derive_tag(struct vault *v, const struct neighbour *n, enum derived_use use, struct key_handle *ret,
+                      struct err *err)
 {
     const struct derivation d = {v->p.dialect.tag_profile, KEY_PEER, n->point, n->ctx_tag, use};
     return release_ops_for(v)->derive(v, &d, ret, err);
@@ -39,8 +40,8 @@ static int make_context(struct vault *v, const struct release *r, uint8_t ret[HA
     return rc;
 }
 
-static int derive_for_session(struct vault *v, const struct release *r, const uint8_t ctx[HASH_LEN], enum use use,
-                              struct key_handle *ret, struct err *err)
+static int derive_for_session(struct vault *v, const struct release *r, const uint8_t ctx[HASH_LEN],
+                              enum derived_use use, struct key_handle *ret, struct err *err)
 {
     const struct derivation d = {v->p.dialect.profile, KEY_KEM, r->session_key, ctx, use};
     return release_ops_for(v)->derive(v, &d, ret, err);

@@ -1,4 +1,4 @@
-/* release_ops_host: the steps of a release for a token that does plain ECDH only. */
+/* release_ops_host: the operations of a release for a token that supports only plain ECDH (profile 4). */
 #include "common/crypto/keywrap.h"
 #include "common/walk/derive.h"
 #include "node/tokend/release_ops.h"
@@ -6,7 +6,7 @@
 
 #define Z_LEN 32
 
-static int said(int rc, struct err *err)
+static int describe_failure(int rc, struct err *err)
 {
     return rc == 0 ? 0 : err_set(err, rc, "profile 4: out of locked memory, or OpenSSL failed");
 }
@@ -27,13 +27,13 @@ static int read_z(struct vault *v, CK_OBJECT_HANDLE o, struct secret *z, struct 
     CK_ATTRIBUTE value = {CKA_VALUE, secret_write(z), Z_LEN};
     CK_RV rv = token->call->C_GetAttributeValue(token->session, o, &value, 1);
     TRY(pkcs11_ok(rv, err, "C_GetAttributeValue (the result of ECDH)"));
-    return value.ulValueLen == Z_LEN ? 0 : err_set(err, ERR_TOKEN, "ECDH made %lu bytes", value.ulValueLen);
+    return value.ulValueLen == Z_LEN ? 0 : err_set(err, ERR_TOKEN, "ECDH returned %lu bytes", value.ulValueLen);
 }
 
-/* Destroys the object. *ret is the caller's, also after an error. */
+/* Copies the ECDH result out of the token and destroys the object. The caller frees *ret, also after an error. */
 static int take_z(struct vault *v, CK_OBJECT_HANDLE o, struct secret **ret, struct err *err)
 {
-    int rc = said(secret_new(Z_LEN, ret), err);
+    int rc = describe_failure(secret_new(Z_LEN, ret), err);
     if (rc == 0)
         rc = read_z(v, o, *ret, err);
     vault_destroy(v, &o);
@@ -49,7 +49,7 @@ static int derive_key(struct vault *v, const struct derivation *d, struct key_ha
     TRY(vault_ecdh(v, d->key, d->point, BYTES_NONE, &t, &o, err));
     int rc = take_z(v, o, &z, err);
     if (rc == 0)
-        rc = said(derive_expand(d->profile, z, d->ctx, &ret->secret), err);
+        rc = describe_failure(derive_expand(d->profile, z, d->ctx, &ret->secret), err);
     secret_free(z);
     return rc;
 }
@@ -70,7 +70,7 @@ static int unwrap(struct vault *v, struct key_handle key, struct bytes sealed, s
     int rc = keywrap_unwrap(key.secret, sealed, &ret->secret);
     if (rc == ERR_SIGNATURE)
         return err_set(err, ERR_TOKEN, "the sealed share does not open under this node's seal key");
-    return said(rc, err);
+    return describe_failure(rc, err);
 }
 
 static int wrap(struct vault *v, struct key_handle kek, struct key_handle what, uint8_t *ret, size_t len,
@@ -78,14 +78,14 @@ static int wrap(struct vault *v, struct key_handle kek, struct key_handle what, 
 {
     (void)v;
     assert(secret_len(what.secret) + KEYWRAP_OVERHEAD == len);
-    return said(keywrap_wrap(kek.secret, what.secret, ret), err);
+    return describe_failure(keywrap_wrap(kek.secret, what.secret, ret), err);
 }
 
 static int lock(struct vault *v, struct key_handle tag, struct bytes a, struct bytes node, uint8_t ret[32],
                 struct err *err)
 {
     (void)v;
-    return said(derive_lock(tag.secret, a, node, ret), err);
+    return describe_failure(derive_lock(tag.secret, a, node, ret), err);
 }
 
 static void drop(struct vault *v, struct key_handle *h)

@@ -1,4 +1,4 @@
-/* release_ops_token: the steps of a release by handles only. */
+/* release_ops_token: the operations of a release inside the token, where the host sees only object handles. */
 #include "node/tokend/release_ops.h"
 #include <string.h>
 
@@ -25,8 +25,8 @@ static const struct partition *token_of(const struct vault *v)
     return &v->p.token[PKCS11_MAIN];
 }
 
-/* What a key may do, and nothing else. One that leaves, wrapped under KEK, has no use of its own. */
-static void usage_template(const struct vault *v, struct template *t, enum use use)
+/* Allows a key its one use and nothing else. A key that is exported, wrapped under the KEK, has no use in the token. */
+static void usage_template(const struct vault *v, struct template *t, enum derived_use use)
 {
     template_number(t, CKA_CLASS, CKO_SECRET_KEY);
     template_flag(t, CKA_TOKEN, false);
@@ -43,10 +43,10 @@ static void usage_template(const struct vault *v, struct template *t, enum use u
     if ((token_of(v)->accept & WAIVER_BIT(COPYABLE)) == 0)
         template_flag(t, CKA_COPYABLE, false);
     if ((token_of(v)->accept & WAIVER_BIT(MODIFIABLE)) == 0)
-        template_flag(t, CKA_MODIFIABLE, false); /* last */
+        template_flag(t, CKA_MODIFIABLE, false); /* must come last for SoftHSM */
 }
 
-static void derived_template(const struct vault *v, struct template *t, enum use use)
+static void derived_template(const struct vault *v, struct template *t, enum derived_use use)
 {
     const CK_MECHANISM_TYPE key_wrap = v->p.dialect.key_wrap;
     const CK_MECHANISM_TYPE mechanism[] = {
@@ -64,7 +64,7 @@ static void derived_template(const struct vault *v, struct template *t, enum use
     usage_template(v, t, use);
 }
 
-/* In profile 2 the key itself, else what it is expanded from. */
+/* In profile 2 the result is the final key. In profiles 1 and 3 it is the input of expand(). */
 static int ecdh(struct vault *v, const struct derivation *d, CK_OBJECT_HANDLE *ret, struct err *err)
 {
     struct template t = {.count = 0};
@@ -95,7 +95,7 @@ static int expand(struct vault *v, const struct derivation *d, CK_OBJECT_HANDLE 
     return 0;
 }
 
-/* The ECDH half with a neighbour, from the cache or made and kept in place of the least recently used one. */
+/* Returns the ECDH result with a neighbour's key. Results are cached, and a new one evicts the least recently used. */
 static int neighbour_z(struct vault *v, const struct derivation *d, CK_OBJECT_HANDLE *ret_z, struct err *err)
 {
     size_t oldest = 0;
@@ -124,7 +124,7 @@ static int derive_key(struct vault *v, const struct derivation *d, struct key_ha
     CK_OBJECT_HANDLE z = CK_INVALID_HANDLE;
     if (d->profile == PROFILE_X963)
         return ecdh(v, d, &ret->object, err);
-    if (d->key == KEY_PEER && v->keys.is_copy[KEY_PEER]) { /* elsewhere handles may not last */
+    if (d->key == KEY_PEER && v->keys.is_copy[KEY_PEER]) { /* in other tokens, handles may not stay valid */
         TRY(neighbour_z(v, d, &z, err));
         return expand(v, d, z, ret, err);
     }
@@ -156,7 +156,7 @@ static int wrap(struct vault *v, struct key_handle kek, struct key_handle what, 
     CK_MECHANISM m = {v->p.dialect.key_wrap, NULL, 0};
     CK_ULONG got = len;
     TRY(pkcs11_ok(token->call->C_WrapKey(token->session, &m, kek.object, what.object, ret, &got), err, "C_WrapKey"));
-    return got == len ? 0 : err_set(err, ERR_TOKEN, "C_WrapKey made %lu bytes instead of %zu", got, len);
+    return got == len ? 0 : err_set(err, ERR_TOKEN, "C_WrapKey returned %lu bytes instead of %zu", got, len);
 }
 
 static int lock(struct vault *v, struct key_handle tag, struct bytes a, struct bytes node, uint8_t ret[32],
@@ -169,7 +169,7 @@ static int lock(struct vault *v, struct key_handle tag, struct bytes a, struct b
     context_lock(a, node, data);
     TRY(pkcs11_ok(token->call->C_EncryptInit(token->session, &m, tag.object), err, "C_EncryptInit"));
     TRY(pkcs11_ok(token->call->C_Encrypt(token->session, data, sizeof(data), ret, &len), err, "C_Encrypt"));
-    return len == sizeof(data) ? 0 : err_set(err, ERR_TOKEN, "C_Encrypt made %lu bytes", len);
+    return len == sizeof(data) ? 0 : err_set(err, ERR_TOKEN, "C_Encrypt returned %lu bytes", len);
 }
 
 static int agree(struct vault *v, const struct owner_key *key, const uint8_t *point, struct key_handle *ret,
@@ -199,6 +199,7 @@ int release_ops_token_check(struct vault *v, struct err *err)
     wipe(value, sizeof(value));
     vault_destroy(v, &o);
     if (rv == CKR_OK && a.ulValueLen == sizeof(value))
-        return err_set(err, ERR_KEYS, "the host can read what this token derives, which only profile 4 allows");
+        return err_set(err, ERR_KEYS,
+                       "the host can read the keys that this token derives, which only profile 4 allows");
     return 0;
 }

@@ -1,6 +1,5 @@
 /* request: is this exactly what the token may do? */
 #include "node/tokend/request.h"
-#include "common/documents/document.h"
 #include "common/ledger/cosign.h"
 #include <string.h>
 
@@ -59,14 +58,14 @@ static int check_previous(const struct msg_token_release *m, const struct chain 
     const struct chain_stage *stage = m->stage > 1 ? &chain->stages[m->stage - 2] : NULL;
     size_t need = stage != NULL ? stage->need : 0;
     if (m->previous.count != need || need > SLOT_MAX)
-        return err_set(err, ERR_LINK, "%zu locks of the stage before instead of %zu", m->previous.count, need);
+        return err_set(err, ERR_LINK, "%zu locks from the previous stage instead of %zu", m->previous.count, need);
     if (stage == NULL)
         return 0;
     TRY(check_peers(m->previous.at, need, stage, self, ERR_LINK, r->previous, err));
     r->previous_count = need;
     for (size_t i = 0; i < need; i++) {
         uint8_t link_hash[HASH_LEN];
-        TRY(take(m->previous.at[i].link_hash, link_hash, HASH_LEN, "the link hash of a member before", err));
+        TRY(take(m->previous.at[i].link_hash, link_hash, HASH_LEN, "the link hash of a previous member", err));
         context_tag(m->tag_profile, r->session.sid, r->previous[i].node, self->node, link_hash, r->previous[i].ctx_tag);
     }
     return 0;
@@ -82,7 +81,7 @@ static int check_prevhash(const struct msg_token_release *m, const struct releas
         memcpy(hash[i], m->previous.at[i].link_hash.p, HASH_LEN);
     context_prevhash((const uint8_t(*)[HASH_LEN])hash, r->previous_count, want);
     if (memcmp(want, r->session.prevhash, HASH_LEN) != 0)
-        return err_set(err, ERR_LINK, "prevhash does not belong to the links before");
+        return err_set(err, ERR_LINK, "prevhash does not match the previous links");
     return 0;
 }
 
@@ -93,7 +92,7 @@ static int check_next(const struct msg_token_release *m, const struct chain *cha
     const struct chain_stage *stage = m->stage < chain->stage_count ? &chain->stages[m->stage] : NULL;
     size_t count = stage != NULL ? stage->count : 0;
     if (m->next.count != count || count > SLOT_MAX)
-        return err_set(err, ERR_CHAIN, "%zu members of the stage after instead of %zu", m->next.count, count);
+        return err_set(err, ERR_CHAIN, "%zu members of the next stage instead of %zu", m->next.count, count);
     if (stage == NULL)
         return 0;
     TRY(check_peers(m->next.at, count, stage, self, ERR_CHAIN, r->next, err));
@@ -109,7 +108,7 @@ static int check_place(const struct msg_token_release *m, const struct document 
                        struct err *err)
 {
     if (!bytes_is(self->network, chain->network))
-        return err_set(err, ERR_NETWORK, "the chain is of network %s", chain->network);
+        return err_set(err, ERR_NETWORK, "the chain belongs to network %s", chain->network);
     if (m->stage < 1 || m->stage > chain->chain.stage_count || m->stage > STAGE_MAX)
         return err_set(err, ERR_STAGE, "the chain has no stage %llu", (unsigned long long)m->stage);
     const struct chain_member *member = member_at(&chain->chain.stages[m->stage - 1], m->slot);
@@ -195,19 +194,18 @@ int request_check(const struct msg_token_release *m, const struct request_self *
                   struct err *err)
 {
     if (m->tag_profile != (self->tag_profile != 0 ? self->tag_profile : self->profile))
-        return err_set(err, ERR_VERSION,
-                       "tag profile %llu is not this token's: tokend.yaml needs the root's tag_profile",
-                       (unsigned long long)m->tag_profile);
+        return err_set(
+            err, ERR_VERSION,
+            "tag profile %llu differs from this token's: tag_profile in tokend.yaml must match the root document",
+            (unsigned long long)m->tag_profile);
     if (m->chain.len > CHAIN_MAX)
         return err_set(err, ERR_TOO_LONG, "the chain is longer than %u bytes", CHAIN_MAX);
-    struct document *chain = NULL;
-    TRY(document_parse(m->chain, "chain", &chain, err));
-    int rc = chain->type == DOCUMENT_CHAIN ? 0 : err_set(err, ERR_FORMAT, "the chain is another document");
+    struct document chain;
     struct release r;
     memset(&r, 0, sizeof(r));
-    if (rc == 0)
-        rc = check(m, chain, self, &r, err);
-    document_unref(chain);
+    TRY(chain_parse(m->chain, "chain", &chain, err));
+    int rc = check(m, &chain, self, &r, err);
+    chain_parse_done(&chain);
     if (rc == 0)
         *ret = r;
     return rc;
@@ -221,17 +219,17 @@ int request_cosign(const struct msg_token_cosign *m, const struct request_self *
     struct checkpoint c = {.size = m->size};
     struct bytes network, node;
     if (!checkpoint_origin_split(m->origin, &network, &node))
-        return err_set(err, ERR_FORMAT, "cosign: the origin is no log's name");
+        return err_set(err, ERR_FORMAT, "cosign: the origin is not the name of a log");
     if (!bytes_equal(network, self->network))
-        return err_set(err, ERR_NETWORK, "cosign: a log of another network");
+        return err_set(err, ERR_NETWORK, "cosign: the log belongs to another network");
     if (bytes_equal(node, self->node))
         return err_set(err, ERR_IDENTITY, "cosign: a node does not cosign its own log");
     if (m->origin.len > NOTE_NAME_MAX || m->size == 0)
-        return err_set(err, ERR_FORMAT, "cosign: the origin is too long, or the log empty");
+        return err_set(err, ERR_FORMAT, "cosign: the origin is too long, or the log is empty");
     if (m->time_s == 0 || m->time_s > INT64_MAX)
-        return err_set(err, ERR_FORMAT, "cosign: no time");
+        return err_set(err, ERR_FORMAT, "cosign: the time is missing or out of range");
     TRY(take(m->root, c.root, HASH_LEN, "cosign: the root", err));
     memcpy(c.origin, m->origin.p, m->origin.len);
     int rc = cosign_message(&c, m->time_s, ret_text);
-    return rc == 0 ? 0 : err_set(err, rc, "cosign: no memory");
+    return rc == 0 ? 0 : err_set(err, rc, "cosign: out of memory");
 }

@@ -8,7 +8,7 @@
 #ifndef ENFILADE_NODE_TOKEND_REQUEST_H
 #define ENFILADE_NODE_TOKEND_REQUEST_H
 
-#include "common/documents/stages.h"
+#include "common/documents/chain_parse.h"
 #include "proto/message.h"
 
 struct neighbour {
@@ -40,7 +40,7 @@ struct request_self { /* who this tokend is */
 };
 
 /* Names in *ret point into m. Errors (text for the operator): ERR_VERSION (tag profile), ERR_FORMAT, ERR_TOO_LONG (the
- * chain text does not parse, a field has the wrong length), ERR_NETWORK (another network's chain), ERR_STAGE (this node
+ * text is not a valid chain, a field has the wrong length), ERR_NETWORK (another network's chain), ERR_STAGE (this node
  * is not at that stage and slot), ERR_LINK (previous members: other number than `need`, unlisted, out of order, twice;
  * prevhash), ERR_CHAIN (next members are not exactly the chain's), ERR_SESSION_KEY (E off the curve or one of our own
  * keys). */

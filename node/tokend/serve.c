@@ -44,16 +44,10 @@ static int check_identity(struct server *s, struct err *err)
     return 0;
 }
 
-static uint64_t now_ms(void)
-{
-    struct clock clock = clock_system();
-    return clock.monotonic_ms(clock.arg);
-}
-
 static int prove(struct server *s, struct err *err)
 {
     TRY(canary_run(&s->vault, err));
-    s->proven_ms = now_ms();
+    s->proven_ms = clock_system_monotonic_ms();
     return 0;
 }
 
@@ -140,8 +134,8 @@ static int check_rules(struct server *s, const struct release *r, struct err *er
     for (size_t i = 0; i < key.rule_count; i++)
         if (!meets(r, key.rules[i]))
             return err_set(err, ERR_POLICY,
-                           "the chain's template is weaker than the key's, or the policy in force has no template of "
-                           "the name that `enfilade-tokend key --weakest` was given");
+                           "the chain's template is weaker than the key's, or the current policy has no template with "
+                           "the name given to `enfilade-tokend key --weakest`");
     return 0;
 }
 
@@ -168,7 +162,7 @@ static int on_sign(struct server *s, const struct message *m, struct message *re
     (void)snprintf(c.origin, sizeof(c.origin), "%s/%s/log", s->config->network, s->config->node);
     checkpoint_text(&c, &s->scratch);
     if (!buf_ok(&s->scratch))
-        return err_set(err, ERR_NOMEM, "sign: no memory");
+        return err_set(err, ERR_NOMEM, "sign: out of memory");
     TRY(vault_sign(&s->vault, KEY_LOG, buf_view(&s->scratch), s->sig, err));
     reply->type = MESSAGE_TOKEN_SIGNATURE;
     reply->token_signature.signature = BYTES_OF(s->sig);
@@ -210,7 +204,8 @@ static int list_unprotected(struct server *s, struct err *err)
 
 static int on_public(struct server *s, const struct message *m, struct message *reply, struct err *err)
 {
-    if (now_ms() - s->proven_ms >= PROVEN_MS) /* an idle node asks this to learn whether its token is there */
+    if (clock_system_monotonic_ms() - s->proven_ms >=
+        PROVEN_MS) /* an idle node asks this to learn whether its token is there */
         TRY(prove(s, err));
     if (m->token_public_get.with_unprotected != 0)
         TRY(list_unprotected(s, err));
@@ -257,7 +252,7 @@ static int send_message(int fd, const struct message *m, struct err *err)
     buf_init(&out, REPLY_MAX);
     int rc = record_pack(m, &out, err);
     if (rc == 0 && send(fd, out.p, out.len, MSG_NOSIGNAL) != (ssize_t)out.len)
-        rc = err_set(err, ERR_CLOSED, "the node is gone: %s", strerror(errno));
+        rc = err_set(err, ERR_CLOSED, "the connection to the node was lost: %s", strerror(errno));
     buf_done(&out);
     return rc;
 }
@@ -365,7 +360,7 @@ static int say_ready(int ready_fd, struct err *err)
 {
     pid_t self = getpid();
     if (write(ready_fd, &self, sizeof(self)) != (ssize_t)sizeof(self))
-        return err_set(err, ERR_IO, "the master is gone: %s", strerror(errno));
+        return err_set(err, ERR_IO, "the parent process has exited: %s", strerror(errno));
     return 0;
 }
 
@@ -395,9 +390,8 @@ static int issue(struct server *s, const struct tokend_config *mine, const struc
                  const struct msg_token_leaf *m, struct err *err)
 {
     struct leaf_key *key = NULL;
-    struct clock clock = clock_system();
     TRY(leaf_key_open(mine, pin, &key, err));
-    int rc = leaf_issue(key, buf_view(&s->identity), s->config->node, m, clock.now_ms(clock.arg), &s->scratch, err);
+    int rc = leaf_issue(key, buf_view(&s->identity), s->config->node, m, clock_system_now_ms(), &s->scratch, err);
     leaf_key_close(key);
     return rc;
 }

@@ -1,5 +1,6 @@
 /* softhsm: a private copy of SoftHSM's token folder for one process. */
 #include "node/tokend/softhsm.h"
+#include "common/base/file.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -19,12 +20,6 @@
 #define BESIDE ".new"   /* of the token folder's name */
 #define APART ".init-"  /* likewise; the first token's label follows */
 #define WHOLE "whole"   /* in that folder: nothing is left but to take its tokens */
-
-static int join(char ret[PATH_MAX], const char *folder, const char *name, struct err *err)
-{
-    int n = snprintf(ret, PATH_MAX, "%s/%s", folder, name);
-    return n > 0 && n < PATH_MAX ? 0 : err_set(err, ERR_CONFIG, "%s/%s: the path is too long", folder, name);
-}
 
 static int copy_path(const struct tokend_config *c, pid_t pid, char ret[PATH_MAX], struct err *err)
 {
@@ -70,7 +65,8 @@ void softhsm_drop_all(const struct tokend_config *c)
         return;
     for (struct dirent *e = readdir(d); e != NULL; e = readdir(d))
         if (strncmp(e->d_name, prefix, strlen(prefix)) == 0 &&
-            !is_alive(strtol(e->d_name + strlen(prefix), NULL, 10)) && join(path, folder, e->d_name, NULL) == 0)
+            !is_alive(strtol(e->d_name + strlen(prefix), NULL, 10)) &&
+            file_join(folder, e->d_name, path, sizeof(path), NULL) == 0)
             remove_tree(path);
     (void)closedir(d);
 }
@@ -112,12 +108,11 @@ int softhsm_lock(const struct tokend_config *c, bool change, int *ret_fd, struct
     if (fd < 0)
         return err_set(err, ERR_IO, "%s: %s", folder, strerror(errno));
     if (flock(fd, (change ? LOCK_EX : LOCK_SH) | LOCK_NB) != 0) {
-        int rc = errno == EWOULDBLOCK
-                     ? err_set(err, ERR_BUSY,
-                               "%s: another command changes the PIN or the mirror key, or tokend starts: wait until "
-                               "it has ended, then give this one again",
-                               folder)
-                     : err_set(err, ERR_IO, "%s: cannot be locked: %s", folder, strerror(errno));
+        int rc = errno == EWOULDBLOCK ? err_set(err, ERR_BUSY,
+                                                "%s: another command is changing the PIN or a key, or tokend is "
+                                                "starting: wait until it has finished, then run this command again",
+                                                folder)
+                                      : err_set(err, ERR_IO, "%s: cannot be locked: %s", folder, strerror(errno));
         (void)close(fd);
         return rc;
     }
@@ -153,7 +148,8 @@ static int copy_folder(const char *from, const char *to, bool deeper, unsigned *
             continue;
         if ((*left)-- == 0)
             rc = err_set(err, ERR_FULL, "%s holds more than %d files", from, SOFTHSM_FILES_MAX);
-        else if ((rc = join(source, from, e->d_name, err)) != 0 || (rc = join(target, to, e->d_name, err)) != 0)
+        else if ((rc = file_join(from, e->d_name, source, sizeof(source), err)) != 0 ||
+                 (rc = file_join(to, e->d_name, target, sizeof(target), err)) != 0)
             break;
         else if (lstat(source, &st) != 0)
             rc = err_set(err, ERR_IO, "%s: %s", source, strerror(errno));
@@ -176,8 +172,8 @@ static int fill(const struct tokend_config *c, const char *folder, bool empty, s
     TRY(token_folder(c->softhsm_conf, from, err));
     if (mkdir(folder, 0700) != 0 || realpath(folder, real) == NULL)
         return err_set(err, ERR_IO, "%s: %s", folder, strerror(errno));
-    TRY(join(tokens, real, "tokens", err));
-    TRY(join(conf, real, "softhsm2.conf", err));
+    TRY(file_join(real, "tokens", tokens, sizeof(tokens), err));
+    TRY(file_join(real, "softhsm2.conf", conf, sizeof(conf), err));
     if (strlen(conf) >= sizeof(ret->softhsm_conf))
         return err_set(err, ERR_CONFIG, "%s: the path is too long", conf);
     if (empty && mkdir(tokens, 0700) != 0)
@@ -188,7 +184,7 @@ static int fill(const struct tokend_config *c, const char *folder, bool empty, s
     buf_printf(&text,
                "directories.tokendir = %s\nobjectstore.backend = file\nlog.level = ERROR\nslots.removable = false\n",
                tokens);
-    int rc = buf_ok(&text) ? file_write(conf, buf_view(&text), 0600, err) : err_set(err, ERR_NOMEM, "no memory");
+    int rc = buf_ok(&text) ? file_write(conf, buf_view(&text), 0600, err) : err_set(err, ERR_NOMEM, "out of memory");
     buf_done(&text);
     if (rc == 0) {
         *ret = *c;
@@ -204,7 +200,7 @@ static int copy_to(const struct tokend_config *c, const char *folder, bool empty
     int rc = fill(c, folder, empty, ret, err);
     if (rc != 0) {
         remove_tree(folder);
-        return err_wrap(err, rc, "softhsm_conf: no private copy");
+        return err_wrap(err, rc, "softhsm_conf: cannot create a private copy of the tokens");
     }
     return 0;
 }
@@ -269,9 +265,9 @@ static int each_token(const struct tokend_config *c, const struct tokend_config 
     for (struct dirent *e = readdir(d); rc == 0 && e != NULL; e = readdir(d)) {
         if (e->d_name[0] == '.')
             continue;
-        rc = join(source, from, e->d_name, err);
+        rc = file_join(from, e->d_name, source, sizeof(source), err);
         if (rc == 0)
-            rc = join(target, to, e->d_name, err);
+            rc = file_join(to, e->d_name, target, sizeof(target), err);
         if (rc == 0 && lstat(source, &st) != 0) /* d_type is unknown on some file systems */
             rc = err_set(err, ERR_IO, "%s: %s", source, strerror(errno));
         if (rc == 0 && S_ISDIR(st.st_mode))
@@ -285,8 +281,8 @@ static int put_back_one(const char *from, const char *to, struct back *b, struct
 {
     char source[PATH_MAX], target[PATH_MAX];
     struct buf data;
-    TRY(join(source, from, TOKEN_OBJECT, err));
-    TRY(join(target, to, TOKEN_OBJECT, err));
+    TRY(file_join(from, TOKEN_OBJECT, source, sizeof(source), err));
+    TRY(file_join(to, TOKEN_OBJECT, target, sizeof(target), err));
     int rc = file_read(source, SOFTHSM_FILE_MAX, &data, err);
     bool is_token = rc == 0 && data.len > 0; /* else what an interrupted init left */
     if (is_token)
@@ -303,7 +299,7 @@ int softhsm_put_back(const struct tokend_config *c, const struct tokend_config *
         return 0;
     TRY(each_token(c, copy, put_back_one, &b, err));
     if (b.count < tokens)
-        return err_set(err, ERR_INTEGRITY, "softhsm_conf: %u tokens were put back instead of %u", b.count, tokens);
+        return err_set(err, ERR_INTEGRITY, "softhsm_conf: %u tokens were written back instead of %u", b.count, tokens);
     return 0;
 }
 
@@ -320,7 +316,7 @@ static int has_all(const char *of, const char *in, bool *ret, struct err *err)
         return err_set(err, ERR_IO, "%s: %s", of, strerror(errno));
     *ret = true;
     for (struct dirent *e = readdir(d); rc == 0 && e != NULL; e = readdir(d)) {
-        rc = join(path, in, e->d_name, err);
+        rc = file_join(in, e->d_name, path, sizeof(path), err);
         *ret = *ret && rc == 0 && lstat(path, &st) == 0;
     }
     (void)closedir(d);
@@ -346,7 +342,7 @@ static int sync_files(const char *folder, struct err *err)
     for (struct dirent *e = readdir(d); rc == 0 && e != NULL; e = readdir(d)) {
         if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0)
             continue;
-        rc = join(path, folder, e->d_name, err);
+        rc = file_join(folder, e->d_name, path, sizeof(path), err);
         if (rc == 0)
             rc = sync_one(path, 0, err);
     }
@@ -377,7 +373,7 @@ int softhsm_exchange(const struct tokend_config *c, const struct tokend_config *
         return err_set(err, ERR_INTEGRITY, "softhsm_conf: keys changed in %u tokens instead of one", b.count);
     TRY(sync_files(b.from, err));
     if (renameat2(AT_FDCWD, b.from, AT_FDCWD, b.to, RENAME_EXCHANGE) != 0)
-        return err_set(err, ERR_IO, "%s: cannot take the place of %s: %s", b.from, b.to, strerror(errno));
+        return err_set(err, ERR_IO, "%s: cannot replace %s: %s", b.from, b.to, strerror(errno));
     return sync_one(dirname(b.to), O_DIRECTORY, err);
 }
 
@@ -441,7 +437,8 @@ int softhsm_staging_mark_complete(const struct tokend_config *c, struct err *err
 static int take_one(const char *from, const char *to, struct back *b, struct err *err)
 {
     b->count++;
-    return rename(from, to) == 0 ? 0 : err_set(err, ERR_IO, "%s: cannot become %s: %s", from, to, strerror(errno));
+    return rename(from, to) == 0 ? 0
+                                 : err_set(err, ERR_IO, "%s: cannot be renamed to %s: %s", from, to, strerror(errno));
 }
 
 int softhsm_staging_commit(const struct tokend_config *c, struct err *err)

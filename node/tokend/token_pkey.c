@@ -1,5 +1,5 @@
-/* token_pkey: an EC_KEY whose signatures the token makes. */
-#define OPENSSL_SUPPRESS_DEPRECATED /* the successor of EC_KEY_METHOD is a whole provider */
+/* token_pkey: an OpenSSL EC_KEY whose signatures are computed by the token. */
+#define OPENSSL_SUPPRESS_DEPRECATED /* the replacement for EC_KEY_METHOD would be a complete provider */
 #include "node/tokend/token_pkey.h"
 #include "common/base/log.h"
 #include <openssl/ec.h>
@@ -15,7 +15,7 @@ static ECDSA_SIG *sign(const unsigned char *hash, int len, const BIGNUM *kinv, c
     (void)kinv;
     (void)rp;
     if (vault_sign(EC_KEY_get_ex_data(key, APPLICATION_DATA), KEY_IDENTITY, BYTES(hash, (size_t)len), raw, &err) != 0) {
-        log_error("key identity: %s", err.text); /* OpenSSL carries no words back */
+        log_error("key identity: %s", err.text); /* OpenSSL cannot pass the message to the caller */
         return NULL;
     }
     ECDSA_SIG *sig = ECDSA_SIG_new();
@@ -30,16 +30,16 @@ static ECDSA_SIG *sign(const unsigned char *hash, int len, const BIGNUM *kinv, c
 
 static const EC_KEY_METHOD *method(void)
 {
-    static EC_KEY_METHOD *made;
+    static EC_KEY_METHOD *created;
     int (*encode)(int, const unsigned char *, int, unsigned char *, unsigned *, const BIGNUM *, const BIGNUM *,
                   EC_KEY *) = NULL;
-    if (made == NULL)
-        made = EC_KEY_METHOD_new(EC_KEY_OpenSSL());
-    if (made != NULL) {
-        EC_KEY_METHOD_get_sign(made, &encode, NULL, NULL);
-        EC_KEY_METHOD_set_sign(made, encode, NULL, sign);
+    if (created == NULL)
+        created = EC_KEY_METHOD_new(EC_KEY_OpenSSL());
+    if (created != NULL) {
+        EC_KEY_METHOD_get_sign(created, &encode, NULL, NULL);
+        EC_KEY_METHOD_set_sign(created, encode, NULL, sign);
     }
-    return made;
+    return created;
 }
 
 int token_pkey_new(struct vault *v, void **ret_pkey, struct err *err)
@@ -52,7 +52,7 @@ int token_pkey_new(struct vault *v, void **ret_pkey, struct err *err)
     EC_KEY_free(key);
     if (!good) {
         EVP_PKEY_free(pkey);
-        return err_set(err, ERR_NOMEM, "key identity: no memory");
+        return err_set(err, ERR_NOMEM, "key identity: out of memory");
     }
     *ret_pkey = pkey;
     return 0;

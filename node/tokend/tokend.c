@@ -1,11 +1,13 @@
 /* tokend: the command line of enfilade-tokend, the only program that loads a PKCS#11 module. */
 #include "common/base/file.h"
 #include "common/base/log.h"
+#include "common/base/options.h"
 #include "node/tokend/init.h"
 #include "node/tokend/master.h"
 #include "node/tokend/owner_key.h"
 #include "node/tokend/pin.h"
 #include "node/tokend/probe.h"
+#include <assert.h>
 #include <libgen.h>
 #include <signal.h>
 #include <stdio.h>
@@ -13,82 +15,114 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static const char usage[] =
-    "usage: enfilade-tokend init --config tokend.yaml [--out FOLDER]   make PIN, tokens, keys, identity; cut off, give "
-    "it again\n"
-    "       enfilade-tokend init --existing --config tokend.yaml        in a token that exists: take or make the keys\n"
-    "       enfilade-tokend probe MODULE [OPTIONS]                      list its tokens, or try one and say what fits\n"
-    "       enfilade-tokend run --config tokend.yaml                    serve until SIGTERM\n"
-    "       enfilade-tokend pin --config tokend.yaml                    change the PIN, also while it is served\n"
-    "       enfilade-tokend mirror --config tokend.yaml [--out FOLDER]  make another mirror key, while nothing is "
-    "served\n"
-    "       enfilade-tokend identity --config tokend.yaml --out FOLDER  likewise another identity\n"
-    "       enfilade-tokend key --config tokend.yaml OPTIONS            make an owner's key, or show it again, as PEM\n"
-    "       enfilade-tokend --version | --help\n"
-    "Options of key:\n"
-    "  --use USE          sign or decrypt\n"
-    "  --owner KEY        of the envelope, as it stands in the policy\n"
-    "  --policy NAME      of the envelope\n"
-    "  --id HEX           of the envelope, 16 bytes\n"
-    "  --weakest TEMPLATE use the key only under this template of the policy and those after it. A key that exists\n"
-    "                     gets this protection and stays the same key\n"
-    "  --change           with --weakest: replace the template that the key has, even by a weaker one\n"
-    "  --unprotect        take the protection away\n"
-    "  --remove           destroy the key for good, while nothing is served\n"
-    "Options of probe:\n"
-    "  --pin-file FILE    log in with the PIN in FILE, and try the token\n"
-    "  --token NAME       a label or a pkcs11: URI, where there are several\n"
-    "  --parameters TEXT  for C_Initialize\n"
-    "  --tag-profile N    that of the network's root, which the result must fit\n"
-    "  --stored-keys      try with keys that are stored and removed again, not with session keys\n"
-    "  --json             for programs\n"
-    "Without --out, files go beside the configuration, which enfilade-tokend(8) explains. Exit codes: 0 done, 1 "
-    "internal,\n2 usage, configuration or keys, "
-    "4 the token is not available.\n";
+#define SYNOPSIS "usage: enfilade-tokend COMMAND [OPTIONS]\n"
 
-struct arguments { /* NULL: not given */
-    const char *verb, *config, *out, *existing, *tag_profile, *stored_keys, *json;
+static const char usage[] = SYNOPSIS
+    "\n"
+    "This program holds the PIN of a node's token and uses the token's keys on behalf of the node.\n"
+    "\n"
+    "  enfilade-tokend run --config FILE\n"
+    "      Serve the node until SIGTERM.\n"
+    "  enfilade-tokend init --config FILE [--out DIR] [--existing]\n"
+    "      Create the PIN, tokens, keys and identity certificate of a new node. With --existing, use a token that\n"
+    "      already exists and generate only the keys that it lacks. Safe to run again after an interruption.\n"
+    "  enfilade-tokend probe MODULE [OPTIONS]\n"
+    "      List the tokens of a PKCS#11 module, or test one token and print a configuration for it.\n"
+    "  enfilade-tokend pin --config FILE\n"
+    "      Change the PIN. tokend can keep running.\n"
+    "  enfilade-tokend mirror --config FILE [--out DIR]\n"
+    "      Replace the mirror key. Stop tokend first.\n"
+    "  enfilade-tokend identity --config FILE --out DIR\n"
+    "      Replace the identity key and its certificate. Stop tokend first.\n"
+    "  enfilade-tokend key --config FILE OPTIONS\n"
+    "      Generate an owner's key unless it exists, and print its public key as PEM.\n"
+    "  enfilade-tokend --version | --help\n"
+    "\n"
+    "Options of key:\n"
+    "  --use USE           What the key is for: sign or decrypt.\n"
+    "  --owner KEY         The envelope's owner, as listed in the policy.\n"
+    "  --policy NAME       The name of the envelope's policy.\n"
+    "  --id HEX            The envelope's id, as 32 hex digits.\n"
+    "  --weakest TEMPLATE  Allow the key to be used only under this template and those that follow it in the\n"
+    "                      policy. An existing key gains this protection and remains the same key.\n"
+    "  --change            With --weakest: replace the key's template, even with a weaker one.\n"
+    "  --unprotect         Remove the protection that --weakest added.\n"
+    "  --remove            Destroy the key permanently. Stop tokend first.\n"
+    "\n"
+    "Options of probe:\n"
+    "  --pin-file FILE     Log in with the PIN in FILE and test the token.\n"
+    "  --token NAME        Select a token by label or pkcs11: URI if the module has several.\n"
+    "  --parameters TEXT   Pass TEXT to the module's C_Initialize.\n"
+    "  --tag-profile N     Require the tag profile that the network's root document specifies.\n"
+    "  --stored-keys       Test with stored keys, which are removed afterwards, instead of session keys.\n"
+    "  --json              Print the result as JSON.\n"
+    "\n"
+    "FILE is normally tokend.yaml; see enfilade-tokend.yaml(5). Output files go into its directory by default.\n"
+    "Exit codes: 0 success, 1 internal error, 2 wrong usage, configuration or keys, 4 the token is not available.\n";
+
+struct arguments { /* NULL or false: not given */
+    const char *verb, *config, *out, *tag_profile;
+    bool existing, json;
     struct probe_options probe;
     struct owner_key_options key;
 };
 
-static int take_arguments(int argc, char **argv, struct arguments *a)
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+static int take_options(int argc, char **argv, const struct cli_option *table, size_t count, struct arguments *a,
+                        struct err *err)
 {
-    a->verb = argv[1];
-    bool is_probe = strcmp(a->verb, "probe") == 0, is_key = strcmp(a->verb, "key") == 0;
-    const struct {
-        const char *name, **value;
-        bool is_allowed, has_value;
-    } options[] = {
-        {"--config", &a->config, !is_probe, true},
-        {"--out", &a->out, !is_probe, true},
-        {"--existing", &a->existing, strcmp(a->verb, "init") == 0, false},
-        {"--token", &a->probe.token, is_probe, true},
-        {"--pin-file", &a->probe.pin_file, is_probe, true},
-        {"--parameters", &a->probe.parameters, is_probe, true},
-        {"--tag-profile", &a->tag_profile, is_probe, true},
-        {"--stored-keys", &a->stored_keys, is_probe, false},
-        {"--json", &a->json, is_probe, false},
-        {"--use", &a->key.use, is_key, true},
-        {"--owner", &a->key.owner, is_key, true},
-        {"--policy", &a->key.policy, is_key, true},
-        {"--id", &a->key.id, is_key, true},
-        {"--weakest", &a->key.weakest, is_key, true},
-        {"--change", &a->key.change, is_key, false},
-        {"--unprotect", &a->key.unprotect, is_key, false},
-        {"--remove", &a->key.remove, is_key, false},
-        {NULL, &a->probe.module, is_probe, false},
-    };
-    for (int i = 2; i < argc; i++) {
-        size_t k = 0;
-        while (options[k].name != NULL && strcmp(options[k].name, argv[i]) != 0)
-            k++;
-        i += options[k].has_value;
-        if (!options[k].is_allowed || *options[k].value != NULL || i == argc)
-            return ERR_USAGE;
-        *options[k].value = argv[i];
+    struct options parser = {.argc = argc, .argv = argv, .table = table, .count = count, .refuses_repeats = true};
+    struct cli_list operands = {0};
+    TRY(options_parse(&parser, &operands, err));
+    if (strcmp(a->verb, "probe") == 0) {
+        a->probe.module = operands.at[0];
+        return operands.count == 1 ? 0 : err_set(err, ERR_USAGE, "probe takes the path of one PKCS#11 module");
     }
-    return a->config != NULL || a->probe.module != NULL ? 0 : ERR_USAGE;
+    if (operands.count > 0)
+        return err_set(err, ERR_USAGE, "unexpected argument '%s'", operands.at[0]);
+    return a->config != NULL ? 0 : err_set(err, ERR_USAGE, "%s needs --config FILE", a->verb);
+}
+
+/* argv[0] is the verb. */
+static int take_arguments(int argc, char **argv, struct arguments *a, struct err *err)
+{
+    const struct cli_option config = {"config", .value = &a->config}, out = {"out", .value = &a->out};
+    const struct cli_option plain[] = {config}, replace[] = {config, out};
+    const struct cli_option init[] = {config, out, {"existing", .flag = &a->existing}};
+    const struct cli_option key[] = {
+        config,
+        {"use", .value = &a->key.use},
+        {"owner", .value = &a->key.owner},
+        {"policy", .value = &a->key.policy},
+        {"id", .value = &a->key.id},
+        {"weakest", .value = &a->key.weakest},
+        {"change", .flag = &a->key.change},
+        {"unprotect", .flag = &a->key.unprotect},
+        {"remove", .flag = &a->key.remove},
+    };
+    const struct cli_option probe[] = {
+        {"token", .value = &a->probe.token},
+        {"pin-file", .value = &a->probe.pin_file},
+        {"parameters", .value = &a->probe.parameters},
+        {"tag-profile", .value = &a->tag_profile},
+        {"stored-keys", .flag = &a->probe.has_stored_keys},
+        {"json", .flag = &a->json},
+    };
+    const struct {
+        const char *name;
+        const struct cli_option *table;
+        size_t count;
+    } verbs[] = {
+        {"run", plain, COUNT(plain)},        {"pin", plain, COUNT(plain)},          {"init", init, COUNT(init)},
+        {"mirror", replace, COUNT(replace)}, {"identity", replace, COUNT(replace)}, {"key", key, COUNT(key)},
+        {"probe", probe, COUNT(probe)},
+    };
+    a->verb = argv[0];
+    for (size_t i = 0; i < COUNT(verbs); i++)
+        if (strcmp(verbs[i].name, a->verb) == 0)
+            return take_options(argc - 1, argv + 1, verbs[i].table, verbs[i].count, a, err);
+    return err_set(err, ERR_USAGE, "unknown command '%s'", a->verb);
 }
 
 static int fail(int rc, const struct err *err)
@@ -110,11 +144,11 @@ static _Noreturn void run_init(const struct tokend_config *c, const struct argum
 {
     struct err err = {0};
     const char *out = a->out != NULL ? a->out : beside(c);
-    int rc = init_run(c, out, a->existing != NULL, &err);
+    int rc = init_run(c, out, a->existing, &err);
     if (rc != 0)
         _exit(fail(rc, &err));
-    (void)printf("made the keys of node %s; take %s/identity.pem and %s/public.yaml to the roster\n", c->node, out,
-                 out);
+    (void)printf("made the keys of node %s; add the node to the roster with %s/identity.pem and %s/public.yaml\n",
+                 c->node, out, out);
     (void)fflush(stdout);
     _exit(EXIT_DONE);
 }
@@ -126,7 +160,7 @@ static _Noreturn void run_replace(const struct tokend_config *c, enum key key, c
     int rc = init_replace(c, key, out, &err);
     if (rc != 0)
         _exit(fail(rc, &err));
-    (void)printf("made another %s key of node %s; take %s%s to the roster\n", a->verb, c->node,
+    (void)printf("made another %s key of node %s; update the roster with %s%s\n", a->verb, c->node,
                  key == KEY_MIRROR ? out : c->identity, key == KEY_MIRROR ? "/public.yaml" : "");
     (void)fflush(stdout);
     _exit(EXIT_DONE);
@@ -152,7 +186,7 @@ static _Noreturn void run_key(const struct tokend_config *c, const struct argume
 
 static void on_alarm(int number)
 {
-    static const char text[] = "tokend: the module does not answer: is the way to the HSM open?\n";
+    static const char text[] = "tokend: the module does not respond; check the connection to the HSM\n";
     (void)number;
     (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
     _exit(EXIT_UNAVAILABLE);
@@ -162,14 +196,13 @@ static _Noreturn void run_probe(struct arguments *a)
 {
     static struct probe found;
     struct err err = {0};
-    a->probe.has_stored_keys = a->stored_keys != NULL;
     if (a->tag_profile != NULL && text_u64(a->tag_profile, "--tag-profile", DERIVE_PROFILE_MIN, DERIVE_TAG_PROFILE_MAX,
                                            &a->probe.tag_profile, &err) != 0)
         _exit(fail(ERR_USAGE, &err));
     (void)signal(SIGALRM, on_alarm);
     int rc = probe_run(&a->probe, &found, &err);
     if (rc == 0)
-        rc = probe_report(&found, a->json != NULL, &err);
+        rc = probe_report(&found, a->json, &err);
     if (rc == 0 && found.is_tried && !found.fits)
         rc = err_set(&err, ERR_CONFIG, "no profile works%s: this token cannot hold a node's shares",
                      a->tag_profile != NULL ? " with that tag_profile" : "");
@@ -191,8 +224,13 @@ int main(int argc, char **argv)
         return puts("enfilade-tokend " ENFILADE_VERSION) < 0 ? EXIT_INTERNAL : EXIT_DONE;
     if (argc >= 2 && strcmp(argv[argc - 1], "--help") == 0) /* also behind a verb */
         return fputs(usage, stdout) < 0 ? EXIT_INTERNAL : EXIT_DONE;
-    if (argc < 2 || take_arguments(argc, argv, &a) != 0) {
+    if (argc < 2) {
         (void)fputs(usage, stderr);
+        return EXIT_USAGE;
+    }
+    if (take_arguments(argc - 1, argv + 1, &a, &err) != 0) {
+        log_error("%s", err.text);
+        (void)fputs(SYNOPSIS "Run enfilade-tokend --help for the commands and their options.\n", stderr);
         return EXIT_USAGE;
     }
     if (a.probe.module != NULL)
@@ -200,7 +238,7 @@ int main(int argc, char **argv)
     int rc = tokend_config_load(a.config, &c, &err);
     if (rc != 0)
         return fail(rc, &err);
-    if (strcmp(a.verb, "run") == 0 && a.out == NULL)
+    if (strcmp(a.verb, "run") == 0)
         return master_run(&c);
     if (strcmp(a.verb, "init") == 0)
         run_init(&c, &a);
@@ -208,10 +246,8 @@ int main(int argc, char **argv)
         run_replace(&c, KEY_MIRROR, &a);
     if (strcmp(a.verb, "identity") == 0)
         run_replace(&c, KEY_IDENTITY, &a);
-    if (strcmp(a.verb, "key") == 0 && a.out == NULL)
+    if (strcmp(a.verb, "key") == 0)
         run_key(&c, &a);
-    if (strcmp(a.verb, "pin") == 0 && a.out == NULL)
-        run_pin(&c);
-    (void)fputs(usage, stderr);
-    return EXIT_USAGE;
+    assert(strcmp(a.verb, "pin") == 0);
+    run_pin(&c);
 }

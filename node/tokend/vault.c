@@ -99,7 +99,7 @@ static int sign(const struct partition *t, CK_MECHANISM_TYPE mechanism, CK_OBJEC
     TRY(pkcs11_ok(t->call->C_SignInit(t->session, &m, key), err, "C_SignInit"));
     TRY(pkcs11_ok(t->call->C_Sign(t->session, (CK_BYTE *)(uintptr_t)data.p, data.len, sig, &len), err, "C_Sign"));
     if (len != sizeof(sig))
-        return err_set(err, ERR_TOKEN, "C_Sign made %lu bytes", len);
+        return err_set(err, ERR_TOKEN, "C_Sign returned %lu bytes", len);
     memcpy(ret_sig, sig, sizeof(sig));
     return 0;
 }

@@ -1,4 +1,4 @@
-/* waiver: names of the rules of usage. */
+/* waiver: converts between the names of waivers and their bits. */
 #include "node/tokend/waiver.h"
 #include <stdio.h>
 #include <strings.h>

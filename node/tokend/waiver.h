@@ -1,12 +1,12 @@
-/* waiver: the rules of usage that a configuration may do without.
+/* waiver: the rules on key usage that tokend.yaml may waive (`accept`, `log_accept`), for HSMs that cannot meet them.
  *
- * SENSITIVE and EXTRACTABLE are not among them: a key that can leave its token never serves. */
+ * SENSITIVE and EXTRACTABLE cannot be waived: tokend never uses a key that can leave its token. */
 #ifndef ENFILADE_NODE_TOKEND_WAIVER_H
 #define ENFILADE_NODE_TOKEND_WAIVER_H
 
 #include "common/base/bytes.h"
 
-/* X(name, what is lost without it) */
+/* X(name, the risk that an operator accepts by waiving it) */
 #define WAIVER_TABLE(X)                                                                                                \
     X(ALLOWED_MECHANISMS, "a key is not bound to one mechanism")                                                       \
     X(COPYABLE, "a derived key may be copied")                                                                         \
@@ -27,7 +27,7 @@ enum waiver {
 #undef WAIVER_ENUM
         WAIVER_COUNT
 };
-#define WAIVER_BIT(name) (1u << WAIVER_##name) /* sets of rules are such bits */
+#define WAIVER_BIT(name) (1u << WAIVER_##name) /* a set of waivers is a mask of these bits */
 #define WAIVER_ALL ((1u << WAIVER_COUNT) - 1)
 #define WAIVER_NAMES_MAX 256
 
@@ -35,7 +35,9 @@ extern const struct waiver_info {
     const char *name, *loss;
 } waivers_table[WAIVER_COUNT];
 
-unsigned waiver_find(const char *name); /* its bit, or 0; in either case, with or without CKA_ */
-const char *waiver_names(unsigned set, char ret[WAIVER_NAMES_MAX]); /* "SIGN, UNWRAP" */
+/* Returns the waiver's bit, or 0 for an unknown name. Letter case and a leading "CKA_" are ignored. */
+unsigned waiver_find(const char *name);
+/* Writes the names of a set, such as "SIGN, UNWRAP", and returns ret. */
+const char *waiver_names(unsigned set, char ret[WAIVER_NAMES_MAX]);
 
 #endif

@@ -214,8 +214,12 @@ static int write_chain(struct workload *w, struct buf *ret_text)
         memcpy(hint[i].node, c->node[i].name, sizeof(hint[i].node));
         hint[i].latency_ms = w->sim->random ? sim_random(w->sim, 100) : i;
     }
-    int rc = chain_generate(&world, CAST_OPERATION, CAST_T0_MS + w->sim->now_ms, LIFETIME_MS, hint, SIM_NODES, ret_text,
-                            &err);
+    const struct chain_request request = {.operation = CAST_OPERATION,
+                                          .now_ms = CAST_T0_MS + w->sim->now_ms,
+                                          .lifetime_ms = LIFETIME_MS,
+                                          .hints = hint,
+                                          .hint_count = SIM_NODES};
+    int rc = chain_choose(&world, &request, ret_text, &err);
     if (rc != 0) {
         w->last_code = rc;
         sim_trace(w->sim, w->device->id, "finds no chain: %.200s", err.text);

@@ -605,14 +605,23 @@ static void random_texts_agree_with_a_second_judgement(void **state)
 
 /* ---- generating */
 
+static int choose(const struct chain_world *w, const char *operation, uint64_t now_ms, uint64_t lifetime_ms,
+                  struct buf *ret_text, struct err *err)
+{
+    const struct chain_request request = {.operation = operation, .now_ms = now_ms, .lifetime_ms = lifetime_ms};
+    return chain_choose(w, &request, ret_text, err);
+}
+
 static struct document *generate(const struct network *n, const struct chain_hint *hints, size_t count, struct err *err)
 {
     struct chain_world w = world(n);
     struct buf text, again;
     struct document *d = NULL;
-    if (chain_generate(&w, "unlock-db", NETWORK_NOW_MS, 0, hints, count, &text, err) != 0)
+    const struct chain_request request = {
+        .operation = "unlock-db", .now_ms = NETWORK_NOW_MS, .hints = hints, .hint_count = count};
+    if (chain_choose(&w, &request, &text, err) != 0)
         return NULL;
-    assert_int_equal(chain_generate(&w, "unlock-db", NETWORK_NOW_MS, 0, hints, count, &again, err), 0);
+    assert_int_equal(chain_choose(&w, &request, &again, err), 0);
     assert_true(bytes_equal(buf_view(&text), buf_view(&again)));
     assert_int_equal(document_parse(buf_view(&text), "t", &d, err), 0);
     assert_int_equal(chain_check(&w, d, NETWORK_NOW_MS, err), 0);
@@ -740,16 +749,16 @@ static void lifetimes_and_operations_are_kept(void **state)
     struct document *d = NULL;
     network_init(&n);
     struct chain_world w = world(&n);
-    assert_int_equal(chain_generate(&w, "unlock-db", NETWORK_NOW_MS, 90000, NULL, 0, &text, &err), 0);
+    assert_int_equal(choose(&w, "unlock-db", NETWORK_NOW_MS, 90000, &text, &err), 0);
     assert_int_equal(document_parse(buf_view(&text), "t", &d, &err), 0);
     assert_int_equal(d->expires_ms, NETWORK_NOW_MS + 90000);
     document_unref(d);
     buf_done(&text);
-    assert_int_equal(chain_generate(&w, "rotate-db", NETWORK_NOW_MS, 0, NULL, 0, &text, &err), ERR_CHAIN);
-    assert_int_equal(chain_generate(&w, "Unlock", NETWORK_NOW_MS, 0, NULL, 0, &text, &err), ERR_FORMAT);
-    assert_int_equal(chain_generate(&w, "unlock-db", NETWORK_EXPIRES_MS, 0, NULL, 0, &text, &err), ERR_EXPIRED);
+    assert_int_equal(choose(&w, "rotate-db", NETWORK_NOW_MS, 0, &text, &err), ERR_CHAIN);
+    assert_int_equal(choose(&w, "Unlock", NETWORK_NOW_MS, 0, &text, &err), ERR_FORMAT);
+    assert_int_equal(choose(&w, "unlock-db", NETWORK_EXPIRES_MS, 0, &text, &err), ERR_EXPIRED);
     n.policy->policy.templates->stage_count = 1;
-    assert_int_equal(chain_generate(&w, "unlock-db", NETWORK_NOW_MS, 0, NULL, 0, &text, &err), ERR_CHAIN);
+    assert_int_equal(choose(&w, "unlock-db", NETWORK_NOW_MS, 0, &text, &err), ERR_CHAIN);
     n.policy->policy.templates->stage_count = 2;
     network_done(&n);
 }

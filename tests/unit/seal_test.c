@@ -82,8 +82,8 @@ static void seal_bytes(struct bytes secret)
     if (seal(&o, &note, &err) != 0 || document_open(buf_view(&note), trust, "envelope", &envelope, &err) != 0)
         fail_msg("%s", err.text);
     w.envelope = envelope;
-    if (chain_generate(&w, "unlock-db", NETWORK_NOW_MS, 600000, NULL, 0, &text, &err) != 0 ||
-        document_parse(buf_view(&text), "chain", &chain, &err) != 0)
+    const struct chain_request request = {.operation = "unlock-db", .now_ms = NETWORK_NOW_MS, .lifetime_ms = 600000};
+    if (chain_choose(&w, &request, &text, &err) != 0 || document_parse(buf_view(&text), "chain", &chain, &err) != 0)
         fail_msg("%s", err.text);
     buf_done(&note);
     buf_done(&text);

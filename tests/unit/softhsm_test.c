@@ -230,8 +230,8 @@ static void test_pin_file(void **state)
     char text[300];
     (void)alarm(20); /* nobody waits for a FIFO's writer */
     assert_int_equal(mkfifo(at("fifo"), 0600), 0);
-    pin_refused(at("fifo"), "plain file");
-    pin_refused(at("none"), "init makes it");
+    pin_refused(at("fifo"), "regular file");
+    pin_refused(at("none"), "init creates it");
     put(at("empty"), "");
     pin_refused(at("empty"), "1 to 255 bytes");
     memset(text, 'x', sizeof(text) - 1);
@@ -240,7 +240,7 @@ static void test_pin_file(void **state)
     pin_refused(at("long"), "1 to 255 bytes");
     put(at("pin"), "1234");
     assert_int_equal(symlink(at("pin"), at("link")), 0);
-    pin_refused(at("link"), "plain file");
+    pin_refused(at("link"), "regular file");
     assert_int_equal(pkcs11_pin(at("pin"), &pin, &err), 0);
     assert_true(bytes_is(secret_borrow(pin), "1234"));
     secret_free(pin);

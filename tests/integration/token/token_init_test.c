@@ -113,7 +113,7 @@ static void test_killed_anywhere(void **state)
         if (i % 3 == 1)
             (void)init_killed_at(all - at); /* and once more */
         int code = init();
-        if (code != EXIT_DONE && strstr(said, "exists: init never writes over anything") == NULL)
+        if (code != EXIT_DONE && strstr(said, "exists, and init never overwrites anything") == NULL)
             fail_msg("killed before change %u of %u: %s", at, all, said);
         token_world_start(&world);
         token_world_stop(&world);

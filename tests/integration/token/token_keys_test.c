@@ -58,13 +58,37 @@ static void test_help(void **state)
     assert_non_null(strstr(said, "usage: "));
 }
 
+static void test_wrong_command_lines(void **state)
+{
+    (void)state;
+    const struct {
+        const char *words[6], *message;
+    } cases[] = {
+        {{"serve", "--config", world.config}, "unknown command 'serve'"},
+        {{"run", "--config", world.config, "--out", world.out}, "unknown option '--out'"},
+        {{"mirror", "--config", world.config, "--existing"}, "unknown option '--existing'"},
+        {{"run", "--conf", world.config}, "unknown option '--conf'"},
+        {{"run", "--config", world.config, "--config", world.config}, "only once"},
+        {{"run", "--config"}, "needs a value"},
+        {{"pin", "--config", world.config, "more"}, "unexpected argument 'more'"},
+        {{"key", "--remove"}, "needs --config"},
+        {{"probe"}, "one PKCS#11 module"},
+        {{"probe", "a.so", "b.so"}, "one PKCS#11 module"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char said[4096];
+        assert_int_equal(token_world_command(&world, cases[i].words, said, sizeof(said)), EXIT_USAGE);
+        assert_non_null(strstr(said, cases[i].message));
+    }
+}
+
 static void test_one_tokend(void **state)
 {
     (void)state;
     char said[1024];
     const char *words[] = {"run", "--config", world.config, NULL};
     assert_int_equal(token_world_command(&world, words, said, sizeof(said)), EXIT_USAGE);
-    assert_non_null(strstr(said, "another tokend runs"));
+    assert_non_null(strstr(said, "another tokend is running"));
 }
 
 /* Everything that the token lets an intruder with the PIN change, in a child so that no module is loaded here. */
@@ -149,8 +173,8 @@ static void test_planted(void **state)
         {{"peer", CKA_UNWRAP, false, 0}, "key peer: attribute UNWRAP is TRUE and must be FALSE"},
         {{"identity", CKA_DERIVE, false, 0}, "key identity: attribute DERIVE is TRUE and must be FALSE"},
         {{"log", CKA_SIGN_RECOVER, true, 0}, "key log: attribute SIGN_RECOVER is TRUE and must be FALSE"},
-        {{NULL, 0, false, CKO_SECRET_KEY}, "holds a secret key that is not ours (label \"spare\")"},
-        {{NULL, 0, false, CKO_PRIVATE_KEY}, "holds a private key that is not ours (label \"kem?x\")"},
+        {{NULL, 0, false, CKO_SECRET_KEY}, "holds a secret key that does not belong to this node (label \"spare\")"},
+        {{NULL, 0, false, CKO_PRIVATE_KEY}, "holds a private key that does not belong to this node (label \"kem?x\")"},
     };
     char said[2048];
     const char *words[] = {"run", "--config", world.config, NULL};
@@ -498,7 +522,7 @@ static void test_mirror(void **state)
     const char *words[] = {"mirror", "--config", world.config, "--out", world.out, NULL};
     mirror_key(before);
     assert_int_equal(token_world_command(&world, words, said, sizeof(said)), EXIT_USAGE);
-    assert_non_null(strstr(said, "another tokend runs"));
+    assert_non_null(strstr(said, "another tokend is running"));
     token_world_stop(&world);
     struct folder_seen old = see_folder(), now;
     assert_int_equal(token_world_command(&world, words, said, sizeof(said)), EXIT_USAGE); /* public.yaml is there */
@@ -538,15 +562,15 @@ static void test_one_change_at_a_time(void **state)
     assert_int_equal(flock(fd, LOCK_EX | LOCK_NB), 0);
     token_world_stop(&world);
     assert_int_equal(token_world_command(&world, pin, said, sizeof(said)), EXIT_UNAVAILABLE);
-    assert_non_null(strstr(said, "wait until it has ended"));
+    assert_non_null(strstr(said, "wait until it has finished"));
     assert_int_equal(token_world_command(&world, mirror, said, sizeof(said)), EXIT_UNAVAILABLE);
-    assert_non_null(strstr(said, "wait until it has ended"));
+    assert_non_null(strstr(said, "wait until it has finished"));
     /* Nor does tokend take a PIN that is just being changed for a wrong one, which would be exit code 2, for good. */
     (void)snprintf(file, sizeof(file), "%s/pin", world.folder);
     (void)snprintf(aside, sizeof(aside), "%s/pin.aside", world.folder);
     assert_int_equal(rename(file, aside), 0);
     assert_int_equal(token_world_command(&world, run, said, sizeof(said)), EXIT_UNAVAILABLE);
-    assert_non_null(strstr(said, "wait until it has ended"));
+    assert_non_null(strstr(said, "wait until it has finished"));
     assert_int_equal(rename(aside, file), 0);
     (void)close(fd);
     if (token_world_command(&world, pin, said, sizeof(said)) != 0)
@@ -572,6 +596,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_help),
+        cmocka_unit_test(test_wrong_command_lines),
         cmocka_unit_test(test_init_never_over),
         cmocka_unit_test(test_one_tokend),
         cmocka_unit_test(test_pin_nowhere),

@@ -1,0 +1,17 @@
+# enf_tokend: everything of enfilade-tokend except its main. tests/check_tokend lists what the program may link.
+add_library(enf_tokend STATIC canary.c config.c door.c init.c keys.c leaf.c master.c owner_key.c pin.c pkcs11.c
+                              pkcs11_slots.c probe.c probe_report.c provision.c release.c release_ops_host.c
+                              release_ops_token.c request.c serve.c softhsm.c token_pkey.c vault.c waiver.c)
+# The headers of pkcs11 and libp11 are system headers to us.
+target_include_directories(enf_tokend SYSTEM PUBLIC ${P11KIT_INCLUDE_DIRS} ${P11_INCLUDE_DIRS})
+target_link_libraries(enf_tokend PUBLIC enf_token enf_chain_parse enf_ledger enf_net enf_walk enf_crypto enf_proto enf_base
+                                        PkgConfig::P11 PkgConfig::P11KIT PkgConfig::JANSSON ${CMAKE_DL_LIBS})
+
+add_executable(enfilade-tokend tokend.c)
+target_link_libraries(enfilade-tokend PRIVATE enf_tokend)
+install(TARGETS enfilade-tokend RUNTIME DESTINATION sbin)
+# systemd and sysusers look below /usr/local, too.
+install(FILES ${CMAKE_SOURCE_DIR}/deploy/systemd/enfilade-node.service ${CMAKE_SOURCE_DIR}/deploy/systemd/enfilade-tokend.service
+              ${CMAKE_SOURCE_DIR}/deploy/systemd/enfilade-renew.service ${CMAKE_SOURCE_DIR}/deploy/systemd/enfilade-renew.timer
+        DESTINATION lib/systemd/system)
+install(FILES ${CMAKE_SOURCE_DIR}/deploy/systemd/enfilade.conf DESTINATION lib/sysusers.d)
