@@ -1,5 +1,9 @@
 # enf_node: everything of a node but its main; enfilade-node: the program.
+if(NOT SANITIZE) # leave out the functions that a program never calls
+  add_link_options(LINKER:--gc-sections)
+endif()
 add_subdirectory(token)
+add_subdirectory(tokend)
 add_subdirectory(gossip)
 add_subdirectory(store)
 add_subdirectory(ledger)

@@ -1,6 +1,6 @@
 # enf_orchestrator: the walk as a static library for our programs and tests; enf_api: enfilade.h over it; enfilade: the command.
 include(GNUInstallDirs)
-if(NOT SANITIZE) # here size matters; the node keeps whole objects, which tests/sim/same_code compares
+if(NOT SANITIZE) # leave out the functions that a program never calls
   add_link_options(LINKER:--gc-sections)
 endif()
 add_subdirectory(attest)

@@ -53,10 +53,25 @@ add_test(NAME structure.calls COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_structur
          COMMAND_EXPAND_LISTS)
 set_tests_properties(structure structure.calls structure.self-test PROPERTIES LABELS unit)
 
-# What the process that holds the PIN may export. A sanitizer's runtime exports its interceptors.
+# What the process that holds the PIN may contain. A sanitizer's runtime adds exports, libraries and code of its own.
+function(enf_check_tokend what)
+  add_test(NAME tokend.${what} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_tokend ${what} $<TARGET_FILE:enfilade-tokend> ${ARGN}
+           COMMAND_EXPAND_LISTS)
+  set_tests_properties(tokend.${what} PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
+endfunction()
+enf_check_tokend(files ${CMAKE_BINARY_DIR} ${objects})
 if(NOT SANITIZE)
-  add_test(NAME tokend.exports COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_tokend exports $<TARGET_FILE:enfilade-tokend>)
-  set_tests_properties(tokend.exports PROPERTIES LABELS unit)
+  enf_check_tokend(exports)
+  enf_check_tokend(libraries)
+endif()
+if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT SANITIZE AND NOT COVERAGE) # the limit is for the code that is shipped
+  enf_check_tokend(size)
+endif()
+
+add_library(coverage_exit OBJECT EXCLUDE_FROM_ALL lib/coverage_exit.c)
+if(COVERAGE)
+  target_link_libraries(enfilade-tokend PRIVATE coverage_exit)
+  target_link_options(enfilade-tokend PRIVATE LINKER:--wrap=_exit)
 endif()
 
 # Layout is clang-format's business.

@@ -3,6 +3,7 @@
  *
  * Seeds: documents_seeds DIR writes one good text and note of each type. */
 #include "common/admission/chain.h"
+#include "common/documents/chain_parse.h"
 #include "common/documents/devices.h"
 #include "common/documents/revoked.h"
 #include "common/documents/shelf.h"
@@ -47,6 +48,17 @@ static void check_written(const struct document *d)
     document_unref(again);
     buf_done(&once);
     buf_done(&twice);
+}
+
+/* tokend's entry point accepts a text exactly if the node parses it as a chain (`parsed`, else NULL). */
+static void check_chain_parse(struct bytes text, const struct document *parsed)
+{
+    struct document chain;
+    bool is_chain = parsed != NULL && parsed->type == DOCUMENT_CHAIN;
+    int rc = chain_parse(text, "fuzz", &chain, NULL);
+    assert((rc == 0) == is_chain);
+    if (rc == 0)
+        chain_parse_done(&chain);
 }
 
 static void check_offer(struct bytes note)
@@ -96,7 +108,8 @@ static void check_rows(struct part *part)
         int rc = devices_by_key(&d, part_row_value(part_row(part, i), DEVICE_KEY).p, &found, NULL);
         assert(rc == 0 && bytes_is(part_row_value(part_row(part, i), DEVICE_ID), found.id));
     }
-    int rc = part->list == PART_DEVICES ? devices_check_distinct(&d, NULL, NULL) : revoked_each(&d, &none, NULL);
+    int rc = part->list == PART_DEVICES ? devices_check_distinct(&d, NULL, NULL)
+                                        : revoked_each_in_parts(&d, NULL, &none, NULL);
     assert(rc == 0 || rc == ERR_DOCUMENTS || (rc == ERR_FORMAT && part->list == PART_DEVICES));
     at[part->number] = NULL;
 }
@@ -136,6 +149,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     err = (struct err){0};
     rc = document_parse(input, "fuzz", &d, &err);
     assert(rc == 0 ? d != NULL : d == NULL && rc == err.code && err.text[0] != '\0');
+    check_chain_parse(input, d);
     if (rc == 0) {
         check_written(d);
         if (d->type == DOCUMENT_CHAIN)

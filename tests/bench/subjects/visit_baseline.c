@@ -135,7 +135,7 @@ static void raw_open(void)
 static struct vault vault;
 static uint8_t token_sealed[WRAPPED_LEN];
 
-static struct key_handle token_derive(enum key key, enum use use)
+static struct key_handle token_derive(enum key key, enum derived_use use)
 {
     const struct derivation d = {vault.p.dialect.profile, key, vault.keys.public[KEY_IDENTITY], context, use};
     struct key_handle made = {0};

@@ -62,7 +62,7 @@ class Setup(unittest.TestCase):
         self.make("softhsm").vendor_tool("--keypairgen", "--key-type", "EC:prime256v1", "--label", "seal",
                                          "--usage-derive", "--extractable")
         self.says(2, "key seal: attribute EXTRACTABLE is TRUE", accept="[NEVER_EXTRACTABLE]")
-        self.says(2, "EXTRACTABLE cannot be done without", accept="[EXTRACTABLE]")
+        self.says(2, "EXTRACTABLE cannot be waived", accept="[EXTRACTABLE]")
 
     def test_a_key_that_can_be_changed_needs_accepting(self):
         self.make("like-nshield").vendor_tool("--keypairgen", "--key-type", "EC:prime256v1", "--label", "seal", "--usage-derive")
@@ -88,13 +88,13 @@ class Setup(unittest.TestCase):
         self.says(2, "a number like", wrap_mechanism="CKM_AES_KW")
         self.says(2, "log_token: missing", log_module="module.so")
         self.says(2, "write the token's PIN", pin_file="nothing")
-        self.says(2, "give init --existing", "init")
-        self.says(2, "probe says what fits", tag_profile=2)
+        self.says(2, "run init --existing", "init")
+        self.says(2, "probe to see what works", tag_profile=2)
 
     def test_a_token_that_derives_on_the_host(self):
         token = self.make("like-yubihsm")
         words = token.probe().out
-        self.assertIn("Cannot be had: ALLOWED_MECHANISMS", words)
+        self.assertIn("Not supported: ALLOWED_MECHANISMS", words)
         self.assertIn("\nprofile: 4\n", words)
         self.assertNotIn("label", token.vendor_tool("--list-objects"), "probe left keys behind")
         self.says(2, "CKR_ATTRIBUTE_TYPE_INVALID", profile=4)
@@ -122,7 +122,7 @@ class Setup(unittest.TestCase):
                          log_accept="[ALLOWED_MECHANISMS]")
         self.says(0, "made the keys")
         signer.begin("short-pins")
-        self.says(2, "name a copy of pin_file", "pin")
+        self.says(2, "set log_pin_file to a copy of pin_file", "pin")
         self.keys["log_pin_file"] = signer.write_pin("log-pin", PIN)
         self.says(0, "changed the PIN", "pin")
         with self.running() as hear:

@@ -63,7 +63,7 @@ class Ceremony(unittest.TestCase):
             self.assertIn(words, done.err)
 
         self.token.vendor_tool("--keypairgen", "--key-type", "EC:prime256v1", "--label", "enf-kept-mine", "--id", "77")
-        self.assertIn("did not make", self.key("sign").err)
+        self.assertIn("did not create", self.key("sign").err)
 
     def rules(self):
         """The templates that the token's rules name for the key to sign with."""
