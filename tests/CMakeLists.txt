@@ -35,7 +35,7 @@ foreach(kind lib vectors unit integration attacks sim models fuzz bench)
   add_subdirectory(${kind})
 endforeach()
 
-# The house's directions, read from the #include lines; and that this check can fail.
+# The rules on which directory may include which, and a test that this check can fail.
 add_test(NAME structure COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_structure ${CMAKE_SOURCE_DIR})
 add_test(NAME structure.self-test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_structure --self-test)
 set(folders common proto node orchestrator)
@@ -74,48 +74,37 @@ if(COVERAGE)
   target_link_options(enfilade-tokend PRIVATE LINKER:--wrap=_exit)
 endif()
 
-# Layout is clang-format's business.
+# clang-format checks the layout.
 add_test(NAME format COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_format ${CMAKE_SOURCE_DIR})
 set_tests_properties(format PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 
-# What systemd says of the units in deploy/systemd.
+# systemd verifies the units in deploy/systemd.
 add_test(NAME units COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_units ${CMAKE_SOURCE_DIR}/deploy/systemd ${CMAKE_BINARY_DIR}/bin)
 set_tests_properties(units PROPERTIES LABELS unit SKIP_RETURN_CODE 77)
 
-# What other programs say of younger files.
+# Linters and the static analyser check the files that were added since release 0.1.
 if(NOT SANITIZE)
   add_test(NAME lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint ${CMAKE_BINARY_DIR})
-  set_tests_properties(lint PROPERTIES LABELS lint TIMEOUT 1800 ENVIRONMENT ENFILADE_LONG=${LONG})
+  set_tests_properties(lint PROPERTIES LABELS lint TIMEOUT 3600 COST 1500)
 endif()
 
-# What tests/run has clang build: the same tests under ASan and UBSan, and the fuzz harnesses. Without -DBUILDS they are not there;
-# nothing is skipped.
+# These tests use the other builds that tests/run creates. Without -DBUILDS they are not defined.
 if(BUILDS)
-  function(enf_asan label without cost) # one test after another, so the longest begins early
-    add_test(NAME asan.${label} COMMAND ${CMAKE_CTEST_COMMAND} --test-dir ${BUILDS}/asan -L "^${label}$" -E "${without}"
+  function(enf_asan label excluded cost) # runs its tests one after another, so it has a high cost and starts early
+    add_test(NAME asan.${label} COMMAND ${CMAKE_CTEST_COMMAND} --test-dir ${BUILDS}/asan -L "^${label}$" -E "${excluded}"
                                         --output-on-failure)
     set_tests_properties(asan.${label} PROPERTIES LABELS builds TIMEOUT 2700 COST ${cost})
-    if(NOT LONG) # to note 30 callers of each of OpenSSL's allocations takes a third of the time
+    if(NOT LONG) # Shorter allocation traces in reports save a third of the time. The same faults are detected.
       set_tests_properties(asan.${label} PROPERTIES ENVIRONMENT ASAN_OPTIONS=malloc_context_size=2)
     endif()
   endfunction()
-  # A sample, but with --long: of the networks the one that uses most of the code, and attacks on what reads bytes of strangers; of the
-  # simulations the seeded ones of whole nodes, since gossip's core has its unit tests here.
-  set(left_networks "|^integration[.](audit|cli|config|documents|mirror|roster)$|^attack[.]documents$")
-  set(left_simulations "|^sim[.](gossip|stories)")
-  # Of the unit tests all but the longest.
-  set(left_units "|^unit[.](log|log_mirrored|retention|segment|chain|clock|merkle|evidence|export|log_crash|mirror_crash)$")
-  if(LONG)
-    set(left_units)
-    set(left_networks)
-    set(left_simulations)
-  endif()
-  enf_asan(unit "^(structure|format|units|ledger[.]sizes|vectors[.]python)${left_units}" 600)
-  enf_asan(integration "^interop${left_networks}" 500)
-  enf_asan(sim "^sim[.]same${left_simulations}" 300)
+  # The excluded tests check sources, object files or other implementations, where a sanitizer adds nothing.
+  enf_asan(unit "^(structure|format|units|ledger[.]sizes|vectors[.]python)" 600)
+  enf_asan(integration "^interop" 900)
+  enf_asan(sim "^sim[.]same" 500)
   add_test(NAME debian13 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/debian13 ${BUILDS}/debian13)
   set_tests_properties(debian13 PROPERTIES LABELS machine TIMEOUT 2700 COST 2000) # begins first: it downloads
-  # What earlier releases stored still opens; where their data is at hand.
+  # The data of earlier releases must still open. The test is defined only where that data is available.
   if(EXISTS ${CMAKE_SOURCE_DIR}/../shared/released/open)
     add_test(NAME released COMMAND ${CMAKE_SOURCE_DIR}/../shared/released/open
              WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

@@ -15,8 +15,6 @@ endforeach()
 set(SIM_SEEDS 20)
 if(LONG)
   set(SIM_SEEDS 1000)
-elseif(SANITIZE) # five times as slow
-  set(SIM_SEEDS 3)
 endif()
 add_test(NAME sim.stories COMMAND sim_stories)
 add_test(NAME sim.seeds COMMAND sim_seeds --count ${SIM_SEEDS})
