@@ -22,22 +22,21 @@
 static const char usage[] =
     "enfilade-node: a node of an Enfilade network\n"
     "\n"
-    "  enfilade-node run --config FILE [--json]       serve until SIGTERM; SIGHUP reads the documents folder again\n"
-    "  enfilade-node check --config FILE              read configuration and documents, as a first start does, and "
-    "say\n"
-    "                                                 what is wrong with them\n"
+    "  enfilade-node run --config FILE [--json]\n"
+    "      Serve until SIGTERM. SIGHUP reloads the documents directory. --json writes the log as JSON.\n"
+    "  enfilade-node check --config FILE\n"
+    "      Read the configuration and the documents as a first start would, and report any errors.\n"
     "  enfilade-node init --config TOKEND.yaml --out DIR\n"
-    "                                                 make the PIN, the tokens and the keys of one HSM node "
-    "(enfilade-tokend\n"
-    "                                                 does it); DIR gets identity.pem and public.yaml for the roster\n"
+    "      Run enfilade-tokend to generate the PIN, tokens and keys of one HSM node. It writes\n"
+    "      identity.pem and public.yaml, which the roster needs, to DIR.\n"
     "  enfilade-node export --config FILE --out DIR [--until signed|confirmed|witnessed]\n"
-    "                                                 write a node's ledger as C2SP tlog-tiles, also while it runs;\n"
-    "                                                 --until ends it at the newest checkpoint of that kind\n"
-    "  enfilade-node export-salts --config FILE       print what opens the commitments of a node's own entries\n"
+    "      Export the node's log as C2SP tlog-tiles. The node may be running. With --until, the\n"
+    "      export stops at the newest checkpoint of that kind.\n"
+    "  enfilade-node export-salts --config FILE\n"
+    "      Print the salts that open the commitments in the node's own log entries.\n"
     "  enfilade-node erase-salts --config FILE --below N\n"
-    "                                                 what a stopped node's ledger entries below N commit to can never "
-    "be\n"
-    "                                                 shown again; the entries stay\n"
+    "      Erase the salts of the entries below N. The entries remain, but their commitments can\n"
+    "      never be opened again. Stop the node first.\n"
     "  enfilade-node --version | --help\n"
     "\n"
     "Exit codes: 0 done, 1 internal, 2 usage or configuration, 3 denied, 4 unavailable, 5 integrity.\n";
@@ -105,7 +104,7 @@ static int do_init(const struct arguments *a, struct err *err)
         *slash = '\0';
     (void)snprintf(path, sizeof(path), "%s/enfilade-tokend", self);
     (void)execl(path, "enfilade-tokend", "init", "--config", a->config, "--out", a->out, (char *)NULL);
-    return err_set(err, ERR_NOT_FOUND, "%s cannot be run: %s", path, strerror(errno));
+    return err_set(err, ERR_NOT_FOUND, "cannot run %s: %s", path, strerror(errno));
 }
 
 static int do_export(const struct arguments *a, struct err *err)
@@ -137,7 +136,7 @@ static int do_erase(const struct arguments *a, struct err *err)
     errno = 0;
     uint64_t below = a->below != NULL && isdigit((unsigned char)a->below[0]) ? strtoull(a->below, &end, 10) : 0;
     if (end == NULL || *end != '\0' || errno != 0)
-        return err_set(err, ERR_USAGE, "erase-salts needs --below N, the first entry whose salt stays");
+        return err_set(err, ERR_USAGE, "erase-salts needs --below N, where N is the first entry whose salt is kept");
     int rc = load_config(a, &config, err);
     if (rc == 0)
         rc = erase_run(config, below, err);
@@ -221,6 +220,6 @@ int main(int argc, char **argv)
             (void)err_set(&err, ERR_INTERNAL, "%s failed", a.verb);
         return finish(&err);
     }
-    (void)fprintf(stderr, "enfilade-node: no command '%s'; see --help\n", a.verb);
+    (void)fprintf(stderr, "enfilade-node: unknown command '%s'; see --help\n", a.verb);
     return EXIT_USAGE;
 }

@@ -35,7 +35,7 @@ static int listen_on(struct server *s, size_t i, struct err *err)
     if (rc == 0)
         rc = uv_listen((uv_stream_t *)l, 512, on_connection);
     if (rc == UV_EADDRINUSE)
-        return err_set(err, ERR_CONFIG, "field listen: %s is taken by another program; stop it or choose another port",
+        return err_set(err, ERR_CONFIG, "field listen: %s is in use by another program; stop it or choose another port",
                        address);
     if (rc != 0)
         return err_set(err, ERR_CONFIG, "field listen: %s: %s", address, uv_strerror(rc));
@@ -135,7 +135,7 @@ static void on_mesh_ready(void *arg, const struct err *err)
     int rc = node_log_append(s->node.log, &s->start_entry);
     if (rc != 0) {
         struct err mine = {.code = 0};
-        (void)err_set(&mine, rc, "the ledger does not take this start: %s", err_advice_text(rc));
+        (void)err_set(&mine, rc, "cannot write the START entry to the ledger: %s", err_advice_text(rc));
         stopping_fail(s, &mine);
         return;
     }
@@ -259,7 +259,7 @@ int opening_check_me(const struct node *n, struct err *err)
 {
     const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     if (roster == NULL)
-        return err_set(err, ERR_CONFIG, "no roster: put the network's roster into the documents folder");
+        return err_set(err, ERR_CONFIG, "no roster: put the network's roster into the documents directory");
     const struct roster_node *me = roster_find(roster, bytes_str(n->config->name));
     unsigned role = n->config->hsm ? NODE_HSM : NODE_CONFIG;
     if (me == NULL || (me->roles & role) == 0)
@@ -288,13 +288,14 @@ static int check_keys(struct server *s, const struct msg_token_public *p, struct
                                                                                   : NULL;
     if (wrong != NULL)
         return err_set(err, ERR_KEYS,
-                       "the token's %s is not what the roster has for %s: another token, or an old roster", wrong,
-                       n->config->name);
+                       "the token's %s does not match the roster's entry for %s: this is the wrong token, or the "
+                       "roster is out of date",
+                       wrong, n->config->name);
     uint64_t tags = shelf_find(n->shelf, DOCUMENT_ROOT, BYTES_NONE)->root.tag_profile;
     if ((p->tag_profile != 0 ? p->tag_profile : p->profile) != tags)
         return err_set(err, ERR_KEYS,
-                       "the root has tag_profile: %u, and tokend.yaml must have it too; "
-                       "enfilade-tokend probe --tag-profile %u says how",
+                       "the root has tag_profile: %u, and tokend.yaml must have it too; run enfilade-tokend probe "
+                       "--tag-profile %u for instructions",
                        (unsigned)tags, (unsigned)tags);
     memcpy(n->keys.kem, me->kem, EC_POINT_LEN);
     memcpy(n->keys.seal, me->seal, EC_POINT_LEN);
@@ -334,8 +335,7 @@ void opening_keys(struct server *s)
         return;
     const struct node_config *c = s->node.config;
     char text[ERR_TEXT_MAX];
-    (void)snprintf(text, sizeof(text),
-                   "waiting for tokend at %s: no connection; does enfilade-tokend run, under uid %u?", c->socket,
-                   c->token_uid);
+    (void)snprintf(text, sizeof(text), "waiting for tokend at %s: no connection; is enfilade-tokend running as uid %u?",
+                   c->socket, c->token_uid);
     state_report_warning(s, text);
 }

@@ -78,7 +78,7 @@ static void reload(struct server *s)
     int rc = intake_folder(&s->papers, on_reloaded, s);
     if (rc == 0)
         return;
-    log_warn("reload: %s", rc == ERR_NOT_FOUND ? "no folder of documents is configured" : err_advice_text(rc));
+    log_warn("reload: %s", rc == ERR_NOT_FOUND ? "no documents directory is configured" : err_advice_text(rc));
     reloaded(s);
 }
 
@@ -99,7 +99,7 @@ static void detect_clock_jump(struct server *s)
     s->offset_ms = offset_ms;
     if (is_first || llabs(by_ms) <= CLOCK_SKEW_MS)
         return;
-    log_warn("the system clock was set by %" PRId64 " s", by_ms / 1000);
+    log_warn("the system clock jumped by %" PRId64 " s", by_ms / 1000);
     if (s->node.config->documents != NULL)
         reload(s);
 }
@@ -115,7 +115,7 @@ static void watch_clock(struct server *s)
     if (is_wrong && !s->is_clock_reported)
         log_error("%s", why.text);
     else if (!is_wrong && s->is_clock_reported)
-        log_info("the system clock is believed again");
+        log_info("the system clock is trusted again");
     s->is_clock_reported = is_wrong;
     if (is_wrong)
         state_report_notify(s, why.text);
@@ -226,10 +226,10 @@ static int make_state(const char *state, struct err *err)
 {
     struct stat st;
     if (mkdir(state, 0700) != 0 && errno != EEXIST)
-        return err_set(err, ERR_CONFIG, "field state: %s cannot be made: %s", state, strerror(errno));
+        return err_set(err, ERR_CONFIG, "field state: cannot create %s: %s", state, strerror(errno));
     if (stat(state, &st) != 0 || !S_ISDIR(st.st_mode) || (st.st_mode & 077) != 0)
-        return err_set(err, ERR_CONFIG, "field state: %s must be a folder that only its owner may enter (chmod 700)",
-                       state);
+        return err_set(err, ERR_CONFIG,
+                       "field state: %s must be a directory that only its owner can access (chmod 700)", state);
     return 0;
 }
 
@@ -263,7 +263,7 @@ static int load_papers(struct papers *p, bool is_check, struct err *err)
         err->code = rc = ERR_CONFIG;
     struct err why = {.code = 0};
     if (rc == 0 && !is_check && quota_record_places(n->store, n->shelf, n->clock.now_ms(n->clock.arg), &why) != 0)
-        log_warn("the positions of stages with quotas are not recorded: %s", why.text);
+        log_warn("cannot record the positions of stages with quotas: %s", why.text);
     return rc == 0 ? opening_check_me(n, err) : rc;
 }
 
@@ -272,7 +272,7 @@ static int load_collateral(struct server *s, struct err *err)
     size_t damaged = 0;
     TRY(collateral_store_load(s->node.store, &s->node.stock, &damaged, err));
     if (damaged > 0)
-        log_error("%zu stored items of collateral are damaged and left out: import them again", damaged);
+        log_error("%zu stored items of collateral are damaged and were skipped: import them again", damaged);
     s->collateral_batches.node = &s->node;
     return collateral_poll_new(&s->collateral_batches, &s->loop, &s->collateral_poll) == 0
                ? 0
@@ -358,7 +358,7 @@ static int start_threads(struct server *s, struct err *err)
     if (worker_start(&s->loop, n->config->workers, QUEUE_MAX, &n->workers) != 0 ||
         worker_start(&s->loop, 1, GUEST_QUEUE_MAX, &n->guest_worker) != 0 ||
         worker_start(&s->loop, 1, QUEUE_MAX, &n->store_thread) != 0)
-        return err_set(err, ERR_INTERNAL, "threads cannot be started");
+        return err_set(err, ERR_INTERNAL, "cannot start the worker threads");
     return 0;
 }
 
@@ -459,7 +459,7 @@ int server_run(const struct node_config *config, struct err *err)
         free(s);
         return 0;
     }
-    int rc = uv_loop_init(&s->loop) == 0 ? prepare(s, err) : err_set(err, ERR_INTERNAL, "no event loop");
+    int rc = uv_loop_init(&s->loop) == 0 ? prepare(s, err) : err_set(err, ERR_INTERNAL, "cannot create the event loop");
     if (rc == 0)
         rc = start_threads(s, err);
     if (rc == 0) {

@@ -1,4 +1,4 @@
-/* startup_wait: looks at files only, and believes nothing of what stands in them but that it is not yet time for it. */
+/* startup_wait: checks that paths exist, and reads unverified documents only to detect a clock that is behind. */
 #include "node/startup_wait.h"
 #include "common/base/clock.h"
 #include "common/crypto/note.h"
@@ -29,12 +29,12 @@ static bool is_empty(const char *folder)
 
 static bool wait_for(const char *field, const char *path, struct err *ret_what)
 {
-    (void)err_set(ret_what, ERR_NOT_FOUND, "waiting for %s (field %s): its folder is missing or empty; is it mounted?",
-                  path, field);
+    (void)err_set(ret_what, ERR_NOT_FOUND,
+                  "waiting for %s (field %s): its directory is missing or empty; is it mounted?", path, field);
     return true;
 }
 
-/* path is absolute, as the configuration resolved it. */
+/* Returns true if the absolute path is missing because its directory is missing, or optionally empty. */
 static bool is_unmounted(const char *path, bool or_empty)
 {
     char folder[PATH_MAX];
@@ -47,7 +47,7 @@ static bool is_from_the_future(struct bytes note, uint64_t now_ms)
     struct document *d = NULL;
     struct bytes text;
     if (note_text(note, &text, NULL) != 0 || document_parse(text, "", &d, NULL) != 0)
-        return false; /* a mistake, which the start names */
+        return false; /* the start reports malformed documents */
     bool is = d->issued_ms > now_ms + CLOCK_SKEW_MS;
     document_unref(d);
     return is;
@@ -87,7 +87,7 @@ bool startup_wait_is_needed(const struct node_config *c, uint64_t now_ms, struct
     if (!is_clock_behind(c, is_first_start, now_ms))
         return false;
     clock_text(now_ms, when);
-    (void)err_set(ret_what, ERR_CLOCK, "waiting for the system clock, which says %s: the network's documents are newer",
-                  when);
+    (void)err_set(ret_what, ERR_CLOCK,
+                  "waiting for the system clock, which reads %s: the network's documents were issued later", when);
     return true;
 }

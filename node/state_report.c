@@ -1,4 +1,4 @@
-/* state_report: the node's state goes to the log and to the service manager, once for each change. */
+/* state_report: reports each change of the node's state once, to the log and to the service manager. */
 #include "common/base/log.h"
 #include "common/base/notify.h"
 #include "node/operator/health.h"
@@ -23,7 +23,7 @@ void state_report_warning(struct server *s, const char *text)
     state_report_notify(s, text);
 }
 
-/* Numbers in it count seconds, megabytes or mirrors: they make no new reason. */
+/* Ignores digits, so that a changing count of seconds, megabytes or mirrors is not reported again. */
 static bool is_same_reason(const char *a, const char *b)
 {
     for (;; a++, b++) {
@@ -40,11 +40,11 @@ void state_report_refusal(struct server *s)
     struct err why = {.code = 0};
     char text[ERR_TEXT_MAX];
     if (!s->opened && node_log_broken(s->node.log) == NULL)
-        return; /* a start says what it waits for */
-    if (health_refusal(&s->node, s->visits.mesh, &s->sweep.disk, &why) == 0 && strcmp(token, "ok") != 0 &&
-        strcmp(token, err_name(ERR_TOKEN)) != 0)
-        (void)err_set(&why, ERR_TOKEN, "tokend does not answer (%s)",
-                      token); /* one that answers with a failure may have been asked badly */
+        return; /* during the start, other code reports what the node waits for */
+    /* A tokend that answered with an error still works: the request may have been invalid. */
+    bool is_token_silent = strcmp(token, "ok") != 0 && strcmp(token, err_name(ERR_TOKEN)) != 0;
+    if (health_refusal(&s->node, s->visits.mesh, &s->sweep.disk, &why) == 0 && is_token_silent)
+        (void)err_set(&why, ERR_TOKEN, "tokend does not answer (%s)", token);
     if (is_same_reason(why.text, s->refusal.text))
         return;
     s->refusal = why;
@@ -55,7 +55,7 @@ void state_report_refusal(struct server *s)
     if (why.code == ERR_CLOCK && s->is_clock_reported)
         return;
     (void)snprintf(text, sizeof(text), "refuses every workload: %.700s", why.text);
-    bool is_meant = why.code == ERR_HALTED || why.code == ERR_REVOKED;
-    log_line(is_meant ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, "%s", text);
+    bool is_intended = why.code == ERR_HALTED || why.code == ERR_REVOKED;
+    log_line(is_intended ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, "%s", text);
     state_report_notify(s, text);
 }

@@ -1,4 +1,4 @@
-/* stopping: listeners, sessions, metrics, control, gossip, ledger, token, threads, in this order. */
+/* stopping: shuts down listeners, sessions, metrics, control socket, gossip, log, token and threads, in this order. */
 #include "common/base/log.h"
 #include "common/base/notify.h"
 #include "node/operator/control.h"
@@ -86,8 +86,8 @@ static void stop_control(struct server *s)
         stop_mesh(s);
 }
 
-/* Sessions end by themselves, and the mirrors get what was written last, so that nothing is lost with the disk of a
- * node that was stopped. After DRAIN_MS the rest is cut off. */
+/* Waits until the sessions have finished and the mirrors hold the last entry, so that losing a stopped node's disk
+ * loses no entries. After DRAIN_MS, the remaining sessions are aborted. */
 static void on_drain(uv_timer_t *timer)
 {
     struct server *s = timer->data;
@@ -110,7 +110,7 @@ void stopping_begin(struct server *s)
         return;
     s->stopping = true;
     s->node.draining = true;
-    log_info("stopping: %s", s->err.code != 0 ? s->err.text : "asked to");
+    log_info("stopping: %s", s->err.code != 0 ? s->err.text : "received a signal");
     notify_stopping();
     papers_flush(&s->papers);
     for (size_t i = 0; i < s->listener_count; i++)

@@ -178,7 +178,7 @@ static int read_gossip(const struct raw *raw, struct node_config *c, struct err 
     if (raw->gossip_listen == NULL)
         return 0;
     if (!c->hsm)
-        return err_set(err, ERR_CONFIG, "field gossip_listen: role config takes no part in gossip; remove it");
+        return err_set(err, ERR_CONFIG, "field gossip_listen: role config does not take part in gossip; remove it");
     if (address_parse(raw->gossip_listen, &to) != 0)
         return err_set(err, ERR_CONFIG,
                        "field gossip_listen: '%s' is not a numeric address with a port, like 127.0.0.11:7700",
@@ -202,10 +202,11 @@ static int read_proxies(const struct raw *raw, struct node_config *c, struct err
                            "10.1.0.5, nor a network, like 10.1.0.0/28",
                            text);
         if (network_prefix(to) == 0)
-            return err_set(err, ERR_CONFIG,
-                           "field proxy_protocol_from: with '%s' anybody could claim any address; list only the load "
-                           "balancers",
-                           text);
+            return err_set(
+                err, ERR_CONFIG,
+                "field proxy_protocol_from: with '%s' any client could claim any address; list only the load "
+                "balancers",
+                text);
     }
     return 0;
 }
@@ -259,7 +260,8 @@ static int read_witness_door(const char *path, const struct raw *raw, struct nod
     const char *text = raw->witness_listen;
     struct sockaddr_storage to;
     if (text == NULL && raw->witness_logs_count > 0)
-        return err_set(err, ERR_CONFIG, "field witness_logs: these logs need an address to call; add witness_listen");
+        return err_set(err, ERR_CONFIG,
+                       "field witness_logs: these logs need an address to connect to; add witness_listen");
     if (text == NULL)
         return 0;
     bool is_unix = strncmp(text, "unix:", 5) == 0 && text[5] != '\0';

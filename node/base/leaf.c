@@ -48,12 +48,12 @@ static int load_identity(struct leaf *l, struct err *err)
         return err_wrap(err, rc, "field identity: %s", c->identity);
     if (l->identity_key != NULL && !has_its_key(l))
         return err_set(err, ERR_CONFIG,
-                       "field identity_key: %s is not the key of %s; name the one that it was made with",
+                       "field identity_key: %s is not the key of %s; name the key that belongs to this certificate",
                        c->identity_key, c->identity);
     const struct document *roster = shelf_find(l->node->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     const struct roster_node *me = roster != NULL ? roster_find(roster, bytes_str(c->name)) : NULL;
     if (me != NULL && !bytes_equal(BYTES(me->identity.der, me->identity.len), buf_view(&l->identity)))
-        return err_set(err, ERR_CONFIG, "field identity: %s is not the certificate that the roster has for %s",
+        return err_set(err, ERR_CONFIG, "field identity: %s is not the certificate that the roster lists for %s",
                        c->identity, c->name);
     return 0;
 }
@@ -203,7 +203,7 @@ static int ask_for_leaf(struct leaf *l, struct bytes spki, const char *host, uin
             .token_leaf = {.spki = spki, .not_before_ms = from_ms, .not_after_ms = to_ms, .address = bytes_str(host)}};
         int rc = n->token->ask(n->token, &m, DEADLINE_MS, on_leaf, l);
         l->asking = rc == 0;
-        return rc == 0 ? 0 : err_set(err, rc, "the token cannot be asked for a TLS certificate");
+        return rc == 0 ? 0 : err_set(err, rc, "cannot request a TLS certificate from the token");
     }
     struct buf der;
     buf_init(&der, CERTIFICATE_MAX);
@@ -236,7 +236,7 @@ void leaf_tick(struct leaf *l)
     buf_done(&spki);
     if (rc != 0) {
         if (err.code == 0)
-            (void)err_set(&err, rc, "no TLS certificate could be made");
+            (void)err_set(&err, rc, "cannot create a TLS certificate");
         failed(l, &err);
     }
 }

@@ -28,12 +28,13 @@ static int clock_behind_error(const struct node *n, uint64_t newest_ms, struct e
     char when[CLOCK_TEXT_LEN + 1];
     clock_text(newest_ms, when);
     if (n->log == NULL || node_log_last_time(n->log) < newest_ms)
-        return err_set(err, ERR_CLOCK, "the system clock is behind the newest document, of %s: set it right", when);
-    return err_set(
-        err, ERR_CLOCK,
-        "the system clock is behind this node's newest ledger entry, of %s: set it right. If it is right, it "
-        "was ahead once, and the node grants nothing before that time; another one, under a new name, can",
-        when);
+        return err_set(err, ERR_CLOCK, "the system clock is behind the newest document, issued %s: correct the clock",
+                       when);
+    return err_set(err, ERR_CLOCK,
+                   "the system clock is behind this node's newest ledger entry, dated %s: correct the clock. If it is "
+                   "correct, it was ahead earlier, and this node grants nothing before that time. To serve sooner, "
+                   "replace it with a node that has a new name",
+                   when);
 }
 
 static int read_clock(const struct node *n, uint64_t floor, uint64_t *ret_ms, struct err *err)
@@ -46,8 +47,8 @@ static int read_clock(const struct node *n, uint64_t floor, uint64_t *ret_ms, st
         return clock_behind_error(n, floor, err);
     if (llabs(moved) > CLOCK_SKEW_MS && !mutant("CLOCK_MOVED"))
         return err_set(err, ERR_CLOCK,
-                       "the system clock was set %s by %lld s: nothing is granted until it is back, or has held for %u "
-                       "minutes",
+                       "the system clock was set %s by %lld s: nothing is granted until it is corrected or has been "
+                       "stable for %u minutes",
                        moved > 0 ? "forward" : "back", llabs(moved) / 1000, CLOCK_SETTLE_MS / 60000u);
     *ret_ms = now > floor ? now : floor;
     return 0;

@@ -11,12 +11,12 @@ int witness_config_read_peer(const char *key, const char *url, struct witness_pe
         return err_set(err, ERR_CONFIG, "field witnesses[%zu].key: %s; ask the witness for its cosignature/v1 key",
                        count, why.text);
     if (http_url_parse(url, &p->url) != 0)
-        return err_set(err, ERR_CONFIG, "field witnesses[%zu].url: '%s' is not like https://HOST[:PORT][/PATH]", count,
-                       url);
+        return err_set(err, ERR_CONFIG,
+                       "field witnesses[%zu].url: '%s' does not have the form https://HOST[:PORT][/PATH]", count, url);
     for (size_t i = 0; i < count; i++)
         if (strcmp(all[i].key.name, p->key.name) == 0 ||
             memcmp(all[i].key.public, p->key.public, sizeof(p->key.public)) == 0)
-            return err_set(err, ERR_CONFIG, "field witnesses[%zu].key: this witness is there already; remove one",
+            return err_set(err, ERR_CONFIG, "field witnesses[%zu].key: this witness is listed twice; remove one",
                            count);
     return 0;
 }
@@ -32,11 +32,12 @@ int witness_config_read_log(const char *key, const char *origin, const char *net
     (void)snprintf(l->origin, sizeof(l->origin), "%s", origin != NULL ? origin : l->key.name);
     if (strncmp(l->origin, network, len) == 0 && l->origin[len] == '/')
         return err_set(err, ERR_CONFIG,
-                       "field witness_logs[%zu].key: %s is of this node's own network, where mirrors cosign; remove it",
+                       "field witness_logs[%zu].key: %s belongs to this node's own network, whose logs the mirrors "
+                       "cosign; remove it",
                        count, l->origin);
     for (size_t i = 0; i < count; i++)
         if (strcmp(all[i].origin, l->origin) == 0)
-            return err_set(err, ERR_CONFIG, "field witness_logs[%zu].key: %s is there already; keep its newest key",
+            return err_set(err, ERR_CONFIG, "field witness_logs[%zu].key: %s is listed twice; keep only its newest key",
                            count, l->origin);
     return 0;
 }

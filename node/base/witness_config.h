@@ -1,4 +1,4 @@
-/* witness_config: the keys of node.yaml that say who witnesses this node's log, and whose logs it witnesses. */
+/* witness_config: parses the lists `witnesses` and `witness_logs` of node.yaml. */
 #ifndef ENFILADE_NODE_BASE_WITNESS_CONFIG_H
 #define ENFILADE_NODE_BASE_WITNESS_CONFIG_H
 
@@ -19,11 +19,11 @@ struct witness_log {
     char origin[NOTE_NAME_MAX + 1];
 };
 
-/* Each reads item `count` of its list into all[count], and compares it with those before. ERR_CONFIG names the field.
- */
+/* Both functions parse one list item into all[count] and refuse duplicates of earlier items. On failure they return
+ * ERR_CONFIG with a message that names the field. */
 MUST_CHECK int witness_config_read_peer(const char *key, const char *url, struct witness_peer *all, size_t count,
                                         struct err *err);
-/* origin NULL: the key's name. */
+/* If origin is NULL, the key's name is the origin. */
 MUST_CHECK int witness_config_read_log(const char *key, const char *origin, const char *network,
                                        struct witness_log *all, size_t count, struct err *err);
 

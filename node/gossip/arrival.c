@@ -1,4 +1,4 @@
-/* gossip_arrival: segments that came, pushed or pulled: judged, stored one per author at a time, cosigned, answered. */
+/* arrival: segments that came, pushed or pulled: judged, stored one per author at a time, cosigned, answered. */
 #include "node/gossip/inside.h"
 #include <assert.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* batch: keeps what the core decides until its owner takes it. */
+/* batch: collects the core's actions until its owner takes them. */
 #include "node/gossip/inside.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* gossip_boot: before anything is appended or cosigned: what do the mirrors say that this node once signed?
+/* boot: before anything is appended or cosigned: what do the mirrors say that this node once signed?
  *
  *   ASKING ──► q mirrors of the own log answered, page by page, with notes that hold ──► READY
  *      │                        └─ one has more of the own log: RECOVERING ──► gossip_own with all of it ──► READY

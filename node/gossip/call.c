@@ -1,4 +1,4 @@
-/* gossip_call: the peers that this node calls, and what is under way to each: when may one be called again? */
+/* call: the peers that this node calls, and what is under way to each: when may one be called again? */
 #include "node/gossip/inside.h"
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-/* gossip_fork: heads that may not go with what is held, the search for the proof, and the flood once there is one.
+/* fork: heads that may not go with what is held, the search for the proof, and the flood once there is one.
  *
  * One search per author at a time and DOUBTS_MAX doubts: a liar can keep the search busy, but
  * neither fill the memory nor keep others out. A peer whose unsigned root came to nothing is not

@@ -1,4 +1,4 @@
-/* gossip_inside: what the files of the gossip core share; nobody else includes it.
+/* inside: what the files of the gossip core share; nobody else includes it.
  *
  * Each file may call those above it in this list, never one below:
  *

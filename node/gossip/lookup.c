@@ -1,11 +1,11 @@
-/* gossip_state: finds what the core holds: authors, edges, roles, numbers; and when it looks again. */
+/* lookup: small helpers that find the core's authors, edges, roles and node numbers, and set its next wake-up. */
 #include "node/gossip/inside.h"
 #include <stdlib.h>
 #include <string.h>
 
 /* ---- numbers and roles */
 
-/* Numbers: this node is 0, the others as in the registry, which other cores may share. */
+/* This node has number 0. The others follow in the order of the registry, which several cores may share. */
 static uint32_t to_index(const struct gossip *g, uint32_t node)
 {
     return node == ME ? g->me : node <= g->me ? node - 1 : node;

@@ -1,4 +1,4 @@
-/* gossip_pull: who holds how much: frontiers told and heard, and GET for what is lacking here.
+/* pull: who holds how much: frontiers told and heard, and GET for what is lacking here.
  *
  * A full exchange goes page by page, ours and theirs in the same calls: at a (re)connection and every
  * GOSSIP_FRONTIER_MS; it forgets first what the peer said, so a peer that lost its disk is not believed for long. In

@@ -1,4 +1,4 @@
-/* gossip_round: the own log's rounds, and the segments that take them to its mirrors. */
+/* round: the own log's rounds, and the segments that take them to its mirrors. */
 #include "node/gossip/inside.h"
 
 /* ---- rests

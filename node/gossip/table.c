@@ -1,4 +1,4 @@
-/* gossip_table: names and numbers, rosters, committees and the overlay of the gossip core.
+/* table: names and numbers, rosters, committees and the overlay of the gossip core.
  *
  * A registry and its sheets may be shared by many cores of one process (one thread): a simulator of 5,000 nodes keeps
  * one.

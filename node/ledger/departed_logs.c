@@ -1,4 +1,4 @@
-/* departed_logs: pruned from the front like any copy; the rest goes with its record in one transaction. */
+/* departed_logs: prunes a long copy in steps, then deletes the rest and its metadata in one transaction. */
 #include "node/ledger/departed_logs.h"
 #include "node/ledger/held.h"
 #include "node/ledger/retention.h"
@@ -39,7 +39,7 @@ static int remove_rows(struct store_txn *t, enum store_table table, struct bytes
 
 struct copy {
     char author[AUTHOR_MAX + 1], mark[sizeof(MARK) + AUTHOR_MAX];
-    uint64_t prune_to; /* not 0: too much for one transaction */
+    uint64_t prune_to; /* if not 0, the copy is too long for one transaction and is first pruned to here */
     bool is_removed;
 };
 
@@ -83,8 +83,8 @@ static int update_departure(struct store_txn *t, const struct document *roster, 
 /* c->author stays empty when there is none. */
 static int find_next(struct store_txn *t, const char *after, struct copy *c)
 {
-    struct next_key n = {.after =
-                             bytes_str(after[0] != '\0' ? after : " ")}; /* the own record stands before all names */
+    /* A space sorts after the key of this node's own log and before all names. */
+    struct next_key n = {.after = bytes_str(after[0] != '\0' ? after : " ")};
     TRY(store_scan(t, STORE_MIRRORS, n.after, take_key, &n));
     if (name_ok(BYTES(n.key, n.len)))
         memcpy(c->author, n.key, n.len);

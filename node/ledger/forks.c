@@ -38,10 +38,10 @@ int forks_put(struct store *s, struct bytes fork, bool *ret_new, struct err *err
     struct store_txn *t = NULL;
     bool is_new = false;
     if (fork.len > FORK_MAX)
-        return err_set(err, ERR_TOO_LONG, "a fork of %zu bytes", fork.len);
+        return err_set(err, ERR_TOO_LONG, "the proof of a fork is too long: %zu bytes", fork.len);
     TRY(fork_author(fork, name, sizeof(name), err));
     if (name[0] == '\0' || !author_is_good(bytes_str(name)))
-        return err_set(err, ERR_FORMAT, "a fork that accuses nobody");
+        return err_set(err, ERR_FORMAT, "the proof of a fork names no valid author");
     TRY(store_begin(s, true, &t, err));
     int rc = put(t, bytes_str(name), fork, &is_new, err);
     if (rc == 0 && is_new)

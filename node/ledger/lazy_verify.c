@@ -1,4 +1,4 @@
-/* lazy_verify: the tail of a log, the mark of one that was found damaged, and proofs for older entries. */
+/* lazy_verify: finds a log's tail, stores its damage mark, and verifies older entries on demand. */
 #include "node/ledger/lazy_verify.h"
 #include <string.h>
 
@@ -32,7 +32,7 @@ int lazy_verify_mark_damaged(struct store *s, struct bytes author, bool is_damag
     uint8_t key[MARK_MAX];
     struct store_txn *t = NULL;
     TRY(store_begin(s, true, &t, err));
-    /* If either fails, the commit says so. */
+    /* If the write fails, so does the commit. */
     if (is_damaged)
         (void)!store_put(t, STORE_META, mark_key(author, key), bytes_str(""), false, err);
     else

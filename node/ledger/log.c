@@ -203,7 +203,7 @@ void node_log_tick(struct node_log *l)
     items_expire(l, &l->signing, now_ms, sign_why_not(l));
     if (l->state == LOG_STARTING && !l->job.in_flight && now_ms - l->started_ms > LOG_SIGN_WAIT_MS) {
         struct err err = {.code = 0};
-        (void)err_set(&err, ERR_TOKEN, "entries of an earlier run are not signed yet: %s", sign_why_not(l));
+        (void)err_set(&err, ERR_TOKEN, "entries from before the restart are not signed yet: %s", sign_why_not(l));
         log_ready(l, &err);
     }
     log_step(l);
@@ -366,7 +366,7 @@ int node_log_start(const struct node_log_settings *s, void (*ready)(void *arg, c
     l->job.in_flight = true;
     if (worker_submit(l->store_thread, &l->job.worker) != 0) {
         free(l);
-        return err_set(err, ERR_FULL, "the store thread takes no more work");
+        return err_set(err, ERR_FULL, "the store thread's queue is full");
     }
     *ret = l;
     return 0;

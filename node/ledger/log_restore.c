@@ -20,7 +20,7 @@ static int compare(struct store_txn *txn, uint64_t index, struct bytes entry, st
     if (rc != 0)
         return err_set(err, rc, "entry %" PRIu64 " cannot be read", index);
     if (!bytes_equal(here, entry))
-        return err_set(err, ERR_INTEGRITY, "a mirror holds another entry %" PRIu64 " than this log", index);
+        return err_set(err, ERR_INTEGRITY, "a mirror's entry %" PRIu64 " differs from this log's", index);
     return 0;
 }
 
@@ -32,7 +32,7 @@ static int restore_one(struct node_log *l, struct store_txn *txn, uint64_t index
     TRY(entry_parse(entry, &m, err));
     uint64_t is = m->entry.index, time_ms = m->entry.time_ms;
     int rc = is != index || time_ms < l->tree.last_ms
-                 ? err_set(err, ERR_INTEGRITY, "entry %" PRIu64 " does not follow on what is here", index)
+                 ? err_set(err, ERR_INTEGRITY, "entry %" PRIu64 " does not continue the stored log", index)
                  : lost_put(txn, &m->entry, err);
     message_free(m);
     TRY(rc);
@@ -75,7 +75,7 @@ static int begin_snapshot(struct node_log *l, struct store_txn *txn, struct err 
     struct mirror_record r;
     struct merkle_range low;
     if (!pruned_range(s->range.at, s->range.count, s->from, &low))
-        return err_set(err, ERR_FORMAT, "the hashes below entry %" PRIu64 " are none of a pruned log", s->from);
+        return err_set(err, ERR_FORMAT, "the hashes below entry %" PRIu64 " are not those of a pruned log", s->from);
     int rc = record_get(txn, OWN_LOG, &r, err);
     if (rc == 0) {
         r.low = low;
@@ -104,13 +104,14 @@ static int check_segment(struct node_log *l, struct err *err)
 {
     const struct msg_segment *s = l->restore.segment;
     if (s->note.len > CHECKPOINT_MAX || s->entries.count > SEGMENT_COUNT_MAX)
-        return err_set(err, ERR_TOO_LONG, "a segment of %zu entries", s->entries.count);
+        return err_set(err, ERR_TOO_LONG, "the segment is too long: %zu entries", s->entries.count);
     TRY(checkpoint_open(s->note, &l->key, &l->restore.note, err));
     if (s->from > l->tree.range.size && !is_snapshot(l))
-        return err_set(err, ERR_INTEGRITY, "a segment from entry %" PRIu64 " on, where %" PRIu64 " are here", s->from,
-                       l->tree.range.size);
+        return err_set(err, ERR_INTEGRITY, "the segment starts at entry %" PRIu64 ", but only %" PRIu64 " are stored",
+                       s->from, l->tree.range.size);
     if (s->from > l->restore.note.size || s->entries.count > l->restore.note.size - s->from)
-        return err_set(err, ERR_FORMAT, "a segment beyond its checkpoint's size %" PRIu64, l->restore.note.size);
+        return err_set(err, ERR_FORMAT, "the segment extends beyond its checkpoint's size %" PRIu64,
+                       l->restore.note.size);
     return 0;
 }
 

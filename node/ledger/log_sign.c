@@ -29,7 +29,7 @@ static int check_signature(struct node_log *l, const struct message *reply, stru
     struct checkpoint c = {.size = l->ask_size}, opened;
     struct buf text;
     if (reply->type != MESSAGE_TOKEN_SIGNATURE || reply->token_signature.signature.len != ED25519_SIGNATURE_LEN)
-        return err_set(err, ERR_TOKEN, "the token answered something that is no signature");
+        return err_set(err, ERR_TOKEN, "the token's answer is not a signature");
     memcpy(c.origin, l->key.name, sizeof(c.origin));
     memcpy(c.root, l->ask_root, HASH_LEN);
     buf_init(&text, CHECKPOINT_MAX);
@@ -40,7 +40,7 @@ static int check_signature(struct node_log *l, const struct message *reply, stru
     if (rc != 0 || !buf_ok(ret_note))
         return err_set(err, ERR_NOMEM, "no memory for a checkpoint");
     if (checkpoint_open(buf_view(ret_note), &l->key, &opened, err) != 0)
-        return err_set(err, ERR_TOKEN, "the token's signature does not hold under %s", l->key.name);
+        return err_set(err, ERR_TOKEN, "the token's signature does not verify with key %s", l->key.name);
     return 0;
 }
 

@@ -1,4 +1,4 @@
-/* log_state: changes of the log's state that writer, signer and restore share. */
+/* log_state: the state changes of the log that its writing, signing and restoring code share. */
 #include "node/ledger/log_inside.h"
 
 uint64_t log_monotonic(const struct node_log *l)
@@ -12,7 +12,7 @@ void log_ready(struct node_log *l, const struct err *err)
     l->ready(l->ready_arg, err);
 }
 
-/* This checkpoint is on the disk. */
+/* Notifies the owner that this checkpoint is stored. */
 void log_tell_head(struct node_log *l, uint64_t size, const uint8_t root[HASH_LEN])
 {
     if (l->on_head == NULL || size <= l->told_size)
@@ -37,7 +37,7 @@ int log_refusal(const struct node_log *l)
 void log_drop_restore(struct node_log *l, const struct err *err)
 {
     if (l->restore.done == NULL || l->restore.running)
-        return; /* a running one is the store thread's */
+        return; /* a running restore belongs to the store thread */
     struct restore r = l->restore;
     l->restore = (struct restore){.done = NULL};
     r.done(r.arg, err);

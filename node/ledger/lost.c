@@ -76,6 +76,6 @@ int lost_walk(struct store_txn *t, struct bytes walk_id, uint64_t *ret_index, st
     if (rc != 0)
         return err_set(err, rc, "the table of lost grants cannot be read");
     return err_set(err, ERR_REISSUE,
-                   "granted in entry %" PRIu64 ", and this node's disk was set back since: the answer is lost",
+                   "granted in entry %" PRIu64 ", but this node's disk was rolled back since: the answer is lost",
                    *ret_index);
 }

@@ -88,7 +88,8 @@ static bool segment_holds(struct work *w)
 
 static int altered(struct work *w, int rc)
 {
-    return err_set(w->err, rc, "%.*s: what is held of its log cannot be read", (int)w->s->author.len, w->s->author.p);
+    return err_set(w->err, rc, "%.*s: the stored copy of its log cannot be read", (int)w->s->author.len,
+                   w->s->author.p);
 }
 
 /* Is what is held here what its author signed? Else nobody may be accused with it. */
@@ -110,7 +111,7 @@ static int check_self(struct work *w)
     if (rc == 0 && r->newest.note.len > 0 && checkpoint_open(r->newest.note, w->key, &c, &err) != 0)
         rc = ERR_INTEGRITY;
     if (rc == ERR_INTEGRITY)
-        return err_set(w->err, rc, "%.*s: the %" PRIu64 " entries that are held are not those that it signed",
+        return err_set(w->err, rc, "%.*s: the %" PRIu64 " stored entries are not those that it signed",
                        (int)w->s->author.len, w->s->author.p, r->held.size);
     return rc == 0 ? 0 : altered(w, rc);
 }
@@ -434,7 +435,7 @@ int mirror_cosign(struct store *s, struct bytes author, const struct tree_head *
     TRY(store_begin(s, true, &w.log.txn, err));
     int rc = record_get(w.log.txn, author, &w.record, err);
     if (rc == 0 && !w.record.exists)
-        rc = err_set(err, ERR_NOT_FOUND, "%.*s: nothing is held of its log", (int)author.len, author.p);
+        rc = err_set(err, ERR_NOT_FOUND, "%.*s: this node has no copy of its log", (int)author.len, author.p);
     if (rc == 0) {
         fill_state(&w.record, &state);
         rc = record_cosigned(&w, floor, &recorded);
@@ -455,7 +456,7 @@ int mirror_state(struct store_txn *t, struct bytes author, struct mirror_state *
         return err_set(err, ERR_NOT_FOUND, "no such author");
     int rc = record_get(t, author, &r, err);
     if (rc == 0 && !r.exists)
-        rc = err_set(err, ERR_NOT_FOUND, "%.*s: nothing is held of its log", (int)author.len, author.p);
+        rc = err_set(err, ERR_NOT_FOUND, "%.*s: this node has no copy of its log", (int)author.len, author.p);
     if (rc == 0)
         fill_state(&r, ret);
     record_done(&r);

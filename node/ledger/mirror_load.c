@@ -78,7 +78,7 @@ static bool load_entry(void *arg, struct bytes key, struct bytes value)
     if (index != l->range.size || index >= l->record.held.size) {
         l->rc = err_set(l->err, ERR_INTEGRITY, "%.*s: entry %" PRIu64 " is %s", (int)l->log.author.len, l->log.author.p,
                         index < l->record.held.size ? l->range.size : index,
-                        index < l->record.held.size ? "missing" : "there, but not in the record of what is held");
+                        index < l->record.held.size ? "missing" : "stored, but not listed in the log's metadata");
         return false;
     }
     merkle_leaf(value, leaf);
@@ -93,7 +93,7 @@ static int compare_signatures(struct load *l)
     struct checkpoint c;
     for (size_t i = 0; i < 4; i++)
         if (notes[i]->note.len > 0 && checkpoint_open(notes[i]->note, l->key, &c, l->err) != 0) {
-            (void)err_wrap(l->err, ERR_INTEGRITY, "%.*s: the stored checkpoint of size %" PRIu64 " does not hold",
+            (void)err_wrap(l->err, ERR_INTEGRITY, "%.*s: the stored checkpoint of size %" PRIu64 " does not verify",
                            (int)l->log.author.len, l->log.author.p, notes[i]->head.size);
             return l->err->code = ERR_INTEGRITY;
         }
@@ -108,7 +108,7 @@ static int load_low(struct load *l)
     int rc = held_range(&l->log, l->range.size, &stored);
     if (rc == ERR_INTEGRITY || (rc == 0 && !range_is(&stored, &l->range)))
         return err_set(l->err, ERR_INTEGRITY,
-                       "%.*s: the hashes of what was pruned below entry %" PRIu64 " were altered",
+                       "%.*s: the hashes of the entries pruned below entry %" PRIu64 " were altered",
                        (int)l->log.author.len, l->log.author.p, l->range.size);
     if (rc == 0 && l->range.size > 0)
         compare_notes(l);
@@ -150,7 +150,7 @@ static int compare_last(struct load *l)
         rc = ERR_INTEGRITY;
     message_free(m);
     return rc == 0 ? 0
-                   : err_set(l->err, rc, "%.*s: entry %" PRIu64 " is not the last one that the record has",
+                   : err_set(l->err, rc, "%.*s: entry %" PRIu64 " does not match the last entry in the log's metadata",
                              (int)l->log.author.len, l->log.author.p, size - 1);
 }
 
@@ -176,7 +176,8 @@ static int compare_forks(struct load *l)
     struct accused a = {l->log.author, 0};
     int rc = store_scan(l->log.txn, STORE_FORKS, BYTES_NONE, count_fork, &a);
     if (rc == 0 && a.count != l->record.forks)
-        return err_set(l->err, ERR_INTEGRITY, "%.*s: %" PRIu64 " forks of it are stored where the record says %" PRIu64,
+        return err_set(l->err, ERR_INTEGRITY,
+                       "%.*s: %" PRIu64 " proofs of forks are stored, but the log's metadata lists %" PRIu64,
                        (int)a.author.len, a.author.p, a.count, l->record.forks);
     return rc == 0 ? 0 : err_set(l->err, rc, "the forks cannot be read");
 }
@@ -191,7 +192,7 @@ static int load_entries(struct load *l)
         return err_set(l->err, rc, "%.*s: its entries cannot be read", (int)l->log.author.len, l->log.author.p);
     TRY(l->rc);
     if (!l->record.exists)
-        return err_set(l->err, ERR_NOT_FOUND, "%.*s: nothing is held of its log", (int)l->log.author.len,
+        return err_set(l->err, ERR_NOT_FOUND, "%.*s: this node has no copy of its log", (int)l->log.author.len,
                        l->log.author.p);
     bool has_more = l->range.size == l->end && l->end < l->record.held.size;
     return has_more ? 0 : compare_range(l);

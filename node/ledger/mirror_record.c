@@ -94,17 +94,16 @@ int record_get(struct store_txn *t, struct bytes author, struct mirror_record *r
     if (rc == ERR_NOT_FOUND)
         return 0;
     if (rc != 0)
-        return err_set(err, rc, "%.*s: the record of what is held cannot be read", (int)author.len, author.p);
+        return err_set(err, rc, "%.*s: the log's metadata cannot be read", (int)author.len, author.p);
     ret->exists = true;
     buf_put(&ret->raw, value);
     if (!buf_ok(&ret->raw) && value.len <= RECORD_BYTES_MAX)
-        return err_set(err, ERR_NOMEM, "no memory for the record of a log");
+        return err_set(err, ERR_NOMEM, "no memory for the metadata of a log");
     struct cursor c = {buf_view(&ret->raw)};
     if (!buf_ok(&ret->raw) || take_all(&c, ret) != 0 || !is_sound(ret, author.len == 0))
-        return err_set(err, ERR_INTEGRITY,
-                       "%.*s: the record of what is held was altered (read up to entry %" PRIu64 ")",
-                       author.len > 0 ? (int)author.len : 11, author.len > 0 ? (const char *)author.p : "the own log",
-                       ret->held.size);
+        return err_set(err, ERR_INTEGRITY, "%.*s: the log's metadata was altered (read up to entry %" PRIu64 ")",
+                       author.len > 0 ? (int)author.len : (int)strlen(OWN_LOG_NAME),
+                       author.len > 0 ? (const char *)author.p : OWN_LOG_NAME, ret->held.size);
     return 0;
 }
 
@@ -129,7 +128,7 @@ int record_put(struct store_txn *t, struct bytes author, const struct mirror_rec
         buf_put(&b, notes[i]->note);
     }
     int rc = buf_ok(&b) ? store_put(t, STORE_MIRRORS, record_key(author), buf_view(&b), false, err)
-                        : err_set(err, ERR_NOMEM, "no memory for the record of a log");
+                        : err_set(err, ERR_NOMEM, "no memory for the metadata of a log");
     buf_done(&b);
     return rc;
 }

@@ -37,8 +37,9 @@ struct mirror_record {
     struct noted newest, covered, cosigned, confirmed;
 };
 
-#define AUTHOR_MAX 64u     /* a node's name: NAME_MAX_LEN of common/base/yaml.h */
-#define OWN_LOG BYTES_NONE /* author of the own log */
+#define AUTHOR_MAX 64u                     /* a node's name: NAME_MAX_LEN of common/base/yaml.h */
+#define OWN_LOG BYTES_NONE                 /* author of the own log */
+#define OWN_LOG_NAME "this node's own log" /* for messages */
 
 /* The own log, or a name that can be in a key. */
 bool author_is_good(struct bytes author);

@@ -1,4 +1,4 @@
-/* own_checkpoints: three notes from three tables, in one transaction. */
+/* own_checkpoints: reads checkpoints and proofs of the node's own log, each in one transaction. */
 #include "node/ledger/own_checkpoints.h"
 #include "common/ledger/receipt.h"
 #include "node/ledger/held.h"
@@ -58,8 +58,8 @@ int own_checkpoints_prove(struct store *s, uint64_t size, struct submission *ret
     int rc = merkle_consistency(ret->old_size, size, held_node, &log, ret->proof, &ret->count);
     store_abort(log.txn);
     if (rc == ERR_INTEGRITY)
-        return err_set(err, ERR_NOT_FOUND, "it has size %" PRIu64 ", and the hashes that lead on from there are pruned",
-                       ret->old_size);
+        return err_set(err, ERR_NOT_FOUND,
+                       "it has size %" PRIu64 ", and the hashes for a proof from that size are pruned", ret->old_size);
     return rc == 0 ? 0 : err_set(err, rc, "no proof from size %" PRIu64 " to %" PRIu64, ret->old_size, size);
 }
 

@@ -46,11 +46,12 @@ static int remove_below(struct store *s, struct bytes author, uint64_t minimum, 
 static int check_minimum(uint64_t size, uint64_t minimum, struct err *err)
 {
     if (minimum % (UINT64_C(1) << MIRROR_NODE_LEVEL) != 0)
-        return err_set(err, ERR_USAGE, "pruning goes by whole tiles: %" PRIu64 " is no multiple of 256", minimum);
+        return err_set(err, ERR_USAGE, "only whole tiles can be pruned: %" PRIu64 " is not a multiple of 256", minimum);
     if (minimum > 0 && minimum >= size)
         return err_set(err, ERR_NOT_FOUND,
-                       "pruning below entry %" PRIu64 ", of %" PRIu64 " that are signed and held: one stays", minimum,
-                       size);
+                       "cannot prune below entry %" PRIu64 ": %" PRIu64
+                       " signed entries are stored, and the last must be kept",
+                       minimum, size);
     return 0;
 }
 

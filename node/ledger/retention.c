@@ -62,8 +62,8 @@ struct look {
 static int cannot(struct look *l, int rc, uint64_t index)
 {
     return err_set(l->err, rc, "%.*s: entry %" PRIu64 " cannot be read",
-                   l->log.author.len > 0 ? (int)l->log.author.len : 11,
-                   l->log.author.len > 0 ? (const char *)l->log.author.p : "the own log", index);
+                   l->log.author.len > 0 ? (int)l->log.author.len : (int)strlen(OWN_LOG_NAME),
+                   l->log.author.len > 0 ? (const char *)l->log.author.p : OWN_LOG_NAME, index);
 }
 
 static int read_time(void *arg, uint64_t index, uint64_t *ret_ms)
@@ -157,7 +157,7 @@ static int own_forks(struct store_txn *t, uint64_t *ret, struct err *err)
     const uint8_t *slash = end != NULL ? memrchr(name.p, '/', (size_t)(end - name.p)) : NULL;
     name = slash != NULL ? BYTES(slash + 1, (size_t)(end - slash - 1)) : BYTES_NONE;
     if (name.len == 0 || !author_is_good(name))
-        return err_set(err, ERR_INTEGRITY, "the own log: its newest checkpoint names no node");
+        return err_set(err, ERR_INTEGRITY, OWN_LOG_NAME ": its newest checkpoint names no node");
     int rc = record_get(t, name, &r, err);
     *ret = r.forks;
     record_done(&r);

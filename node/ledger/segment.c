@@ -21,8 +21,8 @@ struct source {
 static int say(struct err *err, int code, struct bytes author, const char *words, uint64_t number)
 {
     bool own = author.len == 0;
-    return err_set(err, code, "%.*s: %s %" PRIu64, own ? 11 : (int)author.len,
-                   own ? "the own log" : (const char *)author.p, words, number);
+    return err_set(err, code, "%.*s: %s %" PRIu64, own ? (int)strlen(OWN_LOG_NAME) : (int)author.len,
+                   own ? OWN_LOG_NAME : (const char *)author.p, words, number);
 }
 
 static int own_newest(struct source *s, struct err *err)
@@ -31,7 +31,8 @@ static int own_newest(struct source *s, struct err *err)
     TRY(tree_size(s->log.txn, &s->size, err));
     TRY(tree_newest(s->log.txn, &newest, err));
     if (newest.head.size > s->size)
-        return say(err, ERR_INTEGRITY, BYTES_NONE, "its checkpoint does not hold with entries up to", s->size);
+        return say(err, ERR_INTEGRITY, BYTES_NONE, "its checkpoint is larger than the number of stored entries,",
+                   s->size);
     s->note = newest.note;
     s->head = newest.head;
     return 0;
@@ -137,7 +138,7 @@ static int make_segment(struct source *s, uint64_t from, struct segment_out *o, 
     TRY(take_proof(s, from + m->entries.count, o, err));
     int rc = lazy_verify_entries(&s->log, from, from + m->entries.count, &s->head);
     if (rc != 0)
-        return say(err, rc, s->log.author, "not what was signed: the entries from", from);
+        return say(err, rc, s->log.author, "the signed checkpoint does not match the entries from", from);
     buf_put(&o->note, s->note);
     buf_put(&o->confirmed, s->record.confirmed.note);
     if (!buf_ok(&o->bytes) || !buf_ok(&o->note) || !buf_ok(&o->confirmed))
@@ -193,7 +194,7 @@ static int take_head(struct source *s, const struct tree_head *head, struct err 
         return say(err, rc == ERR_NOT_FOUND ? ERR_PROOF : rc, BYTES_NONE, "cannot read the checkpoint of size",
                    head->size);
     if (!head_is(head, noted.head.size, noted.head.root))
-        return say(err, ERR_INTEGRITY, BYTES_NONE, "another checkpoint stands there for size", head->size);
+        return say(err, ERR_INTEGRITY, BYTES_NONE, "a different checkpoint is stored for size", head->size);
     s->note = noted.note;
     s->head = noted.head;
     return 0;
@@ -279,7 +280,7 @@ static int prove(struct source *s, uint64_t index, uint64_t size, struct proof_o
     if (index >= size)
         return say(err, ERR_PROOF, s->log.author, "no such entry in a tree of size", size);
     if (size > s->size)
-        return say(err, ERR_NOT_FOUND, s->log.author, "not held up to size", size);
+        return say(err, ERR_NOT_FOUND, s->log.author, "not stored up to size", size);
     if (index < s->record.low.size)
         return say(err, ERR_NOT_FOUND, s->log.author, "pruned below entry", s->record.low.size);
     TRY(find_note(s, size, &noted, err));
@@ -343,12 +344,12 @@ static int put_confirmed(struct source *s, struct bytes note, struct bytes own, 
     if (noted.head.size <= s->record.confirmed.head.size || noted.head.size < s->record.low.size)
         return 0;
     if (noted.head.size > s->size)
-        return say(err, ERR_NOT_FOUND, s->log.author, "not held up to size", noted.head.size);
+        return say(err, ERR_NOT_FOUND, s->log.author, "not stored up to size", noted.head.size);
     int rc = held_root(&s->log, noted.head.size, root);
     if (rc != 0)
         return say(err, rc, s->log.author, "cannot read the tree of size", noted.head.size);
     if (!head_is(&noted.head, noted.head.size, root))
-        return say(err, ERR_INTEGRITY, s->log.author, "another tree is confirmed than is held, at size",
+        return say(err, ERR_INTEGRITY, s->log.author, "the confirmed tree differs from the stored one at size",
                    noted.head.size);
     if (own.len > 0 && noted.head.size > s->head.size)
         TRY(tree_put_checkpoint(s->log.txn, noted.head.size, own, err));

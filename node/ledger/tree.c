@@ -90,7 +90,7 @@ int tree_verify(struct tree *t, struct store_txn *txn, struct err *err)
     }
     if (!range_is(&t->verified, &t->range))
         return err_set(err, ERR_INTEGRITY,
-                       "the tree of %" PRIu64 " entries is not what was computed when they were written",
+                       "the tree of %" PRIu64 " entries differs from the one computed when they were written",
                        t->range.size);
     return 0;
 }
@@ -192,7 +192,7 @@ static void compare_checkpoint(struct load *l)
     if (rc == ERR_NOT_FOUND)
         return;
     if (rc == 0 && (checkpoint_open(note, l->key, &c, l->err) != 0 || c.size != size)) {
-        (void)err_wrap(l->err, l->err->code, "the stored checkpoint of size %" PRIu64 " does not hold under key %s",
+        (void)err_wrap(l->err, l->err->code, "the stored checkpoint of size %" PRIu64 " does not verify with key %s",
                        size, l->key->name);
         l->rc = l->err->code = ERR_INTEGRITY;
         return;
@@ -251,7 +251,7 @@ static int load_low(struct load *l)
     record_done(&r);
     TRY(rc);
     if (!range_is(&stored, l->range))
-        return err_set(l->err, ERR_INTEGRITY, "the hashes of what was pruned below entry %" PRIu64 " were altered",
+        return err_set(l->err, ERR_INTEGRITY, "the hashes of the entries pruned below entry %" PRIu64 " were altered",
                        stored.size);
     if (stored.size > 0)
         compare_checkpoint(l);

@@ -1,4 +1,4 @@
-/* tree_rows: the own log's entries, nodes and sizes out of the store. */
+/* tree_rows: encodes the keys of the node's own log and reads its rows. */
 #include "node/ledger/tree_rows.h"
 #include <inttypes.h>
 #include <string.h>
@@ -13,7 +13,7 @@ uint64_t tree_index(struct bytes key)
     struct cursor c = {key};
     uint64_t v = UINT64_MAX;
     if (cursor_u64be(&c, &v) != 0 || c.left.len != 0)
-        return UINT64_MAX; /* never an index: refused by whoever compares */
+        return UINT64_MAX; /* matches no valid index */
     return v;
 }
 
@@ -53,7 +53,7 @@ int tree_size(struct store_txn *txn, uint64_t *ret, struct err *err)
     if (rc == 0 && tree_index(key) == UINT64_MAX)
         rc = ERR_INTEGRITY;
     if (rc != 0)
-        return err_set(err, rc, "the own log: its last entry cannot be read");
+        return err_set(err, rc, OWN_LOG_NAME ": its last entry cannot be read");
     *ret = tree_index(key) + 1;
     return 0;
 }
@@ -67,7 +67,7 @@ int tree_newest(struct store_txn *txn, struct noted *ret, struct err *err)
         return 0;
     if (rc == 0 && noted_make(note, ret, err) != 0)
         rc = ERR_INTEGRITY;
-    return rc == 0 ? 0 : err_set(err, rc, "the own log: its newest checkpoint cannot be read");
+    return rc == 0 ? 0 : err_set(err, rc, OWN_LOG_NAME ": its newest checkpoint cannot be read");
 }
 
 int tree_minimum(struct store_txn *txn, uint64_t *ret, struct err *err)

@@ -1,4 +1,4 @@
-/* device_grants: counts by minute, so that they end without knowing their grants. */
+/* device_grants: counts grants per device and minute, so that a counter can expire without tracking its grants. */
 #include "node/release/device_grants.h"
 #include "common/base/clock.h"
 #include <inttypes.h>
@@ -6,7 +6,7 @@
 
 #define MINUTE_MS 60000u
 #define KEY_LEN (8 + HASH_LEN)
-/* As long as a grant can stay, with the time that the sweep takes for a full table. */
+/* The longest time that a grant can be stored, including one sweep over a full table. */
 #define GRANT_LIFETIME_MAX_MS (GRANT_KEEP_MS + CLOCK_SKEW_MS + GRANT_MAX / GRANT_SWEEP_LOOK * 1000u)
 
 static uint64_t first_minute(uint64_t now_ms)
@@ -29,13 +29,13 @@ static int admit(struct store_txn *t, const uint8_t device[HASH_LEN], uint64_t n
         newest = 0;
         int rc = store_get(t, STORE_HOLDERS, BYTES_OF(key), &c.left);
         if (rc != ERR_NOT_FOUND && (rc != 0 || cursor_u64be(&c, &newest) != 0))
-            return err_set(err, ERR_STORAGE, "the table of holders cannot be read");
+            return err_set(err, ERR_STORAGE, "the table of grants per device cannot be read");
         held += newest;
     }
     if (live + held >= GRANT_MAX)
         return err_set(err, ERR_FULL,
                        "%" PRIu64 " of %u grants are live, and this device has had %" PRIu64
-                       " lately: the rest is for others; they go within minutes",
+                       " recently: the rest is reserved for other devices; grants expire within minutes",
                        live, GRANT_MAX, held);
     u64be_put(newest + 1, value);
     return take ? store_put(t, STORE_HOLDERS, BYTES_OF(key), BYTES_OF(value), false, err) : 0;

@@ -1,12 +1,12 @@
-/* device_grants: each device's share of the table of grants.
+/* device_grants: keeps one device from filling the table of grants.
  *
- * While the table is roomy nothing is counted, and a grant writes nothing here. Once it is crowded a
- * device gets no more grants than there are places left free. So one busy device may use most of an
- * idle node, n of them leave an (n+1)th, and one that has had none is refused only by a full table.
+ * Nothing is counted while the table holds fewer than DEVICE_GRANTS_COUNT_FROM grants. Above that, a device is refused
+ * once it has as many recent grants as the table has free slots. So a single busy device can use most of an idle node,
+ * n busy devices leave 1/(n+1) of the table free, and a device without grants is refused only if the table is full.
  *
  *   table STORE_HOLDERS   u64be minute ‖ SHA-256 of the device's key   u64be grants in that minute
  *
- * No clock: time is passed in. */
+ * This module reads no clock. */
 #ifndef ENFILADE_NODE_RELEASE_DEVICE_GRANTS_H
 #define ENFILADE_NODE_RELEASE_DEVICE_GRANTS_H
 
@@ -14,12 +14,12 @@
 
 #define DEVICE_GRANTS_COUNT_FROM (GRANT_MAX / 4)
 
-/* May this device have one more grant? ERR_FULL, ERR_STORAGE. */
+/* Returns 0 if the device may have one more grant. Errors: ERR_FULL, ERR_STORAGE. */
 MUST_CHECK int device_grants_check(struct store_txn *t, const uint8_t device[HASH_LEN], uint64_t now_ms,
                                    struct err *err);
-/* Checks and counts, in the grant's transaction and before grant_create. */
+/* Checks the same and counts the grant. Call it in the grant's transaction, before grant_create. */
 MUST_CHECK int device_grants_add(struct store_txn *t, const uint8_t device[HASH_LEN], uint64_t now_ms, struct err *err);
-/* Deletes up to GRANT_SWEEP_LOOK counts whose grants are gone. */
+/* Deletes up to GRANT_SWEEP_LOOK counters whose grants have expired. */
 MUST_CHECK int device_grants_sweep(struct store_txn *t, uint64_t now_ms, unsigned *ret_deleted);
 
 #endif

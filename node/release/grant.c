@@ -76,7 +76,7 @@ int grant_create(struct store_txn *t, const uint8_t key[GRANT_KEY_LEN], const st
     uint64_t count = 0;
     TRY(store_count(t, STORE_GRANTS, &count));
     if (count >= GRANT_MAX)
-        return err_set(err, ERR_FULL, "%u grants are live; they go within minutes", GRANT_MAX);
+        return err_set(err, ERR_FULL, "%u grants are live, which is the limit; they expire within minutes", GRANT_MAX);
     return write_record(t, key, g, !mutant("ONCE"), err);
 }
 
@@ -105,9 +105,9 @@ static bool is_over(const struct grant *g, uint64_t now_ms, uint64_t skew_ms)
 int grant_may_reissue(const struct grant *g, const uint8_t prevhash[HASH_LEN], struct err *err)
 {
     if (!bytes_equal(BYTES(g->prevhash, HASH_LEN), BYTES(prevhash, HASH_LEN)) && !mutant("PREVHASH"))
-        return err_set(err, ERR_REISSUE, "granted before with other links of the earlier stages");
+        return err_set(err, ERR_REISSUE, "this visit was granted before with different links from the earlier stages");
     if (g->reissues >= GRANT_REISSUES_MAX && !mutant("REISSUES"))
-        return err_set(err, ERR_REISSUE, "issued again %u times already", GRANT_REISSUES_MAX);
+        return err_set(err, ERR_REISSUE, "this grant has already been reissued %u times", GRANT_REISSUES_MAX);
     return 0;
 }
 
@@ -118,7 +118,7 @@ int grant_reissue(struct store_txn *t, const uint8_t key[GRANT_KEY_LEN], const u
     struct message *owner = NULL;
     int rc = grant_find(t, key, &owner, &g, err);
     if (rc != 0)
-        return rc == ERR_NOT_FOUND ? err_set(err, ERR_BUSY, "its grant has just ended") : rc;
+        return rc == ERR_NOT_FOUND ? err_set(err, ERR_BUSY, "the grant has just expired") : rc;
     rc = grant_may_reissue(&g, prevhash, err);
     g.reissues++;
     if (rc == 0)

@@ -142,7 +142,7 @@ static int previous_peers(struct visit *v, struct msg_token_peer ret[SLOT_MAX], 
             continue;
         const struct roster_node *o = roster_find(v->roster, s->node);
         if (o == NULL || *ret_count >= SLOT_MAX)
-            return err_set(&v->err, ERR_LINK, "a link of a node that the roster does not have");
+            return err_set(&v->err, ERR_LINK, "a link comes from a node that is not in the roster");
         ret[(*ret_count)++] = (struct msg_token_peer){s->slot, bytes_str(o->name), BYTES_OF(o->peer), h(s->hash)};
     }
     return 0;
@@ -217,7 +217,7 @@ int issue_question(struct visit *v, struct issue_question *ret)
 int issue_answer(struct visit *v, const struct message *reply)
 {
     if (reply->type != MESSAGE_TOKEN_ANSWER || reply->token_answer.answer.len == 0)
-        return err_set(&v->err, ERR_TOKEN, "tokend gave another answer than was asked for");
+        return err_set(&v->err, ERR_TOKEN, "tokend sent an unexpected answer");
     buf_put(&v->answer, reply->token_answer.answer);
     return buf_ok(&v->answer) ? 0 : err_set(&v->err, ERR_TOKEN, "tokend's answer is too long");
 }

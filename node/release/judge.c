@@ -105,7 +105,8 @@ static int check_guest(struct visit *v)
     struct device owner;
     int rc = devices_by_key(v->inventory, v->peer.key_hash, &owner, &v->err);
     if (rc == 0)
-        return err_set(&v->err, ERR_DEVICE, "a self-signed certificate for the key of device %s: use the device's own",
+        return err_set(&v->err, ERR_DEVICE,
+                       "a self-signed certificate for the key of device %s: use the device's own certificate",
                        owner.id);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
@@ -195,10 +196,10 @@ int judge_today(struct visit *v)
     TRY(renew(v));
     TRY(check_in_force(v));
     if (shelf_find_hash(n->shelf, DOCUMENT_POLICY, v->policy->hash) == NULL) /* the status may be older than the root */
-        return err_set(&v->err, ERR_POLICY, "policy %s is not signed by the policy keys of the root in force",
+        return err_set(&v->err, ERR_POLICY, "policy %s is not signed by the policy keys of the current root",
                        v->policy->name);
     if (was_enrolled && v->device == NULL)
-        return err_set(&v->err, ERR_DEVICE, "the device is not enrolled any more");
+        return err_set(&v->err, ERR_DEVICE, "the device is no longer enrolled");
     if (v->chain->expires_ms <= v->now_ms)
         return err_set(&v->err, ERR_EXPIRED, "the chain's not_after has passed");
     return check_link_lives(v, &v->err);
@@ -232,8 +233,8 @@ static int find_place(struct visit *v)
     if (v->member == NULL && mutant("PLACE"))
         v->member = &es->members[0];
     else if (!listed || v->member == NULL)
-        return err_set(&v->err, ERR_STAGE, "stage %llu slot %llu is not this node's", (unsigned long long)b->stage,
-                       (unsigned long long)b->slot);
+        return err_set(&v->err, ERR_STAGE, "stage %llu slot %llu does not belong to this node",
+                       (unsigned long long)b->stage, (unsigned long long)b->slot);
     if (memcmp(v->member->seal, v->node->keys.seal, EC_POINT_LEN) != 0 || v->member->profile != v->node->keys.profile)
         return err_set(&v->err, ERR_STAGE, "the envelope was sealed to another key of this node: seal it again");
     v->stage = &t->stages[b->stage - 1];
@@ -406,7 +407,7 @@ static int judge_links(struct visit *v)
     expect_links(v, views, &x);
     int rc = links_check(&x, v->begin->begin.links.at, v->begin->begin.links.count, v->seen, &v->err);
     if (rc != 0 && v->err.code == 0)
-        (void)err_set(&v->err, ERR_LINK, "the links do not hold");
+        (void)err_set(&v->err, ERR_LINK, "the links are not valid");
     views_free(views);
     return rc == ERR_LINK ? report_expired_links(v) : rc;
 }
@@ -487,7 +488,7 @@ int judge_attest(struct visit *v)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
     v->verdict->code = ERR_POLICY;
     if (n->clock.monotonic_ms(n->clock.arg) - v->challenged_ms > NODE_CHALLENGE_TTL_MS)
-        return err_set(&v->err, ERR_NONCE, "the challenge's time is over");
+        return err_set(&v->err, ERR_NONCE, "the challenge has expired");
     TRY(judge_today(v));
     return judge_asks_mirrors(v) ? mesh_may_confirm(v->visits->mesh, &v->err) : 0; /* before anything is spent on it */
 }

@@ -1,4 +1,4 @@
-/* log_throttle: the reasons that were logged this minute. */
+/* log_throttle: remembers the reasons that were logged in this minute. */
 #include "node/release/log_throttle.h"
 #include <string.h>
 

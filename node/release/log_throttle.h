@@ -1,6 +1,7 @@
-/* log_throttle: keeps peers without a device's certificate from filling the log. Pure.
+/* log_throttle: keeps unauthenticated peers from flooding the log.
  *
- * Each reason gets one line, so that a device with a wrong certificate shows beside a scanner. */
+ * Each distinct reason is logged once a minute, so that a device with a wrong certificate is still visible during a
+ * port scan. The caller does the logging. */
 #ifndef ENFILADE_NODE_RELEASE_LOG_THROTTLE_H
 #define ENFILADE_NODE_RELEASE_LOG_THROTTLE_H
 
@@ -10,13 +11,13 @@
 #define LOG_THROTTLE_REASONS_MAX 32u
 #define LOG_THROTTLE_REASON_LEN 96u
 
-struct log_throttle { /* zeroed once a minute */
+struct log_throttle { /* the caller zeroes it once a minute */
     char reason[LOG_THROTTLE_REASONS_MAX][LOG_THROTTLE_REASON_LEN + 1];
     size_t reason_count;
-    size_t suppressed; /* how many got no line */
+    size_t suppressed; /* messages that were not logged */
 };
 
-/* May the log have a line? Reasons that differ only in numbers are the same. */
+/* Returns true if a message with this reason may be logged. Reasons that differ only in digits count as the same. */
 bool log_throttle_allows(struct log_throttle *s, const char *reason);
 
 #endif

@@ -44,8 +44,8 @@ static bool begins_with(struct bytes text, const char *head)
     return text.len >= strlen(head) && memcmp(text.p, head, strlen(head)) == 0;
 }
 
-/* A question that also asks for a secret's documents is refused as a whole. An answer without them would leave a
- * workload that has no state with "the envelope is missing". */
+/* A request that also asks for a secret's documents is refused as a whole. With a partial answer, a workload without
+ * stored state would report a missing envelope instead of the revocation. */
 bool peer_may_send_while_revoked(const struct message *m)
 {
     for (size_t i = 0; m->type == MESSAGE_GET_DOCUMENTS && i < m->get_documents.wants.count; i++) {

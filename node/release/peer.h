@@ -1,16 +1,18 @@
-/* peer: what the documents in force say about the other end of a connection. They may change while it is open. */
+/* peer: checks a connection's certificate against the current documents, which may change while it is open. */
 #ifndef ENFILADE_NODE_PEER_H
 #define ENFILADE_NODE_PEER_H
 
 #include "node/release/visit.h"
 
-bool peer_is_member(const struct shelf *shelf, const struct visit_peer *peer); /* an unrevoked node of the roster */
-/* Was its certificate issued by a device CA of this root document, which may be NULL? */
+/* Returns true if the peer is an unrevoked node of the roster. */
+bool peer_is_member(const struct shelf *shelf, const struct visit_peer *peer);
+/* Returns true if a device CA of the root document issued the peer's certificate. root may be NULL. */
 bool peer_has_device_ca(const struct document *root, const struct visit_peer *peer);
-/* ERR_REVOKED: its key is that of a revoked device. That holds also when status or inventory are no longer in force. */
+/* Returns ERR_REVOKED if the peer's key belongs to a revoked device. It uses the last known status and inventory, even
+ * if they are not current. */
 MUST_CHECK int peer_check_revoked(const struct shelf *shelf, const struct visit_peer *peer, struct err *err);
-/* A revoked device may read what any guest may of root, roster and status, and bring roots and statuses: they tell it
- * of its revocation, or lift it. */
+/* Returns true if a revoked device may send m. It may read root, roster and status as a guest can, to learn of its
+ * revocation. It may also deliver roots and statuses, which could lift the revocation. */
 bool peer_may_send_while_revoked(const struct message *m);
 
 #endif

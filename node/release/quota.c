@@ -117,7 +117,9 @@ static int check_room(struct store_txn *t, struct err *err)
     int rc = store_count(t, STORE_QUOTAS, &count);
     if (rc == 0 && count >= QUOTA_MAX)
         rc = ERR_FULL;
-    return rc == 0 ? 0 : err_set(err, rc, "%u quotas are counted; they go with their windows", QUOTA_MAX);
+    return rc == 0 ? 0
+                   : err_set(err, rc, "%u quota counters exist, which is the limit; they expire with their windows",
+                             QUOTA_MAX);
 }
 
 static int add_one(struct store_txn *t, struct row *row, struct err *err)

@@ -199,7 +199,7 @@ static bool refuse_if_revoked(struct session *s, const struct message *m)
     struct err why = {.code = 0};
     if (is_certificate_stale(s)) { /* it may have a new one for its next connection */
         subscriber_leave(&s->listener);
-        conn_abort(s->conn, ERR_TLS, "its certificate has expired, or its CA has left the root document");
+        conn_abort(s->conn, ERR_TLS, "its certificate has expired, or its CA was removed from the root document");
         return true;
     }
     s->is_revoked = peer_check_revoked(s->host->visits->node->shelf, &s->peer, &why) != 0;
@@ -292,7 +292,7 @@ static void on_taken_in(void *arg, unsigned accepted, const struct err *err)
 static bool accepts_guest_offer(struct session *s, const struct msg_documents *offer)
 {
     if (offer->notes.count > GUEST_NOTES_MAX) {
-        conn_abort(s->conn, ERR_TOO_LONG, "more documents than were asked for");
+        conn_abort(s->conn, ERR_TOO_LONG, "it sent more documents than the node asked for");
         return false;
     }
     s->was_dropped = intake_count(s->host->papers) >= GUEST_INTAKES_MAX;
@@ -312,7 +312,7 @@ static void on_documents(struct session *s, struct message *m)
                           on_taken_in, s, &s->intake);
     message_free(m);
     if (rc != 0)
-        conn_abort(s->conn, rc, "the documents cannot be looked at now");
+        conn_abort(s->conn, rc, "the node is too busy to verify the documents");
 }
 
 static void on_get_documents(struct session *s, struct message *m)
@@ -388,7 +388,8 @@ static void on_message(struct conn *c, void *arg, struct message *m)
     if (expected && is_question)
         close_as_busy(s);
     else
-        conn_abort(c, expected ? ERR_RATE : ERR_ORDER, expected ? "documents too often" : "a message out of order");
+        conn_abort(c, expected ? ERR_RATE : ERR_ORDER,
+                   expected ? "too many document requests" : "a message out of order");
 }
 
 /* ---- connection */
@@ -447,7 +448,7 @@ static void detach_intake(struct session *s)
 void session_log_suppressed(struct session_host *host)
 {
     if (host->log_throttle.suppressed > 0)
-        log_info("%zu more connections of strangers were closed", host->log_throttle.suppressed);
+        log_info("%zu more connections of unauthenticated peers were closed", host->log_throttle.suppressed);
     if (host->visits->unlogged_denials > 0)
         log_warn("%zu more visits were denied, without a record", host->visits->unlogged_denials);
     host->log_throttle = (struct log_throttle){.suppressed = 0};
@@ -495,7 +496,7 @@ static void make_room(const struct session_host *host, bool among_guests)
     if (found == NULL)
         return;
     uncount(found);
-    conn_abort(found->conn, ERR_BUSY, "too many connections: a newer one has its place");
+    conn_abort(found->conn, ERR_BUSY, "too many connections: closed to admit a newer one");
 }
 
 /* Workloads keep their connections while they wait for other nodes. Behind one address, those who hold this node's
@@ -515,7 +516,7 @@ static void make_room_at_address(const struct session *newcomer)
     if (found == NULL || monotonic_ms(found) < found->asked_ms + RESTING_MS)
         return;
     uncount(found);
-    conn_abort(found->conn, ERR_CLOSED, "its address needs the place");
+    conn_abort(found->conn, ERR_CLOSED, "closed to admit a newer connection from the same address");
 }
 
 static void refuse_connection(struct session *s)

@@ -52,9 +52,10 @@ void sweep_tick(struct sweep *s)
 {
     s->late_ticks += s->is_running;
     if (sweep_is_hung(s))
-        (void)err_set(&s->disk, ERR_STORAGE,
-                      "%s/store: the disk has not answered for %u s: check it; the node goes on when it does",
-                      s->node->config->state, s->late_ticks);
+        (void)err_set(
+            &s->disk, ERR_STORAGE,
+            "%s/store: the disk has not answered for %u s: check it; the node continues when the disk responds",
+            s->node->config->state, s->late_ticks);
     if (s->is_running || s->node->log == NULL)
         return;
     s->job = (struct worker_job){.run = sweep_run, .done = sweep_done};

@@ -268,7 +268,7 @@ static int send_challenge(struct visit *v)
     if (n->rng.fill(n->rng.arg, v->nonce, NONCE_LEN) != 0 || n->rng.fill(n->rng.arg, v->salt, SALT_LEN) != 0 ||
         v->io->exporter(v->arg, v->nonce, v->exporter) != 0 ||
         appraise_names(&v->stage->factors, names, APPRAISE_LEAVES_MAX, &count) != 0)
-        return err_set(&v->err, ERR_INTERNAL, "no challenge could be made");
+        return err_set(&v->err, ERR_INTERNAL, "cannot create a challenge");
     for (size_t i = 0; i < count; i++)
         factors[i] = (struct msg_factor){bytes_str(names[i])};
     struct document *docs[] = {v->root, v->roster, v->inventory, v->status, v->policy, v->envelope};
@@ -296,7 +296,9 @@ static int ask_release(struct visit *v)
     struct token *token = v->ticket.resource == RESOURCE_SPARE_WORKER ? v->visits->priority_token : v->node->token;
     TRY(issue_question(v, &q));
     int rc = token->ask(token, &q.message, TOKEN_DEADLINE_MS, on_token, v);
-    return rc == 0 || rc == ERR_BUSY ? rc : err_set(&v->err, rc, "the token cannot be asked: %s", token->health(token));
+    return rc == 0 || rc == ERR_BUSY
+               ? rc
+               : err_set(&v->err, rc, "cannot send the request to the token: %s", token->health(token));
 }
 
 /* state: WRITING a grant, or REISSUING one. */
@@ -313,7 +315,7 @@ static int write_entry(struct visit *v, enum visit_state state)
     if (rc == 0 || rc == ERR_BUSY)
         return rc;
     const struct err *broken = node_log_broken(v->node->log);
-    (void)err_set(&err, rc, "the ledger takes no entries now%s%.400s", broken != NULL ? ": " : "",
+    (void)err_set(&err, rc, "the ledger is not accepting entries%s%.400s", broken != NULL ? ": " : "",
                   broken != NULL ? broken->text : "");
     issue_failed(v, &err);
     return v->err.code;
@@ -397,7 +399,7 @@ static int check_and_advance(struct visit *v)
     case REFUSING: /* on_denial answers */
         break;
     }
-    return err_set(&v->err, ERR_INTERNAL, "a visit without a next step");
+    return err_set(&v->err, ERR_INTERNAL, "the visit is in a state that has no next step");
 }
 
 /* The connection is gone, but a grant whose entry is yet to be confirmed keeps its place: whoever comes back for it

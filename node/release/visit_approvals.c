@@ -1,4 +1,4 @@
-/* visit_approvals: a visit's dealings with approvers: who has approved it, or else its request on the board. */
+/* visit_approvals: collects the approvals for a visit, or files a request if some are missing. */
 #include "common/base/mutant.h"
 #include "node/approvals/approval_state.h"
 #include "node/approvals/standing_uses.h"
@@ -8,19 +8,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PRESENTED_MAX 32u /* as many as an Attest takes */
+#define PRESENTED_MAX 32u /* the most approvals that an Attest can carry */
 
 struct visit_approvals {
     struct approval_context c;
-    bool is_needed;             /* the other factors are not enough */
-    struct approval *presented; /* by the Attest, as far as the set's people signed them */
+    bool is_needed;             /* the other factors alone do not satisfy the policy */
+    struct approval *presented; /* those in the Attest that a member of the approver set signed */
     size_t presented_count;
-    struct err skip_reason;                  /* why the last of the others does not count */
-    struct approval by[APPROVALS_COUNT_MAX]; /* on whose word it is granted, or refused */
+    struct err skip_reason;                  /* why the last skipped approval does not count */
+    struct approval by[APPROVALS_COUNT_MAX]; /* the approvals, or the refusal, that decide the visit */
     struct msg_approver named[APPROVALS_COUNT_MAX];
     size_t count;
-    unsigned answered; /* so many have said yes */
-    uint64_t used;     /* of by's standing approval, as the store has counted */
+    unsigned answered; /* how many approvers have approved so far */
+    uint64_t used;     /* stored number of uses, if by[0] is a standing approval */
 };
 
 void visit_approvals_free(struct visit_approvals *p)
@@ -76,7 +76,7 @@ int visit_approvals_verify(struct visit *v, bool is_needed)
     if (p == NULL || (p->presented = calloc(count + 1, sizeof(*p->presented))) == NULL)
         return err_set(&v->err, ERR_NOMEM, "out of memory");
     if (v->visits->board == NULL || approval_context_init(&s, &p->c) != 0)
-        return err_set(&v->err, ERR_APPROVALS, "nobody can be asked for this visit");
+        return err_set(&v->err, ERR_APPROVALS, "approvals cannot be requested for this visit");
     p->is_needed = is_needed;
     for (size_t i = 0; i < count; i++)
         if (approval_open_in(a->approvals.at[i].text, p->c.terms->set, &p->presented[p->presented_count],
@@ -95,7 +95,7 @@ static void set_deciders(struct visit_approvals *p, const struct approval *const
     }
 }
 
-/* For the operator: the verdict had supposed that everybody approves. */
+/* Corrects the verdict for the denial record. It was computed on the assumption that the approvals are given. */
 static void explain(struct visit *v, int code, const char *text)
 {
     for (size_t i = 0; i < v->verdict->count; i++) {
@@ -116,7 +116,7 @@ static int refused(struct visit *v, const struct approval *no)
     return ERR_REFUSED;
 }
 
-/* A standing approval counts only from the board: where it may have been withdrawn. */
+/* A standing approval counts only if this node has stored it, because the node's state also records withdrawals. */
 int visit_approvals_collect(struct visit *v)
 {
     struct visit_approvals *p = v->approved;
@@ -172,7 +172,7 @@ void visit_approvals_add_to_entry(const struct visit *v, struct msg_entry *entry
     entry->approvers.count = v->approved != NULL ? v->approved->count : 0;
 }
 
-/* Another visit may have taken the last use since the look: then this one comes again, and waits for people. */
+/* Another visit may have taken the last use since the check. This one then gets Busy, and its retry asks approvers. */
 int visit_approvals_store(struct visit *v, struct store_txn *t, uint64_t entry_index, struct err *err)
 {
     struct visit_approvals *p = v->approved;
@@ -180,11 +180,13 @@ int visit_approvals_store(struct visit *v, struct store_txn *t, uint64_t entry_i
         return 0;
     int rc = is_standing(p) && !v->grant_found ? standing_uses_take(t, p->by, v->node->config->name, &p->used, err) : 0;
     if (rc != 0)
-        return rc == ERR_APPROVALS ? err_set(err, ERR_BUSY, "the last use was taken a moment ago") : rc;
+        return rc == ERR_APPROVALS
+                   ? err_set(err, ERR_BUSY, "the last use of the standing approval was taken a moment ago")
+                   : rc;
     return salts_put_approvals(t, entry_index, p->by, p->count, err);
 }
 
-/* ---- the board */
+/* ---- pending requests */
 
 void visit_approvals_granted(struct visit *v)
 {
@@ -195,7 +197,7 @@ void visit_approvals_granted(struct visit *v)
         approval_state_granted(v->visits->board, &p->c);
 }
 
-/* The request ends with the links of the earlier stages, at the latest. */
+/* The request expires no later than the links of the earlier stages. */
 int visit_approvals_request(struct visit *v, uint64_t *ret_until_ms)
 {
     struct visit_approvals *p = v->approved;

@@ -1,4 +1,4 @@
-/* visit_evidence: is the evidence of an Attest made for this visit, and does it meet the stage's factors? */
+/* visit_evidence: verifies that an Attest's evidence is bound to this visit and satisfies the stage's factors. */
 #include "common/admission/measurement_pin.h"
 #include "common/base/mutant.h"
 #include "common/documents/voucher.h"
@@ -36,13 +36,13 @@ static int evaluate_factors(struct visit *v, const struct appraise_evidence *evi
     memcpy(f.address, v->peer.address, sizeof(f.address));
     bool needs_approvals = approvals_in(&v->stage->factors) != NULL;
     int rc = appraise(&v->stage->factors, &f, v->verdict);
-    f.all_approve = rc == 0 && needs_approvals && v->verdict->code != 0; /* nobody is asked unless their yes would do */
+    f.all_approve = rc == 0 && needs_approvals && v->verdict->code != 0; /* ask approvers only if that would suffice */
     if (f.all_approve && mutant("ASK_UNATTESTED"))
         return visit_approvals_verify(v, true);
     if (f.all_approve)
         rc = appraise(&v->stage->factors, &f, v->verdict);
     if (rc != 0)
-        return err_set(&v->err, ERR_POLICY, "the policy's factors cannot be judged");
+        return err_set(&v->err, ERR_POLICY, "the policy's factors cannot be evaluated");
     if (v->verdict->code != 0)
         return err_set(&v->err, v->verdict->code, "stage %s: %s", v->stage->name, err_advice_text(v->verdict->code));
     return needs_approvals ? visit_approvals_verify(v, f.all_approve) : 0;

@@ -1,6 +1,6 @@
-/* visit_log: what a visit leaves for the operator: the durations of its phases, its line in the log.
+/* visit_log: records the duration of a visit's phases and logs its decision.
  *
- * A line names neither device nor secret: the journal is beyond the reach of `erase-salts`. */
+ * The log line names neither the device nor the secret, because `erase-salts` cannot erase the system journal. */
 #include "common/base/log.h"
 #include "node/release/denial.h"
 #include "node/release/visit_inside.h"
@@ -44,7 +44,7 @@ void visit_log_grant(const struct visit *v)
 void visit_log_denial(const struct visit *v, struct bytes denial_id)
 {
     char id[2 * DENIAL_ID_LEN + 1], rest[96];
-    if (denial_id.len != DENIAL_ID_LEN) { /* lines are bounded as the records are */
+    if (denial_id.len != DENIAL_ID_LEN) { /* denials without a record get no line, which bounds the log */
         v->visits->unlogged_denials++;
         return;
     }

@@ -1,10 +1,10 @@
-/* visit_stats: counters of fixed size. */
+/* visit_stats: updates fixed-size counters and histograms. */
 #include "node/release/visit_stats.h"
 
-#define FITS(name, wire, advice, exit_, text) _Static_assert((wire) < VISIT_STATS_CODES, "raise it");
+#define FITS(name, wire, advice, exit_, text) _Static_assert((wire) < VISIT_STATS_CODES, "increase VISIT_STATS_CODES");
 ERR_TABLE(FITS)
 
-/* 2500 and 3500 lie just above the deadlines of mirrors and token. */
+/* 2500 and 3500 are just above the deadlines for the mirrors and for the token. */
 const unsigned visit_stats_bounds_ms[] = {1, 2, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 3500, 10000};
 
 void visit_stats_add_denial(struct visit_stats *t, int code)

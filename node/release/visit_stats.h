@@ -1,11 +1,11 @@
-/* visit_stats: counts denials by code and durations by phase, since the start of the process. Pure. */
+/* visit_stats: counts denials by code and visit durations by phase, for the metrics. */
 #ifndef ENFILADE_NODE_RELEASE_VISIT_STATS_H
 #define ENFILADE_NODE_RELEASE_VISIT_STATS_H
 
 #include "common/base/err.h"
 #include <stdint.h>
 
-#define VISIT_STATS_CODES 64u /* above every wire code */
+#define VISIT_STATS_CODES 64u /* greater than every wire code */
 #define VISIT_STATS_BUCKETS 13u
 
 enum visit_phase {
@@ -27,7 +27,7 @@ struct visit_stats_histogram {
     uint64_t count, sum_ms;
 };
 
-struct visit_stats {                    /* all zero at first */
+struct visit_stats {                    /* since the start of the process; initialize it with zeros */
     uint64_t denied[VISIT_STATS_CODES]; /* by wire code */
     struct visit_stats_histogram phase[PHASE_COUNT];
 };

@@ -1,4 +1,4 @@
-/* visits: what the visits of one node share. */
+/* visits: the state that all visits of one node share. */
 #ifndef ENFILADE_NODE_VISITS_H
 #define ENFILADE_NODE_VISITS_H
 
@@ -14,13 +14,13 @@ struct mesh;
 struct visits {
     struct node *node;
     struct denials *denials;
-    struct approval_state *board; /* NULL: role config */
-    struct mesh *mesh;            /* NULL: not started yet, or role config */
-    struct visit *first;          /* all that are under way, linked by visit.c: twins are found here */
+    struct approval_state *board; /* pending approval requests; NULL for role config */
+    struct mesh *mesh;            /* NULL before replication starts, and for role config */
+    struct visit *first;          /* list of the visits in progress, kept by visit.c */
     struct fair_queue queue;
     struct token *priority_token; /* serves RESOURCE_SPARE_WORKER (node/spare_workers.h) */
     struct visit_stats tally;
-    size_t unlogged_denials; /* that got no line in the log, this minute */
+    size_t unlogged_denials; /* in this minute */
 };
 
 #endif

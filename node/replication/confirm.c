@@ -1,4 +1,4 @@
-/* mesh_confirm: the own log's rounds: cosignatures collected, the confirmed checkpoint, and those who wait for it. */
+/* confirm: the own log's rounds: cosignatures collected, the confirmed checkpoint, and those who wait for it. */
 #include "common/base/log.h"
 #include "common/ledger/entry.h"
 #include "node/ledger/own_checkpoints.h"
@@ -144,7 +144,7 @@ static int make_note(const struct mesh *m, const struct cosigning *r, struct buf
             cosign_line(key, r->cosignature[i], ret);
     }
     if (!buf_ok(ret))
-        return err_set(err, ERR_TOO_LONG, "checkpoint: no room for its cosignatures");
+        return err_set(err, ERR_TOO_LONG, "checkpoint: too long with its cosignatures");
     members_mirrors(m, MESH_ME, &mirrors);
     return checkpoint_confirmed(buf_view(ret), &m->members[MESH_ME]->log, &mirrors, &c, err);
 }
@@ -158,7 +158,7 @@ static void keep_run(struct mesh_job *j)
 static void on_kept(struct mesh_job *j)
 {
     if (j->err.code != 0 && j->err.code != ERR_CLOSED)
-        log_warn("a confirmed checkpoint is not kept: %s", j->err.text);
+        log_warn("cannot store a confirmed checkpoint: %s", j->err.text);
 }
 
 void confirm_save(struct mesh *m)
@@ -258,7 +258,7 @@ void confirm_reached(struct mesh *m, const struct gossip_action *a)
     int rc = make_note(m, r, &note, &err);
     r->enough = 0; /* under another roster the others may be needed */
     if (rc != 0) {
-        log_warn("size %llu has its quorum, but not under the roster in force: %s", (unsigned long long)r->head.size,
+        log_warn("size %llu has its quorum, but not under the current roster: %s", (unsigned long long)r->head.size,
                  err.text);
         buf_done(&note);
         return;
@@ -315,7 +315,7 @@ int mesh_may_confirm(const struct mesh *m, struct err *err)
 {
     size_t connected = 0;
     if (m == NULL)
-        return err_set(err, ERR_QUORUM, "this node takes no part in gossip: nothing can be confirmed");
+        return err_set(err, ERR_QUORUM, "this node does not take part in gossip: nothing can be confirmed");
     if (m->phase == MESH_HALTED)
         return err_set(err, m->halted.code, "%s", m->halted.text);
     size_t count = mesh_mirrors(m, &connected);
@@ -323,7 +323,7 @@ int mesh_may_confirm(const struct mesh *m, struct err *err)
         return err_set(err, ERR_QUORUM, NO_MIRRORS);
     if (connected < mirrors_quorum(count))
         return err_set(err, ERR_QUORUM,
-                       "the policy asks for confirmed entries, and %zu of the %u mirrors that it takes are connected",
+                       "the policy asks for confirmed entries, and only %zu of the %u required mirrors are connected",
                        connected, mirrors_quorum(count));
     return 0;
 }
@@ -352,7 +352,7 @@ static void give_up(struct mesh *m, struct mesh_wait *w)
         (void)err_set(&err, ERR_QUORUM, NO_MIRRORS);
     else
         (void)err_set(&err, ERR_QUORUM,
-                      "entry %llu is written, but %zu of the %u mirrors that it takes have cosigned it after %u ms",
+                      "entry %llu is written, but only %zu of the %u required mirrors have cosigned it after %u ms",
                       (unsigned long long)w->index, cosigners(m, w->index), mirrors_quorum(mirrors.count),
                       MESH_CONFIRM_MS);
     w->done(w, BYTES_NONE, &err);

@@ -47,8 +47,8 @@ static bool may_grow(const struct mesh *m, struct member *o, const struct msg_se
         return true;
     }
     if (!o->grown_said)
-        log_warn("%s's log grows by more than %u KiB a second and is stored no faster: is somebody filling the stores? "
-                 "Who leaves the roster is not stored any more",
+        log_warn("%s's log grows by more than %u KiB a second and is being throttled. If that node is trying to fill "
+                 "the stores, remove it from the roster",
                  o->name, MESH_GROWTH_PER_MS * 1000 / 1024);
     o->grown_said = true;
     return false;
@@ -141,7 +141,7 @@ void copies_damaged(struct mesh *m, uint32_t author, const struct err *err)
         return;
     o->damaged = true;
     (void)snprintf(o->words, sizeof(o->words), "%.256s", err->text);
-    log_error("the copy of %s's log on this node does not hold: %s", o->name, err->text);
+    log_error("the copy of %s's log on this node is damaged: %s", o->name, err->text);
     gossip_damaged(m->gossip, author);
 }
 
@@ -152,7 +152,7 @@ static void warn_if_ahead(const struct mesh *m, struct member *o, uint64_t last_
     bool is_ahead = last_ms > now + CLOCK_SKEW_MS;
     if (is_ahead && !o->is_ahead_logged)
         log_warn("%s's log is %" PRIu64 " s ahead of this node's clock: one of the two clocks is wrong. A node grants "
-                 "nothing before the time of its own last entry has come",
+                 "nothing until its clock reaches the time of its last entry",
                  o->name, (last_ms - now) / 1000);
     o->is_ahead_logged = is_ahead;
 }

@@ -1,4 +1,4 @@
-/* mesh_frontier: FRONTIER entries: what this node holds of the others, written into its own log.
+/* frontier: FRONTIER entries: what this node holds of the others, written into its own log.
  *
  * Each costs a round of cosignatures, and every node answers another's entry with one. So there is
  * at most one in limits.frontier_s; only what did not fit or was not written follows sooner.

@@ -1,4 +1,4 @@
-/* incoming: a peer's request stays on a list until its answer has left. */
+/* incoming: tracks the peers' unanswered requests and sends the answers. */
 #include "node/replication/inside.h"
 #include <stdlib.h>
 
@@ -24,7 +24,7 @@ static void end_incoming(struct mesh *m, uint64_t request)
     }
 }
 
-/* How long it is. */
+/* Returns the length of the record that was sent. */
 static size_t send_answer(struct mesh *m, uint64_t request, const struct message *answer)
 {
     struct buf record;
@@ -41,7 +41,7 @@ static size_t send_answer(struct mesh *m, uint64_t request, const struct message
     return len;
 }
 
-/* What a peer is sent costs it as much as what it sends: a hundred bytes can ask for a quarter of a megabyte. */
+/* Answers count against the peer's rate limit, because a request of 100 bytes can ask for 256 KiB. */
 static void charge(struct mesh *m, uint64_t request, size_t len)
 {
     const struct incoming *in = incoming_find(m, request);

@@ -352,13 +352,6 @@ void frontier_tick(struct mesh *m);
 void frontier_news(struct mesh *m, uint32_t author, const struct message *segment);
 void frontier_done(struct mesh *m);
 
-/* ---- prune.c */
-void prune_tick(struct mesh *m);
-void prune_done(struct mesh *m);
-
-/* ---- prune_departed.c */
-void prune_departed_tick(struct mesh *m);
-
 /* ---- copies.c */
 void copies_store(struct mesh *m, const struct gossip_action *a);
 /* Where a segment begins, for the core: 0 for a snapshot that may be taken. */
@@ -392,5 +385,12 @@ MUST_CHECK int peers_connect(struct mesh *m, struct err *err);
 void peers_connect_failed(struct mesh *m, const struct err *err); /* said once; code 0: it did not */
 bool peers_are_waiting(const struct mesh *m);                     /* for a tick */
 void peers_tick(struct mesh *m);
+
+/* ---- prune.c */
+void prune_tick(struct mesh *m);
+void prune_done(struct mesh *m);
+
+/* ---- prune_departed.c */
+void prune_departed_tick(struct mesh *m);
 
 #endif

@@ -1,4 +1,4 @@
-/* members: the table of the roster's nodes, by the core's numbers. */
+/* members: keeps the table of the roster's nodes, indexed by the numbers that the gossip core assigns. */
 #include "node/replication/inside.h"
 #include <stdlib.h>
 #include <string.h>
@@ -32,7 +32,7 @@ void members_done(struct mesh *m)
     m->member_count = 0;
 }
 
-/* Room for new members before the core hears of them: afterwards nothing may fail. */
+/* Allocates the new members first, because nothing may fail once the core has the new roster. */
 static int make_room(struct mesh *m, const struct gossip_member *at, size_t count)
 {
     size_t needed = gossip_count(m->gossip);
@@ -43,7 +43,7 @@ static int make_room(struct mesh *m, const struct gossip_member *at, size_t coun
     return 0;
 }
 
-/* The same for all: the core's numbers, the names it knows, and what the roster in force says of them. */
+/* Passes the roster to the core, then updates each member's name, roles, keys and address. */
 static int take_roster(struct mesh *m, const struct document *roster)
 {
     struct gossip_member *at = calloc(roster->roster.count + 1, sizeof(*at));
@@ -71,8 +71,8 @@ static int take_roster(struct mesh *m, const struct document *roster)
         if (!o->active)
             continue;
         if (o->has_log && memcmp(o->log.public, n->log.public, sizeof(o->log.public)) != 0)
-            o->checked_ok = false; /* that note was judged by another key */
-        o->has_log = true;         /* whoever is gone keeps its key: its log can still be verified */
+            o->checked_ok = false; /* the cached checkpoint was verified with the old key */
+        o->has_log = true;         /* never reset, so that a former member's log can still be verified */
         o->log = n->log;
         o->mirror = n->mirror;
         memcpy(o->address, n->gossip, sizeof(n->gossip));
@@ -89,12 +89,12 @@ int members_roster(struct mesh *m, struct err *err)
 {
     struct document *roster = shelf_find(m->node->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     if (roster == NULL && m->roster == NULL)
-        return err_set(err, ERR_DOCUMENTS, "no roster: put the network's roster into the documents folder");
+        return err_set(err, ERR_DOCUMENTS, "no roster: put the network's roster into the documents directory");
     if (roster == NULL)
-        return 0; /* until the next one comes, gossip goes on with the last */
+        return 0; /* gossip keeps the previous roster until a new one arrives */
     int rc = take_roster(m, roster);
     if (rc != 0)
-        return err_set(err, rc, "the roster cannot be taken over: %s", err_advice_text(rc));
+        return err_set(err, rc, "cannot apply the roster: %s", err_advice_text(rc));
     document_ref(roster);
     document_unref(m->roster);
     m->roster = roster;

@@ -25,11 +25,10 @@ static void on_halt(struct mesh *m, const struct gossip_action *a)
 {
     struct err why = {.code = 0};
     (void)a;
-    (void)err_set(
-        &why, ERR_EQUIVOCATION,
-        "this node's log has forked: two checkpoints of its own contradict each other (a copy of the node, or "
-        "a disk that was set back, has signed). It appends nothing any more; 'enfilade audit evidence' shows "
-        "the proof; it can only come back under a new name");
+    (void)err_set(&why, ERR_EQUIVOCATION,
+                  "this node's log has forked: two of its checkpoints contradict each other, because a clone of the "
+                  "node or a rolled-back disk signed one. The node has stopped appending and can only rejoin under a "
+                  "new name. 'enfilade audit evidence' shows the proof");
     halt(m, &why);
 }
 
@@ -166,7 +165,7 @@ static void restore_one(struct mesh *m, struct loaded *a)
     if (damaged) {
         o->damaged = true;
         (void)snprintf(o->words, sizeof(o->words), "%.256s", a->err.text);
-        log_error("the copy of %s's log on this node does not hold: %s", o->name, a->err.text);
+        log_error("the copy of %s's log on this node is damaged: %s", o->name, a->err.text);
     }
     buf_put(&o->fork, buf_view(&a->fork));
     gossip_restore(m->gossip, a->author, &a->state.held, &a->state.cosigned, a->fork.len > 0);
@@ -245,7 +244,7 @@ static int start_loading(struct mesh *m, struct err *err)
     int rc = worker_submit(m->node->store_thread, &l->worker);
     if (rc != 0) {
         free_loading(l);
-        return err_set(err, rc, "the store thread takes no more work");
+        return err_set(err, rc, "the store thread's queue is full");
     }
     m->busy++;
     return 0;

@@ -1,4 +1,4 @@
-/* mesh_call: one request to a peer, from its session to its answer. */
+/* mesh_call: sends one request to a peer within its session and delivers the answer. */
 #include "node/replication/inside.h"
 #include <stdlib.h>
 

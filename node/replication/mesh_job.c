@@ -1,4 +1,4 @@
-/* mesh_job: work that blocks goes to a thread, and its result comes back to the loop. */
+/* mesh_job: runs blocking work on a thread and delivers its result on the event loop. */
 #include "node/replication/inside.h"
 #include <stdlib.h>
 #include <string.h>
@@ -88,7 +88,7 @@ void mesh_job_finish_failed(struct mesh *m)
 
 void mesh_job_join_group(struct mesh_job *j)
 {
-    struct mesh_job **at = &j->mesh->group.waiting; /* the core has at most GOSSIP_STORES_MAX under way */
+    struct mesh_job **at = &j->mesh->group.waiting; /* the list has at most GOSSIP_STORES_MAX jobs */
     while (*at != NULL)
         at = &(*at)->next;
     *at = j;
@@ -111,7 +111,7 @@ static void on_group_done(struct worker_job *worker, bool cancelled)
     }
 }
 
-/* No timer: a lone segment goes at once, and groups grow by themselves with the load. */
+/* There is no timer. A single segment is written at once, and those that arrive meanwhile form the next group. */
 void mesh_job_submit_group(struct mesh *m)
 {
     struct store_group *g = &m->group;

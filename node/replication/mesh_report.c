@@ -1,4 +1,4 @@
-/* mesh_report: the state of replication, for the operator. */
+/* mesh_report: reports the state of replication to the operator. */
 #include "node/replication/inside.h"
 #include <stdio.h>
 
@@ -20,7 +20,7 @@ void mesh_words(const struct mesh *m, char ret[ERR_TEXT_MAX])
     ret[0] = '\0';
     if (m->phase == MESH_HALTED)
         (void)snprintf(ret, ERR_TEXT_MAX, "%s", m->halted.text);
-    if (m->phase == MESH_STARTING && m->carrier == NULL) /* nobody can answer before it can call */
+    if (m->phase == MESH_STARTING && m->carrier == NULL) /* no mirror can answer without a carrier */
         (void)snprintf(ret, ERR_TEXT_MAX, "%s", m->connect_said);
     if (m->phase != MESH_STARTING || ret[0] != '\0')
         return;
@@ -34,28 +34,31 @@ void mesh_words(const struct mesh *m, char ret[ERR_TEXT_MAX])
         if (p.seen_ms == 0)
             buf_printf(&b, "%s %s", b.len == unnamed ? ":" : "", m->members[mirrors[i]]->name);
     }
-    /* the carrier does not say why TLS failed; a clock that is wrong here looks like mirrors that are away */
+    /* The carrier does not report why TLS failed, so a wrong local clock looks like unreachable mirrors. */
     if (b.len > unnamed)
-        buf_printf(&b, "; do they run, and do their clocks agree with this one?");
+        buf_printf(&b, "; are they running, and do their clocks agree with this one?");
     (void)snprintf(ret, ERR_TEXT_MAX, "%.*s", (int)b.len, b.len > 0 ? (const char *)b.p : "");
     buf_done(&b);
 }
 
-struct audit_view { /* what an answer's views point to */
+struct audit_view { /* storage for the views in an answer */
     struct msg_audit_peer at[GOSSIP_NODES_MAX];
 };
 
 static const char *peer_state(const struct member *o, const struct gossip_author *a, const struct gossip_peer *p)
 {
-    return a->frozen && !o->damaged           ? "frozen"
-           : o->damaged                       ? "damaged"
-           : !o->active                       ? "gone"
-           : o->session_state == SESSION_OPEN ? "connected"
-           : p->seen_ms != 0 || p->connected  ? "lost"
-                                              : "unseen";
+    if (o->damaged)
+        return "damaged";
+    if (a->frozen)
+        return "frozen";
+    if (!o->active)
+        return "gone";
+    if (o->session_state == SESSION_OPEN)
+        return "connected";
+    return p->seen_ms != 0 || p->connected ? "lost" : "unseen";
 }
 
-/* Monotonic times are turned into times of the clock. */
+/* Converts a monotonic time to wall-clock time. */
 static uint64_t seen_at(const struct mesh *m, uint64_t seen_ms)
 {
     uint64_t now = m->node->clock.now_ms(m->node->clock.arg), ago = mesh_now(m) - seen_ms;

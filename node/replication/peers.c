@@ -58,7 +58,7 @@ static void try_peer(struct mesh *m, uint32_t peer)
     if (rc != 0)
         m->connect_ms = mesh_now(m) + CONNECT_AGAIN_MS;
     if (rc != 0 && !o->unset)
-        log_warn("%s cannot be called: %s", o->name, err.code != 0 ? err.text : err_advice_text(rc));
+        log_warn("cannot connect to %s: %s", o->name, err.code != 0 ? err.text : err_advice_text(rc));
     o->unset = rc != 0;
 }
 
@@ -174,7 +174,7 @@ static void change_roster(struct mesh *m)
     if (rc == 0)
         m->connect_ms = mesh_now(m);
     else if (!was_said)
-        log_warn("%s; tried again until it can", err.text);
+        log_warn("%s; retrying", err.text);
 }
 
 /* Roster and leaf often change together: the carrier hears of both with the next tick. */
@@ -202,7 +202,7 @@ static void call_again(struct mesh *m, uint32_t peer)
         return;
     o->called_ms = now;
     if (carrier_peer(m->carrier, peer, NULL, BYTES_NONE, &err) != 0)
-        log_warn("%s cannot be called: %s", o->name, err.text);
+        log_warn("cannot connect to %s: %s", o->name, err.text);
     else
         try_peer(m, peer);
 }

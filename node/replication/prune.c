@@ -1,4 +1,4 @@
-/* mesh_prune: what the retention lets go leaves, one log after the other, a few thousand entries at a time.
+/* prune: what the retention lets go leaves, one log after the other, a few thousand entries at a time.
  *
  * Soon after the start, once an hour, and when somebody's PRUNE entry came. One that is not confirmed yet is looked at
  * again a little later; when it is, the log is pruned. The salts of own entries go before them: what is gone stays
@@ -82,7 +82,7 @@ static void on_said(struct log_append *a, const struct err *err)
     struct mesh *m = p->mesh;
     m->prune_busy = false;
     if (err != NULL && err->code != ERR_TOKEN)
-        log_warn("that entries below %" PRIu64 " are pruned could not be written down: %s", p->next.minimum, err->text);
+        log_warn("cannot write the PRUNE entry for the entries below %" PRIu64 ": %s", p->next.minimum, err->text);
     else
         m->prune_said = true;
     next_author(m);
@@ -111,10 +111,11 @@ static void pruned(struct pruning *p)
     else
         m->members[m->prune_author]->said = p->said;
     if (p->err.code == 0 && p->next.step == RETENTION_REMOVE && p->is_default)
-        log_info("%s: entries below %" PRIu64 " are older than %" PRIu64 " days and gone, for the store needs room",
+        log_info("%s: entries below %" PRIu64 " are older than %" PRIu64
+                 " days and were pruned, because the store needs space",
                  p->name, p->next.minimum, p->keep_ms / RETENTION_DAY_MS);
     else if (p->err.code == 0 && p->next.step == RETENTION_REMOVE)
-        log_info("%s: entries below %" PRIu64 " are older than the roster's retention and gone", p->name,
+        log_info("%s: entries below %" PRIu64 " are older than the roster's retention and were pruned", p->name,
                  p->next.minimum);
     bool goes_on = p->err.code == 0 && (p->next.step == RETENTION_AGAIN || p->next.step == RETENTION_REMOVE);
     m->prune_said = m->prune_said || (p->err.code == 0 && p->next.step == RETENTION_WAIT);
@@ -157,7 +158,7 @@ static void start(struct mesh *m, const struct document *roster, uint64_t now_ms
 static void warn_if_filling(struct mesh *m, const struct document *roster)
 {
     struct store_fill fill;
-    char then[160] = "Near the limit this node stops mirroring, unless the roster's retention_days lets entries go";
+    char then[160] = "Near the limit this node stops mirroring, unless the roster's retention_days allows pruning";
     m->fill_at = mesh_now(m) + PRUNE_EVERY_MS;
     m->is_store_new = store_is_new(m->node->store);
     if (store_fill(m->node->store, &fill, NULL) != 0 || retention_percent(&fill) < FILL_WARN_PERCENT)
@@ -167,7 +168,7 @@ static void warn_if_filling(struct mesh *m, const struct document *roster)
         (void)snprintf(then, sizeof(then),
                        "From %u %% on, entries older than %u days are pruned; from %u %% on, those older than %u",
                        RETENTION_LONG_PERCENT, RETENTION_LONG_DAYS, RETENTION_SHORT_PERCENT, RETENTION_SHORT_DAYS);
-    log_warn("the store is %u %% full (%" PRIu64 " of %" PRIu64 " MiB). %s. For more room, %s",
+    log_warn("the store is %u %% full (%" PRIu64 " of %" PRIu64 " MiB). %s. For more space, %s",
              retention_percent(&fill), fill.used >> 20, fill.limit >> 20, then,
              fill.is_disk ? "enlarge the disk" : "raise store_gib in the limits of node.yaml and restart");
 }

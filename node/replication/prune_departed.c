@@ -1,4 +1,4 @@
-/* prune_departed: once an hour, a round through the copies for those of departed members. */
+/* prune_departed: runs an hourly pass that deletes the expired copies of former members' logs. */
 #include "common/base/log.h"
 #include "node/replication/inside.h"
 
@@ -13,7 +13,7 @@ static void step_run(struct mesh_job *j)
 static void forget(struct mesh *m, const char *name)
 {
     uint32_t author = gossip_number(m->gossip, bytes_str(name));
-    log_info("%s left the roster longer ago than its retention: the copy of its log is gone", name);
+    log_info("%s left the roster and the retention period has passed: deleted the copy of its log", name);
     if (author == GOSSIP_NONE)
         return;
     struct member *o = m->members[author];
@@ -31,7 +31,7 @@ static void step_done(struct mesh_job *j)
     if (m->stopping)
         return;
     if (j->err.code != 0)
-        log_warn("copies of departed members: %s", j->err.text);
+        log_warn("cannot prune the logs of former members: %s", j->err.text);
     else if (f->round.is_removed)
         forget(m, f->round.after);
     if (f->round.is_over)
@@ -43,7 +43,7 @@ void prune_departed_tick(struct mesh *m)
     struct departed_pruning *f = &m->departed_pruning;
     if (m->phase != MESH_OPEN || f->roster != NULL || mesh_now(m) < f->at_ms)
         return;
-    /* As in prune.c: only by a roster in force, and a clock that is believed. */
+    /* As in prune.c, delete only with a current roster and a trusted clock. */
     struct document *roster = shelf_find(m->node->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     if (roster == NULL || roster->roster.retention_days == 0 || node_now(m->node, &f->now_ms, NULL) != 0 ||
         shelf_fresh(m->node->shelf, f->now_ms, NULL) != 0)

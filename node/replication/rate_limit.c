@@ -1,12 +1,12 @@
-/* rate_limit: how much a peer, or a connection without a session, may ask.
+/* rate_limit: limits the requests of each member and of each unauthenticated connection.
  *
- * Each is counted for itself: one count for all could be used up by one peer. Above its rate a
- * peer hears BUSY, which is no failure: it asks again. */
+ * Each has a limit of its own, because one peer could use up a shared limit. A member above its limit is answered with
+ * BUSY and retries later. */
 #include "node/replication/inside.h"
 
-#define REFILL_MS_MAX 60000u /* so that nothing overflows */
+#define REFILL_MS_MAX 60000u /* prevents overflow */
 
-/* Each connection for itself: one that asks without an end shuts out nobody else. */
+/* Finds the connection's counter, or replaces the oldest one. */
 static struct stranger *stranger_of(struct mesh *m, uint64_t guest)
 {
     struct stranger *oldest = &m->strangers[0];
@@ -29,7 +29,7 @@ bool rate_limit_unauthenticated(struct mesh *m, uint64_t guest)
     return ++s->count <= MESH_STRANGER_PER_S;
 }
 
-/* A thousandth of what is earned in a second is earned in a millisecond; a second's worth is kept at most. */
+/* A token bucket that holds one second's allowance. *left is in thousandths, so each millisecond adds per_s. */
 static void refill(int64_t *left, uint64_t ms, int64_t per_s)
 {
     *left += (int64_t)(ms < REFILL_MS_MAX ? ms : REFILL_MS_MAX) * per_s;

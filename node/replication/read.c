@@ -1,4 +1,4 @@
-/* mesh_read: logs and forks as this node holds them, for its operator: read, not judged. */
+/* read: logs and forks as this node holds them, for its operator: read, not judged. */
 #include "node/ledger/held.h"
 #include "node/ledger/mirror.h"
 #include "node/replication/inside.h"

@@ -1,4 +1,4 @@
-/* mesh_recover: the own log's missing tail comes back from a mirror, before anything is appended. */
+/* recover: the own log's missing tail comes back from a mirror, before anything is appended. */
 #include "common/base/log.h"
 #include "node/replication/inside.h"
 #include <stdlib.h>
@@ -23,7 +23,7 @@ void recover_done(struct mesh *m)
 /* The core asks again when this does not lead to a new head in time. */
 static void give_up(struct mesh *m, const char *why)
 {
-    log_warn("entries %llu to %llu of this node's own log could not be had from %s: %s",
+    log_warn("entries %llu to %llu of this node's own log could not be fetched from %s: %s",
              (unsigned long long)m->recovery->next, (unsigned long long)m->recovery->to - 1,
              m->members[m->recovery->peer]->name, why);
     recover_done(m);
@@ -42,7 +42,7 @@ static void on_restored(void *arg, const struct err *err)
     if (err != NULL)
         give_up(m, err->text);
     else if (first + count <= r->next)
-        give_up(m, "the answer held nothing new");
+        give_up(m, "the answer contained no new entries");
     else if (m->stopping)
         recover_done(m);
     else {
@@ -68,7 +68,7 @@ static void on_segment(struct mesh_call *c, struct message *answer)
     if (answer == NULL || answer->type != MESSAGE_SEGMENT || !bytes_is(answer->segment.author, m->node->config->name) ||
         (answer->segment.from > r->next && (r->next > 0 || answer->segment.range.count == 0))) {
         bool lacks = answer != NULL && answer->type == MESSAGE_SEGMENT_ANSWER;
-        give_up(m, lacks ? "it does not have them any more (pruned, damaged?)" : "no answer, or one that is of no use");
+        give_up(m, lacks ? "it no longer has them (pruned or damaged?)" : "no usable answer");
         return;
     }
     answer->segment.session = BYTES_NONE;
@@ -86,8 +86,8 @@ static void ask_next(struct mesh *m)
 {
     struct recovery *r = m->recovery;
     if (r->next >= r->to) {
-        log_warn("this node's log had fallen behind what it once signed (was its disk set back?): entries %llu to %llu "
-                 "are back from %s",
+        log_warn("this node's log was shorter than a checkpoint that it once signed (was its disk rolled back?): "
+                 "restored entries %llu to %llu from %s",
                  (unsigned long long)r->from, (unsigned long long)r->to - 1, m->members[r->peer]->name);
         if (m->phase == MESH_RECOVERING)
             m->phase = MESH_STARTING;
@@ -129,7 +129,7 @@ void recover_start(struct mesh *m, const struct gossip_action *a)
     node_log_head(m->node->log, &size, root);
     *m->recovery = (struct recovery){.peer = a->peer, .from = size, .next = size, .before = size, .to = a->head.size};
     m->phase = MESH_RECOVERING;
-    log_warn("this node's log ends at entry %llu, and %s holds %llu: getting the rest before anything is appended",
+    log_warn("this node's log ends at entry %llu, and %s holds %llu: fetching the rest before appending anything",
              (unsigned long long)size, m->members[a->peer]->name, (unsigned long long)a->head.size);
     ask_next(m);
 }

@@ -1,4 +1,4 @@
-/* reply: the core's answers to requests become messages, with what the store holds. */
+/* reply: turns the gossip core's answers into messages, adding data from the store where needed. */
 #include "node/replication/inside.h"
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +14,7 @@ void reply_segment(struct mesh *m, const struct gossip_action *a)
     incoming_answer(m, a->request, &answer);
 }
 
-/* Who hears BUSY asks here again; what is not held, or does not hold any more, is asked of others at once. */
+/* After BUSY, the peer retries here. If the entries are missing or damaged, it should ask another node at once. */
 static enum gossip_result why_no_segment(int code)
 {
     return code == ERR_NOT_FOUND ? GOSSIP_UNKNOWN : code == ERR_INTEGRITY ? GOSSIP_FROZEN : GOSSIP_BUSY;
@@ -42,7 +42,7 @@ void reply_get(struct mesh *m, const struct gossip_action *a)
     }
     j->request = a->request;
     j->from = a->from;
-    if (j->own && a->from < m->newest.size) { /* which the peer may have been told of before it is stored */
+    if (j->own && a->from < m->newest.size) { /* the peer may know the newest checkpoint before it is stored */
         j->head = m->newest;
         buf_put(&j->note, buf_view(&m->newest_note));
     }
@@ -51,13 +51,13 @@ void reply_get(struct mesh *m, const struct gossip_action *a)
 
 /* ---- frontiers */
 
-struct shown_item { /* an item with its note, made on the store thread */
+struct shown_item { /* a frontier item with its signed checkpoint, read on the store thread */
     struct msg_frontier_item item;
     char name[NAME_MAX_LEN + 1];
     struct note_key log;
     struct tree_head head;
     struct buf note;
-    bool is_askers; /* its own log */
+    bool is_askers; /* this is the requesting node's log */
     bool is_active; /* in the roster */
 };
 
@@ -68,11 +68,11 @@ struct noting {
     struct shown_item *at;
     size_t count, used;
     char next[NAME_MAX_LEN + 1];
-    bool unsure; /* what is held of the asker's log cannot be read: no answer, or it would take it for nothing */
+    bool unsure; /* the requester's log is unreadable here; omitting it would tell the requester that it is empty */
 };
 
-/* The newest note, whose entries need not all be here: a node that was set back must hear of its largest. size 0:
- * nothing is held. */
+/* Reads the newest checkpoint, even if not all of its entries are stored, because a node that was rolled back must
+ * learn the largest size that it signed. The size stays 0 if there is no checkpoint. */
 static int note_of(struct noting *n, struct shown_item *o, bool own)
 {
     struct buf confirmed, cosigned;
@@ -92,8 +92,8 @@ static int note_of(struct noting *n, struct shown_item *o, bool own)
     return 0;
 }
 
-/* The answer is full with those before `at`. It ends with a node of the roster, as a page of the core's does. False:
- * all of them have left the roster, and are left out. */
+/* Ends a full page before item `at`. Like the core's pages, it must end with a current member. Returns false if all
+ * items so far are former members, which are then omitted. */
 static bool end_noting(struct noting *n, size_t at)
 {
     while (at > 0 && !n->at[at - 1].is_active)
@@ -116,7 +116,7 @@ static void noting_run(struct worker_job *worker)
         if (rc != 0 || o->head.size == 0)
             continue;
         size_t len = o->note.len + 256;
-        if (bytes + len > MESH_ANSWER_BYTES) { /* the rest another time */
+        if (bytes + len > MESH_ANSWER_BYTES) { /* the rest goes on the next page */
             if (end_noting(n, i))
                 return;
             bytes = 0;

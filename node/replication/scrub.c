@@ -1,8 +1,7 @@
-/* scrub: one log after the other, the own one first, a slice at a time.
+/* scrub: verifies one log after another in slices, starting with the node's own.
  *
- * A slice only reads, so it runs on the guests' thread: on the store's, a release would wait for a
- * cold disk. After each slice the scrub rests for longer than the slice took, however fast disk and
- * processor are. */
+ * A slice only reads, so it runs on the guests' thread. On the store thread, releases would wait behind its disk reads.
+ * The pause after each slice is proportional to the slice's duration, so the load adapts to the disk and the CPU. */
 #include "node/replication/scrub.h"
 #include "common/base/log.h"
 #include "node/ledger/mirror_load.h"
@@ -12,19 +11,19 @@
 #include <stdlib.h>
 
 #define SCRUB_SLICE 8192u     /* entries */
-#define SCRUB_PAUSE_FACTOR 3u /* times as long as a slice took: a quarter of one processor at most */
+#define SCRUB_PAUSE_FACTOR 3u /* limits the scrub to a quarter of one CPU */
 #define SCRUB_RETRY_MS 1000u
 #define SCRUB_REPORT_MS 60000u
 
 struct scrub {
-    uint32_t author; /* whose log it is at */
+    uint32_t author; /* of the log being verified */
     struct scrub_progress at;
-    struct scrub_progress slice; /* the job's copy of it */
-    uint64_t later;              /* entries of the logs after it */
-    uint64_t total;              /* at the beginning */
+    struct scrub_progress slice; /* the running job's copy of `at` */
+    uint64_t later;              /* entries in the remaining logs */
+    uint64_t total;              /* entries to verify when the scrub began */
     bool is_busy, is_over;
     uint64_t began_ms, slice_ms, next_ms, reported_ms;
-    struct err damage; /* until it is written down */
+    struct err damage; /* kept until the damage mark is stored */
 };
 
 static struct bytes author_of(const struct mesh_job *j)
@@ -32,7 +31,7 @@ static struct bytes author_of(const struct mesh_job *j)
     return j->own ? OWN_LOG : bytes_str(j->name);
 }
 
-/* Logs only grow: one that is all tail now was so at the start. */
+/* Logs only grow, so a log that fits in its tail was verified completely at start. */
 static uint64_t unverified_entries(const struct mesh *m, uint32_t author)
 {
     const struct member *o = m->members[author];
@@ -70,7 +69,7 @@ static void on_marked(struct mesh_job *j)
 {
     struct mesh *m = j->mesh;
     if (j->err.code != 0)
-        log_warn("the damage cannot be noted for the next start: %s", j->err.text);
+        log_warn("cannot record the damage for the next start: %s", j->err.text);
     if (j->own && !m->stopping)
         m->ready(m->ready_arg, &m->scrub->damage);
     else if (!m->stopping)
@@ -83,13 +82,13 @@ static void found_damage(struct mesh *m, const struct mesh_job *found)
     struct scrub *s = m->scrub;
     s->damage = found->err;
     if (found->own) {
-        log_error("this node's own log does not hold: %s", s->damage.text);
+        log_error("this node's own log is damaged: %s", s->damage.text);
         node_log_halt(m->node->log, &s->damage);
     } else {
         copies_damaged(m, found->author, &s->damage);
     }
     struct mesh_job *j = mesh_job_new(m, found->author, mark_run, on_marked);
-    s->is_busy = j != NULL; /* else the next slice finds it again */
+    s->is_busy = j != NULL; /* without a job, the next slice finds the damage again */
     if (j != NULL)
         mesh_job_submit(j, m->node->store_thread);
 }
@@ -121,7 +120,7 @@ static void on_slice(struct mesh_job *j)
         s->at = s->slice;
     if (j->err.code == ERR_INTEGRITY)
         found_damage(m, j);
-    else if (j->err.code == ERR_NOT_FOUND || s->at.left == 0) /* not found: its author has left */
+    else if (j->err.code == ERR_NOT_FOUND || s->at.left == 0) /* not found: a former member's copy */
         go_to_log(m, j->author + 1);
     else if (j->err.code != 0)
         s->next_ms = now_ms + SCRUB_RETRY_MS;

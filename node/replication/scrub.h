@@ -1,7 +1,7 @@
-/* scrub: recomputes, while the node serves, the entries that its start left out.
+/* scrub: verifies in the background the log entries that were skipped at start (node/ledger/lazy_verify.h).
  *
- * node/ledger/lazy_verify.h says which these are. Damage has the consequences that it has at a start: the
- * own log ends the node, and a copy is neither extended nor cosigned any more. */
+ * Damage has the same effect as at start. If the node's own log is damaged, the node exits. If a copy is damaged, the
+ * node stops extending and cosigning it. */
 #ifndef ENFILADE_NODE_REPLICATION_SCRUB_H
 #define ENFILADE_NODE_REPLICATION_SCRUB_H
 
@@ -12,7 +12,7 @@ struct mesh;
 
 void scrub_tick(struct mesh *m);
 bool scrub_is_running(const struct mesh *m);
-uint64_t scrub_left(const struct mesh *m); /* entries; m may be NULL */
+uint64_t scrub_left(const struct mesh *m); /* entries still to verify; m may be NULL */
 void scrub_done(struct mesh *m);
 
 #endif

@@ -1,4 +1,4 @@
-/* mesh_search: where does a peer's copy of a log differ from ours? And what happens once a fork is proven.
+/* search: where does a peer's copy of a log differ from ours? And what happens once a fork is proven.
  *
  * The root of the first m entries follows from the inclusion proof of entry m-1 in the tree of m (all its hashes are
  * left siblings), so that ProofGet is enough to look for the first m where the two copies differ:
@@ -65,8 +65,8 @@ static void on_kept(struct mesh_job *j)
     if (o->fork.len == 0)
         buf_put(&o->fork, buf_view(&j->bytes));
     if (j->flag) {
-        log_error("%s has shown two logs: the proof is kept ('enfilade audit evidence'); nothing of it is stored or "
-                  "cosigned any more",
+        log_error("%s has signed two conflicting logs: the proof is kept ('enfilade audit evidence'), and this node "
+                  "has stopped storing and cosigning its log",
                   o->name);
         write_down(m, buf_view(&j->bytes));
     }
@@ -166,8 +166,8 @@ static void end(struct search *s, const char *why)
     s->over = true;
     if (s->contradicts && !m->stopping && !head_equal(&o->contradicted, &s->theirs)) {
         o->contradicted = s->theirs; /* said once */
-        log_error("a checkpoint of %s's log of size %llu that was shown here contradicts what is held of that log, and "
-                  "nobody shows the proof: %s",
+        log_error("a checkpoint of %s's log of size %llu that was presented here contradicts the stored copy of that "
+                  "log, but no peer supplies the proof of a fork: %s",
                   o->name, (unsigned long long)s->theirs.size, why);
     }
     log_debug("no fork of %s's log was proven: %s", o->name, why);
@@ -261,7 +261,7 @@ static void find_note(struct mesh_job *j)
         rc = ERR_NOT_FOUND;
     j->err.code = 0;
     if (rc != 0)
-        (void)err_set(&j->err, rc, "no checkpoint of ours to compare with");
+        (void)err_set(&j->err, rc, "no local checkpoint to compare with");
 }
 
 /* j->flag: theirs is a head of what is held. Nearly every search ends so: a receipt names a head that came here in one
@@ -294,7 +294,7 @@ static void ask_theirs(struct search *s, uint64_t index, uint64_t size)
     struct mesh *m = s->mesh;
     struct mesh_call *c = s->peer != GOSSIP_NONE ? mesh_call_new(m, s->peer, on_theirs) : NULL;
     if (c == NULL) {
-        end(s, "nobody to ask");
+        end(s, "there is no peer to ask");
         return;
     }
     c->search = s;
@@ -405,7 +405,7 @@ static void on_theirs(struct mesh_call *c, struct message *answer)
             memcpy(path[i], answer->proof.path.at[i].hash.p, HASH_LEN);
     }
     if (!is_good) {
-        end(s, "the peer gives no proofs");
+        end(s, "the peer sends no proofs");
         return;
     }
     unsigned count = (unsigned)answer->proof.path.count;
@@ -417,7 +417,7 @@ static void on_theirs(struct mesh_call *c, struct message *answer)
         if (take_their_note(s, answer->proof.note))
             compare_notes(s);
         else
-            end(s, "the peer does not show the checkpoint");
+            end(s, "the peer does not send the checkpoint");
     } else if (s->step == COMPARING) {
         root_of(answer->proof.leaf.p, (const uint8_t(*)[HASH_LEN])path, count, root);
         compared(s, root);
@@ -436,7 +436,7 @@ static void on_looked(struct mesh_job *j)
         return;
     }
     if (j->flag) {
-        end(s, "it is a head of what is held");
+        end(s, "it matches the stored copy");
         return;
     }
     s->ours = j->head;

@@ -1,7 +1,7 @@
-/* seen_checkpoints: checkpoints that peers or workloads showed, kept while a search may need them.
+/* seen_checkpoints: keeps checkpoints received from peers and workloads while a search for a fork may need them.
  *
- * Those of workloads have places of their own, so that a peer cannot push them out. A
- * contradiction without its proof is told to the operator and searched again. */
+ * Checkpoints from workloads have their own slots, so that a peer cannot evict them. If one contradicts the stored log
+ * and no proof of a fork is found, the node logs that and repeats the search. */
 #include "node/replication/inside.h"
 #include <string.h>
 
@@ -63,7 +63,7 @@ struct bytes seen_checkpoints_find(const struct mesh *m, uint32_t author, const 
     return BYTES_NONE;
 }
 
-/* In a free place, or in that of the largest head if it is larger than this one: the smaller ones are soon judged. */
+/* Uses a free slot, or replaces the largest checkpoint if that is larger. Smaller ones can be checked sooner. */
 static void keep_shown(struct member *o, const struct tree_head *head, struct bytes note)
 {
     struct note_seen *at = &o->shown[0];
@@ -92,7 +92,7 @@ void seen_checkpoints_searched(struct mesh *m, uint32_t author, const struct tre
     }
 }
 
-/* What the core has given up for others is mentioned again; what it does not doubt any more is over. */
+/* Resubmits the checkpoints that the core has evicted, and drops those that it has resolved. */
 static void check_shown(struct mesh *m, uint32_t author)
 {
     struct member *o = m->members[author];

@@ -84,11 +84,12 @@ static int storage_error(struct store *s, int mdb_rc, const char *what, struct e
         return ERR_STORAGE;
     }
     if (mdb_rc == ENOSPC || mdb_rc == EDQUOT)
-        return err_set(err, ERR_STORAGE, "%s: %s: the disk is full; make room and restart", s->path, what);
+        return err_set(err, ERR_STORAGE, "%s: %s: the disk is full; free some space and restart", s->path, what);
     if (mdb_rc == MDB_PANIC) {
         atomic_store(&s->stuck, true);
-        return err_set(err, ERR_STORAGE, "%s: %s: a write failed half way, LMDB takes no more; check the disk, restart",
-                       s->path, what);
+        return err_set(err, ERR_STORAGE,
+                       "%s: %s: a write was interrupted and LMDB accepts no more; check the disk and restart", s->path,
+                       what);
     }
     return err_set(err, ERR_STORAGE, "%s: %s: %s", s->path, what, mdb_strerror(mdb_rc));
 }
@@ -217,7 +218,7 @@ static int check_space(const struct store *s, unsigned least, struct err *err)
         return err_set(err, ERR_STORAGE, "%s: %s", s->path, strerror(errno));
     uint64_t left = (uint64_t)fs.f_bavail * fs.f_frsize;
     if (left < least)
-        return err_set(err, ERR_STORAGE, "%s: only %u MiB of disk are free, fewer than %u: make room", s->path,
+        return err_set(err, ERR_STORAGE, "%s: only %u MiB of disk are free, fewer than %u: free some space", s->path,
                        (unsigned)(left / MIB), least / MIB);
     return 0;
 }
@@ -261,7 +262,7 @@ int store_begin(struct store *s, bool write, struct store_txn **ret, struct err 
 int store_begin_nested(struct store_txn *t, struct store_txn **ret, struct err *err)
 {
     if (t->dead || !t->write)
-        return err_set(err, ERR_STORAGE, "%s: the transaction cannot go on", t->store->path);
+        return err_set(err, ERR_STORAGE, "%s: the transaction cannot continue", t->store->path);
     int rc = begin(t->store, t, true, ret, err);
     t->dead = rc != 0;
     return rc;
@@ -343,7 +344,7 @@ int store_put(struct store_txn *t, enum store_table table, struct bytes key, str
         return err_set(err, ERR_STORAGE, "%s: an earlier write of this transaction failed", t->store->path);
     int rc = GUARDED(mdb_put(t->txn, *database_of(t, table, key), &k, &v, only_new ? MDB_NOOVERWRITE : 0u));
     if (rc == MDB_KEYEXIST)
-        return err_set(err, ERR_INTEGRITY, "%s: table %s has this key already", t->store->path, names[table]);
+        return err_set(err, ERR_INTEGRITY, "%s: table %s already has this key", t->store->path, names[table]);
     if (rc != 0) {
         t->dead = true;
         return storage_error(t->store, rc, names[table], err);
@@ -394,10 +395,11 @@ int store_check_reserve(struct store_txn *t, struct err *err)
         return err_set(err, ERR_STORAGE, "%s: its free pages cannot be read", t->store->path);
     if (room.free >= map / STORE_RESERVE)
         return 0;
-    (void)err_set(err, ERR_STORAGE,
-                  "%s: the last eighth of %zu MiB is kept for this node's own log; raise store_gib in the limits of "
-                  "node.yaml and restart",
-                  t->store->path, map / MIB);
+    (void)err_set(
+        err, ERR_STORAGE,
+        "%s: the last eighth of %zu MiB is reserved for this node's own log; raise store_gib in the limits of "
+        "node.yaml and restart",
+        t->store->path, map / MIB);
     store_space_explain(&room, err);
     return ERR_STORAGE;
 }

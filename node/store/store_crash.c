@@ -1,4 +1,4 @@
-/* store_crash: handlers for the signals of a crash, with their words made beforehand. */
+/* store_crash: handles crash signals by writing a message that was formatted in advance. */
 #include "node/store/store_crash.h"
 #include "common/base/err.h"
 #include "common/base/log.h"
@@ -33,7 +33,7 @@ static void on_crash(int number, siginfo_t *info, void *context)
         _exit(EXIT_INTEGRITY);
     }
     (void)sigaction(number, &previous_actions[number], NULL);
-    if (!is_fault) /* a fault comes again by itself */
+    if (!is_fault) /* a fault repeats when the handler returns */
         (void)raise(number);
 }
 

@@ -1,18 +1,18 @@
-/* store_crash: when a damaged page crashes LMDB, the program ends with the remedy and exit code 5.
+/* store_crash: turns a crash inside LMDB into an error message and exit code 5.
  *
- * LMDB trusts its file. Some damage it reports; on the rest it fails an assertion or follows a wild
- * offset. Nothing can go on after that, but the operator should not be left with a bare signal and
- * a service that starts again and again. */
+ * LMDB trusts its file. It reports some kinds of damage, but others make it fail an assertion or follow an invalid
+ * offset. The program cannot continue after that. Without this module, the operator would see only a signal and a
+ * service that restarts in a loop. */
 #ifndef ENFILADE_NODE_STORE_STORE_CRASH_H
 #define ENFILADE_NODE_STORE_STORE_CRASH_H
 
-/* printf's format: the folder, then how it showed. */
+/* A printf format. Its arguments are the directory and the symptom. */
 #define STORE_DAMAGED                                                                                                  \
-    "%s: what is stored is damaged (%s). Move this folder away and start again: the ledgers come back from the nodes " \
-    "that mirror them; grants, salts and explanations of denials do not"
+    "%s: the store is damaged (%s). Move this directory away and start again. The logs are restored from the nodes "   \
+    "that mirror them, but grants, salts and explanations of denials are lost"
 
-/* Once, by the program that owns the signals. A crash counts when it happens inside GUARDED, or
- * reads past the end of a mapped file; any other takes its usual course. */
+/* Installs the signal handlers. Call it once, from the main program. A crash is attributed to the store if it happens
+ * inside GUARDED or reads past the end of a mapped file. Any other crash goes to the previous handler. */
 void store_crash_install(const char *dir);
 
 void store_crash_enter(void);

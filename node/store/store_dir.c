@@ -1,4 +1,4 @@
-/* store_dir: the folder of a store, judged before LMDB sees it. */
+/* store_dir: checks and locks a store's directory before LMDB opens it. */
 #include "node/store/store_dir.h"
 #include "common/base/log.h"
 #include <errno.h>
@@ -10,7 +10,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-/* FUSE and 9p may be this host's own disk as well as another's: nobody can tell from here. */
+/* Some of these may be backed by a local disk. The node cannot tell, so it only warns about them. */
 static const struct {
     uint32_t magic; /* statfs.f_type */
     const char *name;
@@ -43,12 +43,13 @@ static int check_disk(const char *path, int fd, bool is_new, struct err *err)
         if ((uint32_t)fs.f_type != remote[i].magic)
             continue;
         if (is_new && !remote[i].may_be_local)
-            return err_set(err, ERR_STORAGE,
-                           "%s: would be on a network file system (%s), where a store can break: name a folder on a "
-                           "local disk as `state`; or make this one yourself (mkdir -m 700) to use it all the same",
-                           path, remote[i].name);
-        log_warn("%s is on a network file system (%s), where a store can break, most of all when another host uses it "
-                 "too: stop the node, move the folder to a local disk and name that as `state`",
+            return err_set(
+                err, ERR_STORAGE,
+                "%s: would be on a network file system (%s), where a store can become corrupt: set `state` to a "
+                "directory on a local disk, or create this one yourself (mkdir -m 700) to use it anyway",
+                path, remote[i].name);
+        log_warn("%s is on a network file system (%s), where a store can become corrupt, especially if another host "
+                 "uses it too: stop the node, move the directory to a local disk and set `state` to it",
                  path, remote[i].name);
     }
     return 0;
@@ -63,12 +64,12 @@ static int check(const char *path, int fd, bool read_only, bool is_new, struct e
         return err_set(err, ERR_STORAGE, "%s: belongs to uid %u: run as its owner or chown it", path,
                        (unsigned)st.st_uid);
     if ((st.st_mode & 0077) != 0)
-        return err_set(err, ERR_STORAGE, "%s: mode %04o lets others in: chmod 0700 it", path,
+        return err_set(err, ERR_STORAGE, "%s: mode %04o gives other users access: chmod 0700 it", path,
                        (unsigned)st.st_mode & 07777u);
     if (read_only)
         return 0;
     if (flock(fd, LOCK_EX | LOCK_NB) != 0)
-        return err_set(err, ERR_STORAGE, "%s: another process writes there: stop it first", path);
+        return err_set(err, ERR_STORAGE, "%s: another process is writing to this store: stop it first", path);
     return check_disk(path, fd, is_new, err);
 }
 
@@ -76,7 +77,7 @@ int store_dir_open(const char *path, bool read_only, int *ret_fd, struct err *er
 {
     bool is_new = !read_only && mkdir(path, 0700) == 0;
     if (!read_only && !is_new && errno != EEXIST)
-        return err_set(err, ERR_STORAGE, "%s: cannot be made: %s", path, strerror(errno));
+        return err_set(err, ERR_STORAGE, "%s: cannot create the directory: %s", path, strerror(errno));
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return err_set(err, ERR_STORAGE, "%s: %s", path, strerror(errno));

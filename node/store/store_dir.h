@@ -1,12 +1,12 @@
-/* store_dir: the folder of a store: whose it is, on which kind of disk, and one writer at a time. */
+/* store_dir: opens a store's directory after checking its owner, mode and file system. */
 #ifndef ENFILADE_NODE_STORE_STORE_DIR_H
 #define ENFILADE_NODE_STORE_STORE_DIR_H
 
 #include "common/base/bytes.h"
 
-/* Opens the folder, which must be the caller's with mode 0700; for writing it is locked until *ret_fd is closed, and
- * made when it is not there. LMDB does not work reliably on network file systems: there the folder is not made, and one
- * that is there is used with a warning in the log. ERR_STORAGE, with the remedy. */
+/* The directory must belong to the caller and have mode 0700. For writing, it is created if necessary and locked until
+ * *ret_fd is closed. LMDB is unreliable on network file systems, so there this function refuses to create the directory
+ * and logs a warning if it already exists. Errors: ERR_STORAGE, with a message that gives the remedy. */
 MUST_CHECK int store_dir_open(const char *path, bool read_only, int *ret_fd, struct err *err);
 
 #endif

@@ -30,7 +30,7 @@ static int erase_batch(struct store *s, enum store_table table, struct bytes fro
     if (rc == 0 && b->count > 0)
         return store_commit(t, err);
     store_abort(t);
-    return rc == 0 ? 0 : err_set(err, rc, "what is to leave cannot be removed");
+    return rc == 0 ? 0 : err_set(err, rc, "cannot delete old rows");
 }
 
 int store_erase(struct store *s, enum store_table table, struct bytes from, struct bytes end, uint64_t *ret_count,
@@ -38,7 +38,7 @@ int store_erase(struct store *s, enum store_table table, struct bytes from, stru
 {
     *ret_count = 0;
     if (from.len == 0 || from.len > ERASE_KEY_MAX || from.len != end.len)
-        return err_set(err, ERR_INTERNAL, "keys of %zu and %zu bytes", from.len, end.len);
+        return err_set(err, ERR_INTERNAL, "cannot delete rows between keys of %zu and %zu bytes", from.len, end.len);
     struct batch *b = malloc(sizeof(*b));
     if (b == NULL)
         return err_set(err, ERR_NOMEM, "no memory to remove rows");

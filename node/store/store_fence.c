@@ -1,10 +1,10 @@
-/* store_fence: three rows that do not fit into one page are written, and the first two removed. */
+/* store_fence: causes a page split by writing three rows that do not fit in one page, then deletes the first two. */
 #include "node/store/store_fence.h"
 #include <assert.h>
 #include <string.h>
 #include <unistd.h>
 
-#define PAGE_MAX 32768u /* LMDB's pages are the system's, up to this */
+#define PAGE_MAX 32768u /* LMDB uses the system's page size, up to this limit */
 #define PADDING_ROWS 3u
 
 static bool on_row(void *arg, struct bytes key, struct bytes value)
@@ -21,7 +21,7 @@ int store_fence(struct store_txn *t, enum store_table table, struct bytes prefix
     uint8_t key_bytes[FENCE_PREFIX_MAX + 9], *last = key_bytes + prefix.len + 8;
     const struct bytes key = BYTES(key_bytes, prefix.len + 9);
     const size_t page = (size_t)sysconf(_SC_PAGESIZE);
-    /* A little less than half a page: what is longer gets a page outside the tree. */
+    /* Slightly less than half a page, because LMDB moves longer values to overflow pages. */
     const struct bytes value = BYTES(padding, (page < PAGE_MAX ? page : PAGE_MAX) * 15 / 32);
     bool is_followed = false;
     assert(prefix.len > 0 && prefix.len <= FENCE_PREFIX_MAX);
@@ -32,5 +32,5 @@ int store_fence(struct store_txn *t, enum store_table table, struct bytes prefix
         TRY(store_put(t, table, key, value, false, err));
     for (*last = 0; rc == 0 && is_followed && *last < PADDING_ROWS - 1; ++*last)
         rc = store_delete(t, table, key);
-    return rc == 0 ? 0 : err_set(err, rc, "the rows behind a log cannot be read");
+    return rc == 0 ? 0 : err_set(err, rc, "cannot read the rows that follow a log");
 }

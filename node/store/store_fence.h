@@ -1,13 +1,13 @@
-/* store_fence: a page boundary behind rows that grow at their end, so that their pages get full.
+/* store_fence: forces a page boundary after an append-only range of keys, so that LMDB fills its pages.
  *
- * LMDB cuts a full page in half unless the new row is the last in it. Where the entries of two
- * authors share a database, the first of the second author share a page with the newest of the first,
- * who so fills each page by half, for ever. A fence is a row of padding behind all that an author
- * will ever write. It begins a page and is large enough to keep it, so the author's newest row is
- * the last in its own. Only the space that is used depends on this habit of LMDB's.
+ * LMDB splits a full page in half unless the new row is the last one in that page. If two authors' entries share a
+ * database, the newest entries of the first author share a page with the oldest of the second. Every page of the first
+ * author would then stay half empty. A fence is a padding row that sorts after all of an author's entries. It starts a
+ * new page and is large enough not to be merged back, so the author's newest row is always the last one in its page.
+ * Only disk usage depends on this behavior of LMDB.
  *
- * Its key is one byte longer than an entry's. Readers take it for the next author's, those of
- * release 0.1 too. */
+ * A fence's key is one byte longer than an entry's key. Readers, including those of release 0.1, therefore treat it as
+ * the start of the next author's rows. */
 #ifndef ENFILADE_NODE_STORE_FENCE_H
 #define ENFILADE_NODE_STORE_FENCE_H
 
@@ -15,8 +15,8 @@
 
 #define FENCE_PREFIX_MAX 65u
 
-/* Behind the rows whose keys are prefix and a u64be, if other rows follow them. Call it again now
- * and then: others may come, and removing rows may join pages. ERR_STORAGE. */
+/* Writes a fence after the rows whose keys are prefix ‖ u64be, if other rows follow them. Call it periodically, because
+ * new authors may appear and deletions may merge pages. Errors: ERR_STORAGE. */
 MUST_CHECK int store_fence(struct store_txn *t, enum store_table table, struct bytes prefix, struct err *err);
 
 #endif

@@ -1,4 +1,4 @@
-/* store_migrate: batch after batch, each with its bookmark. */
+/* store_migrate: runs each migration in batches and stores its progress with each batch. */
 #include "node/store/store_migrate.h"
 #include "common/base/log.h"
 #include <inttypes.h>
@@ -14,7 +14,7 @@ static int finish(struct store_txn *t, uint64_t version, struct err *err)
     u64be_put(version, value);
     if (version == 2 && store_count(t, STORE_ENTRIES, &entry_count) == 0 && entry_count == 0)
         TRY(store_put(t, STORE_META, NEW_KEY, BYTES_OF(value), false, err));
-    (void)!store_delete(t, STORE_META, BOOKMARK_KEY); /* there may be none; a failure ends the put */
+    (void)!store_delete(t, STORE_META, BOOKMARK_KEY); /* it may not exist; after a real failure the put fails too */
     return store_put(t, STORE_META, bytes_str(STORE_VERSION_KEY), BYTES_OF(value), false, err);
 }
 
@@ -24,10 +24,10 @@ static int convert(struct store_txn *t, store_batch batch, uint64_t to, bool *re
     struct bytes stored = BYTES_NONE;
     int rc = store_get(t, STORE_META, BOOKMARK_KEY, &stored);
     if (rc != 0 && rc != ERR_NOT_FOUND)
-        return err_set(err, rc, "where it stopped cannot be read");
+        return err_set(err, rc, "cannot read the saved progress");
     buf_init(&from, BOOKMARK_MAX);
     buf_init(&next, BOOKMARK_MAX);
-    buf_put(&from, stored); /* a view ends with the first write */
+    buf_put(&from, stored); /* the first write invalidates the view */
     rc = batch(t, buf_view(&from), &next, err);
     if (rc == 0 && !(buf_ok(&from) && buf_ok(&next)))
         rc = err_set(err, ERR_NOMEM, "out of memory");

@@ -65,8 +65,8 @@ static int check_space(const char *folder, const char *file, struct err *err)
     uint64_t left = (uint64_t)fs.f_bavail * fs.f_frsize, needed = (uint64_t)st.st_size + STORE_FREE_MIN;
     if (left < needed)
         return err_set(err, ERR_STORAGE,
-                       "%s: what was removed may still stand in this file; to write it anew %llu MiB of disk must be "
-                       "free: make room and call again",
+                       "%s: deleted data may remain in this file; rewriting it needs %llu MiB of free disk: free some "
+                       "space and run the command again",
                        file, (unsigned long long)(needed >> 20) + 1);
     return 0;
 }
@@ -76,7 +76,7 @@ int store_rewrite(struct store *s, const char *folder, size_t map_bytes, struct 
     char file[PATHS], lock[PATHS], fresh[PATHS], fresh_file[PATHS], fresh_lock[PATHS];
     struct store *to = NULL;
     if (strlen(folder) + sizeof("/fresh/data.mdb") > PATHS)
-        return err_set(err, ERR_STORAGE, "%s: too long a path", folder);
+        return err_set(err, ERR_STORAGE, "%s: the path is too long", folder);
     (void)snprintf(file, PATHS, "%s/data.mdb", folder);
     (void)snprintf(lock, PATHS, "%s/lock.mdb", folder);
     (void)snprintf(fresh, PATHS, "%s/fresh", folder);
@@ -90,7 +90,7 @@ int store_rewrite(struct store *s, const char *folder, size_t map_bytes, struct 
         rc = copy_rows(s, to, err);
     store_close(to);
     if (rc == 0 && rename(fresh_file, file) != 0)
-        rc = err_set(err, ERR_STORAGE, "%s: cannot take the place of the old file: %s", fresh_file, strerror(errno));
+        rc = err_set(err, ERR_STORAGE, "%s: cannot replace the old file: %s", fresh_file, strerror(errno));
     if (rc == 0)
         (void)unlink(lock); /* it counts the old file's transactions */
     (void)unlink(fresh_file);

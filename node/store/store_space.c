@@ -1,18 +1,18 @@
-/* store_space: LMDB's list of free pages, judged by its table of readers. */
+/* store_space: compares LMDB's list of free pages with its table of readers. */
 #include "node/store/store_space.h"
 #include <lmdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#define FREE_PAGES 0 /* LMDB's own database: transaction that freed them -> how many, their numbers (mdb_stat -f) */
+#define FREE_PAGES 0 /* LMDB's free list: maps a transaction id to a count and page numbers (mdb_stat -f) */
 
 struct readers {
-    size_t newest, oldest; /* transactions; oldest == newest: nobody reads an old state */
+    size_t newest, oldest; /* transaction ids; they are equal if no reader is behind */
     int pid;
 };
 
-/* Lines of "pid thread transaction"; a reader at rest has no number there. */
+/* Each line is "pid thread transaction". An idle reader has no transaction id. */
 static int on_reader(const char *line, void *arg)
 {
     struct readers *r = arg;
@@ -81,6 +81,6 @@ void store_space_explain(const struct store_space *r, struct err *err)
         return;
     size_t len = strlen(err->text);
     (void)snprintf(err->text + len, sizeof(err->text) - len,
-                   "; or end process %d: it reads an old state, and keeps %llu MiB from being used again", r->reader,
+                   "; or stop process %d, whose open read transaction keeps %llu MiB from being reused", r->reader,
                    (unsigned long long)(r->kept >> 20));
 }

@@ -1,7 +1,8 @@
-/* store_space: how much of an LMDB map can still be written, and who keeps removed pages from being used again.
+/* store_space: measures the free space in an LMDB map, and finds the reader that keeps freed pages from being reused.
  *
- * What a transaction frees is used again once no reader is left that began before it (lmdb.h, "Avoid long-lived
- * transactions"). So free is what the file may still grow by, and the free pages older than the oldest reader. */
+ * LMDB reuses the pages that a transaction freed only after all older readers have finished (see "Avoid long-lived
+ * transactions" in lmdb.h). The free space is therefore the amount by which the file may still grow, plus the pages
+ * that were freed before the oldest reader began. */
 #ifndef ENFILADE_NODE_STORE_STORE_SPACE_H
 #define ENFILADE_NODE_STORE_STORE_SPACE_H
 
@@ -10,13 +11,14 @@
 struct MDB_env;
 struct store_space {
     uint64_t map, file;  /* bytes */
-    uint64_t free, kept; /* bytes; kept: free, but for readers of an old state */
-    int reader;          /* the process with the oldest of these; 0: there is none, or it is this one */
+    uint64_t free, kept; /* bytes; kept counts the freed pages that readers still pin */
+    int reader;          /* pid of the oldest such reader; 0 if there is none or it is this process */
 };
 
-/* Stops counting when `enough` bytes are free (kept is 0 then). By the last commit. 0, or LMDB's error. */
+/* Measures the state of the last commit. It stops counting once `enough` bytes are free, and kept is then 0.
+ * Returns 0 or an LMDB error code. */
 MUST_CHECK int store_space_measure(struct MDB_env *env, uint64_t enough, struct store_space *ret);
-/* Appends who is to be ended, if there is somebody. */
+/* If another process pins freed pages, appends the advice to stop it to err's message. */
 void store_space_explain(const struct store_space *r, struct err *err);
 
 #endif

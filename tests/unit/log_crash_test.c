@@ -237,7 +237,7 @@ static void test_any_write_fails(void **state)
         assert_true(all ? failed == 0 : failed > 0);
         stuck += node_log_broken(w.log) != NULL;
         if (node_log_broken(w.log) != NULL)
-            assert_non_null(strstr(node_log_broken(w.log)->text, "check the disk, restart"));
+            assert_non_null(strstr(node_log_broken(w.log)->text, "check the disk and restart"));
         world_close(&w);
         if (world_open(&w, MAP) != 0)
             fail_msg("write %u: %s", at, w.ready_err.text);
@@ -261,7 +261,7 @@ static void test_disk_full(void **state)
     world_disk_full = true;
     struct err err = append_one(3, NULL);
     assert_int_equal(err.code, ERR_STORAGE);
-    assert_non_null(strstr(err.text, "make room"));
+    assert_non_null(strstr(err.text, "free some space"));
     world_disk_full = false;
     assert_int_equal(append_one(4, &index).code, 0);
     assert_int_equal(index, 3);
@@ -443,7 +443,7 @@ static void test_checkpoint_forged(void **state)
     filled();
     tree_key(ENTRIES, key);
     edit(STORE_CHECKPOINTS, BYTES_OF(key), false, 30, NULL, 0);
-    refused("the stored checkpoint of size 21 does not hold");
+    refused("the stored checkpoint of size 21 does not verify");
 }
 
 /* What changes between commit and signature is not signed. */

@@ -427,7 +427,7 @@ static void test_restore_refused(void **state)
     append_ok(1000, 12); /* what was never there before */
     reopen(true);
     assert_int_equal(restore(&k.piece[0].message.segment), ERR_INTEGRITY);
-    assert_non_null(strstr(restored.err.text, "another entry 0"));
+    assert_non_null(strstr(restored.err.text, "entry 0 differs"));
     m = k.piece[0].message.segment;
     m.from = 12;
     m.entries.at += 12;

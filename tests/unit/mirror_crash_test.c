@@ -200,7 +200,7 @@ static void test_altered(void **state)
     refused("node 1 of level 8 (entries 256 on) is missing");
     fresh();
     logs_edit(&s, STORE_MIRRORS, BYTES("n3", 2), true, 0);
-    refused("entry 0 is there, but not in the record");
+    refused("entry 0 is stored, but not listed");
 }
 
 static size_t record_len(void)
@@ -235,7 +235,7 @@ static void test_record_torn(void **state)
         memcpy(copy, value.p, len);
         assert_int_equal(store_put(t, STORE_MIRRORS, BYTES("n3", 2), BYTES(copy, cut), false, &s.err), 0);
         assert_int_equal(store_commit(t, &s.err), 0);
-        refused("the record of what is held was altered");
+        refused("the log's metadata was altered");
         assert_int_equal(store_begin(s.store, true, &t, &s.err), 0);
         assert_int_equal(store_put(t, STORE_MIRRORS, BYTES("n3", 2), BYTES(copy, len), false, &s.err), 0);
         assert_int_equal(store_commit(t, &s.err), 0);
@@ -281,7 +281,7 @@ static void test_unmarked(void **state)
     assert_true(is_new);
     logs_hold(&s, &a, 600);
     logs_edit(&s, STORE_MIRRORS, BYTES("n3", 2), false, 8);
-    refused("1 forks of it are stored where the record says 0");
+    refused("1 proofs of forks are stored, but the log's metadata lists 0");
 }
 
 int main(void)

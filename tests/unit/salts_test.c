@@ -129,7 +129,7 @@ static void test_nothing_is_left(void **state)
     assert_true(marks_in_file() >= 1990);
     free_bytes = STORE_FREE_MIN; /* and nothing for the file */
     assert_int_equal(store_rewrite(store, folder, MAP, &err), ERR_STORAGE);
-    assert_non_null(strstr(err.text, "make room and call again"));
+    assert_non_null(strstr(err.text, "free some space and run the command again"));
     free_bytes += MAP;
     assert_int_equal(store_rewrite(store, folder, MAP, &err), 0);
     assert_int_equal(marks_in_file(), 10);

@@ -204,7 +204,7 @@ static void test_damaged_copy_accuses_nobody(void **state)
     made_segment(&a, 290, 310, 310, &m);
     assert_int_equal(mirror_store(s.store, &m.segment, &a.key, NULL, true, NULL, &result, &held, &cosign, &s.err),
                      ERR_INTEGRITY);
-    assert_non_null(strstr(s.err.text, "n3: the 300 entries that are held are not those"));
+    assert_non_null(strstr(s.err.text, "n3: the 300 stored entries are not those"));
     made_segment_done(&m);
 }
 

@@ -202,7 +202,7 @@ static unsigned start_on(struct bytes content)
     int status = in_child(start, 0, said);
     if (!WIFEXITED(status))
         fail_msg("signal %d: %s", WTERMSIG(status), said);
-    return WEXITSTATUS(status) == EXIT_INTEGRITY && strstr(said, "Move this folder away") != NULL;
+    return WEXITSTATUS(status) == EXIT_INTEGRITY && strstr(said, "Move this directory away") != NULL;
 }
 
 static void no_damaged_page_ends_in_a_bare_signal(void **state)

@@ -266,7 +266,7 @@ static void test_damage(void **state)
     s = NULL;
     damage(NULL);
     assert_int_equal(store_open(inside, MAP, false, &s, &err), ERR_INTEGRITY);
-    assert_non_null(strstr(err.text, "Move this folder away"));
+    assert_non_null(strstr(err.text, "Move this directory away"));
 }
 
 static int fill(struct store_txn *t, unsigned count)
@@ -316,7 +316,7 @@ static void test_reserve(void **state)
     struct store_txn *t = begin(true);
     assert_int_equal(fill(t, 100), 0);
     assert_int_equal(store_check_reserve(t, &err), ERR_STORAGE);
-    assert_non_null(strstr(err.text, "make room")); /* the disk has a reserve too */
+    assert_non_null(strstr(err.text, "free some space")); /* the disk has a reserve too */
     free_bytes = 2 * STORE_FREE_MIN;
     assert_int_equal(store_commit(t, &err), 0);
     t = begin(true);
@@ -329,8 +329,8 @@ static void test_reserve(void **state)
     assert_int_equal(store_commit(t, &err), 0);
     t = begin(true);
     assert_int_equal(store_check_reserve(t, &err), ERR_STORAGE);
-    assert_non_null(strstr(err.text, "the last eighth of 1 MiB is kept for this node's own log; raise store_gib"));
-    assert_null(strstr(err.text, "end process"));
+    assert_non_null(strstr(err.text, "the last eighth of 1 MiB is reserved for this node's own log; raise store_gib"));
+    assert_null(strstr(err.text, "stop process"));
     put(t, "a", "1"); /* all else goes on */
     for (uint8_t i = 0; i < 15; i++) {
         uint8_t key[2] = {1, i};
@@ -416,7 +416,7 @@ static void test_live_reader(void **state)
     begin_reading();
     pid_t pid = start_reader();
     assert_in_range(write_on(500), 15, 30);
-    (void)snprintf(who, sizeof(who), "or end process %d: it reads an old state", (int)pid);
+    (void)snprintf(who, sizeof(who), "or stop process %d, whose open read transaction", (int)pid);
     assert_non_null(strstr(err.text, who));
     struct store_txn *t = begin(true); /* the reserve is really there */
     assert_int_equal(fill(t, 4), 0);
@@ -435,7 +435,7 @@ static void test_free_space(void **state)
     struct store_txn *t = NULL;
     free_bytes = STORE_FREE_MIN - 1;
     assert_int_equal(store_begin(s, true, &t, &err), ERR_STORAGE);
-    assert_non_null(strstr(err.text, "make room"));
+    assert_non_null(strstr(err.text, "free some space"));
     t = begin(false); /* reading goes on */
     store_abort(t);
 }
@@ -448,7 +448,7 @@ static void test_folder(void **state)
     assert_int_equal(stat(inside, &st), 0);
     assert_int_equal(st.st_mode & 07777, 0700);
     assert_int_equal(store_open(inside, MAP, false, &second, &err), ERR_STORAGE);
-    assert_non_null(strstr(err.text, "another process writes there"));
+    assert_non_null(strstr(err.text, "another process is writing"));
     store_close(s);
     const mode_t open_to_others[] = {0710, 0701, 0750, 0755, 0777};
     for (size_t i = 0; i < 5; i++) {

@@ -1,4 +1,4 @@
-/* errors: nng's errors and wrong addresses, in this program's codes. */
+/* errors: maps nng's errors and invalid addresses to Enfilade's error codes. */
 #include "node/replication/carrier/inside.h"
 #include <string.h>
 

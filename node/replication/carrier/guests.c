@@ -1,4 +1,4 @@
-/* nng_guests: who connects to the carrier, what they ask, and the answers to them.
+/* guests: who connects to the carrier, what they ask, and the answers to them.
  *
  * A guest has 10 s to prove its identity. Of 256 unproven ones a newcomer replaces the oldest,
  * first one without TLS: an outsider must outrun a handshake to keep a node out. Of a member the
@@ -52,7 +52,7 @@ static void end_a_stranger(struct carrier *c)
         if (!g->left && !g->is_member && (g->name_until == 0 || found == NULL || found->name_until != 0))
             found = g;
     if (found != NULL)
-        guest_end(found, ERR_FULL, "too many strangers");
+        guest_end(found, ERR_FULL, "too many unauthenticated connections");
 }
 
 static void end_a_member(struct carrier *c)
@@ -62,7 +62,7 @@ static void end_a_member(struct carrier *c)
         if (!g->left && g->is_member && (found == NULL || g->heard_ms < found->heard_ms))
             found = g;
     if (found != NULL)
-        guest_end(found, ERR_FULL, "too many guests");
+        guest_end(found, ERR_FULL, "too many inbound connections");
 }
 
 void carrier_guest_is(struct carrier *c, uint64_t guest, uint32_t member)
@@ -95,7 +95,7 @@ void guest_check(struct guest *g, uint64_t now)
 {
     link_watch(g->link);
     if (!g->left && g->name_until != 0 && g->name_until <= now)
-        guest_end(g, ERR_DEADLINE, "it did not say who it is");
+        guest_end(g, ERR_DEADLINE, "it did not authenticate in time");
 }
 
 /* ---- guests: their requests. Who finds no room waits in one queue, whatever it waits for. */
@@ -168,7 +168,7 @@ static bool on_guest_begins(void *arg, uint64_t number, size_t len)
     struct carrier *c = g->carrier;
     (void)number;
     if (!g->is_member && len > STRANGER_RECORD_MAX) {
-        guest_end(g, ERR_TOO_LONG, "a record as long as only members may send it");
+        guest_end(g, ERR_TOO_LONG, "the record is too long for an unauthenticated peer");
         return false;
     }
     if (g->in_hand >= CARRIER_CALLS_PER_PEER ||

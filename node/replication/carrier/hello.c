@@ -199,7 +199,7 @@ static int judge_parsed(const struct hello *h, const struct roster_node *n, X509
     uint8_t said[HASH_LEN];
     if (identity == NULL || leaf == NULL || identity_issued(BYTES(n->identity.der, n->identity.len), m->leaf) != 0 ||
         X509_check_purpose(leaf, X509_PURPOSE_SSL_CLIENT, 0) != 1)
-        return err_set(err, ERR_IDENTITY, "hello: %s: its leaf is not under the identity of the roster", n->name);
+        return err_set(err, ERR_IDENTITY, "hello: %s: its leaf was not issued by its identity in the roster", n->name);
     if (!is_in_time(leaf, now_ms) || !is_in_time(identity, now_ms))
         return err_set(err, ERR_EXPIRED, "hello: %s: its leaf or identity is expired or not yet valid", n->name);
     EVP_PKEY *key = X509_get0_pubkey(leaf);
@@ -236,7 +236,7 @@ static int answer_hello(struct hello *h, const struct document *roster, const st
     struct caller *c = NULL;
     int rc = caller_of(h, n, &c);
     if (rc != 0)
-        return err_set(err, rc, "hello: no room for another caller");
+        return err_set(err, rc, "hello: too many callers");
     if (!c->nonce_open || now_ms < c->nonce_ms || now_ms - c->nonce_ms >= HELLO_NONCE_MS / 2) {
         uint8_t nonce[sizeof(c->nonce)];
         if (h->rng.fill(h->rng.arg, nonce, sizeof(nonce)) != 0)
@@ -275,5 +275,5 @@ int hello_answer(struct hello *h, const struct document *roster, const struct me
         return answer_hello(h, roster, &m->gossip_hello, now_ms, ret_answer, err);
     if (m->type == MESSAGE_GOSSIP_PROOF)
         return answer_proof(h, roster, &m->gossip_proof, now_ms, ret_answer, err);
-    return err_set(err, ERR_ORDER, "hello: %s is not a part of it", message_name(m->type));
+    return err_set(err, ERR_ORDER, "hello: unexpected message %s", message_name(m->type));
 }

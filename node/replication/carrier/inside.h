@@ -1,4 +1,4 @@
-/* nng_inside: what the carrier's files share: its state, peers, guests; nobody else includes this. */
+/* inside: what the carrier's files share: its state, peers, guests; nobody else includes this. */
 #ifndef ENFILADE_NODE_CARRIER_INSIDE_H
 #define ENFILADE_NODE_CARRIER_INSIDE_H
 

@@ -320,7 +320,7 @@ static void take_head(struct link *l)
     l->head_len = 0;
     if (!l->opened) {
         if (memcmp(l->head, PREFACE, PREFACE_LEN) != 0) {
-            link_end(l, ERR_VERSION, "the other side speaks something else");
+            link_end(l, ERR_VERSION, "the other side uses a different protocol");
             return;
         }
         l->opened = l->on_receive.is_routine = l->on_send.is_routine = true;
@@ -331,7 +331,7 @@ static void take_head(struct link *l)
     struct cursor c = {BYTES_OF(l->head)};
     uint32_t want = 0;
     if (cursor_u32be(&c, &want) != 0 || cursor_u64be(&c, &l->number) != 0 || want == 0 || want > RECORD_PEER_MAX)
-        link_end(l, ERR_TOO_LONG, "a record of no or too many bytes");
+        link_end(l, ERR_TOO_LONG, "a record is empty or too long");
     else
         l->want = want;
 }
@@ -524,7 +524,7 @@ static const char *overdue(const struct link *l, uint64_t now, uint64_t *ret_due
         const char *why;
     } table[] = {
         {l->open_until, "no TLS connection in time"},
-        {l->record_until, "a record does not come to its end"},
+        {l->record_until, "a record did not arrive completely in time"},
         {l->send_until, "the other side does not read"},
     };
     const char *why = NULL;

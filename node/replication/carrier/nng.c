@@ -190,7 +190,7 @@ int carrier_start(uv_loop_t *loop, const char *listen, const struct carrier_iden
     carrier_limit(c, &CARRIER_LIMITS);
     int rc = carrier_renew(c, me, anchors, err);
     if (rc == 0 && mailbox_init(&c->box, loop, after_mail, c) != 0)
-        rc = err_set(err, ERR_NOMEM, "the loop takes no more");
+        rc = err_set(err, ERR_NOMEM, "cannot register with the event loop");
     if (rc != 0) {
         carrier_free(c);
         return rc;
@@ -235,7 +235,7 @@ static void stop_when_quiet(struct carrier *c)
     }
     for (size_t i = 0; i < c->peer_top; i++)
         if (c->peers[i] != NULL)
-            peer_calls_end(c->peers[i], ERR_CLOSED, "this node stops");
+            peer_calls_end(c->peers[i], ERR_CLOSED, "this node is stopping");
     close_handles(c);
 }
 
@@ -252,7 +252,7 @@ void carrier_stop(struct carrier *c, void (*stopped)(void *arg), void *arg)
         if (c->peers[i] != NULL)
             peer_hang_up(c->peers[i]);
     for (struct guest *g = c->guests; g != NULL; g = g->next)
-        guest_end(g, ERR_CLOSED, "this node stops");
+        guest_end(g, ERR_CLOSED, "this node is stopping");
     if (c->listener != NULL)
         nng_stream_listener_close(c->listener);
     mail_post(&c->on_room); /* stop_when_quiet is asked after every mail */

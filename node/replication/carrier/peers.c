@@ -1,4 +1,4 @@
-/* nng_peers: whom the carrier connects to, and the calls to them. */
+/* peers: whom the carrier connects to, and the calls to them. */
 #include "common/net/identity.h"
 #include "node/replication/carrier/inside.h"
 #include "proto/frame.h"
@@ -332,7 +332,7 @@ int carrier_peer(struct carrier *c, uint32_t peer, const char *address, struct b
     if (p != NULL && strcmp(p->address, address) == 0 && bytes_equal(buf_view(&p->identity), identity))
         return 0;
     if (identity_cert_key_hash(identity, key_hash) != 0)
-        return err_set(err, ERR_TLS, "%s: its identity is no certificate", address);
+        return err_set(err, ERR_TLS, "%s: its identity is not a certificate", address);
     buf_init(&der, IDENTITY_CERT_MAX);
     buf_put(&der, identity);
     int rc = buf_ok(&der) ? peer_set(c, peer, address, &der, err) : err_set(err, ERR_NOMEM, "out of memory");

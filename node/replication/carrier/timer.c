@@ -1,4 +1,4 @@
-/* timer: one timer for everything of the carrier that has a time. */
+/* timer: sets the carrier's single timer to its earliest deadline. */
 #include "node/replication/carrier/inside.h"
 
 static uint64_t peer_due(const struct peer *p)

@@ -1,4 +1,4 @@
-/* doubt_test: a copy that is longer than a start recomputes: its old entries, and its fence. */
+/* lazy_verify_test: a copy that is longer than a start recomputes: its old entries, and its fence. */
 #include "node/ledger/mirror_load.h"
 #include "tests/lib/mirror_world.h"
 #include <setjmp.h>
