@@ -334,7 +334,7 @@ def idle_connections(a):
         os.close(number)
     a.move()
     a.answers("n1")
-    must("a newer one has its place" in a.world.log("n1")[said:], "there was room for all")
+    must("too many connections: closed to admit a newer one" in a.world.log("n1")[said:], "there was room for all")
     for raw in kept:
         raw.close()
 

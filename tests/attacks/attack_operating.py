@@ -202,7 +202,7 @@ def clock_set_by_a_day(w):
         # Not the warning that the clock was set, which comes before n1 has judged it.
         worlds.until(lambda: re.search("Z error .*the system clock", w.log("n1")[since:]), 10, "n1 says that its clock is wrong")
         w.set_clock(clock, 0)
-        worlds.until(lambda: "is believed again" in w.log("n1")[since:], 10, "n1 believes its clock again")
+        worlds.until(lambda: "is trusted again" in w.log("n1")[since:], 10, "n1 believes its clock again")
     s.visit("n1", 1, 1)  # its denials were not dated tomorrow
 
 

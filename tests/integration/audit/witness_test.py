@@ -207,7 +207,7 @@ class SubmitTest(unittest.TestCase):
             self.assertNotEqual(w.walk_once("unlock", "client", None, ())[0].code, 0)
             refused = json.loads(w.enfilade("audit", "report", "--json", "--count", "1").out)[0]
             self.assertEqual((refused["outcome"], refused["device"], refused["address"][:4]), ("refused", "web-1", "127."))
-            self.assertIn("mirrors that it takes", refused["text"])
+            self.assertIn("required mirrors", refused["text"])
             row = export("n1")[1]
             self.assertEqual((row["confirmed"], row["entries"] > size), (False, True))
             confirmed = export("n1", "--until", "confirmed")[1]
@@ -291,12 +291,12 @@ class DeskTest(unittest.TestCase):
         door = "witness_listen: \"127.0.0.1:1\"\nwitness_logs:\n"
         for node, more, words in (("c1", f"{door}  - {{key: {log_keys['n1']}}}\n", "own network"),
                                   ("c1", f"{door}  - {{key: {foreign}, origin: year.example/n1/log}}\n", "own network"),
-                                  ("c1", f"{door}  - {{key: {foreign}}}\n  - {{key: {foreign}}}\n", "there already"),
+                                  ("c1", f"{door}  - {{key: {foreign}}}\n  - {{key: {foreign}}}\n", "listed twice"),
                                   ("c1", f"witness_logs: [{{key: {foreign}}}]\n", "add witness_listen"),
                                   ("c1", f"witnesses:\n{honest.line}", "has no log"),
-                                  ("n1", f"witnesses:\n{honest.line}{honest.line}", "there already"),
+                                  ("n1", f"witnesses:\n{honest.line}{honest.line}", "listed twice"),
                                   ("n1", f"witnesses: [{{key: {foreign}, url: \"http://127.0.0.1\"}}]\n", "cosignature/v1 key"),
-                                  ("n1", f"witnesses:\n{honest.line.replace('http:', 'ftp:')}", "is not like https://"),
+                                  ("n1", f"witnesses:\n{honest.line.replace('http:', 'ftp:')}", "does not have the form https://"),
                                   ("n1", f"witnesses: [{{key: {honest.key}}}]\n", "url")):
             file = w.node_yaml(node).with_name("tried.yaml")
             file.write_text(w.node_yaml(node).read_text().partition("\nwitness")[0] + "\n" + more)

@@ -266,7 +266,7 @@ class ConfigTest(unittest.TestCase):
     def test_4_no_roster(self):
         file = self.fresh_folder()
         (self.n1 / "case/roster.note").unlink()
-        self.refused(self.node(file), "no roster: put the network's roster into the documents folder")
+        self.refused(self.node(file), "no roster: put the network's roster into the documents directory")
 
     def test_4_aged_documents_are_named(self):
         for what, issued, expires, words in AGED:
@@ -281,7 +281,7 @@ class ConfigTest(unittest.TestCase):
         (self.n1 / "state").mkdir(exist_ok=True)
         (self.n1 / "state").chmod(0o755)
         try:
-            self.refused(self.node(self.n1 / "node.yaml"), "state: .*only its owner may enter .chmod 700.", self.n1 / "node.yaml", 6)
+            self.refused(self.node(self.n1 / "node.yaml"), "state: .*only its owner can access .chmod 700.", self.n1 / "node.yaml", 6)
         finally:
             (self.n1 / "state").chmod(0o700)
 
@@ -289,7 +289,7 @@ class ConfigTest(unittest.TestCase):
         node = subprocess.Popen([str(word) for word in self.node(self.n1 / "node.yaml")], env=self.w.env, stderr=subprocess.PIPE, text=True)
         try:
             self.assertRegex(world.read_line(node, errors=True), rf"waiting for tokend at {re.escape(str(self.n1))}/tokend\.sock: "
-                             rf"no connection; does enfilade-tokend run, under uid {os.getuid()}\?$")
+                             rf"no connection; is enfilade-tokend running as uid {os.getuid()}\?$")
             self.start_tokens("n1")
             self.assertRegex(world.read_line(node, errors=True), "ready: ")  # it asked again, and had nothing else to say
         finally:
@@ -336,14 +336,14 @@ class ConfigTest(unittest.TestCase):
     def test_6_port_taken(self):
         self.start_tokens("n1")
         with socket.create_server((self.w.address("n1"), world.PORT)):
-            self.refused_after_start(self.node(self.n1 / "node.yaml"), rf"node\.yaml: line 7: listen: {self.w.address('n1')}:7600 is taken "
+            self.refused_after_start(self.node(self.n1 / "node.yaml"), rf"node\.yaml: line 7: listen: {self.w.address('n1')}:7600 is in use "
                                      "by another program; stop it or choose another port")
 
     def test_6_other_token_than_the_rosters(self):
         self.start_tokens("n2")
         file = self.n1 / "case.yaml"
         file.write_text((self.n1 / "node.yaml").read_text().replace("socket: tokend.sock", "socket: ../n2/tokend.sock"))
-        self.refused_after_start(self.node(file), "token's kem is not what the roster has for n1: another token, or an old roster")
+        self.refused_after_start(self.node(file), "token's kem does not match the roster's entry for n1: this is the wrong token")
 
     def test_7_a_good_configuration_starts(self):
         self.w.localnet("start", "n1")

@@ -161,7 +161,7 @@ class Scrub(unittest.TestCase):
     def test_an_old_entry_of_the_own_log_ends_the_node_and_its_next_start(self):
         with flipped("n1", 300):
             said = self.starts_and_ends("n1")
-            self.assertRegex(said, r"(?s)verifying \d+ stored entries in the background.*own log does not hold: entry 300 was altered")
+            self.assertRegex(said, r"(?s)verifying \d+ stored entries in the background.*own log is damaged: entry 300 was altered")
             said = self.starts_and_ends("n1")
             self.assertIn("entry 300 was altered", said)
             self.assertNotIn("in the background", said)

@@ -138,7 +138,7 @@ class Mirrors(unittest.TestCase):
         self.assertEqual(done.code, 3, done.err)
         self.assertIn("too few cosignatures", done.err)
         words = self.w.explain(world.denial_ids(done.err)[0])["text"]
-        self.assertIn("2 of the 4 mirrors", words)
+        self.assertIn("2 of the 4 required mirrors", words)
         self.w.localnet("start", "n2", "n4", "n5", "n7")
         self.settle()
         self.opens()
@@ -204,7 +204,7 @@ class Mirrors(unittest.TestCase):
         after, _ = read_log(w, "n1", "n1")
         self.assertEqual(after[:lost], read_log(w, "n2", "n1")[0][:lost])
         self.assertEqual(after[:len(before)], before)
-        self.assertIn("are back from", w.log("n1"))
+        self.assertIn("restored entries", w.log("n1"))
         kinds = [proto.unpack("Entry", e)["type"] for e in after[lost:]]
         self.assertEqual(kinds[0], START, "the first thing after the recovery is the START entry")
         self.assertEqual([audit(w, n)[1]["n1"]["state"] for n in ("n2", "n3")], ["connected"] * 2)
@@ -223,7 +223,7 @@ class Mirrors(unittest.TestCase):
         after = re.search(r"entry 2 after ([0-9a-f]{64})", flipped.out)[1]
         w.localnet("start", "n4")
         until(lambda: audit(w, "n4")[0]["state"] == "ready", 10, "n4 serves")
-        self.assertIn("the copy of n6's log on this node does not hold: n6: ", w.log("n4"))
+        self.assertIn("the copy of n6's log on this node is damaged: n6: ", w.log("n4"))
         self.assertEqual(audit(w, "n4")[1]["n6"]["state"], "damaged")
         self.assertEqual(audit(w, "n1")[1]["n6"]["state"], "connected")
         found = w.enfilade("audit", "verify")

@@ -131,7 +131,7 @@ class Prune(unittest.TestCase):
         w.localnet("start", env=LATER)
         for author in AUTHORS:
             until(lambda a=author: self.minimum(a, a) == 256, 60, f"{author} prunes its log")
-            self.assertRegex(w.log(author), f"(?m){author}: entries below 256 are older than the roster's retention and gone$")
+            self.assertRegex(w.log(author), f"(?m){author}: entries below 256 are older than the roster's retention and were pruned$")
         for author in AUTHORS:
             until(lambda a=author: self.pruned_after_an_entry(a), 20, f"all prune {author}'s log")
             for node in world.HSM:
@@ -167,7 +167,7 @@ class Prune(unittest.TestCase):
         until(lambda: audit(self.w, "n1")[0]["state"] == "ready", 60, "n1 has its log back")
         self.assertGreaterEqual(audit(self.w, "n1")[0]["signed_size"], before)
         self.assertEqual(self.holds("n1", "n1"), 256)
-        self.assertRegex(self.w.log("n1"), r"entries \d+ to \d+ are back from n")
+        self.assertRegex(self.w.log("n1"), r"restored entries \d+ to \d+ from n")
 
     def opens(self, salts):
         """Does its salt open what n2's entry of the quote commits to?"""

@@ -130,7 +130,7 @@ class StorageMirrorTest(unittest.TestCase):
         """n1 catches up by itself; or its store does not know what its disk holds, and n1's log asks for a restart. It may find that
         out only with its next transaction, when it seems to be well already: so this is asked before each story, too."""
         def said():
-            return "check the disk, restart" in self.w.log(MIRROR)[self.since:]
+            return "check the disk and restart" in self.w.log(MIRROR)[self.since:]
         world.until(lambda: said() or not copies.settled(self.w, HERE), 20, "n1 holds everything again, or says why not")
         if said():
             self.restart()

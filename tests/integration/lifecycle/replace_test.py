@@ -58,7 +58,7 @@ class Replace(unittest.TestCase):
         self.set_clock(DAY, 0)
         self.says("the system clock was set forward")
         self.set_clock(DAY, SETTLED_S)
-        self.says("the system clock is believed again")
+        self.says("the system clock is trusted again")
         w.enfilade("open", "unlock")  # n1 writes an entry of that day
         self.set_clock(-SETTLED_S, SETTLED_S)
         self.says("the system clock is behind this node's newest ledger entry")

@@ -75,7 +75,7 @@ class Crowds(unittest.TestCase):
         hears("^<6>.* ready: ")
         self.w.localnet("stop", "n2")
         hears("^<3>.* refuses every workload: the policy asks for confirmed entries")
-        self.assertIn("1 of the 2 mirrors", self.w.status()["n1"]["refuses"])
+        self.assertIn("1 of the 2 required mirrors", self.w.status()["n1"]["refuses"])
         self.status_says("the network has lost 1 more than it bears", 4)
         self.w.localnet("start", "n2")
         hears("^<6>.* serves workloads again")
@@ -141,7 +141,7 @@ class Crowds(unittest.TestCase):
             self.w.jump(3600)
             with contextlib.suppress(world.Late):
                 world.within(lambda: held() is None, 0.1, "its copy is gone")
-        self.logs("n1", "n2 left the roster .* is gone")
+        self.logs("n1", "n2 left the roster .* deleted the copy")
         self.assertIsNone(held())
         publish(3, roster, "--allow-outage")  # as the third node, n2 raises the quorum before it serves
         self.w.localnet("start", "n2")

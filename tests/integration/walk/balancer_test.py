@@ -178,7 +178,7 @@ class BehindHaproxy(unittest.TestCase):
 
     def test_wrong_settings(self):
         path = self.world.net / "nodes/c1/wrong.yaml"
-        for value, words in (("0.0.0.0/0", "anybody could claim any address"), ('"::/0"', "anybody could"), ("lb.example", "numeric"),
+        for value, words in (("0.0.0.0/0", "any client could claim any address"), ('"::/0"', "any client could"), ("lb.example", "numeric"),
                              ('"10.0.0.5:7600"', "without a port"), ("10.0.0.5/24", "like 10.1.0.0/28")):
             path.write_text(re.sub(r"(?m)^(proxy_protocol_from:).*", rf"\1 [{value}]", path.with_name("node.yaml").read_text()))
             done = execute([BIN / "enfilade-node", "check", "--config", path], self.world.env)

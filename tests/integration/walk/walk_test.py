@@ -253,7 +253,7 @@ class WalkTest(unittest.TestCase):
         out, err = walk.communicate(timeout=world.LONG_S)
         self.assertEqual((walk.returncode, out), (0, ROWS), err)
         world.until(lambda: not self.w.running("n6"), 10, "n6 ended")
-        self.assertIn("stopping: asked to", self.w.log("n6"))
+        self.assertIn("stopping: received a signal", self.w.log("n6"))
         self.w.localnet("start", "n6", "n7")
         self.opens()
 
