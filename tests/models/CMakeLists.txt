@@ -1,8 +1,5 @@
 # Models of the protocol: Spin explores them at every run; what a prover said stays with the hash of the model's text.
-if(NOT LONG)
-  set(sample --sample)
-endif()
-add_test(NAME models.spin COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run spin ${sample})
+add_test(NAME models.spin COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run spin)
 add_test(NAME models.results COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run results)
 add_test(NAME models.formulas COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/formulas_test.py)
 set_tests_properties(models.spin models.results models.formulas PROPERTIES LABELS model TIMEOUT 900)

@@ -1,5 +1,3 @@
-if(LONG OR NOT SANITIZE)
-  enf_test(policy.commands PYTHON commands_test.py LABELS policy quick TIMEOUT 600 ENV ENFILADE_LONG=${LONG})
-  enf_test(policy.examples PYTHON examples_test.py LABELS policy quick TIMEOUT 600 ENV ENFILADE_LONG=${LONG})
-  enf_test(policy.walk PYTHON walk_test.py LABELS policy integration TIMEOUT 600 ENV ENFILADE_LONG=${LONG})
-endif()
+enf_test(policy.commands PYTHON commands_test.py LABELS policy quick TIMEOUT 600 ENV ENFILADE_LONG=${LONG})
+enf_test(policy.examples PYTHON examples_test.py LABELS policy quick TIMEOUT 600 ENV ENFILADE_LONG=${LONG})
+enf_test(policy.walk PYTHON walk_test.py LABELS policy integration TIMEOUT 600 ENV ENFILADE_LONG=${LONG})
