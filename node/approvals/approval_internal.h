@@ -1,6 +1,7 @@
-/* approval_internal: what the files of the board share. Private to this folder.
+/* approval_internal: the state that the files of this directory share.
  *
- * Calls go one way: subscriber.c, approval_state.c, subscriber_notify.c, approval_notes.c, approval_table.c. */
+ * Calls go in one direction: subscriber.c, approval_state.c, subscriber_notify.c, approval_notes.c,
+ * approval_table.c. */
 #ifndef ENFILADE_NODE_APPROVALS_APPROVAL_INTERNAL_H
 #define ENFILADE_NODE_APPROVALS_APPROVAL_INTERNAL_H
 
@@ -9,12 +10,12 @@
 
 struct request {
     struct approval_context c;
-    struct document *policy; /* referenced: c points into it */
-    struct message *record;  /* MESSAGE_REQUEST */
-    struct listener *waiter; /* or NULL */
-    uint64_t alone_ms;       /* monotonic: since when it has had no waiter */
+    struct document *policy;   /* holds a reference, because c points into it */
+    struct message *record;    /* MESSAGE_REQUEST */
+    struct subscriber *waiter; /* or NULL */
+    uint64_t unattended_ms;    /* monotonic time since which it has had no waiter */
     bool is_announced;
-    bool again; /* a standing approval came after its visit */
+    bool again; /* a standing approval arrived after the visit, so the workload should visit again */
     struct request *next;
 };
 
@@ -29,9 +30,9 @@ struct approval_state {
     approval_denied_callback denied;
     void *arg;
     struct request *requests;     /* the oldest first */
-    struct approval_entry *notes; /* likewise */
-    struct listener *listeners;
-    uint64_t status_version; /* that the listeners were judged by */
+    struct approval_entry *notes; /* the oldest first */
+    struct subscriber *subscribers;
+    uint64_t status_version; /* of the status against which the subscribers were last checked */
     unsigned ticks;
 };
 
@@ -40,21 +41,16 @@ static inline const struct document *approval_state_status(const struct approval
     return shelf_last_status(b->node->shelf);
 }
 
-static inline uint64_t approval_state_monotonic_ms(const struct approval_state *b)
-{
-    return b->node->clock.monotonic_ms(b->node->clock.arg);
-}
-
 /* ---- approval_state.c */
 
 struct request *request_find(const struct approval_state *b, struct bytes sid, uint64_t stage);
 MUST_CHECK int request_announce(struct approval_state *b, struct request *r); /* ERR_RATE, ERR_FULL */
 void request_apply_note(struct approval_state *b, const struct approval *a,
-                        uint64_t now_ms); /* a was pinned just now */
+                        uint64_t now_ms); /* Call this for a note that was just added. */
 
 /* ---- approval_notes.c */
 
-/* *ret is the board's; NULL when it knows that much already. ERR_FULL, ERR_NOMEM. */
+/* *ret belongs to b. It is NULL if the note was known already. ERR_FULL, ERR_NOMEM. */
 MUST_CHECK int approval_notes_add(struct approval_state *b, const struct approval *a, const struct approval **ret,
                                   struct err *err);
 MUST_CHECK int approval_notes_save(struct approval_state *b, const struct approval *a, approval_table_done done,
@@ -62,12 +58,13 @@ MUST_CHECK int approval_notes_save(struct approval_state *b, const struct approv
 MUST_CHECK int approval_notes_load(struct approval_state *b, struct bytes value); /* ERR_INTEGRITY, ERR_NOMEM */
 void approval_notes_expire(struct approval_state *b, uint64_t now_ms);
 
-/* ---- subscriber_notify.c: who is connected hears of it, now or at the next tick */
+/* ---- subscriber_notify.c: sends the current state now, or at the next tick */
 
-void subscriber_notify(struct listener *l); /* NULL is fine */
+void subscriber_notify(struct subscriber *l); /* NULL is fine */
 void subscriber_notify_approvers(struct approval_state *b);
-void subscriber_deny(struct listener *l, int code);                            /* with a Deny; NULL is fine */
-void subscriber_remove(struct listener *l);                                    /* without a word */
-bool subscriber_approves_policy(const struct listener *l, const char *policy); /* an approver of it */
+void subscriber_deny(struct subscriber *l, int code); /* sends a Deny and removes l; l may be NULL */
+void subscriber_remove(struct subscriber *l);         /* sends nothing */
+/* Is l an approver under this policy? */
+bool subscriber_approves_policy(const struct subscriber *l, const char *policy);
 
 #endif

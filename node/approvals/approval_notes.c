@@ -1,4 +1,4 @@
-/* approval_notes: the notes on the board: how they come and go, and what they add up to. */
+/* approval_notes: stores the approvers' signed notes, and counts those that apply to a request. */
 #include "common/base/mutant.h"
 #include "node/approvals/approval_internal.h"
 #include <stdlib.h>
@@ -9,7 +9,7 @@ static bool is_answer(const struct approval *a)
     return a->kind == APPROVAL_YES || a->kind == APPROVAL_NO;
 }
 
-static bool is_by(const struct approval *a, const struct approval *b)
+static bool has_same_signer(const struct approval *a, const struct approval *b)
 {
     return memcmp(a->signer.public, b->signer.public, ED25519_PUBLIC_LEN) == 0;
 }
@@ -29,14 +29,14 @@ static struct row_key key_of(const struct approval *a)
     return key;
 }
 
-static void unpin(struct approval_entry **at)
+static void remove_entry(struct approval_entry **at)
 {
     struct approval_entry *p = *at;
     *at = p->next;
     free(p);
 }
 
-/* ---- what they add up to */
+/* ---- counting */
 
 static bool withdraws(const struct approval *a, const struct approval *standing)
 {
@@ -82,9 +82,10 @@ bool approval_state_standing(const struct approval_state *b, const struct approv
     return found;
 }
 
-/* ---- coming and going */
+/* ---- adding and removing */
 
-/* One that could not be written for want of room would leave a standing approval in force. */
+/* The first withdrawal of a standing approval is exempt from the limits, because refusing it would leave that
+ * approval valid. */
 static bool is_first_withdrawal(const struct approval_state *b, const struct approval *a)
 {
     for (const struct approval_entry *p = b->notes; p != NULL; p = p->next)
@@ -93,23 +94,24 @@ static bool is_first_withdrawal(const struct approval_state *b, const struct app
     return false;
 }
 
-static int make_room(struct approval_state *b, const struct approval *a, struct err *err)
+static int ensure_space(struct approval_state *b, const struct approval *a, struct err *err)
 {
     struct approval_entry **oldest = NULL;
     size_t all = 0, own = 0;
     for (struct approval_entry **at = &b->notes; *at != NULL; at = &(*at)->next, all++) {
-        own += is_by(&(*at)->a, a);
-        if (is_by(&(*at)->a, a) && is_answer(&(*at)->a) &&
+        own += has_same_signer(&(*at)->a, a);
+        if (has_same_signer(&(*at)->a, a) && is_answer(&(*at)->a) &&
             (oldest == NULL || (*at)->a.issued_ms < (*oldest)->a.issued_ms))
             oldest = at;
     }
     if ((all < APPROVAL_STATE_NOTES_MAX && own < APPROVAL_STATE_NOTES_PER_PERSON) || is_first_withdrawal(b, a))
         return 0;
     if (oldest == NULL)
-        return err_set(err, ERR_FULL, "it keeps %zu notes, %zu of them yours; they go when they expire", all, own);
+        return err_set(err, ERR_FULL,
+                       "the node stores %zu notes, of which %zu are yours; retry after some have expired", all, own);
     struct row_key key = key_of(&(*oldest)->a);
     approval_table_delete(b->node, &key);
-    unpin(oldest);
+    remove_entry(oldest);
     return 0;
 }
 
@@ -130,9 +132,9 @@ int approval_notes_add(struct approval_state *b, const struct approval *a, const
 {
     *ret = NULL;
     for (const struct approval_entry *p = b->notes; p != NULL; p = p->next)
-        if (is_by(&p->a, a) && memcmp(p->a.hash, a->hash, HASH_LEN) == 0)
+        if (has_same_signer(&p->a, a) && memcmp(p->a.hash, a->hash, HASH_LEN) == 0)
             return 0;
-    TRY(make_room(b, a, err));
+    TRY(ensure_space(b, a, err));
     return append(b, a, ret) == 0 ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
@@ -168,7 +170,7 @@ void approval_notes_expire(struct approval_state *b, uint64_t now_ms)
 {
     for (struct approval_entry **at = &b->notes; *at != NULL;)
         if ((*at)->a.expires_ms <= now_ms)
-            unpin(at);
+            remove_entry(at);
         else
             at = &(*at)->next;
 }

@@ -1,4 +1,4 @@
-/* approval_state: the life of requests. */
+/* approval_state: files, announces and ends requests. */
 #include "common/base/log.h"
 #include "common/base/mutant.h"
 #include "node/approvals/approval_internal.h"
@@ -25,7 +25,7 @@ struct request *request_find(const struct approval_state *b, struct bytes sid, u
     return r;
 }
 
-/* Takes over record, also when it fails. */
+/* Takes ownership of record, even if it fails. */
 static struct request *request_new(struct approval_state *b, const struct approval_context *c, struct document *policy,
                                    struct message *record)
 {
@@ -34,8 +34,10 @@ static struct request *request_new(struct approval_state *b, const struct approv
         message_free(record);
         return NULL;
     }
-    *r = (struct request){
-        .c = *c, .policy = document_ref(policy), .record = record, .alone_ms = approval_state_monotonic_ms(b)};
+    *r = (struct request){.c = *c,
+                          .policy = document_ref(policy),
+                          .record = record,
+                          .unattended_ms = clock_monotonic_ms(&b->node->clock)};
     while (*end != NULL)
         end = &(*end)->next;
     *end = r;
@@ -53,7 +55,7 @@ static void request_free(struct approval_state *b, struct request *r)
     free(r);
 }
 
-/* code: what its waiter hears. */
+/* `code` is sent to the waiting workload. */
 static void request_end(struct approval_state *b, struct request *r, int code)
 {
     struct row_key key = key_of(r);
@@ -75,7 +77,7 @@ static struct approval_tally tally_of(const struct approval_state *b, const stru
 
 /* ---- filing */
 
-static void make_room(struct approval_state *b)
+static void drop_oldest_if_full(struct approval_state *b)
 {
     struct request *oldest = NULL;
     size_t filed = 0;
@@ -104,8 +106,8 @@ static int file_new(struct approval_state *b, const struct approval_context *c, 
         rc = message_unpack(MESSAGE_REQUEST, buf_view(&packed), &record, err);
     buf_done(&packed);
     if (rc != 0)
-        return err_wrap(err, rc, "no request for approval can be made of it");
-    make_room(b);
+        return err_wrap(err, rc, "cannot create a request for approval");
+    drop_oldest_if_full(b);
     return request_new(b, c, policy, record) != NULL ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
 
@@ -117,9 +119,9 @@ int approval_state_add_request(struct approval_state *b, const struct approval_c
     if (r == NULL)
         return file_new(b, c, policy, request, err);
     if (strcmp(r->c.asked.reason, c->asked.reason) != 0)
-        return err_set(err, ERR_APPROVALS, "this session has asked with another reason before");
+        return err_set(err, ERR_APPROVALS, "this session has already requested approval with a different reason");
     r->again = false;
-    r->alone_ms = approval_state_monotonic_ms(b);
+    r->unattended_ms = clock_monotonic_ms(&b->node->clock);
     return 0;
 }
 
@@ -143,7 +145,7 @@ static int check_bounds(const struct approval_state *b, const struct request *r)
     return all < APPROVAL_STATE_REQUESTS_MAX ? 0 : ERR_FULL;
 }
 
-/* Should the write fail, the request is served all the same; after a restart its workload files it again. */
+/* If the write fails, the request is still served. After a restart, its workload files it again. */
 int request_announce(struct approval_state *b, struct request *r)
 {
     const struct approval *asked = &r->c.asked;
@@ -164,7 +166,7 @@ int request_announce(struct approval_state *b, struct request *r)
     return 0;
 }
 
-/* ---- what becomes of them */
+/* ---- answers, grants and expiry */
 
 void request_apply_note(struct approval_state *b, const struct approval *a, uint64_t now_ms)
 {
@@ -204,13 +206,14 @@ void approval_state_granted(struct approval_state *b, const struct approval_cont
         request_end(b, r, ERR_NOT_FOUND);
 }
 
-/* One that was answered has its entry already, or is granted by another member. */
-static void lapse(struct approval_state *b, struct request *r, uint64_t now_ms, const char *how)
+/* Logs a denial only for an unanswered request. A refused one has its entry already, and an approved one is granted
+ * by another member. */
+static void request_expire(struct approval_state *b, struct request *r, uint64_t now_ms, const char *occasion)
 {
     struct approval_tally tally = tally_of(b, r, now_ms);
     struct err why = {.code = 0};
     (void)err_set(&why, ERR_APPROVALS, "%u of the %u approvals of %s when %s", tally.count, r->c.terms->count,
-                  r->c.terms->of, how);
+                  r->c.terms->of, occasion);
     if (r->is_announced && !r->again && tally.no == NULL && tally.count < r->c.terms->count)
         b->denied(b->arg, &r->record->request, &r->c, r->policy, NULL, &why);
     request_end(b, r, ERR_APPROVALS);
@@ -220,22 +223,22 @@ void approval_state_tick(struct approval_state *b)
 {
     uint64_t now_ms = 0;
     if (node_now(b->node, &now_ms, NULL) != 0)
-        return; /* nothing leaves by a clock that is not believed */
+        return; /* nothing may expire while the clock is not trusted */
     for (struct request *r = b->requests, *next = NULL; r != NULL; r = next) {
         next = r->next;
         if (r->record->request.until_ms <= now_ms)
-            lapse(b, r, now_ms, "the time was up");
-        else if (r->waiter == NULL && approval_state_monotonic_ms(b) - r->alone_ms > APPROVAL_STATE_GRACE_MS)
-            lapse(b, r, now_ms, "the workload had left");
+            request_expire(b, r, now_ms, "the request expired");
+        else if (r->waiter == NULL && clock_monotonic_ms(&b->node->clock) - r->unattended_ms > APPROVAL_STATE_GRACE_MS)
+            request_expire(b, r, now_ms, "the workload disconnected");
     }
     approval_notes_expire(b, now_ms);
     if (++b->ticks % TICKS_PER_SWEEP == 0)
         approval_table_sweep(b->node);
 }
 
-/* ---- life */
+/* ---- loading and freeing */
 
-/* One whose documents have left the shelf could not be granted any more. */
+/* A request whose documents are no longer on the shelf cannot be granted, so it is skipped. */
 static int load_request(struct approval_state *b, struct bytes value)
 {
     struct message *record = NULL;
@@ -258,7 +261,8 @@ static int load_request(struct approval_state *b, struct bytes value)
     return 0;
 }
 
-/* Notes come before their uses. A damaged one ends the start: it may have been a withdrawal. */
+/* The rows of notes sort before those of their uses. A damaged note stops the node from starting, because it may
+ * have been a withdrawal. */
 static int load_row(void *arg, const struct row_key *key, struct bytes value)
 {
     struct approval standing = {.kind = APPROVAL_STANDING};
@@ -284,7 +288,7 @@ int approval_state_new(struct node *n, approval_denied_callback denied, void *ar
     *b = (struct approval_state){.node = n, .denied = denied, .arg = arg};
     int rc = store_begin(n->store, false, &t, err);
     if (rc == 0 && !mutant("BOARD_KEPT") && (rc = approval_table_each(t, load_row, b)) != 0)
-        (void)err_set(err, rc, "%s/store: requests and approvals cannot be read: %s", n->config->state,
+        (void)err_set(err, rc, "%s/store: cannot read the stored requests and approvals: %s", n->config->state,
                       err_advice_text(rc));
     store_abort(t);
     if (rc == 0)

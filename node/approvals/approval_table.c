@@ -4,7 +4,7 @@
 #include <string.h>
 
 #define VALUE_MAX ((size_t)32 * 1024)
-#define SWEEP_MOST 512u
+#define SWEEP_MAX 512u
 
 _Static_assert(sizeof(struct row_key) == 1 + HASH_LEN, "the struct is the key");
 
@@ -98,25 +98,25 @@ static int delete_one(struct row_job *j, struct store_txn *t)
     return store_delete(t, STORE_BOARD, key_bytes(&j->key));
 }
 
-struct ended {
+struct expired_rows {
     uint64_t before_ms;
-    struct row_key key[SWEEP_MOST];
+    struct row_key key[SWEEP_MAX];
     size_t count;
 };
 
-static bool find_ended(void *arg, struct bytes key, struct bytes row)
+static bool find_expired(void *arg, struct bytes key, struct bytes row)
 {
-    struct ended *e = arg;
+    struct expired_rows *e = arg;
     struct bytes value;
     uint64_t end_ms = 0;
     e->count += split(key, row, &e->key[e->count], &end_ms, &value) && end_ms + CLOCK_SKEW_MS < e->before_ms;
-    return e->count < SWEEP_MOST;
+    return e->count < SWEEP_MAX;
 }
 
-static int delete_ended(struct row_job *j, struct store_txn *t)
+static int delete_expired(struct row_job *j, struct store_txn *t)
 {
-    struct ended e = {.before_ms = j->end_ms};
-    TRY(store_scan(t, STORE_BOARD, BYTES_NONE, find_ended, &e));
+    struct expired_rows e = {.before_ms = j->end_ms};
+    TRY(store_scan(t, STORE_BOARD, BYTES_NONE, find_expired, &e));
     for (size_t i = 0; i < e.count; i++)
         TRY(store_delete(t, STORE_BOARD, key_bytes(&e.key[i])));
     return e.count > 0 ? 0 : ERR_NOT_FOUND;
@@ -135,7 +135,7 @@ static void run(struct worker_job *job)
         (void)err_set(&j->err, rc, "%s", err_advice_text(rc));
 }
 
-static void on_ran(struct worker_job *job, bool cancelled)
+static void on_job_done(struct worker_job *job, bool cancelled)
 {
     struct row_job *j = (struct row_job *)job;
     if (cancelled)
@@ -145,13 +145,13 @@ static void on_ran(struct worker_job *job, bool cancelled)
     free(j);
 }
 
-static int submit(struct node *n, const struct row_job *like, struct bytes value, struct row_job **ret)
+static int submit(struct node *n, const struct row_job *template, struct bytes value, struct row_job **ret)
 {
     struct row_job *j = malloc(sizeof(*j) + value.len);
     if (j == NULL)
         return ERR_NOMEM;
-    *j = *like;
-    j->job = (struct worker_job){.run = run, .done = on_ran};
+    *j = *template;
+    j->job = (struct worker_job){.run = run, .done = on_job_done};
     j->store = n->store;
     j->len = value.len;
     if (value.len > 0)
@@ -186,6 +186,6 @@ void approval_table_delete(struct node *n, const struct row_key *key)
 
 void approval_table_sweep(struct node *n)
 {
-    const struct row_job job = {.work = delete_ended, .end_ms = node_log_last_time(n->log)};
+    const struct row_job job = {.work = delete_expired, .end_ms = node_log_last_time(n->log)};
     (void)submit(n, &job, BYTES_NONE, NULL);
 }

@@ -1,11 +1,11 @@
-/* approval_table: the board's table in the store.
+/* approval_table: stores requests, notes and use counters.
  *
  *   table STORE_BOARD   'r' ‖ TH("request", sid, stage)         u64be end ms ‖ Request
  *                       'n' ‖ TH("note", text's hash, signer)   u64be end ms ‖ signer's key ‖ note
  *                       'u' ‖ a standing approval's hash        u64be end ms ‖ u64be uses
  *
- * A row is swept once the ledger's time has passed its end: a clock that runs ahead must not cost a counter or a
- * withdrawal. */
+ * "end" is the row's expiry. A row is deleted only when the time of the log's last entry has passed it, so that a
+ * clock that jumps ahead cannot delete a counter or a withdrawal. */
 #ifndef ENFILADE_NODE_APPROVALS_APPROVAL_TABLE_H
 #define ENFILADE_NODE_APPROVALS_APPROVAL_TABLE_H
 
@@ -16,24 +16,24 @@ struct row_key {
     uint8_t kind, hash[HASH_LEN];
 };
 
-/* ---- on the store thread; the store's errors */
+/* ---- on the store's thread; these return the store's errors */
 
 MUST_CHECK int approval_table_get(struct store_txn *t, const struct row_key *key, struct bytes *ret_value);
 MUST_CHECK int approval_table_put(struct store_txn *t, const struct row_key *key, uint64_t end_ms, struct bytes value,
                                   struct err *err);
-/* Until visit fails. */
+/* Stops at the first error of visit, and returns it. */
 MUST_CHECK int approval_table_each(struct store_txn *t,
                                    int (*visit)(void *arg, const struct row_key *key, struct bytes value), void *arg);
 
-/* ---- from the loop; done in the order of the calls */
+/* ---- from the loop; the writes happen in the order of the calls */
 
 struct row_job;
-typedef void (*approval_table_done)(void *arg, const struct err *err); /* err NULL: it is on the disk */
-/* value is copied. done and ret may be NULL. ERR_BUSY, ERR_NOMEM: done is not called. */
+typedef void (*approval_table_done)(void *arg, const struct err *err); /* err is NULL if the row is on disk */
+/* value is copied. done and ret may be NULL. After ERR_BUSY or ERR_NOMEM, done is not called. */
 MUST_CHECK int approval_table_write(struct node *n, const struct row_key *key, uint64_t end_ms, struct bytes value,
                                     approval_table_done done, void *arg, struct row_job **ret);
-void approval_table_detach(struct row_job *job); /* it goes on, without its done; NULL is fine */
-/* What these two fail to delete, a later sweep does. */
+void approval_table_detach(struct row_job *job); /* The write continues, but done is not called. job may be NULL. */
+/* These two report no errors, because a later sweep deletes whatever they missed. */
 void approval_table_delete(struct node *n, const struct row_key *key);
 void approval_table_sweep(struct node *n);
 

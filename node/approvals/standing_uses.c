@@ -1,4 +1,4 @@
-/* standing_uses: the counters of standing approvals. */
+/* standing_uses: reads and increments the counters. */
 #include "node/approvals/standing_uses.h"
 #include "common/base/mutant.h"
 #include "node/approvals/approval_table.h"
@@ -18,12 +18,13 @@ static int count(struct store_txn *t, const struct approval *standing, const cha
     if (rc == 0 && cursor_u64be(&row, &used) != 0)
         rc = ERR_INTEGRITY;
     if (rc != 0 && rc != ERR_NOT_FOUND)
-        return err_set(err, rc, "the uses of a standing approval cannot be read");
+        return err_set(err, rc, "cannot read the use counter of a standing approval");
     uint64_t from_ms = standing->issued_ms > CLOCK_SKEW_MS ? standing->issued_ms - CLOCK_SKEW_MS : 0;
     TRY(lost_count(t, from_ms, used < share ? share - used : 0, &lost, err));
     *ret_count = used + lost;
     if (used + lost >= share && !mutant("STANDING_USES"))
-        return err_set(err, ERR_APPROVALS, "the standing approval's %" PRIu64 " uses at this node are gone", share);
+        return err_set(err, ERR_APPROVALS, "the standing approval's %" PRIu64 " uses at this node are exhausted",
+                       share);
     if (!take)
         return 0;
     ++*ret_count;

@@ -1,13 +1,13 @@
-/* subscriber: who may listen, and what an approver may pin. */
+/* subscriber: authenticates subscribers, and checks the notes that approvers post. */
 #include "common/base/log.h"
 #include "common/base/mutant.h"
 #include "node/approvals/approval_internal.h"
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- who is an approver */
+/* ---- authenticating approvers */
 
-/* In any policy in force; key NULL: is anybody? */
+/* Searches all current policies. If key is NULL, any approver matches. */
 static bool has_approver(const struct shelf *s, const uint8_t *key)
 {
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
@@ -49,17 +49,17 @@ static int check_pass(const struct approval_state *b, const uint8_t tls_key_hash
     return rc == 0 || mutant("APPROVER_PASS") ? check_approver(b, watch->key.p, watch->expires_ms) : rc;
 }
 
-/* ---- coming and going */
+/* ---- subscribing and leaving */
 
-static void join(struct approval_state *b, struct listener *l, const struct subscriber_io *io, void *arg)
+static void add_subscriber(struct approval_state *b, struct subscriber *l, const struct subscriber_io *io, void *arg)
 {
-    *l = (struct listener){.board = b, .io = io, .arg = arg, .next = b->listeners};
-    b->listeners = l;
+    *l = (struct subscriber){.state = b, .io = io, .arg = arg, .next = b->subscribers};
+    b->subscribers = l;
 }
 
-void subscriber_leave(struct listener *l)
+void subscriber_leave(struct subscriber *l)
 {
-    struct approval_state *b = l->board;
+    struct approval_state *b = l->state;
     bool was_waiting = l->request != NULL;
     if (b != NULL)
         subscriber_remove(l);
@@ -67,7 +67,7 @@ void subscriber_leave(struct listener *l)
         subscriber_notify_approvers(b);
 }
 
-int subscriber_await(struct approval_state *b, struct listener *l, const struct subscriber_io *io, void *arg,
+int subscriber_await(struct approval_state *b, struct subscriber *l, const struct subscriber_io *io, void *arg,
                      const uint8_t tls_key_hash[HASH_LEN], const struct msg_await *await)
 {
     struct request *r = request_find(b, await->sid, await->stage);
@@ -76,7 +76,7 @@ int subscriber_await(struct approval_state *b, struct listener *l, const struct 
     if (!r->is_announced)
         TRY(request_announce(b, r));
     subscriber_deny(r->waiter, ERR_CLOSED);
-    join(b, l, io, arg);
+    add_subscriber(b, l, io, arg);
     l->request = r;
     r->waiter = l;
     subscriber_notify(l);
@@ -84,23 +84,28 @@ int subscriber_await(struct approval_state *b, struct listener *l, const struct 
     return 0;
 }
 
-int subscriber_watch(struct approval_state *b, struct listener *l, const struct subscriber_io *io, void *arg,
+int subscriber_watch(struct approval_state *b, struct subscriber *l, const struct subscriber_io *io, void *arg,
                      const uint8_t tls_key_hash[HASH_LEN], const struct msg_watch *watch)
 {
     TRY(check_pass(b, tls_key_hash, watch));
-    join(b, l, io, arg);
+    add_subscriber(b, l, io, arg);
     memcpy(l->key, watch->key.p, ED25519_PUBLIC_LEN);
     l->expires_ms = watch->expires_ms;
     subscriber_notify(l);
     return 0;
 }
 
-bool subscriber_is_approver(const struct listener *l)
+bool subscriber_is_active(const struct subscriber *l)
 {
-    return l->board != NULL && l->request == NULL;
+    return l->state != NULL;
 }
 
-bool subscriber_may_post(const struct listener *l)
+bool subscriber_is_approver(const struct subscriber *l)
+{
+    return l->state != NULL && l->request == NULL;
+}
+
+bool subscriber_may_post(const struct subscriber *l)
 {
     return subscriber_is_approver(l) && l->post == NULL;
 }
@@ -110,14 +115,14 @@ void subscriber_tick_all(struct approval_state *b)
     const struct document *status = approval_state_status(b);
     bool is_new = status != NULL && status->version != b->status_version;
     b->status_version = status != NULL ? status->version : 0;
-    for (struct listener *l = b->listeners, *next = NULL; l != NULL; l = next) {
+    for (struct subscriber *l = b->subscribers, *next = NULL; l != NULL; l = next) {
         bool is_due = ++l->quiet_ticks >= SUBSCRIBER_QUIET_TICKS || is_new;
         int rc = is_due && l->request == NULL ? check_approver(b, l->key, l->expires_ms) : 0;
         next = l->next;
         l->sent = 0;
         if (rc != 0)
             subscriber_deny(l, rc);
-        else if (is_due || l->has_news)
+        else if (is_due || l->needs_update)
             subscriber_notify(l);
     }
 }
@@ -126,7 +131,7 @@ void subscriber_tick_all(struct approval_state *b)
 
 static void on_posted(void *arg, const struct err *err)
 {
-    struct listener *l = arg;
+    struct subscriber *l = arg;
     struct message m = {.type = MESSAGE_POSTED};
     if (err != NULL)
         m.posted = (struct msg_posted){err_wire(err->code), bytes_str(err->text)};
@@ -134,48 +139,49 @@ static void on_posted(void *arg, const struct err *err)
     l->io->send(l->arg, &m);
 }
 
-/* Only whether it may take room here; whether it counts is judged at each visit. */
-static int check_note(const struct listener *l, const struct approval *a, uint64_t now_ms, struct err *err)
+/* Checks only whether the note may be stored. Each visit checks whether it counts. */
+static int check_note(const struct subscriber *l, const struct approval *a, uint64_t now_ms, struct err *err)
 {
     bool is_answer = a->kind == APPROVAL_YES || a->kind == APPROVAL_NO;
     uint64_t most_ms = (is_answer ? APPROVALS_WITHIN_MAX_S : STANDING_LIFETIME_MAX_S) * UINT64_C(1000);
-    if (strcmp(a->network, l->board->node->config->network) != 0 || !subscriber_approves_policy(l, a->policy))
-        return err_set(err, ERR_APPROVALS, "this key is no approver of policy %s", a->policy);
+    if (strcmp(a->network, l->state->node->config->network) != 0 || !subscriber_approves_policy(l, a->policy))
+        return err_set(err, ERR_APPROVALS, "this key is not an approver under policy %s", a->policy);
     if (a->expires_ms <= now_ms || a->expires_ms - now_ms > most_ms + CLOCK_SKEW_MS ||
         a->issued_ms > now_ms + CLOCK_SKEW_MS)
-        return err_set(err, ERR_EXPIRED, "it is not valid now: is the clock of your host right?");
+        return err_set(err, ERR_EXPIRED,
+                       "the note is not valid at the node's current time; check the clock of your host");
     return 0;
 }
 
-/* It counts from this moment on, and is acknowledged when it is on the disk. */
-static int post(struct listener *l, struct bytes note, struct err *err)
+/* The note counts immediately, and is acknowledged once it is on disk. */
+static int post(struct subscriber *l, struct bytes note, struct err *err)
 {
-    static const char *const deeds[] = {[APPROVAL_YES] = "approves request",
-                                        [APPROVAL_NO] = "refuses request",
-                                        [APPROVAL_STANDING] = "signs standing approval",
-                                        [APPROVAL_WITHDRAWAL] = "withdraws standing approval"};
-    struct approval_state *b = l->board;
+    static const char *const actions[] = {[APPROVAL_YES] = "approves request",
+                                          [APPROVAL_NO] = "refuses request",
+                                          [APPROVAL_STANDING] = "signs standing approval",
+                                          [APPROVAL_WITHDRAWAL] = "withdraws standing approval"};
+    struct approval_state *b = l->state;
     struct approval a;
-    const struct approval *pinned = NULL;
+    const struct approval *added = NULL;
     uint64_t now_ms = 0;
     char id[APPROVAL_SHORT_ID_LEN + 1];
     TRY(check_approver(b, l->key, l->expires_ms));
     TRY(node_now(b->node, &now_ms, err));
     TRY(approval_open(note, l->key, &a, err));
     TRY(check_note(l, &a, now_ms, err));
-    TRY(approval_notes_add(b, &a, &pinned, err));
+    TRY(approval_notes_add(b, &a, &added, err));
     int rc = approval_notes_save(b, &a, on_posted, l, &l->post);
-    if (pinned == NULL)
+    if (added == NULL)
         return rc;
     approval_short_id(&a, id);
     log_info("%s %s %s",
              approval_find_approver(shelf_policy_in_force(b->node->shelf, bytes_str(a.policy)), l->key)->key.name,
-             deeds[a.kind], id);
-    request_apply_note(b, pinned, now_ms);
+             actions[a.kind], id);
+    request_apply_note(b, added, now_ms);
     return rc;
 }
 
-void subscriber_post(struct listener *l, struct bytes note)
+void subscriber_post(struct subscriber *l, struct bytes note)
 {
     struct err err = {.code = 0};
     int rc = post(l, note, &err);

@@ -1,9 +1,9 @@
-/* subscriber: a connection that the board tells of its news: a workload that waits, or an approver who watches.
+/* subscriber: a connection that receives updates about approvals, either a waiting workload or a watching approver.
  *
  *   workload   Await ──► Pending … Pending … until the connection ends, or Deny
  *   approver   Watch ──► Board … Board …     until the connection ends, or Deny;     Post ──► Posted
  *
- * Each message says all there is, so none is ever queued behind another, and one comes at least every
+ * Each message contains the whole state, so updates never queue up. A subscriber gets a message at least every
  * SUBSCRIBER_QUIET_TICKS. */
 #ifndef ENFILADE_NODE_APPROVALS_SUBSCRIBER_H
 #define ENFILADE_NODE_APPROVALS_SUBSCRIBER_H
@@ -15,36 +15,39 @@
 struct subscriber_io {
     void (*send)(void *arg, const struct message *m);
     bool (*is_sending)(void *arg);
-    void (*ended)(void *arg); /* by the board, after a Deny: the listener is zeroed */
+    void (*ended)(void *arg); /* called after a Deny, when the subscriber has been zeroed */
 };
 
-struct listener { /* its connection's; zeroed: it listens to nothing */
-    struct approval_state *board;
+struct subscriber { /* Owned by its connection. A zeroed one is inactive. */
+    struct approval_state *state;
     const struct subscriber_io *io;
     void *arg;
-    struct request *request;         /* a workload's; NULL: an approver */
-    uint8_t key[ED25519_PUBLIC_LEN]; /* an approver's */
-    uint64_t expires_ms;             /* of their pass */
-    struct row_job *post;            /* being written */
-    bool has_news;
-    unsigned sent, quiet_ticks; /* in this tick; since the last message */
-    struct listener *next;
+    struct request *request;         /* NULL for an approver */
+    uint8_t key[ED25519_PUBLIC_LEN]; /* of an approver */
+    uint64_t expires_ms;             /* of the approver's pass */
+    struct row_job *post;            /* the write of the last Post, until it is done */
+    bool needs_update;
+    unsigned sent, quiet_ticks; /* messages in this tick; ticks since the last message */
+    struct subscriber *next;
 };
 
-/* Is there a policy in force that has approvers? Then anybody's certificate gets as far as a Watch. */
+/* Returns true if a current policy has approvers. Any certificate is then admitted far enough to send a Watch. */
 bool subscriber_approvers_exist(const struct shelf *s);
 
-/* tls_key_hash: of the peer's certificate. An error: l stays zeroed, and nothing was sent. ERR_NOT_FOUND: this peer has
- * filed no such request; ERR_RATE, ERR_FULL: approval_state.h's bounds. */
-MUST_CHECK int subscriber_await(struct approval_state *b, struct listener *l, const struct subscriber_io *io, void *arg,
-                                const uint8_t tls_key_hash[HASH_LEN], const struct msg_await *await);
-/* ERR_APPROVALS: nobody's key, ERR_REVOKED, ERR_EXPIRED, ERR_SIGNATURE; node_now's. */
-MUST_CHECK int subscriber_watch(struct approval_state *b, struct listener *l, const struct subscriber_io *io, void *arg,
-                                const uint8_t tls_key_hash[HASH_LEN], const struct msg_watch *watch);
-bool subscriber_is_approver(const struct listener *l);
-bool subscriber_may_post(const struct listener *l); /* an approver, whose last Post is answered */
-void subscriber_post(struct listener *l, struct bytes note);
+/* Subscribes a workload to its request. tls_key_hash identifies the peer's certificate. After an error, l is still
+ * zeroed and nothing has been sent. ERR_NOT_FOUND (this peer has filed no such request), ERR_RATE and ERR_FULL (the
+ * limits in approval_state.h). */
+MUST_CHECK int subscriber_await(struct approval_state *b, struct subscriber *l, const struct subscriber_io *io,
+                                void *arg, const uint8_t tls_key_hash[HASH_LEN], const struct msg_await *await);
+/* Subscribes an approver. ERR_APPROVALS (no policy lists this key), ERR_REVOKED, ERR_EXPIRED, ERR_SIGNATURE, and the
+ * errors of node_now. */
+MUST_CHECK int subscriber_watch(struct approval_state *b, struct subscriber *l, const struct subscriber_io *io,
+                                void *arg, const uint8_t tls_key_hash[HASH_LEN], const struct msg_watch *watch);
+bool subscriber_is_active(const struct subscriber *l);
+bool subscriber_is_approver(const struct subscriber *l);
+bool subscriber_may_post(const struct subscriber *l); /* true for an approver whose last Post has been answered */
+void subscriber_post(struct subscriber *l, struct bytes note);
 void subscriber_tick_all(struct approval_state *b); /* about once a second */
-void subscriber_leave(struct listener *l);          /* the connection is gone; a zeroed one is fine */
+void subscriber_leave(struct subscriber *l);        /* when the connection closes; l may be inactive */
 
 #endif

@@ -1,2 +1,2 @@
-# Collateral: how it arrives, stays and is handed on.
+# Receiving, storing and serving collateral.
 target_sources(enf_node PRIVATE collateral_reply.c collateral_batch.c collateral_poll.c collateral_store.c)

@@ -1,26 +1,26 @@
-/* collateral_batch: one batch at a time, since each makes the next stock from the last.
+/* collateral_batch: runs one batch at a time, because each builds the next collateral set from the previous one.
  *
- *   waiting ── endorsing ── the next stock ── saving ──────── in force
- *              a worker     the loop          store thread    the loop */
+ *   waiting ── verify the items ── build the next set ── store it ──────── make it current
+ *              (worker)            (loop)                (store thread)    (loop) */
 #include "node/collateral/collateral_batch.h"
 #include "common/evidence/evidence.h"
 #include "node/collateral/collateral_store.h"
 #include <assert.h>
 #include <stdlib.h>
 
-struct parcel {
-    struct collateral_item *item; /* its label is blank until it is endorsed */
+struct batch_item {
+    struct collateral_item *item; /* its label is blank until it has been verified */
     struct err err;
     bool is_new;
 };
 
 struct collateral_batch {
     struct worker_job job;
-    struct collateral_batch_queue *all;
+    struct collateral_batch_queue *queue;
     uint64_t now_ms;
-    struct parcel parcels[COLLATERAL_BATCH_MAX];
+    struct batch_item entries[COLLATERAL_BATCH_MAX];
     size_t count;
-    struct collateral_set *stock; /* the next one */
+    struct collateral_set *stock; /* the next collateral set */
     struct err err;               /* of the whole batch */
     collateral_batch_done done;
     void *arg;
@@ -32,41 +32,41 @@ static int begin(struct collateral_batch *d);
 static void collateral_batch_free(struct collateral_batch *d)
 {
     for (size_t i = 0; i < d->count; i++)
-        collateral_item_unref(d->parcels[i].item);
+        collateral_item_unref(d->entries[i].item);
     collateral_set_unref(d->stock);
     free(d);
 }
 
-/* It stays the first while done runs, which may start another. */
+/* The batch stays first in the queue while done runs, because done may start another. */
 static void finish(struct collateral_batch *d, int rc)
 {
-    struct collateral_batch_queue *all = d->all;
+    struct collateral_batch_queue *queue = d->queue;
     struct msg_collateral_outcome outcomes[COLLATERAL_BATCH_MAX];
     if (rc != 0)
-        (void)err_wrap(&d->err, rc, "not saved");
+        (void)err_wrap(&d->err, rc, "cannot store it");
     for (size_t i = 0; i < d->count; i++) {
-        const struct parcel *p = &d->parcels[i];
+        const struct batch_item *p = &d->entries[i];
         const struct err *why = p->err.code != 0 ? &p->err : &d->err;
         outcomes[i] = (struct msg_collateral_outcome){p->is_new && rc == 0, err_wire(why->code), bytes_str(why->text)};
     }
     d->done(d->arg, &(struct msg_collateral_taken){{outcomes, d->count}});
-    all->first = d->next;
+    queue->first = d->next;
     collateral_batch_free(d);
-    if (all->first != NULL && begin(all->first) != 0)
-        finish(all->first, ERR_BUSY);
+    if (queue->first != NULL && begin(queue->first) != 0)
+        finish(queue->first, ERR_BUSY);
 }
 
 static void save_run(struct worker_job *job)
 {
     struct collateral_batch *d = (struct collateral_batch *)job;
-    const struct node *n = d->all->node;
+    const struct node *n = d->queue->node;
     d->err.code = collateral_store_write(n->store, n->stock, d->stock, &d->err);
 }
 
 static void save_done(struct worker_job *job, bool cancelled)
 {
     struct collateral_batch *d = (struct collateral_batch *)job;
-    struct node *n = d->all->node;
+    struct node *n = d->queue->node;
     int rc = cancelled ? ERR_CLOSED : d->err.code;
     if (rc == 0) {
         collateral_set_unref(n->stock);
@@ -75,28 +75,28 @@ static void save_done(struct worker_job *job, bool cancelled)
     finish(d, rc);
 }
 
-static int endorse(struct collateral_item *item, uint64_t now_ms, struct err *err)
+static int verify_item(struct collateral_item *item, uint64_t now_ms, struct err *err)
 {
     struct piece piece;
     TRY(piece_view(&item->piece, &piece, err));
     return evidence_endorse(&piece, now_ms, &item->label, err);
 }
 
-static void endorse_run(struct worker_job *job)
+static void verify_run(struct worker_job *job)
 {
     struct collateral_batch *d = (struct collateral_batch *)job;
-    for (struct parcel *p = d->parcels; p < d->parcels + d->count; p++)
+    for (struct batch_item *p = d->entries; p < d->entries + d->count; p++)
         if (p->err.code == 0)
-            p->err.code = endorse(p->item, d->now_ms, &p->err);
+            p->err.code = verify_item(p->item, d->now_ms, &p->err);
 }
 
-static void endorse_done(struct worker_job *job, bool cancelled)
+static void verify_done(struct worker_job *job, bool cancelled)
 {
     struct collateral_batch *d = (struct collateral_batch *)job;
-    const struct node *n = d->all->node;
+    const struct node *n = d->queue->node;
     bool any = false;
     int rc = cancelled ? ERR_CLOSED : collateral_set_copy(n->stock, &d->stock);
-    for (struct parcel *p = d->parcels; rc == 0 && p < d->parcels + d->count; p++) {
+    for (struct batch_item *p = d->entries; rc == 0 && p < d->entries + d->count; p++) {
         if (p->err.code == 0)
             p->err.code = collateral_set_put(d->stock, p->item, d->now_ms, &p->is_new, &p->err);
         any = any || p->is_new;
@@ -110,17 +110,17 @@ static void endorse_done(struct worker_job *job, bool cancelled)
 
 static int begin(struct collateral_batch *d)
 {
-    const struct node *n = d->all->node;
-    d->now_ms = n->clock.now_ms(n->clock.arg);
-    d->job = (struct worker_job){.run = endorse_run, .done = endorse_done};
+    const struct node *n = d->queue->node;
+    d->now_ms = clock_now_ms(&n->clock);
+    d->job = (struct worker_job){.run = verify_run, .done = verify_done};
     return worker_submit(n->workers, &d->job);
 }
 
-int collateral_batch_start(struct collateral_batch_queue *all, const struct msg_collateral *batch,
+int collateral_batch_start(struct collateral_batch_queue *queue, const struct msg_collateral *batch,
                            collateral_batch_done done, void *arg)
 {
     static const struct collateral_label blank = {.name = "an item"};
-    struct collateral_batch **last = &all->first;
+    struct collateral_batch **last = &queue->first;
     assert(batch->items.count <= COLLATERAL_BATCH_MAX);
     for (size_t count = 1; *last != NULL; last = &(*last)->next)
         if (++count > COLLATERAL_BATCHES_MAX)
@@ -128,12 +128,12 @@ int collateral_batch_start(struct collateral_batch_queue *all, const struct msg_
     struct collateral_batch *d = malloc(sizeof(*d));
     if (d == NULL)
         return ERR_NOMEM;
-    *d = (struct collateral_batch){.all = all, .count = batch->items.count, .done = done, .arg = arg};
+    *d = (struct collateral_batch){.queue = queue, .count = batch->items.count, .done = done, .arg = arg};
     for (size_t i = 0; i < d->count; i++) {
-        struct parcel *p = &d->parcels[i];
+        struct batch_item *p = &d->entries[i];
         p->err.code = collateral_item_new(&blank, &batch->items.at[i], &p->item, &p->err);
     }
-    if (all->first == NULL && begin(d) != 0) {
+    if (queue->first == NULL && begin(d) != 0) {
         collateral_batch_free(d);
         return ERR_BUSY;
     }

@@ -1,7 +1,7 @@
-/* collateral_poll: each server in turn, on one connection.
+/* collateral_poll: polls each server in turn, over one connection at a time.
  *
- *   RESTING ──▶ LISTING ──▶ GETTING ──▶ TAKING      an empty page ends it
- *               a page ◀─── a batch ◀── delivery */
+ *   IDLE ──▶ LISTING ──▶ GETTING ──▶ STORING      an empty page ends the call
+ *            next page ◀─ next batch ◀──┘ */
 #include "node/collateral/collateral_poll.h"
 #include "common/base/log.h"
 #include "common/collateral/collateral_expiry.h"
@@ -10,16 +10,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SERVER_MS 60000u /* then it is the next server's turn, whatever this one still offers */
+#define SERVER_MS 60000u /* limits the time for one server, even if it has more to offer */
 
 struct collateral_poll {
     struct collateral_batch_queue *to;
     const struct node *node;
     uv_loop_t *loop;
-    enum { RESTING, LISTING, GETTING, TAKING } state;
-    uint64_t next_ms;                               /* monotonic: of the next turn */
-    size_t tried;                                   /* servers in this turn */
-    uint8_t exhausted[UPDATER_TRIES_MAX][HASH_LEN]; /* digests of stocks that have no news for us */
+    enum { IDLE, LISTING, GETTING, STORING } state;
+    uint64_t next_ms; /* monotonic time of the next round */
+    size_t tried;     /* servers in this round */
+    /* for each server, the digest of its set when it last had nothing new */
+    uint8_t known_digests[UPDATER_TRIES_MAX][HASH_LEN];
     struct log_once logged;
     struct call {
         name_text server;
@@ -31,18 +32,13 @@ struct collateral_poll {
     } call;
 };
 
-static uint64_t monotonic_ms(const struct collateral_poll *r)
-{
-    return r->node->clock.monotonic_ms(r->node->clock.arg);
-}
-
-static void hang_up(struct call *c)
+static void disconnect(struct call *c)
 {
     dial_close(c->dial);
     c->dial = NULL;
 }
 
-static void rest(struct collateral_poll *r)
+static void end_call(struct collateral_poll *r)
 {
     struct call *c = &r->call;
     if (c->taken > 0)
@@ -50,15 +46,15 @@ static void rest(struct collateral_poll *r)
     if (c->why.code == 0)
         log_once_forget(&r->logged, c->server);
     else if (log_once_is_new(&r->logged, c->server))
-        log_warn("collateral from %s: %s; it is asked again now and then", c->server, c->why.text);
-    hang_up(c);
+        log_warn("cannot fetch collateral from %s: %s; retrying periodically", c->server, c->why.text);
+    disconnect(c);
     message_free(c->page);
     *c = (struct call){.dial = NULL};
-    r->state = RESTING;
+    r->state = IDLE;
     r->tried++;
 }
 
-/* ---- questions */
+/* ---- requests */
 
 static void ask(struct collateral_poll *r, const struct message *m)
 {
@@ -72,10 +68,10 @@ static void ask(struct collateral_poll *r, const struct message *m)
 static void ask_page(struct collateral_poll *r, struct bytes after)
 {
     ask(r, &(struct message){.type = MESSAGE_COLLATERAL_LIST_GET,
-                             .collateral_list_get = {after, BYTES_OF(r->exhausted[r->tried])}});
+                             .collateral_list_get = {after, BYTES_OF(r->known_digests[r->tried])}});
 }
 
-/* What has expired is passed over for good, so only by a clock that the status bears out. */
+/* An expired item is skipped permanently, so this uses only a time that the status confirms. */
 static bool is_wanted(const struct node *n, const struct msg_collateral_label *m)
 {
     struct collateral_label label = {"", m->serial, m->issued_ms, m->expires_ms};
@@ -107,9 +103,9 @@ static void ask_next(struct collateral_poll *r)
         ask_page(r, page->labels.at[page->labels.count - 1].name);
 }
 
-/* ---- answers */
+/* ---- responses */
 
-static void on_taken(void *arg, const struct msg_collateral_taken *taken)
+static void on_stored(void *arg, const struct msg_collateral_taken *taken)
 {
     struct collateral_poll *r = arg;
     struct call *c = &r->call;
@@ -117,26 +113,26 @@ static void on_taken(void *arg, const struct msg_collateral_taken *taken)
         const struct msg_collateral_outcome *o = &taken->outcomes.at[i];
         c->taken += o->is_new;
         if (o->code != 0 && c->why.code == 0)
-            (void)err_set(&c->why, err_from_wire((unsigned)o->code), "an item is not accepted: %.*s", (int)o->text.len,
+            (void)err_set(&c->why, err_from_wire((unsigned)o->code), "an item was not accepted: %.*s", (int)o->text.len,
                           (const char *)o->text.p);
     }
     if (c->dial != NULL)
         ask_next(r);
     else
-        rest(r);
+        end_call(r);
 }
 
 static void on_items(struct collateral_poll *r, struct message *m)
 {
     if (m->collateral.items.count < r->call.asked)
         (void)err_set(&r->call.why, ERR_NOT_FOUND, "it sent fewer items than it had listed");
-    r->state = TAKING;
-    int rc = collateral_batch_start(r->to, &m->collateral, on_taken, r);
+    r->state = STORING;
+    int rc = collateral_batch_start(r->to, &m->collateral, on_stored, r);
     message_free(m);
     if (rc == 0)
         return;
-    (void)err_set(&r->call.why, rc, "too busy to look at it");
-    rest(r);
+    (void)err_set(&r->call.why, rc, "this node is too busy to verify it");
+    end_call(r);
 }
 
 static void on_page(struct collateral_poll *r, struct message *m)
@@ -152,8 +148,8 @@ static void on_page(struct collateral_poll *r, struct message *m)
         return;
     }
     if (c->why.code == 0)
-        memcpy(r->exhausted[r->tried], c->digest, HASH_LEN);
-    rest(r);
+        memcpy(r->known_digests[r->tried], c->digest, HASH_LEN);
+    end_call(r);
 }
 
 /* ---- the connection */
@@ -161,11 +157,11 @@ static void on_page(struct collateral_poll *r, struct message *m)
 static void on_ready(void *arg, struct conn *c, const struct tls_peer *peer)
 {
     (void)peer;
-    conn_deadline(c, SERVER_MS, "not all of it came within a minute");
+    conn_deadline(c, SERVER_MS, "the transfer did not finish within a minute");
     if (tls_level(conn_tls(c)) >= LEVEL_COLLATERAL)
         ask_page(arg, BYTES_NONE);
     else
-        conn_abort(c, ERR_VERSION, "its release serves none: upgrade it");
+        conn_abort(c, ERR_VERSION, "that server's release does not serve collateral: upgrade it");
 }
 
 static void on_message(void *arg, struct message *m)
@@ -180,9 +176,9 @@ static void on_close(void *arg, const struct err *why)
 {
     struct collateral_poll *r = arg;
     r->call.why = *why;
-    hang_up(&r->call);
-    if (r->state != TAKING)
-        rest(r);
+    disconnect(&r->call);
+    if (r->state != STORING)
+        end_call(r);
 }
 
 static bool allowed(void *arg, enum message_type type)
@@ -205,7 +201,7 @@ static int call(struct collateral_poll *r, const struct leaf *l, const struct ro
     return rc;
 }
 
-/* ---- turns */
+/* ---- rounds */
 
 static void note_missing(void *arg, const struct expiry_item *i, enum expiry_step step)
 {
@@ -214,29 +210,29 @@ static void note_missing(void *arg, const struct expiry_item *i, enum expiry_ste
         *(enum updater_plan_status *)arg = UPDATER_STATUS_EXPIRED;
 }
 
-static void end_turn(struct collateral_poll *r)
+static void end_round(struct collateral_poll *r)
 {
     const struct node *n = r->node;
-    enum updater_plan_status haste = UPDATER_STATUS_VALID;
-    uint16_t chance = 0;
-    (void)!n->rng.fill(n->rng.arg, (uint8_t *)&chance, sizeof(chance));
-    collateral_expiry_each(n->shelf, n->stock, n->clock.now_ms(n->clock.arg), note_missing, &haste);
+    enum updater_plan_status urgency = UPDATER_STATUS_VALID;
+    uint16_t jitter = 0;
+    (void)!n->rng.fill(n->rng.arg, (uint8_t *)&jitter, sizeof(jitter));
+    collateral_expiry_each(n->shelf, n->stock, clock_now_ms(&n->clock), note_missing, &urgency);
     r->tried = 0;
-    r->next_ms = monotonic_ms(r) + updater_plan_pause_ms(haste, chance);
+    r->next_ms = clock_monotonic_ms(&r->node->clock) + updater_plan_pause_ms(urgency, jitter);
 }
 
 void collateral_poll_tick(struct collateral_poll *r, const struct leaf *l)
 {
     const struct node *n = r->node;
-    if (r->state != RESTING || l == NULL || leaf_context(l) == NULL || monotonic_ms(r) < r->next_ms ||
+    if (r->state != IDLE || l == NULL || leaf_context(l) == NULL || clock_monotonic_ms(&r->node->clock) < r->next_ms ||
         !collateral_is_needed(n->shelf))
         return;
     const struct roster_node *server =
         updater_plan_server(n->shelf, n->config->name, UPDATER_STATUS_VALID, 0, r->tried);
     if (server == NULL)
-        end_turn(r);
+        end_round(r);
     else if (call(r, l, server) != 0)
-        rest(r);
+        end_call(r);
 }
 
 int collateral_poll_new(struct collateral_batch_queue *to, uv_loop_t *loop, struct collateral_poll **ret)
@@ -251,7 +247,7 @@ int collateral_poll_new(struct collateral_batch_queue *to, uv_loop_t *loop, stru
 
 void collateral_poll_stop(struct collateral_poll *r)
 {
-    hang_up(&r->call);
+    disconnect(&r->call);
 }
 
 void collateral_poll_free(struct collateral_poll *r)

@@ -1,4 +1,4 @@
-/* collateral_poll: asks the configuration servers for newer collateral, while a policy may use any. */
+/* collateral_poll: fetches newer collateral from the configuration servers, if any policy needs collateral. */
 #ifndef ENFILADE_NODE_COLLATERAL_COLLATERAL_POLL_H
 #define ENFILADE_NODE_COLLATERAL_COLLATERAL_POLL_H
 

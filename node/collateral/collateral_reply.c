@@ -1,7 +1,8 @@
-/* collateral_reply: pages of labels, batches of items. */
+/* collateral_reply: builds a page of labels or a batch of items. */
 #include "node/collateral/collateral_reply.h"
 
-static void list(const struct collateral_set *s, const struct msg_collateral_list_get *q, struct collateral_reply *a)
+static void list_labels(const struct collateral_set *s, const struct msg_collateral_list_get *q,
+                        struct collateral_reply *a)
 {
     size_t count = 0;
     collateral_set_digest(s, a->digest);
@@ -16,7 +17,7 @@ static void list(const struct collateral_set *s, const struct msg_collateral_lis
         (struct message){.type = MESSAGE_COLLATERAL_LIST, .collateral_list = {BYTES_OF(a->digest), {a->labels, count}}};
 }
 
-static void give(const struct collateral_set *s, const struct msg_collateral_get *q, struct collateral_reply *a)
+static void list_items(const struct collateral_set *s, const struct msg_collateral_get *q, struct collateral_reply *a)
 {
     size_t count = 0, bytes = 0;
     for (size_t i = 0; i < q->names.count && i < COLLATERAL_BATCH_MAX && bytes < COLLATERAL_BATCH_BYTES; i++) {
@@ -32,7 +33,7 @@ static void give(const struct collateral_set *s, const struct msg_collateral_get
 void collateral_reply(const struct collateral_set *s, const struct message *question, struct collateral_reply *ret)
 {
     if (question->type == MESSAGE_COLLATERAL_LIST_GET)
-        list(s, &question->collateral_list_get, ret);
+        list_labels(s, &question->collateral_list_get, ret);
     else
-        give(s, &question->collateral_get, ret);
+        list_items(s, &question->collateral_get, ret);
 }

@@ -1,4 +1,4 @@
-/* collateral_reply: answers questions about a stock. */
+/* collateral_reply: answers a request to list or fetch this node's collateral. */
 #ifndef ENFILADE_NODE_COLLATERAL_COLLATERAL_REPLY_H
 #define ENFILADE_NODE_COLLATERAL_COLLATERAL_REPLY_H
 
@@ -7,12 +7,13 @@
 #define COLLATERAL_REPLY_LABELS_MAX 1024u /* labels in a message, as in proto/shape.c */
 
 struct collateral_reply {
-    struct message message; /* views of the rest, and of the stock */
+    struct message message; /* points into this struct and into the collateral set */
     uint8_t digest[HASH_LEN];
     struct msg_collateral_label labels[COLLATERAL_REPLY_LABELS_MAX];
     struct msg_piece items[COLLATERAL_BATCH_MAX];
 };
-/* To a CollateralListGet the next page; to a CollateralGet those that are here, up to a batch. */
+/* Answers a CollateralListGet with the next page of labels. Answers a CollateralGet with the requested items that
+ * this node has, up to one batch. */
 void collateral_reply(const struct collateral_set *s, const struct message *question, struct collateral_reply *ret);
 
 #endif

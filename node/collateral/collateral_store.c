@@ -1,4 +1,4 @@
-/* collateral_store: between items and their records. */
+/* collateral_store: converts between items and their records. */
 #include "node/collateral/collateral_store.h"
 #include <stdio.h>
 #include <string.h>
@@ -38,7 +38,7 @@ static int write_item(struct store_txn *t, const struct collateral_item *item, s
     return rc;
 }
 
-/* No name leaves a stock, so `before` is walked along. */
+/* Both sets are sorted and no name is ever removed, so one pass over them finds the changes. */
 static int write_changes(struct store_txn *t, const struct collateral_set *before, const struct collateral_set *next,
                          struct err *err)
 {
@@ -122,7 +122,7 @@ int collateral_store_load(struct store *store, struct collateral_set **ret, size
     rc = l.is_out_of_memory ? ERR_NOMEM : rc;
     if (rc != 0) {
         collateral_set_unref(l.stock);
-        return err_set(err, rc, "the stored collateral cannot be read: %s", err_advice_text(rc));
+        return err_set(err, rc, "cannot read the stored collateral: %s", err_advice_text(rc));
     }
     *ret = l.stock;
     *ret_damaged = l.damaged;

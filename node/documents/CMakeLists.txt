@@ -1,4 +1,4 @@
-# Documents: how they arrive, and what ends.
-target_sources(enf_node PRIVATE envelope_store.c expiry_monitor.c envelope_summary.c intake.c skipped.c notes.c envelope_layout.c papers.c papers_find.c
-    lazy_load.c log_once.c updater.c updater_poll.c updater_envelopes.c updater_watch.c updater_plan.c)
-target_sources(enf_node PRIVATE closed_secrets.c roster_history.c stored_parts.c updater_parts.c)
+# Loading, storing and updating documents.
+target_sources(enf_node PRIVATE closed_secrets.c envelope_layout.c envelope_store.c envelope_summary.c
+    expiry_monitor.c intake.c lazy_load.c log_once.c notes.c papers.c papers_find.c roster_history.c skipped.c
+    stored_parts.c updater.c updater_envelopes.c updater_parts.c updater_plan.c updater_poll.c updater_watch.c)

@@ -1,4 +1,4 @@
-/* closed_secrets: scans the shelf again whenever its documents have changed, and every ten minutes. */
+/* closed_secrets: scans the shelf whenever its documents change, and every ten minutes. */
 #include "node/documents/closed_secrets.h"
 #include "common/admission/impact.h"
 #include "common/base/log.h"
@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PER_TICK 32u     /* envelopes: a few milliseconds */
-#define LOGGED_MAX 8u    /* in one scan */
-#define AGAIN_MS 600000u /* envelopes expire without any change */
+#define PER_TICK 32u      /* envelopes: a few milliseconds */
+#define LOGGED_MAX 8u     /* in one scan */
+#define RESCAN_MS 600000u /* because envelopes expire even when no document changes */
 
 struct portion {
     struct closed_secrets_scan *scan;
@@ -18,15 +18,15 @@ struct portion {
     size_t seen, end;
 };
 
-static void look_at(void *arg, struct document *d)
+static void check_envelope(void *arg, struct document *d)
 {
     struct portion *p = arg;
     const struct envelope *e = &d->envelope;
     struct err why = {.code = 0};
     if (d->type != DOCUMENT_ENVELOPE)
         return;
-    size_t place = p->seen++;
-    if (place < p->scan->next || place >= p->end)
+    size_t index = p->seen++;
+    if (index < p->scan->next || index >= p->end)
         return;
     const struct document *policy = shelf_policy_in_force(p->shelf, bytes_str(e->policy_name));
     if (policy == NULL || d->expires_ms <= p->now_ms || d != shelf_find_envelope(p->shelf, e->owner, e->id) ||
@@ -44,7 +44,7 @@ static void look_at(void *arg, struct document *d)
         log_warn("%s", line);
 }
 
-/* Independent of the order. A policy's note grows when an owner signs it. */
+/* The result does not depend on the order. It includes the note's length, which grows when an owner signs a policy. */
 static void add_input(void *arg, struct document *d)
 {
     uint8_t *inputs = arg;
@@ -60,11 +60,11 @@ void closed_secrets_tick(struct closed_secrets_scan *c, struct node *n)
                         .shelf = n->shelf,
                         .state = {.roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE),
                                   .status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE)},
-                        .now_ms = n->clock.now_ms(n->clock.arg)};
+                        .now_ms = clock_now_ms(&n->clock)};
     if (p.state.roster == NULL || p.state.status == NULL)
         return;
-    if (!c->is_running) { /* a scan is never restarted, so that it ends on a shelf that changes all the time */
-        uint8_t inputs[HASH_LEN] = {(uint8_t)(p.now_ms / AGAIN_MS)};
+    if (!c->is_running) { /* A running scan is never restarted, so it finishes even if the shelf keeps changing. */
+        uint8_t inputs[HASH_LEN] = {(uint8_t)(p.now_ms / RESCAN_MS)};
         shelf_each(n->shelf, add_input, inputs);
         if (memcmp(inputs, c->inputs, HASH_LEN) == 0)
             return;
@@ -72,7 +72,7 @@ void closed_secrets_tick(struct closed_secrets_scan *c, struct node *n)
         c->next = c->count = 0;
     }
     p.end = c->next + PER_TICK;
-    shelf_each(n->shelf, look_at, &p);
+    shelf_each(n->shelf, check_envelope, &p);
     c->next = p.end;
     c->is_running = p.end < p.seen;
     if (c->is_running)

@@ -1,6 +1,7 @@
-/* closed_secrets: counts the published secrets that the documents in force do not open, even if every node serves.
+/* closed_secrets: counts the published secrets that cannot be opened under the current documents, even if all nodes
+ * work.
  *
- * It looks at the envelopes in memory, a few in each tick, and names each such secret in the log. */
+ * It checks the envelopes in memory, a few on each tick, and logs the secrets that it finds. */
 #ifndef ENFILADE_NODE_DOCUMENTS_CLOSED_SECRETS_H
 #define ENFILADE_NODE_DOCUMENTS_CLOSED_SECRETS_H
 
@@ -8,13 +9,13 @@
 #include "node/documents/log_once.h"
 
 struct closed_secrets_scan {  /* begins zeroed */
-    uint8_t inputs[HASH_LEN]; /* of the scan under way, or of the last one */
-    size_t next, count;       /* the envelope to look at next; the closed ones before it */
+    uint8_t inputs[HASH_LEN]; /* a hash of the documents at the start of the last scan */
+    size_t next, count;       /* the next envelope to check; how many before it are closed */
     bool is_running;
     struct log_once logged;
 };
 
-/* About every second, on the loop. Sets n->closed_count when a scan ends. */
+/* Call this about once a second on the loop. It sets n->closed_count at the end of each scan. */
 void closed_secrets_tick(struct closed_secrets_scan *c, struct node *n);
 
 #endif

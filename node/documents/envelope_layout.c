@@ -1,4 +1,4 @@
-/* envelope_layout: written and read. */
+/* envelope_layout: encodes and decodes a layout. */
 #include "node/documents/envelope_layout.h"
 #include <string.h>
 

@@ -1,5 +1,6 @@
-/* envelope_layout: which nodes an envelope leans on, without its shares: the same bytes for all that were sealed alike.
- * Pure.
+/* envelope_layout: a compact encoding of an envelope's stages and members, without its shares.
+ *
+ * Envelopes that were sealed to the same members in the same way have the same layout. These functions do no I/O.
  *
  *   u8 sharings, each: u8 stages, each: name, u8 need, u8 members, each: name, u64be profile, seal key
  *   name: u8 length, text */
@@ -11,7 +12,7 @@
 #define ENVELOPE_LAYOUT_MAX ((size_t)128u * 1024u)
 
 struct envelope_layout {
-    struct document document; /* of its envelope only sharings, stages and members are set */
+    struct document document; /* only the envelope's sharings, stages and members are set */
     struct envelope_sharing sharings[TEMPLATES_MAX];
     struct envelope_stage stages[STAGES_ALL_MAX];
     struct envelope_member members[STAGES_ALL_MAX][SLOT_MAX];

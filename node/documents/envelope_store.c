@@ -1,10 +1,10 @@
-/* envelope_store: records and cards of envelopes. */
+/* envelope_store: maintains the envelopes' rows and their indexes. */
 #include "node/documents/envelope_store.h"
 #include "node/documents/envelope_layout.h"
 #include <string.h>
 
 #define NOTE_PREFIX "envelope/"
-#define CARD_PREFIX "card/"
+#define RECORD_PREFIX "card/"
 
 struct key {
     uint8_t at[128];
@@ -49,10 +49,10 @@ static struct key note_key(const uint8_t id[ENVELOPE_ID_LEN], const uint8_t hash
     return k;
 }
 
-static struct key card_key(const struct envelope_record *c)
+static struct key record_key(const struct envelope_record *c)
 {
     uint8_t numbers[16];
-    struct key k = key_of(CARD_PREFIX, BYTES_OF(c->id));
+    struct key k = key_of(RECORD_PREFIX, BYTES_OF(c->id));
     key_add(&k, BYTES_OF(c->owner));
     u64be_put(~c->generation, numbers);
     u64be_put(~c->issued_ms, numbers + 8);
@@ -81,7 +81,7 @@ static int drop(struct store_txn *t, struct key k)
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* ---- cards */
+/* ---- records */
 
 struct envelope_record envelope_record_of(const struct document *envelope)
 {
@@ -106,9 +106,9 @@ static int take(struct cursor *c, void *ret, size_t len)
     return 0;
 }
 
-static int card_read(struct bytes key, struct bytes value, struct envelope_record *ret)
+static int record_read(struct bytes key, struct bytes value, struct envelope_record *ret)
 {
-    struct cursor k = {BYTES(key.p + strlen(CARD_PREFIX), key.len - strlen(CARD_PREFIX))}, v = {value};
+    struct cursor k = {BYTES(key.p + strlen(RECORD_PREFIX), key.len - strlen(RECORD_PREFIX))}, v = {value};
     TRY(take(&k, ret->id, ENVELOPE_ID_LEN));
     TRY(take(&k, ret->owner, ED25519_PUBLIC_LEN));
     TRY(cursor_u64be(&k, &ret->generation));
@@ -125,9 +125,10 @@ static int card_read(struct bytes key, struct bytes value, struct envelope_recor
 }
 
 struct scan {
-    struct envelope_store_cursor *place;
+    struct envelope_store_cursor *cursor;
     int rc;
-    bool (*visit)(void *arg, const struct envelope_record *c, enum envelope_rank rank); /* NULL: the first is wanted */
+    /* NULL: stop at the first record */
+    bool (*visit)(void *arg, const struct envelope_record *c, enum envelope_rank rank);
     void *arg;
 };
 
@@ -138,44 +139,45 @@ static enum envelope_rank rank_after(const struct envelope_store_cursor *p, cons
                                                                          : ENVELOPE_RANK_RENEWED;
 }
 
-static bool on_card(void *arg, struct bytes key, struct bytes value)
+static bool on_record(void *arg, struct bytes key, struct bytes value)
 {
     struct scan *s = arg;
     struct envelope_record c;
-    if (!starts_with(key, CARD_PREFIX))
+    if (!starts_with(key, RECORD_PREFIX))
         return false;
-    if (card_read(key, value, &c) != 0) {
+    if (record_read(key, value, &c) != 0) {
         s->rc = ERR_STORAGE;
         return false;
     }
-    bool goes_on = s->visit != NULL && s->visit(s->arg, &c, rank_after(s->place, &c));
-    *s->place =
-        (struct envelope_store_cursor){.has_begun = true, .is_at_end = goes_on, .last = c}; /* unless another comes */
-    return goes_on;
+    bool wants_more = s->visit != NULL && s->visit(s->arg, &c, rank_after(s->cursor, &c));
+    *s->cursor =
+        /* is_at_end stays true only if no further record follows. */
+        (struct envelope_store_cursor){.has_begun = true, .is_at_end = wants_more, .last = c};
+    return wants_more;
 }
 
 int envelope_store_seek(struct store_txn *t, const struct envelope_record *from, struct envelope_record *ret)
 {
-    struct envelope_store_cursor place = {.has_begun = false};
-    struct scan s = {.place = &place};
-    struct key k = card_key(from);
-    TRY(store_scan(t, STORE_DOCUMENTS, view(&k), on_card, &s));
+    struct envelope_store_cursor cursor = {.has_begun = false};
+    struct scan s = {.cursor = &cursor};
+    struct key k = record_key(from);
+    TRY(store_scan(t, STORE_DOCUMENTS, view(&k), on_record, &s));
     TRY(s.rc);
-    if (!place.has_begun)
+    if (!cursor.has_begun)
         return ERR_NOT_FOUND;
-    *ret = place.last;
+    *ret = cursor.last;
     return 0;
 }
 
-int envelope_store_each(struct store_txn *t, struct envelope_store_cursor *place,
+int envelope_store_each(struct store_txn *t, struct envelope_store_cursor *cursor,
                         bool (*visit)(void *arg, const struct envelope_record *c, enum envelope_rank rank), void *arg)
 {
-    struct scan s = {.place = place, .visit = visit, .arg = arg};
-    struct key from = place->has_begun ? card_key(&place->last) : key_of(CARD_PREFIX, BYTES_NONE);
-    if (place->has_begun)
+    struct scan s = {.cursor = cursor, .visit = visit, .arg = arg};
+    struct key from = cursor->has_begun ? record_key(&cursor->last) : key_of(RECORD_PREFIX, BYTES_NONE);
+    if (cursor->has_begun)
         key_add(&from, BYTES("", 1));
-    place->is_at_end = true;
-    TRY(store_scan(t, STORE_DOCUMENTS, view(&from), on_card, &s));
+    cursor->is_at_end = true;
+    TRY(store_scan(t, STORE_DOCUMENTS, view(&from), on_record, &s));
     return s.rc;
 }
 
@@ -237,7 +239,7 @@ static int count(struct store_txn *t, const uint8_t *owner, size_t more, size_t 
     return 0;
 }
 
-static int put_card(struct store_txn *t, const struct document *d, struct err *err)
+static int put_record(struct store_txn *t, const struct document *d, struct err *err)
 {
     struct envelope_record c = envelope_record_of(d);
     struct buf layout, value;
@@ -249,7 +251,7 @@ static int put_card(struct store_txn *t, const struct document *d, struct err *e
     buf_u64be(&value, c.expires_ms);
     buf_put(&value, BYTES_OF(c.layout));
     buf_str(&value, d->envelope.operation);
-    int rc = buf_ok(&layout) && buf_ok(&value) ? put(t, card_key(&c), buf_view(&value), err) : ERR_NOMEM;
+    int rc = buf_ok(&layout) && buf_ok(&value) ? put(t, record_key(&c), buf_view(&value), err) : ERR_NOMEM;
     if (rc == 0)
         rc = put(t, key_of("outline/", BYTES_OF(c.layout)), buf_view(&layout), err);
     buf_done(&layout);
@@ -264,21 +266,21 @@ int envelope_store_put(struct store_txn *t, const struct document *envelope, str
     size_t replaced = envelope_store_note(t, envelope->hash, &before) == 0 ? before.len : 0;
     TRY(put(t, note_key(e->id, envelope->hash), envelope->note, err));
     TRY(put(t, key_of("hash/", BYTES_OF(envelope->hash)), BYTES_OF(e->id), err));
-    TRY(put_card(t, envelope, err));
+    TRY(put_record(t, envelope, err));
     return count(t, e->owner, envelope->note.len, replaced, err);
 }
 
-static int delete_card(struct store_txn *t, const struct envelope_record *c, struct err *err)
+static int delete_record(struct store_txn *t, const struct envelope_record *c, struct err *err)
 {
     struct bytes note = BYTES_NONE;
     if (envelope_store_note(t, c->hash, &note) == 0)
         TRY(count(t, c->owner, 0, note.len, err));
     TRY(drop(t, note_key(c->id, c->hash)));
     TRY(drop(t, key_of("hash/", BYTES_OF(c->hash))));
-    return drop(t, card_key(c));
+    return drop(t, record_key(c));
 }
 
-/* Unverified: what this node stored itself. */
+/* Does not verify the signature, because this node stored the envelope itself. */
 static int parse(struct bytes note, struct document **ret)
 {
     struct bytes text;
@@ -299,7 +301,7 @@ int envelope_store_delete(struct store_txn *t, struct bytes note, struct err *er
     TRY(parse(note, &d));
     struct envelope_record c = envelope_record_of(d);
     document_unref(d);
-    return delete_card(t, &c, err);
+    return delete_record(t, &c, err);
 }
 
 static int finish(struct store_txn *t, int rc, const char *what, struct err *err)
@@ -310,26 +312,26 @@ static int finish(struct store_txn *t, int rc, const char *what, struct err *err
     return err_set(err, rc, "the stored envelopes cannot be %s: %s", what, err_advice_text(rc));
 }
 
-int envelope_store_delete_records(struct store *s, const struct envelope_record *cards, size_t count, struct err *err)
+int envelope_store_delete_records(struct store *s, const struct envelope_record *records, size_t count, struct err *err)
 {
     struct store_txn *t = NULL;
     TRY(store_begin(s, true, &t, err));
     int rc = 0;
     for (size_t i = 0; i < count && rc == 0; i++)
-        rc = delete_card(t, &cards[i], err);
+        rc = delete_record(t, &records[i], err);
     return finish(t, rc, "deleted", err);
 }
 
 /* ---- a store of release 0.1 */
 
-struct record {
+struct old_row {
     struct key key;
     struct bytes note; /* empty: there is none */
 };
 
-static bool on_record(void *arg, struct bytes key, struct bytes value)
+static bool on_old_row(void *arg, struct bytes key, struct bytes value)
 {
-    struct record *r = arg;
+    struct old_row *r = arg;
     if (!starts_with(key, NOTE_PREFIX) || key.len >= sizeof(r->key.at))
         return false;
     r->key = key_of("", key);
@@ -337,16 +339,16 @@ static bool on_record(void *arg, struct bytes key, struct bytes value)
     return false;
 }
 
-static int next_record(struct store_txn *t, struct record *r)
+static int next_old_row(struct store_txn *t, struct old_row *r)
 {
     struct key after = r->key;
     key_add(&after, BYTES("", 1));
     r->note = BYTES_NONE;
-    return store_scan(t, STORE_DOCUMENTS, view(&after), on_record, r);
+    return store_scan(t, STORE_DOCUMENTS, view(&after), on_old_row, r);
 }
 
-/* A damaged one stays as it is: loading names it. */
-static int add_cards(struct store_txn *t, struct bytes note, struct err *err)
+/* A damaged envelope is left alone here, and is reported when the node loads it. */
+static int add_indexes(struct store_txn *t, struct bytes note, struct err *err)
 {
     struct document *d = NULL;
     int rc = parse(note, &d);
@@ -354,7 +356,7 @@ static int add_cards(struct store_txn *t, struct bytes note, struct err *err)
         return rc == ERR_NOMEM ? rc : 0;
     if (!envelope_store_has(t, d->hash)) {
         rc = put(t, key_of("hash/", BYTES_OF(d->hash)), BYTES_OF(d->envelope.id), err);
-        rc = rc != 0 ? rc : put_card(t, d, err);
+        rc = rc != 0 ? rc : put_record(t, d, err);
         rc = rc != 0 ? rc : count(t, d->envelope.owner, note.len, 0, err);
     }
     document_unref(d);
@@ -364,17 +366,17 @@ static int add_cards(struct store_txn *t, struct bytes note, struct err *err)
 int envelope_store_migrate(struct store *s, struct err *err)
 {
     struct store_txn *t = NULL;
-    struct record r = {.key = key_of(NOTE_PREFIX, BYTES_NONE)};
+    struct old_row r = {.key = key_of(NOTE_PREFIX, BYTES_NONE)};
     struct bytes all;
     TRY(store_begin(s, false, &t, err));
-    bool is_due = get(t, bytes_key(NULL), &all) == ERR_NOT_FOUND && next_record(t, &r) == 0 && r.note.len > 0;
+    bool is_due = get(t, bytes_key(NULL), &all) == ERR_NOT_FOUND && next_old_row(t, &r) == 0 && r.note.len > 0;
     store_abort(t);
     if (!is_due)
         return 0;
     r.key = key_of(NOTE_PREFIX, BYTES_NONE);
     TRY(store_begin(s, true, &t, err));
     int rc = 0;
-    while (rc == 0 && (rc = next_record(t, &r)) == 0 && r.note.len > 0)
-        rc = add_cards(t, r.note, err);
+    while (rc == 0 && (rc = next_old_row(t, &r)) == 0 && r.note.len > 0)
+        rc = add_indexes(t, r.note, err);
     return finish(t, rc, "indexed", err);
 }

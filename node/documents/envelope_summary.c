@@ -1,7 +1,7 @@
-/* envelope_summary: envelopes by their step of expiry. */
+/* envelope_summary: groups envelopes by how soon they expire. */
 #include "node/documents/envelope_summary.h"
 
-static void keep_first(uint64_t *first_ms, uint64_t ms)
+static void keep_earliest(uint64_t *first_ms, uint64_t ms)
 {
     if (*first_ms == 0 || ms < *first_ms)
         *first_ms = ms;
@@ -10,33 +10,35 @@ static void keep_first(uint64_t *first_ms, uint64_t ms)
 void envelope_summary_add(struct envelope_summary *c, const struct envelope_record *newest)
 {
     struct envelope_summary_step *s = &c->steps[expiry_step(newest->issued_ms, newest->expires_ms, c->now_ms)];
-    keep_first(&c->first_end_ms, newest->expires_ms);
+    keep_earliest(&c->first_end_ms, newest->expires_ms);
     if (s->count < ENVELOPE_SUMMARY_LISTED)
-        s->named[s->count] = *newest;
+        s->listed[s->count] = *newest;
     else
-        keep_first(&s->first_end_ms, newest->expires_ms);
+        keep_earliest(&s->first_end_ms, newest->expires_ms);
     s->count++;
 }
 
 bool envelope_summary_covers_expiry(const struct envelope_summary *c)
 {
-    return c != NULL && c->is_source;
+    return c != NULL && c->receives_renewals;
 }
 
 void envelope_summary_each_expiring(const struct envelope_summary *c,
-                                    void (*ending)(void *arg, const struct expiry_item *i, enum expiry_step step),
+                                    void (*expiring)(void *arg, const struct expiry_item *i, enum expiry_step step),
                                     void *arg)
 {
     for (enum expiry_step step = EXPIRY_OVER; step != EXPIRY_FAR; step--) {
         const struct envelope_summary_step *s = &c->steps[step];
         for (size_t i = 0; i < s->count && i < ENVELOPE_SUMMARY_LISTED; i++) {
             char id[2 * ENVELOPE_ID_LEN + 1];
-            hex_encode(BYTES_OF(s->named[i].id), id);
-            ending(arg, &(struct expiry_item){"envelope", id, s->named[i].generation, s->named[i].expires_ms}, step);
+            hex_encode(BYTES_OF(s->listed[i].id), id);
+            expiring(arg, &(struct expiry_item){"envelope", id, s->listed[i].generation, s->listed[i].expires_ms},
+                     step);
         }
         if (s->count > ENVELOPE_SUMMARY_LISTED)
-            ending(arg,
-                   &(struct expiry_item){EXPIRY_ENVELOPE_MORE, "", s->count - ENVELOPE_SUMMARY_LISTED, s->first_end_ms},
-                   step);
+            expiring(
+                arg,
+                &(struct expiry_item){EXPIRY_ENVELOPE_MORE, "", s->count - ENVELOPE_SUMMARY_LISTED, s->first_end_ms},
+                step);
     }
 }

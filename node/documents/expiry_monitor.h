@@ -1,7 +1,8 @@
-/* expiry_monitor: what ends by the calendar is said before it ends: documents in use, the certificates of devices that
- * call, the root's device CAs, the node's own identity, collateral.
+/* expiry_monitor: logs a warning before something expires.
  *
- * Once for each step of common/documents/expiry.h, and again after a restart. */
+ * It watches the documents in use, the certificates of devices that connect, the root's device CAs, the node's own
+ * identity certificate, and collateral. It warns once for each step in common/documents/expiry.h, and again after a
+ * restart. */
 #ifndef ENFILADE_NODE_DOCUMENTS_EXPIRY_MONITOR_H
 #define ENFILADE_NODE_DOCUMENTS_EXPIRY_MONITOR_H
 
@@ -17,21 +18,22 @@ struct expiry_monitor_device {
     uint64_t from_ms, expires_ms;
 };
 
-struct expiry_monitor { /* all zero at the start */
+struct expiry_monitor { /* zero it at the start */
     struct log_once logged;
     struct expiry_monitor_device
-        devices[EXPIRY_MONITOR_DEVICES_MAX]; /* whose certificate ends soon; the oldest leaves first */
+        /* Devices whose certificate expires soon. When the array is full, the oldest entry is replaced. */
+        devices[EXPIRY_MONITOR_DEVICES_MAX];
     size_t next_device;
-    uint64_t next_ms; /* monotonic: of the next look at everything */
+    uint64_t next_ms; /* monotonic time of the next full check */
     uint64_t status_version;
-    enum expiry_step status_step; /* at the last look */
+    enum expiry_step status_step; /* at the last check */
 };
 
 void expiry_monitor_tick(struct expiry_monitor *c, const struct node *n); /* once a second */
-/* A peer with a verified certificate has called. Those that the inventory does not know are not remembered. */
+/* Call this when a peer with a verified certificate has connected. Peers that are not in the inventory are ignored. */
 void expiry_monitor_add_peer(struct expiry_monitor *c, const struct node *n, const struct tls_peer *peer);
-/* All that ends within its steps; items are borrowed for the call. */
+/* Reports everything that expires soon or has expired. Each item is valid only during the callback. */
 void expiry_monitor_each(const struct expiry_monitor *c, const struct node *n,
-                         void (*ending)(void *arg, const struct expiry_item *i, enum expiry_step step), void *arg);
+                         void (*expiring)(void *arg, const struct expiry_item *i, enum expiry_step step), void *arg);
 
 #endif

@@ -127,7 +127,7 @@ static void step(struct intake *i)
         i->open_err = (struct err){.code = 0};
         i->opened_by = NULL;
         if (i->folder == NULL && item->claim.type == DOCUMENT_CHAIN) { /* nobody signs them: strangers' would gather */
-            (void)err_set(&i->open_err, ERR_CHAIN, "%s: chains are only taken from the folder of documents",
+            (void)err_set(&i->open_err, ERR_CHAIN, "%s: chains are accepted only from the documents directory",
                           item->source);
             note_error(i, &i->open_err);
             continue;
@@ -139,7 +139,7 @@ static void step(struct intake *i)
         if (worker_submit(i->node->workers, &i->job) == 0)
             return;
         shelf_judges_done(&i->judges);
-        (void)err_set(&i->open_err, ERR_BUSY, "%s: too busy to read it", item->source);
+        (void)err_set(&i->open_err, ERR_BUSY, "%s: the node is too busy to read it", item->source);
         note_error(i, &i->open_err);
     }
     finish(i);

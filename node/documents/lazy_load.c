@@ -1,10 +1,10 @@
-/* lazy_load: brings stored envelopes and policies back to the shelf, and bounds what an owner may store. */
+/* lazy_load: implements the shelf's callbacks for the store. */
 #include "node/documents/lazy_load.h"
 #include "common/documents/shelf_archive.h"
 #include "node/documents/envelope_store.h"
 #include <string.h>
 
-/* ---- policies: "policy/" name "/" hash, a few for each name and year */
+/* ---- policies: the keys are "policy/" name "/" hash, and there are few enough to scan */
 
 struct search {
     char hash[2 * HASH_LEN + 1];
@@ -37,7 +37,7 @@ static int find_note(struct store_txn *t, enum document_type type, const uint8_t
 
 struct checkpoint_set {
     struct notes *notes;
-    struct document_claim claim; /* the highest so far, of the name that is being read */
+    struct document_claim claim; /* the highest version so far of the policy that is being read */
     struct bytes note;
     int rc;
 };
@@ -76,7 +76,7 @@ int lazy_load_newest_policies(struct store_txn *t, struct notes *ret)
     return n.rc;
 }
 
-static bool holds(void *arg, const struct document *d)
+static bool is_stored(void *arg, const struct document *d)
 {
     const struct node *n = arg;
     struct store_txn *t = NULL;
@@ -87,10 +87,10 @@ static bool holds(void *arg, const struct document *d)
     return is_there;
 }
 
-/* ---- bringing back */
+/* ---- loading */
 
-/* What is withdrawn, or whose signers have lost their place, is as if it were not there. */
-static int bring(const struct node *n, struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN])
+/* A document that is withdrawn, or whose signers have lost their role, is treated as absent. */
+static int load(const struct node *n, struct store_txn *t, enum document_type type, const uint8_t hash[HASH_LEN])
 {
     struct bytes note;
     if (shelf_find_hash(n->shelf, type, hash) != NULL)
@@ -101,9 +101,9 @@ static int bring(const struct node *n, struct store_txn *t, enum document_type t
     return rc == ERR_FULL || rc == ERR_NOMEM || rc == ERR_STORAGE ? rc : 0;
 }
 
-/* The first card of that secret from there on, if there is one. */
-static int bring_next(const struct node *n, struct store_txn *t, struct envelope_record from, uint64_t generation,
-                      uint64_t issued_ms)
+/* Loads the first envelope of the same secret at or after this position, if there is one. */
+static int load_next(const struct node *n, struct store_txn *t, struct envelope_record from, uint64_t generation,
+                     uint64_t issued_ms)
 {
     struct envelope_record c;
     from.generation = generation;
@@ -111,54 +111,54 @@ static int bring_next(const struct node *n, struct store_txn *t, struct envelope
     int rc = envelope_store_seek(t, &from, &c);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
-    bool is_meant =
+    bool matches =
         envelope_record_is_same_secret(&c, &from) && (generation == UINT64_MAX || c.generation == generation);
-    return is_meant ? bring(n, t, DOCUMENT_ENVELOPE, c.hash) : 0;
+    return matches ? load(n, t, DOCUMENT_ENVELOPE, c.hash) : 0;
 }
 
-static void bring_newest_of_each_owner(const struct node *n, struct store_txn *t, struct bytes name)
+static void load_newest_of_each_owner(const struct node *n, struct store_txn *t, struct bytes name)
 {
     struct envelope_record from = {.generation = UINT64_MAX, .issued_ms = UINT64_MAX}, c;
     if (hex_decode(name, from.id, ENVELOPE_ID_LEN) != 0)
         return;
     for (unsigned i = 0; i < LAZY_LOAD_OWNERS_MAX && envelope_store_seek(t, &from, &c) == 0; i++) {
-        if (memcmp(c.id, from.id, ENVELOPE_ID_LEN) != 0 || bring(n, t, DOCUMENT_ENVELOPE, c.hash) != 0)
+        if (memcmp(c.id, from.id, ENVELOPE_ID_LEN) != 0 || load(n, t, DOCUMENT_ENVELOPE, c.hash) != 0)
             return;
         from = c;
-        from.generation = 0; /* behind all of this owner */
+        from.generation = 0; /* continue after this owner's records */
     }
 }
 
-/* The newest generation first: an older one is never here without it. */
-static void bring_envelope(const struct node *n, struct store_txn *t, const uint8_t hash[HASH_LEN])
+/* Loads the newest generation first, so that an older one is never on the shelf without it. */
+static void load_envelope(const struct node *n, struct store_txn *t, const uint8_t hash[HASH_LEN])
 {
     struct bytes note, text;
     struct document *d = NULL;
     if (envelope_store_note(t, hash, &note) == 0 && note_text(note, &text, NULL) == 0 &&
         document_parse(text, "store", &d, NULL) == 0 && d->type == DOCUMENT_ENVELOPE &&
-        bring_next(n, t, envelope_record_of(d), UINT64_MAX, UINT64_MAX) == 0)
-        (void)bring(n, t, DOCUMENT_ENVELOPE, hash);
+        load_next(n, t, envelope_record_of(d), UINT64_MAX, UINT64_MAX) == 0)
+        (void)load(n, t, DOCUMENT_ENVELOPE, hash);
     document_unref(d);
 }
 
-static void recall(void *arg, enum document_type type, struct bytes name, const uint8_t *hash)
+static void load_missing(void *arg, enum document_type type, struct bytes name, const uint8_t *hash)
 {
     const struct node *n = arg;
     struct store_txn *t = NULL;
     if (store_begin(n->store, false, &t, NULL) != 0)
         return;
     if (type == DOCUMENT_ENVELOPE && hash != NULL)
-        bring_envelope(n, t, hash);
+        load_envelope(n, t, hash);
     else if (type == DOCUMENT_ENVELOPE)
-        bring_newest_of_each_owner(n, t, name);
-    else if (hash != NULL) /* the newest of a name never leaves */
-        (void)bring(n, t, type, hash);
+        load_newest_of_each_owner(n, t, name);
+    else if (hash != NULL) /* the newest version of a policy is never evicted */
+        (void)load(n, t, type, hash);
     store_abort(t);
 }
 
-/* ---- a newcomer */
+/* ---- admitting a new envelope */
 
-static int check_share(const struct node *n, struct store_txn *t, const struct document *d, struct err *err)
+static int check_space(const struct node *n, struct store_txn *t, const struct document *d, struct err *err)
 {
     uint64_t store = (uint64_t)(n->config->store_gib > 0 ? n->config->store_gib : 1) << 30, own = 0, all = 0;
     TRY(envelope_store_bytes(t, d->envelope.owner, &own));
@@ -173,12 +173,13 @@ static int check_share(const struct node *n, struct store_txn *t, const struct d
                    (unsigned long long)(store / (is_own ? STORE_DIVISOR_PER_OWNER : STORE_DIVISOR_ALL_OWNERS)) >> 20);
 }
 
-/* All texts of one generation differ in their dates alone: any of them will do, and the one of the same time. */
-static int bring_rivals(const struct node *n, struct store_txn *t, const struct document *d)
+/* Loads the stored envelopes that the new one must be compared with: the newest of all, the newest of the same
+ * generation, and the one with the same time of issue. Renewals of one generation differ only in their dates. */
+static int load_comparable(const struct node *n, struct store_txn *t, const struct document *d)
 {
-    TRY(bring_next(n, t, envelope_record_of(d), UINT64_MAX, UINT64_MAX));
-    TRY(bring_next(n, t, envelope_record_of(d), d->version, UINT64_MAX));
-    return bring_next(n, t, envelope_record_of(d), d->version, d->issued_ms);
+    TRY(load_next(n, t, envelope_record_of(d), UINT64_MAX, UINT64_MAX));
+    TRY(load_next(n, t, envelope_record_of(d), d->version, UINT64_MAX));
+    return load_next(n, t, envelope_record_of(d), d->version, d->issued_ms);
 }
 
 static int admit(void *arg, const struct document *d, struct err *err)
@@ -188,9 +189,9 @@ static int admit(void *arg, const struct document *d, struct err *err)
     struct err why = {.code = 0};
     int rc = store_begin(n->store, false, &t, &why);
     if (rc == 0)
-        rc = check_share(n, t, d, &why);
+        rc = check_space(n, t, d, &why);
     if (rc == 0 && shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE))
-        rc = bring_rivals(n, t, d);
+        rc = load_comparable(n, t, d);
     store_abort(t);
     if (rc != 0 && why.code == 0)
         return err_set(err, rc, "envelope %s cannot be compared with the stored ones: %s", d->name,
@@ -200,5 +201,5 @@ static int admit(void *arg, const struct document *d, struct err *err)
 
 int lazy_load_attach(struct node *n)
 {
-    return shelf_set_archive(n->shelf, &(struct shelf_archive){holds, recall, admit, n});
+    return shelf_set_archive(n->shelf, &(struct shelf_archive){is_stored, load_missing, admit, n});
 }

@@ -1,20 +1,23 @@
-/* lazy_load: the store as the archive behind a node's shelf (common/documents/shelf_archive.h).
+/* lazy_load: lets the shelf load envelopes and older policies from the store on demand
+ * (common/documents/shelf_archive.h).
  *
- * Reads on the loop's thread, a few pages for each document; what comes back is verified again. */
+ * It reads a few pages per document on the loop's thread, and each loaded document is verified again. It also limits
+ * how much of the store each owner's envelopes may use. */
 #ifndef ENFILADE_NODE_DOCUMENTS_LAZY_LOAD_H
 #define ENFILADE_NODE_DOCUMENTS_LAZY_LOAD_H
 
 #include "node/base/node.h"
 #include "node/documents/notes.h"
 
-/* Parts of limits.store_gib that envelopes may take: an owner who sends without end shuts out only itself. */
+/* Envelopes may use limits.store_gib divided by these numbers, so an owner who floods the node blocks only their own
+ * envelopes. */
 #define STORE_DIVISOR_PER_OWNER 16u
 #define STORE_DIVISOR_ALL_OWNERS 2u
-#define LAZY_LOAD_OWNERS_MAX 16u /* of one id, in one answer */
+#define LAZY_LOAD_OWNERS_MAX 16u /* owners of one id that are loaded for one answer */
 
-MUST_CHECK int lazy_load_attach(struct node *n); /* to its shelf, which is new. ERR_NOMEM. */
-/* For a start with more stored versions than a shelf holds: of each policy the newest, and what is damaged.
- * notes_add's errors, ERR_STORAGE. */
+MUST_CHECK int lazy_load_attach(struct node *n); /* Call this while the node's shelf is still new. ERR_NOMEM. */
+/* For a start at which the store has more policy versions than fit on the shelf. Adds the newest version of each
+ * policy to *ret, and also any damaged record. Returns ERR_STORAGE or an error of notes_add. */
 MUST_CHECK int lazy_load_newest_policies(struct store_txn *t, struct notes *ret);
 
 #endif

@@ -1,4 +1,4 @@
-/* log_once: a ring of short hashes. */
+/* log_once: a ring of truncated hashes. */
 #include "node/documents/log_once.h"
 #include "common/crypto/hash.h"
 #include <string.h>
@@ -12,20 +12,20 @@ static uint64_t digest(const char *text)
     return ret;
 }
 
-static uint64_t *find(struct log_once *s, uint64_t what)
+static uint64_t *find(struct log_once *s, uint64_t hash)
 {
     for (size_t i = 0; i < LOG_ONCE_MAX; i++)
-        if (s->at[i] == what)
+        if (s->at[i] == hash)
             return &s->at[i];
     return NULL;
 }
 
 bool log_once_is_new(struct log_once *s, const char *text)
 {
-    uint64_t what = digest(text);
-    if (find(s, what) != NULL)
+    uint64_t hash = digest(text);
+    if (find(s, hash) != NULL)
         return false;
-    s->at[s->next] = what;
+    s->at[s->next] = hash;
     s->next = (s->next + 1) % LOG_ONCE_MAX;
     return true;
 }

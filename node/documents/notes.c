@@ -81,8 +81,9 @@ static int take_file(void *arg, const char *path, struct bytes text, const struc
     struct err why = {.code = 0};
     int rc = unread != NULL ? 0 : has_room(n, text) ? notes_add(n, text, path) : ERR_FULL;
     if (rc != 0)
-        (void)err_set(&why, rc, "%s: not read: more than %u documents in its folder, or no memory for them", path,
-                      FOLDER_FILES_MAX);
+        (void)err_set(&why, rc,
+                      "%s: skipped, because its directory has more than %u documents or the node is out of memory",
+                      path, FOLDER_FILES_MAX);
     if (unread != NULL || rc != 0)
         note_wrong(n, unread != NULL ? unread : &why, &why);
     return 0;

@@ -113,7 +113,7 @@ static int with_entry(struct log_append *a, struct store_txn *t, uint64_t entry_
 static void on_appended(struct log_append *a, const struct err *err)
 {
     if (err != NULL && err->code != ERR_TOKEN)
-        log_warn("an accepted document is not on the disk yet: %s", err->text);
+        log_warn("an accepted document could not be stored yet: %s", err->text);
     paper_done(a->arg, err == NULL || err->code == ERR_TOKEN); /* ERR_TOKEN: durable, the signature follows */
 }
 
@@ -147,7 +147,7 @@ static void put_done(struct worker_job *job, bool cancelled)
 {
     struct paper *p = (struct paper *)((char *)job - offsetof(struct paper, job));
     if (p->err.code != 0)
-        log_warn("an accepted document is not on the disk yet: %s", p->err.text);
+        log_warn("an accepted document could not be stored yet: %s", p->err.text);
     group_done(p, !cancelled && p->err.code == 0);
 }
 
@@ -350,8 +350,8 @@ static void say_unread(struct papers *p, enum document_type type, int code, cons
 {
     char words[ERR_TEXT_MAX];
     (void)snprintf(words, sizeof(words),
-                   "a stored %s is %s and left out; what it said is not known here before the next one comes: %.600s",
-                   document_type_name(type), code == ERR_FULL ? "one too many" : "damaged", why);
+                   "a stored %s is %s and was skipped; this node lacks its content until a newer one arrives: %.600s",
+                   document_type_name(type), code == ERR_FULL ? "over the limit" : "damaged", why);
     log_line(code == ERR_FULL ? LOG_LEVEL_WARN : LOG_LEVEL_ERROR, "%s", words);
     skipped_add(&p->of_store, type, words);
 }
@@ -376,7 +376,7 @@ static int read_stored(struct papers *p, enum document_type type, struct notes *
         notes_done(notes);
         shelf_set_partial(p->node->shelf, type);
     } else if (s.rc == ERR_FULL)
-        say_unread(p, type, ERR_FULL, "so are all that follow it");
+        say_unread(p, type, ERR_FULL, "all later ones are skipped too");
     else if (rc == 0)
         rc = s.rc;
     return rc == 0 ? 0 : err_set(err, rc, "the stored documents cannot be read: %s", err_advice_text(rc));

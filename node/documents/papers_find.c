@@ -1,4 +1,4 @@
-/* papers_find: which documents answer a question. */
+/* papers_find: selects the documents that answer a GetDocuments request. */
 #include "common/admission/guest.h"
 #include "common/documents/shelf_archive.h"
 #include "common/documents/shelf_parts.h"
@@ -6,9 +6,9 @@
 #include <string.h>
 
 #define REPLY_BYTES_MAX (3u * 1024u * 1024u)
-#define RECALLS_MAX 16u /* for one question: each may cost a signature's check, on the loop */
+#define RECALLS_MAX 16u /* per request, because each may cost a signature check on the loop */
 
-#define GUEST_PARTS_MAX 4u /* for one question, with the index: each is written out on the loop */
+#define GUEST_PARTS_MAX 4u /* per request, including the index; each is serialized on the loop */
 
 struct reply {
     const struct shelf *shelf;
@@ -21,7 +21,7 @@ struct reply {
     const uint8_t *parts[PAPERS_REPLY_MAX]; /* their hashes */
 };
 
-/* Who asks for one document many times gets it once. */
+/* A document that is requested several times is sent once. */
 static bool is_listed(const struct msg_note *notes, size_t count, const struct document *d)
 {
     for (size_t i = 0; i < count; i++)
@@ -39,8 +39,8 @@ static void put_note(struct reply *r, const struct document *d)
     r->notes[r->count++] = (struct msg_note){d->note};
 }
 
-/* Of roots all, since each vouches for the next and nobody knows which one the other holds. Of envelopes each owner's
- * newest: one id may be used by several, and which of them is meant is the asker's knowledge. */
+/* All roots are sent, because each verifies the next and we do not know which one the peer has. For an envelope id,
+ * each owner's newest is sent, because several owners may use one id and only the peer knows which it means. */
 static void put_each(void *arg, struct document *d)
 {
     struct reply *r = arg;
@@ -51,8 +51,8 @@ static void put_each(void *arg, struct document *d)
         put_note(r, d);
 }
 
-/* Who wants no long inventory wants no long step either. */
-static void put_in_force(struct reply *r, enum document_type type)
+/* A peer that asks for a short inventory gets no long step either. */
+static void put_current(struct reply *r, enum document_type type)
 {
     bool is_step = bytes_is(r->want->name, SHELF_STEP);
     const struct document *d = is_step ? shelf_step(r->shelf, type) : shelf_find(r->shelf, type, r->want->name);
@@ -79,12 +79,12 @@ static void put_part(struct reply *r, enum document_type type, const uint8_t has
     r->notes[r->count++] = (struct msg_note){text};
 }
 
-/* False: no part is wanted. */
+/* Returns false if the request is not for a part. */
 static bool put_parts(struct reply *r, enum document_type type)
 {
     const size_t head = strlen(PARTS_WANT "-");
     struct bytes name = r->want->name;
-    uint8_t place[2];
+    uint8_t position[2];
     if (type != DOCUMENT_STATUS && type != DOCUMENT_INVENTORY)
         return false;
     if (bytes_is(name, PARTS_WANT) && r->want->hash.len == HASH_LEN) {
@@ -92,17 +92,17 @@ static bool put_parts(struct reply *r, enum document_type type)
         return true;
     }
     if (name.len <= head || memcmp(name.p, PARTS_WANT "-", head) != 0 ||
-        hex_decode(BYTES(name.p + head, name.len - head), place, sizeof(place)) != 0)
+        hex_decode(BYTES(name.p + head, name.len - head), position, sizeof(position)) != 0)
         return false;
     const struct document *d = shelf_find(r->shelf, type, BYTES_NONE);
     if (d != NULL && d->parts != NULL && d->parts->count > 0) {
         put_part(r, type, d->parts->hash);
-        put_part(r, type, d->parts->hashes[part_number((uint16_t)(place[0] << 8 | place[1]), d->parts->count)]);
+        put_part(r, type, d->parts->hashes[part_number((uint16_t)(position[0] << 8 | position[1]), d->parts->count)]);
     }
     return true;
 }
 
-/* A part of a hash counts for nothing. */
+/* A hash of the wrong length is ignored. */
 static bool is_same(const struct msg_document_want *a, const struct msg_document_want *b)
 {
     bool by_hash = a->hash.len == HASH_LEN || b->hash.len == HASH_LEN;
@@ -110,7 +110,7 @@ static bool is_same(const struct msg_document_want *a, const struct msg_document
            (!by_hash || bytes_equal(a->hash, b->hash));
 }
 
-/* Looking for one id among a thousand envelopes takes its time: once is enough. */
+/* Searching a thousand envelopes for an id is slow, so repeated requests are skipped. */
 static bool is_repeated(const struct msg_document_want *wants, size_t i)
 {
     for (size_t j = 0; j < i; j++)
@@ -119,7 +119,7 @@ static bool is_repeated(const struct msg_document_want *wants, size_t i)
     return false;
 }
 
-/* Before any view is taken: what comes back pushes others off the shelf. */
+/* This must run before any view is taken, because loading a document can evict another from the shelf. */
 static void recall_all(const struct shelf *s, const struct msg_document_want *wants, size_t count)
 {
     unsigned recalls = 0;
@@ -151,7 +151,7 @@ void papers_find(const struct shelf *s, bool for_guest, const struct msg_documen
         else if (type == DOCUMENT_ROOT || type == DOCUMENT_ENVELOPE)
             shelf_each(s, put_each, &r);
         else
-            put_in_force(&r, type);
+            put_current(&r, type);
     }
     *ret_count = r.count;
 }

@@ -1,4 +1,4 @@
-/* roster_history: rows of the table of documents, in the order of issue. */
+/* roster_history: rows in the table of documents, sorted by the time of issue. */
 #include "node/documents/roster_history.h"
 #include <string.h>
 
@@ -41,7 +41,7 @@ static int put(struct store_txn *t, const struct document *roster, struct bytes 
     return s.count > ROSTER_HISTORY_MAX ? store_delete(t, STORE_DOCUMENTS, BYTES_OF(s.oldest)) : 0;
 }
 
-/* A damaged one is skipped: it must not keep its successor from being stored. */
+/* A damaged roster is skipped, so that it cannot prevent its successor from being stored. */
 static int put_replaced(struct store_txn *t, struct bytes stored, struct err *err)
 {
     struct document *roster = NULL;
@@ -50,7 +50,7 @@ static int put_replaced(struct store_txn *t, struct bytes stored, struct err *er
     if (note_text(stored, &text, NULL) != 0 || document_parse(text, "store", &roster, NULL) != 0)
         return 0;
     buf_init(&note, NOTE_MAX);
-    buf_put(&note, stored); /* a view ends with the first write */
+    buf_put(&note, stored); /* copied, because the first write invalidates the view */
     int rc = buf_ok(&note) ? put(t, roster, buf_view(&note), err) : ERR_NOMEM;
     buf_done(&note);
     document_unref(roster);
@@ -69,7 +69,7 @@ int roster_history_put(struct store_txn *t, struct bytes key, const struct docum
 {
     struct bytes replaced = BYTES_NONE;
     if (store_get(t, STORE_DOCUMENTS, key, &replaced) == 0)
-        TRY(roster_history_each(t, is_other, &replaced)); /* empties it if it is kept already */
+        TRY(roster_history_each(t, is_other, &replaced)); /* empties `replaced` if the history has it already */
     if (replaced.len > 0)
         TRY(put_replaced(t, replaced, err));
     return put(t, roster, roster->note, err);

@@ -1,15 +1,15 @@
-/* skipped: a short list, and a count. */
+/* skipped: keeps the first few messages and counts the rest. */
 #include "node/documents/skipped.h"
 #include <stdio.h>
 #include <string.h>
 
-void skipped_add(struct skipped *l, enum document_type type, const char *words)
+void skipped_add(struct skipped *l, enum document_type type, const char *message)
 {
     for (size_t i = 0; i < l->count && i < SKIPPED_LISTED; i++)
-        if (strcmp(l->words[i], words) == 0)
+        if (strcmp(l->messages[i], message) == 0)
             return;
     if (l->count < SKIPPED_LISTED)
-        (void)snprintf(l->words[l->count], ERR_TEXT_MAX, "%s", words);
+        (void)snprintf(l->messages[l->count], ERR_TEXT_MAX, "%s", message);
     l->count++;
     l->types |= 1u << type;
 }

@@ -1,4 +1,4 @@
-/* skipped: documents that a node could not take, in words for `enfilade network status`. */
+/* skipped: a list of the documents that a node could not accept, for `enfilade network status`. */
 #ifndef ENFILADE_NODE_DOCUMENTS_SKIPPED_H
 #define ENFILADE_NODE_DOCUMENTS_SKIPPED_H
 
@@ -6,15 +6,15 @@
 
 #define SKIPPED_LISTED 16u
 
-struct skipped {    /* zero: none */
-    size_t count;   /* the first SKIPPED_LISTED have their words */
-    unsigned types; /* a bit for each that is among them */
-    char words[SKIPPED_LISTED][ERR_TEXT_MAX];
+struct skipped {    /* zeroed, it is empty */
+    size_t count;   /* only the first SKIPPED_LISTED have a message */
+    unsigned types; /* a bit for each document type in the list */
+    char messages[SKIPPED_LISTED][ERR_TEXT_MAX];
 };
 
-/* The same words count once. type may be DOCUMENT_NONE. */
-void skipped_add(struct skipped *l, enum document_type type, const char *words);
-/* What was wrong with those of this type is over; the list is emptied when that holds for all. */
+/* A message that is already listed is not counted again. type may be DOCUMENT_NONE. */
+void skipped_add(struct skipped *l, enum document_type type, const char *message);
+/* Marks the problem with this type as resolved. The list is emptied when all types are resolved. */
 void skipped_resolve(struct skipped *l, enum document_type type);
 
 #endif

@@ -1,4 +1,4 @@
-/* stored_parts: parts into the store, and back. */
+/* stored_parts: writes only the parts that have changed, and reads them back at the start. */
 #include "node/documents/stored_parts.h"
 #include "common/documents/shelf_parts.h"
 #include <stdio.h>
@@ -18,7 +18,7 @@ static struct key key_of(const uint8_t hash[HASH_LEN])
     return k;
 }
 
-static int take_stored(struct store_txn *t, struct parts *p, const uint8_t hash[HASH_LEN])
+static int load_stored(struct store_txn *t, struct parts *p, const uint8_t hash[HASH_LEN])
 {
     const struct key k = key_of(hash);
     struct bytes text;
@@ -28,18 +28,18 @@ static int take_stored(struct store_txn *t, struct parts *p, const uint8_t hash[
 
 /* ---- writing */
 
-/* With its index alone, or NULL. */
+/* Returns the parts that this row names, with only their index loaded, or NULL. */
 static struct parts *named_by(struct store_txn *t, const char *record, enum part_list list)
 {
     struct bytes hash;
     struct parts *p = NULL;
     if (store_get(t, STORE_DOCUMENTS, bytes_str(record), &hash) == 0 && hash.len == HASH_LEN &&
         parts_new(list, hash.p, &p) == 0)
-        (void)!take_stored(t, p, p->hash); /* without it, its parts stay for good */
+        (void)!load_stored(t, p, p->hash); /* If the index is missing, its parts are never deleted. */
     return p;
 }
 
-/* number: p->count for the index. */
+/* The number p->count means the index. */
 static const uint8_t *hash_of(const struct parts *p, unsigned number)
 {
     return number < p->count ? p->hashes[number] : p->hash;
@@ -71,21 +71,21 @@ static int delete_key(struct store_txn *t, struct bytes key)
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static int exchange(struct store_txn *t, const struct parts *is, const struct parts *was, const struct parts *beside,
-                    bool mends, struct err *err)
+static int replace_parts(struct store_txn *t, const struct parts *next, const struct parts *previous,
+                         const struct parts *kept, bool repair, struct err *err)
 {
-    for (unsigned i = 0; is != NULL && i <= is->count; i++)
-        if (mends || (!is_named_too(is, i, was) && !is_named_too(is, i, beside)))
-            TRY(put_one(t, is, i, err));
-    for (unsigned i = 0; was != NULL && i <= was->count; i++) {
-        const struct key k = key_of(hash_of(was, i));
-        if (!is_named_too(was, i, is) && !is_named_too(was, i, beside))
+    for (unsigned i = 0; next != NULL && i <= next->count; i++)
+        if (repair || (!is_named_too(next, i, previous) && !is_named_too(next, i, kept)))
+            TRY(put_one(t, next, i, err));
+    for (unsigned i = 0; previous != NULL && i <= previous->count; i++) {
+        const struct key k = key_of(hash_of(previous, i));
+        if (!is_named_too(previous, i, next) && !is_named_too(previous, i, kept))
             TRY(delete_key(t, BYTES_OF(k.at)));
     }
     return 0;
 }
 
-int stored_parts_put(struct store_txn *t, const struct document *d, bool as_step, bool mends, struct err *err)
+int stored_parts_put(struct store_txn *t, const struct document *d, bool as_step, bool repair, struct err *err)
 {
     enum part_list list = d->type == DOCUMENT_INVENTORY ? PART_DEVICES : PART_REVOKED;
     char own[32], other[32];
@@ -93,26 +93,26 @@ int stored_parts_put(struct store_txn *t, const struct document *d, bool as_step
         return 0;
     (void)snprintf(own, sizeof(own), "parts/%s/%s", document_type_name(d->type), as_step ? SHELF_STEP : "");
     (void)snprintf(other, sizeof(other), "parts/%s/%s", document_type_name(d->type), as_step ? "" : SHELF_STEP);
-    struct parts *was = named_by(t, own, list), *beside = named_by(t, other, list);
-    int rc = exchange(t, d->parts, was, beside, mends, err);
+    struct parts *previous = named_by(t, own, list), *kept = named_by(t, other, list);
+    int rc = replace_parts(t, d->parts, previous, kept, repair, err);
     if (rc == 0 && d->parts != NULL)
         rc = store_put(t, STORE_DOCUMENTS, bytes_str(own), BYTES_OF(d->parts->hash), false, err);
-    else if (rc == 0 && was != NULL)
+    else if (rc == 0 && previous != NULL)
         rc = delete_key(t, bytes_str(own));
-    parts_unref(was);
-    parts_unref(beside);
+    parts_unref(previous);
+    parts_unref(kept);
     return rc;
 }
 
 /* ---- reading */
 
-/* False: the store has it not. */
-static bool take(const struct node *n, struct store_txn *t, struct parts *p, const uint8_t hash[HASH_LEN])
+/* Falls back to the documents directory. Returns false if the store lacks the part. */
+static bool load_part(const struct node *n, struct store_txn *t, struct parts *p, const uint8_t hash[HASH_LEN])
 {
-    if (t != NULL && take_stored(t, p, hash) == 0)
+    if (t != NULL && load_stored(t, p, hash) == 0)
         return true;
     if (n->config->documents != NULL)
-        (void)!parts_add_file(p, n->config->documents, hash, NULL); /* the shelf says that it is missing */
+        (void)!parts_add_file(p, n->config->documents, hash, NULL); /* the shelf reports a missing part */
     return false;
 }
 
@@ -125,10 +125,10 @@ bool stored_parts_lend(const struct node *n, struct bytes note)
     if (n->store == NULL || store_begin(n->store, false, &t, NULL) != 0)
         t = NULL;
     shelf_share_parts(n->shelf, p);
-    bool has_all = p->count > 0 || take(n, t, p, p->hash);
+    bool has_all = p->count > 0 || load_part(n, t, p, p->hash);
     shelf_share_parts(n->shelf, p);
     for (unsigned i = 0; i < p->count; i++)
-        if (p->at[i] == NULL && !take(n, t, p, p->hashes[i]))
+        if (p->at[i] == NULL && !load_part(n, t, p, p->hashes[i]))
             has_all = false;
     store_abort(t);
     shelf_preload_parts(n->shelf, p);

@@ -1,4 +1,4 @@
-/* updater: newer documents come to a node by themselves. */
+/* updater: watches the documents directory, and drives the other updater modules. */
 #include "node/documents/updater.h"
 #include "common/base/log.h"
 #include "node/documents/intake.h"
@@ -9,22 +9,22 @@
 #include "node/documents/updater_watch.h"
 #include <stdlib.h>
 
-#define LOOK_TICKS 2u
+#define CHECK_TICKS 2u
 
 struct updater {
     struct papers *papers;
     const struct node *node;
     void (*changed)(void *arg);
     void *arg;
-    struct updater_poll *ask;
-    struct updater_envelopes *bulk;
+    struct updater_poll *poll;
+    struct updater_envelopes *envelopes;
     struct updater_parts *parts;
     unsigned ticks;
-    bool looking, stopped;
+    bool is_checking, stopped;
     struct worker_job job;
-    struct directory_snapshot view; /* the job's while it is looking */
+    struct directory_snapshot snapshot; /* belongs to the job while is_checking is set */
     struct updater_watch watch;
-    struct intake *intake; /* of the folder, or NULL */
+    struct intake *intake; /* of the directory, or NULL */
     struct log_once logged;
 };
 
@@ -37,9 +37,10 @@ int updater_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg), v
     s->node = p->node;
     s->changed = changed;
     s->arg = arg;
-    if (updater_parts_new(p->node, loop, &s->parts) != 0 || updater_envelopes_new(p, changed, arg, &s->bulk) != 0 ||
-        updater_poll_new(p, loop, changed, arg, &s->ask) != 0) {
-        updater_envelopes_free(s->bulk);
+    if (updater_parts_new(p->node, loop, &s->parts) != 0 ||
+        updater_envelopes_new(p, changed, arg, &s->envelopes) != 0 ||
+        updater_poll_new(p, loop, changed, arg, &s->poll) != 0) {
+        updater_envelopes_free(s->envelopes);
         updater_parts_free(s->parts);
         free(s);
         return ERR_NOMEM;
@@ -49,7 +50,7 @@ int updater_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg), v
     return 0;
 }
 
-/* ---- the node's own folder */
+/* ---- the documents directory */
 
 static void on_refused(void *arg, const struct err *err)
 {
@@ -59,49 +60,50 @@ static void on_refused(void *arg, const struct err *err)
         log_warn("%s", err->text);
 }
 
-static void on_taken(void *arg, unsigned accepted, const struct err *err)
+static void on_intake_done(void *arg, unsigned accepted, const struct err *err)
 {
     struct updater *s = arg;
     s->intake = NULL;
     if (err == NULL)
-        s->logged = (struct log_once){.next = 0}; /* all is well: whatever comes is news */
+        /* No errors are left, so the next one is logged even if it was seen before. */
+        s->logged = (struct log_once){.next = 0};
     if (accepted == 0)
         return;
     log_info("%u new documents from %s", accepted, s->node->config->documents);
     s->changed(s->arg);
 }
 
-static void look_run(struct worker_job *job)
+static void snapshot_run(struct worker_job *job)
 {
     struct updater *s = (struct updater *)((char *)job - offsetof(struct updater, job));
-    updater_watch_snapshot(s->node->config->documents, &s->view);
+    updater_watch_snapshot(s->node->config->documents, &s->snapshot);
 }
 
-static void look_done(struct worker_job *job, bool cancelled)
+static void snapshot_done(struct worker_job *job, bool cancelled)
 {
     struct updater *s = (struct updater *)((char *)job - offsetof(struct updater, job));
     const struct clock *c = &s->node->clock;
-    s->looking = false;
-    if (cancelled || s->stopped || !updater_watch_is_due(&s->watch, &s->view, c->monotonic_ms(c->arg)))
+    s->is_checking = false;
+    if (cancelled || s->stopped || !updater_watch_is_due(&s->watch, &s->snapshot, clock_monotonic_ms(c)))
         return;
-    if (intake_folder_each(s->papers, on_refused, on_taken, s, &s->intake) != 0)
-        s->watch.was_refused = true; /* too busy: later */
+    if (intake_folder_each(s->papers, on_refused, on_intake_done, s, &s->intake) != 0)
+        s->watch.was_refused = true; /* too busy; retry later */
 }
 
-static void look(struct updater *s)
+static void check_directory(struct updater *s)
 {
-    s->job = (struct worker_job){.run = look_run, .done = look_done};
-    s->looking = worker_submit(s->node->workers, &s->job) == 0;
+    s->job = (struct worker_job){.run = snapshot_run, .done = snapshot_done};
+    s->is_checking = worker_submit(s->node->workers, &s->job) == 0;
 }
 
 void updater_tick(struct updater *s, const struct leaf *l)
 {
-    bool can_look = s->node->config->documents != NULL && !s->looking && s->intake == NULL;
-    if (++s->ticks % LOOK_TICKS == 0 && can_look)
-        look(s);
-    updater_envelopes_tick(s->bulk);
+    bool can_check = s->node->config->documents != NULL && !s->is_checking && s->intake == NULL;
+    if (++s->ticks % CHECK_TICKS == 0 && can_check)
+        check_directory(s);
+    updater_envelopes_tick(s->envelopes);
     updater_parts_tick(s->parts, l);
-    updater_poll_tick(s->ask, l);
+    updater_poll_tick(s->poll, l);
 }
 
 void updater_stop(struct updater *s)
@@ -110,8 +112,8 @@ void updater_stop(struct updater *s)
     if (s->intake != NULL)
         intake_detach(s->intake);
     s->intake = NULL;
-    updater_envelopes_stop(s->bulk);
-    updater_poll_stop(s->ask);
+    updater_envelopes_stop(s->envelopes);
+    updater_poll_stop(s->poll);
     updater_parts_stop(s->parts);
 }
 
@@ -119,8 +121,8 @@ void updater_free(struct updater *s)
 {
     if (s == NULL)
         return;
-    updater_envelopes_free(s->bulk);
-    updater_poll_free(s->ask);
+    updater_envelopes_free(s->envelopes);
+    updater_poll_free(s->poll);
     updater_parts_free(s->parts);
     s->papers->gatherer = NULL;
     free(s);

@@ -1,8 +1,8 @@
-/* updater_envelopes: a sweep of the folder of envelopes.
+/* updater_envelopes: reads the directory in a worker, and passes each portion to the intake.
  *
- *   tick ── reading ──┬── intake ──┬── reading …     until the folder is at its end
- *           a worker  │            └── tick          while the disk is behind
- *                     └── nothing is due */
+ *   tick ── read ─────┬── intake ──┬── read …     until the end of the directory
+ *           (worker)  │            └── tick       while writes to the store are pending
+ *                     └── nothing has changed */
 #include "node/documents/updater_envelopes.h"
 #include "common/base/log.h"
 #include "node/documents/envelope_store.h"
@@ -15,12 +15,12 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#define PORTION 256u    /* new files: a quarter of a shelf, which keeps them until they are written */
-#define LOOKS_MAX 4096u /* files in one job: others need the worker too */
-#define SWEEP_TICKS 60u
-#define AGAIN_TICKS 600u
-#define PROGRESS 10000u /* accepted ones between two lines */
-#define SETTLED_S 2     /* file times are coarse */
+#define PORTION 256u            /* new files per job; a quarter of the shelf, which holds them until they are written */
+#define FILES_PER_JOB_MAX 4096u /* files examined per job, since other jobs need the worker too */
+#define SCAN_TICKS 60u
+#define RETRY_TICKS 600u
+#define PROGRESS 10000u /* accepted envelopes between two progress messages */
+#define SETTLED_S 2     /* a margin, because file times are coarse */
 
 struct updater_envelopes {
     struct worker_job job;
@@ -29,22 +29,22 @@ struct updater_envelopes {
     void *arg;
     bool is_reading, is_stopped, was_refused;
     struct intake *intake;
-    unsigned ticks, ticks_refused; /* since the last sweep; since the last of all files */
-    uint64_t status_version;       /* at the last of all files */
-    size_t accepted, refused;      /* in this sweep */
-    struct err first;              /* refusal */
-    /* the job's while it is reading */
+    unsigned ticks, ticks_refused; /* since the last scan; since the last full scan */
+    uint64_t status_version;       /* at the last full scan */
+    size_t accepted, refused;      /* in this scan */
+    struct err first;              /* the first refusal */
+    /* The rest belongs to the job while is_reading is set. */
     char path[PATH_MAX];
-    DIR *dir; /* NULL between sweeps */
+    DIR *dir; /* NULL between scans */
     bool is_due, has_ended;
-    struct stat seen;        /* the folder, when the last sweep began */
-    time_t began_s, since_s; /* files unchanged since then are done */
+    struct stat seen;        /* the directory when the last scan began */
+    time_t began_s, since_s; /* files that have not changed since since_s are skipped */
     struct notes notes;
 };
 
 /* ---- in a worker */
 
-static void begin(struct updater_envelopes *b)
+static void begin_scan(struct updater_envelopes *b)
 {
     struct stat st;
     if (stat(b->path, &st) != 0)
@@ -59,7 +59,7 @@ static void begin(struct updater_envelopes *b)
     b->dir = opendir(b->path);
 }
 
-static bool is_done(const struct updater_envelopes *b, const struct dirent *e)
+static bool is_unchanged(const struct updater_envelopes *b, const struct dirent *e)
 {
     struct stat st;
     return b->since_s != 0 && e->d_type != DT_LNK && fstatat(dirfd(b->dir), e->d_name, &st, 0) == 0 &&
@@ -101,15 +101,15 @@ static void read_run(struct worker_job *job)
     struct updater_envelopes *b = (struct updater_envelopes *)job;
     struct store_txn *t = NULL;
     if (b->dir == NULL)
-        begin(b);
+        begin_scan(b);
     if (b->dir == NULL)
         return;
     if (store_begin(b->papers->node->store, false, &t, NULL) != 0)
         t = NULL;
-    for (unsigned i = 0; i < LOOKS_MAX && b->notes.count < PORTION && !b->has_ended; i++) {
+    for (unsigned i = 0; i < FILES_PER_JOB_MAX && b->notes.count < PORTION && !b->has_ended; i++) {
         const struct dirent *e = readdir(b->dir);
         b->has_ended = e == NULL;
-        if (e != NULL && folder_takes(e->d_name) && !is_done(b, e))
+        if (e != NULL && folder_takes(e->d_name) && !is_unchanged(b, e))
             read_file(b, t, e->d_name);
     }
     store_abort(t);
@@ -119,7 +119,7 @@ static void read_run(struct worker_job *job)
 
 static void step(struct updater_envelopes *b);
 
-static void end(struct updater_envelopes *b)
+static void end_scan(struct updater_envelopes *b)
 {
     (void)closedir(b->dir);
     b->dir = NULL;
@@ -129,7 +129,7 @@ static void end(struct updater_envelopes *b)
     if (b->accepted > 0)
         log_info("%zu new documents from %s", b->accepted, b->path);
     if (b->refused > 0) {
-        log_warn("%zu files of %s are not taken; the first: %s", b->refused, b->path, b->first.text);
+        log_warn("skipped %zu files in %s; the first error: %s", b->refused, b->path, b->first.text);
         skipped_add(&b->papers->of_peers, DOCUMENT_ENVELOPE, b->first.text);
         b->was_refused = true;
     }
@@ -141,13 +141,13 @@ static void on_refused(void *arg, const struct err *err)
     refuse(arg, err);
 }
 
-static void on_taken(void *arg, unsigned accepted, const struct err *err)
+static void on_intake_done(void *arg, unsigned accepted, const struct err *err)
 {
     struct updater_envelopes *b = arg;
     (void)err;
     b->intake = NULL;
     if ((b->accepted + accepted) / PROGRESS > b->accepted / PROGRESS)
-        log_info("%s: %zu taken so far", b->path, b->accepted + accepted);
+        log_info("%s: %zu envelopes accepted so far", b->path, b->accepted + accepted);
     b->accepted += accepted;
     if (accepted > 0)
         b->changed(b->arg);
@@ -167,23 +167,23 @@ static void step(struct updater_envelopes *b)
     struct papers *p = b->papers;
     if (b->is_stopped || b->is_reading || b->intake != NULL || p->unwritten_count + p->writing > PORTION)
         return;
-    if (b->notes.count > 0) /* too busy: at the next tick */
-        (void)!intake_notes(p, &b->notes, on_refused, on_taken, b, &b->intake);
+    if (b->notes.count > 0) /* if the intake is too busy, the next tick retries */
+        (void)!intake_notes(p, &b->notes, on_refused, on_intake_done, b, &b->intake);
     else if (b->dir != NULL && b->has_ended)
-        end(b);
+        end_scan(b);
     else {
         b->job = (struct worker_job){.run = read_run, .done = read_done};
         b->is_reading = worker_submit(p->node->workers, &b->job) == 0;
     }
 }
 
-/* A refused envelope may have waited for its policy, which comes with a status. */
-static void plan(struct updater_envelopes *b)
+/* An envelope may have been refused because its policy was missing, and a new policy comes with a new status. */
+static void schedule(struct updater_envelopes *b)
 {
     const struct document *status = shelf_last_status(b->papers->node->shelf);
     uint64_t version = status != NULL ? status->version : 0;
-    b->is_due = ++b->ticks >= SWEEP_TICKS;
-    if (b->was_refused && (version != b->status_version || ++b->ticks_refused >= AGAIN_TICKS)) {
+    b->is_due = ++b->ticks >= SCAN_TICKS;
+    if (b->was_refused && (version != b->status_version || ++b->ticks_refused >= RETRY_TICKS)) {
         b->was_refused = false;
         b->ticks_refused = 0;
         b->since_s = 0;
@@ -196,7 +196,7 @@ void updater_envelopes_tick(struct updater_envelopes *b)
     if (b->path[0] == '\0' || b->is_reading)
         return;
     if (b->dir == NULL)
-        plan(b);
+        schedule(b);
     step(b);
 }
 

@@ -1,8 +1,9 @@
-/* updater_envelopes: any number of envelopes, from the folder `envelopes` in the node's folder of documents.
+/* updater_envelopes: imports any number of envelopes from the subdirectory `envelopes` of the documents directory.
  *
- * No start waits for it. It is swept in portions, each after the one before is on the disk: when a file comes or goes,
- * and once a minute. A sweep reads only the files that have changed since the last one, and verifies only what the
- * store lacks. What was refused is tried again with the next status, or after ten minutes. The loop's thread. */
+ * The node's start does not wait for it. The directory is scanned when a file is added or removed, and once a
+ * minute. A scan works in portions, and reads the next portion only after the previous one is on disk. It reads only
+ * files that have changed since the last scan, and verifies only those that the store lacks. Refused files are
+ * retried with the next status, or after ten minutes. Call all functions on the loop's thread. */
 #ifndef ENFILADE_NODE_DOCUMENTS_UPDATER_ENVELOPES_H
 #define ENFILADE_NODE_DOCUMENTS_UPDATER_ENVELOPES_H
 
@@ -10,7 +11,7 @@
 
 struct updater_envelopes;
 
-/* changed: documents were accepted. ERR_NOMEM. */
+/* `changed` is called after new documents have been accepted. ERR_NOMEM. */
 MUST_CHECK int updater_envelopes_new(struct papers *p, void (*changed)(void *arg), void *arg,
                                      struct updater_envelopes **ret);
 void updater_envelopes_tick(struct updater_envelopes *b); /* about once a second */

@@ -1,12 +1,13 @@
-/* updater_parts: first the index, then the parts; each from the shelf, else from the folder, else from another node.
+/* updater_parts: gets the index and then the parts, from the shelf, the documents directory or another node, in that
+ * order.
  *
- *   IDLE ──▶ step ──┬──▶ READING  the folder, in a worker ────────────────────────────────┐
+ *   IDLE ──▶ step ──┬──▶ READING  the directory, in a worker ─────────────────────────────┐
  *             ▲     ├──▶ ASKING   for 64 at once ──▶ READING  the answer, in a worker ────┤
- *             │     └──▶ IDLE     whole, or nobody has more                               │
+ *             │     └──▶ IDLE     complete, or no source has more                         │
  *             └───────────────────────────────────────────────────────────────────────────┘
  *
- * The intake waits meanwhile, and with it a status that names this inventory and the workload that brought it: so a
- * node that is told of a new version does not refuse everybody while it fetches the two or three parts that changed. */
+ * The intake waits in the meantime. So do a status that names this inventory and the workload that brought it. The
+ * node therefore keeps serving other workloads under the old version while it fetches the few parts that changed. */
 #include "node/documents/updater_parts.h"
 #include "common/base/log.h"
 #include "common/documents/shelf_parts.h"
@@ -16,7 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define AGAIN_MS 4000u /* after nobody had them: a workload that brings the same document again holds nothing up */
+/* After no node had the parts, this pause keeps a workload that resends the same document from blocking the intake. */
+#define RETRY_MS 4000u
 
 struct updater_parts {
     struct worker_job job;
@@ -24,15 +26,15 @@ struct updater_parts {
     uv_loop_t *loop;
     const struct leaf *leaf;
     bool has_ticked, stopped;
-    size_t turn;
-    uint8_t in_vain[HASH_LEN]; /* an index, and until when nobody is asked for its parts */
-    uint64_t in_vain_ms;
+    size_t round;
+    uint8_t failed_index[HASH_LEN]; /* the index whose parts no node had, and the end of the pause */
+    uint64_t retry_at_ms;
     struct log_once logged;
     struct gathering {
         struct document *document; /* NULL: idle */
         void (*done)(void *arg);
         void *arg;
-        bool has_looked[2]; /* into the folder: for the index, for parts */
+        bool has_searched[2]; /* whether the directory was searched for the index, and for the parts */
         bool has_grown, awaits_tick;
         size_t tried;
         name_text server;
@@ -45,12 +47,7 @@ struct updater_parts {
 
 static bool step(struct updater_parts *g);
 
-static uint64_t monotonic_ms(const struct updater_parts *g)
-{
-    return g->node->clock.monotonic_ms(g->node->clock.arg);
-}
-
-static void hang_up(struct gathering *w)
+static void disconnect(struct gathering *w)
 {
     fetch_free(w->fetch);
     tls_context_unref(w->tls);
@@ -63,18 +60,18 @@ static void end(struct updater_parts *g)
     struct gathering *w = &g->now;
     const struct document *d = w->document;
     if (w->tried > 0 && !parts_is_complete(d->parts)) {
-        memcpy(g->in_vain, d->parts->hash, HASH_LEN);
-        g->in_vain_ms = monotonic_ms(g) + AGAIN_MS;
-        g->turn++;
+        memcpy(g->failed_index, d->parts->hash, HASH_LEN);
+        g->retry_at_ms = clock_monotonic_ms(&g->node->clock) + RETRY_MS;
+        g->round++;
     }
     if (!parts_is_complete(d->parts) && w->why.code != 0 && log_once_is_new(&g->logged, w->why.text))
         log_warn("parts of the %s, version %llu: %s", document_type_name(d->type), (unsigned long long)d->version,
                  w->why.text);
-    hang_up(w);
+    disconnect(w);
     *w = (struct gathering){.document = NULL};
 }
 
-static void go_on(struct updater_parts *g)
+static void resume(struct updater_parts *g)
 {
     void (*done)(void *arg) = g->now.done;
     void *arg = g->now.arg;
@@ -93,19 +90,19 @@ static void note_result(struct gathering *w, int rc, const struct err *why)
         w->why = *why;
 }
 
-static void read_folder(struct worker_job *job)
+static void read_directory(struct worker_job *job)
 {
     struct updater_parts *g = (struct updater_parts *)job;
     struct parts *p = g->now.document->parts;
-    const char *folder = g->node->config->documents;
+    const char *directory = g->node->config->documents;
     struct err why = {.code = 0};
     if (p->count == 0) {
-        note_result(&g->now, parts_add_file(p, folder, p->hash, &why), &why);
-        return; /* most of what it names is on the shelf */
+        note_result(&g->now, parts_add_file(p, directory, p->hash, &why), &why);
+        return; /* most of the parts that the index names are on the shelf already */
     }
     for (unsigned i = 0; i < p->count; i++)
         if (p->at[i] == NULL)
-            note_result(&g->now, parts_add_file(p, folder, p->hashes[i], &why), &why);
+            note_result(&g->now, parts_add_file(p, directory, p->hashes[i], &why), &why);
 }
 
 static void read_answer(struct worker_job *job)
@@ -123,7 +120,7 @@ static void on_read(struct worker_job *job, bool cancelled)
     struct updater_parts *g = (struct updater_parts *)job;
     g->stopped = g->stopped || cancelled;
     notes_done(&g->now.answer);
-    go_on(g);
+    resume(g);
 }
 
 static bool start_reading(struct updater_parts *g, void (*run)(struct worker_job *job))
@@ -141,12 +138,12 @@ static void on_answer(void *arg, const struct msg_documents *documents, const st
     int rc = err != NULL ? err_set(&w->why, err->code, "%s: %.600s", w->server, err->text) : 0;
     for (size_t i = 0; rc == 0 && i < documents->notes.count; i++)
         rc = notes_add(&w->answer, documents->notes.at[i].text, w->server);
-    hang_up(w);
+    disconnect(w);
     if (rc == 0 && start_reading(g, read_answer))
         return;
     notes_done(&w->answer);
     w->tried++;
-    go_on(g);
+    resume(g);
 }
 
 static int ask(struct updater_parts *g, const struct roster_node *server)
@@ -171,22 +168,23 @@ static int ask(struct updater_parts *g, const struct roster_node *server)
 static bool start_asking(struct updater_parts *g)
 {
     struct gathering *w = &g->now;
-    w->awaits_tick = !g->has_ticked; /* in a node's first second: it brings the certificate to call with */
+    w->awaits_tick = !g->has_ticked; /* The first tick provides the TLS certificate that a request needs. */
     if (w->awaits_tick)
         return true;
     if (g->leaf == NULL || leaf_key(g->leaf) == NULL ||
-        (monotonic_ms(g) < g->in_vain_ms && memcmp(g->in_vain, w->document->parts->hash, HASH_LEN) == 0))
+        (clock_monotonic_ms(&g->node->clock) < g->retry_at_ms &&
+         memcmp(g->failed_index, w->document->parts->hash, HASH_LEN) == 0))
         return false;
     for (;; w->tried++) {
         const struct roster_node *server =
-            updater_plan_server(g->node->shelf, g->node->config->name, UPDATER_STATUS_EXPIRED, g->turn, w->tried);
+            updater_plan_server(g->node->shelf, g->node->config->name, UPDATER_STATUS_EXPIRED, g->round, w->tried);
         if (server == NULL || ask(g, server) == 0)
             return server != NULL;
-        hang_up(w);
+        disconnect(w);
     }
 }
 
-/* False: nothing more can be done. */
+/* Returns false if there is nothing more to try. */
 static bool step(struct updater_parts *g)
 {
     struct gathering *w = &g->now;
@@ -195,15 +193,15 @@ static bool step(struct updater_parts *g)
     shelf_share_parts(g->node->shelf, p);
     if (parts_is_complete(p) || g->stopped)
         return false;
-    if (g->node->config->documents != NULL && !w->has_looked[p->count > 0]) {
-        w->has_looked[p->count > 0] = true;
-        if (start_reading(g, read_folder))
+    if (g->node->config->documents != NULL && !w->has_searched[p->count > 0]) {
+        w->has_searched[p->count > 0] = true;
+        if (start_reading(g, read_directory))
             return true;
     }
     return start_asking(g);
 }
 
-/* ---- from outside */
+/* ---- the interface */
 
 int updater_parts_new(const struct node *n, uv_loop_t *loop, struct updater_parts **ret)
 {
@@ -221,7 +219,7 @@ void updater_parts_tick(struct updater_parts *g, const struct leaf *l)
     g->leaf = l;
     g->has_ticked = true;
     if (g->now.awaits_tick)
-        go_on(g);
+        resume(g);
 }
 
 bool updater_parts_gather(struct updater_parts *g, struct document *d, void (*done)(void *arg), void *arg)
@@ -238,8 +236,8 @@ bool updater_parts_gather(struct updater_parts *g, struct document *d, void (*do
 void updater_parts_stop(struct updater_parts *g)
 {
     g->stopped = true;
-    if (g->now.fetch != NULL || g->now.awaits_tick) /* else a worker has it, or nobody */
-        go_on(g);
+    if (g->now.fetch != NULL || g->now.awaits_tick) /* otherwise a worker is running, or nothing is */
+        resume(g);
 }
 
 void updater_parts_free(struct updater_parts *g)

@@ -1,10 +1,10 @@
-/* updater_plan: the order of servers, and what is missing. */
+/* updater_plan: orders the servers, and compares a status with the shelf. */
 #include "node/documents/updater_plan.h"
 #include "common/documents/expiry.h"
 #include <string.h>
 
 #define MINUTE_MS 60000u
-#define ENVELOPE_TURNS 8u
+#define ENVELOPE_ROUNDS 8u
 
 enum updater_plan_status updater_plan_status(const struct shelf *s, uint64_t now_ms)
 {
@@ -15,7 +15,7 @@ enum updater_plan_status updater_plan_status(const struct shelf *s, uint64_t now
                                 : UPDATER_STATUS_EXPIRING;
 }
 
-/* ---- whom */
+/* ---- which node */
 
 static bool can_be_asked(const struct shelf *s, const struct roster_node *n, const char *me, bool config)
 {
@@ -41,22 +41,23 @@ static const struct roster_node *nth(const struct shelf *s, const struct documen
     return NULL;
 }
 
-const struct roster_node *updater_plan_server(const struct shelf *s, const char *me, enum updater_plan_status age,
-                                              size_t turn, size_t tried)
+const struct roster_node *updater_plan_server(const struct shelf *s, const char *me, enum updater_plan_status state,
+                                              size_t round, size_t tried)
 {
     const struct document *roster = shelf_find(s, DOCUMENT_ROSTER, BYTES_NONE);
     if (roster == NULL || tried >= UPDATER_TRIES_MAX)
         return NULL;
     size_t servers = count(s, roster, me, true);
     if (tried < servers)
-        return nth(s, roster, me, true, (turn + tried) % servers);
-    size_t others = age == UPDATER_STATUS_EXPIRED ? count(s, roster, me, false) : 0;
-    return tried - servers < others ? nth(s, roster, me, false, (turn + tried - servers) % others) : NULL;
+        return nth(s, roster, me, true, (round + tried) % servers);
+    size_t others = state == UPDATER_STATUS_EXPIRED ? count(s, roster, me, false) : 0;
+    return tried - servers < others ? nth(s, roster, me, false, (round + tried - servers) % others) : NULL;
 }
 
-/* ---- for what */
+/* ---- which documents */
 
-/* Policies stand beside one another, each asked for by its hash; of all others the newest counts. */
+/* Several versions of a policy can be in use, so policies are matched by hash. For other types, only the newest
+ * version counts. */
 static bool is_missing(const struct shelf *s, const struct status_entry *e)
 {
     if (e->type == DOCUMENT_POLICY)
@@ -98,12 +99,12 @@ static bool lacks_signature(const struct document *policy)
     return false;
 }
 
-size_t updater_plan_signatures(const struct shelf *s, size_t turn, struct fetch_want *ret, size_t max)
+size_t updater_plan_signatures(const struct shelf *s, size_t round, struct fetch_want *ret, size_t max)
 {
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
     size_t found = 0, count = status != NULL ? status->status.document_count : 0;
     for (size_t i = 0; i < count && found < max; i++) {
-        const struct status_entry *e = &status->status.documents[(turn * max + i) % count];
+        const struct status_entry *e = &status->status.documents[(round * max + i) % count];
         if (e->type != DOCUMENT_POLICY || !lacks_signature(shelf_find_hash(s, e->type, e->hash)))
             continue;
         ret[found] = (struct fetch_want){.type = e->type, .by_hash = true};
@@ -113,14 +114,14 @@ size_t updater_plan_signatures(const struct shelf *s, size_t turn, struct fetch_
     return found;
 }
 
-struct ending {
+struct expiring {
     size_t count, chosen;
     struct fetch_want *want;
 };
 
 static void count_envelope(void *arg, const struct document *d, enum expiry_step step)
 {
-    struct ending *e = arg;
+    struct expiring *e = arg;
     (void)step;
     if (d->type != DOCUMENT_ENVELOPE)
         return;
@@ -131,23 +132,23 @@ static void count_envelope(void *arg, const struct document *d, enum expiry_step
     e->count++;
 }
 
-bool updater_plan_envelope(const struct shelf *s, uint64_t now_ms, size_t turn, struct fetch_want *ret)
+bool updater_plan_envelope(const struct shelf *s, uint64_t now_ms, size_t round, struct fetch_want *ret)
 {
-    struct ending all = {.count = 0};
-    if (turn % ENVELOPE_TURNS != 0)
+    struct expiring all = {.count = 0};
+    if (round % ENVELOPE_ROUNDS != 0)
         return false;
     expiry_each(s, now_ms, count_envelope, &all);
     if (all.count == 0)
         return false;
-    struct ending one = {.chosen = turn / ENVELOPE_TURNS % all.count, .want = ret};
+    struct expiring one = {.chosen = round / ENVELOPE_ROUNDS % all.count, .want = ret};
     expiry_each(s, now_ms, count_envelope, &one);
     return true;
 }
 
 /* ---- when */
 
-uint64_t updater_plan_pause_ms(enum updater_plan_status age, uint16_t random)
+uint64_t updater_plan_pause_ms(enum updater_plan_status state, uint16_t random)
 {
-    uint64_t pause = age == UPDATER_STATUS_VALID ? MINUTE_MS : MINUTE_MS / 4;
+    uint64_t pause = state == UPDATER_STATUS_VALID ? MINUTE_MS : MINUTE_MS / 4;
     return pause - pause / 4 + pause / 2 * random / 65536;
 }

@@ -1,38 +1,42 @@
-/* updater_plan: whom a node asks for newer documents, for which, and when. Pure. */
+/* updater_plan: decides which node to ask for newer documents, what to ask for, and when. These functions do no I/O. */
 #ifndef ENFILADE_NODE_DOCUMENTS_UPDATER_PLAN_H
 #define ENFILADE_NODE_DOCUMENTS_UPDATER_PLAN_H
 
 #include "common/dial/fetch.h"
 #include "common/documents/shelf.h"
 
-#define UPDATER_TRIES_MAX 8u /* nodes asked in one turn */
+#define UPDATER_TRIES_MAX 8u /* nodes asked in one round */
 
-/* fine; ending: in the last steps of its time (common/documents/expiry.h); over, or none at all: nothing is released */
+/* EXPIRING means that the status has reached a warning step (common/documents/expiry.h). EXPIRED also covers a
+ * missing status. Nothing is released without a valid status. */
 enum updater_plan_status { UPDATER_STATUS_VALID, UPDATER_STATUS_EXPIRING, UPDATER_STATUS_EXPIRED };
 enum updater_plan_status updater_plan_status(const struct shelf *s, uint64_t now_ms);
 
-/* The next one to ask, after so many that were asked in this turn: a configuration server of the roster, another one
- * first in each turn; then, when the status is over, any other node, since all keep documents. NULL: that was all.
- * Never `me` nor a revoked one. Borrowed from the roster. */
-const struct roster_node *updater_plan_server(const struct shelf *s, const char *me, enum updater_plan_status age,
-                                              size_t turn, size_t tried);
+/* Returns the next node to ask after `tried` others in this round, or NULL if none is left. The configuration
+ * servers come first, starting with a different one in each round. If the status has expired, all other nodes
+ * follow, because every node stores documents. It never returns `me` or a revoked node. The result points into the
+ * roster. */
+const struct roster_node *updater_plan_server(const struct shelf *s, const char *me, enum updater_plan_status state,
+                                              size_t round, size_t tried);
 
-/* May this status, unverified, take the place of ours? Under a newer root versions may have begun anew. */
+/* Returns true if this unverified status could replace ours. Under a newer root, the versions may have restarted. */
 bool updater_plan_is_ahead(const struct shelf *s, const struct document *status);
 
-/* What this status names and the shelf lacks, and then the newest status itself; 0: nothing is missing. */
+/* Lists the documents that this status names and the shelf lacks, followed by the newest status. Returns 0 if
+ * nothing is missing. */
 size_t updater_plan_wants(const struct shelf *s, const struct document *status, struct fetch_want ret[FETCH_WANTS_MAX]);
 
-/* An owner may sign a policy after the status has named it, which changes neither its hash nor the status. Wants the
- * policies in force that lack an owner's signature, at most `max`, and others first in each turn. */
-size_t updater_plan_signatures(const struct shelf *s, size_t turn, struct fetch_want *ret, size_t max);
+/* Lists up to `max` current policies that lack an owner's signature, starting with different ones in each round.
+ * They need polling because a later signature changes neither the policy's hash nor the status. */
+size_t updater_plan_signatures(const struct shelf *s, size_t round, struct fetch_want *ret, size_t max);
 
-/* Envelopes stand in no status, so a node hears of a renewed one from workloads alone. In every eighth turn: one of
- * those that end soon, another each time. False: none, or not now. */
-bool updater_plan_envelope(const struct shelf *s, uint64_t now_ms, size_t turn, struct fetch_want *ret);
+/* In every eighth round, picks one of the envelopes that expire soon, a different one each time. Returns false
+ * otherwise. The status does not list envelopes, so without this a node would learn of a renewal only from
+ * workloads. */
+bool updater_plan_envelope(const struct shelf *s, uint64_t now_ms, size_t round, struct fetch_want *ret);
 
-/* Until the next turn: a minute, a quarter of it when the status is ending or over; random spreads the nodes by as much
- * as a half of that. */
-uint64_t updater_plan_pause_ms(enum updater_plan_status age, uint16_t random);
+/* Returns the pause before the next round: a minute, or 15 s if the status is expiring or expired. `random` varies
+ * it by up to a quarter in either direction, so that the nodes do not all poll at once. */
+uint64_t updater_plan_pause_ms(enum updater_plan_status state, uint16_t random);
 
 #endif

@@ -1,11 +1,11 @@
-/* updater_poll: one question at a time.
+/* updater_poll: fetches a server's status, and then the documents that it names.
  *
- *   RESTING ──▶ ASKING ────▶ READING ────▶ FETCHING ──────────▶ TAKING ──▶ RESTING
- *    its time    its status   in a worker   what it names, and   intake
- *                  └─ ours ───────┘         we lack: or nothing
+ *   IDLE ──▶ ASKING ────────▶ READING ──────▶ FETCHING ───────────▶ OFFERING ──▶ IDLE
+ *            for its status   in a worker     the documents that    them to the
+ *               └─ same as ours ──────────────▶ we lack, if any     intake
  *
- * A status that is newer than ours is not taken at once, but together with what it names: else this node would refuse
- * everybody until the rest is here. */
+ * A newer status is accepted only together with the documents that it names. Otherwise this node would refuse all
+ * workloads until those had arrived. */
 #include "node/documents/updater_poll.h"
 #include "common/base/log.h"
 #include "common/documents/shelf_parts.h"
@@ -17,10 +17,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SIGNATURE_WANTS_MAX 16u /* policies in one turn: a server recalls no more for one question */
-#define FIRST_MS 4000u          /* after the first TLS certificate, at most: all nodes may have started together */
-#define LACKING_MS 5000u        /* at most, while nothing is released for want of parts */
-#define FIRST_OVER_MS 1000u     /* while nothing can be released anyway */
+#define SIGNATURE_WANTS_MAX 16u /* policies per round; a server loads no more than this for one request */
+#define FIRST_MS 4000u          /* the first poll is spread over this time, since all nodes may start together */
+#define MISSING_PARTS_MS 5000u  /* the longest pause while missing parts block all releases */
+#define FIRST_EXPIRED_MS 1000u  /* replaces FIRST_MS if the status has expired */
 
 struct updater_poll {
     struct papers *papers;
@@ -28,43 +28,39 @@ struct updater_poll {
     uv_loop_t *loop;
     void (*changed)(void *arg);
     void *arg;
-    enum { RESTING, ASKING, READING, FETCHING, TAKING } state;
+    enum { IDLE, ASKING, READING, FETCHING, OFFERING } state;
     bool began, stopped;
     uint64_t next_ms; /* monotonic */
-    size_t turn, tried;
-    name_text server; /* who is being asked */
+    size_t round, tried;
+    name_text server; /* the server that is being polled */
     struct tls_context *tls;
     struct fetch *fetch;
     struct worker_job job;
-    struct buf note; /* its status, and what a worker read in it */
+    struct buf note; /* the server's status; a worker parses it into `theirs` */
     struct document *theirs;
     struct err why;
     struct intake *intake;
     struct log_once logged;
 };
 
-static uint64_t monotonic_ms(const struct updater_poll *a)
+static enum updater_plan_status status_state(const struct updater_poll *a)
 {
-    return a->node->clock.monotonic_ms(a->node->clock.arg);
+    return updater_plan_status(a->node->shelf, clock_now_ms(&a->node->clock));
 }
 
-static enum updater_plan_status status_age(const struct updater_poll *a)
-{
-    return updater_plan_status(a->node->shelf, a->node->clock.now_ms(a->node->clock.arg));
-}
-
-static uint16_t chance(const struct updater_poll *a)
+static uint16_t jitter(const struct updater_poll *a)
 {
     uint8_t bytes[2] = {0};
-    (void)!a->node->rng.fill(a->node->rng.arg, bytes, sizeof(bytes)); /* without any all nodes ask together: no harm */
+    /* On failure, all nodes poll at the same time, which is harmless. */
+    (void)!a->node->rng.fill(a->node->rng.arg, bytes, sizeof(bytes));
     return (uint16_t)(bytes[0] << 8 | bytes[1]);
 }
 
-/* ---- the end of a question */
+/* ---- ending a poll */
 
-static void rest(struct updater_poll *a)
+static void end_poll(struct updater_poll *a)
 {
-    a->state = RESTING;
+    a->state = IDLE;
     fetch_free(a->fetch);
     a->fetch = NULL;
     tls_context_unref(a->tls);
@@ -74,44 +70,44 @@ static void rest(struct updater_poll *a)
     buf_done(&a->note);
 }
 
-static void end_turn(struct updater_poll *a)
+static void end_round(struct updater_poll *a)
 {
     a->tried = 0;
-    a->turn++;
-    a->next_ms = monotonic_ms(a) + updater_plan_pause_ms(status_age(a), chance(a));
+    a->round++;
+    a->next_ms = clock_monotonic_ms(&a->node->clock) + updater_plan_pause_ms(status_state(a), jitter(a));
 }
 
-/* It answered. As long as the status is over the others are asked as well; what a new one names may still be missing.
- */
+/* The server has answered. After new documents, polling starts over, because a new status may name more. While the
+ * status is expired, the other nodes are asked too. */
 static void answered(struct updater_poll *a, unsigned accepted)
 {
     log_once_forget(&a->logged, a->server);
-    rest(a);
+    end_poll(a);
     if (accepted > 0)
         a->tried = 0;
-    else if (status_age(a) == UPDATER_STATUS_EXPIRED)
+    else if (status_state(a) == UPDATER_STATUS_EXPIRED)
         a->tried++;
     else
-        end_turn(a);
+        end_round(a);
 }
 
-/* Said once until it answers again; the next one is asked with the next tick. */
+/* Logs once until the server answers again. The next tick polls the next server. */
 static void failed(struct updater_poll *a, const struct err *err)
 {
     if (log_once_is_new(&a->logged, a->server))
-        log_warn("no newer documents from %s: %s; it is asked again now and then", a->server, err->text);
-    rest(a);
+        log_warn("cannot fetch newer documents from %s: %s; retrying periodically", a->server, err->text);
+    end_poll(a);
     a->tried++;
 }
 
-/* ---- questions */
+/* ---- requests */
 
-static void on_taken(void *arg, unsigned accepted, const struct err *err)
+static void on_intake_done(void *arg, unsigned accepted, const struct err *err)
 {
     struct updater_poll *a = arg;
     a->intake = NULL;
     if (err != NULL && log_once_is_new(&a->logged, err->text))
-        log_warn("%s has a document that is not accepted: %s", a->server, err->text);
+        log_warn("%s sent a document that was not accepted: %s", a->server, err->text);
     if (accepted > 0) {
         log_info("%u new documents from %s", accepted, a->server);
         a->changed(a->arg);
@@ -124,15 +120,15 @@ static void on_documents(void *arg, const struct msg_documents *documents, const
     struct updater_poll *a = arg;
     struct err mine = {.code = 0};
     if (err == NULL) {
-        int rc =
-            intake_offer(a->papers, documents->notes.at, documents->notes.count, a->server, on_taken, a, &a->intake);
+        int rc = intake_offer(a->papers, documents->notes.at, documents->notes.count, a->server, on_intake_done, a,
+                              &a->intake);
         if (rc != 0)
-            (void)err_set(&mine, rc, "too busy to look at them");
+            (void)err_set(&mine, rc, "this node is too busy to verify them");
     }
     if (err != NULL || mine.code != 0)
         failed(a, err != NULL ? err : &mine);
     else
-        a->state = TAKING;
+        a->state = OFFERING;
 }
 
 static void ask(struct updater_poll *a, const struct fetch_want *wants, size_t count, fetch_done done)
@@ -146,7 +142,7 @@ static void ask(struct updater_poll *a, const struct fetch_want *wants, size_t c
         failed(a, &err);
 }
 
-/* theirs: newer than the one in force, or NULL. */
+/* `theirs` is a status that is newer than ours, or NULL. */
 static void ask_for_rest(struct updater_poll *a, const struct document *theirs)
 {
     const struct document *ours = shelf_find(a->node->shelf, DOCUMENT_STATUS, BYTES_NONE);
@@ -156,10 +152,10 @@ static void ask_for_rest(struct updater_poll *a, const struct document *theirs)
     if (theirs != NULL && count == 0)
         wants[count++] = (struct fetch_want){.type = DOCUMENT_STATUS};
     if (count < FETCH_WANTS_MAX &&
-        updater_plan_envelope(a->node->shelf, a->node->clock.now_ms(a->node->clock.arg), a->turn, &wants[count]))
+        updater_plan_envelope(a->node->shelf, clock_now_ms(&a->node->clock), a->round, &wants[count]))
         count++;
     if (count + SIGNATURE_WANTS_MAX <= FETCH_WANTS_MAX)
-        count += updater_plan_signatures(a->node->shelf, a->turn, &wants[count], SIGNATURE_WANTS_MAX);
+        count += updater_plan_signatures(a->node->shelf, a->round, &wants[count], SIGNATURE_WANTS_MAX);
     if (count == 0) {
         answered(a, 0);
         return;
@@ -180,9 +176,9 @@ static void read_done(struct worker_job *job, bool cancelled)
 {
     struct updater_poll *a = (struct updater_poll *)((char *)job - offsetof(struct updater_poll, job));
     if (a->theirs != NULL && a->theirs->type != DOCUMENT_STATUS)
-        (void)err_set(&a->why, ERR_FORMAT, "it sent something else than its status");
+        (void)err_set(&a->why, ERR_FORMAT, "it sent a document that is not a status");
     if (a->stopped || cancelled)
-        rest(a);
+        end_poll(a);
     else if (a->why.code != 0)
         failed(a, &a->why);
     else {
@@ -202,7 +198,7 @@ static void on_status(void *arg, const struct msg_documents *documents, const st
         failed(a, err != NULL ? err : &a->why);
         return;
     }
-    struct bytes newest = documents->notes.at[0].text; /* behind it may stand one that others have missed */
+    struct bytes newest = documents->notes.at[0].text; /* a step may follow it */
     if (ours != NULL && bytes_equal(newest, ours->note)) {
         ask_for_rest(a, NULL);
         return;
@@ -211,7 +207,7 @@ static void on_status(void *arg, const struct msg_documents *documents, const st
     buf_put(&a->note, newest);
     a->job = (struct worker_job){.run = read_run, .done = read_done};
     if (!buf_ok(&a->note) || worker_submit(a->node->workers, &a->job) != 0) {
-        (void)err_set(&a->why, ERR_BUSY, "too busy to read its status");
+        (void)err_set(&a->why, ERR_BUSY, "this node is too busy to read the status");
         failed(a, &a->why);
         return;
     }
@@ -221,9 +217,9 @@ static void on_status(void *arg, const struct msg_documents *documents, const st
 static void begin(struct updater_poll *a, const struct leaf *l)
 {
     const struct roster_node *server =
-        updater_plan_server(a->node->shelf, a->node->config->name, status_age(a), a->turn, a->tried);
+        updater_plan_server(a->node->shelf, a->node->config->name, status_state(a), a->round, a->tried);
     if (server == NULL) {
-        end_turn(a);
+        end_round(a);
         return;
     }
     struct err err = {.code = 0};
@@ -239,7 +235,7 @@ static void begin(struct updater_poll *a, const struct leaf *l)
     ask(a, &status, 1, on_status);
 }
 
-/* ---- from outside */
+/* ---- the interface */
 
 int updater_poll_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg), void *arg,
                      struct updater_poll **ret)
@@ -264,17 +260,17 @@ static bool lacks_parts(const struct shelf *s)
 
 void updater_poll_tick(struct updater_poll *a, const struct leaf *l)
 {
-    if (a->stopped || a->state != RESTING || l == NULL || leaf_key(l) == NULL)
+    if (a->stopped || a->state != IDLE || l == NULL || leaf_key(l) == NULL)
         return;
     if (!a->began) {
         a->began = true;
-        a->turn = chance(a);
-        uint64_t first_ms = status_age(a) == UPDATER_STATUS_EXPIRED ? FIRST_OVER_MS : FIRST_MS;
-        a->next_ms = monotonic_ms(a) + first_ms * chance(a) / 65536;
+        a->round = jitter(a);
+        uint64_t first_ms = status_state(a) == UPDATER_STATUS_EXPIRED ? FIRST_EXPIRED_MS : FIRST_MS;
+        a->next_ms = clock_monotonic_ms(&a->node->clock) + first_ms * jitter(a) / 65536;
     }
-    if (lacks_parts(a->node->shelf) && a->next_ms > monotonic_ms(a) + LACKING_MS)
-        a->next_ms = monotonic_ms(a) + LACKING_MS;
-    if (monotonic_ms(a) >= a->next_ms)
+    if (lacks_parts(a->node->shelf) && a->next_ms > clock_monotonic_ms(&a->node->clock) + MISSING_PARTS_MS)
+        a->next_ms = clock_monotonic_ms(&a->node->clock) + MISSING_PARTS_MS;
+    if (clock_monotonic_ms(&a->node->clock) >= a->next_ms)
         begin(a, l);
 }
 
@@ -284,14 +280,14 @@ void updater_poll_stop(struct updater_poll *a)
     if (a->intake != NULL)
         intake_detach(a->intake);
     a->intake = NULL;
-    if (a->state != READING) /* else a worker has it */
-        rest(a);
+    if (a->state != READING) /* otherwise a worker is using it */
+        end_poll(a);
 }
 
 void updater_poll_free(struct updater_poll *a)
 {
     if (a == NULL)
         return;
-    rest(a);
+    end_poll(a);
     free(a);
 }

@@ -1,4 +1,4 @@
-/* updater_poll: asks the configuration servers of the roster whether there is something newer, one after the other. */
+/* updater_poll: polls the roster's configuration servers for newer documents, one server at a time. */
 #ifndef ENFILADE_NODE_DOCUMENTS_UPDATER_POLL_H
 #define ENFILADE_NODE_DOCUMENTS_UPDATER_POLL_H
 
@@ -7,11 +7,11 @@
 #include <uv.h>
 
 struct updater_poll;
-/* changed fires on the loop after documents were accepted. ERR_NOMEM. */
+/* `changed` is called on the loop after new documents have been accepted. ERR_NOMEM. */
 MUST_CHECK int updater_poll_new(struct papers *p, uv_loop_t *loop, void (*changed)(void *arg), void *arg,
                                 struct updater_poll **ret);
 void updater_poll_tick(struct updater_poll *a, const struct leaf *l); /* once a second */
-void updater_poll_stop(struct updater_poll *a);                       /* no question is open any more */
+void updater_poll_stop(struct updater_poll *a);                       /* cancels the request in progress */
 void updater_poll_free(struct updater_poll *a);                       /* after the loop has ended */
 
 #endif

@@ -1,4 +1,4 @@
-/* updater_watch: what a folder looks like from outside, and when that is reason enough to read it. */
+/* updater_watch: takes snapshots of the directory and compares them. */
 #include "node/documents/updater_watch.h"
 #include "common/documents/folder.h"
 #include "common/documents/parts.h"
@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* Independent of the order in which the folder lists them. */
+/* The result does not depend on the order of the files. */
 static void add_file(struct directory_snapshot *v, const char *name, const struct stat *st)
 {
     uint64_t facts[] = {(uint64_t)st->st_size,         (uint64_t)st->st_ino,         (uint64_t)st->st_mtim.tv_sec,
@@ -41,21 +41,21 @@ static bool same(const struct directory_snapshot *a, const struct directory_snap
 
 bool updater_watch_is_due(struct updater_watch *w, const struct directory_snapshot *now, uint64_t now_ms)
 {
-    bool rests = same(&w->seen, now);
+    bool is_stable = same(&w->seen, now);
     w->seen = *now;
-    if (w->is_taken && same(&w->taken, now)) {
-        w->restless_ms = 0;
-        if (!w->was_refused || now_ms - w->taken_ms < UPDATER_WATCH_RETRY_MS)
+    if (w->is_loaded && same(&w->loaded, now)) {
+        w->changed_ms = 0;
+        if (!w->was_refused || now_ms - w->loaded_ms < UPDATER_WATCH_RETRY_MS)
             return false;
     } else {
-        w->restless_ms = w->restless_ms != 0 ? w->restless_ms : now_ms;
-        if (!rests && now_ms - w->restless_ms < UPDATER_WATCH_UNSTABLE_MS)
+        w->changed_ms = w->changed_ms != 0 ? w->changed_ms : now_ms;
+        if (!is_stable && now_ms - w->changed_ms < UPDATER_WATCH_UNSTABLE_MS)
             return false;
     }
-    w->is_taken = true;
+    w->is_loaded = true;
     w->was_refused = false;
-    w->taken = *now;
-    w->taken_ms = now_ms;
-    w->restless_ms = 0;
+    w->loaded = *now;
+    w->loaded_ms = now_ms;
+    w->changed_ms = 0;
     return true;
 }

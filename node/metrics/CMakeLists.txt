@@ -1,4 +1,4 @@
-# What monitoring asks of a node.
+# Metrics and health checks.
 target_sources(enf_node PRIVATE metrics.c token_monitor.c readiness.c prometheus.c)
 set_property(SOURCE prometheus.c TARGET_DIRECTORY enf_node
              PROPERTY COMPILE_DEFINITIONS ENFILADE_VERSION="${PROJECT_VERSION}")

@@ -1,4 +1,4 @@
-/* metrics: the three pages. */
+/* metrics: the handlers of the three paths. */
 #include "node/metrics/metrics.h"
 #include "node/metrics/prometheus.h"
 #include "node/metrics/readiness.h"
@@ -6,12 +6,12 @@
 static enum http_code get_metrics(struct metrics *m, struct buf *body)
 {
     const struct clock *c = &m->sources.node->clock;
-    if (c->monotonic_ms(c->arg) >= m->page_until_ms) {
+    if (clock_monotonic_ms(c) >= m->page_until_ms) {
         buf_done(&m->page);
         buf_init(&m->page, HTTP_BODY_MAX);
         if (prometheus_write(&m->sources, &m->page) != 0)
             return HTTP_UNAVAILABLE;
-        m->page_until_ms = c->monotonic_ms(c->arg) + METRICS_KEEP_MS;
+        m->page_until_ms = clock_monotonic_ms(c) + METRICS_KEEP_MS;
     }
     buf_put(body, buf_view(&m->page));
     return HTTP_OK;
@@ -41,7 +41,7 @@ static enum http_code on_get(void *arg, struct bytes path, struct buf *body)
         return get_readyz(arg, body);
     if (bytes_is(path, "/livez"))
         return get_livez(body);
-    buf_str(body, "ask for /metrics, /livez or /readyz\n");
+    buf_str(body, "not found; use /metrics, /livez or /readyz\n");
     return HTTP_NOT_FOUND;
 }
 

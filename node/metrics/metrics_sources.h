@@ -14,10 +14,10 @@ struct metrics_sources {
     const struct expiry_monitor *expiry_monitor;
     const struct papers *papers;
     const struct sweep *sweep;
-    const struct ask *ask; /* NULL: role config */
+    const struct ask *ask; /* NULL on a configuration server */
     const struct token_monitor *token_monitor;
     const bool *is_listening;
-    const char *waits_for; /* in words, until it is listening */
+    const char *waits_for; /* what the node is waiting for, until it is listening */
 };
 
 #endif

@@ -1,6 +1,6 @@
-/* prometheus: one function for each subject, one call for each family.
+/* prometheus: has one function for each group of metrics.
  *
- * Label values are constants or names of nodes and networks, whose alphabet needs no escaping. */
+ * Label values are constants or the names of nodes and networks, which contain no characters that need escaping. */
 #include "node/metrics/prometheus.h"
 #include "node/documents/envelope_summary.h"
 #include "node/metrics/readiness.h"
@@ -68,20 +68,21 @@ static void write_node(const struct metrics_sources *w, struct buf *out)
     const struct node_config *c = n->config;
     struct err why = {.code = 0};
     int refusal = readiness_check(w, &why);
-    struct family f = gauge(out, "node_info", "Who this is.");
+    struct family f = gauge(out, "node_info", "The network, name, role and version of this node.");
     buf_printf(out, "enfilade_%s{network=\"%s\",node=\"%s\",role=\"%s\",version=\"%s\"} 1\n", f.name, c->network,
                c->name, c->hsm ? "hsm" : "config", ENFILADE_VERSION);
-    put(gauge(out, "uptime_seconds", "Time since the start."),
-        seconds(n->clock.monotonic_ms(n->clock.arg) - n->started_ms));
-    put(gauge(out, "ready", "0 while every workload is refused."), refusal == 0);
-    f = gauge(out, "refusing", "Why every workload is refused; absent while ready.");
+    put(gauge(out, "uptime_seconds", "Time since the node started."),
+        seconds(clock_monotonic_ms(&n->clock) - n->started_ms));
+    put(gauge(out, "ready", "1 if the node can serve workloads, 0 if it refuses all of them."), refusal == 0);
+    f = gauge(out, "refusing", "The reason why the node refuses all workloads. Absent while it is ready.");
     if (refusal != 0)
         put_by(f, "code", err_name(refusal), 1);
-    put(counter(out, "connections_total", "Connections to the workloads' port."), (double)n->counters.connections);
-    put(counter(out, "connections_refused_total", "Connections closed by a limit."), (double)n->counters.refused);
+    put(counter(out, "connections_total", "Connections to the port for workloads."), (double)n->counters.connections);
+    put(counter(out, "connections_refused_total", "Connections that were closed because of a limit."),
+        (double)n->counters.refused);
 }
 
-static void note_end(void *arg, const struct document *d, enum expiry_step step)
+static void track_first_expiry(void *arg, const struct document *d, enum expiry_step step)
 {
     uint64_t *first_ms = arg;
     (void)step;
@@ -92,20 +93,21 @@ static void note_end(void *arg, const struct document *d, enum expiry_step step)
 static void write_documents(const struct node *n, const struct msg_health *health, struct buf *out)
 {
     uint64_t first_ms[DOCUMENT_TYPE_COUNT] = {0};
-    double now_ms = (double)n->clock.now_ms(n->clock.arg);
-    expiry_each(n->shelf, UINT64_MAX, note_end, first_ms); /* by then all have ended */
+    double now_ms = (double)clock_now_ms(&n->clock);
+    expiry_each(n->shelf, UINT64_MAX, track_first_expiry, first_ms); /* at that time, every document has expired */
     if (envelope_summary_covers_expiry(n->envelope_summary))
         first_ms[DOCUMENT_ENVELOPE] = n->envelope_summary->first_end_ms;
-    struct family f = gauge(out, "document_remaining_seconds", "Until the first of a type ends.");
+    struct family f = gauge(out, "document_remaining_seconds", "Time until the first document of each type expires.");
     for (enum document_type type = 0; type < DOCUMENT_TYPE_COUNT; type++)
         if (first_ms[type] != 0)
             put_by(f, "type", document_type_name(type), ((double)first_ms[type] - now_ms) / 1000);
-    put(gauge(out, "documents_left_out", "Documents that the node cannot take."), (double)health->left_out_count);
-    put(gauge(out, "secrets_closed", "Published secrets that the documents in force do not open."),
+    put(gauge(out, "documents_left_out", "Documents that the node skipped because it could not accept them."),
+        (double)health->left_out_count);
+    put(gauge(out, "secrets_closed", "Published secrets that cannot be opened under the current documents."),
         (double)n->closed_count);
 }
 
-static void count_ending(void *arg, const struct expiry_item *i, enum expiry_step step)
+static void count_expiring(void *arg, const struct expiry_item *i, enum expiry_step step)
 {
     uint64_t *count = arg;
     bool is_many = strcmp(i->type, EXPIRY_COLLATERAL_MORE) == 0 || strcmp(i->type, EXPIRY_ENVELOPE_MORE) == 0;
@@ -117,8 +119,8 @@ static void write_endings(const struct metrics_sources *w, struct buf *out)
     static const char *const steps[] = {
         [EXPIRY_DAYS_14] = "14d", [EXPIRY_DAYS_3] = "3d", [EXPIRY_DAY_1] = "1d", [EXPIRY_OVER] = "over"};
     uint64_t count[COUNT(steps)] = {0};
-    expiry_monitor_each(w->expiry_monitor, w->node, count_ending, count);
-    struct family f = gauge(out, "endings", "Documents, certificates and collateral to renew.");
+    expiry_monitor_each(w->expiry_monitor, w->node, count_expiring, count);
+    struct family f = gauge(out, "endings", "Documents, certificates and collateral that expire soon or have expired.");
     for (size_t i = EXPIRY_DAYS_14; i < COUNT(steps); i++)
         put_by(f, "within", steps[i], (double)count[i]);
 }
@@ -128,16 +130,17 @@ static void write_endings(const struct metrics_sources *w, struct buf *out)
 static void write_visits(const struct visits *v, struct buf *out)
 {
 #define CODE(name, wire, advice, exit_, text) ERR_##name,
-    static const int codes[] = {ERR_TABLE(CODE)}; /* all, or rate() would miss the first of each */
+    /* Every code is exported from the start, because rate() would miss the first increase of a new series. */
+    static const int codes[] = {ERR_TABLE(CODE)};
 #undef CODE
     const struct node_counters *c = &v->node->counters;
     put(counter(out, "releases_total", "Shares released."), (double)c->releases);
-    put(counter(out, "reissues_total", "Earlier answers sent again."), (double)c->reissues);
-    put(counter(out, "busy_total", "Visits told to come back."), (double)c->busy);
+    put(counter(out, "reissues_total", "Granted answers that were sent again."), (double)c->reissues);
+    put(counter(out, "busy_total", "Visits that were told to retry because the node was busy."), (double)c->busy);
     struct family f = counter(out, "denials_total", "Visits denied.");
     for (size_t i = 0; i < COUNT(codes); i++)
         put_by(f, "code", err_name(codes[i]), (double)v->tally.denied[err_wire(codes[i])]);
-    f = family(out, "histogram", "phase_seconds", "Duration of a visit's phases.");
+    f = family(out, "histogram", "phase_seconds", "Duration of each phase of a visit.");
     for (enum visit_phase p = PHASE_PARSE; p < PHASE_COUNT; p++)
         put_times(f, visit_stats_phase_name(p), &v->tally.phase[p]);
 }
@@ -145,8 +148,8 @@ static void write_visits(const struct visits *v, struct buf *out)
 static void write_token(const struct metrics_sources *w, struct buf *out)
 {
     struct ask_figures a = ask_figures(w->ask);
-    put(gauge(out, "token_up", "1 while the token works."), token_monitor_is_healthy(w->token_monitor));
-    put(gauge(out, "token_queue", "Requests that wait for the token."), (double)a.queue);
+    put(gauge(out, "token_up", "1 if the token works, otherwise 0."), token_monitor_is_healthy(w->token_monitor));
+    put(gauge(out, "token_queue", "Requests that are waiting for the token."), (double)a.queue);
     struct family f = counter(out, "token_restarts_total", "Restarts of tokend and its workers.");
     put_by(f, "process", "tokend", (double)a.tokend_restarts);
     put_by(f, "process", "worker", (double)a.worker_restarts);
@@ -157,14 +160,15 @@ static void write_store(struct store *s, struct buf *out)
     struct store_fill fill;
     if (store_fill(s, &fill, NULL) != 0)
         return;
-    put(gauge(out, "store_used_bytes", "What the store holds."), (double)fill.used);
-    put(gauge(out, "store_limit_bytes", "What store_gib and the disk allow."), (double)fill.limit);
+    put(gauge(out, "store_used_bytes", "Space that the store uses."), (double)fill.used);
+    put(gauge(out, "store_limit_bytes", "The maximum size of the store, limited by store_gib and by the disk."),
+        (double)fill.limit);
 }
 
 static void write_peers(const struct msg_audit *a, struct buf *out)
 {
     static const char *const states[] = {"connected", "lost", "unseen", "gone", "damaged", "frozen"};
-    struct family f = gauge(out, "peers", "Other nodes, as in audit status.");
+    struct family f = gauge(out, "peers", "Other nodes by their state, as shown by enfilade audit status.");
     for (size_t i = 0; i < COUNT(states); i++) {
         unsigned count = 0;
         for (size_t k = 0; k < a->peers.count; k++)
@@ -183,17 +187,19 @@ static void write_ledger(const struct mesh *m, const struct tolerance *losses, s
     struct msg_audit a;
     mesh_audit(m, &a);
     write_peers(&a, out);
-    put(gauge(out, "log_entries", "Signed entries of the own log."), (double)a.signed_size);
-    put(gauge(out, "unverified_entries", "Stored entries that are still to be verified."), (double)scrub_left(m));
+    put(gauge(out, "log_entries", "Signed entries in this node's log."), (double)a.signed_size);
+    put(gauge(out, "unverified_entries", "Stored entries that have not been verified yet."), (double)scrub_left(m));
     if (losses->why[0] != '\0')
-        put(gauge(out, "spare_nodes", "Further lost nodes that every secret bears."), losses->bears);
+        put(gauge(out, "spare_nodes", "How many more node failures every secret tolerates."), losses->bears);
     if (a.mirrors == 0)
         return;
-    put(gauge(out, "log_unconfirmed_entries", "Own entries without a quorum of cosignatures."),
+    put(gauge(out, "log_unconfirmed_entries",
+              "Entries in this node's log that a quorum of mirrors has not cosigned yet."),
         a.signed_size > a.confirmed_size ? (double)(a.signed_size - a.confirmed_size) : 0);
-    put(gauge(out, "confirmation_age_seconds", "Since the newest confirmation, or the start."),
+    put(gauge(out, "confirmation_age_seconds",
+              "Time since the last confirmation, or since the node started if there was none."),
         seconds(mesh_confirmation_age_ms(m)));
-    struct family f = gauge(out, "mirror_lag_entries", "Own entries that a mirror lacks.");
+    struct family f = gauge(out, "mirror_lag_entries", "Entries in this node's log that a mirror does not have yet.");
     mesh_each_lag(m, put_lag, &f);
 }
 

@@ -1,4 +1,4 @@
-/* prometheus: the state of a node in Prometheus's text format 0.0.4. */
+/* prometheus: writes a node's metrics in the Prometheus text format 0.0.4. */
 #ifndef ENFILADE_NODE_METRICS_PROMETHEUS_H
 #define ENFILADE_NODE_METRICS_PROMETHEUS_H
 

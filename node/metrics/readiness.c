@@ -1,4 +1,4 @@
-/* readiness: health_refusal, with what only the server knows. */
+/* readiness: combines health_refusal with the state of the server, the token and the policies. */
 #include "node/metrics/readiness.h"
 #include "node/operator/health.h"
 
@@ -10,14 +10,14 @@ static bool needs_mirrors_throughout(const struct policy *p)
     return true;
 }
 
-/* The words leave out the policy's name: any local user can read them. */
+/* The messages omit the policy's name, because any local user can read them. */
 static int check_policy(const struct metrics_sources *w, const struct document *status, const struct status_entry *e,
                         uint64_t now_ms, struct err *err)
 {
     const struct document *d = shelf_find_hash(w->node->shelf, DOCUMENT_POLICY, e->hash);
     if (status_halts(status, BYTES_NONE, bytes_str(e->name)))
         return err_set(err, ERR_HALTED, "no policy is usable: halted by the status document");
-    if (d == NULL) /* a workload may bring it */
+    if (d == NULL) /* a workload can supply the missing policy */
         return 0;
     if (d->expires_ms <= now_ms)
         return err_set(err, ERR_EXPIRED, "no policy is usable: renew those that have expired");
@@ -25,7 +25,7 @@ static int check_policy(const struct metrics_sources *w, const struct document *
         return 0;
     TRY(mesh_may_confirm(w->visits->mesh, err));
     if (mesh_is_stalled(w->visits->mesh))
-        return err_set(err, ERR_QUORUM, "too few mirrors cosign: check their tokens and disks");
+        return err_set(err, ERR_QUORUM, "too few mirrors are cosigning: check their tokens and disks");
     return 0;
 }
 
@@ -33,7 +33,7 @@ static int check_policy(const struct metrics_sources *w, const struct document *
 static int check_policies(const struct metrics_sources *w, uint64_t now_ms, struct err *err)
 {
     const struct document *status = shelf_find(w->node->shelf, DOCUMENT_STATUS, BYTES_NONE);
-    int rc = err_set(err, ERR_POLICY, "no policy is in force: sign one, then a status");
+    int rc = err_set(err, ERR_POLICY, "the status lists no policy: sign a policy, and then a status that lists it");
     for (size_t i = 0; rc != 0 && i < status->status.document_count; i++)
         if (status->status.documents[i].type == DOCUMENT_POLICY)
             rc = check_policy(w, status, &status->status.documents[i], now_ms, err);
@@ -48,7 +48,7 @@ static int check_documents(const struct metrics_sources *w, struct err *err)
     TRY(shelf_fresh(n->shelf, now_ms, err));
     const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     if (roster_find(roster, bytes_str(n->config->name)) == NULL)
-        return err_set(err, ERR_REVOKED, "this node is not in the roster any more");
+        return err_set(err, ERR_REVOKED, "this node has been removed from the roster");
     return n->config->hsm ? check_policies(w, now_ms, err) : 0;
 }
 

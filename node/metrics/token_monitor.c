@@ -1,4 +1,4 @@
-/* token_monitor: one question at a time. */
+/* token_monitor: sends one request for the token's public keys at a time. */
 #include "node/metrics/token_monitor.h"
 #include <string.h>
 
@@ -7,16 +7,16 @@ static void on_answer(void *arg, const struct message *reply, const struct err *
     struct token_monitor *p = arg;
     (void)err;
     p->is_asking = false;
-    /* A token that has served others meanwhile is only overloaded. */
+    /* If the token has released shares in the meantime, it is only overloaded. */
     p->has_failed = reply == NULL && p->node->counters.releases == p->releases;
 }
 
 void token_monitor_tick(struct token_monitor *p)
 {
     const struct node *n = p->node;
-    uint64_t now_ms = n->clock.monotonic_ms(n->clock.arg);
-    bool is_in_doubt = p->has_failed || strcmp(n->token->health(n->token), "ok") != 0;
-    if (p->is_asking || (now_ms < p->next_ms && !is_in_doubt))
+    uint64_t now_ms = clock_monotonic_ms(&n->clock);
+    bool is_suspect = p->has_failed || strcmp(n->token->health(n->token), "ok") != 0;
+    if (p->is_asking || (now_ms < p->next_ms && !is_suspect))
         return;
     struct message m = {.type = MESSAGE_TOKEN_PUBLIC_GET};
     p->is_asking = n->token->ask(n->token, &m, TOKEN_MONITOR_DEADLINE_MS, on_answer, p) == 0;

@@ -1,23 +1,23 @@
-/* token_monitor: asks the token now and then whether it works.
+/* token_monitor: checks periodically that the token works.
  *
- * Without it an idle node would miss the loss of its HSM, and one that a load balancer has taken
- * out would miss its return. */
+ * Without these checks, an idle node would not notice that its HSM has failed. A node that a load balancer has taken
+ * out of service would not notice that its HSM is back. */
 #ifndef ENFILADE_NODE_METRICS_TOKEN_MONITOR_H
 #define ENFILADE_NODE_METRICS_TOKEN_MONITOR_H
 
 #include "node/base/node.h"
 
-#define TOKEN_MONITOR_PERIOD_MS 10000u  /* after a failure: with each tick */
-#define TOKEN_MONITOR_DEADLINE_MS 3000u /* what a visit gives the token */
+#define TOKEN_MONITOR_PERIOD_MS 10000u  /* after a failure, it checks on every tick */
+#define TOKEN_MONITOR_DEADLINE_MS 3000u /* the same as a visit's deadline for the token */
 
-struct token_monitor { /* zero at first, but for node; lives until the token has stopped */
+struct token_monitor { /* Zero it and set `node`. It must live until the token has stopped. */
     const struct node *node;
     bool is_asking, has_failed;
     uint64_t next_ms;  /* monotonic */
-    uint64_t releases; /* the node's, when it asked */
+    uint64_t releases; /* the node's release counter when the check began */
 };
 
-void token_monitor_tick(struct token_monitor *p); /* once a second; role hsm */
+void token_monitor_tick(struct token_monitor *p); /* once a second, on HSM nodes only */
 bool token_monitor_is_healthy(const struct token_monitor *p);
 
 #endif

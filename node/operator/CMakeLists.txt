@@ -1,3 +1,3 @@
-# What the operator asks of a running node, and of a stopped one's store.
-target_sources(enf_node PRIVATE control.c exposures.c health.c history_query.c margins.c records_query.c envelope_scan.c)
+# The control socket of a running node, and the commands that read a node's store.
+target_sources(enf_node PRIVATE control.c envelope_monitor.c envelope_scan.c exposures.c health.c history_query.c margins.c records_query.c)
 target_sources(enfilade-node PRIVATE erase.c export.c)

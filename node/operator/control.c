@@ -5,10 +5,10 @@
 #include "common/net/socket_path.h"
 #include "node/collateral/collateral_reply.h"
 #include "node/documents/expiry_monitor.h"
-#include "node/operator/envelope_scan.h"
 #include "node/operator/exposures.h"
 #include "node/operator/health.h"
 #include "node/operator/history_query.h"
+#include "node/operator/margins.h"
 #include "node/operator/records_query.h"
 #include "node/release/denial.h"
 #include "node/replication/mesh.h"
@@ -280,7 +280,7 @@ static void on_records(struct client *c, const struct message *in)
 
 static void on_margins(struct client *c, const struct message *in)
 {
-    int rc = envelope_scan_margins(c->control->parts.node, mesh_of(c), &in->margins_get, on_entries_read, c);
+    int rc = margins_query(c->control->parts.node, mesh_of(c), &in->margins_get, on_entries_read, c);
     if (rc != 0)
         reply_error(c, rc);
 }
@@ -514,8 +514,9 @@ int control_start(uv_loop_t *loop, const struct control_parts *parts, struct con
     const char *state = parts->node->config->state;
     int len = snprintf(o->path, sizeof(o->path), "%s/control", state);
     int rc = len > 0 && (size_t)len < sizeof(o->path)
-                 ? socket_path_clear(o->path, "another node runs on this state folder; stop it first", err)
-                 : err_set(err, ERR_CONFIG, "field state: %s is too long for a socket in it", state);
+                 ? socket_path_clear(o->path, "another node is using this state directory; stop it first", err)
+                 : err_set(err, ERR_CONFIG,
+                           "field state: %s is too long to hold the control socket; choose a shorter path", state);
     if (rc != 0) {
         free(o);
         return rc;

@@ -24,7 +24,7 @@ int erase_run(const struct node_config *config, uint64_t below, struct err *err)
     if (rc == 0)
         rc = store_rewrite(store, text, map_bytes, err);
     if (rc == 0)
-        (void)printf("salts of %llu entries below %llu are erased\n", (unsigned long long)count,
+        (void)printf("erased the salts of %llu entries below %llu\n", (unsigned long long)count,
                      (unsigned long long)below);
     store_close(store);
     buf_done(&path);

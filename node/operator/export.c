@@ -95,11 +95,10 @@ static int check_upper(struct store_txn *t, uint64_t minimum, struct err *err)
     if (minimum < 2 * TILE_HASHES || tree_node(t, 8, 0, hash) != ERR_INTEGRITY ||
         tree_node(t, 8, 1, hash) != ERR_INTEGRITY)
         return 0;
-    return err_set(
-        err, ERR_NOT_FOUND,
-        "this log was pruned, lost, and came back from a mirror's snapshot: it lacks hashes below entry %llu that "
-        "tiles are made of. The other nodes' copies of it can be audited",
-        (unsigned long long)minimum);
+    return err_set(err, ERR_NOT_FOUND,
+                   "this log cannot be exported as tiles: it was pruned and later restored from a mirror's snapshot, "
+                   "so it lacks hashes below entry %llu; audit the other nodes' copies instead",
+                   (unsigned long long)minimum);
 }
 
 static int open_store(const struct node_config *config, struct store **ret, struct err *err)
@@ -155,7 +154,7 @@ static int look_again(struct reading *r, const char *folder, bool is_older, int 
         return rc;
     if (is_older)
         return err_set(err, ERR_BUSY,
-                       "entries below %llu were pruned while they were exported: export again, into an empty folder",
+                       "entries below %llu were pruned while they were exported: export again into an empty directory",
                        (unsigned long long)r->minimum);
     drop_tiles(folder, before, r->minimum);
     *ret_again = true;

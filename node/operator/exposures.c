@@ -1,37 +1,34 @@
-/* exposures: a worker reads the stored envelopes, a portion at a time; then the token is asked for its keys. */
+/* exposures: scans the stored envelopes, and then asks the token for its keys. */
 #include "node/operator/exposures.h"
 #include "common/documents/revoked.h"
-#include "node/documents/envelope_store.h"
+#include "node/operator/envelope_scan.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define EXPOSURES_MAX 1024U /* of each list in the message */
-#define PORTION 256U        /* cards: each may have to be parsed */
+#define PORTION 256U        /* records; fewer than usual, because each envelope may have to be parsed */
 #define TOKEN_MS 2000U
 
 struct list {
     struct msg_exposure at[EXPOSURES_MAX];
-    struct words {
-        struct envelope_record card;
+    struct item_storage {
+        struct envelope_record record;
         name_text policy;
         uint8_t key_id[HASH_LEN];
-    } words[EXPOSURES_MAX];
+    } storage[EXPOSURES_MAX];
     size_t count;
 };
 
 struct search {
-    struct worker_job job;
+    struct envelope_scan scan;
     const struct node *node;
-    struct document *status, *policies[SHELF_POLICIES_MAX]; /* those in force that have templates */
-    size_t policy_count, portion_count;
-    struct envelope_store_cursor place;
-    struct store_txn *txn; /* while a portion is read */
-    uint64_t newest;       /* generation of the envelope whose cards are being read */
-    bool is_listed;        /* one of its generations is */
+    struct document *status, *policies[SHELF_POLICIES_MAX]; /* the current policies that have templates */
+    size_t policy_count;
+    uint64_t newest; /* the newest generation of the envelope that is being visited */
+    bool is_listed;  /* one generation of that envelope is listed already */
     struct list envelopes, keys;
     struct message answer;
-    struct err err;
     exposures_done done;
     void *arg;
 };
@@ -51,7 +48,8 @@ static const uint8_t *find_text(struct bytes note, const char *text)
     return memmem(note.p, note.len, text, strlen(text));
 }
 
-/* Parsing each of very many envelopes takes too long. Most show that they are safe in the lines that `seal` writes. */
+/* Parsing every envelope of a large store would take too long. For most, the lines that `seal` writes show that they
+ * are not exposed. */
 static bool is_plainly_safe(const struct search *s, struct bytes note)
 {
     static const char policy_key[] = "\npolicy: ";
@@ -91,16 +89,16 @@ static void add(struct search *s, struct list *l, const struct envelope_record *
         s->answer.exposures.is_cut = true;
         return;
     }
-    struct words *w = &l->words[l->count];
+    struct item_storage *w = &l->storage[l->count];
     struct msg_exposure *m = &l->at[l->count++];
-    w->card = *c;
+    w->record = *c;
     memcpy(w->policy, e->policy_name, sizeof(w->policy));
-    *m = (struct msg_exposure){.owner = BYTES_OF(w->card.owner),
+    *m = (struct msg_exposure){.owner = BYTES_OF(w->record.owner),
                                .owner_name = owner_name(p, e->owner),
-                               .id = BYTES_OF(w->card.id),
+                               .id = BYTES_OF(w->record.id),
                                .generation = c->generation,
                                .newest = s->newest,
-                               .operation = bytes_str(w->card.operation),
+                               .operation = bytes_str(w->record.operation),
                                .policy = bytes_str(w->policy)};
     if (e->key.use == KEY_USE_NONE)
         return;
@@ -113,11 +111,11 @@ static void add(struct search *s, struct list *l, const struct envelope_record *
     m->has_templates = p != NULL;
 }
 
-static int check_card(struct search *s, const struct envelope_record *c)
+static int check_envelope(struct search *s, struct store_txn *t, const struct envelope_record *c)
 {
     struct bytes note, text;
     struct document *d = NULL;
-    TRY(envelope_store_note(s->txn, c->hash, &note));
+    TRY(envelope_store_note(t, c->hash, &note));
     if (is_plainly_safe(s, note))
         return 0;
     TRY(note_text(note, &text, NULL));
@@ -133,7 +131,8 @@ static int check_card(struct search *s, const struct envelope_record *c)
     return 0;
 }
 
-static bool on_card(void *arg, const struct envelope_record *c, enum envelope_rank rank)
+static enum envelope_scan_action on_record(void *arg, struct store_txn *t, const struct envelope_record *c,
+                                           enum envelope_rank rank)
 {
     struct search *s = arg;
     if (rank == ENVELOPE_RANK_NEWEST) {
@@ -142,21 +141,9 @@ static bool on_card(void *arg, const struct envelope_record *c, enum envelope_ra
     }
     bool counts = rank != ENVELOPE_RANK_RENEWED && !s->is_listed &&
                   !revoked_is_withdrawn(s->status, c->owner, c->id, c->generation);
-    if (counts && check_card(s, c) != 0)
-        (void)err_set(&s->err, ERR_STORAGE, "a stored envelope cannot be read");
-    return ++s->portion_count < PORTION && s->err.code == 0;
-}
-
-static void read_portion(struct worker_job *job)
-{
-    struct search *s = (struct search *)job;
-    s->portion_count = 0;
-    if (s->place.is_at_end || store_begin(s->node->store, false, &s->txn, &s->err) != 0)
-        return;
-    int rc = envelope_store_each(s->txn, &s->place, on_card, s);
-    if (rc != 0)
-        (void)err_set(&s->err, rc, "%s", err_advice_text(rc));
-    store_abort(s->txn);
+    if (counts && check_envelope(s, t, c) != 0)
+        return ENVELOPE_SCAN_FAIL;
+    return s->envelopes.count < EXPOSURES_MAX ? ENVELOPE_SCAN_CONTINUE : ENVELOPE_SCAN_ENOUGH;
 }
 
 /* ---- on the loop */
@@ -169,14 +156,14 @@ static void search_free(struct search *s)
     free(s);
 }
 
-static void finish(struct search *s)
+static void finish(struct search *s, const struct err *err)
 {
     struct msg_exposures *m = &s->answer.exposures;
     m->envelopes.at = s->envelopes.at;
     m->envelopes.count = s->envelopes.count;
     m->keys.at = s->keys.at;
     m->keys.count = s->keys.count;
-    s->done(s->arg, s->err.code == 0 ? &s->answer : NULL, s->err.code != 0 ? &s->err : NULL);
+    s->done(s->arg, err == NULL ? &s->answer : NULL, err);
     search_free(s);
 }
 
@@ -187,7 +174,7 @@ static void on_token(void *arg, const struct message *reply, const struct err *e
         s->answer.exposures.unprotected = reply->token_public.unprotected;
     else
         s->answer.exposures.token_code = err_wire(err->code);
-    finish(s);
+    finish(s, NULL);
 }
 
 static void list_keys(struct search *s)
@@ -198,20 +185,19 @@ static void list_keys(struct search *s)
         on_token(s, NULL, &err);
 }
 
-static void on_portion(struct worker_job *job, bool cancelled)
+static void on_scanned(void *arg, const struct err *err)
 {
-    struct search *s = (struct search *)job;
-    bool has_more = s->err.code == 0 && !s->place.is_at_end && s->envelopes.count < EXPOSURES_MAX;
-    bool stops = cancelled || s->node->draining;
-    if (has_more && !stops && worker_submit(s->node->workers, job) == 0)
-        return;
-    if (has_more || stops)
-        (void)err_set(&s->err, ERR_BUSY, "the node is too busy, or stops");
-    s->answer.exposures.is_cut |= !s->place.is_at_end;
-    if (s->err.code == 0 && s->policy_count > 0 && s->node->config->hsm)
+    struct search *s = arg;
+    struct err stopping = {.code = 0};
+    s->answer.exposures.is_cut |= s->scan.is_cut;
+    if (err == NULL && s->node->draining) { /* the token may be gone already */
+        (void)err_set(&stopping, ERR_BUSY, "the node is stopping");
+        err = &stopping;
+    }
+    if (err == NULL && s->policy_count > 0 && s->node->config->hsm)
         list_keys(s);
     else
-        finish(s);
+        finish(s, err);
 }
 
 static void hold_policy(void *arg, struct document *d)
@@ -228,7 +214,6 @@ int exposures_find(const struct node *n, exposures_done done, void *arg)
     struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
     if (s == NULL)
         return ERR_NOMEM;
-    s->job = (struct worker_job){.run = read_portion, .done = on_portion};
     s->node = n;
     s->answer.type = MESSAGE_EXPOSURES;
     s->done = done;
@@ -237,8 +222,9 @@ int exposures_find(const struct node *n, exposures_done done, void *arg)
         s->status = document_ref(status);
         shelf_each(n->shelf, hold_policy, s);
     }
-    s->place.is_at_end = s->policy_count == 0;
-    if (worker_submit(n->workers, &s->job) == 0)
+    s->scan = (struct envelope_scan){
+        .node = n, .portion = PORTION, .visit = s->policy_count > 0 ? on_record : NULL, .done = on_scanned, .arg = s};
+    if (envelope_scan_start(&s->scan) == 0)
         return 0;
     search_free(s);
     return ERR_BUSY;

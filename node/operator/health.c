@@ -1,15 +1,15 @@
-/* health: judged by the documents in force and by who is connected. */
+/* health: works from the current documents and the current gossip connections. */
 #include "node/operator/health.h"
 #include "node/operator/margins.h"
 
-struct demand { /* of the policies in force */
+struct stage_counts { /* the stages of the current policies, and how many of them have `audit: confirmed` */
     size_t stages, confirmed;
 };
 
-static struct demand demand_of(const struct shelf *s)
+static struct stage_counts count_stages(const struct shelf *s)
 {
     const struct document *status = shelf_find(s, DOCUMENT_STATUS, BYTES_NONE);
-    struct demand d = {0, 0};
+    struct stage_counts d = {0, 0};
     for (size_t i = 0; status != NULL && i < status->status.document_count; i++) {
         const struct document *policy = shelf_find_hash(s, DOCUMENT_POLICY, status->status.documents[i].hash);
         for (size_t k = 0; policy != NULL && k < policy->policy.stage_count; k++) {
@@ -37,14 +37,14 @@ int health_refusal(const struct node *n, const struct mesh *mesh, const struct e
     broken = broken != NULL ? broken : disk;
     if (broken->code != 0)
         return err_set(err, broken->code, "%s", broken->text);
-    struct demand d = demand_of(n->shelf);
+    struct stage_counts d = count_stages(n->shelf);
     return mesh != NULL && d.confirmed > 0 && d.confirmed == d.stages ? mesh_may_confirm(mesh, err) : 0;
 }
 
 static void fill_losses(const struct node *n, const struct mesh *mesh, struct health *h)
 {
     size_t connected = 0, mirrors = mesh_mirrors(mesh, &connected);
-    if (demand_of(n->shelf).confirmed > 0) {
+    if (count_stages(n->shelf).confirmed > 0) {
         tolerance_add_mirrors(&h->losses, mirrors, connected);
         (void)!mesh_may_confirm(mesh, &h->unconfirmed);
     }
@@ -55,11 +55,11 @@ static void fill_losses(const struct node *n, const struct mesh *mesh, struct he
     h->message.health.unconfirmed = bytes_str(h->unconfirmed.text);
 }
 
-static void add_left_out(const struct skipped *l, struct msg_health *m)
+static void add_skipped(const struct skipped *l, struct msg_health *m)
 {
     m->left_out_count += l->count;
     for (size_t i = 0; i < l->count && i < SKIPPED_LISTED; i++)
-        m->left_out.at[m->left_out.count++].text = bytes_str(l->words[i]);
+        m->left_out.at[m->left_out.count++].text = bytes_str(l->messages[i]);
 }
 
 static void add_in_host(const struct document *roster, struct msg_health *m)
@@ -81,9 +81,9 @@ void health_fill(const struct papers *p, const struct mesh *mesh, struct health 
                              .left_out.at = ret->left_out,
                              .in_host.at = ret->in_host};
     add_in_host(shelf_find(p->node->shelf, DOCUMENT_ROSTER, BYTES_NONE), m);
-    add_left_out(&p->of_store, m);
-    add_left_out(&p->of_folder, m);
-    add_left_out(&p->of_peers, m);
+    add_skipped(&p->of_store, m);
+    add_skipped(&p->of_folder, m);
+    add_skipped(&p->of_peers, m);
     if (mesh == NULL)
         return;
     m->peers.count = mesh_levels(mesh, ret->peers, HEALTH_PEERS_MAX);

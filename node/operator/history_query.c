@@ -1,4 +1,4 @@
-/* history_query: copies the names of held logs and a page of rosters out of the store. */
+/* history_query: copies the names of the stored logs and one page of rosters out of the store. */
 #include "node/operator/history_query.h"
 #include "node/documents/roster_history.h"
 #include "node/ledger/mirror.h"
@@ -9,7 +9,7 @@
 #define PAGE_COUNT_MAX 64u
 #define PAGE_BYTES_MAX ((size_t)2 * 1024 * 1024)
 
-struct reading {
+struct query {
     struct worker_job job;
     struct store *store;
     struct store_txn *txn;
@@ -24,16 +24,16 @@ struct reading {
     void *arg;
 };
 
-/* A copy whose record is damaged is named too: reading it then says what is wrong. */
-static bool take_log(void *arg, struct bytes author, struct bytes record)
+/* A copy with a damaged record is listed too, so that the attempt to read it reports the damage. */
+static bool add_log(void *arg, struct bytes author, struct bytes record)
 {
-    struct reading *r = arg;
+    struct query *r = arg;
     struct mirror_state state = {.minimum = 0};
     (void)record;
     if (!name_ok(author))
-        return true; /* the own log */
+        return true; /* this node's own log */
     if (r->log_count == LOGS_MAX) {
-        (void)err_set(&r->err, ERR_FULL, "more than %u logs are held", LOGS_MAX);
+        (void)err_set(&r->err, ERR_FULL, "the store holds more than %u logs", LOGS_MAX);
         return false;
     }
     if (mirror_state(r->txn, author, &state, NULL) == 0 && state.held.size == 0)
@@ -44,9 +44,9 @@ static bool take_log(void *arg, struct bytes author, struct bytes record)
     return true;
 }
 
-static bool take_roster(void *arg, struct bytes note)
+static bool add_roster(void *arg, struct bytes note)
 {
-    struct reading *r = arg;
+    struct query *r = arg;
     if (r->skip > 0) {
         r->skip--;
         return true;
@@ -60,12 +60,12 @@ static bool take_roster(void *arg, struct bytes note)
 
 static void read_run(struct worker_job *job)
 {
-    struct reading *r = (struct reading *)job;
+    struct query *r = (struct query *)job;
     int rc = store_begin(r->store, false, &r->txn, &r->err);
     if (rc == 0)
-        rc = store_scan(r->txn, STORE_MIRRORS, BYTES_NONE, take_log, r);
+        rc = store_scan(r->txn, STORE_MIRRORS, BYTES_NONE, add_log, r);
     if (rc == 0)
-        rc = roster_history_each(r->txn, take_roster, r);
+        rc = roster_history_each(r->txn, add_roster, r);
     store_abort(r->txn);
     if (r->err.code == 0)
         r->err.code = rc == 0 && !buf_ok(&r->notes) ? ERR_NOMEM : rc;
@@ -73,7 +73,7 @@ static void read_run(struct worker_job *job)
 
 static void on_read(struct worker_job *job, bool cancelled)
 {
-    struct reading *r = (struct reading *)job;
+    struct query *r = (struct query *)job;
     const struct message answer = {.type = MESSAGE_HISTORY,
                                    .history = {{r->logs, r->log_count}, {r->rosters, r->roster_count}}};
     if (cancelled)
@@ -88,7 +88,7 @@ static void on_read(struct worker_job *job, bool cancelled)
 int history_query_start(const struct node *n, const struct msg_history_get *question,
                         void (*done)(void *arg, const struct message *answer, const struct err *err), void *arg)
 {
-    struct reading *r = calloc(1, sizeof(*r));
+    struct query *r = calloc(1, sizeof(*r));
     if (r == NULL)
         return ERR_NOMEM;
     r->job = (struct worker_job){.run = read_run, .done = on_read};

@@ -1,36 +1,38 @@
-/* margins: judged by the documents in force and by who is connected. */
+/* margins: evaluates each envelope's stages against the set of lost nodes. */
 #include "node/operator/margins.h"
 #include "common/admission/rules.h"
+#include "common/documents/revoked.h"
 #include "common/documents/shelf_archive.h"
 #include "node/documents/envelope_layout.h"
 #include "node/documents/envelope_summary.h"
+#include "node/operator/envelope_scan.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define VERDICTS 4096u
+#define CACHE_SLOTS 4096u
 
-struct stored { /* for cards: each outline is judged once for all that were sealed alike */
+struct layout_cache { /* Envelopes with the same layout have the same margin, so it is cached. */
     struct envelope_layout layout;
-    struct verdict {
+    struct cached_score {
         bool is_set;
         uint8_t layout[HASH_LEN];
-        int rank;
-    } verdicts[VERDICTS];
+        int score;
+    } scores[CACHE_SLOTS];
 };
 
 struct margins_context {
     struct tolerance *least;
     struct margins *all;
-    size_t best; /* of all, once it is full */
+    size_t best; /* the index of the largest margin in `all`, once that is full */
     uint64_t now_ms;
     struct document *roster;
-    const struct shelf *shelf;       /* while its envelopes are judged */
-    const struct envelope *envelope; /* that is being judged */
-    struct stored *stored;           /* NULL: the shelf holds all */
-    bool is_lost[];                  /* as the roster has them */
+    const struct shelf *shelf;       /* set while its envelopes are evaluated */
+    const struct envelope *envelope; /* the one that is being evaluated */
+    struct layout_cache *cache;      /* NULL if the shelf holds all envelopes */
+    bool is_lost[];                  /* indexed like the roster's nodes */
 };
 
-/* As far as this node knows: of who takes no part in gossip, nothing bad. */
+/* A node that takes no part in gossip is assumed to be running. */
 static bool is_lost(const struct document *status, const struct mesh *mesh, const struct msg_margins_get *question,
                     const char *node)
 {
@@ -47,31 +49,31 @@ int margins_context_new(const struct node *n, const struct mesh *mesh, const str
     const struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
     if (roster == NULL || status == NULL)
         return ERR_DOCUMENTS;
-    struct margins_context *o = calloc(1, sizeof(*o) + roster->roster.count * sizeof(bool));
+    struct margins_context *context = calloc(1, sizeof(*context) + roster->roster.count * sizeof(bool));
     bool is_partial = shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE);
-    if (o == NULL || (is_partial && (o->stored = calloc(1, sizeof(*o->stored))) == NULL)) {
-        free(o);
+    if (context == NULL || (is_partial && (context->cache = calloc(1, sizeof(*context->cache))) == NULL)) {
+        free(context);
         return ERR_NOMEM;
     }
-    o->least = least;
-    o->all = all;
-    o->now_ms = n->clock.now_ms(n->clock.arg);
-    o->roster = document_ref(roster);
+    context->least = least;
+    context->all = all;
+    context->now_ms = clock_now_ms(&n->clock);
+    context->roster = document_ref(roster);
     for (size_t i = 0; i < roster->roster.count; i++)
-        o->is_lost[i] = is_lost(status, mesh, question, roster->roster.nodes[i].name);
+        context->is_lost[i] = is_lost(status, mesh, question, roster->roster.nodes[i].name);
     if (all != NULL)
         all->message.margins.margins.at = all->at;
-    *ret = o;
+    *ret = context;
     return 0;
 }
 
-void margins_context_free(struct margins_context *j)
+void margins_context_free(struct margins_context *context)
 {
-    if (j == NULL)
+    if (context == NULL)
         return;
-    document_unref(j->roster);
-    free(j->stored);
-    free(j);
+    document_unref(context->roster);
+    free(context->cache);
+    free(context);
 }
 
 static bool is_sealed_to(const struct envelope *e, const struct roster_node *n)
@@ -83,130 +85,191 @@ static bool is_sealed_to(const struct envelope *e, const struct roster_node *n)
     return false;
 }
 
-static bool is_there(const void *arg, const char *node)
+static bool is_available(const void *arg, const char *node)
 {
-    const struct margins_context *o = arg;
-    const struct roster_node *n = roster_find(o->roster, bytes_str(node));
-    return n != NULL && !o->is_lost[n - o->roster->roster.nodes] && is_sealed_to(o->envelope, n);
+    const struct margins_context *context = arg;
+    const struct roster_node *n = roster_find(context->roster, bytes_str(node));
+    return n != NULL && !context->is_lost[n - context->roster->roster.nodes] && is_sealed_to(context->envelope, n);
 }
 
-/* ---- the worst */
+/* ---- collecting the smallest margins */
 
-/* Lower is worse. */
-static int rank(int bears, bool lacks_member)
+/* A lower score is worse. Of two equal margins, the one with a lost member is worse. */
+static int score(int bears, bool lacks_member)
 {
     return 2 * bears - lacks_member;
 }
 
-static int rank_of(const struct msg_margin *m)
+static int score_of(const struct msg_margin *m)
 {
-    return rank((int)m->bears - (int)m->lacks, m->lost.count > 0);
+    return score((int)m->bears - (int)m->lacks, m->lost.count > 0);
 }
 
-static bool is_wanted(const struct margins_context *o, int its_rank)
+static bool is_wanted(const struct margins_context *context, int its_score)
 {
-    if (o->all == NULL)
-        return o->least->why[0] == '\0' || its_rank < rank(o->least->bears, true);
-    return o->all->message.margins.margins.count < MARGINS_MAX || its_rank < rank_of(&o->all->at[o->best]);
+    if (context->all == NULL)
+        return context->least->why[0] == '\0' || its_score < score(context->least->bears, true);
+    return context->all->message.margins.margins.count < MARGINS_MAX ||
+           its_score < score_of(&context->all->at[context->best]);
 }
 
-static size_t name_lost(const struct margins_context *o, name_text ret[MARGINS_NAMED])
+static size_t name_lost(const struct margins_context *context, name_text ret[MARGINS_NAMED])
 {
-    const struct envelope *e = o->envelope;
+    const struct envelope *e = context->envelope;
     size_t count = 0;
     for (const struct envelope_stage *s = e->stages; s < e->stages + e->stage_count; s++)
         for (size_t i = 0; i < s->count && count < MARGINS_NAMED; i++)
-            if (!is_there(o, s->members[i].node))
+            if (!is_available(context, s->members[i].node))
                 memcpy(ret[count++], s->members[i].node, sizeof(name_text));
     return count;
 }
 
-/* Where the answer is full, in the place of its best. */
-static void add_margin(struct margins_context *o, const struct envelope_record *c, int bears)
+/* When the answer is full, this replaces the entry with the largest margin. */
+static void add_margin(struct margins_context *context, const struct envelope_record *c, int bears)
 {
-    size_t *count = &o->all->message.margins.margins.count, index = *count < MARGINS_MAX ? (*count)++ : o->best;
-    struct margin_words *w = &o->all->words[index];
-    struct msg_margin *m = &o->all->at[index];
-    w->card = *c;
-    memcpy(w->card.operation, o->envelope->operation, sizeof(name_text));
-    *m = (struct msg_margin){.owner = BYTES_OF(w->card.owner),
-                             .id = BYTES_OF(w->card.id),
+    size_t *count = &context->all->message.margins.margins.count,
+           index = *count < MARGINS_MAX ? (*count)++ : context->best;
+    struct margin_storage *w = &context->all->storage[index];
+    struct msg_margin *m = &context->all->at[index];
+    w->record = *c;
+    memcpy(w->record.operation, context->envelope->operation, sizeof(name_text));
+    *m = (struct msg_margin){.owner = BYTES_OF(w->record.owner),
+                             .id = BYTES_OF(w->record.id),
                              .generation = c->generation,
-                             .operation = bytes_str(w->card.operation),
+                             .operation = bytes_str(w->record.operation),
                              .bears = bears > 0 ? (uint64_t)bears : 0,
                              .lacks = bears < 0 ? (uint64_t)-bears : 0,
-                             .lost = {w->lost, name_lost(o, w->names)}};
+                             .lost = {w->lost, name_lost(context, w->names)}};
     for (size_t i = 0; i < m->lost.count; i++)
         w->lost[i].text = bytes_str(w->names[i]);
     for (size_t i = 0; *count == MARGINS_MAX && i < MARGINS_MAX; i++)
-        if (rank_of(&o->all->at[i]) > rank_of(&o->all->at[o->best]))
-            o->best = i;
+        if (score_of(&context->all->at[i]) > score_of(&context->all->at[context->best]))
+            context->best = i;
 }
 
-static void judge(struct margins_context *o, const struct document *d, const struct envelope_record *c)
+static void evaluate(struct margins_context *context, const struct document *d, const struct envelope_record *c)
 {
     struct tolerance own = {0};
-    o->envelope = &d->envelope;
-    tolerance_add_envelope(o->all != NULL ? &own : o->least, d, is_there, o);
-    if (o->all != NULL)
-        add_margin(o, c, own.bears);
+    context->envelope = &d->envelope;
+    tolerance_add_envelope(context->all != NULL ? &own : context->least, d, is_available, context);
+    if (context->all != NULL)
+        add_margin(context, c, own.bears);
 }
 
-static void judge_held(void *arg, struct document *d)
+static void evaluate_if_newest(void *arg, struct document *d)
 {
-    struct margins_context *o = arg;
-    if (d->type != DOCUMENT_ENVELOPE || d->expires_ms <= o->now_ms ||
-        d != shelf_find_envelope(o->shelf, d->envelope.owner, d->envelope.id))
+    struct margins_context *context = arg;
+    if (d->type != DOCUMENT_ENVELOPE || d->expires_ms <= context->now_ms ||
+        d != shelf_find_envelope(context->shelf, d->envelope.owner, d->envelope.id))
         return;
     struct envelope_record c = envelope_record_of(d);
-    judge(o, d, &c);
+    evaluate(context, d, &c);
 }
 
-void margins_add_shelf(struct margins_context *j, const struct shelf *s)
+static void add_shelf(struct margins_context *context, const struct shelf *s)
 {
-    j->shelf = s;
-    shelf_each(s, judge_held, j);
+    context->shelf = s;
+    shelf_each(s, evaluate_if_newest, context);
 }
 
-/* ---- more than the shelf holds */
+/* ---- envelopes that are only in the store */
 
-static bool read_outline(struct margins_context *j, struct store_txn *t, const struct envelope_record *c)
+static bool read_layout(struct margins_context *context, struct store_txn *t, const struct envelope_record *c)
 {
-    struct envelope_layout *layout = &j->stored->layout;
+    struct envelope_layout *layout = &context->cache->layout;
     struct bytes text;
     if (envelope_store_layout(t, c, &text) != 0 || envelope_layout_read(text, layout) != 0)
         return false;
     memcpy(layout->document.envelope.operation, c->operation, sizeof(name_text));
-    j->envelope = &layout->document.envelope;
+    context->envelope = &layout->document.envelope;
     return true;
 }
 
-void margins_add_record(struct margins_context *j, struct store_txn *t, const struct envelope_record *newest)
+void margins_add_record(struct margins_context *context, struct store_txn *t, const struct envelope_record *newest)
 {
-    if (j->stored == NULL || newest->expires_ms <= j->now_ms)
+    if (context->cache == NULL || newest->expires_ms <= context->now_ms)
         return;
-    const struct document *sealed = &j->stored->layout.document;
-    struct verdict *v = &j->stored->verdicts[((unsigned)newest->layout[0] << 8 | newest->layout[1]) % VERDICTS];
+    const struct document *sealed = &context->cache->layout.document;
+    struct cached_score *v =
+        &context->cache->scores[((unsigned)newest->layout[0] << 8 | newest->layout[1]) % CACHE_SLOTS];
     if (!v->is_set || memcmp(v->layout, newest->layout, HASH_LEN) != 0) {
         struct tolerance own = {0};
         name_text lost[MARGINS_NAMED];
-        if (!read_outline(j, t, newest))
+        if (!read_layout(context, t, newest))
             return;
-        tolerance_add_envelope(&own, sealed, is_there, j);
-        *v = (struct verdict){.is_set = true, .rank = rank(own.bears, name_lost(j, lost) > 0)};
+        tolerance_add_envelope(&own, sealed, is_available, context);
+        *v = (struct cached_score){.is_set = true, .score = score(own.bears, name_lost(context, lost) > 0)};
         memcpy(v->layout, newest->layout, HASH_LEN);
     }
-    if (is_wanted(j, v->rank) && read_outline(j, t, newest))
-        judge(j, sealed, newest);
+    if (is_wanted(context, v->score) && read_layout(context, t, newest))
+        evaluate(context, sealed, newest);
 }
 
 void margins_limit(const struct node *n, const struct mesh *mesh, struct tolerance *l)
 {
-    const struct tolerance *stored = n->envelope_summary != NULL ? &n->envelope_summary->least : NULL;
-    struct margins_context *j = NULL;
-    if (stored != NULL && stored->why[0] != '\0' && (l->why[0] == '\0' || stored->bears < l->bears))
-        *l = *stored;
-    if (stored == NULL && margins_context_new(n, mesh, NULL, NULL, l, &j) == 0)
-        margins_add_shelf(j, n->shelf);
-    margins_context_free(j);
+    const struct tolerance *cache = n->envelope_summary != NULL ? &n->envelope_summary->least : NULL;
+    struct margins_context *context = NULL;
+    if (cache != NULL && cache->why[0] != '\0' && (l->why[0] == '\0' || cache->bears < l->bears))
+        *l = *cache;
+    if (cache == NULL && margins_context_new(n, mesh, NULL, NULL, l, &context) == 0)
+        add_shelf(context, n->shelf);
+    margins_context_free(context);
+}
+
+/* ---- the operator's query */
+
+struct query {
+    struct envelope_scan scan;
+    struct document *status;
+    struct margins_context *context;
+    struct margins result;
+    margins_done done;
+    void *arg;
+};
+
+static void query_free(struct query *q)
+{
+    margins_context_free(q->context);
+    document_unref(q->status);
+    free(q);
+}
+
+static enum envelope_scan_action on_record(void *arg, struct store_txn *t, const struct envelope_record *record,
+                                           enum envelope_rank rank)
+{
+    struct query *q = arg;
+    if (rank == ENVELOPE_RANK_NEWEST && !revoked_is_withdrawn(q->status, record->owner, record->id, record->generation))
+        margins_add_record(q->context, t, record);
+    return ENVELOPE_SCAN_CONTINUE;
+}
+
+static void on_scanned(void *arg, const struct err *err)
+{
+    struct query *q = arg;
+    q->done(q->arg, err == NULL ? &q->result.message : NULL, err);
+    query_free(q);
+}
+
+int margins_query(const struct node *n, const struct mesh *mesh, const struct msg_margins_get *question,
+                  margins_done done, void *arg)
+{
+    struct query *q = calloc(1, sizeof(*q));
+    if (q == NULL)
+        return ERR_NOMEM;
+    q->scan = (struct envelope_scan){.node = n, .portion = ENVELOPE_SCAN_PORTION, .done = on_scanned, .arg = q};
+    q->result.message.type = MESSAGE_MARGINS;
+    q->done = done;
+    q->arg = arg;
+    int rc = margins_context_new(n, mesh, question, &q->result, NULL, &q->context);
+    if (rc == 0 && shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE)) {
+        q->status = document_ref(shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE));
+        q->scan.visit = on_record;
+    } else if (rc == 0) {
+        add_shelf(q->context, n->shelf);
+    }
+    if (rc == 0 || rc == ERR_DOCUMENTS) /* without a roster or a status, the list is empty */
+        rc = envelope_scan_start(&q->scan);
+    if (rc != 0)
+        query_free(q);
+    return rc;
 }

@@ -1,4 +1,4 @@
-/* records_query: copies rows out of the store, and makes a message of them. */
+/* records_query: copies rows out of the store and builds a message from them. */
 #include "node/operator/records_query.h"
 #include "common/ledger/policy_file.h"
 #include "node/ledger/own_checkpoints.h"
@@ -11,7 +11,7 @@
 #define ROWS_MAX 1024u
 #define BYTES_MAX ((size_t)1024 * 1024) /* of the rows of one answer */
 
-struct reading {
+struct query {
     struct worker_job job;
     const struct node *node;
     enum message_type type; /* of the answer */
@@ -21,21 +21,22 @@ struct reading {
     struct buf values;
     bool with_inputs;
     size_t count;
-    struct msg_salt salts[ROWS_MAX]; /* until answer_of only the lengths; the bytes follow each other in values */
+    /* Only the lengths are set until answer_of runs, because `values` may move while it grows. */
+    struct msg_salt salts[ROWS_MAX];
     struct msg_note notes[ROWS_MAX];
     struct err err;
     void (*done)(void *arg, const struct message *answer, const struct err *err);
     void *arg;
 };
 
-static void reading_free(struct reading *r)
+static void query_free(struct query *r)
 {
     checkpoint_set_done(&r->newest);
     buf_done(&r->values);
     free(r);
 }
 
-static bool add_row(struct reading *r, struct bytes value, struct bytes approvals, struct bytes input)
+static bool add_row(struct query *r, struct bytes value, struct bytes approvals, struct bytes input)
 {
     if (value.len + approvals.len + input.len > BYTES_MAX - r->values.len)
         return false;
@@ -65,8 +66,8 @@ static bool take_first(void *arg, struct bytes key, struct bytes value)
     return false;
 }
 
-/* Of two tables: an approver's refusal has a signed text, and no salt. */
-static int read_salts(struct reading *r, struct store_txn *t)
+/* Merges two tables, because an approver's refusal has a signed text but no salt. */
+static int read_salts(struct query *r, struct store_txn *t)
 {
     for (;;) {
         struct row salt = {.index = UINT64_MAX}, approvals = salt;
@@ -87,7 +88,7 @@ static int read_salts(struct reading *r, struct store_txn *t)
 
 static void read_run(struct worker_job *job)
 {
-    struct reading *r = (struct reading *)job;
+    struct query *r = (struct query *)job;
     if (r->type == MESSAGE_HEADS) {
         r->err.code = own_checkpoints_read(r->node->store, &r->newest, &r->err);
         return;
@@ -101,7 +102,7 @@ static void read_run(struct worker_job *job)
     r->err.code = rc == 0 && !buf_ok(&r->values) ? ERR_NOMEM : rc;
 }
 
-static struct message answer_of(struct reading *r)
+static struct message answer_of(struct query *r)
 {
     const struct buf *note = r->newest.note;
     const uint8_t *next = r->values.p;
@@ -126,7 +127,7 @@ static struct message answer_of(struct reading *r)
 
 static void on_read(struct worker_job *job, bool cancelled)
 {
-    struct reading *r = (struct reading *)job;
+    struct query *r = (struct query *)job;
     if (cancelled)
         (void)err_set(&r->err, ERR_CLOSED, "the node is stopping");
     if (r->err.code != 0) {
@@ -135,10 +136,10 @@ static void on_read(struct worker_job *job, bool cancelled)
         const struct message answer = answer_of(r);
         r->done(r->arg, &answer, NULL);
     }
-    reading_free(r);
+    query_free(r);
 }
 
-static void take_question(struct reading *r, const struct message *question)
+static void take_question(struct query *r, const struct message *question)
 {
     r->type = question->type == MESSAGE_SALTS_GET     ? MESSAGE_SALTS
               : question->type == MESSAGE_DENIALS_GET ? MESSAGE_DENIALS
@@ -149,7 +150,7 @@ static void take_question(struct reading *r, const struct message *question)
         r->with_inputs = question->salts_get.with_inputs != 0;
     } else if (r->type == MESSAGE_DENIALS && question->denials_get.after.len == DENIAL_ID_LEN) {
         memcpy(r->from, question->denials_get.after.p, DENIAL_ID_LEN);
-        r->from_len = DENIAL_ID_LEN + 1; /* with a zero behind it: the next key that there could be */
+        r->from_len = DENIAL_ID_LEN + 1; /* with a zero appended, it is the next possible key */
     }
 }
 
@@ -158,7 +159,7 @@ int records_query_start(const struct node *n, const struct message *question,
 {
     if (!n->config->hsm)
         return ERR_NOT_FOUND;
-    struct reading *r = calloc(1, sizeof(*r));
+    struct query *r = calloc(1, sizeof(*r));
     if (r == NULL)
         return ERR_NOMEM;
     r->job = (struct worker_job){.run = read_run, .done = on_read};
@@ -170,6 +171,6 @@ int records_query_start(const struct node *n, const struct message *question,
     take_question(r, question);
     if (worker_submit(n->store_thread, &r->job) == 0)
         return 0;
-    reading_free(r);
+    query_free(r);
     return ERR_BUSY;
 }

@@ -1,12 +1,14 @@
-/* records_query: what only this node has about its own entries, for its operator's exports and reports: cosigned
- * checkpoints, salts, explanations of denials. */
+/* records_query: returns the data that only this node has about its own log entries, for exports and reports.
+ *
+ * These are the cosigned checkpoints, the salts, and the explanations of denials. */
 #ifndef ENFILADE_NODE_OPERATOR_RECORDS_QUERY_H
 #define ENFILADE_NODE_OPERATOR_RECORDS_QUERY_H
 
 #include "node/base/node.h"
 
-/* question: HEADS_GET, SALTS_GET or DENIALS_GET. One bounded read on the store's thread; done on the loop, with the
- * answer or an error, unless this returns one: ERR_NOT_FOUND (role config), ERR_BUSY, ERR_NOMEM. */
+/* `question` is a HeadsGet, SaltsGet or DenialsGet. Starts one bounded read on the store's thread, and calls done on
+ * the loop with the answer or an error. After ERR_NOT_FOUND (on a configuration server), ERR_BUSY or ERR_NOMEM, done
+ * is not called. */
 MUST_CHECK int records_query_start(const struct node *n, const struct message *question,
                                    void (*done)(void *arg, const struct message *answer, const struct err *err),
                                    void *arg);

@@ -1,2 +1,2 @@
-# Witnesses outside the network, and the node as one.
+# The witness client and the witness server.
 target_sources(enf_node PRIVATE cosigner.c witness_server.c witness_client.c witnessing.c ../base/witness_config.c)

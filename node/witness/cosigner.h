@@ -1,9 +1,10 @@
-/* cosigner: the witness itself: judges a submission, remembers its checkpoint, and only then cosigns it.
+/* cosigner: the core of a witness, which verifies a submitted checkpoint, stores it, and only then cosigns it.
  *
- *   STATE/witness/key.pem            its key, made at the first start
- *   STATE/witness/<SHA-256(origin)>  the last checkpoint that it cosigned of that log
+ *   STATE/witness/key.pem            the witness's key, generated at the first start
+ *   STATE/witness/<SHA-256(origin)>  the last checkpoint of that log that it cosigned
  *
- * Blocking, and for one thread: that makes comparing and remembering one step. Source: C2SP tlog-witness. */
+ * The functions block. Only one thread may call cosigner_add, which makes comparing and storing atomic. Source: C2SP
+ * tlog-witness. */
 #ifndef ENFILADE_NODE_WITNESS_COSIGNER_H
 #define ENFILADE_NODE_WITNESS_COSIGNER_H
 
@@ -19,8 +20,8 @@ const struct note_key *cosigner_key(const struct cosigner *c); /* "<network>/<no
 struct cosigner_answer {
     enum http_code code;
     const char *type; /* NULL: plain text */
-    struct buf body;  /* the caller's */
-    struct err alarm; /* for the operator; code 0: none */
+    struct buf body;  /* the caller initializes and frees it */
+    struct err alarm; /* an error to log for the operator; code 0 if there is none */
 };
 void cosigner_add(struct cosigner *c, struct bytes request, uint64_t now_s, struct cosigner_answer *ret);
 

@@ -1,4 +1,4 @@
-/* witness_client: rounds, and one errand for each witness in them. */
+/* witness_client: runs the rounds. The store is read and written on the store's thread. */
 #include "node/witness/witness_client.h"
 #include "common/base/log.h"
 #include "common/http/http_client.h"
@@ -8,18 +8,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define POSTS_MAX 2u /* of one errand: the first may only learn the witness's size */
+#define POSTS_MAX 2u /* per witness and round; the first may only learn which size the witness knows */
 #define QUOTED_MAX 100u
 
-struct errand {
+struct witness {
     struct worker_job job;
-    struct witness_client *all;
+    struct witness_client *client;
     const struct witness_peer *peer;
-    struct submission submission; /* old_size lasts from round to round */
+    struct submission submission; /* old_size is kept between rounds */
     unsigned post_count;
     uint64_t cosigned_size; /* of `cosignature`; 0: none */
     uint8_t cosignature[COSIGN_LEN];
-    struct err err, said;
+    struct err err, logged;
 };
 
 struct witness_client {
@@ -27,15 +27,15 @@ struct witness_client {
     const struct node *node;
     struct worker_pool *threads; /* NULL: they have ended */
     atomic_bool stop;
-    bool is_busy;              /* with a round */
-    bool is_alone;             /* the roster has no mirrors for this log: what is signed is shown */
-    bool is_confirmed_unsaved; /* cosignatures have come that the store lacks */
+    bool is_busy;              /* a round is in progress */
+    bool has_no_mirrors;       /* this log has no mirrors, so unconfirmed checkpoints are submitted */
+    bool is_confirmed_unsaved; /* there are cosignatures that are not stored yet */
     uint64_t next_ms;
-    size_t open_count; /* errands of this round */
+    size_t open_count; /* witnesses that this round is still waiting for */
     struct buf note;
     struct checkpoint head;
     struct err err;
-    struct errand errands[WITNESSES_MAX];
+    struct witness witness[WITNESSES_MAX];
 };
 
 static void free_if_ended(struct witness_client *s)
@@ -46,7 +46,7 @@ static void free_if_ended(struct witness_client *s)
     free(s);
 }
 
-/* done is called in any case, but then at once. */
+/* If the job cannot be submitted, this calls done immediately with cancelled set. */
 static void run_on(struct witness_client *s, struct worker_pool *pool, struct worker_job *job,
                    void (*run)(struct worker_job *job), void (*done)(struct worker_job *job, bool cancelled))
 {
@@ -67,15 +67,15 @@ static void on_round_ended(struct worker_job *job, bool cancelled)
     free_if_ended(s);
 }
 
-static void keep_run(struct worker_job *job)
+static void store_run(struct worker_job *job)
 {
     struct witness_client *s = (struct witness_client *)job;
     struct buf note;
     buf_init(&note, (size_t)2 * CHECKPOINT_MAX);
     buf_put(&note, buf_view(&s->note));
-    for (const struct errand *e = s->errands; e < s->errands + s->node->config->witness_count; e++)
-        if (e->cosigned_size == s->head.size)
-            cosign_line(&e->peer->key, e->cosignature, &note);
+    for (const struct witness *w = s->witness; w < s->witness + s->node->config->witness_count; w++)
+        if (w->cosigned_size == s->head.size)
+            cosign_line(&w->peer->key, w->cosignature, &note);
     bool has_any = note.len > s->note.len;
     if (buf_ok(&note) && has_any && own_checkpoints_put_witnessed(s->node->store, buf_view(&note), &s->err) == 0)
         s->is_confirmed_unsaved = false;
@@ -87,137 +87,138 @@ static void leave_round(struct witness_client *s)
     if (--s->open_count > 0)
         return;
     if (s->is_confirmed_unsaved)
-        run_on(s, s->node->store_thread, &s->job, keep_run, on_round_ended);
+        run_on(s, s->node->store_thread, &s->job, store_run, on_round_ended);
     else
         on_round_ended(&s->job, false);
 }
 
 /* ---- one witness */
 
-static int take_cosignature(struct errand *e, struct bytes lines)
+static int handle_cosignature(struct witness *w, struct bytes lines)
 {
     struct buf note;
     buf_init(&note, CHECKPOINT_ANY_MAX);
-    checkpoint_text(&e->all->head, &note);
+    checkpoint_text(&w->client->head, &note);
     buf_str(&note, "\n");
     size_t text_len = note.len - 1;
     buf_put(&note, lines);
-    struct bytes text; /* an empty line among `lines` would make another text of it */
+    struct bytes text; /* An empty line in `lines` would change which text the signatures cover. */
     int rc = note_text(buf_view(&note), &text, NULL) == 0 && text.len == text_len
-                 ? cosign_find(buf_view(&note), &e->peer->key, e->cosignature, &e->err)
-                 : err_set(&e->err, ERR_FORMAT, "its answer holds no signature lines");
+                 ? cosign_find(buf_view(&note), &w->peer->key, w->cosignature, &w->err)
+                 : err_set(&w->err, ERR_FORMAT, "its response contains no signature lines");
     buf_done(&note);
     if (rc == 0)
-        e->cosigned_size = e->submission.old_size = e->all->head.size;
+        w->cosigned_size = w->submission.old_size = w->client->head.size;
     return rc;
 }
 
-/* ERR_STALE: worth another try. */
-static int take_size(struct errand *e, struct bytes body)
+/* Handles a 409 response. ERR_STALE means that a retry with the new size may succeed. */
+static int handle_conflict(struct witness *w, struct bytes body)
 {
     uint64_t size = 0;
-    if (submission_size(body, &size) != 0 || size == e->submission.old_size)
-        return err_set(&e->err, ERR_EQUIVOCATION, "it says that it holds another history of this log");
-    if (size > e->all->head.size)
-        return err_set(&e->err, ERR_EQUIVOCATION,
-                       "it says that it has cosigned %" PRIu64
-                       " entries, more than this node shows: was the node set back?",
+    if (submission_size(body, &size) != 0 || size == w->submission.old_size)
+        return err_set(&w->err, ERR_EQUIVOCATION, "it reports a different history of this log");
+    if (size > w->client->head.size)
+        return err_set(&w->err, ERR_EQUIVOCATION,
+                       "it reports that it has cosigned %" PRIu64
+                       " entries, which is more than this node submitted; check whether this node was rolled back",
                        size);
-    e->submission.old_size = size;
-    return err_set(&e->err, ERR_STALE, "it names another size each time");
+    w->submission.old_size = size;
+    return err_set(&w->err, ERR_STALE, "it reports a different size each time");
 }
 
-static int take_refusal(struct errand *e, unsigned status, struct bytes body)
+static int handle_refusal(struct witness *w, unsigned status, struct bytes body)
 {
-    struct buf words;
+    struct buf quoted;
     struct cursor c = {body};
     struct bytes line = body;
     if (status == 403 || status == 404)
-        return err_set(&e->err, ERR_NOT_FOUND,
-                       "HTTP %u: check the url, and give its operator this log's key (enfilade audit policy %s)",
-                       status, e->all->node->config->name);
+        return err_set(
+            &w->err, ERR_NOT_FOUND,
+            "HTTP %u: check the url, and give the witness's operator this log's key (enfilade audit policy %s)", status,
+            w->client->node->config->name);
     (void)!cursor_line(&c, &line);
-    buf_init(&words, (size_t)4 * QUOTED_MAX);
-    buf_printable(&words, BYTES(line.p, line.len < QUOTED_MAX ? line.len : QUOTED_MAX));
-    const char *text = buf_cstr(&words);
-    (void)err_set(&e->err, ERR_UNAVAILABLE, "HTTP %u: %s", status, text != NULL ? text : "");
-    buf_done(&words);
+    buf_init(&quoted, (size_t)4 * QUOTED_MAX);
+    buf_printable(&quoted, BYTES(line.p, line.len < QUOTED_MAX ? line.len : QUOTED_MAX));
+    const char *text = buf_cstr(&quoted);
+    (void)err_set(&w->err, ERR_UNAVAILABLE, "HTTP %u: %s", status, text != NULL ? text : "");
+    buf_done(&quoted);
     return ERR_UNAVAILABLE;
 }
 
-static int take_answer(struct errand *e, unsigned status, struct bytes body)
+static int handle_response(struct witness *w, unsigned status, struct bytes body)
 {
     if (status == 200)
-        return take_cosignature(e, body);
-    return status == 409 ? take_size(e, body) : take_refusal(e, status, body);
+        return handle_cosignature(w, body);
+    return status == 409 ? handle_conflict(w, body) : handle_refusal(w, status, body);
 }
 
 static void post_run(struct worker_job *job)
 {
-    struct errand *e = (struct errand *)job;
+    struct witness *w = (struct witness *)job;
     struct buf request, answer;
     unsigned status = 0;
     buf_init(&request, (size_t)2 * CHECKPOINT_MAX);
     buf_init(&answer, HTTP_CLIENT_RESPONSE_MAX);
-    submission_text(&e->submission, &request);
-    const struct http_post post = {.url = &e->peer->url,
-                                   .ca_file = e->peer->ca,
+    submission_text(&w->submission, &request);
+    const struct http_post post = {.url = &w->peer->url,
+                                   .ca_file = w->peer->ca,
                                    .path = SUBMISSION_PATH,
                                    .body = buf_view(&request),
-                                   .cancel = &e->all->stop};
-    int rc = http_client_post(&post, &status, &answer, &e->err);
-    e->err.code = rc == 0 ? take_answer(e, status, buf_view(&answer)) : rc;
+                                   .cancel = &w->client->stop};
+    int rc = http_client_post(&post, &status, &answer, &w->err);
+    w->err.code = rc == 0 ? handle_response(w, status, buf_view(&answer)) : rc;
     buf_done(&request);
     buf_done(&answer);
 }
 
-/* Once for each kind of trouble: its words are partly the witness's. */
-static void say(struct errand *e)
+/* Logs only when the error code changes, because the witness controls part of the text. */
+static void log_result(struct witness *w)
 {
-    if (e->err.code != 0 && e->err.code != e->said.code)
-        log_warn("witness %s does not cosign: %s", e->peer->key.name, e->err.text);
-    else if (e->err.code == 0 && e->said.code != 0)
-        log_info("witness %s cosigns again", e->peer->key.name);
-    e->said = e->err;
+    if (w->err.code != 0 && w->err.code != w->logged.code)
+        log_warn("witness %s does not cosign: %s", w->peer->key.name, w->err.text);
+    else if (w->err.code == 0 && w->logged.code != 0)
+        log_info("witness %s cosigns again", w->peer->key.name);
+    w->logged = w->err;
 }
 
-static void begin_errand(struct errand *e);
+static void begin_submission(struct witness *w);
 
 static void on_posted(struct worker_job *job, bool cancelled)
 {
-    struct errand *e = (struct errand *)job;
-    if (!cancelled && e->err.code == ERR_STALE && e->post_count < POSTS_MAX) {
-        begin_errand(e);
+    struct witness *w = (struct witness *)job;
+    if (!cancelled && w->err.code == ERR_STALE && w->post_count < POSTS_MAX) {
+        begin_submission(w);
         return;
     }
-    if (!cancelled && e->err.code != ERR_CLOSED)
-        say(e);
-    if (e->cosigned_size == e->all->head.size)
-        e->all->is_confirmed_unsaved = true;
-    leave_round(e->all);
+    if (!cancelled && w->err.code != ERR_CLOSED)
+        log_result(w);
+    if (w->cosigned_size == w->client->head.size)
+        w->client->is_confirmed_unsaved = true;
+    leave_round(w->client);
 }
 
 static void prove_run(struct worker_job *job)
 {
-    struct errand *e = (struct errand *)job;
-    if (own_checkpoints_prove(e->all->node->store, e->all->head.size, &e->submission, &e->err) != 0)
-        e->submission.old_size = 0; /* the next round asks it anew */
+    struct witness *w = (struct witness *)job;
+    if (own_checkpoints_prove(w->client->node->store, w->client->head.size, &w->submission, &w->err) != 0)
+        w->submission.old_size = 0; /* the next round learns the size again */
 }
 
 static void on_proved(struct worker_job *job, bool cancelled)
 {
-    struct errand *e = (struct errand *)job;
-    if (cancelled || e->err.code != 0)
+    struct witness *w = (struct witness *)job;
+    if (cancelled || w->err.code != 0)
         on_posted(job, cancelled);
     else
-        run_on(e->all, e->all->threads, job, post_run, on_posted);
+        run_on(w->client, w->client->threads, job, post_run, on_posted);
 }
 
-static void begin_errand(struct errand *e)
+static void begin_submission(struct witness *w)
 {
-    e->err.code = 0;
-    e->post_count++;
-    run_on(e->all, e->all->node->store_thread, &e->job, prove_run, on_proved);
+    w->err.code = 0;
+    w->post_count++;
+    run_on(w->client, w->client->node->store_thread, &w->job, prove_run, on_proved);
 }
 
 /* ---- the beginning of a round */
@@ -229,8 +230,8 @@ static void read_run(struct worker_job *job)
     checkpoint_set_init(&n);
     int rc = own_checkpoints_read(s->node->store, &n, &s->err);
     buf_done(&s->note);
-    s->note = n.note[s->is_alone ? CHECKPOINT_SET_SIGNED : CHECKPOINT_SET_CONFIRMED];
-    buf_init(&n.note[s->is_alone ? CHECKPOINT_SET_SIGNED : CHECKPOINT_SET_CONFIRMED], 0);
+    s->note = n.note[s->has_no_mirrors ? CHECKPOINT_SET_SIGNED : CHECKPOINT_SET_CONFIRMED];
+    buf_init(&n.note[s->has_no_mirrors ? CHECKPOINT_SET_SIGNED : CHECKPOINT_SET_CONFIRMED], 0);
     checkpoint_set_done(&n);
     if (rc != 0 || checkpoint_peek(buf_view(&s->note), &s->head, NULL) != 0)
         s->head.size = 0;
@@ -246,13 +247,13 @@ static void on_read(struct worker_job *job, bool cancelled)
         return;
     }
     s->open_count = 1;
-    for (struct errand *e = s->errands; e < s->errands + c->witness_count; e++) {
-        if (e->cosigned_size == s->head.size)
+    for (struct witness *w = s->witness; w < s->witness + c->witness_count; w++) {
+        if (w->cosigned_size == s->head.size)
             continue;
-        e->submission.note = buf_view(&s->note);
-        e->post_count = 0;
+        w->submission.note = buf_view(&s->note);
+        w->post_count = 0;
         s->open_count++;
-        begin_errand(e);
+        begin_submission(w);
     }
     leave_round(s);
 }
@@ -261,11 +262,11 @@ void witness_client_tick(struct witness_client *s)
 {
     const struct node *n = s->node;
     struct note_key mirrors[ROSTER_MIRRORS_MAX];
-    uint64_t now_ms = n->clock.monotonic_ms(n->clock.arg);
+    uint64_t now_ms = clock_monotonic_ms(&n->clock);
     if (s->is_busy || now_ms < s->next_ms)
         return;
     const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
-    s->is_alone = roster != NULL && roster_mirrors(roster, bytes_str(n->config->name), mirrors) == 0;
+    s->has_no_mirrors = roster != NULL && roster_mirrors(roster, bytes_str(n->config->name), mirrors) == 0;
     s->next_ms = now_ms + n->config->witness_s * UINT64_C(1000) - 500; /* with the nearest tick */
     s->is_busy = true;
     s->err.code = 0;
@@ -277,12 +278,12 @@ int witness_client_start(const struct node *n, uv_loop_t *loop, struct witness_c
     struct witness_client *s = calloc(1, sizeof(*s));
     if (s == NULL || worker_start(loop, (unsigned)n->config->witness_count, WITNESSES_MAX, &s->threads) != 0) {
         free(s);
-        return err_set(err, ERR_NOMEM, "no memory or no threads for witnesses");
+        return err_set(err, ERR_NOMEM, "cannot start submitting to witnesses: out of memory or threads");
     }
     s->node = n;
     buf_init(&s->note, 0);
     for (size_t i = 0; i < n->config->witness_count; i++)
-        s->errands[i] = (struct errand){.all = s, .peer = &n->config->witnesses[i]};
+        s->witness[i] = (struct witness){.client = s, .peer = &n->config->witnesses[i]};
     *ret = s;
     return 0;
 }

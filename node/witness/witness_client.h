@@ -1,10 +1,11 @@
-/* witness_client: shows the own log's newest confirmed checkpoint to the node's `witnesses`, and keeps their
+/* witness_client: submits the newest confirmed checkpoint of this node's log to its `witnesses`, and stores their
  * cosignatures.
  *
- * A round asks all at once, each on a thread of its own; nothing else in the node ever waits for one.
+ * Each round contacts all witnesses at once, each on its own thread. Nothing else in the node waits for a witness.
  *
- *   [store: newest note] → for each witness: [store: proof] → [its thread: POST] → [store: keep] → rest for witness_s
- *                                                  ↑──── 409: its size ────┘ */
+ *   read the checkpoint ─► for each witness: build a proof ─► POST ─► store the cosignatures ─► wait for witness_s
+ *                                                  ▲            │
+ *                                                  └────────────┘ 409, with the size that the witness knows */
 #ifndef ENFILADE_NODE_WITNESS_WITNESS_CLIENT_H
 #define ENFILADE_NODE_WITNESS_WITNESS_CLIENT_H
 
@@ -14,7 +15,7 @@ struct witness_client;
 MUST_CHECK int witness_client_start(const struct node *n, uv_loop_t *loop, struct witness_client **ret,
                                     struct err *err);
 void witness_client_tick(struct witness_client *s); /* about once a second, while the log is open */
-/* Before the store's thread is stopped. The loop frees s; NULL is fine. */
+/* Call this before the store's thread stops. The loop frees s. s may be NULL. */
 void witness_client_stop(struct witness_client *s);
 
 #endif

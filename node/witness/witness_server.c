@@ -1,4 +1,4 @@
-/* witness_server: between HTTP and the cosigner's thread. */
+/* witness_server: passes HTTP requests to the cosigner's thread, and sends its answers back. */
 #include "node/witness/witness_server.h"
 #include "common/base/log.h"
 #include "common/ledger/cosign.h"
@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #define ANSWER_MAX 2048u
-#define QUIET_MS 60000u /* between two messages about its disk, which anybody can provoke */
+#define QUIET_MS 60000u /* between two log messages about disk errors, since any client can trigger them */
 
 struct witness_server {
     const struct node *node;
@@ -20,7 +20,7 @@ struct witness_server {
 struct request {
     struct worker_job job;
     struct witness_server *server;
-    uint64_t number, now_s;
+    uint64_t request_id, now_s;
     struct buf text;
     struct cosigner_answer answer;
 };
@@ -38,9 +38,9 @@ static void request_run(struct worker_job *job)
     cosigner_add(r->server->cosigner, buf_view(&r->text), r->now_s, &r->answer);
 }
 
-static void say(struct witness_server *d, const struct err *alarm)
+static void log_alarm(struct witness_server *d, const struct err *alarm)
 {
-    uint64_t now_ms = d->node->clock.monotonic_ms(d->node->clock.arg);
+    uint64_t now_ms = clock_monotonic_ms(&d->node->clock);
     if (alarm->code == 0 || (alarm->code != ERR_EQUIVOCATION && now_ms < d->quiet_until_ms))
         return;
     log_error("as a witness: %s", alarm->text);
@@ -48,26 +48,26 @@ static void say(struct witness_server *d, const struct err *alarm)
         d->quiet_until_ms = now_ms + QUIET_MS;
 }
 
-static void on_judged(struct worker_job *job, bool cancelled)
+static void on_request_done(struct worker_job *job, bool cancelled)
 {
     struct request *r = (struct request *)job;
     const struct cosigner_answer *a = &r->answer;
-    say(r->server, &a->alarm);
+    log_alarm(r->server, &a->alarm);
     if (!cancelled && r->server->http != NULL)
-        http_server_respond(r->server->http, r->number, buf_ok(&a->body) ? a->code : HTTP_FAILED, a->type,
+        http_server_respond(r->server->http, r->request_id, buf_ok(&a->body) ? a->code : HTTP_FAILED, a->type,
                             buf_view(&a->body));
     request_free(r);
 }
 
-static int submit(struct witness_server *d, uint64_t number, struct bytes body)
+static int submit(struct witness_server *d, uint64_t request_id, struct bytes body)
 {
     struct request *r = calloc(1, sizeof(*r));
     if (r == NULL)
         return ERR_NOMEM;
-    *r = (struct request){.job = {.run = request_run, .done = on_judged},
+    *r = (struct request){.job = {.run = request_run, .done = on_request_done},
                           .server = d,
-                          .number = number,
-                          .now_s = d->node->clock.now_ms(d->node->clock.arg) / 1000};
+                          .request_id = request_id,
+                          .now_s = clock_now_ms(&d->node->clock) / 1000};
     buf_init(&r->text, HTTP_POST_MAX);
     buf_init(&r->answer.body, ANSWER_MAX);
     buf_put(&r->text, body);
@@ -77,13 +77,14 @@ static int submit(struct witness_server *d, uint64_t number, struct bytes body)
     return rc;
 }
 
-static void on_post(void *arg, uint64_t number, struct bytes path, struct bytes body)
+static void on_post(void *arg, uint64_t request_id, struct bytes path, struct bytes body)
 {
     struct witness_server *d = arg;
     if (!bytes_is(path, SUBMISSION_PATH))
-        http_server_respond(d->http, number, HTTP_NOT_FOUND, NULL, bytes_str("POST to " SUBMISSION_PATH "\n"));
-    else if (submit(d, number, body) != 0)
-        http_server_respond(d->http, number, HTTP_UNAVAILABLE, NULL, bytes_str("busy: try again\n"));
+        http_server_respond(d->http, request_id, HTTP_NOT_FOUND, NULL, bytes_str("POST to " SUBMISSION_PATH "\n"));
+    else if (submit(d, request_id, body) != 0)
+        http_server_respond(d->http, request_id, HTTP_UNAVAILABLE, NULL,
+                            bytes_str("the witness is busy; retry later\n"));
 }
 
 static enum http_code on_get(void *arg, struct bytes path, struct buf *body)
@@ -98,17 +99,17 @@ static enum http_code on_get(void *arg, struct bytes path, struct buf *body)
     return HTTP_OK;
 }
 
-static void say_key(const struct witness_server *d)
+static void log_key(const struct witness_server *d)
 {
     struct buf key;
     buf_init(&key, ANSWER_MAX);
     cosign_key_text(cosigner_key(d->cosigner), &key);
-    log_info("a witness of %zu logs on %s, with the key %.*s", d->node->config->witness_log_count,
+    log_info("acting as a witness for %zu logs on %s, with the key %.*s", d->node->config->witness_log_count,
              d->node->config->witness_listen, (int)key.len, (const char *)key.p);
     buf_done(&key);
 }
 
-static void desk_free(void *arg)
+static void server_free(void *arg)
 {
     struct witness_server *d = arg;
     cosigner_close(d->cosigner);
@@ -120,7 +121,7 @@ int witness_server_start(const struct node *n, uv_loop_t *loop, struct witness_s
     struct witness_server *d = calloc(1, sizeof(*d));
     if (d == NULL || worker_start(loop, 1, WITNESS_SERVER_QUEUE_MAX, &d->thread) != 0) {
         free(d);
-        return err_set(err, ERR_NOMEM, "no memory or no thread for the witness");
+        return err_set(err, ERR_NOMEM, "cannot start the witness: out of memory or threads");
     }
     const struct http_handlers handlers = {on_get, on_post, "text/plain; charset=utf-8", d};
     d->node = n;
@@ -129,7 +130,7 @@ int witness_server_start(const struct node *n, uv_loop_t *loop, struct witness_s
     int rc = http_server_start(loop, n->config->witness_listen, &handlers, &d->http, err);
     if (rc != 0)
         return err_wrap(err, rc, "field witness_listen");
-    say_key(d);
+    log_key(d);
     return 0;
 }
 
@@ -140,5 +141,5 @@ void witness_server_stop(struct witness_server *d)
     if (d->http != NULL)
         http_server_stop(d->http);
     d->http = NULL;
-    worker_stop(d->thread, desk_free, d);
+    worker_stop(d->thread, server_free, d);
 }

@@ -1,4 +1,4 @@
-/* witnessing: starts and stops the two halves. */
+/* witnessing: forwards the server's calls to whichever of the two is configured. */
 #include "node/witness/witnessing.h"
 #include "node/witness/witness_client.h"
 #include "node/witness/witness_server.h"
@@ -7,18 +7,18 @@ int witnessing_start(struct witnessing *w, const struct node *n, uv_loop_t *loop
 {
     if (n->config->witness_listen != NULL)
         TRY(witness_server_start(n, loop, &w->server, err));
-    return n->config->witness_count > 0 ? witness_client_start(n, loop, &w->submit, err) : 0;
+    return n->config->witness_count > 0 ? witness_client_start(n, loop, &w->client, err) : 0;
 }
 
 void witnessing_tick(struct witnessing *w)
 {
-    if (w->submit != NULL)
-        witness_client_tick(w->submit);
+    if (w->client != NULL)
+        witness_client_tick(w->client);
 }
 
 void witnessing_stop(struct witnessing *w)
 {
     witness_server_stop(w->server);
-    witness_client_stop(w->submit);
+    witness_client_stop(w->client);
     *w = (struct witnessing){0};
 }

@@ -169,7 +169,7 @@ static void test_back_without_upper_tiles(void **unused)
     lose_disk();
     world_close(&w);
     assert_int_equal(export(), ERR_NOT_FOUND);
-    assert_non_null(strstr(err.text, "came back from a mirror's snapshot"));
+    assert_non_null(strstr(err.text, "restored from a mirror's snapshot"));
     assert_int_equal(stat(folder, &st), -1); /* nothing was begun */
 }
 

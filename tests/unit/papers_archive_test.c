@@ -12,7 +12,7 @@
 #include "common/documents/shelf_parts.h"
 #include "node/documents/envelope_store.h"
 #include "node/documents/lazy_load.h"
-#include "node/operator/envelope_scan.h"
+#include "node/operator/envelope_monitor.h"
 #include "tests/lib/papers_case.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -66,12 +66,12 @@ static void an_owner_who_sends_too_much_shuts_out_nobody_else(void **state)
     free(others);
 }
 
-static void take_stock(void)
+static void scan_envelopes(void)
 {
-    struct envelope_scanner taker = {.is_taking = false};
-    envelope_scan_tick(&taker, &world.node, NULL);
-    assert_true(taker.is_taking);
-    while (taker.is_taking)
+    struct envelope_monitor monitor = {.is_scanning = false};
+    envelope_monitor_tick(&monitor, &world.node, NULL);
+    assert_true(monitor.is_scanning);
+    while (monitor.is_scanning)
         uv_run(&world.log.loop, UV_RUN_ONCE);
     world.node.envelope_summary = NULL;
 }
@@ -109,7 +109,7 @@ static void an_old_store_is_indexed_and_pruned(void **state)
     assert_string_equal(told.text, "");
     case_flush();
     assert_int_equal(case_load(&err), 0);
-    take_stock();
+    scan_envelopes();
     assert_int_equal(bytes_of_owner(), 0);
     assert_int_equal(case_find("envelope", id, notes), 0);
     free(status);

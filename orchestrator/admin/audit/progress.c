@@ -9,20 +9,14 @@
 
 static uint64_t due_ms = UINT64_MAX;
 
-static uint64_t now_ms(void)
-{
-    struct clock clock = clock_system();
-    return clock.monotonic_ms(clock.arg);
-}
-
 void progress_begin(void)
 {
-    due_ms = now_ms() + EVERY_MS;
+    due_ms = clock_system_monotonic_ms() + EVERY_MS;
 }
 
 void progress_report_slow(const char *doing, const char *name, uint64_t done, uint64_t all)
 {
-    if (now_ms() < due_ms)
+    if (clock_system_monotonic_ms() < due_ms)
         return;
     (void)fprintf(stderr, "%s %s: entry %" PRIu64 " of %" PRIu64 "\n", doing, name, done, all);
     progress_begin();

@@ -1,0 +1,145 @@
+/* envelope_monitor: decides when to scan, and what a scan does with each envelope. */
+#include "node/operator/envelope_monitor.h"
+#include "common/base/log.h"
+#include "common/documents/revoked.h"
+#include "common/documents/shelf_archive.h"
+#include "node/operator/envelope_scan.h"
+#include "node/operator/margins.h"
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define RECORDS_PER_PAUSE_TICK 20000u /* a longer scan is followed by a longer pause */
+#define PAUSE_TICKS_AFTER_ERROR 60u
+#define SUMMARY_PERIOD_MS 600000u   /* often enough, because the expiry warnings are days apart */
+#define CLEANUP_PERIOD_MS 86400000u /* if the shelf holds all envelopes, a scan only deletes */
+
+struct run {
+    struct envelope_scan scan;
+    struct envelope_monitor *monitor;
+    bool is_shelf_partial; /* when the scan began */
+    struct document *status;
+    struct margins_context *margins;
+    struct envelope_summary summary;
+};
+
+static void run_free(struct run *r)
+{
+    margins_context_free(r->margins);
+    document_unref(r->status);
+    free(r);
+}
+
+static bool receives_renewals(const struct node_config *c)
+{
+    char path[PATH_MAX];
+    return !c->hsm || (c->documents != NULL && snprintf(path, sizeof(path), "%s/envelopes", c->documents) < PATH_MAX &&
+                       access(path, F_OK) == 0);
+}
+
+static enum envelope_scan_action on_record(void *arg, struct store_txn *t, const struct envelope_record *record,
+                                           enum envelope_rank rank)
+{
+    struct run *r = arg;
+    if (r->scan.visited_count == 0) /* here, because it reads the disk */
+        r->summary.receives_renewals = receives_renewals(r->scan.node->config);
+    if (revoked_is_withdrawn(r->status, record->owner, record->id, record->generation) ||
+        (rank == ENVELOPE_RANK_RENEWED && record->expires_ms <= r->summary.now_ms))
+        return ENVELOPE_SCAN_DELETE;
+    if (rank == ENVELOPE_RANK_NEWEST) {
+        envelope_summary_add(&r->summary, record);
+        margins_add_record(r->margins, t, record);
+    }
+    return ENVELOPE_SCAN_CONTINUE;
+}
+
+static void on_scanned(void *arg, const struct err *err)
+{
+    struct run *r = arg;
+    struct envelope_monitor *m = r->monitor;
+    m->is_scanning = false;
+    if (r->scan.deleted_count > 0)
+        log_info("deleted %zu withdrawn or renewed envelopes from the store", r->scan.deleted_count);
+    if (err == NULL) {
+        m->pause_ticks = (unsigned)(r->scan.visited_count / RECORDS_PER_PAUSE_TICK);
+        m->summary = r->summary;
+        if (r->is_shelf_partial)
+            m->node->envelope_summary = &m->summary;
+    } else {
+        m->pause_ticks = PAUSE_TICKS_AFTER_ERROR;
+        memset(m->inputs_hash, 0, sizeof(m->inputs_hash));
+        if (!m->node->draining)
+            log_warn("cannot scan the stored envelopes: %s", err->text);
+    }
+    run_free(r);
+}
+
+static int start_scan(struct envelope_monitor *m, const struct mesh *mesh, struct document *status)
+{
+    const struct node *n = m->node;
+    struct run *r = calloc(1, sizeof(*r));
+    if (r == NULL)
+        return ERR_NOMEM;
+    r->scan = (struct envelope_scan){
+        .node = n, .portion = ENVELOPE_SCAN_PORTION, .visit = on_record, .done = on_scanned, .arg = r};
+    r->monitor = m;
+    r->is_shelf_partial = shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE);
+    r->status = document_ref(status);
+    r->summary.now_ms = clock_now_ms(&n->clock);
+    int rc = margins_context_new(n, mesh, NULL, NULL, &r->summary.least, &r->margins);
+    if (rc == 0)
+        rc = envelope_scan_start(&r->scan);
+    if (rc != 0)
+        run_free(r);
+    return rc;
+}
+
+static uint64_t stored_bytes(const struct node *n)
+{
+    struct store_txn *t = NULL;
+    uint64_t bytes = 0;
+    if (store_begin(n->store, false, &t, NULL) == 0 && envelope_store_bytes(t, NULL, &bytes) != 0)
+        bytes = 0;
+    store_abort(t);
+    return bytes;
+}
+
+static void hash_inputs(const struct node *n, const struct mesh *mesh, const struct document *roster,
+                        const struct document *status, uint8_t ret[HASH_LEN])
+{
+    bool is_partial = shelf_is_partial(n->shelf, DOCUMENT_ENVELOPE);
+    struct buf all;
+    buf_init(&all, 4096);
+    buf_put(&all, BYTES_OF(status->hash));
+    buf_u64be(&all, clock_now_ms(&n->clock) / (is_partial ? SUMMARY_PERIOD_MS : CLEANUP_PERIOD_MS));
+    if (is_partial) {
+        buf_put(&all, BYTES_OF(roster->hash));
+        buf_u64be(&all, stored_bytes(n));
+    }
+    for (size_t i = 0; is_partial && mesh != NULL && i < roster->roster.count; i++)
+        buf_u8(&all, mesh_is_peer_down(mesh, roster->roster.nodes[i].name));
+    sha256(buf_view(&all), ret);
+    buf_done(&all);
+}
+
+void envelope_monitor_tick(struct envelope_monitor *m, struct node *n, const struct mesh *mesh)
+{
+    const struct document *roster = shelf_find(n->shelf, DOCUMENT_ROSTER, BYTES_NONE);
+    struct document *status = shelf_find(n->shelf, DOCUMENT_STATUS, BYTES_NONE);
+    uint8_t inputs_hash[HASH_LEN];
+    if (m->is_scanning || roster == NULL || status == NULL)
+        return;
+    if (m->pause_ticks > 0) {
+        m->pause_ticks--;
+        return;
+    }
+    hash_inputs(n, mesh, roster, status, inputs_hash);
+    if (memcmp(inputs_hash, m->inputs_hash, HASH_LEN) == 0)
+        return;
+    m->node = n;
+    m->is_scanning = start_scan(m, mesh, status) == 0; /* after a failure, the next tick retries */
+    if (m->is_scanning)
+        memcpy(m->inputs_hash, inputs_hash, HASH_LEN);
+}
