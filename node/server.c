@@ -153,7 +153,7 @@ static void on_tick(uv_timer_t *timer)
         session_accept_again(&s->host, leaf_context(s->leaf));
     control_accept_again(s->control);
     on_papers_changed(s);
-    envelope_scan_tick(&s->envelope_scanner, &s->node, s->visits.mesh);
+    envelope_monitor_tick(&s->envelope_monitor, &s->node, s->visits.mesh);
     expiry_monitor_tick(&s->expiry_monitor, &s->node);
     closed_secrets_tick(&s->closed, &s->node);
     updater_tick(s->updater, s->leaf);

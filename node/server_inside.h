@@ -10,7 +10,7 @@
 #include "node/documents/expiry_monitor.h"
 #include "node/documents/updater.h"
 #include "node/metrics/metrics.h"
-#include "node/operator/envelope_scan.h"
+#include "node/operator/envelope_monitor.h"
 #include "node/release/session.h"
 #include "node/release/sweep.h"
 #include "node/replication/mesh.h"
@@ -51,7 +51,7 @@ struct server {
     size_t missing_address_count; /* so many addresses do not exist yet */
     struct expiry_monitor expiry_monitor;
     struct closed_secrets_scan closed;
-    struct envelope_scanner envelope_scanner;
+    struct envelope_monitor envelope_monitor;
     struct updater *updater;
     struct collateral_batch_queue collateral_batches;
     struct collateral_poll *collateral_poll;

@@ -35,9 +35,9 @@
 struct session {
     struct session_host *host;
     struct conn *conn;
-    struct visit *visit;      /* under way, or NULL */
-    struct intake *intake;    /* of documents that the peer sent, or NULL */
-    struct listener listener; /* to the board: then nothing else is done here */
+    struct visit *visit;          /* under way, or NULL */
+    struct intake *intake;        /* of documents that the peer sent, or NULL */
+    struct subscriber subscriber; /* to the board: then nothing else is done here */
     struct visit_peer peer;
     uint64_t asked_ms; /* its last message; 0: none yet */
     bool counted, ready, closing;
@@ -164,8 +164,8 @@ static void on_listen(struct session *s, struct message *m)
     struct approval_state *b = s->host->visits->board;
     int rc = b == NULL ? ERR_STAGE
              : m->type == MESSAGE_AWAIT
-                 ? subscriber_await(b, &s->listener, &subscriber_io, s, s->peer.key_hash, &m->await)
-                 : subscriber_watch(b, &s->listener, &subscriber_io, s, s->peer.key_hash, &m->watch);
+                 ? subscriber_await(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, &m->await)
+                 : subscriber_watch(b, &s->subscriber, &subscriber_io, s, s->peer.key_hash, &m->watch);
     const struct message no = {.type = MESSAGE_DENY, .deny = {.code = err_wire(rc)}};
     message_free(m);
     conn_deadline(s->conn, rc == 0 ? 0 : BEGIN_MS, "idle");
@@ -175,7 +175,7 @@ static void on_listen(struct session *s, struct message *m)
 
 static void on_post(struct session *s, struct message *m)
 {
-    subscriber_post(&s->listener, m->post.note);
+    subscriber_post(&s->subscriber, m->post.note);
     message_free(m);
 }
 
@@ -198,14 +198,14 @@ static bool refuse_if_revoked(struct session *s, const struct message *m)
     const struct message no = {.type = MESSAGE_DENY, .deny = {.code = err_wire(ERR_REVOKED)}};
     struct err why = {.code = 0};
     if (is_certificate_stale(s)) { /* it may have a new one for its next connection */
-        subscriber_leave(&s->listener);
+        subscriber_leave(&s->subscriber);
         conn_abort(s->conn, ERR_TLS, "its certificate has expired, or its CA was removed from the root document");
         return true;
     }
     s->is_revoked = peer_check_revoked(s->host->visits->node->shelf, &s->peer, &why) != 0;
     if (!s->is_revoked || (m != NULL && peer_may_send_while_revoked(m)))
         return false;
-    subscriber_leave(&s->listener);
+    subscriber_leave(&s->subscriber);
     if (log_throttle_allows(&s->host->log_throttle, why.text))
         log_warn("a request from %s is refused: %s", s->peer.address_text, why.text);
     visit_stats_add_denial(&s->host->visits->tally, ERR_REVOKED);
@@ -230,9 +230,9 @@ static bool allowed(void *arg, enum message_type type)
         return false;
     if (s->visit != NULL)
         return type == MESSAGE_ATTEST && visit_is_challenged(s->visit);
-    if (s->listener.board != NULL)
-        return type == MESSAGE_POST ? subscriber_may_post(&s->listener)
-                                    : type == MESSAGE_GET_DOCUMENTS && subscriber_is_approver(&s->listener);
+    if (subscriber_is_active(&s->subscriber))
+        return type == MESSAGE_POST ? subscriber_may_post(&s->subscriber)
+                                    : type == MESSAGE_GET_DOCUMENTS && subscriber_is_approver(&s->subscriber);
     if (type == MESSAGE_WATCH)
         return true;
     if (s->peer.is_guest && (!s->host->admits_guests || (type == MESSAGE_DOCUMENTS && !s->was_asked)))
@@ -319,7 +319,7 @@ static void on_get_documents(struct session *s, struct message *m)
 {
     struct msg_note notes[PAPERS_REPLY_MAX];
     struct message reply = {.type = MESSAGE_DOCUMENTS};
-    bool is_approver = subscriber_is_approver(&s->listener);
+    bool is_approver = subscriber_is_approver(&s->subscriber);
     reply.documents.notes.at = notes;
     papers_find(s->host->visits->node->shelf, s->is_revoked || (s->peer.is_guest && !is_approver),
                 m->get_documents.wants.at, m->get_documents.wants.count, notes, &reply.documents.notes.count);
@@ -383,7 +383,7 @@ static void on_message(struct conn *c, void *arg, struct message *m)
             message_free(m);
         return;
     }
-    bool is_question = m->type == MESSAGE_GET_DOCUMENTS && s->listener.board == NULL;
+    bool is_question = m->type == MESSAGE_GET_DOCUMENTS && !subscriber_is_active(&s->subscriber);
     message_free(m);
     if (expected && is_question)
         close_as_busy(s);
@@ -465,7 +465,7 @@ static void on_close(struct conn *c, void *arg, const struct err *why)
         visit_detach(s->visit);
     if (s->intake != NULL)
         detach_intake(s);
-    subscriber_leave(&s->listener);
+    subscriber_leave(&s->subscriber);
     session_free(s);
 }
 
@@ -477,7 +477,7 @@ enum rank { STRANGER, IDLE, READING, CHALLENGED, AT_WORK };
 
 static enum rank rank_of(const struct session *s)
 {
-    if (s->counted && (s->visit != NULL ? visit_is_challenged(s->visit) : s->listener.board != NULL))
+    if (s->counted && (s->visit != NULL ? visit_is_challenged(s->visit) : subscriber_is_active(&s->subscriber)))
         return CHALLENGED;
     if (!s->counted || s->visit != NULL || s->intake != NULL)
         return AT_WORK;
@@ -595,7 +595,7 @@ void session_accept_again(struct session_host *host, struct tls_context *tls)
 void session_check_listeners(struct session_host *host)
 {
     for (struct session *s = host->sessions; s != NULL; s = s->next)
-        if (s->listener.board != NULL)
+        if (subscriber_is_active(&s->subscriber))
             (void)refuse_if_revoked(s, NULL);
 }
 

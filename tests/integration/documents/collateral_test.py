@@ -72,7 +72,7 @@ class Collateral(unittest.TestCase):
         done = self.give("c1", items)
         self.assertIn(f"{CHIPS} new, 0 known", done.out, done.err)
         self.after_minutes(lambda: self.fetched("n2") == CHIPS - 1, "n2 fetches all but its own")
-        self.after_minutes(lambda: "an item is not accepted" in self.w.log("n3"), "n3 refuses")
+        self.after_minutes(lambda: "an item was not accepted" in self.w.log("n3"), "n3 refuses")
         self.give("c1", [item("snp-2000", serial=2)])
         self.after_minutes(lambda: self.fetched("n2") == CHIPS, "n2 fetches the renewed one")
         self.assertEqual(self.held("n2"), {**self.held("c1"), "snp-0030": 7})

@@ -77,7 +77,7 @@ class SupplyTest(unittest.TestCase):
         self.arrives(*ALL)
 
     def test_3_a_dead_configuration_server_is_said_once(self):
-        words = "no newer documents from c1: "
+        words = "cannot fetch newer documents from c1: "
         self.w.localnet("stop", "c1")
         for _ in range(3):
             self.w.jump(TURN_S)

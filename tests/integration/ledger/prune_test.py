@@ -197,7 +197,7 @@ class Prune(unittest.TestCase):
         for below, count in (("256", "0"), ("99999999", r"[1-9]\d*"), ("99999999", "0")):  # those that were pruned went before
             done = world.execute([*erase, below], w.env)
             self.assertEqual(done.code, 0, done.err)
-            self.assertRegex(done.out, rf"^salts of {count} entries below {below} are erased\n$")
+            self.assertRegex(done.out, rf"^erased the salts of {count} entries below {below}\n$")
         self.assertEqual(self.salts_in_store(salts), 0)
         w.localnet("start", "n2", env=LATER)
         self.assertEqual(self.holds("n2", "n2"), 256)
