@@ -25,7 +25,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses every workload; /readyz says why"
+          summary: "{{ $labels.instance }} refuses all workloads; /readyz gives the reason"
           runbook: runbook.md#enfiladerefusing
 
       - alert: EnfiladeHalted
@@ -49,7 +49,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} keeps losing its token's {{ $labels.process }}"
+          summary: "{{ $labels.instance }} reports repeated restarts of its token's {{ $labels.process }} process"
           runbook: runbook.md#enfiladetokenrestarting
 
       - alert: EnfiladeTokenQueue
@@ -75,7 +75,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} turns callers away at its limits"
+          summary: "{{ $labels.instance }} rejects visits or connections because it has reached a limit"
           runbook: runbook.md#enfiladeturningaway
 
       - alert: EnfiladeDenials
@@ -93,7 +93,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has entries that no quorum confirms"
+          summary: "{{ $labels.instance }} has log entries that a quorum of mirrors has not confirmed"
           runbook: runbook.md#enfiladenotconfirmed
 
       - alert: EnfiladeMirrorBehind
@@ -103,7 +103,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has entries that {{ $labels.mirror }} still lacks"
+          summary: "{{ $labels.instance }} has log entries that its mirror {{ $labels.mirror }} has not received"
           runbook: runbook.md#enfilademirrorbehind
 
       - alert: EnfiladeNoSpareNode
@@ -112,7 +112,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} misses a node; one more loss would lock a secret"
+          summary: "{{ $labels.instance }} has lost contact with a node; one more node failure would make a secret unavailable"
           runbook: runbook.md#enfiladenosparenode
 
       - alert: EnfiladeTooFewNodes
@@ -120,7 +120,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} sees too few nodes to open every secret"
+          summary: "{{ $labels.instance }} is connected to too few nodes for every secret to be opened"
           runbook: runbook.md#enfiladetoofewnodes
 
       - alert: EnfiladeSecretClosed
@@ -168,7 +168,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has something that ends within {{ $labels.within }}"
+          summary: "{{ $labels.instance }} has a document, certificate or collateral that expires within {{ $labels.within }}"
           runbook: runbook.md#enfiladerenewsoon
 
       - alert: EnfiladeRenewNow
@@ -176,7 +176,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has something that ends today, or has ended"
+          summary: "{{ $labels.instance }} has a document, certificate or collateral that expires within a day or has expired"
           runbook: runbook.md#enfiladerenewnow
 
       - alert: EnfiladeDocumentsLeftOut
@@ -184,5 +184,5 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot take some documents"
+          summary: "{{ $labels.instance }} has skipped documents that it could not accept"
           runbook: runbook.md#enfiladedocumentsleftout

@@ -1,4 +1,4 @@
-# Prometheus on a node's host. Alerts and dashboard expect this job name.
+# A configuration for Prometheus on a node's host. The alerts and the dashboard expect the job name "enfilade".
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -1,4 +1,4 @@
-/* assets: the files of the folder web, which the build puts into the program. */
+/* assets: the files of the directory web/, which the build embeds in the program. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_ASSETS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_ASSETS_H
 

@@ -15,46 +15,50 @@
 
 const char audit_help[] =
     "enfilade audit status [--pairs]\n"
-    "    a line for each node: what is confirmed, who is lost or frozen; --pairs adds who holds how much of whose log\n"
+    "    Print one line for each node: how much of its log is confirmed, and which peers are lost or frozen.\n"
+    "    --pairs also shows how much of each log every node holds.\n"
     "enfilade audit verify [DIR...] [--policy FILE...] [--all] [--state DIR] [--without NODE...]\n"
-    "    recompute exported logs and compare them with their checkpoints; with --policy offline, and its quorum\n"
-    "    is required. No DIR: compare every copy of every log that a configured node holds, those of removed\n"
-    "    nodes too. Exit code 5 names node, index, old and new hash. A copy that ends too soon is INCOMPLETE.\n"
-    "    A log without a whole copy here is MISSING: exit code 4.\n"
-    "    A long log resumes where the last run ended or was interrupted, and older entries are not read again\n"
-    "    for 30 days; --all reads them all. This is remembered in client.yaml's state folder, or in --state DIR\n"
+    "    Recompute exported logs and compare them with their checkpoints. With --policy, this works offline and\n"
+    "    requires that policy's quorum. Without DIR, compare all copies of all logs that the configured nodes hold,\n"
+    "    including the logs of removed nodes. An altered log gives exit code 5, and the output names the node, the\n"
+    "    entry and both hashes. A copy that ends early is INCOMPLETE. A log without a complete copy is MISSING and\n"
+    "    gives exit code 4.\n"
+    "    For a long log, a run resumes where the last one ended or was interrupted, and skips the older entries for\n"
+    "    30 days. --all reads them again. Progress is saved in client.yaml's state directory, or in --state DIR.\n"
     "enfilade audit show NODE [--author A] [--from N] [--count N]\n"
-    "    entries of a running node; with --author, of A's log as NODE holds it\n"
+    "    Print entries of a running node's log. With --author, print NODE's copy of the log of A.\n"
     "enfilade audit tail NODE [--count N]\n"
-    "    the last N entries (10), then every new one until it is interrupted\n"
+    "    Print the last N entries (default 10), and then each new entry until interrupted.\n"
     "enfilade audit explain ID [--node NODE]\n"
-    "    why a request was denied, as that node's operator may know\n"
+    "    Show why a request was denied. Only the operator of the node that denied it can see this.\n"
     "enfilade audit receipt FILE [--entry FILE] [--policy FILE...]\n"
-    "    do the receipts of a walk's report, or one receipt and its entry, hold? Without --entry that is the\n"
-    "    receipt's line `extra`. With --policy offline: log and mirrors are those of the C2SP tlog-policy\n"
+    "    Verify the receipts in a walk's report, or a single receipt and its entry. Without --entry, the entry is\n"
+    "    taken from the receipt's `extra` line. With --policy, verify offline against that C2SP tlog-policy.\n"
     "enfilade audit policy NODE [--roster VERSION] [--out DIR]\n"
-    "    that policy for NODE's log, by the roster in force, or by that version, which an old receipt needs;\n"
-    "    --out writes a file NODE-VERSION.policy for every roster that was kept\n"
+    "    Print the C2SP tlog-policy of NODE's log under the current roster. An old receipt needs the policy of its\n"
+    "    time, which --roster selects. --out writes a file NODE-VERSION.policy for every known roster.\n"
     "enfilade audit evidence [FILE...] [--policy FILE...] [--out DIR]\n"
-    "    proofs that a node showed two logs: of FILEs, or all that the nodes know, in words, verified;\n"
-    "    --out keeps each as a file\n"
+    "    Verify and explain proofs that a node has forked its log. Without FILE, fetch all proofs that the\n"
+    "    configured nodes have. --out saves each proof as a file.\n"
     "enfilade audit report --out FILE [--since TIME] [--until TIME] [--device PATTERN] [--operation PATTERN]\n"
     "                      [--node PATTERN] [--outcome granted|refused|unfinished] [--use open|sign|decrypt]\n"
     "                      [--count N] [--without NODE...]\n"
-    "    one HTML page: who was given what and why not, newest first (20000 at most, or N), figures, mirrors,\n"
-    "    forks. TIME: 2026-12-24, 2026-12-24T19:00:00Z, or 7d for seven days ago. With --json, --out may be left\n"
-    "    out. Exit code 4 when a log is missing; 5 when one is altered, or an approval or a key's input is false\n"
+    "    Write one HTML page with statistics, the walks and their outcomes, and the state of mirrors and forks. It\n"
+    "    lists the newest N walks (default 20000). TIME is 2026-12-24, 2026-12-24T19:00:00Z, or 7d for seven days\n"
+    "    ago. With --json, --out is optional. The exit code is 4 if a log is missing, and 5 if a log was altered or\n"
+    "    an approval or a key's input does not verify.\n"
     "enfilade audit lookup [FILE] [--digest HEX] [--since TIME] [--until TIME] [--device PATTERN]\n"
     "                      [--operation PATTERN] [--node PATTERN] [--count N] [--without NODE...]\n"
-    "    the walks in which a token key was asked to sign this file or SHA-256 digest, or to decrypt this JWE.\n"
-    "    Exit code 0: one was granted; 3: none was; 4: a log is missing, or none was found and the input of some\n"
-    "    walks is not known here; 5: as for a report\n"
+    "    List the walks that asked a token key to sign this file or SHA-256 digest, or to decrypt this JWE.\n"
+    "    The exit code is 0 if one of them was granted and 3 if none was. It is 4 if a log is missing, or if none\n"
+    "    was found but the input of some walks is unknown on this host. It is 5 in the same cases as for a report.\n"
     "enfilade audit export NODE DIR [--until signed|confirmed|witnessed] [--policy FILE]\n"
-    "    a log as C2SP tlog-tiles for a web server, with its policy (or FILE) and a page that finds and verifies\n"
-    "    entries. --until ends it at the newest checkpoint of that kind; without, all that is signed is exported\n"
+    "    Export a log as C2SP tlog-tiles for a web server, with its policy (or FILE) and a web page that finds and\n"
+    "    verifies entries. --until stops at the newest checkpoint of that kind. By default, every signed entry is\n"
+    "    exported.\n"
     "\n"
-    "  --config FILE    client.yaml: its root verifies the rosters, its list `nodes` names the sockets\n"
-    "  --json           as JSON\n";
+    "  --config FILE    the client.yaml whose root verifies the rosters, and whose `nodes` list the control sockets\n"
+    "  --json           print JSON\n";
 
 static int parse(int argc, char **argv, struct audit_given *g)
 {
@@ -145,7 +149,7 @@ const struct document *audit_roster(const struct loader *shelf, struct err *err)
 {
     const struct document *roster = shelf_find(shelf->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     if (roster == NULL)
-        err_set(err, ERR_DOCUMENTS, "no roster among the documents: it holds the log keys");
+        err_set(err, ERR_DOCUMENTS, "no roster was found among the documents; it is needed for the log keys");
     return roster;
 }
 
@@ -160,7 +164,7 @@ static int read_page(const struct client_node *holder, const char *author, uint6
     if ((*ret)->entries.entries.count == 0 || (*ret)->entries.from == from || from == 0)
         return 0;
     message_free(*ret);
-    return err_set(err, ERR_INTEGRITY, "%s does not give entry %" PRIu64 " of %s", holder->node, from, author);
+    return err_set(err, ERR_INTEGRITY, "%s did not return entry %" PRIu64 " of %s", holder->node, from, author);
 }
 
 /* Where a log begins that was read from 0 on. */
@@ -172,7 +176,7 @@ static int take_low(const struct client_node *holder, const char *author, const 
         return 0;
     return pruned_range(e->range.at, e->range.count, e->from, ret)
                ? 0
-               : err_set(err, ERR_INTEGRITY, "%s does not give entry 0 of %s, nor hashes of what was pruned",
+               : err_set(err, ERR_INTEGRITY, "%s returned neither entry 0 of %s nor the hashes of its pruned entries",
                          holder->node, author);
 }
 

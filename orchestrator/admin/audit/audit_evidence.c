@@ -41,15 +41,16 @@ static void print_fork(const struct fork_seen *f, const char *id)
     printf("  it signed %" PRIu64 " entries with root %s\n  and       %" PRIu64 " entries with root %s\n", f->a.size, a,
            f->b.size, b);
     if (f->same_size) {
-        printf("  One size and two roots: the logs differ. Both checkpoints are signed by %s.\n", f->a.origin);
+        printf("  The sizes are equal but the roots are not, so the logs differ. Both checkpoints are signed by %s.\n",
+               f->a.origin);
     } else {
         hex_encode(f->owner->fork.leaf_a, a);
         hex_encode(f->owner->fork.leaf_b, b);
-        printf("  Entry %" PRIu64 " is in both, and is not the same: leaf hash %s, proven under the first,\n"
-               "  and %s, proven under the second. Both checkpoints are signed by %s.\n",
+        printf("  Entry %" PRIu64 " differs between them. Its leaf hash is proven to be %s in the first\n"
+               "  and %s in the second. Both checkpoints are signed by %s.\n",
                f->index, a, b, f->a.origin);
     }
-    printf("  Whoever has that log key and these bytes can verify this. The node may return only under a new name.\n");
+    printf("  Anyone with the log's public key can verify this proof. The node can rejoin only under a new name.\n");
 }
 
 static void put_fork(struct json *j, const struct fork_seen *f, const char *id)
@@ -162,8 +163,9 @@ static int tell_nodes(struct telling *t, const struct client_config *c, struct e
         TRY(rc);
     }
     if (asked == 0)
-        return err_set(err, ERR_UNAVAILABLE,
-                       "no HSM node of this host answers; name files of evidence, or run this where one is running");
+        return err_set(
+            err, ERR_UNAVAILABLE,
+            "no HSM node on this host answers; name files with evidence, or run this on the host of a running node");
     if (t->told == 0 && t->json == NULL && t->exit_code == EXIT_DONE)
         printf("no evidence: none of %zu nodes knows of a fork\n", asked);
     return 0;

@@ -1,4 +1,4 @@
-/* audit_export: enfilade audit export: a ledger's tiles, with a policy that judges them and a page that reads them. */
+/* audit_export: `enfilade audit export`, which writes a log's tiles, a policy to verify them with, and a web page. */
 #include "common/ledger/checkpoint_set.h"
 #include "common/ledger/tiles.h"
 #include "orchestrator/admin/admin.h"
@@ -11,34 +11,36 @@
 
 #define MIRRORS_QUORUM "quorum mirrors\n"
 
-struct exporting {
+struct export
+{
     const struct audit_given *given;
-    const char *node, *folder;
-    struct buf text; /* of the policy; empty: there is none, and `lack` says why */
+    const char *node, *directory;
+    struct buf text; /* of the policy; if it is empty, `problem` says why */
     struct policy_file policy;
     struct checkpoint head;
     uint64_t witnessed_size;
     unsigned cosigned;
-    struct err lack;         /* why the checkpoint is not confirmed */
-    struct err newer_roster; /* than the one that the policy was made from */
+    struct err problem;      /* why the checkpoint is not confirmed */
+    struct err newer_roster; /* set if a node has a newer roster than the policy's */
 };
 
-static int read_file(const struct exporting *x, const char *name, struct buf *ret, struct err *err)
+static int read_file(const struct export *x, const char *name, struct buf *ret, struct err *err)
 {
     char path[PATH_MAX];
-    (void)snprintf(path, sizeof(path), "%s/%s", x->folder, name);
+    (void)snprintf(path, sizeof(path), "%s/%s", x->directory, name);
     return file_read(path, CHECKPOINT_ANY_MAX, ret, err);
 }
 
 /* ---- the policy */
 
-static bool demands_witness(const struct exporting *x)
+static bool requires_witness(const struct export *x)
 {
     return x->given->until != NULL && strcmp(x->given->until, "witnessed") == 0;
 }
 
-/* In place of the last line: the mirrors' quorum, and one of the witnesses from index `first` on. */
-static void demand_witness(struct exporting *x, size_t first, size_t quorum_len)
+/* Replaces the last line, so that the policy requires the mirrors' quorum and also one of the witnesses from index
+ * `first` on. */
+static void require_witness(struct export *x, size_t first, size_t quorum_len)
 {
     const struct quorum *q = &x->policy.quorum;
     x->text.len -= quorum_len;
@@ -48,8 +50,8 @@ static void demand_witness(struct exporting *x, size_t first, size_t quorum_len)
     buf_str(&x->text, first > 0 ? "\ngroup both all mirrors witnesses\nquorum both\n" : "\nquorum witnesses\n");
 }
 
-/* The node's witnesses go between the roster's lines and their last one, the quorum. */
-static int add_witnesses(struct exporting *x, struct bytes lines, struct err *err)
+/* Inserts the node's witnesses before the policy's last line, which names the quorum. */
+static int add_witnesses(struct export *x, struct bytes lines, struct err *err)
 {
     TRY(policy_file_parse(buf_view(&x->text), &x->policy, err));
     size_t mirror_count = x->policy.quorum.witness_count;
@@ -59,26 +61,26 @@ static int add_witnesses(struct exporting *x, struct bytes lines, struct err *er
     buf_str(&x->text, quorum);
     TRY(policy_file_parse(buf_view(&x->text), &x->policy, err));
     if (x->policy.log_count != 1)
-        return err_set(err, ERR_FORMAT, "the node names a log among its witnesses");
-    if (demands_witness(x) && x->policy.quorum.witness_count > mirror_count)
-        demand_witness(x, mirror_count, strlen(quorum));
+        return err_set(err, ERR_FORMAT, "the node's list of witnesses contains a log");
+    if (requires_witness(x) && x->policy.quorum.witness_count > mirror_count)
+        require_witness(x, mirror_count, strlen(quorum));
     return policy_file_parse(buf_view(&x->text), &x->policy, err);
 }
 
-/* Tiles need no documents; without a roster there is just no policy. */
-static int make_policy(struct exporting *x, struct err *err)
+/* The tiles need no documents, so a missing roster only means that no policy is exported. */
+static int make_policy(struct export *x, struct err *err)
 {
     struct loader shelf;
     struct history history;
     struct buf witnesses;
     buf_init(&x->text, POLICY_FILE_MAX);
-    if (loader_open(&(struct loader_source){.config = cli_config(x->given->config)}, &shelf, &x->lack) != 0)
+    if (loader_open(&(struct loader_source){.config = cli_config(x->given->config)}, &shelf, &x->problem) != 0)
         return 0;
-    int rc = history_load(&shelf, &history, &x->lack);
+    int rc = history_load(&shelf, &history, &x->problem);
     if (rc == 0) {
         const struct document *roster = history_roster_of(&history, x->node);
         x->newer_roster = history.newer_roster;
-        rc = audit_trust_roster(roster != NULL ? roster : history.roster, x->node, &x->text, &x->lack);
+        rc = audit_trust_roster(roster != NULL ? roster : history.roster, x->node, &x->text, &x->problem);
     }
     history_done(&history);
     loader_close(&shelf);
@@ -91,13 +93,13 @@ static int make_policy(struct exporting *x, struct err *err)
         rc = add_witnesses(x, buf_view(&witnesses), err);
     buf_done(&witnesses);
     if (x->policy.quorum.top.need > 0)
-        x->lack.code = 0;
+        x->problem.code = 0;
     return rc;
 }
 
-/* ---- does the checkpoint meet it? */
+/* ---- verifying the checkpoint against the policy */
 
-static int judge(struct exporting *x, struct bytes note, struct err *err)
+static int verify_checkpoint(struct export *x, struct bytes note, struct err *err)
 {
     const struct policy_file *p = &x->policy;
     size_t i = 0;
@@ -110,7 +112,7 @@ static int judge(struct exporting *x, struct bytes note, struct err *err)
     return p->quorum.top.need > 0 ? 0 : err_set(err, ERR_QUORUM, "the policy says quorum none");
 }
 
-static int read_heads(struct exporting *x, struct err *err)
+static int read_heads(struct export *x, struct err *err)
 {
     struct buf note;
     struct checkpoint witnessed;
@@ -121,37 +123,37 @@ static int read_heads(struct exporting *x, struct err *err)
     int rc = read_file(x, "checkpoint", &note, err);
     if (rc == 0)
         rc = checkpoint_peek(buf_view(&note), &x->head, err);
-    if (rc == 0 && x->lack.code == 0)
-        (void)judge(x, buf_view(&note), &x->lack);
+    if (rc == 0 && x->problem.code == 0)
+        (void)verify_checkpoint(x, buf_view(&note), &x->problem);
     buf_done(&note);
     return rc;
 }
 
-/* By an outdated roster nothing can be said against the cosignatures. */
-static bool is_unchecked(const struct exporting *x)
+/* Cosignatures that fail under an outdated roster may still be valid. */
+static bool is_unchecked(const struct export *x)
 {
-    return x->lack.code != 0 && x->newer_roster.code != 0;
+    return x->problem.code != 0 && x->newer_roster.code != 0;
 }
 
-static void tell(const struct exporting *x, struct json *j)
+static void print_result(const struct export *x, struct json *j)
 {
-    const char *why = is_unchecked(x) ? x->newer_roster.text : x->lack.text;
-    if (x->lack.code == 0 && x->newer_roster.code != 0)
+    const char *why = is_unchecked(x) ? x->newer_roster.text : x->problem.text;
+    if (x->problem.code == 0 && x->newer_roster.code != 0)
         (void)fprintf(stderr, "enfilade: the exported policy may be outdated: %s\n", x->newer_roster.text);
     if (j != NULL) {
         json_open(j, NULL, '{');
         json_text(j, "log", x->head.origin);
         json_number(j, "entries", x->head.size);
-        json_flag(j, "confirmed", x->lack.code == 0);
+        json_flag(j, "confirmed", x->problem.code == 0);
         json_number(j, "cosignatures", x->cosigned);
         json_number(j, "witnessed", x->witnessed_size);
-        if (x->lack.code != 0)
+        if (x->problem.code != 0)
             json_text(j, "text", why);
         json_close(j, '}');
         return;
     }
-    printf("%s: %" PRIu64 " entries of %s, ", x->folder, x->head.size, x->head.origin);
-    if (x->lack.code == 0)
+    printf("%s: %" PRIu64 " entries of %s, ", x->directory, x->head.size, x->head.origin);
+    if (x->problem.code == 0)
         printf("confirmed by %u cosignatures", x->cosigned);
     else
         printf("%s: %s", is_unchecked(x) ? "NOT CHECKED" : "NOT CONFIRMED", why);
@@ -162,28 +164,28 @@ static void tell(const struct exporting *x, struct json *j)
 
 /* ---- the command */
 
-/* What the codes of denials mean, by their numbers in entries. */
+/* The web page's table of denial messages, by the code that log entries contain. */
 #define REASON(name, wire, advice, exit_, words) #wire ":" #words ",\n"
 static const char reasons[] = "const reasons = {\n" ERR_TABLE(REASON) "};\n";
 #undef REASON
 
-static int export_all(struct exporting *x, const struct client_node *n, struct err *err)
+static int export_all(struct export *x, const struct client_node *n, struct err *err)
 {
     const struct cli_list *policies = &x->given->policies;
     if (policies->count > 1)
-        return err_set(err, ERR_USAGE, "audit export: an export has one --policy");
+        return err_set(err, ERR_USAGE, "audit export: --policy can be given only once");
     if (policies->count == 1)
         TRY(audit_trust_read(policies->at[0], &x->text, &x->policy, err));
-    TRY(ledger_export(n, x->folder, x->given->until, err));
+    TRY(ledger_export(n, x->directory, x->given->until, err));
     if (policies->count == 0)
         TRY(make_policy(x, err));
     if (x->text.len > 0)
-        TRY(tiles_put(x->folder, "policy", buf_view(&x->text), err));
-    TRY(tiles_put(x->folder, "reasons.js", bytes_str(reasons), err));
-    TRY(tiles_put(x->folder, "tlog.js", asset_tlog_js(), err));
-    TRY(tiles_put(x->folder, "page.js", asset_page_js(), err));
-    TRY(tiles_put(x->folder, "page.css", asset_page_css(), err));
-    TRY(tiles_put(x->folder, "index.html", asset_index_html(), err));
+        TRY(tiles_put(x->directory, "policy", buf_view(&x->text), err));
+    TRY(tiles_put(x->directory, "reasons.js", bytes_str(reasons), err));
+    TRY(tiles_put(x->directory, "tlog.js", asset_tlog_js(), err));
+    TRY(tiles_put(x->directory, "page.js", asset_page_js(), err));
+    TRY(tiles_put(x->directory, "page.css", asset_page_css(), err));
+    TRY(tiles_put(x->directory, "index.html", asset_index_html(), err));
     return read_heads(x, err);
 }
 
@@ -193,12 +195,12 @@ static int export_work(const struct audit_given *g, struct loader *shelf, struct
     const struct client_node *n = audit_node(shelf->config, g->words.at[0]);
     if (n == NULL)
         return err_set(err, ERR_NOT_FOUND, "no node '%s' is configured", g->words.at[0]);
-    struct exporting x = {.given = g, .node = n->node, .folder = g->words.at[1]};
+    struct export x = {.given = g, .node = n->node, .directory = g->words.at[1]};
     int rc = export_all(&x, n, err);
     if (rc == 0)
-        tell(&x, j);
-    bool is_demanded = g->policies.count > 0 || (g->until != NULL && strcmp(g->until, "signed") != 0);
-    if ((x.lack.code != 0 && is_demanded) || is_unchecked(&x))
+        print_result(&x, j);
+    bool is_required = g->policies.count > 0 || (g->until != NULL && strcmp(g->until, "signed") != 0);
+    if ((x.problem.code != 0 && is_required) || is_unchecked(&x))
         *ret_exit = EXIT_UNAVAILABLE;
     buf_done(&x.text);
     return rc;
@@ -207,6 +209,6 @@ static int export_work(const struct audit_given *g, struct loader *shelf, struct
 int audit_export(int argc, char **argv)
 {
     static const struct audit_frame frame = {
-        2, 2, "audit export: name a node and a folder", AUDIT_until | AUDIT_policies, false, false, export_work};
+        2, 2, "audit export: name a node and a directory", AUDIT_until | AUDIT_policies, false, false, export_work};
     return audit_run(argc, argv, &frame);
 }

@@ -1,4 +1,5 @@
-/* audit_lookup: enfilade audit lookup: the walks in which a token key was asked to sign or decrypt one input. */
+/* audit_lookup: `enfilade audit lookup`, which finds the walks that asked a token key to sign or decrypt a given
+ * input. */
 #include "common/base/clock.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/audit/audit_report.h"
@@ -10,12 +11,12 @@
 
 #define JWE_FILE_MAX ((size_t)512 * 1024)
 
-struct sought {
+struct input {
     uint8_t digest[HASH_LEN], point[EC_POINT_LEN];
     bool is_jwe;
 };
 
-/* The text is kept only while it is short enough to be a JWE. */
+/* `text` fails once the file is too long to be a JWE, and hashing continues. */
 static bool hash_stream(FILE *file, uint8_t ret_digest[HASH_LEN], struct buf *text)
 {
     uint8_t piece[16384];
@@ -31,14 +32,14 @@ static bool hash_stream(FILE *file, uint8_t ret_digest[HASH_LEN], struct buf *te
     return is_ok;
 }
 
-static int read_file(const char *path, struct sought *ret, struct err *err)
+static int read_file(const char *path, struct input *ret, struct err *err)
 {
     struct buf text;
     struct jwe jwe;
     struct err ignored = {0};
     FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "rbe");
     if (file == NULL)
-        return err_set(err, ERR_NOT_FOUND, "%s: %s; a digest is given with --digest", path, strerror(errno));
+        return err_set(err, ERR_NOT_FOUND, "%s: %s; to look up a digest, use --digest", path, strerror(errno));
     buf_init(&text, JWE_FILE_MAX);
     int rc = hash_stream(file, ret->digest, &text) ? 0 : err_set(err, ERR_USAGE, "%s: %s", path, strerror(errno));
     if (file != stdin)
@@ -73,19 +74,19 @@ static bool is_pruned(const struct walk_history *c)
     return false;
 }
 
-/* "Never" is said only when the input of every granted walk is known. */
+/* Reports that the input was never used only if the input of every granted walk is known. */
 static int conclude(const struct walk_history *c, struct json *j, int exit_code)
 {
     struct gap gap = {.is_missing = true};
-    if (c->figures.total.count[OUTCOME_GRANTED] > 0)
+    if (c->stats.total.count[OUTCOME_GRANTED] > 0)
         return exit_code;
-    if (c->figures.unknown_use_count > 0) {
-        (void)snprintf(
-            gap.text, sizeof(gap.text),
-            "Not found, but the input of %" PRIu64 " granted walks is not known here: their salts are on "
-            "other hosts or erased, or release 0.2 served them. Run this on the host of the key's node, with "
-            "--node NAME; --since leaves older walks out.",
-            c->figures.unknown_use_count);
+    if (c->stats.unknown_use_count > 0) {
+        (void)snprintf(gap.text, sizeof(gap.text),
+                       "Not found, but the input of %" PRIu64
+                       " granted walks is not known here, because their salts are on other hosts or were erased, or "
+                       "because release 0.2 served them. Run this on the host of the key's node with --node NAME, or "
+                       "skip older walks with --since.",
+                       c->stats.unknown_use_count);
         (void)fprintf(stderr, "enfilade: MISSING: %s\n", gap.text);
         if (j != NULL)
             report_put_gap(j, &gap);
@@ -100,15 +101,15 @@ static int conclude(const struct walk_history *c, struct json *j, int exit_code)
 static int lookup_work(const struct audit_given *g, struct loader *shelf, struct json *j, int *ret_exit,
                        struct err *err)
 {
-    struct sought sought = {.is_jwe = false};
+    struct input input = {.is_jwe = false};
     if ((g->digest != NULL) == (g->words.count > 0))
         return err_set(err, ERR_USAGE, "audit lookup: name one file, or give --digest HEX");
     if (g->digest != NULL)
-        TRY(cli_value(text_hex(g->digest, "--digest", sought.digest, HASH_LEN, err), err));
+        TRY(cli_value(text_hex(g->digest, "--digest", input.digest, HASH_LEN, err), err));
     else
-        TRY(read_file(g->words.at[0], &sought, err));
+        TRY(read_file(g->words.at[0], &input, err));
     struct walk_history c = {
-        .filter = {.digest = BYTES_OF(sought.digest), .point = sought.is_jwe ? BYTES_OF(sought.point) : BYTES_NONE}};
+        .filter = {.digest = BYTES_OF(input.digest), .point = input.is_jwe ? BYTES_OF(input.point) : BYTES_NONE}};
     int rc = report_gather(g, shelf, &c, j, ret_exit, err);
     for (size_t i = 0; rc == 0 && j == NULL && i < c.walk_record_count; i++)
         print_walk(&c, &c.walk_records[i]);

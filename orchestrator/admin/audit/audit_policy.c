@@ -40,16 +40,16 @@ static int find(const struct rosters *r, uint64_t version, const struct document
             continue;
         if (is_twice(r, i))
             return err_set(err, ERR_USAGE,
-                           "there were several rosters of version %llu, under different roots: --out DIR "
-                           "writes the policies of all",
+                           "several rosters have version %llu, under different roots; use --out DIR to write the "
+                           "policies of all of them",
                            (unsigned long long)version);
         *ret = r->at[i];
         return 0;
     }
-    return err_set(err, ERR_NOT_FOUND,
-                   "roster version %llu is not known here: not in the state folder, among the documents, "
-                   "or at a configured node",
-                   (unsigned long long)version);
+    return err_set(
+        err, ERR_NOT_FOUND,
+        "roster version %llu was not found in the state directory, among the documents, or at a configured node",
+        (unsigned long long)version);
 }
 
 /* ---- files: NODE-VERSION.policy */
@@ -112,7 +112,7 @@ static int print_newest(const struct history *h, const char *node, struct err *e
     if (h->newer_roster.code != 0)
         return err_set(err, h->newer_roster.code, "%s", h->newer_roster.text);
     if (roster != NULL && roster != h->roster)
-        (void)fprintf(stderr, "enfilade: %s was removed; this is its policy by roster version %llu\n", node,
+        (void)fprintf(stderr, "enfilade: %s was removed; this is its policy under roster version %llu\n", node,
                       (unsigned long long)roster->version);
     return print_policy(roster != NULL ? roster : h->roster, node, err);
 }
@@ -123,11 +123,11 @@ static int policy_work(const struct audit_given *g, struct loader *shelf, struct
     struct choice c = {.all = g->roster == NULL};
     struct history h;
     if (j != NULL)
-        return err_set(err, ERR_USAGE, "audit policy: is a C2SP tlog-policy, not JSON");
+        return err_set(err, ERR_USAGE, "audit policy: prints a C2SP tlog-policy, and does not support --json");
     if (g->roster != NULL)
         TRY(cli_value(text_u64(g->roster, "--roster", 1, UINT64_MAX, &c.version, err), err));
     if (!name_ok(bytes_str(g->words.at[0])))
-        return err_set(err, ERR_USAGE, "audit policy: '%s' is no node's name", g->words.at[0]);
+        return err_set(err, ERR_USAGE, "audit policy: '%s' is not a valid node name", g->words.at[0]);
     int rc = history_load(shelf, &h, err);
     if (rc == 0)
         rc = c.all && g->out == NULL ? print_newest(&h, g->words.at[0], err) : tell(&h.rosters, g, &c, err);

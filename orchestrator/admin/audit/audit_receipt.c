@@ -27,7 +27,7 @@ static int check_index(const struct checkpoint *c, struct bytes entry, uint64_t 
         return 0;
     bool same = e->entry.index == index;
     message_free(e);
-    return same ? 0 : err_set(err, ERR_PROOF, "the entry says that it has another index than the receipt");
+    return same ? 0 : err_set(err, ERR_PROOF, "the entry and the receipt have different indexes");
 }
 
 static int check(const struct audit_log *log, struct bytes entry, struct bytes receipt, struct seen *ret,
@@ -50,7 +50,8 @@ static int check(const struct audit_log *log, struct bytes entry, struct bytes r
     if (rc != 0 && (rc != ERR_QUORUM || log->demanded))
         return err_set(err, rc, "%s", why.text);
     if (log->demanded && ret->quorum == 0)
-        return err_set(err, ERR_QUORUM, "the policy names no quorum: it says quorum none");
+        return err_set(err, ERR_QUORUM,
+                       "the policy requires no cosignatures (quorum none), so it cannot confirm a receipt");
     return 0;
 }
 
@@ -90,7 +91,7 @@ static int hex_bytes(const struct json_value *v, const char *key, struct buf *re
     struct bytes text = json_view(json_get(v, key));
     uint8_t raw[ENTRY_MAX];
     if (text.len == 0 || text.len % 2 != 0 || text.len / 2 > sizeof(raw) || hex_decode(text, raw, text.len / 2) != 0)
-        return err_set(err, ERR_FORMAT, "a visit without %s in hex", key);
+        return err_set(err, ERR_FORMAT, "a visit has no %s in hex", key);
     buf_put(ret, BYTES(raw, text.len / 2));
     return buf_ok(ret) ? 0 : err_set(err, ERR_NOMEM, "out of memory");
 }
@@ -103,7 +104,7 @@ static int check_link(struct bytes body, struct bytes entry, struct err *err)
     sha256(body, hash);
     bool right = e->entry.type == ENTRY_GRANT && bytes_equal(e->entry.link_hash, BYTES_OF(hash));
     message_free(e);
-    return right ? 0 : err_set(err, ERR_LINK, "the entry is no grant of this link");
+    return right ? 0 : err_set(err, ERR_LINK, "the entry is not the grant of this link");
 }
 
 static int check_visit(const struct audit_trust *t, const struct json_value *v, const char *node, struct visit_bytes *b,
@@ -143,7 +144,7 @@ static int check_report(const struct audit_trust *t, const char *path, struct by
         tell(j, node, &s, &why);
     }
     json_release(report);
-    return granted > 0 ? 0 : err_set(err, ERR_NOT_FOUND, "%s: no visit with a receipt in it", path);
+    return granted > 0 ? 0 : err_set(err, ERR_NOT_FOUND, "%s: the report has no visit with a receipt", path);
 }
 
 /* ---- a receipt and its entry as two files */

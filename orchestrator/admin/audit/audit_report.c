@@ -29,8 +29,10 @@ static int read_moment(const char *text, const char *option, bool is_end, uint64
         return 0;
     }
     if (cli_span(text, option, &span_ms, err) != 0)
-        return err_set(err, ERR_USAGE,
-                       "%s: '%s' is not like 2026-12-24, 2026-12-24T19:00:00Z, or 7d for seven days ago", option, text);
+        return err_set(
+            err, ERR_USAGE,
+            "%s: '%s' is not a time; write it like 2026-12-24, 2026-12-24T19:00:00Z, or 7d for seven days ago", option,
+            text);
     *ret_ms = span_ms < now_ms ? now_ms - span_ms : 0;
     return 0;
 }
@@ -40,16 +42,16 @@ static int read_filter(const struct audit_given *g, struct walk_history_filter *
     *ret = (struct walk_history_filter){0,      UINT64_MAX,  g->device, g->operation, g->node, OUTCOME_COUNT,
                                         g->use, ret->digest, ret->point};
     if (g->use != NULL && strcmp(g->use, "open") != 0 && strcmp(g->use, "sign") != 0 && strcmp(g->use, "decrypt") != 0)
-        return err_set(err, ERR_USAGE, "--use: '%s' is none of open, sign, decrypt", g->use);
+        return err_set(err, ERR_USAGE, "--use: '%s' is not open, sign or decrypt", g->use);
     TRY(read_moment(g->since, "--since", false, &ret->since_ms, err));
     TRY(read_moment(g->until, "--until", true, &ret->until_ms, err));
     if (ret->since_ms >= ret->until_ms)
-        return err_set(err, ERR_USAGE, "audit report: --since must lie before --until");
+        return err_set(err, ERR_USAGE, "audit report: --since must be earlier than --until");
     for (enum outcome o = 0; g->outcome != NULL && o < OUTCOME_COUNT; o++)
         if (strcmp(g->outcome, walk_history_outcome_name(o)) == 0)
             ret->outcome = o;
     if (g->outcome != NULL && ret->outcome == OUTCOME_COUNT)
-        return err_set(err, ERR_USAGE, "--outcome: '%s' is none of granted, refused, unfinished", g->outcome);
+        return err_set(err, ERR_USAGE, "--outcome: '%s' is not granted, refused or unfinished", g->outcome);
     return 0;
 }
 
@@ -74,22 +76,22 @@ static void put_passage(struct json *j, const struct walk_history *c, const stru
         json_hex(j, "input", key_input_bytes(&p->input));
     if (p->has_false_input)
         json_flag(j, "false_input", true);
-    put_known(j, "text", p->words);
+    put_known(j, "text", p->message);
     put_known(j, "address", p->address);
     put_known(j, "reason", p->reason);
     json_open(j, "approvers", '[');
-    for (const struct approver_seen *a = p->approvers; a != NULL; a = a->next) {
+    for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
         json_open(j, NULL, '{');
         json_text(j, "name", a->name);
         json_flag(j, "approved", !a->has_refused);
-        json_text(j, "signature", a->is_false ? "wrong" : a->is_checked ? "ok" : "unchecked");
+        json_text(j, "signature", a->is_invalid ? "wrong" : a->is_checked ? "ok" : "unchecked");
         put_known(j, "comment", a->comment);
         json_close(j, '}');
     }
     json_close(j, ']');
     json_open(j, "entries", '[');
     for (size_t i = 0; i < p->event_count; i++) {
-        const struct event *e = p->events[i];
+        const struct log_event *e = p->events[i];
         json_open(j, NULL, '{');
         json_text(j, "node", walk_history_node(c, e));
         json_number(j, "index", e->index);
@@ -130,12 +132,12 @@ static bool next_gap(const struct walk_history *c, size_t *place, struct gap *re
                        c->history.newer_inventory.text);
         return true;
     }
-    if (*place <= first_own + 1 && c->filter.use != NULL && c->figures.unknown_use_count > 0) {
+    if (*place <= first_own + 1 && c->filter.use != NULL && c->stats.unknown_use_count > 0) {
         *place = first_own + 2;
         (void)snprintf(ret->text, sizeof(ret->text),
-                       "The use of %" PRIu64 " granted walks is not known here, so --use leaves them out. Run this on "
-                       "the host of the key's node, with --node NAME.",
-                       c->figures.unknown_use_count);
+                       "The use of %" PRIu64 " granted walks is not known here, so --use omits them. Run this on the "
+                                             "host of the key's node with --node NAME.",
+                       c->stats.unknown_use_count);
         return true;
     }
     return false;
@@ -210,20 +212,21 @@ static void put_verdict(const struct walk_history *c, size_t fork_count, struct 
             buf_printf(out, "<p class=\"alarm\">A copy of the log of %s was altered: see Nodes, below.</p>\n",
                        c->coverage.logs[i].name);
     }
-    if (c->figures.false_input_count > 0)
-        buf_str(out, "<p class=\"alarm\">A node has stored a FALSE INPUT for a key: search for these words.</p>\n");
-    if (c->figures.false_approval_count > 0)
-        buf_str(out, "<p class=\"alarm\">An entry names an approver whose SIGNATURE DOES NOT HOLD: search for these "
-                     "words.</p>\n");
+    if (c->stats.false_input_count > 0)
+        buf_str(out, "<p class=\"alarm\">A node has stored an input for a key that does not match its log. Search this "
+                     "page for FALSE INPUT.</p>\n");
+    if (c->stats.invalid_approval_count > 0)
+        buf_str(out, "<p class=\"alarm\">An entry names an approver whose signature does not verify. Search this page "
+                     "for INVALID SIGNATURE.</p>\n");
     if (fork_count > 0)
-        buf_str(out, "<p class=\"alarm\">A node has shown two logs: see Evidence of forks, below.</p>\n");
+        buf_str(out, "<p class=\"alarm\">A node has forked its log: see Evidence of forks, below.</p>\n");
     bool has_alarm = out->len > before, has_note = put_notes(c, out);
     if (has_alarm)
         return;
     buf_str(out, has_note ? "<p>The " : "<p class=\"good\">&check; All ");
     html_number(out, entry_count);
     buf_str(out, has_note ? " entries that were read" : " entries");
-    buf_str(out, " were recomputed and lead to the checkpoints that their nodes signed.</p>\n");
+    buf_str(out, " were verified against the checkpoints that their nodes signed.</p>\n");
 }
 
 static void put_head(const struct walk_history *c, struct buf *out)
@@ -239,7 +242,7 @@ static void put_head(const struct walk_history *c, struct buf *out)
     buf_put(out, asset_report_css());
     buf_str(out, "</style></head><body>\n<h1>Audit of ");
     html_text(out, network);
-    buf_str(out, "</h1>\n<p class=\"dim\">Made ");
+    buf_str(out, "</h1>\n<p class=\"dim\">Generated ");
     html_time(out, HTML_DATE_TIME, cli_now_s_ms());
     buf_str(out, " from the nodes' logs. All times are UTC.</p>\n");
 }
@@ -288,23 +291,23 @@ static int tell_gaps(const struct walk_history *c, struct json *j)
 static int judge_logs(const struct walk_history *c, int exit_code)
 {
     for (size_t i = 0; i < c->coverage.keyed_count; i++) {
-        const struct source *s = &c->source[i];
+        const struct log_source *s = &c->source[i];
         if (walk_history_is_altered(s) || (s->holder == NULL && s->err.code != ERR_NOT_FOUND && s->err.code != 0))
             (void)fprintf(stderr, "enfilade: the log of %s: %s %s\n", c->coverage.logs[i].name,
                           walk_history_is_altered(s) ? "ALTERED" : "NOT READ", s->err.text);
         exit_code = walk_history_is_altered(s) ? EXIT_INTEGRITY : exit_code;
     }
-    if (c->figures.false_input_count > 0) {
+    if (c->stats.false_input_count > 0) {
         (void)fprintf(stderr, "enfilade: a node has stored an input for a key that its log entry does not commit to\n");
         exit_code = EXIT_INTEGRITY;
     }
-    if (c->figures.false_approval_count > 0) {
-        (void)fprintf(stderr, "enfilade: an entry names an approver whose signature does not hold\n");
+    if (c->stats.invalid_approval_count > 0) {
+        (void)fprintf(stderr, "enfilade: an entry names an approver whose signature does not verify\n");
         exit_code = EXIT_INTEGRITY;
     }
-    if (c->figures.total.all > c->most)
+    if (c->stats.total.all > c->most)
         (void)fprintf(stderr, "enfilade: the newest %zu of %" PRIu64 " walks are listed; see --count\n", c->most,
-                      c->figures.total.all);
+                      c->stats.total.all);
     return exit_code;
 }
 
@@ -333,7 +336,7 @@ static int report_work(const struct audit_given *g, struct loader *shelf, struct
 {
     struct walk_history c = {.shelf = NULL};
     if (g->out == NULL && j == NULL)
-        return err_set(err, ERR_USAGE, "audit report: --out FILE says where the page goes; --json prints the walks");
+        return err_set(err, ERR_USAGE, "audit report: give --out FILE to write the page, or --json to print the walks");
     int rc = report_gather(g, shelf, &c, j, ret_exit, err);
     if (rc == 0 && g->out != NULL)
         rc = write_page(g, &c, err);

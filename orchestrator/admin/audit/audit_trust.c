@@ -41,8 +41,9 @@ static int add_policy(struct audit_trust *t, const char *path, struct err *err)
     TRY(make_room(t, file.log_count, err));
     for (size_t i = 0; i < file.log_count; i++) {
         if (audit_trust_find(t, file.log[i].name, &known, NULL) == 0) /* which of the two should judge? */
-            return err_set(err, ERR_USAGE, "%s: a second policy of %s; name the one of the time that is judged", path,
-                           file.log[i].name);
+            return err_set(err, ERR_USAGE,
+                           "%s: this is a second policy for %s; give only the one that applied at the time in question",
+                           path, file.log[i].name);
         t->logs[t->count++] = (struct audit_log){file.log[i], file.quorum, true};
     }
     return 0;
@@ -140,7 +141,7 @@ int audit_trust_find(const struct audit_trust *t, const char *origin, const stru
             *ret = &t->logs[i];
             return 0;
         }
-    return err_set(err, ERR_NOT_FOUND, "no policy or roster given here has the log %s", origin);
+    return err_set(err, ERR_NOT_FOUND, "none of the given policies or rosters has the log %s", origin);
 }
 
 int audit_trust_node(const struct audit_trust *t, const char *node, const struct audit_log **ret, struct err *err)
@@ -151,5 +152,5 @@ int audit_trust_node(const struct audit_trust *t, const char *node, const struct
             *ret = &t->logs[i];
             return 0;
         }
-    return err_set(err, ERR_NOT_FOUND, "no policy or roster given here has a log of %s", node);
+    return err_set(err, ERR_NOT_FOUND, "none of the given policies or rosters has a log of %s", node);
 }

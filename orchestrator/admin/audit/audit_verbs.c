@@ -107,7 +107,8 @@ static int tail_work(const struct audit_given *g, struct loader *shelf, struct j
     size_t count = 0;
     (void)ret_exit;
     if (j != NULL)
-        return err_set(err, ERR_USAGE, "audit tail: has no end, so no --json; audit show has");
+        return err_set(err, ERR_USAGE,
+                       "audit tail: does not support --json, because its output never ends; use audit show");
     TRY(with_socket(shelf, g->words.at[0], &n, err));
     if (g->count != NULL)
         TRY(cli_value(text_u64(g->count, "--count", 1, 10000, &last, err), err));
@@ -222,7 +223,7 @@ static int explain_work(const struct audit_given *g, struct loader *shelf, struc
     if (found)
         return 0;
     return err_set(err, asked ? ERR_NOT_FOUND : ERR_UNAVAILABLE, "%s",
-                   asked ? "no node of this host knows that denial (any more)" : "no node of this host answers");
+                   asked ? "no node on this host has a record of that denial" : "no node on this host answers");
 }
 
 static int audit_explain(int argc, char **argv)

@@ -34,7 +34,7 @@ static int check_same(struct bytes note, const struct checkpoint *verified, stru
     struct checkpoint c;
     TRY(checkpoint_peek(note, &c, err));
     if (c.size != verified->size || memcmp(c.root, verified->root, HASH_LEN) != 0)
-        return err_set(err, ERR_IO, "its checkpoint changed meanwhile: verify it again");
+        return err_set(err, ERR_IO, "its checkpoint changed during verification; verify it again");
     return 0;
 }
 
@@ -151,7 +151,7 @@ static bool verify_long(struct verifying *v, const struct client_node *n, const 
 {
     const struct err none = {0};
     struct tiles_report report;
-    if (author == NULL || n->control == NULL || !verify_state_is_enabled(&v->verified) || v->verified.is_anew)
+    if (author == NULL || n->control == NULL || !verify_state_is_enabled(&v->verified) || v->verified.rereads_all)
         return false;
     struct message *status = control_get(n->control, MESSAGE_STATUS_GET, MESSAGE_STATUS, NULL);
     bool is_long = status != NULL && status->status.tree_size >= VERIFY_STATE_LONG;
@@ -169,7 +169,7 @@ static void verify_node(struct verifying *v, const struct client_node *n)
     struct err err = {0};
     snprintf(folder, sizeof(folder), "%.4000s/enfilade-audit-XXXXXX", tmp != NULL ? tmp : "/tmp");
     if (mkdtemp(folder) == NULL) {
-        fprintf(stderr, "enfilade: no folder for the export of %s\n", n->node);
+        fprintf(stderr, "enfilade: cannot create a temporary directory for the export of %s\n", n->node);
         verifying_worse(v, EXIT_INTERNAL);
         return;
     }
@@ -247,8 +247,9 @@ static void tell_skipped(const struct verify_state *v)
     if (v->skipped == 0)
         return;
     clock_text(v->oldest_ms, since);
-    printf("resumed: %" PRIu64 " entries that earlier runs have read, the first at %s, were not read again.\n"
-           "  The checkpoints continue them, but a change to them since then is not seen: --all reads everything.\n",
+    printf("resumed: %" PRIu64 " entries were skipped because earlier runs have verified them, the first at %s.\n"
+           "  The checkpoints are consistent with them, but later changes to their stored copies are not detected. Use "
+           "--all to read everything.\n",
            v->skipped, since);
 }
 
@@ -258,9 +259,9 @@ static int verify_work(const struct audit_given *g, struct loader *shelf, struct
     struct verifying v = {.json = j, .out = stdout};
     struct history history;
     if (g->policies.count > 0 && g->words.count == 0)
-        return err_set(err, ERR_USAGE, "audit verify: --policy judges exported folders: name one");
+        return err_set(err, ERR_USAGE, "audit verify: --policy applies to exported directories; name one");
     if (g->without.count > 0 && g->words.count > 0)
-        return err_set(err, ERR_USAGE, "audit verify: --without does not apply to exported folders");
+        return err_set(err, ERR_USAGE, "audit verify: --without does not apply to exported directories");
     TRY(audit_trust_gather(g, shelf, &history, &v.trust, err));
     v.roster = history.roster;
     const char *state = g->state != NULL || shelf->config == NULL ? g->state : shelf->config->state;
@@ -280,7 +281,7 @@ int audit_verify(int argc, char **argv)
 {
     static const struct audit_frame frame = {0,
                                              CLI_LIST_MAX,
-                                             "audit verify: name exported folders, or nothing",
+                                             "audit verify: name exported directories, or nothing",
                                              AUDIT_policies | AUDIT_all | AUDIT_state | AUDIT_without,
                                              true,
                                              true,

@@ -1,4 +1,4 @@
-/* candidates: two lists, each tried from its front; behind the secrets, the folder `envelopes`. */
+/* candidates: searches one list of devices and one of secrets, and falls back to the directory `envelopes`. */
 #include "orchestrator/admin/audit/candidates.h"
 #include "common/base/arena.h"
 #include "common/documents/devices.h"
@@ -11,23 +11,23 @@
 
 #define CANDIDATES_MAX 8192u /* secrets; the devices are as many as the inventory has */
 
-struct kind {
+struct candidate_list {
     const char *label;
     struct candidate *at;
     size_t count;
 };
 
 struct candidates {
-    struct kind devices, secrets;
+    struct candidate_list devices, secrets;
     size_t device_max;
     struct arena memory;
     const struct loader *shelf;
-    size_t envelope_count; /* on it */
+    size_t envelope_count; /* on the shelf */
     struct envelope_index bulk;
-    bool has_bulk; /* it is read when the first secret is missed */
+    bool has_bulk; /* the index is built when a secret is first not found */
 };
 
-static const char *keep(struct candidates *c, struct bytes text)
+static const char *copy_bytes(struct candidates *c, struct bytes text)
 {
     char *copy = text.len > 0 ? arena_alloc(&c->memory, text.len + 1, 1) : NULL;
     return copy != NULL ? memcpy(copy, text.p, text.len) : NULL;
@@ -35,13 +35,14 @@ static const char *keep(struct candidates *c, struct bytes text)
 
 static void add_secret(struct candidates *c, struct bytes owner, struct bytes id, struct bytes operation)
 {
-    struct kind *all = &c->secrets;
+    struct candidate_list *all = &c->secrets;
     for (size_t i = 0; i < all->count; i++)
         if (bytes_equal(all->at[i].b, id) && bytes_equal(all->at[i].a, owner))
             return;
     if (all->count == CANDIDATES_MAX || owner.len != ED25519_PUBLIC_LEN || id.len != ENVELOPE_ID_LEN)
         return;
-    struct candidate one = {BYTES(keep(c, owner), owner.len), BYTES(keep(c, id), id.len), keep(c, operation)};
+    struct candidate one = {BYTES(copy_bytes(c, owner), owner.len), BYTES(copy_bytes(c, id), id.len),
+                            copy_bytes(c, operation)};
     if (one.a.p != NULL && one.b.p != NULL)
         all->at[all->count++] = one;
 }
@@ -59,7 +60,7 @@ static int add_device(void *arg, const struct device *d)
 {
     struct candidates *c = arg;
     if (c->devices.at != NULL) {
-        const char *id = keep(c, bytes_str(d->id)), *key = keep(c, BYTES_OF(d->key_hash));
+        const char *id = copy_bytes(c, bytes_str(d->id)), *key = copy_bytes(c, BYTES_OF(d->key_hash));
         if (id == NULL || key == NULL)
             return ERR_NOMEM;
         c->devices.at[c->devices.count] = (struct candidate){bytes_str(id), BYTES(key, HASH_LEN), id};
@@ -67,7 +68,7 @@ static int add_device(void *arg, const struct device *d)
     return ++c->devices.count == c->device_max ? ERR_FULL : 0;
 }
 
-/* A part that the inventory before has too is not listed again. */
+/* Skips the parts that an inventory shares with the one before it. */
 static int each_device(struct candidates *c, const struct history *h, struct err *err)
 {
     int rc = 0;
@@ -84,7 +85,7 @@ static bool add_devices(struct candidates *c, const struct history *h)
 {
     struct err why = {.code = 0};
     if (each_device(c, h, &why) != 0)
-        (void)fprintf(stderr, "enfilade: some devices stay without a name: %s\n", why.text);
+        (void)fprintf(stderr, "enfilade: some devices cannot be identified: %s\n", why.text);
     c->device_max = c->devices.count;
     c->devices.at = arena_alloc(&c->memory, c->device_max + 1, sizeof(*c->devices.at));
     c->devices.count = 0;
@@ -101,7 +102,7 @@ void candidates_ask(struct candidates *c, const char *socket)
     message_free(m);
 }
 
-static bool opens(const char *label, struct bytes salt, struct bytes a, struct bytes b, const uint8_t hash[HASH_LEN])
+static bool matches(const char *label, struct bytes salt, struct bytes a, struct bytes b, const uint8_t hash[HASH_LEN])
 {
     uint8_t tried[HASH_LEN];
     struct th *t = th_begin(label);
@@ -112,12 +113,12 @@ static bool opens(const char *label, struct bytes salt, struct bytes a, struct b
     return memcmp(tried, hash, HASH_LEN) == 0;
 }
 
-/* Who came once comes again: a hit moves to the front. */
-static const struct candidate *open_commitment(struct kind *all, struct bytes salt, const uint8_t hash[HASH_LEN])
+/* A match moves to the front, because the same device or secret is likely to appear again. */
+static const struct candidate *find_match(struct candidate_list *all, struct bytes salt, const uint8_t hash[HASH_LEN])
 {
     for (size_t i = 0; i < all->count; i++) {
         const struct candidate one = all->at[i];
-        if (!opens(all->label, salt, one.a, one.b, hash))
+        if (!matches(all->label, salt, one.a, one.b, hash))
             continue;
         memmove(&all->at[1], &all->at[0], i * sizeof(one));
         all->at[0] = one;
@@ -128,7 +129,7 @@ static const struct candidate *open_commitment(struct kind *all, struct bytes sa
 
 const struct candidate *candidates_device(struct candidates *c, struct bytes salt, const uint8_t hash[HASH_LEN])
 {
-    return open_commitment(&c->devices, salt, hash);
+    return find_match(&c->devices, salt, hash);
 }
 
 struct trial {
@@ -137,21 +138,21 @@ struct trial {
     const uint8_t *hash;
 };
 
-static bool card_opens(void *arg, const struct envelope_header *card)
+static bool header_matches(void *arg, const struct envelope_header *header)
 {
     const struct trial *t = arg;
-    return opens(t->candidates->secrets.label, t->salt, BYTES_OF(card->owner), BYTES_OF(card->id), t->hash);
+    return matches(t->candidates->secrets.label, t->salt, BYTES_OF(header->owner), BYTES_OF(header->id), t->hash);
 }
 
-/* The shelf, which tells a walk's stages, is never filled so far that it lets go of any: walks point to them. */
-static int take_found(void *arg, const struct indexed_envelope *e, struct err *err)
+/* Walks point to envelopes on the shelf, so the shelf must never get full enough to evict one. */
+static int add_found(void *arg, const struct indexed_envelope *e, struct err *err)
 {
     struct candidates *c = ((const struct trial *)arg)->candidates;
     const struct envelope *found = &e->document->envelope;
     enum shelf_outcome outcome;
     const struct document *held = NULL;
     (void)err;
-    c->secrets.count -= c->secrets.count == CANDIDATES_MAX; /* the one that was met longest ago */
+    c->secrets.count -= c->secrets.count == CANDIDATES_MAX; /* drops the least recently used one */
     add_secret(c, BYTES_OF(found->owner), BYTES_OF(found->id), bytes_str(found->operation));
     if (c->envelope_count < SHELF_ENVELOPES_MAX)
         c->envelope_count += shelf_restore(c->shelf->shelf, e->note, e->path, &outcome, &held, NULL) == 0;
@@ -160,16 +161,16 @@ static int take_found(void *arg, const struct indexed_envelope *e, struct err *e
 
 const struct candidate *candidates_secret(struct candidates *c, struct bytes salt, const uint8_t hash[HASH_LEN])
 {
-    const struct candidate *known = open_commitment(&c->secrets, salt, hash);
+    const struct candidate *known = find_match(&c->secrets, salt, hash);
     struct trial trial = {c, salt, hash};
     struct err why = {.code = 0};
     if (known != NULL)
         return known;
     if (!c->has_bulk && envelope_index_add(&c->bulk, c->shelf, 0, &why) != 0)
-        (void)fprintf(stderr, "enfilade: some secrets stay without a name: %s\n", why.text);
-    c->has_bulk = c->bulk.is_quiet = true; /* from now on the report tells the progress */
-    bool is_found = envelope_index_each(&c->bulk, NULL, card_opens, take_found, &trial, &why) > 0;
-    return is_found ? open_commitment(&c->secrets, salt, hash) : NULL;
+        (void)fprintf(stderr, "enfilade: some secrets cannot be identified: %s\n", why.text);
+    c->has_bulk = c->bulk.is_quiet = true; /* the report prints its own progress */
+    bool is_found = envelope_index_each(&c->bulk, NULL, header_matches, add_found, &trial, &why) > 0;
+    return is_found ? find_match(&c->secrets, salt, hash) : NULL;
 }
 
 struct candidates *candidates_new(const struct history *h)

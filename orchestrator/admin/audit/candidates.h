@@ -1,25 +1,25 @@
-/* candidates: the devices and secrets that are known here, tried against an entry's commitments. */
+/* candidates: finds the device and the secret behind a log entry's commitments by trying all known ones. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_CANDIDATES_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_AUDIT_CANDIDATES_H
 
 #include "orchestrator/admin/audit/history.h"
 
-/* What a commitment may be to: TH(label, salt, a, b), see node/store/salts.h. The views and the name
- * live until candidates_free. */
+/* A possible value of a commitment TH(label, salt, a, b); see node/store/salts.h. The views and the name are valid
+ * until candidates_free. */
 struct candidate {
     struct bytes a, b; /* a device's id and key hash; a secret's owner and id */
     const char *name;  /* the device's, or the secret's operation */
 };
 
 struct candidates;
-/* Those of the history's inventories, the shelf, the documents' folder `envelopes`, and client.yaml. NULL: no memory.
- */
+/* Collects candidates from the history's inventories, the shelf, the directory `envelopes` and client.yaml. Returns
+ * NULL if memory runs out. */
 struct candidates *candidates_new(const struct history *h);
-/* Adds those that the node at this control socket holds. */
+/* Adds the secrets that the node at this control socket holds. */
 void candidates_ask(struct candidates *c, const char *socket);
 void candidates_free(struct candidates *c);
 
-/* NULL: none opens it. Valid until the next call for the same kind. */
+/* These return NULL if no candidate matches. A result is valid until the next call of the same function. */
 const struct candidate *candidates_device(struct candidates *c, struct bytes salt, const uint8_t hash[HASH_LEN]);
 const struct candidate *candidates_secret(struct candidates *c, struct bytes salt, const uint8_t hash[HASH_LEN]);
 

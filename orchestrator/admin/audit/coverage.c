@@ -1,4 +1,4 @@
-/* coverage: a list of logs by name, and the sentences about those that are missing. */
+/* coverage: keeps the list of logs, and writes the messages about missing ones. */
 #include "orchestrator/admin/audit/coverage.h"
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/control.h"
@@ -7,7 +7,7 @@
 #include <string.h>
 
 #define DAY_MS UINT64_C(86400000)
-#define SPREAD_MS 120000u /* an entry that another node held this long ago must have arrived here too */
+#define REPLICATION_MS 120000u /* an entry that another node held this long ago must have reached this host too */
 
 struct covered_log *coverage_find(const struct coverage *c, struct bytes name)
 {
@@ -17,7 +17,7 @@ struct covered_log *coverage_find(const struct coverage *c, struct bytes name)
     return NULL;
 }
 
-/* NULL: it is no name, or there is no room. */
+/* Returns NULL if the name is invalid or the list is full. */
 static struct covered_log *add(struct coverage *c, struct bytes name)
 {
     struct covered_log *log = coverage_find(c, name);
@@ -48,7 +48,8 @@ static void add_roster(struct coverage *c, const struct document *roster, uint64
     }
 }
 
-/* A node that is in no known roster was in one that is missing here. By when had it left? 0: no roster is missing. */
+/* A node that appears in no known roster must have been in a missing one. Returns the time by which it had left, or
+ * 0 if no roster is missing. */
 static uint64_t find_unlisted_left_ms(const struct history *h)
 {
     if (h->newer_roster.code != 0)
@@ -67,7 +68,8 @@ static bool is_in_any_roster(const struct history *h, const char *name)
     return false;
 }
 
-/* `node remove` revokes the name for good, so the status lists nodes that left before this host's first roster. */
+/* `node remove` revokes a name permanently, so the status also lists nodes that left before this host's first
+ * roster. */
 static void add_revoked(struct coverage *c)
 {
     const struct document *status = c->history->status;
@@ -85,21 +87,21 @@ static void add_held(struct coverage *c, struct bytes name)
         log->is_held = true;
 }
 
-static void add_known_to(struct coverage *c, const struct client_node *n, const struct history_node *said)
+static void add_known_to(struct coverage *c, const struct client_node *n, const struct history_node *reported)
 {
-    if (said->status == NULL)
+    if (reported->status == NULL)
         return;
-    c->may_hold_more = c->may_hold_more || said->held == NULL;
-    if (bytes_is(said->status->status.role, "hsm"))
-        add_held(c, said->status->status.node);
-    for (size_t i = 0; said->held != NULL && i < said->held->history.logs.count; i++)
-        add_held(c, said->held->history.logs.at[i].node);
+    c->may_hold_more = c->may_hold_more || reported->held == NULL;
+    if (bytes_is(reported->status->status.role, "hsm"))
+        add_held(c, reported->status->status.node);
+    for (size_t i = 0; reported->held != NULL && i < reported->held->history.logs.count; i++)
+        add_held(c, reported->held->history.logs.at[i].node);
     struct message *m = control_get(n->control, MESSAGE_AUDIT_GET, MESSAGE_AUDIT, NULL);
     for (size_t i = 0; m != NULL && i < m->audit.peers.count; i++) {
         const struct msg_audit_peer *peer = &m->audit.peers.at[i];
         struct covered_log *log = add(c, peer->node);
         if (log != NULL && (bytes_is(peer->state, "lost") || bytes_is(peer->state, "unseen")))
-            log->cut_off = n->node;
+            log->disconnected_from = n->node;
     }
     message_free(m);
 }
@@ -122,10 +124,11 @@ int coverage_init(struct coverage *c, const struct history *h, const struct cli_
         c->unlisted_left_ms = UINT64_MAX;
     for (size_t i = 0; i < config->node_count; i++)
         add_known_to(c, &config->nodes[i], &h->nodes[i]);
-    for (size_t i = 0; i < config->node_count; i++) { /* an author that answers here gives its newest entries itself */
+    /* An author that answers on this host supplies its newest entries itself. */
+    for (size_t i = 0; i < config->node_count; i++) {
         struct covered_log *log = coverage_find(c, bytes_str(config->nodes[i].node));
         if (log != NULL && h->nodes[i].status != NULL)
-            log->cut_off = NULL;
+            log->disconnected_from = NULL;
     }
     return 0;
 }
@@ -148,7 +151,7 @@ void coverage_add_entry(struct coverage *c, struct bytes entry)
         const struct msg_frontier_item *item = &m->entry.items.at[i];
         struct covered_log *log = add(c, item->node);
         if (log != NULL && item->size > log->recorded_size &&
-            (log->left_ms != UINT64_MAX || m->entry.time_ms + SPREAD_MS < c->now_ms))
+            (log->left_ms != UINT64_MAX || m->entry.time_ms + REPLICATION_MS < c->now_ms))
             log->recorded_size = item->size;
     }
     message_free(m);
@@ -165,7 +168,7 @@ void coverage_mark_read(struct coverage *c, const char *node, uint64_t size)
 
 /* ---- gaps */
 
-static bool is_left_out(const struct coverage *c, const struct covered_log *log)
+static bool is_excluded(const struct coverage *c, const struct covered_log *log)
 {
     for (size_t i = 0; i < c->without->count; i++)
         if (strcmp(c->without->at[i], log->name) == 0)
@@ -185,15 +188,17 @@ static bool find_missing(const struct coverage *c, const struct covered_log *log
     const char *name = log->name;
     if (log->author == NULL && (log->is_held || c->may_hold_more))
         (void)snprintf(ret->text, sizeof(ret->text), "The log of %s was not read: no roster here has its key. %s.",
-                       name, newer->code != 0 ? newer->text : "Put a roster that lists it into the documents folder");
+                       name,
+                       newer->code != 0 ? newer->text : "Put a roster that lists it into the documents directory");
     else if (log->has_two_keys)
         (void)snprintf(ret->text, sizeof(ret->text),
                        "The log of %s cannot be verified: signed rosters give it different keys.", name);
     else if (!log->is_read)
-        (void)snprintf(ret->text, sizeof(ret->text),
-                       "The log of %s was not read: no node of this host gave an intact copy. Run this on the host of "
-                       "an HSM node that %s, or accept the gap with --without %s.",
-                       name, log->left_ms == UINT64_MAX ? "mirrors it" : "mirrored it before it was removed", name);
+        (void)snprintf(
+            ret->text, sizeof(ret->text),
+            "The log of %s was not read: no node on this host returned an intact copy. Run this on the host of "
+            "an HSM node that %s, or accept the gap with --without %s.",
+            name, log->left_ms == UINT64_MAX ? "mirrors it" : "mirrored it before it was removed", name);
     else if (log->read_size < log->recorded_size)
         (void)snprintf(ret->text, sizeof(ret->text),
                        "The end of the log of %s was not read: it has %" PRIu64
@@ -210,29 +215,29 @@ static bool find_gap(const struct coverage *c, const struct covered_log *log, st
     ret->node = log->name;
     ret->is_missing = false;
     if (!find_missing(c, log, ret)) {
-        if (log->cut_off != NULL)
+        if (log->disconnected_from != NULL)
             (void)snprintf(ret->text, sizeof(ret->text),
                            "%s is not connected to %s, so %s may have entries beyond the %" PRIu64 " that were read.",
-                           log->cut_off, log->name, log->name, log->read_size);
-        return log->cut_off != NULL;
+                           log->disconnected_from, log->name, log->name, log->read_size);
+        return log->disconnected_from != NULL;
     }
-    if (is_left_out(c, log))
+    if (is_excluded(c, log))
         (void)snprintf(ret->text, sizeof(ret->text), "The log of %s is not covered, as --without allows.", log->name);
     else if (!log->is_read && is_past_retention(c, log))
         (void)snprintf(ret->text, sizeof(ret->text),
-                       "The log of %s is not covered: that node left longer ago than the roster's retention_days.",
+                       "The log of %s is not covered: that node left the roster more than retention_days ago.",
                        log->name);
     else
         ret->is_missing = true;
     return true;
 }
 
-bool coverage_next_gap(const struct coverage *c, size_t *place, struct gap *ret)
+bool coverage_next_gap(const struct coverage *c, size_t *position, struct gap *ret)
 {
-    while (*place < c->count)
-        if (find_gap(c, &c->logs[(*place)++], ret))
+    while (*position < c->count)
+        if (find_gap(c, &c->logs[(*position)++], ret))
             return true;
-    if ((*place)++ > c->count || !c->is_full)
+    if ((*position)++ > c->count || !c->is_full)
         return false;
     *ret = (struct gap){.is_missing = true};
     (void)snprintf(ret->text, sizeof(ret->text), "More than %u logs are named; the others were not read.",

@@ -15,7 +15,7 @@ typedef void (*take_note)(struct history *h, struct bytes note, const char *sour
 
 /* ---- verifying */
 
-/* By any root on the shelf. NULL: none of them verifies it as a document of this type. */
+/* Returns NULL unless a root on the shelf verifies it as a document of this type. */
 static struct document *open_any(const struct history *h, struct bytes note, enum document_type type)
 {
     struct document *d = NULL;
@@ -88,7 +88,7 @@ static int add_stored_rosters(struct history *h, struct err *err)
     return rc;
 }
 
-/* Not on the shelf, which refuses a status when one in between was missed. */
+/* The status is kept off the shelf, which would refuse it if an earlier one had been missed. */
 static void take_status(struct history *h, struct bytes note, const char *source)
 {
     struct document *d = open_any(h, note, DOCUMENT_STATUS);
@@ -113,7 +113,7 @@ static void take_inventory(struct history *h, struct bytes note, const char *sou
     (void)source;
 }
 
-/* Of the inventory that was taken last. */
+/* The part belongs to the inventory that was added last. */
 static void take_part(struct history *h, struct bytes text, const char *source)
 {
     (void)!parts_add(h->inventories[h->inventory_count - 1]->parts, text, source, NULL);
@@ -140,7 +140,7 @@ static void fetch_newest(struct history *h, size_t node, enum document_type type
     fetch(h, node, &want, 1, take);
 }
 
-static void fetch_kept_rosters(struct history *h, size_t node)
+static void fetch_past_rosters(struct history *h, size_t node)
 {
     const struct client_node *n = &h->shelf->config->nodes[node];
     struct message question = {.type = MESSAGE_HISTORY_GET};
@@ -176,9 +176,9 @@ static const struct msg_document_version *listed(const struct history *h, size_t
 static void note_newer(const struct history *h, size_t node, const struct msg_document_version *v, struct err *ret)
 {
     (void)err_set(ret, ERR_UNAVAILABLE,
-                  "%s has %.*s version %" PRIu64 ", which %s: copy the current documents into the documents folder",
+                  "%s has %.*s version %" PRIu64 ", which %s: copy the current documents into the documents directory",
                   h->shelf->config->nodes[node].node, (int)v->type.len, (const char *)v->type.p, v->version,
-                  h->nodes[node].held == NULL ? "a node of its release cannot hand out" : "could not be verified here");
+                  h->nodes[node].held == NULL ? "that node's release cannot send" : "could not be verified here");
 }
 
 /* ---- rosters */
@@ -202,7 +202,7 @@ static void check_roster(struct history *h, size_t node)
 }
 
 /* A node that does not answer the first question is not asked again: each attempt may take seconds. */
-static void greet(struct history *h, size_t node)
+static void query_node(struct history *h, size_t node)
 {
     const char *socket = h->shelf->config->nodes[node].control;
     struct history_node *n = &h->nodes[node];
@@ -221,21 +221,23 @@ int history_load(struct loader *shelf, struct history *ret, struct err *err)
     if (shelf_last_status(shelf->shelf) != NULL)
         take_status(h, shelf_last_status(shelf->shelf)->note, "");
     for (size_t i = 0; i < node_count; i++)
-        greet(h, i);
+        query_node(h, i);
     TRY(add_stored_rosters(h, err));
     for (size_t i = 0; i < node_count; i++) {
         fetch_newest(h, i, DOCUMENT_ROSTER, take_roster);
         fetch_newest(h, i, DOCUMENT_STATUS, take_status);
-        fetch_kept_rosters(h, i);
+        fetch_past_rosters(h, i);
     }
     if (h->rosters.count > 1)
         qsort((void *)h->rosters.at, h->rosters.count, sizeof(struct document *), by_issue);
     for (size_t i = h->rosters.count; i-- > 0;)
-        take_on_shelf(h, h->rosters.at[i]->note, "roster"); /* the shelf decides which one is in force */
+        take_on_shelf(h, h->rosters.at[i]->note, "roster"); /* the shelf decides which one is current */
     h->roster = shelf_find(shelf->shelf, DOCUMENT_ROSTER, BYTES_NONE);
     for (size_t i = 0; i < node_count; i++)
         check_roster(h, i);
-    return h->roster != NULL ? 0 : err_set(err, ERR_DOCUMENTS, "no roster among the documents: it holds the log keys");
+    return h->roster != NULL
+               ? 0
+               : err_set(err, ERR_DOCUMENTS, "no roster was found among the documents; it is needed for the log keys");
 }
 
 static bool has_log(const struct document *roster, const char *node)
@@ -300,7 +302,7 @@ static void fetch_secrets(struct history *h, size_t node)
     fetch(h, node, wants, count, take_on_shelf);
 }
 
-/* Expired and replaced ones too: they name devices that were removed since. */
+/* Also reads expired and replaced inventories, because they name devices that have since been removed. */
 static void read_inventories(struct history *h)
 {
     struct folder folder = {0};

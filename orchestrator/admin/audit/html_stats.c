@@ -1,4 +1,4 @@
-/* html_stats: the walks counted: in all, along a time line, by week, and by the reason of their denials. */
+/* html_stats: renders the numbers of walks in total, over time, by week, and by denial code. */
 #include "orchestrator/admin/audit/html.h"
 #include <inttypes.h>
 #include <string.h>
@@ -12,8 +12,8 @@ static void cell(struct buf *out, uint64_t n)
     buf_str(out, "</td>");
 }
 
-/* side: "width" or "height"; `most` fills it. */
-static void bars(struct buf *out, const struct visit_stats *t, const char *side, uint64_t most)
+/* `side` is "width" or "height". A count of `most` fills it. */
+static void bars(struct buf *out, const struct outcome_counts *t, const char *side, uint64_t most)
 {
     for (enum outcome o = 0; o < OUTCOME_COUNT; o++)
         if (t->count[o] > 0)
@@ -23,7 +23,7 @@ static void bars(struct buf *out, const struct visit_stats *t, const char *side,
 
 static void totals(const struct walk_history *c, struct buf *out)
 {
-    const struct visit_stats t = c->figures.total;
+    const struct outcome_counts t = c->stats.total;
     buf_str(out, "<div class=\"totals\"><p><b>");
     html_number(out, t.all);
     buf_printf(out, "</b> walk%s</p>", t.all == 1 ? "" : "s");
@@ -35,29 +35,29 @@ static void totals(const struct walk_history *c, struct buf *out)
     buf_str(out, "</div>\n");
 }
 
-/* ---- the time line */
+/* ---- the timeline */
 
-static void time_line(const struct walk_history *c, struct buf *out)
+static void timeline(const struct walk_history *c, struct buf *out)
 {
-    uint64_t from_ms = c->figures.from_ms, to_ms = c->figures.to_ms, most = 1;
-    const struct step *step = walk_history_steps;
-    struct visit_stats column[COLUMNS_MAX] = {0};
-    while (step + 1 < walk_history_steps + STEP_COUNT &&
+    uint64_t from_ms = c->stats.from_ms, to_ms = c->stats.to_ms, most = 1;
+    const struct time_step *step = walk_history_steps;
+    struct outcome_counts column[COLUMNS_MAX] = {0};
+    while (step + 1 < walk_history_steps + TIME_STEP_COUNT &&
            walk_history_slot(to_ms, step->ms) - walk_history_slot(from_ms, step->ms) >= COLUMNS_MAX)
         step++;
     uint64_t last = walk_history_slot(to_ms, step->ms), count = last - walk_history_slot(from_ms, step->ms) + 1;
     count = count < COLUMNS_MAX / 4 ? COLUMNS_MAX / 4 : count > COLUMNS_MAX ? COLUMNS_MAX : count;
     enum html_time form = step->ms < DAY_MS ? HTML_DATE_TIME : HTML_DAY;
     for (uint64_t back = 0; back < count; back++) {
-        column[back] = walk_history_tally(c->figures.column[step - walk_history_steps], COLUMNS_MAX, last - back);
+        column[back] = walk_history_counts_at(c->stats.column[step - walk_history_steps], COLUMNS_MAX, last - back);
         most = column[back].all > most ? column[back].all : most;
     }
-    buf_printf(out, "<h2 id=\"time\">Time line</h2>\n<p class=\"dim\">Walks per %s; the tallest column has ",
+    buf_printf(out, "<h2 id=\"time\">Timeline</h2>\n<p class=\"dim\">Walks per %s; the tallest column has ",
                step->name);
     html_number(out, most);
     buf_str(out, ".</p>\n<div class=\"columns\">");
     for (uint64_t back = count; back-- > 0;) {
-        const struct visit_stats *t = &column[back];
+        const struct outcome_counts *t = &column[back];
         buf_str(out, "<div title=\"");
         html_time(out, form, walk_history_slot_begin(last - back, step->ms));
         buf_printf(out, ": %" PRIu64 " granted, %" PRIu64 " refused, %" PRIu64 " unfinished\">",
@@ -82,12 +82,12 @@ static void weeks(const struct walk_history *c, struct buf *out)
                                "<th class=\"n\">refused</th><th class=\"n\">unfinished</th><th></th></tr>\n";
     uint64_t most = 1;
     size_t count = 0;
-    const uint64_t last = walk_history_slot(c->figures.to_ms, WEEK_MS);
+    const uint64_t last = walk_history_slot(c->stats.to_ms, WEEK_MS);
     for (size_t i = 0; i < WEEKS_MAX; i++)
-        most = c->figures.week[i].all > most ? c->figures.week[i].all : most;
+        most = c->stats.week[i].all > most ? c->stats.week[i].all : most;
     buf_printf(out, "<section><h2 id=\"weeks\">By week</h2>\n%s", head);
     for (uint64_t back = 0; back < WEEKS_MAX && back <= last; back++) {
-        const struct visit_stats t = walk_history_tally(c->figures.week, WEEKS_MAX, last - back);
+        const struct outcome_counts t = walk_history_counts_at(c->stats.week, WEEKS_MAX, last - back);
         uint64_t monday_ms = walk_history_slot_begin(t.slot, WEEK_MS);
         if (t.all == 0)
             continue;
@@ -111,8 +111,8 @@ static void weeks(const struct walk_history *c, struct buf *out)
 
 static void reasons(const struct walk_history *c, struct buf *out)
 {
-    struct reason all[CODES_MAX];
-    memcpy(all, c->figures.reason, sizeof(all));
+    struct denial_stats all[CODES_MAX];
+    memcpy(all, c->stats.reason, sizeof(all));
     buf_str(out, "<section><h2 id=\"denials\">Denials</h2>\n");
     for (bool is_first = true;; is_first = false) {
         unsigned top = 0;
@@ -123,7 +123,7 @@ static void reasons(const struct walk_history *c, struct buf *out)
             return;
         }
         if (is_first)
-            buf_str(out, "<table><tr><th class=\"n\">times</th><th>code</th><th>meaning</th><th>last</th></tr>\n");
+            buf_str(out, "<table><tr><th class=\"n\">count</th><th>code</th><th>meaning</th><th>last</th></tr>\n");
         buf_str(out, "<tr>");
         cell(out, all[top].count);
         buf_printf(out, "<td class=\"bad\">%s</td><td class=\"words\">", err_name(err_from_wire(top)));
@@ -139,7 +139,7 @@ void html_stats(const struct walk_history *c, struct buf *out)
 {
     totals(c, out);
     if (c->walk_record_count > 0)
-        time_line(c, out);
+        timeline(c, out);
     buf_str(out, "<div class=\"pair\">");
     if (c->walk_record_count > 0)
         weeks(c, out);

@@ -1,4 +1,4 @@
-/* html_text: words, numbers and times as HTML. */
+/* html_text: writes text, numbers and times as HTML. */
 #include "orchestrator/admin/audit/html.h"
 #include <inttypes.h>
 #include <time.h>

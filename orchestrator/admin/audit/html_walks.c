@@ -1,7 +1,7 @@
-/* html_walks: the list of walks, newest first, folded by day.
+/* html_walks: renders the list of walks, newest first, in one collapsible section per day.
  *
- * Choices work by style rules alone: each row has classes for what is in it ("d3": the device with number 3), and a
- * chosen option hides all rows that lack its class. */
+ * The filters work with CSS alone. Each row has a class for each of its values ("d3" for device number 3), and a
+ * selected option hides all rows that lack its class. */
 #include "common/ledger/entry.h"
 #include "orchestrator/admin/audit/html.h"
 #include "orchestrator/admin/audit/key_input.h"
@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CHOICES_MAX 64u /* of one kind: a browser tries each rule on each row */
-#define FOLD_MAX 200u   /* rows */
-#define OPEN_ROWS 20u   /* folds are open until so many are shown */
+#define CHOICES_MAX 64u  /* per filter, because a browser tests every rule on every row */
+#define SECTION_MAX 200u /* rows */
+#define OPEN_ROWS 20u    /* sections start open until this many rows are shown */
 #define UNKNOWN "not known"
 
 enum kind { KIND_OUTCOME, KIND_DEVICE, KIND_OPERATION, KIND_USE, KIND_COUNT };
@@ -26,7 +26,7 @@ struct choice {
 };
 struct listing {
     const struct walk_history *walks;
-    size_t count; /* of the passages that are listed */
+    size_t count; /* of the listed walks */
     struct choice choice[KIND_COUNT][CHOICES_MAX];
     size_t choice_count[KIND_COUNT];
     bool is_cut; /* there are more names than choices */
@@ -53,7 +53,7 @@ static int by_count(const void *a, const void *b)
     return x->count != y->count ? (x->count > y->count ? -1 : 1) : by_name(a, b);
 }
 
-/* The most frequent names, in the order of the alphabet. all: room for l->count. */
+/* Selects the most frequent names and sorts them alphabetically. `all` has space for l->count items. */
 static void find_choices(struct listing *l, enum kind kind, struct choice *all)
 {
     size_t count = 0;
@@ -94,7 +94,7 @@ static void put_choices(const struct listing *l)
         buf_str(out, "</select></label>\n");
     }
     if (l->is_cut)
-        buf_printf(out, "<span class=\"dim\">Only the %u most frequent are offered.</span>", CHOICES_MAX);
+        buf_printf(out, "<span class=\"dim\">Only the %u most frequent values are offered.</span>", CHOICES_MAX);
     buf_str(out, "</div>\n");
 }
 
@@ -119,21 +119,21 @@ static void put_name(struct buf *out, const char *name)
     buf_str(out, "</td>");
 }
 
-static void put_quote(struct buf *out, const char *before, const char *words)
+static void put_quote(struct buf *out, const char *before, const char *message)
 {
-    if (words == NULL)
+    if (message == NULL)
         return;
     buf_printf(out, "%s<q><bdi>", before);
-    html_text(out, words);
+    html_text(out, message);
     buf_str(out, "</bdi></q>");
 }
 
 static void put_denial(const struct walk_history *c, const struct walk_record *p, struct buf *out)
 {
-    const struct event *e = p->denial;
-    buf_printf(out, "<p>%s%s: <bdi>", p->outcome == OUTCOME_GRANTED ? "Others stood in for " : "",
+    const struct log_event *e = p->denial;
+    buf_printf(out, "<p>%s%s: <bdi>", p->outcome == OUTCOME_GRANTED ? "Other members were used instead of " : "",
                walk_history_node(c, e));
-    html_text(out, p->words != NULL ? p->words : err_advice_text(err_from_wire((unsigned)e->code)));
+    html_text(out, p->message != NULL ? p->message : err_advice_text(err_from_wire((unsigned)e->code)));
     buf_str(out, "</bdi>");
     if (e->count > 1)
         buf_printf(out, " (%" PRIu64 " requests, counted together)", e->count);
@@ -143,15 +143,15 @@ static void put_denial(const struct walk_history *c, const struct walk_record *p
 static void put_approvers(const struct walk_record *p, struct buf *out)
 {
     buf_str(out, "<p>");
-    put_quote(out, "Asked with ", p->reason);
-    for (const struct approver_seen *a = p->approvers; a != NULL; a = a->next) {
+    put_quote(out, "Reason given: ", p->reason);
+    for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next) {
         buf_printf(out, "%s%s by <b>", a != p->approvers || p->reason != NULL ? "; " : "",
                    a->has_refused ? "refused" : "approved");
         html_text(out, a->name);
         buf_printf(out, "</b>%s",
-                   a->is_false     ? " <b class=\"bad\">SIGNATURE DOES NOT HOLD</b>"
+                   a->is_invalid   ? " <b class=\"bad\">INVALID SIGNATURE</b>"
                    : a->is_checked ? ""
-                                   : " <span class=\"dim\">(the node's word)</span>");
+                                   : " <span class=\"dim\">(reported by the node, not verified)</span>");
         put_quote(out, " ", a->comment);
     }
     buf_str(out, "</p>");
@@ -161,7 +161,9 @@ static void put_input(const struct walk_record *p, struct buf *out)
 {
     const bool is_granted = p->outcome == OUTCOME_GRANTED;
     if (p->has_false_input)
-        buf_str(out, "<p class=\"bad\"><b>FALSE INPUT</b>: what a node has stored does not match its entry.</p>");
+        buf_str(
+            out,
+            "<p class=\"bad\"><b>FALSE INPUT</b>: the input that a node has stored does not match its log entry.</p>");
     if (!p->has_input && p->envelope != NULL && p->envelope->envelope.key.use != KEY_USE_NONE)
         buf_printf(out, "<p>The envelope names a key to <b>%s</b> with. Its input is not known.</p>",
                    context_use_name(p->envelope->envelope.key.use));
@@ -175,7 +177,7 @@ static void put_input(const struct walk_record *p, struct buf *out)
     buf_str(out, "</code></p>");
 }
 
-static void put_doors(const struct walk_history *c, const struct walk_record *p, struct buf *out)
+static void put_entries(const struct walk_history *c, const struct walk_record *p, struct buf *out)
 {
     buf_str(out, "<small>");
     if (p->events[0]->has_walk) {
@@ -184,13 +186,13 @@ static void put_doors(const struct walk_history *c, const struct walk_record *p,
         buf_str(out, "</code> ");
     }
     for (size_t i = 0; i < p->event_count; i++) {
-        const struct event *e = p->events[i];
+        const struct log_event *e = p->events[i];
         buf_printf(out, "%s%s %" PRIu64 " <span class=\"%s\">%s%s%s</span>", i > 0 ? " &rarr; " : "",
                    walk_history_node(c, e), e->index, e->type == ENTRY_DENY ? "bad" : "good", entry_type_name(e->type),
                    e->code != 0 ? " " : "", e->code != 0 ? err_name(err_from_wire((unsigned)e->code)) : "");
     }
     if (p->address != NULL) {
-        buf_str(out, ", asked from ");
+        buf_str(out, ", requested from ");
         html_text(out, p->address);
     }
     buf_str(out, "</small>");
@@ -214,28 +216,28 @@ static void put_row(const struct listing *l, const struct walk_record *p)
     if (p->denial != NULL)
         put_denial(l->walks, p, out);
     if (p->outcome == OUTCOME_UNFINISHED)
-        buf_str(out, "<p>Nobody refused, but it got too few shares to open the secret.</p>");
+        buf_str(out, "<p>No node refused, but the workload got too few shares to open the secret.</p>");
     if (p->approvers != NULL)
         put_approvers(p, out);
-    put_doors(l->walks, p, out);
+    put_entries(l->walks, p, out);
     buf_str(out, "</td></tr>\n");
 }
 
-/* ---- folds */
+/* ---- sections */
 
 static uint64_t day_of(const struct walk_record *p)
 {
     return p->events[0]->time_ms / DAY_MS;
 }
 
-/* The walks of one day from `first` on, FOLD_MAX at most; how many. */
-static size_t put_fold(const struct listing *l, size_t first)
+/* Writes up to SECTION_MAX walks of one day, starting at `first`, and returns how many it wrote. */
+static size_t put_section(const struct listing *l, size_t first)
 {
     const struct walk_record *p = &l->walks->walk_records[first];
     struct buf *out = l->out;
     uint64_t tally[OUTCOME_COUNT] = {0};
     size_t count = 0;
-    for (; count < FOLD_MAX && first + count < l->count && day_of(&p[count]) == day_of(p); count++)
+    for (; count < SECTION_MAX && first + count < l->count && day_of(&p[count]) == day_of(p); count++)
         tally[p[count].outcome]++;
     buf_printf(out, "<details%s><summary><b>", first < OPEN_ROWS ? " open" : "");
     html_time(out, HTML_LONG_DAY, p->events[0]->time_ms);
@@ -266,20 +268,18 @@ int html_walks(const struct walk_history *c, struct buf *out, struct err *err)
     for (enum kind k = 0; k < KIND_COUNT; k++)
         find_choices(&l, k, all);
     free(all);
-    if (l.count < c->figures.total.all) {
+    if (l.count < c->stats.total.all) {
         buf_str(out, "<p class=\"unfinished\">Only the newest ");
         html_number(out, l.count);
         buf_str(out, " are listed. For others, use --count, --until or another filter.</p>\n");
     }
     put_choices(&l);
     buf_str(out, "<div class=\"list\"><table><tr><th>time</th><th>device</th><th>operation</th><th>outcome</th>"
-                 "<th>why; the walk's id; each node with its entry</th></tr></table>\n");
+                 "<th>details, walk id, and each node's log entry</th></tr></table>\n");
     for (size_t i = 0; i < l.count;)
-        i += put_fold(&l, i);
-    buf_str(out, "</div></section>\n<p class=\"dim\">Names, uses and inputs come from the salts that nodes on this "
-                 "host have kept. A device is "
-                 "not known if it is a "
-                 "guest, or in no inventory that is known here. Without a grant, the operation is known only if "
-                 "its policy has just one.</p>\n");
+        i += put_section(&l, i);
+    buf_str(out, "</div></section>\n<p class=\"dim\">Names, uses and inputs come from the salts that the nodes on this "
+                 "host have stored. A device is not known if it is a guest, or if no inventory on this host lists it. "
+                 "For a walk without a grant, the operation is known only if its policy allows just one.</p>\n");
     return 0;
 }

@@ -42,7 +42,7 @@ int key_input_open(struct bytes record, const uint8_t link_hash[HASH_LEN], const
     if (rc == 0)
         rc = document_parse(m->key_input.chain, "chain", &chain, err);
     if (rc == 0 && chain->type != DOCUMENT_CHAIN)
-        rc = err_set(err, ERR_FORMAT, "the stored input is no chain");
+        rc = err_set(err, ERR_FORMAT, "the stored input is not a chain");
     if (rc == 0)
         *ret = chain->chain.input;
     document_unref(chain);

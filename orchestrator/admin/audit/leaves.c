@@ -41,8 +41,8 @@ int leaves_reserve(struct leaves *l, uint64_t count, struct err *err)
     if (fd >= 0)
         (void)close(fd);
     if (at == MAP_FAILED)
-        return err_set(err, ERR_IO, "no room for the hashes of %llu entries: %s", (unsigned long long)count,
-                       strerror(why));
+        return err_set(err, ERR_IO, "cannot create a temporary file for the hashes of %llu entries: %s",
+                       (unsigned long long)count, strerror(why));
     if (l->at != NULL)
         memcpy(at, l->at, l->room * HASH_LEN);
     leaves_done(l);

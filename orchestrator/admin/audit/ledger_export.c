@@ -50,7 +50,7 @@ static int fetch_page(struct fetching *f, uint64_t from)
     f->page = NULL;
     TRY(control_ask(f->node->control, &question, MESSAGE_ENTRIES, &f->page, &f->err));
     if (f->page->entries.from != from || f->page->entries.entries.count == 0)
-        return err_set(&f->err, ERR_INTEGRITY, "the node does not give entry %llu", (unsigned long long)from);
+        return err_set(&f->err, ERR_INTEGRITY, "the node did not return entry %llu", (unsigned long long)from);
     return 0;
 }
 
@@ -87,8 +87,8 @@ static int fetch_newest(void *arg, struct checkpoint_set *ret, struct err *err)
     message_free(answer);
     if (minimum > 0)
         return err_set(err, ERR_NOT_FOUND,
-                       "the log is pruned below entry %llu: only enfilade-node export has the tiles above (name the "
-                       "node's node.yaml in client.yaml)",
+                       "the log is pruned below entry %llu: only enfilade-node export can export it; name the node's "
+                       "node.yaml in client.yaml",
                        (unsigned long long)minimum);
     return 0;
 }
@@ -152,7 +152,8 @@ int ledger_export(const struct client_node *node, const char *folder, const char
     enum checkpoint_set_kind kind = CHECKPOINT_SET_BEST;
     TRY(checkpoint_set_kind(until, &kind, err));
     if (node->config == NULL && node->control == NULL)
-        return err_set(err, ERR_CONFIG, "neither control socket nor node.yaml of %s is configured", node->node);
+        return err_set(err, ERR_CONFIG, "client.yaml names neither a control socket nor a node.yaml for %s",
+                       node->node);
     TRY(tiles_make_folder(folder, err));
     if (runs_as_another(node) && export_running(node, folder, kind, NULL) == 0)
         return 0;

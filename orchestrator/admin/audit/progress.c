@@ -1,11 +1,11 @@
-/* progress: one clock for the whole command. */
+/* progress: uses one timer for the whole command. */
 #include "orchestrator/admin/audit/progress.h"
 #include "common/base/clock.h"
 #include <inttypes.h>
 #include <stdio.h>
 
 #define EVERY_MS 1000u
-#define EVERY_ENTRIES 4096u /* between two looks at the clock; short logs never come to one */
+#define EVERY_ENTRIES 4096u /* entries between two readings of the clock; short logs never reach it */
 
 static uint64_t due_ms = UINT64_MAX;
 

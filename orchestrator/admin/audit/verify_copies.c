@@ -1,8 +1,9 @@
-/* verify_copies: the same log as several nodes hold it: each copy recomputed, and compared with the first.
+/* verify_copies: verifies every copy of one log, and compares each with the first.
  *
- * A copy is whole, altered (exit 5, which no later error hides) or incomplete. A mirror's note
- * may briefly run ahead of its entries, so a missing end is read again before it is reported. An
- * incomplete copy accuses nobody and is not compared; if no copy is whole, that is exit 4. */
+ * A copy is complete, altered or incomplete. An altered copy gives exit code 5, which no later error overrides. A
+ * mirror's checkpoint can be ahead of its entries for a moment, so a copy whose end is missing is read again before
+ * it is reported. An incomplete copy proves no misbehaviour and is not compared. If no copy is complete, the exit
+ * code is 4. */
 #include "common/ledger/pruned.h"
 #include "orchestrator/admin/audit/leaves.h"
 #include "orchestrator/admin/audit/progress.h"
@@ -17,12 +18,12 @@ struct copies {
     struct verify_state *verified;
     struct coverage *coverage;
     const struct roster_node *author;
-    bool is_alone;            /* nothing is compared with the one copy that is read */
-    struct merkle_range base; /* of the copy that was read first: all before `leaves` */
+    bool is_alone;            /* only one copy is read, so nothing is compared */
+    struct merkle_range base; /* covers the entries of the first copy that precede `leaves` */
     struct leaves leaves;
     uint64_t leaf_count;
-    const char *first; /* who holds that one; NULL: none yet */
-    bool some;         /* somebody gave less of it than is signed */
+    const char *first;   /* the node that holds the first copy; NULL if there is none yet */
+    bool has_incomplete; /* some node returned fewer entries than are signed */
 };
 
 struct reading {
@@ -31,15 +32,15 @@ struct reading {
     struct audit_copy copy;
     struct tiles_place place;
     struct verify_resume resumed;
-    bool has_begun, has_met; /* met: it has come to an entry that the first copy has too */
-    uint64_t signed_size;    /* by the newest note that came along */
-    bool incomplete;         /* fewer entries than that, or none of them signed: nothing is known of them */
+    bool has_begun, has_met; /* has_met: it has reached an entry that the first copy has too */
+    uint64_t signed_size;    /* according to the checkpoint that came with the copy */
+    bool incomplete;         /* it has fewer entries than that, or no checkpoint */
     bool differs, differs_before;
-    uint64_t index; /* where */
+    uint64_t index; /* where it differs */
     uint8_t here[HASH_LEN], there[HASH_LEN];
 };
 
-/* Of what was pruned or not read again, the hashes are compared. */
+/* Entries that were pruned or skipped are compared by their subtree hashes. */
 static void compare_before(struct reading *r)
 {
     struct copies *c = r->copies;
@@ -95,7 +96,7 @@ static int read_leaf(void *arg, uint64_t index, struct bytes entry, struct err *
     return 0;
 }
 
-static int judge_copy(struct reading *r, struct err *err)
+static int check_copy(struct reading *r, struct err *err)
 {
     struct checkpoint c = {.size = 0};
     uint8_t root[HASH_LEN];
@@ -105,7 +106,7 @@ static int judge_copy(struct reading *r, struct err *err)
     if (r->differs) {
         hex_encode(BYTES_OF(r->there), a);
         hex_encode(BYTES_OF(r->here), b);
-        return err_set(err, ERR_INTEGRITY, "entry %" PRIu64 " is not what %s holds: leaf hash %s here, %s there",
+        return err_set(err, ERR_INTEGRITY, "entry %" PRIu64 " differs from the copy at %s: leaf hash %s here, %s there",
                        r->index, o->first, b, a);
     }
     if (note.len > 0)
@@ -122,15 +123,15 @@ static int judge_copy(struct reading *r, struct err *err)
                        o->verified->skipped > 0 || r->resumed.from > 0 ? "; --all names the entry" : "");
     if (r->copy.minimum > r->place.said)
         return err_set(err, ERR_INTEGRITY,
-                       "entries 0 to %" PRIu64 " are missing, and no PRUNE entry of this log says so",
+                       "entries 0 to %" PRIu64 " are missing, and no PRUNE entry of this log accounts for them",
                        r->copy.minimum - 1);
     if (r->differs_before)
-        return err_set(err, ERR_INTEGRITY, "its first %" PRIu64 " entries are not those that %s holds", r->index,
+        return err_set(err, ERR_INTEGRITY, "its first %" PRIu64 " entries differ from the copy at %s", r->index,
                        o->first);
     return verify_resume_finish(&r->resumed, note, r->copy.minimum, err);
 }
 
-/* Reads and judges one copy. What does not hold, or not whole, is compared with nothing that comes after it. */
+/* Reads and verifies one copy. Later copies are not compared with one that is altered or incomplete. */
 static int read_copy(struct copies *c, const struct client_node *holder, struct reading *r, struct err *err)
 {
     const uint64_t count = c->leaf_count;
@@ -140,7 +141,7 @@ static int read_copy(struct copies *c, const struct client_node *holder, struct 
     verify_resume_open(&r->resumed, c->verified, &c->author->log, r->name, &r->place);
     int rc = audit_read(holder, c->author->name, read_leaf, r, &r->copy, err);
     if (rc == 0)
-        rc = judge_copy(r, err);
+        rc = check_copy(r, err);
     buf_done(&r->copy.note);
     if (rc != 0 && err_exit(rc) == EXIT_INTEGRITY)
         verify_resume_forget(&r->resumed);
@@ -167,7 +168,7 @@ bool verify_running(struct verifying *v, const struct client_node *node, const s
     return true;
 }
 
-static void tell_copy(struct verifying *v, const char *holder, const struct reading *r, const struct err *err)
+static void print_copy(struct verifying *v, const char *holder, const struct reading *r, const struct err *err)
 {
     const struct copies *c = r->copies;
     uint64_t size = r->place.range.size, minimum = r->copy.minimum;
@@ -197,7 +198,7 @@ static void tell_copy(struct verifying *v, const char *holder, const struct read
     }
 }
 
-static void tell_silent(struct verifying *v, const char *holder, const struct err *err)
+static void print_unreachable(struct verifying *v, const char *holder, const struct err *err)
 {
     if (v->json == NULL) {
         (void)fprintf(v->out, "copies at %s: NOT READ: %s\n", holder, err->text);
@@ -210,14 +211,14 @@ static void tell_silent(struct verifying *v, const char *holder, const struct er
     json_close(v->json, '}');
 }
 
-/* A mirror's newest note may run ahead of its entries for a moment: those that are on their way are waited for. */
-static int read_patiently(struct copies *c, const struct client_node *holder, struct reading *ret, struct err *err)
+/* Retries briefly, because a mirror's checkpoint can be ahead of its entries for a moment. */
+static int read_with_retries(struct copies *c, const struct client_node *holder, struct reading *ret, struct err *err)
 {
     const struct timespec pause = {.tv_nsec = PAUSE_NS};
     for (unsigned reads = 1;; reads++) {
         int rc = read_copy(c, holder, ret, err);
         if (rc != 0 || !ret->incomplete || reads == READS_MAX) {
-            c->some = c->some || (rc == 0 && ret->incomplete);
+            c->has_incomplete = c->has_incomplete || (rc == 0 && ret->incomplete);
             return rc;
         }
         (void)nanosleep(&pause, NULL);
@@ -232,17 +233,17 @@ static void verify_copy(struct verifying *v, const struct client_config *config,
         return;
     struct reading r;
     struct err err = {0};
-    int rc = read_patiently(c, holder, &r, &err);
+    int rc = read_with_retries(c, holder, &r, &err);
     *silent = rc != 0 && rc != ERR_NOT_FOUND && err_exit(rc) != EXIT_INTEGRITY;
     if (*silent)
-        tell_silent(v, holder->node, &err);
-    else if (rc != ERR_NOT_FOUND) /* holds no logs: a configuration server, or nothing of this one yet */
-        tell_copy(v, holder->node, &r, &err);
+        print_unreachable(v, holder->node, &err);
+    else if (rc != ERR_NOT_FOUND) /* ERR_NOT_FOUND: a configuration server, or a node with no copy yet */
+        print_copy(v, holder->node, &r, &err);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         verifying_worse(v, (int)err_exit(rc));
 }
 
-/* The author's own copy first; a node that does not answer has no say. */
+/* Reads the author's own copy first. A node that does not answer is skipped. */
 void verify_copies(struct verifying *v, const struct client_config *config, const struct roster_node *author)
 {
     struct copies c = {.verified = &v->verified, .coverage = &v->coverage, .author = author};
@@ -255,7 +256,7 @@ void verify_copies(struct verifying *v, const struct client_config *config, cons
         if (n != own && n->control != NULL && (r == NULL || (r->roles & NODE_MIRROR) != 0))
             verify_copy(v, config, n, &c);
     }
-    if (c.first == NULL && c.some)
+    if (c.first == NULL && c.has_incomplete)
         verifying_worse(v, EXIT_UNAVAILABLE); /* nobody gave this log whole */
     leaves_done(&c.leaves);
 }

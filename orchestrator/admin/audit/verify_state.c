@@ -1,4 +1,4 @@
-/* verify_state: two kinds of small files. One that cannot be read or written only costs time. */
+/* verify_state: reads and writes the two kinds of files. A missing or unwritable file does not fail the run. */
 #include "orchestrator/admin/audit/verify_state.h"
 #include "common/base/file.h"
 #include "orchestrator/cli/cli.h"
@@ -15,38 +15,38 @@
 
 bool verify_state_is_enabled(const struct verify_state *v)
 {
-    return v->folder[0] != '\0';
+    return v->directory[0] != '\0';
 }
 
-static void forget_places(const struct verify_state *v)
+static void delete_places(const struct verify_state *v)
 {
-    DIR *folder = opendir(v->folder);
-    if (folder == NULL)
+    DIR *directory = opendir(v->directory);
+    if (directory == NULL)
         return;
-    for (const struct dirent *e; (e = readdir(folder)) != NULL;) {
+    for (const struct dirent *e; (e = readdir(directory)) != NULL;) {
         const char *dot = strrchr(e->d_name, '.');
         if (dot != NULL && strcmp(dot, PLACE) == 0)
-            (void)unlinkat(dirfd(folder), e->d_name, 0);
+            (void)unlinkat(dirfd(directory), e->d_name, 0);
     }
-    (void)closedir(folder);
+    (void)closedir(directory);
 }
 
-void verify_state_open(struct verify_state *v, const char *state, bool is_anew)
+void verify_state_open(struct verify_state *v, const char *state, bool rereads_all)
 {
     struct err err = {0};
-    *v = (struct verify_state){.is_anew = is_anew, .oldest_ms = UINT64_MAX};
-    if (state == NULL || strlen(state) + sizeof("/verified") > sizeof(v->folder))
+    *v = (struct verify_state){.rereads_all = rereads_all, .oldest_ms = UINT64_MAX};
+    if (state == NULL || strlen(state) + sizeof("/verified") > sizeof(v->directory))
         return;
-    (void)snprintf(v->folder, sizeof(v->folder), "%s/verified", state);
+    (void)snprintf(v->directory, sizeof(v->directory), "%s/verified", state);
     if (file_make_folder(state, 0700, &err) == 0)
-        (void)!file_make_folder(v->folder, 0700, &err); /* said when there is something to keep */
-    if (is_anew)
-        forget_places(v);
+        (void)!file_make_folder(v->directory, 0700, &err); /* a failure is reported at the first write */
+    if (rereads_all)
+        delete_places(v);
 }
 
-/* ---- places */
+/* ---- resume points */
 
-static void keep_place(struct verify_resume *r, const struct tiles_place *p)
+static void save_place(struct verify_resume *r, const struct tiles_place *p)
 {
     struct buf b;
     struct err err = {0};
@@ -108,20 +108,20 @@ void verify_resume_open(struct verify_resume *r, struct verify_state *v, const s
         return;
     name_of(BYTES_OF(log->public), log_name);
     name_of(bytes_str(copy), copy_name);
-    (void)snprintf(r->head_path, PATH_MAX, "%s/%s.checkpoint", v->folder, log_name);
-    (void)snprintf(r->policy_location_path, PATH_MAX, "%s/%s-%s" PLACE, v->folder, log_name, copy_name);
+    (void)snprintf(r->head_path, PATH_MAX, "%s/%s.checkpoint", v->directory, log_name);
+    (void)snprintf(r->policy_location_path, PATH_MAX, "%s/%s-%s" PLACE, v->directory, log_name, copy_name);
     if (file_read(r->head_path, CHECKPOINT_ANY_MAX, &file, &err) != 0 ||
         checkpoint_open_any(buf_view(&file), log, log->name, &r->head, &err) != 0)
         r->head.size = 0;
     buf_done(&file);
-    if (file_read(r->policy_location_path, PLACE_MAX, &file, &err) != 0 || v->is_anew ||
+    if (file_read(r->policy_location_path, PLACE_MAX, &file, &err) != 0 || v->rereads_all ||
         parse_place(buf_view(&file), &r->since_ms, ret_place) != 0 || r->since_ms > now_ms ||
         now_ms - r->since_ms > VERIFY_STATE_DAYS * UINT64_C(86400000))
         *ret_place = (struct tiles_place){.said = 0};
     buf_done(&file);
 }
 
-/* ---- a reading */
+/* ---- reading one copy */
 
 static void compare_head(struct verify_resume *r, const struct merkle_range *range)
 {
@@ -149,7 +149,7 @@ void verify_resume_step(struct verify_resume *r, const struct tiles_place *place
         return;
     uint64_t last = (size - VERIFY_STATE_TAIL) / TILE_HASHES * TILE_HASHES;
     if (at == last || (at < last && at % PLACE_EVERY == 0))
-        keep_place(r, place);
+        save_place(r, place);
 }
 
 int verify_resume_finish(struct verify_resume *r, struct bytes note, uint64_t minimum, struct err *err)
@@ -159,8 +159,8 @@ int verify_resume_finish(struct verify_resume *r, struct bytes note, uint64_t mi
     struct err ignored;
     if (r->contradicts)
         return err_set(err, ERR_INTEGRITY,
-                       "its first %" PRIu64 " entries are not those that were verified before, and both are signed: "
-                       "the log was rewritten. The earlier checkpoint is %s",
+                       "its first %" PRIu64 " entries differ from those that were verified earlier, and both versions "
+                                            "are signed: the log was rewritten. The earlier checkpoint is %s",
                        r->head.size, r->head_path);
     if (r->from > 0) {
         v->skipped += r->from - minimum;

@@ -1,4 +1,5 @@
-/* walk_history_names: who asked for what, who approved, and why it was refused, from the nodes' salts and records. */
+/* walk_history_names: resolves devices, secrets, approvers and the reasons for denials from the nodes' salts and
+ * records. */
 #include "common/base/unicode_line.h"
 #include "common/documents/approval.h"
 #include "common/ledger/entry.h"
@@ -11,16 +12,16 @@
 #include <string.h>
 
 #define DENIAL_ID_LEN 16
-#define WORDS_MAX 2048u
+#define MESSAGE_MAX_LEN 2048u
 
 struct naming { /* at one node */
     struct walk_history *walks;
-    struct event **events; /* its own that want something, by index */
+    struct log_event **events; /* this node's events that need resolving, sorted by index */
     size_t count;
 };
 
-/* NULL: it is empty, or there is no memory. */
-static const char *keep(struct walk_history *c, struct bytes text)
+/* Returns NULL if the text is empty or memory runs out. */
+static const char *copy_text(struct walk_history *c, struct bytes text)
 {
     char *copy = text.len > 0 ? arena_alloc(&c->batch_memory, text.len + 1, 1) : NULL;
     return copy != NULL ? memcpy(copy, text.p, text.len) : NULL;
@@ -28,18 +29,18 @@ static const char *keep(struct walk_history *c, struct bytes text)
 
 /* ---- approvers */
 
-static struct approver_seen *approver_of(struct walk_history *c, const struct event *e, struct bytes name)
+static struct walk_approver *approver_of(struct walk_history *c, const struct log_event *e, struct bytes name)
 {
-    struct approver_seen **at = &e->walk_record->approvers;
+    struct walk_approver **at = &e->walk_record->approvers;
     bool has_refused = e->type == ENTRY_DENY;
     while (*at != NULL && !(bytes_is(name, (*at)->name) && (*at)->has_refused == has_refused))
         at = &(*at)->next;
     if (*at != NULL)
         return *at;
-    const char *kept = keep(c, name);
+    const char *kept = copy_text(c, name);
     *at = kept != NULL ? arena_alloc(&c->batch_memory, 1, sizeof(**at)) : NULL;
     if (*at != NULL)
-        **at = (struct approver_seen){.name = kept, .has_refused = has_refused};
+        **at = (struct walk_approver){.name = kept, .has_refused = has_refused};
     return *at;
 }
 
@@ -53,8 +54,8 @@ static bool is_approver(const struct policy *policy, const struct msg_approver *
     return false;
 }
 
-/* notes: what they signed, or nothing. */
-static int name_approvers(struct walk_history *c, const struct event *e, struct bytes notes, struct err *err)
+/* `notes` holds what the approvers signed, and may be empty. */
+static int name_approvers(struct walk_history *c, const struct log_event *e, struct bytes notes, struct err *err)
 {
     struct message *m = NULL;
     uint8_t entry[ENTRY_MAX];
@@ -63,7 +64,7 @@ static int name_approvers(struct walk_history *c, const struct event *e, struct 
     TRY(temp_file_read(&c->entries, e->entry_at, entry, e->entry_len, err));
     TRY(entry_parse(BYTES(entry, e->entry_len), &m, err));
     for (size_t i = 0; i < m->entry.approvers.count; i++) {
-        struct approver_seen *who = approver_of(c, e, m->entry.approvers.at[i].name);
+        struct walk_approver *who = approver_of(c, e, m->entry.approvers.at[i].name);
         struct approval a;
         unicode_line_text text;
         struct err why = {0};
@@ -71,13 +72,14 @@ static int name_approvers(struct walk_history *c, const struct event *e, struct 
             continue;
         if ((e->policy != NULL && !is_approver(&e->policy->policy, &m->entry.approvers.at[i])) ||
             (notes.len > 0 && approval_proves(notes, &m->entry, i, &a, &why) != 0))
-            who->is_false = true;
-        if (who->is_false || notes.len == 0)
+            who->is_invalid = true;
+        if (who->is_invalid || notes.len == 0)
             continue;
         who->is_checked = who->is_checked || e->policy != NULL;
-        who->comment = who->comment != NULL ? who->comment : keep(c, bytes_str(unicode_line_decode(a.comment, text)));
+        who->comment =
+            who->comment != NULL ? who->comment : copy_text(c, bytes_str(unicode_line_decode(a.comment, text)));
         if (e->walk_record->reason == NULL)
-            e->walk_record->reason = keep(c, bytes_str(unicode_line_decode(a.reason, text)));
+            e->walk_record->reason = copy_text(c, bytes_str(unicode_line_decode(a.reason, text)));
     }
     message_free(m);
     return 0;
@@ -87,17 +89,18 @@ static int name_approvers(struct walk_history *c, const struct event *e, struct 
 
 static int by_index(const void *key, const void *event)
 {
-    uint64_t index = *(const uint64_t *)key, other = (*(struct event *const *)event)->index;
+    uint64_t index = *(const uint64_t *)key, other = (*(struct log_event *const *)event)->index;
     return index < other ? -1 : index > other;
 }
 
-static struct event *event_at(const struct naming *n, uint64_t index)
+static struct log_event *event_at(const struct naming *n, uint64_t index)
 {
-    struct event **e = (struct event **)bsearch(&index, (void *)n->events, n->count, sizeof(struct event *), by_index);
+    struct log_event **e =
+        (struct log_event **)bsearch(&index, (void *)n->events, n->count, sizeof(struct log_event *), by_index);
     return e != NULL ? *e : NULL;
 }
 
-static int take_input(const struct event *e, struct bytes record, struct err *err)
+static int take_input(const struct log_event *e, struct bytes record, struct err *err)
 {
     struct walk_record *p = e->walk_record;
     struct err why = {0};
@@ -113,7 +116,7 @@ static int take_input(const struct event *e, struct bytes record, struct err *er
 
 static int take_salt(struct naming *n, const struct msg_salt *salt, struct err *err)
 {
-    const struct event *e = event_at(n, salt->index);
+    const struct log_event *e = event_at(n, salt->index);
     if (e == NULL)
         return 0;
     struct walk_record *p = e->walk_record;
@@ -123,7 +126,7 @@ static int take_salt(struct naming *n, const struct msg_salt *salt, struct err *
         return 0;
     const struct candidate *device = candidates_device(n->walks->candidates, salt->salt, e->subject);
     const struct candidate *secret = candidates_secret(n->walks->candidates, salt->salt, e->secret);
-    p->is_opened = device != NULL || secret != NULL; /* else the salt may be wrong, and another node's right */
+    p->is_opened = device != NULL || secret != NULL; /* otherwise this salt may be wrong, so another node's is tried */
     if (device != NULL)
         p->device = device->name;
     if (secret != NULL) {
@@ -154,34 +157,34 @@ static int read_salts(struct naming *n, const char *socket, bool with_inputs, st
     return rc;
 }
 
-static const char *words_of(struct walk_history *c, const struct msg_explain *x)
+static const char *message_of(struct walk_history *c, const struct msg_explain *x)
 {
-    struct buf words;
-    buf_init(&words, WORDS_MAX);
-    unicode_line_message(x->text, false, &words);
+    struct buf message;
+    buf_init(&message, MESSAGE_MAX_LEN);
+    unicode_line_message(x->text, false, &message);
     for (const struct msg_factor_result *f = x->factors.at; x->text.len == 0 && f < x->factors.at + x->factors.count;
          f++)
         if (f->met == 0)
-            buf_printf(&words, "%s%.*s: expected %.*s, got %.*s", words.len > 0 ? "; " : "", AUDIT_STR(f->name),
+            buf_printf(&message, "%s%.*s: expected %.*s, got %.*s", message.len > 0 ? "; " : "", AUDIT_STR(f->name),
                        AUDIT_STR(f->expected), AUDIT_STR(f->actual));
-    const char *kept = keep(c, buf_view(&words));
-    buf_done(&words);
+    const char *kept = copy_text(c, buf_view(&message));
+    buf_done(&message);
     return kept;
 }
 
 static void take_record(struct naming *n, const struct msg_explain *x)
 {
-    const struct event *e = event_at(n, x->entry_index);
-    if (e == NULL || e != e->walk_record->denial || e->code != x->code || e->walk_record->words != NULL)
+    const struct log_event *e = event_at(n, x->entry_index);
+    if (e == NULL || e != e->walk_record->denial || e->code != x->code || e->walk_record->message != NULL)
         return;
     struct walk_record *p = e->walk_record;
-    p->words = words_of(n->walks, x);
-    p->address = keep(n->walks, x->address);
+    p->message = message_of(n->walks, x);
+    p->address = copy_text(n->walks, x->address);
     if (p->device == NULL)
-        p->device = keep(n->walks, x->device);
+        p->device = copy_text(n->walks, x->device);
 }
 
-/* False: that was the last page. */
+/* Returns false after the last page. */
 static bool read_records(struct naming *n, const char *socket, uint8_t after[DENIAL_ID_LEN])
 {
     struct message question = {.type = MESSAGE_DENIALS_GET, .denials_get = {BYTES(after, DENIAL_ID_LEN)}};
@@ -216,7 +219,7 @@ static int ask_node(struct naming *n, size_t node, struct err *err)
     if (!c->source[node].is_asked)
         candidates_ask(c->candidates, own->control);
     c->source[node].is_asked = true;
-    /* A node that does not know History is of an older release, which would refuse the question for inputs. */
+    /* A node that does not support History runs an older release, which would refuse a request for inputs. */
     TRY(read_salts(n, own->control, c->history.nodes[own - c->shelf->config->nodes].held != NULL, err));
     for (size_t i = 0; i < n->count; i++)
         has_denial = has_denial || (n->events[i]->type == ENTRY_DENY && n->events[i]->walk_record->wants_names);
@@ -227,22 +230,23 @@ static int ask_node(struct naming *n, size_t node, struct err *err)
 
 static int by_node(const void *a, const void *b)
 {
-    const struct event *x = *(struct event *const *)a, *y = *(struct event *const *)b;
+    const struct log_event *x = *(struct log_event *const *)a, *y = *(struct log_event *const *)b;
     return x->node != y->node ? (x->node < y->node ? -1 : 1) : by_index(&x->index, b);
 }
 
 int walk_history_resolve_names(struct walk_history *c, struct err *err)
 {
-    struct event **all = (struct event **)arena_alloc(&c->batch_memory, c->event_count + 1, sizeof(struct event *));
+    struct log_event **all =
+        (struct log_event **)arena_alloc(&c->batch_memory, c->event_count + 1, sizeof(struct log_event *));
     size_t count = 0;
     if (c->candidates == NULL)
         c->candidates = candidates_new(&c->history);
     if (all == NULL || c->candidates == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
-    for (struct event *e = c->events; e < c->events + c->event_count; e++)
+    for (struct log_event *e = c->events; e < c->events + c->event_count; e++)
         if (e->walk_record->wants_names || (e->walk_record->is_wanted && e->entry_len > 0))
             all[count++] = e;
-    qsort((void *)all, count, sizeof(struct event *), by_node);
+    qsort((void *)all, count, sizeof(struct log_event *), by_node);
     for (size_t i = 0; i < count; i++)
         TRY(name_approvers(c, all[i], BYTES_NONE, err));
     for (size_t first = 0, end = 0; first < count; first = end) {

@@ -1,4 +1,4 @@
-/* walk_history_outcomes: puts events together by their walk's id, says how each walk ended, and filters them. */
+/* walk_history_outcomes: groups events by walk id, determines each walk's outcome, and applies the filter. */
 #include "orchestrator/admin/audit/key_input.h"
 #include "orchestrator/admin/audit/walk_history.h"
 #include <fnmatch.h>
@@ -11,7 +11,7 @@ const char *walk_history_outcome_name(enum outcome outcome)
     return names[outcome];
 }
 
-/* Nodes keep an input with every grant under a key's envelope. So without one, only the envelope can tell. */
+/* Nodes store an input with every grant for a token key. If there is none, only the envelope shows what the use was. */
 const char *walk_history_use_name(const struct walk_record *p)
 {
     if (p->has_input)
@@ -21,7 +21,7 @@ const char *walk_history_use_name(const struct walk_record *p)
 
 /* ---- grouping */
 
-static int by_time(const struct event *x, const struct event *y)
+static int by_time(const struct log_event *x, const struct log_event *y)
 {
     if (x->time_ms != y->time_ms)
         return x->time_ms < y->time_ms ? -1 : 1;
@@ -32,12 +32,12 @@ static int by_time(const struct event *x, const struct event *y)
 
 static int by_walk(const void *a, const void *b)
 {
-    const struct event *x = *(struct event *const *)a, *y = *(struct event *const *)b;
+    const struct log_event *x = *(struct log_event *const *)a, *y = *(struct log_event *const *)b;
     int order = x->has_walk != y->has_walk ? x->has_walk - y->has_walk : memcmp(x->walk_id, y->walk_id, WALK_ID_LEN);
     return order != 0 ? order : by_time(x, y);
 }
 
-static bool is_same_walk(const struct event *x, const struct event *y)
+static bool is_same_walk(const struct log_event *x, const struct log_event *y)
 {
     return x->has_walk && y->has_walk && memcmp(x->walk_id, y->walk_id, WALK_ID_LEN) == 0;
 }
@@ -50,10 +50,10 @@ int walk_history_newest_first(const void *a, const void *b)
 
 void walk_history_group(struct walk_history *c)
 {
-    struct event **sorted = c->by_walk;
+    struct log_event **sorted = c->by_walk;
     for (size_t i = 0; i < c->event_count; i++)
         sorted[i] = &c->events[i];
-    qsort((void *)sorted, c->event_count, sizeof(struct event *), by_walk);
+    qsort((void *)sorted, c->event_count, sizeof(struct log_event *), by_walk);
     c->found_count = 0;
     for (size_t i = 0; i < c->event_count; i++) {
         if (i == 0 || !is_same_walk(sorted[i - 1], sorted[i]))
@@ -78,16 +78,18 @@ static bool has_granted(const struct walk_history *c, const struct walk_record *
     return false;
 }
 
-/* Could an entry of this walk be in a log that was not read? A removed node is given a day to learn of it. */
+/* Could a log that was not read contain an entry of this walk? A removed node is assumed to have served for one more
+ * day. */
 static bool may_hide(const struct covered_log *log, const struct walk_record *p)
 {
     uint64_t began_ms = p->events[0]->time_ms;
     return log == NULL || (!log->is_read && (began_ms < log->left_ms || began_ms - log->left_ms < DAY_MS));
 }
 
-/* Has each stage of some sharing its grants? is_hopeful: a log that was not read may hold one. */
+/* Returns true if every stage of some sharing has enough grants. With counts_unread, a log that was not read counts
+ * as a grant. */
 static bool has_enough(const struct walk_history *c, const struct walk_record *p, const struct envelope *e,
-                       bool is_hopeful)
+                       bool counts_unread)
 {
     for (const struct envelope_sharing *s = e->sharings; s < e->sharings + e->sharing_count; s++) {
         size_t passed = 0;
@@ -95,7 +97,7 @@ static bool has_enough(const struct walk_history *c, const struct walk_record *p
             unsigned count = 0;
             for (const struct envelope_member *m = stage->members; m < stage->members + stage->count; m++)
                 count += has_granted(c, p, m->node) ||
-                         (is_hopeful && may_hide(coverage_find(&c->coverage, bytes_str(m->node)), p));
+                         (counts_unread && may_hide(coverage_find(&c->coverage, bytes_str(m->node)), p));
             passed += count >= stage->need;
         }
         if (passed == s->stage_count)
@@ -104,7 +106,7 @@ static bool has_enough(const struct walk_history *c, const struct walk_record *p
     return false;
 }
 
-/* Without the envelope: are the grants fewer than the cheapest way through the policy takes? */
+/* For a walk whose envelope is unknown: does it have fewer grants than the policy's smallest template needs? */
 bool walk_history_lacks_grants(const struct walk_history *c, const struct walk_record *p)
 {
     const struct document *policy = p->events[0]->policy;
@@ -179,7 +181,7 @@ static enum outcome outcome_of(const struct walk_history *c, const struct walk_r
 
 /* ---- the filter */
 
-static bool fits(const char *pattern, const char *name)
+static bool matches(const char *pattern, const char *name)
 {
     return pattern == NULL || (name != NULL && fnmatch(pattern, name, 0) == 0);
 }
@@ -189,12 +191,12 @@ bool walk_history_needs_names(const struct walk_history_filter *f)
     return f->device != NULL || f->operation != NULL || f->use != NULL || f->digest.len > 0;
 }
 
-static bool fits_use(const struct walk_history_filter *f, const struct walk_record *p)
+static bool matches_use(const struct walk_history_filter *f, const struct walk_record *p)
 {
     const struct bytes input = key_input_bytes(&p->input);
     if (f->digest.len > 0)
         return input.len > 0 && (bytes_equal(input, f->digest) || bytes_equal(input, f->point));
-    return fits(f->use, walk_history_use_name(p));
+    return matches(f->use, walk_history_use_name(p));
 }
 
 bool walk_history_may_pass(const struct walk_history *c, const struct walk_record *p)
@@ -202,7 +204,7 @@ bool walk_history_may_pass(const struct walk_history *c, const struct walk_recor
     const struct walk_history_filter *f = &c->filter;
     bool has_node = false;
     for (size_t i = 0; i < p->event_count; i++)
-        has_node = has_node || fits(f->node, walk_history_node(c, p->events[i]));
+        has_node = has_node || matches(f->node, walk_history_node(c, p->events[i]));
     return has_node && p->events[0]->time_ms >= f->since_ms && p->events[0]->time_ms < f->until_ms &&
            f->outcome != (p->denial == NULL ? OUTCOME_REFUSED : OUTCOME_UNFINISHED);
 }
@@ -214,11 +216,12 @@ bool walk_history_classify(struct walk_history *c, struct walk_record *p)
     if (p->operation == NULL && policy != NULL && policy->policy.operation_count == 1)
         p->operation = policy->policy.operations[0];
     p->outcome = outcome_of(c, p);
-    c->figures.false_input_count +=
-        p->has_false_input; /* whatever the filter says: it may be the walk that is sought */
+    c->stats.false_input_count +=
+        /* counted regardless of the filter, because it may be the walk that the user is looking for */
+        p->has_false_input;
     if ((f->use != NULL || f->digest.len > 0) && p->outcome == OUTCOME_GRANTED && walk_history_use_name(p) == NULL)
-        c->figures.unknown_use_count += (p->device == NULL || fits(f->device, p->device)) &&
-                                        (p->operation == NULL || fits(f->operation, p->operation));
-    return fits(f->device, p->device) && fits(f->operation, p->operation) && fits_use(f, p) &&
+        c->stats.unknown_use_count += (p->device == NULL || matches(f->device, p->device)) &&
+                                      (p->operation == NULL || matches(f->operation, p->operation));
+    return matches(f->device, p->device) && matches(f->operation, p->operation) && matches_use(f, p) &&
            (f->outcome == OUTCOME_COUNT || f->outcome == p->outcome);
 }

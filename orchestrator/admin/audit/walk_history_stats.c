@@ -1,9 +1,9 @@
-/* walk_history_stats: walks and events are counted as they go by, in tables of a fixed size. */
+/* walk_history_stats: counts walks and events in tables of a fixed size. */
 #include "orchestrator/admin/audit/walk_history.h"
 
-#define MONDAY_MS (3 * DAY_MS) /* added to a time, it counts from a Monday */
+#define MONDAY_MS (3 * DAY_MS) /* shifts the epoch, a Thursday, to the Monday before it */
 
-const struct step walk_history_steps[STEP_COUNT] = {
+const struct time_step walk_history_steps[TIME_STEP_COUNT] = {
     {1000, "second"},         {10000, "10 seconds"},     {60000, "minute"}, {600000, "10 minutes"},
     {3600000, "hour"},        {DAY_MS / 4, "6 hours"},   {DAY_MS, "day"},   {WEEK_MS, "week"},
     {4 * WEEK_MS, "4 weeks"}, {52 * WEEK_MS, "52 weeks"}};
@@ -18,41 +18,41 @@ uint64_t walk_history_slot_begin(uint64_t slot, uint64_t step_ms)
     return slot * step_ms > MONDAY_MS ? slot * step_ms - MONDAY_MS : 0;
 }
 
-static void tally_add(struct visit_stats *t, const struct walk_record *p)
+static void counts_add(struct outcome_counts *t, const struct walk_record *p)
 {
     t->count[p->outcome]++;
     t->all++;
 }
 
-/* Of the slots that share a place in the ring, the newest has it. */
-static void ring_add(struct visit_stats *ring, size_t len, uint64_t slot, const struct walk_record *p)
+/* When two slots map to the same position in the ring, the newer one wins. */
+static void ring_add(struct outcome_counts *ring, size_t len, uint64_t slot, const struct walk_record *p)
 {
-    struct visit_stats *t = &ring[slot % len];
+    struct outcome_counts *t = &ring[slot % len];
     if (slot > t->slot)
-        *t = (struct visit_stats){.slot = slot};
+        *t = (struct outcome_counts){.slot = slot};
     if (slot == t->slot)
-        tally_add(t, p);
+        counts_add(t, p);
 }
 
-struct visit_stats walk_history_tally(const struct visit_stats *ring, size_t len, uint64_t slot)
+struct outcome_counts walk_history_counts_at(const struct outcome_counts *ring, size_t len, uint64_t slot)
 {
-    return ring[slot % len].slot == slot ? ring[slot % len] : (struct visit_stats){.slot = slot};
+    return ring[slot % len].slot == slot ? ring[slot % len] : (struct outcome_counts){.slot = slot};
 }
 
-void walk_history_count(struct figures *f, const struct walk_record *p)
+void walk_history_count(struct walk_stats *f, const struct walk_record *p)
 {
     const uint64_t began_ms = p->events[0]->time_ms;
     f->from_ms = f->total.all == 0 || began_ms < f->from_ms ? began_ms : f->from_ms;
     f->to_ms = began_ms > f->to_ms ? began_ms : f->to_ms;
-    tally_add(&f->total, p);
+    counts_add(&f->total, p);
     ring_add(f->week, WEEKS_MAX, walk_history_slot(began_ms, WEEK_MS), p);
-    for (size_t i = 0; i < STEP_COUNT; i++)
+    for (size_t i = 0; i < TIME_STEP_COUNT; i++)
         ring_add(f->column[i], COLUMNS_MAX, walk_history_slot(began_ms, walk_history_steps[i].ms), p);
-    for (const struct approver_seen *a = p->approvers; a != NULL; a = a->next)
-        f->false_approval_count += a->is_false;
+    for (const struct walk_approver *a = p->approvers; a != NULL; a = a->next)
+        f->invalid_approval_count += a->is_invalid;
     for (size_t i = 0; i < p->event_count; i++) {
-        const struct event *e = p->events[i];
-        struct reason *r = &f->reason[e->code < CODES_MAX ? e->code : err_wire(ERR_INTERNAL)];
+        const struct log_event *e = p->events[i];
+        struct denial_stats *r = &f->reason[e->code < CODES_MAX ? e->code : err_wire(ERR_INTERNAL)];
         if (e->type != ENTRY_DENY)
             continue;
         r->count = r->count + e->count >= r->count ? r->count + e->count : UINT64_MAX;
@@ -60,11 +60,11 @@ void walk_history_count(struct figures *f, const struct walk_record *p)
     }
 }
 
-void walk_history_mark(struct walk_history *c, const struct event *e)
+void walk_history_mark(struct walk_history *c, const struct log_event *e)
 {
     if (e->time_ms < c->span.from_ms || e->time_ms > c->span.to_ms)
         return;
     double part = (double)(e->time_ms - c->span.from_ms) / (double)(c->span.to_ms - c->span.from_ms + 1);
     enum mark mark = e->type == ENTRY_DENY ? MARK_DENY : e->has_walk ? MARK_GRANT : MARK_OTHER;
-    c->source[e->node].has[mark][(size_t)(part * (LANE_SLOTS - 1))] = true;
+    c->source[e->node].has[mark][(size_t)(part * (TIMELINE_SLOTS - 1))] = true;
 }

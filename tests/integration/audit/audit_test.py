@@ -163,7 +163,7 @@ class AuditTest(unittest.TestCase):
             none += ["--policy", policy.with_suffix(".none")]
             none[-1].write_text(policy.read_text().splitlines(keepends=True)[0] + "quorum none\n")
         rows = self.json("receipt", self.path, *none, code=5, config=None)
-        self.assertEqual({(row["result"], row["text"]) for row in rows}, {("quorum", "the policy names no quorum: it says quorum none")})
+        self.assertEqual({(row["result"], row["text"]) for row in rows}, {("quorum", "the policy requires no cosignatures (quorum none), so it cannot confirm a receipt")})
 
     def test_receipt_of_another_entry(self):
         swapped = json.loads(self.path.read_text())

@@ -2,7 +2,7 @@
 # pages_test: the report tells a known history truly, and an export's page verifies in a real browser.
 """Negative controls: hostile text, approvals for another walk or by another key,
 each kind of file of an export altered or missing, a cosignature too few,
-a policy of other keys, witnesses that were shown another log."""
+a policy of other keys, witnesses that cosigned a different log."""
 import collections
 import contextlib
 import functools
@@ -84,9 +84,9 @@ class ReportTest(unittest.TestCase):
         browser.picture("report-dark", scheme="dark")
         self.assertEqual([request["request"]["url"] for request in browser.seen("Network.requestWillBeSent")], [self.page.as_uri()])
         self.assertEqual(browser.run("document.querySelectorAll('script, img').length"), 0)
-        for words in (HOSTILE, "approved by alice", "refused by bob", "not <today>", "SIGNATURE DOES NOT HOLD", "Others stood in for n2"):
+        for words in (HOSTILE, "approved by alice", "refused by bob", "not <today>", "INVALID SIGNATURE", "Other members were used instead of n2"):
             self.assertIn(words, browser.text(".list"))
-        self.assertIn("SIGNATURE DOES NOT HOLD", browser.text(".alarm"))
+        self.assertIn("INVALID SIGNATURE", browser.text(".alarm"))
         outcomes = collections.Counter(t.outcome for t in self.truth)
         self.assertEqual(browser.text(".totals").split(), [f"{len(self.truth):,}", "walks", *(
             word for outcome in ("granted", "refused", "unfinished") for word in (f"{outcomes[outcome]:,}", outcome))])
@@ -173,7 +173,7 @@ class ExportTest(unittest.TestCase):
 
     def test_find_and_take_a_receipt(self):
         self.open()
-        self.assertIn("The checkpoint holds", browser.text("#verdict"))
+        self.assertIn("The checkpoint is valid", browser.text("#verdict"))
         self.assertIn("share released (approved by alice)", browser.text("#entries"))
         self.assertIn("refused: an approver said no (bob)", browser.text("#entries"))
         browser.picture("export")
@@ -191,7 +191,7 @@ class ExportTest(unittest.TestCase):
         self.click("query.value = 'ffffffffffff'; search.requestSubmit()")
         self.assertIn("Nothing in this log matches", browser.text("#found"))
         self.click("all.click()")
-        self.assertEqual(browser.text("#found"), f"All {len(self.log.entries):,} entries lead to the signed root.")
+        self.assertEqual(browser.text("#found"), f"All {len(self.log.entries):,} entries match the signed root.")
         urls = [request["request"]["url"] for request in browser.seen("Network.requestWillBeSent")]
         self.assertEqual([url for url in urls if not url.startswith((self.url, "data:"))], [])
 
@@ -221,15 +221,15 @@ class ExportTest(unittest.TestCase):
                 ("tile/entries/001", lambda data: data + data[:2 + data[1]], "tile/entries/001 was altered"),
                 ("tile/entries/001", None, "tile/entries/001 is missing"),
                 ("tile/0/000", flip(5), "tile/0/000 was altered"),
-                (top, flip(5), "do not lead to the root"),
+                (top, flip(5), "do not match the signed root"),
                 ("checkpoint", lambda data: data.replace(b"\n%d\n" % size, b"\n%d\n" % (size - 1)), "n3/log is wrong"),
                 ("checkpoint", other_letter(5), "n1/mirror is wrong"),
-                ("checkpoint.witnessed", lambda _: self.log.note(600, self.witness, root=bytes(32)), "shown another log")):
+                ("checkpoint.witnessed", lambda _: self.log.note(600, self.witness, root=bytes(32)), "cosigned a different log")):
             with self.subTest(words), self.changed(name, change):
                 self.open()
                 if "holds" in browser.text("#verdict"):
                     self.click("all.click()")
-                self.assertRegex(browser.text("#verdict"), f"(?s)This export does not hold.*{words}")
+                self.assertRegex(browser.text("#verdict"), f"(?s)This export is invalid.*{words}")
                 self.assertFalse(browser.run("document.querySelector('#entries').checkVisibility()"))
         browser.picture("export-altered", height=500)
 
@@ -243,7 +243,7 @@ class ExportTest(unittest.TestCase):
         junk = b"".join("— pq.example/w%d ".encode() % i + b"QUJD" * 811 + b"\n" for i in range(20))
         with self.changed("checkpoint", lambda data: data + junk):
             self.open()
-            self.assertIn("The checkpoint holds", browser.text("#verdict"))
+            self.assertIn("The checkpoint is valid", browser.text("#verdict"))
             audit("verify", self.folder, "--policy", self.folder / "policy", config=None)
         with self.changed("checkpoint", lambda data: re.sub(rb"(?m)^.*n2/mirror.*\n(?s:(.*))", rb"\1", data) + data.splitlines(True)[-2]):
             self.open()
@@ -253,7 +253,7 @@ class ExportTest(unittest.TestCase):
         stranger = note.vkey_text(note.seed_key(bytes(32), "year.example/n3/log")[1])
         for policy, words in ((text.replace("quorum mirrors", f"group both all mirrors {self.witness[1].name}\nquorum both"), "Not confirmed"),
                               (text.replace("quorum mirrors", f"group one any mirrors {self.witness[1].name}\nquorum one"), "holds"),
-                              (re.sub(r"log \S+", lambda _: f"log {stranger}", text, count=1), "signed by no log of the policy")):
+                              (re.sub(r"log \S+", lambda _: f"log {stranger}", text, count=1), "not signed by any log key in the policy")):
             own.write_text(policy)
             browser.run("policy.value = ''")
             self.give("#policy", own)
@@ -263,7 +263,7 @@ class ExportTest(unittest.TestCase):
         browser.open((self.folder / "index.html").as_uri())
         self.assertIn("Not checked yet", browser.text("#verdict"))
         self.give("#folder", self.folder)
-        self.assertIn("The checkpoint holds", browser.text("#verdict"))
+        self.assertIn("The checkpoint is valid", browser.text("#verdict"))
 
 
 if __name__ == "__main__":

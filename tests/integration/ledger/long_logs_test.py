@@ -95,8 +95,8 @@ class Verify(unittest.TestCase):
             rows = self.rows()
             self.assertEqual({key for key, row in rows.items() if WALKS - 4400 < row.get("resumed", 0) < WALKS - 4000},
                              {("n1", None), ("n1", "n1"), ("n1", "n2"), ("n3", "n1"), ("n3", "n2")})
-            self.assertRegex(audit("verify", "--state", self.state, config="two").out, r"resumed: \d+ entries .* not read again")
-            self.assertIn("entry 300 is not what n1 holds", self.rows("--all", code=5)["n1", "n2"]["text"])
+            self.assertRegex(audit("verify", "--state", self.state, config="two").out, r"resumed: \d+ entries were skipped")
+            self.assertIn("entry 300 differs from the copy at n1", self.rows("--all", code=5)["n1", "n2"]["text"])
             self.assertEqual(self.rows(code=5)["n1", "n2"]["result"], "integrity", "what was found is not forgotten")
         self.assertEqual(self.rows()["n1", "n2"]["result"], "ok", "mended")
 
@@ -144,7 +144,7 @@ class Verify(unittest.TestCase):
                 (folder / path).write_bytes(data)
             audit("verify", folder, "--policy", policy, config=None)
             said = audit("verify", folder, "--policy", policy, "--state", self.state, "--all", code=code, config=None).out
-        self.assertIn("its first 3 entries are not those that were verified before", said)
+        self.assertIn("its first 3 entries differ from those that were verified earlier", said)
 
 
 class Scrub(unittest.TestCase):

@@ -228,7 +228,7 @@ class Mirrors(unittest.TestCase):
         self.assertEqual(audit(w, "n1")[1]["n6"]["state"], "connected")
         found = w.enfilade("audit", "verify")
         self.assertEqual(found.code, 5, found.out + found.err)
-        self.assertRegex(found.out, f"(?m)^n6 at n4: ALTERED: entry 2 is not what n6 holds: leaf hash {after} here")
+        self.assertRegex(found.out, f"(?m)^n6 at n4: ALTERED: entry 2 differs from the copy at n6: leaf hash {after} here")
         self.assertEqual(found.out.count("ALTERED"), 1, found.out)
         self.opens()  # the others hold it
         w.localnet("stop", "n4")

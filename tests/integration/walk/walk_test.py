@@ -136,7 +136,7 @@ class WalkTest(unittest.TestCase):
     def test_03_explain_of_an_unknown_denial(self):
         done = self.w.enfilade("audit", "explain", "00" * 16)
         self.assertEqual(done.code, 2, done.err)
-        self.assertIn("no node of this host knows that denial", done.err)
+        self.assertIn("no node on this host has a record of that denial", done.err)
 
     # ---- nodes fail
 

@@ -1,9 +1,9 @@
-// page: finds entries in the export beside it and shows what tlog.js says of them. Text gets into the page as text only.
+// page: searches the export in this directory, and shows the entries that tlog.js has verified. It never inserts data as HTML.
 "use strict";
 (() => {
   const LISTED_MAX = 200, NEWEST = 20, PRUNE = 9;
-  const HAPPENED = [null, "the node started", "share released", "the same share sent again", "refused", "a document came into force",
-                    "halted", "noted other nodes' logs", "proof of a fork", "older entries pruned"];
+  const HAPPENED = [null, "the node started", "share released", "the same share sent again", "refused", "accepted a document",
+                    "halted", "recorded the state of other nodes' logs", "proof of a fork", "older entries pruned"];
   const $ = id => document.getElementById(id);
   const text = bytes => new TextDecoder().decode(bytes);
   const when = date => isNaN(date) ? "?" : date.toISOString().slice(0, 19).replace("T", " ");
@@ -24,7 +24,7 @@
 
   async function fetchFile(path) {
     const answer = await fetch(path, { cache: "no-cache" });
-    if (!answer.ok && answer.status !== 404) throw new Error(`${path}: the server answers ${answer.status}`);
+    if (!answer.ok && answer.status !== 404) throw new Error(`${path}: the server returned ${answer.status}`);
     return answer.ok ? new Uint8Array(await answer.arrayBuffer()) : null;
   }
 
@@ -52,7 +52,7 @@
              minimum: f.get(16), approvers: all.filter(([key]) => key === 19).map(([, one]) => text(new Map(fields(one)).get(1))) };
   }
 
-  // Newest first. Bundles may be missing only below what a PRUNE entry says.
+  // Yields the entries, newest first. A bundle may be missing only if a PRUNE entry covers it.
   async function* entries(mine) {
     let minimum = 0;
     for (let bundle = Math.ceil(log.head.size / tlog.WIDTH) - 1; bundle >= 0 && mine === turn; bundle--) {
@@ -82,7 +82,7 @@
     return make("span", entry.code ? "bad" : entry.walk ? "" : "dim", what + why + who);
   }
 
-  // The witnesses' checkpoint is worth more, where it reaches the entry and meets the policy.
+  // Prefers the witnessed checkpoint if it includes the entry and meets the policy.
   function headOf(entry) {
     const { head, witnessed } = log;
     return witnessed && entry.index < witnessed.size && (witnessed.confirmed || !head.confirmed) ? witnessed : head;
@@ -114,27 +114,27 @@
     }));
   }
 
-  // ---- what a person asks for
+  // ---- user actions
 
   async function open(mine) {
     const needed = async path => await read(path) ?? tlog.need(false, `the file ${path} is missing`);
     const policyFile = ownPolicy ?? await needed("policy"), fingerprint = tlog.hex(await tlog.sha256(policyFile));
-    $("trust").replaceChildren(ownPolicy ? "This is yours; its SHA-256 is " : "This one came with the log, so compare its SHA-256 with " +
-                               "one that you got another way: ", make("code", "", fingerprint));
+    $("trust").replaceChildren(ownPolicy ? "You chose this policy. Its SHA-256 is " : "This policy came with the log, so compare its SHA-256 with " +
+                               "one from another source: ", make("code", "", fingerprint));
     const policy = await tlog.readPolicy(text(policyFile));
     const head = await tlog.openCheckpoint(text(await needed("checkpoint")), policy), tree = await tlog.Tree.open(head, read);
     const older = policy.witnesses.length > 0 && await read("checkpoint.witnessed").catch(() => null);
     const witnessed = older ? await tlog.openCheckpoint(text(older), policy) : null;
     if (witnessed)
       tlog.need(witnessed.log === head.log && tlog.same(await tree.root(witnessed.size), witnessed.root),
-                "the witnesses were shown another log");
+                "the witnesses cosigned a different log");
     if (mine !== turn) return;
     log = { policy, head, witnessed, tree, pruned: 0 };
     $("origin").textContent = document.title = head.origin;
     const signed = `${number(head.size)} entries, signed by the node and cosigned by ${head.signers.size} of ${policy.witnesses.length}`;
-    if (head.confirmed) verdict("good", "The checkpoint holds", `${signed}, as the policy demands.`);
-    else verdict("warn", "Not confirmed", `${signed}. ${policy.quorum ? "The policy demands more" : "The policy asks for nobody"}, ` +
-                 "so the node could show others another log.");
+    if (head.confirmed) verdict("good", "The checkpoint is valid", `${signed}, as the policy requires.`);
+    else verdict("warn", "Not confirmed", `${signed}. ${policy.quorum ? "The policy requires more" : "The policy requires no cosignatures"}, ` +
+                 "so the node could be showing a different log to others.");
     showSigners(log);
     document.querySelector("main").hidden = false;
     await find(mine, decodeURIComponent(location.hash.slice(1)));
@@ -153,7 +153,7 @@
     const query = $("query").value = asked.trim().toLowerCase();
     if (query === "") return show(mine, await collect(mine, entry => entry.walk, NEWEST), "dim", "The newest releases and refusals:");
     const isIndex = /^\d{1,15}$/.test(query), isWalk = /^[0-9a-f]{6,32}$/.test(query), isTime = /^\d{4}-\d\d/.test(query);
-    if (!isIndex && !isWalk && !isTime) return show(mine, [], "warn", "Give a walk id (six digits of it or more), an entry's number, or a day.");
+    if (!isIndex && !isWalk && !isTime) return show(mine, [], "warn", "Enter a walk id (at least its first six digits), an entry number, or a day.");
     const day = query.replace("t", " ").replace("z", "");
     const found = await collect(mine, entry => isIndex && entry.index === +query || isWalk && entry.walk.startsWith(query) ||
                                 isTime && entry.walk && entry.time.startsWith(day), isIndex && !isWalk ? 1 : LISTED_MAX);
@@ -172,10 +172,10 @@
 
   async function checkAll(mine) {
     await collect(mine, () => false, 1);
-    await show(mine, [], "good", `All ${number(log.head.size - log.pruned)} entries lead to the signed root.${lack()}`);
+    await show(mine, [], "good", `All ${number(log.head.size - log.pruned)} entries match the signed root.${lack()}`);
   }
 
-  // A new question ends the one before. Once something does not hold, nothing is shown as verified any more.
+  // A new action cancels the previous one. After any verification failure, nothing is shown as verified.
   async function act(work, ...given) {
     const mine = ++turn;
     document.body.ariaBusy = "true";
@@ -184,8 +184,8 @@
     } catch (error) {
       if (mine !== turn) return;
       if (error instanceof tlog.Broken || work === open) document.querySelector("main").hidden = true;
-      if (error instanceof tlog.Broken) verdict("bad", "This export does not hold", `Do not rely on it: ${error.message}.`);
-      else if (error.name === "NotSupportedError") verdict("warn", "Not checked", "This browser has no Ed25519: use a newer one.");
+      if (error instanceof tlog.Broken) verdict("bad", "This export is invalid", `Do not rely on it: ${error.message}.`);
+      else if (error.name === "NotSupportedError") verdict("warn", "Not checked", "This browser does not support Ed25519. Use a newer one.");
       else if (work === open) verdict("warn", "Not checked", error.message);
       else await show(mine, [], "warn", `Not checked: ${error.message}`);
     }
@@ -212,9 +212,9 @@
   };
 
   if (!crypto.subtle) {
-    verdict("warn", "Not checked", "Browsers verify signatures only on pages from https, localhost or a file.");
+    verdict("warn", "Not checked", "Browsers verify signatures only on pages that are loaded from https, localhost or a file.");
   } else if (location.protocol === "file:") {
-    verdict("warn", "Not checked yet", "A page that is opened as a file may read only what you give it.");
+    verdict("warn", "Not checked yet", "A page that is opened as a local file can read only the files that you choose.");
     $("local").hidden = false;
   } else {
     act(open);

@@ -1,5 +1,5 @@
 // tlog: verifies an exported log with WebCrypto: C2SP tlog-policy, signed-note, tlog-cosignature and tlog-tiles.
-// It knows no page. Whatever does not hold is thrown as a tlog.Broken; other errors mean "could not be checked".
+// It does not use the DOM. A failed verification throws tlog.Broken. Any other error means that the check could not be done.
 "use strict";
 const tlog = (() => {
   const WIDTH = 256, HASH = 32, LOG_KEY = 1, WITNESS_KEY = 4, ML_DSA_KEY = 6;
@@ -18,7 +18,7 @@ const tlog = (() => {
   const same = (a, b) => a.length === b.length && a.every((byte, i) => byte === b[i]);
 
   function unbase64(text) {
-    need(/^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(text), "something is not base64");
+    need(/^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(text), "a value is not valid base64");
     return Uint8Array.from(atob(text), c => c.charCodeAt(0));
   }
 
@@ -32,10 +32,10 @@ const tlog = (() => {
 
   async function readKey(vkey, type) {
     const [, name, id, data] = /^([^+]+)\+([0-9a-f]{8})\+(.+)$/.exec(vkey ?? "") ?? [];
-    need(name, "a key is not name+id+key");
+    need(name, "a key does not have the form name+id+key");
     const key = unbase64(data);
     if (type === WITNESS_KEY && key[0] === ML_DSA_KEY) return { name, vkey, data };  // no id: it never counts
-    need(key.length === 33 && key[0] === type, `the key of ${name} is of another type`);
+    need(key.length === 33 && key[0] === type, `the key of ${name} has the wrong type`);
     need(hex(await sha256(utf8(name + "\n"), key)).startsWith(id), `the key of ${name} has a wrong id`);
     return { name, vkey, data, id, key: await crypto.subtle.importKey("raw", key.subarray(1), "Ed25519", false, ["verify"]) };
   }
@@ -43,7 +43,7 @@ const tlog = (() => {
   function readGroup([name, threshold, ...words], names) {
     const members = words.map(word => {
       const member = names.get(word);
-      need(member && !member.taken, `${word} is not defined above, or a member twice`);
+      need(member && !member.taken, `${word} is not defined on an earlier line, or is listed as a member twice`);
       member.taken = true;
       return member;
     });
@@ -65,16 +65,16 @@ const tlog = (() => {
         policy.logs.push(await readKey(words[0], LOG_KEY));
       } else if (kind === "witness") {
         const witness = await readKey(words[1], WITNESS_KEY);
-        need(policy.witnesses.every(other => other.data !== witness.data), `the key of ${words[0]} is there twice`);
+        need(policy.witnesses.every(other => other.data !== witness.data), `the key of ${words[0]} is listed twice`);
         define(words[0], witness);
         policy.witnesses.push(witness);
       } else if (kind === "group") {
         define(words[0], readGroup(words, names));
       } else if (kind === "quorum") {
-        need(policy.quorum === undefined && (words[0] === "none" || names.has(words[0])), "the quorum is unknown, or a second one");
+        need(policy.quorum === undefined && (words[0] === "none" || names.has(words[0])), "the quorum is undefined or is given twice");
         policy.quorum = names.get(words[0]) ?? null;
       } else {
-        need(kind === undefined || kind.startsWith("#"), "a line of the policy begins with none of log, witness, group, quorum");
+        need(kind === undefined || kind.startsWith("#"), "a line of the policy does not begin with log, witness, group or quorum");
       }
     }
     need(policy.logs.length > 0 && policy.quorum !== undefined, "the policy has no log or no quorum");
@@ -86,7 +86,7 @@ const tlog = (() => {
 
   function readSignature(line) {
     const [, name, data] = /^— (\S+) (\S+)$/.exec(line) ?? [];
-    need(name, "the checkpoint has a line that is no signature");
+    need(name, "the checkpoint has a line that is not a signature");
     const blob = unbase64(data);
     return { name, id: hex(blob.subarray(0, 4)), signature: blob.subarray(4) };
   }
@@ -103,7 +103,7 @@ const tlog = (() => {
     const lines = note.slice(cut + 2, -1).split("\n").map(readSignature);
     const linesOf = key => lines.filter(line => line.name === key.name && line.id === key.id);
     const log = policy.logs.find(key => key.name === origin && linesOf(key).length > 0), signers = new Map();
-    need(log, `the checkpoint of ${origin} is signed by no log of the policy`);
+    need(log, `the checkpoint of ${origin} is not signed by any log key in the policy`);
     for (const { signature } of linesOf(log)) await checkSignature(log, signature, text);
     for (const witness of policy.witnesses)
       for (const { signature } of linesOf(witness)) {
@@ -129,7 +129,7 @@ const tlog = (() => {
     return sha256([1], ...await Promise.all([fold(hashes.slice(0, left)), fold(hashes.slice(left))]));
   }
 
-  // Gives only hashes and entries that lead to the checkpoint's root. read(path) gives a file's bytes, or null.
+  // Returns only hashes and entries that it has verified against the checkpoint's root. read(path) returns a file's bytes, or null.
   class Tree {
     #read; #tiles = new Map();
 
@@ -137,8 +137,8 @@ const tlog = (() => {
       const tree = new Tree();
       tree.size = checkpoint.size;
       tree.#read = read;
-      // The root is made of the partial tiles alone, and of all that is in them.
-      need(same(await tree.root(tree.size), checkpoint.root), "the tiles do not lead to the root that was signed");
+      // The root depends on every hash in the partial tiles and on nothing else, so this verifies those tiles.
+      need(same(await tree.root(tree.size), checkpoint.root), "the tiles do not match the signed root");
       return tree;
     }
 
@@ -172,13 +172,13 @@ const tlog = (() => {
       return this.#tiles.get(name);
     }
 
-    // Partial tiles must stay: read again, nothing would check them.
+    // Partial tiles must stay cached, because they would not be verified if they were read again.
     #forgetFull() {
       for (const name of this.#tiles.keys())
         if (this.#width(...name.split("/").map(Number)) === WIDTH) this.#tiles.delete(name);
     }
 
-    // Of the entries [from, to), which are a subtree.
+    // Returns the hash of the subtree that consists of the entries [from, to).
     async #hash(from, to) {
       const count = to - from, left = half(count);
       if (count > 1 && left * 2 !== count) return sha256([1], await this.#hash(from, from + left), await this.#hash(from + left, to));
