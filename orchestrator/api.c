@@ -108,7 +108,7 @@ int enf_unseal(struct enf *e, const char *name, const char *chain_path, struct e
 {
     struct err why = {0};
     if (e == NULL)
-        return err_set(&early, ERR_USAGE, "enf_unseal: no struct enf: did enf_open fail?");
+        return err_set(&early, ERR_USAGE, "enf_unseal: the handle is NULL: did enf_open fail?");
     int rc = unseal(e, name, chain_path, ret, &why);
     if (why.code != 0) {
         refusal = why;
@@ -150,7 +150,7 @@ static int make_request(struct enf *e, enum request_kind kind, const char *name,
 {
     early = (struct err){0};
     if (e == NULL || name == NULL || ret == NULL)
-        return err_set(&early, ERR_USAGE, "no request can be made: an argument is NULL");
+        return err_set(&early, ERR_USAGE, "cannot create a request: an argument is NULL");
     return is_ours(e) ? call_new(e, kind, name, ret, &early) : err_set(&early, ERR_USAGE, FORKED);
 }
 
@@ -164,11 +164,11 @@ int enf_request_watch(struct enf *e, const char *name, struct enf_request **ret)
     return make_request(e, REQUEST_WATCH, name, ret);
 }
 
-static int request_usage(struct enf *e, const char *name, struct usage key_operation, struct enf_request **ret)
+static int request_usage(struct enf *e, const char *name, struct key_operation key_operation, struct enf_request **ret)
 {
     if ((key_operation.input.p == NULL && key_operation.input.len > 0) ||
         key_operation.input.len > KEY_OPERATION_INPUT_MAX)
-        return err_set(&early, ERR_USAGE, "no request can be made: the input is NULL, or longer than 512 KiB");
+        return err_set(&early, ERR_USAGE, "cannot create a request: the input is NULL, or longer than 512 KiB");
     void *copy = malloc(key_operation.input.len + 1);
     int rc = copy != NULL ? make_request(e, REQUEST_UNSEAL, name, ret) : err_set(&early, ERR_NOMEM, "out of memory");
     if (rc != 0) {
@@ -184,20 +184,20 @@ static int request_usage(struct enf *e, const char *name, struct usage key_opera
 
 int enf_request_sign(struct enf *e, const char *name, const void *digest, size_t len, struct enf_request **ret)
 {
-    return request_usage(e, name, (struct usage){.use = KEY_USE_SIGN, .input = BYTES(digest, len)}, ret);
+    return request_usage(e, name, (struct key_operation){.use = KEY_USE_SIGN, .input = BYTES(digest, len)}, ret);
 }
 
 int enf_request_decrypt(struct enf *e, const char *name, const void *jwe, size_t len, struct enf_request **ret)
 {
-    return request_usage(e, name, (struct usage){.use = KEY_USE_DECRYPT, .input = BYTES(jwe, len)}, ret);
+    return request_usage(e, name, (struct key_operation){.use = KEY_USE_DECRYPT, .input = BYTES(jwe, len)}, ret);
 }
 
 int enf_request_public_key(struct enf *e, const char *name, int use, struct enf_request **ret)
 {
     if (use != ENF_KEY_SIGN && use != ENF_KEY_DECRYPT)
-        return err_set(&early, ERR_USAGE, "no request can be made: use is neither ENF_KEY_SIGN nor ENF_KEY_DECRYPT");
-    const struct usage key_operation = {.use = use == ENF_KEY_SIGN ? KEY_USE_SIGN : KEY_USE_DECRYPT,
-                                        .is_public_only = true};
+        return err_set(&early, ERR_USAGE, "cannot create a request: use is neither ENF_KEY_SIGN nor ENF_KEY_DECRYPT");
+    const struct key_operation key_operation = {.use = use == ENF_KEY_SIGN ? KEY_USE_SIGN : KEY_USE_DECRYPT,
+                                                .is_public_only = true};
     return request_usage(e, name, key_operation, ret);
 }
 

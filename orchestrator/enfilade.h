@@ -8,27 +8,33 @@
  *     else fprintf(stderr, "%s\n", enf_error(e));
  *     enf_close(e);
  *
- * That is all that most programs need. A request (below) adds needs, a deadline of its own, cancelling, errors to
- * branch on, and a descriptor for your event loop. Functions return 0 or a negative ENF_ERR_*.
+ * That is all that most programs need. A request (see below) adds requirements for the chain, its own deadline,
+ * cancellation, structured errors, and a descriptor for your event loop. Functions return 0 or a negative ENF_ERR_*.
  *
- * Time. A call ends within half a second of its deadline (client.yaml's deadline_s, unless the request has its own),
- * whatever hangs: nodes, configuration servers, the TPM or a file; the error names it. enf_close takes about that at
- * most. enf_open reads files and asks nobody.
+ * To open a secret, the library visits HSM nodes stage by stage and attests to each of them. This is called a walk.
  *
- * Your threads. Any number may share a `struct enf`; it makes one walk at a time, in the order of asking, and time in
- * the queue counts. For walks side by side open several. A request belongs to one thread at a time, but for enf_cancel.
+ * Time. A call returns within half a second of its deadline, which is deadline_s in client.yaml unless the request
+ * has its own. This holds even if a node, a configuration server, the TPM or a file system hangs, and the error says
+ * which one did. enf_close also takes at most about half a second. enf_open reads files and uses no network.
  *
- * The library's threads. From its first request until enf_close a `struct enf` has one thread that walks and, once
- * evidence is asked for, one that makes it; a host name is looked up on a short-lived third. They block all signals
- * (so a closed connection raises no SIGPIPE) and never call your code. One that hangs in a driver stays behind.
+ * Your threads. Any number of threads may share a `struct enf`. It runs one walk at a time, in the order of the
+ * requests, and time spent in the queue counts towards the deadline. To run walks in parallel, open several handles.
+ * Only one thread at a time may use a request, except for enf_cancel.
  *
- * The process. It must be allowed to lock 8 MiB (ulimit -l, LimitMEMLOCK=). An enf_open that succeeds forbids core
- * dumps and ptrace for good. enf_setup changes both. Descriptors 0, 1 and 2 that are closed are opened on /dev/null, so
- * that no connection gets their number; reading from 0 and writing to 1 and 2 fail as before. With an attester
- * TSS2_LOG is set to "all+NONE", unless it is set: tpm2-tss would write to stderr.
+ * The library's threads. From its first request until enf_close, a `struct enf` has one thread for walks. It starts
+ * a second one when a policy requires evidence, and a short-lived third one to resolve a host name. These threads
+ * block all signals, so a closed connection raises no SIGPIPE, and they never call your code. A thread that hangs in
+ * a driver is abandoned.
  *
- * fork. Handles and requests stay the parent's: in a child they return ENF_ERR_USAGE, and closing or freeing them does
- * nothing. The child calls enf_open itself, which is refused only if a walk was under way at the fork. */
+ * The process. It must be allowed to lock 8 MiB (ulimit -l, LimitMEMLOCK=). A successful enf_open permanently
+ * disables core dumps and ptrace. enf_setup changes both of these. If descriptor 0, 1 or 2 is closed, it is opened
+ * on /dev/null so that no connection gets its number. Reading from 0 and writing to 1 and 2 then still fail. If an
+ * attester is configured and TSS2_LOG is unset, it is set to "all+NONE", because tpm2-tss would otherwise write to
+ * stderr.
+ *
+ * fork. Handles and requests belong to the parent. In a child, calls on them return ENF_ERR_USAGE, and closing or
+ * freeing them does nothing. The child must call enf_open itself, which fails only if a walk was running during the
+ * fork. */
 #ifndef ENFILADE_H
 #define ENFILADE_H
 
@@ -46,10 +52,10 @@ extern "C" {
 /* The release that this header belongs to. Release 0.1 had none of these, so `#if ENF_VERSION >= 200`
  * is false there.
  *
- * A program runs with the library of its header's release and of every later one: functions are
- * only added, codes keep their numbers, and structs, which only the library makes, grow at their
- * ends. So the soname stays libenfilade.so.ENF_ABI whatever the release is called. It would change
- * only with a break of that rule, and then both libraries can be installed. */
+ * A program runs with the library of its header's release and with every later one. Functions are only added, error
+ * codes keep their numbers, and structs, which only the library allocates, grow at the end. The soname therefore
+ * stays libenfilade.so.ENF_ABI in every release. It would change only if that rule were broken, and then both
+ * libraries could be installed side by side. */
 #define ENF_VERSION_MAJOR 0
 #define ENF_VERSION_MINOR 2
 #define ENF_VERSION_PATCH 0
@@ -61,53 +67,54 @@ ENF_API int enf_version(void);
 
 /* ---- The process. Since 0.2 */
 
-#define ENF_ALLOW_DEBUGGERS 1u  /* ptrace and /proc/PID stay as they are; the size of core dumps becomes 0 */
-#define ENF_ALLOW_CORE_DUMPS 2u /* nor is that size touched. Secrets are left out of dumps, your copies are not */
-#define ENF_ALLOW_SWAP 4u       /* go on where memory cannot be locked */
+#define ENF_ALLOW_DEBUGGERS 1u  /* keep ptrace and /proc/PID, but still disable core dumps */
+#define ENF_ALLOW_CORE_DUMPS 2u /* keep core dumps too; they omit secrets, but not your copies of them */
+#define ENF_ALLOW_SWAP 4u       /* continue if memory cannot be locked */
 
-/* Optional, before the first enf_open; later ENF_ERR_USAGE. enf_error(NULL) says why it failed.
+/* Optional. Call it before the first enf_open, or it fails with ENF_ERR_USAGE. enf_error(NULL) says why it failed.
  *
  *   allow         ENF_ALLOW_* or 0
- *   locked_bytes  locked once, for keys and short secrets: a power of two from 512 KiB to 1 GiB; 0: 4 MiB. A secret
- *                 over 4 KiB gets locked pages of its own, as long as the limit of locked memory allows */
+ *   locked_bytes  the size of the locked heap for keys and short secrets: a power of two from 512 KiB to 1 GiB, or 0
+ *                 for 4 MiB. A secret over 4 KiB gets its own locked pages, as far as the process's limit allows */
 ENF_API int enf_setup(unsigned allow, size_t locked_bytes);
 
 /* ---- Handles */
 
 struct enf;
 
-/* When it fails there is no `struct enf`: enf_error(NULL) says why. client.yaml is read once; its documents folder and
- * the device's certificate and key are read again whenever they have changed. */
+/* When it fails there is no `struct enf`: enf_error(NULL) says why. client.yaml is read once. The documents
+ * directory and the device's certificate and key are read again whenever they change. */
 ENF_API int enf_open(const char *config_path, struct enf **ret);
-/* Requests that are under way end with ENF_ERR_CANCELLED. They and secrets stay yours to free. NULL is fine. */
+/* Running requests end with ENF_ERR_CANCELLED. You must still free requests and secrets. NULL is fine. */
 ENF_API void enf_close(struct enf *e);
-/* The names of the secrets in client.yaml, from 0; NULL after the last. Since 0.2. */
+/* The name of the secret at this index in client.yaml, from 0. NULL after the last one. Since 0.2. */
 ENF_API const char *enf_name(const struct enf *e, size_t index);
 
 /* ---- Secrets: in locked memory that is not dumped. In a forked child they are readable, but not locked */
 
 struct enf_secret;
 
-/* Walks the chain of the secret that client.yaml calls `name` and opens its payload, at most 256 KiB. Blocks.
- * chain_path: a file with the chain; NULL: the configuration server's, else one that is generated, as the policy
- * admits it. */
+/* Opens the secret that client.yaml calls `name`, which may have up to 256 KiB. Blocks. chain_path names a file with
+ * the chain to walk. With NULL, the library uses the configuration server's chain, or else generates one that the
+ * policy allows. */
 ENF_API int enf_unseal(struct enf *e, const char *name, const char *chain_path, struct enf_secret **ret);
 ENF_API const void *enf_secret_data(const struct enf_secret *s);
 ENF_API size_t enf_secret_len(const struct enf_secret *s);
-ENF_API uint64_t enf_secret_generation(const struct enf_secret *s); /* grows with every sealing. Since 0.2 */
-ENF_API int64_t enf_secret_expires_s(const struct enf_secret *s);   /* its envelope's end, UTC. Since 0.2 */
-ENF_API void enf_secret_free(struct enf_secret *s);                 /* wipes it; NULL is fine */
+ENF_API uint64_t enf_secret_generation(const struct enf_secret *s); /* increases with each sealing. Since 0.2 */
+/* When its envelope expires, in Unix time. Since 0.2. */
+ENF_API int64_t enf_secret_expires_s(const struct enf_secret *s);
+ENF_API void enf_secret_free(struct enf_secret *s); /* wipes it; NULL is fine */
 
 /* ---- Observers
  *
- * They are called in order, from enf_unseal, enf_perform or enf_step, on the thread that called these. No lock is held
- * and no walk is on that stack: a C++ exception or pthread_cancel through an observer cancels the request and leaves
- * the handle usable. After a longjmp, free the request (so do not jump out of enf_unseal). An observer may call
- * enf_cancel; on its own `struct enf`, enf_unseal and enf_perform fail there (ENF_ERR_USAGE) and enf_close does
- * nothing. */
+ * Observers are called in order, from enf_unseal, enf_perform or enf_step, on the thread that called that function.
+ * No lock is held and the walk runs on another thread, so a C++ exception or pthread_cancel in an observer cancels
+ * the request and leaves the handle usable. After a longjmp you must free the request, so do not jump out of
+ * enf_unseal. An observer may call enf_cancel. On the observer's own handle, enf_unseal and enf_perform fail with
+ * ENF_ERR_USAGE and enf_close does nothing. */
 
-/* What happened at one member of one stage. Strings live as long as the request; those of enf_unseal until the next
- * call on the same `struct enf`. */
+/* What happened at one member of one stage. Strings are valid as long as the request. With enf_unseal, they are
+ * valid until the next call on the same `struct enf`. */
 struct enf_visit {
     const char *stage, *node;
     unsigned stage_number, slot; /* from 1 */
@@ -122,32 +129,32 @@ struct enf_visit {
     size_t entry_len;
     const char *receipt;
     size_t receipt_len;
-    uint64_t retry_after_ms; /* what a node that refused has named; 0: nothing. Since 0.2 */
+    uint64_t retry_after_ms; /* the delay that a refusing node asked for, or 0. Since 0.2 */
 };
 
-/* What still works and will not for long, or not as it should. */
-#define ENF_NOTE 1    /* goes on by itself, or has weeks of time */
-#define ENF_WARNING 2 /* somebody should act within days */
-#define ENF_URGENT 3  /* within a day, or it is too late already */
+/* A notice warns about something that expires soon or does not work as it should. */
+#define ENF_NOTE 1    /* needs no action, or none for weeks */
+#define ENF_WARNING 2 /* needs action within days */
+#define ENF_URGENT 3  /* needs action within a day, or is already overdue */
 struct enf_notice {
     int severity;
-    /* What ends: "root", "roster", "inventory", "status", "policy", "envelope", "device" (its certificate). Or "state":
-     * its folder cannot be written; "files": changed ones cannot be used; "waiting": for what is not there yet;
-     * "approvals": how far they have come. */
+    /* What expires: "root", "roster", "inventory", "status", "policy", "envelope" or "device" (its certificate).
+     * Other values are "state" (the state directory cannot be written), "files" (changed files cannot be used),
+     * "waiting" (for something that is not available yet) and "approvals" (the progress of a request for approval). */
     const char *what;
     const char *name; /* of the document, device or file; "" when there is only one */
-    int64_t when_s;   /* when it ends, in seconds since the epoch; 0: that is not the matter */
+    int64_t when_s;   /* when it expires, in Unix time; 0 if the notice is not about expiry */
     const char *text; /* one line, with the remedy */
 };
 
-/* In a blocking call the walk stands still until the observer returns. */
+/* In a blocking call, the walk pauses until the observer returns. */
 typedef void (*enf_observer)(void *arg, const struct enf_visit *visit);
-/* Strings are valid during the call. Each matter is told once, and again when it grows more urgent. */
+/* Strings are valid only during the call. Each notice is delivered once, and again if its severity increases. */
 typedef void (*enf_notice_observer)(void *arg, const struct enf_notice *notice);
 
-/* For the requests that are made from now on. NULL is fine. */
+/* Sets the observer for requests that are created afterwards. NULL is fine. */
 ENF_API void enf_observe(struct enf *e, enf_observer observer, void *arg);
-/* Tells at once what has been noticed so far. Since 0.2. */
+/* Sets the observer for notices, and immediately calls it with the notices so far. Since 0.2. */
 ENF_API void enf_observe_notices(struct enf *e, enf_notice_observer observer, void *arg);
 
 /* ---- Requests. Since 0.2
@@ -160,19 +167,21 @@ ENF_API void enf_observe_notices(struct enf *e, enf_notice_observer observer, vo
  *     else if (enf_result_of(r)->retry) again_in(enf_result_of(r)->retry_after_ms);
  *     enf_request_free(r);
  *
- * A request is made, set, performed or started once, and freed. */
+ * Create a request, set its options, perform or start it once, and free it. */
 
 struct enf_request;
 
-/* These fail only for wrong arguments, a parent's handle, or lack of memory or descriptors: enf_error(NULL) says which.
- */
+/* These functions fail only for invalid arguments, a handle from the parent process, or a lack of memory or
+ * descriptors. enf_error(NULL) says which. */
 ENF_API int enf_request_unseal(struct enf *e, const char *name, struct enf_request **ret);
-/* Ends with 0 when something that this secret rests on is no longer what the handle's last request for it found:
- * `changed` says what. It looks at the files every second, asks the configuration servers every minute, walks no chain
- * and keeps no other request waiting. It has no deadline unless you set one. */
+/* Waits for a change. The request succeeds when the secret's envelope, its policy or the device's certificate
+ * differs from what the handle's last request for this secret saw. `changed` in the result says which. A watch
+ * checks the files every second and asks the configuration servers every minute. It walks no chain and does not
+ * delay other requests. It has no deadline unless you set one. */
 ENF_API int enf_request_watch(struct enf *e, const char *name, struct enf_request **ret);
-/* For a name whose envelope holds no secret, but names a P-256 key that stays in an HSM; else they end with
- * ENF_ERR_USAGE. Each use is one walk. The input, 512 KiB at most, is copied; the result comes as a secret does.
+/* These are for a name whose envelope refers to a P-256 key that stays in an HSM. For other names they end with
+ * ENF_ERR_USAGE. Each use of the key is one walk. The input is copied and may have up to 512 KiB. Take the result
+ * with enf_take_secret.
  *
  *   sign         digest: 32 bytes. Gives r and s of ECDSA, 32 bytes each, already verified
  *   decrypt      jwe: compact, with alg ECDH-ES or ECDH-ES+A256KW and enc A256GCM or A128GCM. Gives the plaintext
@@ -182,85 +191,88 @@ ENF_API int enf_request_watch(struct enf *e, const char *name, struct enf_reques
 ENF_API int enf_request_sign(struct enf *e, const char *name, const void *digest, size_t len, struct enf_request **ret);
 ENF_API int enf_request_decrypt(struct enf *e, const char *name, const void *jwe, size_t len, struct enf_request **ret);
 ENF_API int enf_request_public_key(struct enf *e, const char *name, int use, struct enf_request **ret);
-/* Cancels it, if it is under way, and does not wait. NULL is fine. */
+/* Frees the request. If it is running, this cancels it without waiting. NULL is fine. */
 ENF_API void enf_request_free(struct enf_request *r);
 
-/* Before it starts. Strings are copied. A setter that fails makes the request fail with the same error and its words,
- * so one check at the end is enough. */
+/* Call the setters before the request starts. Strings are copied. If a setter fails, the request fails with the same
+ * error and message, so one check at the end is enough. */
 #define ENF_FOREVER UINT64_MAX
-/* What the chain must be like, beyond the policy; replaces client.yaml's need of that key. "class", "near": a name;
- * "regions", "avoid_regions": names with commas; "min_regions", "min_operators", "min_vendors", "latency_ms": a number.
- */
+/* Adds a requirement for the chain, in addition to the policy. It replaces the need with that key in client.yaml.
+ * The keys "class" and "near" take a name. "regions" and "avoid_regions" take comma-separated names. "min_regions",
+ * "min_operators", "min_vendors" and "latency_ms" take a number. */
 ENF_API int enf_set_need(struct enf_request *r, const char *key, const char *value);
 ENF_API int enf_set_chain(struct enf_request *r, const char *path); /* as in enf_unseal */
-ENF_API int enf_set_deadline(struct enf_request *r, uint64_t ms);   /* of one try, in place of deadline_s */
-/* After a failure that may pass (`retry`), try again, for so long in all, or ENF_FOREVER. Other requests have their
- * turn between the tries. */
+ENF_API int enf_set_deadline(struct enf_request *r, uint64_t ms);   /* for one attempt; replaces deadline_s */
+/* Retries after temporary failures (see `retry`), for this long in total or for ENF_FOREVER. Other requests can run
+ * between the attempts. */
 ENF_API int enf_set_wait(struct enf_request *r, uint64_t ms);
-/* The secret, of any length, is written to this descriptor piece by piece, within the deadline. Every piece is
- * authentic; that all came is known only from the result 0. The descriptor is duplicated until the request ends. */
+/* Writes the secret, which may have any length, to this descriptor piece by piece, within the deadline. Every piece
+ * is authenticated, but only the result 0 tells you that the secret is complete. The library keeps a duplicate of
+ * the descriptor until the request ends. */
 ENF_API int enf_set_output(struct enf_request *r, int fd);
-/* Where the policy asks people to approve: what they read, and how long each stage waits for them, beyond the deadline
- * (0: nobody is asked; ENF_FOREVER: as long as the policy allows). The handle's other requests wait meanwhile. */
+/* For policies that require approvals. The reason is shown to the approvers. The wait is how long each stage waits
+ * for them, and does not count towards the deadline. With 0 no approver is asked, and ENF_FOREVER waits as long as
+ * the policy allows. The handle's other requests wait meanwhile. */
 ENF_API int enf_set_reason(struct enf_request *r, const char *text);
 ENF_API int enf_set_approval_wait(struct enf_request *r, uint64_t ms);
-/* For a watch: it also keeps connections to the members of the chain open, so that the next walk shakes no hands. */
+/* Makes a watch keep connections to the chain's members open, so that the next walk needs no TLS handshakes. */
 ENF_API int enf_set_warm(struct enf_request *r);
-ENF_API int enf_set_observer(struct enf_request *r, enf_observer observer, void *arg); /* in place of the handle's */
+ENF_API int enf_set_observer(struct enf_request *r, enf_observer observer, void *arg); /* replaces the handle's */
 
-/* Starts it and blocks until it ends. A cancellation point. */
+/* Starts the request and blocks until it ends. This is a pthread cancellation point. */
 ENF_API int enf_perform(struct enf_request *r);
 
-/* Or from your event loop, where nothing blocks:
+/* Or drive the request from your event loop, without blocking:
  *
  *     int rc = enf_start(r);
  *     while (rc == ENF_PENDING) { wait until enf_fd(r) is readable; rc = enf_step(r); }
  *
- * Both return ENF_PENDING or the request's result. enf_step calls the observers; calling it too often does no harm.
- * The descriptor is the request's: never read or close it, and take it out of your loop before enf_request_free. */
+ * Both return ENF_PENDING or the request's result. enf_step calls the observers, and extra calls do no harm. The
+ * descriptor belongs to the request. Never read or close it, and remove it from your loop before enf_request_free. */
 #define ENF_PENDING 1
 ENF_API int enf_start(struct enf_request *r);
 ENF_API int enf_fd(const struct enf_request *r);
 ENF_API int enf_step(struct enf_request *r);
 
-/* From any thread, an observer or a signal handler, until enf_request_free. Unless its result has been returned
- * already, the request ends at once with ENF_ERR_CANCELLED. Grants that nodes have made stay in their ledgers and
- * quotas. */
+/* May be called from any thread, an observer or a signal handler, until enf_request_free. The request ends at once
+ * with ENF_ERR_CANCELLED, unless its result has already been returned. Grants that nodes have already made stay in
+ * their logs and count against quotas. */
 ENF_API void enf_cancel(struct enf_request *r);
 
-#define ENF_CHANGED_SECRET 1u /* another envelope: sealed anew, or renewed */
+#define ENF_CHANGED_SECRET 1u /* the envelope was resealed or renewed */
 #define ENF_CHANGED_POLICY 2u
-#define ENF_CHANGED_DEVICE 4u /* its certificate */
+#define ENF_CHANGED_DEVICE 4u /* the device's certificate */
 
 /* Strings are never NULL, and live as long as the request. */
 struct enf_result {
     int code;                 /* 0, ENF_ERR_*, or ENF_PENDING */
     const char *text;         /* why it failed */
     int retry;                /* not 0: the same request may succeed later */
-    uint64_t retry_after_ms;  /* then: no sooner than this; a node's word, if one has given it */
-    const char *stage, *node; /* who refused or failed; "" when it was no node */
+    uint64_t retry_after_ms;  /* if so, wait this long first; includes a delay that a node asked for */
+    const char *stage, *node; /* the member that refused or failed; "" if no node did */
     const char *denial_id;    /* for `enfilade audit explain` at that node; "" when there is none */
     const char *explanation;  /* lines that say why this chain was chosen */
-    uint64_t generation;      /* of the secret; 0: its envelope was not found */
-    int64_t expires_s;        /* its envelope's end, UTC */
+    uint64_t generation;      /* of the secret; 0 if its envelope was not found */
+    int64_t expires_s;        /* when its envelope expires, in Unix time */
     uint64_t len;             /* of the secret, when code is 0 */
-    unsigned changed;         /* ENF_CHANGED_*: since the handle's last request for this secret that succeeded */
+    unsigned changed;         /* ENF_CHANGED_* bits, relative to the handle's last success for this secret */
 };
 ENF_API const struct enf_result *enf_result_of(const struct enf_request *r);
-/* Yours to free. NULL: the request has not succeeded, had an output, or it was taken before. */
+/* The caller frees the secret. Returns NULL if the request has not succeeded, if it wrote to a descriptor, or if the
+ * secret was already taken. */
 ENF_API struct enf_secret *enf_take_secret(struct enf_request *r);
-/* What observers have been told of this request, or would have been, from 0; NULL after the last. They live as long as
- * the request, which tells of 1024 of each at most. */
+/* The visits and notices of this request so far, whether or not an observer is set. The index counts from 0, and the
+ * result is NULL after the last one. They are valid as long as the request, which keeps up to 1024 of each. */
 ENF_API const struct enf_visit *enf_visit_at(const struct enf_request *r, size_t index);
 ENF_API const struct enf_notice *enf_notice_at(const struct enf_request *r, size_t index);
 
 /* ---- Errors */
 
-/* Why the last enf_unseal on e failed; where threads share e, this thread's. NULL: why this thread's last enf_open,
- * enf_setup or enf_request_* did. */
+/* Why the last enf_unseal on e failed. If threads share e, this is the calling thread's last call. With NULL, why
+ * this thread's last enf_open, enf_setup or enf_request_* failed. */
 ENF_API const char *enf_error(const struct enf *e);
 ENF_API const char *enf_error_name(int code); /* "quota" for ENF_ERR_QUOTA */
-ENF_API int enf_exit_code(int code);          /* what the programs would exit with: its group below */
+ENF_API int enf_exit_code(int code);          /* the programs' exit code, as grouped below */
 
 /* The manual's page "Errors" says what each means and what to do. Later releases may add more. Since 0.2. */
 enum enf_code {

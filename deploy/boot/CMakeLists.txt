@@ -1,4 +1,5 @@
-# What unlocks disks; the component `boot` has the agent's unit too. clevis, cryptsetup, initramfs-tools and dracut look below /usr.
+# Installs the scripts that unlock disks, and the agent's unit, as the component `boot`.
+# clevis, cryptsetup, initramfs-tools and dracut look below /usr.
 set(tools ${CMAKE_INSTALL_DATADIR}/initramfs-tools)
 set(dracut lib/dracut/modules.d/91enfilade) # after crypt, which writes the image's crypttab
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME boot)

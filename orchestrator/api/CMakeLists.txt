@@ -1,4 +1,4 @@
-# The inside of enfilade.h; included from the folder above, to which the paths are relative.
+# The implementation of enfilade.h. The parent directory includes this file, so paths are relative to it.
 target_sources(enf_orchestrator PRIVATE base/retry.c documents/change_stamp.c)
 target_sources(enf_api PRIVATE api/call.c api/engine.c api/event_list.c api/output.c api/simple_call.c api/process.c api/queue.c
                api/request.c api/setters.c api/execute.c)

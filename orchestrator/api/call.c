@@ -1,4 +1,4 @@
-/* call: start, steps and result. */
+/* call: starts and steps a request on the caller's thread, and publishes its result. */
 #include "orchestrator/api/call.h"
 #include "common/base/file.h"
 #include "orchestrator/api/engine.h"
@@ -21,17 +21,18 @@ static void end_late(struct enf_request *r)
     else if (r->kind == REQUEST_WATCH)
         err_set(&why, ERR_DEADLINE, "no change in %.1f s", seconds);
     else if (q->current == r)
-        err_set(&why, ERR_DEADLINE, "no end after %.1f s: it hangs in %s", seconds, doing);
+        err_set(&why, ERR_DEADLINE, "not finished after %.1f s: stuck in %s", seconds, doing);
     else if (q->current != NULL)
         err_set(&why, ERR_DEADLINE, "no turn in %.1f s: the handle is busy with '%s', in %s", seconds, q->current->name,
                 doing);
     else
-        err_set(&why, ERR_DEADLINE, "no turn in %.1f s", seconds);
-    bool has_reason = r->state == REQUEST_QUEUED && r->outcome.err.code != 0; /* from its last try */
+        err_set(&why, ERR_DEADLINE, "not started within %.1f s", seconds);
+    /* The error of its last attempt says more. */
+    bool has_reason = r->state == REQUEST_QUEUED && r->outcome.err.code != 0;
     queue_end(r, has_reason ? NULL : &why);
 }
 
-static void judge(struct enf_request *r)
+static void end_if_due(struct enf_request *r)
 {
     if (r->is_cancelled)
         queue_stop(r);
@@ -59,7 +60,7 @@ static int publish(struct enf_request *r)
     return r->result.code;
 }
 
-/* ---- life */
+/* ---- creating and starting */
 
 int call_new(struct enf *e, enum request_kind kind, const char *name, struct enf_request **ret, struct err *err)
 {
@@ -70,7 +71,7 @@ int call_new(struct enf *e, enum request_kind kind, const char *name, struct enf
     r->fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
     if (r->fd < 0) {
         free(r);
-        return err_set(err, ERR_IO, "no descriptor for a request: %s", strerror(errno));
+        return err_set(err, ERR_IO, "cannot create a descriptor for the request: %s", strerror(errno));
     }
     r->queue = e->queue;
     r->kind = kind;
@@ -80,7 +81,7 @@ int call_new(struct enf *e, enum request_kind kind, const char *name, struct enf
         .code = ENF_PENDING, .text = "", .stage = "", .node = "", .denial_id = "", .explanation = ""};
     words_copy(r->name, sizeof(r->name), name);
     queue_lock(r->queue);
-    (void)!open_order_init(e, name, &r->order, &r->outcome.err); /* told like a setter's failure */
+    (void)!open_order_init(e, name, &r->order, &r->outcome.err); /* reported like a setter's failure */
     queue_add(r->queue, r);
     queue_unlock(r->queue);
     *ret = r;
@@ -104,7 +105,7 @@ int call_fail_before_start(struct enf_request *r, const struct err *why)
     return why->code;
 }
 
-static uint64_t whole_ms(const struct enf_request *r)
+static uint64_t total_ms(const struct enf_request *r)
 {
     if (r->wait_ms > 0)
         return r->wait_ms;
@@ -114,7 +115,7 @@ static uint64_t whole_ms(const struct enf_request *r)
 static void enqueue(struct enf_request *r)
 {
     r->began_ms = r->due_ms = request_now_ms();
-    r->end_ms = r->limit_ms = whole_ms(r) < INT64_MAX ? r->began_ms + whole_ms(r) : REQUEST_NEVER;
+    r->end_ms = r->limit_ms = total_ms(r) < INT64_MAX ? r->began_ms + total_ms(r) : REQUEST_NEVER;
     r->state = REQUEST_QUEUED;
     if (r->is_cancelled)
         queue_stop(r);
@@ -140,7 +141,7 @@ int call_start(struct enf_request *r)
 
 /* ---- steps */
 
-/* A cleanup: *left is not NULL when the caller's stack is unwound, by an exception or by pthread_cancel. */
+/* A cleanup handler. *left is not NULL only if an exception or pthread_cancel is unwinding the caller's stack. */
 static void on_unwound(struct enf_request **left)
 {
     struct enf_request *r = *left;
@@ -152,7 +153,7 @@ static void on_unwound(struct enf_request **left)
     queue_unlock(r->queue);
 }
 
-/* Gives up the lock for the time of the call. */
+/* Calls the observer. The lock is released during the call. */
 static void observe(struct enf_request *r, const struct event_list_item *item)
 {
     struct queue *q = r->queue;
@@ -182,8 +183,8 @@ int call_step(struct enf_request *r)
         queue_unlock(r->queue);
         return ERR_USAGE;
     }
-    judge(r);
-    for (const struct event_list_item *item; (item = event_list_take(&r->events)) != NULL; judge(r))
+    end_if_due(r);
+    for (const struct event_list_item *item; (item = event_list_take(&r->events)) != NULL; end_if_due(r))
         observe(r, item);
     if (r->state == REQUEST_ENDED)
         rc = publish(r);

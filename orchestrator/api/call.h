@@ -1,4 +1,4 @@
-/* call: a request on the caller's side, as enfilade.h describes it. r belongs to this process. */
+/* call: the caller's side of a request, as enfilade.h describes it. The request must belong to this process. */
 #ifndef ENFILADE_API_CALL_H
 #define ENFILADE_API_CALL_H
 
@@ -8,7 +8,8 @@ MUST_CHECK int call_new(struct enf *e, enum request_kind kind, const char *name,
                         struct err *err);
 void call_free(struct enf_request *r);
 int call_fail_before_start(struct enf_request *r,
-                           const struct err *why); /* before its start; the first reason counts */
+                           /* Makes a request fail when it is started. The first reason counts. */
+                           const struct err *why);
 int call_start(struct enf_request *r);
 int call_step(struct enf_request *r);
 int call_perform(struct enf_request *r);

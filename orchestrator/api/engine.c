@@ -1,4 +1,4 @@
-/* engine: whose turn it is, and a way to leave the thread behind. */
+/* engine: picks the next request and executes it. If the thread hangs when the handle is closed, it is abandoned. */
 #include "orchestrator/api/engine.h"
 #include "orchestrator/api/execute.h"
 #include "orchestrator/api/process.h"
@@ -7,8 +7,8 @@
 
 #define CLOSE_MS (OPEN_CLOSE_MS + 150)
 
-/* Who has been due longest; watches last. NULL: nobody before *ret_due_ms. Who is too late is ended by its next step.
- */
+/* Picks the request that has been due longest, with watches last. Returns NULL if none is due before *ret_due_ms. A
+ * request that is past its deadline is skipped here, and its next step ends it. */
 static struct enf_request *choose(const struct queue *q, uint64_t now, uint64_t *ret_due_ms)
 {
     struct enf_request *best = NULL;
@@ -24,8 +24,8 @@ static struct enf_request *choose(const struct queue *q, uint64_t now, uint64_t 
     return best;
 }
 
-/* Takes the outcome. */
-static void settle(struct enf_request *r, struct outcome *o, uint64_t due_ms)
+/* Takes over the outcome, and ends the request or queues it again. */
+static void store_outcome(struct enf_request *r, struct outcome *o, uint64_t due_ms)
 {
     struct err cancelled = {0};
     err_set(&cancelled, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
@@ -46,7 +46,7 @@ static void settle(struct enf_request *r, struct outcome *o, uint64_t due_ms)
     request_arm(r);
 }
 
-static void give_turn(struct queue *q, struct enf_request *r, uint64_t now)
+static void run_attempt(struct queue *q, struct enf_request *r, uint64_t now)
 {
     struct outcome outcome = {0};
     uint64_t ms = r->end_ms - now < r->order.deadline_ms ? r->end_ms - now : r->order.deadline_ms;
@@ -61,7 +61,7 @@ static void give_turn(struct queue *q, struct enf_request *r, uint64_t now)
     process_work_end();
     queue_lock(q);
     q->current = NULL;
-    settle(r, &outcome, due_ms);
+    store_outcome(r, &outcome, due_ms);
     if (r->is_freed)
         queue_drop(r);
 }
@@ -75,7 +75,7 @@ static void *thread_main(void *arg)
         uint64_t now = request_now_ms(), due_ms;
         struct enf_request *r = choose(q, now, &due_ms);
         if (r != NULL)
-            give_turn(q, r, now);
+            run_attempt(q, r, now);
         else
             (void)queue_await(q, due_ms);
     }
@@ -104,9 +104,9 @@ int engine_offer(struct queue *q, const struct enf_request *r, struct err *err)
     if (q->is_closing)
         return err_set(err, ERR_CANCELLED, "its handle has been closed");
     if (!q->has_thread && !start_thread(q))
-        return err_set(err, ERR_NOMEM, "no thread can be started: raise the limit of tasks (TasksMax=, ulimit -u)");
+        return err_set(err, ERR_NOMEM, "cannot start a thread: raise the limit of tasks (TasksMax=, ulimit -u)");
     if (q->current != NULL && q->current->kind == REQUEST_WATCH && r->kind != REQUEST_WATCH)
-        queue_interrupt(q); /* it comes again */
+        queue_interrupt(q); /* the watch will be queued again */
     queue_wake(q);
     return 0;
 }
@@ -137,7 +137,7 @@ void engine_close(struct queue *q)
     else if (q->has_thread)
         (void)pthread_detach(q->thread);
     else
-        (void)pthread_join(q->thread, NULL); /* it has left the lock for good */
+        (void)pthread_join(q->thread, NULL); /* it will not take the lock again */
     q->is_closed = true;
     queue_leave(q);
 }

@@ -1,11 +1,12 @@
-/* engine: the thread of one handle, which gives its requests their turns, one at a time. */
+/* engine: the thread of one handle, which executes the handle's requests one at a time. */
 #ifndef ENFILADE_API_ENGINE_H
 #define ENFILADE_API_ENGINE_H
 
 #include "orchestrator/api/queue.h"
 
-/* Under the lock: r has been queued. The first starts the thread. ERR_NOMEM; ERR_CANCELLED after engine_close. */
+/* Tells the engine that r has been queued, and starts its thread if necessary. Call it under the lock. Errors:
+ * ERR_NOMEM, and ERR_CANCELLED after engine_close. */
 MUST_CHECK int engine_offer(struct queue *q, const struct enf_request *r, struct err *err);
-void engine_close(struct queue *q); /* enf_close */
+void engine_close(struct queue *q); /* implements enf_close */
 
 #endif

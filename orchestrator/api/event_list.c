@@ -1,4 +1,4 @@
-/* event_list: a list of items that hold their own strings. */
+/* event_list: a linked list of events that own their strings. */
 #include "orchestrator/api/event_list.h"
 #include <stdlib.h>
 #include <string.h>
@@ -8,9 +8,9 @@ static size_t size_of(const char *text)
     return strlen(text) + 1;
 }
 
-static struct event_list_item *add(struct event_list *n, enum event_list_kind kind, size_t room)
+static struct event_list_item *add(struct event_list *n, enum event_list_kind kind, size_t storage)
 {
-    struct event_list_item *item = n->counts[kind] < EVENT_LIST_MAX ? calloc(1, sizeof(*item) + room) : NULL;
+    struct event_list_item *item = n->counts[kind] < EVENT_LIST_MAX ? calloc(1, sizeof(*item) + storage) : NULL;
     if (item == NULL)
         return NULL;
     item->kind = kind;
@@ -38,12 +38,12 @@ static const char *keep_text(char **at, const char *text)
 
 void event_list_add_visit(struct event_list *n, const struct enf_visit *v)
 {
-    size_t room = size_of(v->stage) + size_of(v->node) + size_of(v->detail) + size_of(v->denial_id) + v->link_body_len +
-                  v->entry_len + v->receipt_len + 1; /* a zero ends the receipt */
-    struct event_list_item *item = add(n, EVENT_LIST_VISIT, room);
+    size_t storage = size_of(v->stage) + size_of(v->node) + size_of(v->detail) + size_of(v->denial_id) +
+                     v->link_body_len + v->entry_len + v->receipt_len + 1; /* a zero ends the receipt */
+    struct event_list_item *item = add(n, EVENT_LIST_VISIT, storage);
     if (item == NULL)
         return;
-    char *at = item->room;
+    char *at = item->storage;
     item->visit = *v;
     item->visit.stage = keep_text(&at, v->stage);
     item->visit.node = keep_text(&at, v->node);
@@ -59,7 +59,7 @@ void event_list_add_notice(struct event_list *n, const struct enf_notice *notice
     struct event_list_item *item = add(n, EVENT_LIST_NOTICE, size_of(notice->name) + size_of(notice->text));
     if (item == NULL)
         return;
-    char *at = item->room;
+    char *at = item->storage;
     item->notice = *notice; /* `what` is a literal */
     item->notice.name = keep_text(&at, notice->name);
     item->notice.text = keep_text(&at, notice->text);

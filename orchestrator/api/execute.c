@@ -1,4 +1,4 @@
-/* execute: a request becomes an order (walk/open.h), and what came of that an outcome. */
+/* execute: turns a request into a call of walk/open.h, and stores the result as an outcome. */
 #include "orchestrator/api/execute.h"
 #include "common/dial/keepalive.h"
 #include "orchestrator/api/output.h"
@@ -9,15 +9,15 @@
 #include <stdlib.h>
 
 #define EXPLANATION_MAX (64u * 1024u)
-#define BLAMES_MAX 16
+#define FAILURES_MAX 16
 
 struct execution {
     struct enf_request *r;
     struct enf *e;
     struct outcome *outcome;
-    struct member_failure blames[BLAMES_MAX]; /* one for each code */
-    size_t blame_count;
-    struct err refused; /* by the sink */
+    struct member_failure failures[FAILURES_MAX]; /* one for each error code */
+    size_t failure_count;
+    struct err refused; /* why the sink failed */
 };
 
 /* ---- changes */
@@ -28,7 +28,7 @@ static const struct document *held_envelope(const struct execution *t)
     return shelf_find_envelope(depot_shelf(t->e->depot), op->owner.public, op->envelope);
 }
 
-static struct secret_hashes marks_now(const struct execution *t, const struct document *envelope)
+static struct secret_hashes current_hashes(const struct execution *t, const struct document *envelope)
 {
     struct secret_hashes m = {.is_known = true};
     depot_device_hash(t->e->depot, m.device);
@@ -42,7 +42,7 @@ static struct secret_hashes marks_now(const struct execution *t, const struct do
     return m;
 }
 
-static unsigned marks_differ(const struct secret_hashes *then, const struct secret_hashes *now)
+static unsigned changes_between(const struct secret_hashes *then, const struct secret_hashes *now)
 {
     if (!then->is_known)
         return 0;
@@ -51,7 +51,7 @@ static unsigned marks_differ(const struct secret_hashes *then, const struct secr
            (memcmp(then->device, now->device, HASH_LEN) != 0 ? ENF_CHANGED_DEVICE : 0);
 }
 
-static struct secret_hashes *handle_marks(const struct execution *t)
+static struct secret_hashes *last_seen_hashes(const struct execution *t)
 {
     return &t->r->queue->hashes[t->r->order.wanted - t->e->config->operations];
 }
@@ -64,8 +64,8 @@ static void describe(struct outcome *o, const struct document *envelope)
     o->expires_s = (int64_t)(envelope->expires_ms / 1000);
 }
 
-/* Once for each reason. */
-static void tell_waiting(const struct execution *t, const struct err *why)
+/* Sends the notice only when the error code changes. */
+static void notify_waiting(const struct execution *t, const struct err *why)
 {
     char text[ERR_TEXT_MAX + 32];
     if (why->code == t->r->notified_code)
@@ -78,14 +78,14 @@ static void tell_waiting(const struct execution *t, const struct err *why)
             &(struct enf_notice){.severity = ENF_NOTE, .what = "waiting", .name = t->r->name, .text = text});
 }
 
-/* false: another request came in between. */
-static bool ask_servers(const struct execution *t, const struct open_order *order)
+/* Returns false if another request interrupted it. */
+static bool fetch_documents(const struct execution *t, const struct open_order *order)
 {
     struct err why = {0};
     (void)!open_prefetch(t->e, order, t->r->is_warm, &why);
     if (loop_is_cancelled(t->e->loop))
         return false;
-    tell_waiting(t, &why);
+    notify_waiting(t, &why);
     uint64_t now = request_now_ms(), usual_ms = t->r->is_warm ? KEEPALIVE_ROUND_MS : EXECUTE_FETCH_PERIOD_MS;
     t->r->fetch_ms = now + (why.code == 0 ? usual_ms : retry_pause_ms(now - t->r->began_ms, 0, now));
     return true;
@@ -95,38 +95,38 @@ static uint64_t watch(const struct execution *t, struct open_order *order)
 {
     struct enf_request *r = t->r;
     if (!r->hashes.is_known)
-        r->hashes = *handle_marks(t);
+        r->hashes = *last_seen_hashes(t);
     if (order->deadline_ms > t->e->config->deadline_ms)
         order->deadline_ms = t->e->config->deadline_ms;
     open_refresh(t->e);
-    if (request_now_ms() >= r->fetch_ms && !ask_servers(t, order) && !r->hashes.is_known)
+    if (request_now_ms() >= r->fetch_ms && !fetch_documents(t, order) && !r->hashes.is_known)
         return request_now_ms();
-    struct secret_hashes now = marks_now(t, held_envelope(t));
-    t->outcome->changed = marks_differ(&r->hashes, &now);
+    struct secret_hashes now = current_hashes(t, held_envelope(t));
+    t->outcome->changed = changes_between(&r->hashes, &now);
     r->hashes = now;
     if (t->outcome->changed == 0)
         return request_now_ms() + EXECUTE_STAT_PERIOD_MS;
-    *handle_marks(t) = now;
+    *last_seen_hashes(t) = now;
     describe(t->outcome, held_envelope(t));
     return REQUEST_NEVER;
 }
 
-/* ---- who is to blame */
+/* ---- failures of members */
 
-static struct member_failure *find_blame(struct execution *t, int code)
+static struct member_failure *find_failure(struct execution *t, int code)
 {
-    for (size_t i = 0; i < t->blame_count; i++)
-        if (t->blames[i].code == code)
-            return &t->blames[i];
+    for (size_t i = 0; i < t->failure_count; i++)
+        if (t->failures[i].code == code)
+            return &t->failures[i];
     return NULL;
 }
 
-/* Of several with one code the last counts, but one that has refused before one that has only failed. */
-static void note_blame(struct execution *t, const struct enf_visit *v)
+/* Keeps the last failure for each code, but prefers a refusal that has a denial id. */
+static void record_failure(struct execution *t, const struct enf_visit *v)
 {
-    struct member_failure *b = find_blame(t, v->result);
-    if (b == NULL && t->blame_count < BLAMES_MAX)
-        b = &t->blames[t->blame_count++];
+    struct member_failure *b = find_failure(t, v->result);
+    if (b == NULL && t->failure_count < FAILURES_MAX)
+        b = &t->failures[t->failure_count++];
     if (b == NULL || (b->denial_id[0] != '\0' && v->denial_id[0] == '\0'))
         return;
     b->code = v->result;
@@ -141,7 +141,7 @@ static void on_visit(void *arg, const struct enf_visit *v)
 {
     struct execution *t = arg;
     if (v->result != 0)
-        note_blame(t, v);
+        record_failure(t, v);
     queue_report_visit(t->r->queue, v);
 }
 
@@ -151,7 +151,7 @@ static int on_begin(void *arg, uint64_t plain_len)
 {
     struct execution *t = arg;
     struct outcome *o = t->outcome;
-    outcome_free_secret(o->secret); /* of a walk that was made in vain */
+    outcome_free_secret(o->secret); /* left over from an earlier walk */
     o->secret = NULL;
     if (plain_len > SECRET_MAX)
         return ERR_TOO_LONG;
@@ -160,8 +160,8 @@ static int on_begin(void *arg, uint64_t plain_len)
         return ERR_NOMEM;
     if (secret_new_apart((size_t)plain_len, &o->secret->secret) != 0)
         return err_set(&t->refused, ERR_NOMEM,
-                       "no locked memory is left for a secret of %llu bytes: free others, or raise the limit "
-                       "(LimitMEMLOCK= in systemd, ulimit -l; for short ones enf_setup)",
+                       "no locked memory is left for a secret of %llu bytes: free other secrets, or raise the limit "
+                       "(LimitMEMLOCK= in systemd, ulimit -l, or enf_setup for short secrets)",
                        (unsigned long long)plain_len);
     return 0;
 }
@@ -190,10 +190,10 @@ static int write_piece(void *arg, struct bytes piece)
 static void succeed(const struct execution *t)
 {
     struct outcome *o = t->outcome;
-    struct secret_hashes now = marks_now(t, t->e->envelope);
+    struct secret_hashes now = current_hashes(t, t->e->envelope);
     o->err = (struct err){0};
-    o->changed = marks_differ(handle_marks(t), &now);
-    *handle_marks(t) = now;
+    o->changed = changes_between(last_seen_hashes(t), &now);
+    *last_seen_hashes(t) = now;
     if (o->secret != NULL) {
         o->secret->generation = o->generation;
         o->secret->expires_s = o->expires_s;
@@ -204,7 +204,7 @@ static uint64_t fail(struct execution *t, int code)
 {
     struct outcome *o = t->outcome;
     const struct enf_request *r = t->r;
-    const struct member_failure *failure = find_blame(t, code);
+    const struct member_failure *failure = find_failure(t, code);
     bool has_written = r->output >= 0 && o->len > 0;
     if (t->refused.code != 0)
         o->err = t->refused;
@@ -220,7 +220,7 @@ static uint64_t fail(struct execution *t, int code)
     o->pause_ms = retry_pause_ms(spent_ms, o->failure.retry_after_ms, now);
     if (retry_try_ms(spent_ms + o->pause_ms, r->wait_ms, r->order.deadline_ms) == 0)
         return REQUEST_NEVER;
-    tell_waiting(t, &o->err);
+    notify_waiting(t, &o->err);
     return now + o->pause_ms;
 }
 

@@ -1,4 +1,4 @@
-/* output: no more at once than poll has promised to take. */
+/* output: writes only as much at once as poll guarantees will not block. */
 #include "orchestrator/api/output.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LOOK_MS 50 /* until a writer that waits looks at its deadline */
+#define POLL_MS 50 /* how often a blocked writer checks its deadline */
 
 int output_copy(int fd, int *ret_fd, struct err *err)
 {
@@ -30,8 +30,9 @@ int output_write(int fd, struct bytes piece, uv_loop_t *loop, uint64_t until_ms,
         if (loop_is_cancelled(loop))
             return err_set(err, ERR_CANCELLED, "%s", err_advice_text(ERR_CANCELLED));
         if (loop_now_ms(loop) >= until_ms)
-            return err_set(err, ERR_DEADLINE, "the output has not taken the whole secret in time: is it being read?");
-        if (poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, LOOK_MS) <= 0)
+            return err_set(err, ERR_DEADLINE,
+                           "the secret could not be written completely in time: is the output being read?");
+        if (poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, POLL_MS) <= 0)
             continue;
         ssize_t n = write(fd, piece.p, piece.len < most ? piece.len : most);
         if (n < 0 && errno != EAGAIN && errno != EINTR)

@@ -1,4 +1,4 @@
-/* process: the host's choices, forks, and the environment. */
+/* process: applies the host program's choices, detects unsafe forks, and sets the environment for tpm2-tss. */
 #include "orchestrator/api/process.h"
 #include "orchestrator/enfilade.h"
 #include <pthread.h>
@@ -19,9 +19,10 @@ int process_setup(unsigned allow, size_t locked_bytes, struct err *err)
 {
     size_t bytes = locked_bytes != 0 ? locked_bytes : SECRET_HEAP_BYTES;
     if ((allow & ~ALLOW_ALL) != 0)
-        return err_set(err, ERR_USAGE, "enf_setup: this release does not know what 0x%x allows", allow & ~ALLOW_ALL);
+        return err_set(err, ERR_USAGE, "enf_setup: this release does not support the flags 0x%x", allow & ~ALLOW_ALL);
     if (bytes < LOCKED_MIN || bytes > LOCKED_MAX || (bytes & (bytes - 1)) != 0)
-        return err_set(err, ERR_USAGE, "enf_setup: %zu bytes: name a power of two from 512 KiB to 1 GiB", bytes);
+        return err_set(err, ERR_USAGE, "enf_setup: %zu bytes: the size must be a power of two from 512 KiB to 1 GiB",
+                       bytes);
     if (has_begun)
         return err_set(err, ERR_USAGE, "enf_setup: too late: call it before the first enf_open");
     allowed = allow;
@@ -46,15 +47,15 @@ int process_prepare(struct err *err)
     (void)pthread_once(&once, watch_forks);
     if (is_forked_at_work)
         return err_set(err, ERR_USAGE,
-                       "this process was forked during a walk, whose locks it may have inherited: "
-                       "fork while no request is under way, or exec");
+                       "this process was forked during a walk, whose locks it may have inherited: fork while no "
+                       "request is running, or exec");
     has_begun = true;
     return secret_heap(locked, (allowed & ENF_ALLOW_SWAP) != 0, err);
 }
 
-/* tpm2-tss has no switch but this variable. setenv may free the list while another thread reads it; so a longer copy
- * takes its place, and neither is ever freed. */
-static void quieten_tss(void)
+/* This variable is the only way to silence tpm2-tss. setenv may free the environment while another thread reads it,
+ * so we install a longer copy and never free either. */
+static void silence_tss(void)
 {
     static char setting[] = "TSS2_LOG=all+NONE";
     static char **copy;
@@ -77,7 +78,7 @@ int process_commit(const struct client_config *config, struct err *err)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     if (config->attester_count > 0)
-        (void)pthread_once(&once, quieten_tss);
+        (void)pthread_once(&once, silence_tss);
     return (allowed & ENF_ALLOW_CORE_DUMPS) != 0 ? 0 : secret_forbid((allowed & ENF_ALLOW_DEBUGGERS) != 0, err);
 }
 

@@ -1,4 +1,4 @@
-/* queue: the lock, and every change that is made under it. */
+/* queue: the lock of a handle, and the changes that are made under it. */
 #include "orchestrator/api/queue.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/base/retry.h"
@@ -98,7 +98,7 @@ void queue_stop(struct enf_request *r)
     if (r->is_stopping)
         return;
     r->is_stopping = true;
-    if (r->state == REQUEST_RUNNING) { /* so that nothing is written to its output after its end */
+    if (r->state == REQUEST_RUNNING) { /* wait for the attempt, so that it writes no output after the end */
         r->limit_ms = request_now_ms() + REQUEST_GRACE_MS;
         queue_interrupt(r->queue);
         request_arm(r);
@@ -120,7 +120,7 @@ void queue_drop(struct enf_request *r)
     request_destroy(r);
 }
 
-/* ---- what a turn tells */
+/* ---- events from the running attempt */
 
 static void await_observer(struct queue *q, struct enf_request *r)
 {
@@ -140,7 +140,7 @@ void queue_report_visit(struct queue *q, const struct enf_visit *visit)
         event_list_add_visit(&r->events, visit);
         if (r->order.observer != NULL)
             await_observer(q, r);
-        else if (!r->is_blocking) /* else nobody could look before its end */
+        else if (!r->is_blocking) /* a blocking caller cannot read it before the end */
             request_arm(r);
     }
     queue_unlock(q);
@@ -216,7 +216,7 @@ void queue_observe_notices(struct queue *q, enf_notice_observer observer, void *
         observer(arg, &one.view);
 }
 
-/* ---- life */
+/* ---- creation */
 
 int queue_new(struct enf *e, struct err *err)
 {

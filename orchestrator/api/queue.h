@@ -1,8 +1,9 @@
-/* queue: the requests of one handle, and all else that callers' threads and the engine's share.
+/* queue: the requests of one handle, and everything else that the caller's threads share with the engine.
  *
- * Once the engine's thread runs, `struct enf` is its alone, but for the configuration, which never changes, and the
- * observer. One lock guards the queue and its requests; it is never held while the caller's code runs. The queue lives
- * until its handle is closed, its thread has ended and its last request is freed. */
+ * Once the engine's thread runs, only that thread uses `struct enf`. The exceptions are the configuration, which
+ * never changes, and the observer. One lock guards the queue and its requests, and it is never held while the
+ * caller's code runs. The queue is freed when its handle is closed, its thread has exited and its last request is
+ * freed. */
 #ifndef ENFILADE_API_QUEUE_H
 #define ENFILADE_API_QUEUE_H
 
@@ -12,44 +13,49 @@
 struct queue {
     pid_t owner;
     struct secret_hashes
-        *hashes; /* the thread's: by the configuration's operations, as their last success found them */
+        /* For each operation of the configuration, what its last successful request saw. Only the engine uses it. */
+        *hashes;
 
     pthread_mutex_t lock;
     pthread_cond_t changed;
     struct enf *e;
-    struct enf_request *first;   /* all that are not freed, the oldest first */
-    struct enf_request *current; /* whose turn it is */
-    struct notices past_notices; /* for an observer that comes late */
+    struct enf_request *first;   /* all requests that are not freed, oldest first */
+    struct enf_request *current; /* the request that the engine is executing */
+    struct notices past_notices; /* replayed to an observer that is set later */
     enf_notice_observer notice_observer;
     void *notice_arg;
     pthread_t thread;
     bool has_thread, is_closing, is_closed;
-    bool is_shared; /* simple_call.c's */
+    bool is_shared; /* several threads have been in enf_unseal at once */
 };
 
-MUST_CHECK int queue_new(struct enf *e, struct err *err); /* takes e, unless it fails. ERR_NOMEM */
-bool queue_is_ours(const struct queue *q); /* not a parent process's, whose lock may be closed for good */
-bool queue_is_observing(struct queue *q);  /* this thread is inside one of its observers */
+MUST_CHECK int queue_new(struct enf *e, struct err *err); /* takes over e on success. ERR_NOMEM */
+/* False for a queue that was inherited across fork, whose lock may be held forever. */
+bool queue_is_ours(const struct queue *q);
+bool queue_is_observing(struct queue *q); /* this thread is inside one of its observers */
 void queue_observe_notices(struct queue *q, enf_notice_observer observer, void *arg);
 
-void queue_lock(struct queue *q); /* pthread_cancel has to wait until it is unlocked */
+void queue_lock(struct queue *q); /* also defers pthread_cancel until queue_unlock */
 void queue_unlock(struct queue *q);
-void queue_leave(struct queue *q); /* unlocks, and frees it if nobody needs it any more */
+void queue_leave(struct queue *q); /* unlocks, and frees the queue if it is no longer needed */
 
-/* Under the lock. */
+/* Call these under the lock. */
 void queue_add(struct queue *q, struct enf_request *r);
-void queue_interrupt(struct queue *q); /* the current turn */
+void queue_interrupt(struct queue *q); /* cancels the current attempt */
 void queue_wake(struct queue *q);
-bool queue_await(struct queue *q, uint64_t until_ms);         /* a wake; false: until_ms had come already */
-void queue_end(struct enf_request *r, const struct err *why); /* why NULL: with the outcome that it has */
-void queue_stop(struct enf_request *r);                       /* as cancelled: at once, or when its turn ends */
-void queue_drop(struct enf_request *r);                       /* nobody wants it: freed now or after its turn */
+/* Waits for queue_wake. Returns false if until_ms has already passed. */
+bool queue_await(struct queue *q, uint64_t until_ms);
+/* Ends the request with this error, or with its stored outcome if `why` is NULL. */
+void queue_end(struct enf_request *r, const struct err *why);
+void queue_stop(struct enf_request *r); /* Cancels the request. If it is running, it ends when its attempt returns. */
+void queue_drop(struct enf_request *r); /* Frees the request, now or when its attempt returns. */
 
-/* For the turn under way, without the lock. A blocking caller's observers are waited for, but not beyond the turn's
- * time. */
+/* The running attempt calls these, without the lock. For a blocking call they wait until the observer has returned,
+ * but not beyond the attempt's deadline. */
 void queue_report_visit(struct queue *q, const struct enf_visit *visit);
 void queue_report_notice(struct queue *q, const struct enf_notice *notice);
-/* When the turn's time ends. After a wait for people it has none until this is asked, and then its deadline anew. */
+/* The deadline of the running attempt. A wait for approvals suspends it, and the next call of this function starts a
+ * new one. */
 uint64_t queue_until_ms(struct queue *q);
 
 #endif

@@ -1,4 +1,4 @@
-/* request: its descriptor, and what it owns. */
+/* request: the timer descriptor of a request, and freeing what the request owns. */
 #include "orchestrator/api/request.h"
 #include <errno.h>
 #include <stdlib.h>
@@ -29,8 +29,8 @@ uint64_t request_now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000 + 1;
 }
 
-/* Setting the timer also takes back that it has rung. */
-static void ring_in(const struct enf_request *r, uint64_t ms)
+/* Setting the timer also clears an earlier expiration. */
+static void fire_in(const struct enf_request *r, uint64_t ms)
 {
     struct itimerspec when = {0};
     if (ms != REQUEST_NEVER)
@@ -42,22 +42,22 @@ void request_arm(struct enf_request *r)
 {
     uint64_t now = request_now_ms();
     if (r->events.undelivered != NULL || r->state == REQUEST_ENDED || r->limit_ms <= now)
-        ring_in(r, 0);
+        fire_in(r, 0);
     else
-        ring_in(r, r->limit_ms == REQUEST_NEVER ? REQUEST_NEVER : r->limit_ms - now);
-    if (r->is_cancelled && !r->is_stopping) /* which takes no lock, and may just have rung */
-        ring_in(r, 0);
+        fire_in(r, r->limit_ms == REQUEST_NEVER ? REQUEST_NEVER : r->limit_ms - now);
+    if (r->is_cancelled && !r->is_stopping) /* request_cancel takes no lock, so we may just have cleared its signal */
+        fire_in(r, 0);
 }
 
 void request_cancel(struct enf_request *r)
 {
     int kept = errno;
     r->is_cancelled = true;
-    ring_in(r, 0);
+    fire_in(r, 0);
     errno = kept;
 }
 
-/* ---- its end */
+/* ---- freeing */
 
 void request_close_output(struct enf_request *r)
 {

@@ -1,11 +1,12 @@
-/* request: one thing that the caller wants, as its thread and the engine's share it.
+/* request: the state of one request, which the caller's thread and the engine share.
  *
- *   NEW --start--> QUEUED --its turn--> RUNNING --> ENDED --step--> the result is the caller's
+ *   NEW --start--> QUEUED --attempt---> RUNNING --> ENDED --step--> the result is the caller's
  *                    ^                     |
  *                    +---- to try again ---+
  *
- * Its descriptor is a timer. It is set to ring at once when there is news, else at limit_ms: so a step comes, and ends
- * the request, even while the engine's thread hangs. A turn that comes back after that finds its outcome unwanted. */
+ * The request's descriptor is a timer. It fires at once when there is an event, and otherwise at limit_ms. The
+ * caller therefore steps the request, and that step ends it, even if the engine's thread hangs. If the attempt
+ * returns later, its outcome is discarded. */
 #ifndef ENFILADE_API_REQUEST_H
 #define ENFILADE_API_REQUEST_H
 
@@ -14,7 +15,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#define REQUEST_GRACE_MS 450               /* for a turn to end by itself, in its own words */
+#define REQUEST_GRACE_MS 450               /* lets an attempt end with its own, more precise error */
 #define REQUEST_DEADLINE_MAX_MS UINT32_MAX /* so that no sum of times overflows */
 #define REQUEST_NEVER UINT64_MAX
 
@@ -35,19 +36,19 @@ struct member_failure { /* a member that refused or failed */
     uint64_t retry_after_ms;
 };
 
-struct outcome { /* of a turn; zeroed: none */
+struct outcome { /* the result of one attempt; zeroed, it is empty */
     struct err err;
     struct member_failure failure;
     struct buf explanation;
     struct enf_secret *secret;
-    uint64_t generation, len, pause_ms; /* pause_ms: before it is worth another try; 0: it is not */
+    uint64_t generation, len, pause_ms; /* pause_ms is the delay before a retry; 0 if a retry is pointless */
     int64_t expires_s;
     unsigned changed;
 };
 void outcome_done(struct outcome *o);
 void outcome_free_secret(struct enf_secret *s); /* NULL is fine */
 
-struct secret_hashes { /* what a secret rests on */
+struct secret_hashes { /* the inputs of a secret whose changes a watch reports */
     bool is_known;
     uint8_t envelope[HASH_LEN], policy[HASH_LEN], device[HASH_LEN];
 };
@@ -57,14 +58,14 @@ struct enf_request {
     struct queue *queue;
     enum request_kind kind;
     name_text name;
-    struct open_order order; /* its observer is the caller's; its strings are the two below */
+    struct open_order order; /* holds the caller's observer; its strings point to the next two members */
     char *chain_path, *reason;
-    void *input; /* of its usage */
+    void *input; /* the input of order.key_operation */
     bool has_deadline, is_blocking, is_warm;
-    uint64_t wait_ms, began_ms, end_ms; /* of all tries; times are request_now_ms */
+    uint64_t wait_ms, began_ms, end_ms; /* across all attempts; times are from request_now_ms */
     int fd;
 
-    /* the turn's, while there is one */
+    /* owned by the running attempt */
     int output; /* -1: none */
     struct secret_hashes hashes;
     uint64_t fetch_ms; /* when a watch asks the servers next */
@@ -79,16 +80,16 @@ struct enf_request {
     bool is_stopping, is_freed;
     bool is_observed;                      /* an observer runs, ... */
     pthread_t thread;                      /* ... on this thread */
-    bool is_simple_call, is_kept, is_read; /* simple_call.c's */
+    bool is_simple_call, is_kept, is_read; /* used by simple_call.c */
 
     atomic_bool is_cancelled;
-    struct enf_result result; /* the caller's */
+    struct enf_result result; /* owned by the caller's thread */
 };
 
 uint64_t request_now_ms(void);              /* monotonic, never 0 */
 void request_cancel(struct enf_request *r); /* async-signal-safe */
-/* Under the queue's lock. */
-void request_arm(struct enf_request *r); /* after news, state or limit have changed */
+/* Call these under the queue's lock. */
+void request_arm(struct enf_request *r); /* sets the timer; call it when events, state or limit_ms change */
 void request_close_output(struct enf_request *r);
 void request_destroy(struct enf_request *r);
 

@@ -1,4 +1,4 @@
-/* setters: enf_set_*, what a request is told before it starts. */
+/* setters: the enf_set_* functions, which configure a request before it starts. */
 #include "orchestrator/api/call.h"
 #include "orchestrator/api/output.h"
 #include <stdlib.h>
@@ -43,7 +43,7 @@ int enf_set_deadline(struct enf_request *r, uint64_t ms)
 {
     TRY(check(r));
     if (ms == 0)
-        return refuse(r, ERR_USAGE, "enf_set_deadline: nothing can be done in 0 ms");
+        return refuse(r, ERR_USAGE, "enf_set_deadline: the deadline must be at least 1 ms");
     r->order.deadline_ms = ms < REQUEST_DEADLINE_MAX_MS ? ms : REQUEST_DEADLINE_MAX_MS;
     r->has_deadline = true;
     return 0;

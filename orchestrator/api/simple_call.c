@@ -1,4 +1,4 @@
-/* simple_call: a request that nobody sees. */
+/* simple_call: runs enf_unseal as a hidden request, and keeps it for enf_error. */
 #include "orchestrator/api/simple_call.h"
 #include <string.h>
 #include <unistd.h>
@@ -19,7 +19,7 @@ static void begin(struct enf_request *r)
     queue_unlock(q);
 }
 
-static void make_room(struct queue *q)
+static void drop_old_requests(struct queue *q)
 {
     struct enf_request *oldest = NULL;
     size_t count = 0;
@@ -38,13 +38,13 @@ static void make_room(struct queue *q)
     }
 }
 
-/* A cleanup, so that an exception or pthread_cancel leaves nothing behind. */
+/* A cleanup handler, so that an exception or pthread_cancel leaks nothing. */
 static void finish(struct enf_request **request)
 {
     struct enf_request *r = *request;
     struct queue *q = r->queue;
     queue_lock(q);
-    make_room(q);
+    drop_old_requests(q);
     r->is_kept = !q->is_closing && r->result.code != ENF_PENDING;
     if (r->is_kept) {
         (void)close(r->fd);
@@ -70,7 +70,8 @@ int simple_call_unseal(struct enf *e, const char *name, const char *chain_path, 
     return 0;
 }
 
-/* A handle may also be passed from thread to thread, so that one calls and another asks why it failed. */
+/* Prefers the calling thread's own error. But a handle may also be passed between threads, so that one makes the
+ * call and another asks why it failed. */
 const char *simple_call_error(struct queue *q)
 {
     struct enf_request *last = NULL, *own = NULL;

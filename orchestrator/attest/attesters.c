@@ -1,4 +1,4 @@
-/* attesters: hands each wanted format to those who may make it. */
+/* attesters: passes each wanted format to the attesters that can produce it. */
 #include "orchestrator/attest/attesters.h"
 #include <stdlib.h>
 #include <string.h>
@@ -63,8 +63,8 @@ static int check_kind(const char *const *settings, struct err *err)
     buf_init(&known, LIST_MAX);
     for (const struct attester_kind *const *k = attester_kinds; *k != NULL; k++)
         buf_printf(&known, ", %s", (*k)->name);
-    int rc = err_set(err, ERR_CONFIG, "attester: kind: no '%s' in this build, which has auto%.*s", name, (int)known.len,
-                     (const char *)known.p);
+    int rc = err_set(err, ERR_CONFIG, "attester: kind: '%s' is not supported by this build, which has auto%.*s", name,
+                     (int)known.len, (const char *)known.p);
     buf_done(&known);
     return rc;
 }
@@ -83,8 +83,8 @@ static int check_setting(const char *const *settings, const char *key, const cha
             return 0;
     }
     if (is_format)
-        return err_set(err, ERR_CONFIG, "attester: formats: kind %s makes no %s", name, value);
-    return err_set(err, ERR_CONFIG, "attester: %s: not a key of kind %s: leave it out", key, name);
+        return err_set(err, ERR_CONFIG, "attester: formats: kind %s cannot produce %s", name, value);
+    return err_set(err, ERR_CONFIG, "attester: %s: not a key of kind %s: remove it", key, name);
 }
 
 int attesters_add_kind(struct attesters *all, const struct attester_kind *kind, const char *const *settings,
@@ -132,14 +132,14 @@ bool attesters_may_make(const struct attesters *all, const struct attest_order *
     return false;
 }
 
-/* Takes the data when it succeeds. */
+/* Takes over `data` on success. */
 static int keep(const char *format, struct buf *data, struct attest_result *out, struct err *err)
 {
     size_t len = data->len;
     for (size_t i = 0; i < out->count; i++)
         len += out->at[i].data.len;
     if (out->count == ATTEST_EVIDENCE_MAX || len > ATTEST_BYTES_MAX)
-        return err_set(err, ERR_CONFIG, "more evidence than one visit takes: restrict attesters with `formats`");
+        return err_set(err, ERR_CONFIG, "more evidence than one visit allows: restrict attesters with `formats`");
     out->at[out->count++] = (struct attest_made){format, *data};
     buf_init(data, 0);
     return 0;

@@ -1,15 +1,15 @@
-/* attesters: all attesters of a workload, asked together for the evidence of one visit.
+/* attesters: asks all attesters of a workload for the evidence of one visit.
  *
- * Each is opened when a format that it may make is first wanted. One thread at a time. */
+ * An attester is opened when a format that it can produce is first needed. Use the set from one thread at a time. */
 #ifndef ENFILADE_ATTEST_ATTESTERS_H
 #define ENFILADE_ATTEST_ATTESTERS_H
 
 #include "orchestrator/attest/attest.h"
 
-#define ATTESTERS_MAX 16 /* `auto` counts as all that it looks for */
+#define ATTESTERS_MAX 16 /* `auto` counts once for each kind that it tries */
 #define ATTEST_WANTS_MAX 16
 #define ATTEST_EVIDENCE_MAX 8           /* as in proto/shape.c */
-#define ATTEST_BYTES_MAX (255u * 1024u) /* of their data: the message has 256 KiB */
+#define ATTEST_BYTES_MAX (255u * 1024u) /* total size of the evidence; the message is limited to 256 KiB */
 
 struct attest_order {
     struct attest_want {
@@ -34,21 +34,21 @@ void attest_result_done(struct attest_result *r);
 struct attesters;
 MUST_CHECK int attesters_new(struct attesters **ret, struct err *err);
 void attesters_free(struct attesters *all); /* closes them, which may block; NULL is fine */
-/* Both copy the settings, and touch no device. ERR_CONFIG, ERR_NOMEM. */
+/* Both copy the settings and do not touch any device. Errors: ERR_CONFIG, ERR_NOMEM. */
 MUST_CHECK int attesters_add(struct attesters *all, const char *const *settings, struct err *err);
 MUST_CHECK int attesters_add_kind(struct attesters *all, const struct attester_kind *kind, const char *const *settings,
                                   struct err *err);
-/* Every attester adds what it can make of the wanted formats. The first that fails ends it, and is
- * named in the text. attest_result_done(out) is the caller's, also after an error. */
+/* Each attester adds the wanted formats that it can produce. The first failure stops the call, and the error names
+ * that attester. The caller calls attest_result_done(out), also after an error. */
 MUST_CHECK int attesters_make(struct attesters *all, const struct attest_order *order, struct attest_result *out,
                               struct err *err);
 
-/* These may come from another thread. */
+/* These may be called from another thread. */
 bool attesters_may_make(const struct attesters *all, const struct attest_order *order);
-void attesters_stop(struct attesters *all); /* whatever can give up early does so from now on */
+void attesters_stop(struct attesters *all); /* makes attesters return early where they can */
 struct attester_name {
-    const char *label, *source; /* its device, program or kind; its kind's source */
+    const char *label, *source; /* its device, program or kind, and the kind's `source` */
 };
-struct attester_name attesters_latest(const struct attesters *all); /* at work, or last at work */
+struct attester_name attesters_latest(const struct attesters *all); /* the attester that is running, or ran last */
 
 #endif

@@ -1,8 +1,8 @@
 /* azure: the attester for Azure's confidential VMs, whose paravisor runs a vTPM.
  *
- * The hardware's report, which stands in NV, vouches for a persistent key; that key's quote carries
- * the bind. So the report and what the metadata service adds to it serve many visits.
- * Source: kinvolk/azure-cvm-tooling. */
+ * The hardware's report is stored in the vTPM's NV memory and certifies a persistent key. That key's quote carries
+ * the value that binds the evidence to a visit. The report, and what the metadata service adds to it, can therefore
+ * be cached across visits. Source: kinvolk/azure-cvm-tooling. */
 #include "orchestrator/attest/attest.h"
 #include "orchestrator/attest/cert_bundle.h"
 #include "orchestrator/attest/metadata.h"
@@ -20,26 +20,26 @@
 #define TYPE_SNP 2
 #define TYPE_TDX 4
 #define SIGNATURE_HEAD 6 /* of a TPMT_SIGNATURE by RSA: scheme, hash, length */
-#define KEPT_MS 60000    /* a host may be updated under its guests */
-#define OPTIONAL_MS 2000 /* how long to wait for what a node may have itself */
+#define CACHE_MS 60000   /* the host's firmware may be updated while the VM runs */
+#define OPTIONAL_MS 2000 /* timeout for certificates, which a node may already have */
 
-enum { REPORT, TD_QUOTE, VCEK, ASK, ARK, KEPT_COUNT };
-static const char *const kept_names[KEPT_COUNT] = {"hcl_report.bin", "td_quote.bin", "vcek.der", "intermediate.pem",
-                                                   "root_ark.pem"};
+enum { REPORT, TD_QUOTE, VCEK, ASK, ARK, CACHED_COUNT };
+static const char *const cached_names[CACHED_COUNT] = {"hcl_report.bin", "td_quote.bin", "vcek.der", "intermediate.pem",
+                                                       "root_ark.pem"};
 
 struct azure {
     struct tpm *tpm;
-    struct metadata service; /* without a name: it is never asked */
+    struct metadata service; /* if its name is NULL, it is never asked */
     uint64_t timeout_ms;
-    struct buf kept[KEPT_COUNT];
-    struct time_limit fresh; /* of what is kept */
+    struct buf cached[CACHED_COUNT];
+    struct time_limit fresh; /* the lifetime of the cache */
 };
 
-static void forget(struct azure *a)
+static void clear_cache(struct azure *a)
 {
-    for (size_t i = 0; i < KEPT_COUNT; i++) {
-        buf_done(&a->kept[i]);
-        buf_init(&a->kept[i], EVIDENCE_MAX / 2);
+    for (size_t i = 0; i < CACHED_COUNT; i++) {
+        buf_done(&a->cached[i]);
+        buf_init(&a->cached[i], EVIDENCE_MAX / 2);
     }
 }
 
@@ -47,14 +47,14 @@ static void azure_close(void *attester)
 {
     struct azure *a = attester;
     tpm_close(a->tpm);
-    forget(a);
+    clear_cache(a);
     free(a);
 }
 
 static int read_report(struct azure *a, struct err *err)
 {
-    struct buf *r = &a->kept[REPORT];
-    forget(a);
+    struct buf *r = &a->cached[REPORT];
+    clear_cache(a);
     int rc = tpm_nv_read(a->tpm, REPORT_INDEX, r, err);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
@@ -97,7 +97,7 @@ static int ask(const struct azure *a, const char *path, const char *question, st
 {
     struct buf body;
     if (a->service.name == NULL)
-        return err_set(err, ERR_CONFIG, "service: TDX needs one, to have its report signed");
+        return err_set(err, ERR_CONFIG, "service: TDX needs the metadata service to sign its report");
     buf_init(&body, METADATA_ANSWER_MAX);
     int rc = metadata_request(&a->service, path, question, &limit, &body, err);
     if (rc == 0)
@@ -111,8 +111,8 @@ static struct bytes text_of(const json_t *object, const char *key)
     return bytes_str(json_string_value(json_object_get(object, key)));
 }
 
-/* Between the two alphabets of base64, which differ in two letters. */
-static void respell(struct buf *text, const char from[2], const char to[2])
+/* Converts between base64 and base64url, which differ in two characters. */
+static void replace_letters(struct buf *text, const char from[2], const char to[2])
 {
     for (size_t i = 0; i < text->len; i++)
         for (size_t letter = 0; letter < 2; letter++)
@@ -128,7 +128,7 @@ static bool decode(struct bytes base64url, struct buf *out)
     buf_init(&text, METADATA_ANSWER_MAX);
     buf_put(&text, base64url);
     buf_put(&text, BYTES("===", (4 - text.len % 4) % 4));
-    respell(&text, "-_", "+/");
+    replace_letters(&text, "-_", "+/");
     if (base64_decode(buf_view(&text), data, sizeof(data), &len) == 0)
         buf_put(out, BYTES(data, len));
     buf_done(&text);
@@ -141,22 +141,22 @@ static int fetch_td_quote(struct azure *a, const atomic_bool *stop, struct err *
     struct buf question;
     buf_init(&question, (size_t)2 * TD_REPORT_LEN);
     buf_str(&question, "{\"report\":\"");
-    buf_base64(&question, BYTES(a->kept[REPORT].p + HARDWARE_AT, TD_REPORT_LEN));
+    buf_base64(&question, BYTES(a->cached[REPORT].p + HARDWARE_AT, TD_REPORT_LEN));
     while (question.len > 0 && question.p[question.len - 1] == '=')
         question.len--;
-    respell(&question, "+/", "-_");
+    replace_letters(&question, "+/", "-_");
     buf_str(&question, "\"}");
     const char *text = buf_cstr(&question);
     int rc =
         text != NULL ? ask(a, "/acc/tdquote", text, time_limit_start(a->timeout_ms, stop), &answer, err) : ERR_NOMEM;
-    if (rc == 0 && !decode(text_of(answer, "quote"), &a->kept[TD_QUOTE]))
+    if (rc == 0 && !decode(text_of(answer, "quote"), &a->cached[TD_QUOTE]))
         rc = err_set(err, ERR_UNAVAILABLE, "service %s: its answer holds no quote", a->service.name);
     json_decref(answer);
     buf_done(&question);
     return rc;
 }
 
-/* Without them a node looks in its collateral. */
+/* A failure is ignored, because the node can take these certificates from its collateral. */
 static void fetch_certificates(struct azure *a, const atomic_bool *stop)
 {
     struct time_limit limit = time_limit_start(a->timeout_ms < OPTIONAL_MS ? a->timeout_ms : OPTIONAL_MS, stop);
@@ -165,9 +165,9 @@ static void fetch_certificates(struct azure *a, const atomic_bool *stop)
     if (ask(a, "/metadata/THIM/amd/certification", NULL, limit, &answer, NULL) == 0 &&
         cert_bundle_add(&b, text_of(answer, "vcekCert"), NULL) == 0 &&
         cert_bundle_add(&b, text_of(answer, "certificateChain"), NULL) == 0) {
-        cert_bundle_put_der(cert_bundle_at(&b, 0), &a->kept[VCEK]);
-        cert_bundle_put_pem(cert_bundle_at(&b, 1), &a->kept[ASK]);
-        cert_bundle_put_pem(cert_bundle_at(&b, 2), &a->kept[ARK]);
+        cert_bundle_put_der(cert_bundle_at(&b, 0), &a->cached[VCEK]);
+        cert_bundle_put_pem(cert_bundle_at(&b, 1), &a->cached[ASK]);
+        cert_bundle_put_pem(cert_bundle_at(&b, 2), &a->cached[ARK]);
     }
     cert_bundle_done(&b);
     json_decref(answer);
@@ -176,11 +176,11 @@ static void fetch_certificates(struct azure *a, const atomic_bool *stop)
 static int refresh(struct azure *a, const atomic_bool *stop, struct err *err)
 {
     TRY(read_report(a, err));
-    if (a->kept[REPORT].p[TYPE_AT] == TYPE_TDX)
+    if (a->cached[REPORT].p[TYPE_AT] == TYPE_TDX)
         TRY(fetch_td_quote(a, stop, err));
     else
         fetch_certificates(a, stop);
-    a->fresh = time_limit_start(KEPT_MS, NULL);
+    a->fresh = time_limit_start(CACHE_MS, NULL);
     return 0;
 }
 
@@ -192,8 +192,8 @@ static int pack(const struct azure *a, const struct tpm_quote *q, struct buf *ou
     struct cursor signature = {buf_view(&q->signature)};
     struct bytes head;
     TRY(cursor_take(&signature, SIGNATURE_HEAD, &head));
-    for (size_t i = 0; i < KEPT_COUNT; i++)
-        piece_add(&p, kept_names[i], buf_view(&a->kept[i]));
+    for (size_t i = 0; i < CACHED_COUNT; i++)
+        piece_add(&p, cached_names[i], buf_view(&a->cached[i]));
     piece_add(&p, "tpm_quote.msg", buf_view(&q->attest));
     piece_add(&p, "tpm_quote.sig", signature.left);
     piece_add(&p, "pcrs.bin", buf_view(&q->pcrs));

@@ -1,4 +1,4 @@
-/* cert_bundle: tells DER from PEM by trying; OpenSSL reads both. */
+/* cert_bundle: tries to parse the input as DER, and then as PEM. */
 #include "orchestrator/attest/cert_bundle.h"
 #include "common/base/file.h"
 #include "common/base/normalize.h"
@@ -20,7 +20,7 @@ void cert_bundle_done(struct cert_bundle *b)
     *b = (struct cert_bundle){0};
 }
 
-/* Takes the item in front of *data. ERR_NOT_FOUND: that is none. */
+/* Parses the item at the start of *data and advances it. Returns ERR_NOT_FOUND if there is none. */
 static int take_der(struct cert_bundle *b, struct bytes *data)
 {
     const uint8_t *p = data->p;
@@ -61,7 +61,7 @@ static int add_block(struct cert_bundle *b, struct bytes text)
     return rc == ERR_NOT_FOUND ? ERR_FORMAT : rc;
 }
 
-/* Block by block, so that files may have been joined without a newline between them. */
+/* Parses block by block, so that files may have been concatenated without a newline between them. */
 static int add_pem(struct cert_bundle *b, struct bytes typed)
 {
     static const char begin[] = "-----BEGIN ";
@@ -88,7 +88,8 @@ int cert_bundle_add(struct cert_bundle *b, struct bytes data, struct err *err)
         rc = b->count == before ? add_pem(b, data) : 0;
     (void)ERR_pop_to_mark();
     if (rc != 0)
-        return err_set(err, rc, "%s", rc == ERR_FORMAT ? "a PEM block is damaged or cut off" : "too many certificates");
+        return err_set(err, rc, "%s",
+                       rc == ERR_FORMAT ? "a PEM block is damaged or truncated" : "too many certificates");
     return b->count > before ? 0 : err_set(err, ERR_NOT_FOUND, "holds no certificate, in PEM or DER");
 }
 
@@ -108,7 +109,7 @@ static int load(struct cert_bundle *b, const char *path, unsigned depth, struct 
     struct stat st;
     int rc = 0;
     if (depth > DEPTH_MAX || ++b->file_count > CERT_BUNDLE_ITEMS_MAX)
-        return err_set(err, ERR_CONFIG, "%s: too deep, or too many files: name a smaller folder", path);
+        return err_set(err, ERR_CONFIG, "%s: too deep, or too many files: name a smaller directory", path);
     if (stat(path, &st) != 0)
         return file_fault(path, errno, "read", err);
     if (!S_ISDIR(st.st_mode))
@@ -118,9 +119,8 @@ static int load(struct cert_bundle *b, const char *path, unsigned depth, struct 
         return file_fault(path, errno, "read", err);
     for (const struct dirent *entry; rc == 0 && (entry = readdir(folder)) != NULL;) {
         char inner[PATH_MAX];
-        if (snprintf(inner, sizeof(inner), "%s/%s", path, entry->d_name) >= PATH_MAX)
-            rc = err_set(err, ERR_CONFIG, "%s: the path is too long", path);
-        else if (entry->d_name[0] != '.')
+        rc = file_join(path, entry->d_name, inner, sizeof(inner), err);
+        if (rc == 0 && entry->d_name[0] != '.')
             rc = load(b, inner, depth + 1, err);
     }
     (void)closedir(folder);

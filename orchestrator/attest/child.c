@@ -1,4 +1,4 @@
-/* child: posix_spawn, which runs no fork handlers of the program that embeds us. */
+/* child: uses posix_spawn, which does not run the host program's fork handlers. */
 #include "orchestrator/attest/child.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -12,7 +12,7 @@
 #define BLOCK_LEN 4096
 #define PIPE_BLOCKS 16 /* a full pipe */
 
-/* 0 or an errno. Our thread blocks every signal; the program must not inherit that. */
+/* Returns 0 or an errno value. Our thread blocks every signal, and the program must not inherit that. */
 static int spawn(const char *const *argv, int input, int output, pid_t *ret_pid)
 {
     posix_spawn_file_actions_t files;
@@ -62,8 +62,8 @@ int child_start(struct child *c, const char *const *argv, struct bytes input, st
     return err_set(err, ERR_IO, "cannot be run: %s", strerror(error));
 }
 
-/* false: there was nothing. */
-static bool read_words(struct child *c, int wait_ms)
+/* Returns false if nothing was read. */
+static bool read_output(struct child *c, int wait_ms)
 {
     char text[CHILD_MESSAGE_MAX + BLOCK_LEN + 1];
     struct pollfd p = {.fd = c->output, .events = POLLIN};
@@ -85,7 +85,7 @@ static bool read_words(struct child *c, int wait_ms)
     return true;
 }
 
-/* It stays a zombie, so that its number is nobody else's when the group is killed. */
+/* Leaves the child a zombie, so that its pid cannot be reused before we kill the group. */
 static int peek(const struct child *c, siginfo_t *ret)
 {
     return waitid(P_PID, (id_t)c->pid, ret, WEXITED | WNOHANG | WNOWAIT);
@@ -94,7 +94,7 @@ static int peek(const struct child *c, siginfo_t *ret)
 bool child_has_ended(struct child *c, int wait_ms)
 {
     siginfo_t info = {0};
-    (void)read_words(c, c->output >= 0 ? wait_ms : 1);
+    (void)read_output(c, c->output >= 0 ? wait_ms : 1);
     return peek(c, &info) != 0 || info.si_pid != 0;
 }
 
@@ -108,7 +108,7 @@ int child_stop(struct child *c)
         while (waitpid(c->pid, &status, 0) < 0 && errno == EINTR)
             continue;
     }
-    for (int i = 0; i < PIPE_BLOCKS && read_words(c, 0); i++)
+    for (int i = 0; i < PIPE_BLOCKS && read_output(c, 0); i++)
         continue;
     drop(&c->output);
     for (size_t len = strlen(c->message); len > 0 && c->message[len - 1] == ' '; len--)

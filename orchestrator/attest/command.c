@@ -1,4 +1,4 @@
-/* command: the attester that runs `PROGRAM ARG... FORMAT DIR` with the bind on stdin. */
+/* command: the attester that runs `PROGRAM ARG... FORMAT DIR`, with the value to bind on stdin. */
 #include "orchestrator/attest/child.h"
 #include "orchestrator/attest/evidence_dir.h"
 #include "orchestrator/attest/time_limit.h"
@@ -10,11 +10,11 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#define WORDS_MAX 32
-#define MEASURE_MS 100 /* how often the folder of a running program is measured */
+#define ARGUMENTS_MAX 32
+#define MEASURE_MS 100 /* how often the size of a running program's output is checked */
 
 struct command {
-    const char *argv[WORDS_MAX + 3];
+    const char *argv[ARGUMENTS_MAX + 3];
     size_t count;
     uint64_t timeout_ms;
 };
@@ -23,12 +23,12 @@ static int command_open(const char *const *settings, void **ret, struct err *err
 {
     struct command c = {.timeout_ms = TIME_LIMIT_MS_DEFAULT};
     TRY(settings_number(settings, "timeout_ms", 1, TIME_LIMIT_MS_MAX, &c.timeout_ms, err));
-    while (c.count <= WORDS_MAX && settings_at(settings, "command", c.count) != NULL) {
+    while (c.count <= ARGUMENTS_MAX && settings_at(settings, "command", c.count) != NULL) {
         c.argv[c.count] = settings_at(settings, "command", c.count);
         c.count++;
     }
-    if (c.count == 0 || c.count > WORDS_MAX)
-        return err_set(err, ERR_CONFIG, "needs `command: [PROGRAM, ARG...]`, at most %d words", WORDS_MAX);
+    if (c.count == 0 || c.count > ARGUMENTS_MAX)
+        return err_set(err, ERR_CONFIG, "needs `command: [PROGRAM, ARG...]`, with at most %d items", ARGUMENTS_MAX);
     struct command *copy = malloc(sizeof(*copy));
     if (copy == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -41,11 +41,11 @@ static int collect(const char *folder, const char *format, struct buf *out, stru
 {
     struct err why = {0};
     if (evidence_dir_read(folder, format, out, &why) != 0)
-        return err_set(err, ERR_CONFIG, "what it wrote: %s", why.text);
+        return err_set(err, ERR_CONFIG, "its output: %s", why.text);
     return 0;
 }
 
-/* So that a program cannot fill the disk for as long as it may run. */
+/* Keeps a program from filling the disk while it runs. */
 static int check_size(const char *folder, const char *format, struct err *err)
 {
     struct err why = {0};
@@ -53,7 +53,7 @@ static int check_size(const char *folder, const char *format, struct err *err)
     buf_init(&so_far, EVIDENCE_MAX);
     int rc = evidence_dir_read(folder, format, &so_far, &why);
     buf_done(&so_far);
-    return rc == ERR_TOO_LONG ? err_set(err, ERR_CONFIG, "what it wrote: %s", why.text) : 0;
+    return rc == ERR_TOO_LONG ? err_set(err, ERR_CONFIG, "its output: %s", why.text) : 0;
 }
 
 static int await(struct child *child, const struct time_limit *limit, const char *folder, const char *format,
@@ -101,7 +101,7 @@ static int command_make(void *attester, const struct attest_job *job, struct buf
         tmp = "/tmp";
     (void)snprintf(folder, sizeof(folder), "%s/enfilade-evidence-XXXXXX", tmp);
     if (mkdtemp(folder) == NULL)
-        return err_set(err, ERR_CONFIG, "no folder can be made in %s: %s: set TMPDIR", tmp, strerror(errno));
+        return err_set(err, ERR_CONFIG, "cannot create a directory in %s: %s: set TMPDIR", tmp, strerror(errno));
     int rc = run(*c, job, folder, err);
     if (rc == 0)
         rc = collect(folder, job->format, out, err);

@@ -1,4 +1,5 @@
-/* credential: TPM2B_ID_OBJECT (HMAC, encrypted secret), then TPM2B_ENCRYPTED_SECRET (their seed).
+/* credential: builds a TPM2B_ID_OBJECT (HMAC and encrypted secret), followed by a TPM2B_ENCRYPTED_SECRET (their
+ * seed).
  *
  * Every hash is the EK's name algorithm. Source: TPM 2.0 Library Part 1 §24 (credential
  * protection), §11.4.10 (KDFa, KDFe), annexes B and C (secret sharing by RSA and ECC). */
@@ -18,7 +19,7 @@ static const char label[] = "IDENTITY"; /* its NUL counts */
 
 struct making {
     TPMT_PUBLIC ek;
-    EVP_PKEY *key; /* the same */
+    EVP_PKEY *key; /* the EK as an OpenSSL key */
     const EVP_MD *md;
     size_t md_len;
     uint8_t name[NAME_LEN_MAX]; /* of the AK */
@@ -130,14 +131,14 @@ static bool wrap(struct making *m, const struct secret *secret, struct buf *out)
     return buf_ok(out);
 }
 
-/* Judged as a node will judge it. */
+/* Applies the same checks to the AK as a node will. */
 static int take_ak(struct making *m, struct bytes area, struct err *err)
 {
-    struct tpm2_public judged;
+    struct tpm2_public checked;
     TPMT_PUBLIC ak;
     unsigned len = 0;
-    TRY(tpm2_public_parse(area, &judged, err));
-    TRY(tpm2_public_check_ak(&judged, err));
+    TRY(tpm2_public_parse(area, &checked, err));
+    TRY(tpm2_public_check_ak(&checked, err));
     TRY(tpm_key_read(area, &ak, err));
     const EVP_MD *md = tpm_key_digest(ak.nameAlg);
     if (md == NULL || EVP_Digest(area.p, area.len, m->name + 2, &len, md, NULL) != 1)
@@ -152,7 +153,7 @@ static int take_ek(struct making *m, struct bytes area, struct err *err)
 {
     TRY(tpm_key_read(area, &m->ek, err));
     if (tpm_key_ek_kind(&m->ek) == NULL)
-        return err_set(err, ERR_EVIDENCE, "not made from a template of the TCG's");
+        return err_set(err, ERR_EVIDENCE, "it does not match any TCG template");
     m->md = tpm_key_digest(m->ek.nameAlg);
     m->md_len = (size_t)EVP_MD_get_size(m->md);
     m->key = tpm_key_import(&m->ek);
@@ -183,7 +184,7 @@ int credential_make(struct bytes ek, struct bytes ak, struct secret **ret_secret
     EVP_PKEY_free(m.key);
     if (rc != 0) {
         secret_free(secret);
-        return err_set(err, rc, "making the credential failed");
+        return err_set(err, rc, "cannot create the credential");
     }
     *ret_secret = secret;
     return 0;

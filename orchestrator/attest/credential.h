@@ -1,4 +1,4 @@
-/* credential: a secret that only the TPM which holds two given keys can read. */
+/* credential: encrypts a secret so that only the TPM that holds two given keys can read it. */
 #ifndef ENFILADE_ATTEST_CREDENTIAL_H
 #define ENFILADE_ATTEST_CREDENTIAL_H
 
@@ -7,11 +7,11 @@
 #define CREDENTIAL_SECRET_LEN 32
 #define CREDENTIAL_MAX 1024u
 
-/* TPM2_MakeCredential in software, with a new secret. ek, ak: TPMT_PUBLIC. ERR_FORMAT;
- * ERR_EVIDENCE: the EK is of no template of the TCG's, or the AK could sign a forged quote. */
+/* Performs TPM2_MakeCredential in software, with a new random secret. ek and ak are TPMT_PUBLIC structures. Errors:
+ * ERR_FORMAT, and ERR_EVIDENCE if the EK matches no TCG template or the AK could sign a forged quote. */
 MUST_CHECK int credential_make(struct bytes ek, struct bytes ak, struct secret **ret_secret, struct buf *out,
                                struct err *err);
-/* Is it of the P-256 template L-2, which every release knows without being told? */
+/* Does the EK use the P-256 template L-2? Every release assumes that template by default. */
 bool credential_is_usual_ek(struct bytes ek);
 
 #endif

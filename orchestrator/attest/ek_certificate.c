@@ -1,4 +1,4 @@
-/* ek_certificate: an EK's certificate, judged by its key, its purpose, its chain. */
+/* ek_certificate: checks the key, the purpose and the chain of an EK certificate. */
 #include "orchestrator/attest/ek_certificate.h"
 #include "orchestrator/attest/tpm_key.h"
 #include <openssl/x509v3.h>
@@ -55,16 +55,16 @@ static int verify(X509_STORE_CTX *ctx, const struct cert_bundle *trusted, uint64
     return 0;
 }
 
-static int judge(const struct cert_bundle *trusted, const TPMT_PUBLIC *ek, const struct cert_bundle *brought,
-                 uint64_t now_ms, char ret_root[EK_CERTIFICATE_NAME_MAX], struct err *err)
+static int check_leaf(const struct cert_bundle *trusted, const TPMT_PUBLIC *ek, const struct cert_bundle *presented,
+                      uint64_t now_ms, char ret_root[EK_CERTIFICATE_NAME_MAX], struct err *err)
 {
-    X509 *leaf = cert_bundle_at(brought, 0);
+    X509 *leaf = cert_bundle_at(presented, 0);
     if (!tpm_key_is_certified(ek, leaf))
-        return err_set(err, ERR_EVIDENCE, "the EK's certificate is of another key than the EK");
+        return err_set(err, ERR_EVIDENCE, "the EK's certificate is for a different key than the EK");
     if (!is_for_an_ek(leaf))
         return err_set(err, ERR_EVIDENCE, "the EK's certificate was issued for another purpose");
     X509_STORE_CTX *ctx = X509_STORE_CTX_new();
-    int rc = ctx != NULL && X509_STORE_CTX_init(ctx, NULL, leaf, brought->certificates) == 1
+    int rc = ctx != NULL && X509_STORE_CTX_init(ctx, NULL, leaf, presented->certificates) == 1
                  ? verify(ctx, trusted, now_ms, ret_root, err)
                  : err_set(err, ERR_NOMEM, "out of memory");
     X509_STORE_CTX_free(ctx);
@@ -74,12 +74,12 @@ static int judge(const struct cert_bundle *trusted, const TPMT_PUBLIC *ek, const
 int ek_certificate_verify(const struct cert_bundle *trusted, struct bytes ek, struct bytes certificates,
                           uint64_t now_ms, char ret_root[EK_CERTIFICATE_NAME_MAX], struct err *err)
 {
-    struct cert_bundle brought = {0};
+    struct cert_bundle presented = {0};
     TPMT_PUBLIC key;
     TRY(tpm_key_read(ek, &key, err));
-    int rc = cert_bundle_add(&brought, certificates, NULL) == 0 && cert_bundle_at(&brought, 0) != NULL
-                 ? judge(trusted, &key, &brought, now_ms, ret_root, err)
+    int rc = cert_bundle_add(&presented, certificates, NULL) == 0 && cert_bundle_at(&presented, 0) != NULL
+                 ? check_leaf(trusted, &key, &presented, now_ms, ret_root, err)
                  : err_set(err, ERR_FORMAT, "the EK's certificate cannot be read");
-    cert_bundle_done(&brought);
+    cert_bundle_done(&presented);
     return rc;
 }

@@ -1,4 +1,4 @@
-/* ek_certificate: does a maker of TPMs whom the operator trusts vouch for this endorsement key? */
+/* ek_certificate: verifies that a trusted TPM vendor has certified an endorsement key (EK). */
 #ifndef ENFILADE_ORCHESTRATOR_ATTEST_EK_CERTIFICATE_H
 #define ENFILADE_ORCHESTRATOR_ATTEST_EK_CERTIFICATE_H
 
@@ -6,9 +6,9 @@
 
 #define EK_CERTIFICATE_NAME_MAX 256
 
-/* trusted: its self-signed certificates are the roots, the others may complete a chain; its
- * revocation lists are believed as they are. ek, certificates: as enrol_request gave them, not
- * trusted. ret_root: the name of the root. ERR_EVIDENCE, ERR_REVOKED, ERR_FORMAT, ERR_NOMEM. */
+/* The self-signed certificates in `trusted` are the roots, and the others may complete a chain. Its revocation lists
+ * are used without verification. `ek` and `certificates` come from enrol_request and are untrusted. ret_root
+ * receives the name of the root. Errors: ERR_EVIDENCE, ERR_REVOKED, ERR_FORMAT, ERR_NOMEM. */
 MUST_CHECK int ek_certificate_verify(const struct cert_bundle *trusted, struct bytes ek, struct bytes certificates,
                                      uint64_t now_ms, char ret_root[EK_CERTIFICATE_NAME_MAX], struct err *err);
 

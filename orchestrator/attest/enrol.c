@@ -36,7 +36,7 @@ static int derive_vendors(struct tpm *t, const struct tpm_ek_kind *kind, struct 
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
     if (tpm_key_ek_kind(&template) != kind)
-        return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x holds no template of the TCG's", kind->template);
+        return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x does not hold a TCG template", kind->template);
     if (kind->nonce != 0)
         TRY(add_nonce(t, kind, &template, err));
     return tpm_derive(t, template, &t->ek, err);

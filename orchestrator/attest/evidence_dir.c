@@ -1,6 +1,7 @@
-/* evidence_dir: between a folder and a message Pieces, within bounds. */
+/* evidence_dir: converts between a directory and a Pieces message, within size limits. */
 #include "orchestrator/attest/evidence_dir.h"
 #include "common/base/file.h"
+#include "common/base/io.h"
 #include "common/base/yaml.h"
 #include <dirent.h>
 #include <errno.h>
@@ -29,14 +30,10 @@ struct listing {
 
 int evidence_dir_read_file(int folder, const char *name, struct buf *out)
 {
-    uint8_t block[4096];
-    ssize_t n = 0;
     int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
         return errno;
-    while (buf_ok(out) && (n = read(fd, block, sizeof(block))) > 0)
-        buf_put(out, BYTES(block, (size_t)n));
-    int error = n < 0 ? errno : 0;
+    int error = io_read_all(fd, out) == ERR_IO ? errno : 0;
     (void)close(fd);
     return buf_ok(out) ? error : EFBIG;
 }
@@ -94,7 +91,7 @@ static int read_entries(struct reading *r, int folder, bool is_top, struct listi
         else if (S_ISDIR(st.st_mode) && is_top)
             TRY(read_folder(r, folder, name, err));
         else
-            return err_set(err, ERR_FORMAT, "%s is not a plain file", name);
+            return err_set(err, ERR_FORMAT, "%s is not a regular file", name);
     }
     if (l->piece.count == 0)
         return 0;
@@ -132,7 +129,7 @@ int evidence_dir_read(const char *folder, const char *format, struct buf *out, s
 int evidence_dir_write(const struct msg_piece *piece, const char *folder, struct err *err)
 {
     if (mkdir(folder, 0755) != 0)
-        return errno == EEXIST ? err_set(err, ERR_CONFIG, "%s is there already: remove it", folder)
+        return errno == EEXIST ? err_set(err, ERR_CONFIG, "%s already exists: remove it", folder)
                                : file_fault(folder, errno, "made", err);
     for (size_t i = 0; i < piece->parts.count; i++) {
         const struct msg_part *part = &piece->parts.at[i];

@@ -1,4 +1,4 @@
-/* metadata: OpenSSL's HTTP client on a socket of ours, so that the limit bounds every wait. */
+/* metadata: runs OpenSSL's HTTP client on our own socket, so that the time limit bounds every wait. */
 #include "orchestrator/attest/metadata.h"
 #include "common/base/yaml.h"
 #include <arpa/inet.h>
@@ -84,13 +84,13 @@ static int refuse_answer(struct err *err)
                    detail[0] != '\0' ? ": " : "", detail);
 }
 
-/* Until the head of the answer is read. OpenSSL's first step writes the head of the request. */
+/* Sends the request and reads the response headers. OpenSSL's first step writes the request headers. */
 static int call(const struct exchange *x, const struct metadata *m, const char *json, struct err *err)
 {
     char *head = NULL;
     TRY(check(connect(x->fd, (const struct sockaddr *)&m->address, sizeof(m->address)), err));
     TRY(await(x, POLLOUT, err));
-    TRY(check(send(x->fd, "", 0, MSG_NOSIGNAL), err)); /* tells why connect failed */
+    TRY(check(send(x->fd, "", 0, MSG_NOSIGNAL), err)); /* reports why connect failed */
     int step = OSSL_HTTP_REQ_CTX_nbio(x->http);
     long head_len = BIO_get_mem_data(x->request, &head);
     TRY(send_all(x, BYTES(head, (size_t)head_len), err));
@@ -110,7 +110,7 @@ static int receive_body(const struct exchange *x, struct buf *out, struct err *e
         ssize_t n = recv(x->fd, block, sizeof(block), 0);
         TRY(check(n, err));
         if (n == 0)
-            return len == 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "its answer is cut off");
+            return len == 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "its answer is truncated");
         buf_put(out, BYTES(block, n > 0 ? (size_t)n : 0));
         if (!buf_ok(out))
             return err_set(err, ERR_UNAVAILABLE, "its answer is too long");
@@ -123,7 +123,7 @@ int metadata_request(const struct metadata *m, const char *path, const char *jso
 {
     struct exchange x = {.fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), .limit = limit};
     if (x.fd < 0)
-        return err_set(err, ERR_UNAVAILABLE, "no socket: %s", strerror(errno));
+        return err_set(err, ERR_UNAVAILABLE, "cannot create a socket: %s", strerror(errno));
     ERR_clear_error();
     int rc = compose(&x, m->name, path, json) ? call(&x, m, json, err) : err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0)

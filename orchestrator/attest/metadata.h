@@ -1,7 +1,7 @@
-/* metadata: one question in plain HTTP to a cloud's metadata service.
+/* metadata: sends one plain HTTP request to a cloud's metadata service.
  *
- * The address is numeric; no proxy is used and no redirection followed. Nothing that it says is
- * trusted: a node verifies it. */
+ * The address is numeric. No proxy is used and no redirect is followed. The answer is not trusted: a node verifies
+ * it. */
 #ifndef ENFILADE_ATTEST_METADATA_H
 #define ENFILADE_ATTEST_METADATA_H
 
@@ -17,7 +17,7 @@ struct metadata {
 };
 /* "IPV4" or "IPV4:PORT". ERR_CONFIG. */
 MUST_CHECK int metadata_init(struct metadata *m, const char *address, struct err *err);
-/* POST with this JSON, GET when it is NULL. Appends the body of an answer 200. ERR_UNAVAILABLE,
+/* Sends a POST with this JSON, or a GET if it is NULL. Appends the body of a 200 response. Errors: ERR_UNAVAILABLE,
  * ERR_DEADLINE, ERR_NOMEM. */
 MUST_CHECK int metadata_request(const struct metadata *m, const char *path, const char *json,
                                 const struct time_limit *limit, struct buf *out, struct err *err);

@@ -32,7 +32,7 @@ static int nitro_open(const char *const *settings, void **ret, struct err *err)
     const char *path = settings_text(settings, "nsm", DEVICE_DEFAULT);
     int fd = open(path, O_RDWR | O_CLOEXEC | O_NOCTTY);
     if (fd < 0 && errno == ENOENT)
-        return err_set(err, ERR_UNAVAILABLE, "%s is not there yet: is this a Nitro enclave?", path);
+        return err_set(err, ERR_UNAVAILABLE, "%s does not exist yet: is this a Nitro enclave?", path);
     if (fd < 0)
         return err_set(err, ERR_CONFIG, "%s: %s", path, strerror(errno));
     struct nitro *n = malloc(sizeof(*n));

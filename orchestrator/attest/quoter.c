@@ -1,6 +1,6 @@
-/* quoter: one thread, one queue, and a way to leave both behind.
+/* quoter: one thread with one queue, both of which can be abandoned if the thread hangs.
  *
- * A quote is waiting, under way (held by the thread) or made; the lists are under `lock`. */
+ * A quote is waiting, in progress (held by the thread) or made. `lock` guards the lists. */
 #include "orchestrator/attest/quoter.h"
 #include <pthread.h>
 #include <signal.h>
@@ -31,16 +31,16 @@ struct quoter {
     pthread_cond_t changed;
     struct list waiting, made;
     unsigned count;
-    bool stopping, ended, left;
-    void (*ring)(void *arg);
+    bool stopping, ended, is_abandoned;
+    void (*wake)(void *arg);
     void *arg;
 };
 
-static atomic_uint left_behind; /* threads of this process that hang */
+static atomic_uint abandoned_count; /* threads of this process that hang */
 
 static void on_fork(void)
 {
-    atomic_store(&left_behind, 0); /* a child has none of them */
+    atomic_store(&abandoned_count, 0); /* a child has none of them */
 }
 
 static void watch_forks(void)
@@ -88,7 +88,7 @@ static void free_all(struct list *l)
 
 /* ---- the thread */
 
-/* NULL: it is time to end. */
+/* Returns NULL when the thread should exit. */
 static struct quote *take(struct quoter *q)
 {
     pthread_mutex_lock(&q->lock);
@@ -104,7 +104,7 @@ static void hand_back(struct quoter *q, struct quote *quote)
     pthread_mutex_lock(&q->lock);
     push(&q->made, quote);
     if (!q->stopping)
-        q->ring(q->arg);
+        q->wake(q->arg);
     pthread_mutex_unlock(&q->lock);
 }
 
@@ -127,17 +127,17 @@ static void *thread_main(void *arg)
     attesters_free(q->attesters);
     pthread_mutex_lock(&q->lock);
     q->ended = true;
-    bool left = q->left;
+    bool is_abandoned = q->is_abandoned;
     pthread_cond_broadcast(&q->changed);
     pthread_mutex_unlock(&q->lock);
-    if (left) {
+    if (is_abandoned) {
         release(q);
-        atomic_fetch_sub(&left_behind, 1);
+        atomic_fetch_sub(&abandoned_count, 1);
     }
     return NULL;
 }
 
-/* ---- the asker */
+/* ---- the caller's side */
 
 static bool init_sync(struct quoter *q)
 {
@@ -160,12 +160,12 @@ static bool start_thread(struct quoter *q)
     return ok;
 }
 
-static int start(struct attesters *attesters, void (*ring)(void *arg), void *arg, struct quoter **ret, struct err *err)
+static int start(struct attesters *attesters, void (*wake)(void *arg), void *arg, struct quoter **ret, struct err *err)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     (void)pthread_once(&once, watch_forks);
-    if (atomic_load(&left_behind) >= QUOTERS_LEFT_MAX)
-        return err_set(err, ERR_UNAVAILABLE, "attester %s: %d earlier calls have not come back yet",
+    if (atomic_load(&abandoned_count) >= QUOTERS_LEFT_MAX)
+        return err_set(err, ERR_UNAVAILABLE, "attester %s: %d earlier calls have not returned yet",
                        attesters_latest(attesters).label, QUOTERS_LEFT_MAX);
     struct quoter *q = calloc(1, sizeof(*q));
     if (q == NULL || !init_sync(q)) {
@@ -175,19 +175,19 @@ static int start(struct attesters *attesters, void (*ring)(void *arg), void *arg
     list_init(&q->waiting);
     list_init(&q->made);
     q->attesters = attesters;
-    q->ring = ring;
+    q->wake = wake;
     q->arg = arg;
     if (!start_thread(q)) {
         release(q);
-        return err_set(err, ERR_NOMEM, "no thread for the attester");
+        return err_set(err, ERR_NOMEM, "cannot start a thread for the attester");
     }
     *ret = q;
     return 0;
 }
 
-int quoter_new(struct attesters *attesters, void (*ring)(void *arg), void *arg, struct quoter **ret, struct err *err)
+int quoter_new(struct attesters *attesters, void (*wake)(void *arg), void *arg, struct quoter **ret, struct err *err)
 {
-    int rc = start(attesters, ring, arg, ret, err);
+    int rc = start(attesters, wake, arg, ret, err);
     if (rc != 0)
         attesters_free(attesters);
     return rc;
@@ -202,7 +202,7 @@ int quoter_ask(struct quoter *q, const struct attest_order *order, quote_done do
                struct err *err)
 {
     if (q->count == QUOTES_MAX)
-        return err_set(err, ERR_FULL, "too much evidence is being made at once");
+        return err_set(err, ERR_FULL, "too many requests for evidence are pending");
     struct quote *quote = calloc(1, sizeof(*quote));
     if (quote == NULL)
         return err_set(err, ERR_NOMEM, "out of memory");
@@ -219,7 +219,7 @@ int quoter_ask(struct quoter *q, const struct attest_order *order, quote_done do
     return 0;
 }
 
-/* One that is under way or made is freed where it is collected. */
+/* A quote that is in progress or made is freed later, by quoter_collect. */
 void quote_cancel(struct quote *quote)
 {
     if (quote == NULL)
@@ -270,23 +270,23 @@ void quoter_stop(struct quoter *q)
     pthread_mutex_unlock(&q->lock);
 }
 
-void quoter_free(struct quoter *q, unsigned patience_ms)
+void quoter_free(struct quoter *q, unsigned timeout_ms)
 {
     struct timespec until;
     if (q == NULL)
         return;
     clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += patience_ms / 1000;
-    until.tv_nsec += (long)(patience_ms % 1000) * 1000000;
+    until.tv_sec += timeout_ms / 1000;
+    until.tv_nsec += (long)(timeout_ms % 1000) * 1000000;
     until.tv_sec += until.tv_nsec / 1000000000;
     until.tv_nsec %= 1000000000;
     pthread_mutex_lock(&q->lock);
     int rc = 0;
     while (!q->ended && rc == 0)
         rc = pthread_cond_timedwait(&q->changed, &q->lock, &until);
-    q->left = !q->ended;
-    if (q->left) {
-        atomic_fetch_add(&left_behind, 1);
+    q->is_abandoned = !q->ended;
+    if (q->is_abandoned) {
+        atomic_fetch_add(&abandoned_count, 1);
         (void)pthread_detach(q->thread);
         pthread_mutex_unlock(&q->lock);
         return;

@@ -1,21 +1,15 @@
-/* time_limit: a span on the monotonic clock. */
+/* time_limit: measures a time limit on the monotonic clock. */
 #include "orchestrator/attest/time_limit.h"
 #include "common/base/clock.h"
 
-static uint64_t monotonic_ms(void)
-{
-    struct clock clock = clock_system();
-    return clock.monotonic_ms(clock.arg);
-}
-
 struct time_limit time_limit_start(uint64_t span_ms, const atomic_bool *stop)
 {
-    return (struct time_limit){monotonic_ms(), span_ms, stop};
+    return (struct time_limit){clock_system_monotonic_ms(), span_ms, stop};
 }
 
 uint64_t time_limit_used_ms(const struct time_limit *l)
 {
-    return monotonic_ms() - l->from_ms;
+    return clock_system_monotonic_ms() - l->from_ms;
 }
 
 int time_limit_check(const struct time_limit *l, struct err *err)

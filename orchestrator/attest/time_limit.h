@@ -1,4 +1,4 @@
-/* time_limit: how long an attester may wait for a program or a service. */
+/* time_limit: limits how long an attester waits for a program or a service. */
 #ifndef ENFILADE_ORCHESTRATOR_ATTEST_TIME_LIMIT_H
 #define ENFILADE_ORCHESTRATOR_ATTEST_TIME_LIMIT_H
 
@@ -8,11 +8,11 @@
 
 #define TIME_LIMIT_MS_DEFAULT 8000
 #define TIME_LIMIT_MS_MAX 9000 /* a visit waits CLIENT_EVIDENCE_MS for all its evidence */
-#define TIME_LIMIT_TICK_MS 20  /* who waits calls time_limit_check this often */
+#define TIME_LIMIT_TICK_MS 20  /* a waiting attester calls time_limit_check this often */
 
 struct time_limit {
     uint64_t from_ms, span_ms;
-    const atomic_bool *stop; /* NULL, or what ends it early */
+    const atomic_bool *stop; /* NULL, or a flag that ends the wait early */
 };
 struct time_limit time_limit_start(uint64_t span_ms, const atomic_bool *stop);
 uint64_t time_limit_used_ms(const struct time_limit *l);

@@ -1,4 +1,4 @@
-/* tpm: keeps the connection to a TPM, through the TPM Software Stack (its system API). */
+/* tpm: manages the connection to a TPM through the system API of tpm2-tss. */
 #include "orchestrator/attest/tpm_inside.h"
 #include <errno.h>
 #include <stdio.h>
@@ -23,13 +23,13 @@ bool tpm_has_refused(TSS2_RC rc)
     return (rc & TSS2_RC_LAYER_MASK) == TSS2_TPM_RC_LAYER && (rc & TPM2_RC_FMT1) != 0;
 }
 
-/* It was busy, or testing the algorithm for its first use. */
+/* The TPM was busy, or was self-testing an algorithm before its first use. */
 bool tpm_asks_again(TSS2_RC rc, unsigned sent)
 {
     return sent < SENDS_MAX && (rc == TPM2_RC_RETRY || rc == TPM2_RC_YIELDED || rc == TPM2_RC_TESTING);
 }
 
-/* ---- what it has */
+/* ---- capabilities and keys */
 
 static TSS2_RC list(struct tpm *t, TPM2_CAP what, uint32_t from, uint32_t most, TPMS_CAPABILITY_DATA *ret)
 {
@@ -105,7 +105,7 @@ int tpm_derive(struct tpm *t, TPMT_PUBLIC template, struct tpm_object *o, struct
                        "TPM: making a key: %s: it lacks this type of key, or its endorsement "
                        "hierarchy is disabled or has a password",
                        Tss2_RC_Decode(rc));
-    TRY(tpm_check(rc, "making a key", err));
+    TRY(tpm_check(rc, "creating a key", err));
     *o = (struct tpm_object){handle, false, out.publicArea};
     return 0;
 }
@@ -118,7 +118,7 @@ static void disconnect(struct tpm *t)
     flush(t, &t->ak);
     if (t->sys != NULL) {
         Tss2_Sys_Finalize(t->sys);
-        wipe(t->sys, Tss2_Sys_GetContextSize(0)); /* it holds the last answer */
+        wipe(t->sys, Tss2_Sys_GetContextSize(0)); /* it holds the last response */
         free(t->sys);
     }
     if (t->tcti != NULL)
@@ -127,7 +127,7 @@ static void disconnect(struct tpm *t)
     t->tcti = NULL;
 }
 
-/* The file behind a TCTI string, or "" for other ways to a TPM. */
+/* The path in a TCTI string, or "" if the TCTI has none. */
 static void find_path(const char *device, char ret[TPM_DEVICE_MAX])
 {
     static const char *const heads[] = {"device:", "swtpm:path="};
@@ -138,41 +138,43 @@ static void find_path(const char *device, char ret[TPM_DEVICE_MAX])
                            device + strlen(heads[i]));
 }
 
-/* What the stack would say in six lines on stderr. Names in /dev come with their driver, sockets
- * with their server. */
-static int check_there(const char *device, struct err *err)
+/* Checks the path first, because tpm2-tss would report a missing one in six lines on stderr. A device node or socket
+ * may still appear, when its driver or server starts. */
+static int check_device_exists(const char *device, struct err *err)
 {
     char path[TPM_DEVICE_MAX];
     struct stat st;
     find_path(device, path);
     if (path[0] != '\0' && stat(path, &st) == 0 && (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
-        return err_set(err, ERR_CONFIG,
-                       "%s: a plain file or folder is no TPM: name another (client.yaml, attester: device)", path);
+        return err_set(
+            err, ERR_CONFIG,
+            "%s: a regular file or directory is not a TPM: name another device (client.yaml, attester: device)", path);
     if (path[0] == '\0' || access(path, R_OK | W_OK) == 0)
         return 0;
     if (errno == EACCES)
-        return err_set(err, ERR_CONFIG, "%s: this user may not use the TPM: join the group that may (tss)", path);
+        return err_set(err, ERR_CONFIG, "%s: this user may not use the TPM: add the user to the TPM's group (tss)",
+                       path);
     if (errno != ENOENT)
         return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
     if (strncmp(device, "device:", 7) == 0 && strncmp(path, "/dev/", 5) != 0)
-        return err_set(err, ERR_CONFIG, "%s: no such device: name another (client.yaml, attester: device)", path);
+        return err_set(err, ERR_CONFIG, "%s: no such device: name another one (client.yaml, attester: device)", path);
     return err_set(err, ERR_UNAVAILABLE,
-                   "%s is not there yet: is there a TPM, and its driver loaded? Else name another "
+                   "%s does not exist yet: is there a TPM, and is its driver loaded? Otherwise name another device "
                    "(client.yaml, attester: device)",
                    path);
 }
 
-/* Given a short name, the stack first searches all folders of libraries for a file of that name. */
+/* Passes the library's full name, because tpm2-tss first searches all library directories for a short one. */
 static TSS2_RC load_tcti(struct tpm *t)
 {
-    static const char *const usual[] = {"device", "swtpm"};
-    char whole[TPM_DEVICE_MAX + 32];
-    for (size_t i = 0; i < sizeof(usual) / sizeof(usual[0]); i++) {
-        size_t len = strlen(usual[i]);
-        if (strncmp(t->device, usual[i], len) != 0 || t->device[len] != ':')
+    static const char *const common_names[] = {"device", "swtpm"};
+    char full_name[TPM_DEVICE_MAX + 32];
+    for (size_t i = 0; i < sizeof(common_names) / sizeof(common_names[0]); i++) {
+        size_t len = strlen(common_names[i]);
+        if (strncmp(t->device, common_names[i], len) != 0 || t->device[len] != ':')
             continue;
-        (void)snprintf(whole, sizeof(whole), "libtss2-tcti-%s.so.0%s", usual[i], t->device + len);
-        return Tss2_TctiLdr_Initialize(whole, &t->tcti);
+        (void)snprintf(full_name, sizeof(full_name), "libtss2-tcti-%s.so.0%s", common_names[i], t->device + len);
+        return Tss2_TctiLdr_Initialize(full_name, &t->tcti);
     }
     return Tss2_TctiLdr_Initialize(t->device, &t->tcti);
 }
@@ -181,16 +183,16 @@ static int connect_tpm(struct tpm *t, struct err *err)
 {
     if (t->sys != NULL)
         return 0;
-    TRY(check_there(t->device, err));
+    TRY(check_device_exists(t->device, err));
     TSS2_RC rc = load_tcti(t);
     if (rc != TSS2_RC_SUCCESS) {
         t->tcti = NULL;
         if ((rc & ~TSS2_RC_LAYER_MASK) == TSS2_BASE_RC_NOT_SUPPORTED)
             return err_set(err, ERR_CONFIG,
-                           "TPM: \"%s\" is no device that can be opened: \"device:/dev/tpmrm0\" is one", t->device);
+                           "TPM: \"%s\" is not a valid TCTI string; an example is \"device:/dev/tpmrm0\"", t->device);
         /* Its server may not listen yet, or its one connection is still another program's. */
         return err_set(err, (rc & ~TSS2_RC_LAYER_MASK) == TSS2_BASE_RC_IO_ERROR ? ERR_UNAVAILABLE : ERR_IO,
-                       "TPM: cannot open \"%s\": %s: is it a TPM, and does nobody else use it?", t->device,
+                       "TPM: cannot open \"%s\": %s: is it a TPM, and is no other program using it?", t->device,
                        Tss2_RC_Decode(rc));
     }
     size_t size = Tss2_Sys_GetContextSize(0);
@@ -206,9 +208,9 @@ static bool is_ours(const struct tpm *t, const TPMT_PUBLIC *key)
     return tpm_key_is_our_ak(key) || tpm_key_ek_kind(key) != NULL || tpm_key_is_from(key, t->ak.public);
 }
 
-/* Whoever was killed left its keys in a TPM that has no resource manager, until that is full. Such
- * a TPM serves one process at a time: over a new connection none of them is in use. A resource
- * manager shows nobody else's. */
+/* Without a resource manager, a killed process leaves its keys loaded until the TPM is full. Such a TPM serves one
+ * process at a time, so none of these keys is in use when we have just connected. A resource manager does not show
+ * us the keys of other processes. */
 static void flush_left_behind(struct tpm *t)
 {
     TPMS_CAPABILITY_DATA found = {0};
@@ -275,7 +277,7 @@ int tpm_open(const char *device, const char *key, struct tpm **ret, struct err *
         return err_set(err, ERR_CONFIG, "TPM: the device must be a TCTI string like \"%s\"", TPM_DEVICE_DEFAULT);
     struct tpm *t = calloc(1, sizeof(*t));
     if (t == NULL)
-        return err_set(err, ERR_NOMEM, "TPM: no memory");
+        return err_set(err, ERR_NOMEM, "TPM: out of memory");
     memcpy(stpcpy(t->device, kind), device, strlen(device) + 1);
     pthread_mutex_init(&t->lock, NULL);
     int rc = key != NULL ? choose_key(t, key, err) : 0;

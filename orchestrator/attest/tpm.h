@@ -1,12 +1,12 @@
 /* tpm: a connection to a TPM 2.0 with one attestation key.
  *
- * Keys are primary keys of the endorsement hierarchy, which the TPM derives alike each time, so
- * nothing is stored. They are loaded when first needed and flushed by close. Calls may come from
- * several threads and are served one after another.
+ * The keys are primary keys of the endorsement hierarchy. The TPM derives the same key each time, so nothing is
+ * stored. Keys are loaded on first use and flushed by tpm_close. Calls may come from several threads, and are
+ * serialised.
  *
- * Errors of all that take a TPM: ERR_IO (it or the way to it failed; one reopen was tried),
- * ERR_EVIDENCE (it answered, but not acceptably), ERR_UNAVAILABLE (its device or socket is not
- * there: it may come), ERR_CONFIG (it cannot come, or not to this user), ERR_NOMEM. */
+ * Every function that takes a TPM can return: ERR_IO if the TPM or the connection failed, after one reconnect;
+ * ERR_EVIDENCE if its answer is unacceptable; ERR_UNAVAILABLE if its device or socket does not exist yet; ERR_CONFIG
+ * if it never will, or this user may not use it; ERR_NOMEM. */
 #ifndef ENFILADE_ATTEST_TPM_H
 #define ENFILADE_ATTEST_TPM_H
 
@@ -17,12 +17,12 @@
 #define TPM_NV_MAX (16u * 1024u)
 
 struct tpm;
-/* device: a TCTI string or a path. key: "p256", "p384", "rsa2048", "rsa3072", the handle of a
- * persistent key ("0x81000003") or of an NV index with a template ("0x01c10003"); NULL: p256, or
- * rsa2048 in a TPM without that curve. */
+/* `device` is a TCTI string or a path. `key` is "p256", "p384", "rsa2048", "rsa3072", the handle of a persistent key
+ * ("0x81000003"), or an NV index that holds a template ("0x01c10003"). NULL means p256, or rsa2048 if the TPM lacks
+ * that curve. */
 MUST_CHECK int tpm_open(const char *device, const char *key, struct tpm **ret, struct err *err);
 void tpm_close(struct tpm *t); /* NULL is fine */
-/* By its own word, which guards against a mistake and proves nothing. */
+/* Asks the TPM for its vendor string. This guards against mistakes but proves nothing. */
 MUST_CHECK int tpm_is_software(struct tpm *t, bool *ret, struct err *err);
 
 /* Loads the attestation key; appends its TPMT_PUBLIC unless out is NULL. ERR_NOT_FOUND: nothing
@@ -35,11 +35,10 @@ struct tpm_quote {
     struct registers registers;       /* that were quoted */
     struct buf attest, signature, ak; /* TPMS_ATTEST, TPMT_SIGNATURE, TPMT_PUBLIC */
     struct buf pcrs;                  /* their values, in the quote's order */
-    struct buf time, time_signature;  /* where the boot's age is wanted and the TPM tells it */
+    struct buf time, time_signature;  /* set if the time since boot is wanted and the TPM signs it */
 };
-/* With SHA-256(bind) as extraData. Banks that the TPM lacks are left out, unless none remains;
- * where no register is wanted, PCR 0 is quoted. tpm_quote_done is the caller's, also after an
- * error. */
+/* Quotes the wanted PCRs, with SHA-256(bind) as extraData. Banks that the TPM lacks are skipped, but at least one
+ * must remain. If no register is wanted, PCR 0 is quoted. The caller calls tpm_quote_done, also after an error. */
 MUST_CHECK int tpm_quote(struct tpm *t, const uint8_t bind[64], struct registers wanted, struct tpm_quote *ret,
                          struct err *err);
 void tpm_quote_done(struct tpm_quote *q);

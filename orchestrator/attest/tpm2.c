@@ -41,7 +41,7 @@ static int keep_certificates(struct tpm2 *a, const struct cert_bundle *b, struct
     if (rc != 0 || cert_bundle_at(b, 0) == NULL)
         return rc;
     if (!tpm_key_is_certified(&key, cert_bundle_at(b, 0)))
-        return err_set(err, ERR_CONFIG, "the certificate is not that of the attestation key");
+        return err_set(err, ERR_CONFIG, "the certificate does not belong to the attestation key");
     cert_bundle_put_der(cert_bundle_at(b, 0), &a->certificate);
     for (int i = 1; cert_bundle_at(b, i) != NULL; i++)
         cert_bundle_put_pem(cert_bundle_at(b, i), &a->chain);

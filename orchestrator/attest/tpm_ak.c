@@ -1,4 +1,4 @@
-/* tpm_ak: loads the attestation key from where tpm_open was told that it is. */
+/* tpm_ak: loads the attestation key that was selected in tpm_open. */
 #include "orchestrator/attest/tpm_inside.h"
 
 static int find_persistent(struct tpm *t, struct err *err)
@@ -10,7 +10,7 @@ static int find_persistent(struct tpm *t, struct err *err)
     return 0;
 }
 
-/* Nearly every TPM has the usual type, so only one that refuses is asked what it has. */
+/* Nearly every TPM supports P-256, so we ask for its capabilities only if it refuses. */
 static int derive_default(struct tpm *t, struct err *err)
 {
     const struct tpm_key_type *usual = tpm_key_type("p256");

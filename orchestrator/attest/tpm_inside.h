@@ -1,4 +1,4 @@
-/* tpm_inside: what the files that send commands to a TPM share. */
+/* tpm_inside: declarations that the files which send commands to a TPM share. */
 #ifndef ENFILADE_ATTEST_TPM_INSIDE_H
 #define ENFILADE_ATTEST_TPM_INSIDE_H
 
@@ -10,14 +10,14 @@
 
 #define TPM_DEVICE_MAX 256
 #define TPM_VALUES_MAX ((size_t)24 * (32 + 48 + 64))
-#define NO_HANDLE 0u /* that of PCR 0, which no key has */
+#define NO_HANDLE 0u /* this is the handle of PCR 0, so no key has it */
 
 /* For each handle of a command that needs authorising: the empty password, or a policy session. */
 #define EMPTY_PASSWORD (&(const TSS2L_SYS_AUTH_COMMAND){1, {{.sessionHandle = TPM2_RS_PW}}})
 #define EMPTY_PASSWORDS                                                                                                \
     (&(const TSS2L_SYS_AUTH_COMMAND){2, {{.sessionHandle = TPM2_RS_PW}, {.sessionHandle = TPM2_RS_PW}}})
 
-/* rc = command, which is sent again while the TPM asks for that. */
+/* Sets rc to the command's result, and repeats the command while the TPM asks for a retry. */
 #define TPM_SEND(rc, command)                                                                                          \
     for (unsigned sent_ = 1; tpm_asks_again((rc) = (command), sent_); sent_++)                                         \
     continue
@@ -45,20 +45,20 @@ struct tpm {
     struct tpm_values last;
 };
 
-/* Runs it under the lock; after ERR_IO once more over a new connection, with no key loaded. */
+/* tpm_run runs the operation under the lock. After ERR_IO it reconnects and runs it once more, with no key loaded. */
 typedef int (*tpm_operation)(struct tpm *t, void *arg, struct err *err);
 MUST_CHECK int tpm_run(struct tpm *t, tpm_operation operation, void *arg, struct err *err);
 
 /* ---- within an operation */
 MUST_CHECK int tpm_check(TSS2_RC rc, const char *doing, struct err *err); /* 0 or ERR_IO */
-bool tpm_has_refused(TSS2_RC rc); /* the TPM itself judged a handle, session or parameter */
+bool tpm_has_refused(TSS2_RC rc); /* the TPM itself rejected a handle, session or parameter */
 bool tpm_asks_again(TSS2_RC rc, unsigned sent);
 MUST_CHECK int tpm_property(struct tpm *t, TPM2_PT which, uint32_t *ret, struct err *err);
 MUST_CHECK int tpm_find(struct tpm *t, uint32_t place, struct err *err); /* ERR_NOT_FOUND */
 TSS2_RC tpm_read_public(struct tpm *t, TPM2_HANDLE key, TPMT_PUBLIC *ret);
 void tpm_flush(struct tpm *t, TPM2_HANDLE handle);
 const struct tpm_key_type *tpm_default_type(struct tpm *t);
-/* In place of what o was. ERR_CONFIG: the TPM refuses. */
+/* Creates a primary key and stores it in o, after flushing o's old key. Returns ERR_CONFIG if the TPM refuses. */
 MUST_CHECK int tpm_derive(struct tpm *t, TPMT_PUBLIC template, struct tpm_object *o, struct err *err);
 MUST_CHECK int tpm_ak_load(struct tpm *t, struct err *err);
 MUST_CHECK int tpm_nv_get(struct tpm *t, uint32_t index, struct buf *out, struct err *err);

@@ -1,4 +1,4 @@
-/* tpm_key: templates from two small tables. */
+/* tpm_key: builds key templates from two small tables, and converts public areas. */
 #include "orchestrator/attest/tpm_key.h"
 #include <assert.h>
 #include <openssl/core_names.h>
@@ -10,7 +10,7 @@
 #define CONFINED                                                                                                       \
     (TPMA_OBJECT_FIXEDTPM | TPMA_OBJECT_FIXEDPARENT | TPMA_OBJECT_SENSITIVEDATAORIGIN | TPMA_OBJECT_RESTRICTED)
 
-/* A is PolicySecret(endorsement); B also admits a policy that stands in NV. */
+/* Policy A is PolicySecret(endorsement). Policy B also allows a policy that is stored in NV. */
 #define POLICY_A_SHA256 "837197674484b3f81a90cc8d46a5d724fd52d76e06520b64f2a1da1b331469aa"
 #define POLICY_B_SHA256 "ca3d0a99a2b93906f7a3342414efcfb3a385d44cd1fd459089d19b5071c0b7a0"
 #define POLICY_B_SHA384                                                                                                \
@@ -101,18 +101,18 @@ TPMT_PUBLIC tpm_key_ek_template(const struct tpm_ek_kind *kind)
 }
 
 /* Empty when it cannot be encoded. */
-static struct bytes encode(const TPMT_PUBLIC *key, uint8_t room[sizeof(TPMT_PUBLIC)])
+static struct bytes encode(const TPMT_PUBLIC *key, uint8_t buffer[sizeof(TPMT_PUBLIC)])
 {
     size_t len = 0;
-    TSS2_RC rc = Tss2_MU_TPMT_PUBLIC_Marshal(key, room, sizeof(TPMT_PUBLIC), &len);
-    return BYTES(room, rc == TSS2_RC_SUCCESS ? len : 0);
+    TSS2_RC rc = Tss2_MU_TPMT_PUBLIC_Marshal(key, buffer, sizeof(TPMT_PUBLIC), &len);
+    return BYTES(buffer, rc == TSS2_RC_SUCCESS ? len : 0);
 }
 
 bool tpm_key_equal(const TPMT_PUBLIC *a, const TPMT_PUBLIC *b)
 {
-    uint8_t room[2][sizeof(TPMT_PUBLIC)];
-    struct bytes first = encode(a, room[0]);
-    return first.len > 0 && a->type == b->type && bytes_equal(first, encode(b, room[1]));
+    uint8_t buffer[2][sizeof(TPMT_PUBLIC)];
+    struct bytes first = encode(a, buffer[0]);
+    return first.len > 0 && a->type == b->type && bytes_equal(first, encode(b, buffer[1]));
 }
 
 bool tpm_key_is_from(const TPMT_PUBLIC *key, TPMT_PUBLIC template)
@@ -148,10 +148,10 @@ int tpm_key_read(struct bytes area, TPMT_PUBLIC *ret, struct err *err)
 
 int tpm_key_write(const TPMT_PUBLIC *key, struct buf *out, struct err *err)
 {
-    uint8_t room[sizeof(TPMT_PUBLIC)];
-    struct bytes area = encode(key, room);
+    uint8_t buffer[sizeof(TPMT_PUBLIC)];
+    struct bytes area = encode(key, buffer);
     buf_put(out, area);
-    return area.len > 0 && buf_ok(out) ? 0 : err_set(err, ERR_NOMEM, "no room for a public area");
+    return area.len > 0 && buf_ok(out) ? 0 : err_set(err, ERR_NOMEM, "cannot encode a public area");
 }
 
 /* ---- for OpenSSL */

@@ -1,4 +1,4 @@
-/* tpm_key: the public areas of a TPM's keys, starting with their templates. No TPM is needed.
+/* tpm_key: templates and public areas of TPM keys. These functions do not need a TPM.
  *
  * Source: TCG EK Credential Profile, annex B (templates L-1, L-2, H-1, H-2, H-3, H-6). */
 #ifndef ENFILADE_ATTEST_TPM_KEY_H
@@ -22,20 +22,20 @@ struct tpm_ek_kind {
     const char *type;
     uint32_t certificate, nonce, template; /* NV indexes; only the low range has a nonce */
 };
-extern const struct tpm_ek_kind tpm_ek_kinds[]; /* by preference; the last has no type */
+extern const struct tpm_ek_kind tpm_ek_kinds[]; /* in order of preference; the last has no type */
 
-/* Restricted signing: the TPM signs with it only what the TPM itself made. */
+/* The AK is a restricted signing key: it signs only data that the TPM itself produced. */
 TPMT_PUBLIC tpm_key_ak_template(const struct tpm_key_type *type);
 TPMT_PUBLIC tpm_key_ek_template(const struct tpm_ek_kind *kind);
 bool tpm_key_equal(const TPMT_PUBLIC *a, const TPMT_PUBLIC *b);
-bool tpm_key_is_from(const TPMT_PUBLIC *key, TPMT_PUBLIC template); /* all but `unique` */
-const struct tpm_ek_kind *tpm_key_ek_kind(const TPMT_PUBLIC *key);  /* NULL: it is no EK */
+bool tpm_key_is_from(const TPMT_PUBLIC *key, TPMT_PUBLIC template); /* compares all but `unique` */
+const struct tpm_ek_kind *tpm_key_ek_kind(const TPMT_PUBLIC *key);  /* NULL if it is not an EK */
 bool tpm_key_is_our_ak(const TPMT_PUBLIC *key);
 
 MUST_CHECK int tpm_key_read(struct bytes area, TPMT_PUBLIC *ret, struct err *err); /* ERR_FORMAT */
 MUST_CHECK int tpm_key_write(const TPMT_PUBLIC *key, struct buf *out, struct err *err);
-EVP_PKEY *tpm_key_import(const TPMT_PUBLIC *key);                           /* the caller's; NULL: not a valid key */
+EVP_PKEY *tpm_key_import(const TPMT_PUBLIC *key);                           /* the caller frees it; NULL if invalid */
 bool tpm_key_is_certified(const TPMT_PUBLIC *key, const X509 *certificate); /* the same key */
-const EVP_MD *tpm_key_digest(TPM2_ALG_ID hash);                             /* NULL but for SHA-256, -384, -512 */
+const EVP_MD *tpm_key_digest(TPM2_ALG_ID hash);                             /* NULL unless SHA-256, -384 or -512 */
 
 #endif

@@ -1,10 +1,10 @@
-/* tpm_nv: reads what a vendor or a cloud left in a TPM's non-volatile memory. */
+/* tpm_nv: reads what a vendor or cloud provider stored in a TPM's non-volatile memory. */
 #include "orchestrator/attest/tpm_inside.h"
 #include <tss2/tss2_rc.h>
 
-#define BLOCK_LEAST 512u /* for a TPM that does not say how much it gives at once */
+#define BLOCK_LEAST 512u /* used if the TPM does not report its maximum read size */
 
-/* The owner first: a wrong password for the index itself may count towards a lockout. */
+/* Tries owner authorisation first, because a wrong password for the index itself may count towards a lockout. */
 static int read_block(struct tpm *t, uint32_t index, const TPMS_NV_PUBLIC *nv, UINT16 at, UINT16 len, struct buf *out,
                       struct err *err)
 {
@@ -22,17 +22,17 @@ static int read_block(struct tpm *t, uint32_t index, const TPMS_NV_PUBLIC *nv, U
     if (whole)
         buf_put(out, BYTES(block.buffer, len));
     if (!whole || !buf_ok(out))
-        return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x is cut off or too long", nv->nvIndex);
+        return err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x is truncated or too long", nv->nvIndex);
     return 0;
 }
 
-static int read_all(struct tpm *t, uint32_t index, struct buf *out, struct err *err)
+static int read_index(struct tpm *t, uint32_t index, struct buf *out, struct err *err)
 {
     TPM2B_NV_PUBLIC public = {0};
     uint32_t step = 0;
     TSS2_RC rc;
     TPM_SEND(rc, Tss2_Sys_NV_ReadPublic(t->sys, index, NULL, &public, NULL, NULL));
-    TRY(tpm_check(rc, "looking at an NV index", err));
+    TRY(tpm_check(rc, "reading the attributes of an NV index", err));
     TPMS_NV_PUBLIC nv = public.nvPublic;
     if ((nv.attributes & TPMA_NV_WRITTEN) == 0 || nv.dataSize == 0)
         return err_set(err, ERR_NOT_FOUND, "the TPM's NV index 0x%08x is empty", nv.nvIndex);
@@ -50,7 +50,7 @@ int tpm_nv_get(struct tpm *t, uint32_t index, struct buf *out, struct err *err)
 {
     size_t before = out->len;
     TRY(tpm_find(t, index, err));
-    int rc = read_all(t, index, out, err);
+    int rc = read_index(t, index, out, err);
     if (rc != 0)
         out->len = before;
     return rc;
@@ -62,7 +62,7 @@ int tpm_nv_template(struct tpm *t, uint32_t index, TPMT_PUBLIC *ret, struct err 
     buf_init(&data, TPM_NV_MAX);
     int rc = tpm_nv_get(t, index, &data, err);
     if (rc == 0 && Tss2_MU_TPMT_PUBLIC_Unmarshal(data.p, data.len, NULL, ret) != TSS2_RC_SUCCESS)
-        rc = err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x holds no key's template", index);
+        rc = err_set(err, ERR_EVIDENCE, "TPM: NV index 0x%08x does not hold a key template", index);
     buf_done(&data);
     return rc;
 }

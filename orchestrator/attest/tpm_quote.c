@@ -1,4 +1,4 @@
-/* tpm_quote: a quote together with the values of the PCRs that it covers. */
+/* tpm_quote: produces a quote together with the values of the PCRs that it covers. */
 #include "orchestrator/attest/tpm_inside.h"
 #include <string.h>
 
@@ -25,7 +25,8 @@ static void select_in(TPML_PCR_SELECTION *all, size_t bank, uint32_t mask)
         all->pcrSelections[all->count++] = one;
 }
 
-/* A TPM gives at most 8 values a call, the lowest first. *ret_got: which; 0 when it has none. */
+/* A TPM returns at most 8 values per call, lowest first. *ret_got is the mask of those it returned, or 0 if it has
+ * none. */
 static int read_some(struct tpm *t, size_t bank, uint32_t mask, struct buf *out, uint32_t *ret_got, struct err *err)
 {
     TPML_PCR_SELECTION asked = {0}, given = {0};
@@ -44,7 +45,7 @@ static int read_some(struct tpm *t, size_t bank, uint32_t mask, struct buf *out,
     for (UINT32 i = 0; i < values.count; i++)
         buf_put(out, BYTES(values.digests[i].buffer, values.digests[i].size));
     if ((got & ~mask) != 0 || out->len - before != (size_t)__builtin_popcount(got) * banks[bank].len)
-        return err_set(err, ERR_EVIDENCE, "TPM: it gave other PCRs than were asked for");
+        return err_set(err, ERR_EVIDENCE, "TPM: it returned other PCRs than the requested ones");
     *ret_got = got;
     return 0;
 }
@@ -60,7 +61,7 @@ static int read_pcrs(struct tpm *t, const struct quoting *q, struct err *err)
     }
     if (bytes_is_zero(BYTES_OF(q->out->registers.bank)))
         return err_set(err, ERR_EVIDENCE,
-                       "TPM: no PCR bank that is asked for is active: `tpm2_getcap pcrs` shows which are");
+                       "TPM: none of the requested PCR banks is active: `tpm2_getcap pcrs` shows which are");
     return 0;
 }
 
@@ -82,7 +83,7 @@ static int compare(const struct quoting *quoting, bool *ret_same, struct err *er
     return 0;
 }
 
-/* Of the registers in q->out. *ret_same: they had the values that stand there. */
+/* Quotes the registers in q->out. *ret_same is true if the quote matches the values in q->out. */
 static int quote_once(struct tpm *t, struct quoting *q, bool *ret_same, struct err *err)
 {
     TPMT_SIG_SCHEME scheme = {.scheme = TPM2_ALG_NULL}; /* the key's own */
@@ -103,17 +104,17 @@ static int quote_once(struct tpm *t, struct quoting *q, bool *ret_same, struct e
     buf_put(&q->out->attest, BYTES(attest.attestationData, attest.size));
     buf_put(&q->out->signature, BYTES(encoded, len));
     if (rc == 0 && (!buf_ok(&q->out->attest) || !buf_ok(&q->out->signature)))
-        rc = err_set(err, ERR_NOMEM, "TPM: no room for its quote");
+        rc = err_set(err, ERR_NOMEM, "TPM: out of memory for the quote");
     q->hash = signature.signature.any.hashAlg;
     return rc == 0 ? compare(q, ret_same, err) : rc;
 }
 
-/* PCRs seldom change between two visits, and a chip takes milliseconds for each command. The
- * quote's digest says whether the last values still hold; if not, they are read after it. */
+/* PCRs seldom change between two visits, and each command takes a hardware TPM milliseconds. So we quote first, and
+ * the quote's digest shows whether the cached values are still right. If not, we read them afterwards. */
 static int quote_as_last(struct tpm *t, struct quoting *q, bool *ret_same, struct err *err)
 {
     size_t len = t->last.len;
-    t->last.len = 0; /* what fails is not tried this way again */
+    t->last.len = 0; /* after a failure, the cache is not used again */
     if (len == 0 || !bytes_equal(BYTES_OF(t->last.wanted.bank), BYTES_OF(q->wanted.bank)))
         return 0;
     q->out->registers = t->last.quoted;
@@ -134,7 +135,7 @@ static void remember(struct tpm_values *last, const struct quoting *q)
     memcpy(last->bytes, q->out->pcrs.p, last->len);
 }
 
-/* It takes the endorsement hierarchy's empty password; without it the quote goes alone. */
+/* This needs the endorsement hierarchy to have an empty password. Otherwise the quote is sent without the time. */
 static int sign_time(struct tpm *t, const struct quoting *q, struct err *err)
 {
     TPMT_SIG_SCHEME scheme = {.scheme = TPM2_ALG_NULL};

@@ -1,8 +1,8 @@
 /* tsm: the attester for SEV-SNP, TDX and Arm CCA, through the kernel's configfs-tsm.
  *
- * mkdir makes an entry. Each write to it counts up `generation`; reading `outblob` asks the
- * firmware. An entry lives for one report, so a workload that is killed later leaves none behind.
- * Source: Linux, drivers/virt/coco/tsm.c. */
+ * mkdir creates an entry. Each write to it increments `generation`, and reading `outblob` asks the firmware for a
+ * report. We remove the entry after each report, so a workload that is killed later leaves none behind. Source:
+ * Linux, drivers/virt/coco/tsm.c. */
 #include "common/base/rng.h"
 #include "orchestrator/attest/evidence_dir.h"
 #include <errno.h>
@@ -56,10 +56,10 @@ static int refuse_folder(const char *folder, int error, struct err *err)
 {
     if (error == ENOENT || error == ENXIO)
         return err_set(err, ERR_UNAVAILABLE,
-                       "%s gives no reports yet: is this a confidential VM, configfs mounted, and "
-                       "sev-guest, tdx-guest or arm-cca-guest loaded?",
+                       "%s provides no reports yet: is this a confidential VM, is configfs mounted, and is sev-guest, "
+                       "tdx-guest or arm-cca-guest loaded?",
                        folder);
-    return err_set(err, ERR_CONFIG, "%s: %s: reports take root, and configfs mounted writable", folder,
+    return err_set(err, ERR_CONFIG, "%s: %s: reports require root, and configfs must be mounted writable", folder,
                    strerror(error));
 }
 
@@ -93,7 +93,7 @@ static void entry_close(struct entry *e)
     buf_done(&e->auxblob);
 }
 
-/* ERR_BUSY for what is worth another try: hosts ration reports. */
+/* Returns ERR_BUSY if a retry may help, because hosts rate-limit reports. */
 static int check(int error, const char *name, struct err *err)
 {
     if (error == 0)
@@ -104,7 +104,7 @@ static int check(int error, const char *name, struct err *err)
     return err_set(err, passes ? ERR_BUSY : ERR_IO, "%s: %s; the kernel's log may say more", name, strerror(error));
 }
 
-/* The kernel takes a binary attribute at close and tells no error there: `generation` does. */
+/* The kernel processes a binary attribute on close and reports no error there. A failure shows in `generation`. */
 static int put(const struct entry *e, const char *name, struct bytes data, struct err *err)
 {
     int fd = openat(e->fd, name, O_WRONLY | O_CLOEXEC);
@@ -128,7 +128,7 @@ static int get_word(const struct entry *e, const char *name, char ret[WORD_MAX],
 
 /* ---- open */
 
-/* An entry begins at level 0, which the firmware refuses to a guest that runs above it. */
+/* An entry starts at privilege level 0, which the firmware refuses if the VM runs at a higher level. */
 static int choose_privlevel(const struct entry *e, struct tsm *t, struct err *err)
 {
     char word[WORD_MAX];
@@ -137,7 +137,7 @@ static int choose_privlevel(const struct entry *e, struct tsm *t, struct err *er
     if (t->privlevel == PRIVLEVEL_FLOOR)
         t->privlevel = floor;
     if (t->privlevel < floor)
-        return err_set(err, ERR_CONFIG, "privlevel: at least %s in this guest", word);
+        return err_set(err, ERR_CONFIG, "privlevel: must be at least %s in this VM", word);
     return 0;
 }
 
@@ -177,7 +177,7 @@ static size_t u32le(const uint8_t *p)
     return p[0] | (size_t)p[1] << 8 | (size_t)p[2] << 16 | (size_t)p[3] << 24;
 }
 
-/* The host wrote the table. What it lacks or garbled, a node takes from its collateral. */
+/* The host wrote the table. If a certificate is missing or damaged, the node takes it from its collateral. */
 static struct bytes find_certificate(struct bytes table, const char *guid)
 {
     struct cursor c = {table};
@@ -220,7 +220,7 @@ static int ask(const struct tsm *t, struct entry *e, const uint8_t *bind, struct
         return err_set(err, ERR_BUSY, "generation %s: another process writes to our entries in %s", generation,
                        t->folder);
     if (e->outblob.len == 0)
-        return err_set(err, ERR_BUSY, "the report is empty: does the host's quoting service run?");
+        return err_set(err, ERR_BUSY, "the report is empty: is the host's quoting service running?");
     return 0;
 }
 

@@ -188,7 +188,7 @@ static int convert_operations(const struct raw *raw, struct client_config *c, st
         struct client_operation *to = &c->operations[i];
         TRY(text_name(from->name, "operations: name", err));
         if (config_secret(c, from->name) != NULL)
-            return err_set(err, ERR_CONFIG, "operations: '%s' stands there twice", from->name);
+            return err_set(err, ERR_CONFIG, "operations: '%s' is listed twice", from->name);
         const char *operation = from->operation != NULL ? from->operation : from->name;
         TRY(text_name(operation, "operations: operation", err));
         snprintf(to->name, sizeof(to->name), "%s", operation);
@@ -303,7 +303,7 @@ static int convert_attester(const char *path, const struct raw_attester *raw, st
 static int convert_attesters(const char *path, const struct raw *raw, struct client_config *c, struct err *err)
 {
     if (raw->attester != NULL && raw->attesters_count > 0)
-        return err_set(err, ERR_CONFIG, "attesters: `attester` stands here too: move it into this list");
+        return err_set(err, ERR_CONFIG, "attesters: the file also has `attester`: move it into this list");
     for (unsigned i = 0; i < raw->attesters_count; i++)
         TRY(convert_attester(path, &raw->attesters[i], c, err));
     return raw->attester != NULL ? convert_attester(path, raw->attester, c, err) : 0;

@@ -1,11 +1,11 @@
-/* loop: libuv's loop with an end to every wait. */
+/* loop: a libuv loop on which every wait has a deadline. */
 #include "orchestrator/base/loop.h"
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <uv.h>
 
-#define CUT_MS 100 /* for what was cut to notice: that takes microseconds */
+#define SHUTDOWN_MS 100 /* time for owners to notice the shutdown, which takes microseconds */
 
 struct own_loop {
     uv_loop_t loop;
@@ -15,7 +15,7 @@ struct own_loop {
 
 struct loop_wakeup {
     uv_async_t async;
-    void (*rung)(void *arg);
+    void (*on_wakeup)(void *arg);
     void *arg;
 };
 
@@ -46,7 +46,7 @@ void loop_cancel(uv_loop_t *loop)
 
 bool loop_is_cancelled(uv_loop_t *loop)
 {
-    struct own_loop *own = loop->data; /* NULL: it is not from loop_new */
+    struct own_loop *own = loop->data; /* NULL if loop_new did not create it */
     return own != NULL && atomic_load(&own->is_cancelled);
 }
 
@@ -65,7 +65,7 @@ uint64_t loop_now_ms(uv_loop_t *loop)
 struct wait {
     uv_timer_t timer;
     uv_prepare_t before_sleep;
-    const bool *busy; /* NULL: while there is anything to do. The wait itself is nothing to do then */
+    const bool *busy; /* NULL: run while the loop has work other than this wait */
     bool is_late;
 };
 
@@ -74,7 +74,7 @@ static bool is_busy(const struct wait *w)
     return w->busy != NULL ? *w->busy : uv_loop_alive(w->timer.loop) != 0;
 }
 
-static bool goes_on(const struct wait *w)
+static bool should_wait(const struct wait *w)
 {
     return !w->is_late && !loop_is_cancelled(w->timer.loop) && is_busy(w);
 }
@@ -84,10 +84,10 @@ static void on_late(uv_timer_t *t)
     ((struct wait *)t->data)->is_late = true;
 }
 
-/* A turn runs the timers that are due and then sleeps, also when one of them has ended the wait. */
+/* An iteration runs the due timers and then sleeps, even if one of them has ended the wait. */
 static void on_before_sleep(uv_prepare_t *p)
 {
-    if (!goes_on(p->data))
+    if (!should_wait(p->data))
         uv_stop(p->loop);
 }
 
@@ -102,7 +102,7 @@ static bool run_while(uv_loop_t *loop, const bool *busy, uint64_t until_ms)
     uv_unref((uv_handle_t *)&w.before_sleep);
     if (busy == NULL)
         uv_unref((uv_handle_t *)&w.timer);
-    while (goes_on(&w))
+    while (should_wait(&w))
         uv_run(loop, UV_RUN_ONCE);
     uv_close((uv_handle_t *)&w.timer, NULL);
     uv_close((uv_handle_t *)&w.before_sleep, NULL);
@@ -122,7 +122,7 @@ void loop_pause(uv_loop_t *loop, unsigned ms)
 }
 
 /* The owner of the connection sees an error and closes it by its own rules. */
-static void cut(uv_handle_t *handle, void *arg)
+static void shut_down(uv_handle_t *handle, void *arg)
 {
     uv_os_fd_t fd;
     (void)arg;
@@ -130,30 +130,30 @@ static void cut(uv_handle_t *handle, void *arg)
         (void)shutdown(fd, SHUT_RDWR);
 }
 
-void loop_free(uv_loop_t *loop, unsigned patience_ms)
+void loop_free(uv_loop_t *loop, unsigned timeout_ms)
 {
     if (loop == NULL)
         return;
     struct own_loop *own = loop->data;
     loop_resume(loop);
     uv_close((uv_handle_t *)&own->wake, NULL);
-    if (!run_while(loop, NULL, loop_now_ms(loop) + patience_ms)) {
-        uv_walk(loop, cut, NULL);
-        (void)run_while(loop, NULL, loop_now_ms(loop) + CUT_MS);
+    if (!run_while(loop, NULL, loop_now_ms(loop) + timeout_ms)) {
+        uv_walk(loop, shut_down, NULL);
+        (void)run_while(loop, NULL, loop_now_ms(loop) + SHUTDOWN_MS);
     }
     if (uv_loop_close(loop) == 0)
         free(own);
 }
 
-/* ---- bells */
+/* ---- wakeups */
 
 static void on_async(uv_async_t *async)
 {
     const struct loop_wakeup *b = async->data;
-    b->rung(b->arg);
+    b->on_wakeup(b->arg);
 }
 
-int loop_wakeup_new(uv_loop_t *loop, void (*rung)(void *arg), void *arg, struct loop_wakeup **ret)
+int loop_wakeup_new(uv_loop_t *loop, void (*on_wakeup)(void *arg), void *arg, struct loop_wakeup **ret)
 {
     struct loop_wakeup *b = calloc(1, sizeof(*b));
     if (b == NULL || uv_async_init(loop, &b->async, on_async) != 0) {
@@ -161,15 +161,15 @@ int loop_wakeup_new(uv_loop_t *loop, void (*rung)(void *arg), void *arg, struct 
         return ERR_NOMEM;
     }
     b->async.data = b;
-    b->rung = rung;
+    b->on_wakeup = on_wakeup;
     b->arg = arg;
     *ret = b;
     return 0;
 }
 
-void loop_wakeup_send(void *bell)
+void loop_wakeup_send(void *wakeup)
 {
-    struct loop_wakeup *b = bell;
+    struct loop_wakeup *b = wakeup;
     (void)uv_async_send(&b->async);
 }
 

@@ -1,16 +1,16 @@
-/* notices: a short list with a listener. */
+/* notices: a short list of notices with one observer. */
 #include "orchestrator/base/notices.h"
 #include "orchestrator/base/words.h"
 #include <stdlib.h>
 
-static void tell(const struct notices *n, const struct notice *one)
+static void deliver(const struct notices *n, const struct notice *one)
 {
     if (n->observer != NULL)
         n->observer(n->arg, &one->view);
 }
 
-/* The place of this subject: where it stands already, else a free one, else the oldest's. NULL: out of memory. */
-static struct notice *place(struct notices *n, const struct enf_notice *notice)
+/* Returns the entry for this subject, and adds one if necessary. Returns NULL if out of memory. */
+static struct notice *find_or_add(struct notices *n, const struct enf_notice *notice)
 {
     for (size_t i = 0; i < n->count; i++)
         if (strcmp(n->at[i]->view.what, notice->what) == 0 && strcmp(n->at[i]->name, notice->name) == 0)
@@ -27,7 +27,7 @@ static struct notice *place(struct notices *n, const struct enf_notice *notice)
     return one;
 }
 
-static bool is_said(const struct notice *one, const struct enf_notice *notice)
+static bool is_repeat(const struct notice *one, const struct enf_notice *notice)
 {
     if (strcmp(notice->what, NOTICES_APPROVALS) == 0 || strcmp(notice->what, NOTICES_FILES) == 0)
         return strncmp(one->text, notice->text, sizeof(one->text) - 1) == 0;
@@ -36,15 +36,15 @@ static bool is_said(const struct notice *one, const struct enf_notice *notice)
 
 void notices_add(struct notices *n, const struct enf_notice *notice)
 {
-    struct notice *one = place(n, notice);
-    if (one == NULL || is_said(one, notice))
+    struct notice *one = find_or_add(n, notice);
+    if (one == NULL || is_repeat(one, notice))
         return;
     words_copy(one->name, sizeof(one->name), notice->name);
     words_copy(one->text, sizeof(one->text), notice->text);
     one->view = *notice;
     one->view.name = one->name;
     one->view.text = one->text;
-    tell(n, one);
+    deliver(n, one);
 }
 
 void notices_observe(struct notices *n, enf_notice_observer observer, void *arg)
@@ -52,7 +52,7 @@ void notices_observe(struct notices *n, enf_notice_observer observer, void *arg)
     n->observer = observer;
     n->arg = arg;
     for (size_t i = 0; i < n->count; i++)
-        tell(n, n->at[i]);
+        deliver(n, n->at[i]);
 }
 
 void notices_done(struct notices *n)

@@ -1,17 +1,17 @@
-/* notices: what a workload should hear while all still works: kept until somebody listens, and each said once. */
+/* notices: warnings for the workload. They are stored until an observer is set, and each is delivered once. */
 #ifndef ENFILADE_ORCHESTRATOR_NOTICES_H
 #define ENFILADE_ORCHESTRATOR_NOTICES_H
 
 #include "common/base/err.h"
 #include "orchestrator/enfilade.h"
 
-#define NOTICES_MAX 64 /* the oldest makes room */
-/* Two kinds of `what` are said whenever their text is new. */
+#define NOTICES_MAX 64 /* beyond that, the oldest is dropped */
+/* Notices of these two kinds are delivered whenever their text changes. */
 #define NOTICES_APPROVALS "approvals"
 #define NOTICES_FILES "files"
 
 struct notice {
-    struct enf_notice view; /* its strings are the two below */
+    struct enf_notice view; /* its strings point to the next two members */
     char name[256], text[ERR_TEXT_MAX];
 };
 
@@ -22,10 +22,10 @@ struct notices {
     void *arg;
 };
 
-/* Copied. What was said already, of this severity or a higher one and with the same end, is not said again. `what` must
- * be a literal. */
+/* Copies and delivers a notice. It is suppressed if one about the same subject and expiry time was already delivered
+ * with at least this severity. `what` must be a string literal. */
 void notices_add(struct notices *n, const struct enf_notice *notice);
-void notices_observe(struct notices *n, enf_notice_observer observer, void *arg); /* tells those that are here */
+void notices_observe(struct notices *n, enf_notice_observer observer, void *arg); /* also replays the stored ones */
 void notices_done(struct notices *n);
 
 #endif

@@ -1,8 +1,8 @@
-/* retry: the rules of waiting. */
+/* retry: the rules for retries. */
 #include "orchestrator/base/retry.h"
 #include "common/base/err.h"
 
-#define TRY_MIN_MS 1000 /* a shorter try would fail for that alone, and hide the real reason */
+#define TRY_MIN_MS 1000 /* a shorter attempt would time out and hide the real error */
 
 bool retry_is_transient(int code)
 {

@@ -1,4 +1,4 @@
-/* retry: which failures may pass by themselves, and how long to pause before the next try. Pure. */
+/* retry: decides which failures are temporary, and how long to wait before a retry. It does no I/O. */
 #ifndef ENFILADE_ORCHESTRATOR_RETRY_H
 #define ENFILADE_ORCHESTRATOR_RETRY_H
 
@@ -10,11 +10,12 @@
 #define RETRY_PAUSE_MAX_MS 30000
 
 bool retry_is_transient(int code);
-/* A tenth of the time spent so far, within the bounds above: what comes late is noticed soon, and a long outage costs
- * the nodes little. `chance` (any number) adds up to a quarter, so that hosts which boot together do not stay in step.
- * Never less than named_ms, a node's word. */
+/* Returns a tenth of the time spent so far, within the bounds above. A short outage is thus noticed soon, and a long
+ * one puts little load on the nodes. `chance` is any number and adds up to 25% of jitter, so that hosts that boot
+ * together do not retry together. The result is at least named_ms, the delay that a node asked for. */
 uint64_t retry_pause_ms(uint64_t spent_ms, uint64_t named_ms, uint64_t chance);
-/* How long the next try may take: its deadline, but not beyond the wait. 0: there is no time for another. */
+/* The time allowed for the next attempt: its deadline, limited by the rest of the wait. Returns 0 if there is no
+ * time for another attempt. */
 uint64_t retry_try_ms(uint64_t spent_ms, uint64_t wait_ms, uint64_t deadline_ms);
 
 #endif

@@ -13,7 +13,7 @@ int cli_usage(const char *format, ...)
     va_start(args, format);
     fputs("enfilade: ", stderr);
     vfprintf(stderr, format, args);
-    fputs(" (--help tells more)\n", stderr);
+    fputs(" (see --help)\n", stderr);
     va_end(args);
     return EXIT_USAGE;
 }
@@ -65,7 +65,7 @@ int cli_dispatch(int argc, char **argv, const struct cli_sub *subs, size_t count
         if (strcmp(argv[0], subs[i].name) == 0)
             return subs[i].run(argc - 1, argv + 1);
     }
-    return cli_usage("unknown word '%s'", argv[0]);
+    return cli_usage("unknown subverb '%s'", argv[0]);
 }
 
 int cli_parse_many(int argc, char **argv, const struct cli_option *options, size_t count, const char *help,
@@ -132,7 +132,7 @@ int cli_span(const char *text, const char *option, uint64_t *ret_ms, struct err 
             return 0;
         }
     }
-    return err_set(err, ERR_USAGE, "--%s: '%s' is not a span of time such as 30d, 12h, 90m or 20s", option, text);
+    return err_set(err, ERR_USAGE, "--%s: '%s' is not a duration such as 30d, 12h, 90m or 20s", option, text);
 }
 
 uint64_t cli_now_s_ms(void)

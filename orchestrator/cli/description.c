@@ -1,4 +1,4 @@
-/* description: mostly the judges' own words. */
+/* description: describes factors, mostly with the text that their own checks produce. */
 #include "orchestrator/cli/description.h"
 #include "common/base/clock.h"
 #include "common/factors/device.h"
@@ -45,7 +45,7 @@ static bool has_type(const struct factor *f, const struct factor_type *type)
     return has;
 }
 
-/* What the first leaf of evidence that fails in `other` says of the pieces shown. */
+/* Describes the workload's evidence, and why the first failing evidence factor of `other` rejects it. */
 static void add_evidence(struct description *p, struct hypothetical *s, const struct factor *other)
 {
     const struct factor *leaves[FACTOR_LEAVES_MAX];

@@ -1,4 +1,4 @@
-/* diagnostics: a list of sentences, sorted by topic when it is written. */
+/* diagnostics: a list of messages that is grouped by topic when it is printed as text. */
 #include "orchestrator/cli/diagnostics.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/cli/cli.h"
@@ -109,7 +109,7 @@ void diagnostics_done(struct diagnostics *r)
 void diagnostics_output_begin(struct diagnostics_output *o, bool json)
 {
     buf_init(&o->out, DIAGNOSTICS_OUTPUT_MAX);
-    o->json = json ? &o->room : NULL;
+    o->json = json ? &o->json_storage : NULL;
     if (!json)
         return;
     json_start(o->json, &o->out);

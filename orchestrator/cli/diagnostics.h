@@ -1,4 +1,4 @@
-/* diagnostics: what a command has found, printed as sentences under headings or as JSON. */
+/* diagnostics: collects the notes and warnings of a command, and prints them under headings or as JSON. */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_DIAGNOSTICS_H
 #define ENFILADE_ORCHESTRATOR_CLI_DIAGNOSTICS_H
 
@@ -10,10 +10,10 @@
 /* X(NAME, its word in JSON, its heading or NULL), in the order of the output. */
 #define TOPIC_TABLE(X)                                                                                                 \
     X(SIGNING, "signing", "Refused at signing")                                                                        \
-    X(WEAKEST, "weakest", "The weakest way through")                                                                   \
+    X(WEAKEST, "weakest", "The easiest way to pass")                                                                   \
     X(ALONE, "alone", "Who could open alone")                                                                          \
     X(FAILURE, "failure", "Single points of failure")                                                                  \
-    X(LOST, "lost", "What one lost node does")                                                                         \
+    X(LOST, "lost", "The effect of losing one node")                                                                   \
     X(FACTORS, "factors", "Factors")                                                                                   \
     X(UNTESTED, "untested", "No case fails these factors")                                                             \
     X(DRY_RUN, "outlook", NULL)                                                                                        \
@@ -27,7 +27,7 @@ enum topic { TOPIC_TABLE(TOPIC_ENUM) TOPIC_COUNT };
 #undef TOPIC_ENUM
 
 struct diagnostics { /* zeroed: none */
-    /* What the next remarks are about; NULL: not about one. */
+    /* The template and stage that the next diagnostics refer to, or NULL. */
     const struct policy_template *template;
     const struct policy_stage *stage;
 
@@ -37,7 +37,8 @@ struct diagnostics { /* zeroed: none */
     bool is_out_of_memory;
 };
 
-/* code: a word for programs that never changes. subject: the node, operator, person and so on; or "". */
+/* `code` is an identifier for programs and never changes. `subject` is the node, operator or person concerned, or
+ * "". */
 void diagnostics_note(struct diagnostics *r, enum topic topic, const char *code, const char *subject,
                       const char *format, ...) __attribute__((format(printf, 5, 6)));
 void diagnostics_warn(struct diagnostics *r, enum topic topic, const char *code, const char *subject,
@@ -51,7 +52,7 @@ void diagnostics_done(struct diagnostics *r);
 struct diagnostics_output {
     struct buf out;
     struct json *json; /* NULL: text */
-    struct json room;
+    struct json json_storage;
 };
 void diagnostics_output_begin(struct diagnostics_output *o, bool json);
 int diagnostics_output_print(struct diagnostics_output *o); /* ends the object; returns the exit code */

@@ -1,4 +1,4 @@
-/* dry_run: the judges, with the facts that a workload has of itself. */
+/* dry_run: evaluates a policy's factors with what the workload knows about itself. */
 #include "orchestrator/cli/dry_run.h"
 #include "common/base/rng.h"
 #include "common/documents/devices.h"
@@ -19,7 +19,7 @@ struct self {
     uint8_t key[HASH_LEN], ca[HASH_LEN];
     struct appraise_facts facts;
     struct evidence_set shown;
-    struct err unmade; /* why an attester failed */
+    struct err attester_error; /* why an attester failed */
     struct device device;
     struct vouchers vouchers;
 };
@@ -42,7 +42,7 @@ static void find_device(struct enf *e, struct self *s)
     buf_done(&der);
 }
 
-/* What nodes refuse before they look at any factor. NULL: nothing. */
+/* Returns why nodes would refuse this device before checking any factor, or NULL. */
 static const char *obstacle(struct enf *e, const struct self *s)
 {
     const struct document *status = shelf_find(depot_shelf(e->depot), DOCUMENT_STATUS, BYTES_NONE);
@@ -65,9 +65,9 @@ static void make_evidence(struct attesters *all, const struct factor *tree, stru
     struct msg_evidence pieces[ATTEST_EVIDENCE_MAX];
     struct rng rng = rng_system();
     needed_evidence_add(tree, &order);
-    s->unmade = (struct err){.code = 0};
+    s->attester_error = (struct err){.code = 0};
     if (order.count > 0 && rng.fill(rng.arg, order.bind, sizeof(order.bind)) == 0)
-        (void)!attesters_make(all, &order, &made, &s->unmade);
+        (void)!attesters_make(all, &order, &made, &s->attester_error);
     for (size_t i = 0; i < made.count; i++)
         pieces[i] = (struct msg_evidence){.format = bytes_str(made.at[i].format), .data = buf_view(&made.at[i].data)};
     s->shown = (struct evidence_set){.tree = tree, .bind = order.bind, .now_ms = s->facts.now_ms};
@@ -93,8 +93,8 @@ static void find_vouchers(struct enf *e, const struct factor *tree, struct self 
     buf_done(&notes);
 }
 
-/* Only nodes have the vendors' collateral. Without it a piece tells no more than whether it names the right workload.
- */
+/* Only nodes have the vendors' collateral. Without it, we can check only that the evidence has the expected
+ * measurements. */
 static bool may_meet_unverified(const struct self *s, const struct factor *leaf)
 {
     const struct evidence_format *format = evidence_of(leaf);
@@ -108,12 +108,12 @@ static bool may_meet_unverified(const struct self *s, const struct factor *leaf)
     return false;
 }
 
-struct judged {
-    uint64_t met, approved; /* leaves; the second if people say yes */
-    struct description missing, unjudged, people;
+struct evaluation {
+    uint64_t met, approved; /* bits of the leaves that are met, and that would be met after approval */
+    struct description missing, unchecked, people;
 };
 
-static void judge_leaf(const struct self *s, const struct factor *leaf, uint64_t bit, struct judged *to)
+static void evaluate_leaf(const struct self *s, const struct factor *leaf, uint64_t bit, struct evaluation *to)
 {
     struct explanation f = {"", ""};
     int code = leaf->type->evaluate(leaf->terms, &s->facts, &f);
@@ -121,7 +121,7 @@ static void judge_leaf(const struct self *s, const struct factor *leaf, uint64_t
     if (leaf->type == &network_factor || quota_of(leaf) != NULL ||
         (code == ERR_EVIDENCE && may_meet_unverified(s, leaf))) {
         to->met |= bit;
-        description_add_factor(&to->unjudged, "; ", leaf);
+        description_add_factor(&to->unchecked, "; ", leaf);
     } else if (is_met && leaf->type == &approvals_factor) {
         to->approved |= bit;
         description_add_factor(&to->people, "; ", leaf);
@@ -129,25 +129,26 @@ static void judge_leaf(const struct self *s, const struct factor *leaf, uint64_t
         to->met |= bit;
     } else if (evidence_asked(leaf) != NULL && strcmp(f.actual, "none") == 0) {
         description_add_factor(&to->missing, "; ", leaf);
-        description_add(&to->missing, " ", "(%s)", s->unmade.code != 0 ? s->unmade.text : "no attester here makes it");
+        description_add(&to->missing, " ", "(%s)",
+                        s->attester_error.code != 0 ? s->attester_error.text : "no configured attester produces it");
     } else {
         description_add(&to->missing, "; ", "%s (here: %s)", f.expected, f.actual);
     }
 }
 
-static enum dry_run_state judge_stage(const struct self *s, const struct factor *tree, struct diagnostics *r)
+static enum dry_run_state evaluate_stage(const struct self *s, const struct factor *tree, struct diagnostics *r)
 {
     const struct factor *leaves[FACTOR_LEAVES_MAX];
     size_t count = factors_leaves(tree, leaves);
-    struct judged j = {.met = 0};
+    struct evaluation j = {.met = 0};
     for (size_t i = 0; i < count; i++)
-        judge_leaf(s, leaves[i], UINT64_C(1) << i, &j);
+        evaluate_leaf(s, leaves[i], UINT64_C(1) << i, &j);
     if (!factors_hold(tree, j.met | j.approved)) {
-        diagnostics_warn(r, TOPIC_DRY_RUN, "missing", "", "wants %s", j.missing.text);
+        diagnostics_warn(r, TOPIC_DRY_RUN, "missing", "", "requires %s", j.missing.text);
         return DRY_RUN_MISSING;
     }
-    if (j.unjudged.text[0] != '\0')
-        diagnostics_note(r, TOPIC_DRY_RUN, "unjudged", "", "left to the nodes: %s", j.unjudged.text);
+    if (j.unchecked.text[0] != '\0')
+        diagnostics_note(r, TOPIC_DRY_RUN, "unjudged", "", "only the nodes can check: %s", j.unchecked.text);
     if (factors_hold(tree, j.met))
         return DRY_RUN_READY;
     diagnostics_note(r, TOPIC_DRY_RUN, "approval", "", "waits for %s", j.people.text);
@@ -170,7 +171,7 @@ enum dry_run_state dry_run_template(struct enf *e, struct attesters *all, const 
         make_evidence(all, &r->stage->factors, &s);
         s.facts.tree = &r->stage->factors;
         find_vouchers(e, &r->stage->factors, &s);
-        enum dry_run_state own = judge_stage(&s, &r->stage->factors, r);
+        enum dry_run_state own = evaluate_stage(&s, &r->stage->factors, r);
         worst = own > worst ? own : worst;
         evidence_set_done(&s.shown);
     }

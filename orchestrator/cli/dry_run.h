@@ -1,4 +1,4 @@
-/* dry_run: what the nodes would say to this workload, as far as it can tell without asking them. */
+/* dry_run: predicts the nodes' decisions about this workload, without asking them. */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_DRY_RUN_H
 #define ENFILADE_ORCHESTRATOR_CLI_DRY_RUN_H
 
@@ -9,8 +9,8 @@
 
 enum dry_run_state { DRY_RUN_READY, DRY_RUN_APPROVAL, DRY_RUN_MISSING };
 
-/* Makes evidence as a walk would, and judges it here. What is missing, who must approve and what only a node can judge
- * become remarks. */
+/* Produces evidence as a walk would, and evaluates the template's factors locally. It adds diagnostics for missing
+ * factors, required approvals, and factors that only a node can check. */
 enum dry_run_state dry_run_template(struct enf *e, struct attesters *all, const struct policy_template *t,
                                     struct diagnostics *r);
 

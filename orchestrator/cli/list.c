@@ -1,4 +1,4 @@
-/* list: the verb `list`. */
+/* list: `enfilade list`, which reports whether each secret of client.yaml would open. */
 #include "common/admission/guest.h"
 #include "orchestrator/cli/cli.h"
 #include "orchestrator/cli/dry_run.h"
@@ -7,17 +7,16 @@
 #include <unistd.h>
 
 static const char help[] =
-    "enfilade list [NAME...]: what this workload may open, and what is missing for the rest\n"
+    "enfilade list [NAME...]: show which secrets this workload can open, and what the others lack\n"
     "\n"
-    "For each secret of client.yaml it fetches the documents, chooses the chain and makes the evidence\n"
-    "that `open` would, and checks them and the payload here. No stage is visited: nothing is logged, no quota is "
-    "used,\n"
-    "nobody is asked to approve. Each is ready, needs approval, or has something missing.\n"
+    "For each secret in client.yaml, the command fetches the documents, chooses a chain and produces evidence as\n"
+    "`open` would. It then checks them and the payload locally. It visits no stage, so nothing is logged, no quota is\n"
+    "used and no approver is asked. Each secret is shown as `ready`, `approval` (it needs one) or `missing`.\n"
     "\n"
-    "  --config FILE   client.yaml\n"
-    "  --json          the same for programs\n"
+    "  --config FILE   The client.yaml to use.\n"
+    "  --json          Print JSON.\n"
     "\n"
-    "Exit code 3: something is missing for a secret that was named.\n";
+    "Exit code 3: one of the named secrets lacks something.\n";
 
 static const char *const states[] = {
     [DRY_RUN_READY] = "ready", [DRY_RUN_APPROVAL] = "approval", [DRY_RUN_MISSING] = "missing"};
@@ -41,8 +40,8 @@ static bool has_payload(const struct listing *l, const struct document *envelope
     return rc == 0;
 }
 
-static enum dry_run_state look_at(struct listing *l, const struct client_operation *op, struct gather_result *p,
-                                  struct diagnostics *r)
+static enum dry_run_state check_secret(struct listing *l, const struct client_operation *op, struct gather_result *p,
+                                       struct diagnostics *r)
 {
     struct err why = {.code = 0};
     (void)depot_need_inventory(l->e->depot); /* it says whether this device is enrolled */
@@ -68,8 +67,8 @@ static void list_one(struct listing *l, const struct client_operation *op)
     struct buf out;
     bool shows_progress = isatty(STDERR_FILENO);
     if (shows_progress)
-        fprintf(stderr, "looking at %s ...", config_secret_name(op));
-    enum dry_run_state state = look_at(l, op, &p, &r);
+        fprintf(stderr, "checking %s ...", config_secret_name(op));
+    enum dry_run_state state = check_secret(l, op, &p, &r);
     if (shows_progress)
         fputs("\r\033[K", stderr);
     l->has_missing |= state == DRY_RUN_MISSING;
@@ -90,7 +89,7 @@ static void list_one(struct listing *l, const struct client_operation *op)
             buf_printf(&out, " (operation %s, policy %s)", op->name, p.policy->name);
         buf_str(&out, "\n");
         diagnostics_write(&r, &out);
-        (void)cli_print(&out); /* main tells of failed output */
+        (void)cli_print(&out); /* main reports a failure to write */
     }
     diagnostics_done(&r);
     gather_result_done(&p);

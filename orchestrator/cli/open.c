@@ -1,4 +1,5 @@
 /* open: enfilade open: walk the chain of an operation, write the secret to a descriptor. */
+#include "common/base/io.h"
 #include "orchestrator/cli/walk_call.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -6,11 +7,12 @@
 #include <unistd.h>
 
 static const char help[] =
-    "enfilade open OPERATION: walk the operation's chain of HSM nodes and write the secret to stdout\n"
+    "enfilade open OPERATION: open a secret and write it to stdout\n"
     "\n"
-    "OPERATION is a name under `operations` in client.yaml.\n"
+    "OPERATION is a name under `operations` in client.yaml. The command visits the HSM nodes of the secret's chain\n"
+    "stage by stage and attests to each of them. This is called a walk.\n"
     "\n"
-    "  --out-fd N       write the secret to descriptor N instead of stdout\n" WALK_CALL_HELP "\n"
+    "  --out-fd N       Write the secret to descriptor N instead of stdout.\n" WALK_CALL_HELP "\n"
     "Exit codes: 0 done, 1 internal, 2 usage or configuration, 3 denied, 4 unavailable, 5 integrity.\n";
 
 struct output {
@@ -21,15 +23,9 @@ struct output {
 static int write_piece(void *arg, struct bytes piece)
 {
     struct output *out = arg;
-    while (piece.len > 0) {
-        ssize_t n = write(out->fd, piece.p, piece.len);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0)
-            return err_set(&out->call->refused, ERR_IO, "the secret cannot be written to descriptor %d: %s", out->fd,
-                           strerror(errno));
-        piece = BYTES(piece.p + n, piece.len - (size_t)n);
-    }
+    if (io_write_all(out->fd, piece) != 0)
+        return err_set(&out->call->refused, ERR_IO, "the secret cannot be written to descriptor %d: %s", out->fd,
+                       strerror(errno));
     return 0;
 }
 

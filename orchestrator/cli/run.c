@@ -1,4 +1,5 @@
 /* run: enfilade run: a command that gets the secret on descriptor 3, and nowhere else. */
+#include "common/base/io.h"
 #include "orchestrator/cli/walk_call.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -16,14 +17,15 @@
 static const char help[] =
     "enfilade run OPERATION [options] -- COMMAND [ARGUMENT...]: run a command with the secret on its descriptor 3\n"
     "\n"
-    "The secret goes through a pipe: it never stands in arguments, environment or on disk. The exit code is the "
-    "command's\n"
-    "(128 + n when signal n ended it), or that of the walk when there is no secret; then the command is not started.\n"
-    "SIGTERM, SIGINT, SIGHUP, SIGQUIT and SIGUSR1 and 2 are passed on to it.\n"
-    "A secret may have 256 KiB; `enfilade open` takes longer ones.\n"
+    "The secret is passed through a pipe, so it never appears in arguments, in the environment or on disk. It may\n"
+    "have up to 256 KiB. Use `enfilade open` for longer secrets. SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1 and\n"
+    "SIGUSR2 are forwarded to the command.\n"
     "\n"
-    "  --exec           become the command, with no process in between: for Type=notify and the like\n"
-    "  --fd N           another descriptor than 3, which socket activation uses\n" WALK_CALL_HELP;
+    "The exit code is the command's, or 128 + n if signal n killed it. If the secret cannot be opened, the command\n"
+    "is not started, and the exit code is that of `enfilade open`.\n"
+    "\n"
+    "  --exec           Replace this process with the command, as systemd's Type=notify requires.\n"
+    "  --fd N           Use descriptor N, for example because socket activation uses 3.\n" WALK_CALL_HELP;
 
 struct handover {
     struct secret *secret;
@@ -62,18 +64,6 @@ static int become(int reading, const struct handover *h)
     int code = errno == ENOENT ? EXIT_NO_COMMAND : EXIT_CANNOT_RUN;
     dprintf(STDERR_FILENO, "enfilade: cannot run %s: %s\n", h->command[0], strerror(errno));
     return code;
-}
-
-static void feed(int fd, struct bytes secret)
-{
-    while (secret.len > 0) {
-        ssize_t n = write(fd, secret.p, secret.len);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0)
-            return; /* the command does not want (all of) it */
-        secret = BYTES(secret.p + n, secret.len - (size_t)n);
-    }
 }
 
 static volatile pid_t running; /* the command */
@@ -123,7 +113,7 @@ static int await(pid_t child)
 /* The secret is wiped as soon as the pipe has it. */
 static void hand_over(struct handover *h, int writing)
 {
-    feed(writing, secret_borrow(h->secret));
+    (void)!io_write_all(writing, secret_borrow(h->secret)); /* the command need not read all of it */
     close(writing);
     secret_free(h->secret);
     h->secret = NULL;
@@ -150,7 +140,7 @@ static int run_instead(struct handover *h, const int ends[2])
 {
     int len = (int)secret_len(h->secret);
     if (fcntl(ends[1], F_GETPIPE_SZ) < len && fcntl(ends[1], F_SETPIPE_SZ, len) < len)
-        return fail("--exec: no pipe holds the whole secret: raise fs.pipe-max-size, or leave out --exec");
+        return fail("--exec: the secret does not fit into a pipe: raise fs.pipe-max-size, or omit --exec");
     hand_over(h, ends[1]);
     return become(ends[0], h);
 }
@@ -159,7 +149,7 @@ static int run_command(struct handover *h, bool exec)
 {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) != 0)
-        return fail("no pipe");
+        return fail("cannot create a pipe");
     return exec ? run_instead(h, ends) : run_child(h, ends);
 }
 
@@ -197,7 +187,7 @@ int verb_run(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != 1 || ours + 1 >= argc)
-        return cli_usage("run: one operation, then -- and the command");
+        return cli_usage("run: give one operation, then -- and the command");
     struct err err = {0};
     uint64_t number = SECRET_FD;
     if (fd != NULL && text_u64(fd, "--fd", 0, 1023, &number, &err) != 0)

@@ -1,4 +1,6 @@
-/* verbs: `sign` and `decrypt`: an input from a file, one walk, the result on stdout. */
+/* sign_decrypt: `enfilade sign` and `enfilade decrypt`, which read an input, make one walk and write the result to
+ * stdout. */
+#include "common/base/io.h"
 #include "orchestrator/cli/walk_call.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -8,27 +10,27 @@
 
 #define EXIT_CODES "Exit codes: 0 done, 1 internal, 2 usage or configuration, 3 denied, 4 unavailable, 5 integrity.\n"
 #define PUBLIC_HELP                                                                                                    \
-    "  --public         print the public key as PEM instead; no node is visited\n"                                     \
-    "  --jwk            the same as a JSON Web Key\n"
+    "  --public         Print the public key as PEM instead. No node is visited.\n"                                    \
+    "  --jwk            Print the public key as a JSON Web Key instead.\n"
 
 static const char sign_help[] =
-    "enfilade sign OPERATION: have the HSM at the end of the operation's chain sign with its key\n"
+    "enfilade sign OPERATION: sign with a key that stays in the HSM of the operation's last stage\n"
     "\n"
-    "Writes ECDSA with SHA-256 to stdout, in DER, as `openssl dgst -sha256 -verify` reads it.\n"
+    "Writes an ECDSA signature with SHA-256 to stdout, in the DER format that `openssl dgst -sha256 -verify` reads.\n"
     "\n"
-    "  --in FILE|-      what is signed (default: stdin); only its digest leaves this host\n"
-    "  --digest HEX     or that digest, 32 bytes\n"
-    "  --raw            write r and s, 32 bytes each, as JWS and COSE have them\n" PUBLIC_HELP WALK_CALL_HELP
+    "  --in FILE|-      The data to sign (default: stdin). Only its digest leaves this host.\n"
+    "  --digest HEX     Or the digest itself, 32 bytes.\n"
+    "  --raw            Write r and s as 32 bytes each, as JWS and COSE require.\n" PUBLIC_HELP WALK_CALL_HELP
     "\n" EXIT_CODES;
 
 static const char decrypt_help[] =
-    "enfilade decrypt OPERATION: have the HSM at the end of the operation's chain decrypt with its key\n"
+    "enfilade decrypt OPERATION: decrypt with a key that stays in the HSM of the operation's last stage\n"
     "\n"
-    "Reads a compact JWE with alg ECDH-ES or ECDH-ES+A256KW and enc A256GCM or A128GCM, and writes\n"
-    "its plaintext, at most 256 KiB, to stdout.\n"
+    "Reads a compact JWE with alg ECDH-ES or ECDH-ES+A256KW and enc A256GCM or A128GCM, and writes its plaintext\n"
+    "to stdout. The plaintext may have up to 256 KiB.\n"
     "\n"
-    "  --in FILE|-      the JWE (default: stdin); only its sender's key leaves this host\n" PUBLIC_HELP WALK_CALL_HELP
-    "\n" EXIT_CODES;
+    "  --in FILE|-      The JWE (default: stdin). Only the sender's public key leaves this host.\n" PUBLIC_HELP
+        WALK_CALL_HELP "\n" EXIT_CODES;
 
 #define PIECE_LEN 65536
 #define COORDINATE_LEN 32
@@ -43,8 +45,8 @@ struct work {
 
 /* ---- the input */
 
-/* Into the hash, or without one into w->input. */
-static int read_all(struct work *w, int fd, EVP_MD_CTX *hash, struct err *err)
+/* Feeds the input into the hash or, if that is NULL, into w->input. */
+static int consume_input(struct work *w, int fd, EVP_MD_CTX *hash, struct err *err)
 {
     uint8_t piece[PIECE_LEN];
     for (ssize_t n; (n = read(fd, piece, sizeof(piece))) != 0;) {
@@ -67,11 +69,11 @@ static int read_in(struct work *w, EVP_MD_CTX *hash, struct err *err)
     if (w->in == NULL && isatty(STDIN_FILENO))
         return err_set(err, ERR_USAGE, "there is no input: give --in FILE, or pipe it in");
     if (w->in == NULL || strcmp(w->in, "-") == 0)
-        return read_all(w, STDIN_FILENO, hash, err);
+        return consume_input(w, STDIN_FILENO, hash, err);
     int fd = open(w->in, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return err_set(err, ERR_NOT_FOUND, "--in %s: %s", w->in, strerror(errno));
-    int rc = read_all(w, fd, hash, err);
+    int rc = consume_input(w, fd, hash, err);
     (void)close(fd);
     return rc;
 }
@@ -102,14 +104,8 @@ static int take_input(struct work *w, struct err *err)
 
 static int write_out(struct work *w, struct bytes data)
 {
-    while (data.len > 0) {
-        ssize_t n = write(STDOUT_FILENO, data.p, data.len);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0)
-            return err_set(&w->call.refused, ERR_IO, "the result cannot be written: %s", strerror(errno));
-        data = BYTES(data.p + n, data.len - (size_t)n);
-    }
+    if (io_write_all(STDOUT_FILENO, data) != 0)
+        return err_set(&w->call.refused, ERR_IO, "the result cannot be written: %s", strerror(errno));
     return 0;
 }
 
@@ -129,7 +125,8 @@ static void put_coordinate(const char *name, const uint8_t *value, struct buf *o
     buf_base64(out, BYTES(value, COORDINATE_LEN));
     if (!buf_ok(out))
         return;
-    for (uint8_t *c = out->p + from; c < out->p + out->len; c++) /* its one sign of padding becomes the quote */
+    /* The one padding character becomes the closing quote. */
+    for (uint8_t *c = out->p + from; c < out->p + out->len; c++)
         *c = *c == '+' ? '-' : *c == '/' ? '_' : *c == '=' ? '"' : *c;
 }
 
@@ -155,7 +152,7 @@ static int write_public(struct work *w, struct bytes spki)
     return rc;
 }
 
-/* A key and a signature come in one piece. */
+/* A public key or a signature always arrives in one piece. */
 static int on_result(void *arg, struct bytes piece)
 {
     struct work *w = arg;
@@ -188,8 +185,13 @@ static int use_key(enum key_use use, int argc, char **argv)
     struct work w = {.call.key_operation.use = use};
     struct cli_list words = {.count = 0};
     const struct cli_option options[] = {
-        WALK_CALL_OPTIONS(w.call),  {"in", .value = &w.in},         {"public", .flag = &w.as_pem},
-        {"jwk", .flag = &w.as_jwk}, {"digest", .value = &w.digest}, {"raw", .flag = &w.is_raw}, /* sign's two: last */
+        WALK_CALL_OPTIONS(w.call),
+        {"in", .value = &w.in},
+        {"public", .flag = &w.as_pem},
+        /* Only sign has the last two. */
+        {"jwk", .flag = &w.as_jwk},
+        {"digest", .value = &w.digest},
+        {"raw", .flag = &w.is_raw},
     };
     size_t count = sizeof(options) / sizeof(options[0]) - (use == KEY_USE_SIGN ? 0 : 2);
     int code = cli_parse(argc, argv, options, count, use == KEY_USE_SIGN ? sign_help : decrypt_help, &words);

@@ -1,4 +1,4 @@
-/* walk_call: options into an order, tried until it succeeds or the wait is over. */
+/* walk_call: converts the options into a walk, and retries it until it succeeds or --wait runs out. */
 #include "orchestrator/cli/walk_call.h"
 #include "orchestrator/base/loop.h"
 #include "orchestrator/base/retry.h"
@@ -8,9 +8,9 @@
 #include <string.h>
 
 #define EXPLANATION_MAX (64u * 1024u)
-#define REMINDER_MS 60000 /* that we still wait, for the same reason */
+#define REMINDER_MS 60000 /* repeat an unchanged waiting message this often */
 
-/* Over what client.yaml says. */
+/* The options override client.yaml. */
 static int set_options(const struct walk_call *c, struct open_order *o, struct err *err)
 {
     o->chain_path = c->chain;
@@ -25,7 +25,7 @@ static int set_options(const struct walk_call *c, struct open_order *o, struct e
     return 0;
 }
 
-/* Before any file is read. */
+/* Checks the options before any file is read. */
 static int check(const struct walk_call *c, uint64_t *ret_wait_ms, struct err *err)
 {
     struct open_order scratch = {0};
@@ -48,9 +48,9 @@ static uint64_t named_pause_ms(const struct walk_report *r, int code)
 
 static int unseal(struct enf *e, struct open_order *order, uint64_t wait_ms, struct walk_report *r, struct err *err)
 {
-    uint64_t began_ms = loop_now_ms(e->loop), deadline_ms = order->deadline_ms, said_ms = 0;
-    bool speaks = r->progress;
-    int said = 0;
+    uint64_t began_ms = loop_now_ms(e->loop), deadline_ms = order->deadline_ms, printed_ms = 0;
+    bool prints_progress = r->progress;
+    int printed_rc = 0;
     if (wait_ms > 0 && wait_ms < deadline_ms)
         order->deadline_ms = wait_ms;
     for (;;) {
@@ -60,18 +60,19 @@ static int unseal(struct enf *e, struct open_order *order, uint64_t wait_ms, str
         order->deadline_ms = retry_try_ms(spent_ms + pause_ms, wait_ms, deadline_ms);
         if (!retry_is_transient(rc) || order->deadline_ms == 0)
             return rc;
-        if (speaks && (rc != said || spent_ms - said_ms >= REMINDER_MS)) {
+        if (prints_progress && (rc != printed_rc || spent_ms - printed_ms >= REMINDER_MS)) {
             fprintf(stderr, "enfilade: waiting (%s): %s\n", err_name(rc), err->text);
-            said = rc;
-            said_ms = spent_ms;
+            printed_rc = rc;
+            printed_ms = spent_ms;
         }
         walk_report_again(r);
         loop_pause(e->loop, (unsigned)pause_ms);
     }
 }
 
-/* Returns rc, or why the report that is needed is not there. */
-static int tell(const struct walk_call *c, const struct walk_report *r, const char *name, int rc, struct err *err)
+/* Returns rc, or the error of writing a required report. */
+static int write_reports(const struct walk_call *c, const struct walk_report *r, const char *name, int rc,
+                         struct err *err)
 {
     struct err why = {0};
     if (!c->json && r->explanation.len > 0)
@@ -95,8 +96,8 @@ int walk_call_run(struct walk_call *c, const char *name, open_begin begin, open_
     uint64_t wait_ms = 0;
     if (check(c, &wait_ms, &err) != 0)
         return cli_usage("%s", err.text);
-    signal(SIGPIPE, SIG_IGN); /* also of connections that a node closed */
-    bool quiet = getenv("TSS2_LOG") == NULL && setenv("TSS2_LOG", "all+NONE", 0) == 0; /* our error has its words */
+    signal(SIGPIPE, SIG_IGN); /* a node may close a connection at any time */
+    bool quiet = getenv("TSS2_LOG") == NULL && setenv("TSS2_LOG", "all+NONE", 0) == 0; /* our errors include its text */
     report.progress = !c->json;
     buf_init(&report.explanation, EXPLANATION_MAX);
     int rc = open_new(cli_config(c->config), &e, &err);
@@ -114,7 +115,7 @@ int walk_call_run(struct walk_call *c, const char *name, open_begin begin, open_
             rc = unseal(e, &order, wait_ms, &report, &err);
         if (c->refused.code != 0)
             err = c->refused;
-        rc = tell(c, &report, order.wanted != NULL ? order.wanted->name : name, rc, &err);
+        rc = write_reports(c, &report, order.wanted != NULL ? order.wanted->name : name, rc, &err);
     }
     int exit_code = rc != 0 ? walk_report_fail(&report, &err, c->json) : EXIT_DONE;
     if (rc == 0)
@@ -122,6 +123,6 @@ int walk_call_run(struct walk_call *c, const char *name, open_begin begin, open_
     open_free(e);
     buf_done(&report.explanation);
     if (quiet)
-        (void)unsetenv("TSS2_LOG"); /* it is not for the command that may follow */
+        (void)unsetenv("TSS2_LOG"); /* `run` must not pass it on to its command */
     return exit_code;
 }

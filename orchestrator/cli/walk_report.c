@@ -42,7 +42,7 @@ int walk_report_check(const char *path, struct err *err)
     char folder[PATH_MAX];
     const char *slash = path != NULL ? strrchr(path, '/') : NULL;
     if (path != NULL && stat(path, &st) == 0 && S_ISDIR(st.st_mode))
-        return err_set(err, ERR_USAGE, "--report %s: that is a folder, not a file", path);
+        return err_set(err, ERR_USAGE, "--report %s: that is a directory, not a file", path);
     if (slash == NULL || slash == path)
         return 0;
     int n = snprintf(folder, sizeof(folder), "%.*s", (int)(slash - path), path);

@@ -1,4 +1,4 @@
-/* collateral_main: the program enfilade-collateral, the only one that speaks to the vendors. */
+/* collateral_main: the program enfilade-collateral, the only one that contacts the hardware vendors. */
 #include "common/base/clock.h"
 #include "common/base/options.h"
 #include "orchestrator/evidence/evidence_file.h"
@@ -12,17 +12,18 @@
 static const char help[] =
     "enfilade-collateral --out FILE [--url SERVICE=URL]... [--json] EVIDENCE...\n"
     "\n"
-    "Fetches from the vendors what nodes need to judge such evidence, verifies it, and writes it\n"
-    "into one file for `enfilade collateral import`. EVIDENCE is a file or folder, of any age.\n"
+    "Downloads from the hardware vendors the collateral that nodes need to verify evidence like EVIDENCE. It verifies\n"
+    "the collateral and writes it to one file for `enfilade collateral import`. Each EVIDENCE is a file or a\n"
+    "directory, and may be of any age.\n"
     "\n"
-    "  --out FILE         replaced by what could be fetched, unless that is nothing\n"
-    "  --url SERVICE=URL  a mirror in the place of amd, intel, intel-root or nvidia\n"
-    "  --json             print the items and their expiry as JSON\n"
+    "  --out FILE         The output file. It is replaced unless nothing could be downloaded.\n"
+    "  --url SERVICE=URL  Use this mirror for the service amd, intel, intel-root or nvidia.\n"
+    "  --json             Print the items and their expiry as JSON.\n"
     "\n"
-    "https_proxy is honoured. No address that stands in evidence is followed.\n"
-    "Exit codes: 0 done, 2 usage, 3 evidence or an answer is refused, 4 a service does not answer.\n";
+    "The program honours https_proxy. It never follows a URL that appears in evidence.\n"
+    "Exit codes: 0 done, 2 usage, 3 evidence or a response is refused, 4 a service does not answer.\n";
 
-struct answer { /* a thousand machines need the same CRL */
+struct answer { /* a cached response, because many machines need the same CRL */
     struct answer *next;
     uint8_t question[HASH_LEN];
     struct bytes body, header;
@@ -32,17 +33,11 @@ struct answer { /* a thousand machines need the same CRL */
 struct run {
     const char *out;
     bool json;
-    json_t *urls, *items; /* by service; expiry by name */
+    json_t *urls, *items; /* URLs by service, and expiry times by item name */
     struct answer *answers;
     struct verification owner; /* of the answers */
     struct buf file;
 };
-
-static uint64_t now_ms(void)
-{
-    struct clock clock = clock_system();
-    return clock.now_ms(clock.arg);
-}
 
 static int ask(void *arg, struct verification *q, const struct fetch_request *r, struct bytes *ret_body,
                struct bytes *ret_header)
@@ -81,7 +76,7 @@ static int keep(void *arg, struct verification *q, const struct piece *item)
     struct run *run = arg;
     struct collateral_label label;
     char until[CLOCK_TEXT_LEN + 1];
-    TRY(evidence_endorse(item, now_ms(), &label, q->err));
+    TRY(evidence_endorse(item, clock_system_now_ms(), &label, q->err));
     if (json_object_get(run->items, label.name) != NULL)
         return 0;
     TRY(piece_pack(item, &run->file, q->err));
@@ -99,7 +94,7 @@ static int fetch_for(struct run *run, const char *path, struct err *err)
     if (rc == 0 && x.format->fetch == NULL) {
         fprintf(stderr, "%s: %s has no collateral\n", path, x.format->name);
     } else if (rc == 0) {
-        struct verification q = evidence_file_inquiry(&x, now_ms(), err);
+        struct verification q = evidence_file_inquiry(&x, clock_system_now_ms(), err);
         verification_begin(&q);
         rc = verification_end(&q, x.format->fetch(&q, &(struct fetcher){ask, keep, run}));
         claims_done(&q.claims);
@@ -108,7 +103,7 @@ static int fetch_for(struct run *run, const char *path, struct err *err)
     return rc != 0 ? err_wrap(err, rc, "%s", path) : 0;
 }
 
-static int tell(int rc, const struct err *err)
+static int report_error(int rc, const struct err *err)
 {
     if (rc == 0)
         return EXIT_DONE;
@@ -116,18 +111,18 @@ static int tell(int rc, const struct err *err)
     return (int)err_exit(rc);
 }
 
-/* One machine's trouble does not keep the collateral of the others from being renewed. */
+/* A failure for one machine does not stop the collateral of the others from being renewed. */
 static int fetch_all(struct run *run, const char *const *paths)
 {
     struct err err = {.code = 0};
     int code = EXIT_DONE;
     for (; *paths != NULL; paths++) {
         err = (struct err){.code = 0};
-        int one = tell(fetch_for(run, *paths, &err), &err);
+        int one = report_error(fetch_for(run, *paths, &err), &err);
         code = code != EXIT_DONE ? code : one;
     }
     if (run->file.len > 0)
-        TRY(tell(file_write(run->out, buf_view(&run->file), 0644, &err), &err));
+        TRY(report_error(file_write(run->out, buf_view(&run->file), 0644, &err), &err));
     if (run->json && (json_dumpf(run->items, stdout, 0) != 0 || putchar('\n') == EOF))
         return EXIT_INTERNAL;
     return code;

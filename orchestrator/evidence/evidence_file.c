@@ -1,4 +1,4 @@
-/* evidence_file: files into parts, and which format they are of. */
+/* evidence_file: reads files as the parts of a piece of evidence, and detects its format. */
 #include "orchestrator/evidence/evidence_file.h"
 #include "common/base/file.h"
 #include "common/base/normalize.h"
@@ -11,8 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Only with a byte-order mark: no evidence begins like one. */
-static bool is_marked(struct bytes b)
+/* Only text with a byte-order mark is converted, because no evidence begins with one. */
+static bool has_byte_order_mark(struct bytes b)
 {
     return b.len > 2 &&
            (memcmp(b.p, "\xef\xbb\xbf", 3) == 0 || memcmp(b.p, "\xff\xfe", 2) == 0 || memcmp(b.p, "\xfe\xff", 2) == 0);
@@ -24,7 +24,7 @@ int evidence_file_read(struct evidence_file *x, const char *path, struct bytes *
     bool is_binary = fnmatch("*.bin", path, 0) == 0 || fnmatch("*.sig", path, 0) == 0;
     int rc = file_read(path, PIECE_PART_MAX, &b, err);
     *ret = verification_take_buf(&x->owner, &b);
-    if (rc == 0 && !is_binary && is_marked(*ret)) {
+    if (rc == 0 && !is_binary && has_byte_order_mark(*ret)) {
         if (normalize_text(*ret, &b, NULL, NULL) == 0)
             *ret = verification_take_buf(&x->owner, &b);
         else
@@ -91,8 +91,7 @@ int evidence_file_open(struct evidence_file *x, const char *path, const struct e
         if (reads_as(x, path, *f, (*f)->parts[0]) || reads_as(x, path, *f, (*f)->bare_part))
             return 0;
     return err_set(err, ERR_USAGE,
-                   "%s: no evidence of a known format; it is wanted as the hardware wrote it, not in hex or base64",
-                   path);
+                   "%s: not evidence of a known format; give it as the hardware wrote it, not in hex or base64", path);
 }
 
 int evidence_file_list(struct evidence_file *x, const char *pattern, const char ***ret, struct err *err)
@@ -152,7 +151,7 @@ int evidence_file_trust(struct evidence_file *x, struct err *err)
     return trust_roots(x, err);
 }
 
-/* Under whatever name: the verifier sees whether it fits. */
+/* Returns the directory's collateral for any name. The verifier checks whether it matches. */
 static bool find_item(const void *arg, const char *name, struct piece *ret)
 {
     const struct evidence_file *x = arg;

@@ -1,28 +1,30 @@
-/* evidence_file: a piece of evidence on disk: a folder with a file for each part, or its first part alone. */
+/* evidence_file: one piece of evidence on disk. It is a directory with one file for each part, or a file with only
+ * the first part. */
 #ifndef ENFILADE_ORCHESTRATOR_EVIDENCE_EVIDENCE_FILE_H
 #define ENFILADE_ORCHESTRATOR_EVIDENCE_EVIDENCE_FILE_H
 
 #include "common/evidence/evidence.h"
 
-struct evidence_file { /* zeroed before; must not move */
+struct evidence_file { /* zero it first, and do not move it afterwards */
     const struct evidence_format *format;
-    const char *folder; /* NULL: it is one file */
+    const char *folder; /* NULL if it is a single file */
     struct piece piece;
-    struct piece item; /* the collateral that lies in the folder */
+    struct piece item; /* the collateral in the directory */
     struct anchors anchors;
-    struct verification owner; /* of all bytes */
+    struct verification owner; /* owns all the data */
 };
 
-/* format NULL: the one that reads it. ERR_NOT_FOUND, ERR_CONFIG, ERR_IO; ERR_USAGE: no format does. */
+/* If `format` is NULL, detects the format. Errors: ERR_NOT_FOUND, ERR_CONFIG, ERR_IO, and ERR_USAGE if no format
+ * matches. */
 MUST_CHECK int evidence_file_open(struct evidence_file *x, const char *path, const struct evidence_format *format,
                                   struct err *err);
-/* The roots and keys in its folder become anchors; a key that is none trusts nothing. */
+/* Trusts the root certificates and keys in the directory. Files that do not parse are skipped. */
 MUST_CHECK int evidence_file_trust(struct evidence_file *x, struct err *err);
 struct verification evidence_file_inquiry(const struct evidence_file *x, uint64_t now_ms, struct err *err);
-/* The paths in its folder whose names match, in order; they end with NULL. */
+/* Lists the matching paths in the directory, sorted. The array ends with NULL. */
 MUST_CHECK int evidence_file_list(struct evidence_file *x, const char *pattern, const char ***ret, struct err *err);
-/* Any file, kept until evidence_file_close; a text as its editor saved it becomes plain. */
+/* Reads any file and keeps it until evidence_file_close. Text with a byte-order mark is converted to plain UTF-8. */
 MUST_CHECK int evidence_file_read(struct evidence_file *x, const char *path, struct bytes *ret, struct err *err);
-void evidence_file_close(struct evidence_file *x); /* after a failure too */
+void evidence_file_close(struct evidence_file *x); /* also after a failure */
 
 #endif

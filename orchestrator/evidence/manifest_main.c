@@ -1,18 +1,19 @@
-/* manifest_main: the program enfilade-manifest, which keeps XML out of all others. */
+/* manifest_main: the program enfilade-manifest, which keeps the XML parser out of all other programs. */
 #include "common/base/options.h"
 #include "common/evidence/nvidia/nvidia_rim.h"
 #include "common/evidence/suggest.h"
 
 #define MANIFEST_MAX (512u * 1024u)
 
-static const char help[] = "enfilade-manifest UNIX FILE...\n"
-                           "\n"
-                           "Verifies NVIDIA's signed manifests at that time, and prints their reference values as one\n"
-                           "factor of a policy. `enfilade policy reference` and `enfilade evidence verify` call it.\n"
-                           "\n"
-                           "Exit codes: 0 done, 2 usage, 3 a manifest is refused.\n";
+static const char help[] =
+    "enfilade-manifest UNIX FILE...\n"
+    "\n"
+    "Verifies NVIDIA's signed manifests at the time UNIX (seconds since 1970), and prints their reference values as\n"
+    "one policy factor. The commands `enfilade policy reference` and `enfilade evidence verify` run this program.\n"
+    "\n"
+    "Exit codes: 0 done, 2 usage, 3 a manifest is refused.\n";
 
-static int read_all(struct verification *q, char **paths)
+static int read_manifests(struct verification *q, char **paths)
 {
     json_t *to = field_set(q, q->claims.fields, "measurements", json_object());
     if (!nvidia_rim_init())
@@ -58,7 +59,7 @@ int main(int argc, char **argv)
     }
     struct verification q = {.now_ms = now_s * 1000, .err = &err};
     verification_begin(&q);
-    int rc = verification_end(&q, read_all(&q, argv + 2));
+    int rc = verification_end(&q, read_manifests(&q, argv + 2));
     if (rc != 0)
         fprintf(stderr, "enfilade-manifest: %s\n", err.text);
     int code = rc == 0 ? print(q.claims.fields) : (int)err_exit(rc);

@@ -5,7 +5,7 @@
 
 #define TRIES 5
 #define TIMEOUT_S 30L
-#define PAUSE_S 10 /* AMD's service answers the same question once in so many seconds */
+#define PAUSE_S 10 /* AMD's service answers the same request only once in this many seconds */
 #define PAUSE_MAX_S 60
 
 static size_t on_data(char *data, size_t size, size_t count, void *body)
@@ -65,7 +65,7 @@ static int perform(struct verification *q, CURL *curl, const char *url, struct b
         if (status != 429 || tries == TRIES || pause_s > PAUSE_MAX_S)
             return err_set(q->err, ERR_UNAVAILABLE, "%s: status %ld", url, status);
         pause_s = pause_s > 0 ? pause_s : PAUSE_S;
-        fprintf(stderr, "the service asks to wait: %d s\n", (int)pause_s);
+        fprintf(stderr, "the service is rate-limiting us: waiting %d s\n", (int)pause_s);
         sleep((unsigned)pause_s);
     }
 }

@@ -32,15 +32,15 @@ func LibraryVersion() (major, minor, patch int) {
 	return number / 10000, number / 100 % 100, number % 100
 }
 
-// Process says what the library may do to the whole process. The zero value is what it does without Setup.
+// Process says what the library may do to the whole process. The zero value is the default.
 type Process struct {
-	AllowDebuggers bool // ptrace and /proc/PID stay as they are
-	AllowCoreDumps bool // so do core dumps; secrets are left out of them, copies are not
-	AllowSwap      bool // go on where memory cannot be locked
-	LockedBytes    uint // a power of two from 512 KiB to 1 GiB; 0: 4 MiB
+	AllowDebuggers bool // do not disable ptrace and /proc/PID
+	AllowCoreDumps bool // do not disable core dumps; they omit secrets, but not copies of them
+	AllowSwap      bool // continue if memory cannot be locked
+	LockedBytes    uint // a power of two from 512 KiB to 1 GiB, or 0 for 4 MiB
 }
 
-// Setup is optional, and comes before the first Open.
+// Setup is optional. Call it before the first Open.
 func Setup(p Process) error {
 	var allow C.uint
 	if p.AllowDebuggers {
@@ -55,14 +55,14 @@ func Setup(p Process) error {
 	return onOneThread(func() C.int { return C.enf_setup(allow, C.size_t(p.LockedBytes)) })
 }
 
-// A Client keeps documents and connections for later calls. Goroutines may share one; it makes one walk at a time.
+// A Client opens secrets, and caches documents and connections for later calls. Goroutines may share it. It runs one walk at a time.
 type Client struct {
 	names  []string
-	mutex  sync.RWMutex // no request is begun while it is closed
+	mutex  sync.RWMutex // keeps a request from starting while the client is being closed
 	handle *C.struct_enf
 }
 
-// Open reads client.yaml and the documents that it names. It asks nobody.
+// Open reads client.yaml and the documents that it names. It does not use the network.
 func Open(config string) (*Client, error) {
 	var strings cStrings
 	defer strings.free()
@@ -78,12 +78,12 @@ func Open(config string) (*Client, error) {
 	for name := C.enf_name(handle, 0); name != nil; name = C.enf_name(handle, C.size_t(len(c.names))) {
 		c.names = append(c.names, C.GoString(name))
 	}
-	// Closing may take half a second, for which other finalizers would wait.
+	// Closing may take half a second, which would delay other finalizers.
 	runtime.SetFinalizer(c, func(c *Client) { go c.Close() })
 	return c, nil
 }
 
-// Close ends the calls that are under way with ErrCancelled. Secrets stay. It may be called again, and never fails.
+// Close ends running calls with ErrCancelled. Secrets that were already opened stay valid. Close may be called again, and never fails.
 func (c *Client) Close() error {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
@@ -92,12 +92,12 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// Names are those of the secrets in client.yaml.
+// Names returns the names of the secrets in client.yaml.
 func (c *Client) Names() []string {
 	return append([]string(nil), c.names...)
 }
 
-// Unseal opens the secret that client.yaml calls name, of at most 256 KiB.
+// Unseal opens the secret that client.yaml calls name. The secret may have up to 256 KiB.
 func (c *Client) Unseal(ctx context.Context, name string, options ...Option) (*Secret, error) {
 	return c.secret(ctx, name, options, makeUnseal)
 }
@@ -108,7 +108,8 @@ func (c *Client) secret(ctx context.Context, name string, options []Option, crea
 	return secret, err
 }
 
-// UnsealTo writes a secret of any length to a file, pipe or socket, past Go's memory. After an error a part of it may be there.
+// UnsealTo writes a secret of any length to a file, pipe or socket, without copying it into Go's memory.
+// After an error, part of it may have been written.
 func (c *Client) UnsealTo(ctx context.Context, name string, output syscall.Conn, options ...Option) (Result, error) {
 	var result Result
 	options = append([]Option{withOutput(output)}, options...)
@@ -116,7 +117,7 @@ func (c *Client) UnsealTo(ctx context.Context, name string, output syscall.Conn,
 	return result, err
 }
 
-// Watch waits until the secret, its policy or the device's certificate is no longer what the last call for it found.
+// Watch waits until the secret, its policy or the device's certificate has changed since the last call for this secret.
 func (c *Client) Watch(ctx context.Context, name string, options ...Option) (Changed, error) {
 	var changed Changed
 	err := c.perform(ctx, name, options, makeWatch, func(r *request) { changed = r.result().Changed })

@@ -13,24 +13,24 @@ import (
 
 // The kinds of Error, for errors.Is: one for each exit code of the programs. ErrCancelled is also ErrUnavailable.
 var (
-	ErrInternal    = errors.New("this host has failed")
+	ErrInternal    = errors.New("something failed on this host")
 	ErrUsage       = errors.New("a call or the configuration is wrong")
-	ErrDenied      = errors.New("the policy or a node says no")
-	ErrUnavailable = errors.New("somebody did not answer")
+	ErrDenied      = errors.New("the policy or a node refused the request")
+	ErrUnavailable = errors.New("a node, server or attester did not answer")
 	ErrIntegrity   = errors.New("something was altered")
 	ErrCancelled   = errors.New("the context has ended, or the client was closed")
 )
 
 var byExitCode = map[int]error{1: ErrInternal, 2: ErrUsage, 3: ErrDenied, 4: ErrUnavailable, 5: ErrIntegrity}
 
-// An Error is why a call failed. When its context had ended, it wraps the context's error.
+// An Error says why a call failed. If the call's context had ended, it wraps the context's error.
 type Error struct {
 	Name        string // as in the manual's page "errors": "quota", "deadline"
 	Text        string
 	ExitCode    int
 	Retry       bool          // the same call may succeed later
-	RetryAfter  time.Duration // then: no sooner than this
-	Stage, Node string        // who refused or failed; "" when it was no node
+	RetryAfter  time.Duration // if so, wait this long first
+	Stage, Node string        // the member that refused or failed; "" if no node did
 	DenialID    string        // for `enfilade audit explain`
 
 	code  C.int
@@ -41,7 +41,7 @@ func (e *Error) Error() string { return "enfilade: " + e.Name + ": " + e.Text }
 
 func (e *Error) Unwrap() error { return e.cause }
 
-// Is tells whether e is of this kind.
+// Is reports whether e is of this kind.
 func (e *Error) Is(kind error) bool {
 	return kind == byExitCode[e.ExitCode] || kind == ErrCancelled && e.code == C.ENF_ERR_CANCELLED
 }
@@ -62,7 +62,8 @@ func errorFrom(r *C.struct_enf_result) *Error {
 	return e
 }
 
-// onOneThread is for the functions that leave their words with the thread, which a goroutine may change at any time.
+// onOneThread calls a function that stores its error message in the calling thread. A goroutine could otherwise change threads
+// before the message is read.
 func onOneThread(call func() C.int) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -23,7 +23,7 @@ const (
 	KeyDecrypt KeyUse = C.ENF_KEY_DECRYPT
 )
 
-// Sign has a digest of 32 bytes signed. The signature is in ASN.1, as ecdsa.VerifyASN1 reads it.
+// Sign signs a 32-byte digest with a key in an HSM. The signature is in ASN.1, as ecdsa.VerifyASN1 reads it.
 func (c *Client) Sign(ctx context.Context, name string, digest []byte, options ...Option) ([]byte, error) {
 	raw, err := c.public(ctx, name, options, func(handle *C.struct_enf, name *C.char, made **C.struct_enf_request) C.int {
 		return C.enf_request_sign(handle, name, first(digest), C.size_t(len(digest)), made)
@@ -35,14 +35,14 @@ func (c *Client) Sign(ctx context.Context, name string, digest []byte, options .
 	return asn1.Marshal(struct{ R, S *big.Int }{new(big.Int).SetBytes(raw[:half]), new(big.Int).SetBytes(raw[half:])})
 }
 
-// Decrypt has a compact JWE opened.
+// Decrypt decrypts a compact JWE with a key in an HSM.
 func (c *Client) Decrypt(ctx context.Context, name string, jwe []byte, options ...Option) (*Secret, error) {
 	return c.secret(ctx, name, options, func(handle *C.struct_enf, name *C.char, made **C.struct_enf_request) C.int {
 		return C.enf_request_decrypt(handle, name, first(jwe), C.size_t(len(jwe)), made)
 	})
 }
 
-// PublicKey is an *ecdsa.PublicKey. No chain is walked.
+// PublicKey returns the key's public half as an *ecdsa.PublicKey. This needs no walk.
 func (c *Client) PublicKey(ctx context.Context, name string, use KeyUse, options ...Option) (crypto.PublicKey, error) {
 	der, err := c.public(ctx, name, options, func(handle *C.struct_enf, name *C.char, made **C.struct_enf_request) C.int {
 		return C.enf_request_public_key(handle, name, C.int(use), made)
@@ -53,8 +53,8 @@ func (c *Client) PublicKey(ctx context.Context, name string, use KeyUse, options
 	return x509.ParsePKIXPublicKey(der)
 }
 
-// Signer is the key for crypto/tls and crypto/x509. ctx is for finding its public half; a signature takes at most deadline_s, or what
-// the options say.
+// Signer returns the key in the form that crypto/tls and crypto/x509 use. ctx applies only to looking up the public key. Each signature
+// is limited by deadline_s, or by the options.
 func (c *Client) Signer(ctx context.Context, name string, options ...Option) (crypto.Signer, error) {
 	key, err := c.PublicKey(ctx, name, KeySign, options...)
 	if err != nil {
@@ -76,7 +76,7 @@ func (s *signer) Sign(_ io.Reader, digest []byte, _ crypto.SignerOpts) ([]byte, 
 	return s.client.Sign(context.Background(), s.name, digest, s.options...)
 }
 
-// public is the result of a request that is no secret.
+// public performs a request whose result is not secret, and returns a copy of the result.
 func (c *Client) public(ctx context.Context, name string, options []Option, create maker) (result []byte, err error) {
 	secret, err := c.secret(ctx, name, options, create)
 	if err != nil {
@@ -87,7 +87,7 @@ func (c *Client) public(ctx context.Context, name string, options []Option, crea
 	return result, err
 }
 
-// first is the address of a copy: cgo refuses memory beside which Go's pointers stand, as an array in a struct may be.
+// first returns the address of a copy of data. cgo refuses a pointer into an object that also holds Go pointers, such as a struct.
 func first(data []byte) unsafe.Pointer {
 	return unsafe.Pointer(&append(data[:len(data):len(data)], 0)[0])
 }

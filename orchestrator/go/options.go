@@ -1,4 +1,4 @@
-// What a call may be told beyond the secret's name.
+// The options of a call.
 
 package enfilade
 
@@ -12,13 +12,13 @@ import (
 	"time"
 )
 
-// An Option changes one call. One that the library refuses makes the call fail with its words.
+// An Option changes one call. If the library refuses it, the call fails with the library's message.
 type Option func(*request) error
 
-// Forever is a time that does not end.
+// Forever is an unlimited duration.
 const Forever = time.Duration(math.MaxInt64)
 
-// Need says what the chain must be like, beyond the policy: Need("avoid_regions", "eu-west", "us-east"), Need("min_vendors", "2").
+// Need adds a requirement for the chain to those of the policy: Need("avoid_regions", "eu-west", "us-east"), Need("min_vendors", "2").
 func Need(key string, values ...string) Option {
 	return func(r *request) error {
 		C.enf_set_need(r.pointer, r.strings.of(key), r.strings.of(strings.Join(values, ",")))
@@ -34,7 +34,7 @@ func Chain(path string) Option {
 	}
 }
 
-// Wait tries again after failures that may pass, for so long or until the context ends. Each try has client.yaml's deadline_s.
+// Wait retries temporary failures for this long, or until the context ends. Each attempt is limited by deadline_s in client.yaml.
 func Wait(span time.Duration) Option {
 	return func(r *request) error {
 		r.waits = true
@@ -43,7 +43,7 @@ func Wait(span time.Duration) Option {
 	}
 }
 
-// Reason is what people read whom the policy asks to approve.
+// Reason sets the text that approvers see.
 func Reason(text string) Option {
 	return func(r *request) error {
 		C.enf_set_reason(r.pointer, r.strings.of(text))
@@ -51,7 +51,7 @@ func Reason(text string) Option {
 	}
 }
 
-// ApprovalWait is how long each stage waits for its approvers: 0 asks nobody, Forever is as long as the policy allows.
+// ApprovalWait sets how long each stage waits for approvers. With 0 none is asked, and Forever waits as long as the policy allows.
 func ApprovalWait(span time.Duration) Option {
 	return func(r *request) error {
 		C.enf_set_approval_wait(r.pointer, milliseconds(span))
@@ -59,7 +59,7 @@ func ApprovalWait(span time.Duration) Option {
 	}
 }
 
-// Warm has a Watch keep the connections of the next walk open.
+// Warm makes Watch keep connections open for the next walk.
 func Warm() Option {
 	return func(r *request) error {
 		C.enf_set_warm(r.pointer)
@@ -67,7 +67,7 @@ func Warm() Option {
 	}
 }
 
-// OnVisit has each visit told to f, on the goroutine that made the call.
+// OnVisit calls f for each visit, on the goroutine that made the call.
 func OnVisit(f func(Visit)) Option {
 	return func(r *request) error {
 		r.onVisit = f
@@ -75,7 +75,7 @@ func OnVisit(f func(Visit)) Option {
 	}
 }
 
-// OnNotice has each notice told to f, on the goroutine that made the call.
+// OnNotice calls f for each notice, on the goroutine that made the call.
 func OnNotice(f func(Notice)) Option {
 	return func(r *request) error {
 		r.onNotice = f
@@ -83,7 +83,7 @@ func OnNotice(f func(Notice)) Option {
 	}
 }
 
-// Not by File.Fd, which would make the file a blocking one.
+// withOutput avoids File.Fd, which would put the file into blocking mode.
 func withOutput(output syscall.Conn) Option {
 	return func(r *request) error {
 		raw, err := output.SyscallConn()

@@ -1,5 +1,5 @@
-// One request from its start to its end. Go's poller waits for its descriptor and the news are fetched, so no thread waits and no Go
-// code runs below C: a panic of a callback travels as any other does.
+// Runs one request. Go's poller waits on its descriptor and we fetch its events, so no thread blocks and C never calls Go code.
+// A panic in a callback therefore propagates like any other.
 
 package enfilade
 
@@ -26,7 +26,7 @@ import (
 // How long after its deadline the library may take to say who did not answer.
 const grace = 500 * time.Millisecond
 
-// cStrings are strings in C's memory; err tells of one that C would silently have cut short.
+// cStrings are strings in C's memory; err is set if one contains a NUL, where C would silently truncate it.
 type cStrings struct {
 	made []*C.char
 	err  error
@@ -49,10 +49,10 @@ func (s *cStrings) free() {
 type request struct {
 	pointer         *C.struct_enf_request
 	strings         cStrings
-	waits           bool // its deadline is that of one try among several
+	waits           bool // it retries, so the library's deadline covers only one attempt
 	onVisit         func(Visit)
 	onNotice        func(Notice)
-	visits, notices C.size_t // told so far
+	visits, notices C.size_t // delivered so far
 }
 
 type maker func(handle *C.struct_enf, name *C.char, made **C.struct_enf_request) C.int
@@ -105,7 +105,7 @@ func (c *Client) start(ctx context.Context, r *request, name string, options []O
 	return nil
 }
 
-// endOf is ctx.Err() also in the moment before the context's own timer has fired.
+// endOf is like ctx.Err(), but also reports a deadline that has passed before the context's timer has fired.
 func endOf(ctx context.Context) error {
 	if deadline, ok := ctx.Deadline(); ok && ctx.Err() == nil && time.Until(deadline) <= 0 {
 		return context.DeadlineExceeded
@@ -154,7 +154,7 @@ func (r *request) finish() error {
 	return nil
 }
 
-// step tells the news, and whether the request has ended.
+// step calls the callbacks, and reports whether the request has ended.
 func (r *request) step() bool {
 	code := C.enf_step(r.pointer)
 	for r.onNotice != nil {

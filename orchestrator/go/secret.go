@@ -25,7 +25,7 @@ func takeSecret(r *request) *Secret {
 	return s
 }
 
-// Use lends the bytes to f, which must neither keep nor change them, nor call Close. A copy is neither locked nor wiped.
+// Use lends the bytes to f, which must not keep or change them, and must not call Close. A copy is not locked and is never wiped.
 func (s *Secret) Use(f func(data []byte) error) error {
 	s.mutex.RLock()
 	defer s.mutex.RUnlock()
@@ -35,7 +35,7 @@ func (s *Secret) Use(f func(data []byte) error) error {
 	return f(unsafe.Slice((*byte)(C.enf_secret_data(s.pointer)), C.enf_secret_len(s.pointer)))
 }
 
-// Close waits for those who Use it, and wipes it. It may be called again, and never fails.
+// Close waits for running calls of Use, and wipes the secret. It may be called again, and never fails.
 func (s *Secret) Close() error {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -44,7 +44,7 @@ func (s *Secret) Close() error {
 	return nil
 }
 
-// String does not tell it.
+// String describes the secret without revealing it.
 func (s *Secret) String() string {
 	return fmt.Sprintf("enfilade.Secret of %d bytes", s.Length)
 }

@@ -1,4 +1,4 @@
-// What the library tells, copied out of its memory.
+// The values that the library reports, copied out of its memory.
 
 package enfilade
 
@@ -15,33 +15,33 @@ type Visit struct {
 	Stage, Node       string
 	StageNumber, Slot int    // from 1
 	Result            string // "ok", or the name of the error
-	Detail            string // the factors met, or why not
+	Detail            string // the factors that were met, or the reason for the failure
 	DenialID          string
-	RetryAfter        time.Duration // what a node that refused has named
+	RetryAfter        time.Duration // the delay that a refusing node asked for
 	Took              time.Duration
 	EntryIndex        uint64 // of the grant in the node's log
 	LinkBody, Entry   []byte
 	Receipt           string
 }
 
-// Severity says how soon somebody should act on a Notice.
+// Severity says how soon a Notice needs action.
 type Severity int
 
 const (
-	Note    Severity = C.ENF_NOTE    // goes on by itself, or has weeks
+	Note    Severity = C.ENF_NOTE    // no action, or none for weeks
 	Warning Severity = C.ENF_WARNING // within days
-	Urgent  Severity = C.ENF_URGENT  // within a day, or it is too late
+	Urgent  Severity = C.ENF_URGENT  // within a day, or already overdue
 )
 
-// A Notice tells what still works and will not for long, or not as it should.
+// A Notice warns about something that expires soon or does not work as it should.
 type Notice struct {
 	Severity   Severity
 	What, Name string
-	When       time.Time // zero where that is not the matter
+	When       time.Time // when it expires; zero if the notice is not about expiry
 	Text       string
 }
 
-// Changed is a set of the things that a secret rests on.
+// Changed is a set of flags that say what has changed about a secret.
 type Changed uint
 
 const (
@@ -50,10 +50,10 @@ const (
 	ChangedDevice Changed = C.ENF_CHANGED_DEVICE
 )
 
-// A Result is what is known of a secret that was opened.
+// A Result describes a secret that was opened.
 type Result struct {
 	Length      uint64
-	Generation  uint64 // grows with every sealing
+	Generation  uint64 // increases with each sealing
 	Expires     time.Time
 	Changed     Changed // since this client last opened it
 	Explanation string  // why this chain was chosen

@@ -1,4 +1,4 @@
-# What is installed for those who build against libenfilade.
+# Installs the files that are needed to build against libenfilade.
 include(CMakePackageConfigHelpers)
 set(here ${CMAKE_CURRENT_LIST_DIR})
 set(made ${CMAKE_CURRENT_BINARY_DIR})

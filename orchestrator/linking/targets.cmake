@@ -2,7 +2,7 @@
 
 # A thread that hangs in a TPM's driver may return after a program has unloaded the library: its code must still be there.
 set(stay_loaded -Wl,-z,nodelete)
-# The header in a folder of its own, so that a project around this one sees no other of ours.
+# The header gets its own directory, so that a parent project sees none of our other headers.
 set(public ${CMAKE_CURRENT_BINARY_DIR}/include)
 configure_file(enfilade.h ${public}/enfilade.h COPYONLY)
 
@@ -22,7 +22,7 @@ target_link_options(libenfilade PRIVATE ${stay_loaded})
 target_include_directories(libenfilade INTERFACE $<BUILD_INTERFACE:${public}> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 install(TARGETS libenfilade EXPORT enfilade LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
 
-# What enf_api stands on: `ours` are archives; `foreign` the libraries of others, as files and by name.
+# Collect the dependencies of enf_api: `ours` are our static libraries, and `foreign_*` are third-party libraries, as files and by name.
 set(ours "")
 set(foreign_files "")
 set(foreign_names "")

@@ -1,12 +1,12 @@
-/* key_list: requests of the library for public keys and signatures. */
+/* key_list: asks the library for public keys and signatures. */
 #include "orchestrator/pkcs11/key_list.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define USUAL_CONFIG "/etc/enfilade/client.yaml"
+#define DEFAULT_CONFIG "/etc/enfilade/client.yaml"
 
-static void tell(const char *name, int code, const char *text)
+static void print_error(const char *name, int code, const char *text)
 {
     (void)fprintf(stderr, "enfilade-pkcs11: %s: %s (%s)\n", name, text, enf_error_name(code));
 }
@@ -15,19 +15,19 @@ static struct enf *open_handle(void)
 {
     const char *given = secure_getenv("ENFILADE_CONFIG");
     struct enf *e = NULL;
-    int rc = enf_open(given != NULL && given[0] != '\0' ? given : USUAL_CONFIG, &e);
+    int rc = enf_open(given != NULL && given[0] != '\0' ? given : DEFAULT_CONFIG, &e);
     if (rc != 0)
-        tell("no keys", rc, enf_error(NULL));
+        print_error("no keys", rc, enf_error(NULL));
     return rc == 0 ? e : NULL;
 }
 
-/* made: what the maker of r has returned. Frees r. A failure with the code `usual` is not told. */
-static int fetch(const char *name, int made, struct enf_request *r, int usual, uint8_t *ret, size_t len)
+/* Performs r and frees it. `made` is the result of creating r. A failure with expected_code is not printed. */
+static int fetch(const char *name, int made, struct enf_request *r, int expected_code, uint8_t *ret, size_t len)
 {
     int rc = made == 0 ? enf_perform(r) : made;
     struct enf_secret *s = rc == 0 ? enf_take_secret(r) : NULL;
-    if (rc != 0 && rc != usual)
-        tell(name, rc, made == 0 ? enf_result_of(r)->text : enf_error(NULL));
+    if (rc != 0 && rc != expected_code)
+        print_error(name, rc, made == 0 ? enf_result_of(r)->text : enf_error(NULL));
     if (rc == 0 && enf_secret_len(s) != len)
         rc = ENF_ERR_INTERNAL;
     if (rc == 0)
@@ -37,8 +37,9 @@ static int fetch(const char *name, int made, struct enf_request *r, int usual, u
     return rc;
 }
 
-/* ENF_ERR_USAGE: it is a secret, or a key that decrypts. After other failures it is asked for again. */
-static void ask(struct enf *e, struct listed_key *key)
+/* ENF_ERR_USAGE means that the name is a secret or a decryption key. After any other failure, the lookup is retried
+ * later. */
+static void look_up(struct enf *e, struct listed_key *key)
 {
     struct enf_request *r = NULL;
     int made = enf_request_public_key(e, key->name, ENF_KEY_SIGN, &r);
@@ -66,7 +67,7 @@ bool key_list_load(struct key_list *list, const void *name, size_t name_len)
         (void)snprintf(list->keys[list->count].name, sizeof(list->keys->name), "%s", enf_name(e, list->count));
     for (size_t i = 0; i < list->count; i++)
         if (is_due(&list->keys[i], name, name_len))
-            ask(e, &list->keys[i]);
+            look_up(e, &list->keys[i]);
     enf_close(e);
     return true;
 }

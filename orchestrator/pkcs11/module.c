@@ -31,26 +31,27 @@ static void take_lock(void)
     (void)pthread_mutex_lock(&lock);
 }
 
-static void give_lock(void)
+static void release_lock(void)
 {
     (void)pthread_mutex_unlock(&lock);
 }
 
 static CK_RV leave(CK_RV rv)
 {
-    give_lock();
+    release_lock();
     return rv;
 }
 
-/* A child may initialise anew, as the standard wants it, or just go on. The library's handle stays the parent's. */
+/* A child may call C_Initialize again, as the standard requires, or simply continue. The library's handle belongs to
+ * the parent. */
 static void on_forked(void)
 {
     module.list.e = NULL;
     module.is_inherited = true;
-    give_lock();
+    release_lock();
 }
 
-/* With CKR_OK the lock is held. */
+/* If this returns CKR_OK, the lock is held. */
 static CK_RV enter(CK_SESSION_HANDLE handle, struct session **ret)
 {
     take_lock();
@@ -69,7 +70,7 @@ static CK_RV check_session(CK_SESSION_HANDLE handle)
     return rv == CKR_OK ? leave(rv) : rv;
 }
 
-/* out: the argument that must not be NULL. */
+/* `out` is an argument that must not be NULL. */
 static CK_RV check_slot(CK_SLOT_ID slot, const void *out)
 {
     take_lock();
@@ -88,7 +89,7 @@ static CK_RV initialize(void *given)
     take_lock();
     if (module.is_initialized && !module.is_inherited)
         return leave(CKR_CRYPTOKI_ALREADY_INITIALIZED);
-    if (!module.watches_forks && pthread_atfork(take_lock, give_lock, on_forked) != 0)
+    if (!module.watches_forks && pthread_atfork(take_lock, release_lock, on_forked) != 0)
         return leave(CKR_HOST_MEMORY);
     memset(module.sessions, 0, sizeof(module.sessions));
     module.watches_forks = module.is_initialized = true;
@@ -108,7 +109,7 @@ static CK_RV finalize(void *reserved)
     return leave(CKR_OK);
 }
 
-/* ---- what there is */
+/* ---- information about the slot and token */
 
 static void pad(unsigned char *field, size_t size, const char *text)
 {
@@ -242,7 +243,7 @@ static CK_RV get_session_info(CK_SESSION_HANDLE handle, CK_SESSION_INFO *ret)
     return rv;
 }
 
-/* Some programs log in whatever the token says. The nodes decide who may sign. */
+/* Some programs log in even if the token needs no login. The PIN is ignored, because the nodes decide who may sign. */
 static CK_RV login(CK_SESSION_HANDLE handle, CK_USER_TYPE user, CK_UTF8CHAR *pin, CK_ULONG pin_len)
 {
     (void)pin;
@@ -343,7 +344,7 @@ static CK_RV walk(struct enf *e, const struct listed_key *key, const CK_BYTE *da
     return enf_exit_code(rc) == enf_exit_code(ENF_ERR_POLICY) ? CKR_FUNCTION_REJECTED : CKR_DEVICE_ERROR;
 }
 
-static CK_RV sign(CK_SESSION_HANDLE handle, CK_BYTE *data, CK_ULONG len, CK_BYTE *ret, CK_ULONG *room)
+static CK_RV sign(CK_SESSION_HANDLE handle, CK_BYTE *data, CK_ULONG len, CK_BYTE *ret, CK_ULONG *ret_len)
 {
     struct session *s;
     CK_RV rv = enter(handle, &s);
@@ -351,23 +352,24 @@ static CK_RV sign(CK_SESSION_HANDLE handle, CK_BYTE *data, CK_ULONG len, CK_BYTE
         return rv;
     if (s->signer == 0)
         return leave(CKR_OPERATION_NOT_INITIALIZED);
-    if (room != NULL && (ret == NULL || *room < KEY_LIST_SIGNATURE_LEN)) { /* the operation goes on */
-        *room = KEY_LIST_SIGNATURE_LEN;
+    /* A size query; the operation stays active. */
+    if (ret_len != NULL && (ret == NULL || *ret_len < KEY_LIST_SIGNATURE_LEN)) {
+        *ret_len = KEY_LIST_SIGNATURE_LEN;
         return leave(ret == NULL ? CKR_OK : CKR_BUFFER_TOO_SMALL);
     }
     const struct listed_key key = *object_find(&module.list, s->signer).key;
     s->signer = 0;
-    if (data == NULL || room == NULL)
+    if (data == NULL || ret_len == NULL)
         return leave(CKR_ARGUMENTS_BAD);
     if (len == 0 || len > DIGEST_MAX)
         return leave(CKR_DATA_LEN_RANGE);
     struct enf *e = key_list_handle(&module.list);
-    give_lock();
-    *room = KEY_LIST_SIGNATURE_LEN;
+    release_lock();
+    *ret_len = KEY_LIST_SIGNATURE_LEN;
     return e != NULL ? walk(e, &key, data, len, ret) : CKR_DEVICE_ERROR;
 }
 
-/* ---- the list */
+/* ---- the function list */
 
 static CK_RV unsupported(void)
 {

@@ -51,7 +51,7 @@ static bool set_number(struct value *v, CK_ULONG number)
     return set(v, &number, sizeof(number));
 }
 
-/* false: it has no such attribute. */
+/* Returns false if the object has no such attribute. */
 static bool value_of(struct object o, CK_ATTRIBUTE_TYPE type, struct value *v)
 {
     static const uint8_t octet_string[] = {0x04, POINT_LEN};

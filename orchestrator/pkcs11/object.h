@@ -6,7 +6,7 @@
 #include <p11-kit/pkcs11.h>
 
 struct object {
-    const struct listed_key *key; /* NULL: there is none with that handle */
+    const struct listed_key *key; /* NULL if no object has that handle */
     bool is_private;
 };
 

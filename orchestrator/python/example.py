@@ -4,19 +4,19 @@ import sys
 import enfilade
 
 
-def tell(visit: enfilade.Visit) -> None:
+def print_visit(visit: enfilade.Visit) -> None:
     print(f"stage {visit.stage}, node {visit.node}: {'released its share' if visit.result == 'ok' else visit.detail}")
 
 
 def main(config: str, name: str) -> int:
-    options = enfilade.Options(deadline=10, on_visit=tell, on_notice=lambda notice: print(notice.text, file=sys.stderr))
+    options = enfilade.Options(deadline=10, on_visit=print_visit, on_notice=lambda notice: print(notice.text, file=sys.stderr))
     try:
         with enfilade.Client(config) as client, client.unseal(name, options) as secret:
             print(f"opened {len(secret.data)} bytes, generation {secret.result.generation}")  # use secret.data here
     except enfilade.Error as error:
         print(f"{error.name}: {error}", file=sys.stderr)
         if error.retry:
-            print(f"it may pass: try again in {error.retry_after:g} s", file=sys.stderr)
+            print(f"this may be temporary: try again in {error.retry_after:g} s", file=sys.stderr)
         return error.exit_code
     return 0
 

@@ -1,4 +1,4 @@
-/* jwe: five parts, a header in JSON, the Concat KDF, AES-GCM. */
+/* jwe: parses the five parts and the JSON header, runs the Concat KDF, and decrypts with AES-GCM. */
 #include "orchestrator/seal/jwe.h"
 #include "common/crypto/keywrap.h"
 #include <ctype.h>
@@ -19,7 +19,8 @@ enum { HEADER, WRAPPED, IV, CIPHERTEXT, TAG, PART_COUNT };
 
 #define REFUSE_JWE(err, ...) err_set(err, ERR_USAGE, "not a JWE that can be decrypted: " __VA_ARGS__)
 
-/* Canonical base64url without padding, of at most max bytes; ret is to be buf_done in any case. */
+/* Decodes canonical base64url without padding into at most `max` bytes. The caller calls buf_done(ret) in every
+ * case. */
 static bool decode(struct bytes text, size_t max, struct buf *ret)
 {
     buf_init(ret, max);
@@ -80,7 +81,7 @@ static int read_sender(const json_t *epk, uint8_t ret[EC_POINT_LEN], struct err 
         buf_done(&value);
     }
     if (!is_good || ec_point_check(BYTES(ret, EC_POINT_LEN)) != 0)
-        return REFUSE_JWE(err, "epk in its header is no point on P-256");
+        return REFUSE_JWE(err, "epk in its header is not a point on P-256");
     return 0;
 }
 
@@ -110,7 +111,7 @@ static int read_fields(const json_t *header, struct jwe *j, struct err *err)
     if (j->key_len == 0)
         return REFUSE_JWE(err, "enc in its header must be A256GCM or A128GCM");
     if (json_object_get(header, "zip") != NULL || json_object_get(header, "crit") != NULL)
-        return REFUSE_JWE(err, "its header has zip or crit");
+        return REFUSE_JWE(err, "zip and crit in its header are not supported");
     if (j->wrapped.len != (is_direct ? 0 : j->key_len + KEYWRAP_OVERHEAD))
         return REFUSE_JWE(err, "its encrypted key has the wrong length for its alg");
     TRY(read_sender(json_object_get(header, "epk"), j->sender, err));
@@ -128,7 +129,7 @@ static int read_header(struct jwe *j, struct err *err)
     if (decode(j->header, HEADER_MAX, &text) && text.len > 0)
         header = json_loadb((const char *)text.p, text.len, JSON_REJECT_DUPLICATES, NULL);
     int rc = json_is_object(header) ? read_fields(header, j, err)
-                                    : REFUSE_JWE(err, "its header is no JSON object in base64url");
+                                    : REFUSE_JWE(err, "its header is not a JSON object in base64url");
     json_decref(header);
     buf_done(&text);
     return rc;
@@ -137,7 +138,7 @@ static int read_header(struct jwe *j, struct err *err)
 static int read_parts(const struct bytes part[PART_COUNT], struct jwe *j, struct err *err)
 {
     if (part[CIPHERTEXT].len > (SECRET_MAX * 4u + 2) / 3)
-        return REFUSE_JWE(err, "it holds more than %u KiB; encrypt a key for the rest", SECRET_MAX / 1024);
+        return REFUSE_JWE(err, "it holds more than %u KiB; encrypt larger data with a separate key", SECRET_MAX / 1024);
     if (!decode(part[WRAPPED], KEY_MAX + KEYWRAP_OVERHEAD, &j->wrapped) ||
         !decode(part[CIPHERTEXT], SECRET_MAX, &j->ciphertext))
         return REFUSE_JWE(err, "its encrypted key or its ciphertext is not base64url on one line");
@@ -173,7 +174,7 @@ void jwe_done(struct jwe *j)
 
 /* ---- opening */
 
-/* One round gives 32 bytes; a shorter key is their beginning. */
+/* One round gives 32 bytes. A shorter key is a prefix of them. */
 static int concat_kdf(const struct secret *z, struct bytes info, struct secret *ret)
 {
     static const uint8_t counter[] = {0, 0, 0, 1};
@@ -222,5 +223,5 @@ int jwe_open(const struct jwe *j, const struct secret *z, struct secret **ret, s
     if (rc != ERR_SIGNATURE)
         return err_set(err, rc, "the JWE: %s", err_advice_text(rc));
     return err_set(err, ERR_PAYLOAD,
-                   "the JWE does not decrypt: it was altered, or made for another key than the token holds");
+                   "the JWE does not decrypt: it was altered, or encrypted for a different key than the token holds");
 }

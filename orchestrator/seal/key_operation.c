@@ -1,17 +1,17 @@
-/* key_operation: the input goes into the chain; the walk's result becomes what the caller asked for. */
+/* key_operation: puts the input into the chain, and converts the walk's result into what the caller asked for. */
 #include "orchestrator/seal/key_operation.h"
 #include "common/crypto/payload.h"
 #include "common/documents/write.h"
 #include "orchestrator/seal/jwe.h"
 #include <string.h>
 
-static int read_input(const struct usage *u, struct chain_input *ret, uint64_t *ret_len, struct err *err)
+static int read_input(const struct key_operation *u, struct chain_input *ret, uint64_t *ret_len, struct err *err)
 {
     struct jwe jwe;
     *ret = (struct chain_input){.use = u->use};
     if (u->use == KEY_USE_SIGN) {
         if (u->input.len != HASH_LEN)
-            return err_set(err, ERR_USAGE, "a digest to sign has %d bytes, not %zu", HASH_LEN, u->input.len);
+            return err_set(err, ERR_USAGE, "a digest to sign must have %d bytes, not %zu", HASH_LEN, u->input.len);
         memcpy(ret->digest, u->input.p, HASH_LEN);
         *ret_len = EC_SIGNATURE_LEN;
         return 0;
@@ -23,7 +23,8 @@ static int read_input(const struct usage *u, struct chain_input *ret, uint64_t *
     return 0;
 }
 
-int key_operation_check(const struct usage *u, const struct document *envelope, uint64_t *ret_len, struct err *err)
+int key_operation_check(const struct key_operation *u, const struct document *envelope, uint64_t *ret_len,
+                        struct err *err)
 {
     const struct envelope *e = &envelope->envelope;
     struct chain_input input;
@@ -36,7 +37,7 @@ int key_operation_check(const struct usage *u, const struct document *envelope, 
     return u->is_public_only ? 0 : read_input(u, &input, ret_len, err);
 }
 
-int key_operation_chain(const struct usage *u, struct document *chain, struct document **ret, struct err *err)
+int key_operation_chain(const struct key_operation *u, struct document *chain, struct document **ret, struct err *err)
 {
     struct document filled = *chain;
     struct buf text;
@@ -66,7 +67,7 @@ static int deliver_plain(struct bytes text, const struct secret *z, int (*sink)(
     return rc;
 }
 
-int key_operation_deliver(const struct usage *u, const struct document *envelope, const struct secret *result,
+int key_operation_deliver(const struct key_operation *u, const struct document *envelope, const struct secret *result,
                           int (*sink)(void *arg, struct bytes piece), void *arg, struct err *err)
 {
     uint8_t spki[EC_SPKI_LEN];

@@ -1,4 +1,4 @@
-/* key_operation: signing or decrypting with an envelope's key, before and after the walk. */
+/* key_operation: the steps before and after a walk that signs or decrypts with an envelope's key. */
 #ifndef ENFILADE_ORCHESTRATOR_SEAL_KEY_OPERATION_H
 #define ENFILADE_ORCHESTRATOR_SEAL_KEY_OPERATION_H
 
@@ -6,22 +6,22 @@
 
 #define KEY_OPERATION_INPUT_MAX (512u * 1024u)
 
-struct usage {
-    enum key_use use;    /* KEY_USE_NONE: the envelope is only opened */
-    bool is_public_only; /* the key's public half is wanted, and nothing is walked */
+struct key_operation {
+    enum key_use use;    /* KEY_USE_NONE opens the envelope's secret instead */
+    bool is_public_only; /* only the public key is wanted, which needs no walk */
     struct bytes input;  /* borrowed: a digest of 32 bytes, or a compact JWE */
 };
 
-/* Before a walk is spent on it. ret_len: of what key_operation_deliver will give. ERR_USAGE: the envelope has no such
- * key, or the input is not what it must be; ERR_NOMEM. */
-MUST_CHECK int key_operation_check(const struct usage *u, const struct document *envelope, uint64_t *ret_len,
+/* Checks the request before a walk uses up any quota. *ret_len is the length of the result. Errors: ERR_USAGE if the
+ * envelope has no such key or the input is invalid, ERR_NOMEM. */
+MUST_CHECK int key_operation_check(const struct key_operation *u, const struct document *envelope, uint64_t *ret_len,
                                    struct err *err);
-/* The chain to walk, a reference of the caller's: `chain` with the input in it. */
-MUST_CHECK int key_operation_chain(const struct usage *u, struct document *chain, struct document **ret,
+/* Returns `chain` with the input added. The caller owns the new reference. */
+MUST_CHECK int key_operation_chain(const struct key_operation *u, struct document *chain, struct document **ret,
                                    struct err *err);
-/* Gives the sink a SubjectPublicKeyInfo, r ‖ s, or the plaintext. result: payload_key_obtain's. ERR_PAYLOAD, the
- * sink's. */
-MUST_CHECK int key_operation_deliver(const struct usage *u, const struct document *envelope,
+/* Passes the sink a SubjectPublicKeyInfo, r ‖ s, or the plaintext. `result` comes from payload_key_obtain. Errors:
+ * ERR_PAYLOAD and those of the sink. */
+MUST_CHECK int key_operation_deliver(const struct key_operation *u, const struct document *envelope,
                                      const struct secret *result, int (*sink)(void *arg, struct bytes piece), void *arg,
                                      struct err *err);
 

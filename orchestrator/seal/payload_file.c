@@ -61,7 +61,7 @@ static int find_file(const struct document *envelope, const char *folder, struct
     char name[PAYLOAD_NAME_MAX], path[PATH_MAX];
     payload_file_name(v->id, v->generation, name);
     if (folder == NULL)
-        return err_set(err, ERR_NOT_FOUND, "the payload is detached: name the folder that holds %s as 'payload:'",
+        return err_set(err, ERR_NOT_FOUND, "the payload is detached: name the directory that holds %s as 'payload:'",
                        name);
     int n = snprintf(path, sizeof(path), "%s/%s", folder, name);
     if (n < 0 || (size_t)n >= sizeof(path))

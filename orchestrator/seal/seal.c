@@ -58,8 +58,8 @@ static int check_stages(const struct policy *p, const struct policy_template *t,
             return err_set(err, ERR_POLICY, "stage %zu of policy %s is '%s', not '%s'", i + 1, p->name,
                            t->stages[i].name, g->name);
         if (g->need < t->stages[i].need || g->need < 1 || g->need > g->count || g->count > SLOT_MAX)
-            return err_set(err, ERR_POLICY, "stage %s: needs %u of %zu members; the policy wants at least %u", g->name,
-                           g->need, g->count, t->stages[i].need);
+            return err_set(err, ERR_POLICY, "stage %s: needs %u of %zu members; the policy requires at least %u",
+                           g->name, g->need, g->count, t->stages[i].need);
     }
     return 0;
 }
@@ -79,7 +79,7 @@ static int check_order(const struct seal_order *o, struct err *err)
         const char *name = o->stages[i].template;
         const struct policy_template *t = policy_template(p, name);
         if (t == NULL || (before != NULL && t <= before))
-            return err_set(err, ERR_POLICY, "policy %s has no template '%s' at this place", p->name, name);
+            return err_set(err, ERR_POLICY, "policy %s has no template '%s' at this position", p->name, name);
         if (check_stages(p, t, o->stages + i, run_of(o, i), err) != 0)
             return name[0] != '\0' ? err_wrap(err, ERR_POLICY, "template %s", name) : ERR_POLICY;
         const struct seal_stage *last = &o->stages[i + t->stage_count - 1];
@@ -213,7 +213,7 @@ static int put_chunk(struct sealing *s, struct bytes chunk, struct err *err)
         return s->o->write(s->o->arg, chunk, err);
     buf_put(&s->payload, chunk);
     if (!buf_ok(&s->payload))
-        return err_set(err, ERR_USAGE, "the secret is too long for inside the envelope: detach it with --payload");
+        return err_set(err, ERR_USAGE, "the secret is too long to be stored in the envelope: detach it with --payload");
     return 0;
 }
 

@@ -1,10 +1,10 @@
-/* approval_wait: held connections to the members that wait with us, and what is made of their news.
+/* approval_wait: keeps connections open to the members that wait for approvals, and acts on their updates.
  *
  *   one member:   PAUSED ──► DIALING ──Await──► HOLDING ──Deny──► OUT
  *                   ▲           │                 │ ▲ Pending
  *                   └───────────┴──── lost ───────┘ ┘
  *
- * Every event ends in approval_wait_step, from a timer, which says whether the wait is over. */
+ * Every event schedules approval_wait_step on a timer, which decides whether the wait is over. */
 #include "orchestrator/walk/approval_wait.h"
 #include "common/base/clock.h"
 #include "common/base/mutant.h"
@@ -16,23 +16,23 @@
 #include <string.h>
 #include <uv.h>
 
-#define NOTES_MAX 32u    /* as many as an Attest takes */
-#define SILENCE_MS 60000 /* a node says something every 20 s */
+#define NOTES_MAX 32u    /* the limit of an Attest message */
+#define SILENCE_MS 60000 /* a node sends a message every 20 s */
 #define PAUSE_MIN_MS 250u
 #define PAUSE_MAX_MS 4000u
-#define AGAINS_MAX 4u /* new visits on one member's word alone */
+#define REVISITS_MAX 4u /* limits the new visits that one member alone can trigger */
 
 enum hold_state { OUT, PAUSED, DIALING, HOLDING };
 
-struct hold { /* at one member */
+struct hold { /* the connection to one member */
     struct approval_wait *approval_wait;
     const char *node;
     enum hold_state state;
     struct dial *dial;
-    uint64_t due_ms, pause_ms; /* PAUSED: when it is dialled; the next pause */
-    bool is_away;              /* lost, and has not answered since */
-    int code;                  /* OUT: its Deny */
-    unsigned agains;
+    uint64_t due_ms, pause_ms; /* when to reconnect if PAUSED, and the next back-off */
+    bool is_unreachable;       /* lost, and has not answered since */
+    int code;                  /* the code of its Deny, if OUT */
+    unsigned revisits;
 };
 
 struct approval_wait {
@@ -40,19 +40,19 @@ struct approval_wait {
     const struct chain_stage *stage;
     approval_string reason; /* as it is sent and signed */
     struct approval_context c;
-    struct approval notes[NOTES_MAX]; /* each counted when it came */
+    struct approval notes[NOTES_MAX]; /* each was verified on arrival */
     size_t note_count;
     struct buf sent;
     struct msg_note sent_note[NOTES_MAX];
 
     struct hold holds[SLOT_MAX];
     uv_timer_t timer;
-    uint64_t until_ms, end_ms; /* UTC and the loop's; 0: nobody was waited for yet */
-    bool is_cut;               /* by the chain's end */
-    bool has_news;             /* approvals that no visit has shown yet */
-    bool again;
+    uint64_t until_ms, end_ms; /* the end of the wait in UTC and in loop time; 0 before the first wait */
+    bool ends_with_chain;      /* the chain expires before the wait would end */
+    bool has_new_approvals;    /* there are approvals that no visit has presented yet */
+    bool wants_revisit;
     unsigned round;
-    approval_wait_done done; /* NULL: no wait is under way */
+    approval_wait_done done; /* NULL unless a wait is running */
     void *arg;
 };
 
@@ -109,7 +109,7 @@ static void collect(struct approval_wait *p, struct bytes note)
         return;
     p->notes[i] = a;
     p->note_count += i == p->note_count;
-    p->has_news = true;
+    p->has_new_approvals = true;
 }
 
 static uint64_t least(uint64_t a, uint64_t b)
@@ -158,7 +158,7 @@ static void on_close(void *arg, const struct err *why)
     struct hold *h = arg;
     (void)why;
     hold_end(h, PAUSED);
-    h->is_away = true;
+    h->is_unreachable = true;
     h->due_ms = uv_now(h->approval_wait->order.loop) + h->pause_ms;
     h->pause_ms = least(2 * h->pause_ms, PAUSE_MAX_MS);
     step_soon(h->approval_wait);
@@ -171,27 +171,27 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
     const struct message m = {.type = MESSAGE_AWAIT, .await = {BYTES(o->sid, HASH_LEN), o->stage}};
     struct err err = {0};
     (void)peer;
-    conn_deadline(conn, SILENCE_MS, "waiting for news");
+    conn_deadline(conn, SILENCE_MS, "waiting for updates");
     if (conn_send(conn, &m, &err) != 0)
         on_close(h, &err);
 }
 
-static void ask_again(struct hold *h)
+static void request_revisit(struct hold *h)
 {
-    if (h->approval_wait->again || h->agains == AGAINS_MAX)
+    if (h->approval_wait->wants_revisit || h->revisits == REVISITS_MAX)
         return;
-    h->agains++;
-    h->approval_wait->again = true;
+    h->revisits++;
+    h->approval_wait->wants_revisit = true;
 }
 
 static void on_message(void *arg, struct message *m)
 {
     struct hold *h = arg;
-    h->is_away = false;
+    h->is_unreachable = false;
     if (m->type == MESSAGE_PENDING) {
         h->state = HOLDING;
         h->pause_ms = PAUSE_MIN_MS;
-        conn_deadline(dial_conn(h->dial), SILENCE_MS, "waiting for news");
+        conn_deadline(dial_conn(h->dial), SILENCE_MS, "waiting for updates");
         for (size_t i = 0; i < m->pending.approvals.count; i++)
             collect(h->approval_wait, m->pending.approvals.at[i].text);
     } else {
@@ -199,7 +199,7 @@ static void on_message(void *arg, struct message *m)
         hold_end(h, OUT);
     }
     if (m->type == MESSAGE_PENDING ? m->pending.again != 0 : h->code == ERR_NOT_FOUND)
-        ask_again(h);
+        request_revisit(h);
     message_free(m);
     step_soon(h->approval_wait);
 }
@@ -225,7 +225,7 @@ static void hold_dial(struct hold *h)
         on_close(h, &err);
 }
 
-/* ---- words */
+/* ---- messages */
 
 static void write_count(const struct approval_wait *p, const struct approval_tally *tally, struct buf *out)
 {
@@ -233,11 +233,11 @@ static void write_count(const struct approval_wait *p, const struct approval_tal
     for (size_t i = 0; i < tally->count; i++)
         buf_printf(out, "%s%s%s", i == 0 ? " (" : ", ", tally->yes[i]->signer.name, i + 1 == tally->count ? ")" : "");
     for (size_t i = 0; i < p->stage->count; i++)
-        if (p->holds[i].is_away)
+        if (p->holds[i].is_unreachable)
             buf_printf(out, "; %s does not answer", p->holds[i].node);
 }
 
-static void tell(const struct approval_wait *p, const struct approval_tally *tally, const char *id)
+static void notify_progress(const struct approval_wait *p, const struct approval_tally *tally, const char *id)
 {
     char until[CLOCK_TEXT_LEN + 1];
     struct buf text;
@@ -246,7 +246,7 @@ static void tell(const struct approval_wait *p, const struct approval_tally *tal
     clock_text(p->until_ms, until);
     buf_init(&text, (size_t)8 * ERR_TEXT_MAX);
     buf_printf(&text, "request %s %s for %s until %s%s: ", id, p->round % 2 == 1 ? "waits" : "still waits",
-               p->c.terms->of, until, p->is_cut ? ", when its chain ends" : "");
+               p->c.terms->of, until, p->ends_with_chain ? ", when its chain expires" : "");
     write_count(p, tally, &text);
     const struct enf_notice notice = {
         .severity = ENF_NOTE, .what = NOTICES_APPROVALS, .name = id, .text = buf_cstr(&text)};
@@ -255,8 +255,8 @@ static void tell(const struct approval_wait *p, const struct approval_tally *tal
     buf_done(&text);
 }
 
-static void say_too_late(const struct approval_wait *p, const struct approval_tally *tally, const char *id,
-                         struct err *ret)
+static void set_timeout_error(const struct approval_wait *p, const struct approval_tally *tally, const char *id,
+                              struct err *ret)
 {
     struct buf count;
     buf_init(&count, (size_t)8 * ERR_TEXT_MAX);
@@ -264,25 +264,28 @@ static void say_too_late(const struct approval_wait *p, const struct approval_ta
     err_set(ret, tally->count < p->c.terms->count ? ERR_APPROVALS : ERR_UNAVAILABLE,
             "stage %s: request %s to %s had %.*s when %s", p->stage->name, id, p->c.terms->of, (int)count.len,
             (const char *)count.p,
-            p->is_cut ? "the chain ended, and with it the links of the earlier stages; use a chain that lasts longer"
-                      : "the time was up");
+            p->ends_with_chain
+                ? "the chain expired, and with it the links of the earlier stages; use a chain that lasts longer"
+                : "the time ran out");
     buf_done(&count);
 }
 
-/* Every member is out. That its time is up a node may see a moment before we do. */
-static void say_unkept(const struct approval_wait *p, const struct approval_tally *tally, const char *id,
-                       struct err *ret)
+/* Every member has dropped the request. A node may notice the timeout a moment before we do. */
+static void set_rejected_error(const struct approval_wait *p, const struct approval_tally *tally, const char *id,
+                               struct err *ret)
 {
     const struct hold *h = p->holds;
     for (size_t i = 0; i < p->stage->count; i++)
         h = p->holds[i].code != 0 && h->code != ERR_APPROVALS ? &p->holds[i] : h;
     if (h->code == ERR_APPROVALS)
-        say_too_late(p, tally, id, ret);
+        set_timeout_error(p, tally, id, ret);
     else
-        err_set(ret, h->code == ERR_RATE ? ERR_RATE : ERR_UNAVAILABLE,
-                "stage %s: %s does not take the request for approval: %s", p->stage->name, h->node,
-                h->code == ERR_RATE ? "this device has too many that wait; they end a minute after their workloads"
-                                    : err_advice_text(h->code));
+        err_set(
+            ret, h->code == ERR_RATE ? ERR_RATE : ERR_UNAVAILABLE,
+            "stage %s: %s does not accept the request for approval: %s", p->stage->name, h->node,
+            h->code == ERR_RATE
+                ? "this device has too many pending requests; each is dropped a minute after its workload disconnects"
+                : err_advice_text(h->code));
 }
 
 /* ---- the wait */
@@ -295,25 +298,25 @@ static void stop(struct approval_wait *p)
     p->done = NULL;
 }
 
-/* Approvals are not spent on a visit that must fail for members who are away: they may be restarting. */
+/* Approvals are not used on a visit that must fail because too many members are unreachable. They may be restarting. */
 static bool is_over(const struct approval_wait *p, const struct approval_tally *tally, const char *id, struct err *ret)
 {
-    size_t away = 0, in = 0;
+    size_t unreachable = 0, in = 0;
     unicode_line_text comment;
     for (size_t i = 0; i < p->stage->count; i++) {
-        away += p->holds[i].is_away;
+        unreachable += p->holds[i].is_unreachable;
         in += p->holds[i].state != OUT;
     }
-    bool is_worth_it = p->again || (p->has_news && tally->count == p->c.terms->count);
+    bool should_revisit = p->wants_revisit || (p->has_new_approvals && tally->count == p->c.terms->count);
     if (tally->no != NULL)
         err_set(ret, ERR_REFUSED, "stage %s: %s said no to request %s%s%s", p->stage->name, tally->no->signer.name, id,
                 tally->no->comment[0] != '\0' ? ": " : "", unicode_line_show(tally->no->comment, comment));
-    else if (is_worth_it && p->stage->count - away >= p->stage->need)
+    else if (should_revisit && p->stage->count - unreachable >= p->stage->need)
         return true;
     else if (time_left_ms(p) == 0)
-        say_too_late(p, tally, id, ret);
+        set_timeout_error(p, tally, id, ret);
     else if (in == 0)
-        say_unkept(p, tally, id, ret);
+        set_rejected_error(p, tally, id, ret);
     return ret->code != 0;
 }
 
@@ -326,11 +329,11 @@ static void approval_wait_step(uv_timer_t *timer)
     uint64_t now = uv_now(p->order.loop), wake_ms = p->end_ms;
     approval_short_id(&p->c.asked, id);
     if (tally.no == NULL)
-        tell(p, &tally, id);
+        notify_progress(p, &tally, id);
     if (is_over(p, &tally, id, &err)) {
         approval_wait_done done = p->done;
         stop(p);
-        p->has_news = p->again = false;
+        p->has_new_approvals = p->wants_revisit = false;
         done(p->arg, err.code != 0 ? &err : NULL);
         return;
     }
@@ -348,7 +351,7 @@ void approval_wait_start(struct approval_wait *p, unsigned members, approval_wai
 {
     uint64_t now = now_ms(), chain_end_ms = p->order.chain->expires_ms;
     if (p->end_ms == 0) {
-        p->is_cut = now + time_left_ms(p) > chain_end_ms;
+        p->ends_with_chain = now + time_left_ms(p) > chain_end_ms;
         p->until_ms = least(now + time_left_ms(p), chain_end_ms);
         p->end_ms = uv_now(p->order.loop) + (p->until_ms > now ? p->until_ms - now : 0);
     }
@@ -358,14 +361,14 @@ void approval_wait_start(struct approval_wait *p, unsigned members, approval_wai
                                     .node = p->stage->members[i].node,
                                     .state = (members >> i & 1u) != 0 ? PAUSED : OUT,
                                     .pause_ms = PAUSE_MIN_MS,
-                                    .agains = p->holds[i].agains};
+                                    .revisits = p->holds[i].revisits};
     p->round++;
     p->done = done;
     p->arg = arg;
     step_soon(p);
 }
 
-/* ---- life */
+/* ---- creating and freeing */
 
 int approval_wait_new(const struct approval_wait_order *order, struct approval_wait **ret, struct err *err)
 {
@@ -387,7 +390,7 @@ int approval_wait_new(const struct approval_wait_order *order, struct approval_w
     int rc = make_case(p);
     if (rc != 0) {
         free(p);
-        return err_set(err, rc, "no request for approval can be made");
+        return err_set(err, rc, "cannot create a request for approval");
     }
     buf_init(&p->sent, (size_t)APPROVALS_COUNT_MAX * APPROVAL_MAX);
     (void)uv_timer_init(order->loop, &p->timer);

@@ -46,7 +46,7 @@ static int check_factors(const struct client *c, const struct msg_challenge *m, 
     for (size_t i = 0; same && i < count; i++)
         same = bytes_is(m->factors.at[i].name, name[i]);
     if (!same)
-        return err_set(err, ERR_POLICY, "it asks for other factors than the policy: not answered");
+        return err_set(err, ERR_POLICY, "it asks for different factors than the policy, so no evidence was sent");
     return 0;
 }
 
@@ -246,7 +246,7 @@ static void on_challenge(struct client *c, const struct msg_challenge *m)
         return;
     }
     c->state = QUOTING;
-    conn_deadline(dial_conn(c->dial), CLIENT_EVIDENCE_MS, "making evidence: our own attester does not answer");
+    conn_deadline(dial_conn(c->dial), CLIENT_EVIDENCE_MS, "producing evidence: the local attester does not answer");
     alive(c, CLIENT_EVIDENCE_MS);
 }
 
@@ -257,8 +257,8 @@ static void on_deny(struct client *c, const struct msg_deny *m)
     struct err err = {0};
     int code = m->code <= UINT32_MAX ? err_from_wire((unsigned)m->code) : ERR_INTERNAL;
     if (code == ERR_EVIDENCE && c->unmet[0] != '\0')
-        err_set(&err, code, "refused: %s (we sent none of format %s: no attester here makes it)", err_advice_text(code),
-                c->unmet);
+        err_set(&err, code, "refused: %s (we sent none of format %s: no configured attester produces it)",
+                err_advice_text(code), c->unmet);
     else
         err_set(&err, code, "refused: %s", err_advice_text(code));
     c->retry_after_ms = m->retry_after_ms;
@@ -409,7 +409,8 @@ const char *client_awaits(const struct client *c)
 {
     static const char *const words[] = {[DIALING] = "no connection yet",
                                         [BEGUN] = "connected, but has not answered",
-                                        [QUOTING] = "waits for our own TPM or other attester, which has not answered",
+                                        [QUOTING] =
+                                            "waiting for the local TPM or other attester, which has not answered",
                                         [ATTESTED] = "got our evidence, but has not answered",
                                         [OVER] = "over"};
     return words[c->state];

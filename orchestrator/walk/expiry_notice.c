@@ -1,4 +1,4 @@
-/* expiry_notice: ends that come near, as notices. */
+/* expiry_notice: turns approaching expiry dates into notices. */
 #include "orchestrator/walk/expiry_notice.h"
 #include "common/documents/expiry.h"
 
@@ -7,7 +7,7 @@ static const int severities[] = {[EXPIRY_DAYS_14] = ENF_NOTE,
                                  [EXPIRY_DAY_1] = ENF_URGENT,
                                  [EXPIRY_OVER] = ENF_URGENT};
 
-static void say(struct notices *n, const struct expiry_item *i, uint64_t from_ms, uint64_t now_ms)
+static void notify(struct notices *n, const struct expiry_item *i, uint64_t from_ms, uint64_t now_ms)
 {
     enum expiry_step step = expiry_step(from_ms, i->expires_ms, now_ms);
     char text[EXPIRY_MESSAGE_MAX];
@@ -26,11 +26,11 @@ void expiry_notice_document(struct notices *n, const struct document *d, uint64_
     if (d == NULL)
         return;
     struct expiry_item i = {document_type_name(d->type), d->name, d->version, d->expires_ms};
-    say(n, &i, d->issued_ms, now_ms);
+    notify(n, &i, d->issued_ms, now_ms);
 }
 
 void expiry_notice_device(struct notices *n, const char *id, uint64_t from_ms, uint64_t to_ms, uint64_t now_ms)
 {
     struct expiry_item i = {"device", id, 0, to_ms};
-    say(n, &i, from_ms, now_ms);
+    notify(n, &i, from_ms, now_ms);
 }

@@ -121,7 +121,7 @@ static int open_result(const struct harvest_order *o, const struct key_result_se
 {
     const struct chain *c = &o->chain->chain;
     if (o->stage < c->stage_count || c->input.use == KEY_USE_NONE)
-        return wrapped.len == 0 ? 0 : err_set(err, ERR_FORMAT, "its answer has a result that nobody asked for");
+        return wrapped.len == 0 ? 0 : err_set(err, ERR_FORMAT, "its answer has a result that was not requested");
     int rc = key_result_open(s, c->input.use, wrapped, &g->result);
     if (rc != 0)
         return err_set(err, rc, "the result of its key does not open under this session's key");
@@ -198,7 +198,7 @@ static int judge_clocks(const struct links_expect *x, const struct msg_link *lin
         return rc;
     clock_text(at, theirs);
     clock_text(x->now_ms, ours);
-    return err_set(err, ERR_CLOCK, "its clock says %s, this host's %s: set the one that is wrong", theirs, ours);
+    return err_set(err, ERR_CLOCK, "its clock says %s, this host's %s: correct the one that is wrong", theirs, ours);
 }
 
 static int check_link(const struct harvest_order *o, const struct msg_link *link, struct bytes answer,

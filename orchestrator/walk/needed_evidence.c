@@ -1,4 +1,4 @@
-/* needed_evidence: the formats among the leaves of a tree of factors. */
+/* needed_evidence: collects the evidence formats from the leaves of a tree of factors. */
 #include "orchestrator/walk/needed_evidence.h"
 #include "common/factors/evidence.h"
 #include <assert.h>

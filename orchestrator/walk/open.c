@@ -32,7 +32,7 @@ int open_load(const char *config_path, struct enf **ret, struct err *err)
     e->doing = "the start of the call";
     int rc = config_load(config_path, &e->config, err);
     if (rc == 0 && loop_new(&e->loop) != 0)
-        rc = err_set(err, ERR_NOMEM, "no event loop");
+        rc = err_set(err, ERR_NOMEM, "cannot create an event loop");
     if (rc == 0 && dial_pool_new(&e->pool) != 0)
         rc = err_set(err, ERR_NOMEM, "out of memory");
     if (rc == 0)
@@ -71,7 +71,8 @@ static void tell_state(struct enf *e)
     char text[ERR_TEXT_MAX + 128];
     if (unsaved->code == 0)
         return;
-    snprintf(text, sizeof(text), "state: %s; nothing stops, but a restart would believe older documents again",
+    snprintf(text, sizeof(text),
+             "state: %s; secrets still open, but after a restart older documents would be accepted again",
              unsaved->text);
     notices_add(&e->notices,
                 &(struct enf_notice){.severity = ENF_WARNING, .what = "state", .name = e->config->state, .text = text});
@@ -80,7 +81,7 @@ static void tell_state(struct enf *e)
 static void tell_files(struct enf *e, const struct err *why)
 {
     char text[ERR_TEXT_MAX + 64];
-    snprintf(text, sizeof(text), "%s; what was read before stays in use", why->text);
+    snprintf(text, sizeof(text), "%s; the files that were read earlier stay in use", why->text);
     notices_add(&e->notices,
                 &(struct enf_notice){.severity = ENF_WARNING, .what = NOTICES_FILES, .name = "", .text = text});
 }
@@ -270,7 +271,7 @@ int open_order_init(const struct enf *e, const char *name, struct open_order *re
     *ret = usual_order(e);
     ret->wanted = config_secret(e->config, name);
     if (ret->wanted == NULL)
-        return err_set(err, ERR_NOT_FOUND, "the configuration knows no operation '%s'", name);
+        return err_set(err, ERR_NOT_FOUND, "the configuration has no operation '%s'", name);
     ret->needs = ret->wanted->needs;
     return 0;
 }
@@ -288,8 +289,8 @@ static int tell_length(uint64_t len, open_begin begin, void *arg, struct err *er
 {
     int rc = begin != NULL ? begin(arg, len) : 0;
     return rc == ERR_TOO_LONG ? err_set(err, ERR_USAGE,
-                                        "the secret has %llu bytes, more than can be returned at once; "
-                                        "`enfilade open` and enf_set_output hand it out piece by piece",
+                                        "the secret has %llu bytes, more than can be returned at once; `enfilade open` "
+                                        "and enf_set_output deliver it piece by piece",
                                         (unsigned long long)len)
                               : rc;
 }
@@ -319,7 +320,7 @@ static struct gather_request search_for(struct enf *e, const struct open_order *
 static int find_papers(struct enf *e, const struct open_order *o, struct gather_result *ret, struct err *err)
 {
     const struct gather_request s = search_for(e, o);
-    e->doing = "the search for documents and chain (a server, the state folder or the chain's file)";
+    e->doing = "the search for documents and chain (a server, the state directory or the chain's file)";
     int rc = gather_documents(&s, o->wanted->name, o->chain_path, ret, err);
     tell_state(e);
     if (rc == 0)
@@ -344,7 +345,7 @@ void open_refresh(struct enf *e)
     uint8_t before[HASH_LEN], after[HASH_LEN];
     struct dial_pool *pool = NULL;
     struct err why = {0};
-    e->doing = "reading the documents folder and the device's files";
+    e->doing = "reading the documents directory and the device's files";
     depot_device_hash(e->depot, before);
     if (depot_refresh(e->depot, &why) != 0)
         tell_files(e, &why);
@@ -410,7 +411,7 @@ static int open_payload(struct enf *e, const struct open_order *o, struct gather
         rc = tell_length(payload_plain_len(p->envelope->envelope.payload_len), o->begin, o->arg, err);
     if (rc == 0)
         rc = walk_chains(e, o, p, &key, err);
-    e->doing = "handing out the payload";
+    e->doing = "delivering the payload";
     if (rc == 0)
         rc = payload_deliver(p->envelope, &source, key, o->sink, o->arg, err);
     secret_free(key);
@@ -426,7 +427,7 @@ static int use_key(struct enf *e, const struct open_order *o, struct gather_resu
     TRY(tell_length(len, o->begin, o->arg, err));
     if (!o->key_operation.is_public_only)
         TRY(walk_chains(e, o, p, &result, err));
-    e->doing = "handing out the result";
+    e->doing = "delivering the result";
     int rc = key_operation_deliver(&o->key_operation, p->envelope, result, o->sink, o->arg, err);
     secret_free(result);
     return rc;

@@ -43,7 +43,7 @@ struct open_order { /* borrowed */
     const struct client_operation *wanted;
     const char *chain_path; /* NULL: the configuration server's, else a generated one */
     struct needs needs;
-    struct usage
+    struct key_operation
         key_operation;    /* zeroed: the secret is opened; else its key is used, and the sink gets what that gives */
     uint64_t deadline_ms; /* how long it may take */
     const char *reason;   /* for approvers to read; NULL: none */

@@ -1,4 +1,4 @@
-/* payload_key: from a chain to the payload's key. */
+/* payload_key: walks a chain and derives the payload key. */
 #include "orchestrator/walk/payload_key.h"
 #include "common/base/mutant.h"
 
@@ -33,7 +33,7 @@ static int walk_routes(const struct walk_inputs *given, struct walk **last, stru
         rc = walk_once(&in, last, ret_secrets, &again, &other);
     if (rc == 0)
         return 0;
-    /* That the way around was closed too says less than what closed the first. */
+    /* If the other members were merely unavailable, the first error is more informative. */
     return err_set(err, err_exit(rc) == EXIT_UNAVAILABLE ? first.code : rc, "%.450s; with other members: %s",
                    first.text, other.text);
 }
@@ -64,7 +64,7 @@ static int open_dek(const struct walk_inputs *in, struct secret *const *secrets,
     if (rc == 0)
         rc = share_payload_key(dek, ret_key);
     secret_free(dek);
-    return rc != 0 ? err_set(err, rc, "the stages' secrets do not make the envelope's key") : 0;
+    return rc != 0 ? err_set(err, rc, "the stages' secrets do not yield the envelope's key") : 0;
 }
 
 int payload_key_obtain(const struct walk_inputs *in, struct walk **last, struct secret **ret_key, struct err *err)

@@ -1,4 +1,4 @@
-/* route: a bounded search for a set of members that meets every dispute. */
+/* route: a bounded search for a set of members that includes one from every dispute. */
 #include "orchestrator/walk/route.h"
 #include <assert.h>
 
@@ -6,7 +6,7 @@
 
 _Static_assert(SLOT_MAX <= 16, "a stage's members are the bits of a uint16_t");
 
-static const struct route_set nobody;
+static const struct route_set empty_set;
 
 bool route_has(const struct route_set *s, unsigned stage, unsigned member)
 {
@@ -18,7 +18,7 @@ static void put(struct route_set *s, unsigned stage, unsigned member)
     s->members[stage] |= (uint16_t)(1u << member);
 }
 
-static bool meet(const struct route_set *a, const struct route_set *b)
+static bool intersect(const struct route_set *a, const struct route_set *b)
 {
     for (unsigned stage = 0; stage < STAGE_MAX; stage++)
         if ((a->members[stage] & b->members[stage]) != 0)
@@ -38,7 +38,8 @@ void route_add(struct route *r, unsigned need, unsigned count)
 void route_plan(const struct route *r, unsigned stage, uint64_t now_ms, struct plan *ret)
 {
     plan_init(ret, r->need[stage], r->count[stage], now_ms);
-    ret->is_impatient = r->left_out.members[stage] != r->failed.members[stage]; /* a guess may be wrong */
+    /* The excluded suspects may be innocent. */
+    ret->is_impatient = r->left_out.members[stage] != r->failed.members[stage];
     for (unsigned i = 0; i < ret->count; i++) {
         ret->members[i].rank = r->rank[stage][i];
         if (route_has(&r->left_out, stage, i))
@@ -54,11 +55,11 @@ void route_oddly_dated(struct route *r, unsigned stage, unsigned member)
 const struct route_set *route_dispute(struct route *r, unsigned stage, struct plan *p, unsigned member,
                                       enum route_matter matter)
 {
-    struct route_set suspects = matter == ROUTE_LINKS ? r->oddly_dated : nobody;
+    struct route_set suspects = matter == ROUTE_LINKS ? r->oddly_dated : empty_set;
     suspects.members[stage] = 0;
     if (matter == ROUTE_TAGS && stage > 0)
         suspects.members[stage - 1] = r->used.members[stage - 1];
-    if (!meet(&suspects, &r->used) || route_has(&r->disputing, stage, member))
+    if (!intersect(&suspects, &r->used) || route_has(&r->disputing, stage, member))
         return NULL;
     put(&suspects, stage, member);
     put(&r->disputing, stage, member);
@@ -70,7 +71,7 @@ const struct route_set *route_dispute(struct route *r, unsigned stage, struct pl
 
 void route_passed(struct route *r, unsigned stage, const struct plan *p)
 {
-    r->dispute_count = r->disputes_before; /* those of this stage stood in nobody's way */
+    r->dispute_count = r->disputes_before; /* the stage passed, so drop its disputes */
     for (unsigned i = 0; i < p->count; i++) {
         enum plan_state state = p->members[i].state;
         if (state == PLAN_GOT)
@@ -87,11 +88,11 @@ static bool leaves_enough(const struct route *r, const struct route_set *out, un
     return r->count[stage] - (unsigned)__builtin_popcount(out->members[stage]) >= r->need[stage];
 }
 
-/* Extends `out` so that it meets the disputes from `next` on, and makes that r->left_out. Members in
- * `kept` were tried already. Earlier stages come first: one member there explains many disputes. */
+/* Extends `out` until it intersects every dispute from `next` on, and stores it in r->left_out. The members in
+ * `kept` have already been tried. Earlier stages come first, because one member there can explain many disputes. */
 static bool search(struct route *r, struct route_set out, struct route_set kept, unsigned next, unsigned *steps)
 {
-    while (next < r->dispute_count && meet(&r->disputes[next], &out))
+    while (next < r->dispute_count && intersect(&r->disputes[next], &out))
         next++;
     if (next == r->dispute_count) {
         r->left_out = out;
@@ -119,8 +120,8 @@ bool route_again(struct route *r, unsigned stage, const struct plan *p)
             put(&r->failed, stage, i);
     for (unsigned i = 0; r->disputing.members[stage] != 0 && i < r->count[stage - 1]; i++)
         r->rank[stage - 1][i] += route_has(&r->used, stage - 1, i); /* the unused ones first */
-    r->used = r->oddly_dated = r->disputing = nobody;
+    r->used = r->oddly_dated = r->disputing = empty_set;
     r->disputes_before = r->dispute_count;
     return ++r->failed_walks < ROUTE_WALKS_MAX && leaves_enough(r, &r->failed, stage) &&
-           search(r, r->failed, nobody, 0, &steps);
+           search(r, r->failed, empty_set, 0, &steps);
 }

@@ -1,16 +1,17 @@
-/* walk_backoff: tells a crowded network from a broken one.
+/* walk_backoff: distinguishes an overloaded network from a broken one.
  *
- * A stage whose members are dead should fail in seconds, so that another chain can be tried; one whose members are
- * busy should be waited for until the deadline. Silence alone does not say which it is. These do: a Busy, a connection
- * that was accepted and closed unheard (a node's limits), a member that was slow and still answered. For a while after
- * any of them nobody is given up, and a time-out is a reason to come again. */
+ * A stage whose members are down should fail within seconds, so that another chain can be tried. A stage whose
+ * members are busy should be waited for until the deadline. Silence alone does not show which is the case, but three
+ * things indicate load: a Busy message, a connection that a node accepts and closes without reading (its connection
+ * limit), and a slow but successful answer. For a while after any of them, no member is given up, and a timeout
+ * leads to a retry. */
 #include "common/base/rng.h"
 #include "orchestrator/walk/walk_inside.h"
 
-#define PATIENT_MS 10000 /* as long as one answer is waited for */
+#define PATIENT_MS 10000 /* the same as the timeout for one answer */
 #define SLOW_CONNECTION_MS 1000
 #define SLOW_VISIT_MS 2000
-#define PAUSE_MS 200 /* where no node has named one */
+#define PAUSE_MS 200 /* used if the node has not asked for a delay */
 #define PAUSE_MAX_MS (PLAN_BUSY_MAX_MS * 2 / 3)
 
 static void be_patient(struct walk *w)
@@ -18,7 +19,8 @@ static void be_patient(struct walk *w)
     w->patient_until_ms = w->plan.patient_until_ms = uv_now(w->in.loop) + PATIENT_MS;
 }
 
-/* Longer the longer the stage has lasted, and up to half more by chance: who came together does not return together. */
+/* The pause grows with the age of the stage. Up to 50% of jitter keeps workloads that arrived together from retrying
+ * together. */
 static uint64_t pause_ms(const struct walk *w, uint64_t named_ms)
 {
     const struct rng rng = rng_system();

@@ -1,4 +1,4 @@
-/* walk_begin: the session, and its Begin for one member. */
+/* walk_begin: creates the session of a walk, and the Begin message for each member. */
 #include "orchestrator/walk/walk_inside.h"
 #include <assert.h>
 #include <string.h>
@@ -13,7 +13,7 @@ int walk_begin_session(struct walk *w, struct err *err)
     if (rc == 0)
         rc = rng.fill(rng.arg, w->session.client_nonce, NONCE_LEN);
     if (rc != 0)
-        return err_set(err, rc, "cannot make a session key");
+        return err_set(err, rc, "cannot generate a session key");
     ec_key_point(w->e, w->point);
     ec_point_spki_hash(w->point, w->session.eid);
     tls_own_key_hash(tls, w->session.client_key_hash);
@@ -35,12 +35,13 @@ static void add_version(struct attempt *a, const struct document *d)
     memcpy(a->version_hash[i], d->hash, HASH_LEN);
     a->versions[i] = (struct msg_document_version){
         .type = bytes_str(document_type_name(d->type)), .version = d->version, .hash = BYTES_OF(a->version_hash[i])};
-    if (d == a->walk->in.policy || d == a->walk->in.envelope) /* those we hold for the whole walk */
+    if (d == a->walk->in.policy || d == a->walk->in.envelope) /* these two stay valid for the whole walk */
         a->versions[i].name = bytes_str(d->name);
     a->begin.begin.versions.count++;
 }
 
-/* A node that took our status without its inventory would refuse everybody: so it is named even if we lack it. */
+/* A node that accepted our status without its inventory would refuse every workload. So we name the inventory even
+ * if we do not have it. */
 static void add_inventory(struct attempt *a, struct depot *depot)
 {
     const struct status_entry *e = depot_is_guest(depot) ? NULL : shelf_missing_inventory(depot_shelf(depot));

@@ -1,9 +1,9 @@
-/* walk_errors: what went wrong in a walk, for people. */
+/* walk_errors: writes the error messages of a failed walk. */
 #include "orchestrator/walk/walk_inside.h"
 #include <stdio.h>
 #include <string.h>
 
-#define LONG_WHY 40 /* characters; the same reason is not written out again for the next member */
+#define LONG_WHY 40 /* a longer reason is not repeated for the next member */
 
 int walk_errors_stage(struct walk *w, int code)
 {
@@ -15,7 +15,7 @@ int walk_errors_stage(struct walk *w, int code)
     for (unsigned i = 0; i < w->plan.count && used < sizeof(list) - 1; i++) {
         const struct attempt *a = &w->attempts[i];
         const char *unasked =
-            w->plan.members[i].state == PLAN_LEFT_OUT ? "left out after an earlier walk" : "not asked";
+            w->plan.members[i].state == PLAN_LEFT_OUT ? "skipped because of an earlier walk" : "not asked";
         const char *why = a->client != NULL ? client_awaits(a->client) : a->why[0] != '\0' ? a->why : unasked;
         if (w->plan.members[i].state == PLAN_GOT)
             continue;

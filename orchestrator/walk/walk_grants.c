@@ -1,4 +1,4 @@
-/* walk_grants: what members gave, from a Release to the stage's secret. */
+/* walk_grants: collects what the members release, and combines their shares into the stage's secret. */
 #include "common/admission/link_expiry.h"
 #include "common/base/clock.h"
 #include "orchestrator/walk/walk_inside.h"
@@ -31,7 +31,8 @@ int walk_grants_check_links(const struct walk *w, uint64_t at_ms, struct err *er
     return link_expiry_check(&life, w->links, w->link_count, at_ms, NULL, err);
 }
 
-/* May a later node refuse this new link although we lose no time? It is honest if its approval was about to expire. */
+/* Could a later node refuse this new link as expired, even if we lose no time? An honest member issues such a link
+ * if an approval is about to expire. */
 static bool ends_early(const struct walk *w, const struct msg_link *link)
 {
     const struct link_expiry_walk life = life_of(w);
@@ -69,7 +70,7 @@ static int compare_grants(const void *a, const void *b)
     return (x->slot > y->slot) - (x->slot < y->slot);
 }
 
-/* Links of the stage that is done go to all later ones. */
+/* The links of a completed stage are presented at all later stages. */
 static void stage_links(struct walk *w)
 {
     for (size_t i = 0; i < w->grant_count[w->stage - 1]; i++) {
@@ -80,7 +81,7 @@ static void stage_links(struct walk *w)
     }
 }
 
-/* A share that came from a member who may not serve with the others. */
+/* Drops the shares of members that the plan does not count, because they may not be combined with the others. */
 static void drop_surplus(struct walk *w)
 {
     struct harvested *g = w->grants[w->stage - 1];
@@ -109,7 +110,7 @@ int walk_grants_combine(struct walk *w)
     int rc = shamir_combine(x, y, (unsigned)count, &w->secrets[w->stage - 1]);
     if (rc != 0)
         return err_set(&w->err, rc, "stage %s: the shares do not combine", stage_of(w)->name);
-    if (g->result != NULL) { /* of the envelope's key: it stands for the last stage's secret */
+    if (g->result != NULL) { /* a signature or decryption result replaces the last stage's secret */
         secret_free(w->secrets[w->stage - 1]);
         w->secrets[w->stage - 1] = g->result;
         g->result = NULL;

@@ -1,4 +1,5 @@
-/* walk_members: which of a stage's members may complete it, after those who served and with a way left to the end. */
+/* walk_members: decides which members may complete a stage, given those that served earlier stages and those that
+ * later stages need. */
 #include "common/admission/preference.h"
 #include "common/base/mutant.h"
 #include "orchestrator/walk/walk_inside.h"
@@ -38,7 +39,7 @@ int walk_members_init(struct walk *w, struct err *err)
     return chain_member_pool(&world, w->in.chain, &w->listed, err);
 }
 
-/* The chain's text stays one for all workloads: it is the session that says who is asked first. */
+/* All workloads share the same chain, so the session id decides which member is asked first. */
 static void order_of(const struct walk *w, unsigned stage, uint8_t ret[SLOT_MAX])
 {
     static const struct needs none;

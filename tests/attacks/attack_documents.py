@@ -267,7 +267,7 @@ def key_that_is_not_committed_to(a):
     _, _, yaml, chain = sealed(a, change)
     honest_open(a)
     done, _ = opened(a, yaml, chain)
-    must(done.code == 5 and done.out == "" and "do not make the envelope's key" in done.err, f"exit {done.code}: {done.err}")
+    must(done.code == 5 and done.out == "" and "do not yield the envelope's key" in done.err, f"exit {done.code}: {done.err}")
 
 
 @attack("38")

@@ -1,7 +1,7 @@
 # Benchmarks are run by hand (see README.md). These tests check the table's arithmetic, and that each benchmark runs and prints
 # figures. No test compares a time with a limit.
 add_executable(evidence_bench evidence_bench.c)
-target_link_libraries(evidence_bench PRIVATE enf_exhibit -Wl,--wrap=EVP_DigestVerify,--wrap=EVP_PKEY_verify)
+target_link_libraries(evidence_bench PRIVATE enf_evidence_file -Wl,--wrap=EVP_DigestVerify,--wrap=EVP_PKEY_verify)
 enf_test(bench.evidence PYTHON evidence_bench.py ARGS $<TARGET_FILE:evidence_bench> LABELS bench PROPERTIES SKIP_RETURN_CODE 77)
 add_executable(token_bench token_bench.c ../lib/token_world.c)
 target_link_libraries(token_bench PRIVATE enf_token enf_walk)

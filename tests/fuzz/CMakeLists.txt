@@ -48,4 +48,4 @@ target_sources(devices_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/orchestrator/admin/docum
 enf_fuzz(documents enf_test_network)
 add_executable(documents_seeds documents_seeds.c)
 target_link_libraries(documents_seeds PRIVATE enf_test_network)
-enf_fuzz(evidence enf_exhibit -Wl,--wrap=EVP_DigestVerify,--wrap=EVP_PKEY_verify,--wrap=X509_verify_cert)
+enf_fuzz(evidence enf_evidence_file -Wl,--wrap=EVP_DigestVerify,--wrap=EVP_PKEY_verify,--wrap=X509_verify_cert)

@@ -233,7 +233,7 @@ static void a_call_that_hangs_is_left_behind(void **state)
     }
     assert_true(now_ms() - begin_ms < LONG_MS);
     assert_int_equal(quoter_new(fakes(), ring, NULL, &none, &err), ERR_UNAVAILABLE);
-    assert_non_null(strstr(err.text, "have not come back"));
+    assert_non_null(strstr(err.text, "have not returned"));
     pid_t child = fork(); /* it has none of these threads */
     if (child == 0)
         _exit(quoter_new(fakes(), ring, NULL, &none, &err) == 0 ? 0 : 1);

@@ -1,6 +1,6 @@
 #!/bin/bash
-# module-setup.sh: dracut's module `enfilade`: the agent, which hands systemd-cryptsetup its keys,
-# and the pin where clevis is in the image.
+# module-setup.sh: dracut's module `enfilade`: it installs the agent, which gives systemd-cryptsetup
+# its keys, and the clevis pin if clevis is in the image.
 # shellcheck disable=SC2154 # dracut's variables
 
 enfilade_disks() { # the lines of crypttab that the agent must serve in the image
@@ -33,8 +33,8 @@ installkernel() {
 
 install() {
     local needs kind what name rest pin=clevis-decrypt-enfilade
-    # dracut would go on without us, and replace an image that works.
-    needs=$(enfilade_needs) || { dfatal "enfilade: mend its configuration first"; exit 1; }
+    # Exit on failure. Otherwise dracut would continue without this module and replace a working image.
+    needs=$(enfilade_needs) || { dfatal "enfilade: fix its configuration first"; exit 1; }
     inst_binary "$(find_binary enfilade)" /usr/bin/enfilade
     inst_multiple -o /etc/hosts
     while read -r kind what; do

@@ -1,13 +1,13 @@
-/* answer: from a matter to a signed note on the members' disks. */
+/* answer: signs an approver's answer and sends it to the members of the stage. */
 #include "orchestrator/admin/approve/answer.h"
 #include "orchestrator/admin/approve/display.h"
 #include "orchestrator/cli/cli.h"
 #include <string.h>
 
-static const char *const deeds[] = {[APPROVAL_YES] = "approved",
-                                    [APPROVAL_NO] = "refused",
-                                    [APPROVAL_STANDING] = "signed",
-                                    [APPROVAL_WITHDRAWAL] = "withdrawn"};
+static const char *const past_tense[] = {[APPROVAL_YES] = "approved",
+                                         [APPROVAL_NO] = "refused",
+                                         [APPROVAL_STANDING] = "signed",
+                                         [APPROVAL_WITHDRAWAL] = "withdrawn"};
 
 void answer_draft(const struct inbox_item *m, bool is_yes, const char *comment, struct approval *ret)
 {
@@ -37,14 +37,15 @@ static int sign(const struct user_key *user_key, const struct approver *me, stru
     return rc;
 }
 
-/* The workload carries a yes from one member to the others. A no must leave too few members who do not know it. */
+/* One member is enough for a yes, because the workload shows it to the others. A no must reach so many members that
+ * the rest cannot complete the stage. */
 static size_t members_needed(const struct inbox_item *m, enum approval_kind kind)
 {
     return kind == APPROVAL_YES ? 1 : kind == APPROVAL_NO ? m->member_count - m->c.need + 1 : m->member_count;
 }
 
-static void say_taken(const struct inbox_item *m, const struct approval *a, struct board_node *const *to, size_t count,
-                      bool as_json)
+static void print_result(const struct inbox_item *m, const struct approval *a, struct board_node *const *to,
+                         size_t count, bool as_json)
 {
     struct buf out;
     struct json j;
@@ -53,10 +54,10 @@ static void say_taken(const struct inbox_item *m, const struct approval *a, stru
         json_start(&j, &out);
         json_open(&j, NULL, '{');
         json_text(&j, "id", m->id);
-        json_text(&j, "answer", deeds[a->kind]);
+        json_text(&j, "answer", past_tense[a->kind]);
         json_open(&j, "nodes", '[');
     } else
-        buf_printf(&out, "%s %s; kept by", m->id, deeds[a->kind]);
+        buf_printf(&out, "%s %s; stored by", m->id, past_tense[a->kind]);
     for (size_t i = 0; i < count; i++)
         if (to[i]->why.code == 0 && as_json)
             json_text(&j, NULL, to[i]->node);
@@ -80,24 +81,25 @@ int answer_submit(struct board_client *r, const struct inbox_item *m, bool is_ye
     char hash[2 * HASH_LEN + 1];
     answer_draft(m, is_yes, comment, &a);
     TRY(sign(r->user_key, m->me, &a, err));
-    TRY(board_client_update(r, false, err)); /* a person may have thought for longer than a connection lasts */
+    TRY(board_client_update(r, false, err)); /* the connections may have closed while the user was deciding */
     for (size_t i = 0; i < m->member_count; i++)
         count += (to[count] = board_client_find(r, m->members[i].node)) != NULL;
     size_t taken = board_client_post(r, &a, to, count);
     for (size_t i = 0; i < count; i++) {
         if (to[i]->why.code != 0 && !as_json)
-            (void)fprintf(stderr, "enfilade: %s does not have it: %s\n", to[i]->node, to[i]->why.text);
+            (void)fprintf(stderr, "enfilade: %s did not store the answer: %s\n", to[i]->node, to[i]->why.text);
         code = err_exit(to[i]->why.code) == EXIT_DENIED && to[i]->why.code != 0 ? to[i]->why.code : code;
     }
     if (taken > 0)
-        say_taken(m, &a, to, count, as_json);
+        print_result(m, &a, to, count, as_json);
     if (taken >= members_needed(m, a.kind))
         return 0;
     hex_encode(BYTES_OF(a.subject), hash);
     if (a.kind == APPROVAL_WITHDRAWAL)
         return err_set(err, code,
-                       "the others may still grant by it: try again, or have it revoked with `enfilade document status "
-                       "--revoke-standing %s`",
+                       "the other members may still accept this standing approval: try again, or have it revoked with "
+                       "`enfilade document status --revoke-standing %s`",
                        hash);
-    return err_set(err, code, "only %zu of %zu members have it, too few: try again", taken, m->member_count);
+    return err_set(err, code, "only %zu of %zu members stored the answer, which is too few: try again", taken,
+                   m->member_count);
 }

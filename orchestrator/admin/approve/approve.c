@@ -1,4 +1,4 @@
-/* approve: enfilade approve: what an approver lists, answers and watches. */
+/* approve: `enfilade approve`, with which an approver lists, answers and watches requests. */
 #include "common/base/unicode_line.h"
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/approve/answer.h"
@@ -13,60 +13,61 @@
 #define JSON_MAX ((size_t)16 * 1024 * 1024)
 
 static const char help[] =
-    "enfilade approve [--watch]               what waits for you, and the standing approvals. --watch stays and shows\n"
-    "                                         each as it comes; on a terminal it asks you about it\n"
-    "enfilade approve yes ID                  approves a request, or adds your signature to a standing approval\n"
-    "enfilade approve no ID --comment TEXT    refuses a request: its walk ends at once, with your words\n"
-    "enfilade approve show ID                 the very text that a yes signs\n"
+    "enfilade approve [--watch]               List the requests that wait for you, and the standing approvals.\n"
+    "                                         --watch keeps running and shows each new request. On a terminal\n"
+    "                                         it also asks for your answer.\n"
+    "enfilade approve yes ID                  Approve a request, or add your signature to a standing approval.\n"
+    "enfilade approve no ID --comment TEXT    Refuse a request. Its walk fails at once and shows your comment.\n"
+    "enfilade approve show ID                 Print the exact text that an approval would sign.\n"
     "enfilade approve standing --operation OP --uses N --until TIME --comment TEXT\n"
-    "                                         signs a standing approval; TIME: 2027-01-08T17:00:00Z, or a span like "
-    "4d\n"
-    "enfilade approve withdraw ID             ends a standing approval\n"
-    "enfilade approve key --name NAME         your key as a policy's `approvers` takes it\n"
+    "                                         Approve up to N future requests. TIME is a date such as\n"
+    "                                         2027-01-08T17:00:00Z, or a duration such as 4d.\n"
+    "enfilade approve withdraw ID             Withdraw a standing approval.\n"
+    "enfilade approve key --name NAME         Print your public key in the form that a policy's `approvers` needs.\n"
     "\n"
-    "  --key FILE               an Ed25519 key: PEM, or OpenSSH's, with or without a passphrase; for a .pub file\n"
-    "                           your ssh-agent signs. Default: $ENFILADE_APPROVER_KEY\n"
-    "  --module FILE            instead: the library of a PKCS#11 token; --token LABEL and --key-label LABEL where it\n"
-    "                           has several. The PIN is asked for, or read from --pin-file FILE\n"
-    "  --config FILE            a client.yaml; it needs no device and no operations\n"
-    "  --comment TEXT           your words, in any language, signed with the answer\n"
-    "  --json                   with --watch one object for each line\n"
-    "of standing:\n"
-    "  --device ID              only for this device; several times\n"
-    "  --secret ID, --stage NAME   where the operation has several\n"
-    "  --node NAME              the members that count its uses; several times\n"
+    "  --key FILE               Your Ed25519 key, in PEM or OpenSSH format, with or without a passphrase. If\n"
+    "                           FILE is a .pub file, your ssh-agent signs. Default: $ENFILADE_APPROVER_KEY\n"
+    "  --module FILE            Use a PKCS#11 token through this library instead. If there are several tokens\n"
+    "                           or keys, add --token LABEL and --key-label LABEL. The command asks for the\n"
+    "                           PIN, or reads it from --pin-file FILE.\n"
+    "  --config FILE            A client.yaml. It does not need to name a device or operations.\n"
+    "  --comment TEXT           Your comment, in any language. It is signed together with the answer.\n"
+    "  --json                   Print JSON. With --watch, print one object per line.\n"
+    "Only for standing approvals:\n"
+    "  --device ID              Limit the approval to this device. Can be repeated.\n"
+    "  --secret ID, --stage NAME   Select the secret or the stage, if the operation has several.\n"
+    "  --node NAME              A member that counts the uses. Can be repeated.\n"
     "\n"
-    "On a terminal you see what you sign and confirm it, and the beginning of an ID will do. Elsewhere the whole ID "
-    "is\n"
-    "needed: it is a hash of session, device and reason.\n";
+    "On a terminal, the command shows what you sign and asks you to confirm it, and a prefix of an ID is enough.\n"
+    "Without a terminal, give the full ID. It is a hash of the session, the device and the reason.\n";
 
 struct approve_run { /* one run */
     const char *config_path, *name, *id;
     bool as_json, watches;
     struct user_key_source key_source;
-    struct standing_options options; /* its comment is that of every answer */
-    approval_string comment;         /* as it is signed */
+    struct standing_options options; /* its comment applies to every kind of answer */
+    approval_string comment;         /* encoded for signing */
     struct user_key user_key;
     struct client_config *config;
     struct board_client client;
     struct inbox inbox;
 };
 
-static bool asks_first(const struct approve_run *d)
+static bool is_interactive(const struct approve_run *d)
 {
     return terminal_is_there() && !d->as_json;
 }
 
-/* ---- looking */
+/* ---- listing */
 
-static int look(struct approve_run *d, bool respects_backoff, struct err *err)
+static int refresh(struct approve_run *d, bool respects_backoff, struct err *err)
 {
     TRY(board_client_update(&d->client, respects_backoff, err));
     return inbox_fill(&d->inbox, &d->client, err);
 }
 
-/* What is not shown, though it may be there. */
-static void write_gaps(const struct approve_run *d, struct buf *out)
+/* Describes why the list may be incomplete. */
+static void write_warnings(const struct approve_run *d, struct buf *out)
 {
     for (size_t i = 0; i < d->client.count; i++)
         if (d->client.nodes[i]->board == NULL)
@@ -75,14 +76,14 @@ static void write_gaps(const struct approve_run *d, struct buf *out)
         buf_printf(out, "enfilade: %s\n", d->inbox.skipped.text);
 }
 
-static void say_gaps(const struct approve_run *d)
+static void print_warnings(const struct approve_run *d)
 {
-    struct buf gaps;
-    buf_init(&gaps, JSON_MAX);
-    write_gaps(d, &gaps);
-    if (gaps.len > 0)
-        (void)fwrite(gaps.p, 1, gaps.len, stderr);
-    buf_done(&gaps);
+    struct buf warnings;
+    buf_init(&warnings, JSON_MAX);
+    write_warnings(d, &warnings);
+    if (warnings.len > 0)
+        (void)fwrite(warnings.p, 1, warnings.len, stderr);
+    buf_done(&warnings);
 }
 
 static void print_json(struct inbox_item *const *items, size_t count, bool as_list)
@@ -105,7 +106,7 @@ static int do_list(struct approve_run *d, struct err *err)
 {
     size_t mine = 0;
     (void)err;
-    say_gaps(d);
+    print_warnings(d);
     if (d->as_json) {
         print_json(d->inbox.items, d->inbox.count, true);
         return 0;
@@ -115,13 +116,13 @@ static int do_list(struct approve_run *d, struct err *err)
         (void)puts("");
         mine += d->inbox.items[i]->obstacle == NULL;
     }
-    (void)puts(mine == 0 ? "Nothing waits for you."
+    (void)puts(mine == 0 ? "No request is waiting for you."
                          : "Answer with `enfilade approve yes ID`, or `enfilade approve no ID --comment TEXT`.");
     return 0;
 }
 
-/* A comment below the signed text, for a value that is encoded there. */
-static void put_reading(const char *key, const char *words, struct buf *out)
+/* If a value is encoded in the signed text, adds a comment line with its readable form. */
+static void put_decoded(const char *key, const char *words, struct buf *out)
 {
     unicode_line_text text;
     if (strcmp(unicode_line_show(words, text), words) != 0)
@@ -145,19 +146,19 @@ static int do_show(struct approve_run *d, struct err *err)
     hex_encode(BYTES_OF(a.subject), hash);
     if (inbox_item_is_standing(m))
         buf_printf(&text, "\n# hash %s\n", hash);
-    put_reading("text", a.text, &text);
-    put_reading("reason", a.reason, &text);
-    put_reading("comment", a.comment, &text);
+    put_decoded("text", a.text, &text);
+    put_decoded("reason", a.reason, &text);
+    put_decoded("comment", a.comment, &text);
     (void)cli_print(&text);
     return 0;
 }
 
 /* ---- answering */
 
-static int give(struct approve_run *d, const struct inbox_item *m, bool is_yes, struct err *err)
+static int confirm_and_submit(struct approve_run *d, const struct inbox_item *m, bool is_yes, struct err *err)
 {
     char line[16];
-    if (asks_first(d)) {
+    if (is_interactive(d)) {
         display_print(m);
         const char *question = is_yes                      ? "Approve it? [y/N] "
                                : inbox_item_is_standing(m) ? "Withdraw it? [y/N] "
@@ -170,12 +171,11 @@ static int give(struct approve_run *d, const struct inbox_item *m, bool is_yes, 
 
 static int find_mine(struct approve_run *d, struct inbox_item **ret, struct err *err)
 {
-    if (!asks_first(d) && strlen(d->id) != APPROVAL_SHORT_ID_LEN)
-        return err_set(err, ERR_USAGE, "without a terminal the whole id is needed, %u characters",
-                       APPROVAL_SHORT_ID_LEN);
+    if (!is_interactive(d) && strlen(d->id) != APPROVAL_SHORT_ID_LEN)
+        return err_set(err, ERR_USAGE, "without a terminal, give the full id of %u characters", APPROVAL_SHORT_ID_LEN);
     int rc = inbox_find(&d->inbox, d->id, ret, err);
     if (rc != 0 && !d->as_json)
-        say_gaps(d);
+        print_warnings(d);
     TRY(rc);
     return (*ret)->me != NULL ? 0 : err_set(err, ERR_APPROVALS, "%s: %s", (*ret)->id, (*ret)->obstacle);
 }
@@ -188,21 +188,21 @@ static bool has_signed(const struct inbox_item *m)
     return false;
 }
 
-/* A yes may be given again, for a member that missed it. */
+/* An approval may be repeated, to reach a member that missed it. */
 static int do_yes(struct approve_run *d, struct err *err)
 {
     struct inbox_item *m = NULL;
     TRY(find_mine(d, &m, err));
     if (m->obstacle != NULL && (m->tally.no != NULL || !has_signed(m)))
         return err_set(err, m->tally.no != NULL ? ERR_REFUSED : ERR_APPROVALS, "%s: %s", m->id, m->obstacle);
-    return give(d, m, true, err);
+    return confirm_and_submit(d, m, true, err);
 }
 
 static int do_no(struct approve_run *d, struct err *err)
 {
     struct inbox_item *m = NULL;
     TRY(find_mine(d, &m, err));
-    return give(d, m, false, err);
+    return confirm_and_submit(d, m, false, err);
 }
 
 static int do_withdraw(struct approve_run *d, struct err *err)
@@ -211,26 +211,26 @@ static int do_withdraw(struct approve_run *d, struct err *err)
     TRY(find_mine(d, &m, err));
     if (!inbox_item_is_standing(m))
         return err_set(err, ERR_USAGE, "%s is a request: refuse it with `enfilade approve no`", m->id);
-    return give(d, m, false, err);
+    return confirm_and_submit(d, m, false, err);
 }
 
 static int do_standing(struct approve_run *d, struct err *err)
 {
     struct inbox_item m;
     TRY(standing_draft(&d->options, &d->client, &m, err));
-    TRY(give(d, &m, true, err));
+    TRY(confirm_and_submit(d, &m, true, err));
     if (m.c.terms->count > 1 && !d->as_json)
-        (void)printf("It holds once %u more of %s have run `enfilade approve yes %s`.\n", m.c.terms->count - 1,
+        (void)printf("It becomes valid when %u more of %s have run `enfilade approve yes %s`.\n", m.c.terms->count - 1,
                      m.c.terms->of, m.id);
     return 0;
 }
 
 /* ---- watching */
 
-struct seen { /* ids that were shown; the oldest makes room */
+struct seen { /* the ids that were displayed, in a ring buffer */
     char id[2 * INBOX_MAX][APPROVAL_SHORT_ID_LEN + 1];
     size_t count;
-    uint8_t gaps[HASH_LEN]; /* of what was last said on stderr */
+    uint8_t warnings[HASH_LEN]; /* hash of the last warnings that were printed */
 };
 
 static struct inbox_item *next_unseen(const struct inbox *inbox, struct seen *seen)
@@ -249,8 +249,8 @@ static struct inbox_item *next_unseen(const struct inbox *inbox, struct seen *se
     return NULL;
 }
 
-/* False: the input has ended. */
-static bool ask_why_not(approval_string ret)
+/* Returns false at the end of the input. */
+static bool ask_for_comment(approval_string ret)
 {
     unicode_line_text typed;
     while (terminal_ask("Why not? One line, which the requester will read: ", typed, sizeof(typed))) {
@@ -263,7 +263,7 @@ static bool ask_why_not(approval_string ret)
     return false;
 }
 
-/* False: the input has ended. */
+/* Returns false at the end of the input. */
 static bool ask_about(struct approve_run *d, const struct inbox_item *m)
 {
     struct err err = {0};
@@ -274,59 +274,59 @@ static bool ask_about(struct approve_run *d, const struct inbox_item *m)
     bool is_yes = strcmp(line, "y") == 0 || strcmp(line, "yes") == 0;
     if (!is_yes && strcmp(line, "n") != 0 && strcmp(line, "no") != 0)
         return true;
-    if (!is_yes && !ask_why_not(words))
+    if (!is_yes && !ask_for_comment(words))
         return false;
     if (m->until_ms <= now_ms())
-        err_set(&err, ERR_EXPIRED, "its time was up before you answered");
+        err_set(&err, ERR_EXPIRED, "the request expired before you answered");
     if (err.code != 0 || answer_submit(&d->client, m, is_yes, is_yes ? d->options.comment : words, false, &err) != 0)
         (void)cli_fail(&err, false);
     return true;
 }
 
-static void say_new_gaps(const struct approve_run *d, const struct err *trouble, struct seen *seen)
+static void print_new_warnings(const struct approve_run *d, const struct err *failure, struct seen *seen)
 {
-    struct buf gaps;
+    struct buf warnings;
     uint8_t hash[HASH_LEN];
-    buf_init(&gaps, JSON_MAX);
-    write_gaps(d, &gaps);
-    if (trouble->code != 0)
-        buf_printf(&gaps, "enfilade: %s; still trying\n", trouble->text);
-    sha256(buf_view(&gaps), hash);
-    if (gaps.len > 0 && memcmp(hash, seen->gaps, HASH_LEN) != 0)
-        (void)fwrite(gaps.p, 1, gaps.len, stderr);
-    memcpy(seen->gaps, hash, HASH_LEN);
-    buf_done(&gaps);
+    buf_init(&warnings, JSON_MAX);
+    write_warnings(d, &warnings);
+    if (failure->code != 0)
+        buf_printf(&warnings, "enfilade: %s; still trying\n", failure->text);
+    sha256(buf_view(&warnings), hash);
+    if (warnings.len > 0 && memcmp(hash, seen->warnings, HASH_LEN) != 0)
+        (void)fwrite(warnings.p, 1, warnings.len, stderr);
+    memcpy(seen->warnings, hash, HASH_LEN);
+    buf_done(&warnings);
 }
 
-/* False: nobody reads or answers any more. */
+/* Returns false if stdout or the terminal has been closed. */
 static bool present(struct approve_run *d, struct inbox_item *m)
 {
     if (d->as_json) {
         print_json(&m, 1, false);
     } else {
-        (void)printf("%s\n", asks_first(d) ? "\a" : "");
+        (void)printf("%s\n", is_interactive(d) ? "\a" : "");
         display_print(m);
     }
-    return fflush(stdout) == 0 && ferror(stdout) == 0 && (!asks_first(d) || ask_about(d, m));
+    return fflush(stdout) == 0 && ferror(stdout) == 0 && (!is_interactive(d) || ask_about(d, m));
 }
 
-/* Nodes that are away are dialled again; it ends when all turn the key away. */
+/* Reconnects to unreachable nodes. It stops only if every node refuses the user's key. */
 static int do_watch(struct approve_run *d, struct err *err)
 {
     static struct seen seen;
-    struct err trouble = {0};
-    (void)fputs("enfilade: watching for requests; ^C ends it\n", stderr);
-    while (trouble.code != ERR_APPROVALS && trouble.code != ERR_REVOKED && err_exit(trouble.code) != EXIT_USAGE) {
-        struct inbox_item *m = trouble.code == 0 ? next_unseen(&d->inbox, &seen) : NULL;
-        say_new_gaps(d, &trouble, &seen);
+    struct err failure = {0};
+    (void)fputs("enfilade: watching for requests; press Ctrl-C to stop\n", stderr);
+    while (failure.code != ERR_APPROVALS && failure.code != ERR_REVOKED && err_exit(failure.code) != EXIT_USAGE) {
+        struct inbox_item *m = failure.code == 0 ? next_unseen(&d->inbox, &seen) : NULL;
+        print_new_warnings(d, &failure, &seen);
         if (m == NULL)
             board_client_wait(&d->client);
         else if (!present(d, m))
             return 0;
-        trouble = (struct err){0};
-        (void)!look(d, m == NULL, &trouble);
+        failure = (struct err){0};
+        (void)!refresh(d, m == NULL, &failure);
     }
-    return err_set(err, trouble.code, "%s", trouble.text);
+    return err_set(err, failure.code, "%s", failure.text);
 }
 
 /* ---- the command */
@@ -344,9 +344,9 @@ static int do_key(struct approve_run *d, struct err *err)
     return 0;
 }
 
-typedef int (*deed)(struct approve_run *d, struct err *err);
+typedef int (*action)(struct approve_run *d, struct err *err);
 
-static int run(struct approve_run *d, deed act, struct err *err)
+static int run(struct approve_run *d, action act, struct err *err)
 {
     struct board_client *r = &d->client;
     TRY(secret_setup(err));
@@ -361,20 +361,20 @@ static int run(struct approve_run *d, deed act, struct err *err)
         return err_set(err, ERR_NOMEM, "no event loop");
     TRY(depot_open(d->config, r->loop, true, &r->depot, err));
     depot_save_no_envelopes(r->depot);
-    TRY(look(d, false, err));
+    TRY(refresh(d, false, err));
     return act(d, err);
 }
 
-/* NULL: wrong use, and *ret_why says what is right. */
-static deed choose(struct approve_run *d, const struct cli_list *words, const char **ret_why)
+/* Returns NULL if the operands are wrong, and then *ret_why is the correct usage. */
+static action choose(struct approve_run *d, const struct cli_list *words, const char **ret_why)
 {
     const struct standing_options *w = &d->options;
     const struct {
         const char *word, *usage;
-        deed act;
+        action act;
         size_t count;
         bool is_complete;
-    } deeds[] = {
+    } actions[] = {
         {"yes", "yes ID", do_yes, 2, true},
         {"no", "no ID --comment TEXT", do_no, 2, w->comment != NULL},
         {"show", "show ID", do_show, 2, true},
@@ -386,12 +386,12 @@ static deed choose(struct approve_run *d, const struct cli_list *words, const ch
     if (words->count == 0)
         return d->watches ? do_watch : do_list;
     *ret_why = "[yes | no | show | standing | withdraw | key]";
-    for (size_t i = 0; i < sizeof(deeds) / sizeof(deeds[0]); i++) {
-        if (strcmp(words->at[0], deeds[i].word) != 0)
+    for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++) {
+        if (strcmp(words->at[0], actions[i].word) != 0)
             continue;
-        *ret_why = deeds[i].usage;
+        *ret_why = actions[i].usage;
         d->id = words->at[words->count - 1];
-        return words->count == deeds[i].count && deeds[i].is_complete && !d->watches ? deeds[i].act : NULL;
+        return words->count == actions[i].count && actions[i].is_complete && !d->watches ? actions[i].act : NULL;
     }
     return NULL;
 }
@@ -422,13 +422,13 @@ static int parse_and_run(struct approve_run *d, int argc, char **argv)
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &words);
     if (exit_code != CLI_GO)
         return exit_code;
-    deed act = choose(d, &words, &usage);
+    action act = choose(d, &words, &usage);
     if (act == NULL)
-        return cli_usage("it is `enfilade approve %s`", usage);
+        return cli_usage("usage: enfilade approve %s", usage);
     if (act != do_standing && (w->operation != NULL || w->secret != NULL || w->stage != NULL || w->uses != NULL ||
                                w->until != NULL || w->devices.count + w->nodes.count > 0))
-        return cli_usage(
-            "--operation, --secret, --stage, --uses, --until, --device and --node go with `approve standing` alone");
+        return cli_usage("--operation, --secret, --stage, --uses, --until, --device and --node are only valid with "
+                         "`approve standing`");
     if (unicode_line_encode(bytes_str(w->comment), d->comment, &err) != 0)
         return cli_usage("--comment: %s", err.text);
     w->comment = w->comment != NULL ? d->comment : NULL;

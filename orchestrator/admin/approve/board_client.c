@@ -1,4 +1,4 @@
-/* board_client: one connection for each node: Watch, then Boards, and now and then a question of ours. */
+/* board_client: one connection for each node, on which we send Watch, receive Boards, and make occasional requests. */
 #include "orchestrator/admin/approve/board_client.h"
 #include "orchestrator/base/loop.h"
 #include <stdio.h>
@@ -6,11 +6,11 @@
 #include <string.h>
 
 #define PASS_MS (UINT64_C(12) * 3600000)
-#define PASS_RENEW_MS 600000u /* before its end */
+#define PASS_RENEW_MS 600000u /* renew the pass this long before it expires */
 #define ANSWER_MS 8000u
-#define PATIENCE_MS 1000u /* after that the user hears whom we wait for */
-#define SILENCE_MS 60000u /* a node says something every 20 s */
-#define TOGETHER_MS 250u  /* for the other members to tell the same news */
+#define SLOW_MS 1000u     /* then we print which nodes we wait for */
+#define SILENCE_MS 60000u /* a node sends a message every 20 s */
+#define SETTLE_MS 250u    /* time for the other members to report the same change */
 #define PAUSE_MIN_MS 500u
 #define PAUSE_MAX_MS 15000u
 
@@ -26,7 +26,7 @@ static void answered(struct board_node *s)
 static void on_close(void *arg, const struct err *why)
 {
     struct board_node *s = arg;
-    s->why = *why; /* it may live in the dial */
+    s->why = *why; /* copy it first: it may be stored in the dial */
     dial_close(s->dial);
     s->dial = NULL;
     message_free(s->newer);
@@ -58,11 +58,12 @@ static void on_ready(void *arg, struct conn *conn, const struct tls_peer *peer)
         ask(s, &m, MESSAGE_BOARD);
         return;
     }
-    err_set(&err, ERR_VERSION, "its release knows no approvals");
+    err_set(&err, ERR_VERSION, "its software release does not support approvals");
     on_close(s, &err);
 }
 
-/* In the order in which a shelf takes them; twice, since a step may let in what came before it. */
+/* Offers the documents in the order that a shelf needs. It does so twice, because an intermediate version may make a
+ * document acceptable that came before it. */
 static void take_documents(struct board_node *s, const struct msg_documents *m)
 {
     for (unsigned pass = 0; pass < 2; pass++)
@@ -84,9 +85,9 @@ static void on_deny(struct board_node *s, int code)
 {
     struct err why = {0};
     err_set(&why, code, "%s",
-            code == ERR_APPROVALS ? "no policy in force has your key among its approvers"
-            : code == ERR_REVOKED ? "your key is revoked as an approver's, or the device of your client.yaml is"
-            : code == ERR_EXPIRED ? "its clock and this host's are far apart"
+            code == ERR_APPROVALS ? "no active policy lists your key as an approver"
+            : code == ERR_REVOKED ? "your approver key, or the device in your client.yaml, is revoked"
+            : code == ERR_EXPIRED ? "its clock differs too much from this host's"
                                   : err_advice_text(code));
     on_close(s, &why);
 }
@@ -94,7 +95,7 @@ static void on_deny(struct board_node *s, int code)
 static void on_message(void *arg, struct message *m)
 {
     struct board_node *s = arg;
-    conn_deadline(dial_conn(s->dial), SILENCE_MS, "waiting for news");
+    conn_deadline(dial_conn(s->dial), SILENCE_MS, "waiting for updates");
     if (m->type == s->awaited)
         answered(s);
     if (m->type == MESSAGE_BOARD) {
@@ -118,14 +119,14 @@ static bool allowed(void *arg, enum message_type type)
     return type == MESSAGE_BOARD || type == MESSAGE_DENY || type == ((const struct board_node *)arg)->awaited;
 }
 
-/* Who has not answered in time is given up. */
-static void await_answers(struct board_client *r, bool tells)
+/* Waits for the outstanding answers, and closes the connections of nodes that are too slow. */
+static void await_answers(struct board_client *r, bool reports_slow)
 {
     struct err late = {0};
     uint64_t from_ms = loop_now_ms(r->loop);
-    if (loop_run_while(r->loop, &r->is_asking, from_ms + PATIENCE_MS))
+    if (loop_run_while(r->loop, &r->is_asking, from_ms + SLOW_MS))
         return;
-    for (size_t i = 0; tells && i < r->count; i++)
+    for (size_t i = 0; reports_slow && i < r->count; i++)
         if (r->nodes[i]->awaited != 0)
             (void)fprintf(stderr, "enfilade: waiting for %s\n", r->nodes[i]->node);
     if (loop_run_while(r->loop, &r->is_asking, from_ms + ANSWER_MS))
@@ -136,9 +137,9 @@ static void await_answers(struct board_client *r, bool tells)
             on_close(r->nodes[i], &late);
 }
 
-/* ---- gathering */
+/* ---- updating */
 
-/* One signature opens all nodes: it is worth nothing without this process's TLS key. */
+/* One signed pass authenticates the user at all nodes. It is useless without this process's TLS key. */
 static int renew_pass(struct board_client *r, struct tls_context *tls, struct err *err)
 {
     uint8_t key_hash[HASH_LEN];
@@ -164,7 +165,7 @@ struct board_node *board_client_find(const struct board_client *r, const char *n
     return NULL;
 }
 
-static struct board_node *stop_of(struct board_client *r, const struct roster_node *node)
+static struct board_node *node_for(struct board_client *r, const struct roster_node *node)
 {
     struct board_node *s = board_client_find(r, node->name);
     if (s != NULL || r->count == BOARD_CLIENT_NODES_MAX || (s = calloc(1, sizeof(*s))) == NULL)
@@ -183,7 +184,7 @@ static void dial_all(struct board_client *r, struct tls_context *tls, bool respe
     for (size_t i = 0; i < roster->count; i++) {
         const struct dial_target to = {.node = &roster->nodes[i], .source = r->config->source};
         bool is_revoked = status != NULL && status_revokes(status, REVOKED_NODE, bytes_str(to.node->name));
-        struct board_node *s = (to.node->roles & NODE_HSM) != 0 && !is_revoked ? stop_of(r, to.node) : NULL;
+        struct board_node *s = (to.node->roles & NODE_HSM) != 0 && !is_revoked ? node_for(r, to.node) : NULL;
         struct err err = {0};
         if (s == NULL || s->dial != NULL || (respects_backoff && s->due_ms > loop_now_ms(r->loop)))
             continue;
@@ -196,7 +197,7 @@ static void dial_all(struct board_client *r, struct tls_context *tls, bool respe
     }
 }
 
-static int say_nobody(const struct board_client *r, struct err *err)
+static int explain_no_node(const struct board_client *r, struct err *err)
 {
     const struct board_node *best = NULL;
     for (size_t i = 0; i < r->count; i++)
@@ -204,8 +205,8 @@ static int say_nobody(const struct board_client *r, struct err *err)
             best = r->nodes[i];
     if (best == NULL)
         return err_set(err, ERR_UNAVAILABLE, "the roster has no HSM node");
-    return err_set(err, best->why.code, "no node lets you in; %s: %s", best->node,
-                   best->why.code == ERR_TLS ? "no policy in force has approvers, or your certificate is refused"
+    return err_set(err, best->why.code, "no node accepts your connection; %s: %s", best->node,
+                   best->why.code == ERR_TLS ? "no active policy has approvers, or your certificate is refused"
                                              : best->why.text);
 }
 
@@ -213,7 +214,7 @@ int board_client_update(struct board_client *r, bool respects_backoff, struct er
 {
     struct tls_context *tls = NULL;
     size_t connected = 0;
-    loop_pause(r->loop, 1); /* what came while a person was thinking */
+    loop_pause(r->loop, 1); /* handle what arrived while the user was deciding */
     TRY(depot_tls(r->depot, &tls, err));
     TRY(renew_pass(r, tls, err));
     dial_all(r, tls, respects_backoff);
@@ -228,7 +229,7 @@ int board_client_update(struct board_client *r, bool respects_backoff, struct er
         connected += s->board != NULL;
     }
     r->is_quiet = true;
-    return connected > 0 ? 0 : say_nobody(r, err);
+    return connected > 0 ? 0 : explain_no_node(r, err);
 }
 
 void board_client_wait(struct board_client *r)
@@ -238,7 +239,7 @@ void board_client_wait(struct board_client *r)
         if (r->nodes[i]->dial == NULL && r->nodes[i]->due_ms > now && r->nodes[i]->due_ms < until_ms)
             until_ms = r->nodes[i]->due_ms;
     if (loop_run_while(r->loop, &r->is_quiet, until_ms))
-        loop_pause(r->loop, TOGETHER_MS);
+        loop_pause(r->loop, SETTLE_MS);
 }
 
 void board_client_close(struct board_client *r)
@@ -252,7 +253,7 @@ void board_client_close(struct board_client *r)
     r->count = 0;
 }
 
-/* ---- questions */
+/* ---- requests */
 
 void board_client_fetch(struct board_node *s, struct msg_document_want *wants, size_t count)
 {

@@ -1,4 +1,4 @@
-/* display: words for people, and JSON. */
+/* display: prints one request or standing approval as text or JSON. */
 #include "orchestrator/admin/approve/display.h"
 #include "common/base/clock.h"
 #include "common/base/unicode_line.h"
@@ -29,7 +29,7 @@ static void label(const char *name)
     (void)printf("  %-9s ", name);
 }
 
-/* Columns on a terminal. Where libc does not know, the most that a character takes. */
+/* The width of a character in terminal columns. If libc does not know it, assume the maximum. */
 static size_t width_of(uint32_t c)
 {
     static locale_t utf8;
@@ -41,7 +41,7 @@ static size_t width_of(uint32_t c)
     return width >= 0 ? (size_t)width : 2;
 }
 
-/* Bytes of the first line. It ends after a space, if there is one in its second half. */
+/* The length of the first line in bytes. The line ends after a space if its second half has one. */
 static size_t line_len(struct bytes text)
 {
     struct cursor c = {text};
@@ -58,7 +58,7 @@ static size_t line_len(struct bytes text)
     return text.len;
 }
 
-/* Somebody else's words: in short lines behind a bar, so that they cannot pass for lines of ours. */
+/* Prints untrusted text in short lines behind a bar, so that it cannot pass for our own output. */
 static void print_quote(const char *name, const char *words)
 {
     unicode_line_text text;
@@ -162,7 +162,7 @@ void display_print(const struct inbox_item *m)
     }
 }
 
-static void json_words(struct json *j, const char *key, const char *words)
+static void json_decoded(struct json *j, const char *key, const char *words)
 {
     unicode_line_text text;
     json_text(j, key, unicode_line_decode(words, text));
@@ -194,11 +194,11 @@ static void json_kind(const struct inbox_item *m, struct json *j)
         json_text(j, "input", a->input);
         json_text(j, "device", a->device);
         json_text(j, "from", display_source_address(m));
-        json_words(j, "reason", a->reason);
+        json_decoded(j, "reason", a->reason);
         json_flag(j, "awaited", m->is_awaited);
         return;
     }
-    json_words(j, "comment", a->comment);
+    json_decoded(j, "comment", a->comment);
     json_number(j, "uses", a->uses);
     json_open(j, "devices", '[');
     for (size_t i = 0; i < a->device_count; i++)
@@ -214,7 +214,7 @@ void display_json(const struct inbox_item *m, struct json *j)
     json_open(j, NULL, '{');
     json_text(j, "id", m->id);
     json_kind(m, j);
-    json_words(j, "text", a->text);
+    json_decoded(j, "text", a->text);
     json_text(j, "operation", a->operation);
     json_hex(j, "secret", BYTES_OF(a->secret));
     json_text(j, "policy", a->policy);

@@ -1,4 +1,4 @@
-/* inbox: fetches documents, verifies notes and requests, and merges what the members say. */
+/* inbox: fetches documents, verifies notes and requests, and merges what the members report. */
 #include "orchestrator/admin/approve/inbox.h"
 #include "common/base/mutant.h"
 #include "common/documents/devices.h"
@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SOURCES 3u /* nodes that are asked for the network's documents: one may hold a revocation back */
+#define SOURCES 3u /* ask this many nodes for the network's documents, because one may withhold a revocation */
 #define REFETCH_MS 60000u
 #define FETCHES_MAX 4u /* at one node for one Board */
 
@@ -38,7 +38,7 @@ static void want(struct missing *w, const struct shelf *shelf, enum document_typ
     w->count++;
 }
 
-/* The policies in force, and what this node's requests name. */
+/* Lists the missing documents among the active policies and those that this node's requests name. */
 static void find_missing(const struct board_node *s, struct missing *ret)
 {
     const struct shelf *shelf = shelf_of(s->client);
@@ -57,7 +57,8 @@ static void find_missing(const struct board_node *s, struct missing *ret)
     }
 }
 
-/* What would name its device, revoke that, and withdraw its envelope. */
+/* Fetches the parts of the inventory and status that would list or revoke the request's device, or withdraw its
+ * envelope. */
 static void fetch_parts(struct board_node *s, const struct msg_request *request)
 {
     struct depot_parts needs = {.needs_device = true};
@@ -102,8 +103,8 @@ static int open_under(const struct document *policy, struct bytes note, struct a
     return ERR_SIGNATURE;
 }
 
-/* NULL: no approver of a policy in force has signed it. */
-static const struct approval *take_note(struct inbox *d, const struct shelf *shelf, struct bytes note)
+/* Returns NULL unless an approver of an active policy has signed the note. */
+static const struct approval *add_note(struct inbox *d, const struct shelf *shelf, struct bytes note)
 {
     const struct status *status = &shelf_last_status(shelf)->status;
     struct approval a;
@@ -121,7 +122,7 @@ static const struct approval *take_note(struct inbox *d, const struct shelf *she
     return d->notes[d->note_count++];
 }
 
-/* ---- matters */
+/* ---- items */
 
 bool inbox_item_is_standing(const struct inbox_item *m)
 {
@@ -144,8 +145,9 @@ static struct inbox_member *member_of(struct inbox_item *m, const char *node)
     return NULL;
 }
 
-/* The one that is like `new`, or a copy of it. NULL: there is no room, or the node is none of its members. */
-static struct inbox_item *enter(struct inbox *d, struct inbox_item *new, const char *node)
+/* Returns the existing item that equals `new`, or adds a copy. Returns NULL if the inbox is full or the node is not
+ * a member. */
+static struct inbox_item *find_or_add(struct inbox *d, struct inbox_item *new, const char *node)
 {
     if (member_of(new, node) == NULL)
         return NULL;
@@ -177,7 +179,7 @@ static int check_request(const struct shelf *shelf, const struct msg_request *re
     if (rc == ERR_DOCUMENTS)
         return rc;
     if (inventory == NULL || strcmp(m->c.asked.device, device.id) != 0)
-        return err_set(err, ERR_DEVICE, "the inventory does not give its key the name '%s'", m->c.asked.device);
+        return err_set(err, ERR_DEVICE, "the inventory does not list its key as device '%s'", m->c.asked.device);
     return rc == 0 ? revoked_check_device(world.status, bytes_str(device.id), err) : 0;
 }
 
@@ -187,7 +189,7 @@ static int read_request(const struct shelf *shelf, const struct msg_request *req
     struct document *chain = NULL;
     int rc = approval_context_from_request(shelf, request, &chain, &ret->c);
     if (rc != 0)
-        err_set(err, rc, "%s", rc == ERR_DOCUMENTS ? "its policy or envelope cannot be had" : "it is malformed");
+        err_set(err, rc, "%s", rc == ERR_DOCUMENTS ? "its policy or envelope is not available" : "it is malformed");
     else {
         const struct chain_stage *stage = &chain->chain.stages[request->stage - 1];
         ret->policy = shelf_find_hash(shelf, DOCUMENT_POLICY, chain->chain.policy_hash);
@@ -200,25 +202,26 @@ static int read_request(const struct shelf *shelf, const struct msg_request *req
     return rc;
 }
 
-static void take_request(struct inbox *d, const struct board_node *s, const struct msg_request *request)
+static void add_request(struct inbox *d, const struct board_node *s, const struct msg_request *request)
 {
     struct inbox_item new = {.member_count = 0}, *m = NULL;
     struct err why = {0};
-    if (read_request(shelf_of(s->client), request, &new, &why) == 0 && (m = enter(d, &new, s->node)) == NULL)
-        err_set(&why, ERR_STAGE, "that node is no member of its stage, or there are too many requests");
+    if (read_request(shelf_of(s->client), request, &new, &why) == 0 && (m = find_or_add(d, &new, s->node)) == NULL)
+        err_set(&why, ERR_STAGE, "that node is not a member of its stage, or there are too many requests");
     if (m == NULL) {
-        err_set(&d->skipped, why.code, "%s shows a request that is left out: %s", s->node, why.text);
+        err_set(&d->skipped, why.code, "skipped a request from %s: %s", s->node, why.text);
         return;
     }
     struct inbox_member *member = member_of(m, s->node);
     member->shows = true;
     (void)snprintf(member->from, sizeof(member->from), "%.*s", (int)request->from.len,
                    request->from.len > 0 ? (const char *)request->from.p : "");
-    m->until_ms = new.until_ms > m->until_ms ? new.until_ms : m->until_ms; /* so that no member can say it is over */
+    /* Take the latest, so that one member cannot make it expire. */
+    m->until_ms = new.until_ms > m->until_ms ? new.until_ms : m->until_ms;
     m->is_awaited = m->is_awaited || request->is_awaited != 0;
 }
 
-static void take_standing(struct inbox *d, const struct board_node *s, const struct approval *a)
+static void add_standing(struct inbox *d, const struct board_node *s, const struct approval *a)
 {
     struct inbox_item new = {.c.asked = *a, .until_ms = a->expires_ms, .is_awaited = true};
     new.policy = shelf_policy_in_force(shelf_of(s->client), bytes_str(a->policy));
@@ -231,7 +234,7 @@ static void take_standing(struct inbox *d, const struct board_node *s, const str
     }
     for (; new.member_count < a->share_count; new.member_count++)
         memcpy(new.members[new.member_count].node, a->shares[new.member_count].node, sizeof(name_text));
-    struct inbox_item *m = new.c.terms != NULL ? enter(d, &new, s->node) : NULL;
+    struct inbox_item *m = new.c.terms != NULL ? find_or_add(d, &new, s->node) : NULL;
     if (m == NULL)
         return;
     struct inbox_member *member = member_of(m, s->node);
@@ -241,7 +244,7 @@ static void take_standing(struct inbox *d, const struct board_node *s, const str
             member->used = s->board->board.uses.at[i].count % (STANDING_USES_MAX + 1);
 }
 
-/* Who the requester is shows only at each use. */
+/* Self-approval cannot be checked here, because the requester is known only when the approval is used. */
 static void add_to_standing(struct inbox_item *m, const struct document *status, const struct approval *a)
 {
     if (memcmp(a->subject, m->c.asked.subject, HASH_LEN) != 0 || strcmp(a->policy, m->c.asked.policy) != 0)
@@ -254,25 +257,25 @@ static void add_to_standing(struct inbox_item *m, const struct document *status,
         m->tally.yes[m->tally.count++] = a;
 }
 
-static const char *find_bar(const struct inbox_item *m, const struct document *status)
+static const char *find_obstacle(const struct inbox_item *m, const struct document *status)
 {
     if (m->me == NULL)
-        return "you are not of its approvers";
+        return "you are not one of its approvers";
     if (m->tally.no != NULL)
-        return inbox_item_is_standing(m) ? "it is withdrawn" : "it is refused";
+        return inbox_item_is_standing(m) ? "it has been withdrawn" : "it has been refused";
     if (inbox_item_is_standing(m) && status_revokes(status, REVOKED_STANDING, BYTES_OF(m->c.asked.hash)))
-        return "it is revoked by the status";
+        return "the status document revokes it";
     for (size_t i = 0; i < m->tally.count; i++)
         if (strcmp(m->tally.yes[i]->signer.name, m->me->key.name) == 0)
             return "you have approved it";
     if (m->tally.count >= m->c.terms->count)
         return "it has all its approvals";
     if (!inbox_item_is_standing(m) && approver_is_requester(m->c.terms->set, m->me, m->c.asked.device))
-        return "it comes from a device of yours, so others must approve it";
+        return "it comes from one of your own devices, so others must approve it";
     return NULL;
 }
 
-static void settle(const struct inbox *d, const struct board_client *r, struct inbox_item *m)
+static void count_approvals(const struct inbox *d, const struct board_client *r, struct inbox_item *m)
 {
     const struct document *status = shelf_last_status(shelf_of(r));
     for (size_t i = 0; i < d->note_count; i++)
@@ -281,18 +284,18 @@ static void settle(const struct inbox *d, const struct board_client *r, struct i
         else if (d->notes[i]->kind != APPROVAL_STANDING)
             approval_tally_add(&m->c, status, now_ms(), d->notes[i], &m->tally);
     m->me = approver_by_key(m->c.terms->set, r->user_key->public);
-    m->obstacle = find_bar(m, status);
+    m->obstacle = find_obstacle(m, status);
 }
 
-static void take_board(struct inbox *d, const struct board_node *s)
+static void add_board(struct inbox *d, const struct board_node *s)
 {
     const struct msg_board *board = &s->board->board;
     for (size_t i = 0; i < board->requests.count; i++)
-        take_request(d, s, &board->requests.at[i]);
+        add_request(d, s, &board->requests.at[i]);
     for (size_t i = 0; i < board->notes.count; i++) {
-        const struct approval *a = take_note(d, shelf_of(s->client), board->notes.at[i].text);
+        const struct approval *a = add_note(d, shelf_of(s->client), board->notes.at[i].text);
         if (a != NULL && a->kind == APPROVAL_STANDING)
-            take_standing(d, s, a);
+            add_standing(d, s, a);
     }
 }
 
@@ -309,9 +312,9 @@ int inbox_fill(struct inbox *d, struct board_client *r, struct err *err)
     TRY(shelf_fresh(shelf_of(r), now_ms(), err));
     for (size_t i = 0; i < r->count; i++)
         if (r->nodes[i]->board != NULL)
-            take_board(d, r->nodes[i]);
+            add_board(d, r->nodes[i]);
     for (size_t i = 0; i < d->count; i++)
-        settle(d, r, d->items[i]);
+        count_approvals(d, r, d->items[i]);
     return 0;
 }
 
@@ -335,7 +338,8 @@ int inbox_find(const struct inbox *d, const char *id, struct inbox_item **ret, s
             *ret = d->items[i];
     if (found == 0)
         return err_set(err, ERR_NOT_FOUND,
-                       "nothing with the id %.32s waits for you: it may have ended; `enfilade approve` lists what does",
+                       "no request with the id %.32s is waiting for you: it may have expired; `enfilade approve` lists "
+                       "the current ones",
                        id);
-    return found == 1 ? 0 : err_set(err, ERR_USAGE, "%zu ids begin with %s: give more of it", found, id);
+    return found == 1 ? 0 : err_set(err, ERR_USAGE, "%zu ids begin with %s: give a longer prefix", found, id);
 }

@@ -1,4 +1,5 @@
-/* standing: finds secret and stage, checks the wishes against the policy, and divides the uses. */
+/* standing: finds the secret and the stage, checks the options against the policy, and divides the uses among the
+ * members. */
 #include "orchestrator/admin/approve/standing.h"
 #include "common/base/clock.h"
 #include "common/documents/devices.h"
@@ -12,7 +13,7 @@ struct search { /* for the envelope */
     bool are_several;
 };
 
-static void look_at(void *arg, struct document *d)
+static void match_envelope(void *arg, struct document *d)
 {
     struct search *s = arg;
     if (d->type != DOCUMENT_ENVELOPE || strcmp(d->envelope.operation, s->operation) != 0 ||
@@ -38,31 +39,32 @@ static int find_envelope(const struct standing_options *w, struct board_client *
     do {
         if (s.id[0] != '\0')
             board_client_fetch(r->nodes[next], &want, 1);
-        shelf_each(depot_shelf(r->depot), look_at, &s);
+        shelf_each(depot_shelf(r->depot), match_envelope, &s);
     } while (s.found == NULL && ++next < r->count);
     if (s.found == NULL || s.are_several)
         return err_set(err, ERR_NOT_FOUND,
-                       "%s secret of operation %.64s is known here: name one with --secret ID, as a request shows it",
+                       "%s secret of operation %.64s is known here: select one with --secret ID, using the id that a "
+                       "request shows",
                        s.found == NULL ? "no such" : "more than one", w->operation);
     *ret = s.found;
     return 0;
 }
 
-/* Of stages with one name in several templates, that of the first. */
+/* If several templates have a stage of this name, the first template counts. */
 static int find_stage(const struct standing_options *w, const struct document *envelope, struct inbox_item *m,
                       const struct envelope_stage **ret, struct err *err)
 {
     for (size_t i = 0; m->policy != NULL && i < envelope->envelope.sharing_count; i++) {
         const struct envelope_sharing *sharing = &envelope->envelope.sharings[i];
-        const struct policy_template *way = policy_template(&m->policy->policy, sharing->template);
-        for (size_t k = 0; way != NULL && k < way->stage_count && k < sharing->stage_count; k++) {
-            const struct approvals_terms *terms = approvals_in(&way->stages[k].factors);
+        const struct policy_template *template = policy_template(&m->policy->policy, sharing->template);
+        for (size_t k = 0; template != NULL && k < template->stage_count && k < sharing->stage_count; k++) {
+            const struct approvals_terms *terms = approvals_in(&template->stages[k].factors);
             const char *name = sharing->stages[k].name;
             if (terms == NULL || terms->standing_uses == 0 || (w->stage != NULL && strcmp(w->stage, name) != 0))
                 continue;
             if (*ret != NULL && strcmp((*ret)->name, name) != 0)
-                return err_set(err, ERR_USAGE, "stages %s and %s both ask people: name one with --stage", (*ret)->name,
-                               name);
+                return err_set(err, ERR_USAGE, "stages %s and %s both require approvals: select one with --stage",
+                               (*ret)->name, name);
             if (*ret == NULL) {
                 m->c.terms = terms;
                 *ret = &sharing->stages[k];
@@ -70,9 +72,10 @@ static int find_stage(const struct standing_options *w, const struct document *e
         }
     }
     if (*ret == NULL)
-        return err_set(err, ERR_USAGE,
-                       "policy %s allows no standing approval at %s stage: its factor approvals has no key `standing`",
-                       envelope->envelope.policy_name, w->stage != NULL ? "that" : "any");
+        return err_set(
+            err, ERR_USAGE,
+            "policy %s allows no standing approval at %s stage: its `approvals` factor has no key `standing`",
+            envelope->envelope.policy_name, w->stage != NULL ? "that" : "any");
     return 0;
 }
 
@@ -85,7 +88,7 @@ static int read_limits(const struct standing_options *w, const struct approvals_
     a->issued_ms = cli_now_s_ms();
     if (clock_parse(w->until, &a->expires_ms) != 0) {
         if (cli_span(w->until, "until", &span_ms, NULL) != 0)
-            return err_set(err, ERR_USAGE, "--until: a time like 2027-01-08T17:00:00Z, or a span like 4d");
+            return err_set(err, ERR_USAGE, "--until: a time like 2027-01-08T17:00:00Z, or a duration like 4d");
         a->expires_ms = a->issued_ms + span_ms;
     }
     if (a->expires_ms <= a->issued_ms || a->expires_ms - a->issued_ms > terms->standing_lifetime_ms)
@@ -118,8 +121,8 @@ static bool is_listed(const struct cli_list *list, const char *name)
     return false;
 }
 
-/* Unless told otherwise, so that every use can be had: all members where one is enough, else just as many as are
- * needed. */
+/* Each member counts its own portion of the uses. By default the portions go to all members if the stage needs one,
+ * and otherwise to exactly `need` members, so that every use is available. */
 static int divide(const struct cli_list *nodes, const struct board_client *r, const struct envelope_stage *stage,
                   struct approval *a, struct err *err)
 {
@@ -175,6 +178,6 @@ int standing_draft(const struct standing_options *w, struct board_client *r, str
     ret->until_ms = a->expires_ms;
     ret->me = approver_by_key(ret->c.terms->set, r->user_key->public);
     return ret->me != NULL ? 0
-                           : err_set(err, ERR_APPROVALS, "you are not of %s, who approve at stage %s", ret->c.terms->of,
-                                     stage->name);
+                           : err_set(err, ERR_APPROVALS, "you are not in the group %s, which approves at stage %s",
+                                     ret->c.terms->of, stage->name);
 }

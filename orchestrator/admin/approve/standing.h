@@ -10,7 +10,8 @@ struct standing_options { /* each may be NULL, or empty */
     struct cli_list devices, nodes;
 };
 
-/* The docket is filled; *ret borrows from the shelf. ERR_USAGE, ERR_NOT_FOUND, ERR_UNAVAILABLE. */
+/* Call it after inbox_fill, which fetches the documents. *ret borrows from the shelf. Errors: ERR_USAGE,
+ * ERR_NOT_FOUND, ERR_UNAVAILABLE. */
 MUST_CHECK int standing_draft(const struct standing_options *w, struct board_client *r, struct inbox_item *ret,
                               struct err *err);
 

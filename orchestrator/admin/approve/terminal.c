@@ -1,4 +1,4 @@
-/* terminal: reads lines byte by byte, so that no buffer keeps an answer or a PIN. */
+/* terminal: reads lines byte by byte, so that no answer or PIN remains in a buffer. */
 #include "orchestrator/admin/approve/terminal.h"
 #include <fcntl.h>
 #include <signal.h>
@@ -13,7 +13,7 @@ bool terminal_is_there(void)
     return isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1;
 }
 
-/* -1: no whole line came. */
+/* Returns the length, or -1 if no complete line was read. */
 static ssize_t read_line(int fd, uint8_t *ret, size_t max)
 {
     size_t len = 0;
@@ -41,7 +41,7 @@ static void on_interrupt(int number)
     (void)number;
 }
 
-/* ^C ends the read, not the process: the echo comes back first. */
+/* Ctrl-C interrupts the read and does not kill the process, so that echo is restored. */
 static ssize_t read_unseen(int fd, const struct termios *before, uint8_t *ret)
 {
     static const char question[] = "PIN of the token: ";

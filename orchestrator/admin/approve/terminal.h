@@ -1,14 +1,15 @@
-/* terminal: questions to the person who runs the command. */
+/* terminal: asks the user questions on the terminal. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_APPROVE_TERMINAL_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_APPROVE_TERMINAL_H
 
 #include "common/base/secret.h"
 
-bool terminal_is_there(void); /* at stdin and stdout */
-/* One line, without its end; what does not fit is dropped. What was typed before the question was asked does not
- * answer it. False: the input has ended. */
+bool terminal_is_there(void); /* Are both stdin and stdout terminals? */
+/* Reads one line without its newline, and truncates it if necessary. Input that was typed before the question is
+ * discarded. Returns false at the end of the input. */
 bool terminal_ask(const char *question, char *ret, size_t ret_size);
-/* From the controlling terminal, without echo. ERR_USAGE: there is none, or nothing was typed; ERR_NOMEM. */
+/* Reads a PIN from the controlling terminal, without echo. Errors: ERR_USAGE if there is no terminal or no input,
+ * ERR_NOMEM. */
 MUST_CHECK int terminal_pin(struct secret **ret, struct err *err);
 
 #endif

@@ -1,4 +1,4 @@
-/* user_key: tells what kind of key was named, and signs with those in PEM files. */
+/* user_key: selects the backend for a key, and signs with keys in PEM files. */
 #include "orchestrator/admin/approve/user_key.h"
 #include <fcntl.h>
 #include <string.h>
@@ -14,7 +14,7 @@ static void file_close(void *holder)
     ed25519_key_free(holder);
 }
 
-/* Reads no more than `head` has, so nothing secret. */
+/* Reads only as many bytes as `head` has, so it reads nothing secret. */
 static bool begins_with(const char *path, const char *head)
 {
     char found[32];
@@ -46,11 +46,12 @@ int user_key_open(const struct user_key_source *key_source, struct user_key *ret
         return err_set(err, ERR_USAGE, "name your key with --key FILE, or your token's library with --module FILE");
     if (key_source->key != NULL &&
         (key_source->token != NULL || key_source->label != NULL || key_source->pin_file != NULL))
-        return err_set(err, ERR_USAGE, "--token, --key-label and --pin-file go with --module, not with --key");
+        return err_set(err, ERR_USAGE,
+                       "--token, --key-label and --pin-file are only valid with --module, not with --key");
 #ifdef WITHOUT_TOKENS
     int rc = key_source->key != NULL
                  ? open_file(key_source->key, ret, err)
-                 : err_set(err, ERR_USAGE, "this program was built without libp11-kit-dev: it knows no tokens");
+                 : err_set(err, ERR_USAGE, "this program was built without libp11-kit-dev, so it cannot use tokens");
 #else
     int rc = key_source->key != NULL ? open_file(key_source->key, ret, err) : user_key_open_token(key_source, ret, err);
 #endif
@@ -70,6 +71,6 @@ int user_key_sign(const struct user_key *p, struct bytes text, uint8_t ret[ED255
 {
     TRY(p->sign(p->holder, text, ret, err));
     if (ed25519_verify(p->public, text, BYTES(ret, ED25519_SIGNATURE_LEN)) != 0)
-        return err_set(err, ERR_SIGNATURE, "the signature that was made does not fit the public key");
+        return err_set(err, ERR_SIGNATURE, "the new signature does not match the public key");
     return 0;
 }

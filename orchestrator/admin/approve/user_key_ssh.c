@@ -1,7 +1,8 @@
 /* user_key_ssh: signs through an ssh-agent (draft-miller-ssh-agent; keys and signatures as in RFC 8709).
  *
- * A private key file is never read here: ssh-add loads it, and asks for its passphrase, into an agent that only this
- * process reaches. What is signed begins "enfilade: ", which no message of SSH does. */
+ * This code never reads a private key file. ssh-add asks for the passphrase and loads the key into an agent that
+ * only this process can reach. Every signed text begins with "enfilade: ", so it cannot be mistaken for an SSH
+ * message. */
 #include "common/base/yaml.h"
 #include "orchestrator/admin/approve/user_key.h"
 #include <errno.h>
@@ -18,15 +19,17 @@
 #define KEY_TYPE "ssh-ed25519"
 #define BLOB_LEN (4 + sizeof(KEY_TYPE) - 1 + 4 + ED25519_PUBLIC_LEN)
 #define MESSAGE_MAX 8192u
-#define NOT_ED25519 "%s is no plain Ed25519 key; make one with `ssh-keygen -t ed25519`"
+#define NOT_ED25519 "%s is not a plain Ed25519 key; create one with `ssh-keygen -t ed25519`"
 
 enum { REQUEST_IDENTITIES = 11, IDENTITIES_ANSWER = 12, SIGN_REQUEST = 13, SIGN_RESPONSE = 14 };
 
 struct agent {
     int socket;
-    uint8_t blob[BLOB_LEN]; /* the public key, as SSH writes it */
-    pid_t own, keeper;      /* 0: it is the user's. Else it lives as long as keeper, which reads `leash` */
-    int leash;
+    uint8_t blob[BLOB_LEN]; /* the public key in SSH's wire format */
+    /* Both are 0 for the user's agent. Our own agent lives as long as its child `keeper`, which exits when
+     * keeper_input is closed. */
+    pid_t own, keeper;
+    int keeper_input;
     uint8_t answer[MESSAGE_MAX];
 };
 
@@ -45,7 +48,7 @@ static int take_string(struct cursor *c, struct bytes *ret)
     return cursor_take(c, len, ret);
 }
 
-/* Of a key or a signature. */
+/* Extracts the raw bytes from an SSH key or signature. */
 static int unwrap(struct bytes blob, uint8_t *ret, size_t len)
 {
     struct cursor c = {blob};
@@ -58,7 +61,8 @@ static int unwrap(struct bytes blob, uint8_t *ret, size_t len)
     return 0;
 }
 
-/* No deadline: an agent may ask its owner first. ERR_IO; ERR_FORMAT: another answer than `type`. */
+/* There is no deadline, because an agent may ask its user first. Errors: ERR_IO, and ERR_FORMAT if the answer is not
+ * of `type`. */
 static int ask(struct agent *a, struct bytes question, uint8_t type, struct cursor *ret)
 {
     struct buf frame;
@@ -95,7 +99,7 @@ static int agent_sign(void *holder, struct bytes text, uint8_t ret[ED25519_SIGNA
     return 0;
 }
 
-/* ---- life */
+/* ---- opening and closing */
 
 static void agent_close(void *holder)
 {
@@ -104,8 +108,8 @@ static void agent_close(void *holder)
         (void)close(a->socket);
     if (a->own > 0)
         (void)kill(a->own, SIGTERM);
-    if (a->leash >= 0)
-        (void)close(a->leash);
+    if (a->keeper_input >= 0)
+        (void)close(a->keeper_input);
     if (a->keeper > 0)
         (void)waitpid(a->keeper, NULL, 0);
     free(a);
@@ -115,7 +119,7 @@ static struct agent *agent_new(struct user_key *user_key)
 {
     struct agent *a = calloc(1, sizeof(*a));
     if (a != NULL)
-        a->socket = a->leash = -1;
+        a->socket = a->keeper_input = -1;
     *user_key = (struct user_key){.sign = agent_sign, .close = agent_close, .holder = a};
     return a;
 }
@@ -141,7 +145,7 @@ static int read_public(struct bytes file, struct agent *a)
     return base64_decode(BYTES(file.p + from, to - from), a->blob, sizeof(a->blob), &len);
 }
 
-/* The agent is called when it is first needed: the public key can be had without one. */
+/* Connects to the agent on first use, because printing the public key does not need one. */
 static int users_agent_sign(void *holder, struct bytes text, uint8_t ret[ED25519_SIGNATURE_LEN], struct err *err)
 {
     struct agent *a = holder;
@@ -172,30 +176,31 @@ int user_key_open_ssh_public(const char *path, struct user_key *ret, struct err 
 
 /* ---- an agent of our own */
 
-/* An agent that was given a command ends soon after it, and the command ends with us, however we do. */
+/* ssh-agent exits soon after the command that it was given. That command reads our pipe, so it exits when we do,
+ * even if we crash. */
 static int start_agent(struct agent *a, const char *path, struct err *err)
 {
-    int leash[2], told[2];
+    int keeper_input[2], pid_pipe[2];
     char pid[24] = "";
-    if (pipe2(leash, O_CLOEXEC) != 0)
-        return err_set(err, ERR_IO, "no pipe: %s", strerror(errno));
-    a->leash = leash[1];
-    if (pipe2(told, O_CLOEXEC) != 0) {
-        (void)close(leash[0]);
-        return err_set(err, ERR_IO, "no pipe: %s", strerror(errno));
+    if (pipe2(keeper_input, O_CLOEXEC) != 0)
+        return err_set(err, ERR_IO, "cannot create a pipe: %s", strerror(errno));
+    a->keeper_input = keeper_input[1];
+    if (pipe2(pid_pipe, O_CLOEXEC) != 0) {
+        (void)close(keeper_input[0]);
+        return err_set(err, ERR_IO, "cannot create a pipe: %s", strerror(errno));
     }
     a->keeper = fork();
     if (a->keeper == 0) {
-        if (dup2(leash[0], STDIN_FILENO) >= 0 && dup2(told[1], STDOUT_FILENO) >= 0)
+        if (dup2(keeper_input[0], STDIN_FILENO) >= 0 && dup2(pid_pipe[1], STDOUT_FILENO) >= 0)
             (void)execlp("ssh-agent", "ssh-agent", "-a", path, "sh", "-c", "echo $SSH_AGENT_PID; exec cat",
                          (char *)NULL);
         _exit(EXIT_FAILURE);
     }
-    (void)close(leash[0]);
-    (void)close(told[1]);
-    if (read(told[0], pid, sizeof(pid) - 1) > 0)
+    (void)close(keeper_input[0]);
+    (void)close(pid_pipe[1]);
+    if (read(pid_pipe[0], pid, sizeof(pid) - 1) > 0)
         a->own = (pid_t)strtol(pid, NULL, 10);
-    (void)close(told[0]);
+    (void)close(pid_pipe[0]);
     return a->own > 0 ? 0 : err_set(err, ERR_CONFIG, "ssh-agent cannot be started: install openssh-client");
 }
 
@@ -232,14 +237,14 @@ int user_key_open_ssh_private(const char *path, struct user_key *ret, struct err
     char folder[] = "/tmp/enfilade-ssh-XXXXXX", socket_path[sizeof(folder) + 8];
     struct agent *a = agent_new(ret);
     if (a == NULL || mkdtemp(folder) == NULL)
-        return err_set(err, ERR_IO, "no place for an ssh-agent: %s", strerror(errno));
+        return err_set(err, ERR_IO, "cannot create a directory for ssh-agent: %s", strerror(errno));
     (void)snprintf(socket_path, sizeof(socket_path), "%s/agent", folder);
     int rc = start_agent(a, socket_path, err);
     if (rc == 0)
         rc = add_key(socket_path, path, err);
     if (rc == 0)
         rc = agent_connect(a, socket_path, err);
-    (void)unlink(socket_path); /* ours stays the only connection */
+    (void)unlink(socket_path); /* so that no other process can connect */
     (void)rmdir(folder);
     if (rc == 0 && find_key(a, ret->public) != 0)
         rc = err_set(err, ERR_CONFIG, NOT_ED25519, path);

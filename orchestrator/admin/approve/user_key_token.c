@@ -1,6 +1,5 @@
-/* user_key_token: signs with an Ed25519 key in a PKCS#11 token. The PIN comes from a file, the terminal or the reader's
- * pad.
- */
+/* user_key_token: signs with an Ed25519 key in a PKCS#11 token. The PIN comes from a file, the terminal or the
+ * reader's PIN pad. */
 #include "common/base/file.h"
 #include "orchestrator/admin/approve/terminal.h"
 #include "orchestrator/admin/approve/user_key.h"
@@ -17,7 +16,7 @@ struct holder {
     CK_SESSION_HANDLE session;
     CK_OBJECT_HANDLE key;
     CK_BBOOL always_asks;
-    struct secret *pin; /* kept for a key that asks at each signature; NULL also with a pad */
+    struct secret *pin; /* stored only if the key needs it for each signature; NULL with a PIN pad */
 };
 
 static int failed(const char *what, CK_RV rv, struct err *err)
@@ -49,7 +48,7 @@ static int token_sign(void *holder, struct bytes text, uint8_t ret[ED25519_SIGNA
     return rv == CKR_OK ? 0 : failed("signing", rv, err);
 }
 
-/* The library stays loaded: some leave threads behind. */
+/* The library stays loaded, because some leave threads running. */
 static void token_close(void *holder)
 {
     struct holder *h = holder;
@@ -66,7 +65,7 @@ static int load(struct holder *h, const char *module, struct err *err)
     void *library = dlopen(module, RTLD_NOW | RTLD_LOCAL);
     void *symbol = library != NULL ? dlsym(library, "C_GetFunctionList") : NULL;
     if (symbol == NULL)
-        return err_set(err, ERR_CONFIG, "--module: no PKCS#11 library: %s", dlerror());
+        return err_set(err, ERR_CONFIG, "--module: cannot load a PKCS#11 library: %s", dlerror());
     memcpy((void *)&get, (const void *)&symbol, sizeof(get));
     CK_RV rv = get(&call);
     if (rv == CKR_OK)
@@ -103,12 +102,12 @@ static int open_session(struct holder *h, const char *label, CK_FLAGS *ret_flags
         *ret_flags = info.flags;
     }
     if (found != 1)
-        return err_set(err, ERR_NOT_FOUND, "%u tokens fit: plug yours in, and name it with --token LABEL", found);
+        return err_set(err, ERR_NOT_FOUND, "%u tokens match: connect yours, and select it with --token LABEL", found);
     rv = h->call->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &h->session);
     return rv == CKR_OK ? 0 : failed("C_OpenSession", rv, err);
 }
 
-/* The one Ed25519 key of that class; `also` narrows it down, unless it has no value. */
+/* Finds the only Ed25519 key of this class. `also` is a further attribute to match, unless it is empty. */
 static int find(const struct holder *h, CK_OBJECT_CLASS class, CK_ATTRIBUTE also, CK_OBJECT_HANDLE *ret,
                 struct err *err)
 {
@@ -124,13 +123,14 @@ static int find(const struct holder *h, CK_OBJECT_CLASS class, CK_ATTRIBUTE also
     if (rv != CKR_OK)
         return failed("C_FindObjects", rv, err);
     if (count != 1)
-        return err_set(err, ERR_NOT_FOUND, "the token has %s %s Ed25519 key that fits: name one with --key-label LABEL",
+        return err_set(err, ERR_NOT_FOUND,
+                       "the token has %s %s Ed25519 key that matches: select one with --key-label LABEL",
                        count == 0 ? "no" : "more than one", class == CKO_PRIVATE_KEY ? "private" : "public");
     *ret = found[0];
     return 0;
 }
 
-/* The point comes bare, or as a DER octet string. */
+/* Tokens return the public point either raw or as a DER octet string. */
 static int find_pair(struct holder *h, const char *label, uint8_t ret[ED25519_PUBLIC_LEN], struct err *err)
 {
     uint8_t id[ID_MAX], point[2 + ED25519_PUBLIC_LEN];
@@ -144,7 +144,7 @@ static int find_pair(struct holder *h, const char *label, uint8_t ret[ED25519_PU
     TRY(find(h, CKO_PUBLIC_KEY, has_id ? by_id : by_label, &public, err));
     if (h->call->C_GetAttributeValue(h->session, public, &value, 1) != CKR_OK ||
         (value.ulValueLen != ED25519_PUBLIC_LEN && value.ulValueLen != sizeof(point)))
-        return err_set(err, ERR_CONFIG, "the token's key is no Ed25519 key");
+        return err_set(err, ERR_CONFIG, "the token's key is not an Ed25519 key");
     memcpy(ret, point + value.ulValueLen - ED25519_PUBLIC_LEN, ED25519_PUBLIC_LEN);
     return 0;
 }

@@ -1,34 +1,36 @@
-/* collateral: enfilade collateral, at each node of this host. */
+/* collateral: `enfilade collateral`, which runs a subverb at each node of this host. */
 #include "orchestrator/admin/collateral/collateral.h"
 #include "orchestrator/admin/admin.h"
 
 #define OUTPUT_MAX ((size_t)256 * 1024 * 1024)
 
 static const char help[] =
-    "enfilade collateral import FILE    hand a file of `enfilade-collateral` to running nodes\n"
-    "enfilade collateral list           what they hold, and until when\n"
+    "enfilade collateral import FILE    Load a file from `enfilade-collateral` into running nodes.\n"
+    "enfilade collateral list           List the collateral that the nodes have, and when it expires.\n"
     "\n"
-    "  --config FILE       client.yaml; its list `nodes` names the control sockets of this host\n"
-    "  --control SOCKET    only this node, without a client.yaml: STATE/control\n"
-    "  --json              as JSON\n"
+    "  --config FILE       The client.yaml whose `nodes` list names the control sockets of this host.\n"
+    "  --control SOCKET    Use only this node's socket (STATE/control), without a client.yaml.\n"
+    "  --json              Print JSON.\n"
     "\n"
-    "Each node verifies each item up to its vendor's root and keeps the newest of each name. What\n"
-    "a configuration server takes reaches the other nodes in about a minute. An older item is no\n"
-    "error. A refused one keeps no other out: exit code 3 or 5. 4: a node does not answer.\n";
+    "Each node verifies each item against its vendor's root certificate and keeps the newest version. Items that\n"
+    "a configuration server accepts reach the other nodes in about a minute. An outdated item is not an error.\n"
+    "If a node refuses an item, the other items are still imported.\n"
+    "\n"
+    "Exit codes: 3 or 5 an item was refused, 4 a node does not answer.\n";
 
-typedef int (*collateral_deed)(const struct collateral_job *job, struct err *err);
+typedef int (*collateral_action)(const struct collateral_job *job, struct err *err);
 
 /* These return exit codes. */
-static int at_node(collateral_deed deed, const struct collateral_job *job)
+static int at_node(collateral_action action, const struct collateral_job *job)
 {
     struct err err = {0};
     if (job->json != NULL) {
         json_open(job->json, NULL, '{');
         json_text(job->json, "node", job->node);
     }
-    int rc = job->socket != NULL ? deed(job, &err) : err_set(&err, ERR_CONFIG, "no control socket is configured");
+    int rc = job->socket != NULL ? action(job, &err) : err_set(&err, ERR_CONFIG, "no control socket is configured");
     if (rc == ERR_CLOSED)
-        (void)err_wrap(&err, rc, "it does not run, or its release knows no collateral");
+        (void)err_wrap(&err, rc, "the node is not running, or its software release does not support collateral");
     if (rc != 0 && job->json != NULL) {
         json_text(job->json, "error", err_name(rc));
         json_text(job->json, "text", err.text);
@@ -40,8 +42,8 @@ static int at_node(collateral_deed deed, const struct collateral_job *job)
     return rc != 0 ? (int)err_exit(rc) : EXIT_DONE;
 }
 
-/* c NULL: at job's own socket. */
-static int at_nodes(collateral_deed deed, struct collateral_job job, const struct client_config *c, bool json)
+/* If c is NULL, only the job's own socket is used. */
+static int at_nodes(collateral_action action, struct collateral_job job, const struct client_config *c, bool json)
 {
     struct buf out;
     struct json j;
@@ -51,11 +53,11 @@ static int at_nodes(collateral_deed deed, struct collateral_job job, const struc
         json_open(&j, NULL, '[');
         job.json = &j;
     }
-    int exit_code = c == NULL ? at_node(deed, &job) : EXIT_DONE;
+    int exit_code = c == NULL ? at_node(action, &job) : EXIT_DONE;
     for (size_t i = 0; c != NULL && i < c->node_count; i++) {
         job.node = c->nodes[i].node;
         job.socket = c->nodes[i].control;
-        int code = at_node(deed, &job);
+        int code = at_node(action, &job);
         exit_code = exit_code != EXIT_DONE ? exit_code : code;
     }
     if (!json)
@@ -73,7 +75,7 @@ static int load_nodes(const char *path, struct client_config **ret, struct err *
     return 0;
 }
 
-static int run(int argc, char **argv, collateral_deed deed, size_t file_count)
+static int run(int argc, char **argv, collateral_action action, size_t file_count)
 {
     const char *config = NULL, *control = NULL;
     bool json = false;
@@ -84,7 +86,7 @@ static int run(int argc, char **argv, collateral_deed deed, size_t file_count)
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count != file_count)
-        return cli_usage("collateral: import takes one file, list none");
+        return cli_usage("collateral: import takes one file, and list takes no argument");
     struct err err = {0};
     struct client_config *c = NULL;
     struct buf file = {0};
@@ -92,7 +94,7 @@ static int run(int argc, char **argv, collateral_deed deed, size_t file_count)
     if (rc == 0 && control == NULL)
         rc = load_nodes(cli_config(config), &c, &err);
     struct collateral_job job = {.node = control, .socket = control, .file = buf_view(&file)};
-    exit_code = rc == 0 ? at_nodes(deed, job, c, json) : cli_fail(&err, json);
+    exit_code = rc == 0 ? at_nodes(action, job, c, json) : cli_fail(&err, json);
     config_free(c);
     buf_done(&file);
     return exit_code;

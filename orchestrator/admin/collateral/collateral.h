@@ -1,4 +1,4 @@
-/* collateral: what the verb does at one node. Private to this folder. */
+/* collateral: what `enfilade collateral` does at one node. Private to this directory. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_COLLATERAL_COLLATERAL_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_COLLATERAL_COLLATERAL_H
 
@@ -7,13 +7,13 @@
 struct collateral_job {
     const char *node, *socket;
     struct bytes file; /* to import */
-    struct json *json; /* in this node's object; NULL: words on stdout */
+    struct json *json; /* inside this node's object; NULL means text on stdout */
 };
 
-/* All of it is well formed, or nothing is sent. file_read's errors, ERR_USAGE; buf_done(ret) is the
- * caller's also then. */
+/* Reads the file and checks that all of it is well formed, before anything is sent. Errors: those of file_read,
+ * ERR_USAGE. The caller calls buf_done(ret), also after an error. */
 MUST_CHECK int import_read(const char *path, struct buf *ret, struct err *err);
-/* control_ask's errors, or that of the first item that was refused. */
+/* Returns an error of control_ask, or the error of the first item that the node refused. */
 MUST_CHECK int import_into(const struct collateral_job *job, struct err *err);
 MUST_CHECK int list_collateral(const struct collateral_job *job, struct err *err);
 

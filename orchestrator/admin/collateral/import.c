@@ -1,10 +1,10 @@
-/* import: a file of collateral into one node, batch by batch. */
+/* import: sends a file of collateral to one node in batches. */
 #include "common/collateral/collateral_file.h"
 #include "orchestrator/admin/collateral/collateral.h"
 #include "orchestrator/admin/control.h"
 #include <stdio.h>
 
-#define NAMED_MAX 100u /* refusals; the rest is counted */
+#define NAMED_MAX 100u /* print this many refusals, and only count the rest */
 
 struct visit_stats {
     size_t items, fresh, known, older, refused;
@@ -23,13 +23,14 @@ int import_read(const char *path, struct buf *ret, struct err *err)
         message_free(batch);
     }
     if (rc != 0)
-        return err_set(err, rc == ERR_NOMEM ? rc : ERR_USAGE,
-                       "%s: no collateral: %s; take what `enfilade-collateral` wrote, copied as a binary file", path,
-                       why.text);
+        return err_set(
+            err, rc == ERR_NOMEM ? rc : ERR_USAGE,
+            "%s: not a collateral file: %s; use the output of `enfilade-collateral`, and copy it in binary mode", path,
+            why.text);
     return 0;
 }
 
-static void tell_refusal(const struct collateral_job *job, size_t item, int code, struct bytes text)
+static void report_refusal(const struct collateral_job *job, size_t item, int code, struct bytes text)
 {
     if (job->json == NULL) {
         fprintf(stderr, "enfilade: %s: item %zu: %.*s\n", job->node, item, (int)text.len, (const char *)text.p);
@@ -54,7 +55,7 @@ static void count(const struct collateral_job *job, const struct msg_collateral_
     if (t->refused++ == 0)
         t->first_refusal = code;
     if (t->refused <= NAMED_MAX)
-        tell_refusal(job, t->items, code, o->text);
+        report_refusal(job, t->items, code, o->text);
 }
 
 static int send_all(const struct collateral_job *job, struct visit_stats *t, struct err *err)

@@ -1,18 +1,18 @@
-/* list: the labels of one node's collateral, page by page. */
+/* list: lists the collateral of one node, page by page. */
 #include "common/base/clock.h"
 #include "orchestrator/admin/collateral/collateral.h"
 #include "orchestrator/admin/control.h"
 #include "orchestrator/cli/cli.h"
 #include <inttypes.h>
 
-static void tell(const struct collateral_job *job, const struct msg_collateral_label *l)
+static void print_item(const struct collateral_job *job, const struct msg_collateral_label *l)
 {
-    bool is_over = l->expires_ms <= cli_now_s_ms();
+    bool is_expired = l->expires_ms <= cli_now_s_ms();
     if (job->json == NULL) {
         char from[CLOCK_TEXT_LEN + 1], to[CLOCK_TEXT_LEN + 1];
         clock_text(l->issued_ms, from);
         clock_text(l->expires_ms, to);
-        printf("%s: issued %s  %s %s  serial %-3" PRIu64 " %.*s\n", job->node, from, is_over ? "EXPIRED" : "expires",
+        printf("%s: issued %s  %s %s  serial %-3" PRIu64 " %.*s\n", job->node, from, is_expired ? "EXPIRED" : "expires",
                to, l->serial, (int)l->name.len, (const char *)l->name.p);
         return;
     }
@@ -21,12 +21,12 @@ static void tell(const struct collateral_job *job, const struct msg_collateral_l
     json_number(job->json, "serial", l->serial);
     json_number(job->json, "issued_ms", l->issued_ms);
     json_number(job->json, "expires_ms", l->expires_ms);
-    json_flag(job->json, "expired", is_over);
+    json_flag(job->json, "expired", is_expired);
     json_number(job->json, "bytes", l->size);
     json_close(job->json, '}');
 }
 
-static int tell_all(const struct collateral_job *job, size_t *total, struct err *err)
+static int print_all(const struct collateral_job *job, size_t *total, struct err *err)
 {
     name_text after = "";
     for (size_t count = 1; count > 0; *total += count) {
@@ -36,7 +36,7 @@ static int tell_all(const struct collateral_job *job, size_t *total, struct err 
         count = page->collateral_list.labels.count;
         for (size_t i = 0; i < count; i++) {
             const struct msg_collateral_label *l = &page->collateral_list.labels.at[i];
-            tell(job, l);
+            print_item(job, l);
             snprintf(after, sizeof(after), "%.*s", (int)l->name.len, (const char *)l->name.p);
         }
         message_free(page);
@@ -49,7 +49,7 @@ int list_collateral(const struct collateral_job *job, struct err *err)
     size_t total = 0;
     if (job->json != NULL)
         json_open(job->json, "items", '[');
-    int rc = tell_all(job, &total, err);
+    int rc = print_all(job, &total, err);
     if (job->json != NULL)
         json_close(job->json, ']');
     else if (rc == 0 && total == 0)

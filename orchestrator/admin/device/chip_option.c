@@ -25,7 +25,7 @@ static int read_id(const char *hex, struct device *to, struct err *err)
 {
     size_t len = strlen(hex) / 2;
     if (!chip_is_possible(len))
-        return err_set(err, ERR_USAGE, "no evidence has an id of %zu hex digits", strlen(hex));
+        return err_set(err, ERR_USAGE, "no evidence format has a chip id of %zu hex digits", strlen(hex));
     TRY(cli_value(text_hex(hex, "the id", to->chip_id, len, err), err));
     to->chip_id_len = len;
     return bytes_is_zero(BYTES(to->chip_id, len)) ? err_set(err, ERR_USAGE, "the id is zero") : 0;

@@ -9,22 +9,21 @@
 #define ROW_MAX 1024
 
 static const char help[] =
-    "enfilade device describe --id ID --key FILE: print this machine's row, `ID KEY AK - CHIP`\n"
+    "enfilade device describe --id ID --key FILE: print this machine's keys as a row `ID KEY AK - CHIP`\n"
     "\n"
-    "Run it on the device, with the same TPM and chip as at its enrolment. `enfilade device "
-    "vouch`\n"
+    "Run it on the device, with the same TPM and chip as at its enrolment. The commands `enfilade device vouch`\n"
     "and `enfilade device enroll many` read such rows.\n"
     "\n"
-    "  --id ID            the device's id\n"
-    "  --key FILE         its private key, device.key\n"
-    "  --tcti TCTI        its TPM, like device:/dev/tpmrm0\n"
-    "  --ak KEY           the TPM's attestation key, if the attester names one\n" CHIP_OPTION_HELP;
+    "  --id ID            The device's id.\n"
+    "  --key FILE         The device's private key, device.key.\n"
+    "  --tcti TCTI        The device's TPM, such as device:/dev/tpmrm0.\n"
+    "  --ak KEY           The TPM's attestation key, if the attester's configuration names one.\n" CHIP_OPTION_HELP;
 
 struct given {
     const char *id, *key, *tcti, *ak, *chip;
 };
 
-/* From the private key: a certificate would show whichever key its issuer chose. */
+/* Uses the private key, because a certificate would show whichever key its issuer chose. */
 static int read_key(const char *path, struct device *to, struct err *err)
 {
     void *key = NULL;
@@ -82,7 +81,7 @@ int vouch_describe(int argc, char **argv)
     if (code != CLI_GO)
         return code;
     if (words.count > 0 || g.id == NULL || g.key == NULL || (g.ak != NULL && g.tcti == NULL))
-        return cli_usage("device describe: --id and --key are needed; --ak goes with --tcti");
+        return cli_usage("device describe: --id and --key are required, and --ak requires --tcti");
     if (gather(&g, &d, &err) != 0)
         return cli_fail(&err, false);
     buf_init(&out, ROW_MAX);

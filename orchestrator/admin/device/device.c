@@ -16,48 +16,49 @@
 
 static const char help[] =
     "enfilade device enroll local --id ID --network DIR [--tcti TCTI]\n"
-    "    everything at once, for a network made by `network init`: proves the TPM, makes key and\n"
-    "    certificate in DIR/devices/ID (unless there), signs and publishes inventory and status\n"
+    "    Enrol this machine in a network that `network init` created. This checks the TPM, creates a key and a\n"
+    "    certificate in DIR/devices/ID unless they exist, and signs and publishes the inventory and the status.\n"
     "enfilade device enroll local --id ID --out DIR --ca-cert FILE --ca-key FILE --inventory FILE\n"
-    "    the same with separate files: DIR gets device.pem, device.key and inventory.yaml, the\n"
-    "    next inventory's text, for `enfilade document sign`; FILE is the signed one in force\n"
+    "    Do the same with separate files. --inventory names the current signed inventory. DIR receives\n"
+    "    device.pem, device.key and inventory.yaml, the next inventory, to sign with `enfilade document sign`.\n"
     "\n"
-    "Step by step (TCTI like device:/dev/tpmrm0 or swtpm:path=SOCKET):\n"
+    "To enrol step by step (TCTI is for example device:/dev/tpmrm0 or swtpm:path=SOCKET):\n"
     "  1 device    enfilade device enroll request --id ID --tcti TCTI --key FILE --out REQUEST\n"
-    "              makes the device key in FILE (0600)\n"
+    "              This creates the device key in FILE, with mode 0600.\n"
     "  2 operator  enfilade device enroll challenge REQUEST --out CHALLENGE --secret FILE\n"
     "  3 device    enfilade device enroll answer CHALLENGE --tcti TCTI --out ANSWER\n"
     "  4 operator  enfilade device enroll accept REQUEST ANSWER --secret FILE --ca-cert FILE\n"
     "                --ca-key FILE --certificate OUT --inventory FILE --inventory-out TEXT\n"
-    "              compares, certifies the device key, writes the next inventory's text\n"
+    "              This checks the answer, certifies the device key and writes the next inventory.\n"
     "\n"
-    "For the TPM (step by step: --ek-roots in step 2, --ak in 1 and 3, the others in "
-    "1):\n" TPM_PROOF_HELP "For a TEE (step by step: in step 4):\n" CHIP_OPTION_HELP "\n"
+    "For a TPM (step by step, give --ek-roots in step 2, --ak in steps 1 and 3, and the others in step "
+    "1):\n" TPM_PROOF_HELP "For a TEE (step by step, give it in step 4):\n" CHIP_OPTION_HELP "\n"
     "enfilade device renew --id ID --network DIR\n"
-    "    a new certificate for DIR/devices/ID/device.pem: same key, id and inventory, for a year\n"
+    "    Renew DIR/devices/ID/device.pem for a year. The key, the id and the inventory stay the same.\n"
     "enfilade device renew CERTIFICATE --ca-cert FILE --ca-key FILE [--out FILE]\n"
-    "    the same where the CA's key is: bring CERTIFICATE there (it is no secret), and the new\n"
-    "    one, written over it or to --out, back. When the CA is another than the one that made\n"
-    "    it, --inventory FILE names the inventory in force.\n"
+    "    Do the same on the machine that has the CA's key. Copy CERTIFICATE there (it is not secret), and copy\n"
+    "    the new one back. It replaces CERTIFICATE unless you give --out. If a different CA issued the old\n"
+    "    certificate, name the current inventory with --inventory FILE.\n"
     "A workload reads the new certificate before its next walk.\n"
     "\n"
+    "Each of the following commands has its own --help.\n"
     "enfilade device enroll many TABLE ...\n"
-    "    enrols any number of devices whose keys are known; it has a --help of its own\n"
+    "    Enrol any number of devices whose keys are known.\n"
     "enfilade device list ...\n"
-    "    the enrolled devices, and which are revoked; likewise\n"
+    "    List the enrolled devices, and mark the revoked ones.\n"
     "enfilade device compact ...\n"
-    "    takes revoked devices out whose certificates have expired; likewise\n"
+    "    Remove revoked devices whose certificates have expired.\n"
     "enfilade device describe ...\n"
-    "    prints the keys that this machine holds; likewise\n"
+    "    Print the keys of this machine.\n"
     "enfilade device vouch TABLE ...\n"
-    "    signs such keys, for policies that do not trust enrolment alone; likewise\n"
+    "    Sign such keys, for policies that do not trust enrolment alone.\n"
     "enfilade device evidence --out DIR\n"
-    "    writes this machine's evidence into folders; it has a --help of its own\n"
+    "    Write this machine's evidence to files.\n"
     "\n"
-    "To retire a device: `enfilade document status ... --revoke-device ID`. Its id stays in the\n"
-    "inventory and is never another's; to leave it out takes the root role's threshold.\n"
+    "To retire a device, run `enfilade document status ... --revoke-device ID`. Its id stays in the inventory and\n"
+    "cannot be reused. Removing the id requires the signatures of the root role.\n"
     "\n"
-    "Exit code 3: the TPM is refused or lacks that key, or the id is enrolled with other keys.\n";
+    "Exit code 3: the TPM is refused or does not have that key, or the id is enrolled with other keys.\n";
 
 struct given {
     const char *id, *network, *out, *ca_cert, *ca_key, *inventory, *key, *secret, *certificate, *inventory_out, *chip;
@@ -82,7 +83,7 @@ static int parse(int argc, char **argv, struct given *g)
                                          TPM_PROOF_OPTIONS(g->tpm)};
     int code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), help, &g->words);
     if (code == CLI_GO && g->chip != NULL && !g->takes_chip)
-        return cli_usage("--chip belongs to `device enroll local` and `device enroll accept`");
+        return cli_usage("--chip is only valid with `device enroll local` and `device enroll accept`");
     return code;
 }
 
@@ -106,7 +107,8 @@ static int device_identity(const char *folder, const char *ca_cert, const char *
     if (rc == ERR_DOCUMENTS)
         return rc;
     if (rc == 0)
-        return err_set(err, ERR_DEVICE, "device %s is enrolled, and there is no %s: bring it, or choose another id", id,
+        return err_set(err, ERR_DEVICE,
+                       "device %s is already enrolled, but %s does not exist: copy it here, or choose another id", id,
                        certificate);
     return enroll_new_key(ca_cert, ca_key, id, certificate, key, key_hash, err);
 }
@@ -184,7 +186,7 @@ static int enroll_local(int argc, char **argv)
     bool files = g.out != NULL || g.ca_cert != NULL || g.ca_key != NULL || g.inventory != NULL;
     bool all = g.out != NULL && g.ca_cert != NULL && g.ca_key != NULL && g.inventory != NULL;
     if (g.words.count != 0 || g.id == NULL || (g.network != NULL ? files : !all))
-        return cli_usage("device enroll local: --id, and --network or --out, --ca-cert, --ca-key "
+        return cli_usage("device enroll local: give --id, and either --network or all of --out, --ca-cert, --ca-key "
                          "and --inventory");
     int rc = secret_setup(&err);
     if (rc == 0)
@@ -226,7 +228,7 @@ static int enroll_request(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (g.words.count != 0 || g.id == NULL || g.tpm.tcti == NULL || g.key == NULL || g.out == NULL)
-        return cli_usage("device enroll request: --id, --tcti, --key and --out");
+        return cli_usage("device enroll request: give --id, --tcti, --key and --out");
     int rc = secret_setup(&err);
     if (rc == 0)
         rc = make_request(&g, &err);
@@ -267,7 +269,7 @@ static int enroll_challenge(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (g.words.count != 1 || g.out == NULL || g.secret == NULL)
-        return cli_usage("device enroll challenge: REQUEST, --out and --secret");
+        return cli_usage("device enroll challenge: give REQUEST, --out and --secret");
     int rc = secret_setup(&err);
     if (rc == 0)
         rc = make_challenge(&g, &err);
@@ -302,7 +304,7 @@ static int enroll_answer(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (g.words.count != 1 || g.tpm.tcti == NULL || g.out == NULL)
-        return cli_usage("device enroll answer: CHALLENGE, --tcti and --out");
+        return cli_usage("device enroll answer: give CHALLENGE, --tcti and --out");
     int rc = secret_setup(&err);
     if (rc == 0)
         rc = make_answer(&g, &err);
@@ -315,7 +317,7 @@ static int accept_files(const struct given *g, const struct enroll_file *request
     struct device d = {.chip_id_len = 0};
     struct document *old = NULL;
     if (!bytes_equal(BYTES_OF(request->hash), buf_view(&kept->request)))
-        return err_set(err, ERR_EVIDENCE, "%s is not the request that was challenged: accept that one, or begin anew",
+        return err_set(err, ERR_EVIDENCE, "%s is not the request that was challenged: accept that one, or start again",
                        g->words.at[0]);
     bool same = strcmp(request->id, answer->id) == 0 && strcmp(request->id, kept->id) == 0 && kept->secret.len == 32 &&
                 bytes_equal(buf_view(&answer->secret), buf_view(&kept->secret));
@@ -344,7 +346,7 @@ static int enroll_accept(int argc, char **argv)
         return exit_code;
     if (g.words.count != 2 || g.secret == NULL || g.ca_cert == NULL || g.ca_key == NULL || g.certificate == NULL ||
         g.inventory == NULL || g.inventory_out == NULL)
-        return cli_usage("device enroll accept: REQUEST ANSWER, --secret, --ca-cert, --ca-key, --certificate, "
+        return cli_usage("device enroll accept: give REQUEST, ANSWER, --secret, --ca-cert, --ca-key, --certificate, "
                          "--inventory and --inventory-out");
     enroll_file_init(&request);
     enroll_file_init(&answer);
@@ -407,7 +409,7 @@ static int renew(int argc, char **argv)
     bool network = g.words.count == 0 && g.id != NULL && g.network != NULL && g.ca_cert == NULL && g.ca_key == NULL &&
                    g.out == NULL && g.inventory == NULL;
     if (!files && !network)
-        return cli_usage("device renew: --id and --network, or CERTIFICATE, --ca-cert and --ca-key");
+        return cli_usage("device renew: give --id and --network, or CERTIFICATE, --ca-cert and --ca-key");
     int rc = secret_setup(&err);
     if (rc == 0)
         rc = files ? renew_file(&g, &err) : renew_in_network(&g, &err);

@@ -16,45 +16,42 @@
 #include <string.h>
 
 #define WHERE_HELP                                                                                                     \
-    "  --network DIR       of a network made by `network init`: signs and publishes there\n"                           \
-    "  --inventory FILE    else: the signed one in force, in its folder of documents\n"                                \
-    "  --out TEXT          with --inventory: the next one's text, for `enfilade document sign`\n"
+    "  --network DIR       A network that `network init` created. The result is signed and published there.\n"         \
+    "  --inventory FILE    Or the current signed inventory, in its directory of documents.\n"                          \
+    "  --out TEXT          With --inventory, the file for the next inventory. Sign it with `enfilade document "        \
+    "sign`.\n"
 
 static const char enroll_help[] =
-    "enfilade device enroll many TABLE: enrols devices whose keys are known, in one inventory\n"
-    "\n" WHERE_HELP "  --new-keys          a device that has the same ak, ek or chip may get another key\n"
+    "enfilade device enroll many TABLE: add devices whose keys are known to the inventory\n"
+    "\n" WHERE_HELP "  --new-keys          Allow a new key for a device that has the same ak, ek or chip as before.\n"
     "\n"
-    "TABLE has a row `ID KEY [AK [EK [CHIP]]]` for each, in hex as the inventory has them. KEY is\n"
-    "SHA-256 of the certificate's public key (SPKI, DER). Spaces, commas, semicolons or tabs "
-    "divide\n"
-    "the columns, a first row may name them, `-` is for what is absent. Nothing is proven here:\n"
-    "who signs answers for the table. Devices that are enrolled already may stand in it.\n"
+    "TABLE has one row `ID KEY [AK [EK [CHIP]]]` for each device, with hex values as in the inventory. KEY is the\n"
+    "SHA-256 hash of the certificate's public key (SPKI, DER). Separate the columns with spaces, commas, semicolons\n"
+    "or tabs, and write `-` for a missing value. The first row may name the columns. The table may include devices\n"
+    "that are already enrolled. This command does not verify the keys, so the signer is responsible for them.\n"
     "\n"
-    "Exit code 3: an id is enrolled with other keys, or two devices share one; nothing is "
-    "written.\n";
+    "Exit code 3: an id is enrolled with other keys, or two devices share a key. Nothing is written then.\n";
 
 static const char list_help[] =
-    "enfilade device list: the devices of the inventory by id, as `device enroll many` reads them\n"
+    "enfilade device list: list the enrolled devices, in the format that `device enroll many` reads\n"
     "\n"
-    "  --network DIR       of a network made by `network init`\n"
-    "  --inventory FILE    else: this one, unverified\n"
-    "  --json              an object a line\n"
+    "  --network DIR       A network that `network init` created.\n"
+    "  --inventory FILE    Or this inventory. Its signatures are not verified.\n"
+    "  --json              Print one JSON object per line.\n"
     "\n"
-    "Those that the status beside the inventory revokes are marked.\n";
+    "Devices are marked as revoked if the status in the inventory's directory revokes them.\n";
 
 static const char compact_help[] =
-    "enfilade device compact: takes revoked devices out whose certificates have all expired\n"
-    "\n" WHERE_HELP "  --issued DIR        EVERY certificate that was issued to these devices "
-    "(*.pem, *.crt); with\n"
-    "                      --network DIR/devices unless named\n"
+    "enfilade device compact: remove revoked devices whose certificates have all expired\n"
+    "\n" WHERE_HELP
+    "  --issued DIR        A directory with EVERY certificate that was issued to these devices (*.pem, *.crt).\n"
+    "                      With --network, the default is DIR/devices.\n"
     "\n"
-    "A device that is not in the inventory cannot be revoked, and a certificate that is still "
-    "valid\n"
-    "would pass stages that ask for no `device`: so one without a certificate in DIR stays. The id "
-    "of\n"
-    "one that leaves is free again. At level 2 a long text is also moved into parts.\n"
-    "The root role's threshold must sign too. `enfilade document status --compact` then drops the\n"
-    "revocations of those that left; with --network that is done at once.\n";
+    "A device that is not in the inventory cannot be revoked, and a valid certificate would still pass the stages\n"
+    "that have no `device` factor. A device therefore stays if DIR has no certificate for it. The id of a removed\n"
+    "device can be used again. At level 2, a long inventory is also split into parts.\n"
+    "The root role must sign the result too. Afterwards, `enfilade document status --compact` drops the\n"
+    "revocations of the removed devices. With --network, this happens automatically.\n";
 
 struct given {
     const char *network, *inventory, *out, *issued;
@@ -62,14 +59,15 @@ struct given {
     struct cli_list words;
 };
 
-/* ---- the documents that a command goes on from */
+/* ---- the current documents */
 
 struct start {
     struct ceremony ceremony; /* with --network */
     struct document *inventory, *status;
 };
 
-/* The newest, unverified like the inventory: who signs the next one answers for it. NULL: none. */
+/* Returns the newest status in the same directory, or NULL. Like the inventory, it is not verified: the signer of
+ * the next inventory is responsible for that. */
 static struct document *status_beside(const char *path, const char *network)
 {
     struct loader found;
@@ -132,7 +130,7 @@ static int make_next(const struct given *g, struct start *s, struct device_chang
                               : device_bulk_write_next(s->inventory, g->inventory, changes, g->out, err);
 }
 
-static bool has_one_place(const struct given *g)
+static bool has_one_target(const struct given *g)
 {
     return g->network != NULL ? g->inventory == NULL && g->out == NULL : g->inventory != NULL && g->out != NULL;
 }
@@ -149,8 +147,8 @@ int device_bulk_enroll(int argc, char **argv)
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), enroll_help, &g.words);
     if (exit_code != CLI_GO)
         return exit_code;
-    if (g.words.count != 1 || !has_one_place(&g))
-        return cli_usage("device enroll many: TABLE, and --network or --inventory and --out");
+    if (g.words.count != 1 || !has_one_target(&g))
+        return cli_usage("device enroll many: give TABLE, and either --network or both --inventory and --out");
     struct start s = {.inventory = NULL};
     struct err err = {0};
     struct buf rows;
@@ -200,7 +198,7 @@ static void put_json(const struct part_row *row, bool is_revoked, struct buf *ou
     json_close(&j, '}');
 }
 
-static void put_words(const struct part_row *row, bool is_revoked, struct buf *out)
+static void put_text(const struct part_row *row, bool is_revoked, struct buf *out)
 {
     buf_put(out, part_row_value(row, DEVICE_ID));
     for (size_t i = 0; i < HASH_COUNT; i++) {
@@ -223,7 +221,7 @@ static int put_sorted(struct bytes rows, const struct document *status, bool jso
     qsort(all, count, sizeof(*all), by_id);
     for (size_t i = 0; i < count; i++) {
         bool is_revoked = revoked_check_device(status, part_row_value(all[i], DEVICE_ID), NULL) != 0;
-        (json ? put_json : put_words)(all[i], is_revoked, out);
+        (json ? put_json : put_text)(all[i], is_revoked, out);
         buf_str(out, "\n");
     }
     free(all);
@@ -239,7 +237,7 @@ int device_bulk_list(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (g.words.count != 0 || (g.network == NULL) == (g.inventory == NULL))
-        return cli_usage("device list: --network or --inventory");
+        return cli_usage("device list: give either --network or --inventory");
     struct start s = {.inventory = NULL};
     struct err err = {0};
     struct buf rows, out;
@@ -263,41 +261,40 @@ int device_bulk_list(int argc, char **argv)
 
 /* ---- compact */
 
-struct sifting {
+struct compaction {
     const struct document *status;
     struct issued_archive expired;
-    size_t left_count, kept_count;
+    size_t removed_count, kept_count;
 };
 
 static bool leaves(void *arg, const struct device *d)
 {
-    struct sifting *s = arg;
+    struct compaction *s = arg;
     if (revoked_check_device(s->status, bytes_str(d->id), NULL) != ERR_REVOKED)
         return false;
-    bool is_over = issued_archive_key_expired(&s->expired, d->key_hash);
-    s->left_count += is_over;
-    s->kept_count += !is_over;
-    return is_over;
+    bool is_expired = issued_archive_key_expired(&s->expired, d->key_hash);
+    s->removed_count += is_expired;
+    s->kept_count += !is_expired;
+    return is_expired;
 }
 
-static int compact(const struct given *g, struct start *s, struct sifting *sifting, struct err *err)
+static int compact(const struct given *g, struct start *s, struct compaction *compaction, struct err *err)
 {
     char own[PATH_MAX];
     TRY(start_open(g, s, err));
     if (s->status == NULL)
-        return err_set(err, ERR_USAGE, "no status lies beside the inventory: it tells who is revoked");
-    sifting->status = s->status;
+        return err_set(err, ERR_USAGE,
+                       "the inventory's directory has no status document, which is needed to know the revoked devices");
+    compaction->status = s->status;
     TRY(parts_load_all(s->status->parts, err));
     if (g->issued == NULL && g->network != NULL)
         TRY(ceremony_path(&s->ceremony, own, err, "devices"));
     if (g->issued != NULL || g->network != NULL)
-        TRY(issued_archive_read(&sifting->expired, g->issued != NULL ? g->issued : own, DOCUMENT_INVENTORY, now_ms(),
+        TRY(issued_archive_read(&compaction->expired, g->issued != NULL ? g->issued : own, DOCUMENT_INVENTORY, now_ms(),
                                 err));
-    TRY(make_next(g, s, (struct device_changes){.leaves = leaves, .arg = sifting}, err));
-    fprintf(stderr,
-            "enfilade: revoked devices that leave: %zu; that stay, since a certificate may be "
-            "valid: %zu\n",
-            sifting->left_count, sifting->kept_count);
+    TRY(make_next(g, s, (struct device_changes){.leaves = leaves, .arg = compaction}, err));
+    fprintf(stderr, "enfilade: revoked devices removed: %zu; kept because a certificate may still be valid: %zu\n",
+            compaction->removed_count, compaction->kept_count);
     return 0;
 }
 
@@ -311,13 +308,13 @@ int device_bulk_compact(int argc, char **argv)
     int exit_code = cli_parse(argc, argv, options, sizeof(options) / sizeof(options[0]), compact_help, &g.words);
     if (exit_code != CLI_GO)
         return exit_code;
-    if (g.words.count != 0 || !has_one_place(&g))
-        return cli_usage("device compact: --network, or --inventory and --out");
+    if (g.words.count != 0 || !has_one_target(&g))
+        return cli_usage("device compact: give --network, or --inventory and --out");
     struct start s = {.inventory = NULL};
-    struct sifting sifting = {.status = NULL};
+    struct compaction compaction = {.status = NULL};
     struct err err = {0};
-    int rc = compact(&g, &s, &sifting, &err);
-    issued_archive_done(&sifting.expired);
+    int rc = compact(&g, &s, &compaction, &err);
+    issued_archive_done(&compaction.expired);
     start_close(&s);
     return rc == 0 ? EXIT_DONE : cli_fail(&err, false);
 }

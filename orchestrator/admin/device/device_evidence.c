@@ -1,4 +1,4 @@
-/* device_evidence: asks the attesters as a visit would, with no node. */
+/* device_evidence: runs the attesters as a visit would, but without a node, and writes their output to files. */
 #include "orchestrator/admin/device/device_evidence.h"
 #include "common/base/file.h"
 #include "common/base/rng.h"
@@ -15,20 +15,21 @@
 #define REPORT_MAX ((size_t)1 << 20)
 
 static const char help[] =
-    "enfilade device evidence --out DIR: write this machine's evidence into DIR/FORMAT, further\n"
-    "pieces into DIR/FORMAT-2 and so on, and print these folders\n"
+    "enfilade device evidence --out DIR: write this machine's evidence to files\n"
     "\n"
-    "  --config FILE      use the attesters of this client.yaml\n"
-    "  --attester KIND    or one of: auto (default), tsm, nitro, azure, gcp, tpm2, command\n"
-    "  --set KEY=VALUE    a setting of that kind (several times; once for each word of a list)\n"
-    "  --format FORMAT    this format, which must be made (several times; default: any)\n"
-    "  --pcrs BANK:LIST   what a TPM quotes (several times; default: sha256:0-9,11-15)\n"
-    "  --boot-age         a TPM also signs the time since the boot\n"
-    "  --bind HEX         the 64 bytes that the evidence is bound to (default: random)\n"
-    "  --json             print the bind and the folders as JSON\n"
+    "The first piece of each format goes into DIR/FORMAT, further pieces into DIR/FORMAT-2 and so on. The command\n"
+    "prints these directories. Pass them to `enfilade evidence` or `enfilade policy reference`.\n"
     "\n"
-    "`enfilade evidence` and `enfilade policy reference` read such a folder.\n"
-    "Exit code 4: no evidence could be made.\n";
+    "  --config FILE      Use the attesters of this client.yaml.\n"
+    "  --attester KIND    Or use one of auto (default), tsm, nitro, azure, gcp, tpm2 and command.\n"
+    "  --set KEY=VALUE    A setting of that attester. Can be repeated, also once for each item of a list.\n"
+    "  --format FORMAT    Require evidence of this format. Can be repeated. Default: any format.\n"
+    "  --pcrs BANK:LIST   The PCRs that a TPM quotes. Can be repeated. Default: sha256:0-9,11-15\n"
+    "  --boot-age         Have a TPM also sign the time since boot.\n"
+    "  --bind HEX         The 64 bytes that the evidence is bound to. Default: random bytes.\n"
+    "  --json             Print the bound value and the directories as JSON.\n"
+    "\n"
+    "Exit code 4: no evidence could be produced.\n";
 
 struct given {
     const char *out, *config, *kind, *bind;
@@ -101,7 +102,7 @@ static int make_order(const struct given *g, struct attest_order *order, struct 
     if (g->bind != NULL)
         return cli_value(text_hex(g->bind, "--bind", order->bind, ATTEST_BIND_LEN, err), err);
     int rc = rng.fill(rng.arg, order->bind, ATTEST_BIND_LEN);
-    return rc != 0 ? err_set(err, rc, "no random bytes") : 0;
+    return rc != 0 ? err_set(err, rc, "cannot generate random bytes") : 0;
 }
 
 /* ---- the attesters */
@@ -132,16 +133,16 @@ static int add_named(const struct given *g, struct attesters *all, struct err *e
     return attesters_add(all, settings, err);
 }
 
-static int check_made(const struct given *g, const struct attest_result *r, struct err *err)
+static int check_formats(const struct given *g, const struct attest_result *r, struct err *err)
 {
-    static const char hint[] = "with --attester KIND, that kind tells what it lacks";
+    static const char hint[] = "run it with --attester KIND to see why that attester fails";
     struct cli_list made = {.count = r->count};
     for (size_t i = 0; i < r->count; i++)
         made.at[i] = r->at[i].format;
     for (size_t i = 0; i < g->formats.count; i++)
         if (!is_named(&made, g->formats.at[i]))
-            return err_set(err, ERR_UNAVAILABLE, "no evidence of format %s was made: %s", g->formats.at[i], hint);
-    return r->count > 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "no evidence was made: %s", hint);
+            return err_set(err, ERR_UNAVAILABLE, "no evidence of format %s was produced: %s", g->formats.at[i], hint);
+    return r->count > 0 ? 0 : err_set(err, ERR_UNAVAILABLE, "no evidence was produced: %s", hint);
 }
 
 static int gather(const struct given *g, const struct attest_order *order, struct attest_result *out, struct err *err)
@@ -152,14 +153,14 @@ static int gather(const struct given *g, const struct attest_order *order, struc
     if (rc == 0)
         rc = attesters_make(all, order, out, err);
     attesters_free(all);
-    return rc != 0 ? rc : check_made(g, out, err);
+    return rc != 0 ? rc : check_formats(g, out, err);
 }
 
-/* ---- the folders */
+/* ---- the output */
 
 struct writing {
     const struct given *g;
-    struct json json; /* its buffer also takes the lines */
+    struct json json; /* without --json, its buffer holds the lines of text */
     const char *format;
     unsigned count; /* pieces of that format so far */
 };
@@ -183,7 +184,7 @@ static int write_piece(struct writing *w, const struct msg_piece *piece, struct 
     return 0;
 }
 
-static int write_all(struct writing *w, const struct attest_result *r, struct err *err)
+static int write_pieces(struct writing *w, const struct attest_result *r, struct err *err)
 {
     int rc = file_make_folder(w->g->out, 0755, err);
     for (size_t i = 0; rc == 0 && i < r->count; i++) {
@@ -205,11 +206,11 @@ static int report(const struct given *g, struct bytes bind, const struct attest_
     struct writing w = {.g = g};
     json_start(&w.json, out);
     if (!g->json)
-        return write_all(&w, r, err);
+        return write_pieces(&w, r, err);
     json_open(&w.json, NULL, '{');
     json_hex(&w.json, "bind", bind);
     json_open(&w.json, "pieces", '[');
-    int rc = write_all(&w, r, err);
+    int rc = write_pieces(&w, r, err);
     json_close(&w.json, ']');
     json_close(&w.json, '}');
     buf_str(out, "\n");
@@ -245,8 +246,8 @@ int device_evidence(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (g.out == NULL || g.words.count != 0)
-        return cli_usage("device evidence: --out DIR");
+        return cli_usage("device evidence: give --out DIR");
     if (g.config != NULL && (g.kind != NULL || g.set.count > 0))
-        return cli_usage("device evidence: either --config, or --attester and --set");
+        return cli_usage("device evidence: give either --config, or --attester and --set");
     return run(&g);
 }

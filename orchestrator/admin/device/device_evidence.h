@@ -1,4 +1,4 @@
-/* device_evidence: the verb that writes this machine's evidence into folders. */
+/* device_evidence: `enfilade device evidence`, which writes this machine's evidence to files. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_DEVICE_DEVICE_EVIDENCE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_DEVICE_DEVICE_EVIDENCE_H
 

@@ -46,7 +46,7 @@ static int choose_end(struct bytes ca, uint64_t now, uint64_t *ret_ms, struct er
         return err_set(err, ERR_CONFIG, "the device CA's dates cannot be read");
     clock_text(to, time);
     if (to <= now)
-        return err_set(err, ERR_CONFIG, "the device CA ended at %s: sign a root document with another one", time);
+        return err_set(err, ERR_CONFIG, "the device CA expired at %s: sign a root document with another one", time);
     *ret_ms = to < now + ENROLL_CERTIFICATE_MS ? to : now + ENROLL_CERTIFICATE_MS;
     return 0;
 }
@@ -64,7 +64,7 @@ static int certify(struct bytes ca, const char *ca_key, const char *id, struct b
     if (rc == 0)
         rc = identity_leaf(key, ca, spki, id, NULL, true, now - SLACK_MS, end, &leaf, err);
     if (rc == ERR_KEYS)
-        (void)err_set(err, rc, "%s is not the key of the device CA's certificate; name the CA's own", ca_key);
+        (void)err_set(err, rc, "%s is not the key of the device CA's certificate; name the CA's key", ca_key);
     if (rc == 0)
         rc = certificate_check_device(ca, buf_view(&leaf), err);
     if (rc == 0)
@@ -97,10 +97,10 @@ static int check_known(struct bytes ca, struct bytes old, const char *id, const 
     if (rc == ERR_DOCUMENTS || (rc == 0 && strcmp(d.id, id) == 0))
         return rc;
     if (inventory != NULL)
-        return err_set(err, ERR_DEVICE, "%s: no device %s with this key is enrolled: `enfilade device enroll`", path,
-                       id);
-    return err_set(err, ERR_DEVICE, "%s: another CA made it: name that one, or the inventory in force (--inventory)",
-                   path);
+        return err_set(err, ERR_DEVICE, "%s: no device %s with this key is enrolled: run `enfilade device enroll`",
+                       path, id);
+    return err_set(err, ERR_DEVICE,
+                   "%s: another CA issued it: name that CA, or give the current inventory with --inventory", path);
 }
 
 int enroll_renew(const char *ca_certificate, const char *ca_key, const char *certificate,
@@ -135,7 +135,7 @@ int enroll_new_key(const char *ca_certificate, const char *ca_key, const char *i
     if (rc == 0)
         rc = identity_spki(key, &spki);
     if (rc != 0)
-        err_set(err, rc, "no device key could be made");
+        err_set(err, rc, "cannot generate a device key");
     if (rc == 0)
         rc = identity_key_save(key, out_key, err);
     if (rc == 0) {

@@ -22,8 +22,7 @@ static int read_keys(struct tpm *tpm, const struct tpm_proof_options *o, struct 
     TRY(tpm_is_software(tpm, &software, err));
     if (software && !is_software_named(o))
         return err_set(err, ERR_EVIDENCE,
-                       "%s is a software TPM, whose keys its host can copy: add --software-tpm to "
-                       "enrol it all the same",
+                       "%s is a software TPM, whose keys its host can copy: add --software-tpm to enrol it anyway",
                        o->tcti);
     TRY(enrol_request(tpm, choice, &request->ek, &request->ek_certificates, err));
     return tpm_ak(tpm, &request->ak, err);
@@ -38,8 +37,8 @@ int tpm_proof_request(const struct tpm_proof_options *o, struct enroll_file *req
     return rc == 0 && o->roots.count > 0 ? tpm_proof_check_vendor(o, request, err) : rc;
 }
 
-static int judge(const struct cli_list *roots, const struct enroll_file *request, struct cert_bundle *trusted,
-                 struct err *err)
+static int verify_ek(const struct cli_list *roots, const struct enroll_file *request, struct cert_bundle *trusted,
+                     struct err *err)
 {
     char root[EK_CERTIFICATE_NAME_MAX];
     for (size_t i = 0; i < roots->count; i++)
@@ -57,11 +56,11 @@ static int judge(const struct cli_list *roots, const struct enroll_file *request
 int tpm_proof_check_vendor(const struct tpm_proof_options *o, const struct enroll_file *request, struct err *err)
 {
     struct cert_bundle trusted = {0};
-    int rc = o->roots.count > 0 ? judge(&o->roots, request, &trusted, err) : 0;
+    int rc = o->roots.count > 0 ? verify_ek(&o->roots, request, &trusted, err) : 0;
     cert_bundle_done(&trusted);
     if (o->roots.count == 0 && !is_software_named(o))
-        (void)fputs("enfilade: warning: nothing shows that this TPM is genuine: name its vendor's "
-                    "certificates with --ek-roots\n",
+        (void)fputs("enfilade: warning: nothing proves that this TPM is genuine: name its vendor's certificates with "
+                    "--ek-roots\n",
                     stderr);
     return rc != 0 ? err_wrap(err, rc, "--ek-roots") : 0;
 }
@@ -82,7 +81,7 @@ int tpm_proof_answer(const struct tpm_proof_options *o, const struct enroll_file
 {
     struct tpm *tpm = NULL;
     if (o->roots.count > 0)
-        return err_set(err, ERR_USAGE, "--ek-roots belongs to the operator's step `challenge`");
+        return err_set(err, ERR_USAGE, "--ek-roots is only valid in the operator's step `challenge`");
     TRY(tpm_open(o->tcti, o->ak, &tpm, err));
     int rc = enrol_answer(tpm, buf_view(&challenge->ek), buf_view(&challenge->blob), ret_secret, err);
     tpm_close(tpm);
@@ -120,7 +119,7 @@ int tpm_proof_local(const struct tpm_proof_options *o, struct device *d, struct 
     struct tpm *tpm = NULL;
     bool asked = o->ak != NULL || o->ek != NULL || o->ek_cert != NULL || o->roots.count > 0 || o->software;
     if (o->tcti == NULL)
-        return asked ? err_set(err, ERR_USAGE, "options for a TPM need --tcti, which names it") : 0;
+        return asked ? err_set(err, ERR_USAGE, "the TPM options require --tcti") : 0;
     TRY(secret_setup(err));
     int rc = tpm_open(o->tcti, o->ak, &tpm, err);
     if (rc != 0)

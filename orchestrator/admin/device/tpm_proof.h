@@ -1,4 +1,4 @@
-/* tpm_proof: the steps by which a TPM is admitted, as the options of a command ask for them. */
+/* tpm_proof: the steps that prove that a device's attestation key is in a genuine TPM. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_DEVICE_TPM_PROOF_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_DEVICE_TPM_PROOF_H
 
@@ -16,27 +16,28 @@ struct tpm_proof_options {
     {"tcti", .value = &(o).tcti}, {"ak", .value = &(o).ak}, {"ek", .value = &(o).ek},                                  \
         {"ek-cert", .value = &(o).ek_cert}, {"ek-roots", .list = &(o).roots}, {"software-tpm", .flag = &(o).software},
 #define TPM_PROOF_HELP                                                                                                 \
-    "  --ek-roots PATH    certificates of the TPM vendors that you trust: a file or a folder\n"                        \
-    "                     (several times). Without it nothing shows that the TPM is genuine\n"                         \
-    "  --ek-cert FILE     the endorsement key's certificate, where the TPM does not hold it\n"                         \
-    "  --ek TYPE          p256, p384, rsa2048, rsa3072 or uncertified (default: a certified "                          \
-    "one)\n"                                                                                                           \
-    "  --ak KEY           the attestation key: one of these four types, or a handle (0x81...)\n"                       \
-    "  --software-tpm     enrol a software TPM that TCTI does not name as one\n"
+    "  --ek-roots PATH    A file or directory with the certificates of the TPM vendors that you trust. Can be\n"       \
+    "                     repeated. Without it, nothing proves that the TPM is genuine.\n"                             \
+    "  --ek-cert FILE     The certificate of the endorsement key, if the TPM does not store it.\n"                     \
+    "  --ek TYPE          One of p256, p384, rsa2048, rsa3072 and uncertified. Default: a certified key.\n"            \
+    "  --ak KEY           The attestation key: one of these four types, or a handle (0x81...).\n"                      \
+    "  --software-tpm     Allow a software TPM even if TCTI does not identify it as one.\n"
 
-/* On the device: fills ek, ak and ek_certificates. ERR_EVIDENCE: a software TPM that nobody named,
- * or roots are given and do not vouch for it. */
+/* Runs on the device, and fills ek, ak and ek_certificates. Returns ERR_EVIDENCE for a software TPM that the user
+ * did not declare, or if roots are given and do not certify the TPM. */
 MUST_CHECK int tpm_proof_request(const struct tpm_proof_options *o, struct enroll_file *request, struct err *err);
-/* At the operator's: by the roots, with a line on stderr; without roots, with a warning. */
+/* Runs on the operator's machine. Verifies the EK's certificate and reports the root on stderr. Without roots it
+ * only prints a warning. */
 MUST_CHECK int tpm_proof_check_vendor(const struct tpm_proof_options *o, const struct enroll_file *request,
                                       struct err *err);
-/* At the operator's: tpm_proof_check_vendor; fills blob, and ek where the device must be told. */
+/* Runs on the operator's machine. Calls tpm_proof_check_vendor and fills blob. Also fills ek if the device needs to
+ * know which key is meant. */
 MUST_CHECK int tpm_proof_challenge(const struct tpm_proof_options *o, const struct enroll_file *request,
                                    struct enroll_file *challenge, struct secret **ret_secret, struct err *err);
 MUST_CHECK int tpm_proof_answer(const struct tpm_proof_options *o, const struct enroll_file *challenge,
                                 struct secret **ret_secret, struct err *err);
-/* All steps on this machine: sets ak_hash and ek_hash. Without a TCTI it does nothing, and other
- * options are ERR_USAGE. */
+/* Runs all steps on this machine, and sets ak_hash and ek_hash. Without a TCTI it does nothing, and any other TPM
+ * option is ERR_USAGE. */
 MUST_CHECK int tpm_proof_local(const struct tpm_proof_options *o, struct device *d, struct err *err);
 
 #endif

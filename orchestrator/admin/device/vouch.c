@@ -11,23 +11,22 @@
 static const char help[] =
     "enfilade device vouch TABLE --network NAME --key FILE --name KEYNAME --out DIR\n"
     "\n"
-    "Confirms the keys of devices, for policies with the factor `vouched`. It writes "
-    "DIR/ID.voucher\n"
-    "for each row of TABLE, and prints these paths. Append each file to the one that the device's\n"
-    "client.yaml names as `device.vouchers`. It needs no network and no configuration.\n"
+    "Confirms the keys of devices, for policies with the `vouched` factor. For each row of TABLE it writes\n"
+    "DIR/ID.voucher and prints that path. Append each voucher to the file that the device's client.yaml names as\n"
+    "`device.vouchers`. The command needs no network and no configuration.\n"
     "\n"
-    "Take the rows from `enfilade device describe` on the devices themselves. Rows from the\n"
-    "inventory, or from whoever enrols devices, would confirm only what that person chose.\n"
+    "Get the rows by running `enfilade device describe` on the devices themselves. Rows from the inventory, or\n"
+    "from the person who enrols devices, would only confirm the keys that this person chose.\n"
     "\n"
-    "  --network NAME     the network's name, as in client.yaml\n"
-    "  --key FILE         your Ed25519 key: PEM, OpenSSH, or the public half of one in ssh-agent\n"
-    "  --name KEYNAME     its name in the policy: what precedes the first +\n"
-    "  --out DIR          made if it is absent; earlier vouchers of these devices are replaced\n"
-    "  --expires SPAN     like 365d (default: never)\n"
-    "  --module FILE      or a key in a PKCS#11 token: its library\n"
-    "  --token LABEL, --key-label LABEL, --pin-file FILE   with --module\n"
+    "  --network NAME     The network's name, as in client.yaml.\n"
+    "  --key FILE         Your Ed25519 key, in PEM or OpenSSH format, or the public half of a key in ssh-agent.\n"
+    "  --name KEYNAME     The key's name in the policy, which is the text before the first +.\n"
+    "  --out DIR          The output directory, created if necessary. Earlier vouchers of these devices are replaced.\n"
+    "  --expires SPAN     The lifetime of the vouchers, such as 365d. Default: they never expire.\n"
+    "  --module FILE      Use a key in a PKCS#11 token, through this library.\n"
+    "  --token LABEL, --key-label LABEL, --pin-file FILE   With --module, select the token, the key and the PIN.\n"
     "\n"
-    "To take a voucher back: `enfilade document status ... --revoke-device ID`.\n";
+    "To cancel a voucher, run `enfilade document status ... --revoke-device ID`.\n";
 
 struct signing {
     const char *table, *network, *name, *out, *expires;
@@ -67,14 +66,14 @@ static int prepare(struct signing *s, struct err *err)
     size_t count = 0;
     TRY(cli_value(text_name(s->network, "--network", err), err));
     if (s->expires != NULL) {
-        TRY(cli_span(s->expires, "--expires", &s->expires_ms, err));
+        TRY(cli_span(s->expires, "expires", &s->expires_ms, err));
         s->expires_ms += cli_now_s_ms();
     }
     TRY(device_table_read(s->table, true, &s->rows, &count, err));
     TRY(secret_setup(err));
     TRY(user_key_open(&s->key_source, &s->user_key, err));
     if (note_key_make(s->name, s->user_key.public, &s->signer) != 0)
-        return err_set(err, ERR_USAGE, "--name: give the key's name alone, without + or blanks");
+        return err_set(err, ERR_USAGE, "--name: give the key's name alone, without + or spaces");
     return file_make_folder(s->out, 0755, err);
 }
 
@@ -92,8 +91,8 @@ static int sign_all(struct signing *s, struct err *err)
     }
     if (keys_only > 0)
         (void)fprintf(stderr,
-                      "enfilade: warning: rows without an attestation key or a chip: %zu. Whoever "
-                      "has a copy of such a device's key can use its voucher\n",
+                      "enfilade: warning: rows without an attestation key or a chip: %zu. Anyone with a copy of such a "
+                      "device's key can use its voucher\n",
                       keys_only);
     return 0;
 }
@@ -116,7 +115,7 @@ int vouch_sign(int argc, char **argv)
     if (code != CLI_GO)
         return code;
     if (words.count != 1 || s.network == NULL || s.name == NULL || s.out == NULL)
-        return cli_usage("device vouch: TABLE, --network, --key, --name and --out");
+        return cli_usage("device vouch: give TABLE, --network, --key, --name and --out");
     s.table = words.at[0];
     int rc = sign_all(&s, &err);
     user_key_close(&s.user_key);

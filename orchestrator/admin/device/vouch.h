@@ -1,4 +1,4 @@
-/* vouch: `enfilade device describe` on a device, and `enfilade device vouch` at a signer's. */
+/* vouch: `enfilade device describe`, which runs on a device, and `enfilade device vouch`, which a signer runs. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_DEVICE_VOUCH_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_DEVICE_VOUCH_H
 

@@ -1,4 +1,4 @@
-/* evidence: the verb `evidence`, with `show`. */
+/* evidence: `enfilade evidence` and its subverb `show`. */
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/evidence/verify.h"
 #include "orchestrator/evidence/evidence_file.h"
@@ -7,16 +7,16 @@
 
 static const char help[] = "enfilade evidence show | verify\n"
                            "\n"
-                           "  show     what a piece of evidence says, of whatever format\n"
-                           "  verify   whether it is genuine and acceptable\n";
+                           "  show     Print the claims in a piece of evidence of any supported format.\n"
+                           "  verify   Check that a piece of evidence is genuine and acceptable.\n";
 
 static const char show_help[] =
     "enfilade evidence show [--json] FILE\n"
     "\n"
-    "Recognises the format of a report, quote or token, and prints what it says. FILE may be a\n"
-    "folder with all its parts. Nothing of it is vouched for: that is `evidence verify`.\n"
+    "Detects the format of a report, quote or token, and prints its claims. FILE may also be a directory with all\n"
+    "parts of the evidence. The claims are not verified. Use `evidence verify` for that.\n"
     "\n"
-    "  --json   print format, caveats and claims as JSON\n";
+    "  --json   Print the format, caveats and claims as JSON.\n";
 
 static void show_value(const char *name, json_t *value, int depth, struct buf *out)
 {
@@ -37,7 +37,7 @@ static void show_value(const char *name, json_t *value, int depth, struct buf *o
         show_value("-", json_array_get(value, i), depth + 1, out);
 }
 
-static int show_words(const struct evidence_format *f, const struct claims *c)
+static int show_text(const struct evidence_format *f, const struct claims *c)
 {
     char title[128];
     struct buf out;
@@ -66,7 +66,7 @@ static int show(int argc, char **argv)
     else if (json)
         code = verify_print(json_object(), x.format, &q.claims) ? EXIT_DONE : EXIT_INTERNAL;
     else
-        code = show_words(x.format, &q.claims);
+        code = show_text(x.format, &q.claims);
     claims_done(&q.claims);
     evidence_file_close(&x);
     return code;

@@ -1,5 +1,6 @@
-/* expectation: reads policies and single factors; asks enfilade-manifest. */
+/* expectation: reads policies and single factors, and runs enfilade-manifest. */
 #include "orchestrator/admin/evidence/expectation.h"
+#include "common/base/io.h"
 #include "common/base/normalize.h"
 #include "common/factors/tree.h"
 #include "orchestrator/admin/admin.h"
@@ -39,7 +40,7 @@ static int read_policy(struct expectation *w, const char *path, struct err *err)
     buf_done(&file);
     TRY(rc);
     if (w->policy->type != DOCUMENT_POLICY)
-        return err_set(err, ERR_CONFIG, "%s is no policy", path);
+        return err_set(err, ERR_CONFIG, "%s is not a policy", path);
     const struct policy *p = &w->policy->policy;
     for (size_t i = 0; i < p->stage_count; i++)
         w->children[i] = p->stages[i].factors;
@@ -68,11 +69,10 @@ void expectation_done(struct expectation *w)
     arena_done(&w->memory);
 }
 
-/* Its exit code; -1: it did not run to its end. */
+/* Runs a program and appends its output. Returns its exit code, or -1 if it did not run to completion. */
 static int output_of(const char **argv, struct buf *out)
 {
     posix_spawn_file_actions_t actions;
-    uint8_t some[4096];
     int ends[2], status;
     pid_t child = 0;
     if (pipe2(ends, O_CLOEXEC) != 0)
@@ -82,12 +82,10 @@ static int output_of(const char **argv, struct buf *out)
                 posix_spawnp(&child, argv[0], &actions, NULL, (char **)(uintptr_t)argv, environ) == 0;
     posix_spawn_file_actions_destroy(&actions);
     close(ends[1]);
-    ssize_t len;
-    while ((len = read(ends[0], some, sizeof(some))) > 0)
-        buf_put(out, BYTES(some, (size_t)len));
+    int rc = io_read_all(ends[0], out);
     close(ends[0]);
     bool ended = runs && waitpid(child, &status, 0) == child && WIFEXITED(status);
-    return ended && len == 0 && buf_ok(out) ? WEXITSTATUS(status) : -1;
+    return ended && rc == 0 ? WEXITSTATUS(status) : -1;
 }
 
 int expectation_from_manifests(const char *const *paths, uint64_t now_ms, struct buf *out, struct err *err)
@@ -102,7 +100,7 @@ int expectation_from_manifests(const char *const *paths, uint64_t now_ms, struct
         return err_set(err, ERR_EVIDENCE, "a manifest is refused");
     if (code != 0)
         return err_set(err, ERR_CONFIG, "%s %s", argv[0],
-                       code < 0 ? "does not run: is it installed?" : "could not read a manifest");
+                       code < 0 ? "cannot be run: is it installed?" : "could not read a manifest");
     return 0;
 }
 
@@ -114,7 +112,7 @@ int expectation_format(const char *name, const struct evidence_format **ret, str
         return 0;
     buf_init(&names, 1024);
     evidence_names(&names);
-    (void)err_set(err, ERR_USAGE, "--format: '%s' is none of %.*s", name, (int)names.len, (const char *)names.p);
+    (void)err_set(err, ERR_USAGE, "--format: '%s' is not one of %.*s", name, (int)names.len, (const char *)names.p);
     buf_done(&names);
     return ERR_USAGE;
 }

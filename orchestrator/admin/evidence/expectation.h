@@ -1,4 +1,4 @@
-/* expectation: what evidence is compared with on the command line: a policy, one factor, or manifests. */
+/* expectation: reads what the commands compare evidence with: a policy, one factor, or NVIDIA manifests. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_EVIDENCE_EXPECTATION_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_EVIDENCE_EXPECTATION_H
 
@@ -6,25 +6,26 @@
 #include "common/evidence/match.h"
 #include "common/factors/evidence.h"
 
-struct expectation {   /* zeroed: nothing */
-    struct factor all; /* of a policy's stages, or of the one factor */
+struct expectation {   /* zero it before the first use */
+    struct factor all; /* all stages of the policy, or the single factor */
     struct factor children[STAGES_ALL_MAX];
     struct document *policy;
     struct reference reference;
     struct arena memory;
 };
 
-/* A policy, signed or not, or a text "evidence: …". ERR_CONFIG and the like. */
+/* Reads a signed or unsigned policy, or a text that begins with "evidence:". Errors: ERR_CONFIG and those of the
+ * parsers. */
 MUST_CHECK int expectation_read(struct expectation *w, const char *path, struct err *err);
 MUST_CHECK int expectation_parse(struct expectation *w, struct bytes factor, const char *source, struct err *err);
 void expectation_done(struct expectation *w);
-/* The text of the factor that these manifests give; paths end with NULL. Appends. ERR_EVIDENCE:
- * one is refused, and stderr has heard why. ERR_CONFIG. */
+/* Runs enfilade-manifest and appends the factor that it prints to `out`. `paths` ends with NULL. Errors:
+ * ERR_EVIDENCE if a manifest is refused (the reason is on stderr), ERR_CONFIG. */
 MUST_CHECK int expectation_from_manifests(const char *const *paths, uint64_t now_ms, struct buf *out, struct err *err);
 
-/* --format; NULL stays NULL. ERR_USAGE. */
+/* Converts the value of --format. NULL gives NULL. Errors: ERR_USAGE. */
 MUST_CHECK int expectation_format(const char *name, const struct evidence_format **ret, struct err *err);
-/* --at; NULL: now. ERR_USAGE. */
+/* Converts the value of --at. NULL means now. Errors: ERR_USAGE. */
 MUST_CHECK int expectation_time(const char *seconds, uint64_t *ret_ms, struct err *err);
 
 #endif

@@ -1,4 +1,4 @@
-/* reference: `enfilade policy reference`. */
+/* reference: `enfilade policy reference`, which prints a policy factor that matches some evidence or an image. */
 #include "orchestrator/admin/evidence/reference.h"
 #include "common/evidence/boot_pcrs.h"
 #include "common/evidence/suggest.h"
@@ -12,15 +12,15 @@
 static const char help[] =
     "enfilade policy reference --from FILE [--format F] [--at UNIX] [--trust-given]\n"
     "\n"
-    "Prints a factor `evidence:` for a policy. Nothing is allowed that is refused by default:\n"
-    "comments name what this evidence would need.\n"
+    "Prints an `evidence:` factor for a policy. The factor never allows a weakness that is refused by default.\n"
+    "If the evidence has one, a comment says what you would have to allow.\n"
     "\n"
-    "  --from FILE     evidence, as a file or a folder with its parts; a measurement that was\n"
-    "                  computed for an image, in hex, base64 or JSON; or signed manifests (*.xml),\n"
-    "                  several times\n"
-    "  --format F      the format of a computed measurement\n"
-    "  --at UNIX       when certificates must be valid; default: now\n"
-    "  --trust-given   take roots and keys from the folder, as `evidence verify` does\n";
+    "  --from FILE     The input. It can be evidence (a file, or a directory with its parts), a measurement that\n"
+    "                  was computed for an image (hex, base64 or JSON), or a signed manifest (*.xml). Repeat\n"
+    "                  the option for several manifests.\n"
+    "  --format F      The format of a computed measurement.\n"
+    "  --at UNIX       The time at which certificates must be valid, in seconds since 1970. Default: now.\n"
+    "  --trust-given   Trust the roots and keys in the directory, as `evidence verify` does.\n";
 
 struct request {
     struct cli_list from;
@@ -38,7 +38,7 @@ static void write_warning(void *out, const char *code, const char *subject, cons
     buf_printf(out, "  # warning: %s\n", text);
 }
 
-/* A factor that still lacks a key cannot be read; `policy lint` gives the same warnings later. */
+/* A factor that still lacks a required key cannot be parsed here. `policy lint` prints the same warnings later. */
 static void write_warnings(struct buf *out)
 {
     struct expectation w = {.policy = NULL};
@@ -48,7 +48,7 @@ static void write_warnings(struct buf *out)
     expectation_done(&w);
 }
 
-/* Takes values. */
+/* Takes over the reference to `values`. */
 static int write_factor(struct request *r, const struct evidence_format *f, json_t *values, struct err *err)
 {
     bool is_named = false;
@@ -59,9 +59,10 @@ static int write_factor(struct request *r, const struct evidence_format *f, json
     write_warnings(&r->out);
     if (is_named)
         return 0;
-    return err_set(err, ERR_USAGE,
-                   "%s: no measurement of format %s, or more than one; of evidence in several parts give the folder",
-                   r->from.at[0], f->name);
+    return err_set(
+        err, ERR_USAGE,
+        "%s: expected exactly one measurement of format %s; if the evidence has several parts, give its directory",
+        r->from.at[0], f->name);
 }
 
 static void write_hints(const struct evidence_format *f, const struct claims *c, struct buf *out)
@@ -71,7 +72,8 @@ static void write_hints(const struct evidence_format *f, const struct claims *c,
         bool is_allowable = false;
         for (size_t j = 0; f->allowable != NULL && f->allowable[j] != NULL; j++)
             is_allowable |= f->allowable[j] == caveat;
-        if (caveat->check == CHECK_COLLATERAL || caveat == &caveat_unknown_key) /* nodes know more */
+        /* Nodes may have the collateral or the key. */
+        if (caveat->check == CHECK_COLLATERAL || caveat == &caveat_unknown_key)
             continue;
         buf_printf(out, is_allowable ? "  # refused without allow: [%s]: %s\n" : "  # always refused (%s): %s\n",
                    caveat->name, caveat->words);
@@ -97,7 +99,7 @@ static int of_evidence(struct request *r, struct err *err)
     return rc;
 }
 
-/* So that broken JSON is called that, not a text without a measurement. */
+/* Reports invalid JSON as such, and not as a text without a measurement. */
 static int check_text(const char *path, struct bytes text, struct err *err)
 {
     json_error_t fault;
@@ -127,7 +129,7 @@ static int write_reference(struct request *r, struct err *err)
     if (rc != ERR_USAGE || r->x.folder != NULL)
         return rc == 0 ? of_evidence(r, err) : rc;
     if (f == NULL)
-        return err_set(err, rc, "%s: no evidence of a known format; a computed measurement needs --format", path);
+        return err_set(err, rc, "%s: not evidence of a known format; a computed measurement needs --format", path);
     TRY(evidence_file_read(&r->x, path, &text, err));
     TRY(check_text(path, text, err));
     return write_factor(r, f, suggest_of_text(f, text), err);

@@ -1,4 +1,4 @@
-/* reference: `enfilade policy reference` writes a factor for evidence, or for an image. */
+/* reference: `enfilade policy reference`, which prints a policy factor that matches some evidence or an image. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_EVIDENCE_REFERENCE_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_EVIDENCE_REFERENCE_H
 

@@ -1,4 +1,4 @@
-/* verify: one piece of evidence judged as a node would, with a verdict for programs. */
+/* verify: verifies one piece of evidence as a node would, and prints the verdict as JSON. */
 #include "orchestrator/admin/evidence/verify.h"
 #include "common/evidence/kit/jose.h"
 #include "common/evidence/suggest.h"
@@ -7,29 +7,23 @@
 #include "orchestrator/evidence/evidence_file.h"
 #include <string.h>
 
-static const char help[] = "enfilade evidence verify --format F --at UNIX [options] DIR\n"
-                           "\n"
-                           "Verifies the evidence in DIR, a file for each part, up to the vendors' built-in roots.\n"
-                           "Without a policy: no debugging, VMPL 0, TCB UpToDate, Intel's collateral complete.\n"
-                           "\n"
-                           "  --format F          tpm2, snp, tdx, sgx, nitro, cca, psa, ear, azure or nvidia\n"
-                           "  --at UNIX           the time at which it is judged, in seconds since 1970\n"
-                           "  --nonce HEX         what it must be bound to\n"
-                           "  --policy FILE       a policy, or one factor as `policy reference` writes it\n"
-                           "  --collateral FILE   of enfilade-collateral, in the place of what lies in DIR\n"
-                           "  --trust-given       also trust root*.pem, ak_pub.pem, iak_pub.pem, verifier_pub.pem and\n"
-                           "                      platform_key.jwk of DIR\n"
-                           "  --allow-tcb STATUS  accept this status of Intel's too; several times\n"
-                           "  --allow-vmpl N      accept a VMPL up to N\n"
-                           "  --allow-debug       accept what can be debugged\n"
-                           "  --no-collateral     judge signatures and certificates only\n"
-                           "\n"
-                           "Prints JSON: verdict, reason, text, checks, format, caveats, claims.\n"
-                           "Exit codes: 0 accept, 3 reject, 2 unreadable or wrong call.\n";
+static const char help[] =
+    "enfilade evidence verify --format F --at UNIX [options] DIR\n\nVerifies the evidence in DIR, which has one file "
+    "for each part, against the built-in vendor roots. Without a\npolicy, debugging must be off, the VMPL 0, the TCB "
+    "UpToDate and Intel's collateral complete.\n\n  --format F          One of tpm2, snp, tdx, sgx, nitro, cca, psa, "
+    "ear, azure and nvidia.\n  --at UNIX           The time of the verification, in seconds since 1970.\n  --nonce HEX "
+    "        The value that the evidence must be bound to.\n  --policy FILE       A policy, or one factor as `policy "
+    "reference` prints it.\n  --collateral FILE   Use this output of enfilade-collateral instead of the collateral in "
+    "DIR.\n  --trust-given       Also trust root*.pem, ak_pub.pem, iak_pub.pem, verifier_pub.pem and\n                 "
+    "     platform_key.jwk in DIR.\n  --allow-tcb STATUS  Also accept this Intel TCB status. Can be repeated.\n  "
+    "--allow-vmpl N      Accept a VMPL up to N.\n  --allow-debug       Accept a TEE that can be debugged.\n  "
+    "--no-collateral     Verify only signatures and certificates.\n\nIt prints JSON with the keys verdict, reason, "
+    "text, checks, format, caveats and claims.\nExit codes: 0 accepted, 3 rejected, 2 unreadable input or wrong "
+    "usage.\n";
 
 #define ITEMS_MAX (256u * 1024u * 1024u)
 
-struct trial {
+struct verify_command {
     const char *format, *at, *nonce_hex, *policy, *collateral, *vmpl;
     bool trust_given, json;
     struct cli_list tcb;
@@ -43,8 +37,8 @@ struct trial {
     struct err err;
 };
 
-/* Whether it may have expired is the policy's business. */
-static bool is_genuine(const struct trial *t, size_t i, struct piece *item, struct collateral_label *label,
+/* Expired collateral counts as genuine, because the policy decides whether to accept it. */
+static bool is_genuine(const struct verify_command *t, size_t i, struct piece *item, struct collateral_label *label,
                        struct err *why)
 {
     int rc = piece_view(&t->items->pieces.pieces.at[i], item, why);
@@ -55,7 +49,7 @@ static bool is_genuine(const struct trial *t, size_t i, struct piece *item, stru
 
 static bool find_item(const void *arg, const char *name, struct piece *ret)
 {
-    const struct trial *t = arg;
+    const struct verify_command *t = arg;
     for (size_t i = 0; i < t->items->pieces.pieces.count; i++) {
         struct collateral_label label = {.name = ""};
         if (is_genuine(t, i, ret, &label, NULL) && strcmp(label.name, name) == 0)
@@ -64,7 +58,7 @@ static bool find_item(const void *arg, const char *name, struct piece *ret)
     return false;
 }
 
-static int read_items(struct trial *t)
+static int read_items(struct verify_command *t)
 {
     struct buf file;
     int rc = file_read(t->collateral, ITEMS_MAX, &file, &t->err);
@@ -80,7 +74,7 @@ static int read_items(struct trial *t)
     return rc != 0 ? err_wrap(&t->err, rc, "%s", t->collateral) : 0;
 }
 
-static int read_nonce(struct trial *t)
+static int read_nonce(struct verify_command *t)
 {
     t->nonce = jose_hex(&t->x.owner, t->nonce_hex);
     if (t->nonce.len == 0)
@@ -91,7 +85,7 @@ static int read_nonce(struct trial *t)
     return 0;
 }
 
-static int read_policy(struct trial *t)
+static int read_policy(struct verify_command *t)
 {
     TRY(expectation_read(&t->wanted, t->policy, &t->err));
     if (!evidence_is_asked(&t->wanted.all, t->x.format))
@@ -101,7 +95,7 @@ static int read_policy(struct trial *t)
     return 0;
 }
 
-static int prepare(struct trial *t, const char *folder)
+static int prepare(struct verify_command *t, const char *folder)
 {
     const struct evidence_format *f;
     t->q = evidence_file_inquiry(&t->x, 0, &t->err);
@@ -123,7 +117,7 @@ static int prepare(struct trial *t, const char *folder)
     return t->trust_given ? evidence_file_trust(&t->x, &t->err) : 0;
 }
 
-static int note(struct trial *t, enum check passed, enum check failed, const struct explanation *found)
+static int note(struct verify_command *t, enum check passed, enum check failed, const struct explanation *found)
 {
     if (failed == CHECK_NONE)
         return verification_record(&t->q, passed, 0);
@@ -131,7 +125,7 @@ static int note(struct trial *t, enum check passed, enum check failed, const str
         &t->q, failed, err_set(&t->err, ERR_EVIDENCE, "expected %s; found: %s", found->expected, found->actual));
 }
 
-static int judge_against(struct trial *t, const struct reference *want)
+static int check_against(struct verify_command *t, const struct reference *want)
 {
     struct explanation found = {"", ""};
     claims_done(&t->q.claims);
@@ -144,23 +138,23 @@ static int judge_against(struct trial *t, const struct reference *want)
     return note(t, want != NULL ? CHECK_POLICY : CHECK_DEBUG, failed, &found);
 }
 
-/* Factors that are not about this format are left out. */
-static int judge_tree(struct trial *t, const struct factor *f)
+/* Skips the factors that do not concern this format. */
+static int check_tree(struct verify_command *t, const struct factor *f)
 {
     int rc = 0;
     if (f->kind == FACTOR_LEAF)
-        return judge_against(t, f->terms);
+        return check_against(t, f->terms);
     for (size_t i = 0; i < f->child_count; i++) {
         if (!evidence_is_asked(&f->children[i], t->x.format))
             continue;
-        rc = judge_tree(t, &f->children[i]);
+        rc = check_tree(t, &f->children[i]);
         if ((rc != 0) == (f->kind == FACTOR_ALL))
             break;
     }
     return rc;
 }
 
-static int judge_manifest(struct trial *t, const char *path)
+static int check_manifest(struct verify_command *t, const char *path)
 {
     struct expectation w = {.policy = NULL};
     struct explanation found = {"", ""};
@@ -178,14 +172,14 @@ static int judge_manifest(struct trial *t, const char *path)
     return rc;
 }
 
-static int judge(struct trial *t, const char *folder)
+static int check_all(struct verify_command *t, const char *folder)
 {
     const char **path;
     TRY(prepare(t, folder));
-    TRY(t->policy != NULL ? judge_tree(t, &t->wanted.all) : judge_against(t, NULL));
+    TRY(t->policy != NULL ? check_tree(t, &t->wanted.all) : check_against(t, NULL));
     TRY(evidence_file_list(&t->x, t->x.format->manifests, &path, &t->err));
     for (; *path != NULL; path++)
-        TRY(judge_manifest(t, *path));
+        TRY(check_manifest(t, *path));
     return 0;
 }
 
@@ -202,7 +196,7 @@ bool verify_print(json_t *head, const struct evidence_format *f, const struct cl
     return ok;
 }
 
-static int print_verdict(const struct trial *t, bool accepts)
+static int print_verdict(const struct verify_command *t, bool accepts)
 {
     const struct claims *c = &t->q.claims;
     json_t *checks = json_object();
@@ -218,7 +212,7 @@ static int print_verdict(const struct trial *t, bool accepts)
 
 int verify_verb(int argc, char **argv)
 {
-    struct trial t = {.format = NULL};
+    struct verify_command t = {.format = NULL};
     struct cli_list words = {.count = 0};
     const struct cli_option options[] = {
         {"format", .value = &t.format},
@@ -237,8 +231,8 @@ int verify_verb(int argc, char **argv)
     if (code != CLI_GO)
         return code;
     if (t.format == NULL || t.at == NULL || words.count != 1)
-        return cli_usage("evidence verify needs --format, --at and one folder");
-    int rc = judge(&t, words.at[0]);
+        return cli_usage("evidence verify needs --format, --at and one directory");
+    int rc = check_all(&t, words.at[0]);
     if (rc == 0 || t.q.claims.failed != CHECK_NONE) {
         code = print_verdict(&t, rc == 0);
     } else {

@@ -5,7 +5,7 @@
 #include "common/evidence/evidence.h"
 
 int verify_verb(int argc, char **argv);
-/* Adds format, caveats and claims to the object `head`, prints it and frees it. False: it failed. */
+/* Adds format, caveats and claims to the object `head`, prints it and frees it. Returns false on failure. */
 bool verify_print(struct json_t *head, const struct evidence_format *f, const struct claims *c);
 
 #endif

@@ -1,4 +1,4 @@
-/* cases: the schema of a file of cases, and from its facts a situation. */
+/* cases: parses a file of test cases, and converts each case into a simulated workload. */
 #include "orchestrator/admin/policy/cases.h"
 #include "common/base/clock.h"
 #include "common/evidence/reference.h"
@@ -80,7 +80,7 @@ static bool has_list(const struct reading *g, const char *key, size_t count)
     return count > 0 || yaml_has(g->r.text, field);
 }
 
-/* The case if it has the key, else `usual`; the reader then stands there. */
+/* Returns the case if it has the key, and otherwise `usual`. Errors then point to that section. */
 static const struct raw_case *source_of(struct reading *g, bool is_given)
 {
     if (!is_given) {
@@ -121,7 +121,7 @@ static bool is_network(const struct factor *leaf)
 static int missing(struct reading *g, const char *key)
 {
     reader_at(&g->r, "cases[%zu]", g->index);
-    return read_fail(&g->r, ERR_FORMAT, key, "missing, and the policy looks at it; add it here or under usual");
+    return read_fail(&g->r, ERR_FORMAT, key, "missing, but the policy checks it; add it here or under usual");
 }
 
 /* ---- facts */
@@ -158,10 +158,10 @@ static int read_weekday(struct reading *g, const char *text, uint64_t *ret_ms)
     for (*ret_ms = g->policy->issued_ms; *ret_ms < when.until_ms; *ret_ms = time_next_edge(&t, *ret_ms))
         if (time_holds(&t, *ret_ms))
             return 0;
-    return read_fail(&g->r, ERR_FORMAT, "time", "no clock there shows this while the policy is valid");
+    return read_fail(&g->r, ERR_FORMAT, "time", "this local time does not occur while the policy is valid");
 }
 
-static int read_when(struct reading *g, struct hypothetical *to)
+static int read_case_time(struct reading *g, struct hypothetical *to)
 {
     const char *text = source_of(g, g->own->time != NULL)->time;
     struct span when = time_zones_span(g->policy);
@@ -170,13 +170,13 @@ static int read_when(struct reading *g, struct hypothetical *to)
     if (clock_parse(text, &to->at_ms) != 0)
         return read_weekday(g, text, &to->at_ms);
     if ((to->at_ms < when.from_ms || to->at_ms >= when.until_ms) && find_leaf(&g->policy->policy, is_zoned) != NULL)
-        return read_fail(
-            &g->r, ERR_FORMAT, "time",
-            "the policy is not valid then, and has no offsets for it; \"tue 09:30 Europe/Berlin\" always fits");
+        return read_fail(&g->r, ERR_FORMAT, "time",
+                         "the policy is not valid then, so it has no time zone offsets for that time; a weekday like "
+                         "\"tue 09:30 Europe/Berlin\" always works");
     return 0;
 }
 
-static int read_where(struct reading *g, struct hypothetical *to)
+static int read_case_address(struct reading *g, struct hypothetical *to)
 {
     const char *text = source_of(g, g->own->address != NULL)->address;
     if (text == NULL)
@@ -186,7 +186,7 @@ static int read_where(struct reading *g, struct hypothetical *to)
     return 0;
 }
 
-static int read_who(struct reading *g, struct hypothetical *to)
+static int read_case_device(struct reading *g, struct hypothetical *to)
 {
     const char *id = source_of(g, g->own->device != NULL)->device;
     if (id != NULL && id[0] != '\0')
@@ -212,12 +212,12 @@ static int read_pieces(struct reading *g, struct hypothetical *to)
         if (piece.known == NULL)
             return read_fail(&g->r, ERR_FORMAT, "evidence.format", "there is no format %s", piece.format);
         if (hypothetical_add_evidence(to, &piece, NULL, 0) != 0)
-            return read_fail(&g->r, ERR_FORMAT, NULL, "a node looks at %d pieces at most", EVIDENCE_SET_MAX);
+            return read_fail(&g->r, ERR_FORMAT, NULL, "a node accepts at most %d pieces of evidence", EVIDENCE_SET_MAX);
     }
     return 0;
 }
 
-/* Sets may know a person under different keys: all of them sign. */
+/* Different groups may list the same name with different keys. All of those keys count as having signed. */
 static int read_approvers(struct reading *g, struct hypothetical *to)
 {
     const struct raw_case *from =
@@ -269,12 +269,12 @@ static int read_templates(struct reading *g, struct test_case *c)
     const struct policy_template *t = g->own->template != NULL ? policy_template(p, g->own->template) : NULL;
     const struct policy_class *class = g->own->class != NULL ? policy_class(p, g->own->class) : NULL;
     if (g->own->template != NULL && t == NULL)
-        return read_fail(&g->r, ERR_FORMAT, "template", "the policy has none of this name");
+        return read_fail(&g->r, ERR_FORMAT, "template", "the policy does not define this name");
     if (g->own->class != NULL && class == NULL)
-        return read_fail(&g->r, ERR_FORMAT, "class", "the policy has none of this name");
+        return read_fail(&g->r, ERR_FORMAT, "class", "the policy does not define this name");
     c->templates = t != NULL ? 1u << (t - p->templates) : (1u << p->template_count) - 1;
     c->templates &= class != NULL ? class->templates : ~0u;
-    return c->templates != 0 ? 0 : read_fail(&g->r, ERR_FORMAT, "class", "it may not use that template");
+    return c->templates != 0 ? 0 : read_fail(&g->r, ERR_FORMAT, "class", "this class may not use that template");
 }
 
 static int read_expected(struct reading *g, struct test_case *c)
@@ -287,11 +287,11 @@ static int read_expected(struct reading *g, struct test_case *c)
     c->stage = own->stage;
     c->is_released = own->expect == EXPECT_RELEASED;
     if (c->is_released && (own->stage != NULL || own->reason != NULL))
-        return read_fail(&g->r, ERR_FORMAT, "expect", "stage and reason go with refused");
+        return read_fail(&g->r, ERR_FORMAT, "expect", "stage and reason are only valid with refused");
     for (size_t i = 0; !has_stage && i < p->stage_count; i++)
         has_stage = strcmp(p->stages[i].name, own->stage) == 0;
     if (!has_stage)
-        return read_fail(&g->r, ERR_FORMAT, "stage", "the policy has none of this name");
+        return read_fail(&g->r, ERR_FORMAT, "stage", "the policy does not define this name");
     for (size_t i = 0; own->reason != NULL && i < sizeof(reasons) / sizeof(reasons[0]); i++)
         c->reason = strcmp(own->reason, err_name(reasons[i])) == 0 ? reasons[i] : c->reason;
     if (own->reason != NULL && c->reason == 0)
@@ -302,9 +302,9 @@ static int read_expected(struct reading *g, struct test_case *c)
 static int read_case(struct reading *g, struct test_case *c)
 {
     TRY(read_expected(g, c));
-    TRY(read_who(g, &c->workload));
-    TRY(read_where(g, &c->workload));
-    TRY(read_when(g, &c->workload));
+    TRY(read_case_device(g, &c->workload));
+    TRY(read_case_address(g, &c->workload));
+    TRY(read_case_time(g, &c->workload));
     TRY(read_pieces(g, &c->workload));
     TRY(read_vouchers(g, &c->workload));
     return read_approvers(g, &c->workload);

@@ -1,4 +1,4 @@
-/* diff: `enfilade policy diff`. */
+/* diff: `enfilade policy diff`, which reports whether a new version of a policy allows more. */
 #include "orchestrator/admin/policy/diff_inside.h"
 #include "orchestrator/admin/policy/verbs.h"
 #include "orchestrator/admin/precheck.h"
@@ -6,16 +6,16 @@
 #include <inttypes.h>
 
 static const char help[] =
-    "enfilade policy diff OLD NEW: does the new version of a policy weaken anything?\n"
+    "enfilade policy diff OLD NEW: check whether a new version of a policy is weaker than the old one\n"
     "\n"
-    "A stage that admits more comes with an example that the nodes' judges have confirmed. What cannot\n"
-    "be proven harmless stands under \"Cannot tell\". Of the envelopes that are known it says which need\n"
-    "their owner's signature on NEW, and which must be sealed again.\n"
-    "\n" POLICY_CONTEXT_HELP "  --json             the same for programs\n"
+    "If a stage admits more workloads than before, the command shows an example, which it has confirmed with the\n"
+    "nodes' own code. Changes that it cannot prove harmless are listed under \"Cannot tell\". For the envelopes that\n"
+    "it knows, it reports which need their owner's signature on NEW, and which must be sealed again.\n"
+    "\n" POLICY_CONTEXT_HELP "  --json             Print JSON.\n"
     "\n"
-    "Exit code 0: nothing is weaker; 3: something is, or may be.\n";
+    "Exit codes: 0 nothing is weaker, 3 something is weaker or may be.\n";
 
-/* The old text as a renewal would make it: its zones for the new one's time. */
+/* Parses the old policy as if it had been renewed, with time zone tables for the new policy's lifetime. */
 static int as_renewed(const struct document *was, const char *path, const struct document *now, struct document **ret,
                       struct err *err)
 {

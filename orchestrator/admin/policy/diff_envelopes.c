@@ -1,4 +1,5 @@
-/* diff_envelopes: which sealed secrets a new version of their policy opens, and what the others lack. */
+/* diff_envelopes: reports which sealed secrets still open under a new version of their policy, and what the others
+ * need. */
 #include "common/admission/rules.h"
 #include "orchestrator/admin/policy/diff_inside.h"
 #include "orchestrator/admin/policy/lint_inside.h"
@@ -28,7 +29,7 @@ static int check_stage(const struct policy_context *s, const struct policy_stage
     if (strcmp(wanted->name, sealed->name) != 0)
         return err_set(why, ERR_CHAIN, "it has stage %s where the policy has %s", sealed->name, wanted->name);
     if (sealed->need < wanted->need)
-        return err_set(why, ERR_CHAIN, "its stage %s needs %u, the policy wants %u", sealed->name, sealed->need,
+        return err_set(why, ERR_CHAIN, "its stage %s needs %u, but the policy requires %u", sealed->name, sealed->need,
                        wanted->need);
     for (size_t i = 0; i < sealed->count; i++) {
         const struct roster_node *n = NULL;
@@ -49,12 +50,12 @@ static int check_sharing(const struct policy_context *s, const struct envelope_s
     for (size_t i = 0; i < t->stage_count; i++)
         TRY(check_stage(s, &t->stages[i], &sharing->stages[i], why));
     return s->roster != NULL && !lint_can_walk(s, t, sharing)
-               ? err_set(why, ERR_CHAIN, "no choice of its members is as diverse as the policy wants")
+               ? err_set(why, ERR_CHAIN, "no choice of its members is as diverse as the policy requires")
                : 0;
 }
 
-static void tell_envelope(const struct policy_context *s, const struct envelope_group *kind, struct bytes file,
-                          struct diagnostics *r)
+static void report_envelope(const struct policy_context *s, const struct envelope_group *kind, struct bytes file,
+                            struct diagnostics *r)
 {
     const struct document *d = kind->envelope;
     const struct policy *p = &s->policy->policy;
@@ -65,7 +66,7 @@ static void tell_envelope(const struct policy_context *s, const struct envelope_
     size_t fitting = 0;
     description_add(&who, "", "%s (%s)", d->name, e->operation);
     if (kind->count > 1)
-        description_add(&who, ", ", "like %zu more,", kind->count - 1);
+        description_add(&who, ", ", "and %zu more like it,", kind->count - 1);
     for (size_t i = 0; i < e->sharing_count; i++)
         fitting += check_sharing(s, &e->sharings[i], &why) == 0;
     if (owner == NULL ||
@@ -76,11 +77,11 @@ static void tell_envelope(const struct policy_context *s, const struct envelope_
     }
     if (fitting < e->sharing_count)
         diagnostics_warn(r, TOPIC_ENVELOPES, "reseal", d->name, "%s must be sealed again%s: %s", who.text,
-                         fitting > 0 ? " to open in every way" : "", why.text);
+                         fitting > 0 ? " to open under every template" : "", why.text);
     if (fitting == 0)
         return;
     if (memcmp(e->policy_hash, s->policy->hash, HASH_LEN) == 0 || has_signed(file, owner))
-        diagnostics_note(r, TOPIC_ENVELOPES, "opens", d->name, "%s opens under it", who.text);
+        diagnostics_note(r, TOPIC_ENVELOPES, "opens", d->name, "%s opens under the new version", who.text);
     else
         diagnostics_warn(r, TOPIC_ENVELOPES, "sign", d->name, "%s opens only when its owner %s has signed this version",
                          who.text, owner->name);
@@ -91,15 +92,15 @@ void diff_envelopes(const struct policy_context *s, const struct document *was, 
 {
     const struct policy *old = &was->policy;
     for (size_t i = 0; i < s->group_count; i++)
-        tell_envelope(s, &s->groups[i], file, r);
+        report_envelope(s, &s->groups[i], file, r);
     policy_context_warn_unchecked(s, TOPIC_ENVELOPES, r);
     if (s->envelope_count > 0 || memcmp(was->hash, s->policy->hash, HASH_LEN) == 0)
         return;
-    diagnostics_note(r, TOPIC_ENVELOPES, "none", "", "none is known: --documents names their folder");
+    diagnostics_note(r, TOPIC_ENVELOPES, "none", "", "no envelopes are known: name their directory with --documents");
     for (size_t i = 0; i < old->owner_count; i++) {
         const struct note_key *owner = find_owner(&s->policy->policy, old->owners[i].public);
         if (owner != NULL && !has_signed(file, owner))
             diagnostics_note(r, TOPIC_ENVELOPES, "owner", owner->name,
-                             "those of %s open only when that key has signed this version", owner->name);
+                             "the envelopes of %s open only when that key has signed this version", owner->name);
     }
 }

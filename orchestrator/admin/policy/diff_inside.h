@@ -5,9 +5,10 @@
 #include "orchestrator/admin/policy/policy_context.h"
 #include "orchestrator/cli/diagnostics.h"
 
-/* All that `now` allows and `was` does not is WEAKER or UNKNOWN. The zones of both cover the span of `now`. */
+/* Reports everything that `now` allows and `was` does not as WEAKER or UNKNOWN. The time zone tables of both must
+ * cover the lifetime of `now`. */
 void diff_rules(const struct document *was, const struct document *now, struct diagnostics *r);
-/* What becomes of sealed secrets under s->policy; file is its note or text. */
+/* Reports what happens to sealed secrets under s->policy. `file` is that policy's signed note or text. */
 void diff_envelopes(const struct policy_context *s, const struct document *was, struct bytes file,
                     struct diagnostics *r);
 

@@ -1,7 +1,7 @@
-/* diff_rules: every key of a policy against its earlier version.
+/* diff_rules: compares every key of a policy with its earlier version.
  *
- * Each function asks one way: what does b allow that a does not? Asked the other way round, the same
- * functions find what has become stricter. A new key of policies needs its lines here. */
+ * Each function finds what b allows and a does not. Called with the versions swapped, the same functions find what
+ * has become stricter. A new policy key needs code here. */
 #include "common/admission/guest.h"
 #include "common/admission/rules.h"
 #include "common/factors/leaves.h"
@@ -35,9 +35,9 @@ static void allows(const struct pass *p, const char *code, const char *what, con
 static void drops(const struct pass *p, const char *code, const char *what)
 {
     if (p->is_forward)
-        diagnostics_warn(p->r, TOPIC_WEAKER, code, "", "no longer demands %s", what);
+        diagnostics_warn(p->r, TOPIC_WEAKER, code, "", "no longer requires %s", what);
     else
-        diagnostics_note(p->r, TOPIC_STRICTER, code, "", "now demands %s", what);
+        diagnostics_note(p->r, TOPIC_STRICTER, code, "", "now requires %s", what);
 }
 
 static void loosens(const struct pass *p, bool does, const char *key, uint64_t a, uint64_t b)
@@ -48,7 +48,7 @@ static void loosens(const struct pass *p, bool does, const char *key, uint64_t a
         diagnostics_note(p->r, TOPIC_STRICTER, key, "", "%s goes from %" PRIu64 " to %" PRIu64, key, b, a);
 }
 
-static void doubt(const struct pass *p, const char *code, const char *why)
+static void report_unknown(const struct pass *p, const char *code, const char *why)
 {
     if (p->is_forward)
         diagnostics_warn(p->r, TOPIC_UNKNOWN, code, "", "%s", why);
@@ -69,19 +69,19 @@ static void compare_trees(const struct pass *p, const struct factor *a, const st
             diagnostics_note(p->r, TOPIC_STRICTER, "factors", "", "now refuses, for example, %s", who.text);
     }
     if (more == ANSWER_UNKNOWN)
-        doubt(p, "factors",
-              "its factors could not be proven as strict as before, and no example shows that they are not");
+        report_unknown(p, "factors",
+                       "its factors could not be proven as strict as before, and no example shows that they are not");
     hypothetical_done(&found);
 }
 
-/* Counters go by `per` and window, so under another window counting begins anew. */
+/* Quota counters are keyed by `per` and the window, so they start at zero when the window changes. */
 static void compare_quota(const struct pass *p, const struct factor *old, const struct factor *b)
 {
     const struct factor *leaves[FACTOR_LEAVES_MAX];
     const struct quota_terms *a = quota_of(old);
     size_t count = factors_leaves(b, leaves);
     bool has_other = false;
-    struct description words = {""};
+    struct description text = {""};
     for (size_t i = 0; i < count; i++) {
         const struct quota_terms *q = quota_of(leaves[i]);
         has_other |= q != NULL;
@@ -90,15 +90,15 @@ static void compare_quota(const struct pass *p, const struct factor *old, const 
             return;
         }
     }
-    description_add_factor(&words, "", old);
+    description_add_factor(&text, "", old);
     if (has_other && p->is_forward)
         diagnostics_warn(p->r, TOPIC_UNKNOWN, "quota", "", "\"%s\" is gone; the other quotas count differently",
-                         words.text);
+                         text.text);
     else
-        drops(p, "quota", words.text);
+        drops(p, "quota", text.text);
 }
 
-/* Who approves, and how many, is the trees' matter. */
+/* compare_trees covers who must approve, and how many. */
 static void compare_approvals(const struct pass *p, const struct approvals_terms *a, const struct approvals_terms *b)
 {
     if (a == NULL || b == NULL)
@@ -108,7 +108,7 @@ static void compare_approvals(const struct pass *p, const struct approvals_terms
     loosens(p, b->standing_lifetime_ms > a->standing_lifetime_ms, "standing.lifetime_s", a->standing_lifetime_ms / 1000,
             b->standing_lifetime_ms / 1000);
     if (strcmp(a->text, b->text) != 0)
-        doubt(p, "text", "approvers will read another text");
+        report_unknown(p, "text", "approvers will read another text");
 }
 
 /* ---- a stage */
@@ -161,13 +161,13 @@ static void compare_apart(const struct pass *p, const struct policy_template *a,
 {
     const char *one = a->stages[rule->stage[0]].name, *other = a->stages[rule->stage[1]].name;
     const struct policy_stage *x = find_stage(b, one), *y = find_stage(b, other);
-    struct description words = {""};
-    description_add(&words, "", "that %s and %s share no %s", one, other, trait_name(rule->by));
+    struct description text = {""};
+    description_add(&text, "", "that %s and %s share no %s", one, other, trait_name(rule->by));
     if (x == NULL || y == NULL || !precheck_keeps_apart(b, (size_t)(x - b->stages), (size_t)(y - b->stages), rule->by))
-        drops(p, "apart", words.text);
+        drops(p, "apart", text.text);
 }
 
-/* Counters go by the names of template and stage. */
+/* Quota counters are keyed by the names of the template and the stage. */
 static void note_lost_quota(const struct pass *p, const struct policy_stage *gone)
 {
     const struct factor *leaves[FACTOR_LEAVES_MAX];
@@ -190,59 +190,59 @@ static void compare_templates(const struct pass *p, const struct policy_template
             continue;
         }
         if (same < last)
-            doubt(p, "stages", "it has moved before a stage that it used to follow");
+            report_unknown(p, "stages", "it has moved before a stage that it used to follow");
         last = same;
         compare_stages(p, p->r->stage, same);
     }
     p->r->stage = NULL;
     for (enum trait t = 0; t < TRAIT_COUNT; t++) {
-        struct description words = {""};
-        description_add(&words, "", "a distinct %s of each member", trait_name(t));
+        struct description text = {""};
+        description_add(&text, "", "a distinct %s of each member", trait_name(t));
         if ((a->distinct & ~b->distinct & 1u << t) != 0)
-            drops(p, "distinct", words.text);
+            drops(p, "distinct", text.text);
     }
     for (size_t i = 0; i < a->apart_count; i++)
         compare_apart(p, a, &a->apart[i], b);
 }
 
-/* ---- the whole */
+/* ---- the whole policy */
 
-static void compare_ways(const struct pass *p, const struct policy *a, const struct policy *b)
+static void compare_template_lists(const struct pass *p, const struct policy *a, const struct policy *b)
 {
     const struct policy_template *last = a->templates;
     for (const struct policy_template *t = b->templates; t < b->templates + b->template_count; t++) {
         const struct policy_template *same = policy_template(a, t->name);
         p->r->template = t;
         if (same == NULL && p->is_forward)
-            doubt(p, "template",
-                  "a way to open that is new, or renamed: its quotas start at zero, and `policy lint` tells what it "
-                  "asks");
+            report_unknown(
+                p, "template",
+                "this template is new or renamed: its quotas start at zero, and `policy lint` shows what it requires");
         else if (same == NULL)
-            allows(p, "template", "this way to open", "");
+            allows(p, "template", "this template", "");
         if (same == NULL)
             continue;
         if (same < last)
-            doubt(p, "templates", "it now counts as stronger than a template that it used to precede");
+            report_unknown(p, "templates", "it now counts as stronger than a template that it used to precede");
         last = same;
         compare_templates(p, same, t);
     }
     p->r->template = NULL;
 }
 
-/* A class binds only the workload that names it, but that one relies on it. */
+/* A class restricts only the workloads that name it, but those rely on it. */
 static void compare_class(const struct pass *p, const struct policy *a, const struct policy *b,
                           const struct policy_class *class)
 {
     const struct policy_class *same = policy_class(a, class->name);
-    struct description words = {""};
-    description_add(&words, "", "class %s to use template", class->name);
+    struct description text = {""};
+    description_add(&text, "", "class %s to use template", class->name);
     if (same == NULL)
         diagnostics_note(p->r, TOPIC_CHANGED, "class", class->name, "class %s is %s", class->name,
                          p->is_forward ? "new" : "gone");
     for (size_t i = 0; same != NULL && i < b->template_count; i++) {
         const struct policy_template *t = policy_template(a, b->templates[i].name);
         if ((class->templates >> i & 1) != 0 && (t == NULL || (same->templates >> (t - a->templates) & 1) == 0))
-            allows(p, "class", words.text, b->templates[i].name);
+            allows(p, "class", text.text, b->templates[i].name);
     }
 }
 
@@ -269,7 +269,7 @@ static void compare_policies(const struct pass *p, const struct document *from, 
     loosens(p, days_of(to) > days_of(from), "days-valid", days_of(from), days_of(to));
     if (guest_check_policy(to, NULL) == 0 && guest_check_policy(from, NULL) != 0)
         allows(p, "guests", "workloads without a device CA's certificate", "");
-    compare_ways(p, a, b);
+    compare_template_lists(p, a, b);
     for (size_t i = 0; i < b->class_count; i++)
         compare_class(p, a, b, &b->classes[i]);
 }
@@ -278,9 +278,10 @@ void diff_rules(const struct document *was, const struct document *now, struct d
 {
     struct pass forward = {r, time_zones_span(now), true}, back = {r, time_zones_span(now), false};
     if (strcmp(was->name, now->name) != 0 || strcmp(was->network, now->network) != 0)
-        doubt(&forward, "name", "it has another name or network: the old policy stays in force, and quotas begin anew");
+        report_unknown(&forward, "name",
+                       "it has another name or network: the old policy stays active, and quotas start at zero");
     else if (now->version <= was->version)
-        diagnostics_note(r, TOPIC_CHANGED, "version", "", "nodes take it only with a version above %" PRIu64,
+        diagnostics_note(r, TOPIC_CHANGED, "version", "", "nodes accept it only with a version above %" PRIu64,
                          was->version);
     compare_policies(&forward, was, now);
     compare_policies(&back, now, was);

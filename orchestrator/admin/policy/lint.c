@@ -1,4 +1,4 @@
-/* lint: `enfilade policy lint`. */
+/* lint: `enfilade policy lint`, which explains what a policy allows and warns about weaknesses. */
 #include "orchestrator/admin/policy/lint_inside.h"
 #include "orchestrator/admin/policy/verbs.h"
 #include "orchestrator/admin/precheck.h"
@@ -6,26 +6,27 @@
 #include <inttypes.h>
 
 static const char help[] =
-    "enfilade policy lint POLICY: what a policy allows, in words, before it is signed\n"
+    "enfilade policy lint POLICY: explain what a policy allows before you sign it\n"
     "\n"
-    "Tells the weakest way through, who could open alone, single points of failure, and what one lost\n"
-    "node does. POLICY is a text, a signed note or a draft. Where envelopes of the policy are known it\n"
-    "judges their members, else what could be sealed to the roster. A ! marks a warning.\n"
-    "\n" POLICY_CONTEXT_HELP "  --strict           exit code 3 when there is a warning\n"
-    "  --json             the same for programs\n"
+    "Reports the easiest way to pass the policy, who could open a secret alone, the single points of failure, and\n"
+    "the effect of losing one node. POLICY is an unsigned text, a signed note or a draft. If envelopes of the policy\n"
+    "are known, the command analyses their members. Otherwise it analyses what could be sealed to the roster.\n"
+    "Warnings are marked with an exclamation mark.\n"
+    "\n" POLICY_CONTEXT_HELP "  --strict           Exit with code 3 if there is a warning.\n"
+    "  --json             Print JSON.\n"
     "\n"
-    "Exit code 2: it would be refused at signing.\n";
+    "Exit code 2: signing would refuse the policy.\n";
 
 static void write_text(const struct policy_context *s, const struct diagnostics *r, struct buf *out)
 {
     buf_printf(out, "policy %s, version %" PRIu64 ": %zu warning%s", s->policy->name, s->policy->version,
                r->warning_count, description_plural(r->warning_count));
     if (s->roster == NULL)
-        buf_str(out, "; no nodes are known: --config or --spec tells more\n");
+        buf_str(out, "; no nodes are known: give --config or --spec for more checks\n");
     else if (s->envelope_count == 0)
-        buf_str(out, "; by what could be sealed to the roster\n");
+        buf_str(out, "; based on what could be sealed to the roster\n");
     else
-        buf_printf(out, "; by the members of %zu envelope%s\n", s->envelope_count,
+        buf_printf(out, "; based on the members of %zu envelope%s\n", s->envelope_count,
                    description_plural(s->envelope_count));
     diagnostics_write(r, out);
 }

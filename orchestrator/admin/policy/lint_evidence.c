@@ -1,4 +1,4 @@
-/* lint_evidence: evidence that proves less than it seems to. */
+/* lint_evidence: warns about evidence factors that prove less than they seem to. */
 #include "common/documents/devices.h"
 #include "common/evidence/boot_pcrs.h"
 #include "common/evidence/chip.h"
@@ -69,16 +69,15 @@ void lint_chips(const struct policy_context *s, struct diagnostics *r)
         return;
     if (devices_each(s->inventory, count_chip, &c, NULL) != 0)
         diagnostics_note(r, TOPIC_FACTORS, "chips-unknown", "",
-                         "a part of the inventory is not here, nor are its chips");
-    if (c.untied > 0) /* an enroller who kept such a key passes the vouchers too */
+                         "a part of the inventory is missing, so its chips were not checked");
+    if (c.untied > 0) /* the person who enrolled such a device could keep its key and use its vouchers */
         (asks_vouchers(&s->policy->policy) ? diagnostics_warn : diagnostics_note)(
             r, TOPIC_FACTORS, "no-chip", "",
             "devices without a `chip` in the inventory: %zu. Their keys pass with another machine's evidence",
             c.untied);
     if (c.impossible > 0)
-        diagnostics_warn(
-            r, TOPIC_FACTORS, "impossible-chip", "",
-            "devices whose `chip` no evidence can name: %zu (%s). It is ignored below level 3, and refuses "
-            "their evidence from then on: enrol them again with --chip",
-            c.impossible, c.names.text);
+        diagnostics_warn(r, TOPIC_FACTORS, "impossible-chip", "",
+                         "devices whose `chip` is not valid in any evidence format: %zu (%s). It is ignored below "
+                         "level 3, and from level 3 on nodes refuse their evidence: enrol them again with --chip",
+                         c.impossible, c.names.text);
 }

@@ -1,4 +1,4 @@
-/* lint_factors: what a workload must have to get through, and whose approval. */
+/* lint_factors: reports which factors a workload needs to pass a policy, and whose approval. */
 #include "common/admission/guest.h"
 #include "common/documents/devices.h"
 #include "common/documents/draft.h"
@@ -17,7 +17,7 @@
 
 /* ---- the weakest way */
 
-/* How hard it is to come by for somebody who should not: only the order matters. */
+/* How hard it is for an attacker to meet this factor. Only the order of the values matters. */
 static unsigned effort_of(const struct factor *leaf)
 {
     static const struct {
@@ -34,7 +34,7 @@ static unsigned effort_of(const struct factor *leaf)
 }
 
 struct way {
-    unsigned effort; /* UINT_MAX: there is none */
+    unsigned effort; /* UINT_MAX if the factors cannot be met */
     const struct factor *leaves[FACTOR_LEAVES_MAX];
     size_t count;
 };
@@ -61,56 +61,58 @@ static struct way easiest(const struct factor *f, struct span when)
     return sum;
 }
 
-struct price {
+struct cost {
     unsigned nodes, effort;
 };
 
-static struct price tell_way(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
+static struct cost report_easiest(const struct policy_context *s, const struct policy_template *t,
+                                  struct diagnostics *r)
 {
-    struct price sum = {0, 0};
+    struct cost sum = {0, 0};
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
         struct way way = easiest(&r->stage->factors, time_zones_span(s->policy));
-        struct description words = {""};
+        struct description text = {""};
         for (size_t i = 0; i < way.count; i++)
-            description_add_factor(&words, "; ", way.leaves[i]);
+            description_add_factor(&text, "; ", way.leaves[i]);
         diagnostics_note(r, TOPIC_WEAKEST, "way", "", "%u node%s for %s", r->stage->need,
-                         r->stage->need == 1 ? " asks" : "s ask", words.text);
+                         r->stage->need == 1 ? " asks" : "s ask", text.text);
         sum.nodes += r->stage->need;
         sum.effort += way.effort;
     }
     r->stage = NULL;
-    diagnostics_note(r, TOPIC_WEAKEST, "nodes", "", "without any of that, it takes %u node%s taken over", sum.nodes,
+    diagnostics_note(r, TOPIC_WEAKEST, "nodes", "",
+                     "an attacker who meets none of these factors must compromise %u node%s", sum.nodes,
                      description_plural(sum.nodes));
     return sum;
 }
 
-/* ---- what can be done without */
+/* ---- factors that can be bypassed */
 
 static bool is_not_of(const struct factor *leaf, const void *type)
 {
     return leaf->type != type;
 }
 
-static bool suits_anybody(const struct factor *leaf, const void *arg)
+static bool is_met_by_anyone(const struct factor *leaf, const void *arg)
 {
     (void)arg;
     return leaf->type == &time_factor || leaf->type == &network_factor || leaf->type == &quota_factor;
 }
 
-static bool suits_strangers(const struct factor *leaf, const void *arg)
+static bool is_met_by_unenrolled(const struct factor *leaf, const void *arg)
 {
-    return suits_anybody(leaf, arg) || leaf->type == &device_ca_factor || evidence_allows_guests(leaf) ||
+    return is_met_by_anyone(leaf, arg) || leaf->type == &device_ca_factor || evidence_allows_guests(leaf) ||
            (leaf->type == &approvals_factor &&
             !approver_is_requester(approvals_in(leaf)->set, approvals_in(leaf)->set->people, ""));
 }
 
-static bool suits_one_approver(const struct factor *leaf, const void *person)
+static bool is_met_by_one_approver(const struct factor *leaf, const void *person)
 {
     const struct approvals_terms *t = approvals_in(leaf);
     return t == NULL || (t->count == 1 && approver_by_key(t->set, person) != NULL);
 }
 
-static bool suits_the_others(const struct factor *leaf, const void *person)
+static bool is_met_without_approver(const struct factor *leaf, const void *person)
 {
     const struct approvals_terms *t = approvals_in(leaf);
     return t == NULL || t->set->count - (approver_by_key(t->set, person) != NULL) >= t->count;
@@ -124,14 +126,14 @@ static bool is_in_earlier_set(const struct policy *p, size_t set, const uint8_t 
     return false;
 }
 
-static void tell_approvers(const struct policy *p, const struct policy_template *t, struct diagnostics *r)
+static void report_approvers(const struct policy *p, const struct policy_template *t, struct diagnostics *r)
 {
     bool asks = false;
     for (size_t i = 0; i < t->stage_count; i++)
         asks |= approvals_in(&t->stages[i].factors) != NULL;
     if (lint_template_is_passable(t, is_not_of, &approvals_factor)) {
         if (asks)
-            diagnostics_note(r, TOPIC_WEAKEST, "no-approval", "", "there is a way through without any approval");
+            diagnostics_note(r, TOPIC_WEAKEST, "no-approval", "", "a workload can pass without any approval");
         return;
     }
     for (size_t set = 0; set < p->approver_set_count; set++) {
@@ -139,54 +141,57 @@ static void tell_approvers(const struct policy *p, const struct policy_template 
             const struct note_key *who = &p->approver_sets[set].people[i].key;
             if (is_in_earlier_set(p, set, who->public))
                 continue;
-            if (lint_template_is_passable(t, suits_one_approver, who->public))
+            if (lint_template_is_passable(t, is_met_by_one_approver, who->public))
                 diagnostics_warn(r, TOPIC_ALONE, "approver", who->name,
-                                 "approver %s alone gives all approval that is needed", who->name);
-            if (!lint_template_is_passable(t, suits_the_others, who->public))
-                diagnostics_warn(r, TOPIC_FAILURE, "approver", who->name, "nothing opens while approver %s is away",
-                                 who->name);
+                                 "approver %s alone can give all required approvals", who->name);
+            if (!lint_template_is_passable(t, is_met_without_approver, who->public))
+                diagnostics_warn(r, TOPIC_FAILURE, "approver", who->name,
+                                 "nothing opens while approver %s is unavailable", who->name);
         }
     }
 }
 
-static void tell_gaps(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
+static void report_gaps(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
     bool is_confirmed = false;
     if (lint_template_is_passable(t, is_not_of, &evidence_factor))
         diagnostics_warn(r, TOPIC_WEAKEST, "no-evidence", "",
-                         "there is a way through without evidence: no stage knows what runs behind the device's key");
+                         "a workload can pass without evidence: no stage checks which software uses the device's key");
     if (guest_check_policy(s->policy, NULL) == 0)
         diagnostics_note(r, TOPIC_WEAKEST, "guests", "",
-                         "workloads that nobody enrolled are admitted, by their evidence");
-    else if (lint_template_is_passable(t, suits_strangers, NULL))
+                         "workloads that are not enrolled are admitted on their evidence alone");
+    else if (lint_template_is_passable(t, is_met_by_unenrolled, NULL))
         diagnostics_warn(
             r, TOPIC_WEAKEST, "not-enrolled", "",
-            "a device that no inventory lists gets through with a device CA's certificate, and cannot be revoked");
+            "a device that is not in the inventory can pass with a device CA's certificate, and cannot be revoked");
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++) {
         is_confirmed |= r->stage->audit == AUDIT_CONFIRMED;
-        if (lint_stage_is_passable(r->stage, suits_anybody, NULL))
-            diagnostics_warn(r, TOPIC_FACTORS, "anybody", "", "it can be passed without showing who or what calls");
+        if (lint_stage_is_passable(r->stage, is_met_by_anyone, NULL))
+            diagnostics_warn(r, TOPIC_FACTORS, "anybody", "",
+                             "a caller can pass it without proving its identity or its software");
     }
     r->stage = NULL;
     if (!is_confirmed)
-        diagnostics_warn(r, TOPIC_FACTORS, "unconfirmed", "",
-                         "no stage has audit: confirmed, so a secret may leave before another node knows of it");
+        diagnostics_warn(
+            r, TOPIC_FACTORS, "unconfirmed", "",
+            "no stage has audit: confirmed, so a secret may be released before any other node has the log entry");
 }
 
 /* ---- factors that do not do what they seem to */
 
-static void tell_clashes(const struct policy_template *t, struct span when, struct diagnostics *r)
+static void report_conflicts(const struct policy_template *t, struct span when, struct diagnostics *r)
 {
     for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++)
         for (const struct policy_stage *before = t->stages; before < r->stage; before++)
             if (solver_can_meet(&before->factors, &r->stage->factors, when) == ANSWER_NO)
-                diagnostics_warn(r, TOPIC_FACTORS, "clash", before->name,
-                                 "no workload meets both it and stage %s at one time and from one address",
-                                 before->name);
+                diagnostics_warn(
+                    r, TOPIC_FACTORS, "clash", before->name,
+                    "no workload can meet both this stage and stage %s at the same time and from the same address",
+                    before->name);
     r->stage = NULL;
 }
 
-static void tell_networks(const struct network_terms *t, struct diagnostics *r)
+static void report_networks(const struct network_terms *t, struct diagnostics *r)
 {
     static const uint8_t first[16] = {[10] = 0xff, 0xff};
     for (struct cidr *c = t->cidrs; c < t->cidrs + t->cidr_count; c++) {
@@ -203,43 +208,42 @@ static int fits_pattern(void *pattern, const struct device *d)
     return device_pattern_matches(pattern, d->id);
 }
 
-static void tell_patterns(const struct document *inventory, const struct device_name_terms *t, struct diagnostics *r)
+static void report_patterns(const struct document *inventory, const struct device_name_terms *t, struct diagnostics *r)
 {
     for (const struct device_pattern *p = t->patterns; p < t->patterns + t->count; p++) {
         struct description pattern = {""};
-        bool fits =
-            devices_each(inventory, fits_pattern, (void *)p, NULL) != 0; /* or may, in a part that is not here */
+        bool fits = devices_each(inventory, fits_pattern, (void *)p, NULL) != 0; /* or may match, in a missing part */
         description_add(&pattern, "", "%s%s%s", p->head, p->has_star ? "*" : "", p->tail);
         if (!fits)
-            diagnostics_warn(r, TOPIC_FACTORS, "no-device", pattern.text, "no device of the inventory fits %s",
+            diagnostics_warn(r, TOPIC_FACTORS, "no-device", pattern.text, "no device in the inventory matches %s",
                              pattern.text);
     }
 }
 
-static void tell_tree(const struct policy_context *s, const struct factor *f, struct diagnostics *r)
+static void report_tree(const struct policy_context *s, const struct factor *f, struct diagnostics *r)
 {
     char path[POLICY_LOCATION_PATH_MAX];
     if (solver_can_meet(f, NULL, time_zones_span(s->policy)) == ANSWER_NO) {
         policy_location_path(&(struct policy_location){s->policy, "", r->stage, f}, NULL, path);
-        diagnostics_warn(r, TOPIC_FACTORS, "dead", path, "nobody can meet the factor in line %u",
+        diagnostics_warn(r, TOPIC_FACTORS, "dead", path, "no workload can meet the factor in line %u",
                          draft_line(s->policy, path));
         return;
     }
     for (size_t i = 0; i < f->child_count; i++)
-        tell_tree(s, &f->children[i], r);
+        report_tree(s, &f->children[i], r);
     if (evidence_of(f) != NULL)
         lint_evidence(f->terms, r);
     if (f->type == &network_factor)
-        tell_networks(f->terms, r);
+        report_networks(f->terms, r);
     if (f->type == &device_name_factor && s->inventory != NULL)
-        tell_patterns(s->inventory, f->terms, r);
+        report_patterns(s->inventory, f->terms, r);
 }
 
-static void tell_person(const struct policy_context *s, const struct approver *who, struct diagnostics *r)
+static void report_approver(const struct policy_context *s, const struct approver *who, struct diagnostics *r)
 {
     if (s->status != NULL && status_revokes(s->status, REVOKED_APPROVER, BYTES_OF(who->key.public)))
         diagnostics_warn(r, TOPIC_FACTORS, "revoked", who->key.name,
-                         "approver %s is revoked: fewer can approve than it seems", who->key.name);
+                         "approver %s is revoked: there are fewer approvers than the policy lists", who->key.name);
     /* A mistyped id would let a person approve their own request. */
     for (size_t i = 0; s->inventory != NULL && i < who->device_count; i++)
         if (devices_by_id(s->inventory, bytes_str(who->devices[i]), &(struct device){.id = ""}, NULL) == ERR_NOT_FOUND)
@@ -250,21 +254,22 @@ static void tell_person(const struct policy_context *s, const struct approver *w
 void lint_factors(const struct policy_context *s, struct diagnostics *r)
 {
     const struct policy *p = &s->policy->policy;
-    struct price before = {0, 0};
+    struct cost before = {0, 0};
     for (const struct policy_template *t = p->templates; t < p->templates + p->template_count; t++) {
         r->template = t;
-        struct price own = tell_way(s, t, r);
+        struct cost own = report_easiest(s, t, r);
         if (t > p->templates && (own.nodes < before.nodes || own.effort < before.effort))
-            diagnostics_warn(r, TOPIC_WEAKEST, "order", t[-1].name,
-                             "it %s than %s, which stands before it: what is sealed for that opens this way too",
-                             own.nodes < before.nodes ? "takes fewer nodes" : "seems to ask for less", t[-1].name);
+            diagnostics_warn(
+                r, TOPIC_WEAKEST, "order", t[-1].name,
+                "it %s than %s, which is listed before it: secrets sealed for that template also open under this one",
+                own.nodes < before.nodes ? "needs fewer nodes" : "seems to ask for less", t[-1].name);
         before = own;
-        tell_gaps(s, t, r);
-        tell_approvers(p, t, r);
+        report_gaps(s, t, r);
+        report_approvers(p, t, r);
         lint_roles(s, t, r);
-        tell_clashes(t, time_zones_span(s->policy), r);
+        report_conflicts(t, time_zones_span(s->policy), r);
         for (r->stage = t->stages; r->stage < t->stages + t->stage_count; r->stage++)
-            tell_tree(s, &r->stage->factors, r);
+            report_tree(s, &r->stage->factors, r);
         r->stage = NULL;
     }
     r->template = NULL;
@@ -272,5 +277,5 @@ void lint_factors(const struct policy_context *s, struct diagnostics *r)
     lint_chips(s, r);
     for (size_t i = 0; i < p->approver_set_count; i++)
         for (size_t j = 0; j < p->approver_sets[i].count; j++)
-            tell_person(s, &p->approver_sets[i].people[j], r);
+            report_approver(s, &p->approver_sets[i].people[j], r);
 }

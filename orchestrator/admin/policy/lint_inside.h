@@ -6,18 +6,18 @@
 #include "orchestrator/cli/diagnostics.h"
 
 void lint_factors(const struct policy_context *s,
-                  struct diagnostics *r); /* what a workload must have, and who must approve */
+                  struct diagnostics *r); /* the factors and approvals that a workload needs */
 void lint_nodes(const struct policy_context *s, struct diagnostics *r); /* who holds the shares */
 void lint_roles(const struct policy_context *s, const struct policy_template *t,
                 struct diagnostics *r);       /* who signs documents */
-void lint_other_roles(struct diagnostics *r); /* what holds for them under every policy */
+void lint_other_roles(struct diagnostics *r); /* the powers that signers have under every policy */
 void lint_evidence(const struct reference *want, struct diagnostics *r);
 void lint_chips(const struct policy_context *s, struct diagnostics *r);
 
 typedef bool (*lint_leaf_test)(const struct factor *leaf, const void *arg);
 bool lint_stage_is_passable(const struct policy_stage *stage, lint_leaf_test is_met, const void *arg);
 bool lint_template_is_passable(const struct policy_template *t, lint_leaf_test is_met, const void *arg);
-/* False: it is certain that no choice of the sharing's members meets the template. The roster is known. */
+/* Returns false only if it is certain that no choice of the sharing's members meets the template. Needs the roster. */
 bool lint_can_walk(const struct policy_context *s, const struct policy_template *t,
                    const struct envelope_sharing *sharing);
 

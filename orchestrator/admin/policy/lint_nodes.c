@@ -1,7 +1,7 @@
-/* lint_nodes: what a part of the network could do alone, and what the others can do without it.
+/* lint_nodes: reports what one node, operator, region or vendor could open alone, and what its loss would block.
  *
- * Both are the search for a lineup. Who holds enough shares is bound by no rule of diversity, so
- * the first is asked under a template without them. */
+ * Both questions search for a set of members that completes every stage. An attacker with enough shares is not bound
+ * by diversity rules, so the first question uses a copy of the template without them. */
 #include "common/admission/member_set.h"
 #include "common/admission/rules.h"
 #include "common/admission/tolerance.h"
@@ -14,7 +14,7 @@
 #define NODES_MAX 1000 /* of a roster */
 #define BY_NAME TRAIT_COUNT
 
-struct party { /* the nodes with this value of a trait, or the one of this name */
+struct node_group { /* the nodes that share a region, operator or vendor, or one node by name */
     unsigned by;
     const char *value;
 };
@@ -22,11 +22,11 @@ struct party { /* the nodes with this value of a trait, or the one of this name 
 struct question {
     const struct policy_context *context;
     const struct policy_template *template;
-    struct party party;
-    bool is_alone; /* with its nodes only; else with all others */
+    struct node_group node_group;
+    bool is_alone; /* use only the group's nodes; otherwise use all other nodes */
 };
 
-static const char *kind_of(struct party p)
+static const char *kind_of(struct node_group p)
 {
     return p.by == BY_NAME ? "node" : trait_name(p.by);
 }
@@ -37,10 +37,10 @@ static const char *value_of(const struct roster_node *n, unsigned by)
 }
 
 /* A revoked node serves no walk, but keeps its shares. */
-static bool is_there(const struct question *q, const struct roster_node *n)
+static bool is_available(const struct question *q, const struct roster_node *n)
 {
     const struct document *status = q->context->status;
-    if (strcmp(value_of(n, q->party.by), q->party.value) == 0)
+    if (strcmp(value_of(n, q->node_group.by), q->node_group.value) == 0)
         return q->is_alone;
     return !q->is_alone && (status == NULL || !status_revokes(status, REVOKED_NODE, bytes_str(n->name)));
 }
@@ -53,7 +53,7 @@ static bool is_member(const struct envelope_stage *stage, const struct roster_no
     return false;
 }
 
-/* Again and again the one that has least in common with those taken. */
+/* Repeatedly picks the node that has the least in common with those already picked. */
 static void take_varied(const struct roster_node **some, size_t count, struct member_pool_stage *to)
 {
     unsigned shared[NODES_MAX] = {0};
@@ -69,8 +69,8 @@ static void take_varied(const struct roster_node **some, size_t count, struct me
     }
 }
 
-/* Each stage begins elsewhere in the roster, so that they get different nodes of a large one. False: some were left
- * out. */
+/* Each stage starts at a different position in the roster, so that the stages get different nodes of a large roster.
+ * Returns false if there were more candidates than slots. */
 static bool fill_stage(const struct question *q, size_t index, const struct envelope_stage *sealed,
                        struct member_pool_stage *to)
 {
@@ -82,49 +82,49 @@ static bool fill_stage(const struct question *q, size_t index, const struct enve
     for (size_t i = 0; i < all->count && count < NODES_MAX; i++) {
         const struct roster_node *n = &all->nodes[(i + index * all->count / q->template->stage_count) % all->count];
         bool is_admitted = (sealed != NULL && q->is_alone) || rules_filters(stage, n, NULL) == 0;
-        if ((n->roles & NODE_HSM) != 0 && is_admitted && is_there(q, n) && (sealed == NULL || is_member(sealed, n)))
+        if ((n->roles & NODE_HSM) != 0 && is_admitted && is_available(q, n) && (sealed == NULL || is_member(sealed, n)))
             some[count++] = n;
     }
     take_varied(some, count, to);
     return count <= SLOT_MAX;
 }
 
-/* Of a larger network every node has a committee of its own, which is not judged here. */
+/* In a larger network each node has its own committee of mirrors, which is not analysed here. */
 static bool can_confirm(const struct question *q)
 {
     const struct roster *all = q->context->roster;
     struct tolerance l = {.bears = 0};
-    size_t mirrors = 0, there = 0;
+    size_t mirrors = 0, available = 0;
     bool is_asked = false;
     for (size_t i = 0; i < q->template->stage_count; i++)
         is_asked |= q->template->stages[i].audit == AUDIT_CONFIRMED;
     for (const struct roster_node *n = all->nodes; n < all->nodes + all->count; n++) {
         mirrors += (n->roles & NODE_MIRROR) != 0;
-        there += (n->roles & NODE_MIRROR) != 0 && is_there(q, n);
+        available += (n->roles & NODE_MIRROR) != 0 && is_available(q, n);
     }
     if (!is_asked || mirrors > COMMITTEE_MAX + 1)
         return true;
-    tolerance_add_mirrors(&l, mirrors - (mirrors > 0), there - (there > 0)); /* nobody mirrors itself */
+    tolerance_add_mirrors(&l, mirrors - (mirrors > 0), available - (available > 0)); /* a node does not mirror itself */
     return l.bears >= 0;
 }
 
-static struct policy_template without_rules(const struct policy_template *t, struct policy_stage room[STAGE_MAX])
+static struct policy_template without_rules(const struct policy_template *t, struct policy_stage stages_copy[STAGE_MAX])
 {
     for (size_t i = 0; i < t->stage_count; i++)
-        room[i] = (struct policy_stage){.need = t->stages[i].need};
-    return (struct policy_template){.stages = room, .stage_count = t->stage_count};
+        stages_copy[i] = (struct policy_stage){.need = t->stages[i].need};
+    return (struct policy_template){.stages = stages_copy, .stage_count = t->stage_count};
 }
 
-/* sharing NULL: one that is yet to be sealed. *ret_tight: a stage has no member to spare. */
+/* If sharing is NULL, considers any envelope that could be sealed. Sets *ret_tight if a stage has no spare member. */
 static enum answer has_lineup(const struct question *q, const struct envelope_sharing *sharing, bool *ret_tight)
 {
     static const struct needs none;
-    struct policy_stage room[STAGE_MAX];
-    struct policy_template bare = without_rules(q->template, room);
+    struct policy_stage stages_copy[STAGE_MAX];
+    struct policy_template bare = without_rules(q->template, stages_copy);
     struct member_pool pool = {.template = q->is_alone ? &bare : q->template, .stage_count = bare.stage_count};
     struct member_candidates offers[STAGE_MAX] = {{.count = 0}};
     struct member_set found;
-    size_t needed = 0, there = 0;
+    size_t needed = 0, available = 0;
     bool is_whole = true;
     for (size_t i = 0; i < pool.stage_count; i++) {
         is_whole &= fill_stage(q, i, sharing != NULL ? &sharing->stages[i] : NULL, &pool.stages[i]);
@@ -136,8 +136,9 @@ static enum answer has_lineup(const struct question *q, const struct envelope_sh
         needed += pool.stages[i].need;
     }
     for (size_t i = 0; i < q->context->roster->count; i++)
-        there += (q->context->roster->nodes[i].roles & NODE_HSM) != 0 && is_there(q, &q->context->roster->nodes[i]);
-    if (there < needed)
+        available +=
+            (q->context->roster->nodes[i].roles & NODE_HSM) != 0 && is_available(q, &q->context->roster->nodes[i]);
+    if (available < needed)
         return ANSWER_NO;
     int rc = member_set_find(&pool, offers, &none, &found, NULL);
     return rc == 0 ? ANSWER_YES : rc == ERR_UNAVAILABLE && is_whole ? ANSWER_NO : ANSWER_UNKNOWN;
@@ -155,7 +156,7 @@ struct visit_stats {             /* over the envelopes that are sealed for the t
     bool is_tight, is_sealed;
 };
 
-static struct visit_stats ask(const struct question *q)
+static struct visit_stats evaluate(const struct question *q)
 {
     struct visit_stats t = {.is_tight = false};
     size_t named[3] = {0};
@@ -180,29 +181,30 @@ static struct visit_stats ask(const struct question *q)
     return t;
 }
 
-/* False: it could not. */
-static bool tell_alone(struct question q, struct diagnostics *r)
+/* Returns false if the group cannot open anything alone. */
+static bool report_alone(struct question q, struct diagnostics *r)
 {
-    const char *kind = kind_of(q.party), *name = q.party.value;
+    const char *kind = kind_of(q.node_group), *name = q.node_group.value;
     q.is_alone = true;
-    struct visit_stats t = ask(&q);
+    struct visit_stats t = evaluate(&q);
     if (t.count[ANSWER_YES] > 0 && t.is_sealed)
         diagnostics_warn(r, TOPIC_ALONE, kind, name, "%s %s holds enough shares of every stage of %s", kind, name,
                          t.which[ANSWER_YES].text);
     else if (t.count[ANSWER_YES] > 0)
         diagnostics_warn(r, TOPIC_ALONE, kind, name,
-                         "%s %s could hold enough shares of every stage, if it is sealed so", kind, name);
-    else if (t.count[ANSWER_UNKNOWN] > 0)
-        diagnostics_warn(r, TOPIC_ALONE, "unknown", name, "cannot tell of %s %s: there are too many choices", kind,
+                         "%s %s could hold enough shares of every stage, depending on how a secret is sealed", kind,
                          name);
+    else if (t.count[ANSWER_UNKNOWN] > 0)
+        diagnostics_warn(r, TOPIC_ALONE, "unknown", name, "cannot tell for %s %s: there are too many combinations",
+                         kind, name);
     return t.count[ANSWER_YES] + t.count[ANSWER_UNKNOWN] > 0;
 }
 
-/* False: the others go on without it. */
-static bool tell_loss(const struct question *q, bool *ret_tight, struct diagnostics *r)
+/* Returns false if the loss of the group is tolerated. */
+static bool report_loss(const struct question *q, bool *ret_tight, struct diagnostics *r)
 {
-    const char *kind = kind_of(q->party), *name = q->party.value;
-    struct visit_stats t = ask(q);
+    const char *kind = kind_of(q->node_group), *name = q->node_group.value;
+    struct visit_stats t = evaluate(q);
     *ret_tight = t.is_tight && t.is_sealed;
     if (t.count[ANSWER_NO] > 0)
         diagnostics_warn(r, TOPIC_FAILURE, kind, name, "without %s %s too few members are left for %s", kind, name,
@@ -211,8 +213,8 @@ static bool tell_loss(const struct question *q, bool *ret_tight, struct diagnost
         diagnostics_warn(r, TOPIC_FAILURE, kind, name, "without %s %s too few mirrors are left to confirm an entry",
                          kind, name);
     else if (t.count[ANSWER_UNKNOWN] > 0)
-        diagnostics_warn(r, TOPIC_FAILURE, "unknown", name, "cannot tell of %s %s: there are too many choices", kind,
-                         name);
+        diagnostics_warn(r, TOPIC_FAILURE, "unknown", name, "cannot tell for %s %s: there are too many combinations",
+                         kind, name);
     else
         return false;
     return true;
@@ -227,26 +229,26 @@ static bool is_first_with(const struct roster *all, size_t index, unsigned by)
     return (all->nodes[index].roles & NODE_HSM) != 0;
 }
 
-static void tell_lost_nodes(const struct description groups[3], bool is_sealed, struct diagnostics *r)
+static void report_lost_nodes(const struct description groups[3], bool is_sealed, struct diagnostics *r)
 {
     if (groups[0].text[0] != '\0')
-        diagnostics_note(r, TOPIC_LOST, "shuts", "", "%s: secrets may stay shut, see above", groups[0].text);
+        diagnostics_note(r, TOPIC_LOST, "shuts", "", "%s: some secrets may not open, see above", groups[0].text);
     if (groups[1].text[0] != '\0')
-        diagnostics_note(r, TOPIC_LOST, "tight", "", "%s: all opens, but a stage has no member to spare",
+        diagnostics_note(r, TOPIC_LOST, "tight", "", "%s: every secret opens, but a stage has no spare member",
                          groups[1].text);
     if (groups[2].text[0] != '\0')
-        diagnostics_note(r, TOPIC_LOST, "spare", "", "%s: others stand in%s", groups[2].text,
-                         is_sealed ? "" : ", where a secret is sealed with members to spare");
+        diagnostics_note(r, TOPIC_LOST, "spare", "", "%s: other members take over%s", groups[2].text,
+                         is_sealed ? "" : ", if the secret is sealed with spare members");
 }
 
-static void tell_template(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
+static void report_template(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
     struct question q = {s, t, {BY_NAME, ""}, false};
     struct description lost[3] = {{""}, {""}, {""}};
     bool has_alone = false, has_failure = false;
-    struct visit_stats now = ask(&q);
-    bool is_shut = now.count[ANSWER_NO] > 0 || !can_confirm(&q);
-    if (is_shut)
+    struct visit_stats now = evaluate(&q);
+    bool is_blocked = now.count[ANSWER_NO] > 0 || !can_confirm(&q);
+    if (is_blocked)
         diagnostics_warn(r, TOPIC_FAILURE, "shut", "", "even with no node lost there are too few %s%s",
                          now.count[ANSWER_NO] > 0 ? "members for " : "mirrors to confirm an entry",
                          now.count[ANSWER_NO] == 0 ? ""
@@ -257,30 +259,30 @@ static void tell_template(const struct policy_context *s, const struct policy_te
             bool is_tight = false;
             if (!is_first_with(s->roster, i, by))
                 continue;
-            q.party = (struct party){by, value_of(&s->roster->nodes[i], by)};
-            has_alone |= tell_alone(q, r);
-            bool shuts = is_shut || tell_loss(&q, &is_tight, r);
-            has_failure |= shuts;
+            q.node_group = (struct node_group){by, value_of(&s->roster->nodes[i], by)};
+            has_alone |= report_alone(q, r);
+            bool blocks = is_blocked || report_loss(&q, &is_tight, r);
+            has_failure |= blocks;
             if (by == BY_NAME)
-                description_add(&lost[shuts ? 0 : is_tight ? 1 : 2], ", ", "%s", q.party.value);
+                description_add(&lost[blocks ? 0 : is_tight ? 1 : 2], ", ", "%s", q.node_group.value);
         }
     }
     if (!has_alone)
         diagnostics_note(r, TOPIC_ALONE, "none", "", "no single node, operator, region or vendor");
     if (!has_failure)
         diagnostics_note(r, TOPIC_FAILURE, "none", "", "no single node, operator, region or vendor");
-    tell_lost_nodes(lost, now.is_sealed, r);
+    report_lost_nodes(lost, now.is_sealed, r);
 }
 
-/* Without a roster, only the stages' lists of names keep a party out. */
-static void tell_filters(const struct policy_template *t, enum trait trait, struct diagnostics *r)
+/* Without a roster, only the stages' lists of allowed names exclude a group. */
+static void report_filters(const struct policy_template *t, enum trait trait, struct diagnostics *r)
 {
     const char *kind = trait_name(trait);
     size_t first = 0;
     while (first < t->stage_count && precheck_filter(&t->stages[first], trait).count == 0)
         first++;
     if (first == t->stage_count) {
-        diagnostics_note(r, TOPIC_ALONE, kind, "", "any %s that a secret has enough members of in every stage", kind);
+        diagnostics_note(r, TOPIC_ALONE, kind, "", "any %s that has enough of a secret's members in every stage", kind);
         return;
     }
     struct trait_filter some = precheck_filter(&t->stages[first], trait);
@@ -299,9 +301,9 @@ void lint_nodes(const struct policy_context *s, struct diagnostics *r)
     const struct policy *p = &s->policy->policy;
     for (r->template = p->templates; r->template <p->templates + p->template_count; r->template ++) {
         if (s->roster != NULL)
-            tell_template(s, r->template, r);
+            report_template(s, r->template, r);
         for (enum trait trait = 0; s->roster == NULL && trait < TRAIT_COUNT; trait++)
-            tell_filters(r->template, trait, r);
+            report_filters(r->template, trait, r);
     }
     r->template = NULL;
     policy_context_warn_unchecked(s, TOPIC_FAILURE, r);
@@ -309,7 +311,7 @@ void lint_nodes(const struct policy_context *s, struct diagnostics *r)
         struct tolerance l = {.bears = 0};
         tolerance_add_policy(&l, s->policy, &(struct document){.roster = *s->roster});
         if (l.bears == 0)
-            diagnostics_warn(r, TOPIC_LOST, "no-spare", "", "however it is sealed, some node's loss shuts a secret: %s",
-                             l.why);
+            diagnostics_warn(r, TOPIC_LOST, "no-spare", "",
+                             "however a secret is sealed, the loss of one node can block it: %s", l.why);
     }
 }

@@ -1,4 +1,4 @@
-/* lint_passable: can a stage or template be passed by somebody who meets just the factors that a test accepts? */
+/* lint_passable: tests whether a stage or template can be passed with exactly the factors that a predicate accepts. */
 #include "common/factors/leaves.h"
 #include "orchestrator/admin/policy/lint_inside.h"
 

@@ -1,7 +1,7 @@
-/* lint_roles: which holders of signing keys could get a secret without its workload.
+/* lint_roles: reports which holders of signing keys could obtain a secret without its workload.
  *
- * They are taken to be at an allowed address at an allowed time. They cannot forge a vendor's evidence, nor approvals.
- */
+ * The analysis assumes that they call from an allowed address at an allowed time, and that they cannot forge a
+ * vendor's evidence or approvals. */
 #include "common/factors/device.h"
 #include "common/factors/evidence.h"
 #include "common/factors/network.h"
@@ -67,49 +67,50 @@ static bool can_open(const struct policy_template *t, struct holder h)
     return lint_template_is_passable(t, can_meet, &h);
 }
 
-/* A role that takes several people is no single point. Without a root document, assume that it takes one. */
-static void tell_role(const struct policy_context *s, enum role role, const char *subject, const char *text,
-                      struct diagnostics *r)
+/* A role that needs several signers is not a single point of compromise. Without a root document, assume that it
+ * needs one. */
+static void report_role(const struct policy_context *s, enum role role, const char *subject, const char *text,
+                        struct diagnostics *r)
 {
     unsigned threshold = s->root != NULL ? s->root->root.role[role].threshold : 1;
     if (threshold > 1)
-        diagnostics_note(r, TOPIC_ALONE, "role", subject, "%s (it takes %u keys of that role)", text, threshold);
+        diagnostics_note(r, TOPIC_ALONE, "role", subject, "%s (this needs %u keys of that role)", text, threshold);
     else
         diagnostics_warn(r, TOPIC_ALONE, "role", subject, "%s", text);
 }
 
-static void tell_signers(const struct policy_template *t, struct diagnostics *r)
+static void report_signers(const struct policy_template *t, struct diagnostics *r)
 {
-    struct vouchers told = {.count = 0};
+    struct vouchers reported = {.count = 0};
     for (size_t s = 0; s < t->stage_count; s++) {
         const struct note_key *key;
         for (size_t i = 0; (key = vouched_signer(&t->stages[s].factors, i)) != NULL; i++) {
-            if (vouchers_have(&told, key) ||
+            if (vouchers_have(&reported, key) ||
                 !can_open(t, (struct holder){.has_ca = true, .has_inventory = true, .signer = key}))
                 continue;
-            vouchers_add(&told, key);
-            diagnostics_note(r, TOPIC_ALONE, "voucher", key->name, "%s, but only together with whoever enrols devices",
-                             key->name);
+            vouchers_add(&reported, key);
+            diagnostics_note(r, TOPIC_ALONE, "voucher", key->name,
+                             "%s, but only together with the person who enrols devices", key->name);
         }
     }
-    if (told.count == 0 && can_open(t, (struct holder){.has_ca = true, .has_inventory = true, .has_all_signers = true}))
+    if (reported.count == 0 &&
+        can_open(t, (struct holder){.has_ca = true, .has_inventory = true, .has_all_signers = true}))
         diagnostics_note(r, TOPIC_ALONE, "vouchers", "",
-                         "several signers of vouchers, but only together with whoever enrols devices");
+                         "several signers of vouchers, but only together with the person who enrols devices");
 }
 
-static void tell_enrolment(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
+static void report_enrolment(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
     if (!can_open(t, (struct holder){.has_ca = true, .has_inventory = true})) {
-        tell_signers(t, r);
+        report_signers(t, r);
         return;
     }
-    tell_role(
-        s, ROLE_INVENTORY, "inventory",
-        "whoever signs the inventory and has the key of a device CA or of any device: they can enrol a machine of "
-        "their own, and set its TPM's PCRs. Add the factor `vouched`",
-        r);
-    tell_role(s, ROLE_ROOT, "root", "whoever signs the root: they appoint the inventory's signers and the device CAs",
-              r);
+    report_role(s, ROLE_INVENTORY, "inventory",
+                "anyone who signs the inventory and has the key of a device CA or of any device: they can enrol a "
+                "machine of their own, and set its TPM's PCRs. Add the factor `vouched`",
+                r);
+    report_role(s, ROLE_ROOT, "root",
+                "the signers of the root: they appoint the inventory's signers and the device CAs", r);
 }
 
 static bool asks_for_evidence(const struct factor *f)
@@ -121,7 +122,7 @@ static bool asks_for_evidence(const struct factor *f)
 }
 
 /* The inventory may change between two stages of one walk. */
-static void tell_unvouched_stages(const struct policy_template *t, struct diagnostics *r)
+static void report_unvouched_stages(const struct policy_template *t, struct diagnostics *r)
 {
     bool has_vouchers = false;
     for (size_t s = 0; s < t->stage_count; s++)
@@ -136,25 +137,23 @@ static void tell_unvouched_stages(const struct policy_template *t, struct diagno
 void lint_roles(const struct policy_context *s, const struct policy_template *t, struct diagnostics *r)
 {
     if (can_open(t, (struct holder){.has_ca = true}))
-        diagnostics_warn(
-            r, TOPIC_ALONE, "role", "device-ca", "%s",
-            can_open(t, (struct holder){.has_ca = false})
-                ? "the holder of a device CA's key, and anybody else whom the nodes let connect: no stage asks "
-                  "for more than they can get for themselves"
-                : "the holder of a device CA's key, or of any certificate that it issued");
+        diagnostics_warn(r, TOPIC_ALONE, "role", "device-ca", "%s",
+                         can_open(t, (struct holder){.has_ca = false})
+                             ? "the holder of a device CA's key, and anyone else who can connect to the nodes: no "
+                               "stage requires anything that they cannot obtain themselves"
+                             : "the holder of a device CA's key, or of any certificate that it issued");
     else if (can_open(t, (struct holder){.has_verifier = true}))
         diagnostics_warn(r, TOPIC_ALONE, "role", "verifier",
                          "the holder of a key that an evidence factor lists in `keys`: they can sign any evidence");
-    tell_enrolment(s, t, r);
-    tell_unvouched_stages(t, r);
+    report_enrolment(s, t, r);
+    report_unvouched_stages(t, r);
 }
 
 void lint_other_roles(struct diagnostics *r)
 {
     diagnostics_note(r, TOPIC_ALONE, "role", "owner",
                      "an owner knows what they sealed, and together with the policy's signers can change its rules");
-    diagnostics_note(
-        r, TOPIC_ALONE, "role", "roster",
-        "whoever signs the roster or the root can add nodes of their own, and open what is later sealed or "
-        "resealed to those nodes; not what is sealed already");
+    diagnostics_note(r, TOPIC_ALONE, "role", "roster",
+                     "the signers of the roster or the root can add nodes of their own, and open what is later sealed "
+                     "or resealed to those nodes, but not what is already sealed");
 }

@@ -1,7 +1,7 @@
-/* new: `enfilade policy new`: a table of questions, and the policy that their answers make.
+/* new: `enfilade policy new`, which asks questions and writes a first policy.
  *
- * An answer is checked by reading the policy that it would make, with samples for the answers that are
- * yet to come. So this file knows no rule of policies. */
+ * An answer is checked by parsing the policy that would result, with sample values for the questions that are still
+ * open. This file therefore contains no policy rules. */
 #include "common/base/clock.h"
 #include "common/base/normalize.h"
 #include "orchestrator/admin/policy/verbs.h"
@@ -19,29 +19,30 @@
 #define SAMPLE_KEY "example+22873f1b+AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 
 static const char help[] =
-    "enfilade policy new [--out FILE]: ask questions, and write a first policy\n"
+    "enfilade policy new [--out FILE]: ask questions and write a first policy\n"
     "\n"
-    "What an option says is not asked. Lists are separated by commas or blanks; \"none\" is no answer.\n"
+    "Each option answers one question in advance. Separate list items with commas or spaces. Answer \"none\" to\n"
+    "omit a condition.\n"
     "\n"
-    "  --network NAME      as in client.yaml\n"
-    "  --name NAME         of the policy\n"
-    "  --operations LIST   what workloads ask for\n"
-    "  --owners LIST       keys of those who seal, as `document vkey` prints them\n"
-    "  --needs LIST        how many nodes must agree in each stage (default: 1,2)\n"
-    "  --devices LIST      ids or patterns like web-*; none: every enrolled device\n"
-    "  --evidence FILE     what `policy reference` printed\n"
-    "  --networks LIST     like 10.1.0.0/16\n"
-    "  --hours WINDOW      like 08:00-18:00\n"
-    "  --days LIST         like mon,tue (with --hours; default: mon to fri)\n"
-    "  --zone NAME         like Europe/Berlin (with --hours; default: UTC)\n"
-    "  --approvers LIST    keys of people who approve in the last stage\n"
-    "  --approvals N       how many of them (default: 1)\n"
-    "  --per-day N         releases for one device in a day, at each node of the first stage\n"
-    "  --vouchers LIST     keys of signers who confirm each device's keys, or the word owners. Without\n"
-    "                      them, whoever enrols devices can open the secrets. Needs level 3\n"
-    "  --vouches N         how many of them (default: 1)\n"
-    "  --defaults          ask only what has no default\n"
-    "  --out FILE          write it there, unless that exists; default: stdout\n";
+    "  --network NAME      The network's name, as in client.yaml.\n"
+    "  --name NAME         The policy's name.\n"
+    "  --operations LIST   The operations that workloads may request.\n"
+    "  --owners LIST       The keys of the people who seal secrets, as `document vkey` prints them.\n"
+    "  --needs LIST        How many nodes must agree in each stage. Default: 1,2\n"
+    "  --devices LIST      Device ids, or patterns like web-*. With none, every enrolled device is allowed.\n"
+    "  --evidence FILE     The output of `policy reference`.\n"
+    "  --networks LIST     The allowed source networks, like 10.1.0.0/16.\n"
+    "  --hours WINDOW      The allowed hours, like 08:00-18:00.\n"
+    "  --days LIST         With --hours, the allowed days, like mon,tue. Default: Monday to Friday.\n"
+    "  --zone NAME         With --hours, the time zone, like Europe/Berlin. Default: UTC\n"
+    "  --approvers LIST    The keys of the people who approve in the last stage.\n"
+    "  --approvals N       How many of them must approve. Default: 1\n"
+    "  --per-day N         The daily limit of releases to one device, at each node of the first stage.\n"
+    "  --vouchers LIST     The keys of signers who confirm each device's keys, or the word owners. Without\n"
+    "                      vouchers, the person who enrols devices can open the secrets. Requires level 3.\n"
+    "  --vouches N         How many of them must vouch. Default: 1\n"
+    "  --defaults          Ask only the questions that have no default.\n"
+    "  --out FILE          Write the policy to FILE, which must not exist. Default: stdout.\n";
 
 enum {
     NETWORK,
@@ -58,21 +59,21 @@ enum {
     APPROVERS,
     APPROVALS,
     PER_DAY,
-    VOUCHERS, /* from here on only people are asked: scripts have no answers for these */
+    VOUCHERS, /* the remaining questions are asked only on a terminal, because existing scripts do not answer them */
     VOUCHES,
     QUESTION_COUNT
 };
 
 static const struct question {
     const char *option, *words;
-    const char *usual; /* NULL: it must be answered */
-    int with;          /* asked only if that one has an answer */
+    const char *default_answer; /* NULL: it must be answered */
+    int with;                   /* it is asked only if this other question was answered */
 } questions[QUESTION_COUNT] = {
     {"network", "The network's name, as in client.yaml", NULL, NETWORK},
     {"name", "A name for the policy", NULL, NETWORK},
-    {"operations", "What may workloads ask for (like unlock-db)", NULL, NETWORK},
+    {"operations", "Which operations may workloads request (like unlock-db)", NULL, NETWORK},
     {"owners", "Who seals secrets (keys as `enfilade document vkey` prints them)", NULL, NETWORK},
-    {"needs", "How many nodes must agree, stage by stage", "1,2", NETWORK},
+    {"needs", "How many nodes must agree in each stage", "1,2", NETWORK},
     {"devices", "Only enrolled devices with these ids (like web-*)", "none", NETWORK},
     {"evidence", "A file with the workload's reference values, from `enfilade policy reference`", "none", NETWORK},
     {"networks", "Only from these networks (like 10.1.0.0/16)", "none", NETWORK},
@@ -81,7 +82,7 @@ static const struct question {
     {"zone", "In this time zone (like Europe/Berlin)", "UTC", HOURS},
     {"approvers", "People who must approve (their keys)", "none", NETWORK},
     {"approvals", "How many of them", "1", APPROVERS},
-    {"per-day", "At most so many releases for a device in a day", "none", NETWORK},
+    {"per-day", "The most releases to one device in a day", "none", NETWORK},
     {"vouchers", "Who must confirm a device's keys, so that enrolling one is not enough (keys, or: owners)", "none",
      NETWORK},
     {"vouches", "How many of them", "1", VOUCHERS},
@@ -99,7 +100,7 @@ static bool has(const struct answers *a, int question)
 
 /* ---- the text */
 
-/* The next word of a list, which moves behind it; empty at its end. */
+/* Returns the next item of a list and advances the pointer. The result is empty at the end. */
 static struct bytes next_word(const char **list)
 {
     *list += strspn(*list, ", ");
@@ -131,7 +132,7 @@ static void write_evidence(struct bytes text, struct buf *out)
     }
 }
 
-/* Every stage asks who and what calls, so that none relies on another's word. */
+/* Every stage checks the device and its evidence, so that no stage relies on another. */
 static void write_factors(const struct answers *a, bool is_first, bool is_last, struct buf *out)
 {
     const char *hours = a->at[HOURS];
@@ -176,7 +177,7 @@ static void write_stages(const struct answers *a, struct buf *out)
             buf_printf(out, "  - name: stage-%zu\n", i + 1);
         buf_printf(out, "    need: %.*s\n", (int)need.len, (const char *)need.p);
         if (!bytes_is(need, "1"))
-            buf_str(out, "    # min_operators: 2   # where the nodes have several\n");
+            buf_str(out, "    # min_operators: 2   # if the nodes have several operators\n");
         write_factors(a, i == 0, next.len == 0, out);
         need = next;
     }
@@ -198,7 +199,8 @@ static void write_policy(const struct answers *a, struct buf *out)
     if (has(a, APPROVERS)) {
         buf_str(out, "approvers:\n  - name: people\n    people:\n");
         for (struct bytes key; (key = next_word(&people)).len > 0;)
-            buf_printf(out, "      - {key: \"%.*s\"} # with devices: [ID], nobody approves a request of their own\n",
+            buf_printf(out,
+                       "      - {key: \"%.*s\"} # with devices: [ID], approvers cannot approve their own requests\n",
                        (int)key.len, (const char *)key.p);
     }
     write_stages(a, out);
@@ -224,9 +226,9 @@ static int read_evidence(struct answers *a, struct err *err)
     return rc;
 }
 
-/* The user has seen no text yet: of "SOURCE: line 3, column 1: KEY: what" only the end helps, and of a
- * file's factor its key. */
-static int without_place(const struct err *why, struct err *err)
+/* The user has not seen the policy's text, so this removes the location from "SOURCE: line 3, column 1: KEY: what".
+ * For an error in the evidence file it keeps the key. */
+static int strip_location(const struct err *why, struct err *err)
 {
     const char *text = why->text, *key = strstr(text, "].evidence.");
     if (key != NULL)
@@ -243,7 +245,8 @@ static int take(struct answers *a, int question, const char *answer, struct err 
     struct err why = {.code = 0};
     char said[USER_TEXT_NOTICE_MAX];
     if (strlen(answer) >= ANSWER_MAX || answer[strcspn(answer, "\"\\\n#{}")] != '\0')
-        return err_set(err, ERR_USAGE, "an answer has fewer than %d characters, and none of \" \\ # { }", ANSWER_MAX);
+        return err_set(err, ERR_USAGE, "an answer must have fewer than %d characters, and must not contain \" \\ # { }",
+                       ANSWER_MAX);
     words_copy(a->at[question], ANSWER_MAX, answer);
     if (question == EVIDENCE)
         TRY(read_evidence(a, err));
@@ -254,25 +257,26 @@ static int take(struct answers *a, int question, const char *answer, struct err 
     document_unref(d);
     buf_done(&draft);
     buf_done(&text);
-    return rc != 0 ? without_place(&why, err) : 0;
+    return rc != 0 ? strip_location(&why, err) : 0;
 }
 
-/* At a terminal it asks again after a wrong answer. A script's next line is for the next question. */
+/* On a terminal, asks again after an invalid answer. In a script, the next line belongs to the next question. */
 static int ask(struct answers *a, int question, struct err *err)
 {
     const struct question *q = &questions[question];
     char line[ANSWER_MAX + 2];
     for (;;) {
-        if (q->usual != NULL)
-            fprintf(stderr, "%s [%s]: ", q->words, q->usual);
+        if (q->default_answer != NULL)
+            fprintf(stderr, "%s [%s]: ", q->words, q->default_answer);
         else
             fprintf(stderr, "%s: ", q->words);
         if (fgets(line, sizeof(line), stdin) == NULL)
-            return err_set(err, ERR_USAGE, "no answer; give this option%s", q->usual != NULL ? ", or --defaults" : "");
+            return err_set(err, ERR_USAGE, "no answer; give this option%s",
+                           q->default_answer != NULL ? ", or --defaults" : "");
         size_t len = strlen(line);
         while (len > 0 && strchr(" \t\r\n", line[len - 1]) != NULL)
             line[--len] = '\0';
-        const char *answer = len > 0 ? line + strspn(line, " \t") : q->usual;
+        const char *answer = len > 0 ? line + strspn(line, " \t") : q->default_answer;
         int rc = answer != NULL ? take(a, question, answer, err) : err_set(err, ERR_USAGE, "this needs an answer");
         if (rc == 0 || !isatty(STDIN_FILENO))
             return rc;
@@ -284,19 +288,19 @@ static int interview(struct answers *a, const char *const *given, bool takes_def
 {
     for (int i = 0; i < QUESTION_COUNT; i++)
         words_copy(a->at[i], ANSWER_MAX,
-                   questions[i].usual != NULL ? questions[i].usual
-                   : i == OWNERS              ? SAMPLE_KEY
-                                              : "example");
+                   questions[i].default_answer != NULL ? questions[i].default_answer
+                   : i == OWNERS                       ? SAMPLE_KEY
+                                                       : "example");
     bool has_person = false;
     for (int i = 0; i < QUESTION_COUNT; i++) {
         const struct question *q = &questions[i];
         bool applies = q->with == NETWORK || has(a, q->with);
-        bool is_asked =
-            given[i] == NULL && applies && (q->usual == NULL || !takes_defaults) && (i < VOUCHERS || has_person);
+        bool is_asked = given[i] == NULL && applies && (q->default_answer == NULL || !takes_defaults) &&
+                        (i < VOUCHERS || has_person);
         int rc = 0;
         if (given[i] != NULL)
             rc = applies ? take(a, i, given[i], err)
-                         : err_set(err, ERR_USAGE, "it goes with --%s", questions[q->with].option);
+                         : err_set(err, ERR_USAGE, "this option requires --%s", questions[q->with].option);
         else if (is_asked)
             rc = ask(a, i, err);
         has_person |= is_asked && isatty(STDIN_FILENO);

@@ -1,15 +1,16 @@
-/* policy: the verb `policy`: a table of its words. */
+/* policy: `enfilade policy` and its table of subverbs. */
 #include "orchestrator/admin/admin.h"
 #include "orchestrator/admin/evidence/reference.h"
 #include "orchestrator/admin/policy/verbs.h"
 
-static const char help[] = "enfilade policy new | lint | test | diff | reference\n"
-                           "\n"
-                           "  new         ask questions, and write a first policy\n"
-                           "  lint        the weakest way through, who could open alone, what a lost node does\n"
-                           "  test        judge made-up workloads as the nodes would\n"
-                           "  diff        does a new version weaken anything, and whose signatures does it need?\n"
-                           "  reference   write the reference values of evidence or of an image as a factor\n";
+static const char help[] =
+    "enfilade policy new | lint | test | diff | reference\n"
+    "\n"
+    "  new         Ask questions and write a first policy.\n"
+    "  lint        Explain what a policy allows, and warn about weaknesses and single points of failure.\n"
+    "  test        Evaluate example workloads as the nodes would.\n"
+    "  diff        Check whether a new version is weaker, and whose signatures it needs.\n"
+    "  reference   Print the reference values of some evidence or of an image as a factor.\n";
 
 int verb_policy(int argc, char **argv)
 {

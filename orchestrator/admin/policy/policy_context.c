@@ -30,8 +30,8 @@ static int add_value(struct draft *d, struct bytes name, struct bytes value, str
     return template_add(&d->values, both, both + name.len + 1, err);
 }
 
-/* For each @owner:NAME@ or @approver:NAME@ a key of that name, whose private half nobody has. */
-static int add_stand_ins(struct draft *d, const char *text, const char *begin, struct err *err)
+/* Adds a placeholder key for each @owner:NAME@ or @approver:NAME@. No one has its private half. */
+static int add_placeholder_keys(struct draft *d, const char *text, const char *begin, struct err *err)
 {
     for (const char *at = text; (at = strstr(at, begin)) != NULL; at++) {
         const char *name = at + strlen(begin);
@@ -63,11 +63,11 @@ static int add_values(struct draft *d, const struct policy_context *s, const cha
     TRY(add_value(d, bytes_str("issued"), bytes_str(time), err));
     clock_text(s->now_ms + DRAFT_LIFE_MS, time);
     TRY(add_value(d, bytes_str("expires"), bytes_str(time), err));
-    TRY(add_stand_ins(d, text, "@owner:", err));
-    return add_stand_ins(d, text, "@approver:", err);
+    TRY(add_placeholder_keys(d, text, "@owner:", err));
+    return add_placeholder_keys(d, text, "@approver:", err);
 }
 
-/* What nodes could read as it stands is no draft, whatever its comments say. */
+/* A text that nodes could parse unchanged is not a draft, even if its comments contain placeholders. */
 static bool is_draft(const char *text)
 {
     struct buf file;
@@ -113,7 +113,7 @@ int policy_context_read_policy(struct policy_context *s, const char *path, struc
     if (rc == 0)
         rc = precheck_read(buf_view(&file), path, &text, said, &d, err);
     if (rc == 0 && d->type != DOCUMENT_POLICY)
-        rc = err_set(err, ERR_USAGE, "%s is no policy, but of type %s", path, document_type_name(d->type));
+        rc = err_set(err, ERR_USAGE, "%s is not a policy: its type is %s", path, document_type_name(d->type));
     buf_done(&file);
     if (ret_file != NULL)
         *ret_file = text;
@@ -163,7 +163,8 @@ static void shape_of(const struct envelope *e, uint8_t ret[HASH_LEN])
 
 static int of_other_network(const struct policy_context *s, const char *path, const char *network, struct err *err)
 {
-    return err_set(err, ERR_USAGE, "%s is of network %s, the policy of %s", path, network, s->policy->network);
+    return err_set(err, ERR_USAGE, "%s belongs to network %s, but the policy belongs to %s", path, network,
+                   s->policy->network);
 }
 
 static int keep_envelope(void *arg, const struct indexed_envelope *e, struct err *err)
@@ -285,11 +286,10 @@ int policy_context_load(struct policy_context *s, const struct document *policy,
 void policy_context_warn_unchecked(const struct policy_context *s, enum topic topic, struct diagnostics *r)
 {
     if (s->unchecked_count > 0)
-        diagnostics_warn(
-            r, topic, "unjudged", "",
-            "%zu envelopes are not judged: the policy's are sealed in more than %u ways; name them in parts, "
-            "with --documents",
-            s->unchecked_count, POLICY_CONTEXT_GROUPS_MAX);
+        diagnostics_warn(r, topic, "unjudged", "",
+                         "%zu envelopes were not checked, because the policy's envelopes are sealed in more than %u "
+                         "different ways; check them in batches with --documents",
+                         s->unchecked_count, POLICY_CONTEXT_GROUPS_MAX);
 }
 
 void policy_context_done(struct policy_context *s)

@@ -1,4 +1,4 @@
-/* test: `enfilade policy test`. */
+/* test: `enfilade policy test`, which evaluates example workloads with the nodes' own code. */
 #include "common/admission/appraise.h"
 #include "common/admission/guest.h"
 #include "common/factors/leaves.h"
@@ -11,32 +11,33 @@
 #include <string.h>
 
 static const char help[] =
-    "enfilade policy test POLICY CASES...: judge made-up workloads by the nodes' own code\n"
+    "enfilade policy test POLICY CASES...: evaluate example workloads with the nodes' own code\n"
     "\n"
-    "POLICY is a text, a signed note or a draft. A file of cases says of each workload who it is, where\n"
-    "and when it calls, what it shows, who approves, and what is expected: see policies.md in the\n"
-    "manual. Signatures count as verified, quotas as not used up. Factors that no case fails are listed.\n"
-    "\n" POLICY_CONTEXT_SET_HELP "  --json             the same for programs\n"
+    "POLICY is an unsigned text, a signed note or a draft. Each case describes a workload's device, address, time,\n"
+    "evidence and approvers, and the expected verdict. policies.md in the manual describes the format. The command\n"
+    "assumes that signatures are valid and quotas are not used up. It also lists the factors that no case fails.\n"
+    "\n" POLICY_CONTEXT_SET_HELP "  --json             Print JSON.\n"
     "\n"
-    "Exit code 3: a case has another verdict than it expects.\n";
+    "Exit code 3: a case did not get the expected verdict.\n";
 
 struct run {
     const struct document *policy;
     struct buf out;
     struct json *json; /* NULL: text */
     size_t count, failed_count;
-    uint64_t seen_failing[STAGES_ALL_MAX]; /* leaves */
+    uint64_t seen_failing[STAGES_ALL_MAX]; /* for each stage, a bit for each leaf factor that some case failed */
 };
 
 struct verdict {
     int code;
-    const struct policy_template *template; /* that released it, else the first that was tried */
-    const struct policy_stage *stage;       /* that refused */
+    /* The template that released the secret, or else the first that was tried. */
+    const struct policy_template *template;
+    const struct policy_stage *stage; /* that refused */
     struct description why;
 };
 
-static void judge_stage(struct run *run, const struct policy_stage *stage, struct hypothetical *workload,
-                        struct verdict *v)
+static void evaluate_stage(struct run *run, const struct policy_stage *stage, struct hypothetical *workload,
+                           struct verdict *v)
 {
     struct appraise_facts facts = hypothetical_facts(workload, &stage->factors);
     struct appraise_verdict found;
@@ -53,7 +54,7 @@ static void judge_stage(struct run *run, const struct policy_stage *stage, struc
     }
 }
 
-static struct verdict judge_template(struct run *run, const struct policy_template *t, struct hypothetical *workload)
+static struct verdict evaluate_template(struct run *run, const struct policy_template *t, struct hypothetical *workload)
 {
     struct verdict v = {.template = t};
     struct err why = {.code = 0};
@@ -63,18 +64,18 @@ static struct verdict judge_template(struct run *run, const struct policy_templa
         description_add(&v.why, "", "%s", why.text);
     }
     for (size_t i = 0; i < t->stage_count; i++) /* the first refusal counts */
-        judge_stage(run, &t->stages[i], workload, &v);
+        evaluate_stage(run, &t->stages[i], workload, &v);
     return v;
 }
 
-static struct verdict judge(struct run *run, struct test_case *c)
+static struct verdict evaluate(struct run *run, struct test_case *c)
 {
     const struct policy *p = &run->policy->policy;
     struct verdict first = {.code = ERR_POLICY, .template = p->templates};
     for (size_t i = 0; i < p->template_count && first.code != 0; i++) {
         if ((c->templates >> i & 1) == 0)
             continue;
-        struct verdict v = judge_template(run, &p->templates[i], &c->workload);
+        struct verdict v = evaluate_template(run, &p->templates[i], &c->workload);
         if (v.code == 0 || first.stage == NULL)
             first = v;
     }
@@ -113,7 +114,7 @@ static void write_json(struct json *j, const struct test_case *c, const struct v
 static void on_case(void *arg, struct test_case *c)
 {
     struct run *run = arg;
-    struct verdict v = judge(run, c);
+    struct verdict v = evaluate(run, c);
     bool has_passed = c->is_released == (v.code == 0) && (c->reason == 0 || c->reason == v.code) &&
                       (c->stage == NULL || (v.stage != NULL && strcmp(c->stage, v.stage->name) == 0));
     run->count++;
@@ -124,7 +125,7 @@ static void on_case(void *arg, struct test_case *c)
         write_text(&run->out, c, &v, has_passed);
 }
 
-/* Such a factor could be taken out of the policy, and every case would still pass. */
+/* Finds the factors that could be removed from the policy without making any case fail. */
 static void find_untested(const struct run *run, struct diagnostics *r)
 {
     const struct policy *p = &run->policy->policy;

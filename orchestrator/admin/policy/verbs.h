@@ -1,4 +1,4 @@
-/* verbs: the words of `enfilade policy` that this folder has, each in the file of its name. */
+/* verbs: the subverbs of `enfilade policy` in this directory. Each is in the file of its name. */
 #ifndef ENFILADE_ORCHESTRATOR_ADMIN_POLICY_VERBS_H
 #define ENFILADE_ORCHESTRATOR_ADMIN_POLICY_VERBS_H
 

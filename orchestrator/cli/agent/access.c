@@ -1,4 +1,4 @@
-/* access: agent.yaml read, converted and checked. */
+/* access: reads and checks agent.yaml. */
 #include "orchestrator/cli/agent/access.h"
 #include "common/base/yaml.h"
 #include <fnmatch.h>
@@ -81,12 +81,13 @@ static int convert_secret(const struct raw_secret *s, access_unknown unknown, st
     (void)snprintf(wait, sizeof(wait), "secrets[%zu].wait_s", a->count);
     TRY(text_name(s->name, name, err));
     if (access_find(a, s->name) != NULL)
-        return err_set(err, ERR_CONFIG, "%s: '%s' stands there twice", name, s->name);
+        return err_set(err, ERR_CONFIG, "%s: '%s' is listed twice", name, s->name);
     if (s->units_count + s->disks_count + s->users_count + s->groups_count == 0)
-        return err_set(err, ERR_CONFIG, "%s: nobody may have '%s': add units, disks, users or groups", name, s->name);
+        return err_set(err, ERR_CONFIG, "%s: no one has access to '%s': add units, disks, users or groups", name,
+                       s->name);
     for (unsigned i = 0; i < s->units_count; i++)
         if (strpbrk(s->units[i], ".*") == NULL)
-            return err_set(err, ERR_CONFIG, "secrets[%zu].units[%u]: write the whole name, as in '%s.service'",
+            return err_set(err, ERR_CONFIG, "secrets[%zu].units[%u]: write the full unit name, as in '%s.service'",
                            a->count, i, s->units[i]);
     if (s->wait_s != NULL)
         TRY(text_u64(s->wait_s, wait, 0, WAIT_S_MAX, &wait_s, err));
@@ -99,7 +100,7 @@ static int convert_secret(const struct raw_secret *s, access_unknown unknown, st
     return 0;
 }
 
-static int beside(const char *file, const char *key, const char *path, char ret[PATH_MAX], struct err *err)
+static int resolve_path(const char *file, const char *key, const char *path, char ret[PATH_MAX], struct err *err)
 {
     const char *slash = strrchr(file, '/');
     int folder_len = path[0] == '/' || slash == NULL ? 0 : (int)(slash - file + 1);
@@ -112,8 +113,8 @@ static int convert(const char *path, access_unknown unknown, struct access *a, s
     const struct raw *raw = a->text;
     if (strcmp(raw->enfilade, "agent/v1") != 0)
         return err_set(err, ERR_CONFIG, "enfilade: must be agent/v1 here, not '%s'", raw->enfilade);
-    TRY(beside(path, "client", raw->client != NULL ? raw->client : "client.yaml", a->client, err));
-    TRY(beside(path, "sockets", raw->sockets != NULL ? raw->sockets : ACCESS_SOCKETS, a->sockets, err));
+    TRY(resolve_path(path, "client", raw->client != NULL ? raw->client : "client.yaml", a->client, err));
+    TRY(resolve_path(path, "sockets", raw->sockets != NULL ? raw->sockets : ACCESS_SOCKETS, a->sockets, err));
     a->is_warm = raw->warm == NULL || strcasecmp(raw->warm, "yes") == 0;
     if (!a->is_warm && strcasecmp(raw->warm, "no") != 0)
         return err_set(err, ERR_CONFIG, "warm: must be yes or no, not '%s'", raw->warm);

@@ -1,6 +1,6 @@
-/* access: agent.yaml, which says who may have which secret. Whoever is not named gets nothing.
+/* access: reads agent.yaml, which says who may have which secret. Access is denied by default.
  *
- * Every key stands in deploy/manual/booting.md. */
+ * deploy/manual/booting.md lists all keys. */
 #ifndef ENFILADE_CLI_AGENT_ACCESS_H
 #define ENFILADE_CLI_AGENT_ACCESS_H
 
@@ -36,8 +36,8 @@ struct access {
     void *text; /* owns the strings */
 };
 
-/* A user or group that this host does not know is left out, and told to `unknown` (NULL: to nobody): an initramfs has
- * the same file and none of the users. ERR_CONFIG, ERR_NOMEM. */
+/* A user or group that does not exist on this host is skipped and reported to `unknown`, which may be NULL. This is
+ * not an error, because an initramfs has the same file but none of the users. Errors: ERR_CONFIG, ERR_NOMEM. */
 typedef void (*access_unknown)(const char *secret, const char *kind, const char *name);
 MUST_CHECK int access_load(const char *path, access_unknown unknown, struct access **ret, struct err *err);
 void access_free(struct access *a);

@@ -1,4 +1,4 @@
-/* agent_io: small things around sockets and requests. */
+/* agent_io: helpers for the agent's sockets and requests. */
 #include "orchestrator/cli/agent/agent_io.h"
 #include "common/base/file.h"
 #include "common/base/log.h"
@@ -9,7 +9,6 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 void agent_io_poll(struct agent_io_round *r, int fd, short events, agent_io_step step, void *arg)
@@ -28,19 +27,12 @@ short agent_io_events(int fd)
     return one.revents;
 }
 
-uint64_t agent_io_now_ms(void)
-{
-    struct timespec now = {0};
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 int agent_io_address(const char *folder, const char *name, struct sockaddr_un *ret, struct err *err)
 {
     *ret = (struct sockaddr_un){.sun_family = AF_UNIX};
     int n = snprintf(ret->sun_path, sizeof(ret->sun_path), "%s/%s", folder, name);
     if (n < 0 || (size_t)n >= sizeof(ret->sun_path))
-        return err_set(err, ERR_CONFIG, "%s/%s: too long for a socket: choose a shorter folder", folder, name);
+        return err_set(err, ERR_CONFIG, "%s/%s: too long for a socket: choose a shorter directory", folder, name);
     return 0;
 }
 
@@ -97,11 +89,11 @@ int agent_io_walk(struct enf *e, const struct access_secret *s, struct enf_reque
 
 bool agent_io_grow_buffer(int fd, size_t len)
 {
-    int room = 2 * (int)SECRET_MAX;
-    socklen_t size = sizeof(room);
-    (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &room, size);
+    int capacity = 2 * (int)SECRET_MAX;
+    socklen_t size = sizeof(capacity);
+    (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &capacity, size);
     /* The kernel counts its own bookkeeping, too. */
-    return getsockopt(fd, SOL_SOCKET, SO_SNDBUF, &room, &size) == 0 && (size_t)room >= len + len / 4;
+    return getsockopt(fd, SOL_SOCKET, SO_SNDBUF, &capacity, &size) == 0 && (size_t)capacity >= len + len / 4;
 }
 
 bool agent_io_send(int fd, struct bytes data)
@@ -109,7 +101,7 @@ bool agent_io_send(int fd, struct bytes data)
     return send(fd, data.p, data.len, MSG_NOSIGNAL | MSG_DONTWAIT) == (ssize_t)data.len;
 }
 
-/* systemd.journal-fields(7): journalctl believes OBJECT_SYSTEMD_UNIT of root. */
+/* journalctl trusts OBJECT_SYSTEMD_UNIT if root sends it. See systemd.journal-fields(7). */
 void agent_io_log_for_unit(const char *unit, const char *text)
 {
     static const struct sockaddr_un journal = {AF_UNIX, "/run/systemd/journal/socket"};

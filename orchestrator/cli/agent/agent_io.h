@@ -1,4 +1,4 @@
-/* agent_io: what the agent's two kinds of socket share: the round of poll(2), a walk, sending, the journal. */
+/* agent_io: what the agent's two kinds of socket share: the poll set, running a walk, sending, and the journal. */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_AGENT_AGENT_IO_H
 #define ENFILADE_ORCHESTRATOR_CLI_AGENT_AGENT_IO_H
 
@@ -11,7 +11,8 @@
 #define AGENT_IO_CALLERS_MAX 128
 #define AGENT_IO_POLLED_MAX (3 * ACCESS_SECRETS_MAX + 2 * AGENT_IO_CALLERS_MAX + 2)
 
-/* What one round waits for. A step looks itself whether there is work, and its arg outlives the round. */
+/* The descriptors for one call of poll(2). A step must check for itself whether there is work, and its arg must
+ * outlive the round. */
 typedef void (*agent_io_step)(void *arg);
 struct agent_io_round {
     struct pollfd fds[AGENT_IO_POLLED_MAX];
@@ -20,24 +21,25 @@ struct agent_io_round {
     size_t count;
 };
 void agent_io_poll(struct agent_io_round *r, int fd, short events, agent_io_step step, void *arg);
-short agent_io_events(int fd); /* of POLLIN and POLLHUP, now */
-uint64_t agent_io_now_ms(void);
+short agent_io_events(int fd); /* the current POLLIN and POLLHUP bits */
 
-/* ERR_CONFIG: too long for a socket. */
+/* Returns ERR_CONFIG if the path is too long for a socket. */
 MUST_CHECK int agent_io_address(const char *folder, const char *name, struct sockaddr_un *ret, struct err *err);
-/* Replaces what has that name. The descriptor does not block. ERR_CONFIG, ERR_IO. */
+/* Creates a non-blocking listening socket, and replaces any file of that name. Errors: ERR_CONFIG, ERR_IO. */
 MUST_CHECK int agent_io_listen(const struct sockaddr_un *at, unsigned mode, int *ret_fd, struct err *err);
 
-/* Starts the walk into *request, or takes it further. ENF_PENDING; else the request is gone, and there is a secret
- * that is not empty, or an error. */
+/* Starts a walk and stores it in *request, or continues that walk. Returns ENF_PENDING while it runs. Otherwise the
+ * request has been freed, and the result is a non-empty secret or an error. */
 int agent_io_walk(struct enf *e, const struct access_secret *s, struct enf_request **request, struct enf_secret **ret,
                   struct err *err);
-/* Makes room for the longest secret in this socket; false when the kernel gives less than len needs. */
+/* Enlarges the socket's send buffer to hold the longest secret. Returns false if it is still too small for `len`
+ * bytes. */
 bool agent_io_grow_buffer(int fd, size_t len);
-/* One call, which no signal divides and which does not wait for the reader. False: not all of it went. */
+/* Sends with a single non-blocking call, which no signal can split. Returns false unless all data was sent. */
 bool agent_io_send(int fd, struct bytes data);
 
-/* An error that `systemctl status UNIT` shows, too. Nothing without the journal, or for a pattern. */
+/* Logs an error so that `systemctl status UNIT` shows it. Does nothing without the journal, or if `unit` is a
+ * pattern. */
 void agent_io_log_for_unit(const char *unit, const char *text);
 
 #endif

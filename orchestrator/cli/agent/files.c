@@ -1,4 +1,4 @@
-/* files: enfilade agent files: what a walk needs beside this program and what ldd shows of it. */
+/* files: `enfilade agent files`, which lists what a walk needs in addition to this program and its libraries. */
 #include "common/base/file.h"
 #include "orchestrator/attest/settings.h"
 #include "orchestrator/cli/agent/access.h"
@@ -13,15 +13,12 @@
 #include <unistd.h>
 
 static const char help[] =
-    "enfilade agent files: list what an initramfs needs for a walk, for the hooks that make one\n"
-    "\n"
-    "  --config FILE    client.yaml (default: $ENFILADE_CONFIG, else /etc/enfilade/client.yaml); or\n"
-    "  --agent FILE     agent.yaml, with the client.yaml that it names\n"
-    "\n"
-    "Each line is `folder PATH`, `file PATH`, `program PATH` (with the libraries that ldd shows) or `module NAME` (of\n"
-    "the kernel, if it has one). Documents and device key are checked first. Nothing is listed after an error.\n"
-    "\n"
-    "Exit codes: 0 done, 2 usage or configuration, 5 a document is damaged.\n";
+    "enfilade agent files: list the files that an initramfs needs to open a secret\n\n  --config FILE    The "
+    "client.yaml to use (default: $ENFILADE_CONFIG, else /etc/enfilade/client.yaml).\n  --agent FILE     Or an "
+    "agent.yaml, together with the client.yaml that it names.\n\nThe initramfs hooks read this list. Each line is "
+    "`folder PATH`, `file PATH`, `program PATH` (including the\nlibraries that ldd shows) or `module NAME` (a kernel "
+    "module, if the kernel has it). The documents and the\ndevice key are checked first. After an error, nothing is "
+    "listed.\n\nExit codes: 0 done, 2 usage or configuration, 5 a document is damaged.\n";
 
 #define LIST_MAX ((size_t)4 << 20)
 #define TPM_MODULES "module tpm_tis\nmodule tpm_crb\n"
@@ -68,7 +65,7 @@ static int put_folder(struct buf *out, const char *path, struct err *err)
     return rc;
 }
 
-/* A file, or a folder with its files; NULL is nothing. */
+/* Lists a file, or a directory with its files. Does nothing for NULL. */
 static int put_path(struct buf *out, const char *path, struct err *err)
 {
     struct stat st;
@@ -79,7 +76,7 @@ static int put_path(struct buf *out, const char *path, struct err *err)
     return S_ISDIR(st.st_mode) ? put_folder(out, path, err) : put(out, "file", path, err);
 }
 
-/* tpm2-tss loads it by the name in front of the colon. */
+/* tpm2-tss loads the TCTI library that the text before the colon names. */
 static int put_tcti(struct buf *out, const char *device, struct err *err)
 {
     char name[PATH_MAX];
@@ -108,22 +105,23 @@ static int put_attester(struct buf *out, const char *const *settings, struct err
             TRY(put_tcti(out, settings_text(settings, "device", "device"), err));
     }
     if (command != NULL && strchr(command, '/') == NULL)
-        return err_set(err, ERR_CONFIG, "attester: command: an initramfs has another PATH: give the path of '%s'",
-                       command);
+        return err_set(err, ERR_CONFIG,
+                       "attester: command: an initramfs has a different PATH: give the full path of '%s'", command);
     if (command != NULL)
         TRY(put(out, "program", command, err));
     TRY(put_path(out, settings_at(settings, "certificate", 0), err));
     return put_path(out, settings_at(settings, "chain", 0), err);
 }
 
-/* Only in the state folder does a roster outlive its end, and without one no node can be asked for the next. */
+/* A state directory is required. Only there does the client keep an expired roster, which it needs to ask a node for
+ * the next one. */
 static int put_client(struct buf *out, const char *path, const struct client_config *c, struct err *err)
 {
     const char *const paths[] = {
         path, c->root, c->documents, c->state, c->payload, c->device_certificate, c->device_key, c->device_vouchers};
     if (c->state == NULL)
         return err_set(err, ERR_CONFIG,
-                       "%s has no `state`: an initramfs would open nothing once its roster has ended. Add "
+                       "%s has no `state`: an initramfs could not open any secret after its roster expires. Add "
                        "`state: /var/lib/enfilade-agent`",
                        path);
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
@@ -137,7 +135,7 @@ static int list(struct buf *out, const char *path, struct err *err)
 {
     struct enf *e = NULL;
     struct client_config *c = NULL;
-    int rc = enf_open(path, &e); /* which also brings the state folder up to date */
+    int rc = enf_open(path, &e); /* this also updates the state directory */
     if (rc != 0)
         return err_set(err, rc, "%s", enf_error(NULL));
     enf_close(e);
@@ -156,7 +154,7 @@ int agent_files(int argc, char **argv)
     if (exit_code != CLI_GO)
         return exit_code;
     if (words.count > 0 || (config != NULL && agent != NULL))
-        return cli_usage("agent files: it takes --config or --agent, and nothing else");
+        return cli_usage("agent files: give either --config or --agent, and no other arguments");
     struct access *access = NULL;
     struct err err = {0};
     struct buf out;

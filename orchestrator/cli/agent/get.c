@@ -1,5 +1,6 @@
-/* get: enfilade agent get: a secret from the agent to stdout, all of it or nothing. */
+/* get: `enfilade agent get`, which asks the agent for a secret and writes it to stdout only once it is complete. */
 #include "common/base/file.h"
+#include "common/base/io.h"
 #include "orchestrator/cli/agent/program_socket.h"
 #include "orchestrator/cli/agent/verbs.h"
 #include "orchestrator/cli/cli.h"
@@ -9,10 +10,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-static const char help[] = "enfilade agent get NAME: ask the agent for a secret, and write it to stdout\n"
+static const char help[] = "enfilade agent get NAME: ask the agent for a secret and write it to stdout\n"
                            "\n"
-                           "  --sockets DIR    where the agent serves (default: " ACCESS_SOCKETS ")\n"
-                           "  --json           errors as JSON on stderr\n"
+                           "  --sockets DIR    The agent's socket directory (default: " ACCESS_SOCKETS ").\n"
+                           "  --json           Print errors as JSON on stderr.\n"
                            "\n"
                            "Exit codes: 0 done, 1 internal, 2 usage, 3 denied, 4 unavailable, 5 integrity.\n";
 
@@ -27,27 +28,24 @@ static int call(int fd, const char *sockets, const char *name, struct err *err)
     TRY(cli_value(text_name(name, "agent get", err), err));
     TRY(agent_io_address(sockets, PROGRAM_SOCKET_NAME, &to, err));
     if (fd < 0 || connect(fd, (const struct sockaddr *)&to, sizeof(to)) != 0)
-        return err_set(err, ERR_UNAVAILABLE, "%s: %s: does the agent run? (systemctl status enfilade-agent)",
+        return err_set(err, ERR_UNAVAILABLE, "%s: %s: is the agent running? (systemctl status enfilade-agent)",
                        to.sun_path, strerror(errno));
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0 || (peer.uid != 0 && peer.uid != geteuid()))
         return err_set(err, ERR_IDENTITY, "%s is served by neither root nor this user", to.sun_path);
     (void)snprintf(line, sizeof(line), "%s\n", name);
-    (void)agent_io_send(fd, bytes_str(line)); /* a stranger has his answer before he asks */
+    (void)agent_io_send(fd, bytes_str(line)); /* an unauthorised caller is refused before it sends this */
     return 0;
 }
 
-static int receive(int fd, void *room, size_t len, struct err *err)
+static int receive(int fd, void *ret_data, size_t len, struct err *err)
 {
-    for (size_t got = 0; got < len;) {
-        ssize_t n = recv(fd, (uint8_t *)room + got, len - got, 0);
-        if (n <= 0 && (n == 0 || errno != EINTR))
-            return err_set(err, ERR_CLOSED, "the agent ended before it had answered");
-        got += n > 0 ? (size_t)n : 0;
-    }
+    size_t got = 0;
+    if (io_read_full(fd, ret_data, len, &got) != 0 || got < len)
+        return err_set(err, ERR_CLOSED, "the agent closed the connection before it answered");
     return 0;
 }
 
-/* Byte by byte: what follows it belongs into locked memory. */
+/* Reads byte by byte, because the secret that follows must go into locked memory. */
 static int receive_line(int fd, char line[PROGRAM_SOCKET_LINE_MAX], struct err *err)
 {
     for (size_t len = 0; len < PROGRAM_SOCKET_LINE_MAX; len++) {
@@ -81,15 +79,10 @@ static int receive_secret(int fd, struct secret **ret, struct err *err)
     return receive(fd, secret_write(*ret), (size_t)number, err);
 }
 
-static int print(struct bytes left, struct err *err)
+static int print(struct bytes secret, struct err *err)
 {
-    while (left.len > 0) {
-        ssize_t n = write(STDOUT_FILENO, left.p, left.len);
-        if (n < 0 && errno != EINTR)
-            return err_set(err, ERR_IO, "the secret cannot be written: %s", strerror(errno));
-        if (n > 0)
-            left = BYTES(left.p + n, left.len - (size_t)n);
-    }
+    if (io_write_all(STDOUT_FILENO, secret) != 0)
+        return err_set(err, ERR_IO, "the secret cannot be written: %s", strerror(errno));
     return 0;
 }
 

@@ -1,5 +1,6 @@
-/* program_socket: accept, judge, walk, answer. */
+/* program_socket: accepts a local program, checks its access, walks the chain and sends the answer. */
 #include "orchestrator/cli/agent/program_socket.h"
+#include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/yaml.h"
 #include <errno.h>
@@ -10,18 +11,18 @@
 #include <unistd.h>
 
 #define ONE_USER_MAX 32 /* connections at once */
-#define QUESTION_MS 10000
-#define GROUPS_MAX 1024   /* who has more is known by his user and first group alone */
-#define STRANGERS_TOLD 10 /* a minute: the journal drops all lines of a service that says too much */
+#define REQUEST_MS 10000
+#define GROUPS_MAX 1024        /* for a caller with more groups, only its user and primary group count */
+#define REFUSALS_LOGGED_MAX 10 /* per minute; the journal drops all messages of a service that logs too much */
 
 struct caller {
     struct program_socket *all;
-    int fd; /* -1: a free place */
+    int fd; /* -1 if the slot is free */
     struct ucred peer;
     uint64_t until_ms;
     char line[NAME_MAX_LEN + 2];
     size_t len;
-    const struct access_secret *secret; /* once he may have it */
+    const struct access_secret *secret; /* set once access is allowed */
     struct enf_request *request;
 };
 
@@ -30,7 +31,7 @@ struct program_socket {
     const struct access *access;
     struct sockaddr_un address;
     int fd;
-    uint64_t minute, strangers; /* refused in that minute */
+    uint64_t minute, refusals; /* refused in that minute */
     struct caller at[AGENT_IO_CALLERS_MAX];
 };
 
@@ -55,24 +56,24 @@ static void hang_up(struct caller *c)
     *c = (struct caller){.all = c->all, .fd = -1};
 }
 
-static bool is_worth_telling(const struct caller *c)
+static bool should_log(const struct caller *c)
 {
     struct program_socket *all = c->all;
-    uint64_t minute = agent_io_now_ms() / 60000;
+    uint64_t minute = clock_system_monotonic_ms() / 60000;
     if (c->secret != NULL)
         return true;
     if (all->minute != minute)
-        all->strangers = 0;
+        all->refusals = 0;
     all->minute = minute;
-    if (++all->strangers == STRANGERS_TOLD + 1)
-        log_warn("more callers are refused in this minute, and not listed");
-    return all->strangers <= STRANGERS_TOLD;
+    if (++all->refusals == REFUSALS_LOGGED_MAX + 1)
+        log_warn("further refusals in this minute are not logged");
+    return all->refusals <= REFUSALS_LOGGED_MAX;
 }
 
 static void refuse(struct caller *c, int code, const char *why)
 {
     struct buf line;
-    if (is_worth_telling(c))
+    if (should_log(c))
         log_warn("user %u, process %d gets no secret: %s", c->peer.uid, c->peer.pid, why);
     buf_init(&line, PROGRAM_SOCKET_LINE_MAX);
     buf_printf(&line, "error %u ", err_wire(code));
@@ -98,8 +99,8 @@ static void deliver(struct caller *c, const struct enf_secret *secret)
     hang_up(c);
 }
 
-/* 0: c->secret is set. ENF_PENDING: more must come. */
-static int read_question(struct caller *c, struct err *err)
+/* Returns 0 when c->secret is set, and ENF_PENDING if more input is needed. */
+static int read_request(struct caller *c, struct err *err)
 {
     ssize_t n = recv(c->fd, c->line + c->len, sizeof(c->line) - c->len, 0);
     if (n < 0 && errno == EAGAIN)
@@ -112,8 +113,8 @@ static int read_question(struct caller *c, struct err *err)
         return err_set(err, ERR_USAGE, "send the name of a secret, and a newline");
     *end = '\0';
     const struct access_secret *s = access_find(c->all->access, c->line);
-    if (s == NULL || !may_have(c, s)) /* the same words: which secrets there are is not his business */
-        return err_set(err, ERR_POLICY, "agent.yaml gives user %u no secret '%s'", c->peer.uid, c->line);
+    if (s == NULL || !may_have(c, s)) /* one message for both, to hide which secrets exist */
+        return err_set(err, ERR_POLICY, "agent.yaml does not give user %u access to secret '%s'", c->peer.uid, c->line);
     c->secret = s;
     return 0;
 }
@@ -129,7 +130,7 @@ static void caller_step(void *arg)
         hang_up(c);
         return;
     }
-    int rc = c->secret == NULL ? read_question(c, &err) : 0;
+    int rc = c->secret == NULL ? read_request(c, &err) : 0;
     if (rc == 0)
         rc = agent_io_walk(c->all->e, c->secret, &c->request, &secret, &err);
     if (rc == 0)
@@ -139,38 +140,38 @@ static void caller_step(void *arg)
     enf_secret_free(secret);
 }
 
-/* Who may have nothing gets no place, and nobody gets all. */
-static void seat(struct program_socket *all, struct caller *c)
+/* Gives the caller a slot, unless it has access to no secret or its user has too many connections. */
+static void admit(struct program_socket *all, struct caller *c)
 {
-    struct caller *place = NULL;
-    size_t his = 0;
+    struct caller *slot = NULL;
+    size_t user_count = 0;
     bool is_named = false;
     for (size_t i = 0; i < all->access->count && !is_named; i++)
         is_named = may_have(c, &all->access->secrets[i]);
     for (size_t i = 0; i < AGENT_IO_CALLERS_MAX; i++) {
         if (all->at[i].fd < 0)
-            place = &all->at[i];
+            slot = &all->at[i];
         else if (all->at[i].peer.uid == c->peer.uid)
-            his++;
+            user_count++;
     }
     if (!is_named)
         refuse(c, ERR_POLICY, "agent.yaml names neither this user nor one of its groups");
-    else if (place == NULL || his >= ONE_USER_MAX)
+    else if (slot == NULL || user_count >= ONE_USER_MAX)
         refuse(c, ERR_BUSY, "too many callers are waiting: try again");
     else
-        *place = *c;
+        *slot = *c;
 }
 
 static void on_connection(void *arg)
 {
     struct program_socket *all = arg;
-    struct caller c = {.all = all, .until_ms = agent_io_now_ms() + QUESTION_MS};
+    struct caller c = {.all = all, .until_ms = clock_system_monotonic_ms() + REQUEST_MS};
     socklen_t len = sizeof(c.peer);
     c.fd = accept4(all->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (c.fd < 0)
         return;
     if (getsockopt(c.fd, SOL_SOCKET, SO_PEERCRED, &c.peer, &len) == 0)
-        seat(all, &c);
+        admit(all, &c);
     else
         hang_up(&c);
 }
@@ -208,11 +209,11 @@ void program_socket_close(struct program_socket *all)
 
 void program_socket_poll(struct program_socket *all, struct agent_io_round *r)
 {
-    uint64_t now_ms = agent_io_now_ms();
+    uint64_t now_ms = clock_system_monotonic_ms();
     for (size_t i = 0; i < AGENT_IO_CALLERS_MAX; i++) {
         struct caller *c = &all->at[i];
         if (c->fd >= 0 && c->secret == NULL && now_ms > c->until_ms)
-            refuse(c, ERR_DEADLINE, "no question came");
+            refuse(c, ERR_DEADLINE, "no request was received");
         if (c->fd >= 0)
             agent_io_poll(r, c->fd, c->secret == NULL ? POLLIN : 0, caller_step, c);
         if (c->request != NULL)

@@ -1,10 +1,13 @@
-/* program_socket: the socket for local programs, who are known by the ids that the kernel tells.
+/* program_socket: the socket for local programs, which are identified by the user and group ids that the kernel
+ * reports.
  *
- * One question for each connection:   NAME "\n"
- * and one answer:                     "ok " LENGTH "\n" SECRET   or   "error " CODE " " TEXT "\n"
+ * Each connection carries one request:   NAME "\n"
+ * and one answer:                        "ok " LENGTH "\n" SECRET   or   "error " CODE " " TEXT "\n"
  *
- *     reading ──a whole line, and he may──► walking ──► answered
- *        └── he may not, or is too slow ──► refused        a caller that hangs up cancels his walk */
+ *     reading ──a full line, and access allowed──► walking ──► answered
+ *        └── access denied, or too slow ──► refused
+ *
+ * If the caller disconnects, its walk is cancelled. */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_AGENT_PROGRAM_SOCKET_H
 #define ENFILADE_ORCHESTRATOR_CLI_AGENT_PROGRAM_SOCKET_H
 
@@ -17,7 +20,8 @@ struct program_socket;
 
 /* e and a are borrowed. ERR_CONFIG, ERR_IO, ERR_NOMEM. */
 MUST_CHECK int program_socket_open(struct enf *e, const struct access *a, struct program_socket **ret, struct err *err);
-void program_socket_close(struct program_socket *all); /* refuses whoever waits; NULL is fine */
-void program_socket_poll(struct program_socket *all, struct agent_io_round *r); /* about once a second, at least */
+void program_socket_close(struct program_socket *all); /* refuses waiting callers; NULL is fine */
+/* Adds the descriptors to a round. Call it at least once a second. */
+void program_socket_poll(struct program_socket *all, struct agent_io_round *r);
 
 #endif

@@ -1,4 +1,5 @@
-/* serve: enfilade agent: the loop around doors, callers and one watch for each secret. */
+/* serve: `enfilade agent`, the loop that serves the sockets and keeps one watch for each secret. */
+#include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/log.h"
 #include "common/base/notify.h"
@@ -16,20 +17,19 @@
 #include <unistd.h>
 
 #define ROUND_MS 1000
-#define WATCH_AGAIN_MS 10000 /* after one that failed */
+#define WATCH_AGAIN_MS 10000 /* the delay after a watch has failed */
 
 static const char help[] =
-    "enfilade agent: serve secrets to systemd's units, to encrypted disks and to local programs\n"
+    "enfilade agent: serve secrets to systemd units, encrypted disks and local programs\n\n  --config FILE    The "
+    "agent.yaml that says who may have which secret (default: " ACCESS_CONFIG ").\n"
+    "  --json           Print log messages and errors as JSON.\n"
     "\n"
-    "  --config FILE    agent.yaml: who may have which secret (default: " ACCESS_CONFIG ")\n"
-    "  --json           log lines and errors as JSON\n"
-    "\n"
-    "It keeps documents fresh and connections to the nodes open. For each reader it walks the chain anew, and waits\n"
-    "for network, clock, TPM and nodes. A unit reads a secret with\n"
-    "LoadCredential=ID:" ACCESS_SOCKETS "/credentials/NAME, and does not start without all of it.\n"
+    "The agent keeps documents current and connections to the nodes open. It does not cache secrets: it walks the\n"
+    "chain for each reader, and waits if the network, clock, TPM or nodes are not ready. A unit reads a secret with\n"
+    "LoadCredential=ID:" ACCESS_SOCKETS "/credentials/NAME, and does not start without the whole secret.\n"
     "\n"
     "enfilade agent get NAME: ask the agent for a secret\n"
-    "enfilade agent files: what an initramfs needs for a walk\n"
+    "enfilade agent files: list the files that an initramfs needs to open a secret\n"
     "\n"
     "Exit codes: 0 stopped by SIGTERM or SIGINT, 1 internal, 2 usage or configuration, 5 integrity.\n";
 
@@ -37,7 +37,7 @@ struct watch {
     const char *name;
     struct enf_request *request;
     uint64_t again_ms;
-    int failure; /* that was told last */
+    int failure; /* the error that was logged last */
 };
 
 struct agent {
@@ -50,11 +50,11 @@ struct agent {
     bool is_stopping;
 };
 
-/* ---- what the library tells */
+/* ---- events from the library */
 
 static void on_unknown(const char *secret, const char *kind, const char *name)
 {
-    log_warn("secret '%s': this host has no %s '%s'; restart the agent when it has", secret, kind, name);
+    log_warn("secret '%s': this host has no %s '%s'; restart the agent once it exists", secret, kind, name);
 }
 
 static void on_notice(void *arg, const struct enf_notice *n)
@@ -76,7 +76,7 @@ static void watch_end(struct watch *w, int rc)
     else if (rc != w->failure)
         log_warn("secret '%s' could not be opened now: %s", w->name, r->text);
     w->failure = rc;
-    w->again_ms = agent_io_now_ms() + (rc == 0 ? ROUND_MS : WATCH_AGAIN_MS);
+    w->again_ms = clock_system_monotonic_ms() + (rc == 0 ? ROUND_MS : WATCH_AGAIN_MS);
     enf_request_free(w->request);
     w->request = NULL;
 }
@@ -91,7 +91,8 @@ static void watch_step(void *arg)
 
 static void watch_poll(const struct agent *a, struct watch *w, struct agent_io_round *r)
 {
-    if (w->request == NULL && agent_io_now_ms() >= w->again_ms && enf_request_watch(a->e, w->name, &w->request) == 0) {
+    if (w->request == NULL && clock_system_monotonic_ms() >= w->again_ms &&
+        enf_request_watch(a->e, w->name, &w->request) == 0) {
         if (a->access->is_warm)
             (void)enf_set_warm(w->request);
         int rc = enf_start(w->request);
@@ -104,7 +105,7 @@ static void watch_poll(const struct agent *a, struct watch *w, struct agent_io_r
 
 /* ---- start */
 
-/* Signals come between two steps, never inside a delivery. */
+/* Uses a signalfd, so that signals are handled between steps and never during a delivery. */
 static int take_signals(struct agent *a, struct err *err)
 {
     sigset_t set;
@@ -118,7 +119,7 @@ static int take_signals(struct agent *a, struct err *err)
     return a->signals >= 0 ? 0 : err_set(err, ERR_IO, "signalfd: %s", strerror(errno));
 }
 
-/* Who can write there could put a socket of his own in the place of ours. */
+/* Anyone who can write to the directory could replace our sockets. */
 static int take_folder(struct agent *a, struct err *err)
 {
     const char *path = a->access->sockets;
@@ -128,9 +129,10 @@ static int take_folder(struct agent *a, struct err *err)
     if (a->folder < 0 || fstat(a->folder, &st) != 0)
         return file_fault(path, errno, "opened", err);
     if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
-        return err_set(err, ERR_CONFIG, "sockets: %s must be the agent's own, and writable by nobody else", path);
+        return err_set(err, ERR_CONFIG, "sockets: %s must be owned by the agent's user, and not writable by others",
+                       path);
     if (flock(a->folder, LOCK_EX | LOCK_NB) != 0)
-        return err_set(err, ERR_CONFIG, "sockets: another agent serves in %s", path);
+        return err_set(err, ERR_CONFIG, "sockets: another agent is using %s", path);
     return 0;
 }
 
@@ -186,7 +188,8 @@ static void on_signal(void *arg)
     if (read(a->signals, &info, sizeof(info)) != (ssize_t)sizeof(info))
         return;
     if (info.ssi_signo == SIGHUP)
-        log_warn("SIGHUP does nothing: documents and certificate are watched, agent.yaml needs a restart");
+        log_warn("SIGHUP is ignored: documents and the certificate are reloaded automatically, and a change of "
+                 "agent.yaml needs a restart");
     else
         a->is_stopping = true;
 }
@@ -215,9 +218,9 @@ static int serve(struct agent *a, struct err *err)
     notify_ready("serving");
     while (!a->is_stopping) {
         TRY(serve_round(a, err));
-        if (agent_io_now_ms() >= alive_ms) {
+        if (clock_system_monotonic_ms() >= alive_ms) {
             notify_alive();
-            alive_ms = agent_io_now_ms() + ROUND_MS;
+            alive_ms = clock_system_monotonic_ms() + ROUND_MS;
         }
     }
     notify_stopping();

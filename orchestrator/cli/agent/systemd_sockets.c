@@ -1,4 +1,5 @@
-/* systemd_sockets: walk, then accept. */
+/* systemd_sockets: walks the chain while a reader is queued, and accepts the connection only when the secret is
+ * ready. */
 #include "orchestrator/cli/agent/systemd_sockets.h"
 #include "common/base/file.h"
 #include "common/base/log.h"
@@ -8,11 +9,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define SPOIL_BYTES ((size_t)16 << 20) /* systemd.exec(5): a unit's credentials have 1 MiB at most */
-#define SPOIL_PATIENCE_S 20
+#define OVERFLOW_BYTES ((size_t)16 << 20) /* systemd.exec(5): a unit's credentials have 1 MiB at most */
+#define OVERFLOW_TIMEOUT_S 20
 
 struct kind {
-    const char *folder, *key; /* of the sockets; in agent.yaml */
+    const char *folder, *key; /* the sockets' directory, and the key in agent.yaml */
     const char *mark;         /* in the reader's own address: "\0RANDOM/unit/UNIT/ID", "\0RANDOM/cryptsetup/VOLUME" */
 };
 static const struct kind credential = {"credentials", "units", "/unit/"}, disk = {"disks", "disks", "/cryptsetup/"};
@@ -23,7 +24,7 @@ struct systemd_socket {
     const struct kind *kind;
     const struct access_names *readers;
     struct sockaddr_un address;
-    int fd; /* -1: to be made */
+    int fd; /* -1 if it must be recreated */
     struct enf_request *request;
 };
 
@@ -38,13 +39,14 @@ struct reader {
 
 /* ---- who reads */
 
-/* "" for any other than systemd: only root, or the agent's own user, is believed. */
+/* Returns the unit or volume name from the reader's address, or "" if the reader is not systemd. Only root and the
+ * agent's own user are trusted. */
 static struct reader identify(int fd, const struct kind *kind)
 {
     struct reader r = {""};
     struct ucred peer;
     struct sockaddr_un from = {0};
-    socklen_t peer_len = sizeof(peer), from_len = sizeof(from) - 1; /* so that its name ends */
+    socklen_t peer_len = sizeof(peer), from_len = sizeof(from) - 1; /* keeps the name NUL-terminated */
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &peer_len) != 0 || (peer.uid != 0 && peer.uid != geteuid()) ||
         getpeername(fd, (struct sockaddr *)&from, &from_len) != 0 || from.sun_path[0] != '\0')
         return r;
@@ -58,7 +60,7 @@ static struct reader identify(int fd, const struct kind *kind)
     return r;
 }
 
-/* The first in the queue who is still there; -1. */
+/* Accepts the first queued reader that is still connected. Returns -1 if there is none. */
 static int accept_living(const struct systemd_socket *d)
 {
     int fd;
@@ -69,13 +71,13 @@ static int accept_living(const struct systemd_socket *d)
 
 /* ---- refusals */
 
-/* The only way to fail a credential that has been accepted. systemd hangs up when it has had too much. */
-static void spoil(int fd)
+/* The only way to fail a credential after accept is to send more than systemd allows. It then disconnects. */
+static void overflow_credential(int fd)
 {
     static const uint8_t nothing[4096];
-    const struct timeval patience = {.tv_sec = SPOIL_PATIENCE_S};
-    (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
-    for (size_t sent = 0; sent < SPOIL_BYTES; sent += sizeof(nothing))
+    const struct timeval timeout = {.tv_sec = OVERFLOW_TIMEOUT_S};
+    (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
+    for (size_t sent = 0; sent < OVERFLOW_BYTES; sent += sizeof(nothing))
         if (send(fd, nothing, sizeof(nothing), MSG_NOSIGNAL) != (ssize_t)sizeof(nothing))
             break;
 }
@@ -85,7 +87,7 @@ static void refuse_accepted(const struct systemd_socket *d, int fd, const struct
     char text[LOG_LINE_MAX];
     bool is_known = r->name[0] != '\0';
     if (d->kind == &credential)
-        spoil(fd);
+        overflow_credential(fd);
     (void)snprintf(text, sizeof(text), "secret '%s' is refused to %s: %s", d->secret->name,
                    is_known ? r->name : "a reader that is not systemd", why);
     log_error("%s", text);
@@ -93,7 +95,8 @@ static void refuse_accepted(const struct systemd_socket *d, int fd, const struct
         agent_io_log_for_unit(r->name, text);
 }
 
-/* Who is queued is not known without accepting him, so every unit that may have the secret is told. */
+/* We cannot identify a queued reader without accepting it, so the error is logged for every unit that may have the
+ * secret. */
 static void refuse_queued(struct systemd_socket *d, const char *why)
 {
     char text[LOG_LINE_MAX];
@@ -114,14 +117,15 @@ static void refuse_queued(struct systemd_socket *d, const char *why)
 
 /* ---- delivery */
 
-/* Were we killed between accept and send, the reader would get nothing and not know: no more work than this there. */
+/* If we were killed between accept and send, the reader would silently get an empty secret. Do as little as possible
+ * there. */
 static void deliver(const struct systemd_socket *d, const struct enf_secret *secret)
 {
     struct bytes data = BYTES(enf_secret_data(secret), enf_secret_len(secret));
     char why[128];
     int fd = accept_living(d);
     if (fd < 0) {
-        log_warn("secret '%s': whoever asked for it has given up", d->secret->name);
+        log_warn("secret '%s': the reader disconnected before the secret was ready", d->secret->name);
         return;
     }
     struct reader r = identify(fd, d->kind);
@@ -137,7 +141,7 @@ static void deliver(const struct systemd_socket *d, const struct enf_secret *sec
     (void)close(fd);
 }
 
-static void door_step(void *arg)
+static void socket_step(void *arg)
 {
     struct systemd_socket *d = arg;
     struct enf_secret *secret = NULL;
@@ -150,7 +154,7 @@ static void door_step(void *arg)
     enf_secret_free(secret);
 }
 
-/* ---- all of them */
+/* ---- all sockets */
 
 static int add(struct systemd_sockets *all, struct systemd_socket d, const char *sockets, struct err *err)
 {
@@ -204,7 +208,7 @@ int systemd_sockets_poll(struct systemd_sockets *all, struct agent_io_round *r, 
         struct systemd_socket *d = &all->at[i];
         if (d->fd < 0)
             TRY(agent_io_listen(&d->address, 0600, &d->fd, err));
-        agent_io_poll(r, d->request != NULL ? enf_fd(d->request) : d->fd, POLLIN, door_step, d);
+        agent_io_poll(r, d->request != NULL ? enf_fd(d->request) : d->fd, POLLIN, socket_step, d);
     }
     return 0;
 }

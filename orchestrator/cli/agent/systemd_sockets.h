@@ -1,15 +1,17 @@
-/* systemd_sockets: the sockets that systemd reads like files: credentials/NAME for LoadCredential=, disks/NAME for
- * crypttab.
+/* systemd_sockets: the sockets that systemd reads like files: credentials/NAME for LoadCredential=, and disks/NAME
+ * for crypttab.
  *
- * systemd reads to the end, and takes whatever came for the credential: after a close without data, or a crash of the
- * server, the service starts with an empty one. But a connection that was never accepted is reset when its listener
- * closes, and then the service fails. So the path names the secret, and the walk comes before accept(2):
+ * systemd reads until end of file and uses whatever it received as the credential. If the server closes the
+ * connection without data, or crashes, the service starts with an empty credential. But if a connection was never
+ * accepted, closing the listener resets it, and the service fails. The socket's path therefore names the secret, and
+ * the walk happens before accept(2):
  *
- *     idle ──somebody is queued──► walking ──secret──► accept ──may have it──► one send, close
- *                                     │                   └──may not──► more than a credential may hold
- *                                     └──error, or the agent ends──► the listener closes, and is made anew
+ *     idle ──a reader is queued──► walking ──secret──► accept ──allowed──► one send, close
+ *                                     │                   └──denied──► send more than a credential may hold
+ *                                     └──error, or the agent stops──► close the listener and create it again
  *
- * systemd-cryptsetup is the other way round: a reset ends it, and after an empty key it asks for the passphrase. */
+ * systemd-cryptsetup behaves the opposite way: a reset makes it fail, and after an empty key it asks for the
+ * passphrase. */
 #ifndef ENFILADE_ORCHESTRATOR_CLI_AGENT_SYSTEMD_SOCKETS_H
 #define ENFILADE_ORCHESTRATOR_CLI_AGENT_SYSTEMD_SOCKETS_H
 
@@ -20,8 +22,8 @@ struct systemd_sockets;
 /* e and a are borrowed. ERR_CONFIG, ERR_IO, ERR_NOMEM. */
 MUST_CHECK int systemd_sockets_open(struct enf *e, const struct access *a, struct systemd_sockets **ret,
                                     struct err *err);
-void systemd_sockets_close(struct systemd_sockets *all); /* refuses whoever waits; NULL is fine */
-/* An error: a door could not be made anew, so the agent must end. */
+void systemd_sockets_close(struct systemd_sockets *all); /* refuses waiting readers; NULL is fine */
+/* Adds the descriptors to a round. An error means that a socket could not be recreated, so the agent must exit. */
 MUST_CHECK int systemd_sockets_poll(struct systemd_sockets *all, struct agent_io_round *r, struct err *err);
 
 #endif

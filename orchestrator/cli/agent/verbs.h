@@ -1,4 +1,4 @@
-/* verbs: what `enfilade agent` can do, one file each. Each returns an exit code. */
+/* verbs: the subverbs of `enfilade agent`. Each is in its own file and returns an exit code. */
 #ifndef ENFILADE_CLI_AGENT_VERBS_H
 #define ENFILADE_CLI_AGENT_VERBS_H
 

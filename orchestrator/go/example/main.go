@@ -12,7 +12,7 @@ import (
 	"enfilade"
 )
 
-func tell(v enfilade.Visit) {
+func printVisit(v enfilade.Visit) {
 	if v.Result == "ok" {
 		v.Detail = "released its share"
 	}
@@ -31,7 +31,7 @@ func run(config, name string) error {
 	}
 	defer client.Close()
 	warn := func(n enfilade.Notice) { fmt.Fprintln(os.Stderr, n.Text) }
-	secret, err := client.Unseal(ctx, name, enfilade.OnVisit(tell), enfilade.OnNotice(warn))
+	secret, err := client.Unseal(ctx, name, enfilade.OnVisit(printVisit), enfilade.OnNotice(warn))
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, err)
 		failure := &enfilade.Error{ExitCode: 1}
 		if errors.As(err, &failure) && failure.Retry {
-			fmt.Fprintln(os.Stderr, "it may pass: try again in", failure.RetryAfter)
+			fmt.Fprintln(os.Stderr, "this may be temporary: try again in", failure.RetryAfter)
 		}
 		os.Exit(failure.ExitCode)
 	}

@@ -3,7 +3,7 @@
     with enfilade.Client("/etc/enfilade/client.yaml") as client, client.unseal("unlock-db") as secret:
         use(secret.data)
 
-AsyncClient is the same for asyncio. The manual's page "python" has the rest.
+AsyncClient offers the same calls for asyncio. The manual's page "python" describes the rest.
 """
 from ._client import AsyncClient, Client, library_version, setup
 from ._errors import Cancelled, Denied, Error, IntegrityError, InternalError, Unavailable, UsageError

@@ -1,4 +1,4 @@
-"""enfilade.h for ctypes."""
+"""The declarations of enfilade.h, for ctypes."""
 import ctypes
 import os
 from ctypes import POINTER, c_char_p, c_double, c_int, c_int64, c_size_t, c_uint, c_uint64, c_void_p
@@ -74,9 +74,9 @@ def load() -> ctypes.CDLL:
     try:
         library = ctypes.CDLL(SONAME)
     except OSError as error:
-        raise ImportError(f"{error}: install the package libenfilade0, or name the library's folder in LD_LIBRARY_PATH") from None
+        raise ImportError(f"{error}: install the package libenfilade0, or add the library's directory to LD_LIBRARY_PATH") from None
     if not hasattr(library, "enf_version") or library.enf_version() < LEAST_VERSION:
-        raise ImportError(f"{SONAME} is of release 0.1: install 0.2 or a later one")
+        raise ImportError(f"{SONAME} is from release 0.1: install 0.2 or later")
     for name, (returned, *arguments) in FUNCTIONS.items():
         function = getattr(library, name)
         function.restype, function.argtypes = returned, arguments
@@ -87,7 +87,7 @@ lib = load()
 
 
 def string(value: str | bytes | os.PathLike[str]) -> bytes:
-    """For C, which would silently end it at a NUL."""
+    """Encodes a string for C. A NUL is refused, because C would silently truncate the string there."""
     encoded = os.fsencode(value)
     if b"\0" in encoded:
         raise ValueError(f"embedded null byte in {value!r}")
@@ -95,5 +95,5 @@ def string(value: str | bytes | os.PathLike[str]) -> bytes:
 
 
 def text(value: bytes | None) -> str:
-    """From C. File names and the words of a node need not be UTF-8."""
+    """Decodes a string from C. File names and messages from a node need not be valid UTF-8."""
     return (value or b"").decode("utf-8", "replace")

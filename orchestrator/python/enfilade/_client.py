@@ -1,4 +1,4 @@
-"""A struct enf: for code that blocks, and for asyncio."""
+"""The clients, which wrap a struct enf: one for blocking code and one for asyncio."""
 import asyncio
 import ctypes
 import os
@@ -25,7 +25,7 @@ def library_version() -> tuple[int, int, int]:
 
 
 def setup(*, allow_debuggers: bool = False, allow_core_dumps: bool = False, allow_swap: bool = False, locked_bytes: int = 0) -> None:
-    """Before the first client, which otherwise forbids debuggers and core dumps for the whole process, and locks 4 MiB."""
+    """Call this before creating a client. By default, the first client disables debuggers and core dumps for the process and locks 4 MiB."""
     if not 0 <= locked_bytes < 2**31:
         raise ValueError(f"locked_bytes cannot be {locked_bytes}")
     allow = allow_debuggers * _c.ALLOW_DEBUGGERS | allow_core_dumps * _c.ALLOW_CORE_DUMPS | allow_swap * _c.ALLOW_SWAP
@@ -33,14 +33,14 @@ def setup(*, allow_debuggers: bool = False, allow_core_dumps: bool = False, allo
 
 
 class Handle:
-    """What both kinds of client are."""
+    """The base class of Client and AsyncClient."""
 
     def __init__(self, config: str | os.PathLike[str] | None = None) -> None:
-        """config: client.yaml; by default $ENFILADE_CONFIG, else /etc/enfilade/client.yaml. Reads files and asks nobody."""
+        """config is the path of client.yaml. The default is $ENFILADE_CONFIG, or else /etc/enfilade/client.yaml. Uses no network."""
         if config is None:
             config = os.environ.get("ENFILADE_CONFIG") or "/etc/enfilade/client.yaml"
         self._pointer, self._pid = ctypes.c_void_p(), os.getpid()
-        self._lock = threading.RLock()  # no request is begun while it is closed
+        self._lock = threading.RLock()  # keeps a request from starting while the client is being closed
         check(lib.enf_open(string(config), ctypes.byref(self._pointer)))
         self._free = weakref.finalize(self, lib.enf_close, self._pointer)
         names: list[str] = []
@@ -49,8 +49,8 @@ class Handle:
         self.names = tuple(names)  # of the secrets in client.yaml
 
     def _start(self, request: Request, make: Callable[..., int], name: str, *more: bytes | int, output: int | File | None = None) -> None:
-        if self._pid != os.getpid():  # a thread that is not here may hold the lock
-            raise error_of(_c.ERR_USAGE, "this client belongs to the parent process: make one after the fork")
+        if self._pid != os.getpid():  # a thread of the parent may have held the lock during the fork
+            raise error_of(_c.ERR_USAGE, "this client belongs to the parent process: create a new one after the fork")
         with self._lock:
             if not self._free.alive:
                 raise error_of(_c.ERR_USAGE, "this client is closed")
@@ -68,13 +68,13 @@ class Handle:
 
 
 def sized(data: bytes | str) -> tuple[bytes, int]:
-    """ctypes would take a number for an address."""
+    """Returns a copy and its length. Passed on unchecked, an integer would be taken for an address."""
     copy = data.encode() if isinstance(data, str) else memoryview(data).tobytes()
     return copy, len(copy)
 
 
 def descriptor(output: int | File) -> int:
-    """What Python has buffered for it goes first."""
+    """Returns the file descriptor, after flushing what Python has buffered for it."""
     if hasattr(output, "flush"):
         output.flush()
     fd = output if isinstance(output, int) else output.fileno()
@@ -84,46 +84,46 @@ def descriptor(output: int | File) -> int:
 
 
 class Client(Handle):
-    """Keeps documents and connections for later calls. Threads may share one; it makes one walk at a time."""
+    """Opens secrets, and caches documents and connections for later calls. Threads may share a client. It runs one walk at a time."""
 
     def unseal(self, name: str, options: Options | None = None) -> Secret:
-        """The secret that client.yaml calls so, of at most 256 KiB."""
+        """Opens the secret with this name in client.yaml. It may have up to 256 KiB."""
         with Request(options) as request:
             self._start(request, lib.enf_request_unseal, name)
             return request.secret(request.finish())
 
     def unseal_to(self, name: str, output: int | File, options: Options | None = None) -> Result:
-        """Writes a secret of any length to a file, pipe or socket. After an exception a part of it may be there."""
+        """Writes a secret of any length to a file, pipe or socket. After an exception, part of it may have been written."""
         with Request(options) as request:
             self._start(request, lib.enf_request_unseal, name, output=output)
             return request.finish()
 
     def watch(self, name: str, options: Options | None = None) -> Changed:
-        """Waits until the secret, its policy or the device's certificate is no longer what the last call for it found."""
+        """Waits until the secret, its policy or the device's certificate has changed since the last call for this secret."""
         with Request(options) as request:
             self._start(request, lib.enf_request_watch, name)
             return request.finish().changed
 
     def sign(self, name: str, digest: bytes, options: Options | None = None) -> bytes:
-        """Has the HSM at the end of the chain sign 32 bytes with its P-256 key. Returns r and s of ECDSA, 32 bytes each."""
+        """Signs a 32-byte digest with a P-256 key in the last stage's HSM. Returns r and s of ECDSA, 32 bytes each."""
         with Request(options) as request:
             self._start(request, lib.enf_request_sign, name, *sized(digest))
             return request.public(request.finish())
 
     def decrypt(self, name: str, jwe: str | bytes, options: Options | None = None) -> Secret:
-        """Has that HSM open a compact JWE."""
+        """Decrypts a compact JWE with a P-256 key in the last stage's HSM."""
         with Request(options) as request:
             self._start(request, lib.enf_request_decrypt, name, *sized(jwe))
             return request.secret(request.finish())
 
     def public_key(self, name: str, use: Key, options: Options | None = None) -> bytes:
-        """The SubjectPublicKeyInfo (DER) of such a key. No chain is walked."""
+        """Returns the SubjectPublicKeyInfo (DER) of a key in an HSM. This needs no walk."""
         with Request(options) as request:
             self._start(request, lib.enf_request_public_key, name, Key(use))
             return request.public(request.finish())
 
     def close(self) -> None:
-        """Calls that are under way raise Cancelled. Secrets stay."""
+        """Closes the client. Running calls raise Cancelled, and secrets that were already opened stay valid."""
         self._close()
 
     def __enter__(self) -> "Client":
@@ -134,7 +134,7 @@ class Client(Handle):
 
 
 class AsyncClient(Handle):
-    """Client for asyncio: no thread waits for a call, and cancelling a task ends its walk."""
+    """The same as Client, for asyncio. A call does not block a thread, and cancelling its task cancels its walk."""
 
     async def unseal(self, name: str, options: Options | None = None) -> Secret:
         with Request(options) as request:

@@ -1,21 +1,21 @@
-"""The library's errors as exceptions: a class for each exit code of the programs."""
+"""The library's errors as exceptions, with one class for each exit code of the programs."""
 from . import _c
 from ._c import lib, text
 
 
 class Error(Exception):
-    """str() says what happened."""
+    """The base class of all errors. str() returns the message."""
     name = ""  # as in the manual's page "errors": "quota", "deadline"
     exit_code = 1
     retry = False  # the same request may succeed later
-    retry_after = 0.0  # then: no sooner than in so many seconds
+    retry_after = 0.0  # if so, wait this many seconds first
     stage = ""
     node = ""
     denial_id = ""  # for `enfilade audit explain`
 
 
 class InternalError(Error):
-    """This host has failed."""
+    """Something failed on this host."""
 
 
 class UsageError(Error):
@@ -23,27 +23,27 @@ class UsageError(Error):
 
 
 class Denied(Error):
-    """The policy or a node says no."""
+    """The policy or a node refused the request."""
 
 
 class Unavailable(Error):
-    """Somebody did not answer."""
+    """A node, a server or an attester did not answer."""
 
 
 class Cancelled(Unavailable):
-    """By a Cancel, or because the client was closed."""
+    """The request was cancelled with a Cancel, or the client was closed."""
 
 
 class IntegrityError(Error):
-    """Something was altered, or somebody is not who it should be."""
+    """Data was altered, or a peer has the wrong identity."""
 
 
 BY_EXIT_CODE = {2: UsageError, 3: Denied, 4: Unavailable, 5: IntegrityError}
 
 
-def error_of(code: int, words: str) -> Error:
+def error_of(code: int, message: str) -> Error:
     exit_code = lib.enf_exit_code(code)
-    error = (Cancelled if code == _c.ERR_CANCELLED else BY_EXIT_CODE.get(exit_code, InternalError))(words)
+    error = (Cancelled if code == _c.ERR_CANCELLED else BY_EXIT_CODE.get(exit_code, InternalError))(message)
     error.name, error.exit_code = text(lib.enf_error_name(code)), exit_code
     return error
 
@@ -56,6 +56,6 @@ def error_from(r: _c.enf_result) -> Error:
 
 
 def check(code: int) -> None:
-    """For the functions that leave their words with the thread."""
+    """Raises the error of a function that stores its message in the calling thread."""
     if code != 0:
         raise error_of(code, text(lib.enf_error(None)))

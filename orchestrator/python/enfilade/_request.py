@@ -1,5 +1,5 @@
-"""One request from its start to its end. Python waits for its descriptor and fetches its news, so no Python code runs below C:
-signals arrive, and exceptions of callbacks travel as any others do."""
+"""Runs one request. Python waits on its descriptor and then fetches its events, so C never calls Python code.
+Signals are therefore handled normally, and exceptions from callbacks propagate like any others."""
 import asyncio
 import ctypes
 import dataclasses
@@ -17,10 +17,10 @@ from ._values import Notice, Result, Visit, notice_from, result_from, visit_from
 
 
 class Cancel:
-    """Ends the requests that have it in their Options, now and later. For any thread, callback or signal handler."""
+    """Cancels the current and future requests that have it in their Options. Any thread, callback or signal handler may call cancel()."""
 
     def __init__(self) -> None:
-        self._lock = threading.RLock()  # no request is freed while it is cancelled
+        self._lock = threading.RLock()  # keeps a request from being freed while it is being cancelled
         self._requests: set[int] = set()
         self._is_set = False
 
@@ -43,33 +43,33 @@ class Cancel:
 
 @dataclasses.dataclass(frozen=True, kw_only=True)
 class Options:
-    """Times are seconds; math.inf is for ever. Callbacks run where the request is waited for; an exception of theirs ends it."""
+    """Times are in seconds, and math.inf means forever. Callbacks run in the caller's thread or task. If one raises, the request ends."""
     needs: Mapping[str, str | int | Sequence[str]] = dataclasses.field(default_factory=dict)
-    chain: str | os.PathLike[str] | None = None  # a file
-    deadline: float | None = None  # of one try, in place of client.yaml's deadline_s
-    wait: float | None = None  # try again for so long after failures that may pass
-    reason: str | None = None  # what approvers read
-    approval_wait: float | None = None  # how long each stage waits for them, beyond the deadline
-    warm: bool = False  # a watch also keeps the connections of the next walk open
+    chain: str | os.PathLike[str] | None = None  # the path of a chain file
+    deadline: float | None = None  # for one attempt; replaces deadline_s in client.yaml
+    wait: float | None = None  # retry temporary failures for this long
+    reason: str | None = None  # shown to approvers
+    approval_wait: float | None = None  # how long each stage waits for approvers, in addition to the deadline
+    warm: bool = False  # a watch also keeps connections open for the next walk
     cancel: Cancel | None = None
     on_visit: Callable[[Visit], object] | None = None
     on_notice: Callable[[Notice], object] | None = None
 
 
 def milliseconds(seconds: float) -> int:
-    """ctypes would wrap what does not fit."""
+    """Converts seconds, and caps them, because ctypes would silently wrap a number that is too large."""
     if not seconds >= 0:
         raise ValueError(f"{seconds} is not a number of seconds")
     return _c.FOREVER if seconds * 1000 >= _c.FOREVER else math.ceil(seconds * 1000)
 
 
 class Request:
-    """Leaving its `with` cancels and frees it, whatever the reason is."""
+    """Leaving the `with` block, for any reason, cancels and frees the request."""
 
     def __init__(self, options: Options | None) -> None:
         self.pointer = ctypes.c_void_p()
         self.options = options or Options()
-        self.visits = self.notices = 0  # told so far
+        self.visits = self.notices = 0  # delivered so far
 
     def __enter__(self) -> "Request":
         return self
@@ -101,7 +101,7 @@ class Request:
         lib.enf_start(pointer)
 
     def is_pending(self) -> bool:
-        """Tells the news. A callback that cancels is obeyed at the next step."""
+        """Steps the request and calls the callbacks. If a callback cancels the request, that takes effect at the next step."""
         code: int = lib.enf_step(self.pointer)
         while self.options.on_notice and (notice := lib.enf_notice_at(self.pointer, self.notices)):
             self.notices += 1
@@ -119,12 +119,12 @@ class Request:
         return self.result()
 
     async def finish_async(self) -> Result:
-        loop, fd, news = asyncio.get_running_loop(), lib.enf_fd(self.pointer), asyncio.Event()
-        loop.add_reader(fd, news.set)
+        loop, fd, readable = asyncio.get_running_loop(), lib.enf_fd(self.pointer), asyncio.Event()
+        loop.add_reader(fd, readable.set)
         try:
             while self.is_pending():
-                await news.wait()
-                news.clear()
+                await readable.wait()
+                readable.clear()
         finally:
             loop.remove_reader(fd)
         return self.result()

@@ -8,25 +8,25 @@ from ._values import Result
 
 
 class Secret:
-    """It is wiped by close(), at the end of a `with`, or when neither it nor a view of it is left."""
+    """The secret is wiped by close(), at the end of a `with` block, or when neither it nor any view of it is referenced."""
 
     def __init__(self, pointer: int, result: Result) -> None:
         self.result = result
         memory = (ctypes.c_ubyte * lib.enf_secret_len(pointer)).from_address(lib.enf_secret_data(pointer) or pointer)
-        # Every view keeps `memory`, so none outlives what it points at; nor at exit, while other threads run.
+        # Every view references `memory`, so no view outlives the data. It is not freed at exit, when other threads may still read it.
         weakref.finalize(memory, lib.enf_secret_free, pointer).atexit = False
         self._memory: ctypes.Array[ctypes.c_ubyte] | None = memory
 
     @property
     def data(self) -> memoryview:
-        """No copy. bytes(secret.data) makes one, which is neither locked nor ever wiped."""
+        """A read-only view, without a copy. bytes(secret.data) makes a copy, which is not locked and is never wiped."""
         memory = self._memory
         if memory is None:
             raise ValueError("this secret is closed")
         return memoryview(memory).cast("B").toreadonly()
 
     def close(self) -> None:
-        """Views that are still about read zeros from now on."""
+        """Wipes the secret. Existing views read zeros afterwards."""
         memory, self._memory = self._memory, None
         if memory is not None:
             ctypes.memset(memory, 0, len(memory))
@@ -41,4 +41,4 @@ class Secret:
         return "<enfilade.Secret, closed>" if self._memory is None else f"<enfilade.Secret of {self.result.length} bytes>"
 
     def __reduce__(self) -> NoReturn:
-        raise TypeError("a Secret is neither copied nor pickled")
+        raise TypeError("a Secret cannot be copied or pickled")

@@ -1,4 +1,4 @@
-"""What the library tells, copied out of its memory."""
+"""The values that the library reports, copied out of its memory."""
 import ctypes
 import dataclasses
 import datetime
@@ -34,7 +34,7 @@ class Visit:
     stage_number: int
     slot: int
     result: str  # "ok", or the name of the error
-    detail: str  # the factors met, or why not
+    detail: str  # the factors that were met, or the reason for the failure
     denial_id: str
     retry_after: float
     seconds: float
@@ -46,7 +46,7 @@ class Visit:
 
 @dataclasses.dataclass(frozen=True)
 class Notice:
-    """What still works and will not for long, or not as it should."""
+    """A warning about something that expires soon or does not work as it should."""
     severity: Severity
     what: str
     name: str
@@ -56,7 +56,7 @@ class Notice:
 
 @dataclasses.dataclass(frozen=True)
 class Result:
-    """What is known of a secret that was opened."""
+    """Information about a secret that was opened."""
     length: int
     generation: int
     expires: datetime.datetime | None

@@ -171,7 +171,7 @@ def revoked_approver(scene):
         assert s.visit("n2", s.yes("carol"), s.yes("dave")) == "Release"
         scene.revoke("--revoke-approver", "dave")
     is_not_enough(s, s.yes("dave"))
-    assert "your key is revoked" in scene.approve("dave", code=3).err
+    assert "your approver key, or the device in your client.yaml, is revoked" in scene.approve("dave", code=3).err
 
 
 @case("REFUSAL")
@@ -266,7 +266,7 @@ def watching_with_anothers_pass(scene):
         must(got == "signature", got)
         assert s.watch(connection, "stranger") == "approvals"
         assert s.watch(connection, "bob") == "Board"
-    assert "no policy in force has your key" in scene.approve("stranger", code=3).err
+    assert "no active policy lists your key" in scene.approve("stranger", code=3).err
 
 
 @case("DOCKET")
@@ -277,6 +277,6 @@ def node_lies_about_the_device(scene):
     if scene.mutants is not None:
         scene.leave_out(f"LIE_REQUEST,{scene.mutants}")
         must(not any(matter.get("device") == "another" for matter in scene.listed().values()), "the lie is shown")
-        assert "the inventory does not give its key the name 'another'" in scene.approve("carol").err
+        assert "the inventory does not list its key as device 'another'" in scene.approve("carol").err
         scene.leave_out(scene.mutants)
     scene.approve("bob", "no", workload.id, "--comment", "enough")

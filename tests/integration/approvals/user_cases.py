@@ -38,9 +38,9 @@ def two_people_approve(scene):
     assert [matter[key] for key in ("text", "operation", "device", "reason", "need")] == [TEXT, "unlock", "web-1", "it's ticket 7", 2]
     assert matter["from"].startswith("127.") and matter["awaited"] and matter["waits_for_you"]
     shown = scene.approve("alice", "show", workload.id[:6]).out
-    assert "the whole id" in scene.approve("alice", "yes", workload.id[:6], code=2).err
+    assert "the full id" in scene.approve("alice", "yes", workload.id[:6], code=2).err
     for _ in range(2):
-        assert "kept by n2 n3" in scene.approve("alice", "yes", workload.id).out
+        assert "stored by n2 n3" in scene.approve("alice", "yes", workload.id).out
     workload.says(r"1 of 2 \(alice\)")
     assert scene.listed()[workload.id]["approved_by"] == ["alice"] and scene.entries("n2", walk_id(matter)) == []
     scene.approve("bob", "yes", workload.id, "--comment", "checked the ticket")
@@ -58,14 +58,14 @@ def two_people_approve(scene):
 def one_says_no(scene):
     workload = scene.waiting("pair", config="laptop")
     matter = scene.shown(workload.id, 3)
-    assert "a device of yours" in scene.approve("alice", "yes", workload.id, code=3).err
+    assert "one of your own devices" in scene.approve("alice", "yes", workload.id, code=3).err
     scene.approve("carol", "yes", workload.id)
     scene.approve("bob", "no", workload.id, "--comment", "not during the freeze")
     code, out, err = workload.ends()
     assert (code, out) == (3, "") and f"bob said no to request {workload.id}: not during the freeze" in err, err
     entry, = until(lambda: scene.entries("n1", walk_id(matter)), 5, "the refusal is in the ledger")
     assert (entry["type"], entry["code"]) == (DENY, REFUSED) and "not during the freeze" in proven(scene, "n1", entry)["bob"]
-    assert "it is refused" in scene.approve("carol", "yes", workload.id, code=3).err
+    assert "it has been refused" in scene.approve("carol", "yes", workload.id, code=3).err
 
 
 @case()
@@ -77,8 +77,8 @@ def nobody_answers(scene):
     text = scene.run("chain", "generate", "--config", scene.config(), "--operation", "unlock").out
     chain.write_text(re.sub(r"not_after: \S+", f"not_after: {moment(promised(3))}", text))
     cut, impatient = scene.waiting("unlock", "--chain", chain), scene.waiting("single", "--wait-for-approval", "1s")
-    assert "when its chain ends" in cut.said
-    for workload, words in ((impatient, "0 of 2 when the time was up"), (cut, "the links of the earlier stages")):
+    assert "when its chain expires" in cut.said
+    for workload, words in ((impatient, "0 of 2 when the time ran out"), (cut, "the links of the earlier stages")):
         code, _, err = workload.ends()
         assert code == 3 and words in err, err
     until(lambda: not {cut.id, impatient.id} & set(scene.listed()), 5, "the requests are gone")
@@ -107,7 +107,7 @@ def member_misses_the_answers(scene):
     scene.crash("n3")
     workload.says("n3 does not answer")
     for who in ("alice", "bob"):
-        assert "n3 does not have it" in scene.approve(who, "yes", workload.id).err
+        assert "n3 did not store the answer" in scene.approve(who, "yes", workload.id).err
     workload.says(r"2 of 2 \(alice, bob\); n3 does not answer")
     scene.localnet("start", "n3")
     while line := read_line(workload.process, errors=True):
@@ -132,10 +132,11 @@ def keys_of_ssh_and_in_a_token(scene):
     (scene.dir / "wrong").touch(0o600)
     (scene.dir / "wrong").write_text("000000")
     token = ["--module", SOFTHSM, "--pin-file"]
-    for options, words in ((["--key", scene.dir / "ecdsa"], "no plain Ed25519 key"), (["--key", scene.dir / "ecdsa.pub"], "no plain Ed25519 key"),
-                           ([*token, scene.dir / "wrong"], "the PIN is wrong"), ([*token, scene.dir / "pin", "--token", "other"], "0 tokens fit"),
+    for options, words in ((["--key", scene.dir / "ecdsa"], "not a plain Ed25519 key"),
+                           (["--key", scene.dir / "ecdsa.pub"], "not a plain Ed25519 key"),
+                           ([*token, scene.dir / "wrong"], "the PIN is wrong"), ([*token, scene.dir / "pin", "--token", "other"], "0 tokens match"),
                            ([*token, scene.dir / "pin", "--key-label", "other"], "no private Ed25519 key"),
-                           (["--module", scene.dir / "pin"], "no PKCS#11 library"), ([], "--key FILE")):
+                           (["--module", scene.dir / "pin"], "cannot load a PKCS#11 library"), ([], "--key FILE")):
         done = execute([BIN / "enfilade", "approve", "key", "--name", "x", *options], scene.env)
         assert done.code == 2 and words in done.err, (options, done)
 
@@ -270,7 +271,7 @@ def what_cannot_be_signed(scene):
         assert done.code != 0 and re.search(words, done.err), done.err
     standing = ["standing", "--operation", "pair", "--secret", scene.secrets["pair"], "--comment", "x"]
     for options, words in ((["--uses", "11", "--until", "1d"], "--uses"), (["--uses", "1", "--until", "8d"], "in the next 604800 s"),
-                           (["--uses", "1", "--until", "Friday"], "a span like 4d"),
+                           (["--uses", "1", "--until", "Friday"], "a duration like 4d"),
                            (["--uses", "1", "--until", "1d", "--node", "n1"], "at least 2 different members"),
                            (["--uses", "1", "--until", "1d", "--device", "web-2"], "the inventory has no 'web-2'")):
         assert words in scene.approve("bob", *standing, *options, code=2).err

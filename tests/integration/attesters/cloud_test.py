@@ -115,7 +115,7 @@ class Azure(Case):
                 (b"HTTP/1.1 429 Too Many\r\n\r\n", "code=429"),
                 (b"HTTP/1.1 302 Found\r\nLocation: /other\r\n\r\n", "HTTP: "),
                 (b"hello\r\n\r\n", "header parse error"),
-                (sized(body)[:-1], "cut off"),
+                (sized(body)[:-1], "truncated"),
                 (OK + b"Content-Length: 131073\r\n\r\n", "max resp len exceeded"),
                 (OK + b"\r\n" + b" " * 131073, "too long"),
                 (sized(b"<html>"), "holds no quote"),
@@ -123,7 +123,7 @@ class Azure(Case):
             self.evidence(self.azure, code=4, says=says)
         self.service.answer = None
         self.evidence(self.azure | {"timeout_ms": 50}, code=4, says="not finished within 50 ms")
-        self.evidence(self.azure | {"service": "none"}, code=2, says="TDX needs one")
+        self.evidence(self.azure | {"service": "none"}, code=2, says="TDX needs the metadata service")
         self.evidence(self.azure | {"service": "http://" + self.places["service"]}, code=2,
                       says="must be IPV4")
 

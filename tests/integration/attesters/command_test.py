@@ -59,15 +59,15 @@ class Command(Case):
         for script, code, says in (
                 ("seq 3000; echo >a; echo no GPU >&2; exit 7", 4, "3000 no GPU\n"),
                 ("kill $$", 4, "signal 15"),
-                ("true", 4, "no evidence was made"),
+                ("true", 4, "no evidence was produced"),
                 ("head -c 70000 /dev/zero >a; sleep 60", 2, "more than 64 KiB"),
-                ("head -c 40000 /dev/zero | tee a >b", 2, "what it wrote"),
+                ("head -c 40000 /dev/zero | tee a >b", 2, "its output"),
                 ("echo | tee $(seq 17)", 2, "16 files"),
                 ("mkdir $(seq 25); for n in *; do echo >$n/a; done", 2, "24 pieces"),
                 ("touch $(seq 41)", 2, "16 files"),
-                ("mkfifo a", 2, "a is not a plain file"),
-                ("echo >a; ln -s a b", 2, "b is not a plain file"),
-                ("mkdir -p a/b", 2, "b is not a plain file")):
+                ("mkfifo a", 2, "a is not a regular file"),
+                ("echo >a; ln -s a b", 2, "b is not a regular file"),
+                ("mkdir -p a/b", 2, "b is not a regular file")):
             with self.subTest(script):
                 self.evidence(shell(script), code=code, says=says)
 
@@ -78,7 +78,7 @@ class Command(Case):
                                (shell("", device="x"), "device: not a key of kind command"),
                                (shell("", timeout_ms=60000), "timeout_ms"),
                                (shell("", formats=["sev"]), "no format 'sev'"),
-                               (self.auto(formats=["sgx"]), "kind auto makes no sgx"),
+                               (self.auto(formats=["sgx"]), "kind auto cannot produce sgx"),
                                ([self.auto()] * 4, "too many")):
             with self.subTest(says):
                 self.evidence(attester, code=2, says=says)
@@ -93,7 +93,7 @@ class Command(Case):
         self.assertEqual(json.loads(self.enfilade(*words).stdout),
                          {"bind": (self.dir / "out/tpm2/a").read_bytes().hex(),
                           "pieces": [{"format": "tpm2", "folder": "out/tpm2"}]})
-        self.enfilade(*words, code=2, says="is there already")
+        self.enfilade(*words, code=2, says="already exists")
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ P256, RSA, CHAIN = 0x01c0000a, 0x01c00002, 0x01c00100
 EK = "fixedtpm|fixedparent|sensitivedataorigin|adminwithpolicy|restricted|decrypt"
 POLICY_B = bytes.fromhex("CA3D0A99A2B93906F7A3342414EFCFB3A385D44CD1FD459089D19B5071C0B7A0")
 FOR_EK = "2.23.133.8.1"
-GENUINE, UNKNOWN = "certified under /CN=vendor", "nothing shows that this TPM is genuine"
+GENUINE, UNKNOWN = "certified under /CN=vendor", "nothing proves that this TPM is genuine"
 INVENTORY = """enfilade: inventory/v1
 network: example.test
 version: 1
@@ -124,7 +124,7 @@ class Enrol(Case):
         others = self.ca.issue(self.ca.key.public_key(), "agree")
         for data, code, says in (
                 (der(self.ca.issue(key, "agree")), 0, GENUINE),
-                (der(others) + der(good), 3, "of another key"),
+                (der(others) + der(good), 3, "for a different key"),
                 (der(self.ca.issue(key, "sign")), 3, "another purpose"),
                 (der(self.ca.issue(key, "agree", "1.3.6.1.5.5.7.3.1")), 3, "another purpose"),
                 (der(self.ca.issue(key, "agree", days=-1)), 3, "expired"),
@@ -152,7 +152,7 @@ class Enrol(Case):
         for roots in (folder, self.file(("title\n" + text).replace("\n", "\r\n").encode("utf-16")),
                       self.file(text.replace("-\n-", "--").strip().encode("utf-8-sig"))):
             self.local("--ek-roots", roots, says=GENUINE)
-        self.local("--ek-roots", self.file(text[:-60]), code=2, says="damaged or cut off")
+        self.local("--ek-roots", self.file(text[:-60]), code=2, says="damaged or truncated")
         self.local("--ek-roots", "absent", code=2, says="absent")
         self.step("local", "--id=web", "--out=x", *self.office, *self.roots, code=2, says="--tcti")
 

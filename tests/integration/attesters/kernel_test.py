@@ -45,7 +45,7 @@ class Kernel(Case):
         self.guest.floor = 2
         self.assertEqual(self.made(self.tsm)["snp"]["report.bin"][0], 2)
         self.assertEqual(self.made(self.tsm | {"privlevel": 3})["snp"]["report.bin"][0], 3)
-        self.evidence(self.tsm | {"privlevel": 1}, code=2, says="privlevel: at least 2")
+        self.evidence(self.tsm | {"privlevel": 1}, code=2, says="privlevel: must be at least 2")
 
     def test_a_report_that_is_spoilt_is_taken_again(self):
         def overwritten(entry):
@@ -80,11 +80,11 @@ class Kernel(Case):
         auto = self.auto(tsm=self.guest.tsm, nsm=self.guest.nsm)
         self.assertEqual(set(self.made(auto)), {"snp"})
         self.guest.provider = None
-        self.evidence(auto, code=4, says="no evidence was made")
+        self.evidence(auto, code=4, says="no evidence was produced")
         self.guest.nsm.touch()
         self.assertEqual(set(self.made(auto)), {"nitro"})
         self.guest.is_root = False
-        self.evidence(auto, code=2, says="reports take root")
+        self.evidence(auto, code=2, says="reports require root")
 
 
 if __name__ == "__main__":

@@ -32,7 +32,7 @@ class Tpm(Case):
         self.chip.power("start")
         [made] = self.evidence(self.tpm, "--pcrs=sha256:7", "--pcrs=sha384:7")
         self.chip.check_quote(made, "sha384:7")
-        self.evidence(self.tpm, code=3, says="no PCR bank that is asked for")
+        self.evidence(self.tpm, code=3, says="none of the requested PCR banks")
 
     def test_a_pcr_that_changes(self):
         [made] = self.evidence(self.tpm | {"device": self.chip.relayed("once")}, "--pcrs=sha256:10")
@@ -53,7 +53,7 @@ class Tpm(Case):
         ca = Authority("company")
         leaf = ca.issue(self.chip.make_ak("ecc256:ecdsa-sha256:null", persist=own["key"]), "sign")
         certified = {"certificate": self.file(pem(leaf) + pem(ca.certificate))}
-        self.evidence(self.tpm | certified, code=2, says="not that of the attestation key")
+        self.evidence(self.tpm | certified, code=2, says="does not belong to the attestation key")
         self.chip.tool("changeauth", "-c", "e", "test")
         self.evidence(self.tpm, code=2, says="has a password")
         [made] = self.evidence(own | certified, "--pcrs=sha256:7")

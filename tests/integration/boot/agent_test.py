@@ -165,10 +165,11 @@ class Agent(unittest.TestCase):
         self.start()
         wrong = self.etc / "wrong.yaml"
         for old, new, words in (("", "", "another agent"), ("name: big", "name: db", r"line 5.*twice"),
-                                ("name: big", "name: gone", "no secret 'gone'"),
+                                ("name: big", "name: gone", "access to secret 'gone'"),
                                 ("units: [db.service], users", "unit: [db.service], users", "line 5.*unit"),
-                                ("[db.service, ", "[db, ", r"line 4.*'db.service'"), ("disks: [root], units: [db.service], ", "", "nobody may"),
-                                ("wait_s: 0", "wait_s: 1m", "line 6.*wait_s"), ("sockets: run", "sockets: /tmp", "writable by nobody else")):
+                                ("[db.service, ", "[db, ", r"line 4.*'db.service'"),
+                                ("disks: [root], units: [db.service], ", "", "no one has access"),
+                                ("wait_s: 0", "wait_s: 1m", "line 6.*wait_s"), ("sockets: run", "sockets: /tmp", "not writable by others")):
             wrong.write_text(AGENT.replace(old, new))
             done = execute([BIN / "enfilade", "agent", "--config", wrong], self.w.env)
             self.assertEqual(done.code, 2, done.err)

@@ -111,9 +111,9 @@ class CliTest(unittest.TestCase):
                 (hello, "Not a directory", ("audit", "export", "n1", hello, *config)),
                 (hello, "begins with none of log", ("audit", "receipt", status, "--entry", status, "--policy", hello)),
                 (key, "P-256 is needed", (*local, tmp / "new", *self.ca, *self.inventory, "--ca-key", key)),
-                (net / "devices/d1/device.key", "name the CA's own",
+                (net / "devices/d1/device.key", "name the CA's key",
                  (*local, tmp / "other", *self.ca, *self.inventory, "--ca-key", net / "devices/d1/device.key")),
-                (tmp, "is no TPM", (*local, tmp / "new", *self.ca, *self.inventory, "--tcti", tmp))):
+                (tmp, "is not a TPM", (*local, tmp / "new", *self.ca, *self.inventory, "--tcti", tmp))):
             with self.subTest(command):
                 done = self.run_cli(2, *command)
                 self.assertRegex(done.err, rf"\A[^\n]*{re.escape(str(named))}[^\n]*{words}[^\n]*\n\Z")

@@ -83,12 +83,12 @@ CLIENT = (
     ("missing key", "key: .*device.key", "key: nothing.key", None, "nothing.key: No such file"),
     ("a key as certificate", "device.pem", "device.key", None, "web-1/device.key: a private key.* where a certificate"),
     ("another's key", "key: .*device.key", "key: ../ca/device-ca.key", None, "device-ca.key is not the key of .*web-1/device.pem"),
-    ("unknown attester", "kind: tpm2", "kind: magic", None, "attester: kind: no 'magic' in this build"),
+    ("unknown attester", "kind: tpm2", "kind: magic", None, "attester: kind: 'magic' is not supported by this build"),
     ("no address", r"\Z", "source: here\n", "source", "is not a numeric IP address"),
     ("no time at all", r"\Z", "deadline_s: 0\n", "deadline_s", "0 is not between 1 and"),
     ("an address without a port", 'address: ".*"', 'address: "nowhere"', None, "'nowhere': the port is missing"),
     ("one operation twice", "^config_servers:", f"  - name: unlock-db\n    envelope: {'0' * 32}\n    owner: x\nconfig_servers:", None,
-     "'unlock-db' stands there twice"),
+     "'unlock-db' is listed twice"),
 )
 NET = "quickstart.example"
 POLICY, STATUS, ROSTER = (("policy", f"{NET}/policy"), ("status", f"{NET}/status"), ("roster", f"{NET}/roster"))

@@ -196,7 +196,7 @@ class Fleet(unittest.TestCase):
     def test_10_compaction_resurrects_nothing(self):
         w = self.w
         done = many_devices.run(w, "device", "compact", "--network", w.net)
-        self.assertIn(f"that leave: 1; that stay, since a certificate may be valid: {REVOKED + 2}", done.err)
+        self.assertIn(f"devices removed: 1; kept because a certificate may still be valid: {REVOKED + 2}", done.err)
         said = "".join(file.read_text() for file in parts_of(self.status)) + self.status.read_text()
         self.assertNotIn(self.old[0], said)
         self.assertNotIn(self.old[0], self.listed())

@@ -94,7 +94,7 @@ class Collateral(unittest.TestCase):
                      good + b"\n", b"\n" + b"\xff" * 20):
             done = self.give("n1", [data])
             self.assertEqual(done.code, 2)
-            self.assertIn("items: no collateral", done.err)
+            self.assertIn("items: not a collateral file", done.err)
         done = self.give("n1", [item("snp-old", days=-1), good], "--json")
         row = json.loads(done.out)[0]
         self.assertEqual((done.code, row["new"], row["refusals"][0]["error"]), (3, 1, "expired"))

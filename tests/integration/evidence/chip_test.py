@@ -130,7 +130,7 @@ class Chip(unittest.TestCase):
 
     def test_3_a_value_that_no_evidence_can_name_counts_from_level_3_on(self):
         self.opens("label", "snp")
-        self.assertIn("no evidence can name: 1 (label)", self.w.enfilade("policy", "lint", self.w.policy).out)
+        self.assertIn("is not valid in any evidence format: 1 (label)", self.w.enfilade("policy", "lint", self.w.policy).out)
         self.w.run("document", "status", "--network", self.w.net, "--level", 3)
         world.until(lambda: self.w.open("label", "snp").code == 3, 10, "the node has the new level")
         self.refused("label", "snp")
@@ -149,7 +149,7 @@ class Chip(unittest.TestCase):
         self.assertEqual(described(self.w.evidence["snp"]), amd.CHIP.hex())
         self.assertEqual(described(self.w.evidence["nitro"]), hashlib.sha256(b"i-test").hexdigest())
         self.assertEqual(described(OTHER.upper()), OTHER)
-        self.assertIn("no evidence has an id of 4 hex digits", described("0708", code=2))
+        self.assertIn("no evidence format has a chip id of 4 hex digits", described("0708", code=2))
         self.assertIn("names no chip", described(folder(every.evidence(self.w.ca, "snp", bytes(64), vlek=True)), code=2))
 
 

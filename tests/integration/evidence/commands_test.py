@@ -51,13 +51,13 @@ class Commands(unittest.TestCase):
         self.wrong("needs --format", "policy", "reference", "--from", file(M))
         self.wrong("line 2: not JSON", "policy", "reference", "--format", "snp", "--from", file(f'{{"measurement": "{M}",\n}}'))
         for text in (M[:-2], "", json.dumps({"a": {"measurement": M}, "b": {"measurement": M}})):
-            self.wrong("no measurement", "policy", "reference", "--format", "snp", "--from", file(text))
+            self.wrong("expected exactly one measurement", "policy", "reference", "--format", "snp", "--from", file(text))
 
     def test_show_in_words(self):
         said = run("evidence", "show", file(made("snp", fields={10: b"\x0b"})["report.bin"])).stdout
         self.assertRegex(said, f"(?s)^AMD SEV-SNP report .* not verified\n.*measurement +{M}\n.*caveat debug")
         self.assertNotIn("\x1b", run("evidence", "show", folder(made("ear", claims={"\x1b[2J": "\x1b[2J"}))).stdout)
-        self.wrong("no evidence of a known format", "evidence", "show", file("hello"))
+        self.wrong("not evidence of a known format", "evidence", "show", file("hello"))
 
     def test_files_as_editors_save_them(self):
         parts = made("ear")

@@ -147,7 +147,7 @@ class Decrypt(Case):
         for text, words in (("", "is empty"), ('{"ciphertext": ""}', "compact form"), (good + ".", "has 6"), (good.strip()[:-2], "a tag of 16"),
                             (self.encrypt({**direct, "enc": "A128CBC-HS256"}), "must be A256GCM"),
                             (self.encrypt({**direct, "alg": "ECDH-ES+A128KW"}), "must be ECDH-ES"),
-                            (self.encrypt({**direct, "zip": "DEF"}), "zip"), (self.encrypt(direct, key="p384.jwk"), "no point on P-256"),
+                            (self.encrypt({**direct, "zip": "DEF"}), "zip"), (self.encrypt(direct, key="p384.jwk"), "not a point on P-256"),
                             (self.encrypt(direct, "long"), "more than 256 KiB")):
             with self.subTest(words):
                 self.fails(self.decrypt(text), 2, words)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# deadline_test: a walk and the close after it end in time, whatever hangs or is not there yet, and the error says what that was.
+# deadline_test: a walk and the close after it end in time, whatever hangs or does not exist yet, and the error says what that was.
 import datetime
 import json
 import os
@@ -74,7 +74,7 @@ class DeadlineTest(unittest.TestCase):
         self.frozen([self.tpm])
         for _ in range(LEFT_MAX):
             self.ends_in_time(Workload(self.short, self.chain), "deadline", "TPM", str(self.w.dir / "tpm"))
-        self.ends_in_time(Workload(self.short, self.chain), "unavailable", "have not come back")
+        self.ends_in_time(Workload(self.short, self.chain), "unavailable", "have not returned")
         self.assertLessEqual(threads(), before + LEFT_MAX)
         self.w.thaw([self.tpm])
         world.until(lambda: threads() <= before, 10, "the calls that hung have ended")
@@ -119,7 +119,7 @@ class DeadlineTest(unittest.TestCase):
         self.frozen([self.w.pid("c1"), *self.nodes])
         self.ends_in_time(Workload(config, self.chain), "deadline", "documents from c1")
 
-    # ---- what is not there yet
+    # ---- what does not exist yet
 
     def test_4_no_network_yet(self):
         done = world.execute(["unshare", "--net", "--map-root-user", world.BIN / "enfilade", "open", "unlock-db", "--config", self.short],
@@ -136,7 +136,7 @@ class DeadlineTest(unittest.TestCase):
         program = subprocess.Popen([world.BIN / "enfilade", "open", "unlock-db", "--config", config], env=self.w.env,
                                    stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         try:
-            self.assertIn(f"{late} is not there yet", world.read_line(program, errors=True))
+            self.assertIn(f"{late} does not exist yet", world.read_line(program, errors=True))
             os.symlink(self.w.dir / "tpm/tpm.ctrl", f"{late}.ctrl")
             os.symlink(self.w.dir / "tpm/tpm", late)
             secret, errors = program.communicate(timeout=world.LONG_S)

@@ -176,7 +176,7 @@ class Requests(Case):
         self.addCleanup(os.close, writing)
         limit_s = world.promised(1)
         result = self.timed(limit_s, lambda: self.done(h, "deadline", "huge", output=ctypes.c_int(writing), deadline=int(1000 * limit_s)).result)
-        self.assertEqual((b"is it being read?" in result.text, result.retry), (True, 0))  # another try would write the beginning twice
+        self.assertEqual((b"is the output being read?" in result.text, result.retry), (True, 0))  # another try would write the beginning twice
         os.close(reading)
         self.assertIn(b"Broken pipe", self.done(h, "io", "huge", output=ctypes.c_int(writing)).result.text)
 
@@ -322,7 +322,7 @@ class Examples(Case):
         for line in ("hello", "stop"):
             program.stdin.write(f"{line}\n".encode())
             self.assertEqual(world.read_line(program), f"you said: {line}")
-        self.assertEqual((program.wait(world.LONG_S), world.read_line(program, errors=True)), (4, "cancelled: the caller ended the call"))
+        self.assertEqual((program.wait(world.LONG_S), world.read_line(program, errors=True)), (4, "cancelled: the caller cancelled the call"))
 
     def test_libuv_follows_the_generations(self):
         w.seal("followed", b"one")
@@ -359,7 +359,7 @@ class Commands(Case):
         config, _ = self.late_tpm()
         done = self.timed(3, lambda: w.enfilade("open", "small", "--wait=3s", config=config.stem))
         self.assertEqual(done.code, 4)
-        self.assertRegex(done.err, r"waiting \(unavailable\): .* is not there yet")
+        self.assertRegex(done.err, r"waiting \(unavailable\): .* does not exist yet")
         done = w.enfilade("open", "unlock-db", "--wait", config="elsewhere", seconds=5)
         self.assertEqual((done.code, "waiting" in done.err), (3, False))
         self.assertEqual(w.enfilade("open", "small", "--wait=soon").code, 2)

@@ -122,7 +122,7 @@ class Cases(Commands):
         rules = self.file(policy(both(BERLIN, ASK % 1)) + people("alice"))
         for row, words in (("", "time: missing"), ("time: 2020-01-01T00:00:00Z, ", "not valid then"), ("time: tue 24:00, ", "must be like"),
                            ("time: tue 10:00 Mars/Base, ", "no time zone"), ("time: tue 10:00, approvers: [alica], ", "no approver 'alica'"),
-                           ("stage: vault, ", "stage: the policy has none"), ("adress: 10.0.0.1, ", "unknown key"),
+                           ("stage: vault, ", "stage: the policy does not define"), ("adress: 10.0.0.1, ", "unknown key"),
                            (f"time: tue 10:00, shows: [{tpm(A).replace('tpm2', 'tmp2')}], ", "no format tmp2")):
             with self.subTest(words):
                 self.assertRegex(self.call("policy", "test", rules, self.cases(row + "expect: refused"), code=2).err, f"line 3: .*{words}")
@@ -400,7 +400,7 @@ class New(Commands):
         self.assertIn(f'vouched: {{count: 1, by: ["{vkey("dba")}"]}}', done.stdout)
 
     def test_wrong_and_missing_answers_name_their_option(self):
-        for more, words in ((("--networks", "10.0.0.1/8"), "--networks: '10.0.0.1/8' is not a network"), (("--zone", "UTC"), "goes with --hours"),
+        for more, words in ((("--networks", "10.0.0.1/8"), "--networks: '10.0.0.1/8' is not a network"), (("--zone", "UTC"), "requires --hours"),
                             (("--hours", "8-18"), "--hours: must be"), (("--needs", "0"), "--needs: "), (("--name", "a\nb: c"), "--name: ")):
             self.assertIn(words, self.call("policy", "new", *self.NEEDED, "--defaults", *more, code=2).err)
         self.assertIn("--needs: no answer", self.call("policy", "new", *self.NEEDED, code=2).err)

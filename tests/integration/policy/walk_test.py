@@ -112,7 +112,7 @@ class Walks(unittest.TestCase):
         self.assertIn("is not here", listed["unsealed"]["remarks"][0]["text"])
         self.assertEqual([self.w.enfilade("list", *names).code for names in (["good"], ["good", "ca"], ["nothing"])], [0, 3, 2])
         self.w.config("bare").write_text(re.sub(r"attester:.*\n( .*\n)+", "", self.w.config().read_text()))
-        self.assertIn("no attester here makes it", self.listed("good", config="bare")["good"]["remarks"][0]["text"])
+        self.assertIn("no configured attester produces it", self.listed("good", config="bare")["good"]["remarks"][0]["text"])
 
     def test_new_keys_wait_for_the_level(self):
         self.assertIn("policy ca needs level 2", self.w.too_early)
@@ -164,7 +164,7 @@ class Walks(unittest.TestCase):
         report = json.loads(self.w.run("policy", "lint", old, "--documents", self.w.net / "config", "--json").out)
         self.assertEqual({subject for _, _, subject in warnings(report, "alone")}, {"n1", "n2", "west", "east", "op1", "softhsm", "inventory"})
         self.assertEqual({subject for _, _, subject in warnings(report, "failure")}, {"op1", "softhsm"})
-        self.assertIn("n1, n2: all opens, but a stage has no member to spare", [r["text"] for r in report["remarks"]])
+        self.assertIn("n1, n2: every secret opens, but a stage has no spare member", [r["text"] for r in report["remarks"]])
 
 
 if __name__ == "__main__":
