@@ -251,7 +251,7 @@ static void the_store_has_the_parts_of_the_newest_and_its_step(void **state)
     assert_int_equal(store_commit(t, &err), 0);
     assert_int_equal(case_load(&err), 0);
     assert_int_equal(shelf_find(world.node.shelf, DOCUMENT_INVENTORY, BYTES_NONE)->version, 10);
-    assert_non_null(strstr(world.papers.of_store.words[0], "a stored inventory is damaged"));
+    assert_non_null(strstr(world.papers.of_store.messages[0], "a stored inventory is damaged"));
     offer_devices(603, 14, 0, key + 5); /* the same again mends it */
     assert_int_equal(case_load(&err), 0);
     assert_int_equal(shelf_find(world.node.shelf, DOCUMENT_INVENTORY, BYTES_NONE)->version, 14);

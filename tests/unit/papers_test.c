@@ -330,7 +330,7 @@ static void a_damaged_status_is_not_lost_silently(void **state)
         (void)load_and_read_log(log, sizeof(log));
         assert_non_null(strstr(log, "a stored status is damaged and left out"));
         assert_int_equal(status_version(), 0);
-        assert_non_null(strstr(world.papers.of_store.words[0], "a stored status is damaged"));
+        assert_non_null(strstr(world.papers.of_store.messages[0], "a stored status is damaged"));
     }
     case_offer(world.status_text, KEY_BIT(KEY_STATUS));
     assert_int_equal(world.papers.of_store.count, 0);

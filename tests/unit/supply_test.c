@@ -217,7 +217,7 @@ static void a_change_is_seen_from_outside(void **state)
 static void it_is_taken_in_when_it_rests(void **state)
 {
     (void)state;
-    struct updater_watch w = {.is_taken = false};
+    struct updater_watch w = {.is_loaded = false};
     struct directory_snapshot a = {{1}}, b = {{2}}, c = {{3}};
     assert_false(updater_watch_is_due(&w, &a, 1000));
     assert_true(updater_watch_is_due(&w, &a, 3000)); /* at the start too: something may have come since it was loaded */
@@ -233,7 +233,7 @@ static void it_is_taken_in_when_it_rests(void **state)
 static void what_was_refused_is_tried_again_later(void **state)
 {
     (void)state;
-    struct updater_watch w = {.is_taken = false};
+    struct updater_watch w = {.is_loaded = false};
     struct directory_snapshot a = {{1}};
     assert_false(updater_watch_is_due(&w, &a, 1000));
     assert_true(updater_watch_is_due(&w, &a, 3000));
