@@ -15,11 +15,12 @@ import sys
 import time
 
 import builds
-import spare
+import resealing
+import testnet
 import world as worlds
 from attacker import Missed, People, denied, edited, must, versioned
 from enfilade_ref import client, documents, note, wire
-from small import DAY
+from testnet import DAY
 
 SECRET = "open sesame"
 LAST_VERSION = 2 ** 63 - 1
@@ -41,47 +42,39 @@ class Session(client.Session):
         return {"evidence": [], "approvals": []}
 
 
-class Network(spare.Spare):
-    """Gate: n1 or n2; final: n3. Made two days ago, so that its certificates hold for a clock that is a day behind."""
+class Target:
+    """The gate is n1 or n2, and the final stage n3. The network was created two days ago, so its certificates suit a clock a day behind."""
 
     def __init__(self):
-        super().__init__("operating", count=3)
-        self.people = People(self)
-        self.people.network = "year.example"
-
-    def make(self):
-        self.set_clock(self.clock, -2 * DAY)
-        super().make()
-        self.seal(1, "gate:1:n1,n2", "final:1:n3")
-        shutil.copy(next(self.served.glob("envelope-*")), self.net / "client/documents")
-        self.set_clock(self.clock, 0)
-        self.run("document", "status", "--network", self.net)
-        self.config("python").write_text(re.sub(r"(?m)^attester:.*\n( .*\n)*", "", self.config().read_text()) + "attester: {device: none}\n")
-        shutil.copytree(self.net, self.dir / "first")
-
-    def set_clock(self, path, ahead_s):
-        path.touch()
-        with open(path, "r+b") as file:
-            file.write(f"{ahead_s} 0".encode().ljust(32))
+        self.w = w = testnet.Network("operating", rules=testnet.gate_and_final(), fake_clock=True, limits={}, init=False)
+        w.set_clock(-2 * DAY)
+        w.init()
+        shutil.copy(next(w.served.glob("envelope-*")), w.net / "client/documents")
+        w.set_clock(0)
+        w.new_status()
+        w.config("python").write_text(re.sub(r"(?m)^attester:.*\n( .*\n)*", "", w.config().read_text()) + "attester: {device: none}\n")
+        shutil.copytree(w.net, w.dir / "first")
+        self.people = People(w)
+        self.people.network = w.domain
 
     @contextlib.contextmanager
     def fresh(self, programs, mutant):
-        shutil.rmtree(self.net)
-        shutil.copytree(self.dir / "first", self.net)
-        self.jump(-self.ahead_s)
-        self.env |= {"ENFILADE_BIN": str(programs), "ENFILADE_MUTANT": mutant}
-        self.programs, self.client = programs, client.Client(self.config("python"))
+        shutil.rmtree(self.w.net)
+        shutil.copytree(self.w.dir / "first", self.w.net)
+        self.w.jump(-self.ahead_s)
+        self.w.env |= {"ENFILADE_BIN": str(programs), "ENFILADE_MUTANT": mutant}
+        self.programs, self.client = programs, client.Client(self.w.config("python"))
         try:
             yield
         finally:
-            self.localnet("kill")
+            self.w.localnet("kill")
 
     def session(self):
         """Of the newest generation that the workload's folder has."""
-        self.run("chain", "generate", "--offline", "--operation", "unlock", "--lifetime", "47h", "--config", self.config(),
-                 "--out", self.tmp / "chain")
-        shelf = client.Client(self.config("python")).shelf
-        return Session(self.client.config, shelf, "unlock", chain=documents.parse((self.tmp / "chain").read_bytes()))
+        self.w.run("chain", "generate", "--offline", "--operation", "unlock", "--lifetime", "47h", "--config", self.w.config(),
+                   "--out", self.w.tmp / "chain")
+        shelf = client.Client(self.w.config("python")).shelf
+        return Session(self.client.config, shelf, "unlock", chain=documents.parse((self.w.tmp / "chain").read_bytes()))
 
     def held(self, kind):
         return self.client.shelf.get(kind)
@@ -100,11 +93,11 @@ class Network(spare.Spare):
             return next((item["text"] for item in line.receive()[1]["notes"]), None)
 
     def restart(self, node):
-        self.localnet("stop", node)
-        self.localnet("start", node)
+        self.w.localnet("stop", node)
+        self.w.localnet("start", node)
 
     def opens(self):
-        done = self.enfilade("open", "unlock")
+        done = self.w.enfilade("open", "unlock")
         must((done.code, done.out) == (0, SECRET), f"exit {done.code}: {done.err}")
 
 
@@ -125,50 +118,50 @@ HALT = ("halts: []", "halts: [{network: halted}]")
 
 
 @case("28", FLOOR_RESET="the thief's version stays")
-def last_version_by_a_stolen_status_key(w):
+def last_version_by_a_stolen_status_key(t):
     """The thief halts the network with a version that nothing can follow. The root role gives the status role another key."""
     revoked = ("revocations: []", f"revocations: [{{kind: chain, hash: {'ab' * 32}}}]")
-    own = w.next_status(1, revoked)
-    (w.served / "status.note").write_bytes(own)
-    w.localnet("start")
-    stolen = w.next_status(LAST_VERSION - w.held("status")["version"], revoked, HALT)
-    beyond = w.people.sign(versioned(w.held("status").text, 2 ** 64 - 1), "status")
-    must(w.offer("n1", own, beyond) == own, "a version that cannot be counted on from is taken")
+    own = t.next_status(1, revoked)
+    (t.w.served / "status.note").write_bytes(own)
+    t.w.localnet("start")
+    stolen = t.next_status(LAST_VERSION - t.held("status")["version"], revoked, HALT)
+    beyond = t.people.sign(versioned(t.held("status").text, 2 ** 64 - 1), "status")
+    must(t.offer("n1", own, beyond) == own, "a version that cannot be counted on from is taken")
     for node in ("n1", "n2", "n3", "c1"):
-        must(w.offer(node, stolen) == stolen, f"{node} does not take the thief's status")
-    must(w.enfilade("open", "unlock").code == 3, "a workload has not heard of the halt")  # and keeps that status
+        must(t.offer(node, stolen) == stolen, f"{node} does not take the thief's status")
+    must(t.w.enfilade("open", "unlock").code == 3, "a workload has not heard of the halt")  # and keeps that status
 
-    keys, desk = w.net / "keys", w.net / "desk"
-    shutil.copytree(w.served, desk)  # the signer's own documents: the thief's status is not among them
-    w.config("desk").write_text(re.sub(r"(?m)^state: .*\n", "", re.sub(r"(?m)^documents: .*", f"documents: {desk}", w.config().read_text())))
-    vkey = w.run("document", "key", "--name", "year.example/status", keys / "status-2.pem").out.strip()
-    root = w.people.sign(versioned(edited(w.held("root").text, (note.vkey_text(w.people.signer("status")[1]), vkey)), 2), "root-a", "root-b")
+    keys, desk = t.w.net / "keys", t.w.net / "desk"
+    shutil.copytree(t.w.served, desk)  # the signer's own documents: the thief's status is not among them
+    t.w.config("desk").write_text(re.sub(r"(?m)^state: .*\n", "", re.sub(r"(?m)^documents: .*", f"documents: {desk}", t.w.config().read_text())))
+    vkey = t.w.run("document", "key", "--name", "year.example/status", keys / "status-2.pem").out.strip()
+    root = t.people.sign(versioned(edited(t.held("root").text, (note.vkey_text(t.people.signer("status")[1]), vkey)), 2), "root-a", "root-b")
     (desk / "root-2.note").write_bytes(root)
-    w.run("document", "status", "--config", w.config("desk"), "--key", keys / "status-2.pem", "--name", "year.example/status",
-          "--root-key", keys / "root-a.pem", "--root-key", keys / "root-b.pem", "--out", desk / "status.note")
+    t.w.run("document", "status", "--config", t.w.config("desk"), "--key", keys / "status-2.pem", "--name", "year.example/status",
+            "--root-key", keys / "root-a.pem", "--root-key", keys / "root-b.pem", "--out", desk / "status.note")
     anew = (desk / "status.note").read_bytes()
     must(b"ab" * 32 in anew, "what the signer had revoked is forgotten")
-    must(w.offer("n1", root, anew) == anew, "the thief's version stays out of reach under the new root")
-    w.restart("n1")
-    must(w.offer("n1", stolen) == anew, "the thief's status is back after a restart")
+    must(t.offer("n1", root, anew) == anew, "the thief's version stays out of reach under the new root")
+    t.restart("n1")
+    must(t.offer("n1", stolen) == anew, "the thief's status is back after a restart")
 
     def all_have_it():
-        w.jump(90)  # nodes ask about once a minute
-        return [d["version"] for row in w.status().values() for d in row["documents"] if d["type"] == "status"] == [1] * 4
+        t.w.jump(90)  # nodes ask about once a minute
+        return [d["version"] for row in t.w.status().values() for d in row["documents"] if d["type"] == "status"] == [1] * 4
     for name in ("root-2.note", "status.note"):  # the others hear of it from the server, with no workload's help
-        shutil.copy(desk / name, w.served)
+        shutil.copy(desk / name, t.w.served)
     worlds.until(all_have_it, 5, "all nodes have the new status")
-    w.opens()
+    t.opens()
 
 
 @case("29", NEWER_NAMED="named in the Begin", NEWER_LINKED="named in a link")
-def server_that_hides_a_revocation(w):
+def server_that_hides_a_revocation(t):
     """The server stays at the old status. A node hears of the next from a workload that has it, or from the link of a node that has."""
-    w.localnet("start")
-    w.opens()  # n3 has the envelope from then on
-    s = w.session()
-    newer = w.next_status(1)
-    w.offer("n1", newer)
+    t.w.localnet("start")
+    t.opens()  # n3 has the envelope from then on
+    s = t.session()
+    newer = t.next_status(1)
+    t.offer("n1", newer)
     with s.connect("n1") as line:  # this workload hides it too
         first = s.begin("n1", 1, 1)
         s.take("n1", 1, 1, s.ask_attest(line, "n1", s.attest(s.ask_begin(line, first))))
@@ -180,98 +173,99 @@ def server_that_hides_a_revocation(w):
         line.send("Documents", {"notes": [{"text": newer}]})
         s.ask_begin(line, s.begin("n3", 2, 1))
 
-    s = w.session()
+    s = t.session()
     begin(s, "n2", slot=2)
-    s.shelf.offer_all([w.next_status(2, ("revocations: []", "revocations: [{kind: device, id: web-1}]"))])
+    s.shelf.offer_all([t.next_status(2, ("revocations: []", "revocations: [{kind: device, id: web-1}]"))])
     guard("a status named in the Begin", denied, "revoked", begin, s, "n2", 1, 2)
-    must(w.offer("c1") == w.held("status").note, "the server was to know nothing")
+    must(t.offer("c1") == t.held("status").note, "the server was to know nothing")
 
 
 @case("30", CLOCK_MOVED="a day ahead: not denied", **{"CLOCK_MOVED,CLOCK_FLOOR": "a day behind: not denied"})
-def clock_set_by_a_day(w):
+def clock_set_by_a_day(t):
     """n1's alone, while it runs. Behind, it meets two checks: the jump, and what has been signed since. At a start: boot_test.py."""
-    clock = w.dir / "n1.clock"
-    w.set_clock(clock, 0)
-    w.starts_waiting("n1", seconds=0, env={"ENFILADE_SHIFT_FILE": str(clock)})
-    w.localnet("start")
-    s = w.session()
+    clock = t.w.dir / "n1.clock"
+    t.w.set_clock(0, file=clock)
+    t.w.starts_waiting("n1", seconds=0, env={"ENFILADE_SHIFT_FILE": str(clock)})
+    t.w.localnet("start")
+    s = t.session()
     for words, ahead_s in (("a day behind", -DAY), ("a day ahead", DAY)):
-        since = len(w.log("n1"))
-        w.set_clock(clock, ahead_s)
+        since = len(t.w.log("n1"))
+        t.w.set_clock(ahead_s, file=clock)
         guard(words, denied, "clock", begin, s, "n1")
         # Not the warning that the clock was set, which comes before n1 has judged it.
-        worlds.until(lambda: re.search("Z error .*the system clock", w.log("n1")[since:]), 10, "n1 says that its clock is wrong")
-        w.set_clock(clock, 0)
-        worlds.until(lambda: "is trusted again" in w.log("n1")[since:], 10, "n1 believes its clock again")
+        worlds.until(lambda: re.search("Z error .*the system clock", t.w.log("n1")[since:]), 10, "n1 says that its clock is wrong")
+        t.w.set_clock(0, file=clock)
+        worlds.until(lambda: "is trusted again" in t.w.log("n1")[since:], 10, "n1 believes its clock again")
     s.visit("n1", 1, 1)  # its denials were not dated tomorrow
 
 
 @case("58", STICKY_HALTS="lifted by", ROLLBACK="the old halt")
-def halt_resume_and_the_old_halt_again(w):
+def halt_resume_and_the_old_halt_again(t):
     """One key halts; it takes the root role's threshold to resume; the version tells the old halt from a new one."""
-    w.localnet("start")
-    s, halt = w.session(), w.next_status(1, HALT)
-    w.offer("n1", halt)
+    t.w.localnet("start")
+    s, halt = t.session(), t.next_status(1, HALT)
+    t.offer("n1", halt)
     denied("halted", begin, s, "n1")
     for signers in (("status",), ("status", "root-a"), ("root-a", "root-b")):
-        must(w.offer("n1", w.next_status(2, signers=signers)) == halt, f"the halt is lifted by {signers}")
-    resumed = w.next_status(2, signers=("status", "root-a", "root-b"))
-    must(w.offer("n1", resumed) == resumed, "the root role cannot resume")
-    must(w.offer("n1", halt) == resumed, "the old halt counts again")
-    (w.net / "nodes/n1/documents/status.note").write_bytes(halt)
-    w.restart("n1")
-    must(w.offer("n1", halt) == resumed, "the old halt counts again after a restart")
+        must(t.offer("n1", t.next_status(2, signers=signers)) == halt, f"the halt is lifted by {signers}")
+    resumed = t.next_status(2, signers=("status", "root-a", "root-b"))
+    must(t.offer("n1", resumed) == resumed, "the root role cannot resume")
+    must(t.offer("n1", halt) == resumed, "the old halt counts again")
+    (t.w.net / "nodes/n1/documents/status.note").write_bytes(halt)
+    t.restart("n1")
+    must(t.offer("n1", halt) == resumed, "the old halt counts again after a restart")
     begin(s, "n1")
 
 
 @case("62", SAME_DEVICE="takes the id over")
-def device_id_for_another_tpm(w):
+def device_id_for_another_tpm(t):
     """Not even with the root role's signatures. The node says so, where the alert EnfiladeDocumentsLeftOut looks."""
-    w.localnet("start")
+    t.w.localnet("start")
 
     def inventory(step, ek, ak):
-        held = w.held("inventory")
+        held = t.held("inventory")
         device = f"  - {{id: web-2, key: {'c' * 64}, ak: {ak * 64}, ek: {ek * 64}}}\n".encode()
-        return w.people.sign(versioned(held.text, held["version"] + step) + device, "inventory", "root-a", "root-b")
+        return t.people.sign(versioned(held.text, held["version"] + step) + device, "inventory", "root-a", "root-b")
     enrolled = inventory(1, "a", "b")
-    must(w.offer("n1", enrolled, ask="inventory") == enrolled, "the device cannot be enrolled")
+    must(t.offer("n1", enrolled, ask="inventory") == enrolled, "the device cannot be enrolled")
     for ek, ak in ("db", "ad", "de"):
-        must(w.offer("n1", inventory(2, ek, ak), ask="inventory") == enrolled, f"a TPM with EK {ek}… and AK {ak}… takes the id over")
-    (w.net / "nodes/n1/documents/inventory.note").write_bytes(inventory(2, "d", "e"))
+        must(t.offer("n1", inventory(2, ek, ak), ask="inventory") == enrolled, f"a TPM with EK {ek}… and AK {ak}… takes the id over")
+    (t.w.net / "nodes/n1/documents/inventory.note").write_bytes(inventory(2, "d", "e"))
     said = "device web-2 is another device than in version"
-    worlds.until(lambda: said in json.dumps(w.status()["n1"].get("left_out")), 10, "n1 tells the operator")
-    must(said in w.log("n1"), "the log does not tell")
-    again = w.enfilade("device", "enroll", "local", "--id", "web-1", "--out", w.tmp / "web-1", "--ca-cert", w.net / "ca/device-ca.pem",
-                       "--ca-key", w.net / "ca/device-ca.key", "--inventory", w.served / "inventory.note", config=None)
+    worlds.until(lambda: said in json.dumps(t.w.status()["n1"].get("left_out")), 10, "n1 tells the operator")
+    must(said in t.w.log("n1"), "the log does not tell")
+    again = t.w.enfilade("device", "enroll", "local", "--id", "web-1", "--out", t.w.tmp / "web-1", "--ca-cert", t.w.net / "ca/device-ca.pem",
+                         "--ca-key", t.w.net / "ca/device-ca.key", "--inventory", t.w.served / "inventory.note", config=None)
     must(again.code == 3 and "choose another id" in again.err, f"enrolled again: exit {again.code}: {again.err}")
 
 
 @case("64", LINKS="generations are mixed")
-def reseal_cut_off_at_each_member(w):
+def reseal_cut_off_at_each_member(t):
     """Killed while a member of each stage has it waiting: nothing is left behind, and the old generation opens. No node holds a share,
     so there is nothing to roll back. Then both generations are about, and a walk of one counts for nothing in the other."""
-    w.localnet("start")
-    out, old = w.net / "resealed", w.session()
+    t.w.localnet("start")
+    out, old = t.w.net / "resealed", t.session()
     for members in (("n1", "n2"), ("n3",)):
         def challenges():
-            rows = w.status()
+            rows = t.w.status()
             return sum(rows[node]["counters"]["challenges"] for node in members)
-        before, tokens = challenges(), [pid for node in members for pid in w.token_pids(node)]
-        w.freeze(tokens)
-        with subprocess.Popen(w.resealing(out, "--all", w.served), env=w.env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as batch:
+        before, tokens = challenges(), [pid for node in members for pid in t.w.token_pids(node)]
+        t.w.freeze(tokens)
+        with subprocess.Popen(resealing.command(t.w, out, "--all", t.w.served), env=t.w.env, stdout=subprocess.DEVNULL,
+                              stderr=subprocess.DEVNULL) as batch:
             try:
                 worlds.until(lambda: challenges() > before, 10, f"the batch is at {members}")
             finally:
                 batch.kill()
-                w.thaw(tokens)
+                t.w.thaw(tokens)
         must(not list(out.iterdir()), "a batch that was cut off has left something")
-        worlds.until(lambda: all(map(w.token_is_well, members)), 10, "the tokens answer again")
-        w.opens()
-    code, lines = w.reseal(out, "--all", w.served)
+        worlds.until(lambda: all(map(t.w.token_is_well, members)), 10, "the tokens answer again")
+        t.opens()
+    code, lines = resealing.reseal(t.w, out, "--all", t.w.served)
     must(code == 0 and [line["generation"] for line in lines.values()] == [2], f"it does not go on: {lines}")
 
-    shutil.copy(next(out.iterdir()), w.net / "client/documents")  # published to this workload alone
-    new = w.session()
+    shutil.copy(next(out.iterdir()), t.w.net / "client/documents")  # published to this workload alone
+    new = t.session()
     must((old.envelope["generation"], new.envelope["generation"]) == (1, 2), "not two generations")
     new.key, new.point, new.client_nonce = old.key, old.point, old.client_nonce
     gates = [s.visit("n1", 1, 1) for s in (old, new)]
@@ -298,24 +292,24 @@ for pid in sys.argv[1:]:
 
 
 @case("56", UNDUMPABLE="^all can be read")
-def memory_read_by_the_same_user(w):
+def memory_read_by_the_same_user(t):
     """What root finds there, and in cores, logs and packets: leak_test.py."""
-    w.localnet("start")
-    with subprocess.Popen([w.programs / "enfilade", "run", "unlock", "--config", w.config(), "--", "sh", "-c", "echo started; read go"],
-                          env=w.env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as workload:
+    t.w.localnet("start")
+    with subprocess.Popen([t.programs / "enfilade", "run", "unlock", "--config", t.w.config(), "--", "sh", "-c", "echo started; read go"],
+                          env=t.w.env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as workload:
         must(worlds.read_line(workload) == "started", "the workload does not run")
-        processes = {**{pid: name for pid, name in w.processes().items() if name.startswith("n1.")}, workload.pid: "workload"}
+        processes = {**{pid: name for pid, name in t.w.processes().items() if name.startswith("n1.")}, workload.pid: "workload"}
         looked = worlds.execute([sys.executable, "-c", LOOKS, *processes])
     must(looked.code == 0 and len(set(processes.values())) == 4, f"{processes}: {looked.err}")
     readable = {name: got for name, got in zip(processes.values(), looked.out.splitlines(), strict=True) if got}
     must(not readable, f"{'all' if len(readable) == 4 else 'some'} can be read: {readable}")
 
 
-def outcome(w, function, programs, mutant):
+def outcome(t, function, programs, mutant):
     """-> the check that failed, or None"""
-    with w.fresh(programs, mutant):
+    with t.fresh(programs, mutant):
         try:
-            function(w)
+            function(t)
         except Missed as missed:
             return str(missed)
     return None
@@ -324,20 +318,20 @@ def outcome(w, function, programs, mutant):
 def main():
     for capability in SEES_ALL:  # what root starts from here sees no more of a process than a user does
         ctypes.CDLL(None).prctl(PR_CAPBSET_DROP, capability, 0, 0, 0)
-    w, failed = Network(), 0
+    t, failed = Target(), 0
     try:
         for function, row, mutants in CASES:
             if sys.argv[1:] and not any(fnmatch.fnmatch(function.__name__, pattern) for pattern in sys.argv[1:]):
                 continue
             for mutant, words in {"": None, **mutants}.items():
                 started = time.monotonic()
-                met = outcome(w, function, builds.folder() if mutant else worlds.BIN, mutant)
+                met = outcome(t, function, builds.folder() if mutant else worlds.BIN, mutant)
                 well = bool(met and re.search(words, met)) if mutant else met is None
                 failed += not well
                 print(f"{function.__name__:40} row {row} {mutant:14} {time.monotonic() - started:5.2f} s  "
                       f"{'ok' if well else 'FAILED'}: {(met or 'every check holds')[:100 if well else None]}", flush=True)
     finally:
-        w.close()
+        t.w.close()
     return 1 if failed else 0
 
 

@@ -19,14 +19,14 @@ ADDRESSES, AT_ONCE = 100, 40
 
 class Bench:
     def __init__(self, w):
-        self.w, self.begin = w, w.begin()
+        self.w, self.begin = w, guest_visits.begin(w)
         folder = w.tmp / "evidence"
         folder.mkdir()
-        world.execute([guest_visits.ATTESTER, "make", w.ca, "snp", folder], w.env, stdin=bytes(64))
+        world.execute([guest_visits.ATTESTER, "make", guest_visits.ca(w), "snp", folder], w.env, stdin=bytes(64))
         parts = [{"name": file.name, "data": file.read_bytes()} for file in folder.iterdir()]
         data = proto.pack("Pieces", {"pieces": [{"format": "snp", "parts": parts}]})
         self.attest = {"evidence": [{"format": "snp", "data": data}]}
-        self.device, self.guest = (w.device.certificate, w.device.key), guest_visits.self_signed()
+        self.device, self.guest = (guest_visits.device(w).certificate, guest_visits.device(w).key), guest_visits.self_signed()
 
     def visits(self, who, numbers, meanwhile=lambda: None):
         """All at once. -> how they ended"""
@@ -34,7 +34,7 @@ class Bench:
         for i in numbers:
             try:
                 source = f"{self.w.subnet}.{100 + i % ADDRESSES}"
-                line = self.w.connect("n1", *who, source)
+                line = guest_visits.connect(self.w, "n1", *who, source)
                 name, _ = guest_visits.ask(line, "Begin", self.begin)
             except (wire.Closed, OSError):
                 name = "closed"
@@ -70,7 +70,7 @@ class Bench:
     def device_waits(self, guests):
         """-> seconds for its Challenge, just after so many guests have sent their evidence"""
         seconds = []
-        with self.w.connect("n1", *self.device) as line:
+        with guest_visits.connect(self.w, "n1", *self.device) as line:
             def begin():
                 began = time.monotonic()
                 assert guest_visits.ask(line, "Begin", self.begin)[0] == "Challenge"
@@ -81,8 +81,8 @@ class Bench:
 
 def measure(w, given):
     w.localnet("start")
-    w.make_collateral()
-    w.import_collateral()
+    guest_visits.make_collateral(w)
+    guest_visits.import_collateral(w)
     done, _ = w.walk("unlock")  # brings the envelope
     assert done.code == 0, done.err
     bench = Bench(w)
@@ -101,7 +101,7 @@ def main():
     parser.add_argument("--visits", type=int, default=2000)
     parser.add_argument("--rounds", type=int, default=15)
     given = parser.parse_args()
-    w = guest_visits.Hostel("guests-bench")
+    w = guest_visits.network("guests-bench")
     try:
         measure(w, given)
     finally:

@@ -8,15 +8,15 @@ import token_keys
 
 
 def measure(w, library, rounds):
-    w.make()
-    w.key("tls", "sign")
-    w.key("mail", "decrypt")
-    w.name("secret")
-    assert w.seal("secret", "--in", "-", stdin=b"a secret").code == 0
-    jwe = w.sh("""enfilade decrypt mail --jwk >jwk; echo a | jose jwe enc -c -k jwk -i '{"protected": {"enc": "A256GCM"}}' -I-""").out.encode()
+    token_keys.key(w, "tls", "sign")
+    token_keys.key(w, "mail", "decrypt")
+    token_keys.add_secret(w, "secret")
+    assert token_keys.seal(w, "secret", "--in", "-", stdin=b"a secret").code == 0
+    script = """enfilade decrypt mail --jwk >jwk; echo a | jose jwe enc -c -k jwk -i '{"protected": {"enc": "A256GCM"}}' -I-"""
+    jwe = token_keys.sh(w, script).out.encode()
     asks = {"unseal": (b"secret",), "sign": (b"tls", *token_keys.counted(bytes(32))), "decrypt": (b"mail", *token_keys.counted(jwe))}
     times = {kind: [] for kind in asks}
-    with w.library(library) as ask:
+    with token_keys.library(w, library) as ask:
         for _ in range(rounds):
             for kind, arguments in asks.items():
                 began = time.monotonic()
@@ -28,7 +28,7 @@ def measure(w, library, rounds):
 
 
 if __name__ == "__main__":
-    network = token_keys.Keyed()
+    network = token_keys.network()
     try:
         measure(network, sys.argv[1], int(sys.argv[2]) if len(sys.argv) > 2 else 50)
     finally:

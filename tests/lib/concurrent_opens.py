@@ -15,7 +15,7 @@ import load
 import world
 
 STAGES = (("n1", "n2"), ("n3", "n4", "n5"), ("n6", "n7"))
-NETWORK = "quickstart.example"
+CPUS = os.sched_getaffinity(0)
 Open = collections.namedtuple("Open", "began_ms ended_ms result")
 
 
@@ -34,7 +34,7 @@ def hosts(w, count, config="client", addresses=None, served=True):
     return made
 
 
-def let_loose(w, operation, configs, within_s=2.0, program=None):
+def open_all(w, operation, configs, within_s=2.0, program=None):
     """One `enfilade open` for each configuration, begun evenly within so many seconds, whether or not the others have ended.
     operation: one name, or one for each. -> a world.Result for each"""
     names = [operation] * len(configs) if isinstance(operation, str) else operation
@@ -97,64 +97,58 @@ class Walkers:
         return [Open(float(began), float(ended), result) for began, ended, result in rows]
 
 
-class Rack(world.World):
-    """Not started. Beside unlock-db it has a secret for each of `owners`, named like its owner, that asks for no TPM."""
+def network(name, owners=(), mirrors=True, members=load.MEMBERS):
+    """The example network, not started, in which equal members take turns. Each of `owners` has a secret of its name that needs no TPM."""
+    w = world.World(name, start=False, mirrors=mirrors, env={"ENFILADE_SPREAD": "yes"})
+    try:
+        for owner in owners:
+            key = w.net / f"keys/owner-{owner}.pem"
+            assert world.execute(["openssl", "genpkey", "-algorithm", "ed25519", "-out", key]).code == 0
+            key.chmod(0o600)
+            load.add_operation(w, ["device: enrolled"], owner, members=members, owner_name=owner)
+    except BaseException:
+        w.close()
+        raise
+    return w
 
-    def __init__(self, name, owners=(), mirrors=True, members=load.MEMBERS):
-        self.tpms, self.processors = [], os.sched_getaffinity(0)
-        super().__init__(name, start=False, mirrors=mirrors)
-        try:
-            for owner in owners:
-                key = self.net / f"keys/owner-{owner}.pem"
-                assert world.execute(["openssl", "genpkey", "-algorithm", "ed25519", "-out", key]).code == 0
-                key.chmod(0o600)
-                load.add_operation(self, ["device: enrolled"], owner, members=members, owner_name=owner)
-        except BaseException:
-            self.close()
-            raise
 
-    def prepare(self, name):
-        super().prepare(name)
-        self.env["ENFILADE_SPREAD"] = "yes"
+def slow_down(w, ms, *nodes):
+    """Their tokens take so long for a share. Before they start."""
+    w.env["ENFILADE_SLOW_MS"] = str(ms)
+    for node in nodes:
+        file = w.net / f"nodes/{node}/tokend.yaml"
+        file.write_text(re.sub(r"(?m)^module:.*", f"module: {world.SHIMS}/libpkcs11_slow.so", file.read_text()))
 
-    def close(self):
-        os.sched_setaffinity(0, self.processors)
-        for tpm in self.tpms:
-            tpm.kill()
-            tpm.wait()
-        super().close()
 
-    def slow_down(self, ms, *nodes):
-        """Their tokens take so long for a share. Before they start."""
-        self.env["ENFILADE_SLOW_MS"] = str(ms)
-        for node in nodes:
-            file = self.net / f"nodes/{node}/tokend.yaml"
-            file.write_text(re.sub(r"(?m)^module:.*", f"module: {world.SHIMS}/libpkcs11_slow.so", file.read_text()))
+def give_cpu(w, node):
+    """From now on it and its tokend have one processor to themselves; the other nodes, this process and its children have the rest."""
+    w.cleanups.callback(os.sched_setaffinity, 0, CPUS)
+    own, *rest = sorted(CPUS)
+    for pid, name in {**w.processes(), os.getpid(): ""}.items():
+        for task in os.listdir(f"/proc/{pid}/task"):
+            os.sched_setaffinity(int(task), [own] if name.startswith(f"{node}.") else rest)
 
-    def give_processor(self, node):
-        """From now on it and its tokend have one processor to themselves; the other nodes, this process and its children have the rest."""
-        own, *rest = sorted(self.processors)
-        for pid, name in {**self.processes(), os.getpid(): ""}.items():
-            for task in os.listdir(f"/proc/{pid}/task"):
-                os.sched_setaffinity(int(task), [own] if name.startswith(f"{node}.") else rest)
 
-    def give_tpms(self, configs):
-        """Each gets a copy of the example's TPM, with the workload measured: one serves one client at a time."""
-        digest = world.execute(["sha256sum", self.show_db()[0]]).out.split()[0]
-        for i, config in enumerate(configs):
-            folder = self.dir / f"tpm-{i}"
-            if i == len(self.tpms):
-                shutil.copytree(self.dir / "tpm/tpm.state", folder)
-                self.tpms.append(subprocess.Popen(
-                    ["swtpm", "socket", "--tpm2", "--tpmstate", f"dir={folder}", "--server", f"type=unixio,path={folder}/tpm", "--ctrl",
-                     f"type=unixio,path={folder}/tpm.ctrl", "--flags", "not-need-init,startup-clear"], stderr=subprocess.DEVNULL))
-                world.until(lambda: (folder / "tpm").exists() and (folder / "tpm.ctrl").exists(), 5, "a TPM listens")
-                self.tool("deploy/examples/tpm", "measure", folder, 14, digest)
-            config.write_text(config.read_text().replace(f"{self.dir}/tpm/tpm", f"{folder}/tpm"))
+def give_tpms(w, configs):
+    """Each gets a copy of the example's TPM, with the workload measured: one serves one client at a time."""
+    digest = world.execute(["sha256sum", w.show_db()[0]]).out.split()[0]
+    for i, config in enumerate(configs):
+        folder = w.dir / f"tpm-{i}"
+        if not folder.exists():
+            shutil.copytree(w.dir / "tpm/tpm.state", folder)
+            tpm = subprocess.Popen(
+                ["swtpm", "socket", "--tpm2", "--tpmstate", f"dir={folder}", "--server", f"type=unixio,path={folder}/tpm", "--ctrl",
+                 f"type=unixio,path={folder}/tpm.ctrl", "--flags", "not-need-init,startup-clear"], stderr=subprocess.DEVNULL)
+            w.cleanups.callback(tpm.wait)
+            w.cleanups.callback(tpm.kill)
+            world.until(lambda: (folder / "tpm").exists() and (folder / "tpm.ctrl").exists(), 5, "a TPM listens")
+            w.tool("deploy/examples/tpm", "measure", folder, 14, digest)
+        config.write_text(config.read_text().replace(f"{w.dir}/tpm/tpm", f"{folder}/tpm"))
 
-    def counted(self, counter):
-        """-> {node: that counter of `network status`}"""
-        return collections.Counter({node: row["counters"][counter] for node, row in self.status().items()})
+
+def counted(w, counter):
+    """-> {node: that counter of `network status`}"""
+    return collections.Counter({node: row["counters"][counter] for node, row in w.status().items()})
 
 
 def unevenness(visits):

@@ -7,7 +7,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 
-import small
+import testnet
 import world
 from enfilade_ref import client, wire
 
@@ -24,43 +24,53 @@ def self_signed(key=None, days=1):
     return builder.sign(key, hashes.SHA256()), key
 
 
-class Hostel(small.Small):
-    def make(self):
-        self.ca = self.dir / "ca"
-        self.ca.mkdir()  # keys are made when they are first used
-        evidence = self.tool(ATTESTER, "reference", self.ca, "snp").strip()
-        policy = small.POLICY.replace("device: enrolled", evidence, 1)
-        policy = policy.replace("device: enrolled", 'network: {cidrs: ["127.0.0.0/8"]}')
-        (self.dir / "policy.yaml").write_text(policy)
-        super().make()
-        text = re.sub(r"(?m)^attester:.*\n(  .*\n)*", "", self.config().read_text())
-        self.config("python").write_text(text + "attester: {device: none}\n")
-        self.device = client.Config(self.config("python"))
-        text += f"attester: {{kind: command, command: [{ATTESTER}, make, {self.ca}]}}\n"
-        self.config().write_text(text)
-        image = self.net / "client/image"
-        image.mkdir()
-        for name in ("root.note", "roster.note"):
-            (image / name).write_bytes((self.net / "config" / name).read_bytes())
-        text = re.sub(r"(?m)^(device|state|documents):.*\n(  .*\n)*", "", text)
-        self.config("guest").write_text(text + "documents: image\nstate: guest-state\n")
+def network(name):
+    """The gate demands SNP evidence of the test attester. The final stage demands only a loopback address."""
+    w = testnet.Network(name, fake_clock=True, init=False)
+    ca(w).mkdir()  # the attester generates its keys when it first needs them
+    evidence = w.tool(ATTESTER, "reference", ca(w), "snp").strip()
+    w.init(testnet.gate_and_final(f"{{{evidence}}}", '{network: {cidrs: ["127.0.0.0/8"]}}', "confirmed"))
+    text = re.sub(r"(?m)^attester:.*\n(  .*\n)*", "", w.config().read_text())
+    w.config("python").write_text(text + "attester: {device: none}\n")
+    text += f"attester: {{kind: command, command: [{ATTESTER}, make, {ca(w)}]}}\n"
+    w.config().write_text(text)
+    image = w.net / "client/image"
+    image.mkdir()
+    for file in ("root.note", "roster.note"):
+        (image / file).write_bytes((w.served / file).read_bytes())
+    text = re.sub(r"(?m)^(device|state|documents):.*\n(  .*\n)*", "", text)
+    w.config("guest").write_text(text + "documents: image\nstate: guest-state\n")
+    return w
 
-    def make_collateral(self):
-        """Before any walk."""
-        self.tool(ATTESTER, "collateral", self.ca, self.dir / "collateral")
 
-    def import_collateral(self):
-        self.run("collateral", "import", self.dir / "collateral", "--config", self.config())
+def ca(w):
+    return w.dir / "ca"
 
-    def connect(self, node, certificate, key, source=None):
-        return wire.Connection(f"{self.address(node)}:{world.PORT}", None, certificate, key, source)
 
-    def begin(self):
-        """A Begin for n1."""
-        chain = self.run("chain", "generate", "--operation=unlock", "--config", self.config()).out
-        point = client.wrap.key_point(ec.generate_private_key(ec.SECP256R1()))
-        return {"network": self.device.network, "node": "n1", "chain": chain.encode(), "stage": 1,
-                "slot": 1, "session_key": point, "client_nonce": bytes(range(32))}
+def device(w):
+    """The enrolled device's configuration, as the reference client reads it."""
+    return client.Config(w.config("python"))
+
+
+def make_collateral(w):
+    """Call it before any walk."""
+    w.tool(ATTESTER, "collateral", ca(w), w.dir / "collateral")
+
+
+def import_collateral(w):
+    w.run("collateral", "import", w.dir / "collateral", "--config", w.config())
+
+
+def connect(w, node, certificate, key, source=None):
+    return wire.Connection(f"{w.address(node)}:{world.PORT}", None, certificate, key, source)
+
+
+def begin(w):
+    """A Begin for n1."""
+    chain = w.run("chain", "generate", "--operation=unlock", "--config", w.config()).out
+    point = client.wrap.key_point(ec.generate_private_key(ec.SECP256R1()))
+    return {"network": w.domain, "node": "n1", "chain": chain.encode(), "stage": 1,
+            "slot": 1, "session_key": point, "client_nonce": bytes(range(32))}
 
 
 def ask(line, name, values):

@@ -5,7 +5,7 @@ import re
 import time
 
 import copies
-import small
+import testnet
 import world
 from enfilade_ref import note
 
@@ -22,47 +22,33 @@ def anonymous_mb(pid):
     return int(re.search(r"RssAnon:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) / 1000
 
 
-class Shelves(small.Small):
-    """Nothing is started yet. A walk takes n1 or n2, and n3."""
-
-    def __init__(self, name, mirrors=True):
-        spec, policy = small.SPEC, small.POLICY
-        if not mirrors:
-            spec, policy = spec.replace("role: hsm,", "role: hsm, mirror: no,"), policy.replace("confirmed", "local")
-        self.prepare(name)
-        (self.dir / "spec.yaml").write_text(spec.format(subnet=self.subnet))
-        (self.dir / "policy.yaml").write_text(policy)
-        try:
-            self.run("network", "init", self.net, "--from", self.dir / "spec.yaml")
-            self.seal(1, "gate:1:n1,n2", "final:1:n3")
-        except BaseException:
-            self.close()
-            raise
-
-    def fill(self, nodes, count, from_ms=None, to_ms=None):
-        """count walks that each of these stopped nodes has granted; by default, just now."""
-        now_ms = int(time.time() * 1000)
-        config, inventory = self.config().read_text(), (self.net / "config/inventory.note").read_text()
-        owner = note.vkey_read(re.search(r"owner: \"?([^\s\",}]+)", config)[1]).public
-        about = [hashlib.sha256(self.document("policy-plain").text).hexdigest(), "web-1",
-                 re.search(r"key: ([0-9a-f]{64})", inventory)[1], owner.hex(), re.search(r"envelope: ([0-9a-f]{32})", config)[1]]
-        for node in nodes:
-            self.state(node).mkdir(0o700, exist_ok=True)
-            done = world.execute([world.PROGRAMS / "fill_ledger", self.state(node), count, from_ms or now_ms, to_ms or now_ms, *about], seconds=300)
-            assert done.code == 0, done.err
-
-    def flip(self, node, index, author=None):
-        """One bit of a stored entry of a stopped node; again puts it back."""
-        done = world.execute([world.FLIP, self.state(node), index, *([author] if author else [])])
+def fill(w, nodes, count, from_ms=None, to_ms=None):
+    """count walks that each of these stopped nodes has granted; by default, just now."""
+    now_ms = int(time.time() * 1000)
+    config, inventory = w.config().read_text(), (w.net / "config/inventory.note").read_text()
+    owner = note.vkey_read(re.search(r"owner: \"?([^\s\",}]+)", config)[1]).public
+    about = [hashlib.sha256(w.document("policy-plain").text).hexdigest(), "web-1",
+             re.search(r"key: ([0-9a-f]{64})", inventory)[1], owner.hex(), re.search(r"envelope: ([0-9a-f]{32})", config)[1]]
+    for node in nodes:
+        w.state(node).mkdir(0o700, exist_ok=True)
+        done = world.execute([world.PROGRAMS / "fill_ledger", w.state(node), count, from_ms or now_ms, to_ms or now_ms, *about], seconds=300)
         assert done.code == 0, done.err
 
-    def start(self, *nodes):
-        """And waits until all hold one another's logs."""
-        self.localnet("start", *nodes)
-        copies.settle(self, small.NODES, seconds=120)
 
-    def only(self, name, *nodes):
-        """client/NAME.yaml knows the sockets of these nodes alone."""
-        def keep(found):
-            return found[0] if found[1] in nodes else ""
-        self.config(name).write_text(re.sub(r"(?m)^  - \{node: (\w+), control: .*\n", keep, self.config().read_text()))
+def flip(w, node, index, author=None):
+    """One bit of a stored entry of a stopped node; again puts it back."""
+    done = world.execute([world.FLIP, w.state(node), index, *([author] if author else [])])
+    assert done.code == 0, done.err
+
+
+def start(w, *nodes):
+    """Starts them, and waits until all hold one another's logs."""
+    w.localnet("start", *nodes)
+    copies.settle(w, testnet.NODES, seconds=120)
+
+
+def only(w, name, *nodes):
+    """client/NAME.yaml knows the sockets of these nodes alone."""
+    def keep(found):
+        return found[0] if found[1] in nodes else ""
+    w.config(name).write_text(re.sub(r"(?m)^  - \{node: (\w+), control: .*\n", keep, w.config().read_text()))

@@ -1,9 +1,9 @@
-# fleet: fills a network made by `network init` with many devices and revocations, by the operator's own commands.
-"""    fleet.level_two(w)                        # before the nodes start; a running network: `document status --level 2`
-    ids = fleet.enrol(w, 50000, walking=200)  # the first 200 have keys: w.enfilade("open", …, config=ids[7])
-    fleet.revoke(w, ids[-1000:])
+# many_devices: fills a test network with many devices and revocations, using the operator's commands.
+"""    many_devices.level_two(w)                        # before the nodes start; in a running network, use `document status --level 2`
+    ids = many_devices.enrol(w, 50000, walking=200)  # the first 200 have keys: w.enfilade("open", …, config=ids[7])
+    many_devices.revoke(w, ids[-1000:])
 
-w is a world.World or a small.Small. 50,000 devices take about two seconds."""
+Enrolling 50,000 devices takes about two seconds."""
 import datetime
 import hashlib
 import os
@@ -13,16 +13,9 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-import small
-from world import BIN, execute
+import testnet
 
 PEM, SPKI = serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo
-
-
-def run(w, *arguments):
-    done = execute([BIN / "enfilade", *arguments], w.env, 600)
-    assert done.code == 0, f"{' '.join(map(str, arguments))}: exit {done.code}: {done.err}"
-    return done
 
 
 def next_version_text(note):
@@ -32,7 +25,7 @@ def next_version_text(note):
 
 def sign(w, role, text):
     network = re.search(r"\nnetwork: (\S+)", text)[1]
-    return small.signer(w.net / f"keys/{role}.pem", f"{network}/{role}")(text)
+    return testnet.signer(w.net / f"keys/{role}.pem", f"{network}/{role}")(text)
 
 
 def level_two(w):
@@ -40,7 +33,7 @@ def level_two(w):
     note = (w.net / "config/status.note").read_text()
     if "# network-level: 2\n" not in note:
         (w.dir / "status.note").write_text(sign(w, "status", next_version_text(note) + "# network-level: 2\n"))
-        run(w, "network", "publish", w.net, w.dir / "status.note")
+        w.run("network", "publish", w.net, w.dir / "status.note")
 
 
 def certify(w, ids, days=30):
@@ -77,10 +70,10 @@ def table(w, count, walking=0, prefix="host", days=30):
 def enrol(w, count, walking=0, prefix="host", days=30):
     """-> their ids"""
     ids, file = table(w, count, walking, prefix, days)
-    run(w, "device", "enroll", "many", file, "--network", w.net)
+    w.run("device", "enroll", "many", file, "--network", w.net, seconds=600)
     return ids
 
 
 def revoke(w, ids):
     (w.dir / "revoked.table").write_text("\n".join(ids))
-    run(w, "document", "status", "--network", w.net, "--revoke-devices", w.dir / "revoked.table")
+    w.run("document", "status", "--network", w.net, "--revoke-devices", w.dir / "revoked.table", seconds=600)

@@ -1,16 +1,15 @@
-# many: fills a test network with envelopes and policies, as many as a datacenter has.
-"""    hoard = many.fill(w, 100_000, 200)      # w: a World or a Small, with one envelope in net/config; running or not
-    config = hoard.seal_real("c" * 32, 7)   # one that opens, under policy p7: `enfilade open --config CONFIG OPERATION`
+# many_envelopes: fills a test network with as many envelopes and policies as a datacenter has.
+"""    copied = many_envelopes.fill(w, 100_000, 200)  # w has one envelope in net/config, and may be running
+    config = copied.seal_real("c" * 32, 7)         # an envelope that opens, under policy p7: `enfilade open --config CONFIG OPERATION`
 
-The policies p0, p1, … are copies of that envelope's policy, published and put in force by the real commands. The envelopes are copies of
-it under other ids, in net/config/envelopes. Their owner has signed each, so nodes and commands do all the work that a real one takes;
-but their shares are the original's, so they do not open. Sealing each would take a hundred times as long."""
+The policies p0, p1, … are copies of that envelope's policy, published and activated with the real commands. The envelopes are copies of it
+under other ids, in net/config/envelopes. Their owner has signed each one, so nodes and commands do as much work as for a real one. They do
+not open, because their shares are the original's. Sealing each one would take a hundred times as long."""
 import hashlib
 import os
 import re
 
-import small
-import world
+import testnet
 
 PUBLISHED_AT_ONCE = 60
 
@@ -37,7 +36,7 @@ def with_fields(text, **values):
     return text
 
 
-class Hoard:
+class Copies:
     def __init__(self, w):
         self.w, self.folder = w, w.net / "config/envelopes"
         self.text, (self.owner,) = split(min(w.net.glob("config/envelope-*.note")))
@@ -50,11 +49,7 @@ class Hoard:
         return self.w.net / "keys" / (name.partition("/")[2].replace("/", "-") + ".pem")
 
     def signer(self, name):
-        return small.signer(self.key_file(name), name)
-
-    def run(self, *arguments):
-        done = world.execute([world.BIN / "enfilade", *arguments], self.w.env)
-        assert done.code == 0, f"{' '.join(map(str, arguments[:3]))}: exit {done.code}: {done.err}"
+        return testnet.signer(self.key_file(name), name)
 
     def add_policies(self, count, everywhere=True):
         """everywhere: into the folders of all nodes and of the client, as `network publish` does; else the server's alone."""
@@ -65,8 +60,8 @@ class Hoard:
             files[-1].write_text(text + "\n" + "".join(sign(text)[len(text) + 1:] for sign in signers))
             self.policies.append((name, hashlib.sha256(text.encode()).hexdigest()))
         for at in range(0, len(files) if everywhere else 0, PUBLISHED_AT_ONCE):
-            self.run("network", "publish", self.w.net, *files[at:at + PUBLISHED_AT_ONCE])
-        self.run("document", "status", "--network", self.w.net)
+            self.w.run("network", "publish", self.w.net, *files[at:at + PUBLISHED_AT_ONCE])
+        self.w.run("document", "status", "--network", self.w.net)
 
     def text_of(self, number, **values):
         """The text of the envelope with this number, but for these keys."""
@@ -97,10 +92,10 @@ class Hoard:
         documents = self.w.net / "config"
         (self.w.tmp / "secret").write_text(secret)
         self.folder.mkdir(exist_ok=True)
-        self.run("seal", *(word for kind in ("root", "roster") for word in ("--documents", documents / f"{kind}.note")),
-                 "--operation", field(self.text, "operation"), "--policy", documents / f"policy-{self.policies[policy][0]}.note",
-                 "--id", name, *(word for stage in stages for word in ("--stage", stage)), "--owner-key", self.key_file(self.owner),
-                 "--in", self.w.tmp / "secret", "--out", self.folder / f"envelope-{name}.note")
+        self.w.run("seal", *(word for kind in ("root", "roster") for word in ("--documents", documents / f"{kind}.note")),
+                   "--operation", field(self.text, "operation"), "--policy", documents / f"policy-{self.policies[policy][0]}.note",
+                   "--id", name, *(word for stage in stages for word in ("--stage", stage)), "--owner-key", self.key_file(self.owner),
+                   "--in", self.w.tmp / "secret", "--out", self.folder / f"envelope-{name}.note")
         config = self.w.config(name)
         config.write_text(self.w.config().read_text().replace(field(self.text, "id"), name))
         return config
@@ -108,7 +103,7 @@ class Hoard:
 
 def fill(w, envelopes, policies):
     """A running server says "N new documents from …/envelopes" after each sweep that found some."""
-    hoard = Hoard(w)
-    hoard.add_policies(policies)
-    hoard.add_envelopes(envelopes)
-    return hoard
+    copied = Copies(w)
+    copied.add_policies(policies)
+    copied.add_envelopes(envelopes)
+    return copied

@@ -5,6 +5,7 @@ Environment: ENFILADE_BIN (folder of the programs), ENFILADE_KEEP=1 keeps the fo
 Nothing here sleeps and hopes: `until` polls a condition and fails loudly at its deadline. Whoever writes down a number of seconds
 thinks of a quiet machine; PATIENCE is how much slower a busy one may be."""
 import collections
+import contextlib
 import json
 import os
 import pathlib
@@ -19,12 +20,11 @@ import sys
 import tempfile
 import time
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
-
 from enfilade_ref import documents, proto, wire
 from enfilade_ref.refuse import Refused
 
-BIN = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin"))
+TOP = pathlib.Path(__file__).resolve().parents[2]
+BIN = pathlib.Path(os.environ.get("ENFILADE_BIN", TOP / "build/gcc/bin")).absolute()
 FLIP = str(BIN.parent / "flip-entry")
 PROGRAMS = BIN.resolve().parent / "tests/lib/programs"
 SHIMS = BIN.resolve().parent / "tests/lib/shims"
@@ -257,9 +257,10 @@ def chain_with(text, nodes):
 
 
 class World:
-    def __init__(self, name, start=True, mirrors=True):
+    def __init__(self, name, start=True, mirrors=True, env=None):
         self.mirrors = mirrors
         self.prepare(name)
+        self.env |= env or {}
         try:
             options = [] if mirrors else ["--no-mirrors"]
             self.tool("deploy/examples/make-network", "--subnet", self.subnet, *options, self.dir)
@@ -271,6 +272,7 @@ class World:
 
     def prepare(self, name):
         """A subnet, folders and an environment; no network yet."""
+        self.cleanups = contextlib.ExitStack()  # what close() does first
         self.subnet, self.claim = claim_subnet()
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix=f"enf-{name}-"))
         self.net, self.tmp = self.dir / "net", self.dir / "tmp"
@@ -281,7 +283,14 @@ class World:
             if variable in os.environ:
                 self.env[variable] = os.environ[variable]
 
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.close()
+
     def close(self):
+        self.cleanups.close()
         if (self.net / "nodes").is_dir():
             self.localnet("kill")
         if (self.dir / "tpm").is_dir():
@@ -333,6 +342,13 @@ class World:
         given = ["--config", self.config(config)] if config else []
         at = arguments.index("--") if "--" in arguments else len(arguments)
         return execute([BIN / "enfilade", *arguments[:at], *given, *arguments[at:]], self.env, seconds, stdin)
+
+    def run(self, *arguments, code=0, config=None, seconds=60, stdin=None):
+        """Runs `enfilade …` in the world's directory. It must exit with this code, unless that is None."""
+        given = ["--config", self.config(config)] if config else []
+        done = execute([BIN / "enfilade", *arguments, *given], self.env, seconds, stdin, self.dir)
+        assert code in (None, done.code), f"enfilade {' '.join(map(str, arguments))[:400]}: exit {done.code}: {done.out[-600:]}{done.err}"
+        return done
 
     def walk(self, operation="unlock-db", config="client", command=None, options=()):
         """One walk with a report. -> (Result, report as a dict); the command by default writes the secret to stdout."""

@@ -44,7 +44,7 @@ def ip(commands: str, *options: str) -> None:
     subprocess.run(["ip", *options, "-batch", "-"], input=commands, text=True, check=True)
 
 
-class Network(crowd.Mesh):
+class Mesh(crowd.Mesh):
     """count HSM nodes, started. Each seven of them hold a secret of three stages: one of two, two of three, one of two."""
 
     def __init__(self, count: int, namespaces: bool) -> None:
@@ -75,14 +75,9 @@ class Network(crowd.Mesh):
            f"address add {ROUTER} peer {address} dev v{name}\nlink set v{name} up")
         ip(f"link set lo up\naddress add {address} peer {ROUTER} dev eth0\nlink set eth0 up\nroute add default via {ROUTER}", "-n", name)
 
-    def run(self, *arguments: object, config: str | None = None) -> str:
-        done = self.enfilade(*arguments, config=config)
-        assert done.code == 0, done.err
-        return str(done.out).strip()
-
     def sign_policy(self) -> None:
         keys, note = self.net / "keys", self.net / "config/policy-walk-policy.note"
-        owner = self.run("document", "vkey", "--key", keys / "owner-owner.pem", "--name", "mesh.example/owner/owner")
+        owner = self.run("document", "vkey", "--key", keys / "owner-owner.pem", "--name", "mesh.example/owner/owner").out.strip()
         (self.tmp / "policy.yaml").write_text(load.policy_text("mesh.example", owner, "walk", ["device: enrolled"], "confirmed"))
         self.run("document", "sign", "--key", keys / "policy.pem", "--name", "mesh.example/policy", self.tmp / "policy.yaml", note)
         self.run("document", "sign", "--key", keys / "owner-owner.pem", "--name", "mesh.example/owner/owner", note, note)

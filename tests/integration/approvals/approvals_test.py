@@ -8,7 +8,7 @@ import sys
 import time
 import traceback
 
-from scene import CASES, Missed, Scene
+from scene import CASES, Missed, guarded
 import attack_cases  # noqa: F401  (registers its cases)
 import user_cases  # noqa: F401
 
@@ -31,7 +31,7 @@ def verdict(scene, function, mutant):
 def main(arguments):
     with_mutants, patterns = "--mutants" in arguments, [word for word in arguments if word != "--mutants"] or ["*"]
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended from outside"))  # the network goes with it
-    scene, failed = Scene(), 0
+    scene, failed = guarded(), 0
     try:
         for function, mutants in CASES:
             name = function.__name__
@@ -43,7 +43,7 @@ def main(arguments):
                 failed += not is_good
                 print(f"{name:42} {mutant or '':20} {time.monotonic() - started:5.2f} s  {words}", flush=True)
     finally:
-        scene.close()
+        scene.w.close()
     return 1 if failed else 0
 
 

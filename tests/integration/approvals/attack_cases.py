@@ -10,10 +10,11 @@ from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
-from scene import NETWORK, NODES, TEXT, case, moment
 from attacker import flip, must
 from enfilade_ref import note, walk, wire, wrap
 from enfilade_ref.client import Denied
+from scene import TEXT, case, moment
+from testnet import DOMAIN, NODES
 
 REASON = "restore of last night's backup"
 
@@ -32,14 +33,14 @@ class Session:
     chains = {}
 
     def __init__(self, scene, operation="single", device="web-1", source=2):
-        self.scene, self.operation, self.device, self.source = scene, operation, device, f"{scene.subnet}.{source}"
-        self.certificate = x509.load_pem_x509_certificate((scene.net / f"devices/{device}/device.pem").read_bytes())
-        self.key = load_pem_private_key((scene.net / f"devices/{device}/device.key").read_bytes(), None)
+        self.scene, self.operation, self.device, self.source = scene, operation, device, f"{scene.w.subnet}.{source}"
+        self.certificate = x509.load_pem_x509_certificate((scene.w.net / f"devices/{device}/device.pem").read_bytes())
+        self.key = load_pem_private_key((scene.w.net / f"devices/{device}/device.key").read_bytes(), None)
         if operation not in self.chains:
-            self.chains[operation] = scene.run("chain", "generate", "--config", scene.config(), "--operation", operation).out.encode()
+            self.chains[operation] = scene.w.run("chain", "generate", "--config", scene.w.config(), "--operation", operation).out.encode()
         self.chain = self.chains[operation]
         self.point, self.nonce = wrap.key_point(ec.generate_private_key(ec.SECP256R1())), os.urandom(32)
-        self.sid = walk.sid(NETWORK, walk.eid(self.point), wire.spki_hash(self.certificate), self.nonce, hashlib.sha256(self.chain).digest())
+        self.sid = walk.sid(DOMAIN, walk.eid(self.point), wire.spki_hash(self.certificate), self.nonce, hashlib.sha256(self.chain).digest())
 
     def connect(self, node):
         entry = self.scene.roster[node]
@@ -47,13 +48,13 @@ class Session:
 
     def visit(self, node, *notes, wait_ms=0, reason=REASON):
         slot = int(re.search(rb"slot: (\d+), node: %s\b" % node.encode(), self.chain)[1])
-        begin = {"network": NETWORK, "node": node, "chain": self.chain, "stage": 1, "slot": slot, "session_key": self.point,
+        begin = {"network": DOMAIN, "node": node, "chain": self.chain, "stage": 1, "slot": slot, "session_key": self.point,
                  "client_nonce": self.nonce}
         with self.connect(node) as connection:
             connection.send("Begin", begin)
             name, answer = connection.receive()
             if name == "NeedDocuments":
-                envelope = self.scene.net / f"config/envelope-{self.scene.secrets[self.operation]}.note"
+                envelope = self.scene.w.net / f"config/envelope-{self.scene.secrets[self.operation]}.note"
                 connection.send("Documents", {"notes": [{"text": envelope.read_bytes()}]})
                 connection.send("Begin", begin)
                 name, answer = connection.receive()
@@ -67,7 +68,7 @@ class Session:
             return word(node, *connection.receive())
 
     def matter(self):
-        return {"network": NETWORK, "policy": "bare", "operation": self.operation, "secret": self.scene.secrets[self.operation],
+        return {"network": DOMAIN, "policy": "bare", "operation": self.operation, "secret": self.scene.secrets[self.operation],
                 "stage": "vault", "text": quoted(TEXT)}
 
     def sign(self, who, kind, fields):
@@ -85,7 +86,7 @@ class Session:
 
     def watch(self, connection, who, bearer=None):
         expires = moment(600)
-        text = f"enfilade: pass/v1\nnetwork: {NETWORK}\nbearer: {(bearer or wire.spki_hash(self.certificate)).hex()}\nexpires: {expires}\n"
+        text = f"enfilade: pass/v1\nnetwork: {DOMAIN}\nbearer: {(bearer or wire.spki_hash(self.certificate)).hex()}\nexpires: {expires}\n"
         private, key = self.scene.signer(who)
         connection.send("Watch", {"key": key.public, "expires_ms": time_ms(expires), "signature": private.sign(text.encode())})
         return word("", *connection.receive())
@@ -103,7 +104,7 @@ class Session:
 
     def withdraw(self, notes, who="alice"):
         text = note.parse(notes["bob"])[0]
-        self.post({who: self.sign(who, "withdrawal", {"network": NETWORK, "policy": "bare", "standing": hashlib.sha256(text).hexdigest(),
+        self.post({who: self.sign(who, "withdrawal", {"network": DOMAIN, "policy": "bare", "standing": hashlib.sha256(text).hexdigest(),
                                                       "issued": moment(-5), "expires": moment(600)})})
 
 
@@ -167,7 +168,7 @@ def forged_signature(scene):
 @case("APPROVAL_REVOKED")
 def revoked_approver(scene):
     s = Session(scene)
-    if b"revoked-approver" not in (scene.net / "config/status.note").read_bytes():
+    if b"revoked-approver" not in (scene.w.net / "config/status.note").read_bytes():
         assert s.visit("n2", s.yes("carol"), s.yes("dave")) == "Release"
         scene.revoke("--revoke-approver", "dave")
     is_not_enough(s, s.yes("dave"))

@@ -4,35 +4,19 @@
 import json
 import os
 import re
-import shutil
 import time
 import unittest
 
-from scene import NETWORK, NODES, Scene, moment
+import testnet
 from attack_cases import REASON, Session, quoted, word
 from enfilade_ref import proto
+from scene import Scene, moment
+from testnet import DOMAIN
 from world import until
 
 FIRST_S, LAST_S = 300, 3600
 TEXT = "Öffnet die Kundendatenbank"
 PEOPLE = ("alice", "bob", "carol", "dave", "erin", "frank", "grace")
-POLICY = """enfilade: policy/v1
-network: {network}
-name: {name}
-version: 1
-issued: {issued}
-expires: {expires}
-operations: [{name}]
-owners: ["{owner}"]
-chain_lifetime_s: 172800
-approvers:
-  - name: on-call
-    people:
-{people}stages:
-  - {{name: first, need: 1, audit: local, factors: {first}}}
-  - {{name: last, need: 1, audit: local, factors: {last}}}
-"""
-DEVICE = "{device: enrolled}"
 
 
 def signed_form(text):
@@ -43,38 +27,19 @@ def asks(seconds):
     return f'{{approvals: {{count: 1, of: on-call, text: "{TEXT}", within_s: {seconds}, standing: {{uses: 9, lifetime_s: 604800}}}}}}'
 
 
-class Stages(Scene):
-    """Each policy has one operation of its own name."""
-
-    def make(self):
-        for name in PEOPLE:
-            self.run("document", "key", "--name", name, self.dir / f"{name}.pem")
-            self.keys[name] = ["--key", self.dir / f"{name}.pem"]
-            self.vkeys[name] = self.run("approve", "key", "--name", name, *self.keys[name]).out.strip()
-        self.closes_s = (int(time.time()) // 60 + 30) * 60
-        start, end = (time.strftime("%H:%M", time.gmtime(at)) for at in (self.closes_s - 3600, self.closes_s))
-        policies = {"once": (asks(FIRST_S), DEVICE), "twice": (asks(FIRST_S), asks(LAST_S)),
-                    "hours": (f'{{time: {{from: "{start}", to: "{end}"}}}}', DEVICE)}
-        people = "".join(f'      - {{key: "{vkey}"}}\n' for vkey in self.vkeys.values())
-
-        def draft(name, owner):
-            return POLICY.format(network=NETWORK, name=name, issued=moment(), expires=moment(30 * 86400), owner=owner, people=people,
-                                 first=policies[name][0], last=policies[name][1])
-        (self.dir / "policy.yaml").write_text(draft("once", "@owner:dba@"))
-        self.run("network", "init", self.net, "--from", self.dir / "spec.yaml")
-        self.owner = re.search(r'owner: "?([^"\s]+)', self.config().read_text())[1]
-        for name in ("twice", "hours"):
-            (self.dir / "draft").write_text(draft(name, self.owner))
-            signed = self.net / f"config/policy-{name}.note"
-            self.run("document", "sign", "--key", self.net / "keys/policy.pem", "--name", f"{NETWORK}/policy", self.dir / "draft", signed)
-            for node in NODES:
-                shutil.copy(signed, self.net / f"nodes/{node}/documents")
-        self.run("document", "status", "--network", self.net)
-        self.make_configs(policies)
-        for name in policies:
-            self.seal_for(name, name, "first:1:n1,n3", "last:1:n2")
-        self.localnet("start")
-        self.roster = {node["name"]: node for node in self.document("roster")["nodes"]}
+def two_stages(closes_s):
+    """Each policy has one operation of its own name. The time window of `hours` closes at closes_s."""
+    scene = Scene(2 * testnet.DAY, "once", ["once"])
+    for name in PEOPLE:
+        scene.add_approver(name)
+    start, end = (time.strftime("%H:%M", time.gmtime(at)) for at in (closes_s - 3600, closes_s))
+    factors = {"once": (asks(FIRST_S), testnet.ENROLLED), "twice": (asks(FIRST_S), asks(LAST_S)),
+               "hours": (f'{{time: {{from: "{start}", to: "{end}"}}}}', testnet.ENROLLED)}
+    rules = {name: scene.approvers() + testnet.stages(testnet.stage("first", first), testnet.stage("last", last))
+             for name, (first, last) in factors.items()}
+    scene.start_network(rules["once"], {name: ([name], rules[name]) for name in ("twice", "hours")},
+                        {name: (name, ["first:1:n1,n3", "last:1:n2"]) for name in rules})
+    return scene
 
 
 class Walk(Session):
@@ -89,13 +54,13 @@ class Walk(Session):
         return {**super().matter(), "policy": self.operation, "text": quoted(signed_form(TEXT))}
 
     def approval(self, who, stage="first", lasts_s=FIRST_S):
-        return self.yes(who, stage=stage, issued=moment(self.scene.ahead_s), expires=moment(self.scene.ahead_s + lasts_s - 2))
+        return self.yes(who, stage=stage, issued=moment(self.scene.w.ahead_s), expires=moment(self.scene.w.ahead_s + lasts_s - 2))
 
     def stage(self, number, *notes, wait_ms=0, meanwhile=lambda: None):
         node = ("n1", "n2")[number - 1]
-        begin = {"network": NETWORK, "node": node, "chain": self.chain, "stage": number, "slot": 1, "session_key": self.point,
+        begin = {"network": DOMAIN, "node": node, "chain": self.chain, "stage": number, "slot": 1, "session_key": self.point,
                  "client_nonce": self.nonce, "links": self.links[:number - 1]}
-        envelope = self.scene.net / f"config/envelope-{self.scene.secrets[self.operation]}.note"
+        envelope = self.scene.w.net / f"config/envelope-{self.scene.secrets[self.operation]}.note"
         with self.connect(node) as connection:
             connection.send("Begin", begin)
             name, self.answer = connection.receive()
@@ -120,8 +85,9 @@ class Links(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.scene = Stages()
-        cls.addClassCleanup(cls.scene.close)
+        cls.closes_s = (int(time.time()) // 60 + 30) * 60
+        cls.scene = two_stages(cls.closes_s)
+        cls.addClassCleanup(cls.scene.w.close)
 
     def setUp(self):
         self.addCleanup(self.scene.clear)
@@ -146,46 +112,46 @@ class Links(unittest.TestCase):
 
     def test_a_link_ends_with_its_window(self):
         early, late = self.passed("hours"), self.passed("hours")
-        self.scene.jump(self.scene.closes_s - 120 - int(time.time()))
+        self.scene.w.jump(self.closes_s - 120 - int(time.time()))
         self.assertEqual(early.stage(2), "Release")
-        self.scene.jump(130)
+        self.scene.w.jump(130)
         self.assertEqual(late.stage(2), "time")
-        self.scene.jump(600)
+        self.scene.w.jump(600)
         self.assertEqual(late.stage(2), "time")
-        self.assertEqual(late.link_ends_s(), self.scene.closes_s)
+        self.assertEqual(late.link_ends_s(), self.closes_s)
 
     def test_link_ends_with_its_approval(self):
         early, late, short = self.passed("once", "alice"), self.passed("once", "alice"), self.passed("once", "alice", lasts_s=100)
-        self.scene.jump(150)
+        self.scene.w.jump(150)
         self.assertEqual([early.stage(2), short.stage(2)], ["Release", "approvals"])
-        self.scene.jump(FIRST_S - 150)
+        self.scene.w.jump(FIRST_S - 150)
         self.assertEqual([late.stage(2), early.stage(2)], ["approvals", "approvals"])  # the second would be a reissue
-        self.scene.jump(600)
+        self.scene.w.jump(600)
         self.assertEqual(late.stage(2), "approvals")  # not `link`, which would accuse n1
-        self.assertIn("the approval of stage first counted until", self.scene.explain(late.answer["denial_id"].hex())["text"])
+        self.assertIn("the approval of stage first counted until", self.scene.w.explain(late.answer["denial_id"].hex())["text"])
 
     def test_link_of_a_standing_approval_ends_too(self):
         matter = self.standing("alice")
         early, late = self.passed("once"), self.passed("once")
         self.scene.approve("alice", "withdraw", matter["id"])
-        self.scene.jump(FIRST_S - 60)
+        self.scene.w.jump(FIRST_S - 60)
         self.assertEqual(early.stage(2), "Release")
-        self.scene.jump(60 + 121)
+        self.scene.w.jump(60 + 121)
         self.assertEqual(late.stage(2), "approvals")
 
     def test_link_outlasts_a_slow_second_approver(self):
         early, late = self.passed("twice", "alice"), self.passed("twice", "alice")
-        self.scene.jump(LAST_S)
+        self.scene.w.jump(LAST_S)
         self.assertEqual(early.stage(2, early.approval("bob", "last", LAST_S)), "Release")
         self.assertEqual(late.stage(2, wait_ms=LAST_S * 1000), "Pending")
         self.assertEqual(late.answer["until_ms"] // 1000, late.link_ends_s())
-        self.scene.jump(FIRST_S)
+        self.scene.w.jump(FIRST_S)
         self.assertEqual(late.stage(2, late.approval("bob", "last", LAST_S)), "approvals")
 
     def test_open_with_two_approval_stages(self):
         workload = self.scene.waiting("twice")
         second = self.second_request(workload, "alice")
-        self.scene.jump(3 * FIRST_S)
+        self.scene.w.jump(3 * FIRST_S)
         self.scene.shown(second, 1, "bob")
         self.scene.approve("bob", "yes", second)
         workload.opens()
@@ -193,7 +159,7 @@ class Links(unittest.TestCase):
     def test_other_languages(self):
         reason, comment = "שחזור אחרי התקלה של אתמול בלילה, קריאה 4711", "変更凍結中です <b>"
         for hidden in ("pay\u200broll", "\u202etxt.exe", "two\nlines"):
-            done = self.scene.enfilade("open", "once", "--reason", hidden)
+            done = self.scene.w.enfilade("open", "once", "--reason", hidden)
             self.assertEqual((done.code, "remove it" in done.err), (2, True), done.err)
             self.assertIn("remove it", self.scene.approve("alice", "no", "0" * 16, "--comment", hidden, code=2).err)
         workload = self.scene.waiting("once", "--reason", reason)
@@ -208,22 +174,22 @@ class Links(unittest.TestCase):
         self.scene.approve("alice", "no", workload.id, "--comment", comment)
         code, _, said = workload.ends()
         self.assertEqual((code, f"alice said no to request {workload.id}: {comment}" in said), (3, True), said)
-        page = self.scene.dir / "report.html"
+        page = self.scene.w.dir / "report.html"
 
         def reported():
-            self.scene.enfilade("audit", "report", "--out", page)
+            self.scene.w.enfilade("audit", "report", "--out", page)
             return page.exists() and "<bdi>変更凍結中です &#60;b&#62;</bdi>" in page.read_text()
         until(reported, 5, "the report has the refusal")
         self.assertIn(f"<bdi>{reason}</bdi>", page.read_text())
 
     def test_other_languages_are_explained(self):
         session, comment = Walk(self.scene, "once"), "Не во время заморозки"
-        refusal = session.yes("alice", "refusal", stage="first", issued=moment(self.scene.ahead_s), expires=moment(self.scene.ahead_s + 60),
+        refusal = session.yes("alice", "refusal", stage="first", issued=moment(self.scene.w.ahead_s), expires=moment(self.scene.w.ahead_s + 60),
                               comment=quoted(signed_form(comment)))
         self.assertEqual(session.stage(1, refusal), "refused")
         denial = session.answer["denial_id"].hex()
-        self.assertEqual(self.scene.explain(denial)["text"], f"alice said no: {comment}")
-        self.assertIn(f"got alice said no: {comment}\n", self.scene.enfilade("audit", "explain", denial).out)
+        self.assertEqual(self.scene.w.explain(denial)["text"], f"alice said no: {comment}")
+        self.assertIn(f"got alice said no: {comment}\n", self.scene.w.enfilade("audit", "explain", denial).out)
 
     def test_other_languages_are_wrapped_by_columns(self):
         workload = self.scene.waiting("once", "--reason", "復旧" * 30)

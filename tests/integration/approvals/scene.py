@@ -2,7 +2,6 @@
 """Policy `guarded`, operation `unlock`: n1, then n2 and n3 with two approvers. Policy `bare` has the approvers' stage alone, on all three
 nodes: operation `pair` needs two of them, `single` one. Alice's own device is `laptop`. From the address
 .100 nobody need approve. No TPM is asked for."""
-import hashlib
 import json
 import os
 import pty
@@ -15,30 +14,16 @@ import time
 
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
-from world import BIN, LONG_S, Late, execute, read_line, until  # noqa: E402  (it sets the path of the others)
+import testnet
 from attacker import Ledger, Missed, must
 from enfilade_ref import note, strict
-from small import NODES, SPEC, Small
+from testnet import NODES, SECRET
+from world import BIN, LONG_S, Late, execute, read_line, until
 
-NETWORK = "year.example"
-SECRET = "open sesame"
 TEXT = "Opens the customers' database"
 SOFTHSM = "/usr/lib/softhsm/libsofthsm2.so"
 PASSPHRASE, PIN = "correct horse", "481516"
-POLICY = """enfilade: policy/v1
-network: {network}
-name: {name}
-version: 1
-issued: {issued}
-expires: {expires}
-operations: [{operations}]
-owners: ["{owner}"]
-chain_lifetime_s: 7200
-approvers:
-  - name: on-call
-    people:
-{people}stages:
-{gate}  - name: vault
+VAULT = """  - name: vault
     need: 1
     audit: local
     factors:
@@ -54,7 +39,6 @@ approvers:
                 within_s: 900
                 standing: {{uses: 10, lifetime_s: 604800}}
 """
-GATE = "  - {name: gate, need: 1, audit: local, factors: {device: enrolled}}\n"
 CASES = []
 
 
@@ -147,88 +131,69 @@ class Running:
             self.process.communicate()
 
 
-class Scene(Small):
-    def __init__(self):
+class Scene:
+    """The network, the approvers' keys, and the commands that a case has started."""
+
+    def __init__(self, chain_lifetime_s, policy, operations):
+        """The arguments describe the first policy. Call `start_network` once the approvers have their keys."""
+        self.w = testnet.Network("approvals", devices=["web-1", "laptop", "noisy"], policy=policy, operations=operations, sealed_to=(),
+                                 chain_lifetime_s=chain_lifetime_s, fake_clock=True, limits={}, init=False)
+        self.w.env["ENFILADE_MUTANT"] = str(self.w.tmp / "mutant")
         self.started, self.keys, self.vkeys, self.secrets = [], {}, {}, {}
-        super().__init__("approvals", SPEC.replace("[web-1]", "[web-1, laptop, noisy]"))
 
-    # ---- making it
+    # ---- creating it
 
-    def make(self):
-        self.env["ENFILADE_MUTANT"] = str(self.tmp / "mutant")
-        self.make_keys()
-        (self.dir / "policy.yaml").write_text(self.policy_text("guarded", "unlock", GATE, "@owner:dba@"))
-        self.run("network", "init", self.net, "--from", self.dir / "spec.yaml")
-        self.owner = re.search(r'owner: "?([^"\s]+)', self.config().read_text())[1]
-        (self.dir / "draft").write_text(self.policy_text("bare", "pair, single", "", self.owner))
-        self.run("document", "sign", "--key", self.net / "keys/policy.pem", "--name", f"{NETWORK}/policy", self.dir / "draft",
-                 self.net / "config/policy-bare.note")
-        self.run("document", "status", "--network", self.net)
-        for node in NODES:
-            shutil.copy(self.net / "config/policy-bare.note", self.net / f"nodes/{node}/documents")
+    def add_approver(self, name, *key_options):
+        """Without options, the approver gets a new key file."""
+        if not key_options:
+            self.w.run("document", "key", "--name", name, self.w.dir / f"{name}.pem")
+        self.keys[name] = list(key_options or ("--key", self.w.dir / f"{name}.pem"))
+        self.vkeys[name] = self.w.run("approve", "key", "--name", name, *self.keys[name]).out.strip()
+
+    def approvers(self, devices=None):
+        """The `approvers` of a policy: everybody but "stranger". devices: {approver: their own device}"""
+        own = {name: f", devices: [{device}]" for name, device in (devices or {}).items()}
+        people = "".join(f'      - {{key: "{vkey}"{own.get(who, "")}}}\n' for who, vkey in self.vkeys.items() if who != "stranger")
+        return f"approvers:\n  - name: on-call\n    people:\n{people}"
+
+    def start_network(self, rules, more_policies, secrets):
+        """more_policies: {name: (operations, rules)}. secrets: {operation: (policy, stages)}."""
+        w = self.w
+        w.init(rules)
+        for name, (operations, text) in more_policies.items():
+            note = w.sign_policy(text, name, operations, roles=["policy"])
+            for directory in (w.served, *(w.net / f"nodes/{node}/documents" for node in NODES)):
+                shutil.copy(note, directory / f"policy-{name}.note")
+        w.new_status()
+        w.secrets.clear()
+        for operation, (policy, stages) in secrets.items():
+            self.secrets[operation] = w.add_secret(operation)
+            w.seal(name=operation, to=stages, policy=w.served / f"policy-{policy}.note")
         self.make_configs()
-        self.seal_for("unlock", "guarded", "gate:1:n1", "vault:2:n2,n3")
-        self.seal_for("pair", "bare", "vault:2:n1,n2,n3")
-        self.seal_for("single", "bare", "vault:1:n1,n2,n3")
-        self.localnet("start")
-        self.roster = {node["name"]: node for node in self.document("roster")["nodes"]}
-        self.ledgers = {node: Ledger(self, node) for node in NODES}
+        w.localnet("start")
+        self.roster = {node["name"]: node for node in w.document("roster")["nodes"]}
+        self.ledgers = {node: Ledger(w, node) for node in NODES}
+
+    def make_configs(self):
+        """Writes a configuration for each device, and one for the approvers, who have only the root and the roster."""
+        w, text = self.w, self.w.config().read_text()
+        for device in ("laptop", "noisy"):
+            w.config(device).write_text(text.replace("devices/web-1/", f"devices/{device}/"))
+        (w.net / "client/little").mkdir()
+        shutil.copy(w.served / "roster.note", w.net / "client/little")
+        head = "".join(re.findall(r"(?m)^(?:enfilade|network|root|root_hash): .*\n", text))
+        w.config("approver").write_text(head + "documents: little\n")
 
     def must_run(self, *arguments):
-        done = execute(arguments, self.env)
+        done = execute(arguments, self.w.env)
         assert done.code == 0, f"{arguments}: {done.err}"
         return done.out
 
-    def make_keys(self):
-        """The last three are of the kinds that their names say."""
-        for name in ("alice", "bob", "carol", "dave", "stranger"):
-            self.run("document", "key", "--name", name, self.dir / f"{name}.pem")
-            self.keys[name] = ["--key", self.dir / f"{name}.pem"]
-        for name, passphrase in (("ssh", ""), ("locked", PASSPHRASE)):
-            self.must_run("ssh-keygen", "-q", "-t", "ed25519", "-a", "1", "-N", passphrase, "-f", self.dir / name)
-            self.keys[name] = ["--key", self.dir / f"{name}.pub"]
-        (self.dir / "tokens").mkdir()
-        (self.dir / "softhsm.conf").write_text(f"directories.tokendir = {self.dir / 'tokens'}\n")
-        self.env["SOFTHSM2_CONF"] = str(self.dir / "softhsm.conf")
-        self.must_run("softhsm2-util", "--init-token", "--free", "--label", "mine", "--pin", PIN, "--so-pin", PIN)
-        self.must_run("pkcs11-tool", "--module", SOFTHSM, "--token-label", "mine", "--pin", PIN, "--keypairgen", "--key-type",
-                      "EC:edwards25519", "--id", "01", "--label", "approver")
-        (self.dir / "pin").touch(0o600)
-        (self.dir / "pin").write_text(PIN + "\r\n")
-        self.keys["token"] = ["--module", SOFTHSM, "--pin-file", self.dir / "pin"]
-        for name, options in self.keys.items():
-            self.vkeys[name] = self.run("approve", "key", "--name", name, *options).out.strip()
-
-    def policy_text(self, name, operations, gate, owner):
-        own = {"alice": ", devices: [laptop]"}
-        people = "".join(f'      - {{key: "{vkey}"{own.get(who, "")}}}\n' for who, vkey in self.vkeys.items() if who != "stranger")
-        return POLICY.format(network=NETWORK, name=name, issued=moment(), expires=moment(30 * 86400), operations=operations, owner=owner,
-                             people=people, gate=gate, subnet=self.subnet, text=TEXT)
-
-    def make_configs(self, names=("unlock", "pair", "single")):
-        """One for each device, and the approvers', who have nothing but root and roster."""
-        text = self.config().read_text()
-        self.secrets = {name: hashlib.md5(name.encode()).hexdigest() for name in names}
-        operations = "".join(f'  - {{name: {name}, envelope: {id_}, owner: "{self.owner}"}}\n' for name, id_ in self.secrets.items())
-        text = re.sub(r"(?m)^operations:.*\n(?:[ #].*\n)*", lambda _: "operations:\n" + operations, text)
-        for device, name in (("web-1", "client"), ("laptop", "laptop"), ("noisy", "noisy")):
-            self.config(name).write_text(text.replace("devices/web-1/", f"devices/{device}/"))
-        (self.net / "client/little").mkdir()
-        (self.net / "client/little/roster.note").write_bytes((self.net / "config/roster.note").read_bytes())
-        head = "".join(re.findall(r"(?m)^(?:enfilade|network|root|root_hash): .*\n", text))
-        self.config("approver").write_text(head + "documents: little\n")
-
-    def seal_for(self, operation, policy, *stages):
-        (self.dir / "secret").write_text(SECRET)
-        self.run("seal", "--config", self.config(), "--operation", operation, "--policy", self.net / f"config/policy-{policy}.note", "--id",
-                 self.secrets[operation], *(word for stage in stages for word in ("--stage", stage)), "--owner-key",
-                 self.net / "keys/owner-dba.pem", "--in", self.dir / "secret", "--out", self.net / f"config/envelope-{self.secrets[operation]}.note")
-
-    # ---- running things
+    # ---- running commands
 
     def start(self, kind, *arguments, config):
         """kind: Running or Terminal. It ends with the case, at the latest."""
-        self.started.append(kind([BIN / "enfilade", *arguments, "--config", self.config(config)], self.env))
+        self.started.append(kind([BIN / "enfilade", *arguments, "--config", self.w.config(config)], self.w.env))
         return self.started[-1]
 
     def clear(self):
@@ -242,7 +207,7 @@ class Scene(Small):
         return workload
 
     def approve(self, who, *arguments, code=0):
-        done = self.enfilade("approve", *arguments, *self.keys[who], config="approver")
+        done = self.w.enfilade("approve", *arguments, *self.keys[who], config="approver")
         must(done.code == code, f"{who}: approve {arguments}: exit {done.code}: {done.err}")
         return done
 
@@ -262,30 +227,57 @@ class Scene(Small):
                                        "--until", "4d", "--comment", comment, "--json", *options).out)["id"]
 
     def signer(self, who):
-        return note.seed_key(note.seed_of(load_pem_private_key((self.dir / f"{who}.pem").read_bytes(), None)), who)
+        return note.seed_key(note.seed_of(load_pem_private_key((self.w.dir / f"{who}.pem").read_bytes(), None)), who)
 
     def revoke(self, *options):
         """A new status, which every node then has."""
-        self.run("document", "status", "--network", self.net, *options)
-        wanted = int(re.search(rb"\nversion: (\d+)\n", (self.net / "config/status.note").read_bytes())[1])
-        self.signal_all([self.pid(node) for node in (*NODES, "c1")], signal.SIGHUP)
-        until(lambda: all(any(d["type"] == "status" and d["version"] == wanted for d in row["documents"]) for row in self.status().values()),
-              5, "every node has the status")
+        self.w.new_status(*options)
+        self.w.signal_all([self.w.pid(node) for node in (*NODES, "c1")], signal.SIGHUP)
+        until(lambda: all(map(self.w.has_status, self.w.status().values())), 5, "every node has the status")
 
     def restart(self, *nodes):
         self.crash(*nodes)
-        self.localnet("start", *nodes)
+        self.w.localnet("start", *nodes)
 
     def crash(self, *nodes):
-        pids = [self.pid(node) for node in nodes]
-        self.signal_all(pids, signal.SIGKILL)
-        until(lambda: not any(map(self.running, nodes)), 5, "they are gone")
+        pids = [self.w.pid(node) for node in nodes]
+        self.w.signal_all(pids, signal.SIGKILL)
+        until(lambda: not any(map(self.w.running, nodes)), 5, "they are gone")
 
     def leave_out(self, mutants):
         """Programs of the mutants' build look at this link whenever they come to a defence."""
-        (self.tmp / "next").symlink_to(mutants or "NONE")
-        (self.tmp / "next").rename(self.env["ENFILADE_MUTANT"])
+        (self.w.tmp / "next").symlink_to(mutants or "NONE")
+        (self.w.tmp / "next").rename(self.w.env["ENFILADE_MUTANT"])
 
     def entries(self, node, walk_id):
         self.ledgers[node].read()
         return [entry for entry in self.ledgers[node].entries if entry["walk_id"] == walk_id]
+
+
+def guarded_rules(scene, *first_stages):
+    stages = testnet.stages(*first_stages) + VAULT.format(subnet=scene.w.subnet, text=TEXT)
+    return scene.approvers({"alice": "laptop"}) + stages
+
+
+def guarded():
+    """The network that this file's first comment describes. The approvers ssh, locked and token have keys of those kinds."""
+    scene = Scene(7200, "guarded", ["unlock"])
+    w = scene.w
+    for name in ("alice", "bob", "carol", "dave", "stranger"):
+        scene.add_approver(name)
+    (w.dir / "tokens").mkdir()
+    (w.dir / "softhsm.conf").write_text(f"directories.tokendir = {w.dir / 'tokens'}\n")
+    w.env["SOFTHSM2_CONF"] = str(w.dir / "softhsm.conf")
+    for name, passphrase in (("ssh", ""), ("locked", PASSPHRASE)):
+        scene.must_run("ssh-keygen", "-q", "-t", "ed25519", "-a", "1", "-N", passphrase, "-f", w.dir / name)
+        scene.add_approver(name, "--key", w.dir / f"{name}.pub")
+    scene.must_run("softhsm2-util", "--init-token", "--free", "--label", "mine", "--pin", PIN, "--so-pin", PIN)
+    scene.must_run("pkcs11-tool", "--module", SOFTHSM, "--token-label", "mine", "--pin", PIN, "--keypairgen", "--key-type", "EC:edwards25519",
+                   "--id", "01", "--label", "approver")
+    (w.dir / "pin").touch(0o600)
+    (w.dir / "pin").write_text(PIN + "\r\n")
+    scene.add_approver("token", "--module", SOFTHSM, "--pin-file", w.dir / "pin")
+    scene.start_network(guarded_rules(scene, testnet.stage("gate")), {"bare": (["pair", "single"], guarded_rules(scene))},
+                        {"unlock": ("guarded", ["gate:1:n1", "vault:2:n2,n3"]), "pair": ("bare", ["vault:2:n1,n2,n3"]),
+                         "single": ("bare", ["vault:1:n1,n2,n3"])})
+    return scene

@@ -4,10 +4,11 @@ import json
 import re
 import signal
 
-from scene import NODES, PASSPHRASE, PIN, SECRET, SOFTHSM, TEXT, Running, Terminal, case, moment
 import many_devices
 from attacker import DENY, GRANT, must
 from enfilade_ref import note, walk, wire
+from scene import PASSPHRASE, PIN, SOFTHSM, TEXT, Running, Terminal, case, guarded_rules, moment
+from testnet import NODES, SECRET
 from world import BIN, execute, promised, read_line, until
 
 REFUSED, APPROVALS = 52, 38  # wire codes
@@ -19,7 +20,7 @@ def walk_id(matter):
 
 def proven(scene, node, entry):
     """-> {name: text} of the entry's approvers, each verified under the policy's key from what the node keeps beside the salt"""
-    with wire.Control(scene.state(node) / "control") as control:
+    with wire.Control(scene.w.state(node) / "control") as control:
         kept = control.ask("SaltsGet", {"from": entry["index"]}, "Salts")["salts"][0]
     assert kept["index"] == entry["index"]
     texts = {}
@@ -70,11 +71,11 @@ def one_says_no(scene):
 
 @case()
 def nobody_answers(scene):
-    done = scene.enfilade("open", "single", "--wait-for-approval", "0", "--json")
+    done = scene.w.enfilade("open", "single", "--wait-for-approval", "0", "--json")
     assert (done.code, json.loads(done.err)["error"]) == (3, "approvals"), done.err
-    assert scene.enfilade("open", "single", "--reason", "\x1b[2Jall is well").code == 2
-    chain = scene.dir / "short.chain"
-    text = scene.run("chain", "generate", "--config", scene.config(), "--operation", "unlock").out
+    assert scene.w.enfilade("open", "single", "--reason", "\x1b[2Jall is well").code == 2
+    chain = scene.w.dir / "short.chain"
+    text = scene.w.run("chain", "generate", "--config", scene.w.config(), "--operation", "unlock").out
     chain.write_text(re.sub(r"not_after: \S+", f"not_after: {moment(promised(3))}", text))
     cut, impatient = scene.waiting("unlock", "--chain", chain), scene.waiting("single", "--wait-for-approval", "1s")
     assert "when its chain expires" in cut.said
@@ -91,12 +92,12 @@ def restart(scene):
     scene.shown(workload.id, 2)
     scene.approve("alice", "yes", workload.id)
     workload.says("1 of 2")
-    scene.freeze([workload.process.pid])
+    scene.w.freeze([workload.process.pid])
     scene.restart("n2", "n3")
     matter = scene.listed().get(workload.id)
     must(matter is not None and matter["approved_by"] == ["alice"] and not matter["awaited"], f"after the restart: {matter}")
     scene.approve("bob", "yes", workload.id)
-    scene.thaw([workload.process.pid])
+    scene.w.thaw([workload.process.pid])
     workload.opens()
 
 
@@ -109,7 +110,7 @@ def member_misses_the_answers(scene):
     for who in ("alice", "bob"):
         assert "n3 did not store the answer" in scene.approve(who, "yes", workload.id).err
     workload.says(r"2 of 2 \(alice, bob\); n3 does not answer")
-    scene.localnet("start", "n3")
+    scene.w.localnet("start", "n3")
     while line := read_line(workload.process, errors=True):
         must("still waits" not in line, "n3 asks again")
     workload.opens()
@@ -119,32 +120,33 @@ def member_misses_the_answers(scene):
 def keys_of_ssh_and_in_a_token(scene):
     workload = scene.waiting("single")
     scene.shown(workload.id, 3)
-    answer = ["approve", "yes", workload.id, "--config", scene.config("approver")]
+    answer = ["approve", "yes", workload.id, "--config", scene.w.config("approver")]
     assert "SSH_AUTH_SOCK is not set" in scene.approve("ssh", code=2).err
-    scene.must_run("ssh-agent", "sh", "-c", 'ssh-add -q "$0" && "$@"; code=$?; kill $SSH_AGENT_PID; exit $code', scene.dir / "ssh",
+    scene.must_run("ssh-agent", "sh", "-c", 'ssh-add -q "$0" && "$@"; code=$?; kill $SSH_AGENT_PID; exit $code', scene.w.dir / "ssh",
                    BIN / "enfilade", *answer, *scene.keys["ssh"])
     workload.says(r"1 of 2 \(ssh\)")
     scene.approve("token", "yes", workload.id, "--token", "mine", "--key-label", "approver")
     workload.opens()
-    assert scene.run("approve", "key", "--name", "ssh", "--key", scene.dir / "ssh").out.strip() == scene.vkeys["ssh"]
+    assert scene.w.run("approve", "key", "--name", "ssh", "--key", scene.w.dir / "ssh").out.strip() == scene.vkeys["ssh"]
 
-    scene.must_run("ssh-keygen", "-q", "-t", "ecdsa", "-N", "", "-f", scene.dir / "ecdsa")
-    (scene.dir / "wrong").touch(0o600)
-    (scene.dir / "wrong").write_text("000000")
+    scene.must_run("ssh-keygen", "-q", "-t", "ecdsa", "-N", "", "-f", scene.w.dir / "ecdsa")
+    (scene.w.dir / "wrong").touch(0o600)
+    (scene.w.dir / "wrong").write_text("000000")
     token = ["--module", SOFTHSM, "--pin-file"]
-    for options, words in ((["--key", scene.dir / "ecdsa"], "not a plain Ed25519 key"),
-                           (["--key", scene.dir / "ecdsa.pub"], "not a plain Ed25519 key"),
-                           ([*token, scene.dir / "wrong"], "the PIN is wrong"), ([*token, scene.dir / "pin", "--token", "other"], "0 tokens match"),
-                           ([*token, scene.dir / "pin", "--key-label", "other"], "no private Ed25519 key"),
-                           (["--module", scene.dir / "pin"], "cannot load a PKCS#11 library"), ([], "--key FILE")):
-        done = execute([BIN / "enfilade", "approve", "key", "--name", "x", *options], scene.env)
+    for options, words in ((["--key", scene.w.dir / "ecdsa"], "not a plain Ed25519 key"),
+                           (["--key", scene.w.dir / "ecdsa.pub"], "not a plain Ed25519 key"),
+                           ([*token, scene.w.dir / "wrong"], "the PIN is wrong"),
+                           ([*token, scene.w.dir / "pin", "--token", "other"], "0 tokens match"),
+                           ([*token, scene.w.dir / "pin", "--key-label", "other"], "no private Ed25519 key"),
+                           (["--module", scene.w.dir / "pin"], "cannot load a PKCS#11 library"), ([], "--key FILE")):
+        done = execute([BIN / "enfilade", "approve", "key", "--name", "x", *options], scene.w.env)
         assert done.code == 2 and words in done.err, (options, done)
 
 
 @case()
 def a_terminal_at_each_end(scene):
     """One approver watches, with an SSH key under a passphrase; the other comes by, with a token."""
-    watcher = scene.start(Terminal, "approve", "--watch", "--key", scene.dir / "locked", config="approver")
+    watcher = scene.start(Terminal, "approve", "--watch", "--key", scene.w.dir / "locked", config="approver")
     watcher.shows("Enter passphrase.*: ")
     watcher.types(PASSPHRASE + "\n")
     watcher.shows("watching for requests")
@@ -184,7 +186,7 @@ def a_terminal_at_each_end(scene):
 def a_watcher_is_told(scene):
     """Over the connections that it has; and over a new one when a node has restarted."""
     def guests():
-        return sum(row["counters"]["guests"] for row in scene.status().values())
+        return sum(row["counters"]["guests"] for row in scene.w.status().values())
 
     def told(workload):
         while json.loads(read_line(watcher.process))["id"] != workload.id:
@@ -194,8 +196,8 @@ def a_watcher_is_told(scene):
     before, first = guests(), scene.waiting("single")
     told(first)
     assert guests() == before
-    scene.localnet("stop", "n2", "n3")
-    scene.localnet("start", "n2", "n3")
+    scene.w.localnet("stop", "n2", "n3")
+    scene.w.localnet("start", "n2", "n3")
     second = scene.waiting("unlock")
     told(second)
     for workload in (first, second):
@@ -205,7 +207,7 @@ def a_watcher_is_told(scene):
 @case()
 def a_release_train(scene):
     def opens():
-        done = scene.enfilade("open", "single", "--wait-for-approval", "0")
+        done = scene.w.enfilade("open", "single", "--wait-for-approval", "0")
         assert (done.code, done.out) in ((0, SECRET), (3, "")), done.err
         return done.code == 0
 
@@ -214,10 +216,10 @@ def a_release_train(scene):
     assert not opens() and scene.listed()[id_]["waits_for_you"]
     scene.approve("carol", "yes", id_)
     workload.opens()
-    assert scene.enfilade("open", "single", "--wait-for-approval", "0", config="laptop").code == 3
+    assert scene.w.enfilade("open", "single", "--wait-for-approval", "0", config="laptop").code == 3
     scene.restart("n1")
     for _ in range(3):  # past members whose share is gone, and nobody is asked
-        done = scene.enfilade("open", "single")
+        done = scene.w.enfilade("open", "single")
         assert (done.code, done.out) == (0, SECRET) and "waits" not in done.err, done.err
     assert not opens()
     assert [(member["used"], member["uses"]) for member in scene.listed()[id_]["members"]] == [(2, 2), (1, 1), (1, 1)]
@@ -230,7 +232,7 @@ def a_release_train(scene):
     assert opens()
     scene.crash("n1")
     hash_ = re.search(r"--revoke-standing (\w{64})", scene.approve("alice", "withdraw", id_, code=4).err)[1]
-    scene.localnet("start", "n1")
+    scene.w.localnet("start", "n1")
     assert opens() and scene.listed()[id_]["ended_by"] == "alice"  # n1 has not heard of it
     scene.revoke("--revoke-standing", hash_)
     assert not opens()
@@ -239,7 +241,7 @@ def a_release_train(scene):
 @case()
 def the_library_waits_beyond_its_deadline(scene):
     import libenfilade
-    h = libenfilade.Handle(scene.config())
+    h = libenfilade.Handle(scene.w.config())
     r = libenfilade.Request(h, "single", "unseal")
     deadline_s = promised(1)
     try:
@@ -258,16 +260,16 @@ def the_library_waits_beyond_its_deadline(scene):
 
 @case()
 def what_cannot_be_signed(scene):
-    good = scene.policy_text("other", "other", "", scene.owner)
+    good = scene.w.policy_text(guarded_rules(scene), "other", ["other"])
     first = re.search(r"(?m)^      - \{key.*\n", good)[0]
     for old, new, words in (("of: on-call", "of: oncall", r"line \d+.*approvals.of: no set named oncall"),
                             ("count: 2", "count: 8", "8, but on-call has only 7 people"),
                             ("within_s: 900", "within_s: 9000", "longer than chain_lifetime_s"),
                             (first, first + first, "a person stands here once"),
                             ("- device: enrolled", "- approvals: {count: 1, of: on-call, text: x, within_s: 9}", "a stage asks people once")):
-        (scene.dir / "draft").write_text(good.replace(old, new))
-        done = scene.enfilade("document", "sign", "--key", scene.net / "keys/policy.pem", "--name", "x", scene.dir / "draft",
-                              scene.dir / "signed", config=None)
+        (scene.w.dir / "draft").write_text(good.replace(old, new))
+        done = scene.w.enfilade("document", "sign", "--key", scene.w.net / "keys/policy.pem", "--name", "x", scene.w.dir / "draft",
+                                scene.w.dir / "signed", config=None)
         assert done.code != 0 and re.search(words, done.err), done.err
     standing = ["standing", "--operation", "pair", "--secret", scene.secrets["pair"], "--comment", "x"]
     for options, words in ((["--uses", "11", "--until", "1d"], "--uses"), (["--uses", "1", "--until", "8d"], "in the next 604800 s"),
@@ -280,7 +282,7 @@ def what_cannot_be_signed(scene):
 @case()
 def a_device_that_stands_in_a_part(scene):
     """Approvers have no parts in their folder: they fetch them."""
-    device = many_devices.enrol(scene, 300, walking=1)[0]
+    device = many_devices.enrol(scene.w, 300, walking=1)[0]
     scene.revoke()
     workload = scene.waiting("single", config=device)
     assert scene.shown(workload.id, 3)["device"] == device
@@ -301,7 +303,7 @@ def time_passes(scene):
     until(lambda: not scene.listed()[leaves.id]["awaited"], 5, "the nodes miss the workload")
     slow = scene.start(Terminal, "approve", "yes", stays.id, *scene.keys["alice"], config="approver")
     slow.shows("Approve it")
-    scene.jump(100)
+    scene.w.jump(100)
     until(lambda: leaves.id not in scene.listed(), 5, "the request is gone")
     for node in NODES:
         entry, = until(lambda n=node: scene.entries(n, walk_id(matter)), 5, "its entry")

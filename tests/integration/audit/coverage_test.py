@@ -5,19 +5,19 @@ import json
 import shutil
 import unittest
 
-from hosts import Fleet
+from hosts import Hosts
 import control_proxy
 import world
 from browser import Browser
 from enfilade_ref import proto, wire
 
-f = Fleet()
+f = Hosts()
 EARLY = {}  # the log of n3 before its grants, as n1 gave it
 RELEASES = [["n1"], ["n3"], ["n3"], ["n2"], ["n2"]]
 
 
 def keep_documents(name):
-    shutil.copytree(f.documents, f.dir / name)
+    shutil.copytree(f.documents, f.w.dir / name)
 
 
 def join(node, number, *more):
@@ -28,24 +28,24 @@ def join(node, number, *more):
 
 def open_at(node):
     f.seal(1, node)
-    f.run("open", "unlock", "--config", f.desk, "--report", f.tmp / f"{node}.json")
+    f.w.run("open", "unlock", "--config", f.desk, "--report", f.w.tmp / f"{node}.json")
 
 
 def open_as_new_device():
-    f.run("device", "enroll", "local", "--id", "web-2", "--network", f.net)
+    f.w.run("device", "enroll", "local", "--id", "web-2", "--network", f.w.net)
     f.spread()
-    f.config("web-2").write_text(f.desk.read_text().replace("devices/web-1/", "devices/web-2/"))
+    f.w.config("web-2").write_text(f.desk.read_text().replace("devices/web-1/", "devices/web-2/"))
     f.settle()
-    f.run("open", "unlock", "--config", f.config("web-2"))
+    f.w.run("open", "unlock", "--config", f.w.config("web-2"))
 
 
 def holds_all(node):
-    rows = {row["node"]: row for row in json.loads(f.enfilade("audit", "status", "--json", config="desk").out)}
+    rows = {row["node"]: row for row in json.loads(f.w.enfilade("audit", "status", "--json", config="desk").out)}
     return all(peer["held"] == rows[peer["node"]]["signed"] for peer in rows[node]["peers"] if peer["node"] in rows)
 
 
 def page(author):
-    with wire.Control(f.state("n1") / "control") as line:
+    with wire.Control(f.w.state("n1") / "control") as line:
         return line.ask("LogGet", {"author": author, "count": 1000}, "Entries")
 
 
@@ -55,8 +55,7 @@ def recorded_size(node):
 
 
 def setUpModule():
-    unittest.addModuleCleanup(f.close)
-    f.make()
+    unittest.addModuleCleanup(f.w.close)
     keep_documents("first-day")
     with open(f.host("n1") / "node.yaml", "a", encoding="utf-8") as file:
         file.write("limits: {frontier_s: 1}\n")
@@ -86,10 +85,10 @@ def setUpModule():
 
 def audit(node, documents, *words, code=0, socket=None):
     """As on this node's host: one socket, one folder, no state."""
-    config = f.tmp / "operator.yaml"
-    config.write_text(f"enfilade: client/v1\nnetwork: life.example\nroot: {f.dir}/first-day/root.note\nroot_hash: {f.root_hash}\n"
-                      f"documents: {f.dir / documents}\nnodes: [{{node: {node}, control: {socket or f.state(node) / 'control'}}}]\n")
-    return f.run("audit", *words, "--config", config, code=code)
+    config = f.w.tmp / "operator.yaml"
+    config.write_text(f"enfilade: client/v1\nnetwork: life.example\nroot: {f.w.dir}/first-day/root.note\nroot_hash: {f.w.root_hash}\n"
+                      f"documents: {f.w.dir / documents}\nnodes: [{{node: {node}, control: {socket or f.w.state(node) / 'control'}}}]\n")
+    return f.w.run("audit", *words, "--config", config, code=code)
 
 
 def rows(*arguments, **options):
@@ -117,7 +116,7 @@ class EveryLog(unittest.TestCase):
             self.assertEqual(copies, {"n1", "n2", "n3", "n4"}, documents)
 
     def test_a_folder_with_only_the_root_is_enough(self):
-        (f.dir / "empty").mkdir()
+        (f.w.dir / "empty").mkdir()
         self.assertEqual(len(granted(rows("n1", "empty", "report"))), len(RELEASES))
 
     def test_a_device_that_was_enrolled_later_has_its_name(self):
@@ -129,12 +128,12 @@ class EveryLog(unittest.TestCase):
         self.assertEqual([row["outcome"] for row in rows("n2", "today", "report")], ["granted"] * len(RELEASES))
 
     def test_receipt_of_a_newer_node(self):
-        self.assertEqual([row["result"] for row in rows("n1", "first-day", "receipt", f.tmp / "n2.json")], ["ok"])
-        self.assertNotEqual(rows("n1", "with-n3", "receipt", f.tmp / "n3.json", code=5)[0]["result"], "ok")
+        self.assertEqual([row["result"] for row in rows("n1", "first-day", "receipt", f.w.tmp / "n2.json")], ["ok"])
+        self.assertNotEqual(rows("n1", "with-n3", "receipt", f.w.tmp / "n3.json", code=5)[0]["result"], "ok")
 
     def test_export_is_confirmed(self):
-        world.until(lambda: rows("n1", "first-day", "export", "n1", f.tmp / "export")[0]["confirmed"], 5, "the export is confirmed")
-        self.assertEqual((f.tmp / "export/policy").read_text(), audit("n1", "today", "policy", "n1").out)
+        world.until(lambda: rows("n1", "first-day", "export", "n1", f.w.tmp / "export")[0]["confirmed"], 5, "the export is confirmed")
+        self.assertEqual((f.w.tmp / "export/policy").read_text(), audit("n1", "today", "policy", "n1").out)
 
     def test_policy_of_each_time(self):
         self.assertEqual(audit("n1", "first-day", "policy", "n1").out, audit("n4", "today", "policy", "n1").out)
@@ -149,8 +148,8 @@ class EveryLog(unittest.TestCase):
 
     def test_evidence_is_checked_with_the_key_of_a_removed_node(self):
         """These bytes are no proof, but the reason must not be that the key is unknown."""
-        (f.tmp / "n3.fork").write_bytes(b"\x0a\x02n3")
-        self.assertNotIn("has a log of n3", audit("n1", "today", "evidence", f.tmp / "n3.fork", code=5).out)
+        (f.w.tmp / "n3.fork").write_bytes(b"\x0a\x02n3")
+        self.assertNotIn("has a log of n3", audit("n1", "today", "evidence", f.w.tmp / "n3.fork", code=5).out)
 
 
 class Missing(unittest.TestCase):
@@ -173,12 +172,12 @@ class Missing(unittest.TestCase):
             self.assertIn("HSM node", audit("c1", "today", verb, code=4).err)
 
     def test_the_page_says_it_at_the_top(self):
-        browser = Browser(f.tmp / "browser", f.env)
+        browser = Browser(f.w.tmp / "browser", f.w.env)
         self.addCleanup(browser.close)
         for name, node, more, code, top in (("whole", "n1", [], 0, "✓ All"), ("incomplete", "n4", [], 4, "This report is INCOMPLETE."),
                                             ("without", "n4", ["--without", "n3"], 0, "The log of n3 is not covered"),
                                             ("server", "c1", [], 4, "This report is INCOMPLETE.")):
-            page = f.tmp / f"{name}.html"
+            page = f.w.tmp / f"{name}.html"
             audit(node, "first-day", "report", "--out", page, *more, code=code)
             browser.open(page.as_uri())
             browser.picture(f"coverage-{name}", height=1300)
@@ -189,32 +188,32 @@ class Missing(unittest.TestCase):
         def forge(history):
             for roster in history["rosters"]:
                 roster["text"] = roster["text"].replace(b"region: east", b"region: evil")
-        with control_proxy.serving(f, "n1", control_proxy.editing(control_proxy.HISTORY, "History", forge)) as socket:
+        with control_proxy.serving(f.w, "n1", control_proxy.editing(control_proxy.HISTORY, "History", forge)) as socket:
             self.assertEqual(missing(rows("n1", "today", "verify", code=4, socket=socket)), ["n3"])
 
     def test_a_node_cannot_hide_a_log(self):
         def hide(history):
             history.update(logs=[], rosters=[])
-        with control_proxy.serving(f, "n1", control_proxy.editing(control_proxy.HISTORY, "History", hide)) as socket:
+        with control_proxy.serving(f.w, "n1", control_proxy.editing(control_proxy.HISTORY, "History", hide)) as socket:
             self.assertEqual(missing(rows("n1", "today", "report", code=4, socket=socket)), ["n3"])
 
     def test_a_node_cannot_cut_off_the_end_of_a_removed_log(self):
         def early(entries):
             if b"/n3/log" in entries["checkpoint"]:
                 entries.update(EARLY)
-        with control_proxy.serving(f, "n1", control_proxy.editing(control_proxy.ENTRIES, "Entries", early)) as socket:
+        with control_proxy.serving(f.w, "n1", control_proxy.editing(control_proxy.ENTRIES, "Entries", early)) as socket:
             self.assertIn("The end of the log of n3 was not read", rows("n1", "today", "report", code=4, socket=socket)[0]["text"])
             self.assertEqual(missing(rows("n1", "today", "verify", code=4, socket=socket)), ["n3"])
 
     def test_a_node_of_0_2_hands_out_no_documents(self):
-        with control_proxy.serving(f, "n1", control_proxy.as_release_0_2) as socket:
+        with control_proxy.serving(f.w, "n1", control_proxy.as_release_0_2) as socket:
             report = rows("n1", "first-day", "report", code=4, socket=socket)
             self.assertEqual(set(missing(report)), {"n2", "n3", "n4", None})  # n3 is named only by FRONTIER entries; None: the inventory
             self.assertRegex(report[0]["text"], r"n1 has roster version \d+, .*copy the current documents")
-            self.assertIn("NOT CHECKED", audit("n1", "first-day", "export", "n1", f.tmp / "old", code=4, socket=socket).out)
+            self.assertIn("NOT CHECKED", audit("n1", "first-day", "export", "n1", f.w.tmp / "old", code=4, socket=socket).out)
             audit("n1", "first-day", "policy", "n1", code=4, socket=socket)
-            shutil.copytree(f.dir / "today", f.dir / "both")
-            shutil.copy(f.dir / "with-n3/roster.note", f.dir / "both/roster-with-n3.note")
+            shutil.copytree(f.w.dir / "today", f.w.dir / "both")
+            shutil.copy(f.w.dir / "with-n3/roster.note", f.w.dir / "both/roster-with-n3.note")
             self.assertEqual(len(granted(rows("n1", "both", "report", socket=socket))), len(RELEASES))
 
 

@@ -7,19 +7,19 @@ import shutil
 import signal
 import unittest
 
-import stage
 import attacker
 import many_devices
+import testnet
 import world
 
 
 class Documents(unittest.TestCase):
     def setUp(self):
-        w = self.w = stage.Stage("audit-documents")
+        w = self.w = testnet.Network("audit-documents")
         self.addCleanup(w.close)
         shutil.copytree(w.net / "nodes/n3/documents", w.dir / "first-day")
         pin = re.search(r"root_hash: \w+", w.config().read_text())[0]
-        w.config("auditor").write_text(f"enfilade: client/v1\nnetwork: {stage.NETWORK}\nroot: {w.dir}/first-day/root.note\n{pin}\n"
+        w.config("auditor").write_text(f"enfilade: client/v1\nnetwork: {testnet.DOMAIN}\nroot: {w.dir}/first-day/root.note\n{pin}\n"
                                        f"documents: {w.dir}/first-day\nnodes: [{{node: n3, control: {w.state('n3')}/control}}]\n")
 
     def audit(self, *words):
@@ -38,7 +38,7 @@ class Documents(unittest.TestCase):
     def test_a_new_root_with_another_roster_key(self):
         """The new roster drops n2, whose key is then only in a roster that the old root verifies."""
         w, people = self.w, attacker.People(self.w)
-        people.network = stage.NETWORK
+        people.network = testnet.DOMAIN
         w.localnet("start")
         world.until(lambda: "n2 at n3: ok" in w.enfilade("audit", "verify", config="auditor").out, 10, "n3 holds the log of n2")
         root = w.document("root").text

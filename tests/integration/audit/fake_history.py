@@ -1,5 +1,5 @@
 # history: weeks of made-up walks as signed logs, served at stand-in control sockets; `walks` says what truly happened.
-"""The stage's roster gets log and mirror keys whose secrets are known here, its inventory more devices, and its policy approvers."""
+"""The network's roster gets log and mirror keys whose secrets are known here, its inventory more devices, and its policy approvers."""
 import bisect
 import collections
 import hashlib
@@ -9,11 +9,11 @@ import socketserver
 import threading
 import time
 
-from stage import NETWORK
 import attacker
 import books
 import liar
 from enfilade_ref import cosign, note, proto, strict, th, tree, walk
+from testnet import DOMAIN as NETWORK
 
 NODES = ("n1", "n2", "n3")
 DEVICES = [f"{kind}-{i}" for kind in ("web", "db", "batch", "ci") for i in range(1, 21)]
@@ -87,8 +87,8 @@ class Handler(socketserver.BaseRequestHandler):
 
 
 class History:
-    def __init__(self, stage, count, days=75):
-        self.stage, self.random, self.owner = stage, random.Random(14), digest("owner")
+    def __init__(self, w, count, days=75):
+        self.w, self.random, self.owner = w, random.Random(14), digest("owner")
         self.sign_documents()
         self.logs, self.walks, self.servers = {name: Log(name) for name in NODES}, [], []
         first_ms = (int(time.time()) * 1000 // DAY_MS - days) * DAY_MS
@@ -170,31 +170,31 @@ class History:
     # ---- what the auditor has
 
     def sign_documents(self):
-        people, folder = attacker.People(self.stage), self.stage.net / "client/documents"
+        people, folder = attacker.People(self.w), self.w.net / "client/documents"
         people.network = NETWORK
         roster = re.sub(rb"(?m)^(    (?:log|mirror): )[^/]+/(\w+/\w+)\+\S+$",
-                        lambda found: found[1] + note.vkey_text(key_of(found[2].decode())[1]).encode(), self.stage.document("roster").text)
-        inventory = self.stage.document("inventory").text.partition(b"  - id:")[0]
+                        lambda found: found[1] + note.vkey_text(key_of(found[2].decode())[1]).encode(), self.w.document("roster").text)
+        inventory = self.w.document("inventory").text.partition(b"  - id:")[0]
         inventory += "".join(f"  - id: {device}\n    key: {digest(device).hex()}\n" for device in DEVICES).encode()
         keys = ", ".join(f"{{key: {note.vkey_text(note.seed_key(digest(name), name)[1])}}}" for name in ("alice", "bob"))
-        policy = self.stage.document("policy-plain").text.replace(b"stages:", f"approvers: [{{name: people, people: [{keys}]}}]\nstages:".encode())
+        policy = self.w.document("policy-plain").text.replace(b"stages:", f"approvers: [{{name: people, people: [{keys}]}}]\nstages:".encode())
         asks = b"{approvals: {count: 1, of: people, text: Restore, within_s: 600}}}\n"
         policy = attacker.versioned(policy.removesuffix(b"{device: enrolled}}\n") + asks, 2)
         self.policy_hash = hashlib.sha256(policy).digest()
         (folder / "policy-plain.note").write_bytes(people.sign(policy, "policy", "owner-dba"))
-        for path in (self.stage.net / "client/state").glob("*.note"):
+        for path in (self.w.net / "client/state").glob("*.note"):
             path.unlink()
         for name, text in (("roster", roster), ("inventory", inventory)):
             (folder / f"{name}.note").write_bytes(people.sign(attacker.versioned(text, 2), name))
 
     def serve(self):
         for log in self.logs.values():
-            server = socketserver.ThreadingUnixStreamServer(str(self.stage.tmp / f"{log.name}.sock"), Handler)
+            server = socketserver.ThreadingUnixStreamServer(str(self.w.tmp / f"{log.name}.sock"), Handler)
             server.log, server.history = log, self
             threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
             self.servers.append(server)
-        lines = "".join(f"  - {{node: {name}, control: {self.stage.tmp}/{name}.sock}}\n" for name in NODES)
-        self.stage.config().write_text(re.sub(r"(  - \{node: \w+, control: .*\n)+", lines, self.stage.config().read_text()))
+        lines = "".join(f"  - {{node: {name}, control: {self.w.tmp}/{name}.sock}}\n" for name in NODES)
+        self.w.config().write_text(re.sub(r"(  - \{node: \w+, control: .*\n)+", lines, self.w.config().read_text()))
 
     def close(self):
         for server in self.servers:

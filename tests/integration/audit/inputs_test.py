@@ -9,8 +9,8 @@ import re
 import shutil
 import unittest
 
-import stage
 import control_proxy
+import testnet
 import world
 from browser import Browser
 from enfilade_ref import proto
@@ -46,7 +46,7 @@ def walk(verb, config, *more):
 
 def setUpModule():
     global w, browser
-    w = stage.Stage("inputs")
+    w = testnet.Network("inputs")
     unittest.addModuleCleanup(w.close)
     shutil.copytree(w.net / "nodes/n3/documents", w.dir / "first-day")
     w.localnet("start")
@@ -70,7 +70,7 @@ def setUpModule():
 
 def audit(*words, code=0, node="n3", socket=None):
     config, pin = w.tmp / "operator.yaml", re.search(r"root_hash: \w+", w.config().read_text())[0]
-    config.write_text(f"enfilade: client/v1\nnetwork: {stage.NETWORK}\nroot: {w.net}/config/root.note\n{pin}\ndocuments: {w.dir}/first-day\n"
+    config.write_text(f"enfilade: client/v1\nnetwork: {testnet.DOMAIN}\nroot: {w.net}/config/root.note\n{pin}\ndocuments: {w.dir}/first-day\n"
                       f"nodes: [{{node: {node}, control: {socket or w.state(node) / 'control'}}}]\n")
     done = w.enfilade("audit", *words, "--config", config, config=None)
     assert done.code == code, done
@@ -133,7 +133,8 @@ class Inputs(unittest.TestCase):
         self.assertEqual([row["outcome"] for row in rows("report", "--use", "sign", node="n2", code=4)], ["missing"])
 
     def test_a_node_that_withholds_inputs_does_not_get_a_never(self):
-        with control_proxy.serving(w, "n3", control_proxy.editing(control_proxy.SALTS, "Salts", lambda m: [s.update(input=b"") for s in m["salts"]])) as socket:
+        with control_proxy.serving(w, "n3", control_proxy.editing(control_proxy.SALTS, "Salts",
+                                                                  lambda m: [s.update(input=b"") for s in m["salts"]])) as socket:
             audit("lookup", "--digest", DIGESTS[0], code=4, socket=socket)
             self.assertEqual([row.get("use") for row in rows("report", socket=socket)], [None, None, None, None, "open"])
 

@@ -16,7 +16,7 @@ import time
 import unittest
 import urllib.parse
 
-import stage
+import testnet
 import world
 from browser import Browser
 from enfilade_ref import note
@@ -28,7 +28,7 @@ SHOWN = "[...document.querySelectorAll('.list tr.w')].filter(row => row.checkVis
 
 def setUpModule():
     global w, history, browser
-    w = stage.Stage("pages")
+    w = testnet.Network("pages")
     unittest.addModuleCleanup(w.close)
     history = History(w, WALKS)
     unittest.addModuleCleanup(history.close)

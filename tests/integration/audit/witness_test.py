@@ -20,7 +20,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-import stage
+import testnet
 import world
 from enfilade_ref import note, tree
 from fake_history import cosigned
@@ -105,7 +105,7 @@ class Witness(http.server.ThreadingHTTPServer):
 
 def setUpModule():
     global w, log_keys, witnesses, verifier
-    w = stage.Stage("witness")
+    w = testnet.Network("witness")
     unittest.addModuleCleanup(w.close)
     verifier = go_verifier(w.tmp, w.env)
     go_verifier(w.tmp, w.env, "witness")
@@ -179,7 +179,8 @@ class SubmitTest(unittest.TestCase):
     def test_bad_witnesses_get_nothing_in(self):
         for manner, words in (("forger", "the cosignature of forger.example/n2 is wrong"), ("endless", "too long"),
                               ("ahead", "it has cosigned 999999 entries"), ("moved", r"HTTP 307: \\+x1b\[2J"),
-                              ("untrusted", "its certificate does not verify: self.signed"), ("misnamed", "its certificate does not verify: IP address mismatch")):
+                              ("untrusted", "its certificate does not verify: self.signed"),
+                              ("misnamed", "its certificate does not verify: IP address mismatch")):
             world.until(lambda: f"witness {manner}.example/n2 does not" in w.log("n2"), 20, f"n2 speaks of {manner}")
             self.assertRegex(w.log("n2"), f"witness {manner}.example/n2 does not cosign: .*{words}")
         self.assertEqual([len(one.asked) for one in witnesses["n2"]], [1, 1, 1, 1, 0, 0])

@@ -11,7 +11,9 @@ import threading
 import time
 import unittest
 
-from network import BIN, SECRETS, Network, execute
+import boot_network
+from boot_network import SECRETS
+from world import BIN, execute
 from world import LONG_S, promised, until
 
 NOBODY, CREW, CREDENTIALS_MAX = 65534, 61234, 1 << 20
@@ -41,10 +43,10 @@ def read_all(line):
 class Agent(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = Network("agent", ["db", "big", "disk"])
+        cls.w = boot_network.network("agent", ["db", "big", "disk"])
         cls.addClassCleanup(cls.w.close)
         cls.w.dir.chmod(0o755)
-        cls.etc = cls.w.furnish(cls.w.dir / "etc").parent
+        cls.etc = boot_network.install_client(cls.w, cls.w.dir / "etc").parent
         cls.config, cls.sockets = cls.etc / "agent.yaml", cls.etc / "run"
         cls.w.env |= cls.w.shifted
         cls.w.localnet("start")
@@ -181,7 +183,7 @@ class Agent(unittest.TestCase):
         until(lambda: len(self.connections()) == 2, 10, "a connection to each node before anybody asks")
         warm = self.connections().keys()
         self.assertEqual(read_all(self.load("db")), SECRETS["db"])
-        self.w.seal("db", b"a new one", 2)
+        boot_network.seal(self.w, "db", b"a new one", 2)
         self.w.localnet("kill", "c1")
         self.w.localnet("start", "c1")
         before, began = self.connections(), time.monotonic()

@@ -9,7 +9,9 @@ import shutil
 import unittest
 import zlib
 
-from network import BIN, SECRETS, Network, execute
+import boot_network
+from boot_network import SECRETS
+from world import BIN, execute
 from world import TOP
 
 PIN = '{"secret": "disk"}'
@@ -19,9 +21,9 @@ DAY = 86400
 class Disks(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = Network("disks", ["disk", "tiny"])
+        cls.w = boot_network.network("disks", ["disk", "tiny"])
         cls.addClassCleanup(cls.w.close)
-        cls.client = cls.w.furnish(cls.w.dir / "etc")
+        cls.client = boot_network.install_client(cls.w, cls.w.dir / "etc")
         cls.env = {**cls.w.env, "PATH": f"{TOP}/deploy/boot/clevis:{cls.w.env['PATH']}:/usr/sbin", "ENFILADE_CONFIG": str(cls.client)}
         cls.w.localnet("start")
 

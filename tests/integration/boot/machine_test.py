@@ -12,7 +12,8 @@ import threading
 import time
 import unittest
 
-from network import SECRETS, Network, extended
+import boot_network
+from boot_network import SECRETS, extended
 from system import System, libraries, sh
 from world import until
 
@@ -47,7 +48,7 @@ class Machine(unittest.TestCase):
         names.bind((f"{SUBNET}.18", 53))
         threading.Thread(target=serve_names, args=(names,), daemon=True).start()
         sh("sh", "-c", f"echo nameserver {SUBNET}.18 >/run/resolv.conf && mount --bind /run/resolv.conf /etc/resolv.conf")
-        cls.w = w = Network("machine", ["disk"], PCR7, SUBNET, N2)
+        cls.w = w = boot_network.network("machine", ["disk"], PCR7, SUBNET, N2)
         cls.addClassCleanup(w.close)
         w.tpm("stop")
         cls.disk = w.dir / "disk"
@@ -71,7 +72,7 @@ class Machine(unittest.TestCase):
 
     def setUp(self):
         self.system = System(self.id().rpartition(".")[2])
-        self.w.furnish(self.system.root / "etc/enfilade", "/var/lib/enfilade-agent", "device:/dev/tpmrm0")
+        boot_network.install_client(self.w, self.system.root / "etc/enfilade", "/var/lib/enfilade-agent", "device:/dev/tpmrm0")
         self.kernel = next(self.system.root.glob("boot/vmlinuz-*"))
         self.version = self.kernel.name.removeprefix("vmlinuz-")
         self.image = self.w.dir / "image"

@@ -13,7 +13,7 @@ import sys
 import time
 import unittest
 
-from small import DAY, Small
+from testnet import DAY, Network
 from world import BIN, until
 
 INSIDE = "ENFILADE_BOOT_INSIDE"
@@ -92,7 +92,7 @@ class Host:
 class Boot(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = Small("boot")
+        cls.w = Network("boot", fake_clock=True)
         cls.addClassCleanup(cls.w.close)
         ip("address", "delete", "127.0.0.1/8", "dev", "lo")
         for address in ("127.0.0.1", *map(cls.w.address, ("n2", "n3", "c1"))):

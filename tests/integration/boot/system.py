@@ -6,7 +6,7 @@ import re
 import shutil
 import subprocess
 
-from network import BIN
+from world import BIN
 
 
 def sh(*words, stdin=None):

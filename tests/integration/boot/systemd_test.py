@@ -11,7 +11,8 @@ import subprocess
 import threading
 import unittest
 
-from network import SECRETS, Network, extended
+import boot_network
+from boot_network import SECRETS, extended
 from system import System, sh
 from world import until
 
@@ -44,12 +45,12 @@ class Systemd(unittest.TestCase):
         sh("ip", "link", "add", "wire", "up", "type", "veth", "peer", "name", "eth0", "netns", "host")
         for host in (11, 12, 18):
             sh("ip", "address", "add", f"{SUBNET}.{host}/24", "dev", "wire")
-        cls.w = w = Network("systemd", ["db", "big"], extended(MEASURED), SUBNET)
+        cls.w = w = boot_network.network("systemd", ["db", "big"], extended(MEASURED), SUBNET)
         cls.addClassCleanup(w.close)
         w.tpm("stop")
         w.set_clock(wrong_s=-400 * 86400)
         cls.system = system = System("host")
-        w.furnish(system.root / "etc/enfilade", "/var/lib/enfilade-agent", "swtpm:path=/srv/tpm/measured")
+        boot_network.install_client(w, system.root / "etc/enfilade", "/var/lib/enfilade-agent", "swtpm:path=/srv/tpm/measured")
         shutil.copy(os.environ["ENFILADE_SHIFT"], system.root / "usr/lib/shift.so")
         system.write("/etc/enfilade/agent.yaml", AGENT)
         system.write("/etc/machine-id", os.urandom(16).hex() + "\n")

@@ -8,7 +8,7 @@ import installation
 from installation import HERE, must, world
 
 
-class Go(installation.Scene):
+class Go(installation.Installed):
     def test_the_package(self):
         package, = self.pkg_config("--variable=bindings")
         module, (envelope, place) = self.tmp / "module", self.next_generation()

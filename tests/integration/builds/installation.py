@@ -12,7 +12,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.kdf.concatkdf import ConcatKDFHash
 
-import small
+import testnet
 import world
 
 TOP = world.TOP
@@ -62,14 +62,12 @@ def jwe_for(public_key, plain):
     return ".".join([header, "", spelled(nonce), spelled(sealed[:-16]), spelled(sealed[-16:])])
 
 
-class Scene(unittest.TestCase):
+class Installed(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        small.POLICY = small.POLICY.replace("audit: confirmed", "audit: local")  # a node that hangs holds up no other
-        cls.w = small.Small("builds")
+        # The stages' audit is `local`, so a node that hangs delays no other.
+        cls.w = testnet.Network("builds", rules=testnet.gate_and_final(), fake_clock=True, limits={"begins_per_minute": 100000, "leaf_hours": 96})
         cls.addClassCleanup(cls.w.close)
-        for file in cls.w.net.glob("nodes/*/node.yaml"):
-            file.write_text(file.read_text().replace("limits: {", "limits: {begins_per_minute: 100000, "))
         cls.w.localnet("start")
         cls.tmp, cls.prefix = cls.w.tmp, cls.w.tmp / "usr"
         must("cmake", "--install", BUILD / "orchestrator", "--prefix", cls.tmp / "first")
@@ -112,24 +110,20 @@ class Scene(unittest.TestCase):
         cls.w.run("document", "status", "--network", net, "--level", 2)
         for use in ("sign", "decrypt"):
             id_, public = os.urandom(16).hex(), cls.tmp / f"{use}.pem"
-            public.write_text(must(world.BIN / "enfilade-tokend", "key", "--config", net / "nodes/n3/tokend.yaml", "--use", use, "--owner", owner,
-                                   "--policy", "plain", "--id", id_, env=cls.w.env))
-            cls.seal(id_, net / f"client/documents/envelope-{id_}.note", "--use", use, "--public-key", public)
+            made = cls.w.token_key("n3", id_, use)
+            assert made.code == 0, made.err
+            public.write_text(made.out)
+            cls.w.seal("--use", use, "--public-key", public, id_=id_, out=net / f"client/documents/envelope-{id_}.note")
             text = re.sub(r"(?m)^operations:.*\n", rf"\g<0>  - {{name: {use}, operation: unlock, envelope: '{id_}', owner: {owner}}}\n", text)
             publics[use] = serialization.load_pem_public_key(public.read_bytes())
         cls.w.config("keys").write_text(text)
         return cls.w.config("keys"), publics
 
     @classmethod
-    def seal(cls, id_, out, *what):
-        cls.w.run("seal", "--config", cls.w.config(), "--operation", "unlock", "--policy", cls.w.net / "config/policy-plain.note", "--id", id_,
-                  "--stage", "gate:1:n1,n2", "--stage", "final:1:n3", "--owner-key", cls.w.net / "keys/owner-dba.pem", "--out", out, *what)
-
-    @classmethod
     def next_generation(cls):
         """-> (an envelope that nobody has seen yet, where the workload would find it)"""
         first, = cls.w.net.glob("config/envelope-*.note")
-        cls.seal(first.stem.removeprefix("envelope-"), cls.tmp / first.name, "--generation", 2, "--in", cls.w.dir / "secret")
+        cls.w.seal(generation=2, out=cls.tmp / first.name)
         return cls.tmp / first.name, cls.w.net / "client/documents" / first.name
 
     @contextlib.contextmanager

@@ -17,7 +17,7 @@ DECLARED = set(re.findall(r"(?m)^ENF_API [^(]*\b(enf_\w+)\(", HEADER))
 GROWTH = re.compile(r"|.* summary: .*|'struct enf_\w+ at .*' changed:|type size changed from .*|\d+ data member insertions?:|'.*', at offset \d+ .*")
 
 
-class Linking(installation.Scene):
+class Linking(installation.Installed):
     maxDiff = None
 
     def configure(self, name, *options, env=None):

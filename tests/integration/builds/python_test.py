@@ -35,7 +35,7 @@ def descriptors():
     return len(os.listdir("/proc/self/fd"))
 
 
-class Python(installation.Scene):
+class Python(installation.Installed):
     @classmethod
     def setUpClass(cls):
         global enfilade

@@ -10,7 +10,7 @@ from installation import EXAMPLE, HERE, TOP, must, needed
 BUILD_S = 600
 
 
-class Whole(installation.Scene):
+class Whole(installation.Installed):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()

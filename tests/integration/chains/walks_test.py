@@ -1,25 +1,19 @@
 #!/usr/bin/python3
 # walks_test: templates, needs and re-planning with the real programs. The mutant LINEUP is the negative control of the nodes' part.
 import contextlib
+import itertools
 import os
 import re
 import unittest
 
 import builds
+import testnet
 import world
+from testnet import SECRET
 from world import execute
 
 TRAITS = {"n1": "west op1", "n2": "east op2", "n3": "west op1", "n4": "west op1", "n5": "east op2", "n6": "north op3", "n7": "east op2"}
-POLICY = """enfilade: policy/v1
-network: @network@
-name: tiers
-version: 1
-issued: @issued@
-expires: @expires@
-operations: [unlock]
-owners: ["@owner:owner@"]
-chain_lifetime_s: 86400
-classes:
+RULES = """classes:
   - {name: internal, templates: [routine, guarded]}
   - {name: secret, templates: [guarded]}
 templates:
@@ -35,52 +29,36 @@ templates:
       - {name: final, need: 1, audit: local, factors: {device: enrolled}}
 """
 STAGES = ("gate:1:n1,n2", "vault:1:n3,n4,n5", "routine/final:1:n7", "final:1:n7,n6")
-SECRET = "open sesame"
 
 
-class Tiers(world.World):
-    def __init__(self):  # not World's: another network
-        self.prepare("chains")
-        self.generation = 0
+GENERATIONS = itertools.count(1)
 
-    def make(self):
-        rows = "".join(f'  - {{name: {name}, role: hsm, mirror: no, address: "{self.address(name)}:7600", region: {has.split()[0]}, '
-                       f"operator: {has.split()[1]}}}\n" for name, has in TRAITS.items())
-        rows += f'  - {{name: c1, role: config, address: "{self.address("c1")}:7600", region: west, operator: op1}}\n'
-        (self.dir / "spec.yaml").write_text(f"enfilade: spec/v1\nnetwork: tiers.example\npolicy: policy.yaml\ndevices: [web-1]\nnodes:\n{rows}")
-        (self.dir / "policy.yaml").write_text(POLICY)
-        (self.dir / "secret").write_text(SECRET)
-        done = self.enfilade("network", "init", self.net, "--from", self.dir / "spec.yaml", config=None)
-        assert done.code == 0, done.err
-        self.envelope = f"envelope-{re.search(r'envelope: ([0-9a-f]{32})', self.config().read_text())[1]}.note"
-        self.localnet("start")
 
-    def seal(self, *options, stages=STAGES):
-        self.generation += 1
-        return self.enfilade("seal", "--operation", "unlock", "--policy", self.net / "config/policy-tiers.note", "--generation", self.generation,
-                             *(word for stage in stages for word in ("--stage", stage)), "--owner-key", self.net / "keys/owner-owner.pem",
-                             "--in", self.dir / "secret", "--out", self.net / "client/documents" / self.envelope, *options)
+def seal(w, *options, stages=STAGES):
+    return w.seal(*options, to=stages, generation=next(GENERATIONS), out=w.client_envelope("unlock"), code=None)
 
-    @contextlib.contextmanager
-    def without(self, *nodes):
-        self.localnet("kill", *nodes)
-        try:
-            yield
-        finally:
-            self.localnet("start", *nodes)
+
+@contextlib.contextmanager
+def without(w, *nodes):
+    w.localnet("kill", *nodes)
+    try:
+        yield
+    finally:
+        w.localnet("start", *nodes)
 
 
 class Walks(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = Tiers()
+        entries = {node: dict(zip(("region", "operator"), traits.split())) for node, traits in TRAITS.items()}
+        cls.w = testnet.Network("chains", len(TRAITS), entries=entries, domain="tiers.example", mirrors=False, owners=["owner"], policy="tiers",
+                                chain_lifetime_s=testnet.DAY, rules=RULES, sealed_to=())
         cls.addClassCleanup(cls.w.close)
-        cls.w.make()
-        patient = cls.w.config().read_text() + "hedge_ms: 10000\ndeadline_s: 120\n"  # a busy machine starts no alternates
-        cls.w.config().write_text(re.sub(r"(?ms)^deadline_s: \d+\n(?=.*^deadline_s)", "", patient))
+        cls.w.make_patient()
+        cls.w.localnet("start")
 
     def setUp(self):
-        done = self.w.seal("--weakest", "routine")
+        done = seal(self.w, "--weakest", "routine")
         self.assertEqual(done.code, 0, done.err)
 
     def opens(self, *needs, options=()):
@@ -114,18 +92,18 @@ class Walks(unittest.TestCase):
         self.assertEqual(self.w.enfilade("open", "unlock", "--need", "colour=red").code, 2)
 
     def test_a_latency_budget_looks_who_answers(self):
-        with self.w.without("n1"):
+        with without(self.w, "n1"):
             done = self.w.enfilade("chain", "generate", "--operation", "unlock", "--need", "latency_ms=60000", "--explain")
         self.assertRegex(done.err, r"template routine: gate by n2, final by n7; 2 visits, about \d+ ms")
 
     def test_the_owner_names_the_weakest(self):
         chain = self.w.tmp / "routine.chain"
         self.assertEqual(self.w.enfilade("chain", "generate", "--operation", "unlock", "--out", chain).code, 0)
-        self.assertIn("--weakest", self.w.seal().err)
-        self.assertIn("serves no stage", self.w.seal("--weakest", "guarded").err)
-        self.assertIn("give --stage vault:2:", self.w.seal("--weakest", "routine", stages=STAGES[:1] + STAGES[2:]).err)
-        self.assertIn("no chain would open", self.w.seal("--weakest", "routine", stages=("gate:1:n2", "vault:2:n3,n5", "final:1:n7")).err)
-        self.assertEqual(self.w.seal("--weakest", "guarded", stages=STAGES[:2] + STAGES[3:]).code, 0)
+        self.assertIn("--weakest", seal(self.w).err)
+        self.assertIn("serves no stage", seal(self.w, "--weakest", "guarded").err)
+        self.assertIn("give --stage vault:2:", seal(self.w, "--weakest", "routine", stages=STAGES[:1] + STAGES[2:]).err)
+        self.assertIn("no chain would open", seal(self.w, "--weakest", "routine", stages=("gate:1:n2", "vault:2:n3,n5", "final:1:n7")).err)
+        self.assertEqual(seal(self.w, "--weakest", "guarded", stages=STAGES[:2] + STAGES[3:]).code, 0)
         served, why = self.opens("class=internal")
         self.assertEqual(len(served), 4)
         self.assertIn("the weakest that its owner allows is guarded", why)
@@ -134,17 +112,17 @@ class Walks(unittest.TestCase):
         self.assertIn("not sealed for template routine", self.refused("--chain", chain))
 
     def test_a_walk_goes_around_a_failure_and_keeps_what_it_has_passed(self):
-        with self.w.without("n3"):  # n3 and n4 have one operator, and both are listed
+        with without(self.w, "n3"):  # n3 and n4 have one operator, and both are listed
             served, why = self.opens("class=secret")
         self.assertEqual(served, ["n1", "n5", "n4", "n7"])
         self.assertNotIn("once more", why)
-        with self.w.without("n1"):  # after n2 the final stage must have another operator than n7's
+        with without(self.w, "n1"):  # after n2 the final stage must have another operator than n7's
             served, why = self.opens("class=secret")
         self.assertEqual(served, ["n2", "n3", "n5", "n6"])
         self.assertNotIn("once more", why)
 
     def test_another_template_when_one_has_lost_a_stage(self):
-        with self.w.without("n7"):
+        with without(self.w, "n7"):
             served, why = self.opens()
         self.assertEqual(served, ["n1", "n3", "n5", "n6"])
         self.assertIn("too few members answered", why)
@@ -152,11 +130,11 @@ class Walks(unittest.TestCase):
     def test_reseal_keeps_the_templates(self):
         out = self.w.tmp / "resealed"
         out.mkdir()
-        held = self.w.net / "client/documents" / self.w.envelope
+        held = self.w.client_envelope("unlock")
         done = self.w.enfilade("reseal", "--owner-key", self.w.net / "keys/owner-owner.pem", "--out", out, "--drop", "n3", held)
         self.assertEqual(done.code, 0, done.err)
-        self.w.generation += 1
-        held.write_bytes((out / self.w.envelope).read_bytes())
+        next(GENERATIONS)  # reseal has used this one
+        held.write_bytes((out / held.name).read_bytes())
         self.assertEqual(self.opens()[0], ["n1", "n7"])
         self.assertEqual(self.opens("class=secret")[0], ["n1", "n4", "n5", "n7"])
 
@@ -175,7 +153,7 @@ class Walks(unittest.TestCase):
             done = careless(*nodes)
             self.assertEqual((done.code, done.out), (3, ""), done.err)
             self.assertRegex(done.err, r"stage final: 0 of 1 .*n7: .*denial")
-        with self.w.without("n7"), builds.running(self.w, "LINEUP", "n7"):
+        with without(self.w, "n7"), builds.running(self.w, "LINEUP", "n7"):
             self.assertEqual([careless(*nodes).out for nodes in against], [SECRET, SECRET])
 
 

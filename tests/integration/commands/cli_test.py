@@ -16,32 +16,15 @@ import liar
 from cryptography.hazmat.primitives.asymmetric import ec
 from enfilade_ref import note, proto
 from forger import public_area
+import testnet
 
 DEVICES = [f"d{i}" for i in range(1, 13)]
-SPEC = f"""enfilade: spec/v1
-network: cli.example
-devices: [{', '.join(DEVICES)}]
-nodes:
-  - {{name: n1, role: hsm, address: "127.0.0.1:7600", region: r1, operator: op1}}
-  - {{name: n2, role: hsm, address: "127.0.0.2:7600", region: r2, operator: op2}}
-"""
-
-
-class Network(world.World):
-    def __init__(self):
-        self.prepare("cli")
-        spec = self.tmp / "spec.yaml"
-        spec.write_text(SPEC)
-        done = self.enfilade("network", "init", self.net, "--from", spec, config=None)
-        if done.code != 0:
-            self.close()
-            raise AssertionError(done.err)
 
 
 class CliTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = Network()
+        cls.w = testnet.Network("cli", 2, config_server=False, domain="cli.example", policy=None, owners=["owner"], devices=DEVICES, sealed_to=())
         cls.addClassCleanup(cls.w.close)
         cls.ca = ("--ca-cert", cls.w.net / "ca/device-ca.pem", "--ca-key", cls.w.net / "ca/device-ca.key")
         cls.inventory = ("--inventory", cls.w.net / "config/inventory.note")
@@ -136,7 +119,7 @@ class CliTest(unittest.TestCase):
     def test_a_network_that_failed_leaves_nothing_behind(self):
         """The same again, with its mistake corrected, succeeds."""
         folder, spec, policy = self.w.tmp / "again", self.w.tmp / "again.yaml", self.w.tmp / "again.policy"
-        spec.write_text(re.sub("(?m)^devices: .*", "policy: again.policy", SPEC))
+        spec.write_text(re.sub("(?m)^devices: .*", "policy: again.policy", self.w.spec_text()))
         text = note.parse((self.w.net / "config/policy-default.note").read_bytes())[0].decode()
         policy.write_text(re.sub("(?m)^owners: .*", 'owners: ["@owner:own@"]', text))
         folder.mkdir()
@@ -250,7 +233,7 @@ class CliTest(unittest.TestCase):
     def test_a_folder_whose_documents_do_not_fit(self):
         net = self.copy("misfits")
         roster = net / "config/roster.note"
-        roster.write_bytes(roster.read_bytes().replace(b"region: r1", b"region: r2"))
+        roster.write_bytes(roster.read_bytes().replace(b"region: west", b"region: east"))
         done = self.run_cli(5, "document", "status", "--network", net)
         self.assertIn("config/roster.note", done.err)
         self.assertNotIn("is not a network", done.err)

@@ -3,7 +3,7 @@
 import subprocess
 import unittest
 
-from small import DAY, Small
+from testnet import DAY, Network
 from world import BIN, execute
 
 CA = ("-addext", "basicConstraints=critical,CA:TRUE", "-addext", "keyUsage=critical,keyCertSign")
@@ -12,7 +12,7 @@ CA = ("-addext", "basicConstraints=critical,CA:TRUE", "-addext", "keyUsage=criti
 class DeviceTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = Small("device")
+        cls.w = Network("device", fake_clock=True)
         cls.addClassCleanup(cls.w.close)
         cls.ca, cls.web = cls.w.net / "ca", cls.w.net / "devices/web-1"
         cls.certify("company", *CA, "-x509")  # not in any document

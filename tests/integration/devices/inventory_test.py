@@ -6,7 +6,7 @@ import re
 import unittest
 
 import many_devices
-import small
+import testnet
 import world
 
 DEVICES = 4000
@@ -14,7 +14,7 @@ DEVICES = 4000
 
 class Inventory(unittest.TestCase):
     def network(self, name):
-        w = small.Small(name)
+        w = testnet.Network(name, fake_clock=True)
         self.addCleanup(w.close)
         self.state = pathlib.Path(w.config().parent, re.search(r"(?m)^state: (\S+)", w.config().read_text())[1])
         return w
@@ -23,7 +23,7 @@ class Inventory(unittest.TestCase):
         """So many more devices, at the configuration server alone."""
         file = w.net / "config/inventory.note"
         text, _, signatures = file.read_text().partition("\n\n")
-        sign = small.signer(w.net / "keys/inventory.pem", signatures.split()[1])
+        sign = testnet.signer(w.net / "keys/inventory.pem", signatures.split()[1])
         text = re.sub(r"\nversion: (\d+)\n", lambda found: f"\nversion: {int(found[1]) + 1}\n", text, 1) + "\n"
         file.write_text(sign(text + "".join(f"  - id: d{os.urandom(8).hex()}\n    key: {os.urandom(32).hex()}\n" for _ in range(count))))
         w.run("document", "status", "--network", w.net)
@@ -40,7 +40,7 @@ class Inventory(unittest.TestCase):
     def test_fetched_only_for_a_node_that_lacks_it(self):
         w = self.network("inventory")
         self.enrol(w, DEVICES)
-        for node in small.NODES:
+        for node in testnet.NODES:
             for name in ("inventory.note", "status.note"):
                 (w.net / "nodes" / node / "documents" / name).write_bytes((w.net / "config" / name).read_bytes())
         w.localnet("start")

@@ -7,7 +7,7 @@ import shutil
 import unittest
 
 import many_devices
-import small
+import testnet
 import world
 from enfilade_ref import parts
 
@@ -30,11 +30,11 @@ def rows_of(note):
 class Fleet(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        w = cls.w = small.Small("fleet")
+        w = cls.w = testnet.Network("fleet", fake_clock=True)
         cls.addClassCleanup(w.close)
         cls.config, cls.inventory, cls.status = w.net / "config", w.net / "config/inventory.note", w.net / "config/status.note"
         many_devices.level_two(w)
-        for folder in [w.net / "client/documents", *(w.net / "nodes" / node / "documents" for node in small.NODES)]:
+        for folder in [w.net / "client/documents", *(w.net / "nodes" / node / "documents" for node in testnet.NODES)]:
             folder.rename(folder.with_name("kept"))  # from now on only the configuration server is given anything
             config = folder.parent / ("client.yaml" if folder.parent.name == "client" else "node.yaml")
             config.write_text(re.sub(r"\bdocuments(/|$)", r"kept\1", config.read_text(), flags=re.M))
@@ -65,7 +65,7 @@ class Fleet(unittest.TestCase):
         world.until(lambda: self.has("c1", self.status), 10, "c1 has the next status")
 
     def listed(self):
-        rows = map(json.loads, many_devices.run(self.w, "device", "list", "--network", self.w.net, "--json").out.splitlines())
+        rows = map(json.loads, self.w.run("device", "list", "--network", self.w.net, "--json").out.splitlines())
         return {row["id"]: row for row in rows}
 
     def test_01_nodes_fetch_parts_and_workloads_do_not(self):
@@ -84,14 +84,14 @@ class Fleet(unittest.TestCase):
 
     def test_03_enrolment_by_files(self):
         w, out = self.w, self.w.dir / "apart"
-        many_devices.run(w, "device", "enroll", "local", "--id", "apart", "--out", out, "--ca-cert", w.net / "ca/device-ca.pem",
-                  "--ca-key", w.net / "ca/device-ca.key", "--inventory", self.inventory)
+        w.run("device", "enroll", "local", "--id", "apart", "--out", out, "--ca-cert", w.net / "ca/device-ca.pem",
+              "--ca-key", w.net / "ca/device-ca.key", "--inventory", self.inventory)
         signed = w.dir / "signed/inventory.note"
         signed.parent.mkdir()
-        done = many_devices.run(w, "document", "sign", "--key", w.net / "keys/inventory.pem", "--name", "year.example/inventory",
-                         "--config", w.config("operator"), out / "inventory.yaml", signed)
+        done = w.run("document", "sign", "--key", w.net / "keys/inventory.pem", "--name", "year.example/inventory",
+                     "--config", w.config("operator"), out / "inventory.yaml", signed)
         self.assertRegex(done.err, r":\n\+ \w{64} apart\n# rows of its parts: 0 left, 1 came\n")
-        back = many_devices.run(w, "document", "show", self.inventory, "--since", signed)
+        back = w.run("document", "show", self.inventory, "--since", signed)
         self.assertRegex(back.out, r"^- \w{64} apart\n# rows of its parts: 1 left, 0 came\n")
         new = next(file for file in parts_of(signed)[1:] if " apart\n" in file.read_text())
         text = new.read_text()
@@ -100,9 +100,9 @@ class Fleet(unittest.TestCase):
         self.refused(self.tool("document", "verify", self.config / "root.note", signed), "was changed")
         self.refused(self.tool("network", "publish", w.net, signed), "was changed")
         new.write_text(text)
-        many_devices.run(w, "network", "publish", w.net, signed)
-        many_devices.run(w, "document", "renew", self.inventory, "--key", w.net / "keys/inventory.pem")
-        many_devices.run(w, "document", "status", "--network", w.net)
+        w.run("network", "publish", w.net, signed)
+        w.run("document", "renew", self.inventory, "--key", w.net / "keys/inventory.pem")
+        w.run("document", "status", "--network", w.net)
         self.assertEqual(len(self.listed()), DEVICES + 4)
 
     def test_04_tables_that_are_refused(self):
@@ -120,7 +120,7 @@ class Fleet(unittest.TestCase):
             self.assertIn(words, done.err)
         self.assertEqual(self.inventory.read_bytes(), before)
         table.write_text(f'"EK";"ID";"Key"\r\n;;\r\n"{known["ek"]}";"{known["id"]}";"{other.upper()}"\r\n', "utf-16")
-        many_devices.run(self.w, "device", "enroll", "many", table, "--network", self.w.net, "--new-keys")
+        self.w.run("device", "enroll", "many", table, "--network", self.w.net, "--new-keys")
         self.assertEqual(self.listed()[known["id"]], known | {"key": other})
 
     def test_05_revocations(self):
@@ -154,8 +154,8 @@ class Fleet(unittest.TestCase):
         (w.dir / "issued").mkdir()
         (w.dir / "issued/first.note").write_bytes(first)
         w.localnet("stop", "c1")  # nobody but the operator sees the second generation
-        w.seal(2, "gate:1:n1,n2", "final:1:n3")
-        many_devices.run(w, "document", "status", "--network", w.net, "--withdraw-older")
+        w.seal(generation=2)
+        w.run("document", "status", "--network", w.net, "--withdraw-older")
         self.assertIn("withdrawn: []", self.status.read_text())
         envelope.rename(desk)
         w.localnet("start", "c1")
@@ -168,12 +168,12 @@ class Fleet(unittest.TestCase):
     def test_07_a_node_that_lacks_a_part_refuses_until_it_comes(self):
         w, out = self.w, self.w.dir / "late/status.note"
         out.parent.mkdir()
-        many_devices.run(w, "document", "status", "--config", w.config("operator"), "--key", w.net / "keys/status.pem", "--name", "year.example/status",
-                  "--out", out, "--revoke-device", self.ids[2])
+        w.run("document", "status", "--config", w.config("operator"), "--key", w.net / "keys/status.pem", "--name", "year.example/status",
+              "--out", out, "--revoke-device", self.ids[2])
         shutil.copy(out, w.net / "nodes/n3/kept")
         world.until(lambda: "parts of this status" in w.log("n3"), 15, "n3 misses a part")
         self.assertNotEqual(self.open(self.ids[2]).code, 0)
-        many_devices.run(w, "network", "publish", w.net, out)
+        w.run("network", "publish", w.net, out)
         world.until(lambda: self.has("n3", self.status), 20, "n3 has fetched it")
         self.opens(self.ids[0])
         self.refused(self.open(self.ids[2]), "revoked")
@@ -195,7 +195,7 @@ class Fleet(unittest.TestCase):
 
     def test_10_compaction_resurrects_nothing(self):
         w = self.w
-        done = many_devices.run(w, "device", "compact", "--network", w.net)
+        done = w.run("device", "compact", "--network", w.net)
         self.assertIn(f"devices removed: 1; kept because a certificate may still be valid: {REVOKED + 2}", done.err)
         said = "".join(file.read_text() for file in parts_of(self.status)) + self.status.read_text()
         self.assertNotIn(self.old[0], said)
@@ -205,7 +205,7 @@ class Fleet(unittest.TestCase):
         self.refused(self.open(self.ids[1]), "revoked")
 
         def withdraws():
-            many_devices.run(w, "document", "status", "--network", w.net, "--compact", "--issued", w.dir / "issued")
+            w.run("document", "status", "--network", w.net, "--compact", "--issued", w.dir / "issued")
             return any("\nenvelope " in file.read_text() for file in parts_of(self.status))
         self.assertTrue(withdraws())
         first = w.dir / "issued/first.note"
@@ -214,7 +214,7 @@ class Fleet(unittest.TestCase):
 
     def test_11_files_that_nothing_names_are_swept(self):
         self.w.jump(7200)
-        many_devices.run(self.w, "document", "status", "--network", self.w.net)
+        self.w.run("document", "status", "--network", self.w.net)
         named = {file for note in self.config.glob("*.note") for file in parts_of(note)}
         self.assertEqual(set((self.config / "parts").iterdir()), named)
         self.assertTrue(all(hashlib.sha256(file.read_bytes()).hexdigest() == file.stem for file in named))

@@ -12,16 +12,16 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
-from world import promised, until  # noqa: E402  (it sets the path of the others)
 from enfilade_ref import wire
 from enfilade_ref.client import Denied
-from small import NODES, Small
+from testnet import NODES, Network
+from world import promised, until  # noqa: E402  (it sets the path of the others)
 
 
 class Revoked(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        world = cls.world = Small("revoked")
+        world = cls.world = Network("revoked", fake_clock=True)
         cls.addClassCleanup(world.close)
         world.enrol_another()
         world.localnet("start")
@@ -111,7 +111,7 @@ class Revoked(unittest.TestCase):
             return {path.read_bytes() for path in (self.world.net / "client/kept-state").rglob("*envelope*") if path.is_file()}
         before = stored()
         self.assertEqual(len(before), 1)
-        self.world.seal(2, "gate:1:n1,n2", "final:1:n3")
+        self.world.seal(generation=2)
         self.world.signal_all([self.world.pid("c1")], signal.SIGHUP)
         honest = self.connect("c1", "web-1")
 

@@ -27,7 +27,7 @@ def item(name, serial=1, days=100, size=600):
 class Collateral(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = guest_visits.Hostel("collateral")
+        cls.w = guest_visits.network("collateral")
         cls.addClassCleanup(cls.w.close)
         cls.w.localnet("token-start", "n1", "n2", "n3")
         cls.w.localnet("start", env=VENDOR)
@@ -100,9 +100,9 @@ class Collateral(unittest.TestCase):
         self.assertEqual((done.code, row["new"], row["refusals"][0]["error"]), (3, 1, "expired"))
 
     def test_5_workloads_neither_give_nor_get_any(self):
-        for who in (guest_visits.self_signed(), (self.w.device.certificate, self.w.device.key)):
+        for who in (guest_visits.self_signed(), (guest_visits.device(self.w).certificate, guest_visits.device(self.w).key)):
             for name in ("Collateral", "CollateralGet", "CollateralListGet"):
-                with self.w.connect("c1", *who) as line:
+                with guest_visits.connect(self.w, "c1", *who) as line:
                     guest_visits.ask(line, "GetDocuments", {})
                     self.assertRaises(wire.Closed, guest_visits.ask, line, name, {})
 

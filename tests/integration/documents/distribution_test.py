@@ -9,25 +9,25 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
-import small
+import testnet
 import world
 from attacker import People, edited, versioned
 from enfilade_ref import note
 
-ALL = ["c1", *small.NODES]
+ALL = ["c1", *testnet.NODES]
 TURN_S = 80  # by then every node has asked again
 
 
 class SupplyTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = small.Small("supply")
+        cls.w = testnet.Network("supply", fake_clock=True)
         cls.addClassCleanup(cls.w.close)
         cls.people, cls.config = People(cls.w), cls.w.net / "config"
         cls.people.network = "year.example"
         cls.text = note.parse((cls.config / "status.note").read_bytes())[0]
         cls.version = int(re.search(rb"\nversion: (\d+)\n", cls.text)[1])
-        for node in small.NODES:
+        for node in testnet.NODES:
             for file in (cls.w.net / f"nodes/{node}/documents").iterdir():
                 if file.name not in ("root.note", "roster.note"):
                     file.unlink()
@@ -67,7 +67,7 @@ class SupplyTest(unittest.TestCase):
 
     def test_1_a_node_that_has_only_root_and_roster_gets_the_rest(self):
         self.arrives(*ALL)
-        self.assertEqual([self.has(node, "inventory") for node in small.NODES], [1, 1, 1])
+        self.assertEqual([self.has(node, "inventory") for node in testnet.NODES], [1, 1, 1])
         self.assertEqual(self.open()[:2], (0, "open sesame"))
 
     def test_2_a_status_that_only_the_configuration_server_was_given(self):
@@ -134,7 +134,7 @@ class SupplyTest(unittest.TestCase):
                          [("status", "", "enfilade document status"), ("device", "web-1", "enfilade device renew")], json.dumps(row))
 
     def test_6_a_revocation(self):
-        self.publish(self.expires_in(small.DAY), ("revocations: []", "revocations: [{kind: device, id: web-1}]"))
+        self.publish(self.expires_in(testnet.DAY), ("revocations: []", "revocations: [{kind: device, id: web-1}]"))
         self.arrives("c1")
         self.w.jump(TURN_S)
         self.arrives(*ALL)

@@ -9,7 +9,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
-from small import DAY, Small
+from testnet import DAY, Network
 from world import until
 
 SIGNERS = {"root": ("root-a", "root-b"), "roster": ("roster",), "inventory": ("inventory",), "policy": ("policy", "owner-dba"),
@@ -24,7 +24,7 @@ def kinds(text):
 
 class EndingsTest(unittest.TestCase):
     def setUp(self):
-        self.w = Small("endings")
+        self.w = Network("endings", fake_clock=True)
         self.addCleanup(self.w.close)
         self.config = self.w.net / "config"
         for kind in (*SIGNERS, "envelope", "envelope"):  # several times within one second, too

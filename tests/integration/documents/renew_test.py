@@ -7,7 +7,7 @@ import signal
 import subprocess
 import unittest
 
-from small import DAY, Small
+from testnet import DAY, Network
 from world import BIN, execute, read_line, until
 
 OPERATOR = """enfilade: client/v1
@@ -20,7 +20,7 @@ documents: config
 
 class Renew(unittest.TestCase):
     def setUp(self):
-        self.w = Small("renew")
+        self.w = Network("renew", fake_clock=True)
         self.addCleanup(self.w.close)
         root_hash = re.search(r"root_hash: (\w+)", self.w.config().read_text())[1]
         self.operator = self.w.net / "operator.yaml"

@@ -277,7 +277,7 @@ class Renewal(Desk):
         self.verify("root-2", "roster")
 
 
-class Network(unittest.TestCase):
+class WholeNetwork(unittest.TestCase):
     """A test network holds all its keys: one command renews what is past half of its time."""
 
     def test_all_that_is_due(self):

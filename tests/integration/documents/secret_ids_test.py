@@ -5,14 +5,8 @@ import shlex
 import shutil
 import unittest
 
-from world import BIN, TOP, World, execute, until
-
-SPEC = """enfilade: spec/v1
-network: ids.example
-devices: [web-1]
-nodes:
-  - {{name: c1, role: config, address: "{0}.10:7600", region: r0, operator: op0}}
-""" + "".join(f'  - {{{{name: n{i}, role: hsm, address: "{{0}}.1{i}:7600", region: r{i}, operator: op{i}}}}}\n' for i in range(1, 5))
+import testnet
+from world import BIN, TOP, execute, until
 
 
 def manual_seal(page, heading):
@@ -24,18 +18,10 @@ def manual_seal(page, heading):
 FIRST, REPLACE = manual_seal("start", "Seal and open"), manual_seal("operating", "Replace a secret")
 
 
-class Network(World):
-    def __init__(self):  # not World's: the default policy
-        self.prepare("ids")
-        (self.dir / "spec.yaml").write_text(SPEC.format(self.subnet))
-        done = self.enfilade("network", "init", self.net, "--from", self.dir / "spec.yaml", config=None)
-        assert done.code == 0, done.err
-
-
 class SecretIds(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = Network()
+        cls.w = testnet.Network("ids", 4, domain="ids.example", policy=None, owners=["owner"], sealed_to=())
         cls.addClassCleanup(cls.w.close)
         cls.id = re.search(r"envelope: (\w+)", cls.w.config().read_text())[1]
         (cls.w.dir / "secret").write_text("first")

@@ -8,7 +8,7 @@ import os
 import re
 import unittest
 
-from small import DAY, NODES, Small
+from testnet import DAY, NODES, Network
 from world import Late, until
 
 DAYS = int(os.environ.get("ENFILADE_YEAR_DAYS", "370"))
@@ -18,7 +18,7 @@ REVOKED_ON = 20
 
 class Year(unittest.TestCase):
     def setUp(self):
-        self.w = Small("year")
+        self.w = Network("year", fake_clock=True)
         self.addCleanup(self.w.close)
         self.w.enrol_another()
         self.w.localnet("start")

@@ -2,25 +2,16 @@
 import base64
 import hashlib
 import json
-import os
 import re
 import sys
 import unittest
 
+import testnet
+import world
 from evidence_cases import M, TEST_BIN, TOP, file, folder
 from fake_evidence import amd, every, pki, tokens, tpm
 
-os.environ["ENFILADE_BIN"] = str(TEST_BIN)
-import world
-
-SPEC = """enfilade: spec/v1
-network: chip.example
-owners: [owner]
-devices: [web-1]
-nodes:
-  - {{name: n1, role: hsm, mirror: no, address: "{subnet}.11:7600", region: west, operator: op1}}
-  - {{name: c1, role: config, address: "{subnet}.18:7600", region: west, operator: op1}}
-"""
+world.BIN = TEST_BIN
 ATTESTER = """import pathlib, sys
 sys.path.insert(0, sys.argv[1])
 from fake_evidence import every, pki
@@ -41,67 +32,48 @@ def factors(ca):
             "azure": f"measurement: [{M}], {pcr}", "tpm2": f"ak_roots: [{hashlib.sha256(ca.above(tpm.ROOT)[0]).hexdigest()}], {pcr}"}
 
 
-class Network(world.World):
-    def __init__(self):  # not World's: another network
-        self.prepare("chip")
-        self.ca = pki.Ca(every.ORGANISATION, self.dir / "ca")
-        (self.dir / "ca").mkdir()
+def enrol_row(w, name, chip):
+    """As release 0.2 could: through a table. The key comes from an enrolment that is never signed."""
+    out = w.net / "devices" / name
+    w.run("device", "enroll", "local", "--id", name, "--out", out, "--ca-cert", w.net / "ca/device-ca.pem",
+          "--ca-key", w.net / "ca/device-ca.key", "--inventory", w.net / "config/inventory.note")
+    key = re.search(rf"id: {name}\n +key: (\w+)", (out / "inventory.yaml").read_text())[1]
+    w.run("device", "enroll", "many", file(f"{name} {key} - - {chip}\n"), "--network", w.net)
 
-    def run(self, *words, code=0):
-        done = world.execute([TEST_BIN / "enfilade", *words], self.env)
-        assert done.code == code, f"{words}: exit {done.code}: {done.out}{done.err}"
-        return done
 
-    def enrol_row(self, name, chip):
-        """As release 0.2 could: through a table. The key comes from an enrolment that is never signed."""
-        out = self.net / "devices" / name
-        self.run("device", "enroll", "local", "--id", name, "--out", out, "--ca-cert", self.net / "ca/device-ca.pem",
-                 "--ca-key", self.net / "ca/device-ca.key", "--inventory", self.net / "config/inventory.note")
-        key = re.search(rf"id: {name}\n +key: (\w+)", (out / "inventory.yaml").read_text())[1]
-        self.run("device", "enroll", "many", file(f"{name} {key} - - {chip}\n"), "--network", self.net)
-
-    def make(self):
-        self.run("network", "init", self.net, "--from", file(SPEC.format(subnet=self.subnet)))
-        self.evidence = {name: folder(every.evidence(self.ca, name, bytes(64))) for name in FORMATS}
-        self.enrol_row("other", OTHER)
-        self.enrol_row("label", "0708")
-        self.policy = self.dir / "policy"
-        head = (self.net / "config/policy-default.note").read_text().partition("stages:")[0].replace("name: default", "name: tees")
-        some = ", ".join(f"{{evidence: {{format: {name}, {keys}}}}}" for name, keys in factors(self.ca).items())
-        tree = f"{{all: [{{device: enrolled}}, {{any: [{some}]}}]}}"
-        self.policy.write_text(head + f"stages: [{{name: gate, need: 1, audit: local, factors: {tree}}}]\n")
-        for key in ("policy", "owner-owner"):
-            self.run("document", "sign", "--key", self.net / f"keys/{key}.pem", "--name", "chip.example/" + key.replace("-", "/"),
-                     self.policy, self.policy)
-        self.run("network", "publish", self.net, self.policy)
-        self.localnet("start")
-        self.run("document", "status", "--network", self.net, "--level", 2)
-        self.run("seal", "--config", self.config(), "--operation", "unlock", "--policy", self.policy, "--stage", "gate:1:n1",
-                 "--owner-key", self.net / "keys/owner-owner.pem", "--in", file("open sesame"), "--out", self.dir / "envelope.note")
-        self.run("network", "publish", self.net, self.dir / "envelope.note")
-        collateral = [item for item in every.collateral(self.ca) if item[0] != "nvidia"]
-        self.run("collateral", "import", file(pki.pack(*collateral)), "--config", self.config())
-
-    def open(self, device, formats, variant="usual"):
-        command = ", ".join(map(str, (sys.executable, "-B", file(ATTESTER), TOP / "tests/lib", self.dir / "ca", variant)))
-        text = re.sub(r"(?m)^attester:.*\n( .*\n)*", "", self.config().read_text()).replace("devices/web-1", f"devices/{device}")
-        self.config("own").write_text(text + f"attester: {{kind: command, formats: [{formats}], command: [{command}]}}\n")
-        return self.enfilade("open", "unlock", config="own")
+def try_open(w, device, formats, variant="usual"):
+    command = ", ".join(map(str, (sys.executable, "-B", file(ATTESTER), TOP / "tests/lib", w.dir / "ca", variant)))
+    text = re.sub(r"(?m)^attester:.*\n( .*\n)*", "", w.config().read_text()).replace("devices/web-1", f"devices/{device}")
+    w.config("own").write_text(text + f"attester: {{kind: command, formats: [{formats}], command: [{command}]}}\n")
+    return w.enfilade("open", "unlock", config="own")
 
 
 class Chip(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = Network()
-        cls.addClassCleanup(cls.w.close)
-        cls.w.make()
+        cls.w = w = testnet.Network("chip", 1, domain="chip.example", mirrors=False, policy=None, owners=["owner"], sealed_to=())
+        cls.addClassCleanup(w.close)
+        (w.dir / "ca").mkdir()
+        cls.ca = pki.Ca(every.ORGANISATION, w.dir / "ca")
+        cls.evidence = {name: folder(every.evidence(cls.ca, name, bytes(64))) for name in FORMATS}
+        enrol_row(w, "other", OTHER)
+        enrol_row(w, "label", "0708")
+        some = testnet.any_of(*(f"{{evidence: {{format: {name}, {keys}}}}}" for name, keys in factors(cls.ca).items()))
+        cls.policy = w.sign_policy(testnet.stages(testnet.stage("gate", testnet.all_of(testnet.ENROLLED, some))), "tees")
+        w.publish(cls.policy)
+        w.localnet("start")
+        w.new_status("--level", 2)
+        w.seal(to=["gate:1:n1"], policy=cls.policy, out=w.dir / "envelope.note")
+        w.publish(w.dir / "envelope.note")
+        collateral = [item for item in every.collateral(cls.ca) if item[0] != "nvidia"]
+        w.run("collateral", "import", file(pki.pack(*collateral)), config="client")
 
     def opens(self, *how):
         """New documents take a moment to reach the node."""
-        world.until(lambda: self.w.open(*how).out == "open sesame", 3, f"{how} opens")
+        world.until(lambda: try_open(self.w, *how).out == "open sesame", 3, f"{how} opens")
 
     def refused(self, *how, words="the chip that the inventory lists"):
-        done = self.w.open(*how)
+        done = try_open(self.w, *how)
         self.assertEqual((done.code, done.out), (3, ""), done.err)
         self.assertIn(words, self.w.enfilade("audit", "explain", world.denial_ids(done.err)[0]).out)
 
@@ -117,7 +89,7 @@ class Chip(unittest.TestCase):
         for name in FORMATS:
             with self.subTest(name):
                 if name not in shared:
-                    self.w.run("device", "enroll", "local", "--id", name, "--network", self.w.net, "--chip", self.w.evidence[name])
+                    self.w.run("device", "enroll", "local", "--id", name, "--network", self.w.net, "--chip", self.evidence[name])
                 self.opens(shared.get(name, name), name)
         self.opens("snp", "azure")  # by its processor, not its VM
         self.refused("snp", "tpm2")
@@ -130,13 +102,13 @@ class Chip(unittest.TestCase):
 
     def test_3_a_value_that_no_evidence_can_name_counts_from_level_3_on(self):
         self.opens("label", "snp")
-        self.assertIn("is not valid in any evidence format: 1 (label)", self.w.enfilade("policy", "lint", self.w.policy).out)
+        self.assertIn("is not valid in any evidence format: 1 (label)", self.w.enfilade("policy", "lint", self.policy).out)
         self.w.run("document", "status", "--network", self.w.net, "--level", 3)
-        world.until(lambda: self.w.open("label", "snp").code == 3, 10, "the node has the new level")
+        world.until(lambda: try_open(self.w, "label", "snp").code == 3, 10, "the node has the new level")
         self.refused("label", "snp")
 
     def test_4_lint_warns_of_devices_without_a_chip_where_vouchers_are_asked(self):
-        text = self.w.policy.read_text().partition("\n\n")[0] + "\n"
+        text = self.policy.read_text().partition("\n\n")[0] + "\n"
         owner = re.search(r'"chip.example/owner/[^"]+"', text)[0]
         for factor, is_warning in (("device: enrolled", False), (f"vouched: {{count: 1, by: [{owner}]}}", True)):
             report = json.loads(self.w.enfilade("policy", "lint", file(text.replace("device: enrolled", factor)), "--json").out)
@@ -146,11 +118,11 @@ class Chip(unittest.TestCase):
         def described(chip, code=0):
             done = self.w.run("device", "describe", "--id", "a", "--key", self.w.net / "devices/web-1/device.key", "--chip", chip, code=code)
             return done.out.split()[-1] if code == 0 else done.err
-        self.assertEqual(described(self.w.evidence["snp"]), amd.CHIP.hex())
-        self.assertEqual(described(self.w.evidence["nitro"]), hashlib.sha256(b"i-test").hexdigest())
+        self.assertEqual(described(self.evidence["snp"]), amd.CHIP.hex())
+        self.assertEqual(described(self.evidence["nitro"]), hashlib.sha256(b"i-test").hexdigest())
         self.assertEqual(described(OTHER.upper()), OTHER)
         self.assertIn("no evidence format has a chip id of 4 hex digits", described("0708", code=2))
-        self.assertIn("names no chip", described(folder(every.evidence(self.w.ca, "snp", bytes(64), vlek=True)), code=2))
+        self.assertIn("names no chip", described(folder(every.evidence(self.ca, "snp", bytes(64), vlek=True)), code=2))
 
 
 unittest.main()

@@ -17,19 +17,18 @@ from world import LONG_S, TOP, denial_ids, until
 MODULE = os.environ["ENFILADE_MODULE"]
 PAGE = (TOP / "deploy/manual/keys.md").read_text()
 STATE = "what only this image may read\n"
-w = token_keys.Keyed()
+w = token_keys.network()
 
 
 def succeeds(script):
-    done = w.sh(script)
+    done = token_keys.sh(w, script)
     assert done.code == 0, f"{script[-200:]}\nexit {done.code}: {done.out}{done.err}"
     return done.out
 
 
 def setUpModule():
     unittest.addModuleCleanup(w.close)
-    w.make()
-    given = {f"{name.upper()}_ID": w.name(name) for name in ("tls", "mail", "state")} | {"OWNER": w.owner, "MODULE": MODULE}
+    given = {f"{name.upper()}_ID": token_keys.add_secret(w, name) for name in ("tls", "mail", "state")} | {"OWNER": w.owner, "MODULE": MODULE}
     said = succeeds("".join(f"{key}='{value}'\n" for key, value in given.items()) + "".join(re.findall(r"(?s)```sh host\n(.*?)```", PAGE)))
     assert "Verified OK" in said and said.endswith(STATE), said
 
@@ -57,60 +56,60 @@ class Sign(Case):
         self.assertEqual(len((w.dir / "raw.sig").read_bytes()), 64)
 
     def test_the_policy_decides(self):
-        self.addCleanup(w.boot)
-        w.boot(steps=2)
-        self.fails(w.sh("enfilade sign tls --in message"), 3, "stage gate")
-        self.fails(w.sh("enfilade decrypt mail --in message.jwe"), 3, "stage gate")
+        self.addCleanup(w.reset_tpm)
+        token_keys.boot(w, steps=2)
+        self.fails(token_keys.sh(w, "enfilade sign tls --in message"), 3, "stage gate")
+        self.fails(token_keys.sh(w, "enfilade decrypt mail --in message.jwe"), 3, "stage gate")
         self.assertEqual(succeeds("enfilade sign tls --public --table --report public.json"), (w.dir / "tls.pem").read_text())
 
     def test_no_other_envelope_reaches_a_key(self):
-        w.name("thief")
-        self.assertEqual(w.seal("thief", "--use", "sign", "--public-key", w.dir / "tls.pem").code, 0)
-        done = w.sh("enfilade sign thief --in message")
+        token_keys.add_secret(w, "thief")
+        self.assertEqual(token_keys.seal(w, "thief", "--use", "sign", "--public-key", w.dir / "tls.pem").code, 0)
+        done = token_keys.sh(w, "enfilade sign thief --in message")
         self.fails(done, 2, "n3")
         self.assertIn("no key to sign with", self.reason(done))
-        self.assertEqual(w.ceremony("thief", "sign").code, 0)  # its own, which is not the one that it names
-        self.fails(w.sh("enfilade sign thief --in message"), 5, "its signature is not by the key")
+        self.assertEqual(token_keys.ceremony(w, "thief", "sign").code, 0)  # its own, which is not the one that it names
+        self.fails(token_keys.sh(w, "enfilade sign thief --in message"), 5, "its signature is not by the key")
 
     def test_a_member_without_the_key_is_passed_over(self):
-        public = w.key("second", "sign")
-        self.assertEqual(w.seal("second", "--use", "sign", "--public-key", public, "--generation", 2, final="n4,n3").code, 0)
-        done = w.sh("enfilade sign second --in message --table | openssl dgst -sha256 -verify second.pem -signature /dev/stdin message")
+        public = token_keys.key(w, "second", "sign")
+        self.assertEqual(token_keys.seal(w, "second", "--use", "sign", "--public-key", public, "--generation", 2, final="n4,n3").code, 0)
+        done = token_keys.sh(w, "enfilade sign second --in message --table | openssl dgst -sha256 -verify second.pem -signature /dev/stdin message")
         self.assertEqual(done.code, 0, done.err)
         self.assertRegex(done.err, r"n4.*keys")
 
     def test_only_the_caller_says_what_is_signed(self):
-        w.key("own", "sign")
+        token_keys.key(w, "own", "sign")
         chain = succeeds("enfilade chain generate --operation own")
         (w.dir / "plain.chain").write_text(chain)
         (w.dir / "filled.chain").write_text(chain.replace("stages:", f"sign: {'00' * 32}\nstages:"))
         succeeds("enfilade sign own --in message --chain plain.chain | openssl dgst -sha256 -verify own.pem -signature /dev/stdin message")
-        self.fails(w.sh("enfilade open own --chain filled.chain"), 3, "for the caller to say")
+        self.fails(token_keys.sh(w, "enfilade open own --chain filled.chain"), 3, "for the caller to say")
 
     def test_wrong_use_is_named(self):
-        w.name("wrong")
+        token_keys.add_secret(w, "wrong")
         use = ("--use", "sign", "--public-key")
         for done, code, words in (
-                (w.sh("enfilade sign mail --in message"), 2, "may only decrypt"),
-                (w.sh("enfilade decrypt tls --public"), 2, "may only sign"),
-                (w.sh("enfilade sign state --in message"), 2, "holds a secret to open"),
-                (w.sh("enfilade sign tls --digest 00"), 2, "--digest"),
-                (w.sh("enfilade sign tls --in nowhere"), 2, "--in nowhere"),
-                (w.seal("wrong", *use, w.owner_key), 2, "a private key"),
-                (w.seal("wrong", *use, w.dir / "tls.pem", "--self"), 2, "a key has no"),
-                (w.ceremony("tls", "sign", "--remove"), 2, "stop it first")):
+                (token_keys.sh(w, "enfilade sign mail --in message"), 2, "may only decrypt"),
+                (token_keys.sh(w, "enfilade decrypt tls --public"), 2, "may only sign"),
+                (token_keys.sh(w, "enfilade sign state --in message"), 2, "holds a secret to open"),
+                (token_keys.sh(w, "enfilade sign tls --digest 00"), 2, "--digest"),
+                (token_keys.sh(w, "enfilade sign tls --in nowhere"), 2, "--in nowhere"),
+                (token_keys.seal(w, "wrong", *use, w.owner_key), 2, "a private key"),
+                (token_keys.seal(w, "wrong", *use, w.dir / "tls.pem", "--self"), 2, "a key has no"),
+                (token_keys.ceremony(w, "tls", "sign", "--remove"), 2, "stop it first")):
             with self.subTest(words):
                 self.fails(done, code, words)
 
     def test_reseal_keeps_the_key_where_it_is(self):
-        w.key("moved", "sign")
-        reseal = f"enfilade reseal --owner-key {w.owner_key} --out resealed {w.envelope('moved')} --replace "
-        done = w.sh(reseal + "n3")
+        token_keys.key(w, "moved", "sign")
+        reseal = f"enfilade reseal --owner-key {w.owner_key} --out resealed {w.client_envelope('moved')} --replace "
+        done = token_keys.sh(w, reseal + "n3")
         self.assertEqual(done.code, 3, done.err)
         self.assertIn("the key is in the token of n3", done.out)
-        succeeds(f"""{reseal} n1=n4; cp resealed/{w.envelope('moved').name} {w.envelope('moved')}
+        succeeds(f"""{reseal} n1=n4; cp resealed/{w.client_envelope('moved').name} {w.client_envelope('moved')}
             enfilade sign moved --in message | openssl dgst -sha256 -verify moved.pem -signature /dev/stdin message""")
-        self.assertIn("generation: 2", w.envelope("moved").read_text())
+        self.assertIn("generation: 2", w.client_envelope("moved").read_text())
 
 
 class Decrypt(Case):
@@ -120,7 +119,7 @@ class Decrypt(Case):
         return succeeds(f"jose jwe enc -c -k any.jwk -i '{json.dumps({'protected': header})}' -I {plain}").strip()
 
     def decrypt(self, text):
-        return w.sh("enfilade decrypt mail", stdin=text.encode())
+        return token_keys.sh(w, "enfilade decrypt mail", stdin=text.encode())
 
     def test_what_jose_writes(self):
         for header, size in (({"alg": "ECDH-ES", "enc": "A128GCM", "apu": "QWxpY2U", "apv": "Qm9i"}, 0),
@@ -143,7 +142,7 @@ class Decrypt(Case):
         (w.dir / "long").write_bytes(bytes(256 * 1024 + 1))
         succeeds("""jose jwk gen -i '{"kty": "EC", "crv": "P-384"}' >p384.jwk""")
         direct = {"alg": "ECDH-ES", "enc": "A256GCM"}
-        before = w.releases()
+        before = token_keys.releases(w)
         for text, words in (("", "is empty"), ('{"ciphertext": ""}', "compact form"), (good + ".", "has 6"), (good.strip()[:-2], "a tag of 16"),
                             (self.encrypt({**direct, "enc": "A128CBC-HS256"}), "must be A256GCM"),
                             (self.encrypt({**direct, "alg": "ECDH-ES+A128KW"}), "must be ECDH-ES"),
@@ -151,7 +150,7 @@ class Decrypt(Case):
                             (self.encrypt(direct, "long"), "more than 256 KiB")):
             with self.subTest(words):
                 self.fails(self.decrypt(text), 2, words)
-        self.assertEqual(w.releases(), before)
+        self.assertEqual(token_keys.releases(w), before)
 
 
 class Library(Case):
@@ -159,8 +158,9 @@ class Library(Case):
         usage = -4
         succeeds("""openssl pkey -pubin -in mail.pem -outform DER -out mail.der
             jose jwe enc -c -k mail.jwk -i '{"protected": {"enc": "A256GCM"}}' -I /dev/null >empty.jwe""")
-        with w.library(os.environ["ENFILADE_LIBRARY"]) as ask:
-            self.assertEqual(ask("decrypt", b"mail", *token_keys.counted((w.dir / "message.jwe").read_bytes())), (0, (w.dir / "message").read_bytes()))
+        with token_keys.library(w, os.environ["ENFILADE_LIBRARY"]) as ask:
+            self.assertEqual(ask("decrypt", b"mail", *token_keys.counted((w.dir / "message.jwe").read_bytes())),
+                             (0, (w.dir / "message").read_bytes()))
             self.assertEqual(ask("decrypt", b"mail", *token_keys.counted((w.dir / "empty.jwe").read_bytes())), (0, b""))
             for request in (ask("public_key", b"mail", 2), ask("unseal", b"mail")):
                 self.assertEqual(request, (0, (w.dir / "mail.der").read_bytes()))
@@ -199,15 +199,15 @@ class Module(Case):
 
     def handshakes(self):
         """Each is a walk; none is made under another measurement, and the server gets over that."""
-        before = w.releases()
+        before = token_keys.releases(w)
         self.assertIn(b" 200 ", self.get())
         self.assertIn(b" 200 ", self.get(ssl.TLSVersion.TLSv1_2))
-        self.assertEqual(w.releases(), before + 4)
-        self.addCleanup(w.boot)
-        w.boot(steps=2)
+        self.assertEqual(token_keys.releases(w), before + 4)
+        self.addCleanup(w.reset_tpm)
+        token_keys.boot(w, steps=2)
         self.assertRaises(OSError, self.get)
         self.assertIn("enfilade-pkcs11: tls: stage gate", (w.dir / "server.log").read_text())
-        w.boot()
+        token_keys.boot(w)
         self.assertIn(b" 200 ", self.get())
 
     def test_openssl_s_server(self):
@@ -228,10 +228,10 @@ class Module(Case):
 
 class Self(Case):
     def sealed(self, name, *options, config="client"):
-        w.name(name)
-        done = w.seal(name, "--in", "-", *options, config=config, stdin=name.encode())
+        token_keys.add_secret(w, name)
+        done = token_keys.seal(w, name, "--in", "-", *options, config=config, stdin=name.encode())
         self.assertEqual(done.code, 0, done.err)
-        return w.envelope(name).read_text()
+        return w.client_envelope(name).read_text()
 
     def opens(self, name, config="client"):
         self.assertEqual(w.run("open", name, config=config).out, name)
@@ -242,37 +242,37 @@ class Self(Case):
         self.assertIn(words, self.reason(done))
 
     def test_a_tpm_with_another_measurement_that_the_policy_allows(self):
-        self.addCleanup(w.boot)
+        self.addCleanup(w.reset_tpm)
         self.sealed("anybody")
         self.sealed("more", "--self", "--pcr", "9")
         self.opens("more")
         w.tool("deploy/examples/tpm", "measure", w.dir / "tpm", 9, token_keys.STEP.hex())
         self.is_shut("more", "pcrs.sha256.9")
-        self.assertEqual(w.run("open", "state").out, STATE)
-        w.boot(steps=1)
+        self.assertEqual(w.run("open", "state", config="client").out, STATE)
+        token_keys.boot(w, steps=1)
         self.opens("anybody")
         self.is_shut("state", f"pinned to another measurement: pcrs.sha256.14 = {token_keys.PCR14[1].hex()}")
 
     def test_a_tee_with_another_measurement_that_the_policy_allows(self):
-        w.add_tee()
+        token_keys.add_tee(w)
         self.sealed("any-tee")
         self.assertIn(token_keys.IMAGES[0], self.sealed("tee", "--self", config="snp0"))
         self.opens("tee", "snp0")
         self.opens("any-tee", "snp1")
         self.is_shut("tee", "pinned to another measurement: measurement", "snp1")
         self.is_shut("tee", "another format")
-        self.fails(w.seal("tee", "--in", w.policy, "--self", "--pcr", "9", config="snp0"), 2, "--pcr")
+        self.fails(token_keys.seal(w, "tee", "--in", w.policy, "--self", "--pcr", "9", config="snp0"), 2, "--pcr")
 
     def test_the_owner_cannot_take_the_pin_off(self):
-        self.addCleanup(w.boot)
+        self.addCleanup(w.reset_tpm)
         pin = rf"    pin:\n      - .*{token_keys.PCR14[0].hex()}}}\n"
         texts = {"bare": re.sub(pin, "", self.sealed("bare", "--self")),
                  "other": self.sealed("other", "--self").replace(token_keys.PCR14[0].hex() + "}", token_keys.PCR14[1].hex() + "}")}
-        w.boot(steps=1)
+        token_keys.boot(w, steps=1)
         for name, text in texts.items():
-            self.assertNotEqual(text, w.envelope(name).read_text())
-            w.envelope(name).write_text(text.partition("\n\n")[0] + "\n")
-            w.sign_as("owner/dba", w.owner_key, w.envelope(name))
+            self.assertNotEqual(text, w.client_envelope(name).read_text())
+            w.client_envelope(name).write_text(text.partition("\n\n")[0] + "\n")
+            w.sign(w.client_envelope(name), "owner-dba")
         shutil.rmtree(w.net / "client/state")  # it remembers the true ones, which no node has seen
         for name in texts:
             done = w.enfilade("open", name)
@@ -280,23 +280,23 @@ class Self(Case):
             self.assertIn("the sealed share does not open", self.reason(done))
 
     def test_reseal_keeps_the_pin(self):
-        self.addCleanup(w.boot)
+        self.addCleanup(w.reset_tpm)
         self.sealed("kept", "--self")
-        reseal = f"enfilade reseal --owner-key {w.owner_key} --all --out again {w.envelope('kept')}"
-        w.boot(steps=1)
-        self.assertEqual(w.sh(reseal).code, 3)
-        w.boot()
-        succeeds(f"{reseal}; cp again/{w.envelope('kept').name} {w.envelope('kept')}")
-        self.assertIn("generation: 2", w.envelope("kept").read_text())
+        reseal = f"enfilade reseal --owner-key {w.owner_key} --all --out again {w.client_envelope('kept')}"
+        token_keys.boot(w, steps=1)
+        self.assertEqual(token_keys.sh(w, reseal).code, 3)
+        token_keys.boot(w)
+        succeeds(f"{reseal}; cp again/{w.client_envelope('kept').name} {w.client_envelope('kept')}")
+        self.assertIn("generation: 2", w.client_envelope("kept").read_text())
         self.opens("kept")
-        w.boot(steps=1)
+        token_keys.boot(w, steps=1)
         self.is_shut("kept", "pinned to another measurement")
 
     def test_a_policy_that_can_do_without_a_measurement(self):
-        self.addCleanup(w.put_in_force, token_keys.GATE)
-        w.put_in_force(f"{{any: [{token_keys.TPM}, {{device: enrolled}}]}}")
+        self.addCleanup(token_keys.activate, w, token_keys.GATE)
+        token_keys.activate(w, f"{{any: [{token_keys.TPM}, {{device: enrolled}}]}}")
         self.fails(w.enfilade("open", "state"), 3, "lets it be passed without one")
-        self.fails(w.seal("state", "--in", w.policy, "--self"), 3, "can be passed without a measurement")
+        self.fails(token_keys.seal(w, "state", "--in", w.policy, "--self"), 3, "can be passed without a measurement")
 
 
 if __name__ == "__main__":

@@ -12,9 +12,10 @@ import tempfile
 import time
 import unittest
 
-import long_logs
 import books
 import copies
+import long_logs
+import testnet
 import world
 from enfilade_ref import note, tree
 from world import until
@@ -25,16 +26,16 @@ SLOW = 5       # walks that came to n2 before all those, and to n3 after them
 
 def setUpModule():
     global w
-    w = long_logs.Shelves("long-logs")
+    w = testnet.Network("long-logs")
     unittest.addModuleCleanup(w.close)
     now_ms = int(time.time() * 1000)
     began_ms = now_ms - 7200000
-    w.fill(["n2"], SLOW, began_ms - 1, began_ms - 1)
-    w.fill(["n1"], WALKS, began_ms, now_ms - 200000)
-    w.fill(["n3"], WALKS, began_ms, now_ms)
-    w.fill(["n3"], SLOW, began_ms - 1, began_ms - 1)
+    long_logs.fill(w, ["n2"], SLOW, began_ms - 1, began_ms - 1)
+    long_logs.fill(w, ["n1"], WALKS, began_ms, now_ms - 200000)
+    long_logs.fill(w, ["n3"], WALKS, began_ms, now_ms)
+    long_logs.fill(w, ["n3"], SLOW, began_ms - 1, began_ms - 1)
     w.filled_s = now_ms // 1000
-    w.start()
+    long_logs.start(w)
 
 
 def audit(*words, code=0, config="client"):
@@ -46,13 +47,13 @@ def audit(*words, code=0, config="client"):
 @contextlib.contextmanager
 def flipped(node, index, author=None):
     w.localnet("stop", node)
-    w.flip(node, index, author)
+    long_logs.flip(w, node, index, author)
     try:
         yield
     finally:
         w.localnet("stop", node)
-        w.flip(node, index, author)
-        w.start(node)
+        long_logs.flip(w, node, index, author)
+        long_logs.start(w, node)
 
 
 class Disk(unittest.TestCase):
@@ -82,7 +83,7 @@ class Verify(unittest.TestCase):
 
     def setUp(self):
         self.state = w.tmp / self.id()
-        w.only("two", "n1", "n2")
+        long_logs.only(w, "two", "n1", "n2")
 
     def rows(self, *words, code=0):
         done = audit("verify", "--state", self.state, "--json", *words, code=code, config="two")
@@ -181,7 +182,7 @@ class Scrub(unittest.TestCase):
     def test_neither_start_nor_scrub_loads_the_logs_into_memory(self):
         w.localnet("stop", "n3")
         before = len(w.log("n3"))
-        w.start("n3")
+        long_logs.start(w, "n3")
         until(lambda: "verified the stored entries" in w.log("n3")[before:], 20, "the scrub ends")
         self.assertLess(long_logs.anonymous_mb(w.pid("n3")) * 1e6, (w.state("n3") / "store/data.mdb").stat().st_size / 4)
 

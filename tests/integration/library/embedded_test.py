@@ -13,21 +13,23 @@ import time
 import unittest
 
 import libenfilade
-from stage import HOSTS, Stage, world
+import world
+from extra_secrets import HOSTS, ExtraSecrets, variant
 
 SMALL, LARGE, HUGE = b"a second secret", os.urandom(200_000), os.urandom(3_000_000)
 MARGIN_S = 0.5  # enfilade.h, "Time"
 DAY_S = 86400
-w = None
+w = secrets = None
 
 
 def setUpModule():
-    global w
-    w = Stage("embedded")
+    global w, secrets
+    w = world.World("embedded", mirrors=False)
+    secrets = ExtraSecrets(w)
     unittest.addModuleCleanup(w.close)
     for name, secret in (("small", SMALL), ("large", LARGE), ("huge", HUGE), ("changing", b"first")):
-        w.seal(name, secret)
-    w.seal("eastern", SMALL, more=", needs: {avoid_regions: [west]}")
+        secrets.seal(name, secret)
+    secrets.seal("eastern", SMALL, more=", needs: {avoid_regions: [west]}")
 
 
 def counted(counter):
@@ -77,13 +79,13 @@ class Case(unittest.TestCase):
         def come():
             os.symlink(w.dir / "tpm/tpm.ctrl", f"{late}.ctrl")
             os.symlink(w.dir / "tpm/tpm", late)
-        return w.variant("late", "deadline_s: 1\n", f"path={w.dir}/tpm/tpm", f"path={late}"), come
+        return variant(w, "late", "deadline_s: 1\n", f"path={w.dir}/tpm/tpm", f"path={late}"), come
 
 
 class Requests(Case):
     def test_several_secrets_of_one_operation_tell_their_generation_and_end(self):
         h = self.open()
-        self.assertEqual(set(h.names()), {"unlock-db", *w.ids})
+        self.assertEqual(set(h.names()), {"unlock-db", *secrets.ids})
         r = self.done(h)
         secret, generation, expires_s = r.take()
         self.assertEqual((secret, generation, r.result.len, len(r.granted()), r.take()), (SMALL, 1, len(SMALL), 4, None))
@@ -207,9 +209,9 @@ class Changes(Case):
     def test_secret_and_certificate_on_disk(self):
         h = self.open()
         self.assertEqual(self.done(h, name="changing").take()[:2], (b"first", 1))
-        result = self.watch(h, lambda _: w.seal("changing", b"second", 2))
+        result = self.watch(h, lambda _: secrets.seal("changing", b"second", 2))
         self.assertEqual((result.changed, result.generation), (libenfilade.CHANGED_SECRET, 2))
-        w.seal("changing", b"third", 3)
+        secrets.seal("changing", b"third", 3)
         r = self.done(h, name="changing")
         self.assertEqual((r.take()[:2], r.result.changed), ((b"third", 3), libenfilade.CHANGED_SECRET))
 
@@ -230,8 +232,8 @@ class Changes(Case):
     def test_policy_on_disk(self):
         """Of a folder of its own, so that the network does not hear of it."""
         folder = w.tmp / "own"
-        subprocess.run(["cp", "-r", w.documents, folder], check=True)
-        config = w.variant("own", "", "documents: documents\nstate: state\n", f"documents: {folder}\n")
+        subprocess.run(["cp", "-r", secrets.documents, folder], check=True)
+        config = variant(w, "own", "", "documents: documents\nstate: state\n", f"documents: {folder}\n")
         h, keys = self.open(config), w.net / "keys"
         self.done(h, name="changing")
 
@@ -277,7 +279,8 @@ class Hosts(Case):
 
     def test_an_exception_through_an_observer(self):
         library, program = os.environ["ENFILADE_LIBRARY"], w.tmp / "throwing"
-        subprocess.run(["c++", "-Wall", "-Wextra", "-Wshadow", "-Werror", f"-I{world.TOP}/orchestrator", world.TOP / "tests/integration/library/throwing.cpp",
+        subprocess.run(["c++", "-Wall", "-Wextra", "-Wshadow", "-Werror", f"-I{world.TOP}/orchestrator",
+                        world.TOP / "tests/integration/library/throwing.cpp",
                         library, f"-Wl,-rpath,{os.path.dirname(library)}", "-o", program], check=True)
         self.assertEqual(world.execute([program, w.config(), "small"], w.env, 10).out, "caught 1, ok\n")
 
@@ -309,7 +312,7 @@ class Hosts(Case):
     def test_tss_writes_to_stderr_only_when_asked_to(self):
         with socket.socket(socket.AF_UNIX) as deaf:
             deaf.bind(str(w.tmp / "deaf"))
-            config = w.variant("deaf", "deadline_s: 1\n", f"path={w.dir}/tpm/tpm", f"path={w.tmp}/deaf")
+            config = variant(w, "deaf", "deadline_s: 1\n", f"path={w.dir}/tpm/tpm", f"path={w.tmp}/deaf")
             self.assertEqual(self.host("once", config=config), ["unavailable"])
             self.assertIn("ERROR:tcti", world.execute([HOSTS / "host", "once", config, "small"], {**w.env, "TSS2_LOG": "all+ERROR"}).err)
 
@@ -325,10 +328,10 @@ class Examples(Case):
         self.assertEqual((program.wait(world.LONG_S), world.read_line(program, errors=True)), (4, "cancelled: the caller cancelled the call"))
 
     def test_libuv_follows_the_generations(self):
-        w.seal("followed", b"one")
+        secrets.seal("followed", b"one")
         program = self.spawn([HOSTS / "libuv", w.config(), "followed"])
         self.assertEqual(world.read_line(program), "holding generation 1")
-        w.seal("followed", b"two", 2)
+        secrets.seal("followed", b"two", 2)
         self.assertEqual(world.read_line(program), "holding generation 2")
         program.send_signal(signal.SIGTERM)
         self.assertEqual(program.wait(world.LONG_S), 0)
@@ -341,13 +344,13 @@ class Commands(Case):
         self.assertIn("n7", json.loads(done.err)["explanation"])
         self.assertIn("n7", w.enfilade("run", "eastern", "--explain", "--", "true").err)
         self.assertEqual([w.enfilade("open", "small", "--need", need).code for need in ("min_regions=4", "min_regions=x", "x")], [3, 2, 2])
-        w.variant("needy", "needs: {min_regions: 4}\n")
+        variant(w, "needy", "needs: {min_regions: 4}\n")
         self.assertEqual([w.enfilade("open", "small", *more, config="needy").code for more in ([], ["--need", "min_regions=1"])], [3, 0])
 
     def test_wait_for_the_clock(self):
         shift = w.tmp / "shift"
         shift.write_text(f"{-400 * DAY_S} 0".ljust(32))
-        config = w.variant("stateless", "", "state: state\n", "")
+        config = variant(w, "stateless", "", "state: state\n", "")
         program = self.spawn([world.BIN / "enfilade", "open", "small", "--wait", "--config", config],
                              LD_PRELOAD=os.environ["ENFILADE_SHIFT"], ENFILADE_SHIFT_FILE=str(shift))
         self.assertRegex(world.read_line(program, errors=True), r"^enfilade: waiting \(clock\): this host's clock is behind")

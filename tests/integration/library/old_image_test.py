@@ -1,14 +1,14 @@
 #!/usr/bin/python3
 # image: a workload image that was built years ago, and has no state, still opens its secret.
 """Three years after the images were built, the network has a third root with other keys for every role, another device CA, and only
-nodes that the images never saw. The host provides the device's certificate and key. Clocks are those of tests/lib/small.py."""
+nodes that the images never saw. The host provides the device's certificate and key. All programs run on the fake clock."""
 import os
 import re
 import shutil
 import sys
 import unittest
 
-from small import DAY, SPEC, Small, signer
+from testnet import DAY, Network, signer
 from world import BIN, TOP, execute
 
 ROOT_KEYS = ("root-a", "root-b")
@@ -27,12 +27,12 @@ def sign(text, *keys):
 class Image(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = Small("image")
+        cls.w = w = Network("image", fake_clock=True)
         cls.addClassCleanup(w.close)
         cls.old = w.net.rename(w.dir / "old")
         cls.pinned = re.search(r"root_hash: (\w+)", (cls.old / "client/client.yaml").read_text())[1]
         w.jump(3 * 365 * DAY)
-        (w.dir / "spec.yaml").write_text(SPEC.format(subnet=w.subnet).replace(f"{w.subnet}.1", f"{w.subnet}.2", 3))
+        (w.dir / "spec.yaml").write_text(w.spec_text().replace(f"{w.subnet}.1", f"{w.subnet}.2", 3))
         w.run("network", "init", w.net, "--from", w.dir / "spec.yaml")
         cls.continue_the_old_network()
         w.localnet("start")
@@ -59,7 +59,7 @@ class Image(unittest.TestCase):
             file.write_text(re.sub(r"root_hash: \w+", f"root_hash: {cls.pinned}", file.read_text()))
         w.config().write_text(config)
         w.run("document", "status", "--network", new, "--first")
-        w.seal(2, "gate:1:n1,n2", "final:1:n3")
+        w.seal(generation=2)
 
     def image(self, documents=("root",), server="c1", has_address=True, has_state=False):
         """-> its client.yaml"""

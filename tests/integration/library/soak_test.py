@@ -8,13 +8,14 @@ import subprocess
 import sys
 import time
 
-from stage import HOSTS, Stage, world
+import world
+from extra_secrets import HOSTS, ExtraSecrets
 
 VICTIMS = ["n1", "n3", "n6", "c1", "n2", "n4", "n7", "n5"]
 FIGURES = {"heap kB": 256, "resident kB": 1024, "descriptors": 2, "threads": 0}  # how much each may differ
 
 
-def soak(w, seconds, pause_s):
+def soak(w, secrets, seconds, pause_s):
     """-> one row of the host's numbers for each round"""
     host = subprocess.Popen([HOSTS / "host", "soak", w.config(), "soak"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
     rows, generation, end = [], 1, time.monotonic() + seconds
@@ -26,7 +27,7 @@ def soak(w, seconds, pause_s):
                 w.localnet("kill" if step == 5 else "start", victim)
             if step == 15:
                 generation += 1
-                w.seal("soak", b"generation %d" % generation, generation)
+                secrets.seal("soak", b"generation %d" % generation, generation)
             host.stdin.write(b"\n")
             rows.append([int(word) for word in world.read_line(host, 60).split()])
             assert len(rows[-1]) == 7, "the host has ended"
@@ -40,10 +41,11 @@ def soak(w, seconds, pause_s):
 
 
 def main(seconds, pause_s="2"):
-    w = Stage("soak")
+    w = world.World("soak", mirrors=False)
+    secrets = ExtraSecrets(w)
     try:
-        w.seal("soak", b"generation 1")
-        rows = soak(w, float(seconds), float(pause_s))
+        secrets.seal("soak", b"generation 1")
+        rows = soak(w, secrets, float(seconds), float(pause_s))
     finally:
         w.close()
     opened, failed, generation = rows[-1][:3]

@@ -9,7 +9,7 @@ import signal
 import sys
 
 import procedures_test
-from hosts import world
+import world
 
 STRIDE = int(sys.argv[1]) if sys.argv[1:] else 1
 
@@ -22,7 +22,7 @@ def mirror(source, target):
 
 def repeats(f, words, state):
     """False while a dying child still holds a lock."""
-    done = world.execute([world.BIN / "enfilade", *words, "--json"], f.env, cwd=f.dir)
+    done = world.execute([world.BIN / "enfilade", *words, "--json"], f.w.env, cwd=f.w.dir)
     if "another command" in done.err:
         return False
     assert done.code == 0 and json.loads(done.out)["state"] == state, done
@@ -32,11 +32,11 @@ def repeats(f, words, state):
 def survives(f, words, state, *folders, is_done=lambda: False):
     def keep(name):
         for number, folder in enumerate(folders):
-            mirror(folder, f.tmp / f"{name}-{number}")
+            mirror(folder, f.w.tmp / f"{name}-{number}")
 
     def put_back(name):
         for number, folder in enumerate(folders):
-            mirror(f.tmp / f"{name}-{number}", folder)
+            mirror(f.w.tmp / f"{name}-{number}", folder)
     keep("before")
     kills = 0
     for call in ("wait4", "fsync"):
@@ -44,7 +44,7 @@ def survives(f, words, state, *folders, is_done=lambda: False):
             put_back("before")
             done = world.execute(["strace", "-o", "/dev/null", "-e", f"trace={call}", "-e",
                                   f"inject={call}:signal=KILL:when={when}", world.BIN / "enfilade",
-                                  *words], f.env, cwd=f.dir)
+                                  *words], f.w.env, cwd=f.w.dir)
             if done.code == 0:
                 break
             assert done.code == -signal.SIGKILL, done
@@ -78,11 +78,11 @@ def rotate(f):
 
 def move(f):
     def is_packed():
-        packed = (f.dir / "moved/SHA256SUMS").exists()
+        packed = (f.w.dir / "moved/SHA256SUMS").exists()
         assert not (packed and (f.host("n2") / "node.yaml").exists()), "two copies could start"
         return packed
     f.stop("n2")
-    survives(f, f.on("n2", "move", "moved"), "moved", f.host("n2"), f.dir / "moved", is_done=is_packed)
+    survives(f, f.on("n2", "move", "moved"), "moved", f.host("n2"), f.w.dir / "moved", is_done=is_packed)
     survives(f, f.on("n2b", "restore", "moved"), "pending", f.host("n2b"))
     admit(f, "n2", "n2b")
 

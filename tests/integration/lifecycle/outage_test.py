@@ -5,31 +5,34 @@ import re
 import shutil
 import unittest
 
-from apart import HSM, Apart, next_version_text, small, world
+import separate_keys as keys
+import testnet
+import world
+from separate_keys import HSM, next_version_text
 
 
 class Case(unittest.TestCase):
     keeps_keys = False
 
     def setUp(self):
-        self.w = Apart("outage", self.keeps_keys)
+        self.w = keys.network("outage", self.keeps_keys)
         self.addCleanup(self.w.close)
         self.policy = self.w.served / "policy-plain.note"
 
     def refused(self, words, *patterns, code=2):
-        before = self.w.notes()
-        done = self.w.attempt(*words)
+        before = keys.notes(self.w)
+        done = self.w.run(*words, code=None)
         self.assertEqual(done.code, code, done)
         for pattern in patterns:
             self.assertRegex(done.err, pattern)
-        self.assertEqual(self.w.notes(), before)
+        self.assertEqual(keys.notes(self.w), before)
 
     def roster_without_final_stage(self):
         """Neither n3 nor n4 can open its share any more."""
         text = next_version_text(self.w.served / "roster.note")
         seals = re.findall(r"seal: (\S+)", text)
         text = text.replace(seals[2], "@").replace(seals[3], seals[2]).replace("@", seals[3])
-        return self.w.signed("next-roster", text, "roster")
+        return keys.signed(self.w, "next-roster", text, "roster")
 
 
 class Replacing(Case):
@@ -39,28 +42,28 @@ class Replacing(Case):
                    "--root-hash", self.w.root_hash, "--out", self.w.dir / f"{name}.entry")
 
     def signer(self, *words):
-        return "node", *words, "--config", self.w.desk, "--keys", self.w.dir / "roster"
+        return "node", *words, "--config", keys.signer_config(self.w), "--keys", self.w.dir / "roster"
 
     def test_every_open_works_while_a_dead_node_is_replaced(self):
         w = self.w
         w.localnet("start")
         w.localnet("kill", "n4")
-        w.opens()
+        keys.opens(w)
         self.join("n5", 15)
         for _ in range(3):  # the status key is with somebody else
-            done = w.attempt(*self.signer("admit", "n5.entry", "--replace", "n4"))
-            w.opens()
+            done = w.run(*self.signer("admit", "n5.entry", "--replace", "n4"), code=None)
+            keys.opens(w)
             if done.code == 0:
                 break
             self.assertEqual(done.code, 4, done)
-            w.sign_status(*re.search(r"`enfilade document status(.*?)`", done.err)[1].split())
-            w.spread()
-            w.opens()
+            keys.sign_status(w, *re.search(r"`enfilade document status(.*?)`", done.err)[1].split())
+            keys.spread(w)
+            keys.opens(w)
         self.assertEqual(done.code, 0, done)
         self.assertEqual(re.findall(r"name: (n\d)", (w.served / "roster.note").read_text()), ["n1", "n2", "n3", "n5"])
         w.run("node", "start", "--dir", w.net / "nodes/n5", "--documents", w.served)
         w.localnet("start", "n5")
-        w.opens()
+        keys.opens(w)
 
     def test_a_roster_that_breaks_the_quorum_is_refused(self):
         w = self.w
@@ -71,51 +74,51 @@ class Replacing(Case):
                      "the log of n1 would need 3 mirrors and have 2; not serving: n4 n5", "--allow-outage")
         self.refused(self.signer("remove", "n2"), "the log of n1 would need 2 mirrors and have 1")
         self.refused(self.signer("remove", "n2", "--lose-secrets"), "--allow-outage")
-        done = w.attempt(*self.signer("admit", "n5.entry", "--allow-outage"))
+        done = w.run(*self.signer("admit", "n5.entry", "--allow-outage"), code=None)
         self.assertIn("`enfilade document status --allow-outage`", done.err)
-        self.assertIn("held back: roster, version 2", w.sign_status().err)
-        w.sign_status("--allow-outage")
-        self.assertEqual(w.named("roster"), 2)
+        self.assertIn("held back: roster, version 2", keys.sign_status(w).err)
+        keys.sign_status(w, "--allow-outage")
+        self.assertEqual(keys.named(w, "roster"), 2)
 
     def test_a_signer_who_reaches_no_node_and_has_no_envelope(self):
         for envelope in self.w.served.glob("envelope-*"):
             envelope.unlink()
         self.join("n5", 15)
         self.refused(self.signer("admit", "n5.entry", "--down", "n4"), "would need 3 mirrors and have 2")
-        self.assertIn("n4 is removed first", self.w.attempt(*self.signer("admit", "n5.entry", "--replace", "n4")).err)
+        self.assertIn("n4 is removed first", self.w.run(*self.signer("admit", "n5.entry", "--replace", "n4"), code=None).err)
 
 
 class Policies(Case):
     def test_a_version_waits_for_its_owner(self):
         w = self.w
         w.localnet("start")
-        draft = w.signed("draft", next_version_text(self.policy), "policy", "owner-web")
+        draft = keys.signed(w, "draft", next_version_text(self.policy), "policy", "owner-web")
         shutil.copy(draft, self.policy)
-        w.jump(small.DAY // 2)
-        before = w.notes()["status.note"]
-        done = w.renew()
-        self.assertEqual((done.code, w.named("policy")), (0, 1), done)
-        self.assertNotEqual(w.notes()["status.note"], before)
+        w.jump(testnet.DAY // 2)
+        before = keys.notes(w)["status.note"]
+        done = keys.renew(w)
+        self.assertEqual((done.code, keys.named(w, "policy")), (0, 1), done)
+        self.assertNotEqual(keys.notes(w)["status.note"], before)
         self.assertRegex(done.err, r"(?s)held back: policy plain, version 2.*secret unlock .* year.example/owner/dba")
-        self.assertIn("nothing is due", w.renew().err)
-        w.sign_status("--revoke-device", "lost")
-        w.spread()
-        w.opens()
+        self.assertIn("nothing is due", keys.renew(w).err)
+        keys.sign_status(w, "--revoke-device", "lost")
+        keys.spread(w)
+        keys.opens(w)
         self.assertIn("revoked", w.enfilade("open", "unlock", config="lost").err)
         w.sign(draft, "owner-dba")
         shutil.copy(draft, self.policy)
-        self.assertEqual((w.renew().code, w.named("policy")), (0, 2))
+        self.assertEqual((keys.renew(w).code, keys.named(w, "policy")), (0, 2))
         self.assertEqual([path.name for path in w.served.glob("policy-*")], [self.policy.name])
-        w.spread()
-        w.opens()
+        keys.spread(w)
+        keys.opens(w)
 
     def test_a_late_signature_reaches_every_node_and_stays(self):
         w = self.w
         w.localnet("start")
-        draft = w.signed("draft", next_version_text(self.policy), "policy", "owner-web")
+        draft = keys.signed(w, "draft", next_version_text(self.policy), "policy", "owner-web")
         shutil.copy(draft, self.policy)
-        w.sign_status("--allow-outage")
-        w.spread()
+        keys.sign_status(w, "--allow-outage")
+        keys.spread(w)
         self.assertIn("did not sign", w.enfilade("open", "unlock").err)
         w.sign(draft, "owner-dba")
         shutil.copy(draft, self.policy)
@@ -124,41 +127,41 @@ class Policies(Case):
             w.jump(90)
             return w.enfilade("open", "unlock").code == 0
         world.until(opens, 10, "the signature arrives")
-        w.wait_until(lambda row: row["counters"]["closed_secrets"] == 0, "no node has a closed secret")
+        keys.wait_until(w, lambda row: row["counters"]["closed_secrets"] == 0, "no node has a closed secret")
         w.localnet("stop")
         w.localnet("start", *HSM)
-        w.opens()
+        keys.opens(w)
 
     def test_a_signer_without_envelopes_or_the_previous_version(self):
         copy = self.w.dir / "copy"
         shutil.copytree(self.w.served, copy, ignore=shutil.ignore_patterns(".*", "envelope-*"))
-        shutil.copy(self.w.signed("draft", next_version_text(self.policy), "policy", "owner-web"), copy / self.policy.name)
-        self.assertIn("owner year.example/owner/dba has not signed", self.w.sign_status(documents=copy).err)
-        self.assertEqual(self.w.named("policy", copy), 1)
+        shutil.copy(keys.signed(self.w, "draft", next_version_text(self.policy), "policy", "owner-web"), copy / self.policy.name)
+        self.assertIn("owner year.example/owner/dba has not signed", keys.sign_status(self.w, documents=copy).err)
+        self.assertEqual(keys.named(self.w, "policy", copy), 1)
 
     def test_other_ways_to_close_a_secret_even_during_a_halt(self):
-        self.w.sign_status("--halt-network")
+        keys.sign_status(self.w, "--halt-network")
         dba = re.search(r'"year.example/owner/dba[^"]*", ', self.policy.read_text())[0]
         texts = {"not an owner": next_version_text(self.policy, (dba, "")),
                  "does not list operation": next_version_text(self.policy, ("[unlock]", "[other]")),
                  "wants at least 2": next_version_text(self.policy, ("final, need: 1", "final, need: 2"))}
         for why, text in texts.items():
-            shutil.copy(self.w.signed("draft", text, "policy", "owner-web", "owner-dba"), self.policy)
-            self.assertRegex(self.w.sign_status().err, f"owner/dba would close: .*{why}")
-            self.assertEqual(self.w.named("policy"), 1)
+            shutil.copy(keys.signed(self.w, "draft", text, "policy", "owner-web", "owner-dba"), self.policy)
+            self.assertRegex(keys.sign_status(self.w).err, f"owner/dba would close: .*{why}")
+            self.assertEqual(keys.named(self.w, "policy"), 1)
 
     def test_the_timer_reports_and_then_replaces_a_version_that_expires(self):
         w = self.w
-        w.jump(89 * small.DAY)
+        w.jump(89 * testnet.DAY)
         draft = w.dir / "draft"
-        w.run("document", "renew", self.policy, *w.key("policy")[:2], "--out", draft)
+        w.run("document", "renew", self.policy, *w.key_options("policy")[:2], "--out", draft)
         shutil.copy(draft, self.policy)
-        done = w.renew()
+        done = keys.renew(w)
         self.assertRegex(done.err, "policy plain, version 1, ends at .* its next version is not in force")
-        self.assertEqual((done.code, w.named("policy")), (4, 1))
-        w.jump(2 * small.DAY)
-        w.renew()
-        self.assertEqual(w.named("policy"), 2)
+        self.assertEqual((done.code, keys.named(w, "policy")), (4, 1))
+        w.jump(2 * testnet.DAY)
+        keys.renew(w)
+        self.assertEqual(keys.named(w, "policy"), 2)
 
 
 class Statuses(Case):
@@ -168,11 +171,11 @@ class Statuses(Case):
     def is_not_stopped(self, words):
         """Neither a revocation nor the timer waits for what lies in the folder."""
         w = self.w
-        self.assertIn(words, w.sign_status("--revoke-device", "lost", "--withdraw-older").err)
+        self.assertIn(words, keys.sign_status(w, "--revoke-device", "lost", "--withdraw-older").err)
         self.assertIn("id: lost", self.status())
         before = self.status()
-        w.jump(small.DAY // 2)
-        done = w.renew()
+        w.jump(testnet.DAY // 2)
+        done = keys.renew(w)
         self.assertEqual(done.code, 0, done)
         self.assertIn(words, done.err)
         self.assertNotEqual(self.status(), before)
@@ -181,58 +184,59 @@ class Statuses(Case):
         owner = re.search(r'"year.example/owner/dba[^"]*"', self.policy.read_text())[0]
         text = next_version_text(self.policy, ("device: enrolled", f"vouched: {{count: 1, by: [{owner}]}}"))
         for name, text in ((self.policy.name, text), ("policy-new.note", text.replace("name: plain", "name: new"))):
-            shutil.copy(self.w.signed("draft", text, "policy", "owner-web", "owner-dba"), self.w.served / name)
-        self.refused(("document", "status", "--config", self.w.desk, *self.w.key("status"), "--out", self.w.served / "status.note"),
+            shutil.copy(keys.signed(self.w, "draft", text, "policy", "owner-web", "owner-dba"), self.w.served / name)
+        self.refused(("document", "status", "--config", keys.signer_config(self.w), *self.w.key_options("status"), "--out",
+                      self.w.served / "status.note"),
                      "needs level 3", code=3)
         self.is_not_stopped("held back: policy plain needs level 3")
-        self.assertEqual(self.w.named("policy"), 1)
+        self.assertEqual(keys.named(self.w, "policy"), 1)
         self.assertNotIn("name: new", self.status())
 
     def test_an_owners_bad_envelopes_stop_no_revocation_or_renewal(self):
         envelope = next(self.w.served.glob("envelope-*"))
         text = envelope.read_text().partition("\n\n")[0] + "\n"
         (self.w.served / "cut-off.note").write_text(text[:300])
-        shutil.copy(self.w.signed("twin", text + "# another text\n", "owner-dba"), self.w.served / "twin.note")
+        shutil.copy(keys.signed(self.w, "twin", text + "# another text\n", "owner-dba"), self.w.served / "twin.note")
         self.is_not_stopped("cut-off.note")
 
     def test_the_network_is_halted_while_its_roster_is_expired(self):
-        self.w.jump(31 * small.DAY)
-        self.w.sign_status("--halt-network")
+        self.w.jump(31 * testnet.DAY)
+        keys.sign_status(self.w, "--halt-network")
         self.assertIn("network: halted", self.status())
 
     def test_a_key_of_another_role_does_not_overwrite_the_status(self):
-        self.refused(("document", "status", "--config", self.w.desk, *self.w.key("roster"), "--revoke-device", "lost",
+        self.refused(("document", "status", "--config", keys.signer_config(self.w), *self.w.key_options("roster"), "--revoke-device", "lost",
                       "--out", self.w.served / "status.note"), "not a key of the role status")
 
     def test_a_new_status_key_keeps_what_was_revoked_after_a_step(self):
         w = self.w
-        roots = [word for holder in ("root-a", "root-b") for word in ("--root-key", w.key(holder)[1])]
-        w.sign_status("--halt-network")
-        w.sign_status("--lift-halts", *roots)
-        w.sign_status("--revoke-device", "lost")
-        self.assertIn("status-step.note", w.notes())
-        old, new = (w.run("document", "vkey", *w.key(holder)).out.strip() for holder in ("status", "owner-web"))
-        shutil.copy(w.signed("root", next_version_text(w.served / "root.note", (old, new)), "root-a", "root-b"), w.served / "root-2.note")
-        w.run("document", "status", "--config", w.desk, *w.key("owner-web"), *roots, "--out", w.served / "status.note")
+        roots = [word for holder in ("root-a", "root-b") for word in ("--root-key", w.key_options(holder)[1])]
+        keys.sign_status(w, "--halt-network")
+        keys.sign_status(w, "--lift-halts", *roots)
+        keys.sign_status(w, "--revoke-device", "lost")
+        self.assertIn("status-step.note", keys.notes(w))
+        old, new = (w.run("document", "vkey", *w.key_options(holder)).out.strip() for holder in ("status", "owner-web"))
+        shutil.copy(keys.signed(w, "root", next_version_text(w.served / "root.note", (old, new)), "root-a", "root-b"), w.served / "root-2.note")
+        w.run("document", "status", "--config", keys.signer_config(w), *w.key_options("owner-web"), *roots, "--out", w.served / "status.note")
         self.assertIn("id: lost", self.status())
 
     def test_secrets_keep_opening_while_the_status_key_changes(self):
         """The new status begins at version 1, and the workload brings it to the nodes with the root."""
         w, desk = self.w, self.w.dir / "signer"
         w.localnet("start")
-        w.sign_status()
-        w.spread()
-        w.opens()
+        keys.sign_status(w)
+        keys.spread(w)
+        keys.opens(w)
         shutil.copytree(w.served, desk)
-        roots = [word for holder in ("root-a", "root-b") for word in ("--root-key", w.key(holder)[1])]
-        old, new = (w.run("document", "vkey", *w.key(holder)).out.strip() for holder in ("status", "owner-web"))
-        shutil.copy(w.signed("root", next_version_text(desk / "root.note", (old, new)), "root-a", "root-b"), desk / "root-2.note")
-        w.run("document", "status", "--config", w.desk_for(desk), *w.key("owner-web"), *roots, "--out", desk / "status.note")
+        roots = [word for holder in ("root-a", "root-b") for word in ("--root-key", w.key_options(holder)[1])]
+        old, new = (w.run("document", "vkey", *w.key_options(holder)).out.strip() for holder in ("status", "owner-web"))
+        shutil.copy(keys.signed(w, "root", next_version_text(desk / "root.note", (old, new)), "root-a", "root-b"), desk / "root-2.note")
+        w.run("document", "status", "--config", keys.signer_config(w, desk), *w.key_options("owner-web"), *roots, "--out", desk / "status.note")
         w.localnet("stop", "c1")
         for name in ("root-2.note", "status.note"):
             shutil.copy(desk / name, w.net / "client/documents" / name)
-        w.opens()
-        self.assertTrue(any(d["type"] == "root" and d["version"] == 2 for row in w.rows() for d in row["documents"]))
+        keys.opens(w)
+        self.assertTrue(any(d["type"] == "root" and d["version"] == 2 for row in keys.rows(w) for d in row["documents"]))
 
 
 class RostersAndRoots(Case):
@@ -240,16 +244,16 @@ class RostersAndRoots(Case):
 
     def next_root(self, role):
         """A root that gives this role to the key of the owner web."""
-        web = self.w.run("document", "vkey", *self.w.key("owner-web")).out.strip()
-        old = self.w.run("document", "vkey", *self.w.key(role)).out.strip()
-        return self.w.signed("root-2.note", next_version_text(self.w.served / "root.note", (old, web)), "root-a", "root-b")
+        web = self.w.run("document", "vkey", *self.w.key_options("owner-web")).out.strip()
+        old = self.w.run("document", "vkey", *self.w.key_options(role)).out.strip()
+        return keys.signed(self.w, "root-2.note", next_version_text(self.w.served / "root.note", (old, web)), "root-a", "root-b")
 
     def test_a_revocation_goes_out_beside_a_harmful_roster_and_a_good_policy(self):
         w = self.w
         shutil.copy(self.roster_without_final_stage(), w.served / "roster.note")
-        shutil.copy(w.signed("draft", next_version_text(self.policy), "policy", "owner-web", "owner-dba"), self.policy)
-        self.assertRegex(w.sign_status("--revoke-device", "lost").err, r"(?s)held back: roster.*secret unlock.*seal key")
-        self.assertEqual((w.named("roster"), w.named("policy")), (1, 2))
+        shutil.copy(keys.signed(w, "draft", next_version_text(self.policy), "policy", "owner-web", "owner-dba"), self.policy)
+        self.assertRegex(keys.sign_status(w, "--revoke-device", "lost").err, r"(?s)held back: roster.*secret unlock.*seal key")
+        self.assertEqual((keys.named(w, "roster"), keys.named(w, "policy")), (1, 2))
         self.assertIn("id: lost", (w.served / "status.note").read_text())
         host = w.net / "nodes/n1"
         before = (host / "documents/roster.note").read_bytes()
@@ -257,25 +261,25 @@ class RostersAndRoots(Case):
         self.assertEqual((host / "documents/roster.note").read_bytes(), before)
         self.assertIn("id: lost", (host / "documents/status.note").read_text())
         w.run("document", "renew", "--network", w.net)
-        self.assertEqual(w.named("roster"), 1)
+        self.assertEqual(keys.named(w, "roster"), 1)
 
     def test_network_publish(self):
         w, roster, status = self.w, self.roster_without_final_stage(), self.w.dir / "next-status"
         self.refused(("network", "publish", w.net, roster), "secret unlock .* year.example/owner/dba", "--allow-outage")
-        w.run("document", "status", "--config", w.desk, *w.key("status"), "--out", status, "--revoke-device", "lost")
-        self.assertIn("the status was published", w.attempt("network", "publish", w.net, roster, status).err)
-        self.assertEqual(w.notes()["status.note"], status.read_bytes())
-        self.assertNotEqual(w.notes()["roster.note"], roster.read_bytes())
+        w.run("document", "status", "--config", keys.signer_config(w), *w.key_options("status"), "--out", status, "--revoke-device", "lost")
+        self.assertIn("the status was published", w.run("network", "publish", w.net, roster, status, code=None).err)
+        self.assertEqual(keys.notes(w)["status.note"], status.read_bytes())
+        self.assertNotEqual(keys.notes(w)["roster.note"], roster.read_bytes())
         w.run("network", "publish", "--allow-outage", w.net, roster)
-        self.assertEqual(w.notes()["roster.note"], roster.read_bytes())
+        self.assertEqual(keys.notes(w)["roster.note"], roster.read_bytes())
 
     def test_nodes_that_start_later_have_the_policy_in_force(self):
         w = self.w
-        done = w.run("network", "publish", w.net, w.signed("draft", next_version_text(self.policy), "policy"))
+        done = w.run("network", "publish", w.net, keys.signed(w, "draft", next_version_text(self.policy), "policy"))
         self.assertIn("owner/dba has not signed", done.err)
         w.run("document", "status", "--network", w.net)
         w.localnet("start")
-        w.opens()
+        keys.opens(w)
 
     def test_a_root_needs_the_successors_of_what_it_ends(self):
         w, carried = self.w, self.w.dir / "carried"
@@ -283,14 +287,14 @@ class RostersAndRoots(Case):
         start = "node", "start", "--dir", w.net / "nodes/n1", "--documents", carried
         shutil.copy(self.next_root("roster"), carried)
         self.refused(start, "the roster would no longer hold", code=3)
-        self.assertIn("held back: the new root", w.sign_status("--revoke-device", "lost", documents=carried).err)
-        self.assertEqual((w.named("root", carried), w.named("roster", carried)), (1, 1))
+        self.assertIn("held back: the new root", keys.sign_status(w, "--revoke-device", "lost", documents=carried).err)
+        self.assertEqual((keys.named(w, "root", carried), keys.named(w, "roster", carried)), (1, 1))
         self.refused(start, "the new root was not taken", code=3)
         self.assertIn("id: lost", (w.net / "nodes/n1/documents/status.note").read_text())
         shutil.copy(self.next_root("status"), carried)
         self.refused(start, "the status would no longer hold", "--allow-outage", code=3)
         self.assertFalse(list((w.net / "nodes/n1/documents").glob("root-*")))
-        w.run("document", "status", "--config", w.desk_for(carried), *w.key("owner-web"), "--out", carried / "status.note")
+        w.run("document", "status", "--config", keys.signer_config(w, carried), *w.key_options("owner-web"), "--out", carried / "status.note")
         w.run(*start)
         self.assertTrue(list((w.net / "nodes/n1/documents").glob("root-*")))
 
@@ -303,10 +307,10 @@ class RostersAndRoots(Case):
                                   "-subj", "/CN=ca", "-days", days, "-outform", "DER", "-out", w.dir / "ca.der"])
             self.assertEqual(made.code, 0, made)
             draft.write_text(root.replace(ca, base64.b64encode((w.dir / "ca.der").read_bytes()).decode()))
-            self.refused(("document", "sign", *w.key("root-a"), draft, draft), rf"device_cas\[0\].*{why}")
+            self.refused(("document", "sign", *w.key_options("root-a"), draft, draft), rf"device_cas\[0\].*{why}")
         draft.write_text(next_version_text(w.served / "roster.note", (".12:7600", ".12.5:7600")))
-        self.refused(("document", "sign", *w.key("roster"), draft, draft), "n2.*addresses")
-        self.refused(("document", "renew", w.served / "root.note", *w.key("root-a")[:2], *w.key("root-b")[:2],
+        self.refused(("document", "sign", *w.key_options("roster"), draft, draft), "n2.*addresses")
+        self.refused(("document", "renew", w.served / "root.note", *w.key_options("root-a")[:2], *w.key_options("root-b")[:2],
                       "--expires", "9000d"), "before this document does")
 
 

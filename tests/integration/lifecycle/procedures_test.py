@@ -1,5 +1,5 @@
 # drills: one network lives through every section of deploy/manual/lifecycle.md.
-"""Each drill builds on those before it, and ends with Fleet.holds. The secret is sealed so that it
+"""Each drill builds on those before it, and ends with Hosts.holds. The secret is sealed so that it
 needs the node that the drill is about."""
 import hashlib
 import json
@@ -11,7 +11,8 @@ import subprocess
 import termios
 import time
 
-from hosts import Fleet, world
+import world
+from hosts import Hosts
 
 OWN_TOKEN = """enfilade: tokend/v1
 network: life.example
@@ -48,7 +49,7 @@ def an_outdated_store_is_never_used(f):
     f.stop("n1")
     f.refuses(f.on("n1c", "restore", "n1.moved"), 2, "nobody mirrors the log of n1")
     f.do(f.on("n1c", "restore", "n1.moved", "--lose-log"), "pending")
-    assert not (f.state("n1c") / "store").exists()
+    assert not (f.w.state("n1c") / "store").exists()
     f.start("n1", "n1b")
 
 
@@ -63,11 +64,11 @@ def a_second_node_joins(f):
     f.refuses(f.signer("admit", "n2.entry"), 2, "has an address of n1")
     joined = f.do(f.join("n2", 12), "pending")
     assert joined == f.do(f.join("n2", 12), "pending")
-    assert joined["fingerprint"] == hashlib.sha256((f.dir / "n2.entry").read_bytes()).hexdigest()
+    assert joined["fingerprint"] == hashlib.sha256((f.w.dir / "n2.entry").read_bytes()).hexdigest()
     f.refuses(f.join("n9", 12, "--dir", f.host("n2")), 2, "a host has one node")
     f.refuses(f.on("n2", "start"), 4, "the roster lacks")
     for was, now, why in (("profile: 1", "profile: 4", "--level 2"), ("nodes:", "nodez:", "nodez")):
-        (f.dir / "odd.entry").write_text((f.dir / "n2.entry").read_text().replace(was, now))
+        (f.w.dir / "odd.entry").write_text((f.w.dir / "n2.entry").read_text().replace(was, now))
         f.refuses(f.signer("admit", "odd.entry"), 2, why)
     f.admit("n2")
     before = f.signed()
@@ -78,18 +79,18 @@ def a_second_node_joins(f):
 
 
 def a_third_waits_while_keys_are_apart(f):
-    (f.dir / "online").mkdir()
-    shutil.copy(f.net / "keys/status.pem", f.dir / "online")
+    (f.w.dir / "online").mkdir()
+    shutil.copy(f.w.net / "keys/status.pem", f.w.dir / "online")
     admit, draft = f.signer("admit", "n3.entry", "--keys", "online"), f.documents / "roster.draft"
     join = [world.BIN / "enfilade", *f.join("n3", 13, "--wait", "10m", "--json")]
-    with subprocess.Popen(join, cwd=f.dir, env=f.env, stdout=subprocess.PIPE) as waiting:
+    with subprocess.Popen(join, cwd=f.w.dir, env=f.w.env, stdout=subprocess.PIPE) as waiting:
         try:
             assert json.loads(world.read_line(waiting))["state"] == "pending"
             f.refuses(f.on("n3", "start"), 4, "another command is at work")
             f.refuses(admit, 4, "1 more of life.example/roster")
             f.refuses(f.signer("remove", "n2", "--lose-secrets"), 2, "draft of another change")
-            f.run("document", "sign", "--key", f.net / "keys/roster.pem",
-                  "--name", "life.example/roster", draft, draft)
+            f.w.run("document", "sign", "--key", f.w.net / "keys/roster.pem",
+                    "--name", "life.example/roster", draft, draft)
             f.do(admit, "admitted")
             assert json.loads(world.read_line(waiting))["state"] == "ready"
         finally:
@@ -109,11 +110,11 @@ def a_configuration_server_joins_and_moves(f):
     (f.documents / "roster.note").write_bytes(old)
     f.refuses(f.signer("admit", "c1.entry"), 3, "the status names another roster")
     (f.documents / "roster.note").write_bytes(new.replace(b"region: east", b"region: evil"))
-    assert "left out" in f.run(*f.on("c1b", "start")).err
+    assert "left out" in f.w.run(*f.on("c1b", "start")).err
     assert (f.host("c1b") / "documents/roster.note").read_bytes() == new
     (f.documents / "roster.note").write_bytes(new)
     f.start("c1", "c1b")
-    line = world.Line(f, "c1")
+    line = world.Line(f.w, "c1")
     assert line.ask_status_document() == f.signed()["status.note"]
     line.close()
 
@@ -123,13 +124,13 @@ def keys_rotate_under_the_same_name(f):
     for key in ("log", "seal"):
         f.refuses(f.on("n2", "rotate", key), 2, "n2 needs a new name")
     f.do(f.on("n2", "rotate", "pin"), "rotated")
-    assert (f.host("n2") / "pin").read_bytes() != (f.dir / "n2.saved/pin").read_bytes()
+    assert (f.host("n2") / "pin").read_bytes() != (f.w.dir / "n2.saved/pin").read_bytes()
     for key, other in (("mirror", "identity"), ("identity", "mirror")):
         f.stop("n2")
         rotate = f.on("n2", "rotate", key)
         assert f.do(rotate, "pending") == f.do(rotate, "pending")
         f.refuses(f.on("n2", "rotate", other), 2, "is not finished")
-        assert f": new {key}\n" in f.run(*f.signer("admit", "n2.entry")).err
+        assert f": new {key}\n" in f.w.run(*f.signer("admit", "n2.entry")).err
         f.start("n2")
 
 
@@ -137,8 +138,8 @@ def an_old_backup_is_restored(f):
     restore = f.on("n2b", "restore", "n2.saved", *f.at(22))
     f.refuses(f.on("n2", "backup", "n2.saved"), 2, "holds a finished backup")
     f.refuses(f.on("n3", "restore", "n2.saved"), 2, "never writes over a node")
-    shutil.copytree(f.dir / "n2.saved", f.dir / "n2.cut")
-    (f.dir / "n2.cut/tokens.tar").write_bytes(b"")
+    shutil.copytree(f.w.dir / "n2.saved", f.w.dir / "n2.cut")
+    (f.w.dir / "n2.cut/tokens.tar").write_bytes(b"")
     f.refuses(f.on("n2b", "restore", "n2.cut"), 5, "is damaged")
     f.refuses(restore, 4, "n2 still answers")
     f.do(f.on("n2c", "restore", "n2.saved", "--down", "n2"), "pending")
@@ -146,21 +147,21 @@ def an_old_backup_is_restored(f):
     f.stop("n2", "kill")
     f.stop("n3")
     f.refuses(restore, 4, "mirror n3 does not answer")
-    f.starts_waiting("n3")  # of three nodes, each needs both others
+    f.w.starts_waiting("n3")  # of three nodes, each needs both others
     f.serving["n3"] = "n3"
     assert f.do(restore, "pending") == f.do(restore, "pending")
-    mirror = (f.dir / "n2.entry").read_text().split("mirror: ")[1]
-    assert mirror.encode() not in (f.dir / "n2.saved/documents.tar").read_bytes(), "a retired key"
+    mirror = (f.w.dir / "n2.entry").read_text().split("mirror: ")[1]
+    assert mirror.encode() not in (f.w.dir / "n2.saved/documents.tar").read_bytes(), "a retired key"
     f.admit("n2", "n2b")
-    f.localnet("start", "n3")
+    f.w.localnet("start", "n3")
 
 
 def the_old_copy_comes_back_and_is_shut_out(f):
-    seen = len(f.log("n2"))
-    f.starts_waiting("n2")
+    seen = len(f.w.log("n2"))
+    f.w.starts_waiting("n2")
     f.holds()
-    assert "ready: " not in f.log("n2")[seen:]
-    f.localnet("kill", "n2")
+    assert "ready: " not in f.w.log("n2")[seen:]
+    f.w.localnet("kill", "n2")
     f.refuses(f.on("n2", "start"), 2, "this copy must stay off")
 
 
@@ -186,7 +187,7 @@ def bring_own_token(f, node):
     (host / "own.conf").write_text(f"directories.tokendir = {host}/own\n")
     (host / "own.pin").touch(0o600)
     (host / "own.pin").write_text(pin)
-    init_token(f.env | {"SOFTHSM2_CONF": str(host / "own.conf")}, pin)
+    init_token(f.w.env | {"SOFTHSM2_CONF": str(host / "own.conf")}, pin)
     for more, why in (("node: n9", "must say"), (f"node: {node}\ntag_profile: 2", "tag_profile: 1")):
         (host / "tokend.yaml").write_text(OWN_TOKEN + more)
         f.refuses(f.join(node, 13, "--existing"), 2, why)
@@ -198,7 +199,7 @@ def a_dead_node_is_replaced(f):
     f.refuses(f.signer("remove", "n9"), 2, "has no node n9")
     f.seal(2, "n3", "n1", "n2")
     f.stop("n3", "kill")
-    f.run("open", "unlock", "--config", f.desk)  # entries that wait for the dead mirror
+    f.w.run("open", "unlock", "--config", f.desk)  # entries that wait for the dead mirror
     bring_own_token(f, "n4")
     f.do(f.join("n4", 13, "--existing"), "pending")
     for _ in range(2):
@@ -207,9 +208,9 @@ def a_dead_node_is_replaced(f):
     f.refuses(f.signer("admit", "n3.entry"), 2, "new name")
     f.start("n4")
     f.holds()
-    f.run("reseal", "--config", f.desk, "--owner-key", f.net / "keys/owner-dba.pem",
-          "--out", "resealed", *f.documents.glob("envelope-*"))
-    (envelope,) = (f.dir / "resealed").glob("*.note")
+    f.w.run("reseal", "--config", f.desk, "--owner-key", f.w.net / "keys/owner-dba.pem",
+            "--out", "resealed", *f.documents.glob("envelope-*"))
+    (envelope,) = (f.w.dir / "resealed").glob("*.note")
     assert "node: n4" in envelope.read_text()
     shutil.copy(envelope, f.documents)
     f.generation += 1
@@ -229,11 +230,11 @@ def one_of_four_is_replaced_in_two_rosters(f):
     f.settle()
     f.stop("n5", "kill")
     f.do(f.join("n6", 15), "pending")
-    admitted = f.do(["node", "admit", "n6.entry", "--replace", "n5", "--network", f.net], "admitted")
+    admitted = f.do(["node", "admit", "n6.entry", "--replace", "n5", "--network", f.w.net], "admitted")
     assert "node remove n5" in admitted["next"]
     f.start("n6")
     f.settle()
-    f.do(["node", "remove", "n5", "--network", f.net], "removed")
+    f.do(["node", "remove", "n5", "--network", f.w.net], "removed")
     f.spread()
     f.seal(2, "n4", "n6")
 
@@ -246,16 +247,15 @@ DRILLS = (a_single_node_moves_with_its_log, an_outdated_store_is_never_used, a_s
 
 
 def run(drills):
-    fleet = Fleet()
+    hosts = Hosts()
     try:
-        fleet.make()
         for drill in drills:
             began = time.monotonic()
-            drill(fleet)
-            fleet.holds()
+            drill(hosts)
+            hosts.holds()
             print(f"{time.monotonic() - began:5.1f} s  {drill.__name__.replace('_', ' ')}", flush=True)
     finally:
-        fleet.close()
+        hosts.w.close()
 
 
 if __name__ == "__main__":

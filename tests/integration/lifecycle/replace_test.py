@@ -4,7 +4,7 @@ import re
 import shutil
 import unittest
 
-from small import DAY, Small
+from testnet import DAY, Network
 from world import BIN, execute, until
 
 SETTLED_S = 301  # CLOCK_SETTLE_MS: a clock that has held for so long is believed
@@ -12,7 +12,7 @@ SETTLED_S = 301  # CLOCK_SETTLE_MS: a clock that has held for so long is believe
 
 class Replace(unittest.TestCase):
     def setUp(self):
-        self.w = Small("replace")
+        self.w = Network("replace", fake_clock=True)
         self.addCleanup(self.w.close)
         self.clock = self.w.dir / "n1.clock"
         self.clock.write_bytes(bytes(32))
@@ -72,7 +72,7 @@ class Replace(unittest.TestCase):
         w.localnet("start", "n4")
         w.localnet("stop", "n1")
         self.publish("roster", re.sub(r"  - name: n1\n(?:    .*\n)+", "", self.roster()))
-        w.seal(2, "gate:1:n4", "final:1:n3")
+        w.seal(generation=2, to=("gate:1:n4", "final:1:n3"))
         w.run("document", "status", "--network", w.net)
         until(lambda: w.enfilade("open", "unlock").out == "open sesame", 20, "n4 grants")
 

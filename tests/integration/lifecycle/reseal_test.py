@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import unittest
 
-import spare
+import resealing
 import world
 
 SECRETS = {1: "the first secret", 2: "the second secret", 3: "".join(f"{i:07} " for i in range(5 * 8192)), 4: "not on n2"}
@@ -19,13 +19,14 @@ def contents(folder):
 class Reseal(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        w = cls.w = spare.Spare("reseal")
+        w = cls.w = resealing.network("reseal")
         cls.addClassCleanup(w.close)
         cls.old, cls.new, cls.payloads = w.dir / "old", w.dir / "new", w.net / "client/payload"
         cls.old.mkdir()
         cls.payloads.mkdir(exist_ok=True)
         for number, secret in SECRETS.items():
-            made = w.envelope(number, cls.old, secret, *["--payload", cls.payloads] * (number == 3), gate="n1,n4" if number == 4 else "n1,n2")
+            made = resealing.envelope(w, number, cls.old, secret, *["--payload", cls.payloads] * (number == 3),
+                                      gate="n1,n4" if number == 4 else "n1,n2")
             shutil.copy(made, w.served)
         w.localnet("start")
 
@@ -34,7 +35,7 @@ class Reseal(unittest.TestCase):
         return {int(row["id"], 16): (row["generation"], row["lacks"], row["lost"]) for row in rows}
 
     def outcomes(self, *words, code=0, key="outcome"):
-        got, lines = self.w.reseal(self.new, self.old, *words)
+        got, lines = resealing.reseal(self.w, self.new, self.old, *words)
         self.assertEqual(got, code, lines)
         return [lines[number].get(key) for number in SECRETS]
 
@@ -48,8 +49,8 @@ class Reseal(unittest.TestCase):
                                   ("--replace n2 --replace n4", 3, "no node can take the place of n2")):
             self.assertIn(text, self.outcomes("--dry-run", *words.split(), code=code, key="text")[0])
         for words in (["--replace", "N 2"], ["--replace", "n2", "--drop", "n2"], ["--expires", "soon"]):
-            self.assertEqual(self.w.reseal(self.new, self.old, *words), (2, {}))
-        self.assertEqual(self.w.reseal(self.new, self.payloads), (2, {}))
+            self.assertEqual(resealing.reseal(self.w, self.new, self.old, *words), (2, {}))
+        self.assertEqual(resealing.reseal(self.w, self.new, self.payloads), (2, {}))
         self.assertFalse(self.new.exists())
 
     def test_2_the_watcher_sees_a_node_go_and_the_status_what_leans_on_it(self):
@@ -79,10 +80,10 @@ class Reseal(unittest.TestCase):
         [payload] = self.payloads.iterdir()
         aside = payload.rename(self.w.dir / "aside")
         os.mkfifo(payload)  # where the batch stops
-        with subprocess.Popen(self.w.resealing(self.new, self.old), env=self.w.env, stdout=subprocess.DEVNULL) as batch:
+        with subprocess.Popen(resealing.command(self.w, self.new, self.old), env=self.w.env, stdout=subprocess.DEVNULL) as batch:
             try:
                 world.until((self.new / f"envelope-{2:032x}.note").exists, 30, "two are done")
-                self.assertEqual(self.w.reseal(self.new, self.old), (4, {}))
+                self.assertEqual(resealing.reseal(self.w, self.new, self.old), (4, {}))
             finally:
                 batch.kill()
         aside.rename(payload)
@@ -95,7 +96,7 @@ class Reseal(unittest.TestCase):
 
     def test_5_a_secret_that_was_replaced_meanwhile_is_not_brought_back(self):
         self.assertEqual(self.outcomes("--drop", "n2", code=5, key="error")[0], "equivocation")
-        self.w.envelope(2, self.w.served, "newer", "--generation", 2)
+        resealing.envelope(self.w, 2, self.w.served, "newer", "--generation", 2)
         world.until(lambda: self.margins()[2][0] == 2, 20, "the server has generation 2")
         self.assertEqual(self.outcomes(code=5, key="error"), [None, "equivocation", None, None])
         (self.new / f"envelope-{2:032x}.note").unlink()
@@ -111,7 +112,7 @@ class Reseal(unittest.TestCase):
         self.assertEqual(sorted(re.findall(r"least_generation: (\d)", (self.w.served / "status.note").read_text())), ["2", "2", "3"])
         self.w.localnet("kill", "n1")
         for number, secret in (SECRETS | {2: "newer"}).items():
-            self.assertTrue(self.w.secret(number) == secret, number)
+            self.assertTrue(resealing.secret(self.w, number) == secret, number)
         self.assertEqual(*(re.search("expires: .*", (folder / f"envelope-{1:032x}.note").read_text())[0] for folder in (self.old, self.new)))
 
 

@@ -12,9 +12,10 @@ import unittest
 
 import books
 import copies
-import many_devices
 import load
-import owner_test
+import many_devices
+import testnet
+import tiers
 import world
 from enfilade_ref import proto
 
@@ -124,7 +125,7 @@ class FromRelease01(Upgrade):
         done = self.w.enfilade("network", "status")
         self.assertEqual(done.code, 4)
         self.assertIn("c1, below the network's level", done.out)
-        many_devices.run(self.w, "document", "status", "--network", self.w.net, "--halt-node", "c1")
+        self.w.run("document", "status", "--network", self.w.net, "--halt-node", "c1")
         done = self.w.enfilade("document", "status", "--network", self.w.net, "--lift-halts", config=None)
         self.assertEqual(done.code, 3)
         self.assertIn("an older release runs on c1", done.err)
@@ -177,12 +178,11 @@ class FromRelease02(Upgrade):
 
     def test_quota_counts_are_kept_and_old_workloads_open_bound_envelopes(self):
         world.BIN = self.old
-        w = owner_test.Owned()
-        self.addCleanup(w.close)
         quota = "{quota: {count: 3, window_s: 31622400, per: policy}}"
-        w.make(owner_test.templates("routine", "guarded", gate=quota))
-        w.name("counted")
-        w.seal("counted", "--weakest", "guarded")
+        w = tiers.network(tiers.templates("routine", "guarded", gate=quota))
+        self.addCleanup(w.close)
+        w.add_secret("counted", "unlock")
+        tiers.seal(w, "counted", "--weakest", "guarded")
 
         def is_refused():
             done = w.enfilade("open", "counted")
@@ -192,20 +192,19 @@ class FromRelease02(Upgrade):
         for programs, refusals in ((self.new, [False]), (self.old, [False, True]), (self.new, [True])):
             self.restart_with(w, programs)
             self.assertEqual([is_refused() for _ in refusals], refusals, programs)
-        self.assertRegex(w.enfilade("network", "status").out, f"envelope {w.ids['counted'][0]} .* is exposed")
+        self.assertRegex(w.enfilade("network", "status").out, f"envelope {w.secrets['counted'].id} .* is exposed")
 
-        w.new_status("--level", 3)
-        porch = "{name: porch, need: 1, audit: local, factors: {device: enrolled}}, "
-        w.put_in_force(owner_test.templates("routine", "guarded", gate=quota, first=porch))
-        w.seal("counted", "--weakest", "guarded", "--generation", 2, first=("--stage", "porch:1:n3"))
+        tiers.new_status(w, "--level", 3)
+        tiers.activate(w, tiers.templates("routine", "guarded", gate=quota, first=["porch"]))
+        tiers.seal(w, "counted", "--weakest", "guarded", "--generation", 2, first=["porch:1:n3"])
         self.assertTrue(is_refused(), "an inserted stage has reset the count")
 
-        w.put_in_force(owner_test.TIERS)
-        w.name("bound")
-        w.seal("bound", "--weakest", "guarded")
-        self.assertIn(owner_test.MARK, w.held("bound").read_text())
+        tiers.activate(w, tiers.TIERS)
+        w.add_secret("bound", "unlock")
+        tiers.seal(w, "bound", "--weakest", "guarded")
+        self.assertIn(tiers.MARK, w.client_envelope("bound").read_text())
         done = world.execute([self.old / "enfilade", "open", "bound", "--config", w.config()], w.env)
-        self.assertEqual((done.code, done.out), (0, owner_test.SECRET), done.err)
+        self.assertEqual((done.code, done.out), (0, testnet.SECRET), done.err)
 
 
 if __name__ == "__main__":

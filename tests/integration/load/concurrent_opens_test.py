@@ -18,7 +18,7 @@ FIRST = {"n1", "n3", "n4", "n6"}
 class Turns(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = concurrent_opens.Rack("turns", owners=["plain"], mirrors=False)
+        cls.w = concurrent_opens.network("turns", owners=["plain"], mirrors=False)
         cls.addClassCleanup(cls.w.close)
         cls.chain = cls.w.net / "config/plain.chain"
         cls.w.localnet("start")
@@ -27,10 +27,10 @@ class Turns(unittest.TestCase):
         """By one handle. -> the nodes that gave a share"""
         config, = concurrent_opens.hosts(self.w, 1, "plain", served=served)
         config.write_text(config.read_text() + "hedge_ms: 10000\n" + more)  # no alternate, on a busy machine
-        before = self.w.counted("releases")
+        before = concurrent_opens.counted(self.w, "releases")
         with concurrent_opens.Walkers(self.w, "warm", "plain", [config], 100, most=walks) as one:
             self.assertEqual([o.result for o in one.go().opens()], ["ok"] * walks)
-        return set(self.w.counted("releases") - before)
+        return set(concurrent_opens.counted(self.w, "releases") - before)
 
     def test_a_published_chain_is_spread(self):
         self.assertIn("\n# spread: ", self.chain.read_text())
@@ -40,10 +40,10 @@ class Turns(unittest.TestCase):
         self.assertEqual(self.visited(served=False), set(world.HSM))
 
     def test_cold_workloads_are_spread(self):
-        before = self.w.counted("releases")
+        before = concurrent_opens.counted(self.w, "releases")
         with concurrent_opens.Walkers(self.w, "cold", "plain", concurrent_opens.hosts(self.w, 1, "plain"), 100, most=WALKS) as one:
             self.assertEqual([o.result for o in one.go().opens()], ["ok"] * WALKS)
-        self.assertEqual(set(self.w.counted("releases") - before), set(world.HSM))
+        self.assertEqual(set(concurrent_opens.counted(self.w, "releases") - before), set(world.HSM))
 
     def test_the_order_can_be_fixed(self):
         self.assertEqual(self.visited(6, "spread: No\n"), FIRST)
@@ -72,9 +72,9 @@ class Crowds(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.w = concurrent_opens.Rack("crowd", owners=["plain", "other"], mirrors=False)
+        cls.w = concurrent_opens.network("crowd", owners=["plain", "other"], mirrors=False)
         cls.addClassCleanup(cls.w.close)
-        cls.w.slow_down(300, *GATES)
+        concurrent_opens.slow_down(cls.w, 300, *GATES)
         load.raise_limits(cls.w, connections_per_address=2, begins_per_minute=60)
         (cls.w.net / "client/documents/status.note").unlink()  # nobody gets far without a server's
         cls.w.localnet("start")
@@ -88,7 +88,7 @@ class Crowds(unittest.TestCase):
         for config in configs:
             config.write_text(config.read_text() + f"deadline_s: {int(world.promised(30))}\n")
         before = counters()
-        done = concurrent_opens.let_loose(self.w, operation, configs, within_s)
+        done = concurrent_opens.open_all(self.w, operation, configs, within_s)
         self.assertEqual(concurrent_opens.failures(done), {})
         return counters() - before, done
 
@@ -109,12 +109,12 @@ class Crowds(unittest.TestCase):
     def test_the_other_owner_needs_no_worker_that_the_flood_has(self):
         other = concurrent_opens.hosts(self.w, CROWD + 1, "other")[-1]
         with concurrent_opens.Walkers(self.w, "cold", "plain", concurrent_opens.hosts(self.w, CROWD // 2, "plain"), 300) as flood:
-            before = self.w.counted("busy")
+            before = concurrent_opens.counted(self.w, "busy")
             flood.go()
             world.until(lambda: all("spare workers serve" in self.w.log(node) for node in GATES), 20, "the side doors are open")
             self.w.freeze(self.gates_workers)
             self.addCleanup(self.w.thaw, self.gates_workers)
-            world.until(lambda: set(self.w.counted("busy") - before) >= set(GATES), 20, "both gates are crowded")
+            world.until(lambda: set(concurrent_opens.counted(self.w, "busy") - before) >= set(GATES), 20, "both gates are crowded")
             self.assertEqual(self.w.enfilade("open", "other", config=other.stem).out, "the secret of other")
 
     def test_a_server_that_is_asked_too_often_says_when_to_come_again(self):

@@ -7,13 +7,13 @@ import time
 import unittest
 
 import many_envelopes
-import small
+import testnet
 
 ENVELOPES, POLICIES, BRIEF = 4100, 200, 14
 
 
 def in_days(days):
-    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + days * small.DAY))
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + days * testnet.DAY))
 
 
 class Commands(unittest.TestCase):
@@ -21,37 +21,37 @@ class Commands(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.w = small.Small("commands")
+        cls.w = testnet.Network("commands", fake_clock=True)
         cls.addClassCleanup(cls.w.close)
-        cls.hoard = h = many_envelopes.Hoard(cls.w)
+        cls.copied = h = many_envelopes.Copies(cls.w)
         h.add_policies(POLICIES, everywhere=False)
         h.add_envelopes(BRIEF, expires=in_days(50))
         h.add_envelopes(ENVELOPES - BRIEF, policy="p0", policy_hash=h.policies[0][1])
         cls.documents = cls.w.net / "config"
 
     def put(self, name, note):
-        self.hoard.put(self.hoard.folder / name, note)
-        self.addCleanup((self.hoard.folder / name).unlink)
-        return self.hoard.folder / name
+        self.copied.put(self.copied.folder / name, note)
+        self.addCleanup((self.copied.folder / name).unlink)
+        return self.copied.folder / name
 
     def forged(self, number, **values):
         """Another text under a true signature."""
-        return self.hoard.text_of(number, **values) + "\n" + self.hoard.file_of(number).read_text().partition("\n\n")[2]
+        return self.copied.text_of(number, **values) + "\n" + self.copied.file_of(number).read_text().partition("\n\n")[2]
 
     def with_templates(self, number, *nodes):
         """One template for each node, which is its only member."""
-        head, _, stages = self.hoard.text_of(number).partition("stages:\n")
+        head, _, stages = self.copied.text_of(number).partition("stages:\n")
         member = re.search(r"(?s)      - slot: 1\n        node: n1\n.*?commitment: \w+\n", stages)[0]
         templates = "".join(f"  - name: t{i}\n    key: {'A' * 54}==\n" for i in range(len(nodes)))
         stages = "".join(f"  - name: gate\n    template: t{i}\n    need: 1\n    members:\n" + member.replace("n1", node, 1)
                          for i, node in enumerate(nodes))
-        return self.hoard.sign(f"{head}templates:\n{templates}stages:\n{stages}")
+        return self.copied.sign(f"{head}templates:\n{templates}stages:\n{stages}")
 
     def test_node_remove_counts_those_that_have_no_template_left(self):
         self.put("either.note", self.with_templates(ENVELOPES, "n1", "n2"))
         self.put("neither.note", self.with_templates(1, "n1", "n1"))
-        self.hoard.file_of(1).rename(self.w.tmp / "aside")
-        self.addCleanup((self.w.tmp / "aside").rename, self.hoard.file_of(1))
+        self.copied.file_of(1).rename(self.w.tmp / "aside")
+        self.addCleanup((self.w.tmp / "aside").rename, self.copied.file_of(1))
         self.put("forged.note", self.forged(2, id=many_envelopes.name_of(1), generation=2))  # would hide the one that is closed
         done = self.w.enfilade("node", "remove", "n1", "--network", self.w.net, config=None)
         self.assertEqual(done.code, 2, done.err)
@@ -60,7 +60,7 @@ class Commands(unittest.TestCase):
 
     def test_lint_and_diff_judge_all_of_a_policy(self):
         policy, count = self.documents / "policy-p0.note", ENVELOPES - BRIEF + 1
-        self.put("frail.note", self.hoard.sign(self.hoard.text_of(0, id="f" * 32).replace("node: n3", "node: gone")))  # comes last
+        self.put("frail.note", self.copied.sign(self.copied.text_of(0, id="f" * 32).replace("node: n3", "node: gone")))  # comes last
         lint = json.loads(self.w.run("policy", "lint", policy, "--documents", self.documents, "--json").out)
         self.assertEqual(lint["envelopes"], count + 1)
         self.assertIn(f"too few members for envelope {'f' * 32}", "".join(remark["text"] for remark in lint["remarks"]))
@@ -76,18 +76,18 @@ class Commands(unittest.TestCase):
         self.assertIn(f"of the {ENVELOPES + 1} envelopes there, none is signed by", done.err)
 
     def test_one_is_renewed_where_it_lies_unless_it_has_a_successor(self):
-        file, key = self.hoard.file_of(100), self.w.net / "keys/owner-dba.pem"
+        file, key = self.copied.file_of(100), self.w.net / "keys/owner-dba.pem"
         before = file.read_text()
         self.w.run("document", "renew", file, "--key", key, "--expires", "400d")
         self.assertGreater(many_envelopes.field(file.read_text(), "expires"), many_envelopes.field(before, "expires"))
-        self.put("next.note", self.hoard.sign(self.hoard.text_of(100, generation=2)))
+        self.put("next.note", self.copied.sign(self.copied.text_of(100, generation=2)))
         self.assertIn("version 2 is there", self.w.enfilade("document", "renew", file, "--key", key, config=None).err)
 
     def test_when_time_has_passed_all_that_is_due_is_renewed(self):
         def renewed():
-            return [i for i in range(2 * BRIEF) if many_envelopes.field(self.hoard.file_of(i).read_text(), "issued") > in_days(40)]
+            return [i for i in range(2 * BRIEF) if many_envelopes.field(self.copied.file_of(i).read_text(), "issued") > in_days(40)]
         self.put("forged.note", self.forged(0, generation=2))  # not due, and must not speak for the true one
-        self.w.jump(48 * small.DAY)
+        self.w.jump(48 * testnet.DAY)
         keys, config = self.w.tmp / "keys", self.w.config("signer")
         shutil.copytree(self.w.net / "keys", keys, ignore=shutil.ignore_patterns("owner-*"))
         config.write_text(re.sub(r"(?m)^documents: .*", f"documents: {self.documents}", self.w.config().read_text()))
@@ -97,7 +97,7 @@ class Commands(unittest.TestCase):
         done = self.w.run("renew", "--network", self.w.net)
         self.assertEqual((done.err.count("renewed policy p"), renewed()), (POLICIES + 1, list(range(BRIEF))))
         self.assertEqual(len(re.findall(r"name: p\d+\W+version: 2\b", (self.documents / "status.note").read_text())), POLICIES)
-        self.w.jump(26 * small.DAY)
+        self.w.jump(26 * testnet.DAY)
         self.assertIn(f"{BRIEF} renewed, 0 due", self.w.run("document", "renew", "--network", self.w.net).err)
 
 

@@ -10,7 +10,7 @@ import time
 import unittest
 
 import many_envelopes
-import small
+import testnet
 import world
 from enfilade_ref import proto, wire
 
@@ -25,11 +25,11 @@ class Envelopes(unittest.TestCase):
     """One story: each step builds on the one before."""
 
     def setUp(self):
-        self.w = small.Small("scale")
+        self.w = testnet.Network("scale", fake_clock=True)
         self.addCleanup(self.w.close)
         self.file = next(self.w.net.glob("config/envelope-*.note"))
         self.text = self.file.read_text().partition("\n\n")[0] + "\n"
-        self.sign = small.signer(self.w.net / "keys/owner-dba.pem", "year.example/owner/dba")
+        self.sign = testnet.signer(self.w.net / "keys/owner-dba.pem", "year.example/owner/dba")
         self.bulk = self.w.net / "config/envelopes"
         self.bulk.mkdir()
         (self.w.net / "nodes/n3/documents/envelopes").symlink_to(self.bulk)
@@ -65,7 +65,7 @@ class Envelopes(unittest.TestCase):
     def make_policies(self):
         text, _, signatures = (self.w.net / "config/policy-plain.note").read_text().partition("\n\n")
         name = next(word for word in signatures.split() if "/policy" in word)
-        sign = small.signer(self.w.net / "keys/policy.pem", name)
+        sign = testnet.signer(self.w.net / "keys/policy.pem", name)
         for i in range(POLICIES):
             for folder in ("config", "nodes/n3/documents"):
                 (self.w.net / folder / f"policy-p{i}.note").write_text(sign(text.replace("name: plain", f"name: p{i}") + "\n"))
@@ -74,7 +74,7 @@ class Envelopes(unittest.TestCase):
     def fill(self):
         self.publish("resealed-2", self.copy(RESEALED, 2))
         self.publish("frail", self.copy(FRAIL, 1, "node: n3", "node: gone"))
-        issued, expires = (time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + days * small.DAY)) for days in (-9, 0.9))
+        issued, expires = (time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + days * testnet.DAY)) for days in (-9, 0.9))
         for i in range(BRIEF):
             self.publish(f"brief-{i}", self.copy(f"e{i:031x}", 1, re.search(r"issued: .*\nexpires: .*", self.text)[0],
                                                  f"issued: {issued}\nexpires: {expires}"))
@@ -168,11 +168,11 @@ class Envelopes(unittest.TestCase):
 
     def check_names(self):
         """For an auditor who has the envelope in the folder of envelopes alone: n3 tells only the first 1,024 of its own."""
-        hoard, last = many_envelopes.Hoard(self.w), "f" * 32
-        hoard.policy_text = hoard.policy_text.replace("[unlock]", "[unlock, other]")  # else the policy would tell
-        hoard.policies = POLICIES * [None]
-        hoard.add_policies(1)
-        hoard.seal_real(last, POLICIES)
+        copied, last = many_envelopes.Copies(self.w), "f" * 32
+        copied.policy_text = copied.policy_text.replace("[unlock]", "[unlock, other]")  # else the policy would tell
+        copied.policies = POLICIES * [None]
+        copied.add_policies(1)
+        copied.seal_real(last, POLICIES)
         world.until(lambda: self.w.enfilade("open", "unlock", config=last).code == 0, 10, "the last of all opens")
         documents = self.w.tmp / "audited"
         shutil.copytree(self.w.net / "config", documents, ignore=shutil.ignore_patterns("envelope*"))
@@ -200,7 +200,7 @@ class Envelopes(unittest.TestCase):
         self.publish("renewed", renewed)
         for node in FILLED:
             world.until(lambda node=node: self.served(node, name) == [renewed], 20, f"{node} has the renewed one")
-        self.w.jump(small.DAY)
+        self.w.jump(testnet.DAY)
         self.logged(r"\b1 withdrawn or renewed envelopes are deleted", 20)
         self.assertEqual(self.served("c1", name), [renewed])
         world.until(lambda: f"{BRIEF - 5} more envelopes have expired" in self.w.enfilade("network", "status").out, 10, "the others are over")

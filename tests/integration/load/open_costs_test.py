@@ -6,20 +6,17 @@ import re
 import subprocess
 import unittest
 
-import small
+import testnet
 import world
 
 VISITS = 2
-SPEC = small.SPEC.replace("role: hsm,", "role: hsm, mirror: no,")
-small.POLICY = small.POLICY.replace("audit: confirmed", "audit: local")
 
 
 class Costs(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = w = small.Small("costs", SPEC)
+        cls.w = w = testnet.Network("costs", mirrors=False, fake_clock=True, sealed_to=("gate:1:n1", "final:1:n3"))
         cls.addClassCleanup(w.close)
-        w.seal(2, "gate:1:n1", "final:1:n3")
         w.localnet("start", "n1", "n3", "c1")
         cls.tally = w.dir / "tally"
         cls.env = w.env | {"LD_PRELOAD": f"{w.env['LD_PRELOAD']} {os.environ['ENFILADE_TALLY_LIBRARY']}", "ENFILADE_TALLY": str(cls.tally)}

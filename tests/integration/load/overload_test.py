@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 import failing
-import small
+import testnet
 import world
 from enfilade_ref import wire
 
@@ -16,11 +16,11 @@ HANDSHAKES, LINES = 600, 10
 
 class Crowds(unittest.TestCase):
     def setUp(self):
-        self.w = small.Small("crowds")
+        self.w = testnet.Network("crowds", fake_clock=True)
         self.addCleanup(self.w.close)
         self.folder = self.w.net / "nodes/n3/documents"  # every walk needs n3
         self.envelope = next(self.w.net.glob("config/envelope-*.note")).read_text().partition("\n\n")[0] + "\n"
-        self.sign = small.signer(self.w.net / "keys/owner-dba.pem", "year.example/owner/dba")
+        self.sign = testnet.signer(self.w.net / "keys/owner-dba.pem", "year.example/owner/dba")
 
     def opens(self):
         world.until(lambda: self.w.enfilade("open", "unlock").out == "open sesame", 10, "the secret opens")
@@ -52,7 +52,7 @@ class Crowds(unittest.TestCase):
 
     def test_losses_are_told_beforehand(self):
         bears_none = "policy plain bears no lost node: a confirmed entry needs 2 of its node's mirrors and has 2"
-        self.assertIn(bears_none, self.w.made.err)
+        self.assertIn(bears_none, self.w.init_result.err)
         sign = ["document", "sign", "--key", self.w.net / "keys/status.pem", "--name", "other", self.w.net / "config/policy-plain.note",
                 self.w.tmp / "signed"]
         self.assertIn(bears_none, self.w.run(*sign, "--config", self.w.config()).err)

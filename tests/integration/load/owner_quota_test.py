@@ -8,7 +8,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
 
 import many_envelopes
-import small
+import testnet
 import world
 from enfilade_ref import proto, wire
 
@@ -31,9 +31,9 @@ class Owner:
 
 class Senders(unittest.TestCase):
     def setUp(self):
-        self.w = small.Small("senders")
+        self.w = testnet.Network("senders", fake_clock=True)
         self.addCleanup(self.w.close)
-        self.hoard = h = many_envelopes.Hoard(self.w)
+        self.copied = h = many_envelopes.Copies(self.w)
         self.owners = [Owner(i) for i in range(OWNERS)]
         sign, head, _, rest = h.signer(h.policy_signers[0]), *h.policy_text.partition("\nowners: ")
         for some in (self.owners[at:at + PER_POLICY] for at in range(0, OWNERS, PER_POLICY)):
@@ -46,7 +46,8 @@ class Senders(unittest.TestCase):
         self.addCleanup(self.line.close)
 
     def envelope(self, owner, number, **values):
-        return owner.sign(many_envelopes.with_fields(self.hoard.text, id=many_envelopes.name_of(number), owner=owner.public.hex(), policy=owner.policy, **values))
+        return owner.sign(many_envelopes.with_fields(self.copied.text, id=many_envelopes.name_of(number), owner=owner.public.hex(),
+                                                     policy=owner.policy, **values))
 
     def send(self, notes, number):
         """-> whether the node then hands out the envelope with this number"""

@@ -4,7 +4,7 @@ import struct
 import time
 
 import world
-from warm_walks import Rig
+from warm_walks import WarmWalks
 
 NAMES = ("syncs", "verified", "signed", "token calls")  # in the order of count_calls.c
 COUNTER = world.SHIMS / "libcount_calls.so"
@@ -12,17 +12,17 @@ WALKS = 20
 TICK_S = 0.1  # node/server.c: a checkpoint that no entry has taken along is stored then
 
 
-def start(rig):
-    (rig.dir / "counts").mkdir()
-    for file in rig.net.glob("nodes/*/tokend.yaml"):
+def start(warm):
+    (warm.w.dir / "counts").mkdir()
+    for file in warm.w.net.glob("nodes/*/tokend.yaml"):
         file.write_text(file.read_text().replace("/usr/lib/softhsm/libsofthsm2.so", str(COUNTER)))
-    rig.localnet("start", env={"LD_PRELOAD": str(COUNTER), "ENFILADE_COUNTS": str(rig.dir / "counts")})
+    warm.w.localnet("start", env={"LD_PRELOAD": str(COUNTER), "ENFILADE_COUNTS": str(warm.w.dir / "counts")})
 
 
-def read(rig):
+def read(warm):
     """{(node, program, name): count}"""
-    return {(node, program, name): count for node in rig.nodes for program in ("node", "tokend") for name, count in
-            zip(NAMES, struct.unpack(f"{len(NAMES)}Q", (rig.dir / "counts" / str(rig.pid(node, program))).read_bytes()))}
+    return {(node, program, name): count for node in warm.w.nodes for program in ("node", "tokend") for name, count in
+            zip(NAMES, struct.unpack(f"{len(NAMES)}Q", (warm.w.dir / "counts" / str(warm.w.pid(node, program))).read_bytes()))}
 
 
 def expected(links, before, after):
@@ -42,8 +42,8 @@ def expected(links, before, after):
     }
 
 
-def check_visits(rig, readings):
-    for node, shape in rig.shapes().items():
+def check_visits(warm, readings):
+    for node, shape in warm.shapes().items():
         for (program, name), (least, most) in expected(*shape).items():
             key = node, program, name
             count = min(after[key] - before[key] for before, after in zip(readings, readings[1:]))
@@ -52,32 +52,32 @@ def check_visits(rig, readings):
                 yield f"{node}'s {program}: {name}: {count} for a visit, must be {least} to {most}"
 
 
-def check_syncs(rig, readings, seconds):
+def check_syncs(warm, readings, seconds):
     """One commit for a visit, and at most one for each tick. (LMDB's commit is one fdatasync, and a synchronous write of its head.)"""
     most = WALKS + int(seconds / TICK_S) + 2
-    for node in rig.nodes:
+    for node in warm.w.nodes:
         count = readings[-1][node, "node", "syncs"] - readings[0][node, "node", "syncs"]
         print(f"{node} node   syncs of {WALKS} visits {count} (at most {most})")
         if count > most:
             yield f"{node}: {count} syncs for {WALKS} visits in {seconds:.1f} s, must be at most {most}"
 
 
-def check_session(rig):
-    kib = rig.session_bytes("n1", 200) / 1024
+def check_session(warm):
+    kib = warm.session_bytes("n1", 200) / 1024
     print(f"an idle session: {kib:.1f} KiB")
     if kib > 32:
         yield f"an idle session takes {kib:.1f} KiB, must be at most 32"
 
 
 def main():
-    with Rig(1, 2, 1) as rig:
-        start(rig)
-        rig.walks(8)  # a tokend's worker has met its neighbours
-        began, readings = time.monotonic(), [read(rig)]
+    with WarmWalks(1, 2, 1) as warm:
+        start(warm)
+        warm.walk(8)  # a tokend's worker has met its neighbours
+        began, readings = time.monotonic(), [read(warm)]
         for _ in range(WALKS):
-            rig.walks(1)
-            readings.append(read(rig))
-        wrong = [*check_syncs(rig, readings, time.monotonic() - began), *check_visits(rig, readings), *check_session(rig)]
+            warm.walk(1)
+            readings.append(read(warm))
+        wrong = [*check_syncs(warm, readings, time.monotonic() - began), *check_visits(warm, readings), *check_session(warm)]
     assert not wrong, "\n".join(wrong)
 
 

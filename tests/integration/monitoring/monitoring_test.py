@@ -9,12 +9,13 @@ import signal
 import socket
 import unittest
 
-import failing
 import alert_rules
+import failing
+import monitored
 import world
 from alert_rules import held
-from small import DAY
-from watched import HSM, PORT, Watched
+from monitored import HSM, PORT
+from testnet import DAY
 
 MANUAL = world.TOP / "deploy/manual"
 PHASES = "parse judge attest appraise lookup token write confirm".split()
@@ -25,28 +26,29 @@ CONNECTIONS_PER_ADDRESS = 64
 class WatchTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = Watched()
+        cls.w = monitored.network()
+        cls.metrics = monitored.Metrics(cls.w)
         cls.addClassCleanup(cls.w.close)
         cls.scenes = alert_rules.Scenes()
         cls.disk = failing.Order(cls.w)
-        cls.token_removed = cls.w.make_token_removable()
+        cls.token_removed = monitored.make_token_removable(cls.w)
         cls.w.enrol_another()
         cls.w.run("document", "status", "--network", cls.w.net, "--revoke-device", "lost")
 
     def refuses(self, code, node="n1"):
         """-> the page"""
-        page = self.w.shows(lambda page: page[f'refusing{{code="{code}"}}'], node)
+        page = self.metrics.shows(lambda page: page[f'refusing{{code="{code}"}}'], node)
         self.assertEqual(page["ready"], 0)
 
         def says_so():
-            status, text = self.w.get("/readyz", node)
+            status, text = self.metrics.get("/readyz", node)
             return status == 503 and text.startswith(f"{code}: ")
         world.until(says_so, 10, f"/readyz says {code}")
-        self.assertEqual(self.w.get("/livez", node), (200, "ok\n"))
+        self.assertEqual(self.metrics.get("/livez", node), (200, "ok\n"))
         return page
 
     def is_ready(self, node="n1"):
-        world.until(lambda: self.w.get("/readyz", node) == (200, "ok\n"), 20, f"{node} is ready")
+        world.until(lambda: self.metrics.get("/readyz", node) == (200, "ok\n"), 20, f"{node} is ready")
 
     def opens(self):
         world.until(lambda: self.w.enfilade("open", "unlock").out == "open sesame", 20, "it opens")
@@ -67,7 +69,7 @@ class WatchTest(unittest.TestCase):
         self.assertTrue((config.parent / "taken").exists())
 
     def test_b_ready_only_after_the_start(self):
-        self.scenes.fires(held(self.w.page()), "NodeDown")
+        self.scenes.fires(held(self.metrics.page()), "NodeDown")
         journal = self.w.net / "run/n1.node.log"
         journal.parent.mkdir(exist_ok=True)
         journal.touch()
@@ -80,23 +82,23 @@ class WatchTest(unittest.TestCase):
             self.is_ready(node)
 
     def test_c_decisions(self):
-        before = self.w.settled()
+        before = self.metrics.settled()
         self.opens()
         walk = re.findall(r"decision=\w+ walk=(\w{32}) stage=2 .* sent=yes", self.w.log("n2"))[-1]
         entry = re.search(rf"(?m)^<6>.* walk={walk} stage=1 slot=1 ms=\d+ entry=(\d+) sent=yes$", self.w.log("n1"))[1]
         self.assertRegex(self.w.enfilade("audit", "show", "n1").out, rf" {entry} .* grant .* {walk}")
-        granted = self.w.shows(lambda page: page["releases_total"] == self.w.log("n1").count("sent=yes"))
+        granted = self.metrics.shows(lambda page: page["releases_total"] == self.w.log("n1").count("sent=yes"))
         for phase in PHASES:
             self.assertGreater(granted[f'phase_seconds_count{{phase="{phase}"}}'], 0, phase)
 
         denial = world.until(lambda: world.denial_ids(self.w.enfilade("open", "unlock", config="lost").err), 20, "a denial")[0]
         self.assertRegex(self.w.log("n1"), rf"(?m)^<4>.* decision=deny walk=\w{{32}} .* code=revoked denial={denial}$")
-        denied = self.w.shows(lambda page: page['denials_total{code="revoked"}'])
+        denied = self.metrics.shows(lambda page: page['denials_total{code="revoked"}'])
         self.scenes.fires(held(denied, granted), "Denials")
         self.scenes.fills_dashboard(held(denied, before))
 
     def test_d_the_page_is_well_formed_and_names_nobody(self):
-        text = self.w.get("/metrics")[1]
+        text = self.metrics.get("/metrics")[1]
         alert_rules.promtool("check", "metrics", stdin=text.encode())
         envelope = re.search(r"envelope: (\w{32})", self.w.config().read_text())[1]
         decisions = "\n".join(re.findall("decision=.*", self.w.log("n1")))
@@ -109,38 +111,38 @@ class WatchTest(unittest.TestCase):
         self.assertLessEqual(set(used), served)
 
     def test_e_http(self):
-        self.assertEqual(self.w.get("/livez?verbose")[0], 200)
-        self.assertEqual(self.w.get("/livez/more")[0], 404)
-        self.assertEqual(self.w.ask(*(bytes([one]) for one in b"GET /livez HTTP/1.0\r\n\r\n"))[0], 200)
-        self.assertEqual(self.w.ask(b"GET /livez HTTP/1.1\r\n\r\n" * 2), (200, "ok\n"))
-        self.assertEqual(self.w.ask(b"POST /metrics HTTP/1.1\r\nContent-Length: 1\r\n\r\nx")[0], 405)
-        self.assertEqual(self.w.ask(b"\x16\x03\x01")[0], 400)
-        self.assertEqual(self.w.ask(b"GET /".ljust(REQUEST_BYTES, b"x"))[0], 400)
-        with self.w.connect() as line:
+        self.assertEqual(self.metrics.get("/livez?verbose")[0], 200)
+        self.assertEqual(self.metrics.get("/livez/more")[0], 404)
+        self.assertEqual(self.metrics.ask(*(bytes([one]) for one in b"GET /livez HTTP/1.0\r\n\r\n"))[0], 200)
+        self.assertEqual(self.metrics.ask(b"GET /livez HTTP/1.1\r\n\r\n" * 2), (200, "ok\n"))
+        self.assertEqual(self.metrics.ask(b"POST /metrics HTTP/1.1\r\nContent-Length: 1\r\n\r\nx")[0], 405)
+        self.assertEqual(self.metrics.ask(b"\x16\x03\x01")[0], 400)
+        self.assertEqual(self.metrics.ask(b"GET /".ljust(REQUEST_BYTES, b"x"))[0], 400)
+        with self.metrics.connect() as line:
             line.sendall(b"HEAD /livez HTTP/1.1\r\n\r\n")
             self.assertTrue(line.recv(4096, socket.MSG_WAITALL).endswith(b"\r\n\r\n"))
         self.w.localnet("kill", "c1")  # leaves its socket behind
         self.w.localnet("start", "c1")
         with contextlib.ExitStack() as stack:
-            silent = [stack.enter_context(self.w.connect("c1")) for _ in range(CLIENTS + 8)]
-            self.assertEqual(self.w.page("c1")["ready"], 1)
+            silent = [stack.enter_context(self.metrics.connect("c1")) for _ in range(CLIENTS + 8)]
+            self.assertEqual(self.metrics.page("c1")["ready"], 1)
             self.assertEqual(silent[0].recv(1), b"")
             self.w.localnet("stop", "c1")
-        self.assertFalse(self.w.socket_path.exists())
+        self.assertFalse(self.metrics.socket_path.exists())
         self.w.localnet("start", "c1")
 
     def test_f_strangers_get_no_line_each(self):
-        before = self.w.page()
+        before = self.metrics.page()
 
         def are_turned_away():
             with contextlib.ExitStack() as stack:
-                lines = [stack.enter_context(self.w.connect(port=world.PORT)) for _ in range(CONNECTIONS_PER_ADDRESS + 40)]
+                lines = [stack.enter_context(self.metrics.connect(port=world.PORT)) for _ in range(CONNECTIONS_PER_ADDRESS + 40)]
                 lines[-1].recv(1)
             self.w.jump(1)  # past the page that the node keeps
-            return self.w.page()["connections_refused_total"] >= 40
+            return self.metrics.page()["connections_refused_total"] >= 40
         world.until(are_turned_away, 20, "strangers are turned away")
         self.assertIn(self.w.log("n1").count("too many connections"), range(1, 5))  # one a minute
-        page = self.w.page()
+        page = self.metrics.page()
         self.scenes.fires(held(page, before), "TurningAway")
 
     def test_g_a_token_that_hangs(self):
@@ -150,12 +152,12 @@ class WatchTest(unittest.TestCase):
         def is_denied():
             self.w.enfilade("open", "unlock")
             return re.search(r"(?m)^<3>.* decision=deny .* code=deadline", self.w.log("n1")[since:])
-        before, since, pids = self.w.settled(), len(self.w.log("n1")), self.w.token_pids("n1")
+        before, since, pids = self.metrics.settled(), len(self.w.log("n1")), self.w.token_pids("n1")
         self.w.freeze(pids)
         self.refuses("token")  # before any workload has come
-        self.w.shows(lambda page: page["token_queue"])
+        self.metrics.shows(lambda page: page["token_queue"])
         world.until(is_denied, 20, "the log has the denial as an error")
-        self.scenes.fires(held(self.w.shows(lambda page: slow(page) > slow(before)), before), "Slow")
+        self.scenes.fires(held(self.metrics.shows(lambda page: slow(page) > slow(before)), before), "Slow")
         self.w.thaw(pids[::-1])  # the master last: it may replace workers
         self.is_ready()
 
@@ -166,18 +168,18 @@ class WatchTest(unittest.TestCase):
         self.is_ready()
 
     def test_h_tokend_restarts(self):
-        before, worker = self.w.settled(), 'token_restarts_total{process="worker"}'
+        before, worker = self.metrics.settled(), 'token_restarts_total{process="worker"}'
 
         def is_counted():
             with contextlib.suppress(IndexError, ProcessLookupError):  # it is being replaced
                 os.kill(self.w.token_pids("n1")[1], signal.SIGKILL)
-            return self.w.page()[worker] > before[worker]
+            return self.metrics.page()[worker] > before[worker]
         world.until(is_counted, 10, "a killed worker is counted")
-        self.scenes.fires(held(self.w.page(), before), "TokenRestarting")
+        self.scenes.fires(held(self.metrics.page(), before), "TokenRestarting")
         self.w.localnet("token-stop", "n1")
         self.scenes.fires(held(self.refuses("token")), "TokenDown")
         self.w.localnet("token-start", "n1")
-        self.w.shows(lambda page: page["ready"] and page['token_restarts_total{process="tokend"}'])
+        self.metrics.shows(lambda page: page["ready"] and page['token_restarts_total{process="tokend"}'])
 
     def test_i_a_full_disk(self):
         self.disk.set(failing.NO_ROOM)
@@ -188,19 +190,19 @@ class WatchTest(unittest.TestCase):
     def test_j_a_halt_and_a_broken_file(self):
         broken = self.w.net / "nodes/n1/documents/broken.note"
         broken.write_text("half a document")
-        self.w.publish_status("--halt-policy", "plain")
+        monitored.publish_status(self.w, "--halt-policy", "plain")
         self.scenes.fires(held(self.refuses("halted")), "Halted")
-        self.scenes.fires(held(self.w.shows(lambda page: page["documents_left_out"])), "DocumentsLeftOut")
+        self.scenes.fires(held(self.metrics.shows(lambda page: page["documents_left_out"])), "DocumentsLeftOut")
         broken.unlink()
-        self.w.publish_status("--lift-halts")
-        self.w.shows(lambda page: page["ready"] and not page["documents_left_out"])
+        monitored.publish_status(self.w, "--lift-halts")
+        self.metrics.shows(lambda page: page["ready"] and not page["documents_left_out"])
 
     def test_j_a_policy_that_closes_a_secret(self):
         draft, keys = self.w.tmp / "policy", self.w.net / "keys"
         self.w.run("document", "renew", self.w.net / "config/policy-plain.note", "--key", keys / "policy.pem", "--out", draft)
         self.w.run("network", "publish", self.w.net, draft)
-        self.w.publish_status("--allow-outage")
-        self.scenes.fires(held(self.w.shows(lambda page: page["secrets_closed"] == 1, "c1")), "SecretClosed")
+        monitored.publish_status(self.w, "--allow-outage")
+        self.scenes.fires(held(self.metrics.shows(lambda page: page["secrets_closed"] == 1, "c1")), "SecretClosed")
         self.assertRegex(self.w.log("c1"), r"secret unlock .* of year.example/owner/dba cannot be opened .* did not sign")
         status = self.w.enfilade("network", "status")
         self.assertEqual(status.code, 4)
@@ -208,11 +210,11 @@ class WatchTest(unittest.TestCase):
         self.w.run("document", "sign", "--key", keys / "owner-dba.pem", "--name", "year.example/owner/dba", draft, draft)
         self.w.run("network", "publish", self.w.net, draft)
         for node in ("c1", "n1"):
-            self.w.shows(lambda page: page["secrets_closed"] == 0, node)
+            self.metrics.shows(lambda page: page["secrets_closed"] == 0, node)
         self.opens()
 
     def test_k_thresholds(self):
-        well = held(self.w.settled())
+        well = held(self.metrics.settled())
 
         def but(changes):
             self.assertLessEqual(set(changes), set(well))
@@ -235,30 +237,30 @@ class WatchTest(unittest.TestCase):
 
     def test_l_mirrors_that_cannot_cosign(self):
         self.w.localnet("token-stop", "n3", "n4")
-        self.w.publish_status()  # an entry
-        self.w.shows(lambda page: page["log_unconfirmed_entries"])
+        monitored.publish_status(self.w)  # an entry
+        self.metrics.shows(lambda page: page["log_unconfirmed_entries"])
         self.refuses("quorum")
         self.w.jump(61)
-        self.scenes.fires(held(self.w.shows(lambda page: page["confirmation_age_seconds"] > 60)), "NotConfirmed")
+        self.scenes.fires(held(self.metrics.shows(lambda page: page["confirmation_age_seconds"] > 60)), "NotConfirmed")
         self.w.localnet("token-start", "n3", "n4")
-        self.w.shows(lambda page: page["ready"] and page["confirmation_age_seconds"] < 60)
+        self.metrics.shows(lambda page: page["ready"] and page["confirmation_age_seconds"] < 60)
 
     def test_m_mirrors_that_are_lost(self):
         self.w.localnet("kill", "n4")
         self.opens()
-        page = self.w.shows(lambda page: page['mirror_lag_entries{mirror="n4"}'] and page["spare_nodes"] == 0 and
-                            page['peers{state="lost"}'])
+        page = self.metrics.shows(lambda page: page['mirror_lag_entries{mirror="n4"}'] and page["spare_nodes"] == 0 and
+                                  page['peers{state="lost"}'])
         self.scenes.fires(held(page), "MirrorBehind", "NoSpareNode")
         self.w.localnet("kill", "n3")
-        self.scenes.fires(held(self.w.shows(lambda page: page["spare_nodes"] < 0)), "TooFewNodes")
+        self.scenes.fires(held(self.metrics.shows(lambda page: page["spare_nodes"] < 0)), "TooFewNodes")
         self.refuses("quorum")
 
     def test_n_an_altered_copy(self):
         self.assertEqual(world.execute([world.FLIP, self.w.state("n4"), "2", "n1"]).code, 0)
         self.w.localnet("start", "n3", "n4")
-        page = self.w.shows(lambda page: page['peers{state="damaged"}'], "n4")
+        page = self.metrics.shows(lambda page: page['peers{state="damaged"}'], "n4")
         self.scenes.fires(held(page), "CopyDamaged")
-        self.assertLess(page["uptime_seconds"], self.w.page()["uptime_seconds"])
+        self.assertLess(page["uptime_seconds"], self.metrics.page()["uptime_seconds"])
 
     @unittest.skipUnless(os.environ.get("ENFILADE_LONG") == "ON", "starts all nodes once more")
     def test_o_a_fork(self):
@@ -269,15 +271,15 @@ class WatchTest(unittest.TestCase):
         self.w.localnet("start", *HSM[1:])
         with contextlib.suppress(AssertionError):  # it may find too few mirrors to serve
             self.w.localnet("start", "n1", env={"LOCALNET_SECONDS": "1"})
-        page = self.w.shows(lambda page: page.get('refusing{code="equivocation"}') or page['peers{state="frozen"}'])
+        page = self.metrics.shows(lambda page: page.get('refusing{code="equivocation"}') or page['peers{state="frozen"}'])
         self.scenes.fires(held(page), "Fork")
 
     def test_p_documents_end(self):
         status = 'document_remaining_seconds{type="status"}'
         self.w.localnet("kill", *HSM[1:])
-        self.assertAlmostEqual(self.w.page()[status], 3 * DAY, delta=3600)
+        self.assertAlmostEqual(self.metrics.page()[status], 3 * DAY, delta=3600)
         self.w.jump(5 * DAY // 2)
-        self.scenes.fires(held(self.w.shows(lambda page: 0 < page[status] < DAY)), "RenewNow")
+        self.scenes.fires(held(self.metrics.shows(lambda page: 0 < page[status] < DAY)), "RenewNow")
         self.w.jump(15 * DAY)
         self.scenes.fires(held(self.refuses("status", "c1")), "Refusing", "RenewNow", "RenewSoon")
 

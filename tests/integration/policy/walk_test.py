@@ -9,18 +9,10 @@ import ssl
 import unittest
 import zoneinfo
 
+import testnet
 from drafts import A, tpm, vkey, warnings
-from world import BIN, World, execute, until
+from world import BIN, execute, until
 
-SPEC = """enfilade: spec/v1
-network: policy.example
-owners: [owner]
-devices: [web-1]
-nodes:
-  - {{name: n1, role: hsm, mirror: no, address: "{subnet}.11:7600", region: west, operator: op1}}
-  - {{name: n2, role: hsm, mirror: no, address: "{subnet}.12:7600", region: east, operator: op1}}
-  - {{name: c1, role: config, address: "{subnet}.18:7600", region: west, operator: op1}}
-"""
 ZERO = "00" * 32
 ZONE = "Pacific/Kiritimati"  # 14 hours from UTC
 
@@ -31,67 +23,48 @@ def window(begin_h, end_h):
     return f'{{time: {{from: "{begin}", to: "{end}", zone: {ZONE}}}}}'
 
 
-class Network(World):
-    """A policy and a secret for each of `secrets`: {name: (factors, the error of a walk or None)}."""
+def cases(w):
+    """Returns {name: (factors, the error of a walk or None)}. Each gets a policy and a secret of its name."""
+    ca = hashlib.sha256(ssl.PEM_cert_to_DER_cert((w.net / "ca/device-ca.pem").read_text())).hexdigest()
+    good = [f"{{device_ca: {{sha256: [{ca}]}}}}", '{device_name: {patterns: ["web-*"]}}', window(-1, 1), tpm(ZERO, more="max_boot_age_s: 3600, ")]
+    return {"good": (testnet.all_of(*good), None), "ca": (f"{{device_ca: {{sha256: [{A}]}}}}", "device"),
+            "name": ('{device_name: {patterns: ["*-2"]}}', "device"), "zone": (window(-15, -13), "time"),
+            "boot": (tpm(ZERO, more="max_boot_age_s: 0, "), "evidence"), "pcr": (tpm(A), "evidence"),
+            "people": ("{approvals: {count: 1, of: people, text: t, within_s: 60}}", "approvals")}
 
-    def __init__(self):  # not World's: another network
-        self.prepare("policy")
 
-    def run(self, *words, code=0):
-        done = execute([BIN / "enfilade", *words], self.env)
-        assert done.code == code, f"{words}: exit {done.code}: {done.out}{done.err}"
-        return done
+def policy_text(w, name, factors):
+    approvers = f"approvers: [{{name: people, people: [{{key: {vkey('alice')}}}]}}]\n" if "approvals" in factors else ""
+    return w.policy_text(approvers + testnet.stages(testnet.stage("gate", factors)), name, [name])
 
-    def make(self):
-        (self.dir / "spec.yaml").write_text(SPEC.format(subnet=self.subnet))
-        tcti = self.tool("deploy/examples/tpm", "start", self.dir / "tpm").strip()
-        self.run("network", "init", self.net, "--from", self.dir / "spec.yaml", "--tcti", tcti)
-        ca = hashlib.sha256(ssl.PEM_cert_to_DER_cert((self.net / "ca/device-ca.pem").read_text())).hexdigest()
-        good = [f"{{device_ca: {{sha256: [{ca}]}}}}", '{device_name: {patterns: ["web-*"]}}', window(-1, 1), tpm(ZERO, more="max_boot_age_s: 3600, ")]
-        self.secrets = {"good": (f"{{all: [{', '.join(good)}]}}", None), "ca": (f"{{device_ca: {{sha256: [{A}]}}}}", "device"),
-                        "name": ('{device_name: {patterns: ["*-2"]}}', "device"), "zone": (window(-15, -13), "time"),
-                        "boot": (tpm(ZERO, more="max_boot_age_s: 0, "), "evidence"), "pcr": (tpm(A), "evidence"),
-                        "people": ("{approvals: {count: 1, of: people, text: t, within_s: 60}}", "approvals")}
-        notes = [self.sign(name, self.text(name, factors)) for name, (factors, _) in self.secrets.items()]
-        self.run("network", "publish", self.net, notes[1])
-        self.too_early = self.run("document", "status", "--network", self.net, code=3).err
-        self.run("network", "publish", self.net, *notes)
-        self.localnet("start", env={"TZDIR": str(self.tmp), "TZ": "UTC+5"})  # nodes have no tzdata
-        self.run("document", "status", "--network", self.net, "--level", 2)
-        client = self.config().read_text()
-        owner = re.search(r"owner: (.*)", client)[1]
-        rows = "".join(f"  - {{name: {name}, envelope: {i + 1:032x}, owner: {owner}}}\n" for i, name in enumerate([*self.secrets, "unsealed"]))
-        self.config().write_text(re.sub(r"operations:.*\n( .*\n)+", lambda _: "operations:\n" + rows, client))
-        (self.dir / "secret").write_text("open sesame")
-        for i, name in enumerate(self.secrets):
-            self.run("seal", "--config", self.config(), "--operation", name, "--policy", notes[i], "--id", f"{i + 1:032x}", "--stage",
-                     "gate:1:n1,n2", "--owner-key", self.net / "keys/owner-owner.pem", "--in", self.dir / "secret", "--out",
-                     self.net / f"config/envelope-{i + 1:032x}.note")
-        self.localnet("stop", "c1")  # it reads its folder at the start
-        self.localnet("start", "c1")
 
-    def text(self, name, factors):
-        head = (self.net / "config/policy-default.note").read_text().partition("stages:")[0]
-        head = re.sub("operations: .*", f"operations: [{name}]", head.replace("name: default", f"name: {name}"))
-        if "approvals" in factors:
-            head += f"approvers: [{{name: people, people: [{{key: {vkey('alice')}}}]}}]\n"
-        return head + f"stages:\n  - {{name: gate, need: 1, audit: local, factors: {factors}}}\n"
-
-    def sign(self, name, text, *more, keys=("policy", "owner-owner"), code=0):
-        path = self.dir / f"{name}.policy"
-        path.write_text(text)
-        for key in keys:
-            self.signed = self.run("document", "sign", "--key", self.net / f"keys/{key}.pem", "--name", "policy.example/" + key.replace("-", "/"),
-                                   path, path, *more, code=code)
-        return path
+def signed(w, name, text, keys=("policy", "owner-owner")):
+    path = w.dir / f"{name}.policy"
+    path.write_text(text)
+    w.sign(path, *keys)
+    return path
 
 
 class Walks(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = Network()
-        cls.addClassCleanup(cls.w.close)
-        cls.w.make()
+        cls.w = w = testnet.Network("policy", 2, entries={"n2": {"operator": "op1"}}, domain="policy.example", mirrors=False, tpm=True,
+                                    policy=None, owners=["owner"], sealed_to=())
+        cls.addClassCleanup(w.close)
+        cls.cases = cases(w)
+        notes = {name: signed(w, name, policy_text(w, name, factors)) for name, (factors, _) in cls.cases.items()}
+        w.publish(notes["ca"])
+        cls.too_early = w.new_status(code=3).err
+        w.publish(*notes.values())
+        w.localnet("start", env={"TZDIR": str(w.tmp), "TZ": "UTC+5"})  # nodes have no tzdata
+        w.new_status("--level", 2)
+        w.secrets.clear()
+        for number, name in enumerate([*cls.cases, "unsealed"], 1):
+            w.add_secret(name, id_=f"{number:032x}")
+        for name, note in notes.items():
+            w.seal(name=name, to=["gate:1:n1,n2"], policy=note)
+        w.localnet("stop", "c1")  # it reads its directory when it starts
+        w.localnet("start", "c1")
 
     def listed(self, *names, config="client"):
         done = self.w.enfilade("list", *names, "--json", config=config)
@@ -102,7 +75,7 @@ class Walks(unittest.TestCase):
         until(lambda: self.listed("boot")["boot"]["state"] == "missing", 5, "the TPM has run for a second")
         listed = self.listed()
         self.assertEqual(listed["people"]["state"], "approval")
-        for name, (_, error) in list(self.w.secrets.items())[:-1]:  # the last one would wait
+        for name, (_, error) in list(self.cases.items())[:-1]:  # the last one would wait
             with self.subTest(name):
                 done = self.w.enfilade("open", name)
                 self.assertEqual((listed[name]["state"], done.code, done.out), ("missing", 3, "") if error else ("ready", 0, "open sesame"), done.err)
@@ -115,7 +88,7 @@ class Walks(unittest.TestCase):
         self.assertIn("no configured attester produces it", self.listed("good", config="bare")["good"]["remarks"][0]["text"])
 
     def test_new_keys_wait_for_the_level(self):
-        self.assertIn("policy ca needs level 2", self.w.too_early)
+        self.assertIn("policy ca needs level 2", self.too_early)
 
     def test_a_time_counts_only_with_its_own_quote_and_before_any_sleep(self):
         def take(name):
@@ -142,9 +115,10 @@ class Walks(unittest.TestCase):
         self.assertEqual(verify(take("woken")), ("trust", False))
 
     def test_names_that_the_network_lacks_are_refused(self):
-        for factors, words in ((self.w.secrets["ca"][0], "none of the root's device_cas"), ("{device: enrolled}, regions: [wset]", "region wset")):
-            self.w.sign("dangling", self.w.text("dangling", factors), "--config", self.w.config(), keys=["policy"], code=2)
-            self.assertRegex(self.w.signed.err, rf"line 11, column \d+: .*{words}")
+        for factors, words in ((self.cases["ca"][0], "none of the root's device_cas"), ("{device: enrolled}, regions: [wset]", "region wset")):
+            draft = signed(self.w, "dangling", policy_text(self.w, "dangling", factors), keys=[])
+            done = self.w.sign(draft, "policy", options=("--config", self.w.config()), code=2)
+            self.assertRegex(done.err, rf"line 11, column \d+: .*{words}")
 
     def test_renewal_writes_the_zones_anew(self):
         old, new = self.w.dir / "zone.policy", self.w.tmp / "renewed.note"
@@ -154,11 +128,11 @@ class Walks(unittest.TestCase):
 
     def test_diff_and_lint_know_the_envelopes(self):
         old, envelope = self.w.dir / "pcr.policy", f"{6:032x}"
-        text = self.w.text("pcr", tpm(A)).replace("version: 1", "version: 2")
+        text = policy_text(self.w, "pcr", tpm(A)).replace("version: 1", "version: 2")
         for change, keys, wanted in ((("", ""), ["policy"], {"sign"}), (("", ""), ["policy", "owner-owner"], {"opens"}),
                                      (("need: 1", "need: 2"), [], {"reseal"}), (("need: 1", "need: 1, regions: [north]"), [], {"reseal"}),
                                      (("need: 1", "need: 1, min_operators: 2"), [], {"reseal"}), (("[pcr]", "[other]"), [], {"shut"})):
-            new = self.w.sign("next", text.replace(*change), keys=keys)
+            new = signed(self.w, "next", text.replace(*change), keys=keys)
             report = json.loads(execute([BIN / "enfilade", "policy", "diff", old, new, "--documents", self.w.net / "config", "--json"]).out)
             self.assertEqual({r["code"] for r in report["remarks"] if r["subject"] == envelope}, wanted, change)
         report = json.loads(self.w.run("policy", "lint", old, "--documents", self.w.net / "config", "--json").out)

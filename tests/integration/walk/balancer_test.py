@@ -11,31 +11,13 @@ import struct
 import subprocess
 import unittest
 
+import testnet
 from world import BIN, LONG_S, PORT, execute, read_line, until
-from small import Small
 
 HAPROXY = shutil.which("haproxy") or shutil.which("haproxy", path="/usr/sbin")
 SIGNATURE = b"\r\n\r\n\0\r\nQUIT\n"
 BEHIND = 7601  # the nodes' own port
-SPEC = """enfilade: spec/v1
-network: year.example
-policy: policy.yaml
-owners: [dba]
-devices: [web-1]
-nodes:
-  - {{name: n1, role: hsm, address: "{subnet}.11:7600", region: west, operator: op1}}
-  - {{name: c1, role: config, address: "{subnet}.18:7600", region: west, operator: op1}}
-"""
-POLICY = """enfilade: policy/v1
-network: @network@
-name: plain
-version: 1
-issued: @issued@
-expires: @expires@
-operations: [unlock]
-owners: ["@owner:dba@"]
-chain_lifetime_s: 3600
-approvers:
+RULES = """approvers:
   - {{name: on-call, people: [{{key: "{key}"}}]}}
 stages:
   - name: gate
@@ -71,54 +53,46 @@ def header(client):
     return SIGNATURE + struct.pack(">BBH", 0x21, 0x11 if len(packed) == 4 else 0x21, len(addresses)) + addresses
 
 
-class Balanced(Small):
-    def __init__(self):
-        self.balancer = None
-        super().__init__("balancer", SPEC)
+def balanced_network():
+    w = testnet.Network("balancer", 1, chain_lifetime_s=3600, sealed_to=["gate:1:n1"], limits={"connections_per_address": 4}, init=False)
+    w.run("document", "key", "--name", "alice", w.dir / "alice.pem")
+    key = w.run("approve", "key", "--name", "alice", "--key", w.dir / "alice.pem").out.strip()
+    w.init(RULES.format(subnet=w.subnet, key=key))
+    settings = BALANCER.format(folder=w.dir)
+    for node in ("n1", "c1"):
+        w.node_yaml(node).write_text(re.sub(r"(?m)^(listen: .*):7600", rf"\1:{BEHIND}", w.node_yaml(node).read_text()))
+        w.configure(node, f"proxy_protocol_from: [{w.subnet}.50, {w.subnet}.56/29]\n")
+        settings += FRONT.format(node=node, address=w.address(node), subnet=w.subnet)
+    (w.dir / "haproxy.cfg").write_text(settings)
+    with open(w.dir / "haproxy.log", "wb") as log:
+        balancer = subprocess.Popen([HAPROXY, "-db", "-f", w.dir / "haproxy.cfg"], stdout=log, stderr=log)
+    w.cleanups.callback(balancer.wait)
+    w.cleanups.callback(balancer.kill)
+    w.localnet("start")
+    until(lambda: checks(w) == ["L4OK", "L4OK"], 5, "the health checks pass")
+    return w
 
-    def make(self):
-        self.run("document", "key", "--name", "alice", self.dir / "alice.pem")
-        key = self.run("approve", "key", "--name", "alice", "--key", self.dir / "alice.pem").out.strip()
-        (self.dir / "policy.yaml").write_text(POLICY.format(subnet=self.subnet, key=key))
-        self.run("network", "init", self.net, "--from", self.dir / "spec.yaml")
-        self.seal(1, "gate:1:n1")
-        settings = BALANCER.format(folder=self.dir)
-        for node, host in (("n1", 11), ("c1", 18)):
-            path = self.net / f"nodes/{node}/node.yaml"
-            path.write_text(re.sub(r"(?m)^(listen: .*):7600", rf"\1:{BEHIND}", path.read_text()) +
-                            f"proxy_protocol_from: [{self.subnet}.50, {self.subnet}.56/29]\nlimits: {{connections_per_address: 4}}\n")
-            settings += FRONT.format(node=node, address=f"{self.subnet}.{host}", subnet=self.subnet)
-        (self.dir / "haproxy.cfg").write_text(settings)
-        with open(self.dir / "haproxy.log", "wb") as log:
-            self.balancer = subprocess.Popen([HAPROXY, "-db", "-f", self.dir / "haproxy.cfg"], stdout=log, stderr=log)
-        self.localnet("start")
-        until(lambda: self.checks() == ["L4OK", "L4OK"], 5, "the health checks pass")
 
-    def close(self):
-        if self.balancer is not None:
-            self.balancer.kill()
-            self.balancer.wait()
-        super().close()
+def checks(w):
+    """What HAProxy says of its last health check of each node."""
+    with socket.socket(socket.AF_UNIX) as line:
+        if line.connect_ex(str(w.dir / "stats")) != 0:
+            return []
+        line.sendall(b"GET /;csv HTTP/1.0\r\n\r\n")
+        return re.findall(r"(?m)^(?:n1,n1|c1,c1),.*?,(?:\* )?(L4\w+),", line.makefile().read())
 
-    def checks(self):
-        """What HAProxy says of its last health check of each node."""
-        with socket.socket(socket.AF_UNIX) as line:
-            if line.connect_ex(str(self.dir / "stats")) != 0:
-                return []
-            line.sendall(b"GET /;csv HTTP/1.0\r\n\r\n")
-            return re.findall(r"(?m)^(?:n1,n1|c1,c1),.*?,(?:\* )?(L4\w+),", line.makefile().read())
 
-    def at(self, host):
-        """-> the name of a configuration that calls from this host of the subnet"""
-        self.config(f"at-{host}").write_text(re.sub(r"(?m)^source:.*\n", "", self.config().read_text()) + f"source: {self.subnet}.{host}\n")
-        return f"at-{host}"
+def config_at(w, host):
+    """-> the name of a configuration that calls from this host of the subnet"""
+    w.config(f"at-{host}").write_text(re.sub(r"(?m)^source:.*\n", "", w.config().read_text()) + f"source: {w.subnet}.{host}\n")
+    return f"at-{host}"
 
 
 @unittest.skipUnless(HAPROXY, "haproxy is not installed")
 class BehindHaproxy(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.world = Balanced()
+        cls.world = balanced_network()
         cls.addClassCleanup(cls.world.close)
 
     def connect(self, source, port=BEHIND, first=b""):
@@ -132,7 +106,7 @@ class BehindHaproxy(unittest.TestCase):
 
     def test_network_factor(self):
         world = self.world
-        inside, outside = (world.enfilade("open", "unlock", config=world.at(host)) for host in (2, 200))
+        inside, outside = (world.enfilade("open", "unlock", config=config_at(world, host)) for host in (2, 200))
         self.assertEqual((inside.code, inside.out), (0, "open sesame"), inside.err)
         self.assertEqual((outside.code, outside.out), (3, ""), outside.err)
         denial = world.explain(re.findall(r"denial=([0-9a-f]{32})", world.log("n1"))[-1])
@@ -140,7 +114,7 @@ class BehindHaproxy(unittest.TestCase):
 
     def test_approvers_card(self):
         world, key = self.world, ("--key", self.world.dir / "alice.pem")
-        with subprocess.Popen([BIN / "enfilade", "open", "unlock", "--config", world.config(world.at(130))], env=world.env,
+        with subprocess.Popen([BIN / "enfilade", "open", "unlock", "--config", world.config(config_at(world, 130))], env=world.env,
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE) as workload:
             self.addCleanup(workload.kill)
             self.assertIn("waits for on-call", read_line(workload, errors=True))
@@ -153,12 +127,12 @@ class BehindHaproxy(unittest.TestCase):
         for _ in range(5):
             self.connect(77, PORT)
         self.is_logged(f"connection from {self.world.subnet}.77 closed: too many connections")
-        done = self.world.enfilade("open", "unlock", config=self.world.at(3))
+        done = self.world.enfilade("open", "unlock", config=config_at(self.world, 3))
         self.assertEqual(done.code, 0, done.err)
 
     def test_health_checks_leave_no_line(self):
         self.assertEqual(self.connect(57, first=SIGNATURE + b"\x20\x00\x00\x00").recv(1), b"")
-        self.assertEqual(self.world.checks(), ["L4OK", "L4OK"])
+        self.assertEqual(checks(self.world), ["L4OK", "L4OK"])
         self.assertNotRegex(self.world.log("n1"), rf"from {self.world.subnet}\.(50|57) ")
 
     def test_listed_address_must_send_the_header(self):

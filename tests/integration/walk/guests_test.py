@@ -6,6 +6,7 @@ import unittest
 from cryptography.hazmat.primitives.asymmetric import ec
 
 import guest_visits
+import testnet
 import world
 from enfilade_ref import client, wire
 from guest_visits import ask, self_signed
@@ -14,15 +15,15 @@ from guest_visits import ask, self_signed
 class Guests(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.w = guest_visits.Hostel("guests")
+        cls.w = guest_visits.network("guests")
         cls.addClassCleanup(cls.w.close)
-        cls.w.make_collateral()
+        guest_visits.make_collateral(cls.w)
         cls.w.localnet("start")
 
     def test_1_it_opens_once_there_is_collateral(self):
         done, _ = self.w.walk("unlock", "guest")
         self.assertEqual((done.code, done.out), (3, ""), done.err)
-        self.w.import_collateral()
+        guest_visits.import_collateral(self.w)
         done, _ = self.w.walk("unlock", "guest")
         self.assertEqual((done.code, done.out), (0, "open sesame"), done.err)
         self.assertEqual([line for line in done.err.splitlines() if not line.startswith("enfilade: stage ")], [])  # but progress
@@ -36,24 +37,24 @@ class Guests(unittest.TestCase):
     def test_2_it_is_not_given_the_inventory(self):
         wants = [{"type": "inventory"}, {"type": "inventory", "name": "step"},
                  {"type": "inventory", "hash": self.w.document("inventory").hash}]
-        device = self.w.device.certificate, self.w.device.key
+        device = guest_visits.device(self.w).certificate, guest_visits.device(self.w).key
         for who, count in ((device, 1), (self_signed(), 0), (self_signed(device[1]), 0)):
-            with self.w.connect("c1", *who) as line:
+            with guest_visits.connect(self.w, "c1", *who) as line:
                 _, answer = ask(line, "GetDocuments", {"wants": wants})
                 self.assertEqual(len(answer["notes"]), count)
 
     def test_3_an_enrolled_key_needs_its_certificate(self):
-        begin = self.w.begin()
-        with self.w.connect("n1", *self_signed()) as line:
+        begin = guest_visits.begin(self.w)
+        with guest_visits.connect(self.w, "n1", *self_signed()) as line:
             self.assertEqual(ask(line, "Begin", begin)[0], "Challenge")
-        with self.w.connect("n1", *self_signed(self.w.device.key)) as line:
+        with guest_visits.connect(self.w, "n1", *self_signed(guest_visits.device(self.w).key)) as line:
             self.assertEqual(client.Denied("n1", ask(line, "Begin", begin)[1]).code, "device")
 
     def test_4_it_offers_few_documents_and_only_when_asked(self):
-        begin = {**self.w.begin(), "versions": [{"type": "status", "version": 99}]}
+        begin = {**guest_visits.begin(self.w), "versions": [{"type": "status", "version": 99}]}
 
         def offer(asked, *counts):
-            with self.w.connect("n1", *self_signed()) as line:
+            with guest_visits.connect(self.w, "n1", *self_signed()) as line:
                 if asked:
                     self.assertEqual(ask(line, "Begin", begin)[0], "NeedDocuments")
                 for count in counts:
@@ -65,17 +66,17 @@ class Guests(unittest.TestCase):
 
     def test_5_other_certificates_fail_at_the_handshake(self):
         for who in (self_signed(ec.generate_private_key(ec.SECP384R1())), self_signed(days=-1)):
-            with self.assertRaisesRegex(wire.Closed, "alert"), self.w.connect("n1", *who) as line:
+            with self.assertRaisesRegex(wire.Closed, "alert"), guest_visits.connect(self.w, "n1", *who) as line:
                 line.receive()
 
     def test_6_the_door_shuts_with_the_policy(self):
         old = (self.w.net / "config/policy-plain.note").read_text().partition("stages:")[0]
-        stages = "".join(guest_visits.small.POLICY.partition("stages:")[1:])
+        stages = testnet.gate_and_final(audit="confirmed")
         note = self.w.tmp / "policy"
         note.write_text(old.replace("version: 1", "version: 2") + stages)
         for file, name in (("policy", "policy"), ("owner-dba", "owner/dba")):
             self.w.run("document", "sign", "--key", self.w.net / f"keys/{file}.pem",
-                       "--name", f"{self.w.device.network}/{name}", note, note)
+                       "--name", f"{self.w.domain}/{name}", note, note)
         self.w.run("network", "publish", self.w.net, note)
         self.w.run("document", "status", "--network", self.w.net)
         self.w.spread()

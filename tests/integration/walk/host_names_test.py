@@ -5,7 +5,7 @@ tests/unit/resolve_test.c."""
 import socket
 import unittest
 
-from small import NODES, SPEC, Small
+from testnet import NODES, Network
 
 
 def localhost():
@@ -24,20 +24,20 @@ def free_ports(count):
     return ports
 
 
-def spec_by_name():
-    """Each node's numeric address becomes a name, and what it listens on is said apart."""
-    text, hosts = SPEC, localhost()
-    ports = free_ports(8)
-    for i, last in enumerate((11, 12, 13, 18)):
+def entries_by_name():
+    """Each node gets a host name as its address, and a separate numeric address to listen on."""
+    hosts, ports, entries = localhost(), free_ports(8), {}
+    for i, node in enumerate((*NODES, "c1")):
         port, gossip = ports[2 * i:2 * i + 2]
-        text = text.replace(f'address: "{{subnet}}.{last}:7600"', f'address: "localhost:{port}", listen: "{hosts[i % len(hosts)]}:{port}"' +
-                            (f', gossip: "localhost:{gossip}"' if last != 18 else ""))
-    return text
+        entries[node] = {"address": f"localhost:{port}", "listen": f"{hosts[i % len(hosts)]}:{port}"}
+        if node != "c1":
+            entries[node]["gossip"] = f"localhost:{gossip}"
+    return entries
 
 
 class Names(unittest.TestCase):
     def test_a_network_by_names(self):
-        w = Small("names", spec_by_name())
+        w = Network("names", entries=entries_by_name(), fake_clock=True)
         self.addCleanup(w.close)
         self.assertIn(b"localhost:", (w.net / "config/roster.note").read_bytes())
         w.localnet("start")

@@ -7,54 +7,56 @@ import shutil
 import signal
 import socket
 
-import small
+import testnet
 import world
 
 PORT = 7800
 HSM = ("n1", "n2", "n3", "n4")
-SPEC = small.SPEC + '  - {{name: n4, role: hsm, address: "{subnet}.14:7600", region: south, operator: op4}}\n'
 
 
-class Watched(small.Small):
-    def __init__(self):
-        super().__init__("watch", SPEC)
-        self.socket_path = self.net / "nodes/c1/metrics"
-        for node in (*HSM, "c1"):
-            where = "unix:metrics" if node == "c1" else f"{self.address(node)}:{PORT}"
-            with open(self.node_yaml(node), "a", encoding="utf-8") as file:
-                file.write(f"metrics_listen: {where}\n")
+def network():
+    w = testnet.Network("watch", len(HSM), sealed_to=("gate:1:n1", "final:1:n2"), fake_clock=True)
+    for node in (*HSM, "c1"):
+        where = "unix:metrics" if node == "c1" else f"{w.address(node)}:{PORT}"
+        w.configure(node, f"metrics_listen: {where}\n")
+    w.cleanups.callback(thaw_all, w)
+    return w
 
-    def make_token_removable(self):
-        """Puts tests/lib/shims/pkcs11_quirks.c before n1's module. -> the file that removes the token while it exists"""
-        config = self.net / "nodes/n1/tokend.yaml"
-        text = config.read_text()
-        module = re.search(r"/\S+\.so", text)[0]
-        (self.tmp / "inner.so").symlink_to(module)
-        shutil.copy(os.environ["ENFILADE_QUIRKS_MODULE"], self.tmp / "module.so")
-        config.write_text(text.replace(module, str(self.tmp / "module.so")) + "accept: [MODIFIABLE]\nlog_accept: [MODIFIABLE]\n")
-        return self.tmp / "removed"
 
-    def close(self):
-        for pid in self.processes():  # a failed case may have left them frozen
-            with contextlib.suppress(ProcessLookupError):
-                self.thaw([pid])
-        super().close()
+def thaw_all(w):
+    """A case that failed may have left processes stopped."""
+    for pid in w.processes():
+        with contextlib.suppress(ProcessLookupError):
+            w.thaw([pid])
 
-    def seal(self, generation, *_):
-        super().seal(generation, "gate:1:n1", "final:1:n2")
 
-    def node_yaml(self, node):
-        return self.net / f"nodes/{node}/node.yaml"
+def make_token_removable(w):
+    """Puts tests/lib/shims/pkcs11_quirks.c before n1's module. -> the file that removes the token while it exists"""
+    config = w.net / "nodes/n1/tokend.yaml"
+    text = config.read_text()
+    module = re.search(r"/\S+\.so", text)[0]
+    (w.tmp / "inner.so").symlink_to(module)
+    shutil.copy(os.environ["ENFILADE_QUIRKS_MODULE"], w.tmp / "module.so")
+    config.write_text(text.replace(module, str(w.tmp / "module.so")) + "accept: [MODIFIABLE]\nlog_accept: [MODIFIABLE]\n")
+    return w.tmp / "removed"
 
-    def publish_status(self, *options):
-        self.run("document", "status", "--network", self.net, *options)
-        os.kill(self.pid("n1"), signal.SIGHUP)
+
+def publish_status(w, *options):
+    w.run("document", "status", "--network", w.net, *options)
+    os.kill(w.pid("n1"), signal.SIGHUP)
+
+
+class Metrics:
+    """Reads the nodes' HTTP endpoints."""
+
+    def __init__(self, w):
+        self.w, self.socket_path = w, w.net / "nodes/c1/metrics"
 
     @contextlib.contextmanager
     def connect(self, node="n1", port=PORT):
         with socket.socket(socket.AF_UNIX if node == "c1" else socket.AF_INET) as line:
             line.settimeout(world.LONG_S)
-            line.connect(str(self.socket_path) if node == "c1" else (self.address(node), port))
+            line.connect(str(self.socket_path) if node == "c1" else (self.w.address(node), port))
             yield line
 
     def ask(self, *pieces, node="n1"):
@@ -86,7 +88,7 @@ class Watched(small.Small):
         try:
             return world.until(look, 20, f"{node} shows it")
         except world.Late as late:
-            raise AssertionError(f"{self.get('/metrics', node)[1]}{self.log(node)}") from late
+            raise AssertionError(f"{self.get('/metrics', node)[1]}{self.w.log(node)}") from late
 
     def settled(self, node="n1"):
         """Waits until all is well. -> the page"""
